@@ -1,6 +1,6 @@
 cmake_minimum_required(VERSION 3.25)
 # The version stands where programs can read it, too.
-file(STRINGS lockcore/version.h version_line REGEX "HOLDFAST_VERSION \"")
+file(STRINGS lockcore/include/holdfast/version.h version_line REGEX "HOLDFAST_VERSION \"")
 string(REGEX MATCH "[0-9]+\\.[0-9]+\\.[0-9]+" holdfast_version "${version_line}")
 project(holdfast VERSION ${holdfast_version} LANGUAGES C CXX
   DESCRIPTION "Deterministic simulation and fault injection for Redis locks")
@@ -57,8 +57,8 @@ function(holdfast_group_sources target)
   set_target_properties(${target} PROPERTIES UNITY_BUILD_MODE GROUP)
 endfunction()
 
-# holdfast_room(NAME sources...): one library a room, with the house's warnings.
-function(holdfast_room name)
+# holdfast_library(NAME sources...): one library a room, with the house's warnings.
+function(holdfast_library name)
   add_library(${name} STATIC ${ARGN})
   target_include_directories(${name} PUBLIC $<BUILD_INTERFACE:${PROJECT_SOURCE_DIR}>)
   target_compile_features(${name} PUBLIC cxx_std_20)
@@ -66,7 +66,11 @@ function(holdfast_room name)
   holdfast_group_sources(${name})
 endfunction()
 
-list(APPEND CMAKE_MODULE_PATH ${PROJECT_SOURCE_DIR}/lockcore/hiredis)
+# Defines HOLDFAST_CHECK. It is separate so that the checker can use it without linking the lock core.
+add_library(holdfast_assert INTERFACE)
+target_include_directories(holdfast_assert INTERFACE ${PROJECT_SOURCE_DIR}/lockcore/include)
+
+list(APPEND CMAKE_MODULE_PATH ${PROJECT_SOURCE_DIR}/lockcore/package)
 
 add_subdirectory(lockcore)
 if(HOLDFAST_PROGRAM)
@@ -75,7 +79,7 @@ if(HOLDFAST_PROGRAM)
   add_subdirectory(scenarios)
 endif()
 if(HOLDFAST_FUZZ)
-  add_subdirectory(tests/fuzz)
+  add_subdirectory(tests/system/fuzz)
 endif()
 if(HOLDFAST_TESTS OR HOLDFAST_BENCH)
   enable_testing()

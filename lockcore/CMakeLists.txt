@@ -1,16 +1,22 @@
-# The lock library: std only.
-file(GLOB lockcore_sources CONFIGURE_DEPENDS *.cc)
-holdfast_room(holdfast_lockcore ${lockcore_sources})
-add_library(holdfast::lockcore ALIAS holdfast_lockcore)
-# Each source an object of its own: a mutant's copy takes the place of one (tests/mutants).
-set_target_properties(holdfast_lockcore PROPERTIES UNITY_BUILD OFF)
+# Declares headers under include/holdfast/ as the installed API of `target`.
+function(holdfast_public_headers target)
+  set(base ${PROJECT_SOURCE_DIR}/lockcore/include)
+  list(TRANSFORM ARGN PREPEND ${base}/holdfast/ OUTPUT_VARIABLE headers)
+  target_sources(${target} PUBLIC FILE_SET HEADERS BASE_DIRS ${base} FILES ${headers})
+endfunction()
 
-target_sources(holdfast_lockcore PUBLIC FILE_SET HEADERS BASE_DIRS ${PROJECT_SOURCE_DIR}
-  FILES acquire_all.h env.h frame_pool.h histogram.h lock.h metrics.h observer.h redis_client.h
-    reentrant_lock.h scope.h server_load.h task.h time.h version.h)
+# The lock algorithms. They depend only on the standard library.
+file(GLOB sources CONFIGURE_DEPENDS src/lock/*.cc src/metrics/*.cc src/redis/*.cc)
+holdfast_library(holdfast_lockcore ${sources})
+add_library(holdfast::lockcore ALIAS holdfast_lockcore)
+# A mutant (tests/system/mutants) replaces single object files, so sources are compiled separately.
+set_target_properties(holdfast_lockcore PROPERTIES UNITY_BUILD OFF)
+holdfast_public_headers(holdfast_lockcore acquire_all.h env.h histogram.h lock.h metrics.h observer.h
+  redis_client.h reentrant_lock.h scope.h server_load.h task.h time.h version.h
+  detail/assert.h detail/frame_pool.h)
 
 if(HOLDFAST_HIREDIS)
-  add_subdirectory(hiredis)
+  add_subdirectory(src/io)
 endif()
-add_subdirectory(prometheus)
+add_subdirectory(src/prometheus)
 add_subdirectory(package)

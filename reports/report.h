@@ -7,8 +7,8 @@
 #include <string>
 #include <vector>
 
+#include "reports/check/verdict.h"
 #include "reports/history/history.h"
-#include "reports/judge/verdict.h"
 
 namespace holdfast::report {
 
@@ -23,15 +23,15 @@ struct Cause {
 // Why one run was violated.
 struct Explanation {
   std::string sentence;  // at what time who held what, how long they overlapped, what was written
-  judge::Invariant invariant = judge::Invariant::mutual_exclusion;  // what the sentence is about
-  judge::Blame blame = judge::Blame::none;
+  check::Invariant invariant = check::Invariant::mutual_exclusion;  // what the sentence is about
+  check::Blame blame = check::Blame::none;
   std::string blame_text;     // "the application outlived its lease" / "the lock lied" / ...
   std::vector<Cause> causes;  // 3 to 7
   std::string left_out =
       {};  // "besides: F3: crash n2": faults for which there was no room; or empty
   // What else was violated in this run, strongest first.
   struct Also {
-    judge::Invariant invariant = judge::Invariant::mutual_exclusion;
+    check::Invariant invariant = check::Invariant::mutual_exclusion;
     std::string sentence;
   };
   std::vector<Also> also = {};
@@ -43,8 +43,8 @@ using Needless = std::optional<std::vector<std::uint32_t>>;
 
 // Computed from happens-before over the history; see reports/explain.cc. About `focus` when that
 // was violated, else about the strongest invariant that was.
-Explanation explain(const history::History& history, const judge::Judgement& judgement,
-                    std::optional<judge::Invariant> focus = std::nullopt,
+Explanation explain(const history::History& history, const check::Judgement& judgement,
+                    std::optional<check::Invariant> focus = std::nullopt,
                     const Needless& needless = std::nullopt);
 
 // One violating run, fully recorded.
@@ -53,14 +53,14 @@ struct ViolationRun {
   std::string reproduce;         // the exact command
   bool rerun_identical = false;  // it was re-run and gave the same fingerprint (simulated only)
   history::History history;
-  judge::Judgement judgement;
+  check::Judgement judgement;
   Needless needless = {};  // for the violation that is explained
   Explanation explanation;
   std::string html_path = {};  // where its page was written
 };
 
 struct InvariantCount {
-  judge::Invariant invariant = judge::Invariant::mutual_exclusion;
+  check::Invariant invariant = check::Invariant::mutual_exclusion;
   std::string expected;  // "holds", "violated", "can-be-violated"
   std::uint64_t held = 0, violated = 0, not_judged = 0;
   bool met = true;
@@ -70,7 +70,7 @@ struct InvariantCount {
 
 // How many runs were violated in one way: the lock lied, the application outlived its lease, ...
 struct KindCount {
-  judge::Blame blame = judge::Blame::none;
+  check::Blame blame = check::Blame::none;
   std::uint64_t runs = 0;
   std::uint64_t first_seed = 0;
 };

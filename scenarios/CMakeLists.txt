@@ -4,22 +4,22 @@ find_package(fmt REQUIRED)
 
 # The format: model, parser, `requires`.
 file(GLOB format_sources CONFIGURE_DEPENDS format/*.cc)
-holdfast_room(holdfast_format ${format_sources})
+holdfast_library(holdfast_format ${format_sources})
 target_link_libraries(holdfast_format PUBLIC holdfast_lockcore holdfast_history
   PRIVATE nlohmann_json::nlohmann_json fmt::fmt)
 target_compile_definitions(holdfast_format PRIVATE HOLDFAST_PROTOCOLS="${CMAKE_CURRENT_SOURCE_DIR}/protocols")
 
 # What a scenario's clients do, in either world, and the runner of simulated worlds.
 file(GLOB workload_sources CONFIGURE_DEPENDS workload/*.cc)
-holdfast_room(holdfast_workload ${workload_sources})
+holdfast_library(holdfast_workload ${workload_sources})
 target_link_libraries(holdfast_workload PUBLIC holdfast_format holdfast_lockcore holdfast_history)
 file(GLOB runner_sources CONFIGURE_DEPENDS runner/*.cc)
-holdfast_room(holdfast_runner ${runner_sources})
+holdfast_library(holdfast_runner ${runner_sources})
 target_link_libraries(holdfast_runner PUBLIC holdfast_workload holdfast_sim holdfast_reports PRIVATE fmt::fmt)
 
 # The live lab: real redis-servers.
 file(GLOB live_sources CONFIGURE_DEPENDS live/*.cc)
-holdfast_room(holdfast_live ${live_sources})
+holdfast_library(holdfast_live ${live_sources})
 find_package(Hiredis REQUIRED)
 find_package(PkgConfig REQUIRED)
 pkg_check_modules(LIBUV REQUIRED IMPORTED_TARGET libuv)
@@ -37,13 +37,13 @@ endforeach()
 
 # The simulated cluster on TCP ports.
 file(GLOB serve_sources CONFIGURE_DEPENDS serve/*.cc)
-holdfast_room(holdfast_serve ${serve_sources})
+holdfast_library(holdfast_serve ${serve_sources})
 add_library(holdfast::serve ALIAS holdfast_serve)
 target_link_libraries(holdfast_serve PUBLIC holdfast_format holdfast_sim holdfast_hiredis
   PkgConfig::LIBUV PRIVATE holdfast_runner nlohmann_json::nlohmann_json fmt::fmt)
 
-file(GLOB main_sources CONFIGURE_DEPENDS main/*.cc)
-add_executable(holdfast ${main_sources})
+file(GLOB cli_sources CONFIGURE_DEPENDS cli/*.cc)
+add_executable(holdfast ${cli_sources})
 holdfast_group_sources(holdfast)
 set_target_properties(holdfast PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR})
 target_link_libraries(holdfast PRIVATE holdfast_warnings holdfast_runner holdfast_live holdfast_serve

@@ -83,7 +83,7 @@ void FakeRedis::run(Task<void> task) {
 void FakeRedis::run_until(const std::function<bool()>& done) {
   Kernel& kernel = state_->world.kernel();
   for (std::uint64_t events = 0; !done(); ++events) {
-    const Kernel::End end = kernel.run(TrueTime::max(), 1);
+    const Kernel::End end = kernel.run(SimTime::max(), 1);
     if ((end == Kernel::End::idle && !done()) || events == kMostEvents) {
       throw std::logic_error("the coroutine waits for what will never come");
     }

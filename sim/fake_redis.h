@@ -14,9 +14,10 @@
 #include <string_view>
 #include <utility>
 
-#include "lockcore/env.h"
-#include "lockcore/redis_client.h"
-#include "lockcore/task.h"
+#include <holdfast/env.h>
+#include <holdfast/redis_client.h>
+#include <holdfast/task.h>
+
 #include "sim/redis/server.h"
 
 namespace holdfast::sim {

@@ -3,8 +3,8 @@
 #include <cstdlib>
 #include <utility>
 
-#include "sim/client_process.h"
-#include "sim/fabric.h"
+#include "sim/client/client_process.h"
+#include "sim/core/fabric.h"
 
 namespace holdfast::sim {
 

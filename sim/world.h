@@ -9,9 +9,9 @@
 #include <vector>
 
 #include "reports/history/event.h"
-#include "sim/kernel.h"
-#include "sim/network.h"
-#include "sim/process.h"
+#include "sim/core/kernel.h"
+#include "sim/core/network.h"
+#include "sim/core/process.h"
 #include "sim/redis/server.h"
 
 namespace holdfast::sim {

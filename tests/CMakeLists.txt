@@ -9,7 +9,7 @@ if(HOLDFAST_TESTS)
   # One precompiled set of headers for all of them. gmock and json stay out: their few users gain less
   # than everybody pays for mapping a file twice as large (measured: 5.2 s a test file with them, 2.6 s
   # without).
-  add_library(holdfast_test_headers OBJECT precompiled.cc)
+  add_library(holdfast_test_headers OBJECT support/precompiled.cc)
   target_link_libraries(holdfast_test_headers PRIVATE holdfast_warnings
     PUBLIC GTest::gtest GTest::gmock nlohmann_json::nlohmann_json)
   # The tests' own code is not what is tested or timed: compiled without optimising, it takes half
@@ -24,7 +24,8 @@ if(HOLDFAST_TESTS)
     if(NOT sources)
       return()
     endif()
-    string(REPLACE "/" "_" name holdfast_${room}_test)
+    cmake_path(GET room FILENAME leaf)
+    set(name holdfast_${leaf}_test)
     add_executable(${name} ${sources})
     target_link_libraries(${name} PRIVATE holdfast_warnings holdfast_test_headers GTest::gtest_main ${ARGN})
     target_include_directories(${name} PRIVATE ${PROJECT_SOURCE_DIR})
@@ -52,32 +53,32 @@ if(HOLDFAST_TESTS)
       ${PROJECT_SOURCE_DIR}/lockcore/README.md)
   set_tests_properties("lockcore: the SQL of its README refuses who comes late"
     PROPERTIES TIMEOUT 60 LABELS lockcore)
-  holdfast_tests(hiredis holdfast_hiredis)
+  holdfast_tests(lockcore/io holdfast_hiredis)
   get_target_property(has_tls holdfast_hiredis HOLDFAST_TLS)
   if(has_tls)
     find_package(OpenSSL REQUIRED)
-    holdfast_tests(hiredis/tls holdfast_hiredis OpenSSL::Crypto)
+    holdfast_tests(lockcore/io/tls holdfast_hiredis OpenSSL::Crypto)
   endif()
   if(TARGET holdfast_prometheus)
-    holdfast_tests(prometheus holdfast_prometheus holdfast_hiredis prometheus-cpp::pull)
+    holdfast_tests(lockcore/prometheus holdfast_prometheus holdfast_hiredis prometheus-cpp::pull)
   endif()
   holdfast_tests(sim holdfast_sim)
   holdfast_tests(reports holdfast_reports)
-  holdfast_tests(format holdfast_format)
+  holdfast_tests(scenarios/format holdfast_format)
   # What the sanitizer builds build and run: no program, no live lab.
-  add_custom_target(holdfast_unit_tests DEPENDS holdfast_lockcore_test holdfast_hiredis_test
+  add_custom_target(holdfast_unit_tests DEPENDS holdfast_lockcore_test holdfast_io_test
     holdfast_sim_test holdfast_reports_test holdfast_format_test)
-  if(TARGET holdfast_hiredis_tls_test)
-    add_dependencies(holdfast_unit_tests holdfast_hiredis_tls_test)
+  if(TARGET holdfast_tls_test)
+    add_dependencies(holdfast_unit_tests holdfast_tls_test)
   endif()
   holdfast_tests(reports/browser holdfast_reports)
-  holdfast_tests(scenarios holdfast_runner)
-  foreach(room main live)
-    holdfast_tests(${room} holdfast_live holdfast_runner)
+  holdfast_tests(scenarios/runner holdfast_runner)
+  foreach(room cli live)
+    holdfast_tests(scenarios/${room} holdfast_live holdfast_runner)
     add_dependencies(holdfast_${room}_test holdfast)
   endforeach()
   find_package(Hiredis REQUIRED)
-  holdfast_tests(serve holdfast_serve holdfast_live Hiredis::Hiredis)
+  holdfast_tests(scenarios/serve holdfast_serve holdfast_live Hiredis::Hiredis)
   add_dependencies(holdfast_serve_test holdfast)
   # The catalogue's live forms on real servers, three at a time, as a user runs them.
   add_test(NAME "live: the catalogue meets its expectations on real servers"
@@ -86,38 +87,38 @@ if(HOLDFAST_TESTS)
   set_tests_properties("live: the catalogue meets its expectations on real servers"
     PROPERTIES TIMEOUT 400 LABELS live PROCESSORS 2 COST 1000)  # the longest: it begins first
   add_subdirectory(conformance)
-  add_subdirectory(soak)
-  holdfast_tests(soak holdfast_live fmt::fmt)
-  target_sources(holdfast_soak_test PRIVATE soak/verdict.cc soak/grant_record.cc soak/spread.cc)
+  add_subdirectory(system/soak)
+  holdfast_tests(system/soak holdfast_live fmt::fmt)
+  target_sources(holdfast_soak_test PRIVATE system/soak/verdict.cc system/soak/grant_record.cc system/soak/spread.cc)
   add_dependencies(holdfast_soak_test holdfast_soak)
-  add_executable(holdfast_fingerprints scenarios/fingerprints.cc)
+  add_executable(holdfast_fingerprints scenarios/runner/fingerprints.cc)
   target_link_libraries(holdfast_fingerprints PRIVATE holdfast_warnings holdfast_runner)
   target_compile_definitions(holdfast_fingerprints PRIVATE
     HOLDFAST_SOURCE_DIR="${PROJECT_SOURCE_DIR}")
   # The lock core under random faults: 1,000 scenarios as a test, more by the program.
-  holdfast_tests(random holdfast_runner)
-  set(random random/random_runs.cc random/random_scenario.cc random/random_faults.cc
-    random/fault_list.cc random/replication_faults.cc random/clock_faults.cc)
+  holdfast_tests(system/random holdfast_runner)
+  set(random system/random/random_runs.cc system/random/random_scenario.cc system/random/random_faults.cc
+    system/random/fault_list.cc system/random/replication_faults.cc system/random/clock_faults.cc)
   target_sources(holdfast_random_test PRIVATE ${random})
-  add_executable(holdfast_random random/random_main.cc ${random})
+  add_executable(holdfast_random system/random/random_main.cc ${random})
   target_link_libraries(holdfast_random PRIVATE holdfast_warnings holdfast_runner)
   target_compile_definitions(holdfast_random PRIVATE HOLDFAST_SOURCE_DIR="${PROJECT_SOURCE_DIR}")
-  holdfast_tests(tidy)
-  target_sources(holdfast_tidy_test PRIVATE tidy/rules.cc tidy/source_tree.cc)
+  holdfast_tests(lint)
+  target_sources(holdfast_lint_test PRIVATE lint/rules.cc lint/source_tree.cc)
   add_test(NAME "findings: what was seen once is not tried away"
-    COMMAND bash ${CMAKE_CURRENT_SOURCE_DIR}/findings_test.sh)
+    COMMAND bash ${CMAKE_CURRENT_SOURCE_DIR}/support/findings_test.sh)
   set_tests_properties("findings: what was seen once is not tried away"
     PROPERTIES TIMEOUT 120 LABELS findings)
   # Sanitized libraries are nobody's package.
   if(NOT HOLDFAST_SANITIZE)
     add_test(NAME "package: others can install, find and link the library"
-      COMMAND bash ${CMAKE_CURRENT_SOURCE_DIR}/package/package_test.sh ${PROJECT_BINARY_DIR}
+      COMMAND bash ${CMAKE_CURRENT_SOURCE_DIR}/system/package/package_test.sh ${PROJECT_BINARY_DIR}
         ${PROJECT_SOURCE_DIR} ${CMAKE_CURRENT_BINARY_DIR}/package ${CMAKE_CXX_COMPILER})
     set_tests_properties("package: others can install, find and link the library"
       PROPERTIES TIMEOUT 600 LABELS package)
   endif()
-  add_subdirectory(mutants)
-  add_subdirectory(suites)
+  add_subdirectory(system/mutants)
+  add_subdirectory(system/suites)
 endif()
 if(HOLDFAST_BENCH)
   add_subdirectory(bench)

@@ -18,7 +18,7 @@ done
 test_packages="git libgtest-dev libgmock-dev libbenchmark-dev clang-format-19 clang-tidy-19 chromium"
 # For holdfast::prometheus, which is built where this is.
 test_packages="$test_packages prometheus-cpp-dev"
-# Clients of others (tests/suites). Some builds of Node.js bring npm with them.
+# Clients of others (tests/system/suites). Some builds of Node.js bring npm with them.
 test_packages="$test_packages python3-redis iproute2"
 command -v node >/dev/null || test_packages="$test_packages nodejs"
 command -v npm >/dev/null || test_packages="$test_packages npm"
@@ -39,7 +39,7 @@ build_and_test() {  # preset, target, further ctest arguments
   quietly cmake --build --preset "$preset" --target "$target"
   ctest --preset "$preset" -j "$jobs" --label-exclude "$real" "$@"
   # These wait for most of their time.
-  bash tests/findings.sh \
+  bash tests/support/findings.sh \
     ctest --preset "$preset" -j $((jobs + 1)) --label-regex "$real" --repeat until-pass:3 "$@"
 }
 
@@ -59,16 +59,16 @@ echo "== scenarios/run.sh"
 bash scenarios/run.sh scenarios/catalogue/gc-pause.json --world both --out build/release/gc-pause
 
 echo "== clang-tidy"
-bash tests/tidy/clang_tidy.sh "$([ "$all" = 1 ] && echo everything || echo changed)"
+bash tests/lint/clang_tidy.sh "$([ "$all" = 1 ] && echo everything || echo changed)"
 
 if [ "$all" = 1 ]; then
   build_and_test dev holdfast_unit_tests --label-regex "$unit"
   build_and_test clang-asan all --label-regex "$unit"
   build_and_test tsan holdfast_unit_tests --label-regex "$unit"
   echo "== TLS"
-  bash tests/hiredis/tls/run.sh
-  bash tests/scenarios/fingerprint_matrix.sh
-  bash tests/fuzz/run.sh 10
+  bash tests/lockcore/io/tls/run.sh
+  bash tests/scenarios/runner/fingerprint_matrix.sh
+  bash tests/system/fuzz/run.sh 10
   echo "== benchmarks"
   quietly cmake -S . -B build/bench -G Ninja -DCMAKE_BUILD_TYPE=Release -DCMAKE_UNITY_BUILD=ON -DHOLDFAST_BENCH=ON
   quietly cmake --build build/bench

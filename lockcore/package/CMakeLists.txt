@@ -12,7 +12,7 @@ foreach(component lockcore hiredis prometheus)
   set_target_properties(holdfast_${component} PROPERTIES EXPORT_NAME ${component})
   install(TARGETS holdfast_${component} EXPORT holdfast-${component}
     ARCHIVE DESTINATION ${CMAKE_INSTALL_LIBDIR}
-    FILE_SET HEADERS DESTINATION ${CMAKE_INSTALL_INCLUDEDIR}/holdfast)
+    FILE_SET HEADERS DESTINATION ${CMAKE_INSTALL_INCLUDEDIR})
   install(EXPORT holdfast-${component} NAMESPACE holdfast:: DESTINATION ${package_dir})
 endforeach()
 
@@ -34,7 +34,7 @@ configure_file(holdfast.pc.in holdfast.pc @ONLY)
 configure_file(holdfast-prometheus.pc.in holdfast-prometheus.pc @ONLY)
 install(FILES ${CMAKE_CURRENT_BINARY_DIR}/holdfast-config.cmake
   ${CMAKE_CURRENT_BINARY_DIR}/holdfast-config-version.cmake
-  ${PROJECT_SOURCE_DIR}/lockcore/hiredis/FindHiredis.cmake DESTINATION ${package_dir})
+  ${PROJECT_SOURCE_DIR}/lockcore/package/FindHiredis.cmake DESTINATION ${package_dir})
 if(TARGET holdfast_hiredis)
   install(FILES ${CMAKE_CURRENT_BINARY_DIR}/holdfast.pc
     DESTINATION ${CMAKE_INSTALL_LIBDIR}/pkgconfig)

@@ -105,8 +105,8 @@ bool runs_again(const Record& record, EventIndex pause, EventIndex end) {
 }
 
 bool gave_up(const Record& record, const Grant& grant, EventIndex before) {
-  return grant.lost_told < before &&
-         loss_reason_name(record.event(grant.lost_told).a) == "max_hold";
+  return grant.loss_notified < before &&
+         loss_reason_name(record.event(grant.loss_notified).a) == "max_hold";
 }
 
 // What made the servers' clocks run ahead of the one by which the key was given its time. A step is

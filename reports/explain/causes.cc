@@ -16,11 +16,11 @@
 namespace holdfast::report {
 namespace {
 
+using check::Invariant;
+using check::Witness;
 using history::Event;
 using history::Kind;
 using history::NodeId;
-using judge::Invariant;
-using judge::Witness;
 
 // The first event after the instant: everything of the instant itself is before it.
 EventIndex index_after(const Record& record, history::Nanos at) {
@@ -65,7 +65,7 @@ bool ended_otherwise(const Record& record, const Grant& grant, history::Nanos un
     const Event& e = record.event(i);
     if (e.at >= until) break;
     if (e.kind == Kind::clock_rate && e.actor == grant.actor) return true;
-    if (e.kind == Kind::lost_told && e.grant == grant.id) return true;
+    if (e.kind == Kind::loss_notified && e.grant == grant.id) return true;
   }
   return false;
 }
@@ -190,7 +190,7 @@ void of_pair(Chain& chain, const Record& record, const Witness& witness, int dam
   if (first == nullptr || second == nullptr || !second->acquired) return;
   add_acquired(chain, record, *first, weight::kAcquire);
   const std::string other = actor_name(record.history, first->actor);
-  const judge::Interval section = first->section;
+  const check::Interval section = first->section;
   const history::Nanos came = record.event(second->returned).at;
   std::string tail;
   if (section.begin <= came && came < section.end) {
@@ -205,7 +205,7 @@ void of_pair(Chain& chain, const Record& record, const Witness& witness, int dam
               weight::kOrigin);
   if (first->promise_end != kNoEvent && first->promise_end < second->returned) {
     const Kind ended = record.event(first->promise_end).kind;
-    if (ended == Kind::valid_until_reached || ended == Kind::lost_told) {
+    if (ended == Kind::valid_until_reached || ended == Kind::loss_notified) {
       chain.add(first->promise_end, weight::kContext);
     }
   }
@@ -282,8 +282,8 @@ void of_one(Chain& chain, const Record& record, const Witness& witness, EventInd
   if (grant != nullptr) {
     add_acquired(chain, record, *grant, weight::kAcquire);
     chain.add(grant->called, weight::kFiller);
-    for (const EventIndex index :
-         {grant->release_called, grant->lost_told, grant->promise_end, grant->release_returned}) {
+    for (const EventIndex index : {grant->release_called, grant->loss_notified, grant->promise_end,
+                                   grant->release_returned}) {
       if (index != kNoEvent && index <= violation) chain.add(index, weight::kContext);
     }
     const history::LockSetup* lock = record.lock(grant->resource);

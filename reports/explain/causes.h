@@ -2,13 +2,13 @@
 // told forwards.
 #pragma once
 
+#include "reports/check/verdict.h"
 #include "reports/explain/chain.h"
 #include "reports/explain/record.h"
-#include "reports/judge/verdict.h"
 
 namespace holdfast::report {
 
-Chain::Told causes(const Record& record, judge::Invariant invariant, const judge::Witness& witness,
+Chain::Told causes(const Record& record, check::Invariant invariant, const check::Witness& witness,
                    const Needless& needless);
 
 }  // namespace holdfast::report

@@ -77,7 +77,7 @@ std::string of_acquire(const History& h, const Event& e) {
       return fmt::format("{}'s handle of {} says: valid until {}", who, lock, seconds(e.a));
     case Kind::valid_until_reached:
       return fmt::format("{}'s clock passed the end of its lease of {}", who, lock);
-    case Kind::lost_told:
+    case Kind::loss_notified:
       return fmt::format("{} was told that {} is lost: {}", who, lock, loss_reason_name(e.a));
     case Kind::held_called:
       return fmt::format("{} asked whether it still holds {}", who, lock);

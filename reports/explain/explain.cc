@@ -14,9 +14,9 @@
 namespace holdfast::report {
 namespace {
 
-using judge::Blame;
-using judge::Invariant;
-using judge::Witness;
+using check::Blame;
+using check::Invariant;
+using check::Witness;
 
 // Whether the invariant is about holders that meet, and so about whose fault that was.
 bool has_blame(Invariant invariant) {
@@ -24,7 +24,7 @@ bool has_blame(Invariant invariant) {
          invariant == Invariant::stale_write || invariant == Invariant::backed;
 }
 
-const Witness* lost_backing(const judge::Judgement& judgement, history::GrantId grant) {
+const Witness* lost_backing(const check::Judgement& judgement, history::GrantId grant) {
   for (const Witness& witness : judgement[Invariant::backed].witnesses) {
     if (witness.first_grant == grant) return &witness;
   }
@@ -33,7 +33,7 @@ const Witness* lost_backing(const judge::Judgement& judgement, history::GrantId 
 
 // What the blame leaves out: that servers had lost the key before the application outlived its
 // lease, and that the application had been told.
-std::string whole_blame(const Record& record, const judge::Judgement& judgement,
+std::string whole_blame(const Record& record, const check::Judgement& judgement,
                         const Witness& pair) {
   std::string text(blame_text(judgement.blame));
   const Grant* holder = record.grant(pair.first_grant);
@@ -53,7 +53,7 @@ std::string whole_blame(const Record& record, const judge::Judgement& judgement,
   if (ignored.written != kNoEvent) {
     text = fmt::format("{}; it ignored the loss that it was told of at {}{}", text,
                        seconds(record.event(ignored.told).at),
-                       record.history.setup.world.empty() ? "" : " (obey_loss is off)");
+                       record.history.setup.world.empty() ? "" : " (abort_on_loss is off)");
     if (ignored.refused) text += "; its write was refused by its fencing token";
   }
   if (const Witness* lost = lost_backing(judgement, holder->id)) {
@@ -63,9 +63,9 @@ std::string whole_blame(const Record& record, const judge::Judgement& judgement,
   return text;
 }
 
-void add_also(const Record& record, const judge::Judgement& judgement, Explanation& explanation) {
+void add_also(const Record& record, const check::Judgement& judgement, Explanation& explanation) {
   for (const Invariant invariant : kByStrength) {
-    const judge::Finding& finding = judgement[invariant];
+    const check::Finding& finding = judgement[invariant];
     if (invariant == explanation.invariant || finding.witnesses.empty()) continue;
     explanation.also.push_back(
         {invariant, sentence(record, invariant, telling(judgement, invariant))});
@@ -75,7 +75,7 @@ void add_also(const Record& record, const judge::Judgement& judgement, Explanati
 }  // namespace
 
 // The blame is the run's worst: so must be the pair that is told of.
-const Witness& telling(const judge::Judgement& judgement, Invariant invariant) {
+const Witness& telling(const check::Judgement& judgement, Invariant invariant) {
   const auto& witnesses = judgement[invariant].witnesses;
   for (const Witness& witness : witnesses) {
     if (witness.blame == judgement.blame) return witness;
@@ -83,24 +83,24 @@ const Witness& telling(const judge::Judgement& judgement, Invariant invariant) {
   return witnesses.front();
 }
 
-std::size_t strongest(const judge::Judgement& judgement) {
+std::size_t strongest(const check::Judgement& judgement) {
   for (const Invariant invariant : kByStrength) {
-    if (judgement[invariant].state == judge::State::violated) {
+    if (judgement[invariant].state == check::State::violated) {
       return static_cast<std::size_t>(invariant);
     }
   }
-  return judge::kInvariants;
+  return check::kInvariants;
 }
 
-std::string_view blame_text(judge::Blame blame) {
+std::string_view blame_text(check::Blame blame) {
   switch (blame) {
-    case judge::Blame::none:
+    case check::Blame::none:
       return "";
-    case judge::Blame::application_outlived_lease:
+    case check::Blame::application_outlived_lease:
       return "the application outlived its lease: its promise had ended, its code went on";
-    case judge::Blame::lock_lied:
+    case check::Blame::lock_lied:
       return "the lock lied: both clients had its promise at the same time";
-    case judge::Blame::lied_nobody_hurt:
+    case check::Blame::lied_nobody_hurt:
       return "the lock lied, nobody was hurt: both had its promise, their sections did not meet";
   }
   return "";
@@ -120,23 +120,23 @@ std::string_view blame_word(Blame blame) {
   return "";
 }
 
-Explanation explain(const history::History& history, const judge::Judgement& judgement,
+Explanation explain(const history::History& history, const check::Judgement& judgement,
                     std::optional<Invariant> focus, const Needless& needless) {
   Explanation explanation;
   std::size_t found = strongest(judgement);
-  if (focus && judgement[*focus].state == judge::State::violated) {
+  if (focus && judgement[*focus].state == check::State::violated) {
     found = static_cast<std::size_t>(*focus);
   }
-  if (found == judge::kInvariants) {
+  if (found == check::kInvariants) {
     explanation.sentence = "No invariant was violated.";
     return explanation;
   }
   explanation.invariant = static_cast<Invariant>(found);
   if (has_blame(explanation.invariant)) explanation.blame = judgement.blame;
   explanation.blame_text = std::string(blame_text(explanation.blame));
-  const judge::Finding& finding = judgement.findings[found];
+  const check::Finding& finding = judgement.findings[found];
   if (finding.witnesses.empty()) {
-    explanation.sentence = std::string(judge::one_line(explanation.invariant)) + ": not so here";
+    explanation.sentence = std::string(check::one_line(explanation.invariant)) + ": not so here";
     return explanation;
   }
   const Record record(history);

@@ -14,7 +14,7 @@ constexpr std::int64_t kReleased = 4;  // a LossReason that is none
 
 bool tells(const Event& e) {
   if (e.kind == Kind::held_returned) return e.a == 0;
-  return e.kind == Kind::lost_told && e.a != kReleased;
+  return e.kind == Kind::loss_notified && e.a != kReleased;
 }
 
 bool was_refused(const Record& record, EventIndex written) {
@@ -68,7 +68,7 @@ bool left_at_once(const Record& record, const Grant& grant, EventIndex resumed) 
     if (e.grant != grant.id) continue;
     if (e.kind == Kind::write_sent || e.kind == Kind::read_sent) return false;
     const bool no = e.kind == Kind::held_returned && e.a == 0;
-    learned = learned || no || e.kind == Kind::lost_told;
+    learned = learned || no || e.kind == Kind::loss_notified;
   }
   return learned;
 }

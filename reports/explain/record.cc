@@ -8,7 +8,7 @@ namespace {
 using history::Event;
 using history::Kind;
 
-Grant grant_of(const judge::Grant& judged, history::ResourceId lock, bool nested) {
+Grant grant_of(const check::Grant& judged, history::ResourceId lock, bool nested) {
   Grant grant{.id = judged.id, .actor = judged.actor, .resource = lock};
   grant.acquired = judged.acquired;
   grant.nested = nested;
@@ -21,7 +21,7 @@ Grant grant_of(const judge::Grant& judged, history::ResourceId lock, bool nested
   grant.promise_end = judged.promise_end;
   grant.release_called = judged.release_called.event;
   grant.release_returned = judged.release_returned.event;
-  grant.lost_told = judged.lost.event;
+  grant.loss_notified = judged.lost.event;
   return grant;
 }
 
@@ -33,17 +33,17 @@ void read_lease(const Event& e, EventIndex index, Grant& grant) {
   if (e.b == 1 && e.a > e.at) grant.renewed_until = e.a;
 }
 
-std::vector<Grant> read_grants(const history::History& history, const judge::Timeline& timeline) {
+std::vector<Grant> read_grants(const history::History& history, const check::Timeline& timeline) {
   std::vector<Grant> grants;
-  for (judge::GrantIndex i = 1; i < timeline.grants.size(); ++i) {
-    const judge::Grant& judged = timeline.grants[i];
+  for (check::GrantIndex i = 1; i < timeline.grants.size(); ++i) {
+    const check::Grant& judged = timeline.grants[i];
     grants.push_back(
         grant_of(judged, history.setup.locks[judged.lock].resource, judged.outer != i));
   }
   for (EventIndex i = 0; i < history.events.size(); ++i) {
     const Event& e = history.events[i];
     if (e.kind != Kind::renewed && e.kind != Kind::validity_checked) continue;
-    const judge::GrantIndex grant = timeline.find(e.actor, e.grant);
+    const check::GrantIndex grant = timeline.find(e.actor, e.grant);
     if (grant != 0) read_lease(e, i, grants[grant - 1]);
   }
   return grants;
@@ -100,7 +100,7 @@ class HoldingReader {
     const auto& judged = record_.timeline.holdings;
     const auto found =
         std::lower_bound(judged.begin() + 1, judged.end(), index,
-                         [](const judge::Holding& one, EventIndex at) { return one.opened < at; });
+                         [](const check::Holding& one, EventIndex at) { return one.opened < at; });
     if (found == judged.end() || found->opened != index) return;
     holding.actor = found->setter;
     if (found->grant != 0) holding.grant = record_.timeline.grants[found->grant].id;

@@ -6,13 +6,13 @@
 #include <cstdint>
 #include <vector>
 
+#include "reports/check/timeline.h"
 #include "reports/history/history.h"
-#include "reports/judge/timeline.h"
 
 namespace holdfast::report {
 
-using judge::EventIndex;
-using judge::kNoEvent;
+using check::EventIndex;
+using check::kNoEvent;
 
 // One acquire call and what became of it, as the judge derives it.
 struct Grant {
@@ -24,14 +24,14 @@ struct Grant {
   std::int64_t fencing = 0;
   history::Nanos valid_until = -1;    // as found at t2 of the acquire; -1 unknown
   history::Nanos renewed_until = -1;  // as found at the last renewal; -1: none
-  judge::Interval section = {}, promise = {};
+  check::Interval section = {}, promise = {};
   EventIndex called = kNoEvent;
   EventIndex returned = kNoEvent;  // acquire_returned
   EventIndex section_end = kNoEvent;
   EventIndex promise_end = kNoEvent;
   EventIndex release_called = kNoEvent;
   EventIndex release_returned = kNoEvent;
-  EventIndex lost_told = kNoEvent;
+  EventIndex loss_notified = kNoEvent;
   EventIndex last_renewed = kNoEvent;
 };
 
@@ -59,7 +59,7 @@ struct Record {
   explicit Record(const history::History& history);
 
   const history::History& history;
-  judge::Timeline timeline;
+  check::Timeline timeline;
   std::vector<Grant> grants;      // in order of their first event
   std::vector<Holding> holdings;  // by their SET
   history::Nanos end = 0;         // of the last event

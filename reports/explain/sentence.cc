@@ -9,10 +9,10 @@
 namespace holdfast::report {
 namespace {
 
+using check::Invariant;
+using check::Witness;
 using history::Event;
 using history::Kind;
-using judge::Invariant;
-using judge::Witness;
 
 // The last event of the witness that is of one of these kinds; kNoEvent when there is none.
 template <typename... Kinds>
@@ -160,9 +160,9 @@ std::string zombie(const Record& record, const Witness& witness) {
   if (grant != nullptr && grant->release_called != kNoEvent) {
     after = fmt::format("it had begun to release it at {}",
                         seconds(record.event(grant->release_called).at));
-  } else if (grant != nullptr && grant->lost_told != kNoEvent) {
+  } else if (grant != nullptr && grant->loss_notified != kNoEvent) {
     after = fmt::format("it had been told of its loss at {}",
-                        seconds(record.event(grant->lost_told).at));
+                        seconds(record.event(grant->loss_notified).at));
   } else {
     after = fmt::format("its hold had ended at {}", seconds(witness.first.end));
   }

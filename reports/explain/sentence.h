@@ -5,8 +5,8 @@
 
 #include <string>
 
+#include "reports/check/verdict.h"
 #include "reports/explain/record.h"
-#include "reports/judge/verdict.h"
 
 namespace holdfast::report {
 
@@ -20,15 +20,15 @@ struct LateWrite {
 // both kNoEvent.
 LateWrite late_write(const Record& record, history::GrantId first, history::GrantId second);
 
-std::string sentence(const Record& record, judge::Invariant invariant,
-                     const judge::Witness& witness);
+std::string sentence(const Record& record, check::Invariant invariant,
+                     const check::Witness& witness);
 
 // For sentence(): two clients in one lock at once, or one writing over the other.
-std::string sentence_of_pair(const Record& record, judge::Invariant invariant,
-                             const judge::Witness& witness);
+std::string sentence_of_pair(const Record& record, check::Invariant invariant,
+                             const check::Witness& witness);
 
 // For sentence(): what a workload declares (lost-update, oversold, sum, runs-once).
-std::string sentence_of_workload(const Record& record, judge::Invariant invariant,
-                                 const judge::Witness& witness);
+std::string sentence_of_workload(const Record& record, check::Invariant invariant,
+                                 const check::Witness& witness);
 
 }  // namespace holdfast::report

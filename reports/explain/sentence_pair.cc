@@ -8,10 +8,10 @@
 namespace holdfast::report {
 namespace {
 
+using check::Invariant;
+using check::Witness;
 using history::Event;
 using history::Kind;
-using judge::Invariant;
-using judge::Witness;
 
 bool accepted_write(const Event& e) {
   return e.kind == Kind::access_executed && (e.flag & 3U) == 3U;

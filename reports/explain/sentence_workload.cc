@@ -10,9 +10,9 @@
 namespace holdfast::report {
 namespace {
 
+using check::Invariant;
+using check::Witness;
 using history::Kind;
-using judge::Invariant;
-using judge::Witness;
 
 std::string lost_update(const Record& record, const Witness& witness) {
   const std::string who = actor_name(record.history, witness.first_actor);

@@ -44,7 +44,7 @@ enum class Kind : std::uint8_t {
   valid_until,       // as sampled from the handle; a: true ns of the instant at the process's
                      // present clock rate (for people; the judge uses valid_until_reached)
   valid_until_reached,  // the process's clock passed valid_until (written at the true instant)
-  lost_told,            // a: LossReason
+  loss_notified,        // a: LossReason
   held_called,
   held_returned,  // a: 0 or 1; b: true ns at which the call began
   renewal_sent,   // token

@@ -30,7 +30,7 @@ class Names {
 // Whether a world has the evidence that an invariant needs.
 struct Evidence {
   bool server_keys = true;  // key_* events tell every change of every lock key at its true time
-  bool handle = true;       // valid_until_reached, lost_told: the client has a public handle
+  bool handle = true;       // valid_until_reached, loss_notified: the client has a public handle
   bool resource = true;     // access_executed tells what the guarded resource accepted, in order
   friend bool operator==(const Evidence&, const Evidence&) = default;
 };
@@ -49,7 +49,7 @@ struct LockSetup {
   std::vector<NodeId> nodes;  // as addressed by clients; master + replicas: the one address
   std::uint32_t quorum = 1;
   Nanos ttl = 0;
-  Nanos node_deadline = 0;
+  Nanos request_timeout = 0;
   Nanos poll = 0;           // longest pause between two tries of a waiter
   int replicas = 0;         // acknowledgements that an acquire waits for
   Nanos restart_delay = 0;  // a node has no vote until so long after a restart; 0: it has at once

@@ -22,7 +22,7 @@ constexpr std::array<std::string_view, static_cast<std::size_t>(kLastKind) + 1> 
     "acquire_returned",
     "valid_until",
     "valid_until_reached",
-    "lost_told",
+    "loss_notified",
     "held_called",
     "held_returned",
     "renewal_sent",

@@ -45,7 +45,7 @@ void read_duration(const Json& json, const char* key, history::Nanos& to) {
 }
 
 LockSetup read_lock(const Json& json, const History& history) {
-  expect_only(json, {"lock", "nodes", "quorum", "ttl", "node_deadline", "poll", "replicas",
+  expect_only(json, {"lock", "nodes", "quorum", "ttl", "request_timeout", "poll", "replicas",
                      "restart_delay", "watchdog", "belief", "guards", "together"});
   LockSetup lock;
   read_name(json, "lock", history.resources, lock.resource);
@@ -53,7 +53,7 @@ LockSetup read_lock(const Json& json, const History& history) {
   lock.quorum = static_cast<std::uint32_t>(lock.nodes.size() / 2 + 1);
   read_field(json, "quorum", lock.quorum);
   read_duration(json, "ttl", lock.ttl);
-  read_duration(json, "node_deadline", lock.node_deadline);
+  read_duration(json, "request_timeout", lock.request_timeout);
   read_duration(json, "poll", lock.poll);
   read_field(json, "replicas", lock.replicas);
   read_duration(json, "restart_delay", lock.restart_delay);

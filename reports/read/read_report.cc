@@ -62,9 +62,9 @@ InvariantCount read_count(const Json& json) {
   InvariantCount count;
   std::string name;
   take(json, "invariant", name);
-  const std::size_t invariant = judge::find_invariant(name);
-  if (invariant == judge::kInvariants) throw BadLine("unknown invariant \"" + name + "\"");
-  count.invariant = static_cast<judge::Invariant>(invariant);
+  const std::size_t invariant = check::find_invariant(name);
+  if (invariant == check::kInvariants) throw BadLine("unknown invariant \"" + name + "\"");
+  count.invariant = static_cast<check::Invariant>(invariant);
   take(json, "expected", count.expected);
   take(json, "met", count.met);
   take(json, "held", count.held);
@@ -82,7 +82,7 @@ KindCount read_kind(const Json& json) {
   std::string word;
   take(json, "kind", word);
   const auto blame = std::find_if(kBlamesByBadness.begin(), kBlamesByBadness.end(),
-                                  [&](judge::Blame one) { return blame_word(one) == word; });
+                                  [&](check::Blame one) { return blame_word(one) == word; });
   if (blame == kBlamesByBadness.end()) throw BadLine("unknown kind \"" + word + "\"");
   count.blame = *blame;
   take(json, "runs", count.runs);
@@ -112,7 +112,7 @@ ViolationRun read_violation(const Json& json, const fs::path& dir) {
     throw BadLine("\"history\" is not the name of a file in this folder");
   }
   run.history = read_history_file(dir / history);
-  judge::Judge judge;
+  check::Judge judge;
   run.judgement = judge.judge(run.history, {});
   // About the same invariant as before: a report says why its expectation was not met.
   std::string focus;
@@ -127,9 +127,9 @@ ViolationRun read_violation(const Json& json, const fs::path& dir) {
       run.needless->push_back(fault.get<std::uint32_t>());
     }
   }
-  const std::size_t invariant = judge::find_invariant(focus);
-  std::optional<judge::Invariant> about;
-  if (invariant != judge::kInvariants) about = static_cast<judge::Invariant>(invariant);
+  const std::size_t invariant = check::find_invariant(focus);
+  std::optional<check::Invariant> about;
+  if (invariant != check::kInvariants) about = static_cast<check::Invariant>(invariant);
   run.explanation = explain(run.history, run.judgement, about, run.needless);
   return run;
 }
@@ -138,7 +138,7 @@ ScenarioResult read_scenario(const Json& json, const fs::path& dir) {
   ScenarioResult result;
   take(json, "name", result.name);
   take(json, "world", result.world);
-  take(json, "shows", result.shows);
+  take(json, "description", result.shows);
   take(json, "file", result.file);
   for (const Json& source : array_field(json, "source")) {
     if (!source.is_string()) throw BadLine("\"source\" is not an array of texts");

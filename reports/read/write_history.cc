@@ -46,7 +46,7 @@ OrderedJson lock_json(const LockSetup& lock, const History& history) {
   json["nodes"] = named(lock.nodes, history.nodes);
   json["quorum"] = lock.quorum;
   json["ttl"] = lock.ttl;
-  json["node_deadline"] = lock.node_deadline;
+  json["request_timeout"] = lock.request_timeout;
   json["poll"] = lock.poll;
   json["replicas"] = lock.replicas;
   if (lock.restart_delay != 0) json["restart_delay"] = lock.restart_delay;

@@ -5,8 +5,8 @@
 namespace holdfast::report {
 namespace {
 
+using check::Interval;
 using history::Nanos;
-using judge::Interval;
 
 // The longest stretches without an event, longest first.
 std::vector<Interval> quiet(Interval shown, const std::vector<Nanos>& interest) {

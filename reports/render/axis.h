@@ -5,7 +5,7 @@
 #include <cstdint>
 #include <vector>
 
-#include "reports/judge/verdict.h"
+#include "reports/check/verdict.h"
 
 namespace holdfast::report {
 
@@ -27,8 +27,8 @@ class Axis {
 
   // `interest`: sorted instants that must be visible. `important` (may be empty) is what the
   // picture is about: it gets a fair width if cutting can give it one.
-  Axis(judge::Interval shown, const std::vector<history::Nanos>& interest,
-       judge::Interval important, Tenths left, Tenths right);
+  Axis(check::Interval shown, const std::vector<history::Nanos>& interest,
+       check::Interval important, Tenths left, Tenths right);
 
   // Clamped to the shown part.
   Tenths x(history::Nanos at) const;

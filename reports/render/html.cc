@@ -44,15 +44,15 @@ std::string facts(const ScenarioResult& scenario, const ViolationRun& run) {
   const Explanation& why = run.explanation;
   std::string out = "<dl class=\"facts\">\n";
   out += fmt::format("<dt>Violated</dt><dd><b>{}</b>: {}</dd>\n",
-                     escape_markup(judge::name(why.invariant)),
-                     escape_markup(judge::one_line(why.invariant)));
+                     escape_markup(check::name(why.invariant)),
+                     escape_markup(check::one_line(why.invariant)));
   if (!why.blame_text.empty()) {
     out += fmt::format("<dt>In short</dt><dd class=\"blame\">{}</dd>\n",
                        escape_markup(why.blame_text));
   }
   for (const Explanation::Also& also : why.also) {
     out += fmt::format("<dt>Also</dt><dd><b>{}</b>: {}</dd>\n",
-                       escape_markup(judge::name(also.invariant)), escape_markup(also.sentence));
+                       escape_markup(check::name(also.invariant)), escape_markup(also.sentence));
   }
   if (!run.reproduce.empty()) {
     const auto [label, note] = again(scenario, run);
@@ -141,7 +141,7 @@ std::string render_html(const ScenarioResult& scenario, const ViolationRun& run,
                         escape_markup(scenario_text));
   }
   body += "</main>\n";
-  return html_page(fmt::format("{}: {}", scenario.name, judge::name(run.explanation.invariant)),
+  return html_page(fmt::format("{}: {}", scenario.name, check::name(run.explanation.invariant)),
                    body, true);
 }
 

@@ -45,7 +45,7 @@ std::string invariants(const ScenarioResult& scenario) {
                             escape_markup(count.why_not_judged));
     }
     out += fmt::format("<div{}>{}: {}</div>", count.met ? "" : " class=\"bad\"",
-                       judge::name(count.invariant), states);
+                       check::name(count.invariant), states);
   }
   return out + "</details>";
 }

@@ -20,7 +20,7 @@ std::string html_lock_history(const Record& record);
 // has the violation.
 std::string html_watch(const Record& record, history::Nanos violation);
 // Every invariant of the run: held, violated, not judged and why.
-std::string html_findings(const judge::Judgement& judgement);
+std::string html_findings(const check::Judgement& judgement);
 // Locks, servers with their clocks at the violation, clients, faults.
 std::string html_setup(const Record& record, const ViolationRun& run);
 // When what the page is about was first violated.

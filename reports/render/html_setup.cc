@@ -74,7 +74,7 @@ std::string lock_row(const Record& record, const history::LockSetup& lock) {
       "<tr><td>{}</td><td>{}</td><td>{}</td><td>{}</td><td>{}</td><td>{}</td><td>{}</td><td>{}</td>"
       "</tr>\n",
       escape_markup(resource_name(record.history, lock.resource)), escape_markup(listed(nodes)),
-      lock.quorum, span(lock.ttl), lock.watchdog ? "on" : "off", span(lock.node_deadline),
+      lock.quorum, span(lock.ttl), lock.watchdog ? "on" : "off", span(lock.request_timeout),
       lock.replicas, guards.empty() ? "its own name" : escape_markup(listed(guards)));
 }
 
@@ -98,32 +98,32 @@ std::string faults(const Record& record) {
 }  // namespace
 
 Nanos violation_at(const ViolationRun& run) {
-  const judge::Finding& finding = run.judgement[run.explanation.invariant];
+  const check::Finding& finding = run.judgement[run.explanation.invariant];
   if (!finding.witnesses.empty()) return finding.witnesses.front().overlap.begin;
   return run.history.events.empty() ? 0 : run.history.events.back().at;
 }
 
-std::string html_findings(const judge::Judgement& judgement) {
+std::string html_findings(const check::Judgement& judgement) {
   std::string out =
       "<details open><summary>Every invariant of this run</summary>\n<div class=\"table\"><table>\n"
       "<thead><tr><th>invariant</th><th>state</th><th>says</th></tr></thead><tbody>\n";
-  for (std::size_t i = 0; i < judge::kInvariants; ++i) {
-    const auto invariant = static_cast<judge::Invariant>(i);
-    const judge::Finding& finding = judgement.findings[i];
-    if (finding.why == judge::kNotDeclared) continue;
+  for (std::size_t i = 0; i < check::kInvariants; ++i) {
+    const auto invariant = static_cast<check::Invariant>(i);
+    const check::Finding& finding = judgement.findings[i];
+    if (finding.why == check::kNotDeclared) continue;
     std::string state = "held";
-    if (finding.state == judge::State::violated) {
+    if (finding.state == check::State::violated) {
       state = finding.witnesses.size() > 1
                   ? fmt::format("<span class=\"bad\">violated, {} times</span>",
                                 finding.witnesses.size())
                   : "<span class=\"bad\">violated</span>";
-    } else if (finding.state == judge::State::not_judged) {
+    } else if (finding.state == check::State::not_judged) {
       state = fmt::format("<span class=\"quiet\">not judged{}{}</span>",
                           finding.why.empty() ? "" : ": ", escape_markup(finding.why));
     }
     out += fmt::format("<tr><td>{}</td><td>{}</td><td>{}</td></tr>\n",
-                       escape_markup(judge::name(invariant)), state,
-                       escape_markup(judge::one_line(invariant)));
+                       escape_markup(check::name(invariant)), state,
+                       escape_markup(check::one_line(invariant)));
   }
   return out + "</tbody></table></div></details>\n";
 }

@@ -2,8 +2,8 @@
 #include <fmt/format.h>
 
 #include "reports/explain/words.h"
+#include "reports/metrics_timeline.h"
 #include "reports/render/html_parts.h"
-#include "reports/watch.h"
 
 namespace holdfast::report {
 namespace {
@@ -46,7 +46,8 @@ std::string html_watch(const Record& record, Nanos violation) {
     if (!slice.empty() || has(slice, violation)) out += slice_row(slice, violation);
   }
   return out +
-         "</tbody></table>\n<p class=\"quiet\">All clients together, as lockcore/metrics.h counts; "
+         "</tbody></table>\n<p class=\"quiet\">All clients together, as "
+         "lockcore/include/holdfast/metrics.h counts; "
          "a "
          "call when it returns, a hold when its release is called.</p></div></details>\n";
 }

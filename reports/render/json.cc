@@ -7,9 +7,9 @@
 #include "reports/explain/explain.h"
 #include "reports/explain/words.h"
 #include "reports/history/kind_names.h"
+#include "reports/metrics_timeline.h"
 #include "reports/render/escape.h"
 #include "reports/render/write.h"
-#include "reports/watch.h"
 
 namespace holdfast::report {
 namespace {
@@ -17,7 +17,7 @@ namespace {
 using OrderedJson = nlohmann::ordered_json;
 using history::History;
 
-OrderedJson interval(const judge::Interval& interval) {
+OrderedJson interval(const check::Interval& interval) {
   return OrderedJson::array({interval.begin, interval.end});
 }
 
@@ -28,7 +28,7 @@ OrderedJson name_or_null(const history::Names& names, Id id) {
   return valid_utf8(names[id]);
 }
 
-OrderedJson witness_json(const History& h, const judge::Witness& w) {
+OrderedJson witness_json(const History& h, const check::Witness& w) {
   OrderedJson json;
   json["resource"] = name_or_null(h.resources, w.resource);
   json["node"] = name_or_null(h.nodes, w.node);
@@ -43,34 +43,34 @@ OrderedJson witness_json(const History& h, const judge::Witness& w) {
   return json;
 }
 
-std::string_view state_name(judge::State state) {
+std::string_view state_name(check::State state) {
   switch (state) {
-    case judge::State::held:
+    case check::State::held:
       return "held";
-    case judge::State::violated:
+    case check::State::violated:
       return "violated";
-    case judge::State::not_judged:
+    case check::State::not_judged:
       return "not judged";
   }
   return "?";
 }
 
-OrderedJson judgement_json(const History& h, const judge::Judgement& judgement) {
+OrderedJson judgement_json(const History& h, const check::Judgement& judgement) {
   OrderedJson json;
-  json["verdict"] = judge::name(judgement.verdict);
+  json["verdict"] = check::name(judgement.verdict);
   json["grants"] = judgement.grants;
   json["contended_grants"] = judgement.contended_grants;
   OrderedJson findings = OrderedJson::object();
-  for (std::size_t i = 0; i < judge::kInvariants; ++i) {
-    const judge::Finding& finding = judgement.findings[i];
-    if (finding.why == judge::kNotDeclared) continue;
+  for (std::size_t i = 0; i < check::kInvariants; ++i) {
+    const check::Finding& finding = judgement.findings[i];
+    if (finding.why == check::kNotDeclared) continue;
     OrderedJson one;
     one["state"] = state_name(finding.state);
     if (!finding.why.empty()) one["why"] = valid_utf8(finding.why);
     OrderedJson witnesses = OrderedJson::array();
-    for (const judge::Witness& w : finding.witnesses) witnesses.push_back(witness_json(h, w));
+    for (const check::Witness& w : finding.witnesses) witnesses.push_back(witness_json(h, w));
     if (!witnesses.empty()) one["witnesses"] = std::move(witnesses);
-    findings[std::string(judge::name(static_cast<judge::Invariant>(i)))] = std::move(one);
+    findings[std::string(check::name(static_cast<check::Invariant>(i)))] = std::move(one);
   }
   json["findings"] = std::move(findings);
   return json;
@@ -95,8 +95,8 @@ OrderedJson event_json(const History& h, const history::Event& e) {
 OrderedJson explanation_json(const Explanation& why) {
   OrderedJson json;
   json["sentence"] = valid_utf8(why.sentence);
-  json["invariant"] = judge::name(why.invariant);
-  json["invariant_says"] = judge::one_line(why.invariant);
+  json["invariant"] = check::name(why.invariant);
+  json["invariant_says"] = check::one_line(why.invariant);
   json["blame"] = valid_utf8(why.blame_text);
   OrderedJson causes = OrderedJson::array();
   for (const Cause& cause : why.causes) {
@@ -112,7 +112,7 @@ OrderedJson explanation_json(const Explanation& why) {
   json["also"] = OrderedJson::array();
   for (const Explanation::Also& also : why.also) {
     json["also"].push_back(
-        {{"invariant", judge::name(also.invariant)}, {"sentence", valid_utf8(also.sentence)}});
+        {{"invariant", check::name(also.invariant)}, {"sentence", valid_utf8(also.sentence)}});
   }
   return json;
 }
@@ -163,7 +163,7 @@ OrderedJson scenario_json(const ScenarioResult& s) {
   OrderedJson json;
   json["name"] = valid_utf8(s.name);
   json["world"] = valid_utf8(s.world);
-  json["shows"] = valid_utf8(s.shows);
+  json["description"] = valid_utf8(s.shows);
   json["file"] = valid_utf8(s.file);
   json["source"] = OrderedJson::array();
   for (const std::string& source : s.source) json["source"].push_back(valid_utf8(source));
@@ -189,7 +189,7 @@ OrderedJson scenario_json(const ScenarioResult& s) {
   json["invariants"] = OrderedJson::array();
   for (const InvariantCount& count : s.invariants) {
     OrderedJson one;
-    one["invariant"] = judge::name(count.invariant);
+    one["invariant"] = check::name(count.invariant);
     one["expected"] = valid_utf8(count.expected);
     one["met"] = count.met;
     one["held"] = count.held;

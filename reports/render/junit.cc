@@ -45,14 +45,14 @@ std::string details(const ScenarioResult& scenario) {
   for (const InvariantCount& count : scenario.invariants) {
     if (!count.first_violated_seed) continue;
     text += fmt::format("{}: violated in {} runs (seed {}), expected {}\n",
-                        judge::name(count.invariant), grouped(count.violated),
+                        check::name(count.invariant), grouped(count.violated),
                         *count.first_violated_seed, count.expected);
   }
   for (const ViolationRun& run : scenario.violations) {
     text += fmt::format("\nseed {}: {}\n", run.seed, run.explanation.sentence);
     if (!run.explanation.blame_text.empty()) text += run.explanation.blame_text + "\n";
     for (const Explanation::Also& also : run.explanation.also) {
-      text += fmt::format("also {}: {}\n", judge::name(also.invariant), also.sentence);
+      text += fmt::format("also {}: {}\n", check::name(also.invariant), also.sentence);
     }
     for (std::size_t i = 0; i < run.explanation.causes.size(); ++i) {
       const Cause& cause = run.explanation.causes[i];

@@ -42,11 +42,11 @@ std::string violation(const ScenarioResult& scenario, const ViolationRun& run) {
   const Explanation& why = run.explanation;
   std::string out = fmt::format("### {} ({}, seed {})\n\n**{}**\n\n", md(scenario.name),
                                 md(scenario.world), run.seed, md(why.sentence));
-  out += fmt::format("- Invariant: {}: {}\n", code(judge::name(why.invariant)),
-                     md(judge::one_line(why.invariant)));
+  out += fmt::format("- Invariant: {}: {}\n", code(check::name(why.invariant)),
+                     md(check::one_line(why.invariant)));
   if (!why.blame_text.empty()) out += fmt::format("- Verdict: {}\n", md(why.blame_text));
   for (const Explanation::Also& also : why.also) {
-    out += fmt::format("- Also {}: {}\n", code(judge::name(also.invariant)), md(also.sentence));
+    out += fmt::format("- Also {}: {}\n", code(check::name(also.invariant)), md(also.sentence));
   }
   if (!run.reproduce.empty()) {
     const auto [label, note] = again(scenario, run);

@@ -22,17 +22,17 @@ int lane_of_client(const Picture& picture, const Record& record, history::ActorI
   return -1;
 }
 
-std::string highlight_label(const judge::Witness& witness, judge::Invariant invariant) {
+std::string highlight_label(const check::Witness& witness, check::Invariant invariant) {
   const Nanos length = witness.overlap.end - witness.overlap.begin;
   switch (invariant) {
-    case judge::Invariant::mutual_exclusion:
-    case judge::Invariant::promise:
+    case check::Invariant::mutual_exclusion:
+    case check::Invariant::promise:
       return "overlap " + span(length);
-    case judge::Invariant::backed:
+    case check::Invariant::backed:
       return "not backed " + span(length);
     default:
-      return length > 0 ? fmt::format("{} {}", judge::name(invariant), span(length))
-                        : std::string(judge::name(invariant));
+      return length > 0 ? fmt::format("{} {}", check::name(invariant), span(length))
+                        : std::string(check::name(invariant));
   }
 }
 
@@ -41,32 +41,32 @@ struct Parties {
   bool first = true, second = false, node = false, resource = false;
 };
 
-Parties parties(judge::Invariant invariant) {
+Parties parties(check::Invariant invariant) {
   switch (invariant) {
-    case judge::Invariant::mutual_exclusion:
-    case judge::Invariant::promise:
+    case check::Invariant::mutual_exclusion:
+    case check::Invariant::promise:
       return {.second = true};
-    case judge::Invariant::stale_write:
-    case judge::Invariant::lost_update:
-    case judge::Invariant::oversold:
-    case judge::Invariant::runs_once:
+    case check::Invariant::stale_write:
+    case check::Invariant::lost_update:
+    case check::Invariant::oversold:
+    case check::Invariant::runs_once:
       return {.second = true, .resource = true};
-    case judge::Invariant::sum:
+    case check::Invariant::sum:
       return {.resource = true};
-    case judge::Invariant::token_order:
+    case check::Invariant::token_order:
       return {.second = true};
-    case judge::Invariant::backed:
-    case judge::Invariant::foreign_touch:
+    case check::Invariant::backed:
+    case check::Invariant::foreign_touch:
       return {.node = true};
-    case judge::Invariant::leak:
+    case check::Invariant::leak:
       return {.first = false, .node = true};
     default:
       return {};
   }
 }
 
-Highlight highlight(const Picture& picture, const Record& record, const judge::Witness& witness,
-                    judge::Invariant invariant) {
+Highlight highlight(const Picture& picture, const Record& record, const check::Witness& witness,
+                    check::Invariant invariant) {
   Highlight light{.from = witness.overlap.begin, .to = witness.overlap.end};
   light.label = highlight_label(witness, invariant);
   const Parties who = parties(invariant);
@@ -89,10 +89,10 @@ Highlight highlight(const Picture& picture, const Record& record, const judge::W
 }
 
 // From a little before the first cause to a little after the last thing that counts.
-judge::Interval shown(const Record& record, const Explanation& explanation,
-                      const std::vector<judge::Witness>& witnesses) {
+check::Interval shown(const Record& record, const Explanation& explanation,
+                      const std::vector<check::Witness>& witnesses) {
   if (witnesses.empty()) return {0, std::max<Nanos>(record.end, 1)};
-  const judge::Witness& witness = witnesses.front();
+  const check::Witness& witness = witnesses.front();
   Nanos from = std::min(witness.first.begin, witness.overlap.begin);
   Nanos to = std::max(witness.overlap.end, witness.overlap.begin);
   for (const Cause& cause : explanation.causes) {
@@ -104,7 +104,7 @@ judge::Interval shown(const Record& record, const Explanation& explanation,
     if (end > to && end - from < 2 * (to - from)) to = end;
   }
   const Nanos margin = std::max<Nanos>((to - from) / 20, 1'000'000);
-  judge::Interval window{std::max<Nanos>(0, from - margin), to + margin};
+  check::Interval window{std::max<Nanos>(0, from - margin), to + margin};
   if (window.begin < 2 * margin) window.begin = 0;
   window.end = std::max(std::min(window.end, record.end), to);
   if (window.end <= window.begin) window.end = window.begin + 1'000'000;
@@ -139,7 +139,7 @@ std::vector<Nanos> interest(const Picture& picture) {
 
 // What does not touch the shown part is gone; what crosses its edges is cut there.
 void clip(Picture& picture) {
-  const judge::Interval& window = picture.shown;
+  const check::Interval& window = picture.shown;
   const auto outside = [&window](const auto& thing) {
     return thing.to < window.begin || thing.from > window.end;
   };
@@ -166,7 +166,7 @@ void clip(Picture& picture) {
 
 }  // namespace
 
-Picture make_picture(const Record& record, const judge::Judgement& judgement,
+Picture make_picture(const Record& record, const check::Judgement& judgement,
                      const Explanation& explanation) {
   Picture picture;
   picture.run_end = record.end;
@@ -175,8 +175,8 @@ Picture make_picture(const Record& record, const judge::Judgement& judgement,
   picture.lanes.insert(picture.lanes.end(), clients.begin(), clients.end());
   for (Lane& lane : resource_lanes(record, picture.lanes)) picture.lanes.push_back(std::move(lane));
   for (Lane& lane : server_lanes(record)) picture.lanes.push_back(std::move(lane));
-  const judge::Finding& finding = judgement[explanation.invariant];
-  if (finding.state == judge::State::violated && !finding.witnesses.empty()) {
+  const check::Finding& finding = judgement[explanation.invariant];
+  if (finding.state == check::State::violated && !finding.witnesses.empty()) {
     picture.highlights.push_back(
         highlight(picture, record, finding.witnesses.front(), explanation.invariant));
   }

@@ -6,8 +6,8 @@
 #include <string>
 #include <vector>
 
+#include "reports/check/verdict.h"
 #include "reports/explain/record.h"
-#include "reports/judge/verdict.h"
 #include "reports/report.h"
 
 namespace holdfast::report {
@@ -89,7 +89,7 @@ struct Highlight {
 };
 
 struct Picture {
-  judge::Interval shown;  // the part of the run that bears on the violation
+  check::Interval shown;  // the part of the run that bears on the violation
   history::Nanos run_end = 0;
   std::vector<Mark> causes;  // numbered 1..n
   std::vector<Lane> lanes;   // faults, clients, guarded resources, servers
@@ -98,7 +98,7 @@ struct Picture {
 };
 
 // `explanation` is of the judgement's strongest invariant.
-Picture make_picture(const Record& record, const judge::Judgement& judgement,
+Picture make_picture(const Record& record, const check::Judgement& judgement,
                      const Explanation& explanation);
 
 // Parts of make_picture: lanes of one kind.

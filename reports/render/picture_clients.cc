@@ -18,7 +18,7 @@ std::string from_to(Nanos from, Nanos to) {
   return fmt::format("{} to {} ({})", seconds(from), seconds(to), span(to - from));
 }
 
-void add_bar(Lane& lane, BarKind kind, judge::Interval time, std::string label, EventIndex event) {
+void add_bar(Lane& lane, BarKind kind, check::Interval time, std::string label, EventIndex event) {
   if (time.end < time.begin) return;
   Bar bar{.kind = kind, .from = time.begin, .to = time.end, .colour = lane.colour};
   bar.hint = fmt::format("{} {}: {}", lane.title, label, from_to(time.begin, time.end));
@@ -31,21 +31,21 @@ void add_bar(Lane& lane, BarKind kind, judge::Interval time, std::string label, 
 // counts it: a server that died counts until it is back without the key, or another takes its
 // place.
 void add_backed(Lane& lane, const Record& record, const Grant& grant) {
-  const judge::Timeline& timeline = record.timeline;
-  const judge::GrantIndex index = timeline.find(grant.actor, grant.id);
+  const check::Timeline& timeline = record.timeline;
+  const check::GrantIndex index = timeline.find(grant.actor, grant.id);
   if (index == 0 || !record.history.setup.evidence.server_keys) return;
-  const judge::LockIndex lock = timeline.grants[index].lock;
+  const check::LockIndex lock = timeline.grants[index].lock;
   const history::LockSetup& setup = record.history.setup.locks[lock];
   std::vector<bool> votes(setup.nodes.size());
   EventIndex since = kNoEvent;
   const auto ends = [&](Nanos at) {
-    const judge::Interval time{record.event(since).at, at};
+    const check::Interval time{record.event(since).at, at};
     if (!time.empty()) {
       add_bar(lane, BarKind::backed, time, "backed by a quorum of servers", since);
     }
     since = kNoEvent;
   };
-  for (const judge::Change& change : timeline.changes) {
+  for (const check::Change& change : timeline.changes) {
     if (timeline.lock_of_cell(change.cell) != lock) continue;
     votes[change.cell - timeline.first_cell(lock)] =
         change.holding != 0 && timeline.backs(timeline.holdings[change.holding], index);
@@ -91,7 +91,7 @@ void add_life(Lane& lane, const Record& record, history::ActorId actor) {
       dead = i;
     }
     if (e.kind == Kind::process_started) close(dead, BarKind::down, "crashed", e.at);
-    if (e.kind == Kind::lost_told) {
+    if (e.kind == Kind::loss_notified) {
       lane.marks.push_back(
           {.kind = MarkKind::told,
            .at = e.at,

@@ -28,7 +28,7 @@ Tenths height_of(LaneKind kind) {
   return 0;
 }
 
-judge::Interval important(const Picture& picture) {
+check::Interval important(const Picture& picture) {
   if (picture.highlights.empty()) return {};
   return {picture.highlights.front().from, picture.highlights.front().to};
 }

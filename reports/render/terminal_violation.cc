@@ -69,12 +69,12 @@ std::string render_violation(const ScenarioResult& scenario, const ViolationRun&
     head.push_back(painted(line, "1", colour));
   }
   append_labelled(head, "invariant",
-                  fmt::format("{}: {}", judge::name(why.invariant), judge::one_line(why.invariant)),
+                  fmt::format("{}: {}", check::name(why.invariant), check::one_line(why.invariant)),
                   columns);
   if (!why.blame_text.empty()) append_labelled(head, "verdict", why.blame_text, columns);
   std::vector<std::string> also;
   also.reserve(why.also.size());
-  for (const auto& one : why.also) also.emplace_back(judge::name(one.invariant));
+  for (const auto& one : why.also) also.emplace_back(check::name(one.invariant));
   if (!also.empty())
     append_labelled(head, "also", "violated in this run: " + listed(also), columns);
   Lines tail;

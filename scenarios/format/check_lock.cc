@@ -3,7 +3,8 @@
 
 #include <algorithm>
 
-#include "lockcore/lock.h"
+#include <holdfast/lock.h>
+
 #include "scenarios/format/duration.h"
 #include "scenarios/format/read.h"
 #include "scenarios/format/scale.h"
@@ -73,8 +74,8 @@ class LockCheck {
   void check_protocol() {
     for (const std::string_view key :
          {"drift_ppm", "drift_fixed", "min_validity", "replicas", "confirm_renewals", "fencing",
-          "max_hold", "min_hold", "durable_nodes", "longest_ttl", "wake", "reentrant", "patience",
-          "cleanup_budget"}) {
+          "max_hold", "min_hold", "durable_nodes", "longest_ttl", "wake", "reentrant",
+          "unavailable_timeout", "cleanup_budget"}) {
       if (!has(key)) continue;
       errors_.add(at(key),
                   fmt::format("\"{}\" has no meaning for a lock given as a protocol", key));

@@ -5,8 +5,8 @@
 #include <ratio>
 
 #include "scenarios/format/duration.h"
+#include "scenarios/format/enum_names.h"
 #include "scenarios/format/model.h"
-#include "scenarios/format/spelling.h"
 
 namespace holdfast::scenario {
 namespace {
@@ -119,7 +119,7 @@ std::string what_words(const FaultSpec& fault) {
       return restart_words(fault);
     case FaultKind::clock:
       return clock_words(fault);
-    case FaultKind::cut:
+    case FaultKind::partition:
       return fmt::format("{} what goes {}",
                          fault.mode == FaultSpec::Cut::hold ? "hold back" : "refuse",
                          link_words(fault));

@@ -5,7 +5,7 @@
 #include <string>
 #include <string_view>
 
-#include "lockcore/time.h"
+#include <holdfast/time.h>
 
 namespace holdfast::scenario {
 

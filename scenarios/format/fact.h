@@ -8,7 +8,7 @@
 #include <variant>
 #include <vector>
 
-#include "lockcore/time.h"
+#include <holdfast/time.h>
 
 namespace holdfast::scenario {
 

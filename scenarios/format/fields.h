@@ -7,11 +7,12 @@
 #include <string_view>
 #include <vector>
 
-#include "lockcore/time.h"
+#include <holdfast/time.h>
+
 #include "scenarios/format/document.h"
+#include "scenarios/format/enum_names.h"
 #include "scenarios/format/errors.h"
 #include "scenarios/format/keys.h"
-#include "scenarios/format/spelling.h"
 
 namespace holdfast::scenario {
 

@@ -10,7 +10,7 @@ namespace {
 ObjectKeys fault(std::string_view name, std::string_view what,
                  std::initializer_list<std::string_view> own, bool lasts) {
   ObjectKeys keys{name, what, own, {own.begin()[0]}};
-  for (std::string_view key : {"at", "on", "after", "sometimes", "within"}) {
+  for (std::string_view key : {"at", "on", "after", "probability", "within"}) {
     keys.keys.push_back(key);
   }
   if (lasts) keys.keys.push_back("for");
@@ -22,10 +22,11 @@ ObjectKeys fault(std::string_view name, std::string_view what,
 const ObjectKeys scenario{
     "scenario",
     "a scenario file",
-    {"$schema",  "holdfast", "name",    "shows",  "source",     "worlds",    "servers",
-     "cluster",  "network",  "guarded", "lock",   "clients",    "obey_loss", "faults",
-     "requires", "until",    "kills",   "expect", "min_judged", "live_scale"},
-    {"holdfast", "name", "shows", "servers", "lock", "clients"}};
+    {"$schema", "holdfast",          "name",          "description", "source",
+     "worlds",  "servers",           "cluster",       "network",     "guarded",
+     "lock",    "clients",           "abort_on_loss", "faults",      "requires",
+     "until",   "negative_controls", "expect",        "min_checked", "live_scale"},
+    {"holdfast", "name", "description", "servers", "lock", "clients"}};
 const ObjectKeys server{
     "server",
     "a server",
@@ -36,22 +37,41 @@ const ObjectKeys cluster{"cluster", "the cluster", {"node_timeout"}, {}};
 const ObjectKeys clock{"clock", "a clock", {"offset", "rate_ppm"}, {}};
 const ObjectKeys network{"network", "the network", {"latency"}, {}};
 const ObjectKeys latency{"latency", "a latency", {"median", "p99"}, {}};
-const ObjectKeys guarded{"guarded", "a guarded resource", {"fencing", "start", "judged_by"}, {}};
-const ObjectKeys lock{
-    "lock",
-    "the lock",
-    {"algorithm",        "protocol",      "nodes",       "ttl",         "watchdog",     "retry",
-     "retry_jitter",     "node_deadline", "drift_ppm",   "drift_fixed", "min_validity", "replicas",
-     "confirm_renewals", "fencing",       "max_hold",    "min_hold",    "wait",         "guards",
-     "repair",           "durable_nodes", "longest_ttl", "wake",        "reentrant",    "patience",
-     "cleanup_budget"},
-    {}};
-const ObjectKeys client{"client", "a client", {"obey_loss", "clock", "steps"}, {"steps"}};
+const ObjectKeys guarded{"guarded", "a guarded resource", {"fencing", "start", "checked_by"}, {}};
+const ObjectKeys lock{"lock",
+                      "the lock",
+                      {"algorithm",
+                       "protocol",
+                       "nodes",
+                       "ttl",
+                       "watchdog",
+                       "retry",
+                       "retry_jitter",
+                       "request_timeout",
+                       "drift_ppm",
+                       "drift_fixed",
+                       "min_validity",
+                       "replicas",
+                       "confirm_renewals",
+                       "fencing",
+                       "max_hold",
+                       "min_hold",
+                       "wait",
+                       "guards",
+                       "repair",
+                       "durable_nodes",
+                       "longest_ttl",
+                       "wake",
+                       "reentrant",
+                       "unavailable_timeout",
+                       "cleanup_budget"},
+                      {}};
+const ObjectKeys client{"client", "a client", {"abort_on_loss", "clock", "steps"}, {"steps"}};
 const ObjectKeys kill{"kill", "a kill", {"name", "set", "mutant", "violates"}, {"name"}};
 
 const ObjectKeys protocol{"protocol",
                           "a protocol file",
-                          {"$schema", "holdfast-protocol", "name", "shows", "source", "lease",
+                          {"$schema", "holdfast-protocol", "name", "description", "source", "lease",
                            "believes", "token", "quorum", "sequential", "check_elapsed", "clock",
                            "cleanup_tries", "acquire", "renew", "every", "release"},
                           {"holdfast-protocol", "name", "believes", "acquire", "release"}};
@@ -79,14 +99,15 @@ const std::vector<Kind> steps{
 };
 
 const std::vector<Kind> faults{
-    {"pause", fault("fault_pause", "a pause fault", {"pause", "lane"}, true)},
+    {"pause", fault("fault_pause", "a pause fault", {"pause", "thread"}, true)},
     {"crash", fault("fault_crash", "a crash fault",
                     {"crash", "power_loss", "restart_after", "persistence"}, false)},
     {"restart",
      fault("fault_restart", "a restart fault", {"restart", "persistence", "replica_of"}, false)},
     {"clock",
      fault("fault_clock", "a clock fault", {"clock", "step", "slew", "rate_ppm", "freeze"}, true)},
-    {"cut", fault("fault_cut", "a cut fault", {"cut", "direction", "mode"}, true)},
+    {"partition",
+     fault("fault_partition", "a cut fault", {"partition", "direction", "mode"}, true)},
     {"reset", fault("fault_reset", "a reset fault", {"reset"}, false)},
     {"delay", fault("fault_delay", "a delay fault", {"delay", "by", "direction"}, true)},
     {"drop_reply",

@@ -19,7 +19,7 @@ const std::vector<Meaning>& meanings() {
       {"replicas", {"replicas", "replica", "slaves"}},
       {"fencing", {"fencing", "fence"}},
       {"drift_ppm", {"drift"}},
-      {"node_deadline", {"command", "socket", "request", "connection"}},
+      {"request_timeout", {"command", "socket", "request", "connection"}},
       {"watchdog", {"watchdog", "renew", "renewal", "extend", "extension", "refresh", "heartbeat"}},
       {"wait", {"wait", "blocking", "block", "acquire"}},
       {"retry", {"retry", "delay", "interval", "sleep", "backoff"}},

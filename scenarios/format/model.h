@@ -9,8 +9,8 @@
 #include <string_view>
 #include <vector>
 
-#include "lockcore/env.h"
-#include "lockcore/lock.h"
+#include <holdfast/env.h>
+#include <holdfast/lock.h>
 
 namespace holdfast::scenario {
 
@@ -76,9 +76,9 @@ struct LatencySpec {
 // A guarded resource lives on a Redis server of its own ("guarded"), never on a lock node.
 struct GuardedSpec {
   std::string name;
-  bool fencing = false;                     // refuses accesses with a lower token than it has seen
-  std::int64_t start = 0;                   // its value before the first write
-  std::vector<std::string> judged_by = {};  // of lost-update, oversold, sum, runs-once
+  bool fencing = false;                      // refuses accesses with a lower token than it has seen
+  std::int64_t start = 0;                    // its value before the first write
+  std::vector<std::string> checked_by = {};  // of lost-update, oversold, sum, runs-once
   bool fence_reads = true;  // false ("fencing": "writes"): reads carry no token and leave no mark
   std::vector<std::string> guarded_by = {};  // lock keys, as guarding.h finds them
   Origin origin = {};
@@ -129,8 +129,8 @@ struct LockSpec {
   enum class Algorithm : std::uint8_t { single, redlock, protocol };
   Algorithm algorithm = Algorithm::single;
   std::vector<std::string> nodes;  // addresses
-  // ttl, watchdog, retry, node_deadline, replicas, fencing, ... Files that say no `wake` poll: what
-  // they show follows from `retry`.
+  // ttl, watchdog, retry, request_timeout, replicas, fencing, ... Files that say no `wake` poll:
+  // what they show follows from `retry`.
   LockOptions options = {.wake = Wake::poll};
   std::optional<Protocol> protocol = {};
   bool reentrant = false;  // a client that has it may acquire it again (ReentrantLock)
@@ -176,7 +176,7 @@ struct Step {
 struct ClientSpec {
   std::string name;
   // When the lease is lost: true leaves the section at once, false goes on as if nothing happened.
-  bool obey_loss = false;
+  bool abort_on_loss = false;
   Duration wall_offset{};
   std::int64_t clock_ppm = 0;  // rate error of all its clocks
   std::vector<Step> steps;
@@ -206,7 +206,7 @@ struct FaultSpec {
     crash,
     restart,
     clock,
-    cut,
+    partition,
     reset,
     delay,
     drop_reply,
@@ -286,7 +286,7 @@ struct Scenario {
   Duration until = std::chrono::seconds(120);
   std::vector<Kill> kills;
   std::map<std::string, Expectation> expect;  // by invariant name; the others must hold
-  double min_judged = 0.9;                    // least share of runs judged, for "met"
+  double min_checked = 0.9;                   // least share of runs judged, for "met"
   std::optional<double> live_scale = {};      // default --scale of live runs
   std::string file = {};
   std::string text = {};                  // the file as read, for reports

@@ -1,4 +1,4 @@
-// Changes to a document before it is checked: --set, and the broken forms in "kills".
+// Changes to a document before it is checked: --set, and the broken forms in "negative_controls".
 #pragma once
 
 #include <map>

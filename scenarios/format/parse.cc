@@ -46,10 +46,10 @@ void read_head(Fields& fields, Scenario& scenario) {
   fields.read("holdfast", version, 1, 1);
   fields.read("$schema", schema);
   fields.read("name", scenario.name);
-  fields.read("shows", scenario.shows);
+  fields.read("description", scenario.shows);
   fields.read("source", scenario.source);
   fields.read("until", scenario.until, Least::above_zero);
-  fields.read("min_judged", scenario.min_judged, 0, 1);
+  fields.read("min_checked", scenario.min_checked, 0, 1);
   if (fields.has("live_scale")) {
     double scale = 1;
     fields.read("live_scale", scale, kLeastScale, kMostScale);
@@ -84,21 +84,21 @@ void allow_for_steps_and_faults(Scenario& scenario) {
 }
 
 void read_sections(Fields& fields, const std::string& folder, Scenario& scenario, Errors& errors) {
-  bool obey_loss = false;
-  fields.read("obey_loss", obey_loss);
+  bool abort_on_loss = false;
+  fields.read("abort_on_loss", abort_on_loss);
   if (const Value* value = fields.find("servers")) read_servers(*value, scenario, errors);
   if (const Value* value = fields.find("cluster")) read_cluster(*value, scenario, errors);
   if (const Value* value = fields.find("network")) read_network(*value, scenario, errors);
   if (const Value* value = fields.find("guarded")) read_guarded(*value, scenario, errors);
   if (const Value* value = fields.find("lock")) read_lock(*value, folder, scenario, errors);
   if (const Value* value = fields.find("clients")) {
-    read_clients(*value, obey_loss, scenario, errors);
+    read_clients(*value, abort_on_loss, scenario, errors);
   }
   if (!fields.has("until")) allow_for_steps_and_faults(scenario);
   if (const Value* value = fields.find("faults")) read_faults(*value, scenario, errors);
   if (!fields.has("until")) allow_for_steps_and_faults(scenario);
   if (const Value* value = fields.find("requires")) read_requires(*value, scenario, errors);
-  if (const Value* value = fields.find("kills")) read_kills(*value, scenario, errors);
+  if (const Value* value = fields.find("negative_controls")) read_kills(*value, scenario, errors);
   if (const Value* value = fields.find("expect")) read_expect(*value, scenario, errors);
 }
 

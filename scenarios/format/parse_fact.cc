@@ -4,9 +4,9 @@
 #include <charconv>
 
 #include "scenarios/format/duration.h"
+#include "scenarios/format/enum_names.h"
 #include "scenarios/format/fact.h"
 #include "scenarios/format/nearest_name.h"
-#include "scenarios/format/spelling.h"
 
 namespace holdfast::scenario {
 namespace {

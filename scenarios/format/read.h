@@ -19,7 +19,7 @@ void read_network(const Value& network, Scenario& scenario, Errors& errors);
 void read_guarded(const Value& guarded, Scenario& scenario, Errors& errors);
 // `folder`: where the scenario file lies; protocols are looked for from there.
 void read_lock(const Value& lock, const std::string& folder, Scenario& scenario, Errors& errors);
-void read_clients(const Value& clients, bool obey_loss, Scenario& scenario, Errors& errors);
+void read_clients(const Value& clients, bool abort_on_loss, Scenario& scenario, Errors& errors);
 void read_faults(const Value& faults, Scenario& scenario, Errors& errors);
 void read_requires(const Value& facts, Scenario& scenario, Errors& errors);
 void read_kills(const Value& kills, Scenario& scenario, Errors& errors);

@@ -3,7 +3,8 @@
 
 #include <algorithm>
 
-#include "lockcore/lock.h"
+#include <holdfast/lock.h>
+
 #include "scenarios/format/duration.h"
 #include "scenarios/format/fields.h"
 #include "scenarios/format/nearest_name.h"
@@ -224,18 +225,18 @@ class StepReader {
   std::vector<std::string> read_;  // guarded resources that this client has read so far
 };
 
-ClientSpec read_client(const Member& member, bool obey_loss, const Scenario& scenario,
+ClientSpec read_client(const Member& member, bool abort_on_loss, const Scenario& scenario,
                        Errors& errors) {
   ClientSpec client;
   client.name = member.key;
   client.origin = member.origin;
-  client.obey_loss = obey_loss;
+  client.abort_on_loss = abort_on_loss;
   StepReader steps(scenario, errors);
   if (member.value.type == Value::Type::array) {
     client.steps = steps.read(member.value);
   } else if (member.value.type == Value::Type::object) {
     Fields fields(member.value, keys::client, errors);
-    fields.read("obey_loss", client.obey_loss);
+    fields.read("abort_on_loss", client.abort_on_loss);
     if (const Value* clock = fields.find("clock")) {
       read_clock(*clock, client.wall_offset, client.clock_ppm, errors);
     }
@@ -250,7 +251,7 @@ ClientSpec read_client(const Member& member, bool obey_loss, const Scenario& sce
 
 }  // namespace
 
-void read_clients(const Value& clients, bool obey_loss, Scenario& scenario, Errors& errors) {
+void read_clients(const Value& clients, bool abort_on_loss, Scenario& scenario, Errors& errors) {
   if (!check_named_members(clients, "clients", 1, errors)) return;
   for (const Member& member : clients.members) {
     const auto& sentinels = scenario.sentinels;
@@ -260,7 +261,7 @@ void read_clients(const Value& clients, bool obey_loss, Scenario& scenario, Erro
       errors.add(member.origin, fmt::format("\"{}\" names a {} too; names must differ", member.key,
                                             sentinel ? "sentinel" : "server"));
     }
-    scenario.clients.push_back(read_client(member, obey_loss, scenario, errors));
+    scenario.clients.push_back(read_client(member, abort_on_loss, scenario, errors));
   }
 }
 

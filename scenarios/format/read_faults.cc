@@ -17,19 +17,14 @@ using FaultKind = FaultSpec::Kind;
 constexpr std::int64_t kMostDroppedReplies = 1'000'000;
 
 const Spelling<FaultKind>& kind_words() {
-  static const Spelling<FaultKind> words{{"pause", FaultKind::pause},
-                                         {"crash", FaultKind::crash},
-                                         {"restart", FaultKind::restart},
-                                         {"clock", FaultKind::clock},
-                                         {"cut", FaultKind::cut},
-                                         {"reset", FaultKind::reset},
-                                         {"delay", FaultKind::delay},
-                                         {"drop_reply", FaultKind::drop_reply},
-                                         {"promote", FaultKind::promote},
-                                         {"evict", FaultKind::evict},
-                                         {"flush", FaultKind::flush},
-                                         {"error", FaultKind::error},
-                                         {"slow_fsync", FaultKind::slow_fsync}};
+  static const Spelling<FaultKind> words{
+      {"pause", FaultKind::pause},          {"crash", FaultKind::crash},
+      {"restart", FaultKind::restart},      {"clock", FaultKind::clock},
+      {"partition", FaultKind::partition},  {"reset", FaultKind::reset},
+      {"delay", FaultKind::delay},          {"drop_reply", FaultKind::drop_reply},
+      {"promote", FaultKind::promote},      {"evict", FaultKind::evict},
+      {"flush", FaultKind::flush},          {"error", FaultKind::error},
+      {"slow_fsync", FaultKind::slow_fsync}};
   return words;
 }
 
@@ -85,7 +80,7 @@ class FaultReader {
 
   void read_target(FaultSpec& fault, Fields& fields, std::string_view word) {
     switch (fault.kind) {
-      case FaultKind::cut:
+      case FaultKind::partition:
       case FaultKind::reset:
       case FaultKind::delay:
       case FaultKind::drop_reply:
@@ -125,9 +120,9 @@ class FaultReader {
     const bool forgets = fault.power_loss || fault.persistence.value_or(Persistence::aof_always) !=
                                                  Persistence::aof_always;
     const auto judged = std::find_if(scenario_.guarded.begin(), scenario_.guarded.end(),
-                                     [](const auto& one) { return !one.judged_by.empty(); });
+                                     [](const auto& one) { return !one.checked_by.empty(); });
     if (forgets && judged != scenario_.guarded.end()) {
-      fields.error(word, fmt::format("\"{}\" is \"judged_by\" what it holds, which would be lost",
+      fields.error(word, fmt::format("\"{}\" is \"checked_by\" what it holds, which would be lost",
                                      judged->name));
     }
   }
@@ -176,7 +171,7 @@ class FaultReader {
                   fmt::format("there is no link between \"{}\" and \"{}\": neither is "
                               "a replica of the other",
                               ends[0], ends[1]));
-    } else if (replication && fault.kind != FaultKind::cut) {
+    } else if (replication && fault.kind != FaultKind::partition) {
       errors_.add(value.origin, only_cut(fault));
     }
   }
@@ -184,7 +179,8 @@ class FaultReader {
   static std::string only_cut(const FaultSpec& fault) {
     const bool late = fault.kind == FaultKind::delay;
     return fmt::format(
-        "a link between servers can only be cut; {} write {{ \"cut\": [\"{}\", \"{}\"], \"mode\": "
+        "a link between servers can only be cut; {} write {{ \"partition\": [\"{}\", \"{}\"], "
+        "\"mode\": "
         "\"{}\", \"for\": \"2s\" }}",
         late ? "for a replica that lags" : "to break it", fault.target, fault.peer,
         late ? "hold" : "refuse");
@@ -197,9 +193,9 @@ class FaultReader {
   void read_parameters(FaultSpec& fault, Fields& fields) {
     switch (fault.kind) {
       case FaultKind::pause:
-        fields.read("lane", fault.lane, lane_words());
+        fields.read("thread", fault.lane, lane_words());
         if (fault.lane && is_server(fault.target)) {
-          fields.error("lane", "\"lane\" is for clients; a server has none");
+          fields.error("thread", "\"thread\" is for clients; a server has none");
         }
         return;
       case FaultKind::crash:
@@ -212,7 +208,7 @@ class FaultReader {
       case FaultKind::clock:
         read_clock_change(fault, fields);
         return;
-      case FaultKind::cut:
+      case FaultKind::partition:
         fields.read("mode", fault.mode, cut_words());
         fields.read("direction", fault.direction, direction_words());
         if (fault.mode == FaultSpec::Cut::refuse && fault.direction != FaultSpec::Direction::both) {
@@ -338,10 +334,11 @@ class FaultReader {
                    fmt::format("\"{}\" is a master; only a replica can be promoted", fault.target));
     }
     fields.read("old_master_returns_after", fault.restart_after, Least::zero);
-    if (fault.restart_after && fields.has("sometimes")) {
-      fields.error("old_master_returns_after",
-                   "\"old_master_returns_after\" contradicts \"sometimes\"; give the restart as a "
-                   "fault of its own");
+    if (fault.restart_after && fields.has("probability")) {
+      fields.error(
+          "old_master_returns_after",
+          "\"old_master_returns_after\" contradicts \"probability\"; give the restart as a "
+          "fault of its own");
     }
   }
 

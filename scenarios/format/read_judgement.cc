@@ -19,9 +19,9 @@ bool check_invariant(const std::string& name, const Scenario& scenario, const Or
   };
   if (!has(workload_invariant_words())) return true;
   for (const GuardedSpec& resource : scenario.guarded) {
-    if (has(resource.judged_by)) return true;
+    if (has(resource.checked_by)) return true;
   }
-  errors.add(origin, fmt::format("no guarded resource is \"judged_by\" \"{}\"", name));
+  errors.add(origin, fmt::format("no guarded resource is \"checked_by\" \"{}\"", name));
   return false;
 }
 
@@ -75,7 +75,8 @@ void read_requires(const Value& facts, Scenario& scenario, Errors& errors) {
 
 void read_kills(const Value& kills, Scenario& scenario, Errors& errors) {
   if (kills.type != Value::Type::array) {
-    errors.add(kills.origin, fmt::format("\"kills\" must be an array, not {}", describe(kills)));
+    errors.add(kills.origin,
+               fmt::format("\"negative_controls\" must be an array, not {}", describe(kills)));
     return;
   }
   for (const Value& value : kills.items)

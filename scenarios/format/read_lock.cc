@@ -129,7 +129,7 @@ void read_options(Fields& fields, LockOptions& options) {
   fields.read("retry", options.retry, Least::above_zero);
   fields.read("retry_jitter", options.retry_jitter, 0, 1);
   fields.read("wake", options.wake, wake_words());
-  fields.read("node_deadline", options.node_deadline, Least::above_zero);
+  fields.read("request_timeout", options.request_timeout, Least::above_zero);
   fields.read("drift_ppm", options.drift_ppm, 0, kMostDriftPpm);
   fields.read("drift_fixed", options.drift_fixed, Least::zero);
   fields.read("min_validity", options.min_validity, Least::zero);
@@ -139,7 +139,7 @@ void read_options(Fields& fields, LockOptions& options) {
   fields.read("max_hold", options.max_hold, Least::above_zero);
   fields.read("min_hold", options.min_hold, Least::zero);
   fields.read("longest_ttl", options.longest_ttl, Least::above_zero);
-  fields.read("patience", options.patience, Least::zero);
+  fields.read("unavailable_timeout", options.unavailable_timeout, Least::zero);
   fields.read("cleanup_budget", options.cleanup_budget, Least::above_zero);
   options.replicas = static_cast<int>(replicas);
   if (fields.has("repair")) fields.read("repair", options.repair.emplace());

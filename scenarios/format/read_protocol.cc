@@ -116,7 +116,7 @@ Protocol read_protocol(const Value& value, Errors& errors) {
   std::vector<std::string> texts;
   fields.read("holdfast-protocol", version, 1, 1);
   fields.read("name", protocol.name);
-  fields.read("shows", text);
+  fields.read("description", text);
   fields.read("$schema", text);
   fields.read("source", texts);
   fields.read("lease", protocol.lease, Least::above_zero);

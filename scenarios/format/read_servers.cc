@@ -103,9 +103,9 @@ namespace {
 constexpr std::int64_t kMostValue = 1'000'000'000;
 
 void check_judged_by(const GuardedSpec& resource, Fields& fields) {
-  const Value* words = fields.find("judged_by");
-  for (std::size_t i = 0; words != nullptr && i < resource.judged_by.size(); ++i) {
-    check_known(resource.judged_by[i], workload_invariant_words(), "invariant of a workload",
+  const Value* words = fields.find("checked_by");
+  for (std::size_t i = 0; words != nullptr && i < resource.checked_by.size(); ++i) {
+    check_known(resource.checked_by[i], workload_invariant_words(), "invariant of a workload",
                 words->items[i].origin, fields.errors());
   }
 }
@@ -131,7 +131,7 @@ void read_guarded(const Value& guarded, Scenario& scenario, Errors& errors) {
           fmt::format("\"fencing\" must be true, false or \"writes\", not {}", describe(*fencing)));
     }
     fields.read("start", resource.start, -kMostValue, kMostValue);
-    fields.read("judged_by", resource.judged_by);
+    fields.read("checked_by", resource.checked_by);
     check_judged_by(resource, fields);
     scenario.guarded.push_back(std::move(resource));
   }

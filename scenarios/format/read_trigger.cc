@@ -56,15 +56,15 @@ Trigger::OnPoint read_on(const Value& value, const Scenario& scenario, Errors& e
 
 void read_sometimes(Fields& fault, Trigger& trigger) {
   double probability = 0;
-  fault.read("sometimes", probability, 0, 1);
+  fault.read("probability", probability, 0, 1);
   trigger.sometimes_ppm = static_cast<std::uint32_t>(std::lround(probability * kPerMillion));
   if (!fault.has("within")) {
-    fault.error("sometimes",
-                "\"sometimes\" needs \"within\", the time in which the fault may strike");
+    fault.error("probability",
+                "\"probability\" needs \"within\", the time in which the fault may strike");
   }
   fault.read("within", trigger.within, Least::above_zero);
   if (fault.has("on")) {
-    fault.error("on", "\"on\" contradicts \"sometimes\": a fault strikes at one of them");
+    fault.error("on", "\"on\" contradicts \"probability\": a fault strikes at one of them");
   }
   if (!trigger.at) trigger.at = Duration::zero();
 }
@@ -80,11 +80,11 @@ Trigger read_trigger(Fields& fault, const Scenario& scenario) {
   }
   fault.read("after", trigger.after, Least::zero);
   if (fault.has("on")) trigger.on = read_on(*fault.find("on"), scenario, fault.errors());
-  if (fault.has("sometimes")) {
+  if (fault.has("probability")) {
     read_sometimes(fault, trigger);
   } else {
     if (fault.has("within")) {
-      fault.error("within", "\"within\" has no meaning without \"sometimes\"");
+      fault.error("within", "\"within\" has no meaning without \"probability\"");
     }
     if (fault.has("on") && fault.has("at")) {
       fault.error("at", "\"at\" contradicts \"on\": a fault strikes at one of them");
@@ -92,7 +92,7 @@ Trigger read_trigger(Fields& fault, const Scenario& scenario) {
     if (!fault.has("on") && !fault.has("at")) {
       fault.errors().add(fault.value().origin,
                          "this fault does not say when it strikes; expected \"at\", \"on\" or "
-                         "\"sometimes\"");
+                         "\"probability\"");
     }
   }
   if (fault.has("after") && !fault.has("on")) {

@@ -73,7 +73,7 @@ class Matcher {
       case FactEvent::renewed:
         return by_actor(event, Kind::renewed);
       case FactEvent::lost:
-        return by_actor(event, Kind::lost_told) &&
+        return by_actor(event, Kind::loss_notified) &&
                event.a != static_cast<std::int64_t>(LossReason::released);
       case FactEvent::released:
         return by_actor(event, Kind::release_returned) && has_outcome(pattern_, event.a);
@@ -162,7 +162,7 @@ class StateTracker {
         if (state_ == Fact::State::holding && event.a == 0) std::erase(grants_, event.grant);
         return;
       case Kind::release_called:
-      case Kind::lost_told:
+      case Kind::loss_notified:
       case Kind::valid_until_reached:
         if (state_ == Fact::State::holding) std::erase(grants_, event.grant);
         return;

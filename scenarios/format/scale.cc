@@ -45,7 +45,7 @@ void scale_lock(LockSpec& lock, double scale) {
   scale_in_place(lock.options.max_hold, scale);
   scale_in_place(lock.options.min_hold, scale);
   scale_in_place(lock.options.longest_ttl, scale);
-  scale_in_place(lock.options.patience, scale);
+  scale_in_place(lock.options.unavailable_timeout, scale);
   scale_in_place(lock.options.cleanup_budget, scale);
   if (lock.protocol) {
     scale_in_place(lock.protocol->lease, scale);
@@ -135,8 +135,8 @@ Scenario scaled(const Scenario& scenario, double scale) {
 
 std::optional<ParseError> refuse_scale(const Scenario& scenario, double scale) {
   const LockSpec& lock = scenario.lock;
-  if (!lock.options.node_deadline) {
-    return ParseError{lock.origin, "a live run needs an explicit \"node_deadline\""};
+  if (!lock.options.request_timeout) {
+    return ParseError{lock.origin, "a live run needs an explicit \"request_timeout\""};
   }
   const Duration lease = times(lock.options.ttl, scale);
   Duration shortest = lock.options.ttl;

@@ -8,7 +8,7 @@ constexpr std::string_view kHead = R"({
   "name": ")";
 
 constexpr std::string_view kRest = R"(",
-  "shows": "A client that stops for longer than its lease writes after another one",
+  "description": "A client that stops for longer than its lease writes after another one",
   "worlds": ["sim", "live"],          // simulated, and on real redis-servers
 
   // The Redis servers. "n1r": { "replica_of": "n1" } makes a replica.
@@ -24,7 +24,7 @@ constexpr std::string_view kRest = R"(",
     "ttl": "10s",                     // the lease
     "watchdog": false,                // true: renewed every ttl/3
     "retry": "100ms",                 // mean pause between two tries of a waiter
-    "node_deadline": "250ms"          // one node's answer
+    "request_timeout": "250ms"          // one node's answer
   },
 
   "clients": {
@@ -45,7 +45,7 @@ constexpr std::string_view kRest = R"(",
     ]
   },
 
-  // What goes wrong, and when: "at" a time, "on" a client's passing of a point, or "sometimes".
+  // What goes wrong, and when: "at" a time, "on" a client's passing of a point, or "probability".
   "faults": [
     { "pause": "A", "on": { "client": "A", "point": "before_write", "nth": 2 }, "for": "15s" }
   ],

@@ -10,7 +10,8 @@
 #include <utility>
 #include <vector>
 
-#include "lockcore/time.h"
+#include <holdfast/time.h>
+
 #include "scenarios/live/proof.h"
 
 namespace holdfast::live {

@@ -5,9 +5,9 @@
 #include <utility>
 #include <vector>
 
-#include "lockcore/hiredis/reply_conversion.h"
-#include "lockcore/hiredis/sigpipe_guard.h"
-#include "lockcore/hiredis/socket_options.h"
+#include "lockcore/src/io/reply_conversion.h"
+#include "lockcore/src/io/sigpipe_guard.h"
+#include "lockcore/src/io/socket_options.h"
 
 namespace holdfast::live {
 namespace {

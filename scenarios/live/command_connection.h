@@ -7,8 +7,8 @@
 #include <string>
 #include <string_view>
 
-#include "lockcore/redis_client.h"
-#include "lockcore/time.h"
+#include <holdfast/redis_client.h>
+#include <holdfast/time.h>
 
 namespace holdfast::live {
 

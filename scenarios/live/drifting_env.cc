@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "lockcore/redis_client.h"
+#include <holdfast/redis_client.h>
 
 namespace holdfast::live {
 

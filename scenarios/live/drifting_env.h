@@ -6,7 +6,7 @@
 #include <cstdint>
 #include <memory>
 
-#include "lockcore/env.h"
+#include <holdfast/env.h>
 
 namespace holdfast::live {
 

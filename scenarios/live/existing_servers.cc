@@ -42,7 +42,7 @@ std::string refusal(const Scenario& scenario, const FaultSpec& fault) {
     case FaultSpec::Kind::pause:
     case FaultSpec::Kind::crash:
     case FaultSpec::Kind::restart:
-    case FaultSpec::Kind::cut:
+    case FaultSpec::Kind::partition:
     case FaultSpec::Kind::reset:
     case FaultSpec::Kind::delay:
     case FaultSpec::Kind::drop_reply:

@@ -8,7 +8,7 @@
 #include <utility>
 #include <vector>
 
-#include "lockcore/time.h"
+#include <holdfast/time.h>
 
 struct holdfast_host_page;
 

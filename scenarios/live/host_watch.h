@@ -5,7 +5,7 @@
 #include <atomic>
 #include <thread>
 
-#include "lockcore/time.h"
+#include <holdfast/time.h>
 
 namespace holdfast::live {
 

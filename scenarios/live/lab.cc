@@ -4,7 +4,7 @@
 #include <charconv>
 #include <chrono>
 
-#include "scenarios/format/spelling.h"
+#include "scenarios/format/enum_names.h"
 #include "scenarios/live/environment_failure.h"
 #include "scenarios/live/watched_keys.h"
 #include "scenarios/workload/guarded_resource.h"

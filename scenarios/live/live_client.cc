@@ -11,7 +11,8 @@
 #include <string>
 #include <utility>
 
-#include "lockcore/hiredis/event_loop.h"
+#include <holdfast/event_loop.h>
+
 #include "scenarios/format/parse.h"
 #include "scenarios/format/scale.h"
 #include "scenarios/live/client_events.h"
@@ -211,7 +212,7 @@ int run_live_client(int events) {
   loop.on_pass([&](Point point) { return watch.pass(point); });
   const Instant start{Duration(orders->start_at)};
   workload::ClientProgram program(*env, client_setup(scenario, *spec, *orders, recorder));
-  const Duration linger = 4 * workload::node_deadline(scenario.lock.options);
+  const Duration linger = 4 * workload::request_timeout(scenario.lock.options);
   loop.run(start_on_time(loop, program, start, linger));
   return 0;
 }

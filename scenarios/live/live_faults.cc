@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "scenarios/live/environment_failure.h"
-#include "sim/random.h"
+#include "sim/core/random.h"
 
 namespace holdfast::live {
 
@@ -165,7 +165,7 @@ std::optional<Proof> LiveFaults::take_effect(const FaultSpec& fault) {
       return restart_target(fault);
     case FaultSpec::Kind::clock:
       return bend_clock(fault, false);
-    case FaultSpec::Kind::cut:
+    case FaultSpec::Kind::partition:
     case FaultSpec::Kind::reset:
     case FaultSpec::Kind::delay:
     case FaultSpec::Kind::drop_reply:
@@ -322,7 +322,7 @@ void LiveFaults::end_effect(const FaultSpec& fault) {
     case FaultSpec::Kind::clock:
       bend_clock(fault, true);
       return;
-    case FaultSpec::Kind::cut:
+    case FaultSpec::Kind::partition:
       return end_cut(fault);
     case FaultSpec::Kind::delay:
       if (!lab_.is_sentinel(fault.target)) {

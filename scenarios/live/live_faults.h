@@ -8,7 +8,8 @@
 #include <string>
 #include <vector>
 
-#include "lockcore/time.h"
+#include <holdfast/time.h>
+
 #include "scenarios/format/model.h"
 #include "scenarios/live/client_process.h"
 #include "scenarios/live/lab.h"

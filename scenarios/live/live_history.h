@@ -6,7 +6,8 @@
 #include <string>
 #include <vector>
 
-#include "lockcore/time.h"
+#include <holdfast/time.h>
+
 #include "reports/history/history.h"
 #include "scenarios/live/client_events.h"
 

@@ -23,7 +23,7 @@ ProxyLink& LiveFaults::dropping_link(const FaultSpec& fault) {
 // What happens between sentinels and servers is no matter of clients: no event tells it.
 std::optional<Proof> LiveFaults::take_effect_on(ProxyLink& link, const FaultSpec& fault) {
   switch (fault.kind) {
-    case FaultSpec::Kind::cut:
+    case FaultSpec::Kind::partition:
       return fault.mode == FaultSpec::Cut::hold ? link.hold(fault.direction) : link.refuse();
     case FaultSpec::Kind::reset:
       if (link.counters().open == 0) return std::nullopt;
@@ -52,7 +52,7 @@ std::optional<Proof> LiveFaults::take_link_effect(const FaultSpec& fault) {
   }
   const bool replication = !is_client(fault.target);
   if (!replication && !lab_.is_address(fault.peer)) {
-    if (fault.kind != FaultSpec::Kind::cut || fault.mode != FaultSpec::Cut::refuse) {
+    if (fault.kind != FaultSpec::Kind::partition || fault.mode != FaultSpec::Cut::refuse) {
       throw EnvironmentFailure("a link to a replica can only be refused: " + fault.describe());
     }
     Proof proof = lab_.block(fault.target, fault.peer);
@@ -62,7 +62,7 @@ std::optional<Proof> LiveFaults::take_link_effect(const FaultSpec& fault) {
   ProxyLink& link = replication ? replication_link(fault) : lab_.link(fault.target, fault.peer);
   const bool hold = fault.mode == FaultSpec::Cut::hold;
   switch (fault.kind) {
-    case FaultSpec::Kind::cut: {
+    case FaultSpec::Kind::partition: {
       // A replication link runs from the replica to its master: the stream comes to the "client".
       const auto direction = replication ? FaultSpec::Direction::both : fault.direction;
       Proof proof{};

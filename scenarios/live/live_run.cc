@@ -172,7 +172,7 @@ class LiveRun {
   // Every client has ended: by itself when its steps were over, or by a fault; or it stays for a
   // lock that its steps did not give back.
   bool all_done() {
-    const Duration farewell = 4 * workload::node_deadline(scenario_.lock.options) + 1s;
+    const Duration farewell = 4 * workload::request_timeout(scenario_.lock.options) + 1s;
     for (auto& client : clients_) {
       if (!client->process().running() && client->events() < 0) continue;
       if (!client->done() || host_now() < *client->done_at() + farewell) return false;
@@ -236,7 +236,7 @@ LiveResult run_live(const Scenario& scenario, const LiveOptions& options,
   } catch (const EnvironmentFailure& failure) {
     note_failure(result, failure);
   }
-  judge::Judge judge;
+  check::Judge judge;
   result.judgement = judge.judge(result.history, unmet);
   if (stall <= kSlack || !may_owe_to(stall + kSlack, fitted, result.judgement)) return result;
   // Beyond the slack that every bound has, lateness says nothing of the lock.

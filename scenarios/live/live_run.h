@@ -7,8 +7,8 @@
 #include <string>
 #include <vector>
 
+#include "reports/check/verdict.h"
 #include "reports/history/history.h"
-#include "reports/judge/verdict.h"
 #include "scenarios/format/model.h"
 #include "scenarios/live/server_address.h"
 
@@ -25,7 +25,7 @@ struct LiveOptions {
 
 struct LiveResult {
   history::History history;
-  judge::Judgement judgement;
+  check::Judgement judgement;
   std::string environment_failure = {};  // what was missing or failed; the verdict says so too
   bool process_died = false;             // that was it: a server's or client's, by itself
 };

@@ -11,7 +11,8 @@
 #include <string_view>
 #include <vector>
 
-#include "lockcore/time.h"
+#include <holdfast/time.h>
+
 #include "scenarios/live/command_connection.h"
 #include "scenarios/live/redis_process.h"
 #include "scenarios/live/server_address.h"

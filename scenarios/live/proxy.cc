@@ -13,8 +13,8 @@
 #include <thread>
 #include <utility>
 
-#include "lockcore/hiredis/loop_core.h"
-#include "lockcore/hiredis/sigpipe_guard.h"
+#include "lockcore/src/io/loop_core.h"
+#include "lockcore/src/io/sigpipe_guard.h"
 #include "scenarios/live/environment_failure.h"
 #include "scenarios/live/proxy_pipe.h"
 

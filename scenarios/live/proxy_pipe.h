@@ -11,8 +11,8 @@
 #include <string>
 #include <string_view>
 
-#include "lockcore/hiredis/alarm.h"
-#include "lockcore/hiredis/loop_core.h"
+#include "lockcore/src/io/alarm.h"
+#include "lockcore/src/io/loop_core.h"
 #include "scenarios/live/proxy.h"
 #include "scenarios/live/resp_scanner.h"
 

@@ -12,7 +12,8 @@
 #include <string>
 #include <vector>
 
-#include "lockcore/redis_client.h"
+#include <holdfast/redis_client.h>
+
 #include "scenarios/format/model.h"
 #include "scenarios/live/child_process.h"
 #include "scenarios/live/command_connection.h"

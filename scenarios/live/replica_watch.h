@@ -5,7 +5,8 @@
 #include <string>
 #include <vector>
 
-#include "lockcore/time.h"
+#include <holdfast/time.h>
+
 #include "reports/history/history.h"
 #include "scenarios/format/model.h"
 #include "scenarios/live/lab.h"

@@ -11,7 +11,8 @@
 #include <utility>
 #include <vector>
 
-#include "lockcore/time.h"
+#include <holdfast/time.h>
+
 #include "scenarios/live/proof.h"
 #include "scenarios/live/redis_process.h"
 

@@ -6,7 +6,7 @@
 #include <optional>
 #include <vector>
 
-#include "lockcore/time.h"
+#include <holdfast/time.h>
 
 namespace holdfast::live {
 

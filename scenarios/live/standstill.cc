@@ -7,13 +7,13 @@
 namespace holdfast::live {
 
 bool may_owe_to(Duration stall, const scenario::Scenario& scenario,
-                const judge::Judgement& judgement) {
-  using judge::Invariant;
+                const check::Judgement& judgement) {
+  using check::Invariant;
   bool surprises = false;
-  for (std::size_t i = 0; i < judge::kInvariants; ++i) {
+  for (std::size_t i = 0; i < check::kInvariants; ++i) {
     const auto invariant = static_cast<Invariant>(i);
-    const judge::Finding& finding = judgement[invariant];
-    if (finding.state != judge::State::violated) continue;
+    const check::Finding& finding = judgement[invariant];
+    if (finding.state != check::State::violated) continue;
     if (runner::is_expected(scenario, invariant)) continue;
     surprises = true;
     if (invariant == Invariant::foreign_touch || invariant == Invariant::zombie_renewal ||
@@ -21,7 +21,7 @@ bool may_owe_to(Duration stall, const scenario::Scenario& scenario,
       return false;
     }
     const bool is_longer = std::any_of(finding.witnesses.begin(), finding.witnesses.end(),
-                                       [stall](const judge::Witness& one) {
+                                       [stall](const check::Witness& one) {
                                          return one.overlap.end - one.overlap.begin > stall.count();
                                        });
     if (is_longer) return false;

@@ -1,8 +1,9 @@
 // What may be said of a run during which the whole machine stood still.
 #pragma once
 
-#include "lockcore/time.h"
-#include "reports/judge/verdict.h"
+#include <holdfast/time.h>
+
+#include "reports/check/verdict.h"
 #include "scenarios/format/model.h"
 
 namespace holdfast::live {
@@ -11,6 +12,6 @@ namespace holdfast::live {
 // nobody expected of the scenario: nothing lasted longer, and nobody touched what was another's.
 // False also when all is as expected.
 bool may_owe_to(Duration stall, const scenario::Scenario& scenario,
-                const judge::Judgement& judgement);
+                const check::Judgement& judgement);
 
 }  // namespace holdfast::live

@@ -9,7 +9,7 @@ Tally run_seeds(const scenario::Scenario& scenario, std::uint64_t first, std::ui
   Tally tally;
   SimRun run(scenario);
   for (std::uint64_t i = 0; i < count && !stop.load(std::memory_order_relaxed); ++i) {
-    const judge::Judgement& judgement = run.run(first + i * stride);
+    const check::Judgement& judgement = run.run(first + i * stride);
     tally.add(run.history(), judgement);
   }
   return tally;

@@ -30,7 +30,7 @@ struct Turn {
 };
 struct Turns {
   std::map<Met, Turn> promotions;
-  std::array<int, judge::kInvariants> violated{};  // in how many of the seeds
+  std::array<int, check::kInvariants> violated{};  // in how many of the seeds
   int idle = 0;                                    // in how many a fault had nothing to change
   std::size_t idle_fault = 0;                      // such a one
 };
@@ -66,9 +66,9 @@ Turns turns(const Scenario& scenario) {
   SimRun run(scenario);
   Turns taken;
   for (int seed = 1; seed <= kSeeds; ++seed) {
-    const judge::Judgement& judgement = run.run(static_cast<std::uint64_t>(seed));
-    for (std::size_t i = 0; i < judge::kInvariants; ++i) {
-      if (judgement.findings[i].state == judge::State::violated) ++taken.violated[i];
+    const check::Judgement& judgement = run.run(static_cast<std::uint64_t>(seed));
+    for (std::size_t i = 0; i < check::kInvariants; ++i) {
+      if (judgement.findings[i].state == check::State::violated) ++taken.violated[i];
     }
     if (judgement.idle_fault > 0) {
       ++taken.idle;
@@ -87,9 +87,9 @@ Turns turns(const Scenario& scenario) {
 std::optional<std::string> lost_at_scale(const Scenario& scenario, double scale) {
   const Turns whole = turns(scenario);
   Turns shortened = turns(scenario::scaled(scenario, scale));
-  for (const judge::Invariant invariant : report::kByStrength) {
+  for (const check::Invariant invariant : report::kByStrength) {
     const auto i = static_cast<std::size_t>(invariant);
-    const std::string name(judge::name(invariant));
+    const std::string name(check::name(invariant));
     if (is_lost(whole.violated[i], shortened.violated[i])) return name + " is violated";
     if (whole.violated[i] == 0 && 2 * shortened.violated[i] > kSeeds) return name + " holds";
   }

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "sim/fabric.h"
+#include "sim/core/fabric.h"
 
 namespace holdfast::runner {
 
@@ -176,7 +176,7 @@ bool FaultSchedule::take_effect(std::size_t index) {
       return restart_target(index);
     case FaultSpec::Kind::clock:
       return bend_clock(index, false);
-    case FaultSpec::Kind::cut:
+    case FaultSpec::Kind::partition:
     case FaultSpec::Kind::reset:
     case FaultSpec::Kind::delay:
     case FaultSpec::Kind::drop_reply:
@@ -332,7 +332,7 @@ void FaultSchedule::end(std::size_t index) {
     case FaultSpec::Kind::clock:
       bend_clock(index, true);
       break;
-    case FaultSpec::Kind::cut:
+    case FaultSpec::Kind::partition:
       heal(fault);
       if (ways(fault).empty() && !standing_.cut(fault).any()) clear(index);
       break;

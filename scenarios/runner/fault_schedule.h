@@ -10,8 +10,8 @@
 #include "scenarios/format/model.h"
 #include "scenarios/runner/met_faults.h"
 #include "scenarios/runner/standing_faults.h"
-#include "sim/process.h"
-#include "sim/random.h"
+#include "sim/core/process.h"
+#include "sim/core/random.h"
 #include "sim/world.h"
 
 namespace holdfast::runner {

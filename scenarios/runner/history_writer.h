@@ -9,7 +9,7 @@
 
 #include "reports/history/history.h"
 #include "scenarios/workload/recorder.h"
-#include "sim/kernel.h"
+#include "sim/core/kernel.h"
 #include "sim/redis/server.h"
 
 namespace holdfast::runner {

@@ -2,7 +2,7 @@
 #include <utility>
 
 #include "scenarios/runner/fault_schedule.h"
-#include "sim/fabric.h"
+#include "sim/core/fabric.h"
 
 namespace holdfast::runner {
 
@@ -91,7 +91,7 @@ bool FaultSchedule::take_effect_on(const Way& way, std::size_t index) {
   const FaultSpec& fault = scenario_.faults[index];
   const bool told = is_client(fault.target);
   switch (fault.kind) {
-    case FaultSpec::Kind::cut: {
+    case FaultSpec::Kind::partition: {
       const bool hold = fault.mode == FaultSpec::Cut::hold;
       if (told) link_event(Kind::link_down, way.opener, way.node, hold ? 1 : 2);
       world_.cut(way.opener, way.node, direction_of(fault),

@@ -31,7 +31,7 @@ bool MetFaults::may_be_idle(const FaultSpec& fault) const {
     case FaultSpec::Kind::pause:
       return of_client ? !stops_its_clock(scenario_, fault.target)
                        : stands_alone(scenario_, fault.target);
-    case FaultSpec::Kind::cut:
+    case FaultSpec::Kind::partition:
     case FaultSpec::Kind::delay:
       return of_client;
     case FaultSpec::Kind::error:

@@ -10,7 +10,7 @@
 
 namespace holdfast::runner {
 
-using judge::Witness;
+using check::Witness;
 using scenario::FaultSpec;
 using scenario::Scenario;
 
@@ -112,7 +112,7 @@ bool made_way(const Scenario& scenario, const std::vector<std::size_t>& group,
 
 std::vector<std::uint32_t> needless_faults(const Scenario& scenario,
                                            const report::ViolationRun& run,
-                                           judge::Invariant invariant) {
+                                           check::Invariant invariant) {
   if (run.judgement[invariant].witnesses.empty()) return {};
   const Witness& violation = report::telling(run.judgement, invariant);
   constexpr history::Nanos kLongestTry = 1'000'000'000;

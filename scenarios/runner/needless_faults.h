@@ -17,6 +17,6 @@ namespace holdfast::runner {
 // is not judged.
 std::vector<std::uint32_t> needless_faults(const scenario::Scenario& scenario,
                                            const report::ViolationRun& run,
-                                           judge::Invariant invariant);
+                                           check::Invariant invariant);
 
 }  // namespace holdfast::runner

@@ -78,7 +78,7 @@ history::LockSetup lock_setup(const Scenario& scenario, const std::string& key,
   if (scenario.lock.protocol && scenario.lock.protocol->lease > Duration::zero()) {
     lock.ttl = scenario.lock.protocol->lease.count();
   }
-  lock.node_deadline = workload::node_deadline(options).count();
+  lock.request_timeout = workload::request_timeout(options).count();
   const auto jitter_ppm = static_cast<std::int64_t>(options.retry_jitter * 1'000'000.0);
   lock.poll = options.retry.count() + options.retry.count() / 1'000'000 * jitter_ppm;
   lock.replicas = options.replicas;
@@ -97,16 +97,16 @@ history::LockSetup lock_setup(const Scenario& scenario, const std::string& key,
 }
 
 history::Workload workload(const scenario::GuardedSpec& guarded, history::ResourceId resource) {
-  const auto judged_by = [&](std::string_view invariant) {
-    const auto& words = guarded.judged_by;
+  const auto checked_by = [&](std::string_view invariant) {
+    const auto& words = guarded.checked_by;
     return std::find(words.begin(), words.end(), invariant) != words.end();
   };
   return {.resource = resource,
           .start = guarded.start,
-          .lost_update = judged_by("lost-update"),
-          .oversold = judged_by("oversold"),
-          .sum = judged_by("sum"),
-          .runs_once = judged_by("runs-once")};
+          .lost_update = checked_by("lost-update"),
+          .oversold = checked_by("oversold"),
+          .sum = checked_by("sum"),
+          .runs_once = checked_by("runs-once")};
 }
 
 // Simulated, the longest of all delays is known: to connect, a script that the node does not know
@@ -115,7 +115,7 @@ bool is_calm(const Scenario& scenario, const std::string& world) {
   const Duration longest =
       scenario.latency.median + 2 * (scenario.latency.p99 - scenario.latency.median);
   return world == "sim" && scenario.sentinels.empty() && !scenario.cluster &&
-         8 * longest < workload::node_deadline(scenario.lock.options);
+         8 * longest < workload::request_timeout(scenario.lock.options);
 }
 
 void describe_nodes(const Scenario& scenario, History& history) {
@@ -192,7 +192,7 @@ void describe(const Scenario& scenario, const std::string& world, History& histo
   for (const auto& guarded : scenario.guarded) {
     const auto resource = static_cast<history::ResourceId>(history.resources.intern(guarded.name));
     setup.guarded.push_back(resource);
-    if (!guarded.judged_by.empty()) setup.workloads.push_back(workload(guarded, resource));
+    if (!guarded.checked_by.empty()) setup.workloads.push_back(workload(guarded, resource));
   }
   for (const auto& key : keys) setup.locks.push_back(lock_setup(scenario, key, history));
   for (const auto& client : scenario.clients) join_locks(client.steps, history);

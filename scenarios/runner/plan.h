@@ -5,7 +5,8 @@
 #include <string>
 #include <vector>
 
-#include "lockcore/env.h"
+#include <holdfast/env.h>
+
 #include "reports/history/history.h"
 #include "scenarios/format/model.h"
 

@@ -68,7 +68,7 @@ std::set<history::ActorId> inside_at_the_end(const history::History& history) {
   return cut_short ? inside : std::set<history::ActorId>();
 }
 
-std::string who_failed(const history::History& history, const judge::Judgement& judgement) {
+std::string who_failed(const history::History& history, const check::Judgement& judgement) {
   std::string text;
   for (const auto& [actor, lock] : judgement.unserved) {
     text +=

@@ -6,8 +6,8 @@
 #include <string>
 #include <vector>
 
+#include "reports/check/verdict.h"
 #include "reports/history/history.h"
-#include "reports/judge/verdict.h"
 
 namespace holdfast::runner {
 
@@ -21,6 +21,6 @@ std::vector<history::NodeId> promoted_with_lock(const history::History& history)
 std::set<history::ActorId> inside_at_the_end(const history::History& history);
 
 // "; A never got the lock jobs/42: no_replica_ack": what waits for A to be inside never happened.
-std::string who_failed(const history::History& history, const judge::Judgement& judgement);
+std::string who_failed(const history::History& history, const check::Judgement& judgement);
 
 }  // namespace holdfast::runner

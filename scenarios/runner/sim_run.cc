@@ -108,7 +108,7 @@ struct SimRun::Impl final : sim::ProcessHooks, FaultLog {
       return run.history.events.back().at;
     }
     history::Nanos true_time(Instant at) override {
-      const sim::TrueTime now = run.world.kernel().now();
+      const sim::SimTime now = run.world.kernel().now();
       const auto when = run.world.process(actor).monotonic().when(at.time_since_epoch(), now);
       return when ? when->time_since_epoch().count() : -1;
     }
@@ -214,14 +214,14 @@ struct SimRun::Impl final : sim::ProcessHooks, FaultLog {
     if (--open == 0) world.kernel().after(settle(), {&Impl::settled, this, 0, kSettledAction});
   }
   sim::Duration settle() const {
-    return 4 * workload::node_deadline(scenario.lock.options) + std::chrono::seconds(1);
+    return 4 * workload::request_timeout(scenario.lock.options) + std::chrono::seconds(1);
   }
   static void settled(void* self, std::uint64_t) {
     auto& run = *static_cast<Impl*>(self);
     if (run.open == 0) run.world.kernel().stop();
   }
 
-  const judge::Judgement& run(std::uint64_t seed, const std::vector<std::size_t>& without) {
+  const check::Judgement& run(std::uint64_t seed, const std::vector<std::size_t>& without) {
     world.reset(plan, seed);
     history.setup.seed = seed;
     writer.begin(world.kernel());
@@ -232,7 +232,7 @@ struct SimRun::Impl final : sim::ProcessHooks, FaultLog {
     for (const Event& bent : clocks_at_start(scenario, history)) record(bent);
     faults.begin(seed, without);
     for (auto& client : clients) client->begin();
-    const sim::TrueTime until(scenario.until);
+    const sim::SimTime until(scenario.until);
     const auto end = world.kernel().run(until, kEventBudget);
     std::int64_t how = 1;
     if (end == sim::Kernel::End::until) how = 2;
@@ -260,13 +260,13 @@ struct SimRun::Impl final : sim::ProcessHooks, FaultLog {
   std::vector<Endpoint> endpoints;
   std::vector<std::unique_ptr<Client>> clients;
   std::vector<scenario::Fact> facts;  // what it requires; the texts were checked when it was read
-  judge::Judge judge;
+  check::Judge judge;
   std::int64_t open = 0;
 };
 
 SimRun::SimRun(const Scenario& scenario) : impl_(std::make_unique<Impl>(scenario)) {}
 SimRun::~SimRun() = default;
-const judge::Judgement& SimRun::run(std::uint64_t seed, const std::vector<std::size_t>& without) {
+const check::Judgement& SimRun::run(std::uint64_t seed, const std::vector<std::size_t>& without) {
   return impl_->run(seed, without);
 }
 const history::History& SimRun::history() const { return impl_->history; }

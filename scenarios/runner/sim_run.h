@@ -6,8 +6,8 @@
 #include <memory>
 #include <vector>
 
+#include "reports/check/verdict.h"
 #include "reports/history/history.h"
-#include "reports/judge/verdict.h"
 #include "scenarios/format/model.h"
 
 namespace holdfast::runner {
@@ -25,7 +25,7 @@ class SimRun {
 
   // Runs the seed and judges it. The references are good until the next run. `without`: faults, by
   // their index in the scenario, that do not strike this time.
-  const judge::Judgement& run(std::uint64_t seed, const std::vector<std::size_t>& without = {});
+  const check::Judgement& run(std::uint64_t seed, const std::vector<std::size_t>& without = {});
   const history::History& history() const;
 
  private:

@@ -49,7 +49,7 @@ sim::LinkCut StandingFaults::cut(const Spec& of_link) const {
 sim::LinkCut StandingFaults::cut_between(const std::string& end, const std::string& other) const {
   sim::LinkCut cut;
   for (const Spec* one : standing_) {
-    if (one->kind != Spec::Kind::cut || !is_link(*one, end, other)) continue;
+    if (one->kind != Spec::Kind::partition || !is_link(*one, end, other)) continue;
     if (one->mode == Spec::Cut::refuse) {
       cut.refuses = true;
       continue;

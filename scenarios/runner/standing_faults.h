@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "scenarios/format/model.h"
-#include "sim/network.h"
+#include "sim/core/network.h"
 
 namespace holdfast::runner {
 

@@ -8,14 +8,14 @@
 
 #include "reports/explain/explain.h"
 #include "reports/explain/words.h"
-#include "scenarios/format/spelling.h"
+#include "scenarios/format/enum_names.h"
 #include "scenarios/runner/run_facts.h"
 
 namespace holdfast::runner {
 
-using judge::Invariant;
-using judge::RunVerdict;
-using judge::State;
+using check::Invariant;
+using check::RunVerdict;
+using check::State;
 using report::grouped;
 using report::InvariantCount;
 using report::ScenarioResult;
@@ -33,7 +33,7 @@ bool comes_first(Seed& first, Seed seed) {
   return true;
 }
 
-void count_finding(Tally::Count& count, const judge::Finding& finding, std::uint64_t seed) {
+void count_finding(Tally::Count& count, const check::Finding& finding, std::uint64_t seed) {
   switch (finding.state) {
     case State::held:
       ++count.held;
@@ -51,7 +51,7 @@ void count_finding(Tally::Count& count, const judge::Finding& finding, std::uint
 
 }  // namespace
 
-void Tally::add(const history::History& history, const judge::Judgement& judgement) {
+void Tally::add(const history::History& history, const check::Judgement& judgement) {
   const std::uint64_t seed = history.setup.seed;
   ++runs;
   kernel_events += history.kernel_events;
@@ -93,7 +93,7 @@ void Tally::add(const history::History& history, const judge::Judgement& judgeme
   Kind& kind = kinds[static_cast<std::size_t>(judgement.blame)];
   ++kind.runs;
   comes_first(kind.first_seed, seed);
-  for (std::size_t i = 0; i < judge::kInvariants; ++i) {
+  for (std::size_t i = 0; i < check::kInvariants; ++i) {
     count_finding(invariants[i], judgement.findings[i], seed);
   }
 }
@@ -115,7 +115,7 @@ void Tally::add(const Tally& other) {
   for (const auto& [node, count] : other.replaced_with_lock) replaced_with_lock[node] += count;
   kernel_events += other.kernel_events;
   fingerprints += other.fingerprints;
-  for (std::size_t i = 0; i < judge::kInvariants; ++i) {
+  for (std::size_t i = 0; i < check::kInvariants; ++i) {
     Count& mine = invariants[i];
     const Count& more = other.invariants[i];
     mine.held += more.held;
@@ -216,7 +216,7 @@ std::string how_often_violated(Expectation expectation, const InvariantCount& co
 std::string expectation_text(const Scenario& scenario) {
   std::string violated;
   std::string possible;
-  for (std::size_t i = 0; i < judge::kInvariants; ++i) {
+  for (std::size_t i = 0; i < check::kInvariants; ++i) {
     const std::string invariant(name(static_cast<Invariant>(i)));
     const auto found = scenario.expect.find(invariant);
     if (found == scenario.expect.end()) continue;
@@ -320,7 +320,7 @@ bool must_be_judged(const Scenario& scenario, Invariant invariant) {
 
 bool judged_enough(const Scenario& scenario, const Tally::Count& count, const Tally& tally) {
   const auto judged = static_cast<double>(count.held + count.violated);
-  return judged >= scenario.min_judged * static_cast<double>(tally.judged);
+  return judged >= scenario.min_checked * static_cast<double>(tally.judged);
 }
 
 // Of what only a workload declares, and this one does not.
@@ -329,7 +329,7 @@ bool nobody_asks(const Scenario& scenario, Invariant invariant) {
   const auto is_it = [&](const std::string& word) { return word == name(invariant); };
   if (std::none_of(words.begin(), words.end(), is_it)) return false;
   return std::none_of(scenario.guarded.begin(), scenario.guarded.end(), [&](const auto& guarded) {
-    return std::any_of(guarded.judged_by.begin(), guarded.judged_by.end(), is_it);
+    return std::any_of(guarded.checked_by.begin(), guarded.checked_by.end(), is_it);
   });
 }
 
@@ -369,7 +369,7 @@ void hold_against_expectations(const Scenario& scenario, const Tally& tally,
   if (tally.environment_failures > 0) {
     fail("the environment failed: " + tally.environment_failure);
   } else if (static_cast<double>(tally.judged) <
-             scenario.min_judged * static_cast<double>(tally.runs)) {
+             scenario.min_checked * static_cast<double>(tally.runs)) {
     std::string why = fmt::format("only {} of {} runs judged", tally.judged, tally.runs);
     if (tally.vacuous > 0) why += ": " + tally.vacuous_because;
     if (tally.out_of_budget > 0) why += fmt::format(", {} out of budget", tally.out_of_budget);
@@ -382,7 +382,7 @@ void hold_against_expectations(const Scenario& scenario, const Tally& tally,
     fail(fmt::format("fault {} ({}) struck in no run", i + 1, scenario.faults[i].describe()));
   }
   Differences differences;
-  for (std::size_t i = 0; i < judge::kInvariants; ++i) {
+  for (std::size_t i = 0; i < check::kInvariants; ++i) {
     if (nobody_asks(scenario, static_cast<Invariant>(i))) continue;
     result.invariants.push_back(count_of(scenario, static_cast<Invariant>(i), tally, differences));
   }
@@ -394,7 +394,7 @@ void hold_against_expectations(const Scenario& scenario, const Tally& tally,
 
 std::vector<report::KindCount> kinds_of(const Tally& tally) {
   std::vector<report::KindCount> kinds;
-  for (const judge::Blame blame : report::kBlamesByBadness) {
+  for (const check::Blame blame : report::kBlamesByBadness) {
     const Tally::Kind& kind = tally.kinds[static_cast<std::size_t>(blame)];
     if (kind.runs > 0) kinds.push_back({blame, kind.runs, *kind.first_seed});
   }
@@ -404,7 +404,7 @@ std::vector<report::KindCount> kinds_of(const Tally& tally) {
 }  // namespace
 
 bool is_expected(const Scenario& scenario, Invariant violated) {
-  const auto found = scenario.expect.find(std::string(judge::name(violated)));
+  const auto found = scenario.expect.find(std::string(check::name(violated)));
   return found != scenario.expect.end() && found->second != Expectation::holds;
 }
 

@@ -8,8 +8,8 @@
 #include <string>
 #include <utility>
 
+#include "reports/check/verdict.h"
 #include "reports/history/history.h"
-#include "reports/judge/verdict.h"
 #include "reports/report.h"
 #include "scenarios/format/model.h"
 
@@ -43,24 +43,24 @@ struct Tally {
   std::map<std::string, std::uint64_t> replaced_with_lock = {};
   // Of faults that strike in some runs only, by their index: in how many judged runs they did.
   std::map<std::size_t, std::uint64_t> struck = {};
-  std::array<Count, judge::kInvariants> invariants;
-  std::array<Kind, judge::kBlames> kinds;  // by Blame
+  std::array<Count, check::kInvariants> invariants;
+  std::array<Kind, check::kBlames> kinds;  // by Blame
   std::optional<std::uint64_t> first_violated_seed = {};
   std::optional<std::uint64_t> first_vacuous_seed = {};  // unproved ones included
   std::string vacuous_because = {};                      // in that run
   std::string environment_failure = {};
   std::uint64_t fingerprints = 0;  // order-free sum over all runs
 
-  void add(const history::History& history, const judge::Judgement& judgement);
+  void add(const history::History& history, const check::Judgement& judgement);
   void add(const Tally& other);
 };
 
 // Whether the file says that the invariant is or can be violated.
-bool is_expected(const scenario::Scenario& scenario, judge::Invariant violated);
+bool is_expected(const scenario::Scenario& scenario, check::Invariant violated);
 
 // Holds the tally against the scenario's expectations. What the file names in `expect` (when it
 // names nothing: mutual-exclusion) must also have been judged, in the share of runs that
-// `min_judged` says.
+// `min_checked` says.
 report::ScenarioResult conclude(const scenario::Scenario& scenario, const std::string& world,
                                 std::uint64_t first_seed, const Tally& tally);
 

@@ -8,8 +8,8 @@
 
 namespace holdfast::runner {
 
-using judge::Blame;
-using judge::Invariant;
+using check::Blame;
+using check::Invariant;
 
 namespace {
 
@@ -55,7 +55,7 @@ std::vector<Exhibit> exhibits(const report::ScenarioResult& result) {
 
 bool shows(const report::ViolationRun& run, const Exhibit& exhibit) {
   if (exhibit.blame != Blame::none) return run.judgement.blame == exhibit.blame;
-  return run.judgement[exhibit.focus].state == judge::State::violated;
+  return run.judgement[exhibit.focus].state == check::State::violated;
 }
 
 }  // namespace

@@ -19,7 +19,7 @@ inline constexpr std::size_t kMostWitnessRuns = 5;
 std::vector<report::ViolationRun> witness_runs(
     const report::ScenarioResult& result,
     const std::function<report::ViolationRun(std::uint64_t seed)>& record,
-    const std::function<std::vector<std::uint32_t>(const report::ViolationRun&, judge::Invariant)>&
+    const std::function<std::vector<std::uint32_t>(const report::ViolationRun&, check::Invariant)>&
         needless = {});
 
 }  // namespace holdfast::runner

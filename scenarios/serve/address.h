@@ -8,7 +8,8 @@
 #include <functional>
 #include <string>
 
-#include "lockcore/time.h"
+#include <holdfast/time.h>
+
 #include "reports/history/event.h"
 
 namespace holdfast::serve {

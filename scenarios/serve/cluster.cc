@@ -4,9 +4,9 @@
 
 #include "scenarios/runner/cluster_plan.h"
 #include "scenarios/runner/sentinel_plan.h"
-#include "sim/fabric.h"
-#include "sim/latency_table.h"
-#include "sim/random.h"
+#include "sim/core/fabric.h"
+#include "sim/core/latency_table.h"
+#include "sim/core/random.h"
 
 namespace holdfast::serve {
 

@@ -11,8 +11,8 @@
 
 #include "reports/history/event.h"
 #include "scenarios/format/model.h"
-#include "sim/kernel.h"
-#include "sim/network.h"
+#include "sim/core/kernel.h"
+#include "sim/core/network.h"
 #include "sim/redis/server.h"
 
 namespace holdfast::serve {
@@ -47,7 +47,7 @@ class Cluster {
   Cluster& operator=(const Cluster&) = delete;
 
   sim::Kernel& kernel();
-  sim::TrueTime now() { return kernel().now(); }
+  sim::SimTime now() { return kernel().now(); }
   Duration wall_epoch() const;
   NodeId size() const;  // 1 .. size(): the servers as in the file, then the sentinels
   NodeId find(std::string_view name) const;  // 0: there is none

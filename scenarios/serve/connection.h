@@ -9,7 +9,8 @@
 #include <string>
 #include <string_view>
 
-#include "lockcore/redis_client.h"
+#include <holdfast/redis_client.h>
+
 #include "scenarios/serve/address.h"
 #include "scenarios/serve/delay_line.h"
 #include "scenarios/serve/request_parser.h"

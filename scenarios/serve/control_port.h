@@ -5,7 +5,8 @@
 #include <functional>
 #include <set>
 
-#include "lockcore/redis_client.h"
+#include <holdfast/redis_client.h>
+
 #include "scenarios/serve/address.h"
 
 namespace holdfast::serve {

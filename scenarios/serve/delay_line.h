@@ -6,7 +6,7 @@
 #include <string>
 #include <utility>
 
-#include "sim/kernel.h"
+#include "sim/core/kernel.h"
 
 namespace holdfast::serve {
 
@@ -22,7 +22,7 @@ class DelayLine {
 
   // Not before what was sent earlier. The action is run when the first piece is due.
   void push(std::string bytes, Duration delay) {
-    sim::TrueTime due = kernel_.now() + delay;
+    sim::SimTime due = kernel_.now() + delay;
     if (!pieces_.empty()) due = std::max(due, pieces_.back().due);
     bytes_ += bytes.size();
     pieces_.push_back({due, std::move(bytes)});
@@ -41,7 +41,7 @@ class DelayLine {
 
  private:
   struct Piece {
-    sim::TrueTime due;
+    sim::SimTime due;
     std::string bytes;
   };
   void schedule() {

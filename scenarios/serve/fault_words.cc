@@ -8,8 +8,8 @@
 #include <span>
 
 #include "scenarios/format/duration.h"
+#include "scenarios/format/enum_names.h"
 #include "scenarios/format/nearest_name.h"
-#include "scenarios/format/spelling.h"
 #include "scenarios/serve/counted.h"
 #include "sim/redis/text/integer_text.h"
 
@@ -251,13 +251,13 @@ constexpr std::array kFaults{
         "restart n1 [persistence aof_always] [replica-of n2]", "start it (again)"},
     Row{"promote", Spec::Kind::promote, only_server, "promote n1r",
         "make it a master; clients of the old master's address reach it"},
-    Row{"cut", Spec::Kind::cut, cut, "cut n1 [to-server|to-client] [5s]",
+    Row{"partition", Spec::Kind::partition, cut, "cut n1 [to-server|to-client] [5s]",
         "hold back what its clients send and are sent"},
-    Row{"cut", Spec::Kind::cut, cut, "cut n1 -> n1r [5s]",
+    Row{"partition", Spec::Kind::partition, cut, "cut n1 -> n1r [5s]",
         "break the replication link, or a sentinel's link: cut s1 -> n1"},
-    Row{"refuse", Spec::Kind::cut, refuse, "refuse n1 [5s]",
+    Row{"refuse", Spec::Kind::partition, refuse, "refuse n1 [5s]",
         "reset its clients and refuse new ones, though it runs"},
-    Row{"hold", Spec::Kind::cut, hold, "hold n1r [5s]", "hold back what its master sends"},
+    Row{"hold", Spec::Kind::partition, hold, "hold n1r [5s]", "hold back what its master sends"},
     Row{"reset", Spec::Kind::reset, only_node, "reset n1", "reset its clients' connections"},
     Row{"delay", Spec::Kind::delay, delay, "delay n1 50ms [to-server|to-client] [for 5s]",
         "make the way to it longer, each way; 0 ends it"},

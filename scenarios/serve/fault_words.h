@@ -4,7 +4,8 @@
 
 #include <string>
 
-#include "lockcore/redis_client.h"
+#include <holdfast/redis_client.h>
+
 #include "scenarios/serve/faults.h"
 
 namespace holdfast::serve {

@@ -103,7 +103,7 @@ Problem Faults::strike(const Spec& asked, const std::string& words) {
   struck_.push_back({asked, words});
   const std::size_t index = struck_.size() - 1;
   Spec& fault = struck_.back().fault;
-  const bool is_stream = fault.kind == Spec::Kind::cut && !fault.peer.empty() &&
+  const bool is_stream = fault.kind == Spec::Kind::partition && !fault.peer.empty() &&
                          !scenario_.cluster && !is_sentinels_link(fault);
   if (is_stream) fault.target = fault.peer;  // one link, whoever the replica's master is
   if (impairs(fault) || fault.kind == Spec::Kind::slow_fsync || is_end(fault)) supersede(fault);
@@ -146,7 +146,7 @@ Problem Faults::take_effect(const Spec& fault) {
       return restart(fault);
     case Spec::Kind::clock:
       return bend_clock(fault, false);
-    case Spec::Kind::cut:
+    case Spec::Kind::partition:
       return cut(fault);
     case Spec::Kind::reset:
       chronicle_.happened(Kind::connection_lost, target, 0, 0);
@@ -212,7 +212,7 @@ void Faults::end(const Spec& fault) {
     case Spec::Kind::clock:
       bend_clock(fault, true);
       return;
-    case Spec::Kind::cut:
+    case Spec::Kind::partition:
       return end_cut(fault);
     case Spec::Kind::delay:
       no_longer_impaired(target, 1);
@@ -367,7 +367,8 @@ void Faults::heal_clients(NodeId node) {
   const auto is_here = [&name](const Spec& one) { return one.target == name && one.peer.empty(); };
   no_longer_impaired(
       node, standing_.end_if([&](const Spec& one) { return is_here(one) && impairs(one); }));
-  standing_.end_if([&](const Spec& one) { return is_here(one) && one.kind == Spec::Kind::cut; });
+  standing_.end_if(
+      [&](const Spec& one) { return is_here(one) && one.kind == Spec::Kind::partition; });
   Address& address = front_.address(node);
   address.to_server = address.to_client = Way();
   address.replies_to_drop = 0;
@@ -378,7 +379,7 @@ void Faults::heal_clients(NodeId node) {
 void Faults::heal_replication(NodeId replica) {
   const std::string& name = front_.cluster().name(replica);
   standing_.end_if([&](const Spec& one) {
-    const bool is_link = one.kind == Spec::Kind::cut && !one.peer.empty();
+    const bool is_link = one.kind == Spec::Kind::partition && !one.peer.empty();
     return is_link && (one.peer == name || one.target == name);
   });
   if (scenario_.cluster) {
@@ -402,10 +403,10 @@ void Faults::heal_sentinels_link(NodeId sentinel, NodeId other) {
   standing_.end_if([&](const Spec& fault) {
     const bool is_here =
         (fault.target == one && fault.peer == two) || (fault.target == two && fault.peer == one);
-    return is_here && fault.kind == Spec::Kind::cut;
+    return is_here && fault.kind == Spec::Kind::partition;
   });
   Spec cut;
-  cut.kind = Spec::Kind::cut;
+  cut.kind = Spec::Kind::partition;
   front_.cluster().disturb(sentinel, other, cut, false, {});
   front_.refresh();
 }
@@ -469,7 +470,7 @@ Problem Faults::fail_over(NodeId from, NodeId to) {
 std::vector<std::string> Faults::unseen() const {
   std::vector<std::string> lines;
   for (const Spec* fault : standing_.all()) {
-    const bool is_link = fault->kind == Spec::Kind::cut || fault->kind == Spec::Kind::delay;
+    const bool is_link = fault->kind == Spec::Kind::partition || fault->kind == Spec::Kind::delay;
     const bool is_unseen = fault->kind == Spec::Kind::error ||
                            fault->kind == Spec::Kind::slow_fsync ||
                            (is_link && !fault->peer.empty());

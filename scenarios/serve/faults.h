@@ -14,7 +14,7 @@
 #include "scenarios/format/model.h"
 #include "scenarios/runner/standing_faults.h"
 #include "scenarios/serve/front.h"
-#include "sim/random.h"
+#include "sim/core/random.h"
 
 namespace holdfast::serve {
 

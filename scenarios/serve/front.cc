@@ -82,7 +82,7 @@ void Front::catch_up() {
   turn_over_soon();
   if (lags_) return;
   const Instant begun = boottime_now();
-  const sim::TrueTime until(served());
+  const sim::SimTime until(served());
   while (kernel().run(until, 1) == sim::Kernel::End::out_of_budget) {
     lags_ = boottime_now() - begun > kLongestTurn;
     if (lags_) return;
@@ -92,7 +92,7 @@ void Front::catch_up() {
 
 void Front::skip(Duration by) {
   skipped_ += by;
-  kernel().advance(sim::TrueTime(served()));
+  kernel().advance(sim::SimTime(served()));
   turn_over_soon();
 }
 

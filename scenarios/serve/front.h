@@ -10,8 +10,8 @@
 #include <unordered_map>
 #include <vector>
 
-#include "lockcore/hiredis/alarm.h"
-#include "lockcore/hiredis/loop_core.h"
+#include "lockcore/src/io/alarm.h"
+#include "lockcore/src/io/loop_core.h"
 #include "scenarios/serve/address.h"
 #include "scenarios/serve/cluster.h"
 #include "scenarios/serve/connection.h"

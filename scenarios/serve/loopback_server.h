@@ -8,7 +8,8 @@
 #include <string_view>
 #include <vector>
 
-#include "lockcore/time.h"
+#include <holdfast/time.h>
+
 #include "scenarios/format/model.h"
 
 namespace holdfast::serve {

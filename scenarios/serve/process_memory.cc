@@ -8,7 +8,7 @@
 #include <limits>
 #include <string>
 
-#include "lockcore/hiredis/loop_core.h"
+#include "lockcore/src/io/loop_core.h"
 
 namespace holdfast::serve {
 namespace {

@@ -5,7 +5,7 @@
 #include <cstdint>
 #include <string>
 
-#include "lockcore/time.h"
+#include <holdfast/time.h>
 
 namespace holdfast::serve {
 

@@ -3,7 +3,7 @@
 
 #include <string>
 
-#include "lockcore/redis_client.h"
+#include <holdfast/redis_client.h>
 
 namespace holdfast::serve {
 

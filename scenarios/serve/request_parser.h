@@ -7,7 +7,8 @@
 #include <string>
 #include <string_view>
 
-#include "lockcore/redis_client.h"
+#include <holdfast/redis_client.h>
+
 #include "sim/redis/clients/client_limits.h"
 
 namespace holdfast::serve {

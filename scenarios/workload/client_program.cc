@@ -7,10 +7,11 @@
 #include <string>
 #include <utility>
 
-#include "lockcore/acquire_all.h"
-#include "lockcore/lock.h"
-#include "lockcore/quorum.h"
-#include "lockcore/reentrant_lock.h"
+#include <holdfast/acquire_all.h>
+#include <holdfast/lock.h>
+#include <holdfast/reentrant_lock.h>
+
+#include "lockcore/src/async/quorum.h"
 #include "scenarios/format/guarding.h"
 #include "scenarios/workload/guarded_resource.h"
 #include "scenarios/workload/known_values.h"
@@ -213,7 +214,8 @@ class ClientProgram::Steps {
     record(Kind::acquire_returned, grant, step.target, result.lease->token(), outcome,
            result.lease->fencing_token());
     hold({std::move(result.lease), grant, true, std::move(handle)});
-    co_return sample(held_.back()) || !setup_.client.obey_loss ? Flow::next : lost(held_.back());
+    co_return sample(held_.back()) || !setup_.client.abort_on_loss ? Flow::next
+                                                                   : lost(held_.back());
   }
 
   Flow failed(const Step& step) {
@@ -229,7 +231,7 @@ class ClientProgram::Steps {
     const AcquireResult result = co_await outer.handle->acquire(std::stop_token());
     record(Kind::held_returned, outer.grant, key, {}, result.lease ? 1 : 0, asked);
     if (result.lease) co_return Flow::next;
-    if (!setup_.client.obey_loss) co_return failed(step);
+    if (!setup_.client.abort_on_loss) co_return failed(step);
     const Flow flow = lost(outer);
     ++releases_to_pass_;  // and the one that belongs to this step
     co_return flow;
@@ -279,7 +281,7 @@ class ClientProgram::Steps {
     }
     if (!all.leases) co_return failed(step);
     for (auto& held : held_) {
-      if (!sample(held) && setup_.client.obey_loss) co_return lost(held);
+      if (!sample(held) && setup_.client.abort_on_loss) co_return lost(held);
     }
     co_return Flow::next;
   }
@@ -316,7 +318,7 @@ class ClientProgram::Steps {
   // The application's check before an access, when it has one, comes before the point at which a
   // scenario may stop it: checking first and writing later is a race that no check closes.
   Task<Flow> access(const Step& step) {
-    if (setup_.client.obey_loss) {
+    if (setup_.client.abort_on_loss) {
       for (auto& held : held_) {
         if (!sample(held)) co_return lost(held);
       }
@@ -351,7 +353,7 @@ class ClientProgram::Steps {
     setup_.recorder.works(true);
     bool gone = false;
     do {
-      if (held_.empty() || !setup_.client.obey_loss) {
+      if (held_.empty() || !setup_.client.abort_on_loss) {
         co_await Sleep(env_, until);
       } else if (held_.size() == 1) {
         gone = co_await held_.back().lease->lost_or(until);
@@ -367,7 +369,7 @@ class ClientProgram::Steps {
                                    [](const Held& held) { return !held.lease->held(); }));
     }
     for (auto& held : held_) {
-      if (!sample(held) && setup_.client.obey_loss) co_return lost(held);
+      if (!sample(held) && setup_.client.abort_on_loss) co_return lost(held);
     }
     co_return Flow::next;
   }
@@ -375,7 +377,7 @@ class ClientProgram::Steps {
   Task<Flow> check_held(const Step& step) {
     const auto held = find(step.target);
     const bool gone = held != held_.end() && !sample(*held);
-    co_return gone&& setup_.client.obey_loss ? lost(*held) : Flow::next;
+    co_return gone&& setup_.client.abort_on_loss ? lost(*held) : Flow::next;
   }
 
   // Asks the handle and records question and answer.

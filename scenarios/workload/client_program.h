@@ -6,8 +6,9 @@
 #include <memory>
 #include <vector>
 
-#include "lockcore/env.h"
-#include "lockcore/task.h"
+#include <holdfast/env.h>
+#include <holdfast/task.h>
+
 #include "scenarios/format/model.h"
 #include "scenarios/workload/recorder.h"
 

@@ -8,9 +8,10 @@
 #include <string>
 #include <string_view>
 
-#include "lockcore/env.h"
-#include "lockcore/redis_client.h"
-#include "lockcore/task.h"
+#include <holdfast/env.h>
+#include <holdfast/redis_client.h>
+#include <holdfast/task.h>
+
 #include "reports/history/event.h"
 
 namespace holdfast::workload {

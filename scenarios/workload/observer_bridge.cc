@@ -7,20 +7,20 @@ namespace holdfast::workload {
 
 using history::Kind;
 
-Duration node_deadline(const LockOptions& options) {
+Duration request_timeout(const LockOptions& options) {
   using namespace std::chrono_literals;
-  return options.node_deadline.value_or(std::clamp<Duration>(options.ttl / 20, 5ms, 250ms));
+  return options.request_timeout.value_or(std::clamp<Duration>(options.ttl / 20, 5ms, 250ms));
 }
 
 // The last try may start when the wait is all but over.
 Duration ObserverBridge::acquire_bound(Duration wait) const {
   using namespace std::chrono_literals;
-  return wait + answers_.acquire * node_deadline(options_) + 20ms;
+  return wait + answers_.acquire * request_timeout(options_) + 20ms;
 }
 
 Duration ObserverBridge::release_bound() const {
   using namespace std::chrono_literals;
-  return options_.min_hold + answers_.release * node_deadline(options_) + 20ms;
+  return options_.min_hold + answers_.release * request_timeout(options_) + 20ms;
 }
 
 void ObserverBridge::put(Kind kind, const LockEvent& event, std::int64_t a, std::int64_t b) {
@@ -121,7 +121,7 @@ void ObserverBridge::on_lease_event(const LockEvent& event) {
       return put(Kind::renewal_failed, event);
     case LockEvent::Kind::lost:
       recorder_.forget_valid_until(grant(event.acquisition));
-      return put(Kind::lost_told, event, static_cast<std::int64_t>(event.loss_reason));
+      return put(Kind::loss_notified, event, static_cast<std::int64_t>(event.loss_reason));
     case LockEvent::Kind::release_called:
       recorder_.forget_valid_until(grant(event.acquisition));
       return put(Kind::release_called, event, release_bound().count());

@@ -6,13 +6,14 @@
 #include <string>
 #include <vector>
 
-#include "lockcore/lock.h"
-#include "lockcore/observer.h"
+#include <holdfast/lock.h>
+#include <holdfast/observer.h>
+
 #include "scenarios/workload/recorder.h"
 
 namespace holdfast::workload {
 
-Duration node_deadline(const LockOptions& options);
+Duration request_timeout(const LockOptions& options);
 
 // Answers that a try to acquire, and a release, await one after the other, each within the node
 // deadline. The lock core's: a script and, with replicas, a WAIT.

@@ -91,7 +91,7 @@ Task<AcquireResult> ProtocolClient::acquire(std::string key, LockOptions options
   const auto side = side_;
   Env& env = side->env;
   const std::uint64_t acquisition = ++side->acquisitions;
-  ProtocolUse use{key, {}, side->protocol.lease, node_deadline(options)};
+  ProtocolUse use{key, {}, side->protocol.lease, request_timeout(options)};
   if (use.lease == Duration::zero()) use.lease = options.ttl;
   side->observer.on_event({LockEvent::Kind::acquire_called, acquisition, env.now(), key});
   const Duration give_up = clock_of(*side) + options.wait;

@@ -8,7 +8,8 @@
 #include <string>
 #include <vector>
 
-#include "lockcore/lock.h"
+#include <holdfast/lock.h>
+
 #include "scenarios/format/model.h"
 
 namespace holdfast::workload {
@@ -21,7 +22,7 @@ class ProtocolClient {
   ProtocolClient(Env& env, std::vector<Endpoint> nodes, const scenario::Protocol& protocol,
                  std::string process_token, Observer& observer);
 
-  // Of `options` only ttl, wait, retry, retry_jitter and node_deadline count.
+  // Of `options` only ttl, wait, retry, retry_jitter and request_timeout count.
   Task<AcquireResult> acquire(std::string key, LockOptions options, std::stop_token stop);
 
  private:

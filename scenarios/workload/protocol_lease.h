@@ -5,7 +5,8 @@
 #include <optional>
 #include <string>
 
-#include "lockcore/lock.h"
+#include <holdfast/lock.h>
+
 #include "scenarios/workload/protocol_steps.h"
 
 namespace holdfast::workload {

@@ -5,8 +5,9 @@
 #include <string_view>
 #include <utility>
 
-#include "lockcore/quorum.h"
-#include "lockcore/redis_client.h"
+#include <holdfast/redis_client.h>
+
+#include "lockcore/src/async/quorum.h"
 
 namespace holdfast::workload {
 
@@ -74,7 +75,7 @@ Task<Vote<StepsEnd>> send_to_node(std::shared_ptr<ProtocolSide> side, std::size_
   use.lease_end = side->env.wall_now() + use.lease;
   Command command = command_of(step, use);
   RedisClient& client = side->connection(node);
-  const Instant deadline = side->env.now() + use.node_deadline;
+  const Instant deadline = side->env.now() + use.request_timeout;
   const CallResult result = co_await Call(client, std::move(command), deadline);
   if (is_suspicious(result)) client.doubt();
   Vote<StepsEnd> vote;
@@ -111,7 +112,7 @@ Task<StepsEnd> send_at_once(std::shared_ptr<ProtocolSide> side, const ProtocolSt
     children.push_back(send_to_node(side, node, step, use));
   }
   Env& env = side->env;
-  const Instant deadline = env.now() + use.node_deadline;
+  const Instant deadline = env.now() + use.request_timeout;
   const std::optional<Point> no_point;
   const std::size_t need = nodes / 2 + 1;
   const Tally<StepsEnd> tally =

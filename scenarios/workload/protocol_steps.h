@@ -6,11 +6,12 @@
 #include <string>
 #include <vector>
 
-#include "lockcore/connector.h"
-#include "lockcore/env.h"
-#include "lockcore/observer.h"
-#include "lockcore/redis_client.h"
-#include "lockcore/task.h"
+#include <holdfast/env.h>
+#include <holdfast/observer.h>
+#include <holdfast/redis_client.h>
+#include <holdfast/task.h>
+
+#include "lockcore/src/redis/connector.h"
 #include "scenarios/format/model.h"
 
 namespace holdfast::workload {
@@ -34,7 +35,7 @@ struct ProtocolUse {
   std::string key;
   std::string token;
   Duration lease{};
-  Duration node_deadline{};
+  Duration request_timeout{};
   WallInstant lease_end{};  // by the client's wall clock, when the command is sent
 };
 

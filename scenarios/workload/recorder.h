@@ -5,7 +5,8 @@
 #include <cstdint>
 #include <string_view>
 
-#include "lockcore/time.h"
+#include <holdfast/time.h>
+
 #include "reports/history/event.h"
 
 namespace holdfast::workload {

@@ -94,7 +94,7 @@ void Disk::configure() {
 // The save points are looked at all the time; a copy is needed only before the data change again.
 void Disk::snapshot_if_due() {
   if (saves_behind()) return;
-  const TrueTime now = server_.kernel().now();
+  const SimTime now = server_.kernel().now();
   Duration interval{};
   for (const SavePoint& point : save_points_) {
     const bool is_due =
@@ -105,14 +105,14 @@ void Disk::snapshot_if_due() {
   if (interval == Duration::zero() || (last_failed_ && now < next_try_)) return;
   last_failed_ = saves_fail_;
   if (saves_fail_) {
-    const TrueTime tried = std::max(last_save_ + interval, next_try_);
+    const SimTime tried = std::max(last_save_ + interval, next_try_);
     next_try_ = tried + ((now - tried) / kSaveRetry + 1) * kSaveRetry;
     return;
   }
   snapshot(last_save_ + (now - last_save_) / interval * interval);
 }
 
-void Disk::snapshot(TrueTime at) {
+void Disk::snapshot(SimTime at) {
   server_.copy_to(rdb_);
   rdb_exists_ = true;
   dirty_ = 0;
@@ -141,7 +141,7 @@ void Disk::repeat(std::span<const Effect> effects, bool published) {
     }
     append(effect.command);
   }
-  const TrueTime now = server_.kernel().now();
+  const SimTime now = server_.kernel().now();
   switch (mode_) {
     case Persistence::aof_always:
       written_ = appended_;
@@ -167,7 +167,7 @@ void Disk::append(const Command& command) {
 // FID-P3: while an fsync runs the write waits, up to two seconds; the reply does not. The server's
 // cron looks for a write that waits, too.
 void Disk::write_out() {
-  const TrueTime now = server_.kernel().now();
+  const SimTime now = server_.kernel().now();
   if (fsyncing_) {
     if (!postponed_since_) postponed_since_ = wall_second(now);
     if (wall_second(now) - *postponed_since_ < kPostponeSeconds) return;
@@ -224,11 +224,11 @@ void Disk::cycle_over() { server_.wait_for_disk(); }
 
 void Disk::clock_changes() { advance(); }
 
-std::int64_t Disk::wall_second(TrueTime at) const {
+std::int64_t Disk::wall_second(SimTime at) const {
   return server_.data().wall().read(at) / std::chrono::seconds(1);
 }
 
-TrueTime Disk::next_tick(TrueTime after) const {
+SimTime Disk::next_tick(SimTime after) const {
   return started_ + ((after - started_) / kTick + 1) * kTick;
 }
 
@@ -238,7 +238,7 @@ void Disk::advance() {
   looked_ = server_.kernel().now();
 }
 
-void Disk::start_fsync(TrueTime at) {
+void Disk::start_fsync(SimTime at) {
   fsyncing_ = true;
   fsync_covers_ = written_;
   fsync_offset_ = server_.replication().offset();
@@ -249,7 +249,7 @@ void Disk::start_fsync(TrueTime at) {
 // Alternates: an fsync ends; at the next tick what was postponed is written; at the first tick of a
 // later second what is written and not synced gets a new fsync.
 void Disk::advance_everysec() {
-  const TrueTime now = server_.kernel().now();
+  const SimTime now = server_.kernel().now();
   while (true) {
     if (fsyncing_) {
       if (fsync_done_ > now) return write_overdue();
@@ -259,7 +259,7 @@ void Disk::advance_everysec() {
       looked_ = std::max(looked_, fsync_done_);
     }
     if (written_ < appended_) {
-      const TrueTime tick = next_tick(looked_);
+      const SimTime tick = next_tick(looked_);
       if (tick > now) return;
       written_ = appended_;
       postponed_since_.reset();
@@ -269,7 +269,7 @@ void Disk::advance_everysec() {
     const Duration next_second = std::chrono::seconds(last_fsync_second_ + 1);
     const auto second = server_.data().wall().when(next_second, looked_);
     if (!second) return;
-    const TrueTime tick = next_tick(*second - Duration(1));
+    const SimTime tick = next_tick(*second - Duration(1));
     if (tick > now) return;
     start_fsync(std::max(tick, looked_));
   }
@@ -291,7 +291,7 @@ bool Disk::save() {
 }
 
 void Disk::save_behind() {
-  const TrueTime now = server_.kernel().now();
+  const SimTime now = server_.kernel().now();
   const auto keys = static_cast<std::int64_t>(server_.keys());
   const std::int64_t delay = server_.config().number(Setting::rdb_key_save_delay);
   if (delay > 0 && keys > 0 && !saves_fail_) {

@@ -9,7 +9,8 @@
 #include <span>
 #include <vector>
 
-#include "lockcore/redis_client.h"
+#include <holdfast/redis_client.h>
+
 #include "sim/redis/replication/propagation.h"
 #include "sim/redis/server.h"
 #include "sim/redis/snapshot.h"
@@ -41,8 +42,8 @@ class Disk : public EffectListener {
   // server knows to be fsynced, and up to where it knows that of the replication stream.
   std::int64_t position() const { return forgotten_ + static_cast<std::int64_t>(appended_); }
   std::int64_t known_synced();
-  std::int64_t known_synced_offset();        // without an append-only file -1
-  TrueTime next_tick(TrueTime after) const;  // of the server's cron, in which it learns of fsyncs
+  std::int64_t known_synced_offset();      // without an append-only file -1
+  SimTime next_tick(SimTime after) const;  // of the server's cron, in which it learns of fsyncs
   void clock_changes();  // the wall clock is about to change (everysec counts its seconds)
   // The data were replaced (full resync): the file starts anew from them.
   void rebase();
@@ -82,8 +83,8 @@ class Disk : public EffectListener {
   void advance();  // background work up to now
   void advance_everysec();
   void advance_kernel_flush();
-  void start_fsync(TrueTime at);
-  std::int64_t wall_second(TrueTime at) const;
+  void start_fsync(SimTime at);
+  std::int64_t wall_second(SimTime at) const;
   void append(const Command& command);
   void write_out();
   void write_overdue();
@@ -94,7 +95,7 @@ class Disk : public EffectListener {
   void read_save_points();
   void start_file();
   void snapshot_if_due();
-  void snapshot(TrueTime at);
+  void snapshot(SimTime at);
   void apply_file();
   void forget_open_transaction();
 
@@ -102,7 +103,7 @@ class Disk : public EffectListener {
   Persistence mode_ = Persistence::none;
   Duration fsync_time_{};  // 0: the usual
   Duration fsync_owed_{};  // by the command that just ran
-  TrueTime started_{};
+  SimTime started_{};
 
   // RDB
   Snapshot rdb_;
@@ -111,13 +112,13 @@ class Disk : public EffectListener {
   bool last_failed_ = false;
   std::vector<SavePoint> save_points_;
   std::int64_t dirty_ = 0;  // changes since the last snapshot
-  TrueTime last_save_{};
-  TrueTime next_try_{};                // after one that failed
+  SimTime last_save_{};
+  SimTime next_try_{};                 // after one that failed
   std::int64_t last_save_second_ = 0;  // LASTSAVE
   struct SaveBehind {
     Snapshot data;
     std::int64_t changes = 0;  // that it holds
-    TrueTime done{};
+    SimTime done{};
   };
   std::unique_ptr<SaveBehind> behind_;
 
@@ -137,14 +138,14 @@ class Disk : public EffectListener {
 
   // everysec: the background fsync that runs
   bool fsyncing_ = false;
-  TrueTime fsync_done_{};
+  SimTime fsync_done_{};
   std::size_t fsync_covers_ = 0;
   std::int64_t fsync_offset_ = 0;  // of replication, when it began
   std::int64_t last_fsync_second_ = 0;
   std::optional<std::int64_t> postponed_since_;  // wall second
-  TrueTime looked_{};                            // background work is done up to here
+  SimTime looked_{};                             // background work is done up to here
   // no: what the kernel will have flushed by itself
-  TrueTime next_flush_{};
+  SimTime next_flush_{};
 };
 
 }  // namespace holdfast::sim::redis

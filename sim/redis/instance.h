@@ -89,7 +89,7 @@ class Instance {
     return spec == nullptr || (spec->flags & version_->lacks) != 0 ? nullptr : spec;
   }
   const std::string& run_id() const { return run_id_; }
-  TrueTime started() const { return started_; }
+  SimTime started() const { return started_; }
   // As INFO tells it: from the wall clock's second of the start to its present one, which is up to
   // a second more than it was up.
   std::chrono::seconds uptime() const;
@@ -132,7 +132,7 @@ class Instance {
   bool serves() const { return !busy() || (busy_with_script() && !paused_); }
   // Not for what an EXEC does before and after it, as to sleep.
   bool in_slow_script() const { return slow_.suspended && scripts_.runs(); }
-  TrueTime script_begun() const { return slow_.begun; }                     // of that script
+  SimTime script_begun() const { return slow_.begun; }                      // of that script
   bool busy_with_script() const { return in_slow_script() && slow_.busy; }  // FID-L12
   // What runs now is served in the middle of another client's script, or EXEC.
   bool amid_script() const { return slow_.suspended && !slow_.stack.at_work(); }
@@ -238,7 +238,7 @@ class Instance {
   static void work_slowly(void* self);
   void suspend_for(Duration time);
   void await_step();
-  std::optional<TrueTime> busy_from() const;
+  std::optional<SimTime> busy_from() const;
   static void on_script_step(void* self, std::uint64_t run);
   void step_script();
   void end_slow_script();
@@ -290,7 +290,7 @@ class Instance {
   bool scripts_call_all_ = false;
   bool script_reads_ = false;  // the running script has called a command that reads
   std::string run_id_;
-  TrueTime started_{};
+  SimTime started_{};
   std::chrono::seconds start_second_{};  // of the wall clock
   std::uint64_t run_ = 0;                // tells events of this run from those of an earlier one
   std::uint32_t starts_ = 0;

@@ -3,10 +3,10 @@
 
 #include <cstdint>
 
+#include "sim/core/sim_time.h"
 #include "sim/redis/keys/databases.h"
 #include "sim/redis/keys/key_listener.h"
 #include "sim/redis/keys/key_map.h"
-#include "sim/true_time.h"
 
 namespace holdfast::sim::redis {
 

@@ -33,7 +33,7 @@ const ClientLimits& RedisServer::client_limits(SessionId session) {
 }
 void RedisServer::count_traffic(std::size_t received, std::size_t sent) {
   redis::CommandStatistics& statistics = impl_->instance.statistics();
-  const TrueTime now = impl_->instance.kernel().now();
+  const SimTime now = impl_->instance.kernel().now();
   if (received > 0) statistics.received(now, static_cast<std::int64_t>(received));
   if (sent > 0) statistics.sent(now, static_cast<std::int64_t>(sent));
 }

@@ -10,10 +10,11 @@
 #include <string>
 #include <string_view>
 
-#include "lockcore/redis_client.h"
+#include <holdfast/redis_client.h>
+
 #include "reports/history/event.h"
-#include "sim/clock.h"
-#include "sim/kernel.h"
+#include "sim/core/clock.h"
+#include "sim/core/kernel.h"
 #include "sim/redis/clients/client_limits.h"
 #include "sim/redis/sentinel/options.h"
 #include "sim/redis/version.h"

@@ -44,8 +44,8 @@ bool Shutdown::begin(SessionId session, const Plan& plan) {
 }
 
 void Shutdown::arm() {
-  const TrueTime now = server_.kernel().now();
-  const TrueTime next =
+  const SimTime now = server_.kernel().now();
+  const SimTime next =
       server_.started() + ((now - server_.started()) / kShutdownLook + 1) * kShutdownLook;
   tick_.arm(server_.kernel(), next, {&Shutdown::on_tick, this, run_, kShutdownTick});
 }

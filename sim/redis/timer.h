@@ -2,14 +2,14 @@
 // timer that turns out to be too early costs one event; moving it at every renewal would cost more.
 #pragma once
 
-#include "sim/kernel.h"
+#include "sim/core/kernel.h"
 
 namespace holdfast::sim::redis {
 
 class Timer {
  public:
   // Fires no later than at `time`.
-  void arm(Kernel& kernel, TrueTime time, Action action) {
+  void arm(Kernel& kernel, SimTime time, Action action) {
     if (id_ && at_ <= time) return;
     kernel.cancel(id_);
     at_ = time;
@@ -22,7 +22,7 @@ class Timer {
 
  private:
   EventId id_;
-  TrueTime at_{};
+  SimTime at_{};
 };
 
 }  // namespace holdfast::sim::redis

@@ -7,7 +7,7 @@
 #include <cmath>
 #include <cstdint>
 
-#include "sim/kernel.h"
+#include "sim/core/kernel.h"
 
 #ifdef HOLDFAST_NS3
 #include <ns3/calendar-scheduler.h>
@@ -61,7 +61,7 @@ struct Workload {
 void holdfast_kernel(benchmark::State& state) {
   Workload workload(static_cast<std::size_t>(state.range(0)));
   for (auto round : state) {
-    workload.kernel.run(holdfast::sim::TrueTime::max(), kEventsPerRound);
+    workload.kernel.run(holdfast::sim::SimTime::max(), kEventsPerRound);
   }
   state.SetItemsProcessed(static_cast<std::int64_t>(workload.kernel.events()));
 }

@@ -41,7 +41,7 @@ void run_workload(benchmark::State& state, const std::string& file) {
     const auto& judgement = run.run(++seed);
     kernel_events += run.history().kernel_events;
     history_events += run.history().events.size();
-    if (judgement.verdict == judge::RunVerdict::violated) ++violated;
+    if (judgement.verdict == check::RunVerdict::violated) ++violated;
   }
   const auto runs = static_cast<double>(seed);
   state.counters["runs/s"] = benchmark::Counter(runs, benchmark::Counter::kIsRate);

@@ -44,7 +44,7 @@ answers() {
 }
 
 served=$(free_port)
-"$holdfast" serve tests/suites/single_node.json --port "$served" >"$folder/serve.log" 2>&1 &
+"$holdfast" serve tests/system/suites/single_node.json --port "$served" >"$folder/serve.log" 2>&1 &
 started+=($!)
 real=$(free_port)
 server=$(command -v redis-server || true)

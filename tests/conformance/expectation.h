@@ -9,7 +9,8 @@
 #include <string>
 #include <string_view>
 
-#include "lockcore/redis_client.h"
+#include <holdfast/redis_client.h>
+
 #include "tests/conformance/lab.h"
 
 namespace holdfast::conformance {

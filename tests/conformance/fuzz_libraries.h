@@ -4,7 +4,7 @@
 #include <string>
 #include <string_view>
 
-#include "sim/random.h"
+#include "sim/core/random.h"
 
 namespace holdfast::conformance {
 

@@ -4,8 +4,9 @@
 #include <cstdint>
 #include <string>
 
-#include "lockcore/redis_client.h"
-#include "sim/random.h"
+#include <holdfast/redis_client.h>
+
+#include "sim/core/random.h"
 
 namespace holdfast::conformance {
 

@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "lockcore/redis_client.h"
+#include <holdfast/redis_client.h>
 
 namespace holdfast::conformance {
 

@@ -8,7 +8,8 @@
 #include <string>
 #include <vector>
 
-#include "lockcore/redis_client.h"
+#include <holdfast/redis_client.h>
+
 #include "tests/conformance/fuzz_sequence.h"
 
 namespace holdfast::conformance {

@@ -3,7 +3,7 @@
 
 #include "tests/conformance/fuzz_compare.h"
 #include "tests/conformance/fuzz_libraries.h"
-#include "tests/text_sum.h"
+#include "tests/support/text_sum.h"
 
 namespace holdfast::conformance {
 namespace {

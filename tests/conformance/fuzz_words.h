@@ -6,8 +6,9 @@
 #include <string>
 #include <string_view>
 
-#include "lockcore/redis_client.h"
-#include "sim/random.h"
+#include <holdfast/redis_client.h>
+
+#include "sim/core/random.h"
 
 namespace holdfast::conformance {
 

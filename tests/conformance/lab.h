@@ -6,7 +6,8 @@
 #include <span>
 #include <string_view>
 
-#include "lockcore/redis_client.h"
+#include <holdfast/redis_client.h>
+
 #include "tests/conformance/row.h"
 
 namespace holdfast::conformance {

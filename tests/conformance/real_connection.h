@@ -5,7 +5,8 @@
 #include <cstdint>
 #include <string_view>
 
-#include "lockcore/redis_client.h"
+#include <holdfast/redis_client.h>
+
 #include "tests/conformance/lab.h"
 #include "tests/conformance/resp_reader.h"
 

@@ -6,7 +6,7 @@
 #include <string>
 #include <string_view>
 
-#include "lockcore/redis_client.h"
+#include <holdfast/redis_client.h>
 
 namespace holdfast::conformance {
 

@@ -9,7 +9,7 @@
 #include <string>
 #include <vector>
 
-#include "sim/fabric.h"
+#include "sim/core/fabric.h"
 #include "sim/redis/cluster/layout.h"
 #include "tests/conformance/simulated_servers.h"
 

@@ -6,7 +6,7 @@
 
 namespace holdfast::conformance {
 
-using sim::TrueTime;
+using sim::SimTime;
 
 Duration SimulatedServers::now() { return kernel().now().time_since_epoch(); }
 
@@ -17,7 +17,7 @@ void SimulatedServers::sleep(Duration time) {
 
 bool SimulatedServers::run_for(Duration time) {
   constexpr std::uint64_t kEnough = 100'000'000;
-  const TrueTime end = kernel().now() + time;
+  const SimTime end = kernel().now() + time;
   sim::EventId last = kernel().at(end, {[](void*, std::uint64_t) {}, nullptr, 0, 1});
   const bool stopped = kernel().run(end, kEnough) == sim::Kernel::End::stopped;
   kernel().cancel(last);

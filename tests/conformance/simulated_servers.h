@@ -4,7 +4,7 @@
 #include <cstdint>
 #include <string_view>
 
-#include "sim/kernel.h"
+#include "sim/core/kernel.h"
 #include "sim/redis/nobody_watches.h"
 #include "sim/redis/server.h"
 #include "tests/conformance/lab.h"

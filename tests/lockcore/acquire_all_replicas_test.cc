@@ -1,7 +1,8 @@
 // Several locks at once of one instance, with replicas that confirm them.
 #include <gtest/gtest.h>
 
-#include "lockcore/acquire_all.h"
+#include <holdfast/acquire_all.h>
+
 #include "tests/lockcore/lock_lab.h"
 
 namespace holdfast::test {
@@ -10,7 +11,7 @@ namespace {
 LockOptions confirmed_options() {
   LockOptions options;
   options.ttl = 9s;
-  options.node_deadline = 500ms;
+  options.request_timeout = 500ms;
   options.wait = 60s;
   options.replicas = 1;
   return options;

@@ -1,9 +1,9 @@
 // Several locks at once, and one lock several times.
-#include "lockcore/acquire_all.h"
-
 #include <gtest/gtest.h>
 
-#include "lockcore/reentrant_lock.h"
+#include <holdfast/acquire_all.h>
+#include <holdfast/reentrant_lock.h>
+
 #include "tests/lockcore/lock_lab.h"
 
 namespace holdfast::test {
@@ -24,7 +24,7 @@ class Attempts final : public Observer {
 LockOptions all_options(Duration wait) {
   LockOptions options;
   options.ttl = 9s;
-  options.node_deadline = 250ms;
+  options.request_timeout = 250ms;
   options.retry = 200ms;
   options.wait = wait;
   return options;

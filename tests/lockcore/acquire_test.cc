@@ -12,7 +12,7 @@ LockOptions lease_of(Duration ttl) {
   LockOptions options;
   options.ttl = ttl;
   options.watchdog = false;
-  options.node_deadline = 250ms;
+  options.request_timeout = 250ms;
   options.retry = 1s;
   return options;
 }
@@ -130,7 +130,7 @@ TEST(Acquire, BearsSilentNodesForItsPatienceOnEndAndNoLonger) {
     lab.occupy(kN1);
     UsePlan plan;
     plan.options.wait = 60s;
-    plan.options.patience = 1s;
+    plan.options.unavailable_timeout = 1s;
     plan.options.retry = 100ms;
     lab.play(lab.a, plan);
     lab.at(5s, [&lab] { lab.world.server(kN1).pause(); });
@@ -152,7 +152,7 @@ TEST(Acquire, DoesNotLosePatienceAtOneSilentTryAfterALongPause) {
   lab.occupy(kN1);
   UsePlan plan;
   plan.options.wait = 60s;
-  plan.options.patience = 10s;
+  plan.options.unavailable_timeout = 10s;
   plan.options.retry = 12s;
   plan.options.retry_jitter = 0;
   lab.play(lab.a, plan);

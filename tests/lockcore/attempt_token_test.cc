@@ -1,4 +1,4 @@
-#include "lockcore/attempt_token.h"
+#include "lockcore/src/lock/attempt_token.h"
 
 #include <gtest/gtest.h>
 

@@ -1,5 +1,5 @@
 // Which nodes have held the key without a gap.
-#include "lockcore/continuity.h"
+#include "lockcore/src/lock/continuity.h"
 
 #include <gtest/gtest.h>
 

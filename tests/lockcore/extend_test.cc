@@ -19,7 +19,7 @@ struct Extender {
   explicit Extender(std::vector<Duration> times) : extend_at(std::move(times)) {
     options.ttl = 9s;
     options.watchdog = false;
-    options.node_deadline = 250ms;
+    options.request_timeout = 250ms;
   }
 };
 

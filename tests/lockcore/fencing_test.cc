@@ -1,7 +1,7 @@
 // Fencing tokens of a single instance, and the acquire script itself.
 #include <gtest/gtest.h>
 
-#include "lockcore/scripts.h"
+#include "lockcore/src/redis/scripts.h"
 #include "tests/lockcore/lock_lab.h"
 
 namespace holdfast::test {

@@ -1,12 +1,12 @@
 // Memory that one thread takes and another frees.
-#include "lockcore/frame_pool.h"
-
 #include <gtest/gtest.h>
 #include <malloc.h>
 
 #include <array>
 #include <cstddef>
 #include <thread>
+
+#include <holdfast/detail/frame_pool.h>
 
 namespace holdfast::detail {
 namespace {

@@ -1,5 +1,5 @@
 // What a lock believes of its nodes, told out of order.
-#include "lockcore/hold.h"
+#include "lockcore/src/lock/hold.h"
 
 #include <gtest/gtest.h>
 

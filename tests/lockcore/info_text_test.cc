@@ -1,4 +1,4 @@
-#include "lockcore/info_text.h"
+#include "lockcore/src/redis/info_text.h"
 
 #include <gtest/gtest.h>
 

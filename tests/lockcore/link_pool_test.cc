@@ -1,5 +1,5 @@
 // The connections of locks that WAIT.
-#include "lockcore/link_pool.h"
+#include "lockcore/src/redis/link_pool.h"
 
 #include <gtest/gtest.h>
 
@@ -50,7 +50,7 @@ class CountingEnv final : public Env {
 LockOptions waiting_options() {
   LockOptions options;
   options.ttl = 10s;
-  options.node_deadline = 250ms;
+  options.request_timeout = 250ms;
   options.watchdog = false;
   options.replicas = 1;
   return options;

@@ -14,8 +14,9 @@
 #include <utility>
 #include <vector>
 
-#include "lockcore/lock.h"
-#include "lockcore/scripts.h"
+#include <holdfast/lock.h>
+
+#include "lockcore/src/redis/scripts.h"
 #include "sim/redis/nobody_watches.h"
 #include "sim/world.h"
 
@@ -62,7 +63,7 @@ struct UsePlan {
   Duration work = 1s;
   std::vector<Duration> works = {};  // by use, instead
   Duration pause = 0s;               // behind each use
-  bool obey_loss = false;            // leave when the lock is lost
+  bool abort_on_loss = false;        // leave when the lock is lost
   bool check_held = false;           // ask held() every 100 ms of true work
   bool release = true;
   int times = 1;
@@ -152,7 +153,7 @@ class LockLab : sim::NobodyWatches, sim::ProcessHooks {
     });
   }
   void at(Duration time, std::function<void()> action) {
-    schedule(sim::TrueTime(time), std::move(action));
+    schedule(sim::SimTime(time), std::move(action));
   }
   // What happens at the nth passing of a point: an answer for the process, and more if wanted.
   void on_point(history::ActorId actor, Point point, std::uint64_t nth,
@@ -166,7 +167,7 @@ class LockLab : sim::NobodyWatches, sim::ProcessHooks {
       return AtPoint::pause;
     });
   }
-  void run(Duration until = 120s) { world.kernel().run(sim::TrueTime(until), ~std::uint64_t{0}); }
+  void run(Duration until = 120s) { world.kernel().run(sim::SimTime(until), ~std::uint64_t{0}); }
   Duration now() { return world.kernel().now().time_since_epoch(); }
 
   // A node at which another owner holds the lock for as long as anybody looks.
@@ -238,7 +239,7 @@ class LockLab : sim::NobodyWatches, sim::ProcessHooks {
   static Task<void> work(Env& env, LockLab& lab, std::shared_ptr<Lease> lease, UsePlan plan,
                          Use& use);
 
-  void schedule(sim::TrueTime time, std::function<void()> action) {
+  void schedule(sim::SimTime time, std::function<void()> action) {
     actions_.push_back(std::make_unique<std::function<void()>>(std::move(action)));
     const auto run_action = [](void* self, std::uint64_t) {
       (*static_cast<std::function<void()>*>(self))();
@@ -286,7 +287,7 @@ inline Task<void> LockLab::work(Env& env, LockLab& lab, std::shared_ptr<Lease> l
       co_await Sleep(env, next);
       use.held.emplace_back(lab.now(), lease->held());
     }
-  } else if (plan.obey_loss) {
+  } else if (plan.abort_on_loss) {
     const bool lost = co_await lease->lost_or(end);
     if (lost) use.left_at = lab.now();
   } else {

@@ -14,9 +14,9 @@
 #include <utility>
 #include <vector>
 
-#include "lockcore/env.h"
-#include "lockcore/redis_client.h"
-#include "lockcore/scope.h"
+#include <holdfast/env.h>
+#include <holdfast/redis_client.h>
+#include <holdfast/scope.h>
 
 namespace holdfast::test {
 

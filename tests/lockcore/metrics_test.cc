@@ -1,6 +1,4 @@
 // What Metrics counts, against what the lab itself has seen of the same run.
-#include "lockcore/metrics.h"
-
 #include <gtest/gtest.h>
 
 #include <atomic>
@@ -8,6 +6,8 @@
 #include <new>
 #include <optional>
 #include <thread>
+
+#include <holdfast/metrics.h>
 
 #include "tests/lockcore/lock_lab.h"
 
@@ -141,7 +141,7 @@ TEST(Metrics, LossesFailedRenewalsAndSilentNodesAreCountedByReasonAndNode) {
   UsePlan plan;
   plan.options.ttl = 9s;
   plan.options.durable_nodes = true;
-  plan.options.node_deadline = 250ms;
+  plan.options.request_timeout = 250ms;
   plan.work = 20s;
   lab.play(lab.a, plan);
   lab.at(1s, [&] {

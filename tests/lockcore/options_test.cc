@@ -3,8 +3,9 @@
 #include <functional>
 #include <string>
 
-#include "lockcore/lock.h"
-#include "lockcore/terms.h"
+#include <holdfast/lock.h>
+
+#include "lockcore/src/lock/terms.h"
 
 namespace holdfast {
 namespace {
@@ -39,8 +40,10 @@ TEST(Options, WhatCannotWorkIsRefusedWithItsReason) {
       {"negative wait", [](LockOptions& o) { o.wait = -seconds(1); }, 1, "wait"},
       {"no retry", [](LockOptions& o) { o.retry = Duration::zero(); }, 1, "retry"},
       {"jitter", [](LockOptions& o) { o.retry_jitter = 1.5; }, 1, "retry_jitter"},
-      {"node deadline 0", [](LockOptions& o) { o.node_deadline = Duration(); }, 1, "node_deadline"},
-      {"node deadline ttl", [](LockOptions& o) { o.node_deadline = o.ttl; }, 1, "node_deadline"},
+      {"node deadline 0", [](LockOptions& o) { o.request_timeout = Duration(); }, 1,
+       "request_timeout"},
+      {"node deadline ttl", [](LockOptions& o) { o.request_timeout = o.ttl; }, 1,
+       "request_timeout"},
       {"drift rate", [](LockOptions& o) { o.drift_ppm = 1'000'000; }, 1, "drift_ppm"},
       {"drift eats the ttl", [](LockOptions& o) { o.drift_ppm = 400'000; }, 1, "drift"},
       {"min validity", [](LockOptions& o) { o.min_validity = o.ttl; }, 1, "min_validity"},
@@ -76,13 +79,13 @@ TEST(Options, TheBoundsThemselvesAreValid) {
 TEST(Terms, TheNodeDeadlineIsATwentiethOfTheTtlWithinBounds) {
   LockOptions options;
   options.ttl = milliseconds(10);
-  EXPECT_EQ(Terms(options, 1).node_deadline, milliseconds(5));
+  EXPECT_EQ(Terms(options, 1).request_timeout, milliseconds(5));
   options.ttl = seconds(2);
-  EXPECT_EQ(Terms(options, 1).node_deadline, milliseconds(100));
+  EXPECT_EQ(Terms(options, 1).request_timeout, milliseconds(100));
   options.ttl = seconds(30);
-  EXPECT_EQ(Terms(options, 1).node_deadline, milliseconds(250));
-  options.node_deadline = seconds(1);
-  EXPECT_EQ(Terms(options, 1).node_deadline, seconds(1));
+  EXPECT_EQ(Terms(options, 1).request_timeout, milliseconds(250));
+  options.request_timeout = seconds(1);
+  EXPECT_EQ(Terms(options, 1).request_timeout, seconds(1));
 }
 
 TEST(Terms, DriftIsOnePercentAndTwoMillisecondsAndTwiceThatMustBeLeft) {

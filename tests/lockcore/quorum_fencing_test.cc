@@ -9,7 +9,7 @@ namespace {
 UsePlan quorum_plan(int times) {
   UsePlan plan;
   plan.options.ttl = 10s;
-  plan.options.node_deadline = 250ms;
+  plan.options.request_timeout = 250ms;
   plan.options.fencing = true;
   plan.options.watchdog = false;
   plan.options.wait = 110s;

@@ -1,4 +1,4 @@
-#include "lockcore/quorum.h"
+#include "lockcore/src/async/quorum.h"
 
 #include <gtest/gtest.h>
 

@@ -1,6 +1,6 @@
-#include "lockcore/redis_client.h"
-
 #include <gtest/gtest.h>
+
+#include <holdfast/redis_client.h>
 
 namespace holdfast {
 namespace {

@@ -10,7 +10,7 @@ UsePlan plan_of(bool watchdog, Duration work, Duration ttl = 10s) {
   UsePlan plan;
   plan.options.ttl = ttl;
   plan.options.watchdog = watchdog;
-  plan.options.node_deadline = 250ms;
+  plan.options.request_timeout = 250ms;
   plan.options.retry = 1s;
   plan.work = work;
   return plan;

@@ -33,7 +33,7 @@ class Refusals : public testing::TestWithParam<std::tuple<int, bool>> {
  protected:
   Refusals() : lab_(quorum() ? 3 : 1) {
     plan_.options.ttl = 9s;
-    plan_.options.node_deadline = 250ms;
+    plan_.options.request_timeout = 250ms;
     plan_.options.retry = 100ms;
     plan_.work = 1s;
   }
@@ -128,7 +128,7 @@ TEST(Refusal, OfAMinorityDoesNotMatter) {
     lab.world.server(1).answer_error(0, refusal.text, false);
     UsePlan plan;
     plan.options.ttl = 9s;
-    plan.options.node_deadline = 250ms;
+    plan.options.request_timeout = 250ms;
     plan.work = 20s;
     lab.play(lab.a, plan);
     lab.run(30s);

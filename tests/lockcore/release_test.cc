@@ -10,7 +10,7 @@ UsePlan plan_of(Duration work) {
   UsePlan plan;
   plan.options.ttl = 10s;
   plan.options.watchdog = false;
-  plan.options.node_deadline = 250ms;
+  plan.options.request_timeout = 250ms;
   plan.work = work;
   return plan;
 }

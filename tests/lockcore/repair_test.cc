@@ -10,7 +10,7 @@ namespace {
 UsePlan repair_plan(bool repair, Duration work = 30s) {
   UsePlan plan;
   plan.options.ttl = 9s;
-  plan.options.node_deadline = 250ms;
+  plan.options.request_timeout = 250ms;
   plan.options.repair = repair;
   plan.work = work;
   return plan;

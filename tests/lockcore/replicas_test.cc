@@ -9,7 +9,7 @@ namespace {
 UsePlan plan_of(Duration work, int replicas) {
   UsePlan plan;
   plan.options.ttl = 9s;
-  plan.options.node_deadline = 500ms;
+  plan.options.request_timeout = 500ms;
   plan.options.replicas = replicas;
   plan.work = work;
   return plan;
@@ -58,7 +58,7 @@ TEST(Replicas, FewerThanAskedForAreNotEnoughAndAreCounted) {
 TEST(Replicas, AnUnconfirmedRenewalDoesNotMoveTheLease) {
   LockLab lab(1, 1);
   UsePlan plan = plan_of(20s, 1);
-  plan.obey_loss = true;
+  plan.abort_on_loss = true;
   lab.play(lab.a, plan);
   lab.at(1s, [&] { lab.world.server(kN2).hold_stream(true); });
   lab.run();
@@ -87,7 +87,7 @@ TEST(Replicas, T2IsReadAfterTheConfirmation) {
   lab.world.server(kN2).hold_stream(true);
   lab.at(200ms, [&] { lab.world.server(kN2).hold_stream(false); });
   UsePlan plan = plan_of(1s, 1);
-  plan.options.node_deadline = 1s;
+  plan.options.request_timeout = 1s;
   lab.play(lab.a, plan);
   lab.run();
   ASSERT_TRUE(lab.a.use().ok());
@@ -132,7 +132,7 @@ TEST(Replicas, TriesAtANodeThatHangsDoNotOpenConnectionsWithoutEnd) {
   LockLab lab(1, 1);
   UsePlan plan = plan_of(0s, 1);
   plan.options.ttl = 600s;
-  plan.options.node_deadline = 50ms;
+  plan.options.request_timeout = 50ms;
   plan.options.retry = 1ms;
   plan.times = 500;
   lab.play(lab.a, plan);

@@ -1,8 +1,8 @@
-#include "lockcore/scope.h"
-
 #include <gtest/gtest.h>
 
 #include <vector>
+
+#include <holdfast/scope.h>
 
 #include "tests/lockcore/manual_env.h"
 

@@ -1,4 +1,4 @@
-#include "lockcore/scripts.h"
+#include "lockcore/src/redis/scripts.h"
 
 #include <gtest/gtest.h>
 

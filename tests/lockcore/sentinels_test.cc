@@ -2,7 +2,7 @@
 // and what becomes of leases (FID-T4 to T9).
 #include <gtest/gtest.h>
 
-#include "lockcore/connector.h"
+#include "lockcore/src/redis/connector.h"
 #include "tests/lockcore/lock_lab.h"
 
 namespace holdfast::test {
@@ -15,7 +15,7 @@ LockOptions sentinel_options() {
   options.ttl = 10s;
   options.wait = 20s;
   options.retry = 100ms;
-  options.node_deadline = 250ms;
+  options.request_timeout = 250ms;
   return options;
 }
 
@@ -47,7 +47,7 @@ class BySentinels : public testing::Test {
     plan.start = 5s;
     plan.options = sentinel_options();
     plan.work = 30s;
-    plan.obey_loss = true;
+    plan.abort_on_loss = true;
     return plan;
   }
   static UsePlan once(Duration start) {
@@ -151,7 +151,7 @@ TEST_F(BySentinels, AThawedMasterIsLeftBeforeTheNextCall) {
     LockLab lab(1, 2, 1, 3);
     UsePlan plan = busy(2);
     plan.work = 7200ms;
-    plan.options.node_deadline = 1s;
+    plan.options.request_timeout = 1s;
     plan.start = 1s;
     plan.release = false;
     lab.play(lab.a, plan);
@@ -240,7 +240,7 @@ class InDoubtBySentinels : public BySentinels {
   UsePlan short_deadlines(Duration ttl) {
     UsePlan plan = long_hold();
     plan.options.ttl = ttl;
-    plan.options.node_deadline = 20ms;
+    plan.options.request_timeout = 20ms;
     return plan;
   }
   void silence_from_8s(Duration freeze_at, Duration freeze) {
@@ -282,7 +282,7 @@ TEST_F(InDoubtBySentinels, ALeaseIsRenewed) {
 TEST_F(InDoubtBySentinels, AReleaseDoesNotOvertakeItsAcquire) {
   LockLab lab(3, 2, 1, 3);
   UsePlan plan = long_hold();
-  plan.options.node_deadline = 700ms;
+  plan.options.request_timeout = 700ms;
   plan.options.cleanup_budget = 800ms;
   plan.options.wait = 0s;
   plan.works = {4050ms, 1s};

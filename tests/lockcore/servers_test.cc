@@ -1,9 +1,9 @@
 // Who is behind an endpoint, and may it vote: the value, and the asking.
-#include "lockcore/servers.h"
+#include "lockcore/src/redis/servers.h"
 
 #include <gtest/gtest.h>
 
-#include "lockcore/identify.h"
+#include "lockcore/src/lock/identify.h"
 #include "tests/lockcore/manual_env.h"
 
 namespace holdfast::test {

@@ -1,4 +1,4 @@
-#include "lockcore/signal.h"
+#include "lockcore/src/async/signal.h"
 
 #include <gtest/gtest.h>
 

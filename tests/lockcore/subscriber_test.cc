@@ -1,5 +1,5 @@
 // A node's subscriptions, on a connection that the test plays.
-#include "lockcore/subscriber.h"
+#include "lockcore/src/redis/subscriber.h"
 
 #include <gtest/gtest.h>
 

@@ -1,8 +1,8 @@
-#include "lockcore/task.h"
-
 #include <gtest/gtest.h>
 
 #include <memory>
+
+#include <holdfast/task.h>
 
 #include "tests/lockcore/manual_env.h"
 

@@ -1,4 +1,4 @@
-#include "lockcore/validity.h"
+#include "lockcore/src/lock/validity.h"
 
 #include <gtest/gtest.h>
 

@@ -10,7 +10,7 @@ UsePlan voter_plan(bool watchdog, Duration start, Duration work) {
   UsePlan plan;
   plan.options.ttl = 10s;
   plan.options.watchdog = watchdog;
-  plan.options.node_deadline = 250ms;
+  plan.options.request_timeout = 250ms;
   plan.options.retry = 100ms;
   plan.options.wake = Wake::poll;  // nobody is told of A's release before it is occupied
   plan.start = start;

@@ -14,7 +14,7 @@ constexpr int kCrowd = 20;
 LockOptions waits_for(Duration wait) {
   LockOptions options;
   options.ttl = 30s;
-  options.node_deadline = 250ms;
+  options.request_timeout = 250ms;
   options.watchdog = false;
   options.durable_nodes = true;
   options.wait = wait;
@@ -136,7 +136,7 @@ TEST(WaitingLine, IsPassedByWhoFindsTheLockFreeWhereItPolls) {
 TEST(WaitingLine, LosesItsPatienceAtOnceWhereNobodyAnswers) {
   LockLab lab(1);
   LockOptions options = waits_for(60s);
-  options.patience = 2s;
+  options.unavailable_timeout = 2s;
   lab.world.server(kN1).crash(sim::CrashKind::kill);
   Crowd crowd(lab, options);
   lab.run();
@@ -185,7 +185,7 @@ TEST(WaitingLine, WhoHasLittlePatienceHearsOfTheFirstsVainTries) {
   lab.play(lab.b, holder(1s));
   LockOptions options = waits_for(60s);
   Crowd crowd(lab, options);
-  options.patience = 2s;
+  options.unavailable_timeout = 2s;
   crowd.waiters.back().options = options;
   lab.at(600ms, [&lab] { lab.world.server(kN1).pause(); });
   lab.at(20s, [&lab] { lab.world.server(kN1).resume(); });

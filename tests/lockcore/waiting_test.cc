@@ -11,7 +11,7 @@ UsePlan waiter(Duration start, Wake wake = Wake::publish, Duration retry = 10s) 
   UsePlan plan;
   plan.start = start;
   plan.options.ttl = 30s;
-  plan.options.node_deadline = 250ms;
+  plan.options.request_timeout = 250ms;
   plan.options.watchdog = false;
   plan.options.durable_nodes = true;
   plan.options.wait = 60s;

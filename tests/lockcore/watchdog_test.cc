@@ -12,7 +12,7 @@ UsePlan plan_for(bool watchdog, Duration work) {
   UsePlan plan;
   plan.options.ttl = 9s;
   plan.options.watchdog = watchdog;
-  plan.options.node_deadline = 250ms;
+  plan.options.request_timeout = 250ms;
   plan.work = work;
   return plan;
 }
@@ -96,7 +96,7 @@ TEST(Watchdog, EachMoveOfTheLeaseIsToldAlsoInARoundThatFails) {
 TEST(Watchdog, WithoutItTheLossIsToldWhenTheLeaseEnds) {
   LockLab lab(1);
   UsePlan plan = plan_for(false, 25s);
-  plan.obey_loss = true;
+  plan.abort_on_loss = true;
   lab.play(lab.a, plan);
   lab.run();
   const auto acquired = lab.a.all(Kind::acquired).at(0);
@@ -111,7 +111,7 @@ TEST(Watchdog, WithoutItTheLossIsToldWhenTheLeaseEnds) {
 TEST(Watchdog, ALossThatComesEarlierWithinARoundIsToldThen) {
   LockLab lab(3);
   UsePlan plan = plan_for(true, 25s);
-  plan.options.node_deadline = 4s;  // the round of 6 s waits for answers until 10 s
+  plan.options.request_timeout = 4s;  // the round of 6 s waits for answers until 10 s
   lab.play(lab.a, plan);
   const auto silence = [&](history::NodeId node) {
     lab.world.cut(kA, node, Direction::both, CutMode::hold);
@@ -146,7 +146,7 @@ TEST(Watchdog, APausedProcessLearnsOfTheLossInItsFirstStep) {
   for (std::uint64_t seed = 0; seed < 10; ++seed) {
     LockLab lab(1, 0, seed);
     UsePlan plan = plan_for(true, 30s);
-    plan.obey_loss = true;
+    plan.abort_on_loss = true;
     lab.play(lab.a, plan);
     lab.at(1s, [&] { lab.world.process(kA).pause(std::nullopt); });
     lab.at(16s, [&] { lab.world.process(kA).resume(std::nullopt); });
@@ -172,7 +172,7 @@ TEST(Watchdog, APauseThatLeavesValidityIsFollowedByARenewal) {
 TEST(Watchdog, WhileItAloneIsPausedTheOwnerLearnsOfTheLossByItself) {
   LockLab lab(1);
   UsePlan plan = plan_for(true, 30s);
-  plan.obey_loss = true;
+  plan.abort_on_loss = true;
   lab.play(lab.a, plan);
   lab.at(1s, [&] { lab.world.process(kA).pause(Lane::watchdog); });
   lab.run(20s);
@@ -205,8 +205,8 @@ TEST(Watchdog, RetriesWhatMayPassWhileValidityLasts) {
 TEST(Watchdog, TellsTheLossInTimeAlsoWhileARenewalHangs) {
   LockLab lab(1);
   UsePlan plan = plan_for(true, 30s);
-  plan.obey_loss = true;
-  plan.options.node_deadline = 4s;  // the last renewal hangs across the end of the lease
+  plan.abort_on_loss = true;
+  plan.options.request_timeout = 4s;  // the last renewal hangs across the end of the lease
   lab.play(lab.a, plan);
   lab.at(2s, [&] { lab.world.cut(kA, kN1, Direction::both, CutMode::hold); });
   lab.run(20s);
@@ -270,7 +270,7 @@ TEST(Watchdog, TheLockIsLostWhenItsOnlyNodeHasForgottenIt) {
 TEST(Watchdog, GivesTheLockUpAfterMaxHold) {
   LockLab lab(1);
   UsePlan plan = plan_for(true, 60s);
-  plan.obey_loss = true;
+  plan.abort_on_loss = true;
   plan.options.max_hold = 20s;
   plan.release = false;
   lab.play(lab.a, plan);

@@ -164,7 +164,7 @@ TEST(Chain, DatesAKeyThatARestartLostAtTheRestartInBothWorlds) {
     h.at(3'100).calls("B", 1'000);
     acquires(h, "B", "B1:1", 3'100);
     h.at(5'000).releases("B").released("B").releases("A").released("A", 2).ends(6'000);
-    const judge::Judgement judgement = h.judged();
+    const check::Judgement judgement = h.judged();
     const Explanation why = explain(h.history, judgement);
     ASSERT_EQ(why.causes.size(), 4U) << why.sentence << live;
     EXPECT_EQ(why.causes[1].text, "n1 died (F1: crash n1 and restart it 1 s later, at 2 s)");
@@ -204,7 +204,7 @@ TEST(Chain, BlamesTheOwnersClockForAnEndThatTheOwnerHadSaid) {
   h.calls("B", 1'000);
   acquires(h, "B", "B1", 3'002);
   h.at(5'000).releases("B").released("B").releases("A").released("A", 2).ends(6'000);
-  const judge::Judgement judgement = h.judged();
+  const check::Judgement judgement = h.judged();
   const Explanation why = explain(h.history, judgement);
   std::string chain;
   for (const Cause& cause : why.causes) chain += cause.text + "\n";
@@ -223,11 +223,11 @@ TEST(Chain, AHungWorkerIsNotWhyItsKeyExpired) {
     acquires(h.calls("A"), "A", "a1", 200);
     h.at(500).does(Kind::process_paused, "A", kWorkerAlone);
     h.at(3'500).key(Kind::key_ttl_changed, "n1", "A", "a1", 13'500 * kMs);
-    if (given_up) h.at(6'000).does(Kind::lost_told, "A", kMaxHold);
+    if (given_up) h.at(6'000).does(Kind::loss_notified, "A", kMaxHold);
     h.at(13'500).key(Kind::key_expired, "n1", "", "a1");
     acquires(h.calls("B"), "B", "b1", 14'000);
     h.ends(20'000);
-    const judge::Judgement judgement = h.judged();
+    const check::Judgement judgement = h.judged();
     const Explanation why = explain(h.history, judgement);
     ASSERT_EQ(why.causes.size(), given_up ? 5U : 4U);
     EXPECT_EQ(

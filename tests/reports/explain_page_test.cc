@@ -8,7 +8,7 @@
 namespace holdfast::report {
 namespace {
 
-using judge::Invariant;
+using check::Invariant;
 
 // Replication is held at 100 ms, the master dies at 1 s with its keys, and clients are told of the
 // replica at 6 s: until then nobody could have got the lock from anywhere.
@@ -47,7 +47,7 @@ TEST(Page, TheBackingEndsInThePictureWhenTheTextSaysSo) {
 TEST(Page, AWriteAfterALossSaysThatItsFencingTokenRefusedIt) {
   HistoryBuilder h = story({"n1"}, "told");
   acquires(h.at(0).calls("A"), "A", "A1:1", 0, {}, 1);
-  h.at(9'898).does(Kind::valid_until_reached, "A").does(Kind::lost_told, "A", 0);
+  h.at(9'898).does(Kind::valid_until_reached, "A").does(Kind::loss_notified, "A", 0);
   h.at(10'001).key(Kind::key_expired, "n1", "", "A1:1");
   acquires(h.at(12'000).calls("B"), "B", "B1:1", 12'000, {}, 2);
   access(h, "B", 2, 2, kAcceptedWrite, 12'002);

@@ -8,13 +8,13 @@
 namespace holdfast::report {
 namespace {
 
-using judge::Invariant;
-using judge::Witness;
+using check::Invariant;
+using check::Witness;
 
 // Only `invariant` violated, by this witness.
 Explanation explained_as(const HistoryBuilder& builder, Invariant invariant, Witness witness) {
-  judge::Judgement judgement;
-  judgement[invariant].state = judge::State::violated;
+  check::Judgement judgement;
+  judgement[invariant].state = check::State::violated;
   judgement[invariant].witnesses.push_back(std::move(witness));
   return explain(builder.history, judgement);
 }
@@ -25,7 +25,7 @@ TEST(Explain, TheSentenceNamesBothHoldersTheOverlapAndTheLateWrite) {
             "At 10.900 s two clients held jobs/42: A (since 0.200 s) and B (since 10.900 s); "
             "overlap 6.304 s; at 17.202 s A wrote value 3 after B's write had been accepted");
   EXPECT_EQ(why.invariant, Invariant::mutual_exclusion);
-  EXPECT_EQ(why.blame, judge::Blame::application_outlived_lease);
+  EXPECT_EQ(why.blame, check::Blame::application_outlived_lease);
   EXPECT_NE(why.blame_text.find("the application outlived its lease"), std::string::npos);
 }
 
@@ -206,7 +206,7 @@ TEST(Explain, ARunThatViolatesNothingHasNoCauses) {
 
 TEST(Explain, AFocusThatWasViolatedIsTheHeadlineAndTheRestIsNamed) {
   HistoryBuilder h = gc_pause();
-  const judge::Judgement judgement = h.judged();
+  const check::Judgement judgement = h.judged();
   const Explanation why = explain(h.history, judgement, Invariant::stale_write);
   EXPECT_EQ(why.invariant, Invariant::stale_write);
   EXPECT_EQ(why.sentence.find("At 17.202 s stock accepted A's write"), 0U) << why.sentence;
@@ -223,7 +223,7 @@ TEST(Explain, ThePairThatIsToldOfIsTheOneThatTheVerdictIsAbout) {
   h.actor("C");
   h.at(0).calls("C");
   acquires(h, "C", "C1:1", 0);
-  h.at(5'000).does(Kind::lost_told, "C", 0).key(Kind::key_dropped, "n1", "", "C1:1", 1);
+  h.at(5'000).does(Kind::loss_notified, "C", 0).key(Kind::key_dropped, "n1", "", "C1:1", 1);
   h.at(6'000).calls("A");
   acquires(h, "A", "A1:1", 6'000);
   h.at(7'000).does(Kind::section_left, "C");
@@ -231,7 +231,7 @@ TEST(Explain, ThePairThatIsToldOfIsTheOneThatTheVerdictIsAbout) {
   acquires(h, "B", "B1:1", 8'000);
   h.ends(9'000);
   const Explanation why = explained(h);
-  EXPECT_EQ(why.blame, judge::Blame::lock_lied);
+  EXPECT_EQ(why.blame, check::Blame::lock_lied);
   EXPECT_NE(why.sentence.find("A (since 6.000 s) and B (since 8.000 s)"), std::string::npos)
       << why.sentence;
 }
@@ -248,7 +248,7 @@ HistoryBuilder told_and_writes(bool on_its_way) {
   h.at(12'000).calls("B");
   acquires(h, "B", "B1:1", 12'000);
   access(h, "B", 2, 0, kAcceptedWrite, 12'002);
-  h.at(22'000).does(Kind::process_resumed, "A").does(Kind::lost_told, "A", 0);
+  h.at(22'000).does(Kind::process_resumed, "A").does(Kind::loss_notified, "A", 0);
   access(h, "A", 3, 0, kAcceptedWrite, 22'001);
   return h.ends(23'000);
 }
@@ -257,7 +257,7 @@ TEST(Explain, ALossThatWasToldAndIgnoredIsNamedInVerdictAndChain) {
   const Explanation why = explained(told_and_writes(false));
   EXPECT_EQ(why.blame_text,
             "the application outlived its lease: its promise had ended, its code went on; it "
-            "ignored the loss that it was told of at 22.000 s (obey_loss is off)");
+            "ignored the loss that it was told of at 22.000 s (abort_on_loss is off)");
   EXPECT_NE(text_of(why.causes)
                 .find("A was told that it had lost jobs/42 (expired), and sent a "
                       "write all the same at 22.001 s"),
@@ -277,7 +277,7 @@ TEST(Explain, AKeyThatTheServerLostBeforeTheApplicationOutlivedIsHalfOfTheVerdic
   h.at(0).calls("A");
   acquires(h, "A", "A1:1", 0);
   h.at(2'000).key(Kind::key_dropped, "n1", "", "A1:1", 3);
-  h.at(3'000).does(Kind::lost_told, "A", 1);
+  h.at(3'000).does(Kind::loss_notified, "A", 1);
   h.at(4'000).calls("B");
   acquires(h, "B", "B1:1", 4'000);
   h.ends(6'000);
@@ -287,15 +287,15 @@ TEST(Explain, AKeyThatTheServerLostBeforeTheApplicationOutlivedIsHalfOfTheVerdic
 }
 
 TEST(Strongest, MutualExclusionComesBeforeAllAndBoundedCallsLast) {
-  judge::Judgement judgement;
-  EXPECT_EQ(strongest(judgement), judge::kInvariants);
-  judgement[Invariant::bounded_calls].state = judge::State::violated;
+  check::Judgement judgement;
+  EXPECT_EQ(strongest(judgement), check::kInvariants);
+  judgement[Invariant::bounded_calls].state = check::State::violated;
   EXPECT_EQ(strongest(judgement), static_cast<std::size_t>(Invariant::bounded_calls));
-  judgement[Invariant::foreign_touch].state = judge::State::violated;
+  judgement[Invariant::foreign_touch].state = check::State::violated;
   EXPECT_EQ(strongest(judgement), static_cast<std::size_t>(Invariant::foreign_touch));
-  judgement[Invariant::stale_write].state = judge::State::violated;
+  judgement[Invariant::stale_write].state = check::State::violated;
   EXPECT_EQ(strongest(judgement), static_cast<std::size_t>(Invariant::stale_write));
-  judgement[Invariant::mutual_exclusion].state = judge::State::violated;
+  judgement[Invariant::mutual_exclusion].state = check::State::violated;
   EXPECT_EQ(strongest(judgement), static_cast<std::size_t>(Invariant::mutual_exclusion));
 }
 
@@ -423,7 +423,7 @@ TEST(ExplainSentence, ProgressNamesServersThatHaveNoVoteYet) {
 }
 
 TEST(ExplainSentence, LateLossTellsAFalseAnswerFromSilence) {
-  HistoryBuilder h = story({"n1"}, "late-loss");
+  HistoryBuilder h = story({"n1"}, "loss-notification");
   h.at(0).acquires("A", "a1", 10'000);
   h.at(9'900).does(Kind::valid_until_reached, "A");
   h.at(12'000).does(Kind::held_called, "A").does(Kind::held_returned, "A", 1, 12'000 * kMs);
@@ -604,7 +604,7 @@ TEST(ExplainSentence, BoundedCallsNamesTheBound) {
 
 TEST(ExplainSentence, ADamagedHistoryIsExplainedWithoutTouchingWhatIsNotThere) {
   const HistoryBuilder h = gc_pause();
-  for (std::size_t i = 0; i < judge::kInvariants; ++i) {
+  for (std::size_t i = 0; i < check::kInvariants; ++i) {
     Witness witness;
     witness.resource = 999;
     witness.node = 999;

@@ -36,7 +36,7 @@ TEST(Words, OfAClocksRateArePercentWhereThatIsShorter) {
 
 // SET answers OK where a protocol file expects 1: nobody has the lock.
 TEST(Words, OfAFailedAcquireClaimNoHolderWhereTheLockIsData) {
-  judge::HistoryBuilder h;
+  check::HistoryBuilder h;
   h.calls("A").returns("A", 1);
   EXPECT_EQ(describe(h.history, h.history.events.back()), "A did not acquire L: taken");
   h.lock().belief = history::Belief::until_release;

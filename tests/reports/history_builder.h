@@ -11,10 +11,10 @@
 #include <string_view>
 #include <vector>
 
+#include "reports/check/verdict.h"
 #include "reports/history/history.h"
-#include "reports/judge/verdict.h"
 
-namespace holdfast::judge {
+namespace holdfast::check {
 
 using history::Event;
 using history::Kind;
@@ -41,7 +41,7 @@ class HistoryBuilder {
     for (const auto& each : nodes) one.nodes.push_back(node(each));
     one.quorum = static_cast<std::uint32_t>(nodes.size() / 2 + 1);
     one.ttl = 10'000 * kMs;
-    one.node_deadline = 250 * kMs;
+    one.request_timeout = 250 * kMs;
     one.poll = 1'000 * kMs;
     setup().locks.push_back(one);
   }
@@ -235,4 +235,4 @@ inline std::string violated(const Judgement& judgement) {
   return names;
 }
 
-}  // namespace holdfast::judge
+}  // namespace holdfast::check

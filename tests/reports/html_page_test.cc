@@ -49,7 +49,7 @@ TEST(HtmlPage, AViolationLooksAsRecorded) {
 }
 
 TEST(HtmlPage, TheFirstScreenComesInTheOrderThatAReaderNeeds) {
-  const std::string page = page_of(result_of(gc_pause(), "shows"));
+  const std::string page = page_of(result_of(gc_pause(), "description"));
   const char* kOrder[] = {
       "<h1>At 10.900&#160;s two clients held jobs/42",
       "<b>mutual-exclusion</b>",
@@ -75,7 +75,7 @@ TEST(HtmlPage, TheFirstScreenComesInTheOrderThatAReaderNeeds) {
 }
 
 TEST(HtmlPage, EveryCauseLinksToItsRowInTheEventTable) {
-  const ScenarioResult result = result_of(bare_del(), "shows");
+  const ScenarioResult result = result_of(bare_del(), "description");
   const std::string page = page_of(result);
   for (const Cause& cause : result.violations.front().explanation.causes) {
     const std::string row = "id=\"e" + std::to_string(cause.event) + "\"";
@@ -92,13 +92,13 @@ TEST(HtmlPage, EveryCauseLinksToItsRowInTheEventTable) {
 
 TEST(HtmlPage, IsWellFormed) {
   for (const HistoryBuilder& builder : {gc_pause(), clock_step(), bare_del(), failover()}) {
-    EXPECT_EQ(malformed(as_xml(page_of(result_of(builder, "shows")))), "");
+    EXPECT_EQ(malformed(as_xml(page_of(result_of(builder, "description")))), "");
   }
-  EXPECT_NE(malformed(as_xml(page_of(result_of(gc_pause(), "shows")) + "<b>")), "");
+  EXPECT_NE(malformed(as_xml(page_of(result_of(gc_pause(), "description")) + "<b>")), "");
 }
 
 TEST(HtmlPage, LoadsNothingFromAnywhere) {
-  const std::string page = page_of(result_of(gc_pause(), "shows"));
+  const std::string page = page_of(result_of(gc_pause(), "description"));
   for (const char* what : {"http://", "https://", "url(//", "@import", " src="}) {
     std::size_t at = page.find(what);
     // The name of the SVG language is an address that nothing fetches.
@@ -138,7 +138,7 @@ TEST(HtmlPage, NoNameCanBecomeMarkup) {
 }
 
 TEST(HtmlPage, ShowsItsScenarioOnlyWhenThereIsOne) {
-  const ScenarioResult result = result_of(gc_pause(), "shows");
+  const ScenarioResult result = result_of(gc_pause(), "description");
   EXPECT_EQ(render_html(result, result.violations.front(), "").find("Scenario file"),
             std::string::npos);
   EXPECT_NE(
@@ -147,7 +147,7 @@ TEST(HtmlPage, ShowsItsScenarioOnlyWhenThereIsOne) {
 }
 
 TEST(HtmlPage, TheClocksAtTheViolationAreTold) {
-  const std::string page = page_of(result_of(clock_step(), "shows"));
+  const std::string page = page_of(result_of(clock_step(), "description"));
   EXPECT_NE(page.find("<td>n3</td><td>master</td><td>+10.1 s</td>"), std::string::npos);
   EXPECT_NE(page.find("<td>n1</td><td>master</td><td>true</td>"), std::string::npos);
 }
@@ -167,7 +167,7 @@ TEST(HtmlIndex, ListsAllScenariosAndLinksToTheirPages) {
   report.scenarios[1].met = false;
   report.scenarios[1].not_met_because = "held <3> times";
   report.scenarios[1].invariants = {
-      {judge::Invariant::leak, "holds", 7, 3, 2, false, "no <key>", 17}};
+      {check::Invariant::leak, "holds", 7, 3, 2, false, "no <key>", 17}};
   const std::string page = render_index(report);
   EXPECT_NE(
       page.find("<div class=\"bad\">leak: held in 7, violated in 3 (seed 17), not judged in 2 "

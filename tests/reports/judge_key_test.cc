@@ -1,9 +1,9 @@
-// What the servers' keys tell: foreign-touch, zombie-renewal, leak, validity.
+// What the servers' keys tell: non-owner-write, zombie-renewal, leak, validity.
 #include <gtest/gtest.h>
 
 #include "tests/reports/history_builder.h"
 
-namespace holdfast::judge {
+namespace holdfast::check {
 namespace {
 
 constexpr auto kForeign = Invariant::foreign_touch;
@@ -81,7 +81,7 @@ TEST(ForeignTouch, IsNotJudgedWithoutKeysOrARival) {
 }
 
 TEST(ZombieRenewal, SentAfterReleaseLossOrCrashViolatesIt) {
-  for (const Kind end : {Kind::release_called, Kind::lost_told, Kind::process_crashed}) {
+  for (const Kind end : {Kind::release_called, Kind::loss_notified, Kind::process_crashed}) {
     for (const bool after : {true, false}) {
       HistoryBuilder h;
       h.at(0).acquires("A", "a1", 10'000);
@@ -491,4 +491,4 @@ TEST(Validity, IsNotJudgedWhereNothingIsClaimedOrSeen) {
 }
 
 }  // namespace
-}  // namespace holdfast::judge
+}  // namespace holdfast::check

@@ -3,7 +3,7 @@
 
 #include "tests/reports/history_builder.h"
 
-namespace holdfast::judge {
+namespace holdfast::check {
 namespace {
 
 constexpr auto kMutual = Invariant::mutual_exclusion;
@@ -16,7 +16,7 @@ HistoryBuilder outlived() {
   HistoryBuilder h;
   h.at(0).acquires("A", "a1", 10'000);
   h.at(9'000).calls("B").sends("B", "b1");
-  h.at(9'900).does(Kind::valid_until_reached, "A").does(Kind::lost_told, "A");
+  h.at(9'900).does(Kind::valid_until_reached, "A").does(Kind::loss_notified, "A");
   h.at(10'000).key(Kind::key_expired, "n1", "", "a1");
   h.at(10'100).sends("B", "b2").sets("B", "b2", 10'000).returns("B");
   return h;
@@ -128,7 +128,7 @@ TEST(Promise, TwoLivePromisesViolateItEvenWhenNobodyIsHurt) {
 }
 
 TEST(Promise, EndsWithTheFirstOfReleaseLossDenialCrashAndTime) {
-  for (const Kind end : {Kind::release_called, Kind::lost_told, Kind::held_returned,
+  for (const Kind end : {Kind::release_called, Kind::loss_notified, Kind::held_returned,
                          Kind::process_crashed, Kind::valid_until_reached}) {
     HistoryBuilder h;
     h.at(0).acquires("A", "a1", 10'000);
@@ -181,7 +181,7 @@ TEST(Backed, NeedsAQuorumAtEveryInstant) {
   h.at(1'500).sets("A", "a1", 10'000, {"n3"});
   h.at(2'000).releases("A").ends(2'100);
   const Judgement judgement = h.judged();
-  EXPECT_EQ(violated(judgement), "backed");
+  EXPECT_EQ(violated(judgement), "quorum-backed");
   const auto& witness = judgement[kBacked].witnesses.at(0);
   EXPECT_EQ(witness.overlap.begin, 1'000 * kMs);
   EXPECT_EQ(witness.overlap.end, 1'500 * kMs);
@@ -236,7 +236,7 @@ TEST(Backed, ARestartThatLosesTheKeyBreaksItWhenTheNodeIsBack) {
   h.at(1'050).at_node(Kind::node_started, "n1", 0, 2);
   h.at(2'000).releases("A").ends(2'100);
   const Judgement judgement = h.judged();
-  ASSERT_EQ(violated(judgement), "backed");
+  ASSERT_EQ(violated(judgement), "quorum-backed");
   EXPECT_EQ(judgement[kBacked].witnesses[0].overlap.begin, 1'050 * kMs);
 }
 
@@ -263,4 +263,4 @@ TEST(Backed, IsNotJudgedWhereNobodyWatchesTheServers) {
 }
 
 }  // namespace
-}  // namespace holdfast::judge
+}  // namespace holdfast::check

@@ -7,7 +7,7 @@
 
 #include "tests/reports/history_builder.h"
 
-namespace holdfast::judge {
+namespace holdfast::check {
 namespace {
 
 class Dice {
@@ -85,7 +85,7 @@ struct Trial {
   }
   void end_promise(int a, Dice& dice) {
     if (!calling[a] && !now.promised[a]) return;
-    const Kind kinds[] = {Kind::lost_told, Kind::valid_until_reached, Kind::release_called};
+    const Kind kinds[] = {Kind::loss_notified, Kind::valid_until_reached, Kind::release_called};
     h.does(kinds[dice.below(3)], kNames[a]);
     over[a] = true;
     now.promised[a] = false;
@@ -207,4 +207,4 @@ TEST(RandomHistories, AnyEventsAtAllAreJudgedAndJudgedAlikeTwice) {
 }
 
 }  // namespace
-}  // namespace holdfast::judge
+}  // namespace holdfast::check

@@ -3,7 +3,7 @@
 
 #include "tests/reports/history_builder.h"
 
-namespace holdfast::judge {
+namespace holdfast::check {
 namespace {
 
 void tries(HistoryBuilder& h, const std::string& who, const std::string& token) {
@@ -30,7 +30,7 @@ HistoryBuilder gc_pause(bool fenced) {
   h.sets("B", "b10", 10'000);
   h.at(10'101).does(Kind::validity_checked, "B", 19'998 * kMs, 0, "b10").returns("B");
   h.at(10'102).writes("B");
-  h.at(17'000).does(Kind::process_resumed, "A").does(Kind::lost_told, "A");
+  h.at(17'000).does(Kind::process_resumed, "A").does(Kind::loss_notified, "A");
   h.at(17'001).writes("A", !fenced);
   h.at(17'002).releases("A").at(17'003).released("A", 1);
   h.at(18'000).writes("B").releases("B").key(Kind::key_deleted, "n1", "B", "b10");
@@ -146,8 +146,8 @@ TEST(Scenario, ABareDelRemovesAnothersKey) {
   h.at(16'000).writes("B").at(17'000).writes("C");
   h.at(20'100).does(Kind::valid_until_reached, "B").at(25'100);
   h.does(Kind::valid_until_reached, "C").key(Kind::key_expired, "n1", "", "c1").ends(26'000);
-  EXPECT_EQ(violated(h.judged()), "mutual-exclusion promise backed stale-write foreign-touch");
+  EXPECT_EQ(violated(h.judged()), "mutual-exclusion promise backed stale-write non-owner-write");
 }
 
 }  // namespace
-}  // namespace holdfast::judge
+}  // namespace holdfast::check

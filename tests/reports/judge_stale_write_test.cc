@@ -2,7 +2,7 @@
 
 #include "tests/reports/history_builder.h"
 
-namespace holdfast::judge {
+namespace holdfast::check {
 namespace {
 
 constexpr auto kStale = Invariant::stale_write;
@@ -96,4 +96,4 @@ TEST(StaleWrite, IsNotJudgedWithoutWritesOfTwoGrantsOrARecordOfThem) {
 }
 
 }  // namespace
-}  // namespace holdfast::judge
+}  // namespace holdfast::check

@@ -1,9 +1,9 @@
-// What must happen in time: progress, late-loss, bounded-calls.
+// What must happen in time: progress, loss-notification, bounded-calls.
 #include <gtest/gtest.h>
 
 #include "tests/reports/history_builder.h"
 
-namespace holdfast::judge {
+namespace holdfast::check {
 namespace {
 
 constexpr auto kProgress = Invariant::progress;
@@ -45,7 +45,7 @@ TEST(Progress, GettingItInTimeKeepsIt) {
 TEST(Progress, AClientMayTakeAQuarterOfASecondToConnectAgain) {
   for (const std::int64_t got_in : {310, 360}) {
     HistoryBuilder h;
-    h.lock(0).poll = h.lock(0).node_deadline = 20 * kMs;
+    h.lock(0).poll = h.lock(0).request_timeout = 20 * kMs;
     h.at(0).calls("B");
     for (std::int64_t ms = 0; ms < got_in; ms += 20) {
       h.at(ms).sends("B", "b" + std::to_string(ms)).key(Kind::command_executed, "n1", "B", "");
@@ -300,10 +300,10 @@ HistoryBuilder expired() {
 
 TEST(LateLoss, MustBeToldAtOnce) {
   HistoryBuilder told = expired();
-  told.does(Kind::lost_told, "A").ends(20'000);
+  told.does(Kind::loss_notified, "A").ends(20'000);
   EXPECT_EQ(state(told.judged(), kLate), "held");
   HistoryBuilder late = expired();
-  late.at(12'000).does(Kind::lost_told, "A").ends(20'000);
+  late.at(12'000).does(Kind::loss_notified, "A").ends(20'000);
   const Judgement judgement = late.judged();
   ASSERT_EQ(state(judgement, kLate), "violated");
   EXPECT_EQ(judgement[kLate].witnesses.at(0).overlap.begin, 9'900 * kMs);
@@ -316,7 +316,7 @@ TEST(LateLoss, MustBeToldAtOnce) {
 TEST(LateLoss, ALossThatWasToldBeforeTimeIsUpKeepsIt) {
   for (const std::int64_t reason : {1, 4}) {  // stolen; released, which is no loss
     HistoryBuilder h;
-    h.at(0).acquires("A", "a1", 10'000).at(100).does(Kind::lost_told, "A", reason).ends(20'000);
+    h.at(0).acquires("A", "a1", 10'000).at(100).does(Kind::loss_notified, "A", reason).ends(20'000);
     EXPECT_EQ(state(h.judged(), kLate), reason == 1 ? "held" : "not judged: no lease was lost");
   }
 }
@@ -329,7 +329,7 @@ TEST(LateLoss, APauseOfEitherLanePostponesIt) {
       h.at(5'000).does(Kind::process_paused, "A", lane);
       h.at(9'900).does(Kind::valid_until_reached, "A");
       h.at(15'000).does(Kind::process_resumed, "A", lane);
-      h.at(told).does(Kind::lost_told, "A").ends(20'000);
+      h.at(told).does(Kind::loss_notified, "A").ends(20'000);
       EXPECT_EQ(state(h.judged(), kLate), told == 15'000 ? "held" : "violated");
     }
   }
@@ -338,7 +338,7 @@ TEST(LateLoss, APauseOfEitherLanePostponesIt) {
 TEST(LateLoss, AHeldThatBeganAfterTheEndMustNotSayYes) {
   for (const bool began_before : {true, false}) {
     HistoryBuilder h = expired();
-    h.does(Kind::lost_told, "A");
+    h.does(Kind::loss_notified, "A");
     h.at(10'000).does(Kind::held_returned, "A", 1, (began_before ? 9'800 : 9'950) * kMs);
     EXPECT_EQ(state(h.ends(20'000).judged(), kLate), began_before ? "held" : "violated");
   }
@@ -405,4 +405,4 @@ TEST(BoundedCalls, IsNotJudgedWithoutABound) {
 }
 
 }  // namespace
-}  // namespace holdfast::judge
+}  // namespace holdfast::check

@@ -2,7 +2,7 @@
 
 #include "tests/reports/history_builder.h"
 
-namespace holdfast::judge {
+namespace holdfast::check {
 namespace {
 
 constexpr auto kOrder = Invariant::token_order;
@@ -75,4 +75,4 @@ TEST(TokenOrder, WithoutTwoTokensThereIsNothingToJudge) {
 }
 
 }  // namespace
-}  // namespace holdfast::judge
+}  // namespace holdfast::check

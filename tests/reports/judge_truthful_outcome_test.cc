@@ -2,7 +2,7 @@
 
 #include "tests/reports/history_builder.h"
 
-namespace holdfast::judge {
+namespace holdfast::check {
 namespace {
 
 constexpr auto kTruth = Invariant::truthful_outcome;
@@ -49,7 +49,7 @@ TEST(TruthfulOutcome, ReleasedIsUntrueOfSomebodyElsesKeyAndAfterTheCall) {
 TEST(TruthfulOutcome, ReleasedIsUntrueWhenThePromiseHadEndedBefore) {
   HistoryBuilder h;
   h.at(0).acquires("A", "a", 10'000);
-  h.at(4'000).does(Kind::lost_told, "A", 2);
+  h.at(4'000).does(Kind::loss_notified, "A", 2);
   h.at(5'000).releases("A").key(Kind::key_deleted, "n1", "A", "a");
   EXPECT_EQ(answered(h, kReleased), "violated");
 }
@@ -160,4 +160,4 @@ TEST(TruthfulOutcome, ALockGivenAsDataClaimsNothing) {
 }
 
 }  // namespace
-}  // namespace holdfast::judge
+}  // namespace holdfast::check

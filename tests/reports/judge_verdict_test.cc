@@ -3,7 +3,7 @@
 
 #include "tests/reports/history_builder.h"
 
-namespace holdfast::judge {
+namespace holdfast::check {
 namespace {
 
 // A sound run: A, then B.
@@ -159,7 +159,7 @@ TEST(Verdict, KeepsTheEarliestEightWitnesses) {
 
 TEST(Blame, IsDecidedPerPairAndTheWorstIsTheRuns) {
   HistoryBuilder h = broken();  // A and B: the lock lied
-  h.at(2'000).does(Kind::lost_told, "A").does(Kind::lost_told, "B");
+  h.at(2'000).does(Kind::loss_notified, "A").does(Kind::loss_notified, "B");
   h.at(3'000).key(Kind::key_dropped, "n1", "", "b1", 1).acquires("C", "c1", 10'000);
   const Judgement judgement = h.ends(4'000).judged();
   const auto& witnesses = judgement[Invariant::mutual_exclusion].witnesses;
@@ -190,4 +190,4 @@ TEST(Unserved, IsWhoAskedAndNeverGotTheLock) {
 }
 
 }  // namespace
-}  // namespace holdfast::judge
+}  // namespace holdfast::check

@@ -3,7 +3,7 @@
 
 #include "tests/reports/history_builder.h"
 
-namespace holdfast::judge {
+namespace holdfast::check {
 namespace {
 
 constexpr std::uint8_t kWrite = 3;
@@ -147,4 +147,4 @@ TEST(Sum, ValueThatIsMadeOrDestroyedViolatesIt) {
 }
 
 }  // namespace
-}  // namespace holdfast::judge
+}  // namespace holdfast::check

@@ -48,7 +48,7 @@ History full() {
                            .nodes = {1},
                            .quorum = 1,
                            .ttl = 10,
-                           .node_deadline = 2,
+                           .request_timeout = 2,
                            .poll = 3,
                            .replicas = 1,
                            .restart_delay = 4,

@@ -36,13 +36,13 @@ Report finished_run() {
   report.scenarios[2].out_of_budget = 4;
   report.scenarios[2].kernel_events = 1'000'000'000'000'000'007;
   report.scenarios[2].invariants.push_back(
-      {judge::Invariant::leak, "holds", 1, 0, 2, true, "no key was left"});
+      {check::Invariant::leak, "holds", 1, 0, 2, true, "no key was left"});
   report.scenarios[2].second_attempt = "link A->n1 does not refuse";
   ScenarioResult& first = report.scenarios[0];
-  first.kinds = {{judge::Blame::lock_lied, 3, 17}, {judge::Blame::lied_nobody_hurt, 1, 2}};
+  first.kinds = {{check::Blame::lock_lied, 3, 17}, {check::Blame::lied_nobody_hurt, 1, 2}};
   first.invariants[0].first_violated_seed = 0;
   ViolationRun& run = first.violations[0];
-  run.explanation = explain(run.history, run.judgement, judge::Invariant::stale_write);
+  run.explanation = explain(run.history, run.judgement, check::Invariant::stale_write);
   report.interrupted = true;
   return report;
 }
@@ -114,7 +114,7 @@ TEST(ReadReport, JudgesAndExplainsTheHistoryAnew) {
   ASSERT_TRUE(std::holds_alternative<Report>(read));
   const ViolationRun& again = std::get<Report>(read).scenarios[0].violations[0];
   EXPECT_EQ(again.explanation.sentence, sentence);
-  EXPECT_EQ(again.judgement.verdict, judge::RunVerdict::violated);
+  EXPECT_EQ(again.judgement.verdict, check::RunVerdict::violated);
   EXPECT_EQ(again.seed, 7u);
   EXPECT_TRUE(again.rerun_identical);
 }

@@ -7,8 +7,8 @@
 namespace holdfast::report {
 namespace {
 
+using check::Interval;
 using history::Nanos;
-using judge::Interval;
 
 constexpr Nanos kMs = 1'000'000;
 constexpr Nanos kSecond = 1'000 * kMs;

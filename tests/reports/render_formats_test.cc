@@ -93,8 +93,8 @@ TEST(JUnit, ASmallReportLooksAsRecorded) {
 TEST(Kinds, AreCountedWithASeedOfEachInJUnitAndJson) {
   Report report = short_report();
   ScenarioResult& result = report.scenarios.front();
-  result.kinds = {{judge::Blame::lock_lied, 47, 3},
-                  {judge::Blame::application_outlived_lease, 1'053, 1}};
+  result.kinds = {{check::Blame::lock_lied, 47, 3},
+                  {check::Blame::application_outlived_lease, 1'053, 1}};
   result.invariants[0].first_violated_seed = 3;
   const std::string xml = render_junit(report);
   EXPECT_NE(xml.find("lied in 47 runs (seed 3): the lock lied"), std::string::npos) << xml;

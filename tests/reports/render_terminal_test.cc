@@ -138,14 +138,14 @@ TEST(TerminalLine, IsOneLine) {
 }
 
 TEST(TerminalViolation, AViolationLooksAsRecorded) {
-  const ScenarioResult result = result_of(gc_pause(true), "shows");
+  const ScenarioResult result = result_of(gc_pause(true), "description");
   ViolationRun run = result.violations.front();
   run.html_path = "reports-out/gc-pause-sim-seed-7.html";
   expect_golden("violation.txt", render_violation(result, run, false));
 }
 
 TEST(TerminalViolation, NeverTakesMoreThanTwentyFiveLines) {
-  ScenarioResult result = result_of(clock_step(), "shows");
+  ScenarioResult result = result_of(clock_step(), "description");
   ViolationRun& run = result.violations.front();
   EXPECT_LE(lines_of(render_violation(result, run, false)).size(), kViolationLines);
   for (Cause& cause : run.explanation.causes) cause.text = std::string(2'000, 'x');
@@ -164,7 +164,7 @@ TEST(TerminalViolation, NeverTakesMoreThanTwentyFiveLines) {
 }
 
 TEST(TerminalViolation, TheCommandIsNeverBroken) {
-  ScenarioResult result = result_of(gc_pause(), "shows");
+  ScenarioResult result = result_of(gc_pause(), "description");
   ViolationRun& run = result.violations.front();
   run.reproduce = "holdfast run " + std::string(150, 'p') + "/gc_pause.json --seed 7";
   const auto lines = lines_of(render_violation(result, run, false));
@@ -174,7 +174,7 @@ TEST(TerminalViolation, TheCommandIsNeverBroken) {
 }
 
 TEST(TerminalViolation, ARunThatWasNotRepeatedDoesNotClaimIt) {
-  ScenarioResult result = result_of(gc_pause(), "shows");
+  ScenarioResult result = result_of(gc_pause(), "description");
   ViolationRun& run = result.violations.front();
   EXPECT_NE(render_violation(result, run, false).find("same fingerprint"), std::string::npos);
   run.rerun_identical = false;
@@ -182,7 +182,7 @@ TEST(TerminalViolation, ARunThatWasNotRepeatedDoesNotClaimIt) {
 }
 
 TEST(TerminalViolation, ALiveRunIsRunAgainAndNotReproduced) {
-  ScenarioResult result = result_of(gc_pause(), "shows");
+  ScenarioResult result = result_of(gc_pause(), "description");
   result.world = "live";
   const std::string text = render_violation(result, result.violations.front(), false);
   EXPECT_EQ(text.find("reproduce"), std::string::npos);
@@ -191,7 +191,7 @@ TEST(TerminalViolation, ALiveRunIsRunAgainAndNotReproduced) {
 }
 
 TEST(TerminalViolation, NamesCannotSendControlSequences) {
-  ScenarioResult result = result_of(gc_pause(), "shows");
+  ScenarioResult result = result_of(gc_pause(), "description");
   result.name = "evil\x1b[2J";
   ViolationRun& run = result.violations.front();
   run.explanation.sentence += "\x1b[2J";

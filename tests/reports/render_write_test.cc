@@ -20,8 +20,8 @@ namespace fs = std::filesystem;
 
 Report two_scenarios() {
   Report report;
-  report.scenarios.push_back(result_of(gc_pause(), "shows"));
-  report.scenarios.push_back(result_of(clock_step(), "shows"));
+  report.scenarios.push_back(result_of(gc_pause(), "description"));
+  report.scenarios.push_back(result_of(clock_step(), "description"));
   return report;
 }
 

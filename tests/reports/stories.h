@@ -10,9 +10,9 @@
 
 namespace holdfast::report {
 
+using check::HistoryBuilder;
+using check::kMs;
 using history::Kind;
-using judge::HistoryBuilder;
-using judge::kMs;
 
 // A write or read of "stock": sent, and executed a little later.
 inline void access(HistoryBuilder& h, const std::string& who, std::int64_t value,
@@ -90,7 +90,7 @@ inline HistoryBuilder gc_pause(bool fenced = false) {
   acquires(h, "B", "B1:2", 10'900, {}, fenced ? 8 : 0);
   access(h, "B", 2, fenced ? 8 : 0, kAcceptedWrite, 10'902);
   h.at(17'202).does(Kind::process_resumed, "A").happens(Kind::fault_ended, 1);
-  h.at(17'202).does(Kind::lost_told, "A", 0);
+  h.at(17'202).does(Kind::loss_notified, "A", 0);
   access(h, "A", 3, fenced ? 7 : 0, fenced ? kRefusedWrite : kAcceptedWrite, 17'202);
   h.at(17'204).releases("A").at(17'205).released("A", 1);
   h.at(18'900).releases("B").key(Kind::key_deleted, "n1", "B", "B1:2");
@@ -200,7 +200,7 @@ inline std::string text_of(const std::vector<Cause>& causes) {
 }
 
 inline Explanation explained(HistoryBuilder builder) {
-  const judge::Judgement judgement = builder.judged();
+  const check::Judgement judgement = builder.judged();
   return explain(builder.history, judgement);
 }
 

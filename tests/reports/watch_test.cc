@@ -1,14 +1,13 @@
-#include "reports/watch.h"
-
 #include <gtest/gtest.h>
 
+#include "reports/metrics_timeline.h"
 #include "tests/reports/history_builder.h"
 
 namespace holdfast::report {
 namespace {
 
+using check::HistoryBuilder;
 using history::Kind;
-using judge::HistoryBuilder;
 
 TEST(Watch, CountsEachCallWhenItReturnsAndEachHoldWhenItsReleaseIsCalled) {
   HistoryBuilder h;
@@ -17,21 +16,21 @@ TEST(Watch, CountsEachCallWhenItReturnsAndEachHoldWhenItsReleaseIsCalled) {
   h.at(500).calls("B");
   h.at(1'700).returns("B", 1);
   h.at(3'400).does(Kind::renewed, "A").does(Kind::renewal_failed, "A");
-  h.at(6'900).does(Kind::lost_told, "A").releases("A");
+  h.at(6'900).does(Kind::loss_notified, "A").releases("A");
   h.ends(60'000);
   const Record record(h.history);
   const auto slices = watch(record);
   ASSERT_EQ(slices.size(), 14U);  // of half a second, to the last event that counts
   EXPECT_EQ(slices[0].acquired, 1U);
-  EXPECT_EQ(slices[0].longest_wait, 300 * judge::kMs);
+  EXPECT_EQ(slices[0].longest_wait, 300 * check::kMs);
   EXPECT_EQ(slices[0].failed_percent(), 0U);
   EXPECT_EQ(slices[0].longest_hold, -1);
   EXPECT_EQ(slices[3].failed, 1U);
   EXPECT_EQ(slices[3].failed_percent(), 100U);
-  EXPECT_EQ(slices[3].longest_wait, 1'200 * judge::kMs);
+  EXPECT_EQ(slices[3].longest_wait, 1'200 * check::kMs);
   EXPECT_EQ(slices[6].renewals, 1U);
   EXPECT_EQ(slices[6].failed_renewals, 1U);
-  EXPECT_EQ(slices[13].begin, 6'500 * judge::kMs);
+  EXPECT_EQ(slices[13].begin, 6'500 * check::kMs);
   EXPECT_EQ(slices[13].longest_hold, 650);  // 6.5 s of 10
   EXPECT_EQ(slices[13].losses, 1U);
 }

@@ -1,9 +1,9 @@
-#include "sim/clock.h"
+#include "sim/core/clock.h"
 
 #include <gtest/gtest.h>
 
-#include "sim/random.h"
-#include "sim/wide_integer.h"
+#include "sim/core/random.h"
+#include "sim/core/wide_integer.h"
 
 namespace holdfast::sim {
 namespace {
@@ -12,7 +12,7 @@ using std::chrono::hours;
 using std::chrono::nanoseconds;
 using std::chrono::seconds;
 
-TrueTime at(Duration since_start) { return TrueTime(since_start); }
+SimTime at(Duration since_start) { return SimTime(since_start); }
 
 Duration drawn(Random& random, Duration bound) {
   return Duration(
@@ -72,7 +72,7 @@ TEST(Clock, WhenIsTheFirstInstantThatReadsAtLeastThat) {
   for (int round = 0; round < 20'000; ++round) {
     const auto rate = [&] { return static_cast<std::int64_t>(random.below(2'500'000)) - 999'999; };
     Clock clock(drawn(random, hours(1'000'000)) - hours(500'000), rate());
-    TrueTime now{};
+    SimTime now{};
     for (std::uint64_t change = random.below(4); change > 0; --change) {
       now += drawn(random, hours(2));
       if (random.chance(500'000)) {
@@ -83,7 +83,7 @@ TEST(Clock, WhenIsTheFirstInstantThatReadsAtLeastThat) {
     }
     now += drawn(random, seconds(100));
     const Duration reading = clock.read(now) + drawn(random, hours(3)) - hours(1);
-    const std::optional<TrueTime> when = clock.when(reading, now);
+    const std::optional<SimTime> when = clock.when(reading, now);
     ASSERT_TRUE(when.has_value());
     ASSERT_GE(*when, now);
     ASSERT_GE(clock.read(*when), reading);
@@ -101,7 +101,7 @@ TEST(Clock, ReadsTheFloorOfTheExactValueThroughEveryChangeOfRate) {
     const Duration start = drawn(random, hours(1));
     Clock clock(start, rate);
     Signed128 exact = static_cast<Signed128>(start.count()) * 1'000'000;
-    TrueTime now{};
+    SimTime now{};
     for (int segment = 0; segment < 10; ++segment) {
       const Duration passed = drawn(random, seconds(7));
       now += passed;
@@ -117,7 +117,7 @@ TEST(Clock, ReadsTheFloorOfTheExactValueThroughEveryChangeOfRate) {
 TEST(Clock, NeverRunsBackwardsWithoutAStep) {
   Random random(3, Purpose::faults);
   Clock clock(seconds(0), 0);
-  TrueTime now{};
+  SimTime now{};
   Duration last = clock.read(now);
   for (int i = 0; i < 10'000; ++i) {
     now += drawn(random, nanoseconds(20));

@@ -9,7 +9,7 @@
 #include <string>
 #include <vector>
 
-#include "sim/fabric.h"
+#include "sim/core/fabric.h"
 #include "sim/redis/cluster/layout.h"
 #include "sim/redis/server.h"
 #include "tests/sim/redis_fixture.h"
@@ -118,7 +118,7 @@ class ClusterLab {
   }
 
   Duration now() { return kernel.now().time_since_epoch(); }
-  void run_to(Duration time) { kernel.advance(TrueTime(time)); }
+  void run_to(Duration time) { kernel.advance(SimTime(time)); }
   void run_for(Duration time) { run_to(now() + time); }
   // How many milliseconds later it holds, as seen at such steps; -1: not within a minute.
   std::int64_t ms_until(const std::function<bool()>& holds, Duration step = milliseconds(5)) {

@@ -1,4 +1,4 @@
-#include "sim/kernel.h"
+#include "sim/core/kernel.h"
 
 #include <gtest/gtest.h>
 
@@ -15,9 +15,9 @@ namespace {
 using std::chrono::nanoseconds;
 using std::chrono::seconds;
 
-constexpr TrueTime kForEver = TrueTime::max();
+constexpr SimTime kForEver = SimTime::max();
 
-TrueTime at(std::int64_t nanos) { return TrueTime(nanoseconds(nanos)); }
+SimTime at(std::int64_t nanos) { return SimTime(nanoseconds(nanos)); }
 
 // Notes which events ran, and when.
 struct KernelLog {
@@ -32,13 +32,13 @@ struct KernelLog {
     log.times.push_back(log.kernel.now());
     if (log.then) log.then(number);
   }
-  Kernel::End run(TrueTime until = kForEver, std::uint64_t budget = kNoBudget) {
+  Kernel::End run(SimTime until = kForEver, std::uint64_t budget = kNoBudget) {
     return kernel.run(until, budget);
   }
 
   Kernel kernel;
   std::vector<std::uint64_t> numbers;
-  std::vector<TrueTime> times;
+  std::vector<SimTime> times;
   std::function<void(std::uint64_t)> then;
 };
 
@@ -49,7 +49,7 @@ TEST(Kernel, RunsEventsInTheOrderOfTheirTimes) {
   log.add(20, 2);
   EXPECT_EQ(log.run(), Kernel::End::idle);
   EXPECT_EQ(log.numbers, (std::vector<std::uint64_t>{1, 2, 3}));
-  EXPECT_EQ(log.times, (std::vector<TrueTime>{at(10), at(20), at(30)}));
+  EXPECT_EQ(log.times, (std::vector<SimTime>{at(10), at(20), at(30)}));
   EXPECT_EQ(log.kernel.events(), 3U);
 }
 
@@ -76,7 +76,7 @@ TEST(Kernel, TakesATimeInThePastAsNow) {
     if (number == 1) log.add(3, 2);
   };
   log.run();
-  EXPECT_EQ(log.times, (std::vector<TrueTime>{at(10), at(10)}));
+  EXPECT_EQ(log.times, (std::vector<SimTime>{at(10), at(10)}));
 }
 
 TEST(Kernel, RunsWhatIsDueAtUntilAndNothingLater) {

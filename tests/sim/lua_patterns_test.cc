@@ -1,6 +1,6 @@
 // The counter of a pattern search's steps against Lua's own matcher, and what a search without end
 // does to a server.
-#include "sim/random.h"
+#include "sim/core/random.h"
 #include "sim/redis/scripting/pattern_search.h"
 #include "tests/sim/redis_fixture.h"
 
@@ -108,7 +108,7 @@ TEST_F(LuaPatterns, OfWorkOnLongTextsEnd) {
     return text;
   };
   const auto lasts = [this](std::string_view body, const std::string& subject) {
-    const TrueTime begin = kernel.now();
+    const SimTime begin = kernel.now();
     host.replies.clear();
     with(body, subject, "");
     at(begin.time_since_epoch() + seconds(2));

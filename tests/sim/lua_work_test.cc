@@ -7,7 +7,7 @@ class LuaWork : public RedisFixture {
  protected:
   // Until the answer, or 10 s.
   Duration lasts(std::string_view body) {
-    const TrueTime begin = kernel.now();
+    const SimTime begin = kernel.now();
     host.replies.clear();
     eval(body);
     at(begin.time_since_epoch() + seconds(10));

@@ -1,4 +1,4 @@
-#include "sim/network.h"
+#include "sim/core/network.h"
 
 #include <gtest/gtest.h>
 
@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "sim/latency_table.h"
+#include "sim/core/latency_table.h"
 #include "tests/sim/world_lab.h"
 
 namespace holdfast::sim {

@@ -8,8 +8,8 @@
 #include <utility>
 #include <vector>
 
-#include "lockcore/signal.h"
-#include "sim/client_process.h"
+#include "lockcore/src/async/signal.h"
+#include "sim/client/client_process.h"
 #include "tests/sim/no_budget.h"
 
 namespace holdfast::sim {
@@ -19,7 +19,7 @@ using namespace std::chrono_literals;
 
 constexpr history::ActorId kActor = 3;
 
-TrueTime true_time(Duration time) { return TrueTime(time); }
+SimTime true_time(Duration time) { return SimTime(time); }
 
 // One process without a network, and what happened to it.
 struct Lab final : ProcessHooks, ClientProcess::Directory {

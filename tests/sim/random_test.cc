@@ -1,4 +1,4 @@
-#include "sim/random.h"
+#include "sim/core/random.h"
 
 #include <gtest/gtest.h>
 

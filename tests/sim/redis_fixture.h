@@ -74,7 +74,7 @@ class RecordingHost : public ServerHost {
   struct Sent {
     SessionId session;
     std::string text;
-    TrueTime at;
+    SimTime at;
   };
   std::vector<Sent> replies;
   std::vector<Sent> pushes;
@@ -198,8 +198,8 @@ class RedisFixture : public testing::Test {
 
   // Lets the world run until this time.
   void at(Duration time) {
-    kernel.at(TrueTime(time), {[](void*, std::uint64_t) {}, nullptr, 0, 1});
-    kernel.run(TrueTime(time), 1'000'000);
+    kernel.at(SimTime(time), {[](void*, std::uint64_t) {}, nullptr, 0, 1});
+    kernel.run(SimTime(time), 1'000'000);
   }
   void at_ms(std::int64_t time) { at(milliseconds(time)); }
 

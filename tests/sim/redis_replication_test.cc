@@ -343,7 +343,7 @@ TEST_F(RedisReplication, W1WaitCountsReplicasThatHaveTheConnectionsLastWrite) {
   at_ms(50);
   ASSERT_EQ(host.replies.size(), 2u);
   EXPECT_EQ(host.replies[1].text, ":1");
-  EXPECT_EQ(host.replies[1].at, TrueTime(milliseconds(5)));  // GETACK there, ACK back
+  EXPECT_EQ(host.replies[1].at, SimTime(milliseconds(5)));  // GETACK there, ACK back
 }
 
 TEST_F(RedisReplication, W3AWaitEndsAtItsTimeoutWithTheNumberThereIs) {
@@ -354,7 +354,7 @@ TEST_F(RedisReplication, W3AWaitEndsAtItsTimeoutWithTheNumberThereIs) {
   at_ms(1000);
   ASSERT_EQ(host.replies.size(), 3u);
   EXPECT_EQ(host.replies[1].text, ":1");
-  EXPECT_EQ(host.replies[1].at, TrueTime(milliseconds(204)));
+  EXPECT_EQ(host.replies[1].at, SimTime(milliseconds(204)));
   EXPECT_EQ(host.replies[2].text, "v");  // the write stays
 }
 
@@ -365,7 +365,7 @@ TEST_F(RedisReplication, W3TheTimeoutFollowsTheWallClock) {
   node(1).step_wall(milliseconds(500));
   at_ms(2000);
   EXPECT_EQ(host.replies.back().text, ":0");
-  EXPECT_EQ(host.replies.back().at, TrueTime(milliseconds(501)));
+  EXPECT_EQ(host.replies.back().at, SimTime(milliseconds(501)));
 }
 
 TEST_F(RedisReplication, W4EdgesOfWait) {

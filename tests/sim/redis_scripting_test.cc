@@ -199,7 +199,7 @@ TEST_F(RedisScripting, L12AnEndlessScriptKeepsAllWaitingUntilItIsBusyAndIsKilled
   at_ms(5000);
   ASSERT_EQ(host.replies.size(), 1U);
   EXPECT_EQ(host.replies[0].text, kBusy);
-  EXPECT_EQ(host.replies[0].at, TrueTime(seconds(5)));
+  EXPECT_EQ(host.replies[0].at, SimTime(seconds(5)));
   at_ms(60'000);
   EXPECT_EQ(on(1, other, Command{"GET", "k"}), kBusy);
   EXPECT_EQ(on(1, other, Command{"MULTI"}), "+OK");
@@ -238,7 +238,7 @@ TEST_F(RedisScripting, L12AScriptThatHasWrittenIsNotKilledAndEndsByItsClock) {
   at_ms(200);
   ASSERT_EQ(host.replies.size(), 2U);
   EXPECT_EQ(host.replies[0].text, "[:2]");
-  EXPECT_EQ(host.replies[0].at, TrueTime(milliseconds(150)));
+  EXPECT_EQ(host.replies[0].at, SimTime(milliseconds(150)));
   EXPECT_EQ(host.replies[1].text, "[l 1]");
 }
 

@@ -25,7 +25,7 @@ class Waitaof : public RedisFixture {
   }
   // What comes for a command, and when after it.
   std::string later(Command command) {
-    const TrueTime begin = kernel.now();
+    const SimTime begin = kernel.now();
     const std::string now = call(std::move(command));
     if (now != "none") return now;
     const std::size_t before = host.replies.size();

@@ -43,11 +43,11 @@ TEST_F(RedisWatcher, AnUnwatchedKeyCostsNeitherCallsNorEvents) {
 TEST_F(RedisWatcher, ADeathIsToldBeforeTheCommandThatFindsIt) {
   run("SET", "lock", "a", "PX", "100");
   watcher.take();
-  kernel.at(TrueTime(milliseconds(101)), {[](void* self, std::uint64_t) {
-                                            static_cast<RedisWatcher*>(self)->run(
-                                                "SET", "lock", "b", "NX", "PX", "100");
-                                          },
-                                          this, 0, 1});
+  kernel.at(SimTime(milliseconds(101)), {[](void* self, std::uint64_t) {
+                                           static_cast<RedisWatcher*>(self)->run("SET", "lock", "b",
+                                                                                 "NX", "PX", "100");
+                                         },
+                                         this, 0, 1});
   at_ms(150);
   EXPECT_EQ(watcher.take(), (Lines{"101 n1 expired a by=0", "101 n1 set b by=3 until=202"}));
 }

@@ -11,7 +11,7 @@
 #include <string>
 #include <vector>
 
-#include "sim/fabric.h"
+#include "sim/core/fabric.h"
 #include "sim/redis/server.h"
 #include "tests/sim/redis_fixture.h"
 
@@ -161,7 +161,7 @@ class SentinelLab {
   }
 
   Duration now() { return kernel.now().time_since_epoch(); }
-  void run_to(Duration time) { kernel.advance(TrueTime(time)); }
+  void run_to(Duration time) { kernel.advance(SimTime(time)); }
   void run_for(Duration time) { run_to(now() + time); }
   // Steps of a millisecond until it holds; false: not within that time.
   bool run_until(const std::function<bool()>& holds, Duration patience) {

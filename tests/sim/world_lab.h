@@ -62,14 +62,14 @@ struct WorldLab : NobodyWatches, ProcessHooks {
     times.push_back(world.kernel().now().time_since_epoch());
   }
   Kernel::End run(Duration until = std::chrono::hours(1)) {
-    return world.kernel().run(TrueTime(until), kNoBudget);
+    return world.kernel().run(SimTime(until), kNoBudget);
   }
   void at_time(Duration time, std::function<void()> action) {
     actions.push_back(std::make_unique<std::function<void()>>(std::move(action)));
     const auto call = [](void* self, std::uint64_t) {
       (*static_cast<std::function<void()>*>(self))();
     };
-    world.kernel().at(TrueTime(time), {call, actions.back().get(), 0, 1000});
+    world.kernel().at(SimTime(time), {call, actions.back().get(), 0, 1000});
   }
   // `actor` calls `command` at `node` at `time` and notes "name: answer".
   void call_at(Duration time, history::ActorId actor, std::string name, std::string node,

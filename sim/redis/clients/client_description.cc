@@ -102,7 +102,7 @@ std::vector<LinkDescription> describe_links(Instance& server) {
   return links;
 }
 
-std::string LinkDescription::line(TrueTime now) const {
+std::string LinkDescription::line(SimTime now) const {
   constexpr Duration kSecond = std::chrono::seconds(1);
   Line line;
   line.add("id", id).add("addr", address).add("laddr", own_address).add("fd", 8).add("name", "");
@@ -118,7 +118,7 @@ std::string LinkDescription::line(TrueTime now) const {
 
 std::string describe_client(Instance& server, SessionId id) {
   const Session& session = server.sessions()[id];
-  const TrueTime now = server.kernel().now();
+  const SimTime now = server.kernel().now();
   const Command* running = id == server.running_session() ? server.running_command() : nullptr;
   const ServerHost::Input input = server.host().input_of(id);
   const std::int64_t unread = running == nullptr ? input.unread : wire_size(*running);

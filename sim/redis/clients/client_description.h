@@ -31,7 +31,7 @@ struct LinkDescription {
   std::string_view type = {};  // "master" or "replica": what the peer is
   Replication::Peer peer = {};
 
-  std::string line(TrueTime now) const;
+  std::string line(SimTime now) const;
 };
 std::vector<LinkDescription> describe_links(Instance& server);
 

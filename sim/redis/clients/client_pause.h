@@ -4,7 +4,7 @@
 #include <cstdint>
 #include <vector>
 
-#include "sim/kernel.h"
+#include "sim/core/kernel.h"
 #include "sim/redis/server.h"
 
 namespace holdfast::sim::redis {

@@ -38,8 +38,8 @@ void IdleClients::on_too_many(void* self, std::uint64_t both) {
 void IdleClients::look() {
   if (server_.config().number(Setting::timeout) == 0 || server_.sessions().open_count() == 0)
     return;
-  const TrueTime now = server_.kernel().now();
-  const TrueTime next = server_.started() + ((now - server_.started()) / kIdleLook + 1) * kIdleLook;
+  const SimTime now = server_.kernel().now();
+  const SimTime next = server_.started() + ((now - server_.started()) / kIdleLook + 1) * kIdleLook;
   timer_.arm(server_.kernel(), next, {&IdleClients::on_look, this, run_, kIdleClients});
 }
 
@@ -55,7 +55,7 @@ void IdleClients::on_look(void* self, std::uint64_t run) {
 void IdleClients::close_idle() {
   constexpr Duration kSecond = std::chrono::seconds(1);
   const std::int64_t timeout = server_.config().number(Setting::timeout);
-  const TrueTime now = server_.kernel().now();
+  const SimTime now = server_.kernel().now();
   const std::int64_t second = server_.data().wall_now() / kSecond;
   server_.sessions().each([&](const Session& session) {
     if (session.blocked || session.is(kSubscribed)) return;

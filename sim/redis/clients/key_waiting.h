@@ -9,7 +9,7 @@
 #include <string_view>
 #include <vector>
 
-#include "sim/kernel.h"
+#include "sim/core/kernel.h"
 #include "sim/redis/clients/wall_timeout.h"
 #include "sim/redis/keys/key_listener.h"
 #include "sim/redis/keys/key_map.h"

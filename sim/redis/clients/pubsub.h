@@ -8,7 +8,8 @@
 #include <string_view>
 #include <vector>
 
-#include "lockcore/redis_client.h"
+#include <holdfast/redis_client.h>
+
 #include "sim/redis/server.h"
 
 namespace holdfast::sim::redis {

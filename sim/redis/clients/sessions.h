@@ -11,12 +11,13 @@
 #include <utility>
 #include <vector>
 
-#include "lockcore/redis_client.h"
+#include <holdfast/redis_client.h>
+
+#include "sim/core/sim_time.h"
 #include "sim/redis/clients/pubsub.h"
 #include "sim/redis/clients/tracking.h"
 #include "sim/redis/clients/watches.h"
 #include "sim/redis/server.h"
-#include "sim/true_time.h"
 
 namespace holdfast::sim::redis {
 
@@ -69,8 +70,8 @@ struct Session {
   std::int64_t replicated_up_to = 0;  // replication offset after its last command (FID-W1)
   std::int64_t appended_up_to = 0;    // the same in the append-only file (FID-W7)
   const CommandSpec* last_command = nullptr;
-  TrueTime opened{};
-  TrueTime active{};      // its last command
+  SimTime opened{};
+  SimTime active{};       // its last command
   std::string name = {};  // CLIENT SETNAME
   std::vector<Command> behind = {};
   std::unique_ptr<SessionExtras> extras = nullptr;
@@ -105,7 +106,7 @@ class Sessions {
     open_ = 0;
   }
 
-  SessionId open(history::ActorId client, TrueTime now) {
+  SessionId open(history::ActorId client, SimTime now) {
     if (spare_.empty()) spare_.push_back(std::make_unique<Session>());
     known_.push_back(std::move(spare_.back()));
     spare_.pop_back();

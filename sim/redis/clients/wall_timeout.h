@@ -6,8 +6,8 @@
 #include <cstdint>
 #include <vector>
 
+#include "sim/core/sim_time.h"
 #include "sim/redis/server.h"
-#include "sim/true_time.h"
 
 namespace holdfast::sim::redis {
 

@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "sim/fabric.h"
+#include "sim/core/fabric.h"
 #include "sim/redis/cluster/cluster.h"
 #include "sim/redis/instance.h"
 

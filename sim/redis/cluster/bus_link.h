@@ -4,7 +4,7 @@
 #include <cstdint>
 #include <string>
 
-#include "sim/connection.h"
+#include "sim/core/connection.h"
 #include "sim/redis/cluster/layout.h"
 
 namespace holdfast::sim::redis {

@@ -10,7 +10,7 @@
 #include <string_view>
 #include <vector>
 
-#include "sim/random.h"
+#include "sim/core/random.h"
 #include "sim/redis/cluster/bus_link.h"
 #include "sim/redis/cluster/bus_message.h"
 #include "sim/redis/cluster/cluster_map.h"

@@ -9,8 +9,8 @@
 #include <vector>
 
 #include "reports/history/event.h"
+#include "sim/core/sim_time.h"
 #include "sim/redis/cluster/slots.h"
-#include "sim/true_time.h"
 
 namespace holdfast::sim::redis {
 

@@ -1,7 +1,7 @@
 // What a node tells the others and makes of what they tell.
 #include <algorithm>
 
-#include "sim/fabric.h"
+#include "sim/core/fabric.h"
 #include "sim/redis/cluster/cluster.h"
 #include "sim/redis/instance.h"
 

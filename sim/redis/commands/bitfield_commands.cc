@@ -4,9 +4,9 @@
 #include <string>
 #include <vector>
 
+#include "sim/core/wide_integer.h"
 #include "sim/redis/commands/command.h"
 #include "sim/redis/text/letter_case.h"
-#include "sim/wide_integer.h"
 
 namespace holdfast::sim::redis {
 

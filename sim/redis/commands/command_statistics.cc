@@ -20,7 +20,7 @@ void CommandStatistics::count_error(std::string_view error) {
   ++(it != errors_.end() ? it : errors_.emplace(code, 0).first)->second;
 }
 
-void CommandStatistics::ran(TrueTime now, const CommandSpec& spec, const Reply& answer) {
+void CommandStatistics::ran(SimTime now, const CommandSpec& spec, const Reply& answer) {
   const bool is_counted = std::exchange(is_counted_, false);
   Counts& counts = commands_[spec.name];
   ++counts.calls;

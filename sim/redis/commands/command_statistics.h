@@ -28,7 +28,7 @@ class CommandStatistics {
   void forget();  // CONFIG RESETSTAT
   bool on() const { return on_; }
 
-  void ran(TrueTime now, const CommandSpec& spec, const Reply& answer);
+  void ran(SimTime now, const CommandSpec& spec, const Reply& answer);
   void refused(const CommandSpec* spec, std::string_view error);  // null: there is no such command
   // The error that the next command answers is one that was counted when it came up: a script hands
   // on what a command that it called has answered.
@@ -39,8 +39,8 @@ class CommandStatistics {
     std::int64_t bytes = 0;
     Rate rate = {};
   };
-  void received(TrueTime now, std::int64_t bytes) { count_bytes(received_, now, bytes); }
-  void sent(TrueTime now, std::int64_t bytes) { count_bytes(sent_, now, bytes); }
+  void received(SimTime now, std::int64_t bytes) { count_bytes(received_, now, bytes); }
+  void sent(SimTime now, std::int64_t bytes) { count_bytes(sent_, now, bytes); }
   void rejected() { ++rejected_; }
   Traffic& received() { return received_; }
   Traffic& sent() { return sent_; }
@@ -53,7 +53,7 @@ class CommandStatistics {
   std::int64_t all_errors() const { return all_errors_; }
 
  private:
-  static void count_bytes(Traffic& traffic, TrueTime now, std::int64_t bytes) {
+  static void count_bytes(Traffic& traffic, SimTime now, std::int64_t bytes) {
     traffic.bytes += bytes;
     traffic.rate.add(now, bytes);
   }

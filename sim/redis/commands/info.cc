@@ -155,7 +155,7 @@ std::string kilobytes(double bytes) {
 
 void traffic_lines(Execution& run, InfoText& info) {
   CommandStatistics& statistics = run.server.statistics();
-  const TrueTime now = run.server.kernel().now();
+  const SimTime now = run.server.kernel().now();
   info.line("total_commands_processed", statistics.runs());
   info.line("instantaneous_ops_per_sec",
             static_cast<std::int64_t>(statistics.run_rate().a_second(now)));

@@ -7,17 +7,17 @@
 #include <cstdint>
 #include <numeric>
 
-#include "sim/true_time.h"
+#include "sim/core/sim_time.h"
 
 namespace holdfast::sim::redis {
 
 class Rate {
  public:
-  void add(TrueTime now, std::int64_t amount) {
+  void add(SimTime now, std::int64_t amount) {
     go_to(now);
     tenths_[place()] += amount;
   }
-  double a_second(TrueTime now) {
+  double a_second(SimTime now) {
     go_to(now);
     const auto sum = std::accumulate(tenths_.begin(), tenths_.end(), std::int64_t{0});
     return static_cast<double>(sum - tenths_[place()]) * 10 / kTenths;
@@ -27,7 +27,7 @@ class Rate {
   static constexpr std::size_t kTenths = 16;
 
   std::size_t place() const { return static_cast<std::size_t>(tenth_) % tenths_.size(); }
-  void go_to(TrueTime now) {
+  void go_to(SimTime now) {
     const std::int64_t wanted = now.time_since_epoch() / std::chrono::milliseconds(100);
     tenth_ = std::max(tenth_, wanted - static_cast<std::int64_t>(tenths_.size()));
     while (tenth_ < wanted) {

@@ -7,9 +7,9 @@
 #include <string>
 #include <string_view>
 
-#include "sim/clock.h"
-#include "sim/kernel.h"
-#include "sim/random.h"
+#include "sim/core/clock.h"
+#include "sim/core/kernel.h"
+#include "sim/core/random.h"
 #include "sim/redis/keys/databases.h"
 #include "sim/redis/keys/key_listener.h"
 #include "sim/redis/keys/keyspace.h"
@@ -183,7 +183,7 @@ class Dataset {
   std::uint64_t expired_keys() const { return expired_; }  // removed since they are counted
   void set_active_expiry(bool active);
   // First instant at which a key with this deadline is dead, at the clock's present rate.
-  std::optional<TrueTime> death(std::int64_t deadline_ms) const;
+  std::optional<SimTime> death(std::int64_t deadline_ms) const;
 
   ServerWatcher::Key describe(const Entry& entry, std::string_view value) const;
 
@@ -201,7 +201,7 @@ class Dataset {
   void remove_dead(Entry& entry);
   void clock_changed();
   void settle();
-  TrueTime next_cycle(TrueTime after) const;
+  SimTime next_cycle(SimTime after) const;
   void remove_found(std::size_t cycles);
   void arm_sweep(std::int64_t deadline_ms);
   void rearm_deaths();
@@ -240,9 +240,9 @@ class Dataset {
   std::uint8_t witnesses_ = 0;  // RemovalWitness
   std::uint64_t expired_ = 0;
   Lookups lookups_;
-  Duration cycle_{};        // between two active expiry cycles
-  TrueTime cycles_from_{};  // cycles run at this time plus whole multiples of cycle_
-  TrueTime swept_{};        // the last cycle that has been done
+  Duration cycle_{};       // between two active expiry cycles
+  SimTime cycles_from_{};  // cycles run at this time plus whole multiples of cycle_
+  SimTime swept_{};        // the last cycle that has been done
   // Of the keys with a TTL, by their number among them: dead ones, how many there are, and where
   // the next cycle begins to look.
   struct DeadKey {

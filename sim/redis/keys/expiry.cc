@@ -16,7 +16,7 @@ constexpr std::int64_t kNanosPerMs = 1'000'000;
 
 }  // namespace
 
-std::optional<TrueTime> Dataset::death(std::int64_t deadline_ms) const {
+std::optional<SimTime> Dataset::death(std::int64_t deadline_ms) const {
   // Beyond this the wall clock's nanoseconds (and the way there) do not fit in 64 bits: such a key
   // outlives every run.
   constexpr std::int64_t kFar = std::numeric_limits<std::int64_t>::max() / kNanosPerMs / 2;
@@ -42,7 +42,7 @@ void Dataset::arm(Entry& entry) {
   arm_sweep(entry.deadline_ms);
 }
 
-TrueTime Dataset::next_cycle(TrueTime after) const {
+SimTime Dataset::next_cycle(SimTime after) const {
   const Duration passed = std::max(after - cycles_from_, Duration::zero());
   return cycles_from_ + (passed + cycle_ - Duration(1)) / cycle_ * cycle_;
 }
@@ -51,7 +51,7 @@ void Dataset::arm_sweep(std::int64_t deadline_ms) {
   if (!sweeps() || witnesses_ == 0) return;
   const auto end = death(deadline_ms);
   if (!end) return;
-  const TrueTime cycle = std::max(next_cycle(*end), next_cycle(swept_ + Duration(1)));
+  const SimTime cycle = std::max(next_cycle(*end), next_cycle(swept_ + Duration(1)));
   sweeps_.arm(kernel_, cycle, {&Dataset::on_sweep, this, run_, kActiveExpiry});
 }
 
@@ -99,7 +99,7 @@ void Dataset::on_sweep(void* self, std::uint64_t run) {
 
 void Dataset::catch_up() {
   if (!sweeps()) return;
-  const TrueTime last = cycles_from_ + (kernel_.now() - cycles_from_) / cycle_ * cycle_;
+  const SimTime last = cycles_from_ + (kernel_.now() - cycles_from_) / cycle_ * cycle_;
   if (last <= swept_) return;
   const auto cycles = static_cast<std::size_t>((last - swept_ + cycle_ - Duration(1)) / cycle_);
   swept_ = last;

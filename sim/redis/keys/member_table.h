@@ -9,7 +9,7 @@
 #include <utility>
 #include <vector>
 
-#include "sim/random.h"
+#include "sim/core/random.h"
 #include "sim/redis/keys/name_index.h"
 
 namespace holdfast::sim::redis {

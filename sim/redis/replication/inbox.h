@@ -7,9 +7,10 @@
 #include <string>
 #include <vector>
 
-#include "lockcore/redis_client.h"
+#include <holdfast/redis_client.h>
+
+#include "sim/core/sim_time.h"
 #include "sim/redis/snapshot.h"
-#include "sim/true_time.h"
 
 namespace holdfast::sim::redis {
 
@@ -20,7 +21,7 @@ struct Message {
     snapshot,  // +FULLRESYNC and the whole data set
   };
   Kind kind = Kind::effects;
-  TrueTime arrival{};
+  SimTime arrival{};
   std::string replid;              // resume, snapshot
   std::int64_t offset = 0;         // snapshot: the stream goes on behind it
   std::unique_ptr<Snapshot> data;  // snapshot
@@ -38,7 +39,7 @@ class Inbox {
  public:
   bool empty() const { return first_ == end_; }
   Message& front() { return messages_[first_]; }
-  Message& add(Message::Kind kind, TrueTime arrival) {
+  Message& add(Message::Kind kind, SimTime arrival) {
     if (end_ == messages_.size()) messages_.emplace_back();
     Message& message = messages_[end_++];
     message.kind = kind;

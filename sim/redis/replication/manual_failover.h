@@ -5,7 +5,7 @@
 #include <cstdint>
 #include <optional>
 
-#include "sim/kernel.h"
+#include "sim/core/kernel.h"
 #include "sim/redis/server.h"
 
 namespace holdfast::sim::redis {

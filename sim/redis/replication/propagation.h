@@ -7,7 +7,7 @@
 #include <span>
 #include <vector>
 
-#include "lockcore/redis_client.h"
+#include <holdfast/redis_client.h>
 
 namespace holdfast::sim::redis {
 

@@ -61,7 +61,7 @@ class Replication : public EffectListener {
   void change_id();  // DEBUG CHANGE-REPL-ID: a history that nobody can continue
   // The last sign of life of a peer, by the hearer's wall clock.
   struct Heard {
-    TrueTime at{};
+    SimTime at{};
     std::int64_t second = 0;
   };
   struct Follower {
@@ -70,7 +70,7 @@ class Replication : public EffectListener {
     std::int64_t fsynced = -1;  // by its append-only file; -1: it has none
     bool online = false;
     bool waits_for_sync = false;  // repl-diskless-sync-delay
-    TrueTime last_arrival{};      // the stream stays in order
+    SimTime last_arrival{};       // the stream stays in order
     Heard heard = {};
   };
   const std::vector<Follower>& followers() const { return followers_; }
@@ -97,8 +97,8 @@ class Replication : public EffectListener {
   struct Peer {
     Replication* replication = nullptr;
     bool is_master = false;
-    TrueTime since{};
-    TrueTime heard{};
+    SimTime since{};
+    SimTime heard{};
   };
   std::vector<Peer> peers();
   void close_link(const Peer& peer);  // the replica comes back at once
@@ -112,7 +112,7 @@ class Replication : public EffectListener {
   void hold_acks(bool held, const Replication* master = nullptr);
   void cut(bool cut, const Replication* master = nullptr);
   NodeAddress announced() const;  // where it says that it is reached (replica-announce-*)
-  TrueTime heard_master();        // when anything came from it last
+  SimTime heard_master();         // when anything came from it last
   bool connected() const { return link_ == Link::connected; }
   Duration down_for() const;  // when not connected
 
@@ -137,22 +137,22 @@ class Replication : public EffectListener {
   void take_ack(Replication& replica, std::int64_t offset, std::int64_t fsynced);
   bool has_news() const;  // for the master
   Follower* find(const Replication& replica);
-  void hear_beats(Follower& follower, TrueTime before);
-  void count_good(TrueTime at);
+  void hear_beats(Follower& follower, SimTime before);
+  void count_good(SimTime at);
   void refresh_good();
   void tell_lack(bool lacks);
   static void on_lack(void* self, std::uint64_t run);
   void loses_sight_of(Replication& replica);
   void drop_silent_followers();
   Duration ping_period() const;
-  TrueTime ping_before(TrueTime at) const;
+  SimTime ping_before(SimTime at) const;
   void arm_ping();
   static void on_ping_due(void* self, std::uint64_t run);
   void ping();
 
   // Both (replication_beats.cc).
-  std::int64_t wall_second(TrueTime at) const;
-  TrueTime tick_before(TrueTime at) const;
+  std::int64_t wall_second(SimTime at) const;
+  SimTime tick_before(SimTime at) const;
   void expect_silence(const Heard& since);
   void look_for_silence();
   static void on_silence(void* self, std::uint64_t run);
@@ -187,7 +187,7 @@ class Replication : public EffectListener {
   static void on_reconnect(void* self, std::uint64_t epoch);
 
   struct Ack {
-    TrueTime arrival;
+    SimTime arrival;
     std::int64_t offset;
     std::int64_t fsynced;
   };
@@ -208,7 +208,7 @@ class Replication : public EffectListener {
   std::vector<Replication*> pending_syncs_;  // asked while we were frozen
   Syncs syncs_;
   std::int64_t good_ = 0;
-  TrueTime good_as_of_{};
+  SimTime good_as_of_{};
   bool lacks_ = false;  // replicas, as the world was told
   Timer lack_;          // looks whether it still does
   Timer sync_due_;
@@ -226,13 +226,13 @@ class Replication : public EffectListener {
   bool are_acks_held() const { return acks_held_.leads_to(master_); }
   bool is_cut() const { return cut_.leads_to(master_); }
   bool waits_for_release_ = false;  // the handshake does, on a link that is held
-  TrueTime beats_since_{};          // our acknowledgements go out once a second
-  TrueTime pinged_since_{};         // the master's PINGs come
+  SimTime beats_since_{};           // our acknowledgements go out once a second
+  SimTime pinged_since_{};          // the master's PINGs come
   Heard master_heard_ = {};
   // When our master had heard of us at the begin of a world in which both had been up for long;
   // until it does so in this world.
   std::optional<Heard> heard_before_;
-  TrueTime link_changed_{};  // came up, or went down
+  SimTime link_changed_{};  // came up, or went down
   Inbox inbox_;
   Timer inbox_timer_;
   Timer ack_timer_;

@@ -17,19 +17,19 @@ namespace {
 constexpr Duration kCronPeriod = std::chrono::seconds(1);
 
 // The last of the instants `first` + k * `period` that is before `before`.
-TrueTime last_beat(TrueTime first, Duration period, TrueTime before) {
+SimTime last_beat(SimTime first, Duration period, SimTime before) {
   const Duration since = before - first - Duration(1);
   return since < Duration::zero() ? first : first + since / period * period;
 }
 
 }  // namespace
 
-std::int64_t Replication::wall_second(TrueTime at) const {
+std::int64_t Replication::wall_second(SimTime at) const {
   return server_.data().wall().read(at) / kCronPeriod;
 }
 
 // The server's cron looks after replication once a second.
-TrueTime Replication::tick_before(TrueTime at) const {
+SimTime Replication::tick_before(SimTime at) const {
   return last_beat(server_.started(), kCronPeriod, at + Duration(1));
 }
 
@@ -39,14 +39,14 @@ bool Replication::beats() const {
   return link_ == Link::connected && server_.running() && !server_.paused() && !are_acks_held();
 }
 
-void Replication::hear_beats(Follower& follower, TrueTime before) {
+void Replication::hear_beats(Follower& follower, SimTime before) {
   if (!follower.online || !follower.replica->beats()) return;
-  const TrueTime beat = last_beat(follower.replica->link_changed_, kCronPeriod, before);
+  const SimTime beat = last_beat(follower.replica->link_changed_, kCronPeriod, before);
   if (beat < follower.replica->beats_since_ || beat <= follower.heard.at) return;
   follower.heard = {beat, wall_second(beat)};
 }
 
-void Replication::count_good(TrueTime at) {
+void Replication::count_good(SimTime at) {
   const std::int64_t now = wall_second(at);
   const std::int64_t most = server_.config().number(Setting::min_replicas_max_lag);
   good_ = std::count_if(followers_.begin(), followers_.end(), [&](const Follower& follower) {
@@ -59,7 +59,7 @@ void Replication::count_good(TrueTime at) {
 }
 
 void Replication::refresh_good() {
-  const TrueTime tick = tick_before(server_.kernel().now());
+  const SimTime tick = tick_before(server_.kernel().now());
   if (tick <= good_as_of_) return;
   for (Follower& follower : followers_) hear_beats(follower, tick);
   count_good(tick);
@@ -98,7 +98,7 @@ void Replication::on_lack(void* self, std::uint64_t run) {
 
 void Replication::recount() {
   if (!server_.running()) return;
-  const TrueTime now = server_.kernel().now();
+  const SimTime now = server_.kernel().now();
   for (Follower& follower : followers_) hear_beats(follower, now);
   count_good(now);
 }
@@ -111,7 +111,7 @@ void Replication::configure() {
 }
 
 std::int64_t Replication::lag(std::size_t index) {
-  const TrueTime now = server_.kernel().now();
+  const SimTime now = server_.kernel().now();
   hear_beats(followers_[index], now);
   return wall_second(now) - followers_[index].heard.second;
 }
@@ -126,7 +126,7 @@ void Replication::loses_sight_of(Replication& replica) {
 }
 
 void Replication::drop_silent_followers() {
-  const TrueTime now = server_.kernel().now();
+  const SimTime now = server_.kernel().now();
   const std::int64_t timeout = server_.config().number(Setting::repl_timeout);
   std::vector<Replication*> silent;
   for (Follower& follower : followers_) {
@@ -149,13 +149,13 @@ Duration Replication::ping_period() const {
          std::max<std::int64_t>(1, server_.config().number(Setting::repl_ping_replica_period));
 }
 
-TrueTime Replication::ping_before(TrueTime at) const {
+SimTime Replication::ping_before(SimTime at) const {
   return last_beat(server_.started(), ping_period(), at);
 }
 
 // FID-R2: a PING in the stream, which moves the offset as any other command does.
 void Replication::arm_ping() {
-  const TrueTime next = ping_before(server_.kernel().now() + Duration(1)) + ping_period();
+  const SimTime next = ping_before(server_.kernel().now() + Duration(1)) + ping_period();
   ping_due_.arm(server_.kernel(), next, {&Replication::on_ping_due, this, run_, kPingDue});
 }
 
@@ -186,12 +186,12 @@ bool Replication::is_pinged() const {
 
 void Replication::hear_pings() {
   if (!is_pinged()) return;
-  const TrueTime ping = master_->ping_before(server_.kernel().now());
+  const SimTime ping = master_->ping_before(server_.kernel().now());
   if (ping < pinged_since_ || ping <= master_heard_.at) return;
   master_heard_ = {ping, wall_second(ping)};
 }
 
-TrueTime Replication::heard_master() {
+SimTime Replication::heard_master() {
   hear_pings();
   return master_heard_.at;
 }
@@ -219,7 +219,7 @@ void Replication::drop_silent_master() {
 // A frozen server counts nothing: what it had let in before, it lets in until its cron runs.
 void Replication::falls_silent() {
   refresh_good();
-  good_as_of_ = TrueTime::max();
+  good_as_of_ = SimTime::max();
   if (master_ != nullptr && beats()) master_->loses_sight_of(*this);
   for (const Follower& follower : followers_) follower.replica->loses_sight_of_master();
 }
@@ -227,7 +227,7 @@ void Replication::falls_silent() {
 // What has arrived is read before any silence is noticed. A link that was lost meanwhile is made
 // anew.
 void Replication::speaks_again() {
-  const TrueTime now = server_.kernel().now();
+  const SimTime now = server_.kernel().now();
   beats_since_ = now;
   for (const Follower& follower : followers_) follower.replica->pinged_since_ = now;
   if (is_pinged()) master_heard_ = {now, wall_second(now)};

@@ -25,7 +25,7 @@ void Replication::follow(Replication& master) {
   master.configured_.push_back(this);
   link_ = Link::down;
   link_changed_ = server_.kernel().now();
-  const bool world_begins = link_changed_ == TrueTime{};
+  const bool world_begins = link_changed_ == SimTime{};
   if (world_begins && master.server_.options().up_before > Duration::zero()) {
     heard_before_ = {link_changed_, master.wall_second(link_changed_)};
     master.recount();
@@ -81,9 +81,9 @@ void Replication::on_sync(void* self, std::uint64_t epoch) {
 // FID-R11: a lost link is tried again once a second.
 void Replication::connect_later() {
   if (link_ != Link::down || is_cut() || master_ == nullptr) return;
-  const TrueTime now = server_.kernel().now();
+  const SimTime now = server_.kernel().now();
   constexpr Duration kSecond = std::chrono::seconds(1);
-  const TrueTime at = link_changed_ + ((now - link_changed_) / kSecond + 1) * kSecond;
+  const SimTime at = link_changed_ + ((now - link_changed_) / kSecond + 1) * kSecond;
   server_.kernel().at(at, {&Replication::on_reconnect, this, epoch_, kReconnect});
 }
 
@@ -255,7 +255,7 @@ void Replication::send_ack(std::int64_t offset) {
   fsync_sent_ = server_.disk().known_synced_offset();
   const Duration delay =
       server_.host().replication_delay(server_.options().node, master_->server_.options().node);
-  TrueTime arrival = server_.kernel().now() + server_.disk().fsync_owed() + delay;
+  SimTime arrival = server_.kernel().now() + server_.disk().fsync_owed() + delay;
   if (!acks_.empty()) arrival = std::max(arrival, acks_.back().arrival);
   acks_.push_back({arrival, offset, fsync_sent_});
   ack_timer_.arm(server_.kernel(), acks_.front().arrival,
@@ -271,7 +271,7 @@ void Replication::on_ack(void* self, std::uint64_t run) {
 
 // A frozen master reads them when it goes on.
 void Replication::deliver_acks() {
-  const TrueTime now = server_.kernel().now();
+  const SimTime now = server_.kernel().now();
   while (!acks_.empty() && acks_.front().arrival <= now) {
     if (master_ == nullptr || master_->server_.busy() || are_acks_held()) return;
     const Ack ack = acks_.front();
@@ -293,8 +293,8 @@ bool Replication::has_news() const {
 void Replication::arm_ack() {
   if (link_ != Link::connected || !has_news()) return;
   constexpr Duration kSecond = std::chrono::seconds(1);
-  const TrueTime now = server_.kernel().now();
-  const TrueTime at = link_changed_ + ((now - link_changed_) / kSecond + 1) * kSecond;
+  const SimTime now = server_.kernel().now();
+  const SimTime at = link_changed_ + ((now - link_changed_) / kSecond + 1) * kSecond;
   ack_due_.arm(server_.kernel(), at, {&Replication::on_ack_due, this, run_, kAckDue});
 }
 

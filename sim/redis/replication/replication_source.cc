@@ -61,7 +61,7 @@ Message& Replication::message_to(Follower& follower, Message::Kind kind) {
   const Duration delay =
       server_.host().replication_delay(server_.options().node, receiver.options().node);
   // The stream leaves when the append-only file is safe, as the reply does (FID-P1).
-  const TrueTime arrival = server_.kernel().now() + server_.disk().fsync_owed() + delay;
+  const SimTime arrival = server_.kernel().now() + server_.disk().fsync_owed() + delay;
   follower.last_arrival = std::max(follower.last_arrival, arrival);
   return follower.replica->inbox_.add(kind, follower.last_arrival);
 }
@@ -83,7 +83,7 @@ void Replication::accept(Replication& replica) {
     return replica.refused();  // Redis: -LOADING, -NOMASTERLINK
   }
   start_feeding();
-  const TrueTime now = server_.kernel().now();
+  const SimTime now = server_.kernel().now();
   followers_.push_back({&replica, 0, -1, false, false, now, {now, wall_second(now)}});
   Follower& follower = followers_.back();
   const bool same = replica.replid_ == replid_;
@@ -105,7 +105,7 @@ void Replication::start_due_syncs() {
   const auto waits = [](const Follower& follower) { return follower.waits_for_sync; };
   const auto first = std::find_if(followers_.begin(), followers_.end(), waits);
   if (first == followers_.end()) return;
-  const TrueTime now = server_.kernel().now();
+  const SimTime now = server_.kernel().now();
   const bool diskless = server_.config().text(Setting::repl_diskless_sync) == "yes";
   const std::int64_t delay =
       diskless ? server_.config().number(Setting::repl_diskless_sync_delay) : 0;
@@ -186,7 +186,7 @@ std::vector<Replication::Peer> Replication::peers() {
   std::vector<Peer> peers;
   if (connected()) peers.push_back({master_, true, link_changed_, heard_master()});
   for (const Follower& follower : followers_) {
-    const TrueTime since = std::min(follower.replica->link_changed_, follower.heard.at);
+    const SimTime since = std::min(follower.replica->link_changed_, follower.heard.at);
     peers.push_back({follower.replica, false, since, follower.heard.at});
   }
   return peers;
@@ -227,7 +227,7 @@ void Replication::take_ack(Replication& replica, std::int64_t offset, std::int64
   Follower* follower = find(replica);
   if (follower == nullptr) return;
   refresh_good();
-  const TrueTime now = server_.kernel().now();
+  const SimTime now = server_.kernel().now();
   follower->heard = {now, wall_second(now)};
   replica.heard_before_.reset();
   if (!std::exchange(follower->online, true)) recount();

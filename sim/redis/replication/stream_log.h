@@ -5,7 +5,7 @@
 #include <cstdint>
 #include <vector>
 
-#include "lockcore/redis_client.h"
+#include <holdfast/redis_client.h>
 
 namespace holdfast::sim::redis {
 

@@ -5,7 +5,7 @@
 #include <string_view>
 #include <vector>
 
-#include "sim/kernel.h"
+#include "sim/core/kernel.h"
 #include "sim/redis/clients/wall_timeout.h"
 #include "sim/redis/server.h"
 #include "sim/redis/timer.h"

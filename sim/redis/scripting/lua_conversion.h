@@ -4,7 +4,7 @@
 #include <lua.hpp>
 #include <string_view>
 
-#include "lockcore/redis_client.h"
+#include <holdfast/redis_client.h>
 
 namespace holdfast::sim::redis {
 

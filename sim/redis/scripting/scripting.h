@@ -13,7 +13,7 @@
 #include <string_view>
 #include <vector>
 
-#include "lockcore/redis_client.h"
+#include <holdfast/redis_client.h>
 
 struct lua_State;
 

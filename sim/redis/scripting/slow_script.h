@@ -8,7 +8,7 @@
 
 #include <cstdint>
 
-#include "sim/kernel.h"
+#include "sim/core/kernel.h"
 #include "sim/redis/commands/command.h"
 #include "sim/redis/scripting/script_stack.h"
 
@@ -32,8 +32,8 @@ struct SlowScript {
   bool overdue = false;  // the server was stopped when its step was over
   bool sleeps = false;   // by DEBUG SLEEP: others wait, and are told nothing
   bool abandoned = false;
-  TrueTime begun{};
-  TrueTime due{};  // the end of its step
+  SimTime begun{};
+  SimTime due{};  // the end of its step
   EventId timer = {};
 };
 

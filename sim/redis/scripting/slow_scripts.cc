@@ -89,14 +89,14 @@ void Instance::suspend_for(Duration time) {
 
 // The next instant at which something is to be done about the script.
 void Instance::await_step() {
-  TrueTime next = slow_.due;
+  SimTime next = slow_.due;
   if (const auto threshold = busy_from()) next = std::min(next, *threshold);
   kernel_.cancel(slow_.timer);
   slow_.timer = kernel_.at(next, {&Instance::on_script_step, this, run_, kScriptStepEnds});
 }
 
 // When others are told; nothing when they are already, or never will be.
-std::optional<TrueTime> Instance::busy_from() const {
+std::optional<SimTime> Instance::busy_from() const {
   constexpr std::int64_t kLongest = 7'000'000'000'000;  // an instant holds no more
   const std::int64_t threshold = config_.number(Setting::busy_reply_threshold);
   if (slow_.busy || slow_.sleeps || threshold == 0) return std::nullopt;

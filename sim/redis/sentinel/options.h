@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "sim/true_time.h"
+#include "sim/core/sim_time.h"
 
 namespace holdfast::sim {
 

@@ -11,7 +11,7 @@
 #include <string_view>
 #include <vector>
 
-#include "sim/random.h"
+#include "sim/core/random.h"
 #include "sim/redis/sentinel/monitored.h"
 #include "sim/redis/timer.h"
 

@@ -4,7 +4,7 @@
 #include <utility>
 #include <vector>
 
-#include "sim/fabric.h"
+#include "sim/core/fabric.h"
 #include "sim/redis/instance.h"
 #include "sim/redis/sentinel/sentinel.h"
 #include "sim/redis/text/letter_case.h"

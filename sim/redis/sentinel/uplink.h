@@ -4,8 +4,8 @@
 
 #include <cstdint>
 
-#include "sim/connection.h"
-#include "sim/ring.h"
+#include "sim/core/connection.h"
+#include "sim/core/ring.h"
 
 namespace holdfast::sim::redis {
 

@@ -1,7 +1,7 @@
 // How an answer looks in the protocol that its client speaks.
 #pragma once
 
-#include "lockcore/redis_client.h"
+#include <holdfast/redis_client.h>
 
 namespace holdfast::sim::redis {
 

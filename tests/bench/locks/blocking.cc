@@ -6,8 +6,9 @@
 #include <optional>
 #include <thread>
 
-#include "lockcore/hiredis/blocking_lock.h"
-#include "lockcore/scripts.h"
+#include <holdfast/blocking_lock.h>
+
+#include "lockcore/src/redis/scripts.h"
 #include "tests/bench/locks/measure.h"
 
 namespace holdfast::bench {

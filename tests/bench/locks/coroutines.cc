@@ -1,7 +1,8 @@
 // The coroutine API: 64 acquisitions in flight on one thread, against redis-benchmark with one
 // connection and a pipeline of 64.
-#include "lockcore/hiredis/event_loop.h"
-#include "lockcore/lock.h"
+#include <holdfast/event_loop.h>
+#include <holdfast/lock.h>
+
 #include "tests/bench/locks/measure.h"
 
 namespace holdfast::bench {

@@ -5,7 +5,8 @@
 #include <cmath>
 #include <thread>
 
-#include "lockcore/hiredis/blocking_lock.h"
+#include <holdfast/blocking_lock.h>
+
 #include "tests/bench/locks/measure.h"
 
 namespace holdfast::bench {

@@ -11,7 +11,7 @@
 #include <string>
 #include <vector>
 
-#include "tests/hiredis/live_server.h"
+#include "tests/lockcore/io/live_server.h"
 
 namespace holdfast::bench {
 

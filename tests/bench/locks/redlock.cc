@@ -12,8 +12,9 @@
 #include <string>
 #include <vector>
 
-#include "lockcore/hiredis/blocking_lock.h"
-#include "lockcore/scripts.h"
+#include <holdfast/blocking_lock.h>
+
+#include "lockcore/src/redis/scripts.h"
 #include "scenarios/live/proxy.h"
 #include "tests/bench/locks/measure.h"
 

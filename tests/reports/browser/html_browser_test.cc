@@ -52,7 +52,7 @@ Opened open_in_browser(const std::string& page, const std::string& fragment = ""
 }
 
 TEST_F(HtmlInABrowser, ShowsTheOverlapWithoutAnyError) {
-  const ScenarioResult result = result_of(gc_pause(), "shows");
+  const ScenarioResult result = result_of(gc_pause(), "description");
   const Opened opened =
       open_in_browser(render_html(result, result.violations.front(), result.text));
   EXPECT_EQ(opened.status, 0);
@@ -69,7 +69,7 @@ TEST_F(HtmlInABrowser, ShowsTheOverlapWithoutAnyError) {
 
 // A window beside an editor: half of the picture was out of sight.
 TEST_F(HtmlInABrowser, NothingScrollsSidewaysInAWindowOf800Pixels) {
-  const ScenarioResult result = result_of(gc_pause(), "shows");
+  const ScenarioResult result = result_of(gc_pause(), "description");
   const std::string line(110, 'x');  // the longest that our scenario files have
   std::string page = render_html(result, result.violations.front(), line);
   page.insert(page.find("</body>"),
@@ -81,7 +81,7 @@ TEST_F(HtmlInABrowser, NothingScrollsSidewaysInAWindowOf800Pixels) {
 }
 
 TEST_F(HtmlInABrowser, AnErrorOnThePageWouldBeSeen) {
-  const ScenarioResult result = result_of(gc_pause(), "shows");
+  const ScenarioResult result = result_of(gc_pause(), "description");
   std::string page = render_html(result, result.violations.front(), "");
   page.insert(page.find("</body>"), "<script>no_such_function()</script>");
   EXPECT_NE(open_in_browser(page).console.find("no_such_function"), std::string::npos);

@@ -1,0 +1,199 @@
+#include <sys/random.h>
+#include <time.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <cstdio>
+#include <cstdlib>
+#include <functional>
+#include <map>
+#include <string>
+#include <tuple>
+#include <utility>
+#include <vector>
+
+#include <holdfast/event_loop.h>
+#include <holdfast/lock_error.h>
+#include <holdfast/scope.h>
+
+#include "lockcore/src/io/connection.h"
+#include "lockcore/src/io/loop_core.h"
+#include "lockcore/src/io/tls.h"
+
+namespace holdfast {
+
+struct EventLoop::State {
+  // A shared connection is the same for the same address.
+  using SharedBy = std::tuple<std::string, std::uint16_t, std::string, bool>;
+
+  detail::LoopCore core;
+  std::map<std::string, Endpoint> names;
+  std::map<SharedBy, std::shared_ptr<detail::Connection>> shared;
+  std::vector<std::weak_ptr<detail::Connection>> exclusive;
+  std::function<bool(Point)> on_pass;
+  detail::Login login;
+  detail::Login sentinel_login;
+  std::shared_ptr<detail::TlsContext> tls;
+  Scope scope;
+
+  explicit State(Env& env) : scope(env) {}
+  Endpoint resolve(const Endpoint& endpoint) const;
+  std::shared_ptr<detail::Connection> open(const Endpoint& endpoint);
+};
+
+Endpoint EventLoop::State::resolve(const Endpoint& endpoint) const {
+  if (!endpoint.host.empty() || !endpoint.unix_path.empty()) return endpoint;
+  const auto known = names.find(endpoint.name);
+  if (known != names.end()) return known->second;
+  constexpr std::uint16_t kRedisPort = 6379;
+  Endpoint address{endpoint.name, endpoint.name, endpoint.port == 0 ? kRedisPort : endpoint.port};
+  address.tls = endpoint.tls;
+  return address;
+}
+
+std::shared_ptr<detail::Connection> EventLoop::State::open(const Endpoint& endpoint) {
+  Endpoint address = resolve(endpoint);
+  if (address.tls && tls == nullptr) {
+    try {
+      tls = detail::make_tls_context({});
+    } catch (const LockError& error) {  // nobody could catch it: who connects is a coroutine
+      return detail::Connection::refuse(core, std::move(address),
+                                        std::string("this build has no TLS: ") + error.what());
+    }
+  }
+  auto its_tls = address.tls ? tls : nullptr;
+  return detail::Connection::open(
+      core, std::move(address), endpoint.is_sentinel ? sentinel_login : login, std::move(its_tls));
+}
+
+EventLoop::EventLoop() : state_(std::make_unique<State>(*this)) {}
+
+void EventLoop::destroy_tasks() noexcept { state_->scope.clear(); }
+
+EventLoop::~EventLoop() {
+  destroy_tasks();
+  for (const auto& entry : state_->shared) entry.second->close();
+  for (const auto& weak : state_->exclusive) {
+    if (const auto connection = weak.lock()) connection->close();
+  }
+}
+
+// In a forked child every lease is over: they are the parent's.
+Instant EventLoop::now() {
+  return state_->core.forked() ? Instant(Duration::max() / 2) : detail::boottime_now();
+}
+
+WallInstant EventLoop::wall_now() {
+  timespec now{};
+  clock_gettime(CLOCK_REALTIME, &now);
+  return WallInstant(std::chrono::seconds(now.tv_sec) + std::chrono::nanoseconds(now.tv_nsec));
+}
+
+void EventLoop::arm(Timer& timer, Instant at) {
+  timer.armed = true;
+  const auto go_on = [](void* object, bool run) {
+    auto& due = *static_cast<Timer*>(object);
+    due.armed = false;
+    if (run) resume(due.waiting);
+  };
+  timer.world[0] = 0;
+  state_->core.at(at, {go_on, &timer}, timer.world[0]);
+}
+
+void EventLoop::disarm(Timer& timer) noexcept {
+  if (std::exchange(timer.armed, false)) state_->core.cancel(timer.world[0]);
+}
+
+void EventLoop::spawn(Task<void> task, Lane lane) { state_->scope.spawn(std::move(task), lane); }
+
+void EventLoop::random(std::span<std::byte> out) {
+  while (!out.empty()) {
+    const ssize_t got = getrandom(out.data(), out.size(), 0);
+    if (got > 0) {
+      out = out.subspan(static_cast<std::size_t>(got));
+    } else if (errno != EINTR) {
+      std::perror("holdfast: getrandom");
+      std::abort();
+    }
+  }
+}
+
+std::shared_ptr<RedisClient> EventLoop::connect(const Endpoint& endpoint, Role role) {
+  if (role != Role::commands) {
+    auto& exclusive = state_->exclusive;
+    std::erase_if(exclusive, [](const auto& connection) { return connection.expired(); });
+    auto connection = state_->open(endpoint);
+    exclusive.push_back(connection);
+    return connection;
+  }
+  const Endpoint address = state_->resolve(endpoint);
+  State::SharedBy by(address.host, address.port, address.unix_path, address.tls);
+  const auto found = state_->shared.find(by);
+  if (found != state_->shared.end() && !found->second->closed()) return found->second;
+  auto connection = state_->open(endpoint);
+  state_->shared.insert_or_assign(std::move(by), connection);
+  return connection;
+}
+
+// Whoever stops the process at a point finds in flight what was submitted before.
+bool EventLoop::pass(Point point) {
+  if (!state_->on_pass) return true;
+  state_->core.flush();
+  return state_->on_pass(point);
+}
+
+void EventLoop::name(Endpoint endpoint) {
+  std::string key = endpoint.name;
+  state_->names.insert_or_assign(std::move(key), std::move(endpoint));
+}
+
+void EventLoop::log_in(std::string user, std::string password) {
+  state_->login = {std::move(user), std::move(password)};
+}
+
+void EventLoop::log_in_to_sentinels(std::string user, std::string password) {
+  state_->sentinel_login = {std::move(user), std::move(password)};
+}
+
+void EventLoop::use_tls(const TlsOptions& options) {
+  state_->tls = detail::make_tls_context(options);
+}
+
+detail::LoopCore& EventLoop::core() noexcept { return state_->core; }
+
+void EventLoop::on_pass(std::function<bool(Point)> hook) { state_->on_pass = std::move(hook); }
+
+void EventLoop::run() {
+  state_->core.run([this] { return state_->scope.size() == 0; });
+}
+
+namespace {
+
+Task<void> tell_when_done(Task<void> task, std::shared_ptr<bool> done) {
+  co_await task;
+  *done = true;
+}
+
+}  // namespace
+
+void EventLoop::run(Task<void> task) {
+  const auto done = std::make_shared<bool>(false);
+  spawn(tell_when_done(std::move(task), done), Lane::caller);
+  state_->core.run([done] { return *done; });
+}
+
+void EventLoop::stop() { state_->core.stop(); }
+
+int EventLoop::descriptor() const noexcept { return state_->core.descriptor(); }
+
+void EventLoop::run_due() {
+  state_->core.run_due();
+  if (state_->core.overdue()) state_->core.wake();
+}
+
+void EventLoop::post(std::function<void()> action) {
+  state_->core.post(std::move(action));
+  state_->core.wake();
+}
+
+}  // namespace holdfast

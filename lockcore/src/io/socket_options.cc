@@ -1,0 +1,36 @@
+#include "lockcore/src/io/socket_options.h"
+
+#include <fcntl.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
+#include <sys/socket.h>
+
+namespace holdfast::detail {
+namespace {
+
+void set(int fd, int level, int option, int value) noexcept {
+  // A refusal costs latency or a late notice, not correctness.
+  static_cast<void>(setsockopt(fd, level, option, &value, sizeof value));
+}
+
+}  // namespace
+
+void set_socket_options(int fd) noexcept {
+  // Children that a client process starts must not keep its connections open.
+  static_cast<void>(fcntl(fd, F_SETFD, FD_CLOEXEC));
+  set(fd, IPPROTO_TCP, TCP_NODELAY, 1);
+  set(fd, SOL_SOCKET, SO_KEEPALIVE, 1);
+  set(fd, IPPROTO_TCP, TCP_KEEPIDLE, 4);
+  set(fd, IPPROTO_TCP, TCP_KEEPINTVL, 2);
+  set(fd, IPPROTO_TCP, TCP_KEEPCNT, 2);
+  set(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, 5'000);
+}
+
+bool is_unheard(int fd) noexcept {
+  tcp_info info{};
+  socklen_t size = sizeof info;
+  const bool known = getsockopt(fd, IPPROTO_TCP, TCP_INFO, &info, &size) == 0;
+  return known && info.tcpi_unacked > 0 && info.tcpi_retransmits >= 2;
+}
+
+}  // namespace holdfast::detail

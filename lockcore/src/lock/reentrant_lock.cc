@@ -1,0 +1,34 @@
+#include <holdfast/reentrant_lock.h>
+
+namespace holdfast {
+
+Task<AcquireResult> ReentrantLock::acquire(std::stop_token stop) {
+  AcquireResult result;
+  if (depth_ == 0) {
+    result = co_await client_.acquire(key_, options_, std::move(stop));
+    lease_ = result.lease;
+    depth_ = lease_ ? 1 : 0;
+    co_return result;
+  }
+  if (!lease_->held()) {
+    result.outcome = AcquireOutcome::too_late;
+    result.text = "the lease of the outer section has ended";
+    co_return result;
+  }
+  ++depth_;
+  result.outcome = AcquireOutcome::acquired;
+  result.lease = lease_;
+  co_return result;
+}
+
+Task<ReleaseOutcome> ReentrantLock::release() {
+  if (depth_ > 0) --depth_;
+  if (depth_ > 0) {
+    co_return lease_->held() ? ReleaseOutcome::released : ReleaseOutcome::already_expired;
+  }
+  const std::shared_ptr<Lease> lease = lease_;
+  if (!lease) co_return ReleaseOutcome::not_owner;
+  co_return co_await lease->release();
+}
+
+}  // namespace holdfast

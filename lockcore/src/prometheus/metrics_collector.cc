@@ -1,0 +1,169 @@
+#include <array>
+#include <chrono>
+#include <cstdint>
+#include <limits>
+#include <span>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include <holdfast/metrics_collector.h>
+
+namespace holdfast {
+
+namespace {
+
+using prometheus::ClientMetric;
+using prometheus::MetricFamily;
+using prometheus::MetricType;
+using Labels = MetricsCollector::Labels;
+
+// By the enumerations of observer.h.
+constexpr std::array<std::string_view, kAcquireOutcomes> kAcquireNames = {
+    "acquired",    "taken",   "too_late",  "no_replica_ack",
+    "unreachable", "refused", "cancelled", "invalid"};
+constexpr std::array<std::string_view, kReleaseOutcomes> kReleaseNames = {
+    "released", "already_expired", "not_owner", "unknown"};
+// Not LossReason::released: nobody is told of it.
+constexpr std::array<std::string_view, kLossReasons - 1> kLossNames = {"expired", "stolen",
+                                                                       "quorum_lost", "max_hold"};
+
+constexpr double kNanos = 1e9;
+constexpr double kThousandths = 1e3;
+
+double seconds(Duration duration) { return std::chrono::duration<double>(duration).count(); }
+
+// One family after the other, all samples with the same labels in front.
+class Families {
+ public:
+  explicit Families(const Labels& labels) : labels_(labels) {}
+
+  void begin(const char* name, const char* help, MetricType type) {
+    families_.push_back({name, help, type, {}});
+  }
+  void counter(const Labels& labels, double value) { sample(labels).counter.value = value; }
+  void counter(const Labels& labels, std::uint64_t value) {
+    counter(labels, static_cast<double>(value));
+  }
+  // `unit`: so many of the snapshot's are one of Prometheus's.
+  void histogram(const Labels& labels, const HistogramSnapshot& from, double unit) {
+    ClientMetric::Histogram& to = sample(labels).histogram;
+    std::uint64_t count = 0;
+    for (std::size_t i = 0; i < from.counts.size(); ++i) {
+      count += from.counts[i];
+      const double bound = i < from.bounds.size() ? static_cast<double>(from.bounds[i]) / unit
+                                                  : std::numeric_limits<double>::infinity();
+      to.bucket.push_back({count, bound});
+    }
+    to.sample_count = count;
+    to.sample_sum = static_cast<double>(from.sum) / unit;
+  }
+  std::vector<MetricFamily> take() { return std::move(families_); }
+
+ private:
+  ClientMetric& sample(const Labels& labels) {
+    ClientMetric& metric = families_.back().metric.emplace_back();
+    metric.label = labels_;
+    metric.label.insert(metric.label.end(), labels.begin(), labels.end());
+    return metric;
+  }
+
+  const Labels& labels_;
+  std::vector<MetricFamily> families_;
+};
+
+void by_name(Families& families, const char* label, std::span<const std::string_view> names,
+             std::span<const std::uint64_t> values) {
+  for (std::size_t i = 0; i < names.size(); ++i) {
+    families.counter({{label, std::string(names[i])}}, values[i]);
+  }
+}
+
+void add_acquires(Families& families, const MetricsSnapshot& now) {
+  families.begin("holdfast_acquire_wait_seconds",
+                 "Time from the call of acquire to its return, with the lock or without.",
+                 MetricType::Histogram);
+  families.histogram({{"result", "acquired"}}, now.wait, kNanos);
+  families.histogram({{"result", "failed"}}, now.wait_in_vain, kNanos);
+  families.begin("holdfast_acquires_total", "Calls of acquire that have returned, by outcome.",
+                 MetricType::Counter);
+  by_name(families, "outcome", kAcquireNames, now.acquires);
+  families.begin("holdfast_acquire_attempts_total",
+                 "Tries to acquire; a call that waits makes several.", MetricType::Counter);
+  families.counter({}, now.attempts);
+}
+
+void add_holds(Families& families, const MetricsSnapshot& now) {
+  families.begin("holdfast_hold_seconds", "Time from acquired to the call of release.",
+                 MetricType::Histogram);
+  families.histogram({}, now.hold, kNanos);
+  families.begin("holdfast_hold_lease_ratio",
+                 "The same by the lease: from 1 on it outlived a lease that was not renewed.",
+                 MetricType::Histogram);
+  families.histogram({}, now.hold_of_lease, kThousandths);
+  families.begin("holdfast_renewal_age_lease_ratio",
+                 "How long a lock had been held when it was renewed, by its lease.",
+                 MetricType::Histogram);
+  families.histogram({}, now.age_at_renewal, kThousandths);
+  families.begin("holdfast_renewals_total", "Renewals, by whether they were confirmed in time.",
+                 MetricType::Counter);
+  families.counter({{"outcome", "renewed"}}, now.renewals);
+  families.counter({{"outcome", "failed"}}, now.failed_renewals);
+  families.begin("holdfast_losses_total", "Leases that were lost while they were held, by reason.",
+                 MetricType::Counter);
+  by_name(families, "reason", kLossNames, now.losses);
+  families.begin("holdfast_releases_total", "Calls of release that have returned, by outcome.",
+                 MetricType::Counter);
+  by_name(families, "outcome", kReleaseNames, now.releases);
+}
+
+void add_nodes(Families& families, const MetricsSnapshot& now) {
+  families.begin("holdfast_node_round_trip_seconds",
+                 "Time from handing a command to a node over to its answer.",
+                 MetricType::Histogram);
+  for (const NodeFigures& node : now.nodes) {
+    families.histogram({{"node", node.name}}, node.round_trip, kNanos);
+  }
+  families.begin("holdfast_node_answers_total",
+                 "Commands to a node by its answer; unknown: none in time, or no connection.",
+                 MetricType::Counter);
+  for (const NodeFigures& node : now.nodes) {
+    families.counter({{"node", node.name}, {"answer", "yes"}}, node.yes);
+    families.counter({{"node", node.name}, {"answer", "no"}}, node.no);
+    families.counter({{"node", node.name}, {"answer", "unknown"}}, node.unknown);
+  }
+  families.begin("holdfast_node_repairs_total",
+                 "Keys that were set again on a node that lost them.", MetricType::Counter);
+  for (const NodeFigures& node : now.nodes) families.counter({{"node", node.name}}, node.repairs);
+}
+
+void add_loads(Families& families, const MetricsSnapshot& now) {
+  families.begin("holdfast_node_cpu_seconds_total",
+                 "Processor time of a node's server since its start (INFO cpu).",
+                 MetricType::Counter);
+  for (const NodeFigures& node : now.nodes) {
+    families.counter({{"node", node.name}, {"mode", "user"}}, seconds(node.cpu_user));
+    families.counter({{"node", node.name}, {"mode", "system"}}, seconds(node.cpu_system));
+  }
+  families.begin("holdfast_node_cpu_reads_total",
+                 "Answers from which that is known; while it stands still, so does the rest.",
+                 MetricType::Counter);
+  for (const NodeFigures& node : now.nodes) families.counter({{"node", node.name}}, node.loads);
+}
+
+}  // namespace
+
+MetricsCollector::MetricsCollector(const Metrics& metrics, Labels labels)
+    : metrics_(metrics), labels_(std::move(labels)) {}
+
+std::vector<MetricFamily> MetricsCollector::Collect() const {
+  const MetricsSnapshot now = metrics_.snapshot();
+  Families families(labels_);
+  add_acquires(families, now);
+  add_holds(families, now);
+  add_nodes(families, now);
+  add_loads(families, now);
+  return families.take();
+}
+
+}  // namespace holdfast

@@ -1,0 +1,23 @@
+#include "lockcore/src/redis/connector.h"
+
+#include "lockcore/src/redis/master_connection.h"
+#include "lockcore/src/redis/sentinels.h"
+
+namespace holdfast {
+
+Connector::Connector(Env& env, const std::vector<Endpoint>& endpoints) : env_(&env) {
+  nodes_.reserve(endpoints.size());
+  for (const Endpoint& endpoint : endpoints) {
+    Node& node = nodes_.emplace_back(endpoint);
+    if (endpoint.sentinels.empty()) continue;
+    node.sentinels = std::make_shared<Sentinels>(env, endpoint);
+  }
+}
+
+std::shared_ptr<RedisClient> Connector::connect(std::size_t node, Role role) {
+  const auto& [endpoint, sentinels] = nodes_[node];
+  if (sentinels == nullptr) return env_->connect(endpoint, role);
+  return std::make_shared<MasterConnection>(*env_, sentinels);
+}
+
+}  // namespace holdfast

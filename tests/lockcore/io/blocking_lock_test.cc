@@ -1,0 +1,675 @@
+// The blocking front door against real servers.
+#include <gtest/gtest.h>
+#include <netinet/in.h>
+#include <pthread.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include <atomic>
+#include <chrono>
+#include <filesystem>
+#include <future>
+#include <memory>
+#include <mutex>
+#include <sstream>
+#include <string>
+#include <thread>
+#include <vector>
+
+#include <holdfast/blocking_lock.h>
+
+#include "tests/lockcore/io/live_server.h"
+#include "tests/support/finding.h"
+#include "tests/support/sanitizers.h"
+
+namespace holdfast {
+namespace {
+
+using namespace std::chrono_literals;
+using std::chrono::steady_clock;
+using test::ask;
+using test::LiveServer;
+using test::patient;
+
+LockOptions short_lease() {
+  LockOptions options;
+  options.ttl = 600ms;
+  options.retry = 5ms;
+  options.request_timeout = 250ms;
+  return options;
+}
+
+bool wait_until(const std::function<bool()>& condition, Duration patience = 10s) {
+  const auto give_up = steady_clock::now() + patience;
+  while (!condition()) {
+    if (steady_clock::now() > give_up) return false;
+    std::this_thread::sleep_for(1ms);
+  }
+  return true;
+}
+
+// What standard locks ask of a type (TimedLockable, [thread.req.lockable.timed]).
+template <class L>
+concept TimedLockable = requires(L lock, steady_clock::duration time, steady_clock::time_point at,
+                                 std::chrono::system_clock::time_point wall) {
+  { lock.lock() } -> std::same_as<void>;
+  { lock.unlock() } -> std::same_as<void>;
+  requires noexcept(lock.unlock());
+  { lock.try_lock() } -> std::same_as<bool>;
+  { lock.try_lock_for(time) } -> std::same_as<bool>;
+  { lock.try_lock_until(at) } -> std::same_as<bool>;
+  { lock.try_lock_until(wall) } -> std::same_as<bool>;
+};
+static_assert(TimedLockable<Lock>);
+static_assert(std::is_base_of_v<std::system_error, LockError>);
+static_assert(!std::is_copy_constructible_v<Lock> && !std::is_move_constructible_v<Lock>);
+
+TEST(BlockingLock, TheStandardGuardsTakeItAndGiveItBack) {
+  LiveServer redis;
+  Client client({.nodes = {redis.address()}});
+  Lock lock(client, "k", patient());
+  {
+    const std::scoped_lock guard(lock);
+    EXPECT_TRUE(lock.held());
+    EXPECT_GT(lock.valid_for(), 25s);
+    EXPECT_EQ(ask(redis, {"EXISTS", "k"}), Reply::number(1));
+  }
+  EXPECT_FALSE(lock.held());
+  EXPECT_EQ(lock.valid_for(), 0s);
+  EXPECT_EQ(ask(redis, {"EXISTS", "k"}), Reply::number(0));
+  {
+    std::unique_lock guard(lock, 1s);
+    EXPECT_TRUE(guard.owns_lock());
+  }
+  std::unique_lock guard(lock, std::try_to_lock);
+  EXPECT_TRUE(guard.owns_lock());
+  guard.unlock();
+  EXPECT_TRUE(guard.try_lock_until(std::chrono::system_clock::now() + 1s));
+  EXPECT_EQ(guard.mutex()->release(), ReleaseOutcome::released);
+  guard.release();
+}
+
+TEST(BlockingLock, OneThatIsTakenIsRefusedWithTheReason) {
+  LiveServer redis;
+  Client client({.nodes = {redis.address()}});
+  Client other({.nodes = {redis.address()}});
+  Lock first(client, "k", patient());
+  Lock second(other, "k", patient());
+  EXPECT_EQ(second.last_outcome(), AcquireOutcome::cancelled);
+  const std::scoped_lock guard(first);
+  EXPECT_FALSE(second.try_lock());
+  EXPECT_EQ(second.last_outcome(), AcquireOutcome::taken);
+  EXPECT_NE(second.last_text().find("another owner"), std::string::npos) << second.last_text();
+  const auto begin = steady_clock::now();
+  EXPECT_FALSE(second.try_lock_for(50ms));
+  EXPECT_GE(steady_clock::now() - begin, 50ms);
+  EXPECT_FALSE(second.try_lock_for(1us)) << "shorter than a round trip: one try";
+  EXPECT_FALSE(second.try_lock_for(-1h));
+  EXPECT_FALSE(second.try_lock_until(steady_clock::time_point::min()));
+  EXPECT_FALSE(second.try_lock_until(std::chrono::sys_days::min()));
+  EXPECT_FALSE(second.held());
+
+  LockOptions bounded = patient();
+  bounded.wait = 50ms;
+  Lock third(other, "k", bounded);
+  try {
+    third.lock();
+    FAIL();
+  } catch (const LockError& error) {
+    EXPECT_EQ(error.code(), LockErrc::taken);
+    EXPECT_EQ(error.code(), std::errc::resource_unavailable_try_again);
+    EXPECT_NE(std::string(error.what()).find("lock 'k'"), std::string::npos) << error.what();
+  }
+}
+
+TEST(BlockingLock, ATryShorterThanARoundTripIsStillATry) {
+  LiveServer redis;
+  Client client({.nodes = {redis.address()}});
+  Lock lock(client, "k", patient());
+  EXPECT_TRUE(lock.try_lock_for(1ns)) << lock.last_text();
+  lock.unlock();
+}
+
+TEST(BlockingLock, TheLongestTimesAreNoShortOnes) {
+  LiveServer redis;
+  Client client({.nodes = {redis.address()}});
+  Lock lock(client, "k", patient());
+  EXPECT_TRUE(lock.try_lock_until(std::chrono::sys_days::max()));
+  lock.unlock();
+  EXPECT_TRUE(lock.try_lock_for(std::chrono::years::max()));
+  lock.unlock();
+  ask(redis, {"SET", "k", "somebody-else:1", "PX", "300"});
+  EXPECT_TRUE(lock.try_lock_until(steady_clock::time_point::max()));
+  EXPECT_EQ(lock.release(), ReleaseOutcome::released);
+}
+
+TEST(BlockingLock, LockWaitsForTheOwnerOfAnotherClient) {
+  LiveServer redis;
+  Client client({.nodes = {redis.address()}});
+  Client other({.nodes = {"unix:" + redis.by_socket().unix_path}});
+  Lock first(client, "k", patient());
+  Lock second(other, "k", patient());
+  first.lock();
+  std::atomic<bool> released = false;
+  std::thread waiter([&] {
+    second.lock();
+    EXPECT_TRUE(released);
+    second.unlock();
+  });
+  std::this_thread::sleep_for(50ms);
+  released = true;
+  first.unlock();
+  waiter.join();
+  EXPECT_EQ(second.last_outcome(), AcquireOutcome::acquired);
+}
+
+bool has_ipv6() {
+  const int fd = socket(AF_INET6, SOCK_STREAM | SOCK_CLOEXEC, 0);
+  sockaddr_in6 address{};
+  address.sin6_family = AF_INET6;
+  address.sin6_addr = in6addr_loopback;
+  const bool bound = bind(fd, reinterpret_cast<sockaddr*>(&address), sizeof address) == 0;
+  if (fd >= 0) close(fd);
+  return bound;
+}
+
+TEST(BlockingLock, AServerIsReachedByIpv6) {
+  if (!has_ipv6()) GTEST_SKIP() << "this machine has no IPv6 loopback";
+  LiveServer redis({"--bind", "127.0.0.1", "::1"});
+  Client client({.nodes = {"[::1]:" + std::to_string(redis.by_port().port)}});
+  Lock lock(client, "k", patient());
+  ASSERT_TRUE(lock.try_lock()) << lock.last_text();
+  EXPECT_EQ(ask(redis, {"EXISTS", "k"}), Reply::number(1));
+  const std::string connections = ask(redis, {"CLIENT", "LIST"}).text;
+  EXPECT_NE(connections.find("addr=[::1]:"), std::string::npos) << connections;
+  EXPECT_EQ(lock.release(), ReleaseOutcome::released);
+}
+
+TEST(BlockingLock, ThreadsThatShareAnObjectExcludeEachOther) {
+  LiveServer redis;
+  Client client({.nodes = {redis.address()}});
+  Lock lock(client, "k", patient());
+  int inside = 0;  // no atomic: the lock must order them
+  int total = 0;
+  std::vector<std::thread> threads;
+  for (int i = 0; i < 8; ++i) {
+    threads.emplace_back([&] {
+      for (int round = 0; round < 25; ++round) {
+        const std::scoped_lock guard(lock);
+        EXPECT_EQ(++inside, 1) << test::kFinding;
+        ++total;
+        --inside;
+      }
+    });
+  }
+  for (auto& thread : threads) thread.join();
+  EXPECT_EQ(total, 200);
+}
+
+TEST(BlockingLock, ManyThreadsWithLocksOfTheirOwnShareOneConnection) {
+  LiveServer redis;
+  Client client({.nodes = {redis.address()}});
+  std::atomic<int> pairs = 0;
+  std::vector<std::thread> threads;
+  for (int i = 0; i < 16; ++i) {
+    threads.emplace_back([&, i] {
+      Lock lock(client, "k" + std::to_string(i), patient());
+      for (int round = 0; round < 100; ++round) {
+        lock.lock();
+        EXPECT_TRUE(lock.held());
+        if (lock.release() == ReleaseOutcome::released) ++pairs;
+      }
+    });
+  }
+  for (auto& thread : threads) thread.join();
+  EXPECT_EQ(pairs, 1600);
+  const std::string connections = ask(redis, {"CLIENT", "LIST"}).text;
+  EXPECT_EQ(std::count(connections.begin(), connections.end(), '\n'), 2) << connections;
+}
+
+TEST(BlockingLock, StdLockTakesSeveralWithoutDeadlock) {
+  LiveServer redis;
+  Client client({.nodes = {redis.address()}});
+  std::atomic<int> transfers = 0;
+  const auto transfer = [&](const std::string& from, const std::string& to) {
+    for (int round = 0; round < 20; ++round) {
+      Lock one(client, from, patient());
+      Lock two(client, to, patient());
+      const std::scoped_lock both(one, two);
+      EXPECT_TRUE(one.held() && two.held());
+      ++transfers;
+    }
+  };
+  std::thread there([&] { transfer("a", "b"); });
+  std::thread back([&] { transfer("b", "a"); });
+  there.join();
+  back.join();
+  EXPECT_EQ(transfers, 40);
+  EXPECT_EQ(ask(redis, {"DBSIZE"}), Reply::number(0));
+}
+
+TEST(BlockingLock, AHeldLockIsRenewedWhileNobodyCallsTheClient) {
+  LiveServer redis;
+  Client client({.nodes = {redis.address()}});
+  Lock lock(client, "k", short_lease());
+  const std::scoped_lock guard(lock);
+  for (int i = 0; i < 20; ++i) {
+    std::this_thread::sleep_for(100ms);
+    ASSERT_TRUE(lock.held()) << i;
+    ASSERT_GT(lock.valid_for(), 200ms) << i;
+  }
+}
+
+TEST(BlockingLock, ExtendGivesAWholeTtlAtOnce) {
+  LiveServer redis;
+  Client client({.nodes = {redis.address()}});
+  LockOptions options;
+  options.ttl = 2s;
+  options.request_timeout = 1s;
+  options.watchdog = false;
+  Lock lock(client, "k", options);
+  lock.lock();
+  std::this_thread::sleep_for(300ms);
+  EXPECT_LT(lock.valid_for(), 1700ms);
+  EXPECT_TRUE(lock.extend());
+  EXPECT_GT(lock.valid_for(), 1800ms);
+  ask(redis, {"DEL", "k"});
+  EXPECT_FALSE(lock.extend());
+  EXPECT_FALSE(lock.held());
+  EXPECT_EQ(lock.release(), ReleaseOutcome::already_expired);
+}
+
+TEST(BlockingLock, FencingTokensGrow) {
+  LiveServer redis;
+  Client client({.nodes = {redis.address()}});
+  LockOptions options = patient();
+  options.fencing = true;
+  Lock lock(client, "k", options);
+  std::int64_t last = 0;
+  for (int i = 0; i < 3; ++i) {
+    const std::scoped_lock guard(lock);
+    EXPECT_GT(lock.fencing_token(), last);
+    last = lock.fencing_token();
+  }
+  EXPECT_EQ(lock.fencing_token(), 0);
+}
+
+struct Losses {
+  std::mutex mutex;
+  std::vector<LossReason> reasons;
+  std::thread::id thread;
+  std::size_t count() {
+    const std::lock_guard lock(mutex);
+    return reasons.size();
+  }
+  void operator()(LossReason reason) {
+    const std::lock_guard lock(mutex);
+    reasons.push_back(reason);
+    thread = std::this_thread::get_id();
+  }
+};
+
+TEST(BlockingLock, ALossIsToldOnceWithItsReasonOnAThreadOfItsOwn) {
+  LiveServer redis;
+  Client client({.nodes = {redis.address()}});
+  Lock lock(client, "k", short_lease());
+  Losses losses;
+  lock.on_lost(std::ref(losses));
+  EXPECT_FALSE(lock.lost().stop_possible()) << "not held: nothing to lose";
+  lock.lock();
+  std::thread::id stopped_on;
+  const std::stop_callback on_stop(lock.lost(), [&] { stopped_on = std::this_thread::get_id(); });
+  ask(redis, {"SET", "k", "thief"});
+  ASSERT_TRUE(wait_until([&] { return losses.count() == 1; }));
+  EXPECT_FALSE(lock.held());
+  EXPECT_TRUE(lock.lost().stop_requested());
+  EXPECT_EQ(losses.reasons.at(0), LossReason::stolen);
+  EXPECT_EQ(stopped_on, losses.thread);
+  EXPECT_NE(stopped_on, std::this_thread::get_id());
+
+  Losses later;
+  lock.on_lost(std::ref(later));  // it is lost already: told at once
+  EXPECT_TRUE(wait_until([&] { return later.count() == 1; }));
+  EXPECT_EQ(lock.release(), ReleaseOutcome::not_owner);
+  EXPECT_EQ(ask(redis, {"GET", "k"}), Reply::bulk("thief"));
+  EXPECT_EQ(losses.count(), 1u);
+}
+
+// While the thread that tells losses is busy with another lock's, whoever asks for the token does
+// not run stop callbacks in its stead.
+TEST(BlockingLock, WhoAsksForTheTokenRunsNoStopCallback) {
+  LiveServer redis;
+  Client client({.nodes = {redis.address()}});
+  Lock other(client, "other", short_lease());
+  Lock lock(client, "k", short_lease());
+  std::promise<void> telling;
+  std::promise<void> go_on;
+  other.on_lost([&](LossReason) {
+    telling.set_value();
+    go_on.get_future().wait();
+  });
+  other.lock();
+  lock.lock();
+  std::atomic<bool> stopped = false;
+  std::thread::id stopped_on;
+  const std::stop_callback on_stop(lock.lost(), [&] {
+    stopped_on = std::this_thread::get_id();
+    stopped = true;
+  });
+  ask(redis, {"SET", "other", "thief"});
+  telling.get_future().wait();
+  ask(redis, {"SET", "k", "thief"});
+  ASSERT_TRUE(wait_until([&] { return !lock.held(); }));
+  std::this_thread::sleep_for(20ms);
+  EXPECT_TRUE(lock.lost().stop_possible());
+  EXPECT_FALSE(stopped);
+  go_on.set_value();
+  ASSERT_TRUE(wait_until([&] { return stopped.load(); }));
+  EXPECT_NE(stopped_on, std::this_thread::get_id());
+  EXPECT_TRUE(lock.lost().stop_requested());
+}
+
+TEST(BlockingLock, AFrozenServerLosesItWhenTheLeaseEnds) {
+  LiveServer redis;
+  Client client({.nodes = {redis.address()}});
+  Lock lock(client, "k", short_lease());
+  Losses losses;
+  lock.on_lost(std::ref(losses));
+  lock.lock();
+  const auto certain = lock.valid_for();
+  const auto begin = steady_clock::now();
+  redis.freeze();
+  EXPECT_TRUE(wait_until([&] { return !lock.held(); }, 5s));
+  // No more than one further renewal was confirmed before the server stood still.
+  EXPECT_LT(steady_clock::now() - begin, certain + 300ms);
+  ASSERT_TRUE(wait_until([&] { return losses.count() == 1; }));
+  EXPECT_EQ(losses.reasons.at(0), LossReason::expired);
+  redis.thaw();
+  EXPECT_FALSE(lock.held()) << "once over it stays over";
+  lock.unlock();
+  EXPECT_TRUE(lock.try_lock_for(5s)) << lock.last_text();
+  EXPECT_TRUE(lock.held());
+  lock.unlock();
+}
+
+// Stands still when the first renewal is confirmed, until the lease before it is over.
+struct StandsStill final : Observer {
+  std::atomic<bool> seen_over = false;
+  void on_event(const LockEvent& event) override {
+    if (event.kind == LockEvent::Kind::valid_until_moved) seen_over.wait(false);
+  }
+};
+
+TEST(BlockingLock, WhoWasToldThatItIsOverIsToldOfTheLossToo) {
+  LiveServer redis;
+  StandsStill observer;
+  Client client({.nodes = {redis.address()}, .observer = &observer});
+  Lock lock(client, "k", short_lease());
+  Losses losses;
+  lock.on_lost(std::ref(losses));
+  lock.lock();
+  const std::stop_token lost = lock.lost();
+  EXPECT_TRUE(wait_until([&] { return !lock.held(); }));
+  observer.seen_over = true;
+  observer.seen_over.notify_all();
+  EXPECT_TRUE(wait_until([&] { return losses.count() == 1; }));
+  EXPECT_TRUE(lost.stop_requested());
+  EXPECT_FALSE(lock.held());
+  const auto gone = [&redis] { return ask(redis, {"EXISTS", "k"}) == Reply::number(0); };
+  EXPECT_TRUE(wait_until(gone, 3s)) << "renewed for nobody";
+  lock.unlock();
+}
+
+// Anybody can have it by then: the next renewal, ten seconds later, would be late news.
+TEST(BlockingLock, AServerThatComesBackEmptyLosesItWithoutWaitingForTheNextRenewal) {
+  LiveServer redis;
+  Client client({.nodes = {redis.address()}});
+  Lock lock(client, "k", patient());
+  lock.lock();
+  redis.kill_hard();
+  redis.start();
+  EXPECT_TRUE(wait_until([&] { return !lock.held(); }, 6s));
+  lock.unlock();
+}
+
+TEST(BlockingLock, UnlockIsNoLoss) {
+  LiveServer redis;
+  Client client({.nodes = {redis.address()}});
+  Lock lock(client, "k", patient());
+  Losses losses;
+  lock.on_lost(std::ref(losses));
+  lock.lock();
+  const std::stop_token lost = lock.lost();
+  lock.unlock();
+  std::this_thread::sleep_for(30ms);
+  EXPECT_EQ(losses.count(), 0u);
+  EXPECT_FALSE(lost.stop_requested());
+}
+
+TEST(BlockingLock, AServerThatIsDownIsUnreachableAndComesBack) {
+  LiveServer redis;
+  Client client({.nodes = {redis.address()}});
+  Lock lock(client, "k", short_lease());
+  lock.lock();
+  lock.unlock();
+  redis.kill_hard();
+  std::this_thread::sleep_for(20ms);
+  const auto begin = steady_clock::now();
+  EXPECT_FALSE(lock.try_lock());
+  EXPECT_LT(steady_clock::now() - begin, 1s);
+  EXPECT_EQ(lock.last_outcome(), AcquireOutcome::unreachable);
+  redis.start();
+  EXPECT_TRUE(lock.try_lock_for(5s)) << lock.last_text();
+  lock.unlock();
+}
+
+// It says so to whatever comes first, and closes.
+TEST(BlockingLock, AServerThatIsFullIsNamedAsTheReason) {
+  LiveServer redis;
+  Client client({.nodes = {redis.address()}});
+  Lock lock(client, "k", patient());
+  lock.lock();
+  const std::string clients = ask(redis, {"INFO", "clients"}).text;
+  const std::string field = "connected_clients:";
+  const int connected = std::stoi(clients.substr(clients.find(field) + field.size()));
+  ask(redis, {"CONFIG", "SET", "maxclients", std::to_string(connected - 1)});
+  Client late({.nodes = {redis.address()}});
+  Lock other(late, "k", patient());
+  EXPECT_FALSE(other.try_lock_for(300ms));
+  EXPECT_NE(other.last_text().find("max number of clients reached"), std::string::npos)
+      << other.last_text();
+  lock.unlock();
+}
+
+// What it began for others, and what refers to its stack, would be left to nobody.
+TEST(BlockingLock, AThreadThatIsCancelledEndsItsCallFirst) {
+  LiveServer redis;
+  Client client({.nodes = {redis.address()}});
+  Lock lock(client, "k", short_lease());
+  lock.lock();
+  lock.unlock();
+  redis.freeze();
+  std::atomic<bool> returned = false;
+  std::thread caller([&] {
+    Lock own(client, "other", short_lease());
+    EXPECT_FALSE(own.try_lock_for(300ms));
+    int before = 0;
+    pthread_setcancelstate(PTHREAD_CANCEL_DISABLE, &before);  // from here on nothing is tested
+    returned = true;
+  });
+  std::this_thread::sleep_for(50ms);
+  pthread_cancel(caller.native_handle());
+  caller.join();
+  EXPECT_TRUE(returned);
+  redis.thaw();
+  EXPECT_TRUE(lock.try_lock_for(10s)) << lock.last_text();
+  lock.unlock();
+}
+
+// Its place in the line goes with it, and the turn that it was perhaps given.
+TEST(BlockingLock, AThreadThatIsCancelledLeavesTheLine) {
+  if (test::kAddressSanitizer)
+    GTEST_SKIP() << "it takes the frames that the thread left for used ones";
+  LiveServer redis;
+  Client client({.nodes = {redis.address()}});
+  Lock lock(client, "k", short_lease());
+  lock.lock();
+  std::thread waits_for_ever([&] { lock.lock(); });
+  std::thread waits_long([&] { lock.try_lock_for(1h); });
+  std::this_thread::sleep_for(50ms);
+  for (std::thread* waiter : {&waits_for_ever, &waits_long}) {
+    pthread_cancel(waiter->native_handle());
+    waiter->join();
+  }
+  lock.unlock();
+  EXPECT_TRUE(lock.try_lock_for(10s)) << lock.last_text();
+  lock.unlock();
+}
+
+// It waits for owners as long as they please, not for nodes that cannot say who that is.
+TEST(BlockingLock, LockGivesUpOnNodesThatStayDown) {
+  Client client({.nodes = {"127.0.0.1:" + std::to_string(test::free_port())}});
+  Lock lock(client, "k", short_lease());
+  try {
+    lock.lock();
+    FAIL() << "nobody was there to give it";
+  } catch (const LockError& error) {
+    EXPECT_EQ(error.code(), LockErrc::unreachable) << error.what();
+  }
+}
+
+// Somebody is connected who did not come to ask for the list of clients, or to kill them.
+bool has_another_client(const LiveServer& redis) {
+  std::istringstream clients(ask(redis, {"CLIENT", "LIST", "TYPE", "normal"}).text);
+  for (std::string client; std::getline(clients, client);) {
+    if (client.find(" cmd=client") == client.npos) return true;
+  }
+  return false;
+}
+
+TEST(BlockingLock, AConnectionThatTheServerClosedMeanwhileCostsNoTry) {
+  LiveServer redis;
+  Client client({.nodes = {redis.address()}});
+  Lock lock(client, "k", short_lease());
+  for (int i = 0; i < 5; ++i) {
+    ASSERT_TRUE(lock.try_lock()) << i << ": " << lock.last_text();
+    lock.unlock();
+    ask(redis, {"CLIENT", "KILL", "TYPE", "normal", "SKIPME", "yes"});
+    EXPECT_TRUE(wait_until([&] { return has_another_client(redis); }));  // by itself
+  }
+}
+
+TEST(BlockingLock, AQuorumOutvotesTwoNodesThatHang) {
+  std::vector<std::unique_ptr<LiveServer>> nodes;
+  ClientOptions options;
+  for (int i = 0; i < 5; ++i) {
+    nodes.push_back(std::make_unique<LiveServer>());
+    options.nodes.push_back(nodes.back()->address());
+  }
+  Client client(options);
+  EXPECT_TRUE(client.warnings().empty());
+  LockOptions lease = short_lease();
+  lease.durable_nodes = true;  // they have just been started
+  Lock lock(client, "k", lease);
+  ASSERT_TRUE(lock.try_lock_for(5s)) << lock.last_text();
+  lock.unlock();
+  nodes[0]->freeze();
+  nodes[3]->freeze();
+  const auto begin = steady_clock::now();
+  for (int i = 0; i < 20; ++i) {
+    ASSERT_TRUE(lock.try_lock()) << lock.last_text();
+    EXPECT_EQ(lock.release(), ReleaseOutcome::released);
+  }
+  EXPECT_LT(steady_clock::now() - begin, 2s) << "nobody waits for the two";
+  lock.lock();
+  std::this_thread::sleep_for(1s);
+  EXPECT_TRUE(lock.held()) << "renewed by three";
+  nodes[1]->freeze();
+  EXPECT_TRUE(wait_until([&] { return !lock.held(); }, 5s));
+  for (auto& node : nodes) node->thaw();
+  lock.unlock();
+}
+
+TEST(BlockingLock, ALoginIsSentFirstAndARefusedOneIsNamed) {
+  LiveServer redis;
+  ask(redis, {"ACL", "SETUSER", "ada", "on", ">secret", "~*", "+@all"});
+  ask(redis, {"CONFIG", "SET", "requirepass", "hidden"});
+  Client by_user({.nodes = {redis.address()}, .user = "ada", .password = "secret"});
+  Lock lock(by_user, "k", patient());
+  EXPECT_TRUE(lock.try_lock()) << lock.last_text();
+  lock.unlock();
+  Client by_password({.nodes = {redis.address()}, .password = "hidden"});
+  Lock other(by_password, "k", patient());
+  EXPECT_TRUE(other.try_lock()) << other.last_text();
+  other.unlock();
+  Client wrong({.nodes = {redis.address()}, .user = "ada", .password = "guess"});
+  Lock refused(wrong, "k", short_lease());
+  EXPECT_FALSE(refused.try_lock());
+  EXPECT_NE(refused.last_text().find("WRONGPASS"), std::string::npos) << refused.last_text();
+  Client stranger({.nodes = {redis.address()}});
+  Lock unknown(stranger, "k", short_lease());
+  EXPECT_FALSE(unknown.try_lock());
+  EXPECT_EQ(unknown.last_outcome(), AcquireOutcome::refused);
+  EXPECT_NE(unknown.last_text().find("NOAUTH"), std::string::npos) << unknown.last_text();
+}
+
+// As behind a name or a proxy that follows a failover, of which the old connection knows nothing.
+TEST(BlockingLock, AReplicaWhereAMasterWasIsLeftForWhoeverIsThereNow) {
+  LiveServer old_master;
+  LiveServer new_master;
+  const std::string path = old_master.by_socket().unix_path;
+  Client client({.nodes = {"unix:" + path}});
+  Lock lock(client, "k", patient());
+  ASSERT_TRUE(lock.try_lock()) << lock.last_text();
+  lock.unlock();
+  std::filesystem::remove(path);
+  std::filesystem::create_symlink(new_master.by_socket().unix_path, path);
+  const std::string port = std::to_string(new_master.by_port().port);
+  ask(old_master, {"REPLICAOF", "127.0.0.1", port});
+  EXPECT_TRUE(lock.try_lock_for(10s)) << lock.last_text();
+  EXPECT_TRUE(ask(new_master, {"EXISTS", "k"}).is_integer(1));
+  lock.unlock();
+}
+
+TEST(BlockingLock, AUserWithoutPasswordIsLoggedInToo) {
+  LiveServer redis;
+  ask(redis, {"ACL", "SETUSER", "ada", "on", "nopass", "~*", "+@all"});
+  ask(redis, {"ACL", "SETUSER", "default", "off"});
+  Client client({.nodes = {redis.address()}, .user = "ada"});
+  Lock lock(client, "k", patient());
+  EXPECT_TRUE(lock.try_lock()) << lock.last_text();
+  lock.unlock();
+}
+
+// The next try finds the key that was left, and would say only that another owner has it.
+TEST(BlockingLock, AReleaseThatIsRefusedSaysWhy) {
+  LiveServer redis;
+  ask(redis, {"ACL", "SETUSER", "default", "-eval", "-evalsha"});
+  Client client({.nodes = {redis.address()}});
+  LockOptions options;
+  options.ttl = 2s;
+  Lock lock(client, "k", options);
+  ASSERT_TRUE(lock.try_lock()) << lock.last_text();
+  EXPECT_EQ(lock.release(), ReleaseOutcome::unknown);
+  EXPECT_NE(lock.last_text().find("NOPERM"), std::string::npos) << lock.last_text();
+}
+
+// Nobody starts a service again because a server's administrator has given it a right.
+TEST(BlockingLock, ANodeThatSaysAtLastWhoItIsHasItsVote) {
+  LiveServer redis;
+  ask(redis, {"ACL", "SETUSER", "default", "-info"});
+  Client client({.nodes = {redis.address()}});
+  LockOptions options = patient();
+  options.ttl = 100ms;
+  options.request_timeout = 90ms;
+  options.durable_nodes = false;
+  Lock lock(client, "k", options);
+  EXPECT_FALSE(lock.try_lock_for(300ms));
+  EXPECT_NE(lock.last_text().find("NOPERM"), std::string::npos) << lock.last_text();
+  ask(redis, {"ACL", "SETUSER", "default", "+info"});
+  EXPECT_TRUE(lock.try_lock_for(10s)) << lock.last_text();
+  lock.unlock();
+}
+
+}  // namespace
+}  // namespace holdfast

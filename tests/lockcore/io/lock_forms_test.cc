@@ -1,0 +1,277 @@
+// The lock of several keys, the recursive one, and one that threads share, against real servers.
+#include <gtest/gtest.h>
+
+#include <algorithm>
+#include <atomic>
+#include <deque>
+#include <mutex>
+#include <string>
+#include <thread>
+#include <vector>
+
+#include <holdfast/blocking_lock.h>
+
+#include "tests/lockcore/io/live_server.h"
+#include "tests/support/finding.h"
+
+namespace holdfast {
+namespace {
+
+using namespace std::chrono_literals;
+using test::ask;
+using test::becomes_true;
+using test::LiveServer;
+using test::patient;
+
+const std::error_code kDeadlock = std::make_error_code(std::errc::resource_deadlock_would_occur);
+
+// Of the LockError that lock() throws; none when it has got it.
+std::error_code error_of(Lock& lock) {
+  try {
+    lock.lock();
+  } catch (const LockError& error) {
+    return error.code();
+  }
+  return {};
+}
+
+class LockForms : public testing::Test {
+ protected:
+  // Somebody else takes `key`, from whoever has it.
+  void steal(const std::string& key) { ask(redis, {"SET", key, "somebody-else:1"}); }
+  std::int64_t keys() { return ask(redis, {"DBSIZE"}).integer; }
+
+  LiveServer redis;
+  Client client{{.nodes = {redis.address()}}};
+};
+using LockOfSeveralKeys = LockForms;
+using RecursiveLock = LockForms;
+using SharedLock = LockForms;
+
+TEST_F(LockOfSeveralKeys, IsNotHadOfAReplicaThatMayBeWritten) {
+  ask(redis, {"CONFIG", "SET", "replica-read-only", "no"});
+  ask(redis, {"REPLICAOF", "127.0.0.1", "1"});
+  Lock lock = Lock::all_of(client, {"a", "b"}, patient());
+  EXPECT_FALSE(lock.try_lock());
+  EXPECT_NE(lock.last_text().find("is not a master"), std::string::npos) << lock.last_text();
+  EXPECT_TRUE(becomes_true([&] { return keys() == 0; }));
+}
+
+// The connection lives on: Redis closes none when its master becomes a replica.
+TEST_F(LockForms, AreNotHadOfAMasterThatBecameAReplicaMeanwhile) {
+  Lock one(client, "a", patient());
+  Lock several = Lock::all_of(client, {"b", "c"}, patient());
+  for (Lock* lock : {&one, &several}) {
+    EXPECT_TRUE(lock->try_lock());
+    lock->unlock();
+  }
+  ask(redis, {"CONFIG", "SET", "replica-read-only", "no"});
+  ask(redis, {"REPLICAOF", "127.0.0.1", "1"});
+  std::this_thread::sleep_for(1100ms);
+  for (Lock* lock : {&several, &one}) {
+    EXPECT_FALSE(lock->try_lock());
+    EXPECT_NE(lock->last_text().find("is not a master"), std::string::npos) << lock->last_text();
+  }
+}
+
+TEST_F(LockOfSeveralKeys, HasAllOrNone) {
+  Lock all = Lock::all_of(client, {"c", "a", "b", "a"}, patient());
+  steal("b");
+  EXPECT_FALSE(all.try_lock());
+  EXPECT_EQ(all.last_outcome(), AcquireOutcome::taken);
+  EXPECT_TRUE(all.last_text().starts_with("b: ")) << all.last_text();
+  EXPECT_EQ(keys(), 1);
+  ask(redis, {"DEL", "b"});
+  {
+    const std::scoped_lock guard(all);
+    EXPECT_TRUE(all.held());
+    EXPECT_TRUE(all.extend());
+    EXPECT_EQ(keys(), 3);
+  }
+  EXPECT_FALSE(all.held());
+  EXPECT_EQ(keys(), 0);
+}
+
+// On several servers the keys are taken one after the other: in an order that all share.
+TEST(LocksOfSeveralKeys, DoNotWaitForEachOther) {
+  for (const std::size_t nodes : {1u, 3u}) {
+    std::deque<LiveServer> servers(nodes);
+    ClientOptions options;
+    for (const LiveServer& server : servers) options.nodes.push_back(server.address());
+    LockOptions lock_options = patient();
+    lock_options.durable_nodes = true;  // they have just been started
+    std::atomic<int> inside = 0;
+    const auto take = [&](const std::vector<std::string>& keys) {
+      Client client(options);
+      for (int i = 0; i < 30; ++i) {
+        Lock all = Lock::all_of(client, keys, lock_options);
+        const std::unique_lock guard(all, 20s);
+        ASSERT_TRUE(guard.owns_lock()) << all.last_text();
+        EXPECT_EQ(++inside, 1) << test::kFinding;
+        --inside;
+      }
+    };
+    std::thread there(take, std::vector<std::string>{"ada", "bob"});
+    std::thread back(take, std::vector<std::string>{"bob", "ada"});
+    there.join();
+    back.join();
+  }
+}
+
+TEST_F(LockOfSeveralKeys, IsLostWithTheFirstOfThem) {
+  Lock all = Lock::all_of(client, {"a", "b"}, patient());
+  all.lock();
+  const std::stop_token lost = all.lost();
+  steal("b");
+  EXPECT_FALSE(all.extend());
+  EXPECT_FALSE(all.held());
+  EXPECT_TRUE(becomes_true([&] { return lost.stop_requested(); }));
+  EXPECT_EQ(ask(redis, {"EXISTS", "a"}), Reply::number(1));
+  EXPECT_EQ(all.release(), ReleaseOutcome::not_owner);
+  EXPECT_EQ(ask(redis, {"EXISTS", "a"}), Reply::number(0));
+  EXPECT_EQ(ask(redis, {"GET", "b"}), Reply::bulk("somebody-else:1"));
+}
+
+TEST_F(LockOfSeveralKeys, IsCertainForNoLongerThanEachOfThem) {
+  for (const char* renewed : {"a", "b"}) {
+    LockOptions options = patient();
+    options.ttl = 6s;
+    options.request_timeout = 1s;
+    Lock all = Lock::all_of(client, {"a", "b"}, options);
+    all.lock();
+    ask(redis, {"ACL", "SETUSER", "default", "resetkeys", std::string("~") + renewed});
+    std::this_thread::sleep_for(3s);  // the other's renewal was refused a second ago
+    EXPECT_LT(all.valid_for(), 3s) << renewed;
+    ask(redis, {"ACL", "SETUSER", "default", "allkeys"});
+  }
+}
+
+TEST_F(LockOfSeveralKeys, HasAFencingTokenForEach) {
+  LockOptions fenced = patient();
+  fenced.fencing = true;
+  Lock alone(client, "b", fenced);
+  alone.lock();
+  alone.unlock();
+  Lock all = Lock::all_of(client, {"b", "a"}, fenced);
+  all.lock();
+  EXPECT_EQ(all.fencing_token("a"), 1);
+  EXPECT_EQ(all.fencing_token("b"), 2);
+  EXPECT_EQ(all.fencing_token("c"), 0);
+  EXPECT_EQ(all.fencing_token(), 1);
+  all.unlock();
+  EXPECT_EQ(all.fencing_token("b"), 0);
+}
+
+TEST_F(LockOfSeveralKeys, IsRefusedToAThreadThatHasOneOfThem) {
+  LockOptions bounded = patient();
+  bounded.wait = 10s;
+  Lock some = Lock::all_of(client, {"a", "b"}, bounded);
+  Lock one(client, "b", bounded);
+  Lock others = Lock::all_of(client, {"b", "c"}, bounded);
+  some.lock();
+  EXPECT_EQ(error_of(one), kDeadlock);
+  EXPECT_EQ(error_of(others), kDeadlock);
+  EXPECT_TRUE(some.held());
+  EXPECT_EQ(keys(), 2);
+}
+
+TEST_F(LockOfSeveralKeys, NeedsOne) {
+  EXPECT_THROW(Lock::all_of(client, {}), LockError);
+  EXPECT_THROW(Lock::all_of(client, {"a", ""}), LockError);
+}
+
+TEST_F(RecursiveLock, IsReleasedByTheOutermostUnlock) {
+  Lock lock = Lock::recursive(client, "k", patient());
+  {
+    const std::scoped_lock outer(lock);
+    {
+      const std::scoped_lock inner(lock);
+      EXPECT_TRUE(lock.try_lock());
+      EXPECT_EQ(lock.release(), ReleaseOutcome::released);
+    }
+    EXPECT_TRUE(lock.held());
+    EXPECT_EQ(keys(), 1);
+    std::thread other([&] { EXPECT_FALSE(lock.try_lock()); });
+    other.join();
+  }
+  EXPECT_FALSE(lock.held());
+  EXPECT_EQ(keys(), 0);
+}
+
+TEST_F(RecursiveLock, SendsNothingForInnerSections) {
+  Lock lock = Lock::recursive(client, "k", patient());
+  const std::scoped_lock outer(lock);
+  redis.freeze();
+  const auto begin = std::chrono::steady_clock::now();
+  for (int i = 0; i < 1000; ++i) {
+    const std::scoped_lock inner(lock);
+    EXPECT_TRUE(lock.held());
+  }
+  EXPECT_LT(std::chrono::steady_clock::now() - begin, 5s) << "a frozen node was waited for";
+  redis.thaw();
+}
+
+TEST_F(RecursiveLock, BeginsNoInnerSectionOnceItIsLost) {
+  Lock lock = Lock::recursive(client, "k", patient());
+  lock.lock();
+  lock.lock();
+  steal("k");
+  EXPECT_FALSE(lock.extend());
+  EXPECT_EQ(error_of(lock), LockErrc::too_late);
+  EXPECT_FALSE(lock.try_lock());
+  lock.unlock();
+  EXPECT_FALSE(lock.try_lock()) << "the outer section is not left yet";
+  lock.unlock();
+  ask(redis, {"DEL", "k"});
+  EXPECT_TRUE(lock.try_lock());
+}
+
+TEST_F(RecursiveLock, TellsByItsInnerReleaseWhetherItHasLasted) {
+  Lock lock = Lock::recursive(client, "k", patient());
+  for (int time = 0; time < 3; ++time) lock.lock();
+  EXPECT_EQ(lock.release(), ReleaseOutcome::released);
+  steal("k");
+  EXPECT_FALSE(lock.extend());
+  EXPECT_EQ(lock.release(), ReleaseOutcome::already_expired);
+  EXPECT_EQ(lock.release(), ReleaseOutcome::not_owner);
+}
+
+TEST_F(RecursiveLock, IsReleasedByItsDestructorHoweverOftenItWasTaken) {
+  {
+    Lock lock = Lock::recursive(client, "k", patient());
+    lock.lock();
+    lock.lock();
+  }
+  EXPECT_EQ(keys(), 0);
+}
+
+// As of a mutex, the thread that gives it back would take it again before any that waits is awake.
+TEST_F(SharedLock, IsHadInTheOrderOfTheCalls) {
+  Lock lock(client, "k", patient());
+  std::atomic<int> taken = 0;
+  std::atomic<bool> inside = false;
+  std::atomic<bool> done = false;
+  std::thread again_and_again([&] {
+    while (!done) {
+      const std::scoped_lock guard(lock);
+      ++taken;
+      inside = true;
+      std::this_thread::sleep_for(1ms);
+      inside = false;
+    }
+  });
+  std::vector<int> passed_over(100);
+  for (int& passed : passed_over) {
+    while (!inside) std::this_thread::yield();
+    const int before = taken;
+    const std::scoped_lock guard(lock);
+    passed = taken - before;
+  }
+  done = true;
+  again_and_again.join();
+  // Not all of them: this thread may have stood still before its call.
+  EXPECT_GE(std::count(passed_over.begin(), passed_over.end(), 0), 70);
+}
+
+}  // namespace
+}  // namespace holdfast

@@ -1,0 +1,363 @@
+// Lives that end in the wrong order: clients before their locks, locks while they are renewed,
+// processes that fork. Nothing leaks, hangs or is used after its end (run under the sanitizers).
+#include <gtest/gtest.h>
+#include <unistd.h>
+
+#include <atomic>
+#include <chrono>
+#include <functional>
+#include <memory>
+#include <mutex>
+#include <optional>
+#include <stdexcept>
+#include <string>
+#include <thread>
+#include <vector>
+
+#include <holdfast/blocking_lock.h>
+
+#include "tests/lockcore/io/forked_child.h"
+#include "tests/lockcore/io/live_server.h"
+#include "tests/support/sanitizers.h"
+
+namespace holdfast {
+namespace {
+
+using namespace std::chrono_literals;
+using std::chrono::steady_clock;
+using test::ask;
+using test::in_child;
+using test::LiveServer;
+using test::patient;
+
+// Renews every 7 ms: some renewal is always about to be sent, or its answer to be read.
+LockOptions busy() {
+  LockOptions options;
+  options.ttl = 20ms;
+  options.request_timeout = 15ms;
+  options.drift_fixed = 1ms;
+  return options;
+}
+
+bool exists(const LiveServer& redis, const std::string& key) {
+  return ask(redis, {"EXISTS", key}) == Reply::number(1);
+}
+
+TEST(LockLifetime, ADestroyedLockIsReleased) {
+  LiveServer redis;
+  Client client({.nodes = {redis.address()}});
+  {
+    Lock lock(client, "k", patient());
+    lock.lock();
+    EXPECT_TRUE(exists(redis, "k"));
+  }
+  EXPECT_FALSE(exists(redis, "k"));
+}
+
+TEST(LockLifetime, LocksDieWhileTheyAreRenewed) {
+  LiveServer redis;
+  Client client({.nodes = {redis.address()}});
+  for (int round = 0; round < 100; ++round) {
+    std::optional<Lock> lock;
+    lock.emplace(client, "k" + std::to_string(round), busy());
+    if (!lock->try_lock()) continue;  // a slow machine
+    std::this_thread::sleep_for(std::chrono::microseconds(150 * (round % 100)));
+    lock.reset();
+  }
+}
+
+TEST(LockLifetime, AClientThatDiesLosesItsLocksAndSendsNothing) {
+  LiveServer redis;
+  std::optional<Client> client;
+  client.emplace(ClientOptions{.nodes = {redis.address()}});
+  Lock lock(*client, "k", patient());
+  Lock other(*client, "other", patient());
+  std::atomic<int> told = 0;
+  std::optional<LossReason> reason;
+  lock.on_lost([&](LossReason why) {
+    reason = why;
+    ++told;
+  });
+  lock.lock();
+  const std::stop_token lost = lock.lost();
+  client.reset();
+  EXPECT_FALSE(lock.held());
+  EXPECT_EQ(lock.valid_for(), 0s);
+  EXPECT_TRUE(lost.stop_requested());
+  EXPECT_EQ(told, 1);
+  EXPECT_EQ(reason, LossReason::released);
+  EXPECT_TRUE(exists(redis, "k")) << "it goes with its TTL";
+  EXPECT_FALSE(lock.extend());
+  EXPECT_EQ(lock.release(), ReleaseOutcome::unknown);
+  EXPECT_FALSE(other.try_lock());
+  try {
+    other.lock();
+    FAIL();
+  } catch (const LockError& error) {
+    EXPECT_EQ(error.code(), LockErrc::closed);
+  }
+}
+
+TEST(LockLifetime, ALossThatWasToldIsNotToldAgainWhenTheClientDies) {
+  LiveServer redis;
+  std::optional<Client> client;
+  client.emplace(ClientOptions{.nodes = {redis.address()}});
+  Lock lock(*client, "k", patient());
+  std::vector<LossReason> told;  // by one thread, which ends with the client
+  lock.on_lost([&](LossReason why) { told.push_back(why); });
+  lock.lock();
+  ask(redis, {"DEL", "k"});
+  EXPECT_FALSE(lock.extend());
+  client.reset();
+  EXPECT_EQ(told, std::vector{LossReason::quorum_lost});
+}
+
+TEST(LockLifetime, CallsUnderWayEndWhenTheClientDies) {
+  LiveServer redis;
+  std::optional<Client> client;
+  client.emplace(ClientOptions{.nodes = {redis.address()}});
+  Lock holder(*client, "k", patient());
+  holder.lock();
+  std::vector<std::unique_ptr<Lock>> locks;
+  std::vector<std::thread> threads;
+  std::atomic<int> closed = 0;
+  for (int i = 0; i < 4; ++i) {
+    locks.push_back(std::make_unique<Lock>(*client, "k", patient()));
+    threads.emplace_back([&, lock = locks.back().get()] {
+      try {
+        lock->lock();
+      } catch (const LockError& error) {
+        if (error.code() == LockErrc::closed) ++closed;
+      }
+    });
+  }
+  std::this_thread::sleep_for(30ms);
+  const auto begin = steady_clock::now();
+  client.reset();
+  for (auto& thread : threads) thread.join();
+  EXPECT_LT(steady_clock::now() - begin, 5s);
+  EXPECT_EQ(closed, 4);
+}
+
+TEST(LockLifetime, SoDoThoseThatWaitForAnotherThreadOfTheirObject) {
+  LiveServer redis;
+  std::optional<Client> client;
+  client.emplace(ClientOptions{.nodes = {redis.address()}});
+  Lock lock(*client, "k", patient());
+  lock.lock();
+  std::atomic<bool> ended = false;
+  std::thread other([&] {
+    EXPECT_THROW(lock.lock(), LockError);
+    ended = true;
+  });
+  std::this_thread::sleep_for(30ms);
+  client.reset();
+  EXPECT_TRUE(test::becomes_true([&] { return ended.load(); }));
+  lock.unlock();
+  other.join();
+}
+
+TEST(LockLifetime, ClientsDieWhileLocksAreRenewed) {
+  LiveServer redis;
+  for (int round = 0; round < 30; ++round) {
+    std::optional<Client> client;
+    client.emplace(ClientOptions{.nodes = {redis.address()}});
+    std::vector<std::unique_ptr<Lock>> locks;
+    for (int i = 0; i < 5; ++i) {
+      locks.push_back(
+          std::make_unique<Lock>(*client, std::to_string(round) + "/" + std::to_string(i), busy()));
+      locks.back()->on_lost([](LossReason) {});
+      locks.back()->try_lock_for(10ms);
+    }
+    std::this_thread::sleep_for(std::chrono::microseconds(500 * round));
+    client.reset();
+    for (const auto& lock : locks) EXPECT_FALSE(lock->held());
+  }
+}
+
+TEST(LockLifetime, ACallbackEndsBeforeItsLockDoes) {
+  LiveServer redis;
+  Client client({.nodes = {redis.address()}});
+  std::atomic<bool> inside = false;
+  std::atomic<bool> over = false;
+  {
+    Lock lock(client, "k", busy());
+    lock.on_lost([&](LossReason) {
+      inside = true;
+      std::this_thread::sleep_for(50ms);
+      over = true;
+    });
+    while (!lock.try_lock()) {
+    }
+    redis.freeze();
+    while (!inside) std::this_thread::sleep_for(1ms);
+    redis.thaw();
+  }
+  EXPECT_TRUE(over);
+}
+
+// A callback that was taken away does not run any more, also when the loss comes at that moment:
+// the spinning moves one past the other.
+TEST(LockLifetime, ACallbackThatIsTakenAwayIsNotCalledAgain) {
+  LiveServer redis;
+  Client client({.nodes = {redis.address()}});
+  EventLoop loop;
+  for (int round = 0; round < 200; ++round) {
+    Lock lock(client, "k", patient());
+    std::atomic<bool> taken_away = false;
+    std::atomic<bool> called_late = false;
+    std::atomic<bool> extending = false;
+    lock.on_lost([&](LossReason) {
+      std::this_thread::sleep_for(300us);
+      if (taken_away) called_late = true;
+    });
+    lock.lock();
+    Reply reply;
+    loop.run(test::say(loop, redis.by_port(), {"DEL", "k"}, reply));
+    std::thread other([&] {
+      while (!extending) {
+      }
+      for (volatile int spin = 0; spin < 2000 * (round % 200);) spin = spin + 1;
+      lock.on_lost({});
+      taken_away = true;
+    });
+    extending = true;
+    lock.extend();
+    other.join();
+    std::this_thread::sleep_for(1ms);
+    EXPECT_FALSE(called_late) << round;
+    lock.unlock();
+  }
+}
+
+TEST(LockLifetime, TheLastCallbackMayDestroyTheClient) {
+  LiveServer redis;
+  auto client = std::make_unique<Client>(ClientOptions{.nodes = {redis.address()}});
+  Lock lock(*client, "k", patient());
+  std::atomic<bool> destroyed = false;
+  lock.lock();
+  lock.on_lost([&](LossReason) {
+    client.reset();
+    destroyed = true;
+  });
+  ask(redis, {"SET", "k", "thief"});
+  EXPECT_FALSE(lock.extend());
+  while (!destroyed) std::this_thread::sleep_for(1ms);
+  EXPECT_FALSE(lock.held());
+}
+
+TEST(LockLifetime, AForkedChildHasNoLockAndHarmsNone) {
+  LiveServer redis;
+  std::optional<Client> client;
+  client.emplace(ClientOptions{.nodes = {redis.address()}});
+  std::optional<Lock> lock;
+  lock.emplace(*client, "k", patient());
+  lock->lock();
+  const int code = in_child([&] {
+    if (lock->held() || lock->valid_for() > 0s) return 1;
+    if (lock->try_lock() || lock->try_lock_for(1s)) return 2;
+    try {
+      lock->lock();
+      return 3;
+    } catch (const LockError& error) {
+      if (error.code() != LockErrc::forked) return 4;
+    }
+    lock->unlock();
+    lock.reset();
+    client.reset();
+    return 0;
+  });
+  EXPECT_EQ(code, 0);
+  EXPECT_TRUE(lock->held());
+  EXPECT_TRUE(lock->extend()) << "the parent's connection and threads are as they were";
+  EXPECT_EQ(lock->release(), ReleaseOutcome::released);
+}
+
+// The thread that calls back is the parent's: nobody ends its call in the child.
+TEST(LockLifetime, AForkedChildDoesNotWaitForACallbackOfTheParent) {
+  LiveServer redis;
+  Client client({.nodes = {redis.address()}});
+  std::atomic<bool> inside = false;
+  std::atomic<bool> go_on = false;
+  Lock lock(client, "k", patient());
+  lock.on_lost([&](LossReason) {
+    inside = true;
+    while (!go_on) std::this_thread::sleep_for(1ms);
+  });
+  lock.lock();
+  ask(redis, {"DEL", "k"});
+  lock.extend();
+  while (!inside) std::this_thread::sleep_for(1ms);
+  const int code = in_child([&] {
+    lock.on_lost({});
+    return lock.lost().stop_possible() ? 1 : 0;
+  });
+  EXPECT_EQ(code, 0);
+  go_on = true;
+}
+
+TEST(LockLifetime, AForkedChildMayHaveAClientOfItsOwn) {
+  if (test::kThreadSanitizer) GTEST_SKIP() << "it starts no threads in a child";
+  LiveServer redis;
+  Client client({.nodes = {redis.address()}});
+  Lock lock(client, "k", patient());
+  lock.lock();
+  const int code = in_child([&] {
+    Client own({.nodes = {redis.address()}});
+    Lock mine(own, "child", patient());
+    mine.lock();
+    if (!mine.held()) return 1;
+    Lock rival(own, "k", patient());
+    if (rival.try_lock()) return 2;
+    return 0;
+  });
+  EXPECT_EQ(code, 0);
+  EXPECT_TRUE(lock.held());
+  EXPECT_FALSE(exists(redis, "child"));
+}
+
+// As from the function of a std::thread: nobody is there to catch it.
+TEST(LockLifetime, ACallbackThatThrowsEndsTheProcess) {
+  if (test::kThreadSanitizer) GTEST_SKIP() << "it starts no threads in a child";
+  LiveServer redis;
+  const auto throw_when_lost = [&redis] {
+    Client client({.nodes = {redis.address()}});
+    Lock lock(client, "k", patient());
+    lock.on_lost([](LossReason) { throw std::runtime_error("by the callback"); });
+    lock.lock();
+    ask(redis, {"DEL", "k"});
+    lock.extend();
+    std::this_thread::sleep_for(10s);
+  };
+  EXPECT_DEATH(throw_when_lost(), "by the callback");
+}
+
+TEST(LockLifetime, AProcessMayForkWhileItsThreadsLock) {
+  LiveServer redis;
+  std::optional<Client> client;
+  client.emplace(ClientOptions{.nodes = {redis.address()}});
+  std::atomic<bool> stop = false;
+  std::vector<std::thread> threads;
+  for (int i = 0; i < 3; ++i) {
+    threads.emplace_back([&, i] {
+      Lock lock(*client, std::to_string(i), patient());
+      while (!stop) {
+        const std::scoped_lock guard(lock);
+        EXPECT_TRUE(lock.held());
+      }
+    });
+  }
+  for (int round = 0; round < 20; ++round) {
+    const int code = in_child([&] {
+      client.reset();
+      return 0;
+    });
+    EXPECT_EQ(code, 0) << round;
+  }
+  stop = true;
+  for (auto& thread : threads) thread.join();
+  EXPECT_EQ(ask(redis, {"DBSIZE"}), Reply::number(0));
+}
+
+}  // namespace
+}  // namespace holdfast

@@ -1,0 +1,276 @@
+// Programming mistakes at the front door: each is one clear error, and none loses a lock.
+#include <gtest/gtest.h>
+
+#include <chrono>
+#include <mutex>
+#include <string>
+#include <thread>
+
+#include <holdfast/blocking_lock.h>
+
+#include "tests/lockcore/io/live_server.h"
+
+namespace holdfast {
+namespace {
+
+using namespace std::chrono_literals;
+
+const ClientOptions kNowhere{.nodes = {"127.0.0.1:1"}};
+
+// The text of the LockError that `action` throws, with its code; empty when it throws none.
+template <class Action>
+std::string mistake(std::error_code code, Action action) {
+  try {
+    action();
+  } catch (const LockError& error) {
+    EXPECT_EQ(error.code(), code) << error.what();
+    return error.what();
+  }
+  return {};
+}
+
+std::string refused_nodes(std::vector<std::string> nodes) {
+  return mistake(LockErrc::invalid, [&] { Client({.nodes = std::move(nodes)}); });
+}
+
+TEST(LockMistakes, ClientsWithoutUsableNodesAreRefused) {
+  EXPECT_NE(refused_nodes({}).find("at least one node"), std::string::npos);
+  EXPECT_NE(refused_nodes({"a:1", "b:1", "a:1"}).find("two votes"), std::string::npos);
+  EXPECT_NE(refused_nodes({"a", "a:6379"}).find("two votes"), std::string::npos);
+  EXPECT_NE(refused_nodes(std::vector<std::string>(17, "a")).find("at most 16"), std::string::npos);
+  for (const char* bad : {"", ":1", "a:", "a:0", "a:65536", "a:1x", "::1:6379", "[::1", "[::1]6379",
+                          "unix:", "http://a:1"}) {
+    EXPECT_NE(refused_nodes({bad}), "") << bad;
+  }
+  for (const char* good : {"a", "a:1", "[::1]:6379", "[::1]", "unix:/tmp/x", "10.0.0.1:65535"}) {
+    EXPECT_EQ(refused_nodes({good}), "") << good;
+  }
+  EXPECT_EQ(refused_nodes({"unix:/" + std::string(106, 'x')}), "");
+  EXPECT_NE(refused_nodes({"unix:/" + std::string(107, 'x')}).find("107 bytes"), std::string::npos);
+}
+
+TEST(LockMistakes, MastersThatSentinelsKnowAreNamedWell) {
+  for (const char* bad : {"sentinel://", "sentinel://a", "sentinel://a:1/", "sentinel:///m",
+                          "sentinel://a,/m", "sentinel://a:x/m", "sentinel://a,a:26379/m"}) {
+    EXPECT_NE(refused_nodes({bad}).find("node 'sentinel://"), std::string::npos) << bad;
+  }
+  EXPECT_NE(refused_nodes({"sentinel://a,b/m", "sentinel://b,c/m"}).find("two votes"),
+            std::string::npos);
+  for (const char* good :
+       {"sentinel://a/m", "sentinel://a:1,b:2,[::1]:3/my-master", "sentinel://unix:/s/m"}) {
+    EXPECT_EQ(refused_nodes({good}), "") << good;
+  }
+  EXPECT_EQ(refused_nodes({"sentinel://a/m", "sentinel://a/n", "sentinel://b/m"}), "");
+}
+
+TEST(LockMistakes, AnEvenNumberOfNodesIsWarnedOf) {
+  EXPECT_TRUE(Client({.nodes = {"a:1"}}).warnings().empty());
+  EXPECT_EQ(Client({.nodes = {"a:1", "b:1"}}).warnings().size(), 1u);
+  EXPECT_TRUE(Client({.nodes = {"a:1", "b:1", "c:1"}}).warnings().empty());
+  const std::vector<std::string> replaced = {"sentinel://s:1/a", "sentinel://s:1/b", "c:1"};
+  EXPECT_EQ(Client({.nodes = replaced}).warnings().size(), 1u);
+  EXPECT_TRUE(Client({.nodes = {"sentinel://s:1/a"}}).warnings().empty());
+}
+
+// However it is asked for, it is never left out without a word.
+TEST(LockMistakes, TlsIsRefusedWhenTheBuildHasNone) {
+  ClientOptions by_option = kNowhere;
+  by_option.tls = TlsOptions();
+  for (const ClientOptions& options :
+       {by_option, ClientOptions{.nodes = {"rediss://127.0.0.1:1"}},
+        ClientOptions{.nodes = {"rediss+sentinel://127.0.0.1:1/mymaster"}},
+        ClientOptions{.nodes = {"sentinel://rediss://127.0.0.1:1/mymaster"}}}) {
+    const std::string text = mistake(LockErrc::unsupported, [&] { const Client client(options); });
+    if (tls_is_built_in()) {
+      EXPECT_EQ(text, "");
+    } else {
+      EXPECT_NE(text.find("hiredis_ssl"), std::string::npos) << text;
+    }
+  }
+}
+
+TEST(LockMistakes, AnAddressWithASchemeHasNothingButHostAndPort) {
+  EXPECT_EQ(refused_nodes({"redis://a:1", "redis://[::1]:1", "redis://b"}), "");
+  EXPECT_NE(refused_nodes({"redis://a:1", "a:1", "b:1"}).find("two votes"), std::string::npos);
+  for (const char* bad : {"redis://", "redis://user:word@a:1", "redis://a:1/0", "rediss://",
+                          "rediss://:1", "rediss://a:0", "rediss://user:word@a:1", "rediss://a:1/0",
+                          "rediss://a?x=1", "rediss://[::1", "rediss+sentinel://a",
+                          "rediss+sentinel://rediss://a@b/m", "redis+tls://a:1"}) {
+    EXPECT_NE(refused_nodes({bad}).find("node '"), std::string::npos) << bad;
+  }
+  EXPECT_NE(refused_nodes({"rediss://a:1", "a:1", "b:1"}).find("two votes"), std::string::npos);
+}
+
+TEST(LockMistakes, ALockThatCannotWorkIsNotMade) {
+  Client client(kNowhere);
+  const auto make = [&](const std::string& key, Duration ttl) {
+    return mistake(LockErrc::invalid, [&] {
+      LockOptions options;
+      options.ttl = ttl;
+      const Lock lock(client, key, options);
+    });
+  };
+  EXPECT_EQ(make("k", 10ms), "");
+  EXPECT_EQ(make(std::string(kLongestKey, 'k'), 10s), "");
+  EXPECT_NE(make("", 10s).find("empty"), std::string::npos);
+  EXPECT_NE(make(std::string(kLongestKey + 1, 'k'), 10s).find("65535"), std::string::npos);
+  for (const Duration ttl : {Duration(-10s), Duration(0s), Duration(9ms), Duration(366 * 24h)}) {
+    EXPECT_NE(make("k", ttl).find("ttl must be 10 ms to 365 days"), std::string::npos);
+  }
+}
+
+// Three addresses that look like a majority to come.
+TEST(LockMistakes, OneServerBehindSeveralAddressesHasOneVote) {
+  test::LiveServer redis;
+  const std::string port = std::to_string(redis.by_port().port);
+  Client client(
+      {.nodes = {"127.0.0.1:" + port, "localhost:" + port, "unix:" + redis.by_socket().unix_path}});
+  LockOptions options = test::patient();
+  options.durable_nodes = true;  // it has just been started
+  Lock lock(client, "k", options);
+  EXPECT_FALSE(lock.try_lock());
+  EXPECT_EQ(lock.last_outcome(), AcquireOutcome::refused);
+  EXPECT_NE(lock.last_text().find("is the same server as"), std::string::npos) << lock.last_text();
+  EXPECT_TRUE(test::becomes_true([&] { return test::ask(redis, {"DBSIZE"}).is_integer(0); }));
+}
+
+class WithServer : public testing::Test {
+ protected:
+  test::LiveServer redis;
+  Client client{{.nodes = {redis.address()}}};
+  Lock lock{client, "k", test::patient()};
+};
+using LockMistakesOn = WithServer;
+
+// what() ends at the first NUL.
+TEST_F(LockMistakesOn, AKeyOfAnyBytesIsALockAndLeavesRoomForTheReason) {
+  const auto deadlock = std::make_error_code(std::errc::resource_deadlock_would_occur);
+  for (const std::string& key : {std::string("a\0\r\n\xff", 5), std::string(65'535, 'a')}) {
+    Lock odd(client, key, test::patient());
+    Lock plain(client, "a", test::patient());
+    const std::scoped_lock both(odd, plain);
+    EXPECT_TRUE(test::ask(redis, {"EXISTS", key}).is_integer(1));
+    const std::string text = mistake(deadlock, [&] { odd.lock(); });
+    EXPECT_NE(text.find("this thread holds it"), std::string::npos) << text;
+    EXPECT_LT(text.size(), 300u);
+    EXPECT_EQ(odd.key(), key);
+  }
+  EXPECT_TRUE(test::ask(redis, {"DBSIZE"}).is_integer(0));
+}
+
+TEST_F(LockMistakesOn, ALockThatIsNotHeldIsNotUnlocked) {
+  lock.unlock();
+  const auto not_permitted = std::make_error_code(std::errc::operation_not_permitted);
+  EXPECT_NE(mistake(not_permitted, [&] { lock.release(); }), "");
+  EXPECT_NE(mistake(not_permitted, [&] { lock.extend(); }), "");
+  lock.lock();
+  std::thread stranger([&] {
+    lock.unlock();
+    EXPECT_NE(mistake(not_permitted, [&] { lock.release(); }), "");
+    EXPECT_NE(mistake(not_permitted, [&] { lock.extend(); }), "");
+  });
+  stranger.join();
+  EXPECT_TRUE(lock.held());
+  EXPECT_EQ(lock.release(), ReleaseOutcome::released);
+  EXPECT_NE(mistake(not_permitted, [&] { lock.release(); }), "");
+}
+
+// The system gives the std::thread::id of a thread that has ended to the next one.
+TEST_F(LockMistakesOn, WhatAThreadHadWhenItEndedIsNoOtherThreads) {
+  std::thread([&] { lock.lock(); }).join();
+  std::thread next([&] {
+    const auto not_permitted = std::make_error_code(std::errc::operation_not_permitted);
+    lock.unlock();
+    EXPECT_NE(mistake(not_permitted, [&] { lock.release(); }), "");
+    Lock same_key(client, "k", test::patient());
+    EXPECT_FALSE(same_key.try_lock());
+    EXPECT_NE(same_key.last_text().find("another owner"), std::string::npos)
+        << same_key.last_text();
+  });
+  next.join();
+  EXPECT_TRUE(lock.held());
+}
+
+TEST_F(LockMistakesOn, ToAskAgainWhatBecameOfAReleaseIsNone) {
+  LockOptions options = test::patient();
+  options.request_timeout = 250ms;
+  Lock hasty(client, "l", options);
+  hasty.lock();
+  redis.freeze();
+  EXPECT_EQ(hasty.release(), ReleaseOutcome::unknown);
+  EXPECT_EQ(hasty.release(), ReleaseOutcome::unknown);
+  std::thread stranger([&] {
+    const auto not_permitted = std::make_error_code(std::errc::operation_not_permitted);
+    EXPECT_NE(mistake(not_permitted, [&] { hasty.release(); }), "");
+  });
+  stranger.join();
+  redis.thaw();
+}
+
+TEST_F(LockMistakesOn, AThreadThatHoldsItCannotTakeItAgain) {
+  const std::scoped_lock guard(lock);
+  const auto deadlock = std::make_error_code(std::errc::resource_deadlock_would_occur);
+  EXPECT_NE(mistake(deadlock, [&] { lock.lock(); }), "");
+  EXPECT_FALSE(lock.try_lock());
+  EXPECT_EQ(lock.last_outcome(), AcquireOutcome::taken);
+  const auto begin = std::chrono::steady_clock::now();
+  EXPECT_FALSE(lock.try_lock_for(10s));
+  EXPECT_LT(std::chrono::steady_clock::now() - begin, 5s) << "waiting would be in vain";
+  EXPECT_TRUE(lock.held());
+}
+
+TEST_F(LockMistakesOn, AServerThatMayNotBeAskedWhoItIsIsNamed) {
+  test::ask(redis, {"ACL", "SETUSER", "default", "-info"});
+  ASSERT_TRUE(lock.try_lock()) << lock.last_text();
+  EXPECT_NE(lock.last_text().find("does not say who it is: NOPERM"), std::string::npos)
+      << lock.last_text();
+  Lock several = Lock::all_of(client, {"l", "m"}, test::patient());
+  ASSERT_TRUE(several.try_lock()) << several.last_text();
+  EXPECT_NE(several.last_text().find("does not say who it is: NOPERM"), std::string::npos)
+      << several.last_text();
+}
+
+// As when a function that locks calls another one that does: it would wait for itself for ever.
+TEST_F(LockMistakesOn, NorByAnotherObject) {
+  Lock inner(client, "k", test::patient());
+  const std::scoped_lock guard(lock);
+  const auto deadlock = std::make_error_code(std::errc::resource_deadlock_would_occur);
+  EXPECT_NE(mistake(deadlock, [&] { inner.lock(); }).find("another Lock"), std::string::npos);
+  EXPECT_FALSE(inner.try_lock_for(10s));
+  EXPECT_EQ(inner.last_outcome(), AcquireOutcome::taken);
+  Lock unrelated(client, "l", test::patient());
+  unrelated.lock();
+  unrelated.unlock();
+  std::thread other([&] { EXPECT_FALSE(inner.try_lock_for(20ms)) << "that one may wait"; });
+  other.join();
+  EXPECT_TRUE(lock.held());
+}
+
+// It would wait for the other thread, and that one for it.
+TEST_F(LockMistakesOn, NorByAnObjectThatAThreadWaitsBy) {
+  Lock inner(client, "k", test::patient());
+  lock.lock();
+  std::thread other([&] {
+    inner.lock();
+    inner.unlock();
+  });
+  std::this_thread::sleep_for(50ms);
+  const auto deadlock = std::make_error_code(std::errc::resource_deadlock_would_occur);
+  EXPECT_NE(mistake(deadlock, [&] { inner.lock(); }).find("another Lock"), std::string::npos);
+  lock.unlock();
+  other.join();
+}
+
+TEST_F(LockMistakesOn, AnotherThreadsLockIsWaitedForAndNotTaken) {
+  const std::scoped_lock guard(lock);
+  std::thread other([&] {
+    EXPECT_FALSE(lock.try_lock());
+    EXPECT_FALSE(lock.try_lock_for(20ms));
+    EXPECT_EQ(lock.last_outcome(), AcquireOutcome::taken);
+  });
+  other.join();
+  EXPECT_TRUE(lock.held());
+}
+
+}  // namespace
+}  // namespace holdfast

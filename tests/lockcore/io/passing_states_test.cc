@@ -1,0 +1,149 @@
+// Servers that refuse for a while, whatever the reason: nobody is told that he has a lock, the text
+// says why, and a lock that is held lives on or is told as lost.
+#include <gtest/gtest.h>
+
+#include <chrono>
+#include <filesystem>
+#include <future>
+#include <string>
+#include <tuple>
+
+#include <holdfast/blocking_lock.h>
+
+#include "tests/lockcore/io/live_server.h"
+
+namespace holdfast::test {
+namespace {
+
+using namespace std::chrono_literals;
+
+// Loads 3,000 keys of a kilobyte after a restart, in half a minute unless it is told to hurry, and
+// looks for commands after each.
+struct Server : LiveServer {
+  Server()
+      : LiveServer({"--key-load-delay", "10000", "--loading-process-events-interval-bytes", "1024",
+                    "--rdbcompression", "no"}) {}
+  std::future<Reply> script = {};
+};
+
+// A snapshot cannot take the place of a folder.
+std::filesystem::path snapshot(const Server& redis) { return redis.folder() / "dump.rdb"; }
+
+struct State {
+  const char* code;  // how the server's word begins
+  void (*begin)(Server&);
+  void (*end)(Server&);
+};
+void end_script(Server& redis) { ask(redis, {"SCRIPT", "KILL"}); }
+void load_at_once(Server& redis) { ask(redis, {"CONFIG", "SET", "key-load-delay", "0"}); }
+void lead_again(Server& redis) { ask(redis, {"REPLICAOF", "NO", "ONE"}); }
+
+constexpr State kStates[] = {
+    {"BUSY",
+     [](Server& redis) {
+       ask(redis, {"CONFIG", "SET", "busy-reply-threshold", "10"});
+       const auto endless = [&redis] { return ask(redis, {"EVAL", "while true do end", "0"}); };
+       redis.script = std::async(std::launch::async, endless);
+     },
+     end_script},
+    {"LOADING",
+     [](Server& redis) {
+       ask(redis,
+           {"EVAL", "for i = 1, 3000 do redis.call('SET', i, string.rep('x', 1000)) end", "0"});
+       ask(redis, {"SAVE"});
+       redis.kill_hard();
+       redis.start();
+     },
+     load_at_once},
+    {"MISCONF",
+     [](Server& redis) {
+       std::filesystem::create_directory(snapshot(redis));
+       ask(redis, {"CONFIG", "SET", "save", "3600 1"});
+       ask(redis, {"BGSAVE"});
+     },
+     [](Server& redis) {
+       std::filesystem::remove(snapshot(redis));
+       ask(redis, {"BGSAVE"});
+     }},
+    {"MASTERDOWN",
+     [](Server& redis) {
+       ask(redis, {"CONFIG", "SET", "replica-read-only", "no"});  // which it would say first
+       ask(redis, {"CONFIG", "SET", "replica-serve-stale-data", "no"});
+       ask(redis, {"REPLICAOF", "127.0.0.1", "1"});
+     },
+     lead_again},
+};
+
+class PassingStates : public testing::TestWithParam<std::tuple<State, bool>> {
+ protected:
+  PassingStates() {
+    options_.ttl = 60s;
+    options_.fencing = std::get<1>(GetParam());  // by a script
+  }
+  void begin() {
+    state_.begin(redis_);
+    EXPECT_TRUE(becomes_true([this] { return write().text.starts_with(state_.code); }));
+  }
+  void end() {
+    state_.end(redis_);
+    EXPECT_TRUE(becomes_true([this] { return !write().is_error(); }));
+  }
+  Reply write() { return ask(redis_, {"SET", "other", "x"}); }
+
+  const State& state_ = std::get<0>(GetParam());
+  Server redis_;
+  Client client_{ClientOptions{.nodes = {redis_.address()}}};
+  LockOptions options_ = patient();
+};
+
+TEST_P(PassingStates, GiveNoLockAndSayWhy) {
+  Lock lock(client_, "k", options_);
+  begin();
+  EXPECT_FALSE(lock.try_lock());
+  EXPECT_EQ(lock.last_outcome(), AcquireOutcome::refused);
+  EXPECT_NE(lock.last_text().find(std::string(": ") + state_.code), std::string::npos)
+      << lock.last_text();
+  end();
+  EXPECT_TRUE(lock.try_lock_for(20s)) << lock.last_text();
+}
+
+TEST_P(PassingStates, LeaveALockThatOutlastsThem) {
+  Lock lock(client_, "k", options_);
+  lock.lock();
+  begin();
+  EXPECT_FALSE(lock.extend());
+  EXPECT_TRUE(lock.held());
+  end();
+  EXPECT_TRUE(becomes_true([&lock] { return lock.extend(); }));
+  EXPECT_EQ(lock.release(), ReleaseOutcome::released);
+}
+
+TEST_P(PassingStates, EndALeaseThatCannotBeRenewed) {
+  options_.ttl = 1s;
+  options_.request_timeout = 300ms;
+  std::promise<LossReason> loss;
+  std::future<LossReason> told = loss.get_future();
+  Lock lock(client_, "k", options_);
+  lock.on_lost([&loss](LossReason reason) { loss.set_value(reason); });
+  lock.lock();
+  begin();
+  ASSERT_EQ(told.wait_for(20s), std::future_status::ready);
+  EXPECT_EQ(told.get(), LossReason::expired);
+  EXPECT_FALSE(lock.held());
+  EXPECT_FALSE(lock.extend());
+  end();
+  EXPECT_FALSE(lock.held());
+  EXPECT_EQ(lock.release(), ReleaseOutcome::already_expired);
+  Lock next(client_, "k", options_);
+  EXPECT_TRUE(next.try_lock_for(20s)) << next.last_text();
+}
+
+INSTANTIATE_TEST_SUITE_P(All, PassingStates,
+                         testing::Combine(testing::ValuesIn(kStates), testing::Bool()),
+                         [](const auto& one) {
+                           return std::string(std::get<0>(one.param).code) +
+                                  (std::get<1>(one.param) ? "_script" : "_command");
+                         });
+
+}  // namespace
+}  // namespace holdfast::test

@@ -1,0 +1,189 @@
+// The front door where real Sentinels look after the master.
+#include <gtest/gtest.h>
+
+#include <chrono>
+#include <memory>
+#include <mutex>
+#include <string>
+#include <thread>
+#include <vector>
+
+#include <holdfast/blocking_lock.h>
+#include <holdfast/event_loop.h>
+#include <holdfast/lock.h>
+
+#include "tests/lockcore/io/live_server.h"
+#include "tests/lockcore/io/sentinel_under_test.h"
+
+namespace holdfast::test {
+namespace {
+
+using namespace std::chrono_literals;
+
+constexpr const char* kJob = "jobs/42";
+
+// A master with a replica, and three Sentinels that know all of them and each other.
+class RealSentinels : public testing::Test {
+ protected:
+  void SetUp() override {
+    const std::string port = std::to_string(port_of(master_));
+    ask(replica_, {"REPLICAOF", "127.0.0.1", port});
+    for (int i = 0; i < 3; ++i) {
+      sentinels_.push_back(std::make_unique<SentinelUnderTest>(port_of(master_), 2));
+    }
+    ASSERT_TRUE(becomes_true([this] {
+      const Reply role = ask(replica_, {"ROLE"});
+      if (role.elements.size() < 4 || role.elements[3].text != "connected") return false;
+      for (const auto& one : sentinels_) {
+        if (one->told("num-slaves") != "1" || one->told("num-other-sentinels") != "2") return false;
+      }
+      return true;
+    }));
+  }
+  static std::uint16_t port_of(const LiveServer& server) { return server.by_port().port; }
+  std::string node() const {
+    return "sentinel://" + sentinels_[0]->address() + "," + sentinels_[1]->address() + "," +
+           sentinels_[2]->address() + "/mymaster";
+  }
+  bool replica_is_master() {
+    const Reply role = ask(replica_, {"ROLE"});  // no answer: Sentinels kill connections then
+    return !role.elements.empty() && role.elements[0].text == "master";
+  }
+
+  LiveServer master_;
+  LiveServer replica_;
+  std::vector<std::unique_ptr<SentinelUnderTest>> sentinels_;
+};
+
+LockOptions lease_of_6s() {
+  LockOptions options;
+  options.ttl = 6s;
+  options.retry = 50ms;
+  options.request_timeout = 1s;
+  return options;
+}
+
+// One Sentinel is dead from the beginning on, the master dies: the lease goes on at the replica,
+// and so does everything else.
+TEST_F(RealSentinels, ALockGoesOnAtTheNewMaster) {
+  sentinels_[0]->kill_hard();
+  Client client({.nodes = {node()}});
+  LockOptions options = lease_of_6s();
+  options.replicas = 1;
+  options.confirm_renewals = false;
+  Lock lock(client, kJob, options);
+  lock.lock();
+  EXPECT_FALSE(ask(master_, {"GET", kJob}).is_nil());
+  master_.kill_hard();
+  ASSERT_TRUE(becomes_true([this] { return replica_is_master(); }));
+  EXPECT_TRUE(lock.held());
+
+  std::this_thread::sleep_for(3s);  // a renewal is due every two seconds
+  EXPECT_TRUE(lock.held());
+  EXPECT_GT(lock.valid_for(), 1s);
+  EXPECT_FALSE(ask(replica_, {"GET", kJob}).is_nil());
+  EXPECT_EQ(lock.release(), ReleaseOutcome::released);
+  EXPECT_TRUE(ask(replica_, {"GET", kJob}).is_nil());
+
+  Lock next(client, kJob, lease_of_6s());
+  ASSERT_TRUE(next.try_lock_for(5s)) << next.last_text();
+  EXPECT_FALSE(ask(replica_, {"GET", kJob}).is_nil());
+  next.unlock();
+}
+
+// Nobody is told of it by a lost connection or a refusal: the old master is only frozen.
+TEST_F(RealSentinels, AFrozenMasterIsLeft) {
+  Client client({.nodes = {node()}});
+  LockOptions options = lease_of_6s();
+  options.watchdog = false;
+  Lock lock(client, kJob, options);
+  lock.lock();
+  lock.unlock();
+  master_.freeze();
+  ASSERT_TRUE(lock.try_lock_for(10s)) << lock.last_text();
+  EXPECT_FALSE(ask(replica_, {"GET", kJob}).is_nil());
+  EXPECT_TRUE(replica_is_master());
+  master_.thaw();  // takes what waited there; A's lock is elsewhere
+  lock.unlock();
+  EXPECT_TRUE(lock.try_lock());
+  EXPECT_FALSE(ask(replica_, {"GET", kJob}).is_nil());
+  lock.unlock();
+}
+
+class Unheard final : public Observer {
+ public:
+  void on_event(const LockEvent&) override {}
+};
+
+Task<void> leave_while_it_hangs(EventLoop& loop, std::unique_ptr<LockClient>& locks,
+                                LiveServer& master) {
+  LockOptions options = lease_of_6s();
+  const std::stop_token never;
+  AcquireResult result = co_await locks->acquire(kJob, options, never);
+  EXPECT_EQ(result.outcome, AcquireOutcome::acquired) << result.text;
+  if (!result.lease) co_return;
+  co_await result.lease->release();
+  result = AcquireResult();
+  master.freeze();
+  options.request_timeout = 100ms;
+  result = co_await locks->acquire(kJob, options, never);
+  EXPECT_EQ(result.outcome, AcquireOutcome::unreachable) << result.text;
+  Instant later = loop.now() + 1s;
+  co_await Sleep(loop, later);  // the releases are given up, too
+  locks.reset();
+  master.kill_hard();
+  later = loop.now() + 200ms;
+  co_await Sleep(loop, later);
+}
+
+// What is owed by it may hold the last reference to the connection that ends.
+TEST(LostMaster, MayEndAfterTheClientThatItOwesAnswers) {
+  LiveServer master;
+  const SentinelUnderTest sentinel(master.by_port().port, 1);
+  Unheard observer;
+  EventLoop loop;
+  Endpoint node{.name = "mymaster"};
+  node.sentinels = {{.name = "s", .host = "127.0.0.1", .port = sentinel.port()}};
+  node.sentinels[0].is_sentinel = true;
+  auto locks = std::make_unique<LockClient>(loop, std::vector{node}, observer);
+  loop.run(leave_while_it_hangs(loop, locks, master));
+}
+
+TEST(NoSentinels, ThatAnswerIsSaid) {
+  const std::string nowhere = "127.0.0.1:" + std::to_string(free_port());
+  Client client({.nodes = {"sentinel://" + nowhere + "/mymaster"}});
+  Lock lock(client, kJob, lease_of_6s());
+  EXPECT_FALSE(lock.try_lock());
+  EXPECT_EQ(lock.last_outcome(), AcquireOutcome::unreachable);
+  const std::string text = lock.last_text();
+  EXPECT_NE(text.find("no sentinel names the master 'mymaster': " + nowhere), std::string::npos)
+      << text;
+  EXPECT_NE(text.find("refused"), std::string::npos) << text;
+}
+
+TEST(NoSentinels, ThatKnowTheNameIsSaid) {
+  LiveServer master;
+  SentinelUnderTest sentinel(master.by_port().port, 1);
+  Client client({.nodes = {"sentinel://" + sentinel.address() + "/yourmaster"}});
+  Lock lock(client, kJob, lease_of_6s());
+  EXPECT_FALSE(lock.try_lock());
+  const std::string text = lock.last_text();
+  EXPECT_NE(text.find("knows no master of that name"), std::string::npos) << text;
+}
+
+TEST(GuardedSentinels, AreLoggedInTo) {
+  LiveServer master;
+  SentinelUnderTest sentinel(master.by_port().port, 1, "requirepass s3cret\n");
+  const std::string node = "sentinel://" + sentinel.address() + "/mymaster";
+  Client client({.nodes = {node}, .sentinel_password = "s3cret"});
+  Lock lock(client, kJob, patient());
+  EXPECT_TRUE(lock.try_lock()) << lock.last_text();
+  lock.unlock();
+  Client stranger({.nodes = {node}});
+  Lock refused(stranger, kJob, lease_of_6s());
+  EXPECT_FALSE(refused.try_lock());
+  EXPECT_NE(refused.last_text().find("NOAUTH"), std::string::npos) << refused.last_text();
+}
+
+}  // namespace
+}  // namespace holdfast::test

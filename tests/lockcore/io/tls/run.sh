@@ -1,0 +1,39 @@
+#!/usr/bin/env bash
+# The tests of TLS, which Debian 12's hiredis has not got: they are built with Debian 13's, from its
+# source. The other tests of the real world run as well: nothing else shows that hiredis 1.x is right.
+set -euo pipefail
+cd "$(dirname "$0")/../../../.."
+source scenarios/packages.sh
+# shellcheck disable=SC2086
+install_missing $program_packages libgtest-dev libgmock-dev libssl-dev make
+
+hiredis=$PWD/build/hiredis-tls
+if [ ! -e "$hiredis/lib/libhiredis_ssl.a" ]; then
+  rm -rf "$hiredis"
+  mkdir -p "$hiredis/lists/partial"
+  # From where the machine has its own packages; what it has installed from stays as it is.
+  mirror=$(apt-get indextargets --format '$(REPO_URI)' 'Created-By: Packages' 'Codename: bookworm' |
+             sort -u | sed -n 1p)
+  cat >"$hiredis/debian.sources" <<SOURCES
+Types: deb-src
+URIs: $mirror
+Suites: trixie
+Components: main
+Signed-By: /usr/share/keyrings/debian-archive-keyring.gpg
+SOURCES
+  own=(-o "Dir::Etc::sourcelist=$hiredis/debian.sources" -o Dir::Etc::sourceparts=-
+       -o "Dir::State::lists=$hiredis/lists" -o "Dir::Cache=$hiredis" -o APT::Sandbox::User=root)
+  cd "$hiredis"
+  quietly apt-get "${own[@]}" update
+  quietly apt-get "${own[@]}" source --download-only hiredis
+  mkdir source
+  tar -xzf hiredis_*.orig.tar.gz --strip-components=1 -C source
+  quietly make -C source USE_SSL=1 OPTIMIZATION=-O2 PREFIX="$hiredis" LIBRARY_PATH=lib install
+  cd - >/dev/null
+fi
+
+quietly cmake --preset release -B build/tls -DHOLDFAST_TESTS=ON -DHOLDFAST_TLS=ON \
+  -DHIREDIS_INCLUDE_DIR="$hiredis/include" -DHIREDIS_LIBRARY="$hiredis/lib/libhiredis.a"
+quietly cmake --build build/tls --target holdfast_hiredis_tls_test holdfast_hiredis_test
+bash tests/support/findings.sh ctest --test-dir build/tls -j "$(nproc)" --output-on-failure --no-tests=error \
+  --label-regex '^hiredis(/tls)?$' --repeat until-pass:3

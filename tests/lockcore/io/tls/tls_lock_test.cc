@@ -1,0 +1,171 @@
+// The front door by TLS, against real servers.
+#include <gtest/gtest.h>
+
+#include <chrono>
+#include <memory>
+#include <string>
+#include <thread>
+#include <vector>
+
+#include <holdfast/blocking_lock.h>
+
+#include "tests/lockcore/io/sentinel_under_test.h"
+#include "tests/lockcore/io/tls/tls_server.h"
+
+namespace holdfast::test {
+namespace {
+
+using namespace std::chrono_literals;
+
+class LocksByTls : public testing::Test {
+ protected:
+  const Authority authority_;
+  const Certificate own_ = authority_.issue("server", "DNS:localhost,IP:127.0.0.1");
+};
+
+void take_renew_and_give_back(Client& client, TlsServer& server) {
+  LockOptions options = patient();
+  options.ttl = 6s;
+  Lock lock(client, kJob, options);
+  ASSERT_TRUE(lock.try_lock()) << lock.last_text();
+  const Reply taken_until = server.says({"PEXPIRETIME", kJob});
+  EXPECT_GT(taken_until.integer, 0);
+  const auto renewed = [&] {
+    return server.says({"PEXPIRETIME", kJob}).integer > taken_until.integer;
+  };
+  EXPECT_TRUE(becomes_true(renewed));
+  EXPECT_TRUE(lock.held());
+  Lock other(client, kJob, options);
+  EXPECT_FALSE(other.try_lock());
+  EXPECT_EQ(other.last_outcome(), AcquireOutcome::taken);
+  EXPECT_EQ(lock.release(), ReleaseOutcome::released);
+  EXPECT_TRUE(server.says({"GET", kJob}).is_nil());
+}
+
+TEST_F(LocksByTls, AreTakenRenewedAndGivenBack) {
+  TlsServer server(authority_, own_);
+  Client client({.nodes = {server.address()}, .tls = trusting(authority_)});
+  take_renew_and_give_back(client, server);
+}
+
+TEST_F(LocksByTls, AUrlAndAHostNameAreAsGood) {
+  TlsServer server(authority_, own_);
+  TlsOptions tls;
+  tls.ca_folder = authority_.folder();
+  const std::string node = "rediss://localhost:" + std::to_string(server.port());
+  Client client({.nodes = {node}, .tls = tls});
+  Lock lock(client, kJob, patient());
+  EXPECT_TRUE(lock.try_lock()) << lock.last_text();
+}
+
+TEST_F(LocksByTls, AServerMayWantACertificateAndAPassword) {
+  TlsServer server(authority_, own_, "yes");
+  server.says({"CONFIG", "SET", "requirepass", "s3cret"});
+  const Certificate mine = authority_.issue("client", "DNS:a-client");
+  TlsOptions tls = trusting(authority_);
+  tls.certificate_file = mine.file;
+  tls.key_file = mine.key;
+  Client client({.nodes = {server.address()}, .password = "s3cret", .tls = tls});
+  Lock lock(client, kJob, patient());
+  EXPECT_TRUE(lock.try_lock()) << lock.last_text();
+}
+
+TEST_F(LocksByTls, AWaiterHearsOfTheRelease) {
+  TlsServer server(authority_, own_);
+  LockOptions options = patient();
+  options.wake = Wake::publish;
+  options.retry = 10min;  // polling would not end in time
+  Client client({.nodes = {server.address()}, .tls = trusting(authority_)});
+  Client others({.nodes = {server.address()}, .tls = trusting(authority_)});
+  Lock lock(client, kJob, options);
+  ASSERT_TRUE(lock.try_lock()) << lock.last_text();
+  std::thread waiter([&] {
+    Lock waiting(others, kJob, options);
+    EXPECT_TRUE(waiting.try_lock_for(20min)) << waiting.last_text();
+  });
+  EXPECT_TRUE(becomes_true([&] {
+    const Reply channels = server.says({"PUBSUB", "CHANNELS"});
+    return !channels.elements.empty();
+  }));
+  lock.unlock();
+  waiter.join();
+}
+
+TEST_F(LocksByTls, AMajorityOfThreeIsEnough) {
+  TlsServer one(authority_, own_);
+  TlsServer two(authority_, own_);
+  TlsServer three(authority_, own_);
+  Client client(
+      {.nodes = {one.address(), two.address(), three.address()}, .tls = trusting(authority_)});
+  LockOptions options = patient();
+  options.durable_nodes = true;
+  Lock lock(client, kJob, options);
+  ASSERT_TRUE(lock.try_lock()) << lock.last_text();
+  EXPECT_TRUE(becomes_true([&] { return !three.says({"GET", kJob}).is_nil(); }));
+  one.process().kill_hard();
+  EXPECT_TRUE(lock.extend());
+  EXPECT_EQ(lock.release(), ReleaseOutcome::released);
+  EXPECT_TRUE(lock.try_lock()) << lock.last_text();
+  EXPECT_FALSE(two.says({"GET", kJob}).is_nil());
+}
+
+TEST_F(LocksByTls, AKilledServerIsFoundAgain) {
+  TlsServer server(authority_, own_);
+  Client client({.nodes = {server.address()}, .tls = trusting(authority_)});
+  Lock lock(client, kJob, patient());
+  ASSERT_TRUE(lock.try_lock()) << lock.last_text();
+  lock.unlock();
+  server.process().kill_hard();
+  server.process().start();
+  EXPECT_TRUE(lock.try_lock_for(60s)) << lock.last_text();
+}
+
+class SentinelsByTls : public LocksByTls {
+ protected:
+  std::string node(const std::string& scheme, std::uint16_t port) const {
+    return scheme + "://127.0.0.1:" + std::to_string(port) + "/mymaster";
+  }
+  std::string configuration() const {
+    std::string lines;
+    const auto words = tls_arguments(tls_port_, authority_, own_, "no");
+    for (std::size_t i = 0; i < words.size(); i += 2) {
+      lines += words[i].substr(2) + " " + words[i + 1] + "\n";
+    }
+    return lines;
+  }
+
+  const std::uint16_t tls_port_ = free_port();
+  TlsServer master_{authority_, own_};
+  SentinelUnderTest sentinel_{master_.port(), 1, configuration()};
+};
+
+TEST_F(SentinelsByTls, NameAMasterThatIsReachedByTls) {
+  for (const char* scheme : {"sentinel", "rediss+sentinel"}) {
+    Client client({.nodes = {node(scheme, tls_port_)}, .tls = trusting(authority_)});
+    Lock lock(client, kJob, patient());
+    EXPECT_TRUE(lock.try_lock()) << lock.last_text();
+    EXPECT_FALSE(master_.says({"GET", kJob}).is_nil());
+  }
+}
+
+TEST_F(SentinelsByTls, MayBeAskedPlainly) {
+  TlsOptions tls = trusting(authority_);
+  tls.sentinels = false;
+  Client client({.nodes = {node("sentinel", sentinel_.port())}, .tls = tls});
+  Lock lock(client, kJob, patient());
+  EXPECT_TRUE(lock.try_lock()) << lock.last_text();
+}
+
+TEST_F(SentinelsByTls, ThatAreNotTrustedAreNotBelieved) {
+  const Authority stranger;
+  Client client({.nodes = {node("sentinel", tls_port_)}, .tls = trusting(stranger)});
+  LockOptions options;
+  options.request_timeout = 2s;
+  Lock lock(client, kJob, options);
+  EXPECT_FALSE(lock.try_lock());
+  EXPECT_EQ(lock.last_outcome(), AcquireOutcome::unreachable);
+  EXPECT_NE(lock.last_text().find("certificate"), std::string::npos) << lock.last_text();
+}
+
+}  // namespace
+}  // namespace holdfast::test

@@ -1,0 +1,147 @@
+// Whom a client does not take for its server: each is one clear outcome in time, and no lock.
+#include <gtest/gtest.h>
+
+#include <chrono>
+#include <string>
+
+#include <holdfast/blocking_lock.h>
+
+#include "tests/lockcore/io/tls/tls_server.h"
+
+namespace holdfast::test {
+namespace {
+
+using namespace std::chrono_literals;
+
+class TlsRefusals : public testing::Test {
+ protected:
+  // What the one try of a lock says that fails; empty when it succeeds.
+  static std::string failure(const std::string& node, const TlsOptions& tls,
+                             Duration deadline = 2s) {
+    Client client({.nodes = {node}, .tls = tls});
+    LockOptions options;
+    options.request_timeout = deadline;
+    Lock lock(client, kJob, options);
+    if (lock.try_lock()) return {};
+    EXPECT_EQ(lock.last_outcome(), AcquireOutcome::unreachable) << lock.last_text();
+    EXPECT_FALSE(lock.held());
+    return lock.last_text();
+  }
+  static void expect_refused(TlsServer& server, const TlsOptions& tls, const std::string& reason) {
+    const std::string text = failure(server.address(), tls);
+    EXPECT_NE(text.find(reason), std::string::npos) << text;
+    EXPECT_TRUE(server.says({"GET", kJob}).is_nil());
+  }
+
+  const Authority authority_;
+};
+
+TEST_F(TlsRefusals, ACertificateByAnotherAuthority) {
+  const Authority stranger;
+  TlsServer server(authority_, authority_.issue("server", "IP:127.0.0.1"));
+  expect_refused(server, trusting(stranger), "certificate verify failed");
+  expect_refused(server, TlsOptions(), "certificate verify failed");  // the system's
+  EXPECT_EQ(failure(server.address(), trusting(authority_), 10s), "");
+}
+
+TEST_F(TlsRefusals, ACertificateThatIsOver) {
+  TlsServer server(authority_, authority_.issue("server", "IP:127.0.0.1", 0));
+  expect_refused(server, trusting(authority_), "certificate has expired");
+}
+
+TEST_F(TlsRefusals, ACertificateForAnotherName) {
+  TlsServer server(authority_, authority_.issue("other.example", "DNS:other.example"));
+  TlsOptions tls = trusting(authority_);
+  expect_refused(server, tls, "IP address mismatch");
+  tls.server_name = "redis.example";
+  expect_refused(server, tls, "hostname mismatch");
+
+  tls.server_name = "other.example";
+  EXPECT_EQ(failure(server.address(), tls, 10s), "");
+}
+
+TEST_F(TlsRefusals, WhatTheOptionsDoNotAskForIsNotChecked) {
+  const Authority stranger;
+  TlsServer server(authority_, authority_.issue("other.example", "DNS:other.example"));
+  TlsOptions tls = trusting(authority_);
+  tls.check = TlsCheck::certificate;
+  EXPECT_EQ(failure(server.address(), tls, 10s), "");
+  tls.ca_file = stranger.file();
+  expect_refused(server, tls, "certificate verify failed");
+  tls.check = TlsCheck::nothing;
+  EXPECT_EQ(failure(server.address(), tls, 10s), "");
+}
+
+TEST_F(TlsRefusals, AClientWithoutTheCertificateThatTheServerWants) {
+  TlsServer server(authority_, authority_.issue("server", "IP:127.0.0.1"), "yes");
+  expect_refused(server, trusting(authority_), "certificate");
+}
+
+// Redis waits for the end of what it takes for a line, so nothing at all may come.
+TEST_F(TlsRefusals, APlainServer) {
+  LiveServer plain;
+  const std::string text = failure(plain.address(), trusting(authority_), 1s);
+  EXPECT_NE(text.find("TLS"), std::string::npos) << text;
+  EXPECT_TRUE(ask(plain, {"GET", kJob}).is_nil());
+}
+
+TEST_F(TlsRefusals, AServerThatHangsInTheHandshakeIsDownUntilItGoesOn) {
+  TlsServer server(authority_, authority_.issue("server", "IP:127.0.0.1"));
+  server.process().freeze();  // its kernel still accepts
+  Client client({.nodes = {server.address()}, .tls = trusting(authority_)});
+  LockOptions options;
+  options.request_timeout = 500ms;
+  Lock lock(client, kJob, options);
+  EXPECT_FALSE(lock.try_lock());
+  EXPECT_EQ(lock.last_outcome(), AcquireOutcome::unreachable);
+  EXPECT_NE(lock.last_text().find("TLS handshake"), std::string::npos) << lock.last_text();
+  server.process().thaw();
+  EXPECT_TRUE(lock.try_lock_for(60s)) << lock.last_text();
+}
+
+TEST_F(TlsRefusals, AServerThatIsKilledInTheHandshakeIsFoundAgain) {
+  TlsServer server(authority_, authority_.issue("server", "IP:127.0.0.1"));
+  server.process().freeze();
+  Client client({.nodes = {server.address()}, .tls = trusting(authority_)});
+  LockOptions options;
+  options.request_timeout = 500ms;
+  Lock lock(client, kJob, options);
+  EXPECT_FALSE(lock.try_lock());
+  server.process().kill_hard();
+  EXPECT_FALSE(lock.try_lock());
+  EXPECT_EQ(lock.last_outcome(), AcquireOutcome::unreachable) << lock.last_text();
+  server.process().start();
+  EXPECT_TRUE(lock.try_lock_for(60s)) << lock.last_text();
+}
+
+TEST_F(TlsRefusals, FilesThatCannotBeUsed) {
+  const Certificate good = authority_.issue("client", "DNS:a-client");
+  const Certificate other = authority_.issue("other", "DNS:other");
+  const std::string no_certificate = authority_.write("text", "no certificate\n");
+  authority_.openssl("ec -in client.key -aes128 -passout pass:word -out guarded.key");
+  const auto said_of = [&](const TlsOptions& tls) -> std::string {
+    try {
+      const Client client({.nodes = {"127.0.0.1:1"}, .tls = tls});
+    } catch (const LockError& error) {
+      EXPECT_EQ(error.code(), LockErrc::invalid);
+      return error.what();
+    }
+    return {};
+  };
+  const auto expect = [&](const TlsOptions& tls, const std::string& reason) {
+    const std::string said = said_of(tls);
+    EXPECT_NE(said.find(reason), std::string::npos) << said;
+  };
+  expect({.ca_file = "/nowhere/ca.crt"}, "ca_file '/nowhere/ca.crt': No such file");
+  expect({.ca_file = no_certificate}, "ca_file '" + no_certificate);
+  expect({.ca_folder = "/nowhere"}, "ca_folder '/nowhere' is no folder");
+  expect({.certificate_file = good.file}, "both or neither");
+  expect({.key_file = good.key}, "both or neither");
+  expect({.certificate_file = no_certificate, .key_file = good.key}, "certificate_file '");
+  expect({.certificate_file = good.file, .key_file = other.key}, "key_file '" + other.key);
+  expect({.certificate_file = good.file, .key_file = authority_.path("guarded.key")}, "key_file '");
+  EXPECT_EQ(said_of({.certificate_file = good.file, .key_file = good.key}), "");
+}
+
+}  // namespace
+}  // namespace holdfast::test

@@ -1,0 +1,207 @@
+// Waiting for a release by pub/sub, against a real redis-server.
+#include <gtest/gtest.h>
+
+#include <chrono>
+#include <memory>
+#include <string>
+
+#include <holdfast/event_loop.h>
+#include <holdfast/lock.h>
+
+#include "tests/lockcore/io/redis_under_test.h"
+#include "tests/support/finding.h"
+
+namespace holdfast {
+namespace {
+
+using namespace std::chrono_literals;
+using test::RedisUnderTest;
+
+// Polling alone would take longer than any of these tests may.
+constexpr Duration kPause = 60s;
+constexpr Duration kWoken = 10s;  // far beyond what a message takes, the wake-up's spread included
+
+class Unobserved final : public Observer {
+ public:
+  void on_event(const LockEvent&) override {}
+};
+
+LockOptions published() {
+  LockOptions lock;
+  lock.ttl = 120s;
+  lock.request_timeout = 5s;
+  lock.wait = 120s;
+  lock.retry = kPause;
+  lock.retry_jitter = 0;
+  lock.wake = Wake::publish;
+  return lock;
+}
+
+struct RedisAndLoop {
+  RedisUnderTest server;
+  EventLoop loop;
+  Unobserved observer;
+
+  CallResult ask(Command command) {
+    CallResult result;
+    loop.run(ask_on(loop, server.by_port(), std::move(command), result));
+    return result;
+  }
+  static Task<void> ask_on(Env& env, Endpoint node, Command command, CallResult& result) {
+    const auto client = env.connect(node, Role::commands);
+    const Instant deadline = env.now() + 10s;
+    result = co_await Call(*client, std::move(command), deadline);
+  }
+};
+
+struct TurnsTaken {
+  int taken = 0;
+  int inside = 0;
+  bool overlapped = false;
+  std::optional<AcquireOutcome> failed;
+};
+
+// Takes the lock `times` times, `work` each; lets others in between.
+Task<void> take_turns(RedisAndLoop& redis, int times, Duration work, LockOptions lock,
+                      TurnsTaken& turns) {
+  LockClient client(redis.loop, {redis.server.by_port()}, redis.observer);
+  for (int time = 0; time < times; ++time) {
+    const std::string key = "jobs/42";
+    std::stop_token never;
+    auto result = co_await client.acquire(key, lock, std::move(never));
+    if (!result.lease) {
+      turns.failed = result.outcome;
+      co_return;
+    }
+    turns.overlapped = turns.overlapped || turns.inside > 0;
+    ++turns.inside;
+    ++turns.taken;
+    const Instant end = redis.loop.now() + work;
+    co_await Sleep(redis.loop, end);
+    --turns.inside;
+    co_await result.lease->release();
+    const Instant next = redis.loop.now() + 20ms;
+    co_await Sleep(redis.loop, next);
+  }
+}
+
+// Holds the lock until somebody listens for its release, and until `last`, if any, was answered.
+Task<void> hold_until_heard(RedisAndLoop& redis, Reply& channels, Command last,
+                            CallResult& answered) {
+  LockClient client(redis.loop, {redis.server.by_port()}, redis.observer);
+  const std::string key = "jobs/42";
+  std::stop_token never;
+  auto result = co_await client.acquire(key, published(), std::move(never));
+  if (!result.lease) co_return;
+  const Instant end = redis.loop.now() + kWoken;
+  while (channels.elements.empty() && redis.loop.now() < end) {
+    CallResult answer;
+    Command question = {"PUBSUB", "CHANNELS"};
+    co_await RedisAndLoop::ask_on(redis.loop, redis.server.by_port(), std::move(question), answer);
+    channels = std::move(answer.reply);
+  }
+  if (!last.empty()) {
+    co_await RedisAndLoop::ask_on(redis.loop, redis.server.by_port(), std::move(last), answered);
+  }
+  co_await result.lease->release();
+}
+
+Duration run_all(RedisAndLoop& redis) {
+  const Instant begin = redis.loop.now();
+  redis.loop.run();
+  return redis.loop.now() - begin;
+}
+
+TEST(WaitingOnRedis, AReleaseWakesTheWaiter) {
+  RedisAndLoop redis;
+  TurnsTaken turns;
+  Reply channels;
+  CallResult nothing;
+  redis.loop.spawn(hold_until_heard(redis, channels, {}, nothing), Lane::caller);
+  redis.loop.spawn(take_turns(redis, 1, 0ms, published(), turns), Lane::caller);
+  EXPECT_LT(run_all(redis), kWoken);
+  EXPECT_EQ(turns.taken, 1);
+  EXPECT_EQ(channels, Reply::array({Reply::bulk("{jobs/42}:released")}));
+  EXPECT_EQ(redis.ask({"PUBSUB", "CHANNELS"}).reply, Reply::array({}));
+}
+
+// Subscribing and unsubscribing on one connection, over and over.
+TEST(WaitingOnRedis, TurnsAreHandedOverManyTimes) {
+  RedisAndLoop redis;
+  TurnsTaken turns;
+  LockOptions lock = published();
+  lock.retry = 10s;
+  for (int client = 0; client < 3; ++client) {
+    redis.loop.spawn(take_turns(redis, 30, 1ms, lock, turns), Lane::caller);
+  }
+  EXPECT_LT(run_all(redis), 60s);  // each is handed over after 100 ms, the spread, at most
+  EXPECT_EQ(turns.taken, 90);
+  EXPECT_FALSE(turns.overlapped) << test::kFinding;
+  EXPECT_EQ(redis.ask({"PUBSUB", "CHANNELS"}).reply, Reply::array({}));
+}
+
+// Takes the lock again as soon as it has released it to somebody who waits.
+Task<void> take_twice(RedisAndLoop& redis, LockOptions lock, Duration& between) {
+  LockClient client(redis.loop, {redis.server.by_port()}, redis.observer);
+  const std::string key = "jobs/42";
+  const std::stop_token never;
+  const AcquireResult first = co_await client.acquire(key, lock, never);
+  if (!first.lease) co_return;
+  CallResult channels;
+  while (channels.reply.elements.empty()) {
+    Command question = {"PUBSUB", "CHANNELS"};
+    const Endpoint node = redis.server.by_port();
+    co_await RedisAndLoop::ask_on(redis.loop, node, std::move(question), channels);
+  }
+  co_await first.lease->release();
+  const Instant released = redis.loop.now();
+  const AcquireResult second = co_await client.acquire(key, lock, never);
+  between = redis.loop.now() - released;
+  if (!second.lease) co_return;
+  co_await second.lease->release();
+}
+
+TEST(WaitingOnRedis, WhoHasReleasedItToOthersLetsThemTryFirst) {
+  RedisAndLoop redis;
+  LockOptions lock = published();
+  lock.retry = 1s;
+  Duration between{};
+  TurnsTaken turns;
+  redis.loop.spawn(take_twice(redis, lock, between), Lane::caller);
+  redis.loop.spawn(take_turns(redis, 1, 0ms, lock, turns), Lane::caller);
+  run_all(redis);
+  EXPECT_GT(between, lock.retry / 20);
+  EXPECT_EQ(turns.taken, 1);
+}
+
+// The release is published while there is no connection, or none that listens again yet.
+TEST(WaitingOnRedis, AConnectionThatWasKilledIsMadeAgain) {
+  RedisAndLoop redis;
+  TurnsTaken turns;
+  Reply channels;
+  CallResult killed;
+  const Command kill = {"CLIENT", "KILL", "TYPE", "pubsub"};
+  redis.loop.spawn(hold_until_heard(redis, channels, kill, killed), Lane::caller);
+  redis.loop.spawn(take_turns(redis, 1, 0ms, published(), turns), Lane::caller);
+  EXPECT_LT(run_all(redis), kWoken);
+  EXPECT_EQ(killed.reply, Reply::number(1));
+  EXPECT_EQ(turns.taken, 1);
+}
+
+// Rights to no channel: the release is none the worse, and the waiter polls.
+TEST(WaitingOnRedis, WhereNoChannelIsAllowedItPolls) {
+  RedisAndLoop redis;
+  const Command no_channels = {"ACL", "SETUSER", "default", "resetchannels"};
+  ASSERT_TRUE(redis.ask(no_channels).reply.is_ok());
+  TurnsTaken turns;
+  LockOptions lock = published();
+  lock.retry = 500ms;
+  redis.loop.spawn(take_turns(redis, 1, 300ms, lock, turns), Lane::caller);
+  redis.loop.spawn(take_turns(redis, 1, 0ms, lock, turns), Lane::caller);
+  EXPECT_LT(run_all(redis), kWoken);
+  EXPECT_EQ(turns.taken, 2);
+  EXPECT_EQ(redis.ask({"EXISTS", "jobs/42"}).reply, Reply::number(0));
+}
+
+}  // namespace
+}  // namespace holdfast

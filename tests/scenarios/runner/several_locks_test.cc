@@ -1,0 +1,199 @@
+// Clients with several locks, or with one several times: which of them guards an access, whose loss
+// they obey, and what they still hold.
+#include <gtest/gtest.h>
+
+#include <string>
+#include <variant>
+#include <vector>
+
+#include "scenarios/format/parse.h"
+#include "scenarios/runner/sim_run.h"
+
+namespace holdfast::runner {
+namespace {
+
+using check::Invariant;
+using check::State;
+
+// `more`: guarded resources, lock, clients, faults and what must have happened.
+check::Judgement judged_on_n1(const std::string& more) {
+  const auto parsed = scenario::parse_text(
+      R"({ "holdfast": 1, "name": "small", "description": "x", "servers": { "n1": {} }, )" + more +
+          " }",
+      "small.json");
+  if (const auto* errors = std::get_if<std::vector<scenario::ParseError>>(&parsed)) {
+    ADD_FAILURE() << errors->front().text();
+  }
+  const auto& scenario = std::get<scenario::Scenario>(parsed);
+  SimRun run(scenario);
+  const check::Judgement judgement = run.run(1);
+  EXPECT_EQ(judgement.vacuous_because, "");
+  return judgement;
+}
+
+// Both hold u2 where they meet; B waits for it while A has it, with u3 in hand.
+TEST(SeveralLocks, OneThatAllHaveInCommonKeepsThemApart) {
+  const check::Judgement found = judged_on_n1(R"("guarded": { "x": {}, "y": {}, "z": {} },
+    "lock": { "ttl": "10s", "retry": "100ms" },
+    "clients": {
+      "A": [ { "sleep": "1s" }, { "acquire": "u1" }, { "acquire": "u2", "wait": "30s" },
+             { "write": "x" }, { "write": "y" }, { "release": "u2" }, { "release": "u1" } ],
+      "B": [ { "acquire": "u2" }, { "acquire": "u3" }, { "work": "3s" }, { "write": "y" },
+             { "write": "z" }, { "release": "u3" }, { "release": "u2" } ] },
+    "requires": ["A wrote", "B wrote"])");
+  EXPECT_EQ(found[Invariant::mutual_exclusion].state, State::held);
+  EXPECT_EQ(found[Invariant::stale_write].state, State::held);
+}
+
+// B has used log often, and its token is ahead of the one of k.
+TEST(SeveralLocks, AnAccessCarriesTheTokenOfTheKeyThatGuardsIt) {
+  judged_on_n1(R"("guarded": { "stock": { "fencing": true } },
+    "lock": { "ttl": "10s", "retry": "100ms", "fencing": true },
+    "clients": {
+      "A": [ { "repeat": 3, "steps": [ { "acquire": "k" }, { "write": "stock" },
+                                       { "release": "k" } ] } ],
+      "B": [ { "sleep": "2s" }, { "acquire": "k" }, { "acquire": "log" }, { "write": "stock" },
+             { "release": "log" }, { "release": "k" } ] },
+    "requires": ["B wrote"])");
+}
+
+TEST(SeveralLocks, ALateWriteIsThatOfTheLockThatWasLost) {
+  const check::Judgement found = judged_on_n1(R"("guarded": { "stock": {} },
+    "lock": { "ttl": "2s", "watchdog": false, "retry": "100ms" },
+    "clients": {
+      "A": [ { "acquire": "k" }, { "work": "4s" }, { "acquire": "j" }, { "write": "stock" },
+             { "release": "j" }, { "release": "k" } ],
+      "B": [ { "sleep": "1s" }, { "acquire": "k", "wait": "60s" }, { "write": "stock" },
+             { "release": "k" } ] })");
+  EXPECT_EQ(found[Invariant::stale_write].state, State::violated);
+}
+
+TEST(SeveralLocks, WhatNoLockGuardsHasNoStaleWrites) {
+  const check::Judgement found = judged_on_n1(R"("guarded": { "stock": {}, "journal": {} },
+    "lock": { "ttl": "10s", "retry": "100ms", "guards": ["stock"] },
+    "clients": {
+      "A": [ { "acquire": "k" }, { "write": "stock" }, { "release": "k" }, { "sleep": "3s" },
+             { "write": "journal" } ],
+      "B": [ { "sleep": "1s" }, { "acquire": "k", "wait": "60s" }, { "write": "stock" },
+             { "write": "journal" }, { "release": "k" } ] },
+    "requires": ["A wrote after B wrote"])");
+  EXPECT_EQ(found[Invariant::stale_write].state, State::held);
+}
+
+// Of k, the first of two, and A gives back the second one on its way.
+TEST(SeveralLocks, TheLossOfAnyIsObeyedAndTheOthersAreReleased) {
+  const check::Judgement found = judged_on_n1(R"("abort_on_loss": true,
+    "lock": { "ttl": "10s", "watchdog": false, "retry": "100ms" },
+    "clients": {
+      "A": [ { "acquire": "k", "ttl": "2s" }, { "acquire": "j" }, { "work": "8s" },
+             { "release": "j" }, { "release": "k" } ],
+      "B": [ { "sleep": "1s" }, { "acquire": "k", "wait": "60s" }, { "work": "1s" },
+             { "release": "k" } ],
+      "C": [ { "sleep": "1s" }, { "acquire": "j", "wait": "60s" }, { "release": "j" } ] },
+    "requires": ["A left before 2100ms", "B acquired", "C acquired before 5s"])");
+  EXPECT_EQ(found[Invariant::mutual_exclusion].state, State::held);
+}
+
+TEST(SeveralLocks, AKeyThatIsTakenAnewIsReleasedAsThatOne) {
+  const check::Judgement found = judged_on_n1(R"(
+    "lock": { "ttl": "2s", "watchdog": false, "retry": "100ms" },
+    "clients": {
+      "A": [ { "acquire": "k" }, { "work": "3s" }, { "acquire": "k", "wait": "5s" },
+             { "work": "1s" }, { "release": "k" }, { "sleep": "10s" } ],
+      "B": [ { "sleep": "3500ms" }, { "acquire": "k", "wait": "60s" }, { "work": "1s" },
+             { "release": "k" } ] },
+    "requires": ["B acquired before 4500ms"])");
+  EXPECT_EQ(found[Invariant::mutual_exclusion].state, State::held);
+}
+
+// The second round holds another key than the first.
+TEST(SeveralLocks, WhatGuardsAnAccessIsLookedForInEachRound) {
+  const check::Judgement found = judged_on_n1(R"("guarded": { "stock": {} },
+    "lock": { "ttl": "10s", "watchdog": false, "retry": "100ms" },
+    "clients": {
+      "A": [ { "acquire": "old" },
+             { "repeat": 2, "steps": [ { "work": "1s" }, { "write": "stock" },
+                 { "release": "old" }, { "acquire": "new", "wait": "5s" } ] },
+             { "release": "new" } ],
+      "B": [ { "sleep": "500ms" }, { "acquire": "old", "wait": "40s" }, { "work": "5s" },
+             { "write": "stock" }, { "release": "old" } ] },
+    "requires": ["A wrote while B is inside"])");
+  EXPECT_EQ(found[Invariant::mutual_exclusion].state, State::violated);
+}
+
+// No release is behind it: each round is a new try.
+TEST(SeveralLocks, AFailedTryOfARepetitionIsFollowedByTheNext) {
+  judged_on_n1(R"("guarded": { "stock": {} },
+    "lock": { "ttl": "3s", "watchdog": false, "retry": "100ms" },
+    "clients": {
+      "A": [ { "acquire": "k" }, { "work": "5s" }, { "release": "k" } ],
+      "B": [ { "sleep": "1s" },
+             { "repeat": 10, "steps": [
+                 { "acquire": "k", "wait": "500ms", "on_failure": "skip" },
+                 { "write": "stock" } ] } ] },
+    "requires": ["B failed at least 3 times", "B acquired"])");
+}
+
+// The matching release is in the next round, behind the write.
+TEST(SeveralLocks, WhatIsSkippedMayReachIntoTheNextRound) {
+  const check::Judgement found = judged_on_n1(
+      R"("guarded": { "stock": { "start": 10, "checked_by": ["lost-update"] } },
+    "lock": { "ttl": "10s", "retry": "100ms" },
+    "clients": {
+      "A": [ { "acquire": "k" },
+             { "repeat": 3, "steps": [ { "read": "stock" }, { "write": "stock", "add": -1 },
+                 { "release": "k" }, { "sleep": "1s" },
+                 { "acquire": "k", "wait": "1s", "on_failure": "skip" } ] } ],
+      "B": [ { "sleep": "500ms" }, { "acquire": "k", "wait": "5s" }, { "read": "stock" },
+             { "work": "4s" }, { "write": "stock", "add": -1 }, { "release": "k" } ] },
+    "requires": ["A failed", "B wrote"])");
+  EXPECT_EQ(found[Invariant::lost_update].state, State::held);
+}
+
+constexpr const char* kReentrant =
+    R"("guarded": { "stock": { "checked_by": ["lost-update"] } },
+    "lock": { "ttl": "3s", "watchdog": false, "retry": "100ms", "reentrant": true }, )";
+
+// Both releases of A are behind its loss.
+TEST(SeveralLocks, WhoLosesAReentrantLockLeavesAllOfItsSections) {
+  judged_on_n1(kReentrant + std::string(R"("abort_on_loss": true, "clients": {
+      "A": [ { "acquire": "k" }, { "sleep": "5s" }, { "acquire": "k" }, { "write": "stock" },
+             { "release": "k" }, { "write": "stock" }, { "release": "k" } ] },
+    "requires": ["A lost", "A never wrote"])"));
+}
+
+TEST(SeveralLocks, WhoDoesNotGetAReentrantLockGoesOnAfterItsLastRelease) {
+  judged_on_n1(kReentrant + std::string(R"("clients": {
+      "A": [ { "acquire": "k" }, { "work": "2s" }, { "release": "k" } ],
+      "B": [ { "sleep": "1s" }, { "acquire": "k", "on_failure": "skip" }, { "acquire": "k" },
+             { "release": "k" }, { "write": "stock" }, { "release": "k" }, { "sleep": "1s" } ] },
+    "requires": ["B failed", "B never wrote"])"));
+}
+
+// The inner release of A ends no section.
+TEST(SeveralLocks, AReentrantLockGuardsUntilItsLastRelease) {
+  const check::Judgement found = judged_on_n1(kReentrant + std::string(R"("clients": {
+      "A": [ { "acquire": "g" }, { "work": "1s" }, { "acquire": "k", "wait": "20s" },
+             { "acquire": "k" }, { "write": "stock" }, { "release": "k" }, { "write": "stock" },
+             { "release": "k" }, { "release": "g" } ],
+      "B": [ { "sleep": "500ms" }, { "acquire": "k", "wait": "20s" }, { "write": "stock" },
+             { "work": "1s" }, { "release": "k" } ] },
+    "requires": ["A wrote", "B wrote"])"));
+  EXPECT_EQ(found[Invariant::mutual_exclusion].state, State::held);
+}
+
+// The matching release is behind the repetition.
+TEST(SeveralLocks, WhatIsSkippedIsSoBeyondTheEndOfARepetition) {
+  judged_on_n1(R"("guarded": { "stock": {} }, "lock": { "ttl": "20s", "watchdog": false },
+    "clients": {
+      "A": [ { "sleep": "1s" },
+             { "repeat": 2, "steps": [ { "acquire": "a", "on_failure": "skip" },
+                                       { "write": "stock" } ] },
+             { "write": "stock" }, { "release": "a" }, { "sleep": "1s" } ],
+      "B": [ { "acquire": "a", "wait": "60s" }, { "work": "5s" }, { "write": "stock" },
+             { "release": "a" } ] },
+    "requires": ["A failed", "A never wrote"])");
+}
+
+}  // namespace
+}  // namespace holdfast::runner

@@ -1,0 +1,210 @@
+// A fault that met nothing proves nothing: of each kind one that has an effect and one that has
+// none.
+#include <gtest/gtest.h>
+
+#include <string>
+#include <string_view>
+#include <utility>
+#include <variant>
+#include <vector>
+
+#include "scenarios/format/keys.h"
+#include "scenarios/format/parse.h"
+#include "scenarios/runner/sim_run.h"
+#include "scenarios/runner/tally.h"
+
+namespace holdfast::runner {
+namespace {
+
+scenario::Scenario parsed(const std::string& text) {
+  auto result = scenario::parse_text(text, "small.json");
+  if (auto* errors = std::get_if<std::vector<scenario::ParseError>>(&result)) {
+    ADD_FAILURE() << errors->front().text();
+    return {};
+  }
+  return std::get<scenario::Scenario>(std::move(result));
+}
+
+std::string judged_vacuous(const std::string& text) {
+  const scenario::Scenario scenario = parsed(text);
+  SimRun run(scenario);
+  return run.run(1).vacuous_because;
+}
+
+// A uses n1 from 0 s on and from 3 s on, and nobody uses n2, which stands alone; n1r follows n1.
+std::string vacuous_because(const std::string& fault) {
+  return judged_vacuous(R"({ "holdfast": 1, "name": "small", "description": "x",
+    "servers": { "n1": { "persistence": "aof_always" }, "n1r": { "replica_of": "n1" },
+                 "n2": { "persistence": "aof_always" } },
+    "lock": { "algorithm": "single", "nodes": ["n1"], "ttl": "10s", "watchdog": false,
+              "retry": "200ms", "request_timeout": "100ms" },
+    "clients": { "A": [ { "acquire": "k" }, { "work": "3s" }, { "release": "k" },
+                        { "acquire": "k" }, { "work": "3s" }, { "release": "k" } ] },
+    "until": "60s", "faults": [ )" +
+                        fault + " ] }");
+}
+
+struct Pair {
+  std::string_view kind;
+  std::vector<std::string> effective;
+  std::vector<std::string> idle;
+};
+
+const std::vector<Pair>& pairs() {
+  static const std::vector<Pair> all = {
+      {"pause",
+       {R"({ "pause": "A", "at": "2s", "for": "2s" })", R"({ "pause": "n1", "at": "2s" })",
+        R"({ "pause": "n1", "at": "1s", "for": "1s" })",  // n1r may miss it
+        R"({ "pause": "A", "at": "1s", "for": "1s" })"},  // its work takes longer
+       {R"({ "pause": "A", "thread": "watchdog", "at": "1s", "for": "1s" })",
+        R"({ "pause": "n2", "at": "1s" })"}},
+      {"crash",
+       {R"({ "crash": "A", "at": "2s" })", R"({ "crash": "n1", "at": "1s" })"},
+       {R"({ "crash": "A", "at": "7s" })", R"({ "crash": "n2", "at": "1s" })",
+        R"({ "crash": "n1", "at": "1s" }, { "crash": "n1", "at": "2s" })"}},
+      {"restart",
+       {R"({ "restart": "n1", "at": "1s" })"},
+       {R"({ "restart": "n1", "at": "7s" })", R"({ "restart": "n2", "at": "1s" })"}},
+      {"clock",
+       {R"({ "clock": "n1", "at": "1s", "step": "2s" })",
+        R"({ "clock": "A", "at": "1s", "rate_ppm": 200 })",
+        R"({ "clock": "n1", "at": "1s", "freeze": true })"},
+       {R"({ "clock": "n1", "at": "1s", "step": "0s" })",
+        R"({ "clock": "n2", "at": "1s", "step": "40s" })"}},
+      {"partition",
+       {R"({ "partition": ["A", "n1"], "at": "2s", "for": "2s" })",
+        R"({ "partition": ["A", "n1"], "mode": "refuse", "at": "1s", "for": "1s" })",
+        R"({ "partition": ["A", "n1"], "direction": "to_client", "at": "1s" })",
+        R"({ "partition": ["n1", "n1r"], "at": "1s", "for": "1s" })"},
+       {R"({ "partition": ["A", "n1"], "at": "1s", "for": "1s" })",
+        R"({ "partition": ["A", "n2"], "at": "0s" })",
+        R"({ "partition": ["A", "n2"], "mode": "refuse", "at": "1s" })"}},
+      {"reset",
+       {R"({ "reset": ["A", "n1"], "at": "1s" })"},
+       {R"({ "reset": ["A", "n2"], "at": "1s" })"}},
+      {"delay",
+       {R"({ "delay": ["A", "n1"], "by": "50ms", "at": "1s" })"},
+       {R"({ "delay": ["A", "n1"], "by": "50ms", "at": "1s", "for": "1s" })",
+        R"({ "delay": ["A", "n2"], "by": "50ms", "at": "0s" })"}},
+      {"drop_reply",
+       {R"({ "drop_reply": ["A", "n1"], "at": "1s" })"},
+       {R"({ "drop_reply": ["A", "n2"], "at": "1s" })"}},
+      {"promote",
+       {R"({ "promote": "n1r", "at": "1s" })"},
+       {R"({ "crash": "n1r", "at": "1s" }, { "promote": "n1r", "at": "2s" })",
+        R"({ "promote": "n1r", "at": "1s" }, { "promote": "n1r", "at": "2s" })"}},
+      {"evict",
+       {R"({ "evict": "n1", "key": "k", "at": "1s" })"},
+       {R"({ "evict": "n1", "key": "other", "at": "1s" })",
+        R"({ "pause": "A", "at": "2s" }, { "evict": "n1", "key": "k", "at": "10005ms" })"}},
+      {"flush", {R"({ "flush": "n1", "at": "1s" })"}, {R"({ "flush": "n2", "at": "1s" })"}},
+      {"error",
+       {R"({ "error": "n1", "text": "OOM x", "at": "1s", "for": "3s" })"},
+       {R"({ "error": "n1", "text": "OOM x", "at": "1s", "for": "1s" })",
+        R"({ "error": "n2", "text": "OOM x", "at": "1s" })"}},
+      {"slow_fsync",
+       {R"({ "slow_fsync": "n1", "by": "20ms", "at": "1s" })"},
+       {R"({ "slow_fsync": "n1r", "by": "20ms", "at": "1s" })"}},
+  };
+  return all;
+}
+
+TEST(VacuousFaults, AreThoseThatMeetNothing) {
+  for (const Pair& pair : pairs()) {
+    for (const std::string& fault : pair.effective) EXPECT_EQ(vacuous_because(fault), "") << fault;
+    for (const std::string& fault : pair.idle) EXPECT_NE(vacuous_because(fault), "") << fault;
+  }
+}
+
+// A network is parted by a cut of each link, also of those that nobody would have used.
+TEST(VacuousFaults, AreNoneOfThoseThatStrikeTogether) {
+  const std::string used = R"({ "partition": ["A", "n1"], "at": "2s" })";
+  const std::string idle = R"({ "partition": ["A", "n2"], "at": "2s" })";
+  const std::string later = R"({ "partition": ["A", "n2"], "at": "2100ms" })";
+  EXPECT_EQ(vacuous_because(used + ", " + idle), "");
+  EXPECT_EQ(vacuous_because(idle + ", " + used), "");
+  EXPECT_NE(vacuous_because(used + ", " + later), "");
+  const std::string shorter = R"({ "partition": ["A", "n2"], "at": "2s", "for": "500ms" })";
+  EXPECT_EQ(vacuous_because(used + ", " + shorter), "");
+  EXPECT_EQ(vacuous_because(shorter + ", " + used), "");
+}
+
+// What one fault holds up, the next one of the same kind holds up for longer.
+TEST(VacuousFaults, AreNoneOfThoseThatProlongOthers) {
+  EXPECT_EQ(vacuous_because(
+                R"({ "pause": "A", "on": { "client": "A", "point": "acquired" }, "for": "1s" },
+                               { "pause": "A", "at": "500ms", "for": "1s" })"),
+            "");
+  EXPECT_EQ(vacuous_because(R"({ "clock": "A", "rate_ppm": 200, "at": "1s", "for": "1s" },
+                               { "clock": "A", "rate_ppm": 200, "at": "1500ms", "for": "1s" })"),
+            "");
+  EXPECT_EQ(vacuous_because(R"({ "pause": "n1", "at": "2900ms", "for": "1s" },
+                               { "error": "n1", "text": "OOM x", "at": "3050ms", "for": "1s" })"),
+            "");
+}
+
+TEST(VacuousFaults, AreKnownOfEachKind) {
+  std::vector<std::string_view> tried;
+  std::vector<std::string_view> known;
+  for (const Pair& pair : pairs()) tried.push_back(pair.kind);
+  for (const auto& kind : scenario::keys::faults) known.push_back(kind.word);
+  EXPECT_EQ(tried, known);
+}
+
+// A leader has nothing to do but to be it: its watchdog is what a fault meets.
+TEST(VacuousFaults, AreNoneOfThoseThatStrikeAClientWhoKeepsItsLock) {
+  for (const std::string fault :
+       {R"("crash": "A")", R"("pause": "A")", R"("partition": ["A", "n1"], "for": "30s")"}) {
+    EXPECT_EQ(judged_vacuous(R"({ "holdfast": 1, "name": "small",
+    "description": "x", "servers": { "n1": {} }, "lock": { "ttl": "10s" },
+    "clients": { "A": [ { "acquire": "leader" } ],
+                 "B": [ { "sleep": "1s" }, { "acquire": "leader", "wait": "90s" } ] },
+    "faults": [ { "at": "20s", )" +
+                             fault + R"( } ], "requires": ["B acquired after 20s"] })"),
+              "")
+        << fault;
+  }
+}
+
+// Nobody renews what it has left behind.
+TEST(VacuousFaults, AreThoseThatStrikeAClientWhoseLeaseRunsOutByItself) {
+  EXPECT_NE(judged_vacuous(R"({ "holdfast": 1, "name": "small",
+    "description": "x", "servers": { "n1": {} }, "lock": { "ttl": "5s", "watchdog": false },
+    "clients": { "A": [ { "acquire": "k" } ],
+                 "B": [ { "sleep": "1s" }, { "acquire": "k", "wait": "40s" }, { "work": "25s" } ] },
+    "faults": [ { "crash": "A", "at": "20s" } ] })"),
+            "");
+}
+
+// n2 comes to replicate n1, and without it nobody gets a lock.
+TEST(VacuousFaults, AreNoneOfThoseThatBringAServerIntoUse) {
+  EXPECT_EQ(judged_vacuous(R"({ "holdfast": 1, "name": "small",
+    "description": "x", "servers": { "n1": {}, "n1r": { "replica_of": "n1" }, "n2": {} },
+    "lock": { "nodes": ["n1"], "ttl": "10s", "replicas": 1, "request_timeout": "250ms" },
+    "clients": { "A": [ { "sleep": "1s" }, { "acquire": "k", "wait": "20s" } ] },
+    "faults": [ { "crash": "n1r", "at": "500ms" },
+                { "restart": "n2", "replica_of": "n1", "at": "5s" } ],
+    "requires": [ "A acquired after 5s" ] })"),
+            "");
+}
+
+// What waits for a client that is inside never strikes when it does not get in.
+TEST(VacuousFaults, AFaultThatWaitsForALockSaysWhyNobodyGotIt) {
+  const scenario::Scenario scenario = parsed(R"({ "holdfast": 1, "name": "small",
+    "description": "x", "servers": { "n1": {}, "n1r": { "replica_of": "n1" } },
+    "lock": { "nodes": ["n1"], "ttl": "10s", "replicas": 1 },
+    "clients": { "A": [ { "acquire": "k", "wait": "3s" }, { "work": "5s" }, { "release": "k" } ] },
+    "faults": [ { "partition": ["n1", "n1r"], "at": "0s" },
+                { "pause": "A", "on": { "client": "A", "point": "acquired" }, "for": "20s" } ],
+    "until": "60s" })");
+  SimRun run(scenario);
+  Tally tally;
+  const check::Judgement& judgement = run.run(1);
+  tally.add(run.history(), judgement);
+  EXPECT_TRUE(tally.vacuous_because.ends_with(
+      "passes acquired) did not fire; A never got the lock k: no_replica_ack"))
+      << tally.vacuous_because;
+}
+
+}  // namespace
+}  // namespace holdfast::runner

@@ -1,0 +1,333 @@
+// A possible overlap of foreign clients' locks is reported when the servers lost one, and not for a
+// clean hand-over.
+#include <gtest/gtest.h>
+
+#include "tests/scenarios/serve/serve_fixture.h"
+
+namespace holdfast::serve {
+namespace {
+
+using test::Client;
+
+constexpr const char* kKey = "jobs/42";
+constexpr const char* kTokenOfA = "a-0123456789abcdef";
+constexpr const char* kTokenOfB = "b-0123456789abcdef";
+
+std::string overlaps(LoopbackServer& server) {
+  std::string text;
+  for (const auto& line : server.possible_overlaps()) text += line + "\n";
+  return text;
+}
+
+TEST(PossibleOverlap, IsReportedAfterAFailoverThatLostTheWrite) {
+  LoopbackServer server(test::kMasterAndReplica);
+  Client a(server.port());
+  ASSERT_EQ(a.ask({"SET", "warm", "up"}), "OK");
+  ASSERT_EQ(a.ask({"WAIT", "1", "5000"}), ":1");
+  server.fault("hold n1r");
+  ASSERT_EQ(a.acquire(kKey, kTokenOfA), "OK");
+  server.fault("failover n1 n1r");
+  Client b(server.port());
+  ASSERT_EQ(b.acquire(kKey, kTokenOfB), "OK");
+  const std::string text = overlaps(server);
+  EXPECT_NE(text.find("possible overlap of jobs/42: client 1 was told"), std::string::npos) << text;
+  EXPECT_NE(text.find("n1r did not have it when it was promoted"), std::string::npos) << text;
+}
+
+TEST(PossibleOverlap, IsNotReportedWhenTheReplicaHadTheLock) {
+  LoopbackServer server(test::kMasterAndReplica);
+  Client a(server.port());
+  ASSERT_EQ(a.acquire(kKey, kTokenOfA), "OK");
+  ASSERT_EQ(a.ask({"WAIT", "1", "5000"}), ":1");
+  server.fault("failover n1 n1r");
+  Client b(server.port());
+  EXPECT_EQ(b.acquire(kKey, kTokenOfB), "(nil)");
+  Client again(server.port());
+  EXPECT_EQ(again.release(kKey, kTokenOfA), ":1");
+  EXPECT_EQ(b.acquire(kKey, kTokenOfB), "OK");
+  EXPECT_EQ(overlaps(server), "");
+}
+
+TEST(PossibleOverlap, IsNotReportedForCleanHandOvers) {
+  LoopbackServer server;
+  Client a(server.port());
+  Client b(server.port());
+  ASSERT_EQ(a.acquire(kKey, kTokenOfA), "OK");
+  ASSERT_EQ(b.acquire(kKey, kTokenOfB), "(nil)");
+  ASSERT_EQ(a.release(kKey, kTokenOfA), ":1");
+  ASSERT_EQ(b.acquire(kKey, kTokenOfB), "OK");
+  ASSERT_EQ(b.ask({"DEL", kKey}), ":1");
+  ASSERT_EQ(a.acquire(kKey, kTokenOfA, "1000"), "OK");
+  server.advance(std::chrono::milliseconds(1002));
+  ASSERT_EQ(b.acquire(kKey, kTokenOfB), "OK");
+  EXPECT_EQ(overlaps(server), "");
+}
+
+TEST(PossibleOverlap, IsReportedAfterAClockStep) {
+  LoopbackServer server;
+  Client a(server.port());
+  Client b(server.port());
+  ASSERT_EQ(a.acquire(kKey, kTokenOfA), "OK");
+  server.fault("clock n1 +11s");
+  ASSERT_EQ(b.acquire(kKey, kTokenOfB), "OK");
+  const std::string text = overlaps(server);
+  EXPECT_NE(text.find("its TTL was over by the clock of n1"), std::string::npos) << text;
+}
+
+TEST(PossibleOverlap, IsReportedWhenALateDelTookAnothersLock) {
+  LoopbackServer server;
+  Client a(server.port());
+  Client b(server.port());
+  Client c(server.port());
+  ASSERT_EQ(a.acquire(kKey, kTokenOfA, "1000"), "OK");
+  server.advance(std::chrono::milliseconds(1002));
+  ASSERT_EQ(b.acquire(kKey, kTokenOfB), "OK");
+  ASSERT_EQ(a.ask({"DEL", kKey}), ":1");
+  ASSERT_EQ(c.acquire(kKey, "c-0123456789abcdef"), "OK");
+  EXPECT_NE(overlaps(server).find("client 1 deleted the key"), std::string::npos);
+}
+
+TEST(PossibleOverlap, ARenewalInAScriptCounts) {
+  LoopbackServer server;
+  Client a(server.port());
+  Client b(server.port());
+  ASSERT_EQ(a.acquire(kKey, kTokenOfA, "1000"), "OK");
+  ASSERT_EQ(a.ask({"EVAL",
+                   "if redis.call('get',KEYS[1]) == ARGV[1] then return "
+                   "redis.call('pexpire',KEYS[1],ARGV[2]) else return 0 end",
+                   "1", kKey, kTokenOfA, "60000"}),
+            ":1");
+  server.advance(std::chrono::seconds(30));
+  ASSERT_EQ(b.acquire(kKey, kTokenOfB), "(nil)");
+  server.fault("flush n1");
+  ASSERT_EQ(b.acquire(kKey, kTokenOfB), "OK");
+  EXPECT_NE(overlaps(server).find("n1 was flushed"), std::string::npos);
+}
+
+TEST(PossibleOverlap, NobodyWhoWasNotToldHasALock) {
+  LoopbackServer server;
+  Client b(server.port());
+  {
+    test::TcpClient a(server.port());
+    ASSERT_TRUE(a.answers("PING\r\n", "+PONG\r\n"));
+    server.fault("drop-replies n1 1 reset");
+    a.send("SET jobs/42 a-0123456789abcdef NX PX 10000\r\n");
+    EXPECT_EQ(a.read_to_end(), "");
+  }
+  ASSERT_EQ(b.ask({"GET", kKey}), kTokenOfA);
+  server.fault("evict n1 jobs/42");
+  ASSERT_EQ(b.acquire(kKey, kTokenOfB), "OK");
+  EXPECT_EQ(overlaps(server), "");
+}
+
+// Its answer says who has the lock when it arrives, however late.
+TEST(PossibleOverlap, AnAnswerThatComesLateCountsFromThen) {
+  LoopbackServer server;
+  Client b(server.port());
+  test::TcpClient a(server.port());
+  ASSERT_TRUE(a.answers("PING\r\n", "+PONG\r\n"));
+  server.fault("cut n1 to-client 2s");
+  a.send("SET jobs/42 a-0123456789abcdef NX PX 60000\r\n");
+  server.advance(std::chrono::seconds(3));
+  ASSERT_EQ(a.read(5), "+OK\r\n");
+  server.fault("flush n1");
+  ASSERT_EQ(b.acquire(kKey, kTokenOfB), "OK");
+  EXPECT_NE(overlaps(server).find("n1 was flushed"), std::string::npos);
+}
+
+// What happens to the key until the answer is there counts.
+TEST(PossibleOverlap, ALateAnswerKnowsOfRenewalsAndOfOthersDeletions) {
+  for (const bool renewed : {true, false}) {
+    LoopbackServer server;
+    Client b(server.port());
+    ASSERT_EQ(b.acquire(kKey, kTokenOfB, "1000"), "OK");
+    server.advance(std::chrono::milliseconds(1002));
+    test::TcpClient a(server.port());
+    ASSERT_TRUE(a.answers("PING\r\n", "+PONG\r\n"));
+    server.fault("cut n1 to-client 5s");
+    a.send("SET jobs/42 a-0123456789abcdef NX PX 10000\r\nPEXPIRE jobs/42 60000\r\n");
+    test::TcpClient late(server.port());
+    late.send("PING\r\n");
+    server.advance(std::chrono::seconds(6));
+    ASSERT_EQ(a.read(9), "+OK\r\n:1\r\n");
+    ASSERT_EQ(late.read(7), "+PONG\r\n");
+    server.advance(std::chrono::seconds(renewed ? 20 : 1));
+    if (renewed) {
+      server.fault("evict n1 jobs/42");
+    } else {
+      ASSERT_EQ(b.ask({"DEL", kKey}), ":1");
+    }
+    Client c(server.port());
+    ASSERT_EQ(c.acquire(kKey, "c-0123456789abcdef"), "OK");
+    EXPECT_EQ(server.possible_overlaps().size(), 1U) << renewed;
+  }
+}
+
+TEST(PossibleOverlap, WhoLeftBeforeItsAnswerCameHasNoLock) {
+  LoopbackServer server;
+  Client b(server.port());
+  {
+    test::TcpClient a(server.port());
+    ASSERT_TRUE(a.answers("PING\r\n", "+PONG\r\n"));
+    server.fault("delay n1 5s to-client");
+    a.send("SET jobs/42 a-0123456789abcdef NX PX 60000\r\n");
+    a.finish_sending();
+    EXPECT_EQ(a.read_to_end(), "");
+  }
+  server.fault("heal n1");
+  server.fault("flush n1");
+  ASSERT_EQ(b.acquire(kKey, kTokenOfB), "OK");
+  EXPECT_EQ(overlaps(server), "");
+}
+
+// A client promotes the replica, and all go to its own port.
+TEST(PossibleOverlap, KnowsWhatANewMasterSaysAtItsOwnPort) {
+  for (const bool is_told : {true, false}) {
+    LoopbackServer server(test::kMasterAndReplica);
+    Client a(server.port("n1r"));
+    Client b(server.port("n1r"));
+    ASSERT_EQ(a.ask({"REPLICAOF", "NO", "ONE"}), "OK");
+    ASSERT_EQ(a.acquire(kKey, kTokenOfA), "OK");
+    server.fault("flush n1r");
+    if (is_told) {
+      ASSERT_EQ(a.release(kKey, kTokenOfA), ":0");
+    }
+    ASSERT_EQ(b.acquire(kKey, kTokenOfB), "OK");
+    const std::string text = overlaps(server);
+    EXPECT_EQ(text.find("n1r was flushed") == std::string::npos, is_told) << text;
+  }
+}
+
+// Some clients name themselves alike at each acquisition.
+TEST(PossibleOverlap, EachIsReportedAlsoOfTheSameTwo) {
+  LoopbackServer server;
+  Client a(server.port());
+  Client b(server.port());
+  for (int i = 0; i < 3; ++i) {
+    ASSERT_EQ(a.acquire(kKey, kTokenOfA), "OK");
+    server.fault("flush n1");
+    ASSERT_EQ(b.acquire(kKey, kTokenOfB), "OK");
+    ASSERT_EQ(a.release(kKey, kTokenOfA), ":0");
+    ASSERT_EQ(b.release(kKey, kTokenOfB), ":1");
+  }
+  EXPECT_EQ(server.possible_overlaps().size(), 3U) << overlaps(server);
+}
+
+TEST(PossibleOverlap, ALockThatIsRenewedUnderANewValueIsOneStill) {
+  LoopbackServer server;
+  Client a(server.port());
+  Client b(server.port());
+  ASSERT_EQ(a.acquire(kKey, kTokenOfA), "OK");
+  ASSERT_EQ(a.ask({"SET", kKey, "a-second-0123456789", "XX", "PX", "60000"}), "OK");
+  server.fault("flush n1");
+  ASSERT_EQ(b.acquire(kKey, kTokenOfB), "OK");
+  EXPECT_NE(overlaps(server).find("value a-second-0123456"), std::string::npos);
+}
+
+// Each owner renews a constant value for itself alone.
+TEST(PossibleOverlap, ARenewalOfAConstantValueIsItsOwnersAlone) {
+  LoopbackServer server;
+  Client a(server.port());
+  Client b(server.port());
+  ASSERT_EQ(a.acquire(kKey, "1", "1000"), "OK");
+  server.advance(std::chrono::minutes(1));
+  ASSERT_EQ(b.acquire(kKey, "1"), "OK");
+  ASSERT_EQ(b.ask({"PEXPIRE", kKey, "10000"}), ":1");
+  ASSERT_EQ(b.ask({"DEL", kKey}), ":1");
+  ASSERT_EQ(b.acquire(kKey, "1"), "OK");
+  EXPECT_EQ(overlaps(server), "");
+}
+
+TEST(PossibleOverlap, ARenewalThatNobodyWasToldOfIsNone) {
+  LoopbackServer server;
+  Client b(server.port());
+  {
+    test::TcpClient a(server.port());
+    ASSERT_TRUE(a.answers("SET jobs/42 a-0123456789abcdef NX PX 3000\r\n", "+OK\r\n"));
+    server.fault("drop-replies n1 1 reset");
+    a.send("PEXPIRE jobs/42 60000\r\n");
+    EXPECT_EQ(a.read_to_end(), "");
+  }
+  ASSERT_EQ(b.ask({"GET", kKey}), kTokenOfA);
+  server.advance(std::chrono::milliseconds(3100));
+  server.fault("evict n1 jobs/42");
+  ASSERT_EQ(b.acquire(kKey, kTokenOfB), "OK");
+  EXPECT_EQ(overlaps(server), "");
+}
+
+TEST(PossibleOverlap, IsSeenWhileAClockStandsStillAndWhereNoTtlIsLeft) {
+  for (const bool persists : {false, true}) {
+    LoopbackServer server;
+    Client a(server.port());
+    Client b(server.port());
+    if (!persists) server.fault("freeze-clock n1");
+    ASSERT_EQ(a.acquire(kKey, kTokenOfA), "OK");
+    if (persists) {
+      ASSERT_EQ(a.ask({"PERSIST", kKey}), ":1");
+    }
+    server.fault("evict n1 jobs/42");
+    ASSERT_EQ(b.acquire(kKey, kTokenOfB), "OK");
+    EXPECT_NE(overlaps(server), "") << persists;
+  }
+}
+
+TEST(PossibleOverlap, WhoFindsItsKeyGoneHasNoLock) {
+  for (const std::vector<std::string>& last :
+       {std::vector<std::string>{"DEL", kKey}, {"PEXPIRE", kKey, "10000"}}) {
+    LoopbackServer server;
+    Client a(server.port());
+    Client b(server.port());
+    ASSERT_EQ(a.acquire(kKey, kTokenOfA), "OK");
+    server.fault("evict n1 jobs/42");
+    ASSERT_EQ(a.ask(last), ":0");
+    ASSERT_EQ(b.acquire(kKey, kTokenOfB), "OK");
+    EXPECT_EQ(overlaps(server), "") << last[0];
+  }
+}
+
+// Nobody told it that the key was gone.
+TEST(PossibleOverlap, AMissingKeyThatNobodyWasToldOfEndsNoLock) {
+  LoopbackServer server;
+  Client b(server.port());
+  test::TcpClient a(server.port());
+  ASSERT_TRUE(a.answers("SET jobs/42 a-0123456789abcdef NX PX 30000\r\n", "+OK\r\n"));
+  server.fault("evict n1 jobs/42");
+  server.fault("drop-replies n1 1");
+  a.send("PEXPIRE jobs/42 60000\r\n");
+  server.fault("heal n1");
+  ASSERT_EQ(b.acquire(kKey, kTokenOfB), "OK");
+  EXPECT_NE(overlaps(server), "");
+}
+
+TEST(PossibleOverlap, KeysThatWereGoneAreGivenBackTogetherAndInTransactions) {
+  LoopbackServer server;
+  Client a(server.port());
+  Client b(server.port());
+  ASSERT_EQ(a.acquire(kKey, kTokenOfA), "OK");
+  ASSERT_EQ(a.acquire("other", kTokenOfA), "OK");
+  ASSERT_EQ(a.acquire("third", kTokenOfA), "OK");
+  server.fault("flush n1");
+  ASSERT_EQ(a.ask({"DEL", "other", kKey}), ":0");
+  ASSERT_EQ(a.ask({"MULTI"}), "OK");
+  a.ask({"DEL", "third"});
+  a.ask({"EXEC"});
+  for (const char* key : {kKey, "other", "third"}) ASSERT_EQ(b.acquire(key, kTokenOfB), "OK");
+  EXPECT_EQ(overlaps(server), "");
+}
+
+TEST(PossibleOverlap, WordsOfOurOwnVerdictsAreNotUsed) {
+  LoopbackServer server;
+  Client a(server.port());
+  Client b(server.port());
+  ASSERT_EQ(a.acquire(kKey, kTokenOfA), "OK");
+  server.fault("flush n1");
+  ASSERT_EQ(b.acquire(kKey, kTokenOfB), "OK");
+  const std::string text = overlaps(server);
+  ASSERT_NE(text, "");
+  for (const char* word : {"violat", "lease-exclusion", "section", "lied", "mutual"}) {
+    EXPECT_EQ(text.find(word), std::string::npos) << text;
+  }
+}
+
+}  // namespace
+}  // namespace holdfast::serve

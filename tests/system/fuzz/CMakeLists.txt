@@ -1,0 +1,10 @@
+# Coverage-guided fuzzers, built by the preset `fuzz` (clang, libFuzzer, AddressSanitizer) and run by
+# tests/system/fuzz/run.sh.
+function(holdfast_fuzzer name)
+  add_executable(holdfast_${name} ${name}.cc)
+  target_link_libraries(holdfast_${name} PRIVATE holdfast_warnings ${ARGN})
+  target_include_directories(holdfast_${name} PRIVATE ${PROJECT_SOURCE_DIR})
+  target_link_options(holdfast_${name} PRIVATE -fsanitize=fuzzer)
+endfunction()
+holdfast_fuzzer(request_parser_fuzz holdfast_serve)
+holdfast_fuzzer(commands_fuzz holdfast_serve holdfast_sim)

@@ -1,0 +1,11 @@
+// Links the lock core alone, which needs neither hiredis nor libuv.
+#include <cstdio>
+#include <string>
+
+#include <holdfast/lock.h>
+
+int main() {
+  const std::string reason = holdfast::invalid_reason("", holdfast::LockOptions(), 1);
+  std::puts(reason.c_str());
+  return reason.empty() ? 1 : 0;
+}

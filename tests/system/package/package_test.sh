@@ -1,0 +1,91 @@
+#!/usr/bin/env bash
+# Installs the library and uses it as others do: find_package, pkg-config, add_subdirectory, and
+# word for word as lockcore/README.md says. No public header may show hiredis, libuv or OpenSSL.
+# usage: package_test.sh BUILD SOURCE WORK C++-COMPILER
+set -euo pipefail
+build=$1 source=$2 work=$3 compiler=$4
+rm -rf "$work"
+mkdir -p "$work"
+prefix=$work/prefix
+cd "$work"
+
+cmake --install "$build" --prefix "$prefix" >install.log
+headers=$prefix/include/holdfast
+cmake_flags=(-G Ninja "-DCMAKE_CXX_COMPILER=$compiler")
+if command -v ccache >/dev/null; then cmake_flags+=(-DCMAKE_CXX_COMPILER_LAUNCHER=ccache); fi
+
+echo "== no hiredis, libuv or OpenSSL in public headers"
+shows_library() {  # include folder, header
+  "$compiler" -std=c++20 -I"$1" -x c++ -M "$2" | grep -E '/((hiredis|uv)(/hiredis|/hiredis_ssl|/async|/unix)?|openssl/[a-z0-9_]+)\.h'
+}
+shows_library "$source" "$source/lockcore/src/io/loop_core.h" >/dev/null ||
+  { echo "the check finds nothing where something is"; exit 1; }
+while read -r header; do
+  if shows_library "$headers" "$header"; then echo "$header shows it"; exit 1; fi
+done < <(find "$headers" -name '*.h')
+
+echo "== find_package"
+cmake -S "$source/tests/system/package" -B package "${cmake_flags[@]}" "-DCMAKE_PREFIX_PATH=$prefix" \
+  "-DHOLDFAST_HEADERS=$headers" >cmake.log
+cmake --build package >build.log || { cat build.log; exit 1; }
+package/consumer
+package/core_consumer
+
+echo "== the README's first program, in a network of its own with a Redis at the usual port"
+block() {  # language: the first of its blocks
+  awk -v fence="\`\`\`$1" '$0 == fence { on = 1; next } on && /^```$/ { exit } on' \
+    "$source/lockcore/README.md"
+}
+mkdir readme
+block cpp >readme/main.cc
+block cmake >readme/CMakeLists.txt
+block sh >readme/commands.sh
+CMAKE_PREFIX_PATH=$prefix CXX=$compiler unshare --user --map-root-user --net --pid --fork \
+  --kill-child bash -euo pipefail -c '
+    cd readme
+    ip link set lo up
+    server=$(command -v redis-server || command -v redis-check-rdb)  # the same program
+    (exec -a redis-server "$server" --save "" --logfile redis.log) &
+    until redis-cli ping >/dev/null 2>&1; do sleep 0.05; done
+    source commands.sh </dev/null | tee out.log'
+grep -q '^Job 42 is mine' readme/out.log
+
+echo "== find_package of the core alone"
+cmake -S "$source/tests/system/package" -B core "${cmake_flags[@]}" "-DCMAKE_PREFIX_PATH=$prefix" \
+  -DCONSUMER_COMPONENTS=lockcore >core.log
+cmake --build core --target core_consumer >>core.log || { cat core.log; exit 1; }
+[ ! -e core/consumer ] && core/core_consumer
+
+echo "== find_package of what Prometheus reads"
+if [ -e "$headers/lockcore/include/holdfast/metrics_collector.h" ]; then
+  cmake -S "$source/tests/system/package" -B metrics "${cmake_flags[@]}" "-DCMAKE_PREFIX_PATH=$prefix" \
+    "-DCONSUMER_COMPONENTS=lockcore;prometheus" >metrics.log
+  cmake --build metrics --target prometheus_consumer >>metrics.log || { cat metrics.log; exit 1; }
+  metrics/prometheus_consumer | grep -c '^# HELP holdfast_'
+else
+  echo "not built here: no prometheus-cpp"
+fi
+
+echo "== pkg-config"
+pkg=("$prefix"/lib*/pkgconfig "$prefix"/lib/*/pkgconfig)
+PKG_CONFIG_PATH=$(IFS=:; echo "${pkg[*]}")
+export PKG_CONFIG_PATH
+# shellcheck disable=SC2046
+"$compiler" "$source/tests/system/package/consumer.cc" -o by_pkg_config $(pkg-config --cflags --libs holdfast)
+./by_pkg_config
+if pkg-config --exists holdfast-prometheus; then
+  # shellcheck disable=SC2046
+  "$compiler" "$source/tests/system/package/prometheus_consumer.cc" -o metrics_by_pkg_config \
+    $(pkg-config --cflags --libs holdfast-prometheus)
+  ./metrics_by_pkg_config | grep -c '^# HELP holdfast_'
+fi
+
+echo "== add_subdirectory"
+cmake -S "$source/tests/system/package" -B sub "${cmake_flags[@]}" "-DHOLDFAST_SUBDIRECTORY=$source" \
+  -DCMAKE_UNITY_BUILD=ON >sub.log
+cmake --build sub --target consumer >>sub.log || { cat sub.log; exit 1; }
+sub/consumer
+if [ -e "$headers/lockcore/include/holdfast/metrics_collector.h" ]; then
+  cmake --build sub --target prometheus_consumer >>sub.log || { cat sub.log; exit 1; }
+  sub/prometheus_consumer | grep -c '^# HELP holdfast_'
+fi

@@ -1,0 +1,72 @@
+#include "tests/system/soak/resource.h"
+
+#include <charconv>
+
+#include "scenarios/live/environment_failure.h"
+
+namespace holdfast::soak {
+namespace {
+
+constexpr Duration kPatience = std::chrono::seconds(10);
+
+constexpr const char* kWriteCounter =
+    "redis.call('SET', 'counter', ARGV[1]) "
+    "return redis.call('RPUSH', 'counter:log', ARGV[1] .. ' ' .. ARGV[2])";
+// The same token comes again with the same grant; with another one, the order is what is judged.
+constexpr const char* kWriteFenced =
+    "if tonumber(ARGV[1]) < tonumber(redis.call('GET', 'fence') or '0') then return 0 end "
+    "redis.call('SET', 'fence', ARGV[1]) "
+    "return redis.call('RPUSH', 'fenced:log', ARGV[2])";
+
+std::int64_t number(const std::string& text) {
+  std::int64_t value = 0;
+  std::from_chars(text.data(), text.data() + text.size(), value);
+  return value;
+}
+
+}  // namespace
+
+Reply Resource::ask(const Command& command) {
+  auto reply = server_.try_ask(command, kPatience);
+  if (!reply || reply->is_error()) {
+    throw live::EnvironmentFailure("the guarded resource does not answer: " +
+                                   (reply ? reply->text : server_.problem()));
+  }
+  return *std::move(reply);
+}
+
+std::int64_t Resource::read_counter() { return number(ask({"GET", "counter"}).text); }
+
+void Resource::write_counter(std::int64_t value, const std::string& grant) {
+  ask({"EVAL", kWriteCounter, "0", std::to_string(value), grant});
+}
+
+bool Resource::write_fenced(std::int64_t token, const std::string& grant) {
+  return ask({"EVAL", kWriteFenced, "0", std::to_string(token), grant}).integer > 0;
+}
+
+std::vector<std::string> Resource::log(const std::string& key) {
+  constexpr std::size_t kAtATime = 10'000;
+  std::vector<std::string> all;
+  for (;;) {
+    const Reply part =
+        ask({"LRANGE", key, std::to_string(all.size()), std::to_string(all.size() + kAtATime - 1)});
+    for (const Reply& element : part.elements) all.push_back(element.text);
+    if (part.elements.size() < kAtATime) return all;
+  }
+}
+
+std::vector<CounterWrite> Resource::counter_writes() {
+  std::vector<CounterWrite> writes;
+  for (const std::string& entry : log("counter:log")) {
+    const auto space = entry.find(' ');
+    writes.push_back({number(entry), entry.substr(space + 1)});
+  }
+  return writes;
+}
+
+std::vector<std::string> Resource::fenced_writes() { return log("fenced:log"); }
+
+std::int64_t Resource::writes_so_far() { return ask({"LLEN", "fenced:log"}).integer; }
+
+}  // namespace holdfast::soak

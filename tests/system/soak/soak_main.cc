@@ -1,0 +1,232 @@
+// holdfast_soak: the blocking library from several processes against real Redis servers that are
+// killed and stopped under it.
+#include <fmt/format.h>
+
+#include <atomic>
+#include <boost/program_options.hpp>
+#include <csignal>
+#include <fstream>
+#include <iostream>
+#include <nlohmann/json.hpp>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "scenarios/live/environment_failure.h"
+#include "tests/system/soak/soak.h"
+#include "tests/system/soak/worker.h"
+
+namespace holdfast::soak {
+namespace {
+
+namespace options = boost::program_options;
+using nlohmann::json;
+
+std::atomic<bool> interrupted{false};
+
+struct Part {
+  std::string name;
+  SoakOptions options;
+};
+
+struct Request {
+  std::vector<Part> parts;
+  std::string json_file;
+};
+
+constexpr const char* kHelp =
+    "holdfast_soak: takes locks by the blocking library from several processes, on real servers\n"
+    "that are killed and stopped, and counts what went wrong.\n"
+    "  holdfast_soak --minutes 5                           every topology, for 5 minutes each\n"
+    "  holdfast_soak --topology five --seconds 30\n"
+    "  holdfast_soak --topology one --broken no-token      a broken lock: exit code 1\n"
+    "Exit codes: 0 as it shall be, 1 violations that nothing explains, 2 bad usage, 3 it proves\n"
+    "nothing: a server or the system failed, or nothing was tried; 130 interrupted.\n";
+
+options::options_description described() {
+  options::options_description all("Options");
+  auto add = all.add_options();
+  add("help", "this text");
+  add("topology", options::value<std::string>()->default_value("all"),
+      "one, five, sentinel, sentinel-wait (with WAIT) or all");
+  add("minutes", options::value<double>(), "for each topology (default 1)");
+  add("seconds", options::value<double>(), "the same in seconds");
+  add("workers", options::value<int>()->default_value(4), "processes, 2 to 64");
+  add("seed", options::value<std::uint64_t>()->default_value(1), "of what is struck when");
+  add("broken", options::value<std::string>()->default_value("no"),
+      "the lock: no, no-token (a release deletes whatever is there), no-lease-end (believes until "
+      "it releases), no-wait (for no replica)");
+  add("json", options::value<std::string>(), "write the figures to this file");
+  return all;
+}
+
+[[noreturn]] void refuse(const std::string& why) { throw options::error(why); }
+
+Broken broken_of(const std::string& word) {
+  if (word == "no") return Broken::not_at_all;
+  if (word == "no-token") return Broken::no_token;
+  if (word == "no-lease-end") return Broken::no_lease_end;
+  if (word == "no-wait") return Broken::no_wait;
+  refuse("--broken " + word + ": expected no, no-token, no-lease-end or no-wait");
+}
+
+std::vector<Part> parts_of(const std::string& word, const SoakOptions& common) {
+  const std::vector<std::pair<std::string, Kind>> known = {
+      {"one", Kind::one},
+      {"five", Kind::five},
+      {"sentinel", Kind::sentinel},
+      {"sentinel-wait", Kind::sentinel},
+  };
+  std::vector<Part> parts;
+  for (const auto& [name, kind] : known) {
+    if (word != "all" && word != name) continue;
+    parts.push_back({name, common});
+    parts.back().options.kind = kind;
+    parts.back().options.replicas = name == "sentinel-wait" ? 1 : 0;
+  }
+  if (parts.empty()) {
+    refuse("--topology " + word + ": expected one, five, sentinel, sentinel-wait or all");
+  }
+  return parts;
+}
+
+Duration length_of(const options::variables_map& given) {
+  if (given.count("minutes") + given.count("seconds") > 1) {
+    refuse("--minutes and --seconds say the same");
+  }
+  double seconds = 60;
+  if (given.count("minutes") > 0) seconds = given["minutes"].as<double>() * 60;
+  if (given.count("seconds") > 0) seconds = given["seconds"].as<double>();
+  if (!(seconds >= 1 && seconds <= 86'400 * 7)) refuse("the length must be 1 second to 7 days");
+  return std::chrono::milliseconds(static_cast<std::int64_t>(seconds * 1000));
+}
+
+std::optional<Request> read(int count, char** words) {
+  options::variables_map given;
+  options::store(options::parse_command_line(count, words, described()), given);
+  if (given.count("help") > 0) return std::nullopt;
+  SoakOptions common;
+  common.length = length_of(given);
+  common.workers = given["workers"].as<int>();
+  if (common.workers < 2 || common.workers > 64) refuse("--workers must be 2 to 64");
+  common.seed = given["seed"].as<std::uint64_t>();
+  common.broken = broken_of(given["broken"].as<std::string>());
+  Request request{parts_of(given["topology"].as<std::string>(), common), {}};
+  if (given.count("json") > 0) request.json_file = given["json"].as<std::string>();
+  for (const Part& part : request.parts) {
+    if (common.broken == Broken::no_token && part.options.kind != Kind::one) {
+      refuse("--broken no-token knows one server only: --topology one");
+    }
+    if (common.broken == Broken::no_wait && part.options.replicas == 0) {
+      refuse("--broken no-wait needs replicas to wait for: --topology sentinel-wait");
+    }
+  }
+  return request;
+}
+
+void print(const Part& part, const SoakResult& result) {
+  constexpr std::size_t kMostLines = 20;
+  const Figures& figures = result.figures;
+  fmt::print(
+      "{:<14} {} acquisitions, {} renewed, {} kills, {} pauses, {} failovers, {} losses told\n"
+      "  {} promise violations, {} lost updates, {} stale writes accepted, {} refused,\n"
+      "  tokens fell back {} times, {} writes of owners refused\n",
+      part.name, figures.acquisitions, figures.renewed, result.kills, result.pauses,
+      result.failovers, figures.losses_told, figures.promise_violations, figures.lost_updates,
+      figures.stale_accepted, figures.stale_refused, figures.tokens_repeated,
+      figures.owner_refused);
+  for (std::size_t i = 0; i < std::min(kMostLines, figures.lines.size()); ++i) {
+    fmt::print("  {}\n", figures.lines[i]);
+  }
+  if (figures.lines.size() > kMostLines) {
+    fmt::print("  and {} more\n", figures.lines.size() - kMostLines);
+  }
+  if (!result.complaint.empty()) fmt::print("  WRONG: {}\n", result.complaint);
+  if (!result.proves_nothing.empty()) fmt::print("  proves nothing: {}\n", result.proves_nothing);
+  std::fflush(stdout);
+}
+
+json in_json(const Part& part, const SoakResult& result) {
+  const Figures& figures = result.figures;
+  return {{"topology", part.name},
+          {"seconds", std::chrono::duration<double>(part.options.length).count()},
+          {"workers", part.options.workers},
+          {"seed", part.options.seed},
+          {"acquisitions", figures.acquisitions},
+          {"renewed", figures.renewed},
+          {"kills", result.kills},
+          {"pauses", result.pauses},
+          {"failovers", result.failovers},
+          {"losses_told", figures.losses_told},
+          {"promise_violations", figures.promise_violations},
+          {"lost_updates", figures.lost_updates},
+          {"updates_lost_by_the_machine", figures.stood_still},
+          {"stale_writes_accepted", figures.stale_accepted},
+          {"stale_writes_refused", figures.stale_refused},
+          {"tokens_fell_back", figures.tokens_repeated},
+          {"owners_writes_refused", figures.owner_refused},
+          {"unexplained", figures.unexplained},
+          {"interrupted", result.interrupted},
+          {"complaint", result.complaint},
+          {"proves_nothing", result.proves_nothing},
+          {"violations", figures.lines},
+          {"upheavals", figures.upheavals}};
+}
+
+// One that cannot begin says so as one that ends early does: others may have found something.
+SoakResult soak(const SoakOptions& options) {
+  try {
+    return run_soak(options, interrupted);
+  } catch (const live::EnvironmentFailure& failure) {
+    SoakResult result;
+    result.interrupted = interrupted;
+    result.proves_nothing = failure.what();
+    return result;
+  }
+}
+
+int run(const Request& request) {
+  json all = json::array();
+  bool wrong = false, proves_nothing = false;
+  for (const Part& part : request.parts) {
+    if (interrupted) break;
+    const SoakResult result = soak(part.options);
+    print(part, result);
+    all.push_back(in_json(part, result));
+    wrong = wrong || !result.complaint.empty();
+    proves_nothing = proves_nothing || !result.proves_nothing.empty();
+  }
+  if (!request.json_file.empty()) {
+    std::ofstream file(request.json_file);
+    file << all.dump(2) << "\n";
+    if (!file.flush()) throw live::EnvironmentFailure("cannot write " + request.json_file);
+  }
+  if (interrupted) return 130;
+  if (wrong) return 1;
+  return proves_nothing ? 3 : 0;
+}
+
+int start(int count, char** words) {
+  if (count == 3 && std::string(words[1]) == "worker") return run_worker(words[2]);
+  std::signal(SIGINT, [](int) { interrupted = true; });
+  std::signal(SIGTERM, [](int) { interrupted = true; });
+  try {
+    const auto request = read(count, words);
+    if (!request) {
+      std::cout << kHelp << described();
+      return 0;
+    }
+    return run(*request);
+  } catch (const options::error& error) {
+    std::cerr << "holdfast_soak: " << error.what() << "\n";
+    return 2;
+  } catch (const live::EnvironmentFailure& failure) {
+    std::cerr << "holdfast_soak: " << failure.what() << "\n";
+    return interrupted ? 130 : 3;
+  }
+}
+
+}  // namespace
+}  // namespace holdfast::soak
+
+int main(int count, char** words) { return holdfast::soak::start(count, words); }
