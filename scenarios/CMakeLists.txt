@@ -18,7 +18,7 @@ holdfast_library(holdfast_runner ${runner_sources})
 target_link_libraries(holdfast_runner PUBLIC holdfast_workload holdfast_sim holdfast_reports PRIVATE fmt::fmt)
 
 # The live lab: real redis-servers.
-file(GLOB live_sources CONFIGURE_DEPENDS live/*.cc)
+file(GLOB_RECURSE live_sources CONFIGURE_DEPENDS live/*.cc)
 holdfast_library(holdfast_live ${live_sources})
 find_package(Hiredis REQUIRED)
 find_package(PkgConfig REQUIRED)

@@ -12,10 +12,10 @@ using history::Kind;
 using scenario::FaultSpec;
 using namespace std::chrono_literals;
 
-LiveFaults::LiveFaults(const scenario::Scenario& scenario, Lab& lab, LiveHistory& history,
-                       const history::History& names, Clients clients)
+LiveFaults::LiveFaults(const scenario::Scenario& scenario, TestCluster& cluster,
+                       LiveHistory& history, const history::History& names, Clients clients)
     : scenario_(scenario),
-      lab_(lab),
+      cluster_(cluster),
       history_(history),
       names_(names),
       clients_(std::move(clients)),
@@ -56,9 +56,9 @@ void LiveFaults::look_for_proofs() {
     const LinkCounters link = dropping_link(fault).counters();
     if (link.dropped <= one.before) return false;
     if (!std::exchange(one.is_proved, true)) {
-      fault_event(Kind::fault_proved, host_now(), one.fault, "the link has dropped a reply");
+      fault_event(Kind::fault_verified, host_now(), one.fault, "the link has dropped a reply");
     }
-    if (link.to_drop > 0 || link.mute > 0) return false;
+    if (link.to_drop > 0 || link.muted > 0) return false;
     if (is_client(fault.target)) impaired(fault, false);
     return true;
   });
@@ -71,7 +71,7 @@ bool LiveFaults::comes_too_late(const FaultSpec& fault) const {
 
 bool LiveFaults::is_running(const std::string& target) {
   if (is_client(target)) return clients_.find(target) != nullptr;
-  return lab_.server(target).running();
+  return cluster_.server(target).running();
 }
 
 void LiveFaults::run_due(Instant now) {
@@ -123,18 +123,18 @@ void LiveFaults::own_signal(std::size_t index, ClientProcess& client, Instant at
   standing_.begins(fault);
   if (fault.kind == FaultSpec::Kind::crash) {
     standing_.died(fault.target);
-    client.is_struck_dead();
-    if (!client.process().wait_for_end(2s)) {
+    client.expect_kill();
+    if (!client.process().wait_for_exit(2s)) {
       throw EnvironmentFailure("client " + client.name() + " did not die at its point");
     }
     actor_event(Kind::process_crashed, at, client.name());
-    fault_event(Kind::fault_proved, host_now(), index, client.process().how());
+    fault_event(Kind::fault_verified, host_now(), index, client.process().exit_description());
   } else {
     if (!client.process().wait_for_stop(2s)) {
       throw EnvironmentFailure("client " + client.name() + " did not stop at its point");
     }
     actor_event(Kind::process_paused, host_now(), client.name());
-    fault_event(Kind::fault_proved, host_now(), index, "every thread is stopped");
+    fault_event(Kind::fault_verified, host_now(), index, "every thread is stopped");
   }
   schedule_aftermath(index, at);
 }
@@ -151,7 +151,7 @@ void LiveFaults::strike(std::size_t index) {
   const auto proof = take_effect(fault);
   if (!proof && fault.kind == FaultSpec::Kind::pause) standing_.ends(fault);
   const bool may_matter = is_client(fault.target) || is_used(scenario_, fault.target);
-  if (proof && may_matter) fault_event(Kind::fault_proved, host_now(), index, proof->seen);
+  if (proof && may_matter) fault_event(Kind::fault_verified, host_now(), index, proof->seen);
   schedule_aftermath(index, now);
 }
 
@@ -177,8 +177,8 @@ std::optional<Proof> LiveFaults::take_effect(const FaultSpec& fault) {
 
 std::optional<Proof> LiveFaults::pause(const FaultSpec& fault) {
   if (!is_client(fault.target)) {
-    if (!lab_.server(fault.target).running()) return std::nullopt;
-    Proof proof = lab_.server(fault.target).stop();
+    if (!cluster_.server(fault.target).running()) return std::nullopt;
+    Proof proof = cluster_.server(fault.target).stop();
     node_event(Kind::node_paused, proof.begun, fault.target);
     return proof;
   }
@@ -194,14 +194,14 @@ std::optional<Proof> LiveFaults::crash(const FaultSpec& fault) {
   if (is_client(fault.target)) {
     ClientProcess* client = clients_.find(fault.target);
     if (client == nullptr) return std::nullopt;
-    client->is_struck_dead();
+    client->expect_kill();
     Proof proof = client->process().kill_hard();
     actor_event(Kind::process_crashed, proof.begun, fault.target);
     return proof;
   }
-  Proof proof = lab_.server(fault.target).kill_hard();
+  Proof proof = cluster_.server(fault.target).kill_hard();
   node_event(Kind::node_crashed, proof.begun, fault.target);
-  if (!lab_.is_sentinel(fault.target)) lab_.stopped_watching(fault.target);
+  if (!cluster_.is_sentinel(fault.target)) cluster_.stop_monitor(fault.target);
   return proof;
 }
 
@@ -212,8 +212,8 @@ std::optional<Proof> LiveFaults::restart_target(const FaultSpec& fault) {
     return Proof{host_now(), host_now(), "started again"};
   }
   standing_.died(fault.target);
-  if (!lab_.is_sentinel(fault.target)) return restart_server(fault);
-  Proof proof = lab_.server(fault.target).restart(scenario::Persistence::none, std::nullopt);
+  if (!cluster_.is_sentinel(fault.target)) return restart_server(fault);
+  Proof proof = cluster_.server(fault.target).restart(scenario::Persistence::none, std::nullopt);
   node_event(Kind::node_started, proof.proved, fault.target, 0,
              ++incarnations_[node(fault.target)]);
   return proof;
@@ -227,22 +227,22 @@ Proof LiveFaults::restart_server(const FaultSpec& fault) {
       throw EnvironmentFailure("the link by which " + fault.target + " is to follow " +
                                fault.replica_of + " is cut, which live it would not be");
     }
-    master = MasterAddress{"127.0.0.1", lab_.port(fault.replica_of)};
+    master = MasterAddress{"127.0.0.1", cluster_.port(fault.replica_of)};
   }
-  auto& server = lab_.server(fault.target);
-  lab_.keep_clients_out(fault.target);
+  auto& server = cluster_.server(fault.target);
+  cluster_.close_to_clients(fault.target);
   Proof proof = server.restart(fault.persistence.value_or(spec->persistence), master);
-  if (master) lab_.server(fault.replica_of).wait_for_replicas(1, 10s);
+  if (master) cluster_.server(fault.replica_of).wait_for_replicas(1, 10s);
   node_event(Kind::node_started, proof.proved, fault.target, 0,
              ++incarnations_[node(fault.target)]);
   if (master) {
     node_event(Kind::node_demoted, proof.proved, fault.target, node(fault.replica_of));
   }
-  lab_.look_at_keys(fault.target,
-                    master ? history::DropCause::resync : history::DropCause::restart);
-  lab_.watch_again(fault.target);
-  if (lab_.sentinels() == nullptr) {
-    lab_.let_clients_in(fault.target);
+  cluster_.snapshot_keys(fault.target,
+                         master ? history::DropCause::resync : history::DropCause::restart);
+  cluster_.start_monitor(fault.target);
+  if (cluster_.sentinels() == nullptr) {
+    cluster_.open_to_clients(fault.target);
   } else {
     clients_.restarted(fault.target);
   }
@@ -256,13 +256,13 @@ std::optional<Proof> LiveFaults::bend_clock(const FaultSpec& fault, bool back) {
   const Instant now = host_now();
   if (fault.step) {
     const Duration by = back ? -*fault.step : *fault.step;
-    lab_.step_clock(fault.target, by);
+    cluster_.step_clock(fault.target, by);
     node_event(Kind::clock_stepped, now, fault.target, by.count());
   }
   if (fault.rate_ppm || fault.freeze) {
     const bool stands_still = standing_.clock_stands_still(fault.target);
     const std::int64_t ppm = stands_still ? -1'000'000 : standing_.clock_rate(fault.target);
-    lab_.set_clock_rate(fault.target, ppm);
+    cluster_.set_clock_rate(fault.target, ppm);
     node_event(Kind::clock_rate, now, fault.target, ppm);
   }
   return Proof{now, host_now(), "the server's TIME was read back"};
@@ -270,9 +270,9 @@ std::optional<Proof> LiveFaults::bend_clock(const FaultSpec& fault, bool back) {
 
 std::optional<Proof> LiveFaults::promote(const FaultSpec& fault) {
   const scenario::ServerSpec* const spec = find_server(scenario_, fault.target);
-  Proof proof = lab_.server(fault.target).promote();
+  Proof proof = cluster_.server(fault.target).promote();
   node_event(Kind::node_promoted, proof.proved, fault.target);
-  lab_.redirect(spec->replica_of, fault.target);
+  cluster_.redirect(spec->replica_of, fault.target);
   node_event(Kind::master_changed, host_now(), fault.target, node(spec->replica_of));
   return proof;
 }
@@ -293,15 +293,15 @@ std::optional<Proof> LiveFaults::take_server_effect(const FaultSpec& fault) {
                                fault.describe());
   }
   const Instant now = host_now();
-  auto& server = lab_.server(fault.target);
-  if (fault.kind == FaultSpec::Kind::flush && server.ask({"DBSIZE"}).is_integer(0)) {
+  auto& server = cluster_.server(fault.target);
+  if (fault.kind == FaultSpec::Kind::flush && server.call({"DBSIZE"}).is_integer(0)) {
     return std::nullopt;
   }
-  Reply reply = server.ask(command);
+  Reply reply = server.call(command);
   if (reply.text.starts_with("READONLY")) {  // a replica: from others than its master when told to
-    server.ask({"CONFIG", "SET", "replica-read-only", "no"});
-    reply = server.ask(command);
-    server.ask({"CONFIG", "SET", "replica-read-only", "yes"});
+    server.call({"CONFIG", "SET", "replica-read-only", "no"});
+    reply = server.call(command);
+    server.call({"CONFIG", "SET", "replica-read-only", "yes"});
   }
   if (reply.is_error() || reply.is_integer(0)) return std::nullopt;
   return Proof{now, host_now(), "the server answered " + reply.text};
@@ -325,8 +325,8 @@ void LiveFaults::end_effect(const FaultSpec& fault) {
     case FaultSpec::Kind::partition:
       return end_cut(fault);
     case FaultSpec::Kind::delay:
-      if (!lab_.is_sentinel(fault.target)) {
-        delay(lab_.link(fault.target, fault.peer), fault);
+      if (!cluster_.is_sentinel(fault.target)) {
+        delay(cluster_.link(fault.target, fault.peer), fault);
         return;
       }
       for (ProxyLink* link : sentinel_links(fault)) delay(*link, fault);
@@ -339,7 +339,7 @@ void LiveFaults::end_effect(const FaultSpec& fault) {
 void LiveFaults::resume(const FaultSpec& fault) {
   if (standing_.pauses_beside(fault)) return;
   if (!is_client(fault.target)) {
-    node_event(Kind::node_resumed, lab_.server(fault.target).cont().begun, fault.target);
+    node_event(Kind::node_resumed, cluster_.server(fault.target).cont().begun, fault.target);
     return;
   }
   ClientProcess* client = clients_.find(fault.target);

@@ -11,8 +11,8 @@
 #include <holdfast/time.h>
 
 #include "scenarios/format/model.h"
-#include "scenarios/live/client_process.h"
-#include "scenarios/live/lab.h"
+#include "scenarios/live/backends/redis/test_cluster.h"
+#include "scenarios/live/client/client_process.h"
 #include "scenarios/live/live_history.h"
 #include "scenarios/runner/standing_faults.h"
 
@@ -29,7 +29,7 @@ class LiveFaults {
     std::function<void(const std::string& server)> restarted;
   };
 
-  LiveFaults(const scenario::Scenario& scenario, Lab& lab, LiveHistory& history,
+  LiveFaults(const scenario::Scenario& scenario, TestCluster& cluster, LiveHistory& history,
              const history::History& names, Clients clients);
 
   // Schedules what has a time. `seed` draws what is random.
@@ -98,7 +98,7 @@ class LiveFaults {
   }
 
   const scenario::Scenario& scenario_;
-  Lab& lab_;
+  TestCluster& cluster_;
   LiveHistory& history_;
   const history::History& names_;
   Clients clients_;

@@ -9,7 +9,7 @@
 #include <holdfast/time.h>
 
 #include "reports/history/history.h"
-#include "scenarios/live/client_events.h"
+#include "scenarios/live/client/client_protocol.h"
 
 namespace holdfast::live {
 

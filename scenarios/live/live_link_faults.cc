@@ -10,14 +10,15 @@ using scenario::FaultSpec;
 
 // Two sentinels ask each other.
 std::vector<ProxyLink*> LiveFaults::sentinel_links(const FaultSpec& fault) {
-  std::vector<ProxyLink*> links{&lab_.link_between(fault.target, fault.peer)};
-  if (lab_.is_sentinel(fault.peer)) links.push_back(&lab_.link_between(fault.peer, fault.target));
+  std::vector<ProxyLink*> links{&cluster_.link_between(fault.target, fault.peer)};
+  if (cluster_.is_sentinel(fault.peer))
+    links.push_back(&cluster_.link_between(fault.peer, fault.target));
   return links;
 }
 
 ProxyLink& LiveFaults::dropping_link(const FaultSpec& fault) {
-  return lab_.is_sentinel(fault.target) ? lab_.link_between(fault.target, fault.peer)
-                                        : lab_.link(fault.target, fault.peer);
+  return cluster_.is_sentinel(fault.target) ? cluster_.link_between(fault.target, fault.peer)
+                                            : cluster_.link(fault.target, fault.peer);
 }
 
 // What happens between sentinels and servers is no matter of clients: no event tells it.
@@ -37,12 +38,12 @@ std::optional<Proof> LiveFaults::take_effect_on(ProxyLink& link, const FaultSpec
 }
 
 ProxyLink& LiveFaults::replication_link(const FaultSpec& fault) {
-  return lab_.sentinels() == nullptr ? lab_.replication_link(fault.peer)
-                                     : lab_.link_between(fault.peer, fault.target);
+  return cluster_.sentinels() == nullptr ? cluster_.replication_link(fault.peer)
+                                         : cluster_.link_between(fault.peer, fault.target);
 }
 
 std::optional<Proof> LiveFaults::take_link_effect(const FaultSpec& fault) {
-  if (lab_.is_sentinel(fault.target)) {
+  if (cluster_.is_sentinel(fault.target)) {
     std::optional<Proof> proof;
     for (ProxyLink* link : sentinel_links(fault)) {
       const auto one = take_effect_on(*link, fault);
@@ -51,15 +52,15 @@ std::optional<Proof> LiveFaults::take_link_effect(const FaultSpec& fault) {
     return proof;
   }
   const bool replication = !is_client(fault.target);
-  if (!replication && !lab_.is_address(fault.peer)) {
+  if (!replication && !cluster_.is_address(fault.peer)) {
     if (fault.kind != FaultSpec::Kind::partition || fault.mode != FaultSpec::Cut::refuse) {
       throw EnvironmentFailure("a link to a replica can only be refused: " + fault.describe());
     }
-    Proof proof = lab_.block(fault.target, fault.peer);
+    Proof proof = cluster_.block(fault.target, fault.peer);
     link_event(Kind::link_down, proof.proved, fault, 2);
     return proof;
   }
-  ProxyLink& link = replication ? replication_link(fault) : lab_.link(fault.target, fault.peer);
+  ProxyLink& link = replication ? replication_link(fault) : cluster_.link(fault.target, fault.peer);
   const bool hold = fault.mode == FaultSpec::Cut::hold;
   switch (fault.kind) {
     case FaultSpec::Kind::partition: {
@@ -69,7 +70,7 @@ std::optional<Proof> LiveFaults::take_link_effect(const FaultSpec& fault) {
       if (hold || replication) {
         proof = hold ? link.hold(direction) : link.refuse();
       } else {
-        proof = lab_.refuse(fault.target, fault.peer);
+        proof = cluster_.refuse(fault.target, fault.peer);
       }
       if (replication) {
         node_event(Kind::replication_held, proof.proved, fault.peer);
@@ -98,10 +99,10 @@ void LiveFaults::end_cut(const FaultSpec& fault) {
   const sim::LinkCut still = standing_.cut(fault);
   const bool of_client = is_client(fault.target);
   std::vector<ProxyLink*> links;
-  if (lab_.is_sentinel(fault.target)) {
+  if (cluster_.is_sentinel(fault.target)) {
     links = sentinel_links(fault);
   } else if (of_client) {
-    links = {&lab_.link(fault.target, fault.peer)};
+    links = {&cluster_.link(fault.target, fault.peer)};
     if (!still.any()) link_event(Kind::link_up, host_now(), fault, 0);
   } else {
     links = {&replication_link(fault)};
@@ -112,7 +113,7 @@ void LiveFaults::end_cut(const FaultSpec& fault) {
     if (!still.holds_to_client) link->release(FaultSpec::Direction::to_client);
     if (!still.refuses && !of_client) link->accept();
   }
-  if (!still.refuses && of_client) lab_.accept(fault.target, fault.peer);
+  if (!still.refuses && of_client) cluster_.accept(fault.target, fault.peer);
 }
 
 Proof LiveFaults::delay(ProxyLink& link, const FaultSpec& fault) {

@@ -11,16 +11,16 @@
 #include "reports/explain/words.h"
 #include "scenarios/format/requires.h"
 #include "scenarios/format/scale.h"
-#include "scenarios/live/client_process.h"
+#include "scenarios/live/backends/redis/existing_servers.h"
+#include "scenarios/live/backends/redis/min_replicas_watcher.h"
+#include "scenarios/live/backends/redis/role_watcher.h"
+#include "scenarios/live/backends/redis/test_cluster.h"
+#include "scenarios/live/client/client_process.h"
 #include "scenarios/live/environment_failure.h"
-#include "scenarios/live/existing_servers.h"
-#include "scenarios/live/host_watch.h"
-#include "scenarios/live/lab.h"
+#include "scenarios/live/host_stall.h"
 #include "scenarios/live/live_faults.h"
 #include "scenarios/live/live_history.h"
-#include "scenarios/live/replica_watch.h"
-#include "scenarios/live/role_watch.h"
-#include "scenarios/live/standstill.h"
+#include "scenarios/live/process/stall_detector.h"
 #include "scenarios/runner/certain_turns.h"
 #include "scenarios/runner/plan.h"
 #include "scenarios/workload/observer_bridge.h"
@@ -54,12 +54,13 @@ class LiveRun {
         history_(history),
         existing_(existing),
         interrupted_(interrupted),
-        lab_(existing == nullptr ? Lab(scenario, history) : Lab(scenario, history, *existing)),
+        cluster_(existing == nullptr ? TestCluster(scenario, history)
+                                     : TestCluster(scenario, history, *existing)),
         start_(host_now() + kWarmUp),
         record_(history, start_),
-        roles_(scenario, lab_, record_, history),
-        replicas_(scenario, lab_, record_, history),
-        faults_(scenario, lab_, record_, history,
+        roles_(scenario, cluster_, record_, history),
+        replicas_(scenario, cluster_, record_, history),
+        faults_(scenario, cluster_, record_, history,
                 {[this](const std::string& name) { return running(name); },
                  [this](const std::string& name) { start_client(name, host_now()); },
                  [this](const std::string& name) { return is_over(name); },
@@ -84,10 +85,10 @@ class LiveRun {
     faults_.look_for_proofs();
     stall_ = host_.longest_stall();
     clients_.clear();
-    lab_.end_sentinels();
+    cluster_.stop_sentinels();
     roles_.look();
     const Instant end = host_now();
-    lab_.tell(record_, end);
+    cluster_.tell(record_, end);
     record_.finish(end, how);
   }
 
@@ -109,20 +110,20 @@ class LiveRun {
   }
 
   void start_client(const std::string& name, Instant start) {
-    ClientOrders orders;
-    orders.scenario_text = original_.text;
-    orders.scenario_file = original_.file;
-    orders.scale = options_.scale;
-    orders.client = name;
-    orders.actor = static_cast<history::ActorId>(history_.actors.find(name));
-    orders.start_at = start.time_since_epoch().count();
-    orders.addresses = lab_.addresses(name);
-    if (existing_ != nullptr) orders.key_prefix = existing_->key_prefix();
+    ClientConfig config;
+    config.scenario_text = original_.text;
+    config.scenario_file = original_.file;
+    config.scale = options_.scale;
+    config.client = name;
+    config.actor = static_cast<history::ActorId>(history_.actors.find(name));
+    config.start_at = start.time_since_epoch().count();
+    config.addresses = cluster_.addresses(name);
+    if (existing_ != nullptr) config.key_prefix = existing_->key_prefix();
     for (const auto& client : clients_) {
-      if (client->name() == name) orders.incarnation = client->incarnation() + 1;
+      if (client->name() == name) config.incarnation = client->incarnation() + 1;
     }
-    clients_.push_back(std::make_unique<ClientProcess>(orders, lab_.folder() / (name + ".log"),
-                                                       lab_.environment(name)));
+    clients_.push_back(std::make_unique<ClientProcess>(config, cluster_.folder() / (name + ".log"),
+                                                       cluster_.environment(name)));
   }
 
   // How the run ended: 1 all done, 2 at `until`.
@@ -134,9 +135,9 @@ class LiveRun {
       if (existing_ == nullptr) replicas_.look();
       wait_for_something(until);
       read_lines();
-      if (const auto how = lab_.died()) throw ProcessDied(*how);
+      if (const auto how = cluster_.unexpected_exit()) throw ProcessDied(*how);
       for (auto& client : clients_) {
-        if (const auto how = client->died()) throw ProcessDied(*how);
+        if (const auto how = client->unexpected_exit()) throw ProcessDied(*how);
       }
       if (all_done() && faults_.over()) return 1;
       if (host_now() >= until) return 2;
@@ -161,7 +162,7 @@ class LiveRun {
       ClientProcess& client = *clients_[i];
       for (const ClientLine& line : client.lines()) {
         record_.add(client.actor(), line);
-        if (line.kind != Kind::point_passed) continue;
+        if (line.kind != Kind::failpoint_hit) continue;
         const Instant at{Duration(line.at)};
         faults_.on_point(client, static_cast<Point>(line.a), static_cast<std::uint64_t>(line.b),
                          at);
@@ -186,13 +187,13 @@ class LiveRun {
   history::History& history_;
   const ExistingServers* existing_;  // null: the lab starts its own
   const std::atomic<bool>& interrupted_;
-  Lab lab_;
-  HostWatch host_;
+  TestCluster cluster_;
+  StallDetector host_;
   Duration stall_{};
   Instant start_;
   LiveHistory record_;
-  RoleWatch roles_;
-  ReplicaWatch replicas_;
+  RoleWatcher roles_;
+  MinReplicasWatcher replicas_;
   std::vector<std::unique_ptr<ClientProcess>> clients_;
   LiveFaults faults_;
 };
@@ -236,14 +237,15 @@ LiveResult run_live(const Scenario& scenario, const LiveOptions& options,
   } catch (const EnvironmentFailure& failure) {
     note_failure(result, failure);
   }
-  check::Judge judge;
-  result.judgement = judge.judge(result.history, unmet);
-  if (stall <= kSlack || !may_owe_to(stall + kSlack, fitted, result.judgement)) return result;
+  check::Checker checker;
+  result.check_result = checker.check(result.history, unmet);
+  if (stall <= kSlack || !may_be_caused_by_stall(stall + kSlack, fitted, result.check_result))
+    return result;
   // Beyond the slack that every bound has, lateness says nothing of the lock.
   result.history.events.clear();
   note_failure(result, EnvironmentFailure("this machine stood still for " +
                                           report::span(stall.count()) + " during the run"));
-  result.judgement = judge.judge(result.history, {});
+  result.check_result = checker.check(result.history, {});
   return result;
 }
 

@@ -10,7 +10,7 @@
 #include "reports/check/verdict.h"
 #include "reports/history/history.h"
 #include "scenarios/format/model.h"
-#include "scenarios/live/server_address.h"
+#include "scenarios/live/network/server_address.h"
 
 namespace holdfast::live {
 
@@ -19,13 +19,13 @@ struct LiveOptions {
   std::uint64_t seed = 1;  // numbers the run; real time is not reproducible
   // Servers that exist, to be used instead of own ones: those of lock.nodes in that order, then, if
   // there is one more, the guarded resources' (else they live on the last node). What
-  // refused_on_existing_servers() refuses must not be run on them.
+  // validate_for_existing_servers() refuses must not be run on them.
   std::vector<ServerAddress> redis = {};
 };
 
 struct LiveResult {
   history::History history;
-  check::Judgement judgement;
+  check::CheckResult check_result;
   std::string environment_failure = {};  // what was missing or failed; the verdict says so too
   bool process_died = false;             // that was it: a server's or client's, by itself
 };

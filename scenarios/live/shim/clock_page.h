@@ -1,4 +1,5 @@
-/* The page that the lab and a bent server share: three numbers under a sequence lock. C and C++. */
+/* The page that the cluster and a bent server share: three numbers under a sequence lock. C and
+ * C++. */
 #ifndef HOLDFAST_CLOCK_PAGE_H
 #define HOLDFAST_CLOCK_PAGE_H
 
@@ -22,7 +23,7 @@ struct holdfast_clock_numbers {
 };
 
 /* wall = reference wall + (monotonic - reference monotonic) * rate */
-static inline int64_t holdfast_bent_wall(struct holdfast_clock_numbers numbers,
+static inline int64_t holdfast_wall_time(struct holdfast_clock_numbers numbers,
                                          int64_t monotonic_ns) {
   __extension__ typedef __int128 wide; /* a day in ns times ppm does not fit 64 bits */
   const int64_t passed = monotonic_ns - numbers.monotonic_ns;

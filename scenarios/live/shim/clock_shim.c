@@ -1,5 +1,5 @@
-/* Bends the wall clock of one process: preloaded into a redis-server, it answers clock_gettime,
- * gettimeofday and time from a page that the lab rewrites (see clock_page.h). Other clocks, and the
+/* Bends the wall clock of one process: preloaded into a redis-server, it is_responsive clock_gettime,
+ * gettimeofday and time from a page that the cluster rewrites (see clock_page.h). Other clocks, and the
  * wall clock of a process without such a page, stay as they are.
  *
  * Redis's jemalloc asks for the time while it initialises itself, so nothing here may allocate,
@@ -71,7 +71,7 @@ static int64_t wall_ns(void) {
   const struct holdfast_clock_page* page = clock_page();
   syscall(SYS_clock_gettime, page == NULL ? CLOCK_REALTIME : CLOCK_MONOTONIC, &now);
   const int64_t read = now.tv_sec * kSecond + now.tv_nsec;
-  return page == NULL ? read : holdfast_bent_wall(read_numbers(page), read);
+  return page == NULL ? read : holdfast_wall_time(read_numbers(page), read);
 }
 
 int clock_gettime(clockid_t clock, struct timespec* result) {

@@ -1,5 +1,6 @@
-/* The page that the lab and a server's host share: how slow its disk is, and which ports it reaches
- * by way of which others. Each number is written at once; a route counts when `routes` says so. */
+/* The page that the cluster and a server's host share: how slow its disk is, and which ports it
+ * reaches by way of which others. Each number is written at once; a route counts when `routes` says
+ * so. */
 #ifndef HOLDFAST_HOST_PAGE_H
 #define HOLDFAST_HOST_PAGE_H
 

@@ -1,5 +1,5 @@
 /* Preloaded into a redis-server or redis-sentinel, it makes its disk slow and leads its connections
- * by way of the lab's links, as its page says (see host_page.h). The server knows true addresses
+ * by way of the cluster's links, as its page says (see host_page.h). The server knows true addresses
  * only, and tells others so. Without a page all stays as it is. */
 #define _GNU_SOURCE
 #include <arpa/inet.h>

@@ -1,5 +1,5 @@
 // Processes under the lab's control: stopped, continued, killed, and each of it seen to be so.
-#include "scenarios/live/child_process.h"
+#include "scenarios/live/process/child_process.h"
 
 #include <gtest/gtest.h>
 #include <signal.h>
@@ -12,29 +12,29 @@
 #include <string>
 
 #include "scenarios/live/environment_failure.h"
-#include "scenarios/live/temporary_folder.h"
+#include "scenarios/live/process/temporary_folder.h"
 
 namespace holdfast::live {
 namespace {
 
 using namespace std::chrono_literals;
 
-ChildPlan shell(const std::string& script) { return {"/bin/sh", {"sh", "-c", script}, {}}; }
+SpawnOptions shell(const std::string& script) { return {"/bin/sh", {"sh", "-c", script}, {}}; }
 
 TEST(ChildProcess, TellsItsExitCodeOrTheSignalThatEndedIt) {
   ChildProcess seven(shell("exit 7"));
-  ASSERT_TRUE(seven.wait_for_end(10s));
+  ASSERT_TRUE(seven.wait_for_exit(10s));
   EXPECT_EQ(seven.exit_code(), 7);
-  EXPECT_EQ(seven.how(), "exit 7");
+  EXPECT_EQ(seven.exit_description(), "exit 7");
   ChildProcess killed(shell("exec sleep 1000"));
   EXPECT_TRUE(killed.running());
   killed.kill_hard();
   EXPECT_EQ(killed.exit_code(), std::nullopt);
-  EXPECT_EQ(killed.how(), "signal 9");
+  EXPECT_EQ(killed.exit_description(), "signal 9");
 }
 
 TEST(ChildProcess, AMissingProgramIsOneClearError) {
-  const ChildPlan plan{"/nonexistent/program", {"program"}, {}};
+  const SpawnOptions plan{"/nonexistent/program", {"program"}, {}};
   try {
     ChildProcess child(plan);
     FAIL() << "it started";
@@ -57,13 +57,13 @@ TEST(ChildProcess, OneThatStopsItselfIsNoticed) {
   ChildProcess child(shell("kill -STOP $$; exit 3"));
   ASSERT_TRUE(child.wait_for_stop(10s));
   child.cont();
-  ASSERT_TRUE(child.wait_for_end(10s));
+  ASSERT_TRUE(child.wait_for_exit(10s));
   EXPECT_EQ(child.exit_code(), 3);
 }
 
 TEST(ChildProcess, StoppingOneThatHasEndedIsAnError) {
   ChildProcess child(shell("exit 0"));
-  ASSERT_TRUE(child.wait_for_end(10s));
+  ASSERT_TRUE(child.wait_for_exit(10s));
   EXPECT_THROW(child.stop(), EnvironmentFailure);
   EXPECT_FALSE(child.stopped());
 }
@@ -72,13 +72,13 @@ TEST(ChildProcess, GetsItsEnvironmentAndDescriptorsAndNoOthers) {
   const TemporaryFolder folder;
   int text[2];
   ASSERT_EQ(pipe(text), 0);
-  ChildPlan plan = shell("read line; echo $line $WORD; ls /proc/self/fd | wc -w");
+  SpawnOptions plan = shell("read line; echo $line $WORD; ls /proc/self/fd | wc -w");
   plan.environment = {{"WORD", "two"}};
   plan.output = folder.path() / "output";
   plan.descriptors = {{text[0], 0}};
   ChildProcess child(plan);
   ASSERT_EQ(write(text[1], "one\n", 4), 4);
-  ASSERT_TRUE(child.wait_for_end(10s));
+  ASSERT_TRUE(child.wait_for_exit(10s));
   std::ifstream in(plan.output);
   std::string words, count;
   std::getline(in, words);

@@ -1,15 +1,15 @@
 // Live runs on servers that somebody else runs.
-#include "scenarios/live/existing_servers.h"
+#include "scenarios/live/backends/redis/existing_servers.h"
 
 #include <gtest/gtest.h>
 
 #include <nlohmann/json.hpp>
 
 #include "scenarios/format/parse.h"
+#include "scenarios/live/backends/redis/redis_process.h"
+#include "scenarios/live/client/key_prefix.h"
 #include "scenarios/live/environment_failure.h"
-#include "scenarios/live/key_prefix.h"
-#include "scenarios/live/redis_process.h"
-#include "scenarios/live/server_address.h"
+#include "scenarios/live/network/server_address.h"
 #include "tests/scenarios/cli/started_program.h"
 #include "tests/scenarios/live/one_redis.h"
 
@@ -61,11 +61,11 @@ TEST(KeyPrefix, StandsBeforeEveryLockKeyAndGuardedResource) {
 TEST(KeyPrefix, LinesAboutOthersKeysAreNotOurs) {
   MonitorLine ours;
   ours.arguments = {"SET", "{mine}:jobs/42", "token", "NX"};
-  EXPECT_TRUE(take_prefix_away(ours, "{mine}:"));
+  EXPECT_TRUE(strip_key_prefix(ours, "{mine}:"));
   EXPECT_EQ(ours.arguments[1], "jobs/42");
   MonitorLine others;
   others.arguments = {"SET", "jobs/42", "token", "NX"};
-  EXPECT_FALSE(take_prefix_away(others, "{mine}:"));
+  EXPECT_FALSE(strip_key_prefix(others, "{mine}:"));
 }
 
 TEST(ClockReading, HoldsTheTrueDifferenceAndNoOther) {
@@ -83,7 +83,7 @@ TEST(ClockReading, HoldsTheTrueDifferenceAndNoOther) {
 }
 
 std::string refusal(const std::string& text, const std::string& servers) {
-  const auto errors = refused_on_existing_servers(parsed(text), addresses(servers));
+  const auto errors = validate_for_existing_servers(parsed(text), addresses(servers));
   return errors.empty() ? "" : errors.front().text();
 }
 
@@ -107,7 +107,7 @@ TEST(ExistingServers, AreNotStruckByFaults) {
 
 // A promotion with the return of the old master is two faults in one place.
 TEST(ExistingServers, AreRefusedOncePerPlace) {
-  const auto errors = refused_on_existing_servers(
+  const auto errors = validate_for_existing_servers(
       parsed(holdfast::test::changed("failover-loses-lock", "{ \"promote\": \"n1r\",",
                                      "{ \"promote\": \"n1r\", "
                                      "\"old_master_returns_after\": \"3s\",")),
@@ -143,16 +143,16 @@ TEST(ExistingServers, AreUsedUnderAPrefixAndLeftAsTheyWere) {
   const test::Servers servers;
   const auto node = servers.start("n1");
   const auto guarded = servers.start("guarded");
-  node->ask({"SET", "jobs/42", "somebody else's"});
+  node->call({"SET", "jobs/42", "somebody else's"});
   const Outcome outcome =
       run_program(place,
                   {"run", catalogue("gc-pause-fenced"), "--world", "live", "--redis",
                    at(*node) + "," + at(*guarded), "--json", "all.json"},
                   place.path("no-redis-server-here"));
   EXPECT_EQ(outcome.code, 0) << outcome.out << outcome.err;
-  EXPECT_EQ(node->ask({"GET", "jobs/42"}).text, "somebody else's");
-  EXPECT_TRUE(node->ask({"DBSIZE"}).is_integer(1));
-  EXPECT_TRUE(guarded->ask({"DBSIZE"}).is_integer(0));
+  EXPECT_EQ(node->call({"GET", "jobs/42"}).text, "somebody else's");
+  EXPECT_TRUE(node->call({"DBSIZE"}).is_integer(1));
+  EXPECT_TRUE(guarded->call({"DBSIZE"}).is_integer(0));
   EXPECT_NE(node->info("commandstats", "cmdstat_evalsha").find("calls="), std::string::npos)
       << "the clients did use it";
   EXPECT_EQ(holdfast::test::contents(place.work() / "all.json").find("{holdfast:"),
@@ -169,7 +169,7 @@ TEST(ExistingServers, OneIsEnoughForALockAndWhatItGuards) {
       run_program(place, {"run", catalogue("gc-pause"), "--world", "live", "--redis", at(*node)});
   EXPECT_EQ(outcome.code, 0) << outcome.out << outcome.err;
   EXPECT_NE(outcome.out.find("violated in 1 of 1"), std::string::npos) << outcome.out;
-  EXPECT_TRUE(node->ask({"DBSIZE"}).is_integer(0));
+  EXPECT_TRUE(node->call({"DBSIZE"}).is_integer(0));
   const std::string page =
       holdfast::test::contents(place.work() / "reports-out/gc-pause-live-seed-1.html");
   EXPECT_NE(page.find("--redis " + at(*node)), std::string::npos) << "how to run it again";
@@ -186,10 +186,10 @@ TEST(ExistingServers, AreLeftAsTheyWereAfterCtrlC) {
   const auto node = servers.start("n1");
   holdfast::test::StartedProgram program(place, {"run", catalogue("gc-pause"), "--world", "live",
                                                  "--scale", "1", "--redis", at(*node)});
-  ASSERT_TRUE(program.reaches([&] { return !node->ask({"DBSIZE"}).is_integer(0); }));
+  ASSERT_TRUE(program.reaches([&] { return !node->call({"DBSIZE"}).is_integer(0); }));
   program.interrupt();
   EXPECT_EQ(program.wait().code, 130);
-  EXPECT_TRUE(node->ask({"DBSIZE"}).is_integer(0));
+  EXPECT_TRUE(node->call({"DBSIZE"}).is_integer(0));
 }
 
 TEST(ExistingServers, ThatEndDuringTheRunAreNoVerdict) {
@@ -198,7 +198,7 @@ TEST(ExistingServers, ThatEndDuringTheRunAreNoVerdict) {
   const auto node = servers.start("n1");
   holdfast::test::StartedProgram program(place, {"run", catalogue("gc-pause"), "--world", "live",
                                                  "--scale", "1", "--redis", at(*node)});
-  ASSERT_TRUE(program.reaches([&] { return !node->ask({"DBSIZE"}).is_integer(0); }));
+  ASSERT_TRUE(program.reaches([&] { return !node->call({"DBSIZE"}).is_integer(0); }));
   node->kill_hard();
   const Outcome outcome = program.wait();
   EXPECT_EQ(outcome.code, 3);

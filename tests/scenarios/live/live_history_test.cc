@@ -101,21 +101,21 @@ TEST(ClientEvents, ATornLineIsNoEvent) {
 }
 
 TEST(ClientEvents, OrdersComeBackAsTheyWere) {
-  ClientOrders orders;
-  orders.scenario_text = "{ \"a\": 1 } // \n";
-  orders.client = "A";
-  orders.scale = 0.1;
-  orders.start_at = 123456789012345;
-  orders.addresses.push_back({"n1", "127.0.0.1", 4711});
-  const std::string text = to_json_line(orders);
+  ClientConfig config;
+  config.scenario_text = "{ \"a\": 1 } // \n";
+  config.client = "A";
+  config.scale = 0.1;
+  config.start_at = 123456789012345;
+  config.addresses.push_back({"n1", "127.0.0.1", 4711});
+  const std::string text = to_json_line(config);
   EXPECT_EQ(text.find('\n'), text.size() - 1);
-  const auto back = parse_orders(text);
+  const auto back = parse_client_config(text);
   ASSERT_TRUE(back);
-  EXPECT_EQ(back->scenario_text, orders.scenario_text);
-  EXPECT_EQ(back->start_at, orders.start_at);
+  EXPECT_EQ(back->scenario_text, config.scenario_text);
+  EXPECT_EQ(back->start_at, config.start_at);
   ASSERT_EQ(back->addresses.size(), 1U);
   EXPECT_EQ(back->addresses[0].port, 4711);
-  EXPECT_FALSE(parse_orders("not json"));
+  EXPECT_FALSE(parse_client_config("not json"));
 }
 
 }  // namespace

@@ -1,5 +1,5 @@
 // What a real server executed, in its order.
-#include "scenarios/live/monitor.h"
+#include "scenarios/live/backends/redis/monitor.h"
 
 #include <gtest/gtest.h>
 
@@ -8,8 +8,8 @@
 #include <string>
 #include <vector>
 
+#include "scenarios/live/backends/redis/server_clock.h"
 #include "scenarios/live/environment_failure.h"
-#include "scenarios/live/server_clock.h"
 #include "tests/scenarios/live/one_redis.h"
 
 namespace holdfast::live {
@@ -56,9 +56,9 @@ TEST(Monitor, SeesEveryCommandInOrderScriptsWithTheirCommands) {
   Monitor monitor(*redis);
   const Instant begin = host_now();
   const std::string script = "return redis.call('get', KEYS[1])";
-  redis->ask({"SET", "k", "v", "NX", "PX", "10000"});
-  redis->ask({"EVAL", script, "1", "k"});
-  redis->ask({"DEL", "k"});
+  redis->call({"SET", "k", "v", "NX", "PX", "10000"});
+  redis->call({"EVAL", script, "1", "k"});
+  redis->call({"DEL", "k"});
   ASSERT_TRUE(monitor.catch_up(*redis, 10s));
   const Instant end = host_now();
   const auto lines = monitor.lines();
@@ -80,13 +80,13 @@ TEST(Monitor, TellsTheServersOwnTime) {
   test::Servers servers;
   ServerClock clock(servers.folder().path() / "clock",
                     std::filesystem::path(HOLDFAST_BINARY_DIR) / "holdfast-clock-shim.so");
-  clock.bend(1h, 0);
+  clock.adjust(1h, 0);
   RedisOptions options = servers.options("n1");
   options.environment = clock.environment();
   const auto redis = servers.start(options);
   Monitor monitor(*redis);
   const WallInstant before = clock.now();
-  redis->ask({"GET", "k"});
+  redis->call({"GET", "k"});
   const WallInstant after = clock.now();
   ASSERT_TRUE(monitor.catch_up(*redis, 10s));
   const auto lines = monitor.lines();
@@ -100,7 +100,7 @@ TEST(Monitor, ManyCommandsAreAllThere) {
   const auto redis = servers.start("n1");
   Monitor monitor(*redis);
   constexpr int kCommands = 5000;
-  for (int i = 0; i < kCommands; ++i) redis->ask({"SET", "k", std::to_string(i)});
+  for (int i = 0; i < kCommands; ++i) redis->call({"SET", "k", std::to_string(i)});
   ASSERT_TRUE(monitor.catch_up(*redis, 10s));
   const auto lines = monitor.lines();
   ASSERT_EQ(lines.size(), static_cast<std::size_t>(kCommands));

@@ -5,9 +5,9 @@
 #include <string>
 #include <utility>
 
-#include "scenarios/live/redis_process.h"
-#include "scenarios/live/server_binary.h"
-#include "scenarios/live/temporary_folder.h"
+#include "scenarios/live/backends/redis/redis_process.h"
+#include "scenarios/live/backends/redis/server_binary.h"
+#include "scenarios/live/process/temporary_folder.h"
 
 namespace holdfast::live::test {
 

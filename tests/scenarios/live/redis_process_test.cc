@@ -1,5 +1,5 @@
 // The faults that strike a whole server, each on a real one.
-#include "scenarios/live/redis_process.h"
+#include "scenarios/live/backends/redis/redis_process.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -11,7 +11,7 @@
 #include <stdexcept>
 #include <string>
 
-#include "scenarios/live/command_connection.h"
+#include "scenarios/live/backends/redis/command_connection.h"
 #include "scenarios/live/environment_failure.h"
 #include "tests/scenarios/live/one_redis.h"
 
@@ -35,8 +35,8 @@ TEST(RedisProcess, AnswersAndLeavesNothingBehind) {
     const auto redis = servers.start("n1");
     pid = redis->pid();
     folder = servers.folder().path();
-    EXPECT_TRUE(redis->ask(kTakeLock).is_ok());
-    EXPECT_EQ(redis->ask(kReadLock), Reply::bulk("A"));
+    EXPECT_TRUE(redis->call(kTakeLock).is_ok());
+    EXPECT_EQ(redis->call(kReadLock), Reply::bulk("A"));
     EXPECT_TRUE(exists(pid));
   }
   EXPECT_FALSE(exists(pid));
@@ -78,37 +78,38 @@ TEST(RedisProcess, ATakenPortIsOneClearError) {
 TEST(RedisProcess, OneThatDiesByItselfIsNoticed) {
   Servers servers;
   const auto redis = servers.start("n1");
-  EXPECT_EQ(redis->died(), std::nullopt);
-  EXPECT_THROW(redis->ask({"DEBUG", "SEGFAULT"}), EnvironmentFailure);
+  EXPECT_EQ(redis->unexpected_exit(), std::nullopt);
+  EXPECT_THROW(redis->call({"DEBUG", "SEGFAULT"}), EnvironmentFailure);
   const Instant end = host_now() + 10s;
-  while (!redis->died() && host_now() < end) {
+  while (!redis->unexpected_exit() && host_now() < end) {
   }
-  ASSERT_TRUE(redis->died());
-  EXPECT_THAT(*redis->died(), testing::ContainsRegex("ended by itself: signal 11; [^;\n]*"
-                                                     "crashed by signal: 11[^;\n]*$"));
-  EXPECT_THROW(redis->ask({"PING"}), EnvironmentFailure);
+  ASSERT_TRUE(redis->unexpected_exit());
+  EXPECT_THAT(*redis->unexpected_exit(),
+              testing::ContainsRegex("ended by itself: signal 11; [^;\n]*"
+                                     "crashed by signal: 11[^;\n]*$"));
+  EXPECT_THROW(redis->call({"PING"}), EnvironmentFailure);
 }
 
 TEST(RedisProcess, OneThatPanicsTellsWhy) {
   Servers servers;
   const auto redis = servers.start("n1");
-  EXPECT_THROW(redis->ask({"DEBUG", "PANIC"}), EnvironmentFailure);
+  EXPECT_THROW(redis->call({"DEBUG", "PANIC"}), EnvironmentFailure);
   const Instant end = host_now() + 10s;
-  while (!redis->died() && host_now() < end) {
+  while (!redis->unexpected_exit() && host_now() < end) {
   }
-  EXPECT_THAT(*redis->died(), testing::ContainsRegex("; Guru Meditation: [^;\n]*$"));
+  EXPECT_THAT(*redis->unexpected_exit(), testing::ContainsRegex("; Guru Meditation: [^;\n]*$"));
 }
 
 TEST(RedisProcess, WhileStoppedALockExpiresAndQueuedCommandsRunAtTheThaw) {
   Servers servers;
   const auto redis = servers.start("n1");
-  ASSERT_TRUE(redis->ask({"SET", "lock", "A", "PX", "200"}).is_ok());
+  ASSERT_TRUE(redis->call({"SET", "lock", "A", "PX", "200"}).is_ok());
   CommandConnection other("127.0.0.1", redis->port());
-  ASSERT_TRUE(other.try_ask({"PING"}, 10s));
+  ASSERT_TRUE(other.try_call({"PING"}, 10s));
   redis->stop();
-  EXPECT_EQ(other.try_ask({"SET", "lock", "B", "NX", "PX", "30000"}, 250ms), std::nullopt);
+  EXPECT_EQ(other.try_call({"SET", "lock", "B", "NX", "PX", "30000"}, 250ms), std::nullopt);
   redis->cont();
-  EXPECT_EQ(redis->ask(kReadLock), Reply::bulk("B"));
+  EXPECT_EQ(redis->call(kReadLock), Reply::bulk("B"));
 }
 
 TEST(RedisProcess, WithoutPersistenceARestartLosesTheLock) {
@@ -116,13 +117,13 @@ TEST(RedisProcess, WithoutPersistenceARestartLosesTheLock) {
   const auto redis = servers.start("n1");
   const std::uint16_t port = redis->port();
   const std::string before = redis->info("server", "run_id");
-  ASSERT_TRUE(redis->ask(kTakeLock).is_ok());
+  ASSERT_TRUE(redis->call(kTakeLock).is_ok());
   redis->kill_hard();
-  EXPECT_EQ(redis->died(), std::nullopt) << "we killed it";
+  EXPECT_EQ(redis->unexpected_exit(), std::nullopt) << "we killed it";
   redis->restart(Persistence::none, std::nullopt);
   EXPECT_EQ(redis->port(), port);
   EXPECT_NE(redis->info("server", "run_id"), before);
-  EXPECT_TRUE(redis->ask(kReadLock).is_nil());
+  EXPECT_TRUE(redis->call(kReadLock).is_nil());
 }
 
 class RestartFromAof : public testing::TestWithParam<Persistence> {};
@@ -132,11 +133,11 @@ TEST_P(RestartFromAof, KeepsTheLock) {
   RedisOptions options = servers.options("n1");
   options.persistence = GetParam();
   const auto redis = servers.start(options);
-  ASSERT_TRUE(redis->ask(kTakeLock).is_ok());
+  ASSERT_TRUE(redis->call(kTakeLock).is_ok());
   redis->kill_hard();
   redis->restart(GetParam(), std::nullopt);
-  EXPECT_EQ(redis->ask(kReadLock), Reply::bulk("A"));
-  EXPECT_GT(redis->ask({"PTTL", "lock"}).integer, 0);
+  EXPECT_EQ(redis->call(kReadLock), Reply::bulk("A"));
+  EXPECT_GT(redis->call({"PTTL", "lock"}).integer, 0);
 }
 
 TEST_P(RestartFromAof, WithoutPersistenceLosesIt) {
@@ -144,10 +145,10 @@ TEST_P(RestartFromAof, WithoutPersistenceLosesIt) {
   RedisOptions options = servers.options("n1");
   options.persistence = GetParam();
   const auto redis = servers.start(options);
-  ASSERT_TRUE(redis->ask(kTakeLock).is_ok());
+  ASSERT_TRUE(redis->call(kTakeLock).is_ok());
   redis->kill_hard();
   redis->restart(Persistence::none, std::nullopt);
-  EXPECT_TRUE(redis->ask(kReadLock).is_nil());
+  EXPECT_TRUE(redis->call(kReadLock).is_nil());
 }
 
 INSTANTIATE_TEST_SUITE_P(Policies, RestartFromAof,
@@ -160,13 +161,13 @@ TEST(RedisProcess, ASnapshotKeepsWhatWasThereWhenItWasTaken) {
   options.persistence = Persistence::rdb;
   options.extra = {"--save", ""};  // only the snapshot that the test asks for
   const auto redis = servers.start(options);
-  ASSERT_TRUE(redis->ask(kTakeLock).is_ok());
+  ASSERT_TRUE(redis->call(kTakeLock).is_ok());
   redis->save_snapshot();
-  ASSERT_TRUE(redis->ask({"SET", "later", "x"}).is_ok());
+  ASSERT_TRUE(redis->call({"SET", "later", "x"}).is_ok());
   redis->kill_hard();
   redis->restart(Persistence::rdb, std::nullopt);
-  EXPECT_EQ(redis->ask(kReadLock), Reply::bulk("A"));
-  EXPECT_TRUE(redis->ask({"GET", "later"}).is_nil());
+  EXPECT_EQ(redis->call(kReadLock), Reply::bulk("A"));
+  EXPECT_TRUE(redis->call({"GET", "later"}).is_nil());
 }
 
 TEST(RedisProcess, AReplicaFollowsIsPromotedAndTheOldMasterFollowsIt) {
@@ -175,19 +176,19 @@ TEST(RedisProcess, AReplicaFollowsIsPromotedAndTheOldMasterFollowsIt) {
   RedisOptions options = servers.options("n1r");
   options.replica_of = MasterAddress{"127.0.0.1", master->port()};
   const auto replica = servers.start(options);
-  ASSERT_TRUE(master->ask(kTakeLock).is_ok());
+  ASSERT_TRUE(master->call(kTakeLock).is_ok());
   master->wait_for_replicas(1, 10s);
-  EXPECT_EQ(replica->ask(kReadLock), Reply::bulk("A"));
+  EXPECT_EQ(replica->call(kReadLock), Reply::bulk("A"));
   EXPECT_EQ(replica->replication_offset(), master->replication_offset());
-  EXPECT_EQ(replica->ask({"DEL", "lock"}).text,
+  EXPECT_EQ(replica->call({"DEL", "lock"}).text,
             "READONLY You can't write against a read only replica.");
 
   const Proof promoted = replica->promote();
   EXPECT_EQ(promoted.seen.substr(0, 19), "ROLE answers master");
-  EXPECT_TRUE(replica->ask({"DEL", "lock"}).is_integer(1));
+  EXPECT_TRUE(replica->call({"DEL", "lock"}).is_integer(1));
   master->follow({"127.0.0.1", replica->port()});
   replica->wait_for_replicas(1, 10s);
-  EXPECT_TRUE(master->ask(kReadLock).is_nil()) << "its own history is discarded (FID-R8)";
+  EXPECT_TRUE(master->call(kReadLock).is_nil()) << "its own history is discarded (FID-R8)";
 }
 
 TEST(RedisProcess, WaitingForMoreReplicasThanThereAreIsAnError) {

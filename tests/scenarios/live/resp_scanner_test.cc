@@ -1,5 +1,5 @@
 // Where messages end, whatever the pieces in which they come.
-#include "scenarios/live/resp_scanner.h"
+#include "scenarios/live/network/resp_scanner.h"
 
 #include <gtest/gtest.h>
 

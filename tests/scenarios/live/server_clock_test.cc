@@ -1,5 +1,5 @@
 // A real server's wall clock, bent; and what that does to a lock.
-#include "scenarios/live/server_clock.h"
+#include "scenarios/live/backends/redis/server_clock.h"
 
 #include <gtest/gtest.h>
 
@@ -27,9 +27,9 @@ struct BentServer {
     if (preload) options.environment = clock.environment();
     redis = servers.start(options);
   }
-  std::int64_t pttl() { return redis->ask({"PTTL", "lock"}).integer; }
+  std::int64_t pttl() { return redis->call({"PTTL", "lock"}).integer; }
   void take_lock(const std::string& milliseconds) {
-    ASSERT_TRUE(redis->ask({"SET", "lock", "A", "NX", "PX", milliseconds}).is_ok());
+    ASSERT_TRUE(redis->call({"SET", "lock", "A", "NX", "PX", milliseconds}).is_ok());
   }
 };
 
@@ -39,7 +39,7 @@ TEST(ServerClock, AStepForwardsKillsALockAtOnce) {
   EXPECT_GT(bent.pttl(), 0);
   const Proof proof = bent.clock.step(10s, *bent.redis);
   EXPECT_NE(proof.seen.find("ahead of the host's"), std::string::npos);
-  EXPECT_TRUE(bent.redis->ask({"GET", "lock"}).is_nil());
+  EXPECT_TRUE(bent.redis->call({"GET", "lock"}).is_nil());
 }
 
 TEST(ServerClock, AStepBackwardsLetsItLiveLonger) {
@@ -62,7 +62,7 @@ TEST(ServerClock, AFastClockShortensALockByItsRate) {
   const auto passed = std::chrono::ceil<std::chrono::milliseconds>(host_now() - begin).count();
   EXPECT_GE(passed_by_server, 400 * 5 / 4 - 2);
   EXPECT_LE(passed_by_server, passed * 5 / 4 + 2);
-  bent.clock.prove(*bent.redis);
+  bent.clock.verify(*bent.redis);
 }
 
 TEST(ServerClock, AFrozenClockKeepsALockForEver) {
@@ -74,7 +74,7 @@ TEST(ServerClock, AFrozenClockKeepsALockForEver) {
   while (host_now() - begin < 100ms) {
   }
   EXPECT_EQ(bent.pttl(), left);
-  EXPECT_EQ(bent.redis->ask({"GET", "lock"}), Reply::bulk("A"));
+  EXPECT_EQ(bent.redis->call({"GET", "lock"}), Reply::bulk("A"));
   bent.clock.set_rate(0, *bent.redis);
   EXPECT_LE(bent.pttl(), left) << "it goes on from where it stood";
 }
@@ -83,11 +83,11 @@ TEST(ServerClock, AnOffsetFromTheStartIsThereWhenTheServerIs) {
   test::Servers servers;
   ServerClock clock(servers.folder().path() / "clock",
                     std::filesystem::path(HOLDFAST_BINARY_DIR) / "holdfast-clock-shim.so");
-  clock.bend(12s, 0);
+  clock.adjust(12s, 0);
   RedisOptions options = servers.options("n1");
   options.environment = clock.environment();
   const auto redis = servers.start(options);
-  clock.prove(*redis);
+  clock.verify(*redis);
   EXPECT_GT(clock.offset(), 11s);
 }
 

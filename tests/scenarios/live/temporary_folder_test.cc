@@ -1,5 +1,5 @@
 // Nothing is left behind: not by this run, not by one that was killed.
-#include "scenarios/live/temporary_folder.h"
+#include "scenarios/live/process/temporary_folder.h"
 
 #include <gtest/gtest.h>
 #include <signal.h>
@@ -96,10 +96,10 @@ TEST(TemporaryFolder, FoldersOfOtherProgramsAreLeftAlone) {
   for (const char* name : {"holdfast-", "holdfast-notes", "holdfast-12-x", "other-1-2-abc"}) {
     fs::create_directory(parent.path() / name);
   }
-  EXPECT_EQ(remove_left_overs(parent.path()), 0);
+  EXPECT_EQ(remove_stale_folders(parent.path()), 0);
   // The first process is alive, but was not started at tick 0: a left-over.
   fs::create_directory(parent.path() / "holdfast-1-0-abc");
-  EXPECT_EQ(remove_left_overs(parent.path()), 1);
+  EXPECT_EQ(remove_stale_folders(parent.path()), 1);
 }
 
 }  // namespace

@@ -1,5 +1,5 @@
+#include "scenarios/live/backends/redis/redis_process.h"
 #include "scenarios/live/environment_failure.h"
-#include "scenarios/live/redis_process.h"
 #include "tests/system/soak/topology.h"
 
 namespace holdfast::soak {
@@ -36,7 +36,7 @@ class FiveServers final : public Topology {
   void go_on() override {
     do_what_is_due(host_now());
     for (const auto& server : servers_) {
-      if (const auto how = server->died()) throw live::EnvironmentFailure(*how);
+      if (const auto how = server->unexpected_exit()) throw live::EnvironmentFailure(*how);
     }
   }
 

@@ -26,31 +26,31 @@ std::int64_t number(const std::string& text) {
 
 }  // namespace
 
-Reply Resource::ask(const Command& command) {
-  auto reply = server_.try_ask(command, kPatience);
+Reply Resource::call(const Command& command) {
+  auto reply = server_.try_call(command, kPatience);
   if (!reply || reply->is_error()) {
     throw live::EnvironmentFailure("the guarded resource does not answer: " +
-                                   (reply ? reply->text : server_.problem()));
+                                   (reply ? reply->text : server_.last_error()));
   }
   return *std::move(reply);
 }
 
-std::int64_t Resource::read_counter() { return number(ask({"GET", "counter"}).text); }
+std::int64_t Resource::read_counter() { return number(call({"GET", "counter"}).text); }
 
 void Resource::write_counter(std::int64_t value, const std::string& grant) {
-  ask({"EVAL", kWriteCounter, "0", std::to_string(value), grant});
+  call({"EVAL", kWriteCounter, "0", std::to_string(value), grant});
 }
 
 bool Resource::write_fenced(std::int64_t token, const std::string& grant) {
-  return ask({"EVAL", kWriteFenced, "0", std::to_string(token), grant}).integer > 0;
+  return call({"EVAL", kWriteFenced, "0", std::to_string(token), grant}).integer > 0;
 }
 
 std::vector<std::string> Resource::log(const std::string& key) {
   constexpr std::size_t kAtATime = 10'000;
   std::vector<std::string> all;
   for (;;) {
-    const Reply part =
-        ask({"LRANGE", key, std::to_string(all.size()), std::to_string(all.size() + kAtATime - 1)});
+    const Reply part = call(
+        {"LRANGE", key, std::to_string(all.size()), std::to_string(all.size() + kAtATime - 1)});
     for (const Reply& element : part.elements) all.push_back(element.text);
     if (part.elements.size() < kAtATime) return all;
   }
@@ -67,6 +67,6 @@ std::vector<CounterWrite> Resource::counter_writes() {
 
 std::vector<std::string> Resource::fenced_writes() { return log("fenced:log"); }
 
-std::int64_t Resource::writes_so_far() { return ask({"LLEN", "fenced:log"}).integer; }
+std::int64_t Resource::writes_so_far() { return call({"LLEN", "fenced:log"}).integer; }
 
 }  // namespace holdfast::soak

@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "scenarios/live/command_connection.h"
+#include "scenarios/live/backends/redis/command_connection.h"
 
 namespace holdfast::soak {
 
@@ -32,7 +32,7 @@ class Resource {
   std::int64_t writes_so_far();              // fenced ones
 
  private:
-  Reply ask(const Command& command);
+  Reply call(const Command& command);
   std::vector<std::string> log(const std::string& key);
 
   live::CommandConnection server_;

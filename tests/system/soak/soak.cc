@@ -6,10 +6,10 @@
 #include <memory>
 #include <vector>
 
-#include "scenarios/live/child_process.h"
+#include "scenarios/live/backends/redis/redis_process.h"
 #include "scenarios/live/environment_failure.h"
-#include "scenarios/live/redis_process.h"
-#include "scenarios/live/temporary_folder.h"
+#include "scenarios/live/process/child_process.h"
+#include "scenarios/live/process/temporary_folder.h"
 #include "tests/system/soak/topology.h"
 
 namespace holdfast::soak {
@@ -86,7 +86,7 @@ class Soak {
     orders.until = begun_ + options_.length;
     orders.dawdles_at = begun_ + kBetweenDawdlers * (number - 1) + 300ms;
     orders.dawdles_every = kBetweenDawdlers * options_.workers;
-    live::ChildPlan plan{"/proc/self/exe", {"holdfast_soak", "worker", to_json(orders)}, {}};
+    live::SpawnOptions plan{"/proc/self/exe", {"holdfast_soak", "worker", to_json(orders)}, {}};
     plan.output = folder_.path() / (orders.name + ".log");
     workers_.push_back({orders, std::make_unique<live::ChildProcess>(plan)});
   }
@@ -113,14 +113,14 @@ class Soak {
       std::ifstream log(folder_.path() / (worker.orders.name + ".log"));
       const std::string said{std::istreambuf_iterator<char>(log), {}};
       throw live::EnvironmentFailure("worker " + worker.orders.name +
-                                     " ended: " + worker.process->how() + " " + said);
+                                     " ended: " + worker.process->exit_description() + " " + said);
     }
   }
 
   // A worker that a signal ended, unless it was one that only others send: the library's fault.
   std::string crash() {
     for (Worker& worker : workers_) {
-      const std::string how = worker.process->how();
+      const std::string how = worker.process->exit_description();
       const bool ended_itself = how.rfind("signal ", 0) == 0 && how != "signal 9" &&
                                 how != "signal 2" && how != "signal 15";
       if (ended_itself) return "worker " + worker.orders.name + " crashed: " + how;

@@ -5,7 +5,7 @@
 
 #include <holdfast/blocking_lock.h>
 
-#include "scenarios/live/command_connection.h"
+#include "scenarios/live/backends/redis/command_connection.h"
 #include "scenarios/live/proof.h"
 #include "tests/system/soak/worker.h"
 
@@ -87,18 +87,18 @@ class TokenlessLock final : public SoakedLock {
     record.asked = host_now();
     const auto ms = std::chrono::floor<std::chrono::milliseconds>(ttl_).count();
     const auto reply =
-        server_.try_ask({"SET", kSoakedKey, "1", "NX", "PX", std::to_string(ms)}, 1s);
+        server_.try_call({"SET", kSoakedKey, "1", "NX", "PX", std::to_string(ms)}, 1s);
     if (!reply || !reply->is_ok()) return false;
     until_ = record.asked + ttl_ - ttl_ / 100;
     record.had = host_now();
-    token_ = server_.try_ask({"INCR", "soak:fence"}, 1s).value_or(Reply{}).integer;
+    token_ = server_.try_call({"INCR", "soak:fence"}, 1s).value_or(Reply{}).integer;
     return true;
   }
   Duration promised_for() override { return std::max(until_ - host_now(), Duration::zero()); }
   std::int64_t token() override { return token_; }
   void give_back(GrantRecord& record) override {
     record.promised_to = std::min(host_now(), until_);
-    server_.try_ask({"DEL", kSoakedKey}, 1s);
+    server_.try_call({"DEL", kSoakedKey}, 1s);
   }
 
  private:

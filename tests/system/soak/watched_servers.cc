@@ -9,8 +9,8 @@
 #include "lockcore/src/redis/master_connection.h"
 #include "lockcore/src/redis/scripts.h"
 #include "scenarios/format/parse.h"
+#include "scenarios/live/backends/redis/sentinels.h"
 #include "scenarios/live/environment_failure.h"
-#include "scenarios/live/sentinels.h"
 #include "tests/system/soak/soaked_lock.h"
 #include "tests/system/soak/spread.h"
 #include "tests/system/soak/topology.h"
@@ -47,9 +47,9 @@ class WatchedServers final : public Topology {
         mesh_(proxy_, ground.folder) {
     const live::ServerBinary binary = live::find_server_binary();
     for (const auto& spec : scenario_.servers) {
-      mesh_.add_server(spec.name, live::Carries::replication);
+      mesh_.add_server(spec.name, live::Traffic::replication);
     }
-    for (const auto& name : scenario_.sentinels) mesh_.add_server(name, live::Carries::commands);
+    for (const auto& name : scenario_.sentinels) mesh_.add_server(name, live::Traffic::commands);
     for (const auto& spec : scenario_.servers) {
       for (const auto& other : scenario_.servers) {
         if (spec.name != other.name) mesh_.link(spec.name, other.name);
@@ -59,7 +59,7 @@ class WatchedServers final : public Topology {
       live::RedisOptions options;
       options.name = spec.name;
       options.folder = ground.folder / spec.name;
-      live::prepare_watched(spec, mesh_, options);
+      live::configure_for_sentinel(spec, mesh_, options);
       servers_.push_back({spec.name, std::make_unique<live::RedisProcess>(binary, options)});
     }
     servers_[0].process->wait_for_replicas(2, 10s);
@@ -87,8 +87,8 @@ class WatchedServers final : public Topology {
   struct Server {
     std::string name;
     std::unique_ptr<live::RedisProcess> process;
-    bool follows = false;  // it has a master's data and gets all that is new
-    bool grants = false;   // it calls itself a master and has the replicas that must confirm
+    bool master_of = false;  // it has a master's data and gets all that is new
+    bool grants = false;     // it calls itself a master and has the replicas that must confirm
     std::optional<Instant> killed = {};  // and not back yet
   };
 
@@ -100,7 +100,7 @@ class WatchedServers final : public Topology {
     const std::size_t lot = kills_ == 0 ? 9 : below(10);  // the master first
     if (lot == 0) return kill_sentinel(scenario_.sentinels[below(3)]);
     const auto is_victim = [&](const Server& server) {
-      return server.process->answers() && (server.name == master_) == (lot > 2);
+      return server.process->is_responsive() && (server.name == master_) == (lot > 2);
     };
     const auto victim = std::find_if(servers_.begin(), servers_.end(), is_victim);
     if (victim == servers_.end()) return;
@@ -118,7 +118,7 @@ class WatchedServers final : public Topology {
   void kill(Server& server) {
     server.process->kill_hard();
     server.killed = host_now();
-    server.follows = server.grants = false;
+    server.master_of = server.grants = false;
     ++kills_;
     for (live::ProxyLink* link : links_to(server)) {
       if (link->counters().to_client.kept > 0) link->reset();  // what was held back is lost
@@ -126,7 +126,7 @@ class WatchedServers final : public Topology {
     }
     if (server.name == master_) {
       for (Server& replica : servers_) hear_out(replica);
-    } else if (Server& master = find(master_); master.process->answers()) {
+    } else if (Server& master = find(master_); master.process->is_responsive()) {
       spread_.may_have_reached(token_at(master));
     }
     // Soon enough, now and then, that nobody has noticed.
@@ -135,9 +135,9 @@ class WatchedServers final : public Topology {
   }
   // What was on its way to the replica is there when it has seen the master's end.
   void hear_out(Server& replica) {
-    if (!replica.follows) return;
+    if (!replica.master_of) return;
     const Instant patience = host_now() + 5s;
-    while (replica.follows) {
+    while (replica.master_of) {
       look_at(replica);
       if (host_now() > patience) throw live::EnvironmentFailure(replica.name + " follows the dead");
     }
@@ -156,7 +156,7 @@ class WatchedServers final : public Topology {
   }
   void kill_sentinel(const std::string& name) {
     live::RedisProcess* const sentinel = sentinels_->find(name);
-    if (!sentinel->answers()) return;
+    if (!sentinel->is_responsive()) return;
     sentinel->kill_hard();
     ++kills_;
     later(host_now() + between(1s, 3s),
@@ -166,28 +166,28 @@ class WatchedServers final : public Topology {
   void look() {
     const Instant now = host_now();
     if (now - looked_ < kBetweenLooks) return;
-    if (const auto how = sentinels_->died()) throw live::EnvironmentFailure(*how);
+    if (const auto how = sentinels_->unexpected_exit()) throw live::EnvironmentFailure(*how);
     for (Server& server : servers_) {
-      if (const auto how = server.process->died()) throw live::EnvironmentFailure(*how);
-      if (server.process->answers()) look_at(server);
+      if (const auto how = server.process->unexpected_exit()) throw live::EnvironmentFailure(*how);
+      if (server.process->is_responsive()) look_at(server);
     }
     for (auto& [sentinel, opinion] : opinions_) {
-      if (sentinels_->find(sentinel)->answers()) hear(sentinel, opinion, now);
+      if (sentinels_->find(sentinel)->is_responsive()) hear(sentinel, opinion, now);
     }
     if (now < agreed_ && find(replaced_).grants) both_grant();
     looked_ = now;
   }
   void look_at(Server& server) {
     const std::int64_t token = token_at(server);  // while it is a replica still, if it is one then
-    const Reply role = server.process->ask({"ROLE"});
+    const Reply role = server.process->call({"ROLE"});
     const bool is_master = role.elements.at(0).text == "master";
     server.grants = is_master && role.elements.at(2).elements.size() >= replicas_;
-    server.follows = !is_master && role.elements.at(3).text == "connected" &&
-                     mesh_.at_port(std::to_string(role.elements.at(2).integer)) == master_;
-    if (server.follows) spread_.reached(server.name, token);
+    server.master_of = !is_master && role.elements.at(3).text == "connected" &&
+                       mesh_.name_at_port(std::to_string(role.elements.at(2).integer)) == master_;
+    if (server.master_of) spread_.reached(server.name, token);
   }
   static std::int64_t token_at(Server& server) {
-    return std::atoll(server.process->ask({"GET", fence_key(kSoakedKey)}).text.c_str());
+    return std::atoll(server.process->call({"GET", fence_key(kSoakedKey)}).text.c_str());
   }
   // The first that names another counts. Until the last one does, and for as long as clients trust
   // what they were told, some may ask the old master.

@@ -1,0 +1,49 @@
+#include "scenarios/live/backends/redis/min_replicas_watcher.h"
+
+#include <cstdlib>
+
+#include "scenarios/live/backends/redis/command_connection.h"
+
+namespace holdfast::live {
+
+using namespace std::chrono_literals;
+
+namespace {
+
+constexpr Duration kPeriod = 10ms;
+
+bool lacks_replicas(RedisProcess& server, int least) {
+  const std::string info = server.call({"INFO", "replication"}).text;
+  const std::string good = info_field(info, "min_slaves_good_slaves");
+  return info_field(info, "role") == "master" && std::atoi(good.c_str()) < least;
+}
+
+}  // namespace
+
+MinReplicasWatcher::MinReplicasWatcher(const scenario::Scenario& scenario, TestCluster& cluster,
+                                       LiveHistory& history, const history::History& names)
+    : cluster_(cluster), history_(history), names_(names) {
+  for (const auto& server : scenario.servers) {
+    if (server.min_replicas_to_write > 0) {
+      servers_.push_back({server.name, server.min_replicas_to_write});
+    }
+  }
+}
+
+void MinReplicasWatcher::look() {
+  const Instant now = host_now();
+  if (now - looked_ < kPeriod) return;
+  looked_ = now;
+  for (Watched& server : servers_) {
+    RedisProcess& process = cluster_.server(server.name);
+    if (!process.is_responsive() || lacks_replicas(process, server.least) == server.lacks) continue;
+    server.lacks = !server.lacks;
+    history::Event event;
+    event.kind = history::Kind::node_impaired;
+    event.node = static_cast<history::NodeId>(names_.nodes.find(server.name));
+    event.a = server.lacks ? 1 : 0;
+    history_.add(host_now(), event);
+  }
+}
+
+}  // namespace holdfast::live

@@ -1,0 +1,259 @@
+#include "scenarios/live/backends/redis/redis_process.h"
+
+#include <algorithm>
+#include <array>
+#include <charconv>
+#include <deque>
+#include <fstream>
+#include <system_error>
+#include <utility>
+
+#include "scenarios/live/environment_failure.h"
+#include "scenarios/live/network/free_port.h"
+
+namespace holdfast::live {
+namespace {
+
+using namespace std::chrono_literals;
+using scenario::Persistence;
+
+constexpr Duration kStartPatience = 10s;
+
+void pause(Duration duration) {
+  const timespec nap{0, std::chrono::nanoseconds(duration).count()};
+  nanosleep(&nap, nullptr);
+}
+
+const char* fsync_policy(Persistence persistence) {
+  switch (persistence) {
+    case Persistence::aof_always:
+      return "always";
+    case Persistence::aof_everysec:
+      return "everysec";
+    default:
+      return "no";
+  }
+}
+
+// What a line of its log says: "7:M 20 Dec 2026 07:26:48.741 # text"; a line without such a head is
+// told as it is. Empty when Redis does not mark it as a complaint, by '#'.
+std::string complaint_of(const std::string& line) {
+  constexpr std::size_t kDate = 24;
+  const std::size_t colon = line.find(':');
+  const std::size_t mark = colon + 3 + kDate + 1;
+  if (colon > 10 || mark + 2 > line.size() || line[mark + 1] != ' ') return line;
+  return line[mark] == '#' ? line.substr(mark + 2) : std::string();
+}
+
+// It marks so news of its start, advice for the host, and ornaments, too.
+bool complains(const std::string& text) {
+  constexpr std::array kNoComplaints = {
+      "WARNING", "oO0", "Redis version=", "Configuration loaded", "Server initialized", "===",
+      "---",     "!!!"};
+  return !text.empty() && std::none_of(kNoComplaints.begin(), kNoComplaints.end(),
+                                       [&](const char* start) { return text.starts_with(start); });
+}
+
+// Then it tells its whole state.
+bool is_last_word(const std::string& text) {
+  constexpr std::array kEnds = {"crashed by signal", "Guru Meditation", "==> "};
+  return std::any_of(kEnds.begin(), kEnds.end(),
+                     [&](const char* end) { return text.find(end) != text.npos; });
+}
+
+bool has_aof(Persistence persistence) {
+  return persistence == Persistence::aof_no || persistence == Persistence::aof_everysec ||
+         persistence == Persistence::aof_always;
+}
+
+}  // namespace
+
+RedisProcess::RedisProcess(const ServerBinary& binary, RedisOptions options)
+    : binary_(binary), options_(std::move(options)) {
+  const bool any_port = options_.port == 0;
+  std::error_code error;
+  std::filesystem::create_directories(options_.folder, error);
+  if (error) {
+    throw EnvironmentFailure("cannot create " + options_.folder.string() + ": " + error.message());
+  }
+  // A free port may be taken before redis binds it.
+  for (int attempts = any_port ? 5 : 1; attempts > 0; --attempts) {
+    if (any_port) options_.port = free_port();
+    launch();
+    if (wait_until_ready()) return;
+    if (last_words().find("Address already in use") == std::string::npos) break;
+  }
+  fail("does not start: " + child_->exit_description());
+}
+
+RedisProcess::~RedisProcess() = default;
+
+std::vector<std::string> RedisProcess::arguments() const {
+  const Persistence persistence = options_.persistence;
+  std::vector<std::string> result = {"redis-server"};
+  if (!options_.configuration.empty()) result.push_back(options_.configuration.string());
+  result.insert(result.end(),
+                {"--bind", "127.0.0.1", "--port", std::to_string(options_.port), "--dir",
+                 options_.folder.string(), "--logfile", (options_.folder / "log").string(),
+                 "--save", persistence == Persistence::rdb ? options_.save_points : "",
+                 "--appendonly", has_aof(persistence) ? "yes" : "no", "--appendfsync",
+                 fsync_policy(persistence), "--repl-diskless-sync-delay", "0"});
+  if (binary_.major >= 7) {
+    result.insert(result.end(), {"--enable-debug-command", "local"});
+  }
+  if (options_.replica_of) {
+    result.insert(result.end(), {"--replicaof", options_.replica_of->host,
+                                 std::to_string(options_.replica_of->port)});
+  }
+  result.insert(result.end(), options_.extra.begin(), options_.extra.end());
+  return result;
+}
+
+void RedisProcess::launch() {
+  SpawnOptions plan{binary_.path, arguments(), options_.environment};
+  plan.output = options_.folder / "output";
+  commands_ = std::make_unique<CommandConnection>("127.0.0.1", options_.port);
+  child_ = std::make_unique<ChildProcess>(plan);
+  killed_ = false;
+}
+
+// A server that loads its data answers with an error. The run id tells it from a stranger that
+// listens on the same port.
+bool RedisProcess::wait_until_ready() {
+  const Instant end = host_now() + kStartPatience;
+  while (child_->running() && host_now() < end) {
+    const auto reply = commands_->try_call({"INFO", "server"}, 1s);
+    const std::string process = reply ? info_field(reply->text, "process_id") : std::string();
+    const auto pong = commands_->try_call({"PING"}, 1s);
+    if (pong && !pong->is_error() && process == std::to_string(child_->pid())) return true;
+    commands_->disconnect();
+    pause(2ms);
+  }
+  return false;
+}
+
+std::string RedisProcess::last_words() const {
+  constexpr std::size_t kMost = 3;
+  std::deque<std::string> words;
+  for (const char* file : {"output", "log"}) {
+    std::ifstream in(options_.folder / file);
+    for (std::string line; std::getline(in, line);) {
+      const std::string text = complaint_of(line);
+      if (!complains(text)) continue;
+      words.push_back(text);
+      if (words.size() > kMost) words.pop_front();
+      if (is_last_word(text)) break;
+    }
+  }
+  std::string text;
+  for (const auto& one : words) text += "; " + one;
+  return text;
+}
+
+void RedisProcess::fail(const std::string& what) const {
+  throw EnvironmentFailure("redis-server " + options_.name + " (port " +
+                           std::to_string(options_.port) + ") " + what + last_words());
+}
+
+Proof RedisProcess::stop() { return child_->stop(); }
+
+Proof RedisProcess::cont() { return child_->cont(); }
+
+Proof RedisProcess::kill_hard() {
+  if (const auto why = unexpected_exit()) throw EnvironmentFailure(*why);
+  killed_ = true;
+  commands_->disconnect();
+  return child_->kill_hard();
+}
+
+Proof RedisProcess::restart(Persistence persistence, std::optional<MasterAddress> replica_of) {
+  const Instant begun = host_now();
+  options_.persistence = persistence;
+  options_.replica_of = std::move(replica_of);
+  if (persistence == Persistence::none) {
+    std::error_code ignored;
+    std::filesystem::remove(options_.folder / "dump.rdb", ignored);
+    std::filesystem::remove_all(options_.folder / "appendonlydir", ignored);
+    std::filesystem::remove(options_.folder / "appendonly.aof", ignored);
+  }
+  launch();
+  if (!wait_until_ready()) fail("does not start again: " + child_->exit_description());
+  const Reply size = call({"DBSIZE"});  // a sentinel has none
+  const std::string keys = size.is_error() ? "" : ", " + std::to_string(size.integer) + " keys";
+  return {begun, host_now(), "run id " + info("server", "run_id") + keys};
+}
+
+void RedisProcess::expect_role(const std::string& role, const std::string& after) {
+  const Reply reply = call({"ROLE"});
+  if (reply.elements.empty() || reply.elements.front().text != role) {
+    fail("is not a " + role + " after " + after);
+  }
+}
+
+Proof RedisProcess::promote() {
+  const Instant begun = host_now();
+  call({"REPLICAOF", "NO", "ONE"});
+  expect_role("master", "REPLICAOF NO ONE");
+  return {begun, host_now(), "ROLE answers master, offset " + std::to_string(replication_offset())};
+}
+
+Proof RedisProcess::follow(const MasterAddress& master) {
+  const Instant begun = host_now();
+  call({"REPLICAOF", master.host, std::to_string(master.port)});
+  expect_role("slave", "REPLICAOF");
+  return {begun, host_now(), "ROLE answers slave of port " + std::to_string(master.port)};
+}
+
+void RedisProcess::wait_for_replicas(int count, Duration timeout) {
+  const auto milliseconds = std::chrono::duration_cast<std::chrono::milliseconds>(timeout).count();
+  // Something must be in the stream for the replica to confirm: its first acknowledgement counts
+  // from the snapshot, and the stream may start up to a second later (FID-R10, FID-W5).
+  call({"PUBLISH", "holdfast:in-step", ""});
+  call({"PING"});  // WAIT counts up to where the stream was after this connection's last command
+  const Reply reply =
+      call({"WAIT", std::to_string(count), std::to_string(milliseconds)}, timeout + 2s);
+  if (reply.is_error() || reply.integer < count) {
+    fail("has " + std::to_string(reply.integer) + " replicas in step, not " +
+         std::to_string(count) + " " + reply.text);
+  }
+}
+
+void RedisProcess::save_snapshot() {
+  const Reply reply = call({"SAVE"}, 10s);
+  if (!reply.is_ok()) fail("cannot save: " + reply.text);
+}
+
+Reply RedisProcess::call(const Command& command, Duration timeout) {
+  if (const auto why = unexpected_exit()) throw EnvironmentFailure(*why);
+  auto reply = commands_->try_call(command, timeout);
+  // The connection may have been closed since the last command: by a fault, by a change of role.
+  const std::string& problem = commands_->last_error();
+  if (!reply &&
+      (problem == "Server closed the connection" || problem == "Connection reset by peer")) {
+    reply = commands_->try_call(command, timeout);
+  }
+  if (!reply) fail("does not answer " + std::string(command[0]) + ": " + commands_->last_error());
+  return *std::move(reply);
+}
+
+std::string RedisProcess::info(const std::string& section, const std::string& field) {
+  return info_field(call({"INFO", section}).text, field);
+}
+
+std::int64_t RedisProcess::replication_offset() {
+  const Reply reply = call({"INFO", "replication"});
+  const std::string role = info_field(reply.text, "role");
+  const std::string text =
+      info_field(reply.text, role == "slave" ? "slave_repl_offset" : "master_repl_offset");
+  std::int64_t offset = 0;
+  std::from_chars(text.data(), text.data() + text.size(), offset);
+  return offset;
+}
+
+std::optional<std::string> RedisProcess::unexpected_exit() {
+  if (killed_ || child_->running()) return std::nullopt;
+  return "redis-server " + options_.name + " (port " + std::to_string(options_.port) +
+         ") ended by itself: " + child_->exit_description() + last_words();
+}
+
+}  // namespace holdfast::live

@@ -1,0 +1,167 @@
+#include "scenarios/live/backends/redis/sentinels.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <fstream>
+
+#include "scenarios/live/environment_failure.h"
+
+namespace holdfast::live {
+
+using scenario::Scenario;
+using scenario::ServerSpec;
+using namespace std::chrono_literals;
+
+namespace {
+
+constexpr Duration kAcquaintance = 20s;
+
+// A run id as Redis makes them; the same in each run, for nobody draws anything from it.
+std::string run_id(const Scenario& scenario, const std::string& sentinel) {
+  const auto& all = scenario.sentinels;
+  return fmt::format("{:040x}", std::find(all.begin(), all.end(), sentinel) - all.begin() + 1);
+}
+
+bool looks_after(const std::string& sentinel, const ServerSpec& master) {
+  const auto& all = master.monitor.sentinels;
+  return std::find(all.begin(), all.end(), sentinel) != all.end();
+}
+
+bool bends_its_clock(const Scenario& scenario, const std::string& sentinel) {
+  return std::any_of(scenario.faults.begin(), scenario.faults.end(), [&](const auto& fault) {
+    return fault.kind == scenario::FaultSpec::Kind::clock && fault.target == sentinel;
+  });
+}
+
+std::string field(const Reply& all, std::string_view name) {
+  for (std::size_t i = 0; i + 1 < all.elements.size(); i += 2) {
+    if (all.elements[i].text == name) return all.elements[i + 1].text;
+  }
+  return {};
+}
+
+bool answered(const Reply& instance) {
+  const std::string link = field(instance, "master-link-status");  // of a replica
+  return field(instance, "last-ping-sent") == "0" && (link.empty() || link == "ok") &&
+         field(instance, "flags").find("down") == std::string::npos;
+}
+
+}  // namespace
+
+void configure_for_sentinel(const ServerSpec& spec, const Mesh& mesh, RedisOptions& options) {
+  mesh.add_to(spec.name, options.environment);
+  options.port = mesh.port(spec.name);
+  options.configuration = options.folder;
+  options.configuration += ".conf";
+  std::ofstream file(options.configuration);
+  if (spec.replica_of.empty()) return;
+  file << "replicaof 127.0.0.1 " << mesh.port(spec.replica_of) << "\n";
+}
+
+Sentinels::Sentinels(const Scenario& scenario, const Mesh& mesh, const ServerBinary& binary,
+                     const std::filesystem::path& folder)
+    : mesh_(mesh) {
+  for (const std::string& name : scenario.sentinels) start(name, scenario, binary, folder);
+  const Instant end = host_now() + kAcquaintance;
+  for (Sentinel& sentinel : all_) {
+    while (!in_touch(sentinel, scenario)) {
+      if (host_now() > end) {
+        throw EnvironmentFailure("sentinel " + sentinel.name +
+                                 " does not reach all that it shall look after");
+      }
+      const timespec nap{0, 10'000'000};
+      nanosleep(&nap, nullptr);
+    }
+  }
+}
+
+void Sentinels::start(const std::string& name, const Scenario& scenario, const ServerBinary& binary,
+                      const std::filesystem::path& folder) {
+  Sentinel& sentinel = all_.emplace_back();
+  sentinel.name = name;
+  RedisOptions options;
+  options.name = name;
+  options.folder = folder / name;
+  options.port = mesh_.port(name);
+  options.configuration = folder / (name + ".conf");
+  options.extra = {"--sentinel"};
+  if (bends_its_clock(scenario, name)) {
+    sentinel.clock = std::make_unique<ServerClock>(folder / (name + ".clock"), find_clock_shim());
+    options.environment = sentinel.clock->environment();
+  }
+  mesh_.add_to(name, options.environment);
+  write_file(name, scenario, options.configuration);
+  sentinel.process = std::make_unique<RedisProcess>(binary, options);
+}
+
+void Sentinels::write_file(const std::string& sentinel, const Scenario& scenario,
+                           const std::filesystem::path& file) const {
+  std::ofstream out(file);
+  out << "sentinel myid " << run_id(scenario, sentinel) << "\n";
+  for (const ServerSpec& master : scenario.servers) {
+    if (!looks_after(sentinel, master)) continue;
+    const auto& monitor = master.monitor;
+    const std::string& name = master.name;
+    const auto say = [&](std::string_view what, const auto& value) {
+      out << "sentinel " << what << " " << name << " " << value << "\n";
+    };
+    say("monitor", fmt::format("127.0.0.1 {} {}", mesh_.port(name), monitor.quorum));
+    say("down-after-milliseconds", monitor.down_after / 1ms);
+    say("failover-timeout", monitor.failover_timeout / 1ms);
+    say("parallel-syncs", monitor.parallel_syncs);
+    for (const ServerSpec& replica : scenario.servers) {
+      if (replica.replica_of != name) continue;
+      say("known-replica", fmt::format("127.0.0.1 {}", mesh_.port(replica.name)));
+    }
+    for (const std::string& other : monitor.sentinels) {
+      if (other == sentinel) continue;
+      say("known-sentinel",
+          fmt::format("127.0.0.1 {} {}", mesh_.port(other), run_id(scenario, other)));
+    }
+  }
+}
+
+// Each of its instances has answered it, and it has had the INFO of every replica. Until their
+// first answer, a whole PING period after the start, they may look down.
+bool Sentinels::in_touch(Sentinel& sentinel, const Scenario& scenario) {
+  for (const ServerSpec& master : scenario.servers) {
+    if (!looks_after(sentinel.name, master)) continue;
+    if (!answered(sentinel.process->call({"SENTINEL", "MASTER", master.name}))) return false;
+    for (const char* others : {"REPLICAS", "SENTINELS"}) {
+      const Reply all = sentinel.process->call({"SENTINEL", others, master.name});
+      for (const Reply& one : all.elements) {
+        if (!answered(one)) return false;
+      }
+    }
+  }
+  return true;
+}
+
+RedisProcess* Sentinels::find(const std::string& name) {
+  for (Sentinel& sentinel : all_) {
+    if (sentinel.name == name) return sentinel.process.get();
+  }
+  return nullptr;
+}
+
+ServerClock& Sentinels::clock(const std::string& name) {
+  const auto found =
+      std::find_if(all_.begin(), all_.end(), [&](const Sentinel& one) { return one.name == name; });
+  return *found->clock;
+}
+
+std::string Sentinels::named(const std::string& sentinel, const std::string& master) {
+  const Reply address = find(sentinel)->call({"SENTINEL", "GET-MASTER-ADDR-BY-NAME", master});
+  return address.elements.size() == 2 ? mesh_.name_at_port(address.elements[1].text)
+                                      : std::string();
+}
+
+std::optional<std::string> Sentinels::unexpected_exit() {
+  for (Sentinel& sentinel : all_) {
+    if (auto how = sentinel.process->unexpected_exit()) return how;
+  }
+  return std::nullopt;
+}
+
+}  // namespace holdfast::live

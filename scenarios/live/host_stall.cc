@@ -1,0 +1,32 @@
+#include "scenarios/live/host_stall.h"
+
+#include <algorithm>
+
+#include "scenarios/runner/tally.h"
+
+namespace holdfast::live {
+
+bool may_be_caused_by_stall(Duration stall, const scenario::Scenario& scenario,
+                            const check::CheckResult& check_result) {
+  using check::Invariant;
+  bool surprises = false;
+  for (std::size_t i = 0; i < check::kInvariants; ++i) {
+    const auto invariant = static_cast<Invariant>(i);
+    const check::Finding& finding = check_result[invariant];
+    if (finding.state != check::State::violated) continue;
+    if (runner::is_expected(scenario, invariant)) continue;
+    surprises = true;
+    if (invariant == Invariant::non_owner_write || invariant == Invariant::zombie_renewal ||
+        invariant == Invariant::token_order) {
+      return false;
+    }
+    const bool is_longer = std::any_of(finding.witnesses.begin(), finding.witnesses.end(),
+                                       [stall](const check::Witness& one) {
+                                         return one.overlap.end - one.overlap.begin > stall.count();
+                                       });
+    if (is_longer) return false;
+  }
+  return surprises;
+}
+
+}  // namespace holdfast::live

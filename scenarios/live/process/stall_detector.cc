@@ -1,0 +1,26 @@
+#include "scenarios/live/process/stall_detector.h"
+
+#include <algorithm>
+#include <chrono>
+
+#include "scenarios/live/proof.h"
+
+namespace holdfast::live {
+
+StallDetector::StallDetector() : thread_([this] { look(); }) {}
+
+StallDetector::~StallDetector() {
+  over_ = true;
+  thread_.join();
+}
+
+void StallDetector::look() {
+  constexpr Duration kEvery = std::chrono::milliseconds(10);
+  while (!over_) {
+    const Instant due = host_now() + kEvery;
+    std::this_thread::sleep_for(kEvery);
+    longest_ = std::max(longest_.load(), (host_now() - due).count());
+  }
+}
+
+}  // namespace holdfast::live

@@ -1,0 +1,61 @@
+// Which findings a machine that stood still excuses.
+#include "scenarios/live/host_stall.h"
+
+#include <gtest/gtest.h>
+
+#include <chrono>
+#include <variant>
+
+#include "scenarios/format/parse.h"
+
+namespace holdfast::live {
+namespace {
+
+using check::Invariant;
+using namespace std::chrono_literals;
+
+class Standstill : public testing::Test {
+ public:
+  Standstill() {
+    auto parsed = scenario::parse_text(R"({ "holdfast": 1, "name": "x", "description": "x",
+      "servers": { "n1": {} }, "lock": { "algorithm": "single", "nodes": ["n1"], "ttl": "1s" },
+      "clients": { "A": [ { "acquire": "k" }, { "release": "k" } ] }, "until": "5s",
+      "expect": { "mutual-exclusion": "violated" } })",
+                                       "x.json");
+    scenario = std::get<scenario::Scenario>(std::move(parsed));
+  }
+  void violate(Invariant invariant, Duration for_time) {
+    check::Finding& finding = check_result[invariant];
+    finding.state = check::State::violated;
+    finding.witnesses.emplace_back().overlap = {7, 7 + for_time.count()};
+  }
+  scenario::Scenario scenario;
+  check::CheckResult check_result;
+};
+
+TEST_F(Standstill, ExcusesNothingWhereAllIsAsExpected) {
+  EXPECT_FALSE(may_be_caused_by_stall(2s, scenario, check_result));
+  violate(Invariant::mutual_exclusion, 1s);
+  EXPECT_FALSE(may_be_caused_by_stall(2s, scenario, check_result));
+}
+
+TEST_F(Standstill, ExcusesWhatLastedNoLonger) {
+  violate(Invariant::loss_notification, 1s);
+  violate(Invariant::bounded_calls, 2s);
+  EXPECT_TRUE(may_be_caused_by_stall(2s, scenario, check_result));
+  violate(Invariant::bounded_calls, 2001ms);
+  EXPECT_FALSE(may_be_caused_by_stall(2s, scenario, check_result));
+}
+
+TEST_F(Standstill, ExcusesNobodyWhoTouchedWhatWasAnothers) {
+  for (const Invariant invariant :
+       {Invariant::non_owner_write, Invariant::zombie_renewal, Invariant::token_order}) {
+    check_result = {};
+    violate(Invariant::loss_notification, 1s);
+    violate(invariant, 0s);
+    EXPECT_FALSE(may_be_caused_by_stall(2s, scenario, check_result)) << name(invariant);
+  }
+}
+
+}  // namespace
+}  // namespace holdfast::live

@@ -1,0 +1,130 @@
+// What becomes of masters under real sentinels, as the history tells it and as clients find it.
+#include "scenarios/live/backends/redis/role_watcher.h"
+
+#include <gtest/gtest.h>
+
+#include <functional>
+#include <memory>
+#include <string>
+#include <variant>
+#include <vector>
+
+#include "scenarios/format/parse.h"
+#include "scenarios/live/backends/redis/command_connection.h"
+#include "scenarios/runner/plan.h"
+
+namespace holdfast::live {
+namespace {
+
+using history::Event;
+using history::Kind;
+using namespace std::chrono_literals;
+
+scenario::Scenario watched_master() {
+  auto parsed = scenario::parse_text(R"({ "holdfast": 1, "name": "watched", "description": "x",
+    "worlds": ["live"],
+    "servers": { "n1": { "sentinels": 3, "down_after": "2s" }, "n1r": { "replica_of": "n1" } },
+    "guarded": { "stock": {} },
+    "lock": { "nodes": ["n1"], "ttl": "1s", "request_timeout": "100ms" },
+    "clients": { "A": [ { "acquire": "k" } ] }, "until": "30s" })",
+                                     "watched.json");
+  return std::get<scenario::Scenario>(std::move(parsed));
+}
+
+class RoleWatchTest : public testing::Test {
+ protected:
+  RoleWatchTest() { runner::describe(scenario_, "live", names_); }
+
+  bool comes_about(const std::function<bool()>& state, Duration timeout) {
+    for (const Instant end = host_now() + timeout; host_now() < end;) {
+      roles_->look();
+      if (state()) return true;
+      const timespec nap{0, 5'000'000};
+      nanosleep(&nap, nullptr);
+    }
+    return false;
+  }
+  // Whether the client's way to that server is open.
+  bool client_reaches(const std::string& server) {
+    CommandConnection commands("127.0.0.1", cluster_->link("A", server).port());
+    return commands.try_call({"PING"}, 200ms).has_value();
+  }
+  void kill(const std::string& server) {
+    cluster_->server(server).kill_hard();
+    cluster_->stop_monitor(server);
+  }
+  void start_again(const std::string& server) {
+    cluster_->close_to_clients(server);
+    cluster_->server(server).restart(scenario::Persistence::none, std::nullopt);
+    cluster_->start_monitor(server);
+    roles_->restarted(server);
+  }
+  std::vector<std::string> role_changes() {
+    record_->finish(host_now(), 1);
+    std::vector<std::string> told;
+    for (const Event& event : names_.events) {
+      const std::string node = names_.nodes[event.node];
+      const auto other = static_cast<std::uint32_t>(event.a);
+      if (event.kind == Kind::node_promoted) told.push_back(node + " promoted");
+      if (event.kind == Kind::node_demoted)
+        told.push_back(node + " follows " + names_.nodes[other]);
+      if (event.kind == Kind::master_changed) told.push_back(names_.nodes[other] + " is " + node);
+    }
+    return told;
+  }
+  static void set(RedisProcess& server, const std::string& value) {
+    ASSERT_TRUE(server.call({"SET", "k", value, "PX", "100000"}).is_ok());
+  }
+
+  const scenario::Scenario scenario_ = watched_master();
+  history::History names_;
+  std::unique_ptr<TestCluster> cluster_ = std::make_unique<TestCluster>(scenario_, names_);
+  std::unique_ptr<LiveHistory> record_ = std::make_unique<LiveHistory>(names_, host_now());
+  std::unique_ptr<RoleWatcher> roles_ =
+      std::make_unique<RoleWatcher>(scenario_, *cluster_, *record_, names_);
+};
+
+// Ten seconds for the correction of an old master are built into sentinels (FID-T8).
+TEST_F(RoleWatchTest, AKilledMasterIsReplacedAndFollowsWhenItComesBack) {
+  EXPECT_TRUE(client_reaches("n1"));
+  EXPECT_FALSE(client_reaches("n1r"));
+  kill("n1");
+  ASSERT_TRUE(comes_about([&] { return client_reaches("n1r"); }, 10s));
+  set(cluster_->server("n1r"), "of n1r");
+  start_again("n1");
+  EXPECT_TRUE(client_reaches("n1")) << "for as long as it calls itself a master";
+  set(cluster_->server("n1"), "of n1");
+  ASSERT_TRUE(comes_about(
+      [&] { return cluster_->master_of("n1") == "n1r" && !client_reaches("n1"); }, 20s));
+  ASSERT_TRUE(comes_about(
+      [&] { return cluster_->server("n1").info("replication", "master_link_status") == "up"; },
+      10s));
+  cluster_->stop_sentinels();
+  comes_about([] { return false; }, 50ms);
+  cluster_->tell(*record_, host_now());
+  EXPECT_EQ(role_changes(),
+            (std::vector<std::string>{"n1r promoted", "n1 is n1r", "n1 follows n1r"}));
+  EXPECT_TRUE(names_.setup.evidence.server_keys);
+  // The master's key came to n1 with the snapshot, in place of its own.
+  std::vector<std::string> values;
+  const auto n1 = static_cast<history::NodeId>(names_.nodes.find("n1"));
+  for (const Event& event : names_.events) {
+    if (event.kind == Kind::key_set && event.node == n1) {
+      values.emplace_back(names_.tokens[event.token]);
+    }
+  }
+  EXPECT_EQ(values, (std::vector<std::string>{"of n1", "of n1r"}));
+}
+
+// A promoted server keeps its role in its own file, as servers under sentinels do.
+TEST_F(RoleWatchTest, APromotedServerIsAMasterStillAfterARestart) {
+  kill("n1");
+  ASSERT_TRUE(comes_about([&] { return client_reaches("n1r"); }, 10s));
+  kill("n1r");
+  start_again("n1r");
+  EXPECT_EQ(cluster_->master_of("n1r"), "");
+  EXPECT_TRUE(client_reaches("n1r"));
+}
+
+}  // namespace
+}  // namespace holdfast::live
