@@ -1,4 +1,5 @@
-// EnvironmentFailure: the real world was missing something or did not do as told. Never a verdict.
+// EnvironmentFailure reports that a live run could not be carried out, for example because
+// redis-server is missing. It says nothing about the correctness of the lock.
 #pragma once
 
 #include <cerrno>
@@ -13,14 +14,14 @@ class EnvironmentFailure : public std::runtime_error {
   using std::runtime_error::runtime_error;
 };
 
-// A process of the run ended that no fault had struck. Whoever runs it must know: unlike what a
-// busy machine brings about, this is not tried again.
+// A server or client process exited although no fault killed it. Unlike other environment failures,
+// which a busy host can cause, this one is not retried.
 class ProcessDied : public EnvironmentFailure {
  public:
   using EnvironmentFailure::EnvironmentFailure;
 };
 
-// With the system's words for errno.
+// Throws EnvironmentFailure with `what` followed by the description of errno.
 [[noreturn]] inline void fail_with_errno(const std::string& what) {
   throw EnvironmentFailure(what + ": " + std::generic_category().message(errno));
 }

@@ -9,13 +9,13 @@ namespace holdfast::live {
 bool may_be_caused_by_stall(Duration stall, const scenario::Scenario& scenario,
                             const check::CheckResult& check_result) {
   using check::Invariant;
-  bool surprises = false;
+  bool has_unexpected = false;
   for (std::size_t i = 0; i < check::kInvariants; ++i) {
     const auto invariant = static_cast<Invariant>(i);
     const check::Finding& finding = check_result[invariant];
     if (finding.state != check::State::violated) continue;
     if (runner::is_expected(scenario, invariant)) continue;
-    surprises = true;
+    has_unexpected = true;
     if (invariant == Invariant::non_owner_write || invariant == Invariant::zombie_renewal ||
         invariant == Invariant::token_order) {
       return false;
@@ -26,7 +26,7 @@ bool may_be_caused_by_stall(Duration stall, const scenario::Scenario& scenario,
                                        });
     if (is_longer) return false;
   }
-  return surprises;
+  return has_unexpected;
 }
 
 }  // namespace holdfast::live

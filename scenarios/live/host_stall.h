@@ -1,16 +1,16 @@
-// What may be said of a run during which the whole machine stood still.
+// Decides whether a stall of the whole host invalidates the verdict of a live run.
 #pragma once
 
 #include <holdfast/time.h>
 
-#include "reports/check/verdict.h"
+#include "reports/check/checker.h"
 #include "scenarios/format/model.h"
 
 namespace holdfast::live {
 
-// Whether a standstill of that length, its tolerance included, may be all that is behind what
-// nobody expected of the scenario: nothing lasted longer, and nobody touched what was another's.
-// False also when all is as expected.
+// Returns true if a host stall of this length (including tolerance) could explain every unexpected
+// violation. A stall cannot explain a longer violation, or one that does not depend on timing, such
+// as a write by a non-owner. Returns false if there is no unexpected violation.
 bool may_be_caused_by_stall(Duration stall, const scenario::Scenario& scenario,
                             const check::CheckResult& check_result);
 

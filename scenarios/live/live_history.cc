@@ -24,27 +24,23 @@ void LiveHistory::add(Instant at, Event event, const std::string& note) {
 }
 
 void LiveHistory::add(history::ActorId actor, const ClientLine& line) {
-  Event event;
-  event.kind = line.kind;
+  Event event = line.event();
   event.actor = actor;
-  event.grant = line.grant;
   event.resource = static_cast<history::ResourceId>(history_.resources.find(line.resource));
   event.token = line.token.empty() ? 0 : history_.tokens.intern(line.token);
-  event.a = line.a;
-  event.b = line.b;
-  // Fields that are instants come as CLOCK_BOOTTIME; the history counts from its start.
+  // Clients report times as CLOCK_BOOTTIME. Make them relative to the start of the run.
   const std::int64_t start = start_.time_since_epoch().count();
-  const bool instant_in_a = line.kind == Kind::validity_checked || line.kind == Kind::valid_until ||
-                            (line.kind == Kind::valid_until_reached && line.b == kWatch);
-  if (instant_in_a) event.a -= start;
-  if (line.kind == Kind::held_returned) event.b -= start;
+  if (event.is(Kind::validity_checked, Kind::valid_until, Kind::valid_until_reached) &&
+      event.validity_end() != kCancelWatch) {
+    event.set_validity_end(event.validity_end() - start);
+  }
+  if (event.kind == Kind::held_returned) event.set_called_at(event.called_at() - start);
   put(line.at - start, event);
 }
 
-// A watch line says from now on which instant ends the promise; the clients' clock is the host's,
-// so the instant is known, and the event is written there unless something took the watch back
-// before.
-void LiveHistory::follow_watches() {
+// Replaces the clients' kWatch and kForget lines with a valid_until_reached event at the end of
+// each validity window. A later line for the same grant, or a crash, cancels the pending event.
+void LiveHistory::emit_validity_ends() {
   std::vector<Entry> kept;
   std::vector<Watch> watches;
   const auto reached = [&](std::size_t index) {
@@ -68,31 +64,32 @@ void LiveHistory::follow_watches() {
   for (const Entry& entry : entries_) {
     fire_until(entry.at);
     const Event& event = entry.event;
-    const bool steers = event.kind == Kind::valid_until_reached;
-    if (!steers) kept.push_back({entry.at, kept.size(), event});
-    if (steers || event.kind == Kind::process_crashed) {
+    const bool is_control = event.kind == Kind::valid_until_reached;
+    if (!is_control) kept.push_back({entry.at, kept.size(), event});
+    if (is_control || event.kind == Kind::process_crashed) {
       std::erase_if(watches, [&](const Watch& watch) {
-        return watch.actor == event.actor && (!steers || watch.grant == event.grant);
+        return watch.actor == event.actor && (!is_control || watch.grant == event.grant);
       });
     }
-    if (steers && event.b == kWatch) {
-      watches.push_back({event.actor, event.grant, event.resource, std::max(event.a, entry.at)});
+    if (is_control && event.validity_end() != kCancelWatch) {
+      watches.push_back(
+          {event.actor, event.grant, event.resource, std::max(event.validity_end(), entry.at)});
     }
   }
   fire_until(entries_.empty() ? 0 : entries_.back().at);
   entries_ = std::move(kept);
 }
 
-void LiveHistory::finish(Instant end, std::int64_t how) {
+void LiveHistory::finish(Instant end, history::RunEnd how) {
   Event last;
   last.kind = Kind::run_ended;
-  last.a = how;
+  last.set_run_end(how);
   const auto in_order = [](const Entry& a, const Entry& b) {
     return std::tie(a.at, a.order) < std::tie(b.at, b.order);
   };
   put((end - start_).count(), last);
   std::sort(entries_.begin(), entries_.end(), in_order);
-  follow_watches();
+  emit_validity_ends();
   std::sort(entries_.begin(), entries_.end(), in_order);
   history_.events.clear();
   for (const Entry& entry : entries_) {

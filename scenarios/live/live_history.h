@@ -1,5 +1,5 @@
-// LiveHistory: puts together what the client processes, the servers' monitors and the lab itself
-// saw into one History, ordered by the host's clock.
+// LiveHistory merges the events from client processes, MONITOR connections and the runner into one
+// History, ordered by host time.
 #pragma once
 
 #include <cstdint>
@@ -15,35 +15,34 @@ namespace holdfast::live {
 
 class LiveHistory {
  public:
-  // `history` has its names and set-up; times will count from `start`.
+  // `history` must already contain its names and setup. Event times are relative to `start`.
   LiveHistory(history::History& history, Instant start);
 
-  // An event seen at a host time.
+  // Adds an event that happened at host time `at`.
   void add(Instant at, history::Event event);
   void add(Instant at, history::Event event, const std::string& note);
-  // A line of a client process.
+  // Adds an event reported by a client process.
   void add(history::ActorId actor, const ClientLine& line);
 
-  // Nanoseconds from the start of the run.
   history::Nanos since_start(Instant at) const { return (at - start_).count(); }
 
-  // Writes all of it in order, with valid_until_reached at the instants that the clients announced.
-  void finish(Instant end, std::int64_t how);
+  // Sorts the events into the history, adding valid_until_reached events and a final run_ended.
+  void finish(Instant end, history::RunEnd how);
 
  private:
   struct Entry {
     std::int64_t at;
-    std::uint64_t order;  // of arrival, for equal times
+    std::uint64_t order;  // Arrival order, used to break ties.
     history::Event event;
   };
   struct Watch {
     history::ActorId actor;
     history::GrantId grant;
     history::ResourceId resource;
-    std::int64_t at;  // ns from the start
+    std::int64_t at;  // Nanoseconds since the start of the run.
   };
   void put(std::int64_t at, history::Event event);
-  void follow_watches();
+  void emit_validity_ends();
 
   history::History& history_;
   Instant start_;

@@ -96,7 +96,7 @@ std::optional<Proof> LiveFaults::take_link_effect(const FaultSpec& fault) {
 }
 
 void LiveFaults::end_cut(const FaultSpec& fault) {
-  const sim::LinkCut still = standing_.cut(fault);
+  const sim::LinkPartition still = standing_.cut(fault);
   const bool of_client = is_client(fault.target);
   std::vector<ProxyLink*> links;
   if (cluster_.is_sentinel(fault.target)) {

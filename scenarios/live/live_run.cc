@@ -34,14 +34,14 @@ using namespace std::chrono_literals;
 
 namespace {
 
-// Time for the client processes to start and connect before the scenario's time begins.
+// Time allowed for the client processes to start before the scenario begins.
 constexpr Duration kWarmUp = 400ms;
-// By how much the clients begin after the faults of time zero: these are there from the beginning.
+// Clients start this much later if a fault is scheduled at time zero, so that it is already active.
 constexpr Duration kAfterFirstFaults = 25ms;
-// How far the lab may lag behind what it times: the tolerance for "told by the first step".
+// Tolerance that the checker adds to its time bounds, to allow for scheduling delays on the host.
 constexpr Duration kSlack = 250ms;
-// The lab looks after its processes at least this often.
-constexpr Duration kLookAround = 20ms;
+// The runner checks its child processes at least this often.
+constexpr Duration kProcessPollInterval = 20ms;
 
 class LiveRun {
  public:
@@ -71,28 +71,28 @@ class LiveRun {
       Event event;
       event.kind = Kind::node_started;
       event.node = node.node;
-      event.b = 1;
+      event.set_incarnation(1);
       record_.add(start_, event);
     }
-    for (const Event& bent : runner::clocks_at_start(scenario_, history_)) {
-      record_.add(start_, bent);  // no history begins before zero
+    for (const Event& skew : runner::clocks_at_start(scenario_, history_)) {
+      record_.add(start_, skew);  // Initial clock skew is recorded at time zero.
     }
     faults_.begin(start_, options_.seed);
     const bool struck_at_once = faults_.next() == start_;
     const Instant first = struck_at_once ? start_ + kAfterFirstFaults : start_;
     for (const auto& client : scenario_.clients) start_client(client.name, first);
-    const std::int64_t how = loop();
+    const history::RunEnd how = loop();
     faults_.look_for_proofs();
     stall_ = host_.longest_stall();
     clients_.clear();
     cluster_.stop_sentinels();
-    roles_.look();
+    roles_.poll();
     const Instant end = host_now();
-    cluster_.tell(record_, end);
+    cluster_.record_server_events(record_, end);
     record_.finish(end, how);
   }
 
-  // For how long the machine stood still while clients ran.
+  // Returns the longest host stall that occurred while the clients were running.
   Duration stall() const { return stall_; }
 
  private:
@@ -126,14 +126,15 @@ class LiveRun {
                                                        cluster_.environment(name)));
   }
 
-  // How the run ended: 1 all done, 2 at `until`.
+  // Runs until all clients have finished or the scenario's time limit is reached, and returns
+  // which.
   std::int64_t loop() {
     const Instant until = start_ + scenario_.until;
     while (!interrupted_) {
       faults_.run_due(host_now());
-      roles_.look();
-      if (existing_ == nullptr) replicas_.look();
-      wait_for_something(until);
+      roles_.poll();
+      if (existing_ == nullptr) replicas_.poll();
+      wait_for_events(until);
       read_lines();
       if (const auto how = cluster_.unexpected_exit()) throw ProcessDied(*how);
       for (auto& client : clients_) {
@@ -145,38 +146,39 @@ class LiveRun {
     throw EnvironmentFailure("interrupted");
   }
 
-  void wait_for_something(Instant until) {
+  void wait_for_events(Instant until) {
     std::vector<pollfd> descriptors;
     for (const auto& client : clients_) {
       if (client->events() >= 0) descriptors.push_back({client->events(), POLLIN, 0});
     }
     const Instant now = host_now();
-    const Instant wake = std::min({until, now + kLookAround, faults_.next().value_or(until)});
+    const Instant wake =
+        std::min({until, now + kProcessPollInterval, faults_.next().value_or(until)});
     const auto left = std::chrono::ceil<std::chrono::milliseconds>(wake - now).count();
     poll(descriptors.data(), descriptors.size(), static_cast<int>(std::max<std::int64_t>(left, 0)));
   }
 
   void read_lines() {
-    // A restart on a client's own point adds a client while the list is walked.
+    // Iterate by index: a restart triggered by a failpoint appends to clients_.
     for (std::size_t i = 0; i < clients_.size(); ++i) {
       ClientProcess& client = *clients_[i];
       for (const ClientLine& line : client.lines()) {
         record_.add(client.actor(), line);
         if (line.kind != Kind::failpoint_hit) continue;
         const Instant at{Duration(line.at)};
-        faults_.on_point(client, static_cast<Point>(line.a), static_cast<std::uint64_t>(line.b),
-                         at);
+        faults_.on_point(client, static_cast<Point>(line.event().failpoint()),
+                         line.event().hit_count(), at);
       }
     }
   }
 
-  // Every client has ended: by itself when its steps were over, or by a fault; or it stays for a
-  // lock that its steps did not give back.
+  // Returns true if every client has exited, or has finished its steps and is running only to renew
+  // a lock that it never released.
   bool all_done() {
-    const Duration farewell = 4 * workload::request_timeout(scenario_.lock.options) + 1s;
+    const Duration grace_period = 4 * workload::request_timeout(scenario_.lock.options) + 1s;
     for (auto& client : clients_) {
       if (!client->process().running() && client->events() < 0) continue;
-      if (!client->done() || host_now() < *client->done_at() + farewell) return false;
+      if (!client->done() || host_now() < *client->done_at() + grace_period) return false;
     }
     return true;
   }
@@ -185,7 +187,7 @@ class LiveRun {
   const Scenario& scenario_;
   const LiveOptions& options_;
   history::History& history_;
-  const ExistingServers* existing_;  // null: the lab starts its own
+  const ExistingServers* existing_;  // Null if the run starts its own servers.
   const std::atomic<bool>& interrupted_;
   TestCluster cluster_;
   StallDetector host_;
@@ -215,8 +217,8 @@ void note_failure(LiveResult& result, const EnvironmentFailure& failure) {
 LiveResult run_live(const Scenario& scenario, const LiveOptions& options,
                     const std::atomic<bool>& interrupted) {
   LiveResult result;
-  const Scenario fitted = scenario::scaled(scenario, options.scale);
-  runner::describe(fitted, "live", result.history);
+  const Scenario scaled = scenario::scaled(scenario, options.scale);
+  runner::describe(scaled, "live", result.history);
   result.history.setup.seed = options.seed;
   result.history.setup.scale = options.scale;
   result.history.setup.slack = kSlack.count();
@@ -224,27 +226,27 @@ LiveResult run_live(const Scenario& scenario, const LiveOptions& options,
   Duration stall{};
   try {
     std::optional<ExistingServers> existing;
-    if (!options.redis.empty()) existing.emplace(fitted, options.redis);
-    LiveRun run(scenario, fitted, options, result.history, existing ? &*existing : nullptr,
+    if (!options.redis.empty()) existing.emplace(scaled, options.redis);
+    LiveRun run(scenario, scaled, options, result.history, existing ? &*existing : nullptr,
                 interrupted);
     run.run();
     stall = run.stall();
-    for (const auto& require : fitted.requires_facts) {
+    for (const auto& require : scaled.requires_facts) {
       if (unmet.empty() && !scenario::occurred(require, result.history)) unmet = require.text;
     }
-    if (unmet.empty()) unmet = runner::missing_promotion(fitted, result.history).value_or("");
-    if (unmet.empty()) unmet = runner::idle_fault(fitted).value_or("");
+    if (unmet.empty()) unmet = runner::missing_promotion(scaled, result.history).value_or("");
+    if (unmet.empty()) unmet = runner::idle_fault(scaled).value_or("");
   } catch (const EnvironmentFailure& failure) {
     note_failure(result, failure);
   }
   check::Checker checker;
   result.check_result = checker.check(result.history, unmet);
-  if (stall <= kSlack || !may_be_caused_by_stall(stall + kSlack, fitted, result.check_result))
+  if (stall <= kSlack || !may_be_caused_by_stall(stall + kSlack, scaled, result.check_result))
     return result;
-  // Beyond the slack that every bound has, lateness says nothing of the lock.
+  // The host stall could explain the violations, so report it instead of blaming the lock.
   result.history.events.clear();
-  note_failure(result, EnvironmentFailure("this machine stood still for " +
-                                          report::span(stall.count()) + " during the run"));
+  note_failure(result, EnvironmentFailure("the host stalled for " + report::span(stall.count()) +
+                                          " during the run"));
   result.check_result = checker.check(result.history, {});
   return result;
 }

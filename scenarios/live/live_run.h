@@ -1,5 +1,5 @@
-// One live run of a scenario: real redis-servers on loopback, one process a client, the scenario's
-// faults, one history, judged.
+// Runs a scenario once against real Redis servers, with one process per client, and checks the
+// resulting history.
 #pragma once
 
 #include <atomic>
@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "reports/check/verdict.h"
+#include "reports/check/checker.h"
 #include "reports/history/history.h"
 #include "scenarios/format/model.h"
 #include "scenarios/live/network/server_address.h"
@@ -15,22 +15,22 @@
 namespace holdfast::live {
 
 struct LiveOptions {
-  double scale = 1.0;      // of every duration of the scenario
-  std::uint64_t seed = 1;  // numbers the run; real time is not reproducible
-  // Servers that exist, to be used instead of own ones: those of lock.nodes in that order, then, if
-  // there is one more, the guarded resources' (else they live on the last node). What
-  // validate_for_existing_servers() refuses must not be run on them.
+  double scale = 1.0;      // Factor applied to every duration in the scenario.
+  std::uint64_t seed = 1;  // Selects the random faults. Timing is not reproducible.
+  // Existing servers to use instead of starting new ones, in the order of lock.nodes. An optional
+  // extra server holds the guarded resources, which otherwise live on the last node. The scenario
+  // must pass validate_for_existing_servers().
   std::vector<ServerAddress> redis = {};
 };
 
 struct LiveResult {
   history::History history;
   check::CheckResult check_result;
-  std::string environment_failure = {};  // what was missing or failed; the verdict says so too
-  bool process_died = false;             // that was it: a server's or client's, by itself
+  std::string environment_failure = {};  // Why the run could not be completed, or empty.
+  bool process_died = false;  // The failure was the unexpected exit of a server or client.
 };
 
-// Starts everything, ends everything that it started, also when it fails or `interrupted` is set.
+// Runs `scenario`. Stops every process that it started, even on failure or if `interrupted` is set.
 LiveResult run_live(const scenario::Scenario& scenario, const LiveOptions& options,
                     const std::atomic<bool>& interrupted);
 

@@ -1,26 +1,28 @@
-// Lock: a lock in Redis that a thread takes and gives back like a std::timed_mutex.
+// Lock is a distributed lock in Redis with the interface of std::timed_mutex.
 //
 //   holdfast::Lock lock(client, "stock/42");
 //   {
-//     const std::scoped_lock guard(lock);             // waits; throws LockError when Redis is down
+//     const std::scoped_lock guard(lock);  // Blocks. Throws LockError if Redis stays down.
 //     ...
 //   }
-//   std::unique_lock guard(lock, 2s);                 // try_lock_for
+//   std::unique_lock guard(lock, 2s);      // Calls try_lock_for().
 //   if (!guard) report(lock.last_outcome());
 //
-// A lease, not a mutex: it is certain for LockOptions::ttl from the last confirmed renewal, and no
-// longer. The client renews it in the background; when it cannot, the lock is lost although the
-// thread is still inside its section: ask held() before what must not happen twice, or have the
-// resource compare fencing tokens.
+// Unlike a mutex, the lock is a lease. It is valid for at most LockOptions::ttl after the last
+// confirmed renewal. The client renews it in the background. If renewal fails, the lock is lost
+// even though the thread is still in its critical section. Call held() to detect a loss early. To
+// be safe against process pauses too, make the protected resource check fencing_token().
 //
-// Threads: an object is for one thread at a time. Others may share it: then they exclude each other
-// as with a mutex, and have it in the order of their calls. held(), valid_for(), fencing_token()
-// and lost() are for any thread, and speak of the one that has the lock.
+// Thread safety: threads may share a Lock. They exclude each other as with a mutex and acquire it
+// in FIFO order. Any thread may call held(), valid_for(), fencing_token() and lost(), which
+// describe the current owner's lease.
 //
-// Mistakes lose nothing: lock() by the thread that has the lock, by this object or by another of
-// the same client and key, throws resource_deadlock_would_occur (try_* say taken); unlock() by one
-// that has not does nothing (release() and extend() throw operation_not_permitted); the lock stays
-// with its owner. std::lock() and std::scoped_lock over two objects of one key go round for ever.
+// Misuse never takes the lock away from its owner:
+// - If the calling thread already holds the key through any Lock of the same Client, lock() throws
+//   resource_deadlock_would_occur and try_lock*() fail with `taken`. See recursive().
+// - If the calling thread is not the owner, unlock() does nothing, and release() and extend() throw
+//   operation_not_permitted.
+// - std::lock() and std::scoped_lock never return if given two Locks for the same key.
 #pragma once
 
 #include <chrono>
@@ -46,37 +48,38 @@ struct LockState;
 
 class Lock {
  public:
-  // Takes nothing yet. `options.wait` bounds lock(), see there. Throws LockError (invalid) when the
-  // key is empty or too long, or the options cannot work: ttl outside [10 ms, 365 days], ...
+  // Creates an unlocked Lock without contacting Redis. Throws LockError (invalid) if the key is
+  // empty or longer than 65,535 bytes, or if an option is out of range (see LockOptions).
   Lock(Client& client, std::string key, LockOptions options = {});
-  // One for several keys, that has all of them or none: for what needs several resources at once,
-  // without deadlock whoever takes which of them. A single instance is asked for all by one script,
-  // with one WAIT for its replicas; else they are taken one after the other, by the bytes of their
-  // keys (lockcore/include/holdfast/acquire_all.h). A key that is named twice is taken once. held()
-  // is true while every lease is certain, and the first that is lost loses the lock.
+  // Creates a Lock that acquires all of `keys` or none, without deadlocking against locks on
+  // overlapping sets. On a single instance, one script sets all keys. With Redlock, the keys are
+  // acquired one by one in byte order (see <holdfast/acquire_all.h>). Duplicates are ignored. The
+  // lock is lost as soon as any of its keys is lost. Throws like the constructor.
+  //
   //   holdfast::Lock accounts = holdfast::Lock::all_of(client, {"account/ada", "account/bob"});
   static Lock all_of(Client& client, std::vector<std::string> keys, LockOptions options = {});
-  // One that the thread which has it may take again, like a std::recursive_timed_mutex: by this
-  // object, and as often as it gives it back. That sends nothing. When the lease has ended
-  // meanwhile, no inner section begins: lock() throws too_late, try_lock*() return false.
+  // Creates a Lock that its owner may lock again, like std::recursive_timed_mutex. Each lock()
+  // needs a matching unlock(). Nested calls do not contact Redis. If the lease has expired, a
+  // nested lock() throws too_late and a nested try_lock*() returns false.
   static Lock recursive(Client& client, std::string key, LockOptions options = {});
-  // A lock that is still held is released, as by unlock(), whichever thread this is.
+  // Releases the lock if it is still held, even if another thread acquired it.
   ~Lock();
   Lock(const Lock&) = delete;
   Lock& operator=(const Lock&) = delete;
 
-  // Waits until this thread has the lock. Throws LockError for anything else: at once when nodes
-  // refuse for good (a wrong password, ...), after LockOptions::unavailable_timeout (here: 10 s)
-  // when for so long on end they cannot tell who holds it, and with LockOptions::wait above zero
-  // after that long, whatever the reason. Both count from the call, also while other threads try by
-  // this object.
+  // Blocks until the calling thread holds the lock. Throws LockError:
+  // - immediately if the nodes reject the client permanently, for example for a wrong password;
+  // - after LockOptions::wait, if that is greater than zero;
+  // - if the nodes stay unavailable for LockOptions::unavailable_timeout. If `wait` is zero, this
+  //   timeout defaults to 10 s.
+  // Both timeouts include time spent queued behind other threads that share this Lock.
   void lock();
-  // One try: at most a node deadline long, and up to half of one before it when this client has
-  // just left the lock to others who wait; several keys on several nodes have a try each. False:
-  // see last_outcome().
+  // Makes one attempt and returns whether it succeeded. On failure, see last_outcome(). Blocks for
+  // at most LockOptions::request_timeout (per key, for all_of() with Redlock). If this client has
+  // just released the lock to waiters, it first yields to them for up to half that timeout.
   bool try_lock();
-  // Tries for that long, with a last try at its end, so it returns within it and one node deadline.
-  // A duration shorter than a round trip, or a time that has passed, means one try.
+  // Retry until the lock is acquired or the time is up, with a final attempt at the deadline. They
+  // can overrun the deadline by one request timeout. A deadline in the past means one attempt.
   template <class Rep, class Period>
   bool try_lock_for(const std::chrono::duration<Rep, Period>& duration) {
     return try_for(clamped(duration));
@@ -86,62 +89,64 @@ class Lock {
     return try_for(left(time, Clock::now()));
   }
 
-  // Gives the lock back: returns when a majority of the nodes have deleted it, or after one node
-  // deadline (then what is left goes with its TTL). Nothing when this thread has not got it.
+  // Releases the lock. Returns when a majority of the nodes have deleted the key, or after one
+  // request timeout. Any remaining keys expire. Does nothing if the caller is not the owner.
   void unlock() noexcept;
-  // unlock() that says what it found: whether the lock had lasted. Throws LockError
-  // (operation_not_permitted). When it is called again after `unknown`, it sends nothing and says
-  // `unknown` again: what the nodes had not answered goes with its TTL. That of an inner section of
-  // recursive() sends nothing: `released` while the lock is held, `already_expired` once it is
-  // lost.
+  // Like unlock(), but reports whether the lease was still valid. Throws LockError
+  // (operation_not_permitted) if the caller is not the owner. After a result of `unknown`, a
+  // repeated call sends nothing and returns `unknown` again. A nested release of a recursive() lock
+  // sends nothing and returns `released`, or `already_expired` if the lease was lost.
   ReleaseOutcome release();
 
-  // Renews at once, with a whole TTL, also without LockOptions::watchdog. False: not confirmed in
-  // time; the lock is held as long as held() says so. Throws LockError (operation_not_permitted).
+  // Renews the lease now for a full TTL, with or without LockOptions::watchdog. Returns false if
+  // the renewal was not confirmed in time; the old lease may still be valid, so check held().
+  // Throws LockError (operation_not_permitted) if the caller is not the owner.
   bool extend();
 
-  // True while the lease is certain by this machine's clock, counting suspend. Lock-free. Once
-  // false it stays so until the next lock().
+  // Returns true while the lease is valid by the local clock, which includes time in suspend. Once
+  // false, it stays false until the lock is acquired again. Lock-free, and performs no I/O.
   bool held() const noexcept;
-  // How long it is certain if nothing renews it; zero when it is not held. Lock-free.
+  // Returns how long the lease stays valid without a renewal, or zero if it is not held. Lock-free.
   Duration valid_for() const noexcept;
-  // Grows with each acquisition (LockOptions::fencing); 0 when not asked for, before lock() and
-  // after unlock(). A loss leaves it as it is: the guarded resource refuses it. Lock-free.
+  // Returns a number that increases with each acquisition of the key. Returns 0 if the Lock is
+  // unlocked or LockOptions::fencing is off. A lost lock keeps its token until unlock(). Lock-free.
   std::int64_t fencing_token() const noexcept;
-  // Of all_of(): each key has its own, fencing_token() is that of the first; 0 for another key.
+  // Returns the token for one key of an all_of() lock, or 0 if `key` is not among them. The
+  // overload above returns the token for key().
   std::int64_t fencing_token(std::string_view key) const noexcept;
-  // Stopped when the lock that is held now is lost; not by unlock(). Of a lock that is not held: a
-  // token that nothing stops.
+  // Returns a token that is stopped when the current lease is lost. unlock() does not stop it. If
+  // the Lock is unlocked, the token is never stopped.
   std::stop_token lost() const;
-  // Called once for each loss, not by unlock(); perhaps after the next lock(): lost() tells them
-  // apart. Replaces the callback set before; an empty one removes it. When the lock that is held
-  // now is lost already, it is called for that. Returns when the callback set before is not running
-  // (unless called by itself). Set after the client's end, it is never called: then lost() tells.
+  // Sets the function to call once for each lost lease. unlock() does not call it. An empty
+  // function removes the callback. If the current lease is already lost, the new callback is called
+  // for it. Waits for a running previous callback to finish, unless called from that callback. A
+  // callback set after the Client was destroyed is never called.
   //
-  // It and stop callbacks of lost() run on a thread of the client's own, one after the other: one
-  // that blocks delays the others, one that throws ends the process (std::terminate). They may ask
-  // this lock anything, and must not destroy it.
+  // Callbacks, including stop callbacks of lost(), run one at a time on a background thread. They
+  // may query this Lock but must not destroy it. Blocking delays other callbacks, and throwing
+  // calls std::terminate. A callback can arrive after the next lock(); use lost() to track one
+  // lease.
   void on_lost(std::function<void(LossReason)> callback);
 
-  // What the last lock() or try_lock*() came to (of whichever thread), and in words what the nodes
-  // said; after unlock(), too, when it could not give the lock back. Before the first: cancelled.
-  // While another thread is trying by this object: what that one was told last; before its first
-  // answer `taken`.
+  // Return the outcome of the last lock() or try_lock*() by any thread, and a human-readable
+  // summary of the node replies. A failed unlock() also sets the text. The initial outcome is
+  // `cancelled`. A call that timed out while queued behind another thread reports that thread's
+  // last failed attempt, or `taken` if there was none.
   AcquireOutcome last_outcome() const;
   std::string last_text() const;
 
-  const std::string& key() const noexcept;  // of all_of(): the first by its bytes
+  const std::string& key() const noexcept;  // For all_of(), the first key in byte order.
   const LockOptions& options() const noexcept;
 
  private:
   Lock(Client& client, std::vector<std::string> keys, const LockOptions& options, bool recursive);
   template <class Rep, class Period>
   static Duration clamped(const std::chrono::duration<Rep, Period>& duration) {
-    if (!(duration > duration.zero())) return Duration::zero();  // also a duration that is NaN
+    if (!(duration > duration.zero())) return Duration::zero();  // Also handles NaN.
     if (in_days(duration) >= kLongest.count()) return kLongest;
     return std::chrono::ceil<Duration>(duration);
   }
-  // Between times that may be further apart than a duration can say.
+  // Computes clamped(time - now) even if the subtraction would overflow.
   template <class Time, class Now>
   static Duration left(const Time& time, const Now& now) {
     const double days = in_days(time.time_since_epoch()) - in_days(now.time_since_epoch());

@@ -1,21 +1,19 @@
-// EventLoop: the real world of one client process. Env on a libuv loop, connections on hiredis.
+// EventLoop is the production implementation of Env, built on libuv and hiredis. It runs the
+// coroutine API (LockClient in <holdfast/lock.h>).
 //
 //   holdfast::EventLoop loop;
-//   loop.name({"n1", "127.0.0.1", 6379});
-//   loop.spawn(serve(loop), holdfast::Lane::caller);
-//   loop.run();
+//   loop.add_endpoint({"n1", "127.0.0.1", 6379});
+//   loop.run(serve(loop));  // serve() is a coroutine that returns Task<void>.
 //
-// One thread runs the loop; all coroutines, observers and late listeners run on that thread. Only
-// post() and stop() may be called from others.
+// Thread safety: coroutines, observers and listeners all run on the thread that runs the loop.
+// Other threads may call only post() and stop().
 //
-// What uses the loop ends before it: LockClient, Lease, RedisClient. Of a Lease (or LeaseSet)
-// that is still there the loop's end makes a lost one, if it was not: held() is false, release()
-// does nothing, the key goes with its TTL.
+// Lifetime: destroy every LockClient, Lease and RedisClient before the loop. A Lease or LeaseSet
+// that does outlive the loop is lost: held() is false, release() does nothing, and the key expires.
 //
-// In a child of fork() the loop runs nothing any more, because connections and leases are the
-// parent's: run() returns at once, and destroying the loop harms the parent's in no way. That needs
-// a fork() by the thread that runs the loop, or while none does; after another the child leaves the
-// loop alone until exec() or _exit().
+// After fork(), the connections and leases belong to the parent. In the child, run() returns
+// immediately and the loop can be destroyed safely. However, if another thread was running the loop
+// during the fork, the child must not touch the loop at all.
 #pragma once
 
 #include <functional>
@@ -30,69 +28,66 @@
 namespace holdfast {
 
 namespace detail {
-class Driver;
+class SharedLoop;
 class LoopCore;
 }  // namespace detail
 
 class EventLoop final : public Env {
  public:
-  // Throws std::system_error when the system has no descriptors left.
+  // Throws std::system_error if a file descriptor cannot be created.
   EventLoop();
-  // Destroys what is still suspended (nothing is sent), then closes the connections.
+  // Destroys suspended tasks without sending anything, then closes the connections.
   ~EventLoop() override;
 
-  // CLOCK_BOOTTIME, read anew at each call.
+  // Reads CLOCK_BOOTTIME, which keeps counting while the host is suspended.
   Instant now() override;
   WallInstant wall_now() override;
   void arm(Timer& timer, Instant at) override;
   void disarm(Timer& timer) noexcept override;
-  // Lanes are a matter of the simulator: here both run on the loop's thread.
+  // Starts `task` on the loop's thread. The second argument matters only in the simulator.
   void spawn(Task<void> task, Lane lane) override;
-  // getrandom(2); ends the process when the kernel refuses it, because a predictable token would
-  // break every lock quietly.
+  // Fills `out` with getrandom(2). Aborts on failure, because predictable lock tokens are unsafe.
   void random(std::span<std::byte> out) override;
-  // An endpoint without host and unix_path is looked up by its name (see name()); an unknown name
-  // is taken for a host name, which is resolved anew for each connection.
+  // Returns a connection that connects in the background. An endpoint with neither host nor
+  // unix_path is looked up by name (see add_endpoint()). An unknown name is used as a host name.
   std::shared_ptr<RedisClient> connect(const Endpoint& endpoint, Role role) override;
   bool pass(Point point) override;
 
-  // Where the node of that name is reached, for connections opened from now on.
-  void name(Endpoint endpoint);
-  // Connections opened from now on log in first: AUTH [user] password; both empty: no login.
-  // Calls behind one that a server refuses are not executed, with the server's text (see
-  // refused_for_good()); it is sent again four times a second, should the server change its mind.
+  // Registers the address for `endpoint.name`. Affects only connections opened later.
+  void add_endpoint(Endpoint endpoint);
+  // Makes connections opened later send AUTH first, unless both arguments are empty. If a server
+  // rejects the credentials, requests fail as not executed with its error text, and AUTH is retried
+  // every 250 ms.
   void log_in(std::string user, std::string password);
-  // The same for connections to Sentinels (Endpoint::is_sentinel), which know other users.
+  // Like log_in(), for connections to Sentinels (Endpoint::is_sentinel).
   void log_in_to_sentinels(std::string user, std::string password);
-  // What connections opened from now on to endpoints with `tls` keep to; never called: what
-  // TlsOptions says when nothing is set. Throws LockError: invalid, when a file cannot be used;
-  // unsupported, when TLS is not built in, as does connect() to such an endpoint.
+  // Replaces the default TlsOptions for later connections to endpoints that have `tls` set. Throws
+  // LockError: `invalid` if a file cannot be loaded, or `unsupported` if TLS is not built in.
   void use_tls(const TlsOptions& options);
-  // Called at each named point, on the loop, before the coroutine goes on. False: it goes on as an
-  // event of its own. Replaces the hook set before.
-  void on_pass(std::function<bool(Point)> hook);
+  // For tests: sets the hook that runs whenever a coroutine hits a failpoint. If the hook returns
+  // false, the coroutine yields to the loop before it continues.
+  void on_failpoint(std::function<bool(Point)> hook);
 
-  // Runs until every spawned task has ended or stop() is called. No write raises SIGPIPE.
+  // Runs until all spawned tasks have finished or stop() is called. Never raises SIGPIPE.
   void run();
-  // Spawns `task` and runs until it has ended or stop() is called; other tasks stay suspended then.
+  // Spawns `task` and runs until it has finished or stop() is called. Other tasks stay suspended.
   void run(Task<void> task);
-  // Ends run() after the running coroutine has suspended. Any thread.
+  // Makes run() return once the running coroutine suspends. Thread-safe.
   void stop();
 
-  // -- instead of run(), for a program that runs a loop of its own
-  // For that loop (epoll, poll, asio, glib) to watch: readable when run_due() has something to do,
-  // be it an answer, a timer or what was posted. The same for the EventLoop's life, which closes
-  // it.
+  // Returns a descriptor that is readable when run_due() has work. To embed this loop in another
+  // (epoll, Asio, GLib), watch the descriptor there instead of calling run(). The EventLoop owns
+  // the descriptor, and it never changes.
   int descriptor() const noexcept;
-  // Does what is due and returns without waiting. Call it whenever descriptor() is readable, and
-  // after spawn() outside of it.
+  // Handles ready replies, timers and posted actions without blocking. Call it whenever
+  // descriptor() is readable, and after calling spawn() from outside the loop.
   void run_due();
 
-  // Runs `action` on the loop, as an event of its own. Any thread. Does not keep run() from ending.
+  // Queues `action` to run on the loop. Thread-safe. run() may return before the action has run.
   void post(std::function<void()> action);
 
  private:
-  friend class detail::Driver;
+  friend class detail::SharedLoop;
   detail::LoopCore& core() noexcept;
   void destroy_tasks() noexcept;
 

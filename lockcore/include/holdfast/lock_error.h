@@ -1,4 +1,4 @@
-// LockError: what Client and Lock throw.
+// LockError is the exception that Client and Lock throw. Compare its code() with LockErrc.
 #pragma once
 
 #include <string>
@@ -6,32 +6,36 @@
 
 namespace holdfast {
 
-// The reasons of our own; programming mistakes that the standard has a word for are std::errc:
-// resource_deadlock_would_occur (this thread holds the lock already), operation_not_permitted
-// (this thread does not hold it).
+// Error codes of the lock library. Misuse is reported with std::errc instead:
+// resource_deadlock_would_occur if the calling thread already holds the lock, and
+// operation_not_permitted if it should hold the lock but does not.
 enum class LockErrc {
-  taken = 1,       // another owner holds it, or another thread is just taking it by the same Lock
-  too_late,        // won, but too little validity was left: slow network or stopped process
-  no_replica_ack,  // fewer replicas than asked for confirmed in time
-  unreachable,     // too few nodes answered
-  refused,         // nodes refused (READONLY, LOADING, OOM, ...)
+  taken = 1,       // Another owner holds the lock, or another thread is acquiring this Lock.
+  too_late,        // The key was set, but a delay left too little of the lease.
+  no_replica_ack,  // Fewer than LockOptions::replicas acknowledged the write in time.
+  unreachable,     // Too few nodes replied.
+  refused,         // The nodes rejected the request (READONLY, LOADING, OOM, ...).
   cancelled,
-  invalid,      // options or key that cannot work; nothing was sent
-  closed,       // the Client was destroyed
-  forked,       // the Client is the parent process's
-  unsupported,  // this build cannot do it (TLS without hiredis_ssl)
+  invalid,      // The key or options are invalid. Nothing was sent.
+  closed,       // The Client was destroyed.
+  forked,       // The Client was inherited through fork().
+  unsupported,  // TLS was requested, but the library was built without it.
 };
 
-// Compares equal to the std::errc that comes nearest: taken to resource_unavailable_try_again,
-// unreachable to host_unreachable, too_late and no_replica_ack to timed_out, invalid to
-// invalid_argument, cancelled and closed to operation_canceled, forked to operation_not_permitted,
-// unsupported to function_not_supported.
+// Returns the category of LockErrc. Its codes also compare equal to these std::errc values:
+//   taken                     resource_unavailable_try_again
+//   too_late, no_replica_ack  timed_out
+//   unreachable               host_unreachable
+//   cancelled, closed         operation_canceled
+//   invalid                   invalid_argument
+//   forked                    operation_not_permitted
+//   unsupported               function_not_supported
 const std::error_category& lock_category() noexcept;
 std::error_code make_error_code(LockErrc code) noexcept;
 
 class LockError : public std::system_error {
  public:
-  // `text` for people: the key, and what each node said.
+  // `text` is the start of what(). It names the key and summarizes the node replies.
   LockError(std::error_code code, const std::string& text) : std::system_error(code, text) {}
 };
 

@@ -1,7 +1,7 @@
-// MetricsCollector: what Metrics has counted, as Prometheus reads it (prometheus-cpp).
+// MetricsCollector exports a Metrics object to Prometheus through prometheus-cpp.
 //
 //   auto collector = std::make_shared<holdfast::MetricsCollector>(metrics);
-//   prometheus::Exposer exposer("127.0.0.1:9464");   // prometheus-cpp::pull
+//   prometheus::Exposer exposer("127.0.0.1:9464");  // Link with prometheus-cpp::pull.
 //   exposer.RegisterCollectable(collector);
 #pragma once
 
@@ -19,12 +19,12 @@ class MetricsCollector final : public prometheus::Collectable {
  public:
   using Labels = std::vector<prometheus::ClientMetric::Label>;
 
-  // `metrics` outlives it. `labels` go onto every sample: give each of several clients of one
-  // process its own.
+  // `metrics` must outlive the collector. `labels` are added to every sample; use them to
+  // distinguish several clients in one process.
   explicit MetricsCollector(const Metrics& metrics, Labels labels = {});
 
-  // A snapshot, from any thread. Times in seconds; every name begins with "holdfast_", and every
-  // outcome that there can be has its sample from the start, so that its rate is known.
+  // Returns a snapshot. Thread-safe. Names start with "holdfast_" and times are in seconds. Every
+  // outcome is exported from the start, with value zero, so that rate() sees its first occurrence.
   std::vector<prometheus::MetricFamily> Collect() const override;
 
  private:

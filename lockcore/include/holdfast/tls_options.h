@@ -1,8 +1,7 @@
-// TlsOptions: how a client reaches Redis by TLS, and whom it takes for the server.
+// Options for TLS connections to Redis. TLS requires hiredis 1.x with hiredis_ssl, and OpenSSL.
 //
-// The files are those that hiredis' own TLS takes (hiredis_ssl.h of hiredis 1.x); that the
-// certificate must be the server's, hiredis leaves to its callers, and OpenSSL does it here. What a
-// server and a Sentinel need for it (tls-port, tls-auth-clients, tls-replication):
+// Unlike plain hiredis, this library verifies the server's host name by default. For the
+// server-side settings (tls-port, tls-auth-clients, tls-replication), see
 // https://redis.io/docs/latest/operate/oss_and_stack/management/security/encryption/
 #pragma once
 
@@ -11,36 +10,34 @@
 
 namespace holdfast {
 
-// What a server must show before anything is sent to it.
+// How strictly the server's certificate is verified.
 enum class TlsCheck : std::uint8_t {
-  name,         // a certificate by an authority of ours, valid today, for the name we asked for
-  certificate,  // one for whatever name: any holder of such a certificate may be the server
-  nothing,      // any: nobody can listen in, but anybody can be the server
+  name,         // It must be unexpired, signed by a trusted CA, and match the server's name.
+  certificate,  // Like `name`, but a certificate for any name is accepted.
+  nothing,      // No verification. Traffic is encrypted, but the server can be impersonated.
 };
 
-// All files are read when the client is made, not again: a certificate that is renewed on the disk
-// needs a new client. TLS 1.2 at least.
+// Files are loaded when the client is created, so a rotated certificate needs a new client. The
+// minimum protocol version is TLS 1.2.
 struct TlsOptions {
-  // The authorities: a PEM file, a folder as `openssl rehash` makes it, or both. Neither: those of
-  // the system.
+  // Trusted CAs: a PEM file, a directory prepared with `openssl rehash`, or both. If both are
+  // empty, the system's trust store is used.
   std::string ca_file = {};
   std::string ca_folder = {};
-  // Our own certificate, followed by those between it and its authority, and its key, without a
-  // password: PEM, both or neither. Redis wants one unless it says "tls-auth-clients no" or
-  // "optional".
+  // The client's certificate chain and unencrypted private key, as PEM files. Set both or neither.
+  // Redis requires them unless tls-auth-clients is "no" or "optional".
   std::string certificate_file = {};
   std::string key_file = {};
-  // Who the servers are, for all of them: sent as SNI, and looked for among the certificate's
-  // subject alternative names (a host name also as its common name). Empty: the host of each node
-  // as it stands in the options, or as a Sentinel says it, which mostly is an address. An address
-  // is never sent as SNI (RFC 6066, 3).
+  // The name to send as SNI and to expect in every server's certificate (subject alternative name
+  // or common name). If empty, each node's host is used, as configured or as reported by Sentinel.
+  // An IP address is verified but never sent as SNI (RFC 6066, section 3).
   std::string server_name = {};
   TlsCheck check = TlsCheck::name;
-  // The Sentinels are asked by TLS, too. The masters that they name are reached by TLS either way.
+  // Whether connections to Sentinels also use TLS. Connections to their masters always do.
   bool sentinels = true;
 };
 
-// Whether this build of the library can: hiredis_ssl and OpenSSL were there.
+// Returns true if the library was built with TLS support.
 bool tls_is_built_in() noexcept;
 
 }  // namespace holdfast

@@ -1,4 +1,4 @@
-// Alarm: one action at an instant on a LoopCore, for code that is no coroutine.
+// Alarm is a one-shot timer that runs a callback on a LoopCore.
 #pragma once
 
 #include <cstdint>
@@ -15,15 +15,16 @@ class Alarm {
   Alarm& operator=(const Alarm&) = delete;
   ~Alarm() { cancel(); }
 
-  // Instead of what was set before. `core` outlives the alarm; `action` may set it again.
+  // Schedules `action`, replacing any pending one. `action` may call set(). `core` must outlive
+  // this.
   void set(LoopCore& core, Instant at, LoopCore::Action action) {
     cancel();
     core_ = &core;
     action_ = std::move(action);
-    core.at(at, {&fire, this}, place_);
+    core.at(at, {&fire, this}, handle_);
   }
   void cancel() noexcept {
-    if (place_ != 0) core_->cancel(place_);
+    if (handle_ != 0) core_->cancel(handle_);
   }
 
  private:
@@ -34,7 +35,7 @@ class Alarm {
 
   LoopCore* core_ = nullptr;
   LoopCore::Action action_ = {};
-  std::uint64_t place_ = 0;
+  std::uint64_t handle_ = 0;
 };
 
 }  // namespace holdfast::detail

@@ -5,48 +5,50 @@
 #include <utility>
 #include <vector>
 
-#include "lockcore/src/io/resolution.h"
-
 namespace holdfast::detail {
 
-// Who is told. Mutexes are taken in the order in which threads take them: that of the answers from
-// name servers first, a driver's before its loop's, which is older.
-struct AtFork::All {
+// The list of instances. fork() locks their mutexes from newest to oldest. That matches the normal
+// lock order, in which a SharedLoop's mutex comes before its LoopCore's.
+struct AtFork::Registry {
   std::mutex mutex;
-  std::vector<AtFork*> living;  // the oldest first
+  unsigned generation = 0;
+  std::vector<AtFork*> instances;  // Oldest first.
 
-  static All& get() {
-    static auto* const all = new All;  // for atexit handlers that fork
+  static Registry& get() {
+    static auto* const all = new Registry;  // Never freed, because atexit handlers may fork.
     return *all;
   }
   static void prepare() {
     get().mutex.lock();
-    Resolution::answering().lock();
-    for (auto one = get().living.rbegin(); one != get().living.rend(); ++one) (*one)->mutex_.lock();
+    for (auto one = get().instances.rbegin(); one != get().instances.rend(); ++one)
+      (*one)->mutex_.lock();
   }
   static void parent() {
-    for (AtFork* one : get().living) one->mutex_.unlock();
-    Resolution::answering().unlock();
+    for (AtFork* one : get().instances) one->mutex_.unlock();
     get().mutex.unlock();
   }
   static void child() {
-    for (AtFork* one : get().living) one->in_child_();
-    Resolution::forked();
+    for (AtFork* one : get().instances) one->in_child_();
+    ++get().generation;
     parent();
   }
 };
 
 AtFork::AtFork(std::mutex& mutex, std::function<void()> in_child)
     : mutex_(mutex), in_child_(std::move(in_child)) {
-  static const int registered = pthread_atfork(All::prepare, All::parent, All::child);
+  static const int registered =
+      pthread_atfork(Registry::prepare, Registry::parent, Registry::child);
   static_cast<void>(registered);
-  const std::lock_guard lock(All::get().mutex);
-  All::get().living.push_back(this);
+  const std::lock_guard lock(Registry::get().mutex);
+  Registry::get().instances.push_back(this);
 }
 
+std::mutex& AtFork::global_mutex() { return Registry::get().mutex; }
+unsigned AtFork::generation() { return Registry::get().generation; }
+
 AtFork::~AtFork() {
-  const std::lock_guard lock(All::get().mutex);
-  std::erase(All::get().living, this);
+  const std::lock_guard lock(Registry::get().mutex);
+  std::erase(Registry::get().instances, this);
 }
 
 }  // namespace holdfast::detail

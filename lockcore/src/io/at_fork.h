@@ -1,5 +1,4 @@
-// AtFork: what a forked child must know of an object that it has with its parent's memory. Internal
-// to this folder.
+// AtFork provides pthread_atfork() handlers that are tied to an object's lifetime.
 #pragma once
 
 #include <functional>
@@ -7,8 +6,8 @@
 
 namespace holdfast::detail {
 
-// While it lives, fork() takes `mutex` first, so that the child finds whole what that guards; then
-// `in_child` is called there, by the only thread.
+// While an AtFork exists, fork() holds `mutex`, so the child sees the guarded state in a consistent
+// form. The child then calls `in_child`.
 class AtFork {
  public:
   AtFork(std::mutex& mutex, std::function<void()> in_child);
@@ -16,8 +15,13 @@ class AtFork {
   AtFork& operator=(const AtFork&) = delete;
   ~AtFork();
 
+  // Returns a process-wide mutex that fork() locks before those of all instances.
+  static std::mutex& global_mutex();
+  // Returns a number that changes in the child at each fork(). Requires global_mutex().
+  static unsigned generation();
+
  private:
-  struct All;
+  struct Registry;
 
   std::mutex& mutex_;
   const std::function<void()> in_child_;

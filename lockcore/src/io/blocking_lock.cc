@@ -7,21 +7,21 @@
 
 #include "lockcore/src/io/client_core.h"
 #include "lockcore/src/io/loop_core.h"
-#include "lockcore/src/io/turn.h"
+#include "lockcore/src/io/thread_queue.h"
 
 namespace holdfast {
 
+using detail::AcquireDeadline;
 using detail::boottime_now;
-using detail::Bounds;
-using detail::kForEver;
+using detail::kForever;
 using detail::LockState;
+using detail::QueuedThread;
 using detail::this_thread;
-using detail::Turn;
 
 namespace {
 
-// How long lock() bears nodes that cannot tell who holds the lock.
-constexpr Duration kBearable = std::chrono::seconds(10);
+// Used by lock() if neither `wait` nor `unavailable_timeout` is set.
+constexpr Duration kDefaultUnavailableTimeout = std::chrono::seconds(10);
 
 LockErrc code_of(AcquireOutcome outcome) {
   switch (outcome) {
@@ -44,11 +44,11 @@ LockErrc code_of(AcquireOutcome outcome) {
   return LockErrc::invalid;
 }
 
-// What became of one call.
+// The result of one lock() or try_lock*() call.
 struct Outcome {
   AcquireOutcome outcome = AcquireOutcome::cancelled;
   std::string text = {};
-  std::error_code code = {};  // of the LockError; none when acquired
+  std::error_code code = {};  // The code for LockError. Unset on success.
 
   bool acquired() const noexcept { return outcome == AcquireOutcome::acquired; }
 };
@@ -57,42 +57,42 @@ Outcome failed(AcquireOutcome outcome, std::error_code code, const char* text) {
   return {outcome, text, code};
 }
 
-const Outcome& of_the_parent() {
-  static const Outcome outcome =
-      failed(AcquireOutcome::cancelled, LockErrc::forked, "the process has forked since");
+const Outcome& forked_outcome() {
+  static const Outcome outcome = failed(AcquireOutcome::cancelled, LockErrc::forked,
+                                        "a Client cannot be used after fork(); create a new one");
   return outcome;
 }
 
-Outcome waits_for_itself(const char* text) {
+Outcome self_deadlock(const char* text) {
   return failed(AcquireOutcome::taken,
                 std::make_error_code(std::errc::resource_deadlock_would_occur), text);
 }
 
-Outcome client_is_gone() {
+Outcome closed_outcome() {
   return failed(AcquireOutcome::cancelled, LockErrc::closed, "the client was destroyed");
 }
 
-bool has_it(const LockState& state) { return state.owner == this_thread(); }
-// Some thread has the object, or waits for it.
-bool is_busy(const LockState& state) { return state.owner != 0 || !state.line.empty(); }
+bool owned_by_caller(const LockState& state) { return state.owner == this_thread(); }
+// Returns true if a thread owns this Lock or is queued for it.
+bool is_busy(const LockState& state) { return state.owner != 0 || !state.waiters.empty(); }
 
-// To a thread that gives up while another one is before it. A thread that only tries may know
-// better than that the lock is taken.
-Outcome behind_another(const LockState& state) {
+// Returns the outcome for a thread that timed out in the queue. If the thread ahead is still
+// acquiring, its last failure (such as `unreachable`) is more accurate than `taken`.
+Outcome queue_timeout_outcome(const LockState& state) {
   if (state.acquired) {
-    return failed(AcquireOutcome::taken, LockErrc::taken, "another thread holds it by this object");
+    return failed(AcquireOutcome::taken, LockErrc::taken, "another thread holds this Lock");
   }
-  Outcome outcome = failed(AcquireOutcome::taken, LockErrc::taken,
-                           "another thread is trying to take it by this object");
-  if (state.vain) {
-    outcome.outcome = state.vain->outcome;
+  Outcome outcome =
+      failed(AcquireOutcome::taken, LockErrc::taken, "another thread is acquiring this Lock");
+  if (state.last_failure) {
+    outcome.outcome = state.last_failure->outcome;
     outcome.code = code_of(outcome.outcome);
-    outcome.text += ", so far in vain: " + state.vain->text;
+    outcome.text += "; its last attempt failed: " + state.last_failure->text;
   }
   return outcome;
 }
 
-// Of its keys, by another Lock. The state's mutex is free meanwhile.
+// Returns true if this thread holds one of the keys through another Lock. Briefly unlocks `lock`.
 bool holds_any(LockState& state, std::unique_lock<std::mutex>& lock) {
   lock.unlock();
   const bool has_key = state.core->has_any(state.keys, this_thread());
@@ -100,84 +100,85 @@ bool holds_any(LockState& state, std::unique_lock<std::mutex>& lock) {
   return has_key;
 }
 
-// The state's mutex is held by `lock`. Makes this thread the owner among the threads that share the
-// object; waits for the present one, but not for ever for itself. Nothing: now it has to acquire.
+// Waits until this thread is the local owner of the Lock. Returns nothing if the caller must now
+// acquire the keys in Redis, and otherwise the final outcome. `lock` must hold state.mutex.
 std::optional<Outcome> enter(LockState& state, std::unique_lock<std::mutex>& lock,
-                             const Bounds& bounds) {
-  if (has_it(state) && state.recursive) {
+                             const AcquireDeadline& deadline) {
+  if (owned_by_caller(state) && state.recursive) {
     if (state.left(boottime_now()) == Duration::zero()) {
       return failed(AcquireOutcome::too_late, LockErrc::too_late,
-                    "the lease of the outer section has ended");
+                    "the lease of the outer critical section has expired");
     }
-    ++state.inner;
+    ++state.nesting;
     return Outcome{AcquireOutcome::acquired};
   }
-  if (has_it(state)) return waits_for_itself("this thread holds it");
+  if (owned_by_caller(state)) return self_deadlock("this thread already holds it");
   if (is_busy(state)) {
-    Turn turn(state);
-    // Whoever comes first may be waiting for what this thread has.
-    if (bounds.wait_left() > Duration::zero() && holds_any(state, lock)) {
-      return waits_for_itself("this thread holds it by another Lock");
+    QueuedThread queued(state);
+    // The thread ahead may be waiting for a key that this thread holds, which would deadlock.
+    if (deadline.wait_left() > Duration::zero() && holds_any(state, lock)) {
+      return self_deadlock("this thread already holds it through another Lock");
     }
-    if (!turn.await(lock, bounds)) return behind_another(state);
+    if (!queued.await(lock, deadline)) return queue_timeout_outcome(state);
   } else {
-    state.vain.reset();
+    state.last_failure.reset();
   }
-  if (state.owner != 0) return client_is_gone();
+  if (state.owner != 0) return closed_outcome();
   state.owner = this_thread();
-  if (state.unsure == state.owner) state.unsure = 0;
+  if (state.unknown_release_thread == state.owner) state.unknown_release_thread = 0;
   state.loss.reset();
   state.lost = std::stop_source(std::nostopstate);
   return {};
 }
 
-// This thread has given it back, and may ask again what became of that.
-bool is_unsure(LockState& state) {
+// Returns true if this thread's last release had the outcome `unknown`.
+bool is_release_unknown(LockState& state) {
   if (state.core->forked()) return false;
   const std::lock_guard lock(state.mutex);
-  return state.unsure == this_thread();
+  return state.unknown_release_thread == this_thread();
 }
 
-// By the owner.
-void go(LockState& state) {
+// Gives up local ownership and wakes the next queued thread.
+void leave(LockState& state) {
   const std::lock_guard lock(state.mutex);
   state.owner = 0;
   state.acquired = false;
-  if (!state.line.empty()) state.line.front()->notify_one();
+  if (!state.waiters.empty()) state.waiters.front()->notify_one();
 }
 
-// On the nodes, without any other thread of this object.
+// Acquires the keys in Redis. The calling thread must be the local owner.
 Outcome acquire(const std::shared_ptr<LockState>& state, const LockOptions& options,
-                Bounds& bounds) {
+                AcquireDeadline& deadline) {
   AcquireResult result;
-  if (!state->core->acquire(state, options, bounds, result)) {
-    if (state->core->forked()) return of_the_parent();
-    return client_is_gone();
+  if (!state->core->acquire(state, options, deadline, result)) {
+    if (state->core->forked()) return forked_outcome();
+    return closed_outcome();
   }
   Outcome outcome{result.outcome, std::move(result.text)};
   if (!outcome.acquired()) outcome.code = code_of(result.outcome);
-  if (state->waits_for_itself) {
+  if (state->self_deadlock) {
     outcome.code = std::make_error_code(std::errc::resource_deadlock_would_occur);
   }
   return outcome;
 }
 
-// Waits for the threads of this object, then for the owners of others, `options.wait` in all.
+// Takes local ownership, then acquires the keys in Redis. Both steps share `options.wait`.
 Outcome enter_and_acquire(const std::shared_ptr<LockState>& state, LockOptions options) {
-  if (state->core->forked()) return of_the_parent();
-  Bounds bounds(*state, options);
+  if (state->core->forked()) return forked_outcome();
+  AcquireDeadline deadline(*state, options);
   std::unique_lock lock(state->mutex);
-  std::optional<Outcome> outcome = enter(*state, lock, bounds);
+  std::optional<Outcome> outcome = enter(*state, lock, deadline);
   if (!outcome) {
     lock.unlock();
-    options.wait = bounds.wait_left();
-    options.unavailable_timeout.reset();  // `bounds` has it, with what the threads before were told
-    outcome = acquire(state, options, bounds);
-    if (!outcome->acquired()) go(*state);
+    options.wait = deadline.wait_left();
+    // `deadline` enforces this timeout across all queued threads.
+    options.unavailable_timeout.reset();
+    outcome = acquire(state, options, deadline);
+    if (!outcome->acquired()) leave(*state);
     lock.lock();
     if (outcome->acquired()) {
       state->acquired = true;
-      state->vain.reset();
+      state->last_failure.reset();
     }
   }
   state->outcome = outcome->outcome;
@@ -185,9 +186,9 @@ Outcome enter_and_acquire(const std::shared_ptr<LockState>& state, LockOptions o
   return *std::move(outcome);
 }
 
-// Of a key as long as it may be the beginning, of any bytes what people can read: what() ends at
-// the first NUL.
-std::string about(const std::vector<std::string>& keys, std::string_view text) {
+// Formats "lock 'KEY': TEXT". Truncates long keys and replaces control characters, because what()
+// would end at a NUL byte.
+std::string describe_error(const std::vector<std::string>& keys, std::string_view text) {
   constexpr std::size_t kReadable = 80;
   std::string key;
   for (const std::string& one : keys) key.append(key.empty() ? "" : ", ").append(one);
@@ -200,46 +201,46 @@ std::string about(const std::vector<std::string>& keys, std::string_view text) {
   return line.append("': ").append(text);
 }
 
-[[noreturn]] void refuse_stranger(const LockState& state) {
+[[noreturn]] void throw_not_owner(const LockState& state) {
   throw LockError(std::make_error_code(std::errc::operation_not_permitted),
-                  about(state.keys, "this thread does not hold it"));
+                  describe_error(state.keys, "this thread does not hold it"));
 }
 
 bool is_owner(LockState& state) {
   if (state.core->forked()) return false;
   const std::lock_guard lock(state.mutex);
-  return has_it(state);
+  return owned_by_caller(state);
 }
 
-// By the owner: it has taken the lock more often than it has given it back.
-bool leaves_inner(LockState& state) {
-  if (state.inner == 0) return false;
-  --state.inner;
+// Undoes one nested lock() of a recursive Lock. Returns false at the outermost level.
+bool unlock_nested(LockState& state) {
+  if (state.nesting == 0) return false;
+  --state.nesting;
   return true;
 }
 
-// By the owner, or by the last one to know the object.
-ReleaseOutcome give_back(const std::shared_ptr<LockState>& state) {
-  state->valid_until = LockState::kGivenBack;
+// Releases the keys in Redis, then local ownership. Called by the owner or by ~Lock.
+ReleaseOutcome release_leases(const std::shared_ptr<LockState>& state) {
+  state->valid_until = LockState::kReleased;
   ReleaseOutcome outcome = ReleaseOutcome::unknown;
   if (!state->core->release(state, outcome)) outcome = ReleaseOutcome::unknown;
   for (auto& token : state->fencing_tokens) token = 0;
   if (outcome == ReleaseOutcome::unknown) {
     const std::lock_guard lock(state->mutex);
-    state->unsure = state->owner;
+    state->unknown_release_thread = state->owner;
   }
-  go(*state);
+  leave(*state);
   return outcome;
 }
 
-// No loss finds it any more, and then none that was told already still calls it.
-void take_callback_away(LockState& state) {
-  std::shared_ptr<const detail::LossCallback> callback;  // outlives the mutex
+// Removes the loss callback, cancels queued calls to it, and waits for a running call.
+void clear_loss_callback(LockState& state) {
+  std::shared_ptr<const detail::LossCallback> callback;  // Destroyed after the mutex is unlocked.
   {
     const std::lock_guard lock(state.mutex);
     callback.swap(state.on_lost);
   }
-  state.core->notifier().forget(&state);
+  state.core->notifier().cancel_callbacks(&state);
 }
 
 }  // namespace
@@ -252,7 +253,7 @@ Lock::Lock(Client& client, std::vector<std::string> keys, const LockOptions& opt
   for (const std::string& key : keys) {
     if (reason.empty()) reason = invalid_reason(key, options, client.core_->node_count());
   }
-  if (!reason.empty()) throw LockError(LockErrc::invalid, about(keys, reason));
+  if (!reason.empty()) throw LockError(LockErrc::invalid, describe_error(keys, reason));
   state_ = std::make_shared<LockState>(client.core_, std::move(keys), options, recursive);
 }
 
@@ -269,7 +270,7 @@ Lock Lock::recursive(Client& client, std::string key, LockOptions options) {
 
 Lock::~Lock() {
   if (state_->core->forked()) {
-    detail::keep_for_ever(std::move(state_));
+    detail::leak_after_fork(std::move(state_));
     return;
   }
   bool owned = false;
@@ -277,19 +278,19 @@ Lock::~Lock() {
     const std::lock_guard lock(state_->mutex);
     owned = state_->owner != 0;
   }
-  if (owned) give_back(state_);
-  take_callback_away(*state_);
+  if (owned) release_leases(state_);
+  clear_loss_callback(*state_);
 }
 
 void Lock::lock() {
   LockOptions options = state_->options;
   if (options.wait == Duration::zero()) {
-    options.wait = kForEver;
-    if (!options.unavailable_timeout) options.unavailable_timeout = kBearable;
+    options.wait = kForever;
+    if (!options.unavailable_timeout) options.unavailable_timeout = kDefaultUnavailableTimeout;
   }
   const Outcome outcome = enter_and_acquire(state_, options);
   if (outcome.acquired()) return;
-  throw LockError(outcome.code, about(state_->keys, outcome.text));
+  throw LockError(outcome.code, describe_error(state_->keys, outcome.text));
 }
 
 bool Lock::try_lock() { return try_for(Duration::zero()); }
@@ -301,22 +302,22 @@ bool Lock::try_for(Duration wait) {
 }
 
 void Lock::unlock() noexcept {
-  if (is_owner(*state_) && !leaves_inner(*state_)) give_back(state_);
+  if (is_owner(*state_) && !unlock_nested(*state_)) release_leases(state_);
 }
 
 ReleaseOutcome Lock::release() {
   if (!is_owner(*state_)) {
-    if (is_unsure(*state_)) return ReleaseOutcome::unknown;
-    refuse_stranger(*state_);
+    if (is_release_unknown(*state_)) return ReleaseOutcome::unknown;
+    throw_not_owner(*state_);
   }
-  if (leaves_inner(*state_)) {
+  if (unlock_nested(*state_)) {
     return held() ? ReleaseOutcome::released : ReleaseOutcome::already_expired;
   }
-  return give_back(state_);
+  return release_leases(state_);
 }
 
 bool Lock::extend() {
-  if (!is_owner(*state_)) refuse_stranger(*state_);
+  if (!is_owner(*state_)) throw_not_owner(*state_);
   bool extended = false;
   return state_->core->extend(state_, extended) && extended;
 }
@@ -342,7 +343,7 @@ std::stop_token Lock::lost() const {
   if (state_->owner == 0) return {};
   if (!state_->lost.stop_possible()) {
     state_->lost = std::stop_source();
-    // One that is there already is stopped by the notifier, on whose thread stop callbacks run.
+    // The new source has no stop callbacks yet, so it is safe to stop it on this thread.
     if (state_->loss) state_->lost.request_stop();
   }
   return state_->lost.get_token();
@@ -352,11 +353,11 @@ void Lock::on_lost(std::function<void(LossReason)> callback) {
   if (state_->core->forked()) return;
   const auto shared =
       callback ? std::make_shared<const detail::LossCallback>(std::move(callback)) : nullptr;
-  take_callback_away(*state_);
+  clear_loss_callback(*state_);
   const std::lock_guard lock(state_->mutex);
   state_->on_lost = shared;
   if (!shared || state_->owner == 0 || !state_->loss) return;
-  state_->core->notifier().tell(
+  state_->core->notifier().notify(
       {state_.get(), std::stop_source(std::nostopstate), shared, *state_->loss});
 }
 
@@ -367,7 +368,7 @@ AcquireOutcome Lock::last_outcome() const {
 }
 
 std::string Lock::last_text() const {
-  if (state_->core->forked()) return of_the_parent().text;
+  if (state_->core->forked()) return forked_outcome().text;
   const std::lock_guard lock(state_->mutex);
   return state_->text;
 }

@@ -11,8 +11,8 @@ Client::Client(ClientOptions options)
 
 Client::~Client() {
   core_->close();
-  // Another thread of the parent may have been in the middle of changing what stands in there.
-  if (core_->forked()) detail::keep_for_ever(std::move(core_));
+  // Another thread may have been modifying the core at the fork, so destroying it is unsafe.
+  if (core_->forked()) detail::leak_after_fork(std::move(core_));
 }
 
 const std::vector<std::string>& Client::warnings() const noexcept { return core_->warnings(); }

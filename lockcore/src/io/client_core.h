@@ -1,5 +1,5 @@
-// ClientCore: what a Client and its Locks share. LockState: what one Lock's threads share.
-// Internal to this folder.
+// The implementation of the blocking API. ClientCore is shared by a Client and its Locks, and runs
+// their operations on the event loop. LockState is shared by the threads that use one Lock.
 #pragma once
 
 #include <atomic>
@@ -15,67 +15,69 @@
 #include <unordered_map>
 #include <vector>
 
-#include <holdfast/client.h>
+#include <holdfast/client_options.h>
 #include <holdfast/lock.h>
 
-#include "lockcore/src/io/driver.h"
 #include "lockcore/src/io/notifier.h"
+#include "lockcore/src/io/shared_loop.h"
 
 namespace holdfast::detail {
 
 class ClientCore;
 
-// Of the calling thread, and of no other ever; from 1 on. The system uses a std::thread::id again.
+// Returns a nonzero ID for the calling thread. Unlike std::thread::id, it is never reused.
 std::uint64_t this_thread() noexcept;
 
-// What the threads of one Lock were told last that have tried one after the other without a gap.
-struct VainTry {
+// The last failed attempt on a Lock. It is kept for as long as threads are queued.
+struct FailedAttempt {
   AcquireOutcome outcome = AcquireOutcome::unreachable;
   std::string text = {};
-  std::optional<Instant> untold_since = {};  // no try since then could tell that somebody has it
+  std::optional<Instant> unavailable_since = {};  // Start of the current outage, if there is one.
 };
 
 struct LockState {
-  // `its_keys`: each once, by their bytes.
-  LockState(std::shared_ptr<ClientCore> of, std::vector<std::string> its_keys,
-            const LockOptions& its_options, bool may_take_again)
+  // `sorted_keys` must be sorted and unique.
+  LockState(std::shared_ptr<ClientCore> of, std::vector<std::string> sorted_keys,
+            const LockOptions& lock_options, bool is_recursive)
       : core(std::move(of)),
-        keys(std::move(its_keys)),
-        options(its_options),
-        recursive(may_take_again),
+        keys(std::move(sorted_keys)),
+        options(lock_options),
+        recursive(is_recursive),
         fencing_tokens(keys.size()) {}
 
-  // -- the promise, for any thread
-  static constexpr Duration::rep kOver = Duration::min().count();
-  static constexpr Duration::rep kGivenBack = kOver + 1;
+  // Special values of `valid_until`.
+  static constexpr Duration::rep kExpired = Duration::min().count();
+  static constexpr Duration::rep kReleased = kExpired + 1;
+  // Returns the remaining validity. Thread-safe.
   Duration left(Instant now) noexcept;
-  // By the loop. False: somebody was told that the promise is over, and so it stays.
-  bool move(Instant valid_until) noexcept;
+  // Updates `valid_until` after a renewal. Returns false if the lease was already reported as
+  // expired, which is final.
+  bool set_valid_until(Instant valid_until) noexcept;
 
   const std::shared_ptr<ClientCore> core;
   const std::vector<std::string> keys;
   const LockOptions options;
-  const bool recursive;                                 // the thread that has it may take it again
-  std::atomic<Duration::rep> valid_until = kGivenBack;  // Instant, or one of these
-  std::vector<std::atomic<std::int64_t>> fencing_tokens;  // by key
+  const bool recursive;
+  std::atomic<Duration::rep> valid_until = kReleased;  // An Instant or a special value.
+  std::vector<std::atomic<std::int64_t>> fencing_tokens;
 
-  std::vector<std::shared_ptr<Lease>> leases;  // by key, or none; for the loop
-  // For the loop, then for the caller: the thread that called has the key by another object.
-  bool waits_for_itself = false;
+  std::vector<std::shared_ptr<Lease>> leases;  // One per key while held. Used only on the loop.
+  // Set by acquire() if the calling thread already holds a key through another Lock.
+  bool self_deadlock = false;
 
-  int inner = 0;  // for the owner: how often it has taken it again and not given it back
+  int nesting = 0;  // Number of nested lock() calls. Used only by the owner.
 
-  std::mutex mutex;                                // of what follows
-  std::deque<std::condition_variable*> line = {};  // of threads that wait for the owner
-  std::uint64_t owner = 0;                         // this_thread() of it; 0: nobody
-  bool acquired = false;                           // by the owner, which else is still trying
-  std::optional<VainTry> vain = {};
-  // The thread whose release came to `unknown`, until it has the lock again; 0: none.
-  std::uint64_t unsure = 0;
+  std::mutex mutex;                                   // Guards the fields below.
+  std::deque<std::condition_variable*> waiters = {};  // Queued threads, in FIFO order.
+  std::uint64_t owner = 0;                            // this_thread() of the local owner, or 0.
+  bool acquired = false;                              // False while the owner is still acquiring.
+  std::optional<FailedAttempt> last_failure = {};
+  // The thread whose last release returned `unknown`, or 0. Cleared when that thread locks again.
+  std::uint64_t unknown_release_thread = 0;
   AcquireOutcome outcome = AcquireOutcome::cancelled;
-  std::string text = "nothing was tried yet";
-  std::stop_source lost{std::nostopstate};  // once somebody has asked for it
-  std::optional<LossReason> loss = {};      // of the lock that the owner has
+  std::string text = "no attempt has been made yet";
+  std::stop_source lost{std::nostopstate};  // Created on demand by Lock::lost().
+  std::optional<LossReason> loss = {};      // Set if the current lease was lost.
   std::shared_ptr<const LossCallback> on_lost = nullptr;
 };
 
@@ -83,47 +85,49 @@ class ClientCore final : public Observer {
  public:
   explicit ClientCore(ClientOptions options);
 
-  // Each runs on the loop, driven by the calling thread or another; false when the client was
-  // closed meanwhile.
+  // These block until the operation has run on the loop. They return false if the client is closed.
   bool acquire(const std::shared_ptr<LockState>& state, const LockOptions& options,
                TryListener& listener, AcquireResult& result);
   bool release(const std::shared_ptr<LockState>& state, ReleaseOutcome& outcome);
   bool extend(const std::shared_ptr<LockState>& state, bool& extended);
-  // Whether that thread has one of them.
+  // Returns true if `thread` holds any of `keys`.
   bool has_any(const std::vector<std::string>& keys, std::uint64_t thread);
 
   void on_event(const LockEvent& event) override;
   void on_node_load(const NodeLoad& load) override;
-  // Its end: see ~Client.
+  // Implements ~Client.
   void close();
 
   Notifier& notifier() noexcept { return *notifier_; }
-  bool forked() const noexcept { return driver_->forked(); }
-  bool closed() const noexcept { return driver_->closed(); }
+  bool forked() const noexcept { return shared_loop_->forked(); }
+  bool closed() const noexcept { return shared_loop_->closed(); }
   std::size_t node_count() const noexcept { return node_count_; }
   const std::vector<std::string>& warnings() const noexcept { return warnings_; }
 
  private:
-  static Task<void> take(ClientCore& core, std::shared_ptr<LockState> state, LockOptions options,
-                         TryListener& listener, AcquireResult& result);
-  void keep(const std::shared_ptr<LockState>& state, std::vector<std::shared_ptr<Lease>> leases);
-  static Task<void> give_back(ClientCore& core, std::shared_ptr<LockState> state,
-                              ReleaseOutcome& outcome);
-  static Task<void> prolong(ClientCore& core, std::shared_ptr<LockState> state, bool& extended);
-  static Task<void> begin_watching(ClientCore& core, Duration every);
-  using Held = std::unordered_multimap<std::string_view, std::shared_ptr<LockState>>;  // by key
+  static Task<void> acquire_leases(ClientCore& core, std::shared_ptr<LockState> state,
+                                   LockOptions options, TryListener& listener,
+                                   AcquireResult& result);
+  void register_leases(const std::shared_ptr<LockState>& state,
+                       std::vector<std::shared_ptr<Lease>> leases);
+  static Task<void> release_leases(ClientCore& core, std::shared_ptr<LockState> state,
+                                   ReleaseOutcome& outcome);
+  static Task<void> extend_leases(ClientCore& core, std::shared_ptr<LockState> state,
+                                  bool& extended);
+  static Task<void> start_load_polling(ClientCore& core, Duration every);
+  using Held = std::unordered_multimap<std::string_view, std::shared_ptr<LockState>>;
   Held::iterator find(std::string_view key, std::uint64_t acquisition);
-  static Task<void> look(ClientCore& core, const std::vector<std::string>& keys,
-                         std::uint64_t thread, bool& found);
+  static Task<void> check_held(ClientCore& core, const std::vector<std::string>& keys,
+                               std::uint64_t thread, bool& found);
   bool is_held_by(std::uint64_t thread, const std::vector<std::string>& keys);
-  bool lose(LockState& state, LossReason reason);  // false: it was lost already
+  bool mark_lost(LockState& state, LossReason reason);  // Returns false if it was already lost.
 
   Observer* const observer_;
   std::size_t node_count_ = 0;
   std::vector<std::string> warnings_;
-  std::shared_ptr<Notifier> notifier_;  // stays after close(), without its thread
-  std::unique_ptr<Driver> driver_;
-  std::unique_ptr<LockClient> locks_;  // for the loop, as what follows
+  std::shared_ptr<Notifier> notifier_;  // Stays valid after close() stops its thread.
+  std::unique_ptr<SharedLoop> shared_loop_;
+  std::unique_ptr<LockClient> locks_;  // This and held_ are used only on the loop.
   Held held_;
 };
 

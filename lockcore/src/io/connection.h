@@ -1,10 +1,8 @@
-// Connection: RedisClient on a Wire, and on the next one when that is lost. Internal to this
-// folder.
+// Connection implements RedisClient on a Transport, with pipelining, AUTH and reconnection.
 //
-// A call that is given up at its deadline keeps its place in the order of replies, and what comes
-// for it goes to its LateReply. Commands reach the wire only while the connection is up; what waits
-// for a connection has therefore certainly not been sent. What one turn of the loop submits is
-// written at once at its end.
+// A request that times out keeps its place in the reply order, and its reply goes to its LateReply.
+// Requests are queued while the connection is down, so a queued request is known not to have been
+// executed. Commands submitted during one loop iteration are sent with a single write.
 #pragma once
 
 #include <cstdint>
@@ -16,29 +14,28 @@
 #include <holdfast/env.h>
 #include <holdfast/redis_client.h>
 
+#include "lockcore/src/io/dns_lookup.h"
 #include "lockcore/src/io/loop_core.h"
-#include "lockcore/src/io/resolution.h"
 #include "lockcore/src/io/tls.h"
-#include "lockcore/src/io/wire.h"
+#include "lockcore/src/io/transport.h"
 
 namespace holdfast::detail {
 
-// Sent first on each new connection; nothing else is sent before it was accepted.
-struct Login {
-  std::string user = {};      // empty: the default user
-  std::string password = {};  // both empty: no login
+// Sent with AUTH on each new connection. No other command is sent until the server accepts it.
+struct Credentials {
+  std::string user = {};      // Empty means the default user.
+  std::string password = {};  // AUTH is skipped if both fields are empty.
 };
 
-class Connection final : public RedisClient, public BeforeWaiting, private WireUser {
+class Connection final : public RedisClient, public BeforeSleepHook, private TransportListener {
  public:
-  // `loop` outlives the connection. Starts to connect at once, in the background. `tls`: null for
-  // a plain one.
-  static std::shared_ptr<Connection> open(LoopCore& loop, Endpoint endpoint, Login login,
+  // Starts connecting in the background. `loop` must outlive the connection. `tls` may be null.
+  static std::shared_ptr<Connection> open(LoopCore& loop, Endpoint endpoint, Credentials login,
                                           std::shared_ptr<TlsContext> tls);
-  // One that is closed from the start: nothing that is submitted is sent, for that reason.
-  static std::shared_ptr<Connection> refuse(LoopCore& loop, Endpoint endpoint,
-                                            const std::string& why);
-  // An exchange whose deadline has passed already is not sent, but for a release: not_executed.
+  // Returns a closed connection on which every request fails with the given message.
+  static std::shared_ptr<Connection> make_closed(LoopCore& loop, Endpoint endpoint,
+                                                 const std::string& why);
+  // An exchange that is already past its deadline fails as not_executed, unless it is a release.
   void submit(Exchange& exchange) override;
   void abandon(Exchange& exchange) noexcept override;
   std::uint64_t generation() const noexcept override { return generation_; }
@@ -47,27 +44,27 @@ class Connection final : public RedisClient, public BeforeWaiting, private WireU
   void listen(PushListener* listener) noexcept override { listener_ = listener; }
   void tell(Command command) override;
   bool closed() const noexcept { return closed_; }
-  void before_waiting() override;
+  void before_sleep() override;
 
  private:
-  Connection(LoopCore& loop, Endpoint endpoint, Login login, std::shared_ptr<TlsContext> tls);
+  Connection(LoopCore& loop, Endpoint endpoint, Credentials login, std::shared_ptr<TlsContext> tls);
   ~Connection() override;
-  static std::shared_ptr<Connection> own(Connection* connection);
+  static std::shared_ptr<Connection> adopt(Connection* connection);
 
-  // An exchange until its coroutine has been resumed and its last reply has come.
+  // Tracks an exchange until its coroutine has resumed and its last reply has arrived.
   struct Request : std::enable_shared_from_this<Request> {
     Connection* connection = nullptr;
-    Exchange* exchange = nullptr;  // null once resumed or abandoned
-    LateReply late;                // set at the deadline
-    std::uint64_t deadline = 0;    // its place among the timers
-    std::size_t answered = 0;      // results[0..answered) are final
+    Exchange* exchange = nullptr;  // Null once the coroutine has resumed or abandoned the exchange.
+    LateReply late;                // Set when the request times out.
+    std::uint64_t deadline = 0;    // Handle of the deadline timer.
+    std::size_t answered = 0;      // Number of results that are final.
     std::size_t count = 0;
-    std::shared_ptr<Request> settled = {};  // itself, from the last result to the resumption
-    bool done = false;                      // settled, or resumed by now
+    std::shared_ptr<Request> self = {};  // Keeps this alive until the coroutine resumes.
+    bool done = false;                   // All results are final.
   };
-  // A command in the wire's hands; `end` is its position there.
+  // A command that awaits its reply. `end` is the stream offset just past its last byte.
   struct Sent {
-    std::shared_ptr<Request> request;  // null: the login
+    std::shared_ptr<Request> request;  // Null for AUTH.
     std::uint64_t end = 0;
   };
 
@@ -77,48 +74,50 @@ class Connection final : public RedisClient, public BeforeWaiting, private WireU
   void broken(const std::string& why) override;
 
   void start();
-  void use(const std::string& address);
+  void connect_to(const std::string& address);
   void log_in();
-  void logged_in(const redisReply& reply);
-  void up();
-  void speak_again();
-  bool owes_much() const;
-  void await_connection(Duration patience, const char* failure);
+  void on_auth_reply(const redisReply& reply);
+  void on_established();
+  void send_queued();
+  bool is_backlogged() const;
+  void set_connect_timeout(Duration timeout, const char* failure);
   void retry_later(std::string_view why);
   void drop();
-  void look_again();
+  void reconnect_after_readonly();
 
-  void hand_over(const std::shared_ptr<Request>& request);
-  void replied(const redisReply& reply);
+  void send_request(const std::shared_ptr<Request>& request);
+  void match_reply(const redisReply& reply);
   static void record(Request& request, CallResult result);
-  void settle(const std::shared_ptr<Request>& request);
-  void settle_rest(const std::shared_ptr<Request>& request, Known known, const std::string& text);
-  void expired(Request& request);
+  void complete(const std::shared_ptr<Request>& request);
+  void fail_remaining(const std::shared_ptr<Request>& request, Known known,
+                      const std::string& text);
+  void on_timeout(Request& request);
 
   LoopCore& loop_;
   Endpoint endpoint_;
-  Login login_;
+  Credentials login_;
   const std::shared_ptr<TlsContext> tls_;
-  std::unique_ptr<Resolution> resolution_;  // before a wire
-  std::shared_ptr<Wire> wire_;
+  std::unique_ptr<DnsLookup> lookup_;  // Set while the host name is being resolved.
+  std::shared_ptr<Transport> transport_;
   bool up_ = false;
   bool closed_ = false;
-  bool shaking_hands_ = false;    // for TLS
-  bool answered_ = false;         // on this wire
-  std::string turned_away_ = {};  // there: why the server closes it at once
+  bool in_handshake_ = false;   // The TLS handshake is in progress.
+  bool got_reply_ = false;      // The current transport has received a reply.
+  std::string rejection_ = {};  // The server's reason for rejecting the current transport.
   bool silent_ = false;
   std::uint64_t generation_ = 0;
   Instant up_since_{};
-  Instant asked_system_{};     // whether the host is still heard of
-  Duration pause_{};           // before the next attempt to connect
-  std::uint64_t attempt_ = 0;  // timer of the next attempt, or of the end of the present one
+  Instant peer_checked_at_{};  // When TCP_INFO was last checked for retransmissions.
+  Duration backoff_{};         // Delay before the next connection attempt.
+  std::uint64_t attempt_timer_ =
+      0;  // Timer for the next attempt, or for the current attempt's timeout.
   const char* attempt_failure_ = "";
   std::string last_error_;
-  std::deque<Sent> sent_;                         // oldest first, as the answers come
-  std::deque<std::shared_ptr<Request>> waiting_;  // for the connection, or its answers
+  std::deque<Sent> sent_;                        // In reply order.
+  std::deque<std::shared_ptr<Request>> queued_;  // Not yet sent.
 
   PushListener* listener_ = nullptr;
-  bool told_ = false;  // on this wire: what comes is pushed
+  bool push_mode_ = false;  // Unsolicited replies on this transport are Pub/Sub messages.
 };
 
 }  // namespace holdfast::detail

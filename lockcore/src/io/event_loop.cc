@@ -23,16 +23,16 @@
 namespace holdfast {
 
 struct EventLoop::State {
-  // A shared connection is the same for the same address.
-  using SharedBy = std::tuple<std::string, std::uint16_t, std::string, bool>;
+  // Command connections are shared per (host, port, Unix path, TLS).
+  using ConnectionKey = std::tuple<std::string, std::uint16_t, std::string, bool>;
 
   detail::LoopCore core;
   std::map<std::string, Endpoint> names;
-  std::map<SharedBy, std::shared_ptr<detail::Connection>> shared;
+  std::map<ConnectionKey, std::shared_ptr<detail::Connection>> shared;
   std::vector<std::weak_ptr<detail::Connection>> exclusive;
-  std::function<bool(Point)> on_pass;
-  detail::Login login;
-  detail::Login sentinel_login;
+  std::function<bool(Point)> on_failpoint;
+  detail::Credentials login;
+  detail::Credentials sentinel_login;
   std::shared_ptr<detail::TlsContext> tls;
   Scope scope;
 
@@ -56,9 +56,9 @@ std::shared_ptr<detail::Connection> EventLoop::State::open(const Endpoint& endpo
   if (address.tls && tls == nullptr) {
     try {
       tls = detail::make_tls_context({});
-    } catch (const LockError& error) {  // nobody could catch it: who connects is a coroutine
-      return detail::Connection::refuse(core, std::move(address),
-                                        std::string("this build has no TLS: ") + error.what());
+    } catch (const LockError& error) {  // The caller is a coroutine, where an exception is fatal.
+      return detail::Connection::make_closed(core, std::move(address),
+                                             std::string("cannot use TLS: ") + error.what());
     }
   }
   auto its_tls = address.tls ? tls : nullptr;
@@ -78,7 +78,7 @@ EventLoop::~EventLoop() {
   }
 }
 
-// In a forked child every lease is over: they are the parent's.
+// Returns a time far in the future in a forked child, so that all inherited leases are expired.
 Instant EventLoop::now() {
   return state_->core.forked() ? Instant(Duration::max() / 2) : detail::boottime_now();
 }
@@ -91,13 +91,13 @@ WallInstant EventLoop::wall_now() {
 
 void EventLoop::arm(Timer& timer, Instant at) {
   timer.armed = true;
-  const auto go_on = [](void* object, bool run) {
+  const auto resume_waiter = [](void* object, bool run) {
     auto& due = *static_cast<Timer*>(object);
     due.armed = false;
     if (run) resume(due.waiting);
   };
   timer.world[0] = 0;
-  state_->core.at(at, {go_on, &timer}, timer.world[0]);
+  state_->core.at(at, {resume_waiter, &timer}, timer.world[0]);
 }
 
 void EventLoop::disarm(Timer& timer) noexcept {
@@ -127,7 +127,7 @@ std::shared_ptr<RedisClient> EventLoop::connect(const Endpoint& endpoint, Role r
     return connection;
   }
   const Endpoint address = state_->resolve(endpoint);
-  State::SharedBy by(address.host, address.port, address.unix_path, address.tls);
+  State::ConnectionKey by(address.host, address.port, address.unix_path, address.tls);
   const auto found = state_->shared.find(by);
   if (found != state_->shared.end() && !found->second->closed()) return found->second;
   auto connection = state_->open(endpoint);
@@ -135,14 +135,15 @@ std::shared_ptr<RedisClient> EventLoop::connect(const Endpoint& endpoint, Role r
   return connection;
 }
 
-// Whoever stops the process at a point finds in flight what was submitted before.
+// Flushes before calling the hook, so that submitted commands are sent even if it stops the
+// process.
 bool EventLoop::pass(Point point) {
-  if (!state_->on_pass) return true;
+  if (!state_->on_failpoint) return true;
   state_->core.flush();
-  return state_->on_pass(point);
+  return state_->on_failpoint(point);
 }
 
-void EventLoop::name(Endpoint endpoint) {
+void EventLoop::add_endpoint(Endpoint endpoint) {
   std::string key = endpoint.name;
   state_->names.insert_or_assign(std::move(key), std::move(endpoint));
 }
@@ -161,7 +162,9 @@ void EventLoop::use_tls(const TlsOptions& options) {
 
 detail::LoopCore& EventLoop::core() noexcept { return state_->core; }
 
-void EventLoop::on_pass(std::function<bool(Point)> hook) { state_->on_pass = std::move(hook); }
+void EventLoop::on_failpoint(std::function<bool(Point)> hook) {
+  state_->on_failpoint = std::move(hook);
+}
 
 void EventLoop::run() {
   state_->core.run([this] { return state_->scope.size() == 0; });
@@ -169,7 +172,7 @@ void EventLoop::run() {
 
 namespace {
 
-Task<void> tell_when_done(Task<void> task, std::shared_ptr<bool> done) {
+Task<void> flag_when_done(Task<void> task, std::shared_ptr<bool> done) {
   co_await task;
   *done = true;
 }
@@ -178,7 +181,7 @@ Task<void> tell_when_done(Task<void> task, std::shared_ptr<bool> done) {
 
 void EventLoop::run(Task<void> task) {
   const auto done = std::make_shared<bool>(false);
-  spawn(tell_when_done(std::move(task), done), Lane::caller);
+  spawn(flag_when_done(std::move(task), done), Lane::caller);
   state_->core.run([done] { return *done; });
 }
 
@@ -188,7 +191,7 @@ int EventLoop::descriptor() const noexcept { return state_->core.descriptor(); }
 
 void EventLoop::run_due() {
   state_->core.run_due();
-  if (state_->core.overdue()) state_->core.wake();
+  if (state_->core.has_queued_events()) state_->core.wake();
 }
 
 void EventLoop::post(std::function<void()> action) {

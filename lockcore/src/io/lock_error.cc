@@ -7,18 +7,19 @@
 namespace holdfast {
 namespace {
 
-// By LockErrc, from 1; without a near std::errc none.
+// The message and equivalent std::errc (if any) for each LockErrc, in order.
 constexpr std::array<std::pair<const char*, std::errc>, 10> kCodes = {{
-    {"the lock is taken, or about to be", std::errc::resource_unavailable_try_again},
-    {"the lock was won too late to be of use", std::errc::timed_out},
-    {"too few replicas confirmed the lock", std::errc::timed_out},
-    {"too few lock nodes answered", std::errc::host_unreachable},
-    {"the lock nodes refused", std::errc{}},
+    {"the lock is held or being acquired by another owner",
+     std::errc::resource_unavailable_try_again},
+    {"too little of the lease is left", std::errc::timed_out},
+    {"too few replicas acknowledged the lock", std::errc::timed_out},
+    {"too few lock nodes replied", std::errc::host_unreachable},
+    {"the lock nodes rejected the request", std::errc{}},
     {"the attempt was cancelled", std::errc::operation_canceled},
-    {"the lock is not well defined", std::errc::invalid_argument},
+    {"invalid key or options", std::errc::invalid_argument},
     {"the client was destroyed", std::errc::operation_canceled},
     {"the client belongs to the parent process", std::errc::operation_not_permitted},
-    {"this build cannot do it", std::errc::function_not_supported},
+    {"not supported by this build", std::errc::function_not_supported},
 }};
 
 bool known(int code) { return code >= 1 && static_cast<std::size_t>(code) <= kCodes.size(); }

@@ -37,8 +37,8 @@ Instant boottime_now() {
 
 LoopCore::LoopCore() {
   check(uv_loop_init(&loop_), "uv_loop_init");
-  // A timer of libuv counts CLOCK_MONOTONIC in milliseconds; leases need the clock that goes on in
-  // suspend, and a finer one.
+  // libuv timers have millisecond resolution and use CLOCK_MONOTONIC, which stops during suspend.
+  // Leases need CLOCK_BOOTTIME.
   timer_fd_ = timerfd_create(CLOCK_BOOTTIME, TFD_NONBLOCK | TFD_CLOEXEC);
   if (timer_fd_ < 0) {
     const int error = errno;
@@ -52,11 +52,11 @@ LoopCore::LoopCore() {
     std::uint64_t expirations = 0;
     auto* core = static_cast<LoopCore*>(alarm->data);
     core->alarm_at_ = Instant::max();
-    core->rang_at_ = boottime_now();
-    // What is due is found by advance(); reading only quiets the descriptor.
+    core->fired_at_ = boottime_now();
+    // The read only resets the descriptor. advance() fires the timers.
     if (read(core->timer_fd_, &expirations, sizeof expirations) < 0) return;
   });
-  at_fork_.emplace(mutex_, [this] { leave_to_parent(); });
+  at_fork_.emplace(mutex_, [this] { detach_from_parent(); });
 }
 
 LoopCore::~LoopCore() {
@@ -67,10 +67,10 @@ LoopCore::~LoopCore() {
     ready_.pop_front();
     event.fire(event.object, false);
   }
-  life_.reset();
+  lifetime_.reset();
   uv_close(reinterpret_cast<uv_handle_t*>(&alarm_), nullptr);
   uv_close(reinterpret_cast<uv_handle_t*>(&wake_), nullptr);
-  uv_run(&loop_, UV_RUN_DEFAULT);  // lets the handles finish closing
+  uv_run(&loop_, UV_RUN_DEFAULT);  // Lets the handles finish closing.
   uv_loop_close(&loop_);
   close(timer_fd_);
 }
@@ -99,33 +99,33 @@ void LoopCore::stop() {
   if (wake) uv_async_send(&wake_);
 }
 
-void LoopCore::ask(BeforeWaiting& who) {
-  if (!std::exchange(who.asked_, true)) asked_.push_back(&who);
+void LoopCore::schedule_hook(BeforeSleepHook& hook) {
+  if (!std::exchange(hook.scheduled_, true)) scheduled_.push_back(&hook);
 }
 
-void LoopCore::forget(BeforeWaiting& who) noexcept {
-  if (std::exchange(who.asked_, false)) std::erase(asked_, &who);
+void LoopCore::cancel_hook(BeforeSleepHook& hook) noexcept {
+  if (std::exchange(hook.scheduled_, false)) std::erase(scheduled_, &hook);
 }
 
 void LoopCore::flush() {
-  // One may lose its connection here, and be asked again.
-  while (!asked_.empty() && !forked_) {
-    BeforeWaiting* const who = asked_.back();
-    asked_.pop_back();
-    who->asked_ = false;
-    who->before_waiting();
+  // A hook may add or remove hooks, for example when a write fails.
+  while (!scheduled_.empty() && !forked_) {
+    BeforeSleepHook* const hook = scheduled_.back();
+    scheduled_.pop_back();
+    hook->scheduled_ = false;
+    hook->before_sleep();
   }
 }
 
 void LoopCore::run(const std::function<bool()>& finished) {
-  while (!advance(&finished)) wait(quiet() ? UV_RUN_ONCE : UV_RUN_NOWAIT);
-  settle();
+  while (!advance(&finished)) wait(is_idle() ? UV_RUN_ONCE : UV_RUN_NOWAIT);
+  sync_poll_set();
   stop_posted_ = false;
 }
 
-// Whoever watches descriptor() next sees all sockets and timers there.
-void LoopCore::settle() {
-  // The kernel is told of a socket only when the loop waits.
+// Registers all sockets and timers with the kernel, so that descriptor() reflects them.
+void LoopCore::sync_poll_set() {
+  // libuv updates epoll only when it polls.
   while (unregistered_) {
     wait(UV_RUN_NOWAIT);
     flush();
@@ -136,14 +136,14 @@ void LoopCore::settle() {
 void LoopCore::run_due() {
   wait(UV_RUN_NOWAIT);
   advance(nullptr);
-  settle();
+  sync_poll_set();
 }
 
-bool LoopCore::quiet() const noexcept {
+bool LoopCore::is_idle() const noexcept {
   return ready_.empty() && timers_.earliest() > boottime_now();
 }
 
-bool LoopCore::overdue() {
+bool LoopCore::has_queued_events() {
   const std::lock_guard lock(mutex_);
   return !ready_.empty() || !posted_.empty();
 }
@@ -154,19 +154,17 @@ void LoopCore::take_posted() {
   posted_.clear();
 }
 
-// One turn: everything that is due at its beginning, replies that the last poll brought before
-// timers, so that an answer which is there counts although its deadline has passed in the meantime.
-// True: finished or stopped.
+// Runs one iteration. Returns true if the run is finished or stopped. Replies are handled before
+// timers, so a reply that has arrived counts even if its deadline has passed since.
 bool LoopCore::advance(const std::function<bool()>* finished) {
   take_posted();
   Instant until = boottime_now();
-  std::size_t budget = ready_.size() + timers_.size() + 64;  // sockets get their turn, too
+  std::size_t budget = ready_.size() + timers_.size() + 64;  // Avoids starving the sockets.
   bool ended = false;
   while (!ended && budget-- > 0) {
-    ended =
-        forked_ || (finished != nullptr && (stop_posted_ || (*finished)()));  // stop() ends run()
+    ended = forked_ || (finished != nullptr && (stop_posted_ || (*finished)()));
     if (ended || step(until)) continue;
-    // What was armed for "now" in this turn belongs to it.
+    // Also run timers that became due during this iteration.
     until = boottime_now();
     if (timers_.earliest() > until) break;
   }
@@ -202,12 +200,12 @@ void LoopCore::wait(uv_run_mode mode) {
   waiting_ = false;
 }
 
-// Setting it costs a system call, and deadlines are mostly cancelled: it is moved forward only, and
-// one that rings too early is set anew. It does not ring for each of many deadlines that pass one
-// after the other, as those of all calls to a server that hangs do: each turn looks at them anyway.
+// Arms the timerfd. Most deadlines are cancelled, so to save system calls it is only ever moved
+// earlier, and re-armed if it fires too soon. It fires at most once per millisecond, which batches
+// the many timeouts that a hung server causes.
 void LoopCore::arm_timer_descriptor() {
-  constexpr Duration kBetween = std::chrono::milliseconds(1);
-  const Instant earliest = std::max(timers_.earliest(), rang_at_ + kBetween);
+  constexpr Duration kMinInterval = std::chrono::milliseconds(1);
+  const Instant earliest = std::max(timers_.earliest(), fired_at_ + kMinInterval);
   if (earliest >= alarm_at_) return;
   alarm_at_ = earliest;
   itimerspec spec{};
@@ -217,13 +215,12 @@ void LoopCore::arm_timer_descriptor() {
   timerfd_settime(timer_fd_, TFD_TIMER_ABSTIME, &spec, nullptr);
 }
 
-// Parent and child would watch sockets by one and the same epoll, and be woken by the same timer:
-// the child gets its own, under the old numbers. libuv is not told (uv_loop_fork), because another
-// thread may have been using it.
-void LoopCore::leave_to_parent() noexcept {
+// Gives a forked child its own epoll and timer descriptors under the old numbers, so that it cannot
+// disturb the parent's. uv_loop_fork() is unsafe here, as another thread may have been in libuv.
+void LoopCore::detach_from_parent() noexcept {
   forked_ = true;
   const auto replace = [](int shared, auto make) {
-    close(shared);  // first: there may be no descriptor left
+    close(shared);  // Close first, in case the process is at its descriptor limit.
     const int own = make();
     if (own < 0 || own == shared) return;
     dup3(own, shared, O_CLOEXEC);

@@ -1,10 +1,9 @@
-// LoopCore: the loop below EventLoop and its connections: a libuv loop for descriptors, timers on
-// CLOCK_BOOTTIME, and a queue of events that are due now. Internal to this folder.
+// LoopCore is the reactor underneath EventLoop. It combines libuv for sockets, timers on
+// CLOCK_BOOTTIME, and a queue of ready events.
 //
-// Everything that may resume a coroutine runs from one place (advance), never from inside a libuv
-// or hiredis callback: a completion is an event of its own. One thread at a time runs the loop;
-// which one may change between two runs. What is not said to be for any thread is for that one. In
-// a forked child it runs nothing any more, and can be destroyed: the sockets are the parent's.
+// Coroutines are resumed only from advance(), never inside a libuv or hiredis callback. One thread
+// runs the loop at a time, and only that thread may call methods not marked as thread-safe. In a
+// forked child the loop runs nothing and can only be destroyed.
 #pragma once
 
 #include <uv.h>
@@ -28,18 +27,18 @@ namespace holdfast::detail {
 
 Instant boottime_now();
 
-// Who has something to do before the loop waits: commands to write, a socket to watch otherwise.
-// One write for all commands of a turn is a fraction of the work of one for each.
-class BeforeWaiting {
+// A hook that runs before the loop blocks, like Redis's beforeSleep(). Connections use it to send
+// all commands of one iteration with a single write.
+class BeforeSleepHook {
  public:
-  virtual void before_waiting() = 0;
+  virtual void before_sleep() = 0;
 
  protected:
-  ~BeforeWaiting() = default;
+  ~BeforeSleepHook() = default;
 
  private:
   friend class LoopCore;
-  bool asked_ = false;
+  bool scheduled_ = false;
 };
 
 class LoopCore {
@@ -52,49 +51,48 @@ class LoopCore {
   LoopCore& operator=(const LoopCore&) = delete;
 
   uv_loop_t* uv() noexcept { return &loop_; }
-  // Expires when no event is fired any more.
-  std::weak_ptr<const void> life() const noexcept { return life_; }
+  // Returns a token that expires when the loop is destroyed.
+  std::weak_ptr<const void> lifetime() const noexcept { return lifetime_; }
 
-  // Fires `event` at `at`, or at the next turn of the loop when that has passed (see TimerHeap).
-  void at(Instant at, Event event, std::uint64_t& place) { timers_.push(at, event, place); }
-  void cancel(std::uint64_t& place) noexcept { timers_.remove(place); }
-  // Fires `event` as the next one but those queued before.
+  // Fires `event` at time `at`, or in the next iteration if that time has passed. See TimerHeap.
+  void at(Instant at, Event event, std::uint64_t& handle) { timers_.push(at, event, handle); }
+  void cancel(std::uint64_t& handle) noexcept { timers_.remove(handle); }
+  // Appends `event` to the ready queue.
   void soon(Event event) { ready_.push_back(event); }
   void soon(Action action);
-  // As soon(), from any thread.
+  // Like soon(), but thread-safe.
   void post(Event event);
   void post(Action action);
 
-  // Makes descriptor() readable, for whoever watches it while nobody runs the loop. Any thread.
+  // Makes descriptor() readable, to wake a thread that is polling it. Thread-safe.
   void wake() { uv_async_send(&wake_); }
 
-  // Has `who` called once before the loop waits next, or at flush().
-  void ask(BeforeWaiting& who);
-  void forget(BeforeWaiting& who) noexcept;
+  // Calls `hook` once, before the loop next blocks or at flush().
+  void schedule_hook(BeforeSleepHook& hook);
+  void cancel_hook(BeforeSleepHook& hook) noexcept;
   void flush();
 
-  // libuv has been told to watch a socket otherwise, and tells the kernel when it waits next.
-  void watched_otherwise() noexcept { unregistered_ = true; }
+  // Records a change to a uv_poll handle. libuv passes it to epoll only at the next poll.
+  void poll_set_changed() noexcept { unregistered_ = true; }
 
-  // Answers that are owed by servers, and connections that are being made.
-  void expect(std::ptrdiff_t more) noexcept { expected_ += more; }
-  bool expects() const noexcept { return expected_ > 0; }
-  // Nothing is due by now, but for what others have posted.
-  bool quiet() const noexcept;
+  // Count the outstanding replies and the connection attempts in progress.
+  void add_pending_io(std::ptrdiff_t more) noexcept { pending_io_ += more; }
+  bool has_pending_io() const noexcept { return pending_io_ > 0; }
+  // Returns true if no event is ready and no timer is due. Ignores events from post().
+  bool is_idle() const noexcept;
 
-  // Runs until `finished` says so (asked between events) or stop() is called (any thread). What is
-  // written and watched by then is up to date.
+  // Runs until `finished` returns true (checked between events) or any thread calls stop(). Flushes
+  // pending writes before returning.
   void run(const std::function<bool()>& finished);
   void stop();
-  // As run(), but does what is due by now and returns. A stop() stays for the next run().
+  // Runs the events that are due, without blocking. Does not consume a pending stop().
   void run_due();
 
-  // -- for a thread that watches the loop while nobody runs it
-  // Readable when run_due() would find something. Valid for the loop's life.
+  // Returns a descriptor that is readable when run_due() has work. The descriptor never changes.
   int descriptor() const noexcept { return uv_backend_fd(&loop_); }
-  // Between two runs: when it must be run for its timers, and whether it must at once.
+  // Between runs, these report when the next timer is due and whether events are already queued.
   Instant earliest_timer() const noexcept { return timers_.earliest(); }
-  bool overdue();
+  bool has_queued_events();
   bool forked() const noexcept { return forked_; }
 
  private:
@@ -102,31 +100,31 @@ class LoopCore {
   bool step(Instant until);
   void take_posted();
   void wait(uv_run_mode mode);
-  void settle();
+  void sync_poll_set();
   void arm_timer_descriptor();
-  void leave_to_parent() noexcept;
+  void detach_from_parent() noexcept;
 
-  std::shared_ptr<const void> life_ = std::make_shared<char>();
+  std::shared_ptr<const void> lifetime_ = std::make_shared<char>();
   uv_loop_t loop_{};
   uv_poll_t alarm_{};
   uv_async_t wake_{};
   int timer_fd_ = -1;
 
   TimerHeap timers_;
-  Instant alarm_at_ =
-      Instant::max();  // what timer_fd_ is set to; it may be too early, not too late
-  Instant rang_at_{};  // when it was heard last
+  // When timer_fd_ fires. This may be earlier than the first timer.
+  Instant alarm_at_ = Instant::max();
+  Instant fired_at_{};  // When timer_fd_ last fired.
   std::deque<Event> ready_;
-  std::vector<BeforeWaiting*> asked_;
-  std::ptrdiff_t expected_ = 0;
+  std::vector<BeforeSleepHook*> scheduled_;
+  std::ptrdiff_t pending_io_ = 0;
   bool unregistered_ = false;
-  std::mutex mutex_;           // of the four below
-  std::vector<Event> posted_;  // from other threads
-  bool waiting_ = false;       // in the kernel: posting must wake it
+  std::mutex mutex_;           // Guards the next four fields.
+  std::vector<Event> posted_;  // Events from other threads.
+  bool waiting_ = false;       // The loop is blocked in the kernel, so post() must wake it.
   bool woken_ = false;
   std::atomic<bool> stop_posted_ = false;
   bool forked_ = false;
-  std::optional<AtFork> at_fork_;  // while there are descriptors
+  std::optional<AtFork> at_fork_;  // Registered while the descriptors are open.
 };
 
 }  // namespace holdfast::detail

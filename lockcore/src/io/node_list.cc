@@ -18,31 +18,33 @@ namespace {
 
 constexpr std::uint16_t kRedisPort = 6379;
 constexpr std::uint16_t kSentinelPort = 26379;
-constexpr std::string_view kBySentinels = "sentinel://";
+constexpr std::string_view kSentinelScheme = "sentinel://";
 constexpr std::string_view kPlain = "redis://";
 constexpr std::string_view kTls = "rediss://";
-constexpr std::string_view kTlsBySentinels = "rediss+sentinel://";
+constexpr std::string_view kTlsSentinelScheme = "rediss+sentinel://";
 
-// What is reached by TLS, whatever its name says.
-struct ByTls {
+// Which connections use TLS regardless of their URL scheme.
+struct ForceTls {
   bool nodes = false;
   bool sentinels = false;
 };
 
-[[noreturn]] void refuse(const std::string& text) { throw LockError(LockErrc::invalid, text); }
+[[noreturn]] void throw_invalid(const std::string& text) {
+  throw LockError(LockErrc::invalid, text);
+}
 
 std::uint16_t read_port(const std::string& digits, const std::string& node) {
   std::uint16_t port = 0;
   const char* const end = digits.c_str() + digits.size();
   const auto read = std::from_chars(digits.c_str(), end, port);
   if (read.ec != std::errc() || read.ptr != end || port == 0) {
-    refuse("node '" + node + "': the port must be 1 to 65535");
+    throw_invalid("node '" + node + "': the port must be 1 to 65535");
   }
   return port;
 }
 
-// "unix:PATH", "HOST:PORT" or a host alone. `node` is what stands in the options.
-Endpoint read_address(const std::string& name, std::uint16_t usual_port, bool tls,
+// Parses "unix:PATH", "HOST:PORT" or "HOST". `node` is the full entry, for error messages.
+Endpoint read_address(const std::string& name, std::uint16_t default_port, bool tls,
                       const std::string& node) {
   constexpr std::string_view kUnix = "unix:";
   Endpoint endpoint{name};
@@ -52,51 +54,53 @@ Endpoint read_address(const std::string& name, std::uint16_t usual_port, bool tl
     rest.remove_prefix(by_name ? kTls.size() : kPlain.size());
     tls = tls || by_name;
     if (rest.find_first_of("@/?") != rest.npos) {
-      refuse("node '" + node + "': only the host and port; ClientOptions has the user");
+      throw_invalid(
+          "node '" + node +
+          "': the URL may contain only the host and port; set credentials in ClientOptions");
     }
   }
   if (rest.starts_with(kUnix)) {
     endpoint.unix_path = rest.substr(kUnix.size());
-    if (endpoint.unix_path.empty()) refuse("node '" + node + "': the path is missing");
-    // hiredis would connect to what the first of them name.
+    if (endpoint.unix_path.empty()) throw_invalid("node '" + node + "': the path is missing");
+    // hiredis would silently truncate the path.
     if (endpoint.unix_path.size() >= sizeof(sockaddr_un::sun_path)) {
-      refuse("node '" + node + "': a socket's path has at most 107 bytes");
+      throw_invalid("node '" + node + "': a socket path must be at most 107 bytes");
     }
-    return endpoint;  // Redis has no TLS there
+    return endpoint;  // Redis does not support TLS on Unix sockets.
   }
   endpoint.tls = tls;
   const bool bracketed = rest.starts_with('[');
   const std::size_t host_end = bracketed ? rest.find(']') : rest.find(':');
-  if (bracketed && host_end == rest.npos) refuse("node '" + node + "': ']' is missing");
+  if (bracketed && host_end == rest.npos) throw_invalid("node '" + node + "': ']' is missing");
   endpoint.host = rest.substr(bracketed ? 1 : 0, bracketed ? host_end - 1 : host_end);
   rest = host_end == rest.npos ? "" : rest.substr(host_end + (bracketed ? 1 : 0));
-  if (endpoint.host.empty()) refuse("node '" + node + "': the host is missing");
+  if (endpoint.host.empty()) throw_invalid("node '" + node + "': the host is missing");
   if (rest.find(':', 1) != rest.npos) {
-    refuse("node '" + node + "': an IPv6 address stands in brackets: [::1]:6379");
+    throw_invalid("node '" + node + "': put an IPv6 address in brackets: [::1]:6379");
   }
-  if (!rest.empty() && rest[0] != ':') refuse("node '" + node + "': expected host:port");
-  endpoint.port = rest.empty() ? usual_port : read_port(std::string(rest.substr(1)), node);
+  if (!rest.empty() && rest[0] != ':') throw_invalid("node '" + node + "': expected host:port");
+  endpoint.port = rest.empty() ? default_port : read_port(std::string(rest.substr(1)), node);
   return endpoint;
 }
 
-// "HOST:PORT,HOST:PORT/NAME", which `node` ends with
-Endpoint read_master(std::string_view rest, ByTls by_tls, const std::string& node) {
+// Parses the "HOST:PORT,HOST:PORT/NAME" part of a Sentinel URL.
+Endpoint read_master(std::string_view rest, ForceTls force_tls, const std::string& node) {
   const std::size_t slash = rest.rfind('/');
   if (slash == rest.npos || slash + 1 == rest.size()) {
-    refuse("node '" + node +
-           "': the master's name is missing: sentinel://host:port,host:port/name");
+    throw_invalid("node '" + node +
+                  "': the master's name is missing: sentinel://host:port,host:port/name");
   }
   Endpoint master{std::string(rest.substr(slash + 1))};
-  master.tls = by_tls.nodes;
+  master.tls = force_tls.nodes;
   std::string_view addresses = rest.substr(0, slash);
   for (bool more = true; more;) {
     const std::size_t comma = std::min(addresses.find(','), addresses.size());
     const std::string name(addresses.substr(0, comma));
-    Endpoint sentinel = read_address(name, kSentinelPort, by_tls.sentinels, node);
+    Endpoint sentinel = read_address(name, kSentinelPort, force_tls.sentinels, node);
     sentinel.is_sentinel = true;
     for (const Endpoint& other : master.sentinels) {
       if (same_server(sentinel, other)) {
-        refuse("node '" + node + "': the sentinel '" + name + "' stands there twice");
+        throw_invalid("node '" + node + "': the sentinel '" + name + "' is listed twice");
       }
     }
     master.sentinels.push_back(std::move(sentinel));
@@ -106,45 +110,45 @@ Endpoint read_master(std::string_view rest, ByTls by_tls, const std::string& nod
   return master;
 }
 
-Endpoint read_node(const std::string& node, ByTls by_tls) {
+Endpoint read_node(const std::string& node, ForceTls force_tls) {
   const std::string_view text = node;
-  if (text.starts_with(kBySentinels)) {
-    return read_master(text.substr(kBySentinels.size()), by_tls, node);
+  if (text.starts_with(kSentinelScheme)) {
+    return read_master(text.substr(kSentinelScheme.size()), force_tls, node);
   }
-  if (text.starts_with(kTlsBySentinels)) {
-    return read_master(text.substr(kTlsBySentinels.size()), {true, true}, node);
+  if (text.starts_with(kTlsSentinelScheme)) {
+    return read_master(text.substr(kTlsSentinelScheme.size()), {true, true}, node);
   }
-  return read_address(node, kRedisPort, by_tls.nodes, node);
+  return read_address(node, kRedisPort, force_tls.nodes, node);
 }
 
 }  // namespace
 
 NodeList read_nodes(const std::vector<std::string>& nodes, const std::optional<TlsOptions>& tls) {
-  const ByTls by_tls{tls.has_value(), tls.has_value() && tls->sentinels};
+  const ForceTls force_tls{tls.has_value(), tls.has_value() && tls->sentinels};
   NodeList list;
-  if (nodes.empty()) refuse("a client needs at least one node");
-  if (nodes.size() > kMaxNodes) refuse("a client has at most 16 nodes");
+  if (nodes.empty()) throw_invalid("a client needs at least one node");
+  if (nodes.size() > kMaxNodes) throw_invalid("a client supports at most 16 nodes");
   for (const std::string& node : nodes) {
-    Endpoint endpoint = read_node(node, by_tls);
+    Endpoint endpoint = read_node(node, force_tls);
     list.need_tls = list.need_tls || endpoint.tls;
     for (const Endpoint& sentinel : endpoint.sentinels) {
       list.need_tls = list.need_tls || sentinel.tls;
     }
     list.endpoints.push_back(std::move(endpoint));
   }
-  if (const std::string twice = named_twice(list.endpoints); !twice.empty()) refuse(twice);
+  if (const std::string twice = named_twice(list.endpoints); !twice.empty()) throw_invalid(twice);
   const std::size_t count = list.endpoints.size();
   if (count % 2 == 0) {
     const std::string fewer = std::to_string(count - 1);
-    list.warnings.push_back(std::to_string(count) + " nodes survive no more failures than " +
-                            fewer + ", and need one more answer for each lock: use an odd number");
+    list.warnings.push_back(std::to_string(count) + " nodes tolerate no more failures than " +
+                            fewer + " but need a larger quorum; use an odd number");
   }
   const bool replaced = std::any_of(list.endpoints.begin(), list.endpoints.end(),
                                     [](const Endpoint& node) { return !node.sentinels.empty(); });
   if (count > 1 && replaced) {
     list.warnings.push_back(
-        "a replica that Sentinels make a master may lack a lock that a quorum has given, and votes "
-        "at once: use servers that stand alone");
+        "Redlock is unsafe with Sentinel: a promoted replica may be missing a granted lock and "
+        "still votes; use standalone servers");
   }
   return list;
 }

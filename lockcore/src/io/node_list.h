@@ -1,4 +1,4 @@
-// NodeList: the nodes of a client, from what its options say. Internal to this folder.
+// Parses the addresses in ClientOptions::nodes.
 #pragma once
 
 #include <optional>
@@ -11,14 +11,13 @@
 namespace holdfast::detail {
 
 struct NodeList {
-  std::vector<Endpoint> endpoints;    // each named as it was written; masters that Sentinels know:
-                                      // by that name
-  std::vector<std::string> warnings;  // see Client::warnings()
-  bool need_tls = false;              // one of them is reached by TLS, or its Sentinels
+  std::vector<Endpoint> endpoints;    // Named by their address, or by their Sentinel master name.
+  std::vector<std::string> warnings;  // See Client::warnings().
+  bool need_tls = false;              // At least one node or Sentinel uses TLS.
 };
 
-// With `tls` all are reached by it. Throws LockError (invalid): none, too many, one twice, or an
-// address that cannot be read.
+// Parses `nodes`. If `tls` is set, every TCP node uses TLS. Throws LockError (invalid) if the list
+// is empty or too long, or if an address is malformed or repeated.
 NodeList read_nodes(const std::vector<std::string>& nodes, const std::optional<TlsOptions>& tls);
 
 }  // namespace holdfast::detail

@@ -8,7 +8,7 @@ Notifier::Notifier() {
   thread_.emplace("holdfast-notify", [this] { serve(); });
 }
 
-void Notifier::tell(Loss loss) {
+void Notifier::notify(Loss loss) {
   {
     const std::lock_guard lock(mutex_);
     losses_.push_back(std::move(loss));
@@ -17,8 +17,8 @@ void Notifier::tell(Loss loss) {
   changes_.notify_one();
 }
 
-void Notifier::forget(const void* lock) {
-  const bool inside = thread_->is_this_one();
+void Notifier::cancel_callbacks(const void* lock) {
+  const bool inside = thread_->is_current();
   for (;;) {
     const std::uint32_t ends = ends_;
     {
@@ -26,7 +26,7 @@ void Notifier::forget(const void* lock) {
       for (Loss& loss : losses_) {
         if (loss.lock == lock) loss.callback = nullptr;
       }
-      if (telling_ != lock || inside) return;
+      if (running_for_ != lock || inside) return;
     }
     ends_.wait(ends);
   }
@@ -37,7 +37,7 @@ void Notifier::finish(std::shared_ptr<Notifier> notifier) {
   {
     const std::lock_guard lock(self.mutex_);
     self.finished_ = true;
-    if (self.thread_->is_this_one()) self.self_ = std::move(notifier);
+    if (self.thread_->is_current()) self.self_ = std::move(notifier);
   }
   ++self.changes_;
   self.changes_.notify_one();
@@ -55,13 +55,13 @@ void Notifier::serve() {
     if (!losses_.empty()) {
       Loss loss = std::move(losses_.front());
       losses_.pop_front();
-      telling_ = loss.lock;
+      running_for_ = loss.lock;
       lock.unlock();
       if (loss.lost.stop_possible()) loss.lost.request_stop();
       if (loss.callback) (*loss.callback)(loss.reason);
       loss = Loss();
       lock.lock();
-      telling_ = nullptr;
+      running_for_ = nullptr;
       ++ends_;
       ends_.notify_all();
       continue;
@@ -72,7 +72,7 @@ void Notifier::serve() {
     lock.lock();
   }
   const std::shared_ptr<Notifier> last = std::move(self_);
-  lock.unlock();  // before it goes
+  lock.unlock();  // Destroying `last` may destroy the mutex.
 }
 
 }  // namespace holdfast::detail

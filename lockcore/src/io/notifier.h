@@ -1,4 +1,4 @@
-// Notifier: the thread on which the owners of lost locks are told. Internal to this folder.
+// Notifier runs lock-loss callbacks on its own thread, so that they cannot block the event loop.
 #pragma once
 
 #include <atomic>
@@ -26,17 +26,17 @@ class Notifier {
   Notifier& operator=(const Notifier&) = delete;
 
   struct Loss {
-    const void* lock = nullptr;  // whose loss, see forget()
+    const void* lock = nullptr;  // Identifies the lock for cancel_callbacks().
     std::stop_source lost{std::nostopstate};
     std::shared_ptr<const LossCallback> callback = nullptr;
     LossReason reason = LossReason::expired;
   };
-  // Requests the stop, then calls back, on the thread, in the order of the calls. Any thread.
-  void tell(Loss loss);
-  // No callback of that lock runs after this has returned, except the one that calls it. Stops are
-  // requested all the same.
-  void forget(const void* lock);
-  // Tells what is left and ends the thread. From a callback: does not wait for it.
+  // Queues `loss`. The notifier thread stops its token and then runs its callback. Thread-safe.
+  void notify(Loss loss);
+  // Cancels the queued callbacks for `lock` and waits for a running one, unless called from a
+  // callback. Queued stop requests are still delivered.
+  void cancel_callbacks(const void* lock);
+  // Delivers the queued losses and stops the thread. Does not wait if called from a callback.
   static void finish(std::shared_ptr<Notifier> notifier);
 
  private:
@@ -45,13 +45,13 @@ class Notifier {
   std::mutex mutex_;
   std::deque<Loss> losses_;
   bool finished_ = false;
-  const void* telling_ = nullptr;  // the lock whose callback runs
-  // Grow with each change of losses_ and finished_, and each end of a callback. Waited on without
-  // the mutex: a condition variable that a thread waits for cannot be destroyed in a forked child.
+  const void* running_for_ = nullptr;  // The lock whose callback is running.
+  // Counters to wait on: one for changes to losses_ or finished_, and one for finished callbacks.
+  // They replace condition variables, which a forked child cannot destroy if they had waiters.
   std::atomic<std::uint32_t> changes_ = 0;
   std::atomic<std::uint32_t> ends_ = 0;
   std::optional<ServiceThread> thread_;
-  std::shared_ptr<Notifier> self_;  // while nobody else keeps a thread that ends by itself
+  std::shared_ptr<Notifier> self_;  // Keeps this object alive while a detached thread finishes.
 };
 
 }  // namespace holdfast::detail

@@ -1,4 +1,4 @@
-// From a hiredis reply to ours. For this folder and for the live lab.
+// Converts hiredis replies to holdfast::Reply.
 #pragma once
 
 #include <hiredis/hiredis.h>
@@ -7,7 +7,7 @@
 
 namespace holdfast::detail {
 
-// A copy. RESP3 types, which we never ask for, become the nearest RESP2 type.
+// Returns a deep copy. RESP3 types, which the client never requests, map to the closest RESP2 type.
 Reply convert(const redisReply& reply);
 
 }  // namespace holdfast::detail

@@ -1,6 +1,5 @@
-// ServiceThread: a thread of the library's own, with every signal blocked: handlers run on the
-// program's threads. Unlike std::thread it may be forgotten in a forked child, where the thread
-// does not exist. Internal to this folder.
+// ServiceThread is a background thread that blocks all signals, so that handlers run on the
+// application's threads. Unlike std::thread, it can be destroyed unjoined in a forked child.
 #pragma once
 
 #include <pthread.h>
@@ -14,9 +13,9 @@ namespace holdfast::detail {
 
 class ServiceThread {
  public:
-  // `name`: at most 15 characters. Throws std::system_error.
+  // `name` must be at most 15 characters long. Throws std::system_error.
   ServiceThread(const char* name, std::function<void()> body) {
-    auto* const box = new std::function<void()>(std::move(body));  // run() owns it
+    auto* const box = new std::function<void()>(std::move(body));  // Freed by run().
     sigset_t all;
     sigset_t before;
     sigfillset(&all);
@@ -32,8 +31,8 @@ class ServiceThread {
   ServiceThread(const ServiceThread&) = delete;
   ServiceThread& operator=(const ServiceThread&) = delete;
 
-  bool is_this_one() const noexcept { return pthread_equal(pthread_self(), thread_) != 0; }
-  // Once, by another thread; or detach().
+  bool is_current() const noexcept { return pthread_equal(pthread_self(), thread_) != 0; }
+  // Call either join(), from another thread, or detach(), and only once.
   void join() { pthread_join(thread_, nullptr); }
   void detach() { pthread_detach(thread_); }
 

@@ -1,5 +1,5 @@
-// Keeps SIGPIPE from the calling thread for a while: hiredis writes without MSG_NOSIGNAL, and a
-// library must not change the disposition of a whole process's signals.
+// SigpipeGuard suppresses SIGPIPE on the calling thread for one scope. hiredis writes without
+// MSG_NOSIGNAL, and a library must not change the process-wide signal disposition.
 #pragma once
 
 #include <pthread.h>
@@ -17,7 +17,7 @@ class SigpipeGuard {
   }
   ~SigpipeGuard() {
     if (sigismember(&before_, SIGPIPE) == 1) return;
-    // One that is pending now was raised by a write of ours.
+    // Discard any SIGPIPE that was raised in this scope.
     const timespec at_once{};
     while (sigtimedwait(&pipe_, nullptr, &at_once) == SIGPIPE) {
     }

@@ -9,14 +9,14 @@ namespace holdfast::detail {
 namespace {
 
 void set(int fd, int level, int option, int value) noexcept {
-  // A refusal costs latency or a late notice, not correctness.
+  // Errors are ignored: these options affect latency and failure detection, but not correctness.
   static_cast<void>(setsockopt(fd, level, option, &value, sizeof value));
 }
 
 }  // namespace
 
 void set_socket_options(int fd) noexcept {
-  // Children that a client process starts must not keep its connections open.
+  // Child processes must not keep the connection open.
   static_cast<void>(fcntl(fd, F_SETFD, FD_CLOEXEC));
   set(fd, IPPROTO_TCP, TCP_NODELAY, 1);
   set(fd, SOL_SOCKET, SO_KEEPALIVE, 1);
@@ -26,7 +26,7 @@ void set_socket_options(int fd) noexcept {
   set(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, 5'000);
 }
 
-bool is_unheard(int fd) noexcept {
+bool is_peer_unresponsive(int fd) noexcept {
   tcp_info info{};
   socklen_t size = sizeof info;
   const bool known = getsockopt(fd, IPPROTO_TCP, TCP_INFO, &info, &size) == 0;

@@ -1,16 +1,15 @@
-// What we ask of a connection's socket.
+// TCP settings and dead-peer detection for Redis connections.
 #pragma once
 
 namespace holdfast::detail {
 
-// No delay for small packets, and the connection to a host that vanished without a word is over
-// when nothing sent was confirmed for 5 s, or 8 s after the last word when nothing was sent. A
-// frozen server is not noticed: its kernel still answers. No effect on unix sockets.
+// Enables TCP_NODELAY and keepalive. A connection to a dead host fails after 5 s with
+// unacknowledged data, or after 8 s when idle. A paused server is not detected, because its kernel
+// still replies.
 void set_socket_options(int fd) noexcept;
 
-// For whoever has waited in vain, and cannot wait for the 5 s: the system has sent something twice
-// again, which takes it 0.6 s at least, and the other host has confirmed nothing. False for unix
-// sockets.
-bool is_unheard(int fd) noexcept;
+// Returns true if the kernel has retransmitted twice without an ACK, which takes at least 0.6 s.
+// This detects a dead host sooner than the 5 s timeout. Always false for Unix sockets.
+bool is_peer_unresponsive(int fd) noexcept;
 
 }  // namespace holdfast::detail

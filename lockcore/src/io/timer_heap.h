@@ -1,5 +1,5 @@
-// TimerHeap: pending timers in the order (instant, sequence). A timer is removed by its place,
-// which the heap keeps up to date in the timer's owner; neither allocates. Internal to this folder.
+// TimerHeap is a min-heap of timers, ordered by time and then by insertion. Each timer's owner
+// holds a handle in which the heap stores the timer's position, so cancellation takes O(log n).
 #pragma once
 
 #include <algorithm>
@@ -12,7 +12,7 @@
 
 namespace holdfast::detail {
 
-// Something to be done on the loop. `run` false: it will not be done, and frees what it owns.
+// A callback for the loop. If `run` is false, the event is being discarded and must only clean up.
 struct Event {
   void (*fire)(void* object, bool run) = nullptr;
   void* object = nullptr;
@@ -20,25 +20,26 @@ struct Event {
 
 class TimerHeap {
  public:
-  // `place` is 0 while the timer is not pending; it and `event`'s object outlive its being so.
-  void push(Instant at, Event event, std::uint64_t& place) {
-    entries_.push_back({at, ++sequence_, event, &place});
+  // Adds a timer. `handle` is nonzero while the timer is pending. Both `handle` and the event's
+  // object must stay valid during that time.
+  void push(Instant at, Event event, std::uint64_t& handle) {
+    entries_.push_back({at, ++sequence_, event, &handle});
     sift_up(entries_.size() - 1);
   }
-  // Forgets a pending timer; harmless when it is not.
-  void remove(std::uint64_t& place) noexcept {
-    if (place == 0) return;
-    const auto hole = static_cast<std::size_t>(std::exchange(place, 0) - 1);
+  // Cancels a timer. Does nothing if the timer is not pending.
+  void remove(std::uint64_t& handle) noexcept {
+    if (handle == 0) return;
+    const auto hole = static_cast<std::size_t>(std::exchange(handle, 0) - 1);
     const Entry last = entries_.back();
     entries_.pop_back();
     if (hole == entries_.size()) return;
     put(hole, last);
     sift_up(hole);
-    sift_down(static_cast<std::size_t>(*last.place - 1));
+    sift_down(static_cast<std::size_t>(*last.handle - 1));
   }
   Event pop() noexcept {
     const Event event = entries_.front().event;
-    remove(*entries_.front().place);
+    remove(*entries_.front().handle);
     return event;
   }
   bool empty() const noexcept { return entries_.empty(); }
@@ -50,14 +51,14 @@ class TimerHeap {
     Instant at;
     std::uint64_t sequence;
     Event event;
-    std::uint64_t* place;
+    std::uint64_t* handle;
     bool before(const Entry& other) const noexcept {
       return at != other.at ? at < other.at : sequence < other.sequence;
     }
   };
   void put(std::size_t index, const Entry& entry) noexcept {
     entries_[index] = entry;
-    *entry.place = index + 1;
+    *entry.handle = index + 1;
   }
   void sift_up(std::size_t index) noexcept {
     const Entry entry = entries_[index];

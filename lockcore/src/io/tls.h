@@ -1,5 +1,4 @@
-// TLS below a connection: what the rest of this folder knows of OpenSSL and hiredis_ssl, which a
-// build may lack. Internal to this folder.
+// The interface that hides OpenSSL and hiredis_ssl, which are optional build dependencies.
 #pragma once
 
 #include <hiredis/hiredis.h>
@@ -12,40 +11,36 @@
 
 namespace holdfast::detail {
 
-enum class Handshake : std::uint8_t { over, wants_to_read, wants_to_write, failed };
+enum class Handshake : std::uint8_t { done, wants_to_read, wants_to_write, failed };
 
-// The TLS of one hiredis context, which owns what lies below: not used after the context.
+// The TLS state of one hiredis context. It must not be used after the context is freed.
 class TlsSession {
  public:
   virtual ~TlsSession() = default;
 
-  // As far as the socket lets it. Once it is over, hiredis' own reading and writing go on.
-  virtual Handshake shake() = 0;
-  bool is_established() const noexcept { return established_; }
+  // Advances the handshake without blocking. Afterwards, hiredis does the reading and writing.
+  virtual Handshake handshake() = 0;
 
-  // OpenSSL takes what earlier calls of the thread left in its queue of errors, be it the caller's
-  // own, for the result of the next one (SSL_get_error(3)): to be called before hiredis uses it.
-  virtual void forget_errors() noexcept = 0;
-  // Why the handshake failed, or the context's last reading or writing; empty when TLS does not
-  // know of it. For the thread that did it, before anything else is done with TLS.
+  // Clears the thread's OpenSSL error queue. Call it before each hiredis read or write, or
+  // SSL_get_error(3) may report a stale error, even one left by the application.
+  virtual void clear_errors() noexcept = 0;
+  // Returns the TLS error of the last handshake, read or write, or an empty string. Call it on the
+  // same thread, before any other OpenSSL call.
   virtual std::string failure(const redisContext& context) = 0;
-
- protected:
-  bool established_ = false;
 };
 
-// Authorities, certificate and rules that many connections share.
+// The CAs, client certificate and verification settings that all connections share.
 class TlsContext {
  public:
   virtual ~TlsContext() = default;
 
-  // Gives TLS to a context that is being connected to `host`. Null: it must be freed; `why` says
-  // the reason.
+  // Starts TLS on a connection to `host`. On failure, returns null and sets `why`; the caller must
+  // then free `context`.
   virtual std::unique_ptr<TlsSession> begin(redisContext& context, const std::string& host,
                                             std::string& why) = 0;
 };
 
-// Throws LockError: unsupported, when it is not built in; invalid, when a file cannot be used.
+// Throws LockError: `unsupported` if TLS is not built in, or `invalid` if a file cannot be loaded.
 std::shared_ptr<TlsContext> make_tls_context(const TlsOptions& options);
 
 }  // namespace holdfast::detail

@@ -1,4 +1,4 @@
-// In a build without hiredis_ssl.
+// Replaces tls_openssl.cc in builds without hiredis_ssl.
 #include <holdfast/lock_error.h>
 
 #include "lockcore/src/io/tls.h"

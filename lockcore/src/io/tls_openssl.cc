@@ -1,5 +1,5 @@
-// TLS by OpenSSL and hiredis_ssl. The contexts and the handshake are ours, because hiredis checks
-// no names and reports a refused certificate as whatever errno says; reading and writing are its.
+// TLS with OpenSSL and hiredis_ssl. This file sets up the context and runs the handshake, because
+// hiredis does not verify host names or report certificate errors. hiredis reads and writes.
 #include <arpa/inet.h>
 #include <hiredis/hiredis.h>
 #include <hiredis/hiredis_ssl.h>
@@ -25,24 +25,25 @@ namespace {
 using SslContext = std::unique_ptr<SSL_CTX, decltype(&SSL_CTX_free)>;
 using Ssl = std::unique_ptr<SSL, decltype(&SSL_free)>;
 
-// The error of this thread that the others come from, in words; empties the queue.
+// Returns the text of the oldest error in the thread's OpenSSL queue, and clears the queue.
 std::string take_error() {
   const unsigned long code = ERR_peek_error();
   const char* const text = ERR_reason_error_string(code);
-  // System errors have no text of OpenSSL's.
-  std::string said;
+  // OpenSSL has no text for system errors.
+  std::string error_text;
   if (text != nullptr) {
-    said = text;
+    error_text = text;
   } else if (code != 0) {
-    said = std::generic_category().message(ERR_GET_REASON(code));
+    error_text = std::generic_category().message(ERR_GET_REASON(code));
   }
   ERR_clear_error();
-  return said;
+  return error_text;
 }
 
-// Why there is no handshake with `name`: `said` by OpenSSL, and what it found in the certificate.
-std::string no_handshake(const SSL& ssl, const std::string& name, const std::string& said) {
-  std::string text = "TLS handshake with '" + name + "': " + said;
+// Formats a handshake error, including the result of certificate verification.
+std::string handshake_error(const SSL& ssl, const std::string& name,
+                            const std::string& error_text) {
+  std::string text = "TLS handshake with '" + name + "': " + error_text;
   const long verdict = SSL_get_verify_result(&ssl);
   if (verdict != X509_V_OK && SSL_get_verify_mode(&ssl) != SSL_VERIFY_NONE) {
     text += std::string(", ") + X509_verify_cert_error_string(verdict);
@@ -50,7 +51,7 @@ std::string no_handshake(const SSL& ssl, const std::string& name, const std::str
   return text;
 }
 
-[[noreturn]] void refuse_tls(const std::string& what) {
+[[noreturn]] void throw_tls_error(const std::string& what) {
   const std::string why = take_error();
   throw LockError(LockErrc::invalid, "TLS: " + what + (why.empty() ? "" : ": " + why));
 }
@@ -65,37 +66,34 @@ class OpenSslSession final : public TlsSession {
  public:
   OpenSslSession(SSL* ssl, std::string name) : ssl_(ssl), name_(std::move(name)) {}
 
-  Handshake shake() override {
+  Handshake handshake() override {
     ERR_clear_error();
     const int result = SSL_do_handshake(ssl_);
     const int system_error = errno;
-    if (result == 1) {
-      established_ = true;
-      return Handshake::over;
-    }
+    if (result == 1) return Handshake::done;
     const int kind = SSL_get_error(ssl_, result);
     if (kind == SSL_ERROR_WANT_READ) return Handshake::wants_to_read;
     if (kind == SSL_ERROR_WANT_WRITE) return Handshake::wants_to_write;
-    std::string said = take_error();
-    if (said.empty()) {
-      said = kind == SSL_ERROR_SYSCALL && system_error != 0
-                 ? std::generic_category().message(system_error)
-                 : "the server closed the connection";
+    std::string error_text = take_error();
+    if (error_text.empty()) {
+      error_text = kind == SSL_ERROR_SYSCALL && system_error != 0
+                       ? std::generic_category().message(system_error)
+                       : "the server closed the connection";
     }
-    failure_ = no_handshake(*ssl_, name_, said);
+    failure_ = handshake_error(*ssl_, name_, error_text);
     return Handshake::failed;
   }
 
-  void forget_errors() noexcept override { ERR_clear_error(); }
+  void clear_errors() noexcept override { ERR_clear_error(); }
 
   std::string failure(const redisContext& context) override {
     if (!failure_.empty() || context.err == 0) return failure_;
-    const std::string said = take_error();
-    return said.empty() ? said : "TLS: " + said;
+    const std::string error_text = take_error();
+    return error_text.empty() ? error_text : "TLS: " + error_text;
   }
 
  private:
-  SSL* const ssl_;  // the hiredis context's
+  SSL* const ssl_;  // Owned by the hiredis context.
   const std::string name_;
   std::string failure_;
 };
@@ -107,16 +105,17 @@ class OpenSslContext final : public TlsContext {
         check_(options.check),
         context_(SSL_CTX_new(TLS_client_method()), SSL_CTX_free) {
     ERR_clear_error();
-    if (context_ == nullptr) refuse_tls("OpenSSL");
+    if (context_ == nullptr) throw_tls_error("OpenSSL");
     SSL_CTX* const context = context_.get();
-    if (SSL_CTX_set_min_proto_version(context, TLS1_2_VERSION) != 1) refuse_tls("TLS 1.2");
-    // A write never waits for the server to say something first, nor is there ever more in memory
-    // than one reading by hiredis takes (16 kB, the longest record): the socket tells of the rest.
+    if (SSL_CTX_set_min_proto_version(context, TLS1_2_VERSION) != 1) throw_tls_error("TLS 1.2");
+    // Without renegotiation, a write never needs a read. Without read-ahead, OpenSSL buffers at
+    // most one record (16 kB), which hiredis reads in one call. Polling the socket is then
+    // sufficient.
     SSL_CTX_set_options(context, SSL_OP_NO_RENEGOTIATION);
     SSL_CTX_set_read_ahead(context, 0);
     SSL_CTX_set_verify(context, check_ == TlsCheck::nothing ? SSL_VERIFY_NONE : SSL_VERIFY_PEER,
                        nullptr);
-    // Else OpenSSL asks at the terminal.
+    // Fail on an encrypted key instead of prompting for its password on the terminal.
     SSL_CTX_set_default_passwd_cb(context, [](char*, int, int, void*) { return -1; });
     load_authorities(options);
     load_certificate(options);
@@ -127,22 +126,22 @@ class OpenSslContext final : public TlsContext {
     const std::string& name = server_name_.empty() ? host : server_name_;
     ERR_clear_error();
     Ssl ssl(SSL_new(context_.get()), SSL_free);
-    if (ssl == nullptr || !expect(*ssl, name)) {
+    if (ssl == nullptr || !set_peer_name(*ssl, name)) {
       why = "TLS to '" + name + "': " + take_error();
       return nullptr;
     }
     const SigpipeGuard no_sigpipe;
-    // It begins at once, and may get far where the server is near.
+    // This starts the handshake, which can fail immediately if the server is fast.
     if (redisInitiateSSL(&context, ssl.get()) != REDIS_OK) {
-      const std::string said = take_error();
-      why = no_handshake(*ssl, name, said.empty() ? context.errstr : said);
+      const std::string error_text = take_error();
+      why = handshake_error(*ssl, name, error_text.empty() ? context.errstr : error_text);
       return nullptr;
     }
     return std::make_unique<OpenSslSession>(ssl.release(), name);
   }
 
  private:
-  bool expect(SSL& ssl, const std::string& name) const {
+  bool set_peer_name(SSL& ssl, const std::string& name) const {
     const bool address = is_address(name);
     if (!address && SSL_set_tlsext_host_name(&ssl, name.c_str()) != 1) return false;
     if (check_ != TlsCheck::name) return true;
@@ -156,21 +155,22 @@ class OpenSslContext final : public TlsContext {
     const std::string& file = options.ca_file;
     const std::string& folder = options.ca_folder;
     if (file.empty() && folder.empty()) {
-      if (SSL_CTX_set_default_verify_paths(context_.get()) != 1) refuse_tls("system's authorities");
+      if (SSL_CTX_set_default_verify_paths(context_.get()) != 1)
+        throw_tls_error("cannot load the system's CAs");
       return;
     }
     if (!file.empty() &&
         SSL_CTX_load_verify_locations(context_.get(), file.c_str(), nullptr) != 1) {
-      refuse_tls("ca_file '" + file + "'");
+      throw_tls_error("ca_file '" + file + "'");
     }
     if (folder.empty()) return;
-    // OpenSSL looks into it only when a certificate is to be checked.
+    // Check the directory now, because OpenSSL would not open it until the first handshake.
     std::error_code failed;
     if (!std::filesystem::is_directory(folder, failed)) {
-      refuse_tls("ca_folder '" + folder + "' is no folder");
+      throw_tls_error("ca_folder '" + folder + "' is not a directory");
     }
     if (SSL_CTX_load_verify_locations(context_.get(), nullptr, folder.c_str()) != 1) {
-      refuse_tls("ca_folder '" + folder + "'");
+      throw_tls_error("ca_folder '" + folder + "'");
     }
   }
 
@@ -178,14 +178,14 @@ class OpenSslContext final : public TlsContext {
     const std::string& file = options.certificate_file;
     const std::string& key = options.key_file;
     if (file.empty() != key.empty()) {
-      refuse_tls("certificate_file and key_file: both or neither must be given");
+      throw_tls_error("certificate_file and key_file: both or neither must be given");
     }
     if (file.empty()) return;
     if (SSL_CTX_use_certificate_chain_file(context_.get(), file.c_str()) != 1) {
-      refuse_tls("certificate_file '" + file + "'");
+      throw_tls_error("certificate_file '" + file + "'");
     }
     if (SSL_CTX_use_PrivateKey_file(context_.get(), key.c_str(), SSL_FILETYPE_PEM) != 1) {
-      refuse_tls("key_file '" + key + "'");
+      throw_tls_error("key_file '" + key + "'");
     }
   }
 

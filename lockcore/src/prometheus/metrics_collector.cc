@@ -18,13 +18,13 @@ using prometheus::MetricFamily;
 using prometheus::MetricType;
 using Labels = MetricsCollector::Labels;
 
-// By the enumerations of observer.h.
+// Label values, in the order of the enums in observer.h.
 constexpr std::array<std::string_view, kAcquireOutcomes> kAcquireNames = {
     "acquired",    "taken",   "too_late",  "no_replica_ack",
     "unreachable", "refused", "cancelled", "invalid"};
 constexpr std::array<std::string_view, kReleaseOutcomes> kReleaseNames = {
     "released", "already_expired", "not_owner", "unknown"};
-// Not LossReason::released: nobody is told of it.
+// LossReason::released is omitted, because it is never reported as an event.
 constexpr std::array<std::string_view, kLossReasons - 1> kLossNames = {"expired", "stolen",
                                                                        "quorum_lost", "max_hold"};
 
@@ -33,7 +33,7 @@ constexpr double kThousandths = 1e3;
 
 double seconds(Duration duration) { return std::chrono::duration<double>(duration).count(); }
 
-// One family after the other, all samples with the same labels in front.
+// Builds metric families one at a time, adding the common labels to every sample.
 class Families {
  public:
   explicit Families(const Labels& labels) : labels_(labels) {}
@@ -45,7 +45,7 @@ class Families {
   void counter(const Labels& labels, std::uint64_t value) {
     counter(labels, static_cast<double>(value));
   }
-  // `unit`: so many of the snapshot's are one of Prometheus's.
+  // Divides the snapshot's values by `unit`, for example by 1e9 to convert nanoseconds to seconds.
   void histogram(const Labels& labels, const HistogramSnapshot& from, double unit) {
     ClientMetric::Histogram& to = sample(labels).histogram;
     std::uint64_t count = 0;
@@ -80,30 +80,28 @@ void by_name(Families& families, const char* label, std::span<const std::string_
 }
 
 void add_acquires(Families& families, const MetricsSnapshot& now) {
-  families.begin("holdfast_acquire_wait_seconds",
-                 "Time from the call of acquire to its return, with the lock or without.",
+  families.begin("holdfast_acquire_wait_seconds", "Duration of acquire calls, by result.",
                  MetricType::Histogram);
   families.histogram({{"result", "acquired"}}, now.wait, kNanos);
   families.histogram({{"result", "failed"}}, now.wait_in_vain, kNanos);
-  families.begin("holdfast_acquires_total", "Calls of acquire that have returned, by outcome.",
+  families.begin("holdfast_acquires_total", "Completed acquire calls, by outcome.",
                  MetricType::Counter);
   by_name(families, "outcome", kAcquireNames, now.acquires);
-  families.begin("holdfast_acquire_attempts_total",
-                 "Tries to acquire; a call that waits makes several.", MetricType::Counter);
+  families.begin("holdfast_acquire_attempts_total", "Acquire attempts, including retries.",
+                 MetricType::Counter);
   families.counter({}, now.attempts);
 }
 
 void add_holds(Families& families, const MetricsSnapshot& now) {
-  families.begin("holdfast_hold_seconds", "Time from acquired to the call of release.",
+  families.begin("holdfast_hold_seconds", "Time from acquiring a lock to releasing it.",
                  MetricType::Histogram);
   families.histogram({}, now.hold, kNanos);
   families.begin("holdfast_hold_lease_ratio",
-                 "The same by the lease: from 1 on it outlived a lease that was not renewed.",
+                 "Hold time divided by the TTL. Above 1, the lock depended on renewal.",
                  MetricType::Histogram);
   families.histogram({}, now.hold_of_lease, kThousandths);
   families.begin("holdfast_renewal_age_lease_ratio",
-                 "How long a lock had been held when it was renewed, by its lease.",
-                 MetricType::Histogram);
+                 "Age of a lock at each renewal, divided by its TTL.", MetricType::Histogram);
   families.histogram({}, now.age_at_renewal, kThousandths);
   families.begin("holdfast_renewals_total", "Renewals, by whether they were confirmed in time.",
                  MetricType::Counter);
@@ -112,20 +110,20 @@ void add_holds(Families& families, const MetricsSnapshot& now) {
   families.begin("holdfast_losses_total", "Leases that were lost while they were held, by reason.",
                  MetricType::Counter);
   by_name(families, "reason", kLossNames, now.losses);
-  families.begin("holdfast_releases_total", "Calls of release that have returned, by outcome.",
+  families.begin("holdfast_releases_total", "Completed release calls, by outcome.",
                  MetricType::Counter);
   by_name(families, "outcome", kReleaseNames, now.releases);
 }
 
 void add_nodes(Families& families, const MetricsSnapshot& now) {
   families.begin("holdfast_node_round_trip_seconds",
-                 "Time from handing a command to a node over to its answer.",
+                 "Time from submitting a command to receiving the node's reply.",
                  MetricType::Histogram);
   for (const NodeFigures& node : now.nodes) {
     families.histogram({{"node", node.name}}, node.round_trip, kNanos);
   }
   families.begin("holdfast_node_answers_total",
-                 "Commands to a node by its answer; unknown: none in time, or no connection.",
+                 "Commands per node, by reply. Unknown means a timeout or no connection.",
                  MetricType::Counter);
   for (const NodeFigures& node : now.nodes) {
     families.counter({{"node", node.name}, {"answer", "yes"}}, node.yes);
@@ -139,14 +137,14 @@ void add_nodes(Families& families, const MetricsSnapshot& now) {
 
 void add_loads(Families& families, const MetricsSnapshot& now) {
   families.begin("holdfast_node_cpu_seconds_total",
-                 "Processor time of a node's server since its start (INFO cpu).",
+                 "CPU time used by the Redis server since it started (INFO cpu).",
                  MetricType::Counter);
   for (const NodeFigures& node : now.nodes) {
     families.counter({{"node", node.name}, {"mode", "user"}}, seconds(node.cpu_user));
     families.counter({{"node", node.name}, {"mode", "system"}}, seconds(node.cpu_system));
   }
   families.begin("holdfast_node_cpu_reads_total",
-                 "Answers from which that is known; while it stands still, so does the rest.",
+                 "Successful INFO cpu polls. If this stops increasing, the CPU times are stale.",
                  MetricType::Counter);
   for (const NodeFigures& node : now.nodes) families.counter({{"node", node.name}}, node.loads);
 }

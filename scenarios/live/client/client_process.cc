@@ -13,7 +13,7 @@ namespace holdfast::live {
 
 namespace {
 
-// The descriptor under which a client finds its event pipe.
+// The descriptor number of the event pipe in the client process.
 constexpr int kEventsDescriptor = 3;
 
 struct Pipe {
@@ -32,7 +32,7 @@ void write_all(int descriptor, const std::string& text) {
   while (written < text.size()) {
     const auto count = write(descriptor, text.data() + written, text.size() - written);
     if (count < 0 && errno == EINTR) continue;
-    if (count <= 0) return;  // the client has ended; that is seen where its end is looked for
+    if (count <= 0) return;  // The client has exited. unexpected_exit() reports that.
     written += static_cast<std::size_t>(count);
   }
 }
@@ -92,10 +92,10 @@ std::vector<ClientLine> ClientProcess::lines() {
   std::size_t begin = 0;
   for (auto end = unread_.find('\n'); end != std::string::npos; end = unread_.find('\n', begin)) {
     const auto line = parse_client_line(std::string_view(unread_).substr(begin, end - begin));
-    if (!line) throw EnvironmentFailure("client " + name_ + " wrote a line that is no event");
+    if (!line) throw EnvironmentFailure("client " + name_ + " wrote a malformed event line");
     if (line->kind == history::Kind::client_done) {
       done_at_ = host_now();
-      holds_locks_ = line->a > 0;
+      holds_locks_ = line->event().renewed_locks() > 0;
     }
     lines.push_back(*line);
     begin = end + 1;
@@ -107,7 +107,7 @@ std::vector<ClientLine> ClientProcess::lines() {
 std::optional<std::string> ClientProcess::unexpected_exit() {
   if (kill_expected_ || events_ >= 0 || child_->running()) return std::nullopt;
   if (done() && child_->exit_code() == 0) return std::nullopt;
-  return "client " + name_ + " ended by itself: " + child_->exit_description();
+  return "client " + name_ + " exited unexpectedly: " + child_->exit_description();
 }
 
 void ClientProcess::acknowledge() { write_all(stdin_, "\n"); }

@@ -1,5 +1,5 @@
-// ClientProcess: one scenario client as a process of its own (this program, started through
-// /proc/self/exe), as the lab sees it: its orders, its lines, its stops and its end.
+// ClientProcess is the runner's handle for one scenario client. The client is a child process that
+// runs this same executable (`holdfast live-client`) and reports its events over a pipe.
 #pragma once
 
 #include <cstdint>
@@ -15,7 +15,7 @@ namespace holdfast::live {
 
 class ClientProcess {
  public:
-  // Starts it and hands it its orders. Throws EnvironmentFailure.
+  // Starts the process and sends it `config`. Throws EnvironmentFailure.
   ClientProcess(const ClientConfig& config, const std::filesystem::path& log,
                 std::vector<std::pair<std::string, std::string>> environment);
   ~ClientProcess();
@@ -26,24 +26,24 @@ class ClientProcess {
   history::ActorId actor() const { return actor_; }
   std::uint32_t incarnation() const { return incarnation_; }
 
-  // Descriptor to wait on for lines; -1 after the last line was read.
+  // Returns the descriptor to poll for events, or -1 after end of file.
   int events() const { return events_; }
-  // All lines that have come, without waiting.
+  // Returns the events received since the last call. Does not block.
   std::vector<ClientLine> lines();
-  // Lets a client that waits at a named point go on.
+  // Resumes a client that is waiting at a failpoint.
   void acknowledge();
 
   ChildProcess& process() { return *child_; }
-  // A fault kills it now.
+  // Records that a fault is about to kill the process, so that its exit is not an error.
   void expect_kill() { kill_expected_ = true; }
-  // How it ended, when neither a fault nor the end of its steps ended it. Lines that it wrote last
-  // may say that: none is unread then.
+  // Returns an error message if the process exited without finishing its steps and no fault killed
+  // it. Returns nothing until all of its events have been read.
   std::optional<std::string> unexpected_exit();
   bool done() const { return done_at_.has_value(); }
-  // Done, and no lock is left for its watchdog.
+  // Returns true if the client has finished its steps and holds no lock.
   bool over() const { return done() && !holds_locks_; }
-  // When its steps were over, as seen from here. It goes on for a while, or, when it holds a lock
-  // still, until it is ended.
+  // Returns when the runner learned that the client had finished its steps. The process exits
+  // shortly afterwards, unless it still holds a lock.
   std::optional<Instant> done_at() const { return done_at_; }
 
  private:

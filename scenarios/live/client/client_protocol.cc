@@ -7,7 +7,7 @@ namespace holdfast::live {
 
 namespace {
 
-// Takes the next tab-separated field off `rest`.
+// Removes the next tab-separated field from `rest` and returns it.
 std::string_view next_field(std::string_view& rest) {
   const auto tab = rest.find('\t');
   const std::string_view field = rest.substr(0, tab);

@@ -1,5 +1,5 @@
-// The wire between the lab and its client processes: one text line an event, written by the client
-// with one write(2) before the action that it announces, so that SIGKILL loses nothing.
+// The pipe protocol between the live runner and its client processes. A client writes each event as
+// one text line, with a single write(2) before the action, so SIGKILL cannot lose an event.
 #pragma once
 
 #include <cstdint>
@@ -12,7 +12,7 @@
 
 namespace holdfast::live {
 
-// What a client tells, with names as text; `at` is CLOCK_BOOTTIME in ns.
+// One event reported by a client. `at` is CLOCK_BOOTTIME in nanoseconds.
 struct ClientLine {
   std::int64_t at = 0;
   history::Kind kind = history::Kind::none;
@@ -21,18 +21,19 @@ struct ClientLine {
   std::int64_t b = 0;
   std::string resource = {};
   std::string token = {};
+
+  // Decodes the event, except for its time, actor, resource and token.
+  history::Event event() const { return {.kind = kind, .grant = grant, .a = a, .b = b}; }
 };
 
-// Beside history kinds, two lines steer the lab's bookkeeping of valid_until_reached; they are
-// written as kind valid_until_reached with b = 1 (watch from now: a = the instant) or b = 2
-// (forget).
-inline constexpr std::int64_t kWatch = 1;
-inline constexpr std::int64_t kForget = 2;
+// A valid_until_reached line from a client asks the runner to record that event at validity_end().
+// It replaces the grant's previous request. This value only cancels the previous request.
+inline constexpr history::Nanos kCancelWatch = INT64_MAX;
 
-std::string to_line(const ClientLine& line);                         // ends with '\n'
-std::optional<ClientLine> parse_client_line(std::string_view line);  // without the '\n'
+std::string to_line(const ClientLine& line);                         // The result ends with '\n'.
+std::optional<ClientLine> parse_client_line(std::string_view line);  // `line` excludes the '\n'.
 
-// What a client process is told on its standard input, as one line of JSON.
+// The configuration that a client process reads from standard input, as one line of JSON.
 struct ClientConfig {
   std::string scenario_text;
   std::string scenario_file;
@@ -40,14 +41,14 @@ struct ClientConfig {
   std::string client;
   history::ActorId actor = 0;
   std::uint32_t incarnation = 1;
-  std::int64_t start_at = 0;  // CLOCK_BOOTTIME in ns at which the steps begin
+  std::int64_t start_at = 0;  // When to run the first step (CLOCK_BOOTTIME, nanoseconds).
   std::string key_prefix = {};
   struct Address {
     std::string name;
     std::string host;
     std::uint16_t port = 0;
   };
-  std::vector<Address> addresses;  // lock nodes and the guarded server, by name
+  std::vector<Address> addresses;  // The lock nodes and the server of the guarded resources.
 };
 std::string to_json_line(const ClientConfig& config);
 std::optional<ClientConfig> parse_client_config(std::string_view line);

@@ -10,12 +10,12 @@ namespace {
 
 constexpr std::int64_t kMillion = 1'000'000;
 
-// amount * numerator / denominator without overflow, for rates near one million.
+// Computes amount * numerator / denominator without overflow for factors near one million.
 Duration scaled_by(Duration amount, std::int64_t numerator, std::int64_t denominator) {
   return amount / denominator * numerator + amount % denominator * numerator / denominator;
 }
 
-// Deadlines come by the drifting clock and go down by the host's.
+// Converts request deadlines from the drifting clock to the host clock.
 class DriftingClient final : public RedisClient {
  public:
   DriftingClient(std::shared_ptr<RedisClient> host, const DriftingEnv& env)

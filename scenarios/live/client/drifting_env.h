@@ -1,6 +1,5 @@
-// DriftingEnv: the real world of a client whose oscillator is off: its monotonic clock gains or
-// loses a constant rate against the host's CLOCK_BOOTTIME, from the moment it was made. Everything
-// that goes down to the loop is converted back.
+// DriftingEnv gives a live client a monotonic clock that drifts from the host's CLOCK_BOOTTIME at a
+// constant rate. Timers and request deadlines are converted back to host time.
 #pragma once
 
 #include <cstdint>
@@ -12,7 +11,7 @@ namespace holdfast::live {
 
 class DriftingEnv final : public Env {
  public:
-  // `host` outlives it. `ppm` > -1,000,000.
+  // `host` must outlive this object. `ppm` is the drift and must be greater than -1,000,000.
   DriftingEnv(Env& host, std::int64_t ppm, Duration wall_offset);
 
   Instant now() override;
@@ -24,7 +23,7 @@ class DriftingEnv final : public Env {
   std::shared_ptr<RedisClient> connect(const Endpoint& endpoint, Role role) override;
   bool pass(Point point) override { return host_.pass(point); }
 
-  // The host's instant at which this clock reads `at`.
+  // Returns the host time at which the drifting clock reads `at`.
   Instant to_host(Instant at) const;
 
  private:

@@ -38,56 +38,59 @@ std::string read_line(int descriptor) {
   return line;
 }
 
-// Notices that the process was stopped, which nobody tells it: by a timer that comes much too late.
-class Pulse {
+// Measures how long this process was paused. SIGSTOP cannot be caught, so a pause is inferred from
+// a periodic timer that fires much too late.
+class PauseDetector {
  public:
-  explicit Pulse(Env& env) : env_(env), next_(env.now() + kBeat) {}
+  explicit PauseDetector(Env& env) : env_(env), next_(env.now() + kInterval) {}
 
-  Task<void> beat() {
+  Task<void> run() {
     for (;;) {
-      next_ = env_.now() + kBeat;
+      next_ = env_.now() + kInterval;
       co_await Sleep(env_, next_);
-      look();
+      update();
     }
   }
   Duration stood_still() {
-    look();
-    return stood_still_;
+    update();
+    return paused_for_;
   }
 
  private:
-  static constexpr Duration kBeat = std::chrono::milliseconds(20);
-  static constexpr Duration kLate = std::chrono::milliseconds(50);  // later than any busy machine
+  static constexpr Duration kInterval = std::chrono::milliseconds(20);
+  // A shorter delay is treated as scheduling noise.
+  static constexpr Duration kLate = std::chrono::milliseconds(50);
 
-  void look() {
+  void update() {
     const Instant now = env_.now();
     if (now - next_ < kLate) return;
-    stood_still_ += now - next_;
+    paused_for_ += now - next_;
     next_ = now;
   }
 
   Env& env_;
   Instant next_;
-  Duration stood_still_{};
+  Duration paused_for_{};
 };
 
-// True time is the host's CLOCK_BOOTTIME; the client's own clock may drift from it.
+// Sends events to the runner. Timestamps use the host clock, not the client's drifting clock.
 class LineRecorder final : public workload::Recorder {
  public:
-  LineRecorder(EventLoop& loop, const DriftingEnv& env, Pulse& pulse, int events,
+  LineRecorder(EventLoop& loop, const DriftingEnv& env, PauseDetector& pauses, int events,
                std::string_view key_prefix)
-      : loop_(loop), env_(env), pulse_(pulse), events_(events), key_prefix_(key_prefix) {}
+      : loop_(loop), env_(env), pauses_(pauses), events_(events), key_prefix_(key_prefix) {}
 
-  history::Nanos record(const workload::ClientEvent& event) override {
+  history::Nanos record(history::Event event, std::string_view resource,
+                        std::string_view token) override {
     ClientLine line;
     line.at = loop_.now().time_since_epoch().count();
     line.kind = event.kind;
     line.grant = event.grant;
     line.a = event.a;
     line.b = event.b;
-    line.resource = event.resource;
-    if (event.resource.starts_with(key_prefix_)) line.resource.erase(0, key_prefix_.size());
-    line.token = event.token;
+    line.resource = resource;
+    if (resource.starts_with(key_prefix_)) line.resource.erase(0, key_prefix_.size());
+    line.token = token;
     put(line);
     return line.at;
   }
@@ -95,15 +98,17 @@ class LineRecorder final : public workload::Recorder {
     return env_.to_host(at).time_since_epoch().count();
   }
   void watch_valid_until(history::GrantId grant, std::string_view resource, Instant at) override {
-    record({Kind::valid_until_reached, grant, resource, {}, true_time(at), kWatch});
+    history::Event watch{.kind = Kind::valid_until_reached, .grant = grant};
+    record(watch.set_validity_end(true_time(at)), resource, {});
   }
   void forget_valid_until(history::GrantId grant) override {
-    record({Kind::valid_until_reached, grant, {}, {}, 0, kForget});
+    history::Event watch{.kind = Kind::valid_until_reached, .grant = grant};
+    record(watch.set_validity_end(kCancelWatch), {}, {});
   }
-  Duration stood_still() override { return pulse_.stood_still(); }
+  Duration paused_time() override { return pauses_.stood_still(); }
 
  private:
-  // One write(2) a line, below PIPE_BUF: never torn, never left in a buffer.
+  // Writes the line unbuffered. It is shorter than PIPE_BUF, so the write is atomic.
   void put(const ClientLine& line) {
     const std::string text = to_line(line);
     while (write(events_, text.data(), text.size()) < 0 && errno == EINTR) {
@@ -112,42 +117,39 @@ class LineRecorder final : public workload::Recorder {
 
   EventLoop& loop_;
   const DriftingEnv& env_;
-  Pulse& pulse_;
+  PauseDetector& pauses_;
   int events_;
-  std::string_view key_prefix_;  // histories do not show it
+  std::string_view key_prefix_;  // Stripped from the resource names in events.
 };
 
-// Stops, kills or holds this process at the points that the scenario's faults name.
-class PointWatch {
+// Stops, kills or blocks this process at the failpoints that trigger the scenario's faults.
+class FailpointHandler {
  public:
-  PointWatch(const Scenario& scenario, const std::string& client, LineRecorder& recorder)
+  FailpointHandler(const Scenario& scenario, const std::string& client, LineRecorder& recorder)
       : scenario_(scenario), client_(client), recorder_(recorder) {}
 
   bool pass(Point point) {
-    const std::uint64_t nth = ++passes_[point];
-    bool told = false;
+    const std::uint64_t nth = ++hits_[point];
+    bool triggers_fault = false;
     int signal_to_self = 0;
     for (const FaultSpec& fault : scenario_.faults) {
       const auto& on = fault.when.on;
       if (!on || on->client != client_ || on->point != point || on->nth != nth) continue;
-      told = true;
+      triggers_fault = true;
       const bool own = fault.target == client_ && fault.when.after == Duration::zero();
       if (own && fault.kind == FaultSpec::Kind::pause) signal_to_self = SIGSTOP;
       if (own && fault.kind == FaultSpec::Kind::crash) signal_to_self = SIGKILL;
     }
-    if (!told) return true;
-    recorder_.record({Kind::failpoint_hit,
-                      0,
-                      {},
-                      {},
-                      static_cast<std::int64_t>(point),
-                      static_cast<std::int64_t>(nth)});
+    if (!triggers_fault) return true;
+    history::Event hit{.kind = Kind::failpoint_hit};
+    hit.set_failpoint(static_cast<std::int64_t>(point)).set_hit_count(nth);
+    recorder_.record(hit, {}, {});
     if (signal_to_self != 0) {
       raise(signal_to_self);
     } else {
       char acknowledged = 0;
       const auto got = read(STDIN_FILENO, &acknowledged, 1);
-      if (got != 1) _exit(3);  // the lab is gone
+      if (got != 1) _exit(3);  // The runner has exited.
     }
     return true;
   }
@@ -156,7 +158,7 @@ class PointWatch {
   const Scenario& scenario_;
   const std::string& client_;
   LineRecorder& recorder_;
-  std::map<Point, std::uint64_t> passes_;
+  std::map<Point, std::uint64_t> hits_;
 };
 
 workload::ClientSetup client_setup(const Scenario& scenario, const scenario::ClientSpec& client,
@@ -176,10 +178,10 @@ Task<void> start_on_time(EventLoop& loop, workload::ClientProgram& program, Inst
                          Duration linger) {
   co_await Sleep(loop, start);
   co_await program.run();
-  // Clean-up that the last calls left behind has its own budget.
+  // Give background releases time to finish.
   co_await Sleep(loop, loop.now() + linger);
-  // A service that forgets to release does not end for it: its watchdog renews on, its losses are
-  // told. The lab ends it.
+  // A client that never released a lock keeps running, as a real service would: its watchdog renews
+  // the lease and reports losses until the runner kills the process.
   if (!program.holds_locks()) co_return;
   co_await Sleep(loop, loop.now() + std::chrono::hours(24));
 }
@@ -195,21 +197,21 @@ int run_live_client(int events) {
   const Scenario scenario = with_key_prefix(
       scenario::scaled(std::get<Scenario>(parsed), config->scale), config->key_prefix);
 
-  // Tasks that are open still when the loop ends use it until then.
+  // These are declared before the loop, because suspended tasks use them until it is destroyed.
   std::optional<DriftingEnv> env;
-  std::optional<Pulse> pulse;
+  std::optional<PauseDetector> pauses;
   EventLoop loop;
   for (const auto& address : config->addresses)
-    loop.name({address.name, address.host, address.port});
+    loop.add_endpoint({address.name, address.host, address.port});
   const auto spec = std::find_if(scenario.clients.begin(), scenario.clients.end(),
                                  [&](const auto& one) { return one.name == config->client; });
   if (spec == scenario.clients.end()) return 2;
   env.emplace(loop, spec->clock_ppm, spec->wall_offset);
-  pulse.emplace(*env);
-  env->spawn(pulse->beat(), Lane::caller);
-  LineRecorder recorder(loop, *env, *pulse, events, config->key_prefix);
-  PointWatch watch(scenario, config->client, recorder);
-  loop.on_pass([&](Point point) { return watch.pass(point); });
+  pauses.emplace(*env);
+  env->spawn(pauses->run(), Lane::caller);
+  LineRecorder recorder(loop, *env, *pauses, events, config->key_prefix);
+  FailpointHandler watch(scenario, config->client, recorder);
+  loop.on_failpoint([&](Point point) { return watch.pass(point); });
   const Instant start{Duration(config->start_at)};
   workload::ClientProgram program(*env, client_setup(scenario, *spec, *config, recorder));
   const Duration linger = 4 * workload::request_timeout(scenario.lock.options);

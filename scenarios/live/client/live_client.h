@@ -1,11 +1,11 @@
-// The program of one live client process: the scenario's steps on the real lock core and hiredis.
+// The entry point of a live client process, which runs a scenario's steps with the lock library.
 #pragma once
 
 namespace holdfast::live {
 
-// Orders come as the first line on standard input; events go to descriptor `events`. At a named
-// point that concerns the lab the client tells it and then stops itself, kills itself, or waits for
-// one byte on standard input. Returns the exit code of the process.
+// Reads a ClientConfig from standard input, runs the client, and writes its events to the
+// descriptor `events`. At a failpoint that triggers a fault, the client reports the hit and then
+// stops itself, kills itself, or waits for one byte on standard input. Returns the exit code.
 int run_live_client(int events);
 
 }  // namespace holdfast::live

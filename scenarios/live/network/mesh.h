@@ -1,5 +1,5 @@
-// Mesh: the network of a run whose servers find each other by themselves. Each of them has a true
-// port, which it tells others, and is reached by each of the others over a link of its own.
+// Mesh is the network of a run with Sentinels, where processes discover each other's addresses.
+// Each server announces its real port, but every pair of processes has its own proxied link.
 #pragma once
 
 #include <cstdint>
@@ -17,32 +17,32 @@ namespace holdfast::live {
 
 class Mesh {
  public:
-  // `proxy` and `folder` must outlive the processes that are started in the mesh.
+  // `proxy` and `folder` must outlive the processes in the mesh.
   Mesh(Proxy& proxy, std::filesystem::path folder) : folder_(std::move(folder)), network_(proxy) {}
 
-  // What is reached, at a port that is kept free for it, and what its own connections carry.
-  void add_server(const std::string& name, Traffic opens);
-  void add_client(const std::string& name);  // reaches all servers
-  void link_all();                           // after the last of them
+  // Adds a server and reserves its port. `outgoing` is the traffic on its outgoing connections.
+  void add_server(const std::string& name, Traffic outgoing);
+  void add_client(const std::string& name);
+  void link_all();  // Call after all servers and clients have been added.
 
-  // The true port of a server; 0: there is none of that name.
+  // Returns the real port of a server, or 0 if there is no such server.
   std::uint16_t port(const std::string& name) const;
-  std::string name_at_port(const std::string& port) const;  // whose it is, or nothing
-  // Adds what the process of that name must be started with.
+  std::string name_at_port(const std::string& port) const;  // Empty if no server has that port.
+  // Adds the environment variables that route the process's connections through the mesh.
   void add_to(const std::string& name, HostShim::Environment& environment) const;
   ProxyLink& link(const std::string& from, const std::string& to) {
     return network_.link(from, to);
   }
 
  private:
-  struct Place {
+  struct Member {
     std::unique_ptr<HostShim> host;
-    std::unique_ptr<ReservedPort> port;  // null: a client
+    std::unique_ptr<ReservedPort> port;  // Null for a client.
   };
-  Place& place(const std::string& name);
+  Member& add_member(const std::string& name);
 
   std::filesystem::path folder_;
-  std::map<std::string, Place> places_;
+  std::map<std::string, Member> members_;
   Network network_;
 };
 

@@ -5,8 +5,8 @@
 namespace holdfast::live {
 
 void Network::add(std::string_view name, HostShim& host, std::vector<std::uint16_t> ports,
-                  Traffic opens) {
-  nodes_[std::string(name)] = {&host, std::move(ports), opens};
+                  Traffic outgoing) {
+  nodes_[std::string(name)] = {&host, std::move(ports), outgoing};
 }
 
 ProxyLink& Network::link(std::string_view from, std::string_view to) {
@@ -14,14 +14,14 @@ ProxyLink& Network::link(std::string_view from, std::string_view to) {
 }
 
 ProxyLink& Network::link(std::string_view from, std::string_view to, std::uint16_t port) {
-  for (const Way& way : ways_) {
-    if (way.from == from && way.port == port) return *way.link;
+  for (const Route& route : routes_) {
+    if (route.from == from && route.port == port) return *route.link;
   }
   const std::string name = std::string(from) + ">" + std::string(to);
   const Node& opener = nodes_.find(from)->second;
-  ProxyLink& opened = proxy_.open(name, port, opener.opens);
+  ProxyLink& opened = proxy_.open(name, port, opener.outgoing);
   opener.host->route(port, opened.port());
-  ways_.push_back({std::string(from), std::string(to), port, &opened});
+  routes_.push_back({std::string(from), std::string(to), port, &opened});
   return opened;
 }
 
@@ -36,14 +36,12 @@ void Network::link_all() {
 }
 
 void Network::isolate(std::string_view name, bool isolated) {
-  for (const Way& way : ways_) {
-    if (way.from != name && way.to != name) continue;
-    for (const auto direction : {Direction::to_server, Direction::to_client}) {
-      if (isolated) {
-        way.link->hold(direction);
-      } else {
-        way.link->release(direction);
-      }
+  for (const Route& route : routes_) {
+    if (route.from != name && route.to != name) continue;
+    if (isolated) {
+      route.link->hold(Direction::both);
+    } else {
+      route.link->release(Direction::both);
     }
   }
 }

@@ -1,5 +1,5 @@
-// Network: the links between the real processes of a lab. Each pair of them has links of its own,
-// through the lab's proxy, but all know each other by their true ports.
+// Network creates a proxied link for each pair of processes. The processes connect to each other's
+// real ports, and their host shims redirect the connections to the links.
 #pragma once
 
 #include <cstdint>
@@ -16,23 +16,24 @@ namespace holdfast::live {
 class Network {
  public:
   explicit Network(Proxy& proxy) : proxy_(proxy) {}
-  // A process that others reach at these ports (a client: at none), and what its own connections
-  // carry; its host outlives its last connection.
+  // Adds a process that listens on `ports` (none for a client). `outgoing` is the traffic on its
+  // outgoing connections. `host` must outlive the process's connections.
   void add(std::string_view name, HostShim& host, std::vector<std::uint16_t> ports,
-           Traffic opens = Traffic::replication);
-  // By which `from` reaches the first port of `to`, from now on. Both have been added.
+           Traffic outgoing = Traffic::replication);
+  // Returns the link from `from` to the first port of `to`, creating it if necessary. Both
+  // processes must have been added.
   ProxyLink& link(std::string_view from, std::string_view to);
-  void link_all();  // everybody with everybody, at all ports
-  // Between this server and all others nothing passes; then what was kept does.
+  void link_all();  // Links every process to every port of every other process.
+  // Holds all traffic to and from `name`. With `isolated` false, delivers the held traffic.
   void isolate(std::string_view name, bool isolated);
 
  private:
   struct Node {
     HostShim* host = nullptr;
     std::vector<std::uint16_t> ports;
-    Traffic opens = Traffic::replication;
+    Traffic outgoing = Traffic::replication;
   };
-  struct Way {
+  struct Route {
     std::string from, to;
     std::uint16_t port = 0;
     ProxyLink* link = nullptr;
@@ -41,7 +42,7 @@ class Network {
 
   Proxy& proxy_;
   std::map<std::string, Node, std::less<>> nodes_;
-  std::vector<Way> ways_;
+  std::vector<Route> routes_;
 };
 
 }  // namespace holdfast::live

@@ -24,8 +24,8 @@ namespace {
 using holdfast::detail::LoopCore;
 using namespace std::chrono_literals;
 
-// Whether nobody listens there. On loopback a refusal comes at once; a frozen server whose queue is
-// full, or one that is far away, lets us wait, which is no refusal.
+// Returns true if connecting to `address` fails with ECONNREFUSED. A timeout does not count: the
+// server may be remote, or paused with a full backlog.
 bool refuses(const SocketAddress& address, Duration timeout = 20ms) {
   const int fd = socket(address.storage.ss_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
   if (fd < 0) return false;
@@ -49,7 +49,7 @@ class Link final : public ProxyLink {
     state_.core = &core;
     state_.target = target;
     state_.carries = carries;
-    state_.target_in_doubt = [this] { look_for_target(); };
+    state_.on_target_error = [this] { probe_target(); };
   }
 
   const std::string& name() const override { return name_; }
@@ -57,12 +57,12 @@ class Link final : public ProxyLink {
 
   Proof hold(Direction direction) override {
     return change("holds", [this, direction] {
-      for (auto* way : ways(direction)) way->held = true;
+      for (auto* flow : flows(direction)) flow->held = true;
     });
   }
   Proof release(Direction direction) override {
     return change("released", [this, direction] {
-      for (auto* way : ways(direction)) way->held = false;
+      for (auto* flow : flows(direction)) flow->held = false;
       for (ProxyPipe* pipe : std::set(state_.pipes)) pipe->pump();
     });
   }
@@ -72,10 +72,12 @@ class Link final : public ProxyLink {
       update_listener();
       reset_all();
     });
-    // On a busy host the answer to a connect may take its time.
+    // On a busy host the connection attempt may time out, so retry.
     const Instant timeout = host_now() + 2s;
     while (!refuses(SocketAddress::loopback(port_), 200ms)) {
-      if (host_now() > timeout) throw EnvironmentFailure("link " + name_ + " does not refuse");
+      if (host_now() > timeout)
+        throw EnvironmentFailure("link " + name_ +
+                                 " still accepts connections after being partitioned");
     }
     proof.seen += ", connect: Connection refused";
     proof.proved = host_now();
@@ -84,7 +86,7 @@ class Link final : public ProxyLink {
   Proof accept() override {
     return change("accepts", [this] {
       refusing_ = false;
-      look_for_target();
+      probe_target();
     });
   }
   Proof reset() override {
@@ -92,7 +94,7 @@ class Link final : public ProxyLink {
   }
   Proof delay(Direction direction, Duration extra) override {
     return change("delays", [this, direction, extra] {
-      for (auto* way : ways(direction)) way->delay = extra;
+      for (auto* flow : flows(direction)) flow->delay = extra;
     });
   }
   void drop_replies(std::uint32_t count, bool then_reset) override {
@@ -102,10 +104,10 @@ class Link final : public ProxyLink {
     });
   }
   Proof retarget(std::uint16_t port) override {
-    return change("leads to port " + std::to_string(port), [this, port] {
+    return change("forwards to port " + std::to_string(port), [this, port] {
       state_.target = SocketAddress::loopback(port);
       reset_all();
-      look_for_target();
+      probe_target();
     });
   }
   std::set<std::uint16_t> source_ports() const override {
@@ -124,7 +126,7 @@ class Link final : public ProxyLink {
     return result;
   }
 
-  // Runs `action` on the proxy's thread and waits for it.
+  // Runs `action` on the proxy thread and waits for it to finish.
   void on_thread(const std::function<void()>& action) const {
     std::promise<void> done;
     core_.post([&] {
@@ -133,7 +135,7 @@ class Link final : public ProxyLink {
     });
     done.get_future().wait();
   }
-  // On the proxy's thread: binds a free port. The libuv error, or 0.
+  // Binds a free port. Returns 0 or a libuv error. Must run on the proxy thread.
   int bind_any() {
     const int result = bind(0);
     if (result != 0) return result;
@@ -141,19 +143,19 @@ class Link final : public ProxyLink {
     int length = sizeof address;
     uv_tcp_getsockname(listener_, reinterpret_cast<sockaddr*>(&address), &length);
     port_ = ntohs(address.sin_port);
-    look_for_target();
+    probe_target();
     return 0;
   }
   void close() {
     probe_.cancel();
     close_listener();
-    state_.target_in_doubt = [] {};
+    state_.on_target_error = [] {};
     for (ProxyPipe* pipe : std::set(state_.pipes)) pipe->close(false);
   }
 
  private:
-  std::vector<LinkState::Way*> ways(Direction direction) {
-    std::vector<LinkState::Way*> result;
+  std::vector<LinkState::Flow*> flows(Direction direction) {
+    std::vector<LinkState::Flow*> result;
     if (direction != Direction::to_client) result.push_back(&state_.to_server);
     if (direction != Direction::to_server) result.push_back(&state_.to_client);
     return result;
@@ -169,7 +171,7 @@ class Link final : public ProxyLink {
     proof.seen = "link " + name_ + " " + what + ", " + std::to_string(now.resets - resets) +
                  " connections reset, " +
                  std::to_string(now.to_server.queued_bytes + now.to_client.queued_bytes) +
-                 " bytes kept";
+                 " bytes queued";
     return proof;
   }
 
@@ -192,7 +194,8 @@ class Link final : public ProxyLink {
              [](uv_handle_t* handle) { delete reinterpret_cast<uv_tcp_t*>(handle); });
   }
 
-  // A socket that is bound but does not listen keeps the port and refuses.
+  // Starts or stops listening. A bound socket that does not listen refuses connections but keeps
+  // its port.
   void update_listener() {
     const bool listen = !refusing_ && !target_gone_;
     if (listen == listening_) return;
@@ -207,17 +210,17 @@ class Link final : public ProxyLink {
     };
     listening_ = uv_listen(reinterpret_cast<uv_stream_t*>(listener_), kBacklog, arrived) == 0;
     if (listening_) return;
-    close_listener();  // a failed bind shows only now; look_for_target() tries again
+    close_listener();  // libuv reports a bind error only here. probe_target() retries.
     bind(port_);
   }
 
-  // While the target refuses, so does the link; looks again soon.
-  void look_for_target() {
+  // Makes the link refuse connections while the target does, and probes again until it is back.
+  void probe_target() {
     probe_.cancel();
     target_gone_ = refuses(state_.target);
     update_listener();
     if (target_gone_ || (!refusing_ && !listening_)) {
-      probe_.set(core_, host_now() + 2ms, [this] { look_for_target(); });
+      probe_.set(core_, host_now() + 2ms, [this] { probe_target(); });
     }
   }
 

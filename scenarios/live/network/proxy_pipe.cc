@@ -10,8 +10,8 @@
 namespace holdfast::live {
 namespace {
 
-// libuv reads and tells one socket after the other: one buffer serves all.
-void lend_buffer(uv_handle_t*, std::size_t, uv_buf_t* buffer) {
+// libuv handles one read at a time, so all sockets can share one buffer.
+void allocate_buffer(uv_handle_t*, std::size_t, uv_buf_t* buffer) {
   thread_local char bytes[1 << 16];
   *buffer = uv_buf_init(bytes, sizeof bytes);
 }
@@ -57,7 +57,7 @@ void ProxyPipe::connect() {
     auto& pipe = *static_cast<ProxyPipe*>(done->handle->data);
     if (pipe.closing_) return;
     if (status < 0) {
-      pipe.link_.target_in_doubt();
+      pipe.link_.on_target_error();
       return pipe.close(true);
     }
     uv_tcp_nodelay(&pipe.server_, 1);
@@ -92,7 +92,7 @@ void ProxyPipe::start_reading(Stream& stream) {
       pipe.ended(read, count != UV_EOF);
     }
   };
-  uv_read_start(reinterpret_cast<uv_stream_t*>(stream.source), lend_buffer, on_read);
+  uv_read_start(reinterpret_cast<uv_stream_t*>(stream.source), allocate_buffer, on_read);
 }
 
 void ProxyPipe::received(Stream& stream, std::string_view bytes) {
@@ -104,7 +104,7 @@ void ProxyPipe::received(Stream& stream, std::string_view bytes) {
     if (length == RespScanner::kMalformed) stream.framed = false;
     if (length == 0 || length == RespScanner::kMalformed) break;
     begin += length;
-    if (!dropped(stream)) enqueue(stream, {std::string(rest.substr(0, length))});
+    if (!drop_reply(stream)) enqueue(stream, {std::string(rest.substr(0, length))});
   }
   if (closing_) return;
   stream.partial.erase(0, begin);
@@ -114,8 +114,8 @@ void ProxyPipe::received(Stream& stream, std::string_view bytes) {
   pump(stream);
 }
 
-// Whether the reply that has just come is lost. May close the pipe.
-bool ProxyPipe::dropped(const Stream& stream) {
+// Returns true if the message just received is a reply that must be dropped. May close the pipe.
+bool ProxyPipe::drop_reply(const Stream& stream) {
   if (&stream != &to_client_) return false;
   if (link_.drop == 0 && !muted_) return false;
   ++link_.counters.dropped;
@@ -127,7 +127,7 @@ bool ProxyPipe::dropped(const Stream& stream) {
 }
 
 void ProxyPipe::ended(Stream& stream, bool reset) {
-  if (&stream == &to_client_) link_.target_in_doubt();
+  if (&stream == &to_client_) link_.on_target_error();
   Message end;
   end.end = true;
   end.reset = reset;
@@ -165,7 +165,7 @@ void ProxyPipe::deliver(Stream& stream, Message message) {
   auto* const sink = reinterpret_cast<uv_stream_t*>(stream.sink);
   if (message.end) {
     if (message.reset) return close(true);
-    // Lets the sink read what is still on its way, then closes.
+    // Flush pending writes before closing.
     auto* const request = new uv_shutdown_t;
     const auto shut = [](uv_shutdown_t* done, int) {
       const std::unique_ptr<uv_shutdown_t> freed(done);
@@ -183,7 +183,7 @@ void ProxyPipe::deliver(Stream& stream, Message message) {
   const uv_buf_t buffer =
       uv_buf_init(write->bytes.data(), static_cast<unsigned>(write->bytes.size()));
   write->request.data = write;
-  // A sink that is gone is noticed by reading from it.
+  // Write errors are ignored, because the read callback detects a closed socket.
   const auto written = [](uv_write_t* done, int) { delete static_cast<Write*>(done->data); };
   if (uv_write(&write->request, sink, &buffer, 1, written) != 0) delete write;
 }
@@ -199,7 +199,7 @@ void ProxyPipe::close(bool reset) {
     if (--pipe->open_handles_ == 0) delete pipe;
   };
   for (uv_tcp_t* side : {&client_, &server_}) {
-    // A socket that is not connected yet, or is being shut down, cannot be reset.
+    // libuv cannot reset a socket that is still connecting or is shutting down.
     if (!reset || uv_tcp_close_reset(side, closed) != 0) {
       uv_close(reinterpret_cast<uv_handle_t*>(side), closed);
     }
@@ -208,12 +208,12 @@ void ProxyPipe::close(bool reset) {
 
 void ProxyPipe::count(LinkCounters& counters) const {
   if (muted_) ++counters.muted;
-  for (const auto& [stream, way] :
+  for (const auto& [stream, flow] :
        {std::pair(&to_server_, &counters.to_server), std::pair(&to_client_, &counters.to_client)}) {
     for (const Message& message : stream->queue) {
       if (message.end) continue;
-      ++way->kept;
-      way->queued_bytes += message.bytes.size();
+      ++flow->queued;
+      flow->queued_bytes += message.bytes.size();
     }
   }
 }

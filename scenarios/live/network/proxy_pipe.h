@@ -1,5 +1,5 @@
-// ProxyPipe: one connection through a link: the client's socket, the server's, and the two streams
-// between them. Internal to the proxy; runs on its thread.
+// ProxyPipe forwards one connection between a client socket and a server socket. It is internal to
+// Proxy and runs on the proxy thread.
 #pragma once
 
 #include <uv.h>
@@ -13,41 +13,42 @@
 
 #include "lockcore/src/io/alarm.h"
 #include "lockcore/src/io/loop_core.h"
-#include "scenarios/live/network/proxy.h"
+#include "scenarios/live/network/proxy_link.h"
 #include "scenarios/live/network/resp_scanner.h"
+#include "scenarios/live/network/server_address.h"
 
 namespace holdfast::live {
 
 class ProxyPipe;
 
-// What the pipes of one link share.
+// State shared by all connections of one link.
 struct LinkState {
-  struct Way {
+  struct Flow {
     bool held = false;
     Duration delay{};
   };
   holdfast::detail::LoopCore* core = nullptr;
   Traffic carries = Traffic::commands;
   SocketAddress target;
-  Way to_server, to_client;
-  std::uint32_t drop = 0;  // replies still to be dropped
+  Flow to_server, to_client;
+  std::uint32_t drop = 0;  // Replies that are still to be dropped.
   bool then_reset = false;
   LinkCounters counters;
   std::set<ProxyPipe*> pipes;
   std::set<std::uint16_t> source_ports;
-  // Told when a connection to the target failed or ended: it may be gone.
-  std::function<void()> target_in_doubt;
+  // Called when a connection to the target fails or closes, since the target may be down.
+  std::function<void()> on_target_error;
 };
 
-// Owns itself: freed when both of its sockets have finished closing.
+// A pipe deletes itself once both of its sockets have closed.
 class ProxyPipe {
  public:
-  // Takes the connection that waits at `listener` and connects to the target.
+  // Accepts a pending connection from `listener` and connects to the link's target.
   static void accept(LinkState& link, uv_stream_t* listener);
 
-  // Delivers what is no longer held or due.
+  // Delivers the queued messages that are no longer held or delayed.
   void pump();
-  // Closes both sides; with RST when `reset`.
+  // Closes both sockets, with RST if `reset` is true.
   void close(bool reset);
   void count(LinkCounters& counters) const;
 
@@ -55,16 +56,16 @@ class ProxyPipe {
   struct Message {
     std::string bytes;
     Instant due{};
-    bool end = false;    // the source has closed ...
-    bool reset = false;  // ... with RST
+    bool end = false;    // Marks that the source closed the connection.
+    bool reset = false;  // The source closed it with RST.
   };
   struct Stream {
     uv_tcp_t* source;
     uv_tcp_t* sink;
-    LinkState::Way* rules;
-    LinkCounters::Way* counters;
+    LinkState::Flow* rules;
+    LinkCounters::Flow* counters;
     bool framed;
-    bool ready = false;  // the sink can be written to
+    bool ready = false;  // The sink is connected.
     std::string partial = {};
     RespScanner scanner = {};
     std::deque<Message> queue = {};
@@ -79,7 +80,7 @@ class ProxyPipe {
   void received(Stream& stream, std::string_view bytes);
   void ended(Stream& stream, bool reset);
   void enqueue(Stream& stream, Message message);
-  bool dropped(const Stream& stream);
+  bool drop_reply(const Stream& stream);
   void pump(Stream& stream);
   void deliver(Stream& stream, Message message);
 
@@ -88,7 +89,7 @@ class ProxyPipe {
   uv_tcp_t server_{};
   Stream to_server_;
   Stream to_client_;
-  bool muted_ = false;  // a reply was dropped: none can follow it
+  bool muted_ = false;  // A reply was dropped, so all later replies must be dropped too.
   bool closing_ = false;
   int open_handles_ = 2;
 };

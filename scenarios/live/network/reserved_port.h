@@ -1,6 +1,5 @@
-// A TCP port of 127.0.0.1 that nobody else takes while this object lives: not even a connection on
-// its way out, whose ports the kernel chooses. A server that sets SO_REUSEADDR, as Redis does, can
-// listen there all the same.
+// ReservedPort keeps the kernel from assigning a TCP port on 127.0.0.1 to other sockets, including
+// outgoing connections. A server that sets SO_REUSEADDR, as Redis does, can still listen on it.
 #pragma once
 
 #include <cstdint>
@@ -9,7 +8,7 @@ namespace holdfast::live {
 
 class ReservedPort {
  public:
-  ReservedPort();  // the kernel's choice; throws EnvironmentFailure when there is none
+  ReservedPort();  // Picks a free port. Throws EnvironmentFailure if there is none.
   ~ReservedPort();
   ReservedPort(const ReservedPort&) = delete;
   ReservedPort& operator=(const ReservedPort&) = delete;
@@ -17,7 +16,7 @@ class ReservedPort {
   std::uint16_t port() const { return port_; }
 
  private:
-  int socket_ = -1;  // bound, not listening
+  int socket_ = -1;  // Bound, but not listening.
   std::uint16_t port_ = 0;
 };
 

@@ -21,7 +21,7 @@ bool RespScanner::take_line(std::string_view bytes, std::string_view& line) {
   return true;
 }
 
-// One value, or the head of one with elements. False: more bytes are needed, or it is malformed.
+// Consumes one value or aggregate header. Returns false if the input is incomplete or malformed.
 bool RespScanner::step(std::string_view bytes) {
   std::string_view line;
   if (!take_line(bytes, line)) return false;
@@ -29,7 +29,7 @@ bool RespScanner::step(std::string_view bytes) {
   const char type = line.empty() ? '\0' : line.front();
   const bool sized = type == '$' || type == '=' || type == '!';
   const bool nested = type == '*' || type == '~' || type == '>' || type == '%';
-  if (!sized && !nested) {  // a line of its own: status, error, number, or an inline request
+  if (!sized && !nested) {  // A status, error, integer or inline command.
     position_ = after_line;
     --open_;
     return true;

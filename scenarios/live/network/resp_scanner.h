@@ -1,5 +1,4 @@
-// RespScanner: finds where messages end in a stream of Redis requests or replies, without decoding
-// what is in them.
+// RespScanner finds the message boundaries in a RESP stream without decoding the messages.
 #pragma once
 
 #include <cstddef>
@@ -12,8 +11,8 @@ class RespScanner {
  public:
   static constexpr std::size_t kMalformed = static_cast<std::size_t>(-1);
 
-  // `bytes` begins where the message before ended. The length of the first message, 0 while it is
-  // not complete, or kMalformed. Asked again with more bytes it goes on where it stopped.
+  // Returns the length of the message at the start of `bytes`, 0 if it is incomplete, or
+  // kMalformed. After 0, call again with more bytes appended; scanning resumes where it stopped.
   std::size_t scan(std::string_view bytes);
 
  private:
@@ -21,7 +20,7 @@ class RespScanner {
   bool take_line(std::string_view bytes, std::string_view& line);
 
   std::size_t position_ = 0;
-  std::uint64_t open_ = 1;  // values that the message still lacks
+  std::uint64_t open_ = 1;  // Values still needed to complete the message.
   bool malformed_ = false;
 };
 

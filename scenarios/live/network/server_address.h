@@ -1,4 +1,4 @@
-// Addresses of servers: as people write them, and resolved for sockets.
+// Parsing and resolution of host:port addresses.
 #pragma once
 
 #include <netinet/in.h>
@@ -13,20 +13,20 @@
 namespace holdfast::live {
 
 struct ServerAddress {
-  std::string host;  // a name, an IPv4 or an IPv6 number
+  std::string host;  // A host name, or an IPv4 or IPv6 address.
   std::uint16_t port = 0;
 
   std::string text() const {
-    const bool number = host.find(':') != std::string::npos;  // of IPv6
-    return (number ? "[" + host + "]" : host) + ":" + std::to_string(port);
+    const bool ipv6 = host.find(':') != std::string::npos;
+    return (ipv6 ? "[" + host + "]" : host) + ":" + std::to_string(port);
   }
   friend bool operator==(const ServerAddress&, const ServerAddress&) = default;
 };
 
-// "host:port,host:port"; "[::1]:6379" for IPv6. The addresses, or what is wrong.
+// Parses "host:port,host:port" (IPv6: "[::1]:6379"). Returns the addresses or an error message.
 std::variant<std::vector<ServerAddress>, std::string> parse_server_addresses(std::string_view text);
 
-// IPv4 or IPv6, for connect(2).
+// An IPv4 or IPv6 address for connect(2).
 struct SocketAddress {
   sockaddr_storage storage{};
   socklen_t length = 0;
@@ -35,10 +35,10 @@ struct SocketAddress {
   static SocketAddress loopback(std::uint16_t port);
 };
 
-// Asks the resolver when the host is a name. Throws EnvironmentFailure when it knows none.
+// Resolves `address` with getaddrinfo(). Throws EnvironmentFailure if that fails.
 SocketAddress resolve(const ServerAddress& address);
 
-// Whether both names lead to one address and port. Names that lead nowhere are different.
+// Returns true if `a` and `b` are equal or resolve to the same IP address and port.
 bool same_server(const ServerAddress& a, const ServerAddress& b);
 
 }  // namespace holdfast::live

@@ -12,6 +12,7 @@
 #include <cstdlib>
 #include <fstream>
 #include <string_view>
+#include <thread>
 
 #include "scenarios/live/environment_failure.h"
 
@@ -20,17 +21,16 @@ namespace {
 
 using namespace std::chrono_literals;
 
-constexpr Duration kSignalPatience = 5s;
-constexpr Duration kLookEvery = 100us;
+constexpr Duration kSignalTimeout = 5s;
+constexpr Duration kChildPollInterval = 100us;
 
-// Asks again and again until it is true or `timeout` has passed.
+// Polls `condition` until it is true. Returns false on timeout.
 template <class Condition>
 bool wait_until(Duration timeout, Condition&& condition) {
   const Instant end = host_now() + timeout;
   while (!condition()) {
     if (host_now() >= end) return false;
-    const timespec pause{0, std::chrono::nanoseconds(kLookEvery).count()};
-    nanosleep(&pause, nullptr);
+    std::this_thread::sleep_for(kChildPollInterval);
   }
   return true;
 }
@@ -56,25 +56,25 @@ std::vector<std::string> environment_with(
   return result;
 }
 
-// A copy with a number that no child is given, so that dup2 overwrites none that is still needed.
-int out_of_the_way(int descriptor) {
+// Duplicates `descriptor` to a high number, so that the child's dup2() calls cannot overwrite it.
+int dup_high(int descriptor) {
   constexpr int kAboveAll = 64;
   return fcntl(descriptor, F_DUPFD_CLOEXEC, kAboveAll);
 }
 
-// All that the child needs between fork and exec, prepared before: there nothing may allocate,
-// because another thread of ours may have held the allocator's lock.
-struct Launch {
+// Everything that the child needs between fork and exec. The child must not allocate there, because
+// another thread may have held the allocator's lock at the fork.
+struct ExecArguments {
   const char* program;
   char* const* arguments;
   char* const* environment;
   const char* output;
   const std::vector<std::pair<int, int>>* descriptors;
   pid_t parent;
-  int report;  // tells errno when exec fails
+  int report;  // The child writes errno to this pipe if exec fails.
 };
 
-[[noreturn]] void become(const Launch& launch) {
+[[noreturn]] void exec_child(const ExecArguments& launch) {
   const auto give_up = [&launch] {
     const int error = errno;
     if (write(launch.report, &error, sizeof error) < 0) _exit(126);
@@ -86,12 +86,12 @@ struct Launch {
   for (const int number : {SIGINT, SIGTERM, SIGPIPE, SIGHUP}) signal(number, SIG_DFL);
   setpgid(0, 0);
   if (prctl(PR_SET_PDEATHSIG, SIGKILL) != 0) give_up();
-  if (getppid() != launch.parent) _exit(125);  // the runner died before the line above
+  if (getppid() != launch.parent) _exit(125);  // The parent died before prctl() took effect.
 
   const int input = open("/dev/null", O_RDONLY);
   const int output = open(launch.output, O_WRONLY | O_CREAT | O_APPEND, 0600);
   if (input < 0 || output < 0) give_up();
-  // Everything of ours closes at exec; dup2 makes copies that do not.
+  // Close all inherited descriptors at exec. The copies made by dup2() stay open.
   if (close_range(3, UINT_MAX, CLOSE_RANGE_CLOEXEC) != 0) give_up();
   if (dup2(input, 0) < 0 || dup2(output, 1) < 0 || dup2(output, 2) < 0) give_up();
   for (const auto& [ours, childs] : *launch.descriptors) {
@@ -104,34 +104,39 @@ struct Launch {
 
 }  // namespace
 
-ChildProcess::ChildProcess(const SpawnOptions& plan) {
-  std::vector<std::string> arguments = plan.arguments;
-  std::vector<std::string> environment = environment_with(plan.environment);
+ChildProcess::ChildProcess(const SpawnOptions& options) {
+  std::vector<std::string> arguments = options.arguments;
+  std::vector<std::string> environment = environment_with(options.environment);
   const std::vector<char*> argv = pointers(arguments);
   const std::vector<char*> envp = pointers(environment);
-  const std::string output = plan.output.empty() ? "/dev/null" : plan.output.string();
+  const std::string output = options.output.empty() ? "/dev/null" : options.output.string();
   int report[2];
   if (pipe2(report, O_CLOEXEC) != 0) fail_with_errno("pipe");
-  const int report_end = out_of_the_way(report[1]);
+  const int report_end = dup_high(report[1]);
   close(report[1]);
-  auto descriptors = plan.descriptors;
-  for (auto& entry : descriptors) entry.first = out_of_the_way(entry.first);
-  const Launch launch{plan.program.c_str(), argv.data(), envp.data(), output.c_str(),
-                      &descriptors,         getpid(),    report_end};
+  auto descriptors = options.descriptors;
+  for (auto& entry : descriptors) entry.first = dup_high(entry.first);
+  const ExecArguments launch{options.program.c_str(),
+                             argv.data(),
+                             envp.data(),
+                             output.c_str(),
+                             &descriptors,
+                             getpid(),
+                             report_end};
   pid_ = fork();
-  if (pid_ == 0) become(launch);
+  if (pid_ == 0) exec_child(launch);
   const int fork_error = errno;
   close(report_end);
   for (const auto& entry : descriptors) close(entry.first);
   int error = 0;
-  const ssize_t told = pid_ < 0 ? 0 : read(report[0], &error, sizeof error);
+  const ssize_t error_bytes = pid_ < 0 ? 0 : read(report[0], &error, sizeof error);
   close(report[0]);
   if (pid_ < 0) error = fork_error;
-  if (pid_ < 0 || told > 0) {
+  if (pid_ < 0 || error_bytes > 0) {
     if (pid_ > 0) waitpid(pid_, nullptr, 0);
     pid_ = -1;
     errno = error;
-    fail_with_errno("cannot run " + plan.program);
+    fail_with_errno("cannot run " + options.program);
   }
 }
 
@@ -165,7 +170,7 @@ bool ChildProcess::wait_for_exit(Duration timeout) {
   return wait_until(timeout, [this] { return !running(); });
 }
 
-// The state letter stands behind the name, which may hold spaces: "123 (redis-server) T ...".
+// In /proc/PID/stat the state follows the name, which may contain spaces: "123 (redis-server) T".
 bool ChildProcess::every_thread_is(bool want_stopped) const {
   std::error_code error;
   bool any = false;
@@ -193,14 +198,14 @@ bool ChildProcess::wait_for_stop(Duration timeout) const {
 void ChildProcess::send(int signal) {
   if (running() && kill(pid_, signal) == 0) return;
   throw ProcessDied("process " + std::to_string(pid_) +
-                    " has ended by itself: " + exit_description());
+                    " exited unexpectedly: " + exit_description());
 }
 
 Proof ChildProcess::stop() {
   const Instant begun = host_now();
   send(SIGSTOP);
-  if (!wait_for_stop(kSignalPatience)) {
-    throw EnvironmentFailure("process " + std::to_string(pid_) + " does not stop");
+  if (!wait_for_stop(kSignalTimeout)) {
+    throw EnvironmentFailure("process " + std::to_string(pid_) + " did not stop after SIGSTOP");
   }
   return {begun, host_now(), "state T of pid " + std::to_string(pid_)};
 }
@@ -208,8 +213,8 @@ Proof ChildProcess::stop() {
 Proof ChildProcess::cont() {
   const Instant begun = host_now();
   send(SIGCONT);
-  if (!wait_until(kSignalPatience, [this] { return every_thread_is(false); })) {
-    throw EnvironmentFailure("process " + std::to_string(pid_) + " does not go on");
+  if (!wait_until(kSignalTimeout, [this] { return every_thread_is(false); })) {
+    throw EnvironmentFailure("process " + std::to_string(pid_) + " did not resume after SIGCONT");
   }
   return {begun, host_now(), "pid " + std::to_string(pid_) + " runs"};
 }
@@ -217,15 +222,10 @@ Proof ChildProcess::cont() {
 Proof ChildProcess::kill_hard() {
   const Instant begun = host_now();
   if (running()) kill(pid_, SIGKILL);
-  if (!wait_for_exit(kSignalPatience)) {
-    throw EnvironmentFailure("process " + std::to_string(pid_) + " does not die");
+  if (!wait_for_exit(kSignalTimeout)) {
+    throw EnvironmentFailure("process " + std::to_string(pid_) + " did not exit after SIGKILL");
   }
   return {begun, host_now(), "pid " + std::to_string(pid_) + " ended by " + exit_description()};
-}
-
-void ChildProcess::end(Duration timeout) {
-  if (running()) kill(pid_, SIGTERM);
-  if (!wait_for_exit(timeout)) kill_hard();
 }
 
 }  // namespace holdfast::live

@@ -1,5 +1,5 @@
-// ChildProcess: a process that the lab has started, with the signals that faults are made of, each
-// proved by the state that the kernel shows.
+// ChildProcess starts a process and sends it the signals that implement pause and crash faults. The
+// effect of each signal is verified against the process state that the kernel reports.
 #pragma once
 
 #include <sys/types.h>
@@ -17,50 +17,50 @@
 namespace holdfast::live {
 
 struct SpawnOptions {
-  std::string program;                                           // path of the executable
-  std::vector<std::string> arguments;                            // with argv[0]
-  std::vector<std::pair<std::string, std::string>> environment;  // set in addition to ours
-  std::filesystem::path output = {};  // stdout and stderr are appended to it; empty: /dev/null
-  std::vector<std::pair<int, int>> descriptors = {};  // ours -> the child's, e.g. {pipe, 0}
+  std::string program;                 // Path of the executable.
+  std::vector<std::string> arguments;  // Includes argv[0].
+  // Added to the parent's environment.
+  std::vector<std::pair<std::string, std::string>> environment;
+  // File to which stdout and stderr are appended. If empty, both are discarded.
+  std::filesystem::path output = {};
+  // Descriptors to pass on, as {number in the parent, number in the child}.
+  std::vector<std::pair<int, int>> descriptors = {};
 };
 
 class ChildProcess {
  public:
-  // Starts it in a process group of its own, so that Ctrl-C does not reach it, and under
-  // PR_SET_PDEATHSIG: the kernel kills it when the *thread* that started it ends. No descriptor of
-  // ours is inherited but plan.descriptors. Throws EnvironmentFailure when it cannot be executed.
-  explicit ChildProcess(const SpawnOptions& plan);
-  ~ChildProcess();  // kills it
+  // Starts the process in its own process group, so that Ctrl-C does not reach it. The kernel kills
+  // the process when the calling *thread* exits (PR_SET_PDEATHSIG). The process inherits only the
+  // listed descriptors. Throws EnvironmentFailure if the program cannot be executed.
+  explicit ChildProcess(const SpawnOptions& options);
+  ~ChildProcess();  // Kills the process.
   ChildProcess(const ChildProcess&) = delete;
   ChildProcess& operator=(const ChildProcess&) = delete;
 
   pid_t pid() const noexcept { return pid_; }
-  // False once it has ended; exit_description() then says in what way: "exit 1", "signal 9".
   bool running();
-  std::string exit_description();
-  std::optional<int> exit_code();  // nothing when it runs or was ended by a signal
-  // Waits at most this long for its end.
+  std::string exit_description();  // For example "exit 1", "signal 9" or "running".
+  std::optional<int> exit_code();  // Empty if the process is running or was killed by a signal.
+  // Returns false if the process is still running after `timeout`.
   bool wait_for_exit(Duration timeout);
 
-  // SIGSTOP; proved when every thread is stopped.
+  // Sends SIGSTOP and waits until every thread has stopped.
   Proof stop();
-  // True when every thread is stopped now, by whomever.
+  // Returns true if every thread of the process is stopped.
   bool stopped() const;
-  // Waits for stopped(), e.g. when the child stops itself.
+  // Waits for a child that sends SIGSTOP to itself. Returns false on timeout.
   bool wait_for_stop(Duration timeout) const;
-  // SIGCONT; proved when no thread is stopped.
+  // Sends SIGCONT and waits until every thread has resumed.
   Proof cont();
-  // SIGKILL; proved by the process's end. Harmless when it has ended.
+  // Sends SIGKILL, unless the process has already exited, and waits for the exit.
   Proof kill_hard();
-  // SIGTERM, then SIGKILL after `timeout`.
-  void end(Duration timeout);
 
  private:
   bool every_thread_is(bool want_stopped) const;
   void send(int signal);
 
   pid_t pid_ = -1;
-  std::optional<int> status_;  // of waitpid, once it has ended
+  std::optional<int> status_;  // The waitpid() status, once the process has exited.
 };
 
 }  // namespace holdfast::live

@@ -1,28 +1,16 @@
 #include "scenarios/live/process/host_shim.h"
 
-#include <fcntl.h>
 #include <sys/mman.h>
-#include <unistd.h>
 
 #include <stdexcept>
 
-#include "scenarios/live/backends/redis/server_clock.h"
-#include "scenarios/live/environment_failure.h"
+#include "scenarios/live/process/shim_support.h"
 #include "scenarios/live/shim/host_page.h"
 
 namespace holdfast::live {
 
-HostShim::HostShim(const std::filesystem::path& file) : file_(file) {
-  const int fd = open(file_.c_str(), O_RDWR | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
-  if (fd < 0) fail_with_errno("cannot create " + file_.string());
-  void* memory = MAP_FAILED;
-  if (posix_fallocate(fd, 0, sizeof *page_) == 0) {
-    memory = mmap(nullptr, sizeof *page_, PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
-  }
-  close(fd);
-  if (memory == MAP_FAILED) throw EnvironmentFailure("cannot write " + file_.string());
-  page_ = static_cast<holdfast_host_page*>(memory);
-}
+HostShim::HostShim(const std::filesystem::path& file)
+    : file_(file), page_(static_cast<holdfast_host_page*>(map_shared_page(file, sizeof *page_))) {}
 
 HostShim::~HostShim() { munmap(page_, sizeof *page_); }
 

@@ -1,5 +1,5 @@
-// Host: what a real process of the lab finds around it: a disk that can be slow, and ways to
-// other ports that lead through the lab's links.
+// HostShim controls the preloaded library (shim/host_shim.c) that slows down fsync in one process
+// and routes the process's outgoing connections through the proxy.
 #pragma once
 
 #include <cstdint>
@@ -16,17 +16,17 @@ namespace holdfast::live {
 
 class HostShim {
  public:
-  explicit HostShim(const std::filesystem::path& file);  // of the shared page; created
+  explicit HostShim(const std::filesystem::path& file);  // Creates the shared page in `file`.
   ~HostShim();
   HostShim(const HostShim&) = delete;
   HostShim& operator=(const HostShim&) = delete;
 
   using Environment = std::vector<std::pair<std::string, std::string>>;
-  // What the process must be started with; a library that is preloaded already stays.
+  // Adds the variables that load the shim. Keeps libraries that are already in LD_PRELOAD.
   void add_to(Environment& environment) const;
 
-  void slow_fsync(Duration by);  // from now on
-  // Connections to this port of 127.0.0.1 are led to `through` from now on. At most 64 ports.
+  void slow_fsync(Duration by);  // Delays every later fsync by `by`.
+  // Redirects new connections to `port` on 127.0.0.1 to port `through`. Supports 64 routes.
   void route(std::uint16_t port, std::uint16_t through);
 
  private:

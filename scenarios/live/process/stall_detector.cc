@@ -7,16 +7,16 @@
 
 namespace holdfast::live {
 
-StallDetector::StallDetector() : thread_([this] { look(); }) {}
+StallDetector::StallDetector() : thread_([this] { run(); }) {}
 
 StallDetector::~StallDetector() {
-  over_ = true;
+  stopping_ = true;
   thread_.join();
 }
 
-void StallDetector::look() {
+void StallDetector::run() {
   constexpr Duration kEvery = std::chrono::milliseconds(10);
-  while (!over_) {
+  while (!stopping_) {
     const Instant due = host_now() + kEvery;
     std::this_thread::sleep_for(kEvery);
     longest_ = std::max(longest_.load(), (host_now() - due).count());

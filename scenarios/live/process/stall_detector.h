@@ -1,5 +1,5 @@
-// StallDetector: for how long this machine let nothing of ours run. What a process is late by then
-// is no matter of the lock that it uses.
+// StallDetector measures how long the host stopped scheduling this process, for example during a VM
+// pause. Such a stall delays every client and must not be blamed on the lock.
 #pragma once
 
 #include <atomic>
@@ -9,7 +9,7 @@
 
 namespace holdfast::live {
 
-// Has a thread of its own that wants to run every few milliseconds.
+// Runs a thread that wakes up every 10 ms and records how late it was.
 class StallDetector {
  public:
   StallDetector();
@@ -17,14 +17,13 @@ class StallDetector {
   StallDetector(const StallDetector&) = delete;
   StallDetector& operator=(const StallDetector&) = delete;
 
-  // The longest time by which it was late since it was made.
   Duration longest_stall() const { return Duration(longest_.load()); }
 
  private:
-  void look();
+  void run();
 
   std::atomic<Duration::rep> longest_ = 0;
-  std::atomic<bool> over_ = false;
+  std::atomic<bool> stopping_ = false;
   std::thread thread_;
 };
 

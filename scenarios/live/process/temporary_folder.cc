@@ -23,22 +23,22 @@ namespace fs = std::filesystem;
 constexpr std::string_view kPrefix = "holdfast-";
 constexpr const char* kLockFile = "alive";
 
-// When the process was started, in clock ticks since boot; empty when there is none. Tells a
-// process from a later one with the same number.
+// Returns the start time of a process in clock ticks since boot, or an empty string if it does not
+// exist. The start time distinguishes a process from a later one that reuses its PID.
 std::string start_time(const std::string& pid) {
   std::ifstream in("/proc/" + pid + "/stat");
   std::string line;
   std::getline(in, line);
-  const auto name_end = line.rfind(')');  // the name may hold spaces
+  const auto name_end = line.rfind(')');  // The process name may contain spaces.
   if (name_end == std::string::npos) return {};
   std::istringstream fields(line.substr(name_end + 1));
   std::string field;
-  constexpr int kStartTime = 20;  // field 22 of proc(5), counted behind the name
+  constexpr int kStartTime = 20;  // Field 22 in proc(5) is the 20th after the name.
   for (int i = 0; i < kStartTime; ++i) fields >> field;
   return field;
 }
 
-// "holdfast-PID-START-XXXXXX"
+// `name` has the form "holdfast-PID-STARTTIME-XXXXXX".
 bool runner_is_dead(std::string_view name) {
   name.remove_prefix(kPrefix.size());
   const auto first = name.find('-');
@@ -66,7 +66,7 @@ bool is_locked(const fs::path& folder) {
 }
 
 fs::path parent_folder() {
-  const char* configured = getenv("TMPDIR");  // NOLINT(concurrency-mt-unsafe): nobody sets it
+  const char* configured = getenv("TMPDIR");  // NOLINT(concurrency-mt-unsafe): never modified
   return configured != nullptr && *configured != '\0' ? fs::path(configured) : fs::path("/tmp");
 }
 
@@ -82,21 +82,21 @@ TemporaryFolder::TemporaryFolder() {
     fail_with_errno("cannot create a folder in " + parent.string());
   }
   path_ = pattern;
-  alive_ = open((path_ / kLockFile).c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0600);
-  if (alive_ < 0 || flock(alive_, LOCK_EX | LOCK_NB) != 0) {
+  lock_fd_ = open((path_ / kLockFile).c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0600);
+  if (lock_fd_ < 0 || flock(lock_fd_, LOCK_EX | LOCK_NB) != 0) {
     const int error = errno;
     std::error_code ignored;
     fs::remove_all(path_, ignored);
-    if (alive_ >= 0) close(alive_);
+    if (lock_fd_ >= 0) close(lock_fd_);
     errno = error;
     fail_with_errno("cannot write in " + pattern);
   }
 }
 
 TemporaryFolder::~TemporaryFolder() {
-  std::error_code ignored;  // what stays is removed by the next run
+  std::error_code ignored;  // If this fails, the next run removes the directory.
   fs::remove_all(path_, ignored);
-  close(alive_);
+  close(lock_fd_);
 }
 
 int remove_stale_folders(const fs::path& parent) {

@@ -1,4 +1,4 @@
-// TemporaryFolder: where one live run keeps the files of its servers; gone when the run is.
+// A temporary directory for the server files of one live run.
 #pragma once
 
 #include <filesystem>
@@ -7,10 +7,10 @@ namespace holdfast::live {
 
 class TemporaryFolder {
  public:
-  // Creates it under $TMPDIR or /tmp, named after this process, and removes those that killed
-  // runners have left there. Throws EnvironmentFailure when it cannot be created.
+  // Creates the directory under $TMPDIR or /tmp, and removes any that killed runs left behind.
+  // Throws EnvironmentFailure if it cannot be created.
   TemporaryFolder();
-  // Removes it with all that is in it.
+  // Removes the directory and its contents.
   ~TemporaryFolder();
   TemporaryFolder(const TemporaryFolder&) = delete;
   TemporaryFolder& operator=(const TemporaryFolder&) = delete;
@@ -19,12 +19,11 @@ class TemporaryFolder {
 
  private:
   std::filesystem::path path_;
-  int alive_ = -1;  // locked for as long as this runner lives
+  int lock_fd_ = -1;  // An flock() on this file marks the directory as in use.
 };
 
-// Removes the folders of runners that are dead from `parent`; how many. A folder is left over when
-// the process in its name is gone *and* nobody holds its lock (the process may live in another
-// process namespace).
+// Removes the directories of dead runs from `parent` and returns their number. A directory is stale
+// only if its process is gone *and* it is unlocked, as the process may be in another PID namespace.
 int remove_stale_folders(const std::filesystem::path& parent);
 
 }  // namespace holdfast::live

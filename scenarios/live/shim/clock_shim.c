@@ -1,10 +1,8 @@
-/* Bends the wall clock of one process: preloaded into a redis-server, it is_responsive clock_gettime,
- * gettimeofday and time from a page that the cluster rewrites (see clock_page.h). Other clocks, and the
- * wall clock of a process without such a page, stay as they are.
+/* An LD_PRELOAD library that skews the wall clock of a redis-server. It implements clock_gettime,
+ * gettimeofday and time from a shared page (clock_page.h). Other clocks are not affected.
  *
- * Redis's jemalloc asks for the time while it initialises itself, so nothing here may allocate,
- * take a lock or look a symbol up: raw system calls only. (The stock faketime library deadlocks
- * there.) */
+ * jemalloc reads the clock while it initializes, so this code must not allocate, take a lock or
+ * call dlsym. It uses only raw system calls. libfaketime deadlocks in that situation. */
 #define _GNU_SOURCE
 #include <fcntl.h>
 #include <stddef.h>
@@ -21,13 +19,12 @@ extern char** environ;
 
 static const int64_t kSecond = 1000000000;
 
-/* Null until it is found; found by whoever needs it first. Two threads that map it both see the
- * same file. */
+/* Mapped on first use. A race is harmless, because both threads map the same file. */
 static const struct holdfast_clock_page* mapped_page;
 
 static const char* page_file(void) {
   static const char name[] = HOLDFAST_CLOCK_VARIABLE "=";
-  if (environ == NULL) return NULL; /* libc is not that far yet */
+  if (environ == NULL) return NULL; /* libc is not initialized yet. */
   for (char** entry = environ; *entry != NULL; ++entry) {
     if (strncmp(*entry, name, sizeof name - 1) == 0) return *entry + sizeof name - 1;
   }
@@ -65,7 +62,7 @@ static struct holdfast_clock_numbers read_numbers(const struct holdfast_clock_pa
   return numbers;
 }
 
-/* The wall time, bent when there is a page. */
+/* Returns the skewed wall time, or the real one if there is no shared page. */
 static int64_t wall_ns(void) {
   struct timespec now = {0, 0};
   const struct holdfast_clock_page* page = clock_page();

@@ -1,23 +1,22 @@
-/* The page that the cluster and a server's host share: how slow its disk is, and which ports it
- * reaches by way of which others. Each number is written at once; a route counts when `routes` says
- * so. */
+/* The memory page through which the runner sets a process's fsync delay and port redirections.
+ * Fields are written atomically. A route is published by incrementing `routes`. */
 #ifndef HOLDFAST_HOST_PAGE_H
 #define HOLDFAST_HOST_PAGE_H
 
 #include <stdint.h>
 
-/* Names the file that holds the page, in the server's environment. */
+/* The environment variable that holds the path of the page. */
 #define HOLDFAST_HOST_VARIABLE "HOLDFAST_HOST_PAGE"
 
 enum { HOLDFAST_MAX_ROUTES = 64 };
 
 struct holdfast_route {
-  uint16_t port;    /* of 127.0.0.1, in host byte order: where the server wants to connect ... */
-  uint16_t through; /* ... and where it is led */
+  uint16_t port;    /* The port that the process connects to, in host byte order. */
+  uint16_t through; /* The proxy port to use instead. */
 };
 
 struct holdfast_host_page {
-  int64_t fsync_ns; /* each fsync takes this much longer */
+  int64_t fsync_ns; /* Delay added to each fsync. */
   uint32_t routes;
   struct holdfast_route route[HOLDFAST_MAX_ROUTES];
 };

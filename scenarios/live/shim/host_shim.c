@@ -1,6 +1,5 @@
-/* Preloaded into a redis-server or redis-sentinel, it makes its disk slow and leads its connections
- * by way of the cluster's links, as its page says (see host_page.h). The server knows true addresses
- * only, and tells others so. Without a page all stays as it is. */
+/* An LD_PRELOAD library that delays fsync and redirects outgoing connections to the proxy, as set
+ * in a shared page (host_page.h). The process still sees and announces only real addresses. */
 #define _GNU_SOURCE
 #include <arpa/inet.h>
 #include <errno.h>
@@ -28,7 +27,7 @@ __attribute__((constructor)) static void map_page(void) {
   if (memory != MAP_FAILED) page = memory;
 }
 
-static void take_time(void) {
+static void delay_fsync(void) {
   if (page == NULL) return;
   const int64_t ns = __atomic_load_n(&page->fsync_ns, __ATOMIC_RELAXED);
   struct timespec left = {ns / 1000000000, ns % 1000000000};
@@ -36,16 +35,16 @@ static void take_time(void) {
 }
 
 int fsync(int descriptor) {
-  take_time();
+  delay_fsync();
   return (int)syscall(SYS_fsync, descriptor);
 }
 
 int fdatasync(int descriptor) {
-  take_time();
+  delay_fsync();
   return (int)syscall(SYS_fdatasync, descriptor);
 }
 
-static uint16_t way_to(uint16_t port) {
+static uint16_t routed_port(uint16_t port) {
   const uint32_t routes = page == NULL ? 0 : __atomic_load_n(&page->routes, __ATOMIC_ACQUIRE);
   for (uint32_t i = 0; i < routes; ++i) {
     if (page->route[i].port == port) return page->route[i].through;
@@ -57,7 +56,7 @@ int connect(int descriptor, const struct sockaddr* address, socklen_t length) {
   struct sockaddr_in to;
   if (address->sa_family == AF_INET && length >= sizeof to) {
     memcpy(&to, address, sizeof to);
-    to.sin_port = htons(way_to(ntohs(to.sin_port)));
+    to.sin_port = htons(routed_port(ntohs(to.sin_port)));
     address = (const struct sockaddr*)&to;
     length = sizeof to;
   }

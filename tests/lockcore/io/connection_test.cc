@@ -94,7 +94,7 @@ TEST(Connection, AUnixSocketWorksTheSame) {
 TEST(Connection, ANamedEndpointIsLookedUp) {
   RedisUnderTest redis;
   EventLoop loop;
-  loop.name(redis.by_port());
+  loop.add_endpoint(redis.by_port());
   EXPECT_TRUE(ask(loop, {"n1"}, {{"PING"}}).at(0).answered());
 }
 
@@ -444,7 +444,7 @@ TEST(Connection, WhatWasSubmittedBeforeAPointIsOnItsWayWhenTheProcessStopsThere)
   RedisUnderTest redis;
   EventLoop loop;
   bool executed = false;
-  loop.on_pass([&](Point) {
+  loop.on_failpoint([&](Point) {
     EventLoop other;  // while `loop` stands still
     for (int i = 0; i < 2000 && !executed; ++i) {
       Results results;

@@ -106,7 +106,7 @@ TEST(EventLoop, TheHookSeesEachPointAndMayDelayTheCoroutineByAnEvent) {
   EventLoop loop;
   std::vector<int> order;
   std::vector<Point> seen;
-  loop.on_pass([&seen](Point point) {
+  loop.on_failpoint([&seen](Point point) {
     seen.push_back(point);
     return point != Point::acquired;
   });

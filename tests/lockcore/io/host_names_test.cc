@@ -13,8 +13,8 @@
 
 #include <holdfast/blocking_lock.h>
 
+#include "lockcore/src/io/dns_lookup.h"
 #include "lockcore/src/io/loop_core.h"
-#include "lockcore/src/io/resolution.h"
 #include "tests/lockcore/io/forked_child.h"
 #include "tests/lockcore/io/live_server.h"
 #include "tests/support/sanitizers.h"
@@ -91,7 +91,7 @@ TEST(HostNames, AllWhoWantToKnowOneShareALookUp) {
   const int before = asked;
   detail::LoopCore loops[2];
   int told[2] = {};
-  std::list<detail::Resolution> resolutions;
+  std::list<detail::DnsLookup> resolutions;
   for (int i = 0; i < 100; ++i) {
     int& count = told[i % 2];
     resolutions.emplace_back(loops[i % 2], "waits.test",
@@ -122,12 +122,12 @@ TEST(HostNames, AForkedChildAsksByItself) {
   detail::LoopCore loop;
   bool told = false;
   const auto tell = [&told](const std::string&, const std::string&) { told = true; };
-  const detail::Resolution resolution(loop, "waits.test", tell);
+  const detail::DnsLookup resolution(loop, "waits.test", tell);
   while (asked == before) std::this_thread::sleep_for(1ms);
   const int code = test::in_child([&] {
     answers = true;
     detail::LoopCore own;
-    const detail::Resolution mine(own, "waits.test", tell);
+    const detail::DnsLookup mine(own, "waits.test", tell);
     own.run([&told] { return told; });
     return asked - before;
   });

@@ -287,7 +287,7 @@ Task<void> several_locks(LockClient& client, LockOptions options, std::function<
 TEST(LockExamples, ThoseOfTheHeadersRun) {
   LiveServer redis;
   EventLoop loop;
-  loop.name({"n1", "127.0.0.1", redis.by_port().port});
+  loop.add_endpoint({"n1", "127.0.0.1", redis.by_port().port});
   Silent observer;
   LockClient client(loop, {{"n1"}}, observer);
   int ran = 0;

@@ -21,7 +21,7 @@ TEST(ClockTimeline, AnUnbentClockIsTheHostsWallClock) {
 
 TEST(ClockTimeline, AStepForwardsIsReachedAtTheStep) {
   ClockTimeline times(kWallMinusHost);
-  times.bent(host(2s), 10s, 0);
+  times.record_change(host(2s), 10s, 0);
   EXPECT_EQ(times.wall(host(3s)), wall(13s));
   EXPECT_EQ(times.host_when(wall(7s), host(0s)), host(2s));
   EXPECT_EQ(times.host_when(wall(13s), host(0s)), host(3s));
@@ -32,28 +32,28 @@ TEST(ClockTimeline, AStepForwardsIsReachedAtTheStep) {
 
 TEST(ClockTimeline, AfterAStepBackwardsTheLatestInstantCounts) {
   ClockTimeline times(kWallMinusHost);
-  times.bent(host(2s), -1s, 0);
+  times.record_change(host(2s), -1s, 0);
   EXPECT_EQ(times.host_before(wall(1500ms), host(4s)), host(2500ms));
   EXPECT_EQ(times.host_before(wall(1500ms), host(1800ms)), host(1500ms));
 }
 
 TEST(ClockTimeline, AFastClockGetsThereEarlier) {
   ClockTimeline times(kWallMinusHost);
-  times.bent(host(0s), 0s, 250'000);
+  times.record_change(host(0s), 0s, 250'000);
   EXPECT_EQ(times.host_when(wall(10s), host(0s)), host(8s));
   EXPECT_EQ(times.wall(host(8s)), wall(10s));
 }
 
 TEST(ClockTimeline, AFrozenClockNeverGetsThere) {
   ClockTimeline times(kWallMinusHost);
-  times.bent(host(1s), 0s, -1'000'000);
+  times.record_change(host(1s), 0s, -1'000'000);
   EXPECT_EQ(times.host_when(wall(2s), host(1s)), std::nullopt);
   EXPECT_EQ(times.host_before(wall(3s), host(2s)), host(2s));
 }
 
 TEST(ClockTimeline, ThePresentRateKnowsNothingOfLaterSteps) {
   ClockTimeline times(kWallMinusHost);
-  times.bent(host(2s), 10s, 0);
+  times.record_change(host(2s), 10s, 0);
   EXPECT_EQ(times.at_present_rate(wall(7s), host(1s)), host(7s));
 }
 

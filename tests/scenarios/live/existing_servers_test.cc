@@ -7,6 +7,7 @@
 
 #include "scenarios/format/parse.h"
 #include "scenarios/live/backends/redis/redis_process.h"
+#include "scenarios/live/backends/redis/monitor.h"
 #include "scenarios/live/client/key_prefix.h"
 #include "scenarios/live/environment_failure.h"
 #include "scenarios/live/network/server_address.h"

@@ -39,7 +39,7 @@ class WatchedKeysTest : public testing::Test {
     KeyTracker keys(1, history_, live, [](const std::string& client) -> history::ActorId {
       return client == "a" ? 1 : client == "b" ? 2 : 0;
     });
-    keys.follow(lines_, times_);
+    keys.replay(lines_, times_);
     keys.finish(Instant(end), times_);
     live.finish(Instant(end), 1);
     std::vector<std::string> words;
@@ -142,7 +142,7 @@ TEST_F(WatchedKeysTest, OtherKeysAreNotTold) {
 
 TEST_F(WatchedKeysTest, AClockStepForwardsEndsTheKeyAtTheStep) {
   see("a", 1s, {"SET", "lock", "ta", "NX", "PX", "5000"});
-  times_.bent(Instant(2s), 10s, 0);
+  times_.record_change(Instant(2s), 10s, 0);
   EXPECT_EQ(told(3s).back(), "expired  ta @2000");
 }
 
@@ -153,7 +153,7 @@ TEST_F(WatchedKeysTest, WhetherAKeyIsDeadIsSaidByTheServersClockAlone) {
   see("b", 2030ms, {"SET", "lock", "tb", "NX", "PX", "5000"}, 10s);
   for (const Duration noted : {2000ms, 2020ms, 2040ms}) {
     times_ = ClockTimeline(kServerWallMinusHost);
-    times_.bent(Instant(noted), 10s, 0);
+    times_.record_change(Instant(noted), 10s, 0);
     history_.events.clear();
     const Words words = told(2100ms);
     ASSERT_EQ(words.size(), 6U);
@@ -167,8 +167,8 @@ TEST_F(WatchedKeysTest, WhatIsMissingAfterARestartIsDropped) {
   see("a", 1s, {"SET", "lock", "ta", "NX", "PX", "5000"});
   LiveHistory live(history_, Instant());
   KeyTracker keys(1, history_, live, [](const std::string&) -> history::ActorId { return 1; });
-  keys.follow(lines_, times_);
-  keys.found("lock", "", -2, Instant(2s), times_, history::DropCause::restart);
+  keys.replay(lines_, times_);
+  keys.record_snapshot("lock", "", -2, Instant(2s), times_, history::DropCause::restart);
   live.finish(Instant(3s), 1);
   const auto& last = history_.events[history_.events.size() - 2];
   EXPECT_EQ(last.kind, Kind::key_dropped);

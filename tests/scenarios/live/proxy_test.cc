@@ -62,12 +62,12 @@ TEST(Proxy, AHeldRequestIsExecutedAfterTheReleaseNotBefore) {
   EXPECT_TRUE(cluster.at_server({"GET", "k"}).is_nil());
   const LinkCounters held = cluster.link.counters();
   EXPECT_EQ(held.to_server.held, 1u);
-  EXPECT_EQ(held.to_server.kept, 1u);
+  EXPECT_EQ(held.to_server.queued, 1u);
   EXPECT_GT(held.to_server.queued_bytes, 0u);
   cluster.link.release(Direction::to_server);
   EXPECT_TRUE(cluster.server_shows({"GET", "k"}, Reply::bulk("late")))
       << "the client has gone, but its request was on its way (FID-X1, X3)";
-  EXPECT_EQ(cluster.link.counters().to_server.kept, 0u);
+  EXPECT_EQ(cluster.link.counters().to_server.queued, 0u);
 }
 
 TEST(Proxy, AHeldReplyMeansExecutedButNotTold) {

@@ -37,7 +37,7 @@ class RoleWatchTest : public testing::Test {
 
   bool comes_about(const std::function<bool()>& state, Duration timeout) {
     for (const Instant end = host_now() + timeout; host_now() < end;) {
-      roles_->look();
+      roles_->poll();
       if (state()) return true;
       const timespec nap{0, 5'000'000};
       nanosleep(&nap, nullptr);
@@ -101,7 +101,7 @@ TEST_F(RoleWatchTest, AKilledMasterIsReplacedAndFollowsWhenItComesBack) {
       10s));
   cluster_->stop_sentinels();
   comes_about([] { return false; }, 50ms);
-  cluster_->tell(*record_, host_now());
+  cluster_->record_server_events(*record_, host_now());
   EXPECT_EQ(role_changes(),
             (std::vector<std::string>{"n1r promoted", "n1 is n1r", "n1 follows n1r"}));
   EXPECT_TRUE(names_.setup.evidence.server_keys);

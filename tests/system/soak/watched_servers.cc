@@ -121,7 +121,7 @@ class WatchedServers final : public Topology {
     server.master_of = server.grants = false;
     ++kills_;
     for (live::ProxyLink* link : links_to(server)) {
-      if (link->counters().to_client.kept > 0) link->reset();  // what was held back is lost
+      if (link->counters().to_client.queued > 0) link->reset();  // what was held back is lost
       link->release(live::Direction::to_client);
     }
     if (server.name == master_) {
@@ -192,7 +192,7 @@ class WatchedServers final : public Topology {
   // The first that names another counts. Until the last one does, and for as long as clients trust
   // what they were told, some may ask the old master.
   void hear(const std::string& sentinel, std::string& opinion, Instant now) {
-    const std::string named = sentinels_->named(sentinel, scenario_.servers[0].name);
+    const std::string named = sentinels_->reported_master(sentinel, scenario_.servers[0].name);
     if (!named.empty() && named != opinion) {
       opinion = named;
       if (named != master_) replace(named, now);

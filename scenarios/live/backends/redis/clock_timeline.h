@@ -1,5 +1,5 @@
-// ClockTimeline: how one server's wall clock related to the host's clock over a run, so that what
-// the server did by its own clock (executions, expiries) can be put on the host's time line.
+// ClockTimeline records the jumps and rate changes of one server's wall clock during a run. It
+// converts server timestamps, such as command and expiry times, to host time.
 #pragma once
 
 #include <cstdint>
@@ -12,40 +12,39 @@ namespace holdfast::live {
 
 class ClockTimeline {
  public:
-  // `wall_minus_host`: the host's wall clock minus its CLOCK_BOOTTIME, taken once.
+  // `wall_minus_host` is the unskewed wall clock minus the host's CLOCK_BOOTTIME.
   explicit ClockTimeline(Duration wall_minus_host) : wall_minus_host_(wall_minus_host) {
-    pieces_.push_back({Instant(), Duration::zero(), 0});
+    segments_.push_back({Instant(), Duration::zero(), 0});
   }
 
-  // From `from` on the server's clock is `ahead` of the host's wall clock and gains `ppm`.
-  void bent(Instant from, Duration ahead, std::int64_t ppm) {
-    pieces_.push_back({from, ahead, ppm});
+  // Records that at host time `from` the server's clock is `ahead` and starts to drift by `ppm`.
+  void record_change(Instant from, Duration ahead, std::int64_t ppm) {
+    segments_.push_back({from, ahead, ppm});
   }
 
-  // What the server's wall clock showed at a host time.
+  // Returns the server's wall time at host time `at`.
   WallInstant wall(Instant at) const;
-  // The latest host time not after `latest` at which the server's clock showed `wall`; `latest`
-  // when it never did (a frozen clock, a clock that jumped over it).
+  // Returns the last host time up to `latest` at which the server's clock read `wall`. Returns
+  // `latest` if the clock was frozen or jumped over that value.
   Instant host_before(WallInstant wall, Instant latest) const;
-  // The host time at which the clock would show `wall` if it went on as at `now`; nothing when it
-  // stands still.
+  // Returns the host time at which the clock will read `wall` if it keeps the rate that it has at
+  // `now`. Returns nothing if the clock is frozen.
   std::optional<Instant> at_present_rate(WallInstant wall, Instant now) const;
-  // The first host time from `from` on at which the server's clock shows `wall` or more; nothing
-  // when it never does.
+  // Returns the first host time at or after `from` when the clock reads at least `wall`, if any.
   std::optional<Instant> host_when(WallInstant wall, Instant from) const;
 
  private:
-  struct Piece {
+  struct Segment {
     Instant from;
     Duration ahead;
     std::int64_t ppm;
   };
-  const Piece& piece_at(Instant at) const;
-  WallInstant wall_in(const Piece& piece, Instant at) const;
-  std::optional<Instant> solve(const Piece& piece, WallInstant wall) const;
+  const Segment& segment_at(Instant at) const;
+  WallInstant wall_in(const Segment& segment, Instant at) const;
+  std::optional<Instant> solve(const Segment& segment, WallInstant wall) const;
 
   Duration wall_minus_host_;
-  std::vector<Piece> pieces_;
+  std::vector<Segment> segments_;
 };
 
 }  // namespace holdfast::live

@@ -20,20 +20,8 @@ timeval to_timeval(Duration duration) {
 
 }  // namespace
 
-struct CommandConnection::Context {
-  redisContext* connection;
-  explicit Context(redisContext* connected) : connection(connected) {}
-  Context(const Context&) = delete;
-  Context& operator=(const Context&) = delete;
-  ~Context() { redisFree(connection); }
-};
-
 CommandConnection::CommandConnection(std::string host, std::uint16_t port)
-    : host_(std::move(host)), port_(port) {}
-
-CommandConnection::~CommandConnection() = default;
-
-void CommandConnection::disconnect() { context_.reset(); }
+    : host_(std::move(host)), port_(port), context_(nullptr, redisFree) {}
 
 std::optional<Reply> CommandConnection::try_call(const Command& command, Duration timeout) {
   const detail::SigpipeGuard no_sigpipe;
@@ -46,9 +34,9 @@ std::optional<Reply> CommandConnection::try_call(const Command& command, Duratio
       return std::nullopt;
     }
     detail::set_socket_options(connected->fd);
-    context_ = std::make_unique<Context>(connected);
+    context_.reset(connected);
   }
-  redisSetTimeout(context_->connection, limit);
+  redisSetTimeout(context_.get(), limit);
   std::vector<const char*> arguments;
   std::vector<std::size_t> lengths;
   for (std::size_t i = 0; i < command.size(); ++i) {
@@ -56,9 +44,9 @@ std::optional<Reply> CommandConnection::try_call(const Command& command, Duratio
     lengths.push_back(command[i].size());
   }
   auto* const answer = static_cast<redisReply*>(redisCommandArgv(
-      context_->connection, static_cast<int>(arguments.size()), arguments.data(), lengths.data()));
+      context_.get(), static_cast<int>(arguments.size()), arguments.data(), lengths.data()));
   if (answer == nullptr) {
-    last_error_ = context_->connection->errstr;
+    last_error_ = context_->errstr;
     disconnect();
     return std::nullopt;
   }

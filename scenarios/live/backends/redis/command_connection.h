@@ -1,4 +1,5 @@
-// CommandConnection: blocking commands to one server, for set-up and proofs. Never used by clients.
+// A blocking connection to one Redis server, used for setup and to verify faults. Lock clients do
+// not use it.
 #pragma once
 
 #include <cstdint>
@@ -10,31 +11,30 @@
 #include <holdfast/redis_client.h>
 #include <holdfast/time.h>
 
+struct redisContext;
+
 namespace holdfast::live {
 
 class CommandConnection {
  public:
   CommandConnection(std::string host, std::uint16_t port);
-  ~CommandConnection();
-  CommandConnection(const CommandConnection&) = delete;
-  CommandConnection& operator=(const CommandConnection&) = delete;
 
-  // The reply, which may be an error reply; nothing when the server cannot be reached or does not
-  // answer within `timeout`. Connects when need be; after nothing, the next call connects anew.
+  // Sends `command`, connecting first if necessary, and returns the reply (possibly an error
+  // reply). Returns nothing and disconnects if the server is unreachable or does not reply within
+  // `timeout`.
   std::optional<Reply> try_call(const Command& command, Duration timeout);
-  // Why the last try_call() had nothing.
+  // Returns the reason for the last failure of try_call().
   const std::string& last_error() const noexcept { return last_error_; }
-  void disconnect();
+  void disconnect() { context_.reset(); }
 
  private:
-  struct Context;
   std::string host_;
   std::uint16_t port_;
-  std::unique_ptr<Context> context_;
+  std::unique_ptr<redisContext, void (*)(redisContext*)> context_;
   std::string last_error_;
 };
 
-// The value of "field:value" in a text as INFO answers it; empty when it is not there.
+// Returns the value of `field` in an INFO reply, or an empty string if the field is missing.
 std::string info_field(std::string_view info, std::string_view field);
 
 }  // namespace holdfast::live

@@ -20,11 +20,10 @@ using scenario::ParseError;
 using scenario::Scenario;
 using namespace std::chrono_literals;
 
-constexpr Duration kAnswerPatience = 5s;
+constexpr Duration kReplyTimeout = 5s;
 
-// In braces: a hash tag, so that the names that the lock core derives from a key (its fencing
-// counter) begin with the prefix too. The number of a process alone is not enough: other machines
-// may use the same servers.
+// Returns a unique key prefix. It is a hash tag, so that derived keys such as the fencing counter
+// start with it too. It has a random part because other hosts may use the same servers.
 std::string new_prefix() {
   std::uint32_t random = 0;
   if (getrandom(&random, sizeof random, 0) != sizeof random) fail_with_errno("getrandom");
@@ -36,8 +35,8 @@ bool is_client(const Scenario& scenario, const std::string& name) {
                      [&](const auto& one) { return one.name == name; });
 }
 
-// Why servers of others cannot be struck by this fault; empty when they are not.
-std::string refusal(const Scenario& scenario, const FaultSpec& fault) {
+// Returns why `fault` cannot be injected with --redis, or an empty string if it can.
+std::string unsupported_reason(const Scenario& scenario, const FaultSpec& fault) {
   switch (fault.kind) {
     case FaultSpec::Kind::pause:
     case FaultSpec::Kind::crash:
@@ -51,24 +50,25 @@ std::string refusal(const Scenario& scenario, const FaultSpec& fault) {
     default:
       break;
   }
-  return "this fault strikes a server; with --redis only clients and their links can be struck";
+  return "this fault targets a server; with --redis, faults can target only clients and their "
+         "links";
 }
 
-void refuse_servers(const Scenario& scenario, std::vector<ParseError>& errors) {
+void validate_servers(const Scenario& scenario, std::vector<ParseError>& errors) {
   for (const auto& server : scenario.servers) {
     if (!server.replica_of.empty()) {
-      errors.push_back({server.origin, "a replica; with --redis there are no replicas"});
+      errors.push_back({server.origin, "replicas are not supported with --redis"});
     }
     if (!server.monitor.sentinels.empty()) {
-      errors.push_back({server.origin, "with --redis there are no sentinels"});
+      errors.push_back({server.origin, "sentinels are not supported with --redis"});
     }
     if (server.clock_offset != Duration::zero() || server.clock_ppm != 0) {
-      errors.push_back({server.origin, "with --redis no server's clock can be bent"});
+      errors.push_back({server.origin, "server clock skew is not supported with --redis"});
     }
   }
 }
 
-void refuse_protocol(const Scenario& scenario, std::vector<ParseError>& errors) {
+void validate_protocol(const Scenario& scenario, std::vector<ParseError>& errors) {
   if (!scenario.lock.protocol) return;
   const auto& protocol = *scenario.lock.protocol;
   for (const auto* steps : {&protocol.acquire, &protocol.renew, &protocol.release}) {
@@ -77,15 +77,15 @@ void refuse_protocol(const Scenario& scenario, std::vector<ParseError>& errors) 
         return word.find("$key") != std::string::npos;
       });
       if (named || step.send.empty()) continue;
-      errors.push_back({protocol.origin, "the protocol's command " + step.send[0] +
-                                             " names no $key; with --redis every key is under a "
-                                             "prefix of its own"});
+      errors.push_back(
+          {protocol.origin, "the protocol's command " + step.send[0] +
+                                " does not use $key, which --redis needs to prefix the keys"});
     }
   }
 }
 
-void refuse_addresses(const Scenario& scenario, const std::vector<ServerAddress>& addresses,
-                      std::vector<ParseError>& errors) {
+void validate_addresses(const Scenario& scenario, const std::vector<ServerAddress>& addresses,
+                        std::vector<ParseError>& errors) {
   const std::size_t nodes = scenario.lock.nodes.size();
   if (addresses.size() != nodes && addresses.size() != nodes + 1) {
     errors.push_back(
@@ -102,16 +102,15 @@ std::int64_t number(const std::string& text) {
   return value;
 }
 
-// Every key under the prefix, in as many SCANs as it takes.
 void delete_keys(CommandConnection& commands, const std::string& prefix) {
   std::string cursor = "0";
   do {
-    const auto scanned = commands.try_call({"SCAN", cursor, "MATCH", prefix + "*", "COUNT", "1000"},
-                                           kAnswerPatience);
+    const auto scanned =
+        commands.try_call({"SCAN", cursor, "MATCH", prefix + "*", "COUNT", "1000"}, kReplyTimeout);
     if (!scanned || scanned->elements.size() != 2) return;
     cursor = scanned->elements[0].text;
     for (const Reply& key : scanned->elements[1].elements) {
-      if (!commands.try_call({"DEL", key.text}, kAnswerPatience)) return;
+      if (!commands.try_call({"DEL", key.text}, kReplyTimeout)) return;
     }
   } while (cursor != "0");
 }
@@ -121,14 +120,14 @@ void delete_keys(CommandConnection& commands, const std::string& prefix) {
 std::vector<ParseError> validate_for_existing_servers(const Scenario& scenario,
                                                       const std::vector<ServerAddress>& addresses) {
   std::vector<ParseError> errors;
-  refuse_addresses(scenario, addresses, errors);
-  refuse_servers(scenario, errors);
-  refuse_protocol(scenario, errors);
+  validate_addresses(scenario, addresses, errors);
+  validate_servers(scenario, errors);
+  validate_protocol(scenario, errors);
   for (const FaultSpec& fault : scenario.faults) {
-    const ParseError error{fault.origin, refusal(scenario, fault)};
-    // A promotion whose old master returns is two faults of one place.
-    const bool told = !errors.empty() && errors.back().text() == error.text();
-    if (!error.message.empty() && !told) errors.push_back(error);
+    const ParseError error{fault.origin, unsupported_reason(scenario, fault)};
+    // A promotion that restarts the old master expands to two faults. Report it only once.
+    const bool duplicate = !errors.empty() && errors.back().text() == error.text();
+    if (!error.message.empty() && !duplicate) errors.push_back(error);
   }
   return errors;
 }
@@ -140,14 +139,14 @@ bool ClockReading::agrees_with(const ClockReading& other) const {
 
 ClockReading read_clock(CommandConnection& server) {
   constexpr int kSamples = 32;
-  constexpr Duration kResolution = 1us;  // of TIME
+  constexpr Duration kResolution = 1us;  // TIME has microsecond resolution.
   ClockReading best;
   for (int i = 0; i < kSamples; ++i) {
     const Instant before = host_now();
-    const auto time = server.try_call({"TIME"}, kAnswerPatience);
+    const auto time = server.try_call({"TIME"}, kReplyTimeout);
     const Duration half = (host_now() - before) / 2;
     if (!time || time->elements.size() != 2) {
-      throw EnvironmentFailure("a Redis server does not tell its TIME: " +
+      throw EnvironmentFailure("cannot read a Redis server's clock with TIME: " +
                                (time ? time->text : server.last_error()));
     }
     if (i > 0 && half + kResolution >= best.error) continue;
@@ -162,27 +161,27 @@ ExistingServers::ExistingServers(const Scenario& scenario,
                                  const std::vector<ServerAddress>& addresses)
     : key_prefix_(new_prefix()) {
   for (std::size_t i = 0; i < scenario.lock.nodes.size(); ++i) {
-    meet(scenario.lock.nodes[i], addresses.at(i));
+    add_server(scenario.lock.nodes[i], addresses.at(i));
   }
-  meet(std::string(workload::kGuardedServer), addresses.back());
+  add_server(std::string(workload::kGuardedServer), addresses.back());
 }
 
 ExistingServers::~ExistingServers() {
-  for (const One& server : servers_) delete_keys(*server.commands, key_prefix_);
+  for (const Server& server : servers_) delete_keys(*server.commands, key_prefix_);
 }
 
-void ExistingServers::meet(std::string name, const ServerAddress& address) {
-  One server{std::move(name), address, resolve(address), {}, {}};
+void ExistingServers::add_server(std::string name, const ServerAddress& address) {
+  Server server{std::move(name), address, resolve(address), {}, {}};
   server.commands = std::make_unique<CommandConnection>(address.host, address.port);
   const auto call = [&](const Command& command) {
-    auto reply = server.commands->try_call(command, kAnswerPatience);
+    auto reply = server.commands->try_call(command, kReplyTimeout);
     if (!reply) {
       throw EnvironmentFailure("cannot reach the Redis server at " + address.text() + ": " +
                                server.commands->last_error());
     }
     if (reply->is_error()) {
       throw EnvironmentFailure("the Redis server at " + address.text() +
-                               " refuses: " + reply->text);
+                               " replied with an error: " + reply->text);
     }
     return *std::move(reply);
   };

@@ -1,6 +1,5 @@
-// ExistingServers: the servers of a live run that somebody else runs (--redis host:port,...). They
-// are used, watched and left as they were: every key of the run begins with a prefix of its own,
-// and the keys of that prefix are deleted at the end. Nothing is done to a server itself.
+// Support for live runs on servers that the user provides (--redis host:port,...). Each run uses a
+// unique key prefix and deletes its keys at the end. No fault is injected into these servers.
 #pragma once
 
 #include <memory>
@@ -14,52 +13,50 @@
 
 namespace holdfast::live {
 
-// What of the scenario cannot be run on `addresses`: faults of servers and their clocks, replicas,
-// protocols that name keys of their own, another number of nodes, one server for two nodes.
+// Returns an error for each part of `scenario` that cannot run on `addresses`: server faults, clock
+// skew, replicas, Sentinels, protocol commands without $key, or a different number of nodes.
 std::vector<scenario::ParseError> validate_for_existing_servers(
     const scenario::Scenario& scenario, const std::vector<ServerAddress>& addresses);
 
-// A server's wall clock minus the host's CLOCK_BOOTTIME, by the quickest of several answers to
-// TIME: the true difference is at most `error` away, and what the server does then is placed on the
-// host's time line after its request was sent and before its reply came.
+// A server's wall clock minus the host's CLOCK_BOOTTIME, accurate to within `error`. It is used to
+// convert MONITOR timestamps to host time.
 struct ClockReading {
   Duration wall_minus_host{};
   Duration error{};
 
-  // Whether both can be true of one clock that ran as the host's did in between.
+  // Returns true if the readings are equal within their errors, so the clock has not jumped.
   bool agrees_with(const ClockReading& other) const;
 };
-// Throws EnvironmentFailure when the server does not answer.
+// Sends TIME repeatedly and uses the fastest round trip. Throws EnvironmentFailure if TIME fails.
 ClockReading read_clock(CommandConnection& server);
 
 class ExistingServers {
  public:
-  struct One {
-    std::string name;  // in the scenario
+  struct Server {
+    std::string name;  // The node name in the scenario.
     ServerAddress address;
     SocketAddress socket;
     ClockReading clock;
     std::unique_ptr<CommandConnection> commands;
   };
 
-  // Asks every server for PING, ROLE and TIME. Throws EnvironmentFailure when one cannot be
-  // reached, wants a password, or is no master.
+  // Checks each server with PING, ROLE and TIME. Throws EnvironmentFailure if a server is
+  // unreachable, requires a password, or is not a master.
   ExistingServers(const scenario::Scenario& scenario, const std::vector<ServerAddress>& addresses);
-  // Deletes all keys of the prefix. Keys on a server that no longer answers stay: lock keys until
-  // their TTL is over.
+  // Deletes all keys with this run's prefix from the servers that are still reachable.
   ~ExistingServers();
   ExistingServers(const ExistingServers&) = delete;
   ExistingServers& operator=(const ExistingServers&) = delete;
 
   const std::string& key_prefix() const { return key_prefix_; }
-  // The lock nodes, then the server of the guarded resources (which may be the last node).
-  const std::vector<One>& all() const { return servers_; }
+  // Returns the lock nodes, then the server of the guarded resources (possibly the last node).
+  const std::vector<Server>& all() const { return servers_; }
 
  private:
-  void meet(std::string name, const ServerAddress& address);
+  void add_server(std::string name, const ServerAddress& address);
 
   std::string key_prefix_;
-  std::vector<One> servers_;
+  std::vector<Server> servers_;
 };
 
 }  // namespace holdfast::live

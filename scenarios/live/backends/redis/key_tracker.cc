@@ -30,7 +30,7 @@ std::int64_t in_ms(WallInstant wall) {
   return std::chrono::floor<milliseconds>(wall).time_since_epoch().count();
 }
 
-// What EXPIRE and its kin, or an option of SET, make of a number: an absolute deadline in ms.
+// Converts the argument of an expiry command or SET option to an absolute time in milliseconds.
 std::optional<std::int64_t> deadline(const std::string& word, const std::string& argument,
                                      std::int64_t now_ms) {
   const auto value = parse_integer(argument);
@@ -44,27 +44,24 @@ std::optional<std::int64_t> deadline(const std::string& word, const std::string&
 
 }  // namespace
 
-void KeyTracker::write(Kind kind, Instant at, const std::string& key, const std::string& value,
-                       history::ActorId actor, std::int64_t a) {
-  Event event;
-  event.kind = kind;
+void KeyTracker::write(Event event, Instant at, const std::string& key, const std::string& value,
+                       history::ActorId actor) {
   event.actor = actor;
   event.node = node_;
   event.resource = static_cast<history::ResourceId>(names_.resources.find(key));
   event.token = value.empty() ? 0 : names_.tokens.intern(value);
-  event.a = a;
   history_.add(at, event);
-  if (kind != Kind::key_expired) open_.changed = true;
+  if (event.kind != Kind::key_expired) current_.changed = true;
 }
 
-// A key is dead once the server's millisecond clock has passed its deadline (FID-E1).
-bool KeyTracker::alive(const std::string& key, std::int64_t now_ms) const {
+// A key expires when the clock is strictly past its deadline, as in Redis's keyIsExpired().
+bool KeyTracker::exists(const std::string& key, std::int64_t now_ms) const {
   const auto found = keys_.find(key);
   if (found == keys_.end()) return false;
   return found->second.deadline_ms < 0 || now_ms <= found->second.deadline_ms;
 }
 
-history::Nanos KeyTracker::true_deadline(std::int64_t deadline_ms, Instant at,
+history::Nanos KeyTracker::host_deadline(std::int64_t deadline_ms, Instant at,
                                          const ClockTimeline& times) const {
   if (deadline_ms < 0) return -1;
   const auto when = times.at_present_rate(WallInstant(milliseconds(deadline_ms + 1)), at);
@@ -74,44 +71,44 @@ history::Nanos KeyTracker::true_deadline(std::int64_t deadline_ms, Instant at,
 void KeyTracker::expire_by(const std::string& key, Instant now, const ClockTimeline& times) {
   const auto found = keys_.find(key);
   if (found == keys_.end() || found->second.deadline_ms < 0) return;
-  const auto dead = times.host_when(WallInstant(milliseconds(found->second.deadline_ms + 1)),
-                                    found->second.since);
-  if (!dead || *dead > now) return;
-  write(Kind::key_expired, *dead, key, found->second.value, 0, 0);
+  const auto expiry = times.host_when(WallInstant(milliseconds(found->second.deadline_ms + 1)),
+                                      found->second.since);
+  if (!expiry || *expiry > now) return;
+  write({.kind = Kind::key_expired}, *expiry, key, found->second.value, 0);
   keys_.erase(found);
 }
 
-// As a command found it. Its own line says what the server's clock showed; when that was bent the
-// lab knows only roughly, and a key that is taken for dead too early, or for alive too long, would
-// be given to the wrong owner from there on.
-void KeyTracker::look_at(const std::string& key, std::int64_t now_ms, Instant at,
-                         const ClockTimeline& times) {
+// Expires `key` if a command at server time `now_ms` found it expired. This uses the MONITOR
+// timestamp because the time of a clock fault is known only approximately, and a wrong guess would
+// attribute the key to the wrong owner.
+void KeyTracker::expire_on_access(const std::string& key, std::int64_t now_ms, Instant at,
+                                  const ClockTimeline& times) {
   const auto found = keys_.find(key);
   if (found == keys_.end()) return;
   Key& held = found->second;
-  if (alive(key, now_ms)) {
+  if (exists(key, now_ms)) {
     held.since = at;
     return;
   }
-  const auto dead = times.host_when(WallInstant(milliseconds(held.deadline_ms + 1)), held.since);
-  write(Kind::key_expired, std::min(dead.value_or(at), at), key, held.value, 0, 0);
+  const auto expiry = times.host_when(WallInstant(milliseconds(held.deadline_ms + 1)), held.since);
+  write({.kind = Kind::key_expired}, std::min(expiry.value_or(at), at), key, held.value, 0);
   keys_.erase(found);
 }
 
 void KeyTracker::store(const Command& command, const std::string& value, std::int64_t deadline_ms,
                        const ClockTimeline& times) {
   const std::string& key = command.arguments[1];
-  // A server stamps the line it shows a moment before or after it reads the clock for the key, so
-  // the two may be a millisecond apart. In the key's last one, a script that found it gone and then
-  // wrote its own is the likelier story than one that overwrote a living lock.
+  // The MONITOR timestamp and the time that Redis uses for expiry can differ by a millisecond. If a
+  // key is replaced in its last millisecond, assume that it had expired rather than that a valid
+  // lock was overwritten.
   const auto before = keys_.find(key);
   if (before != keys_.end() && before->second.value != value && before->second.deadline_ms >= 0 &&
       before->second.deadline_ms <= command.now_ms) {
-    write(Kind::key_expired, command.at, key, before->second.value, 0, 0);
+    write({.kind = Kind::key_expired}, command.at, key, before->second.value, 0);
   }
   keys_[key] = {value, deadline_ms, command.at};
-  write(Kind::key_set, command.at, key, value, command.actor,
-        true_deadline(deadline_ms, command.at, times));
+  write(Event{.kind = Kind::key_set}.set_deadline(host_deadline(deadline_ms, command.at, times)),
+        command.at, key, value, command.actor);
 }
 
 void KeyTracker::change_ttl(const Command& command, std::int64_t deadline_ms,
@@ -120,15 +117,16 @@ void KeyTracker::change_ttl(const Command& command, std::int64_t deadline_ms,
   Key& held = keys_[key];
   held.deadline_ms = deadline_ms;
   held.since = command.at;
-  write(Kind::key_ttl_changed, command.at, key, held.value, command.actor,
-        true_deadline(deadline_ms, command.at, times));
+  write(Event{.kind = Kind::key_ttl_changed}.set_deadline(
+            host_deadline(deadline_ms, command.at, times)),
+        command.at, key, held.value, command.actor);
 }
 
 void KeyTracker::remove(const Command& command) {
   const std::string& key = command.arguments[1];
   const auto found = keys_.find(key);
   if (found == keys_.end()) return;
-  write(Kind::key_deleted, command.at, key, found->second.value, command.actor, 0);
+  write({.kind = Kind::key_deleted}, command.at, key, found->second.value, command.actor);
   keys_.erase(found);
 }
 
@@ -138,17 +136,17 @@ void KeyTracker::execute_set(const Command& command, const ClockTimeline& times)
   const std::string& key = arguments[1];
   std::int64_t until = -1;
   bool only_new = false;
-  bool only_there = false;
+  bool only_existing = false;
   for (std::size_t i = 3; i < arguments.size(); ++i) {
     const std::string word = upper(arguments[i]);
     only_new = only_new || word == "NX";
-    only_there = only_there || word == "XX";
-    if (word == "KEEPTTL" && alive(key, command.now_ms)) until = keys_.at(key).deadline_ms;
+    only_existing = only_existing || word == "XX";
+    if (word == "KEEPTTL" && exists(key, command.now_ms)) until = keys_.at(key).deadline_ms;
     if (i + 1 == arguments.size()) break;
     if (const auto at = deadline(word, arguments[i + 1], command.now_ms)) until = *at;
   }
-  const bool there = alive(key, command.now_ms);
-  if ((only_new && there) || (only_there && !there)) return;
+  const bool present = exists(key, command.now_ms);
+  if ((only_new && present) || (only_existing && !present)) return;
   store(command, arguments[2], until, times);
 }
 
@@ -156,9 +154,9 @@ void KeyTracker::execute(const Command& command, const ClockTimeline& times) {
   const auto& arguments = command.arguments;
   const std::string verb = upper(arguments[0]);
   if (verb == "SET") return execute_set(command, times);
-  const bool there = alive(arguments[1], command.now_ms);
+  const bool present = exists(arguments[1], command.now_ms);
   if (verb == "SETNX" && arguments.size() == 3) {
-    if (!there) store(command, arguments[2], -1, times);
+    if (!present) store(command, arguments[2], -1, times);
     return;
   }
   if (verb == "GETSET" && arguments.size() == 3) return store(command, arguments[2], -1, times);
@@ -166,7 +164,7 @@ void KeyTracker::execute(const Command& command, const ClockTimeline& times) {
     const auto until = deadline(verb, arguments[2], command.now_ms);
     return store(command, arguments[3], until.value_or(-1), times);
   }
-  if (!there) return;
+  if (!present) return;
   if (verb == "DEL" || verb == "UNLINK" || verb == "GETDEL") return remove(command);
   if (verb == "PERSIST") return change_ttl(command, -1, times);
   if (arguments.size() < 3) return;
@@ -176,20 +174,19 @@ void KeyTracker::execute(const Command& command, const ClockTimeline& times) {
   }
 }
 
-// A client's command is told after what it did, as in the simulated world: a script's effects are
-// the lines inside it.
+// Records the current command after its effects, in the same order as the simulator does.
 void KeyTracker::close_command() {
-  if (open_.key.empty()) return;
-  write(Kind::command_executed, open_.at, open_.key, open_.token, open_.actor,
-        open_.changed ? 1 : 0);
-  open_ = {};
+  if (current_.key.empty()) return;
+  write(Event{.kind = Kind::command_executed}.set_changed_key(current_.changed), current_.at,
+        current_.key, current_.token, current_.actor);
+  current_ = {};
 }
 
-void KeyTracker::open_command(const MonitorLine& line, std::size_t place, Instant at) {
+void KeyTracker::open_command(const MonitorLine& line, std::size_t key_index, Instant at) {
   if (actor_ == 0) return;
-  open_ = {line.arguments[place], {}, actor_, at, false};
-  for (std::size_t i = line.arguments.size(); i > place + 1 && open_.token.empty(); --i) {
-    if (names_.tokens.find(line.arguments[i - 1]) != 0) open_.token = line.arguments[i - 1];
+  current_ = {line.arguments[key_index], {}, actor_, at, false};
+  for (std::size_t i = line.arguments.size(); i > key_index + 1 && current_.token.empty(); --i) {
+    if (names_.tokens.find(line.arguments[i - 1]) != 0) current_.token = line.arguments[i - 1];
   }
 }
 
@@ -199,7 +196,7 @@ bool KeyTracker::is_lock(const std::string& key) const {
                      [&](const auto& one) { return one.resource == resource; });
 }
 
-void KeyTracker::follow(const std::vector<MonitorLine>& lines, const ClockTimeline& times) {
+void KeyTracker::replay(const std::vector<MonitorLine>& lines, const ClockTimeline& times) {
   for (const MonitorLine& line : lines) {
     if (!line.in_script()) {
       close_command();
@@ -212,37 +209,39 @@ void KeyTracker::follow(const std::vector<MonitorLine>& lines, const ClockTimeli
     }
     if (line.arguments.size() < 2) continue;
     const bool script = verb == "EVAL" || verb == "EVALSHA";
-    const std::size_t place = script ? 3 : 1;
-    if (line.arguments.size() <= place || !is_lock(line.arguments[place])) continue;
+    const std::size_t key_index = script ? 3 : 1;
+    if (line.arguments.size() <= key_index || !is_lock(line.arguments[key_index])) continue;
     const Instant at = times.host_before(line.server_time, line.arrived);
-    look_at(line.arguments[place], in_ms(line.server_time), at, times);
-    if (!line.in_script()) open_command(line, place, at);
+    expire_on_access(line.arguments[key_index], in_ms(line.server_time), at, times);
+    if (!line.in_script()) open_command(line, key_index, at);
     if (!script) execute({line.arguments, actor_, at, in_ms(line.server_time)}, times);
   }
   close_command();
 }
 
-void KeyTracker::found(const std::string& key, const std::string& value, std::int64_t ttl_ms,
-                       Instant at, const ClockTimeline& times, history::DropCause when_gone) {
+void KeyTracker::record_snapshot(const std::string& key, const std::string& value,
+                                 std::int64_t ttl_ms, Instant at, const ClockTimeline& times,
+                                 history::DropCause when_gone) {
   expire_by(key, at, times);
   const auto before = keys_.find(key);
   if (value.empty()) {
     if (before == keys_.end()) return;
-    write(Kind::key_dropped, at, key, before->second.value, 0,
-          static_cast<std::int64_t>(when_gone));
+    write(Event{.kind = Kind::key_dropped}.set_drop_cause(when_gone), at, key, before->second.value,
+          0);
     keys_.erase(before);
     return;
   }
   const std::int64_t until = ttl_ms < 0 ? -1 : in_ms(times.wall(at)) + ttl_ms;
   keys_[key] = {value, until, at};
-  write(Kind::key_set, at, key, value, 0, true_deadline(until, at, times));
+  write(Event{.kind = Kind::key_set}.set_deadline(host_deadline(until, at, times)), at, key, value,
+        0);
 }
 
 void KeyTracker::flush(Instant at, const ClockTimeline& times) {
-  finish(at, times);  // what had expired by then was not flushed
+  finish(at, times);  // Keys that had already expired do not count as flushed.
   for (const auto& [key, held] : keys_) {
-    write(Kind::key_dropped, at, key, held.value, 0,
-          static_cast<std::int64_t>(history::DropCause::flush));
+    write(Event{.kind = Kind::key_dropped}.set_drop_cause(history::DropCause::flush), at, key,
+          held.value, 0);
   }
   keys_.clear();
 }

@@ -12,10 +12,10 @@ namespace {
 
 constexpr Duration kPeriod = 10ms;
 
-bool lacks_replicas(RedisProcess& server, int least) {
+bool lacks_replicas(RedisProcess& server, int min_replicas) {
   const std::string info = server.call({"INFO", "replication"}).text;
   const std::string good = info_field(info, "min_slaves_good_slaves");
-  return info_field(info, "role") == "master" && std::atoi(good.c_str()) < least;
+  return info_field(info, "role") == "master" && std::atoi(good.c_str()) < min_replicas;
 }
 
 }  // namespace
@@ -30,18 +30,20 @@ MinReplicasWatcher::MinReplicasWatcher(const scenario::Scenario& scenario, TestC
   }
 }
 
-void MinReplicasWatcher::look() {
+void MinReplicasWatcher::poll() {
   const Instant now = host_now();
-  if (now - looked_ < kPeriod) return;
-  looked_ = now;
+  if (now - last_poll_ < kPeriod) return;
+  last_poll_ = now;
   for (Watched& server : servers_) {
     RedisProcess& process = cluster_.server(server.name);
-    if (!process.is_responsive() || lacks_replicas(process, server.least) == server.lacks) continue;
-    server.lacks = !server.lacks;
+    if (!process.is_responsive() ||
+        lacks_replicas(process, server.min_replicas) == server.rejects_writes)
+      continue;
+    server.rejects_writes = !server.rejects_writes;
     history::Event event;
     event.kind = history::Kind::node_impaired;
     event.node = static_cast<history::NodeId>(names_.nodes.find(server.name));
-    event.a = server.lacks ? 1 : 0;
+    event.set_impaired(server.rejects_writes);
     history_.add(host_now(), event);
   }
 }

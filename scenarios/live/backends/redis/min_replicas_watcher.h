@@ -1,5 +1,5 @@
-// MinReplicasWatcher: which masters refuse writes because too few replicas have acknowledged lately
-// (min_replicas_to_write). Only they know; the judge blames no lock for it.
+// MinReplicasWatcher records when a master rejects writes because of min-replicas-to-write, so that
+// the checker does not blame the lock for failures during that time.
 #pragma once
 
 #include <string>
@@ -19,21 +19,21 @@ class MinReplicasWatcher {
   MinReplicasWatcher(const scenario::Scenario& scenario, TestCluster& cluster, LiveHistory& history,
                      const history::History& names);
 
-  // To be called every few milliseconds.
-  void look();
+  // Call every few milliseconds.
+  void poll();
 
  private:
   struct Watched {
     std::string name;
-    int least = 0;
-    bool lacks = false;
+    int min_replicas = 0;
+    bool rejects_writes = false;
   };
 
   TestCluster& cluster_;
   LiveHistory& history_;
   const history::History& names_;
-  std::vector<Watched> servers_;  // that want replicas
-  Instant looked_{};
+  std::vector<Watched> servers_;  // The servers that set min-replicas-to-write.
+  Instant last_poll_{};
 };
 
 }  // namespace holdfast::live

@@ -14,7 +14,6 @@
 #include <thread>
 #include <utility>
 
-#include "scenarios/live/client/key_prefix.h"
 #include "scenarios/live/environment_failure.h"
 #include "scenarios/live/proof.h"
 
@@ -51,11 +50,11 @@ int connect_to(const std::string& name, const SocketAddress& address) {
 
 struct Monitor::State {
   int socket = -1;
-  int stop = -1;  // eventfd: the reader shall end
+  int stop = -1;  // An eventfd that stops the reader thread.
   std::string key_prefix;
   std::thread reader;
 
-  mutable std::mutex mutex;  // of all below
+  mutable std::mutex mutex;  // Guards the fields below.
   std::condition_variable changed;
   bool confirmed = false;
   std::vector<MonitorLine> lines;
@@ -76,7 +75,7 @@ struct Monitor::State {
   }
 };
 
-// The reader's thread: blocks for bytes, so that a line's arrival is noted when it comes.
+// Runs on the reader thread, so that each line is timestamped as soon as it arrives.
 void Monitor::State::read_all() {
   std::string unread;
   std::array<char, 1 << 16> buffer;
@@ -137,11 +136,11 @@ Monitor::Monitor(const std::string& name, const SocketAddress& server, std::stri
   }
   state_->reader = std::thread([state = state_.get()] { state->read_all(); });
   std::unique_lock lock(state_->mutex);
-  const auto told = [this] {
+  const auto finished = [this] {
     return state_->confirmed || state_->ended || !state_->malformed.empty();
   };
-  if (!state_->changed.wait_for(lock, 5s, told) || !state_->confirmed) {
-    const std::string why = state_->malformed.empty() ? "no answer" : state_->malformed;
+  if (!state_->changed.wait_for(lock, 5s, finished) || !state_->confirmed) {
+    const std::string why = state_->malformed.empty() ? "no reply" : state_->malformed;
     lock.unlock();
     throw EnvironmentFailure("redis-server " + name + " refuses MONITOR: " + why);
   }
@@ -162,8 +161,8 @@ bool Monitor::catch_up(CommandConnection& server, Duration timeout) {
 
 bool Monitor::wait_for(const std::string& marker, Duration timeout) {
   std::unique_lock lock(state_->mutex);
-  const auto told = [this, &marker] { return state_->last_marker == marker || state_->ended; };
-  return state_->changed.wait_for(lock, timeout, told) && state_->last_marker == marker;
+  const auto finished = [this, &marker] { return state_->last_marker == marker || state_->ended; };
+  return state_->changed.wait_for(lock, timeout, finished) && state_->last_marker == marker;
 }
 
 std::vector<MonitorLine> Monitor::lines() const {

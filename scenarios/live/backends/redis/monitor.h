@@ -1,7 +1,7 @@
-// Monitor: what one real server executes, in its order, as its MONITOR command tells it.
+// Monitor records the commands that a real server executes, in order, using MONITOR.
 //
-// MONITOR shows each command before it runs, commands inside scripts after the script's own line.
-// It shows no replies, no expiry, and none of the server's administrative commands.
+// Commands called by a script appear after the script's own line. MONITOR does not show replies,
+// key expiry or administrative commands.
 #pragma once
 
 #include <cstdint>
@@ -20,8 +20,8 @@
 namespace holdfast::live {
 
 struct MonitorLine {
-  Instant arrived{};          // the host's clock, when the lab read it: execution was earlier
-  WallInstant server_time{};  // the server's own wall clock, in microseconds; bent when it is
+  Instant arrived{};          // Host time when the line was read. The command ran earlier.
+  WallInstant server_time{};  // The server's wall clock, including any injected skew.
   int database = 0;
   std::string client;  // "127.0.0.1:5000", "unix:PATH", or "lua" for a command inside a script
   std::vector<std::string> arguments;
@@ -29,35 +29,36 @@ struct MonitorLine {
   bool in_script() const noexcept { return client == "lua"; }
 };
 
-// `1700000000.123456 [0 127.0.0.1:5000] "SET" "k" "v"`, without the leading '+' and the line's end.
-// Nothing when it is not such a line.
+// Parses a line such as `1700000000.123456 [0 127.0.0.1:5000] "SET" "k" "v"`, given without the
+// leading '+' and the CRLF. Returns nothing if the line is malformed.
 std::optional<MonitorLine> parse_monitor_line(std::string_view line);
+
+// Removes `prefix` from every argument that starts with it. Returns false if no argument does.
+bool strip_key_prefix(MonitorLine& line, std::string_view prefix);
 
 class Monitor {
  public:
-  // Connects and returns when the server has confirmed MONITOR: every later command is seen. Throws
-  // EnvironmentFailure. Open one before the first client, and another after each restart.
+  // Connects and waits for the server to confirm MONITOR, so every later command is recorded. Does
+  // not reconnect after a restart. Throws EnvironmentFailure.
   explicit Monitor(const RedisProcess& server);
-  // Of a server that others use too: lines() holds only what names a key under `key_prefix`, and
-  // names it without.
+  // Monitors a shared server. Records only commands that use `key_prefix`, with the prefix removed.
   Monitor(const std::string& name, const SocketAddress& server, std::string key_prefix);
   ~Monitor();
   Monitor(const Monitor&) = delete;
   Monitor& operator=(const Monitor&) = delete;
 
-  // Makes sure that every command which `server` has executed before this call is in lines():
-  // executes a command of its own (ECHO) and waits for its line. False when it does not come within
-  // `timeout`.
+  // Waits until lines() contains every command executed before this call, by sending ECHO and
+  // waiting for it to appear. Returns false on timeout.
   bool catch_up(RedisProcess& server, Duration timeout);
   bool catch_up(CommandConnection& server, Duration timeout);
 
-  // All lines so far, without those of catch_up(), oldest first. Any thread.
+  // Returns the recorded commands, oldest first, without catch_up()'s markers. Thread-safe.
   std::vector<MonitorLine> lines() const;
-  // Those, which lines() does not tell again.
+  // Like lines(), but also clears the recorded commands.
   std::vector<MonitorLine> take();
-  // When the connection ended, if it has: what was executed after the last line is not known then.
+  // Returns when the connection was closed, or nothing if it is still open.
   std::optional<Instant> ended() const;
-  // What came that is no line of MONITOR; empty on a healthy connection.
+  // Returns the first line that could not be parsed, or an empty string.
   std::string malformed() const;
 
  private:

@@ -1,4 +1,4 @@
-// The text of MONITOR: arguments are quoted and escaped as by sdscatrepr of Redis.
+// Parses MONITOR output. Redis quotes and escapes the arguments with sdscatrepr().
 #include <charconv>
 #include <system_error>
 
@@ -7,7 +7,7 @@
 namespace holdfast::live {
 namespace {
 
-// Takes text from the front of a line.
+// Consumes tokens from the front of a line.
 class Reader {
  public:
   explicit Reader(std::string_view text) : text_(text) {}
@@ -25,8 +25,7 @@ class Reader {
     text_.remove_prefix(static_cast<std::size_t>(parsed.ptr - text_.data()));
     return value;
   }
-  // Up to and without the last ']' that is followed by a space: the path of a unix socket may hold
-  // others.
+  // Reads the client address up to "] ". A Unix socket path may itself contain ']'.
   std::optional<std::string> client() {
     const auto end = text_.find("] ");
     if (end == std::string_view::npos) return std::nullopt;
@@ -71,7 +70,7 @@ class Reader {
       case 'x':
         return hexadecimal();
       default:
-        return c;  // a backslash or a quotation mark
+        return c;  // An escaped backslash or quote.
     }
   }
   std::optional<char> hexadecimal() {
@@ -112,6 +111,16 @@ std::optional<MonitorLine> parse_monitor_line(std::string_view line) {
   } while (reader.take(' '));
   if (!reader.at_end()) return std::nullopt;
   return result;
+}
+
+bool strip_key_prefix(MonitorLine& line, std::string_view prefix) {
+  bool found = false;
+  for (std::string& argument : line.arguments) {
+    if (!argument.starts_with(prefix)) continue;
+    argument.erase(0, prefix.size());
+    found = true;
+  }
+  return found;
 }
 
 }  // namespace holdfast::live

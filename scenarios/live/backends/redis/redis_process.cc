@@ -6,10 +6,11 @@
 #include <deque>
 #include <fstream>
 #include <system_error>
+#include <thread>
 #include <utility>
 
 #include "scenarios/live/environment_failure.h"
-#include "scenarios/live/network/free_port.h"
+#include "scenarios/live/network/reserved_port.h"
 
 namespace holdfast::live {
 namespace {
@@ -17,12 +18,7 @@ namespace {
 using namespace std::chrono_literals;
 using scenario::Persistence;
 
-constexpr Duration kStartPatience = 10s;
-
-void pause(Duration duration) {
-  const timespec nap{0, std::chrono::nanoseconds(duration).count()};
-  nanosleep(&nap, nullptr);
-}
+constexpr Duration kStartTimeout = 10s;
 
 const char* fsync_policy(Persistence persistence) {
   switch (persistence) {
@@ -35,9 +31,9 @@ const char* fsync_policy(Persistence persistence) {
   }
 }
 
-// What a line of its log says: "7:M 20 Dec 2026 07:26:48.741 # text"; a line without such a head is
-// told as it is. Empty when Redis does not mark it as a complaint, by '#'.
-std::string complaint_of(const std::string& line) {
+// Returns the text of a warning-level log line ("7:M 20 Dec 2026 07:26:48.741 # text"), or an empty
+// string for other levels. A line without this prefix is returned unchanged.
+std::string warning_text(const std::string& line) {
   constexpr std::size_t kDate = 24;
   const std::size_t colon = line.find(':');
   const std::size_t mark = colon + 3 + kDate + 1;
@@ -45,17 +41,17 @@ std::string complaint_of(const std::string& line) {
   return line[mark] == '#' ? line.substr(mark + 2) : std::string();
 }
 
-// It marks so news of its start, advice for the host, and ornaments, too.
-bool complains(const std::string& text) {
-  constexpr std::array kNoComplaints = {
+// Filters out the startup banner, tuning advice and separators, which Redis also logs as warnings.
+bool is_error_text(const std::string& text) {
+  constexpr std::array kIgnored = {
       "WARNING", "oO0", "Redis version=", "Configuration loaded", "Server initialized", "===",
       "---",     "!!!"};
-  return !text.empty() && std::none_of(kNoComplaints.begin(), kNoComplaints.end(),
+  return !text.empty() && std::none_of(kIgnored.begin(), kIgnored.end(),
                                        [&](const char* start) { return text.starts_with(start); });
 }
 
-// Then it tells its whole state.
-bool is_last_word(const std::string& text) {
+// Returns true for the line of a crash report that gives the cause. A long state dump follows it.
+bool is_crash_cause(const std::string& text) {
   constexpr std::array kEnds = {"crashed by signal", "Guru Meditation", "==> "};
   return std::any_of(kEnds.begin(), kEnds.end(),
                      [&](const char* end) { return text.find(end) != text.npos; });
@@ -76,14 +72,14 @@ RedisProcess::RedisProcess(const ServerBinary& binary, RedisOptions options)
   if (error) {
     throw EnvironmentFailure("cannot create " + options_.folder.string() + ": " + error.message());
   }
-  // A free port may be taken before redis binds it.
+  // Another process may take the free port before Redis binds it, so retry.
   for (int attempts = any_port ? 5 : 1; attempts > 0; --attempts) {
-    if (any_port) options_.port = free_port();
+    if (any_port) options_.port = ReservedPort().port();
     launch();
     if (wait_until_ready()) return;
-    if (last_words().find("Address already in use") == std::string::npos) break;
+    if (last_log_errors().find("Address already in use") == std::string::npos) break;
   }
-  fail("does not start: " + child_->exit_description());
+  fail("failed to start: " + child_->exit_description());
 }
 
 RedisProcess::~RedisProcess() = default;
@@ -117,42 +113,42 @@ void RedisProcess::launch() {
   killed_ = false;
 }
 
-// A server that loads its data answers with an error. The run id tells it from a stranger that
-// listens on the same port.
+// Waits until the server has loaded its data. Compares process_id, because an unrelated server
+// could be listening on the same port.
 bool RedisProcess::wait_until_ready() {
-  const Instant end = host_now() + kStartPatience;
+  const Instant end = host_now() + kStartTimeout;
   while (child_->running() && host_now() < end) {
     const auto reply = commands_->try_call({"INFO", "server"}, 1s);
     const std::string process = reply ? info_field(reply->text, "process_id") : std::string();
     const auto pong = commands_->try_call({"PING"}, 1s);
     if (pong && !pong->is_error() && process == std::to_string(child_->pid())) return true;
     commands_->disconnect();
-    pause(2ms);
+    std::this_thread::sleep_for(2ms);
   }
   return false;
 }
 
-std::string RedisProcess::last_words() const {
+std::string RedisProcess::last_log_errors() const {
   constexpr std::size_t kMost = 3;
-  std::deque<std::string> words;
+  std::deque<std::string> errors;
   for (const char* file : {"output", "log"}) {
     std::ifstream in(options_.folder / file);
     for (std::string line; std::getline(in, line);) {
-      const std::string text = complaint_of(line);
-      if (!complains(text)) continue;
-      words.push_back(text);
-      if (words.size() > kMost) words.pop_front();
-      if (is_last_word(text)) break;
+      const std::string text = warning_text(line);
+      if (!is_error_text(text)) continue;
+      errors.push_back(text);
+      if (errors.size() > kMost) errors.pop_front();
+      if (is_crash_cause(text)) break;
     }
   }
   std::string text;
-  for (const auto& one : words) text += "; " + one;
+  for (const auto& one : errors) text += "; " + one;
   return text;
 }
 
 void RedisProcess::fail(const std::string& what) const {
   throw EnvironmentFailure("redis-server " + options_.name + " (port " +
-                           std::to_string(options_.port) + ") " + what + last_words());
+                           std::to_string(options_.port) + ") " + what + last_log_errors());
 }
 
 Proof RedisProcess::stop() { return child_->stop(); }
@@ -177,8 +173,8 @@ Proof RedisProcess::restart(Persistence persistence, std::optional<MasterAddress
     std::filesystem::remove(options_.folder / "appendonly.aof", ignored);
   }
   launch();
-  if (!wait_until_ready()) fail("does not start again: " + child_->exit_description());
-  const Reply size = call({"DBSIZE"});  // a sentinel has none
+  if (!wait_until_ready()) fail("failed to restart: " + child_->exit_description());
+  const Reply size = call({"DBSIZE"});  // Fails on a Sentinel.
   const std::string keys = size.is_error() ? "" : ", " + std::to_string(size.integer) + " keys";
   return {begun, host_now(), "run id " + info("server", "run_id") + keys};
 }
@@ -194,26 +190,26 @@ Proof RedisProcess::promote() {
   const Instant begun = host_now();
   call({"REPLICAOF", "NO", "ONE"});
   expect_role("master", "REPLICAOF NO ONE");
-  return {begun, host_now(), "ROLE answers master, offset " + std::to_string(replication_offset())};
+  return {begun, host_now(), "ROLE reports master, offset " + std::to_string(replication_offset())};
 }
 
 Proof RedisProcess::follow(const MasterAddress& master) {
   const Instant begun = host_now();
   call({"REPLICAOF", master.host, std::to_string(master.port)});
   expect_role("slave", "REPLICAOF");
-  return {begun, host_now(), "ROLE answers slave of port " + std::to_string(master.port)};
+  return {begun, host_now(), "ROLE reports replica of port " + std::to_string(master.port)};
 }
 
 void RedisProcess::wait_for_replicas(int count, Duration timeout) {
   const auto milliseconds = std::chrono::duration_cast<std::chrono::milliseconds>(timeout).count();
-  // Something must be in the stream for the replica to confirm: its first acknowledgement counts
-  // from the snapshot, and the stream may start up to a second later (FID-R10, FID-W5).
+  // Put a command into the replication stream. Otherwise a replica's acknowledgement of the
+  // snapshot would satisfy WAIT before the stream has started.
   call({"PUBLISH", "holdfast:in-step", ""});
-  call({"PING"});  // WAIT counts up to where the stream was after this connection's last command
+  call({"PING"});  // WAIT uses the replication offset as of this connection's last command.
   const Reply reply =
       call({"WAIT", std::to_string(count), std::to_string(milliseconds)}, timeout + 2s);
   if (reply.is_error() || reply.integer < count) {
-    fail("has " + std::to_string(reply.integer) + " replicas in step, not " +
+    fail("has " + std::to_string(reply.integer) + " synchronized replicas, expected " +
          std::to_string(count) + " " + reply.text);
   }
 }
@@ -226,13 +222,13 @@ void RedisProcess::save_snapshot() {
 Reply RedisProcess::call(const Command& command, Duration timeout) {
   if (const auto why = unexpected_exit()) throw EnvironmentFailure(*why);
   auto reply = commands_->try_call(command, timeout);
-  // The connection may have been closed since the last command: by a fault, by a change of role.
+  // A fault or a role change may have closed the idle connection, so retry once.
   const std::string& problem = commands_->last_error();
   if (!reply &&
       (problem == "Server closed the connection" || problem == "Connection reset by peer")) {
     reply = commands_->try_call(command, timeout);
   }
-  if (!reply) fail("does not answer " + std::string(command[0]) + ": " + commands_->last_error());
+  if (!reply) fail("did not reply to " + std::string(command[0]) + ": " + commands_->last_error());
   return *std::move(reply);
 }
 
@@ -253,7 +249,7 @@ std::int64_t RedisProcess::replication_offset() {
 std::optional<std::string> RedisProcess::unexpected_exit() {
   if (killed_ || child_->running()) return std::nullopt;
   return "redis-server " + options_.name + " (port " + std::to_string(options_.port) +
-         ") ended by itself: " + child_->exit_description() + last_words();
+         ") exited unexpectedly: " + child_->exit_description() + last_log_errors();
 }
 
 }  // namespace holdfast::live

@@ -1,8 +1,8 @@
-// RedisProcess: one real redis-server of a live run, with the faults that strike a whole server.
+// RedisProcess runs one real redis-server and injects server-level faults into it.
 //
-// Every fault returns its Proof or throws EnvironmentFailure with the reason and the end of the
-// server's log. Not thread-safe; the thread that constructs or restarts it must live as long as the
-// server shall (see ChildProcess).
+// Each fault returns evidence that it took effect, or throws EnvironmentFailure with the last
+// errors from the server's log. The class is not thread-safe. The server is killed when the thread
+// that started it exits (see ChildProcess).
 #pragma once
 
 #include <cstdint>
@@ -28,23 +28,24 @@ struct MasterAddress {
 };
 
 struct RedisOptions {
-  std::string name;              // for messages
-  std::filesystem::path folder;  // of this server alone: data and log; created when it is not there
-  std::uint16_t port = 0;        // of 127.0.0.1; 0: a free one
+  std::string name;              // Used in error messages.
+  std::filesystem::path folder;  // Directory for this server's data and log. Created if missing.
+  std::uint16_t port = 0;        // Port on 127.0.0.1. Zero picks a free port.
   scenario::Persistence persistence = scenario::Persistence::none;
-  std::string save_points = "3600 1 300 100 60 10000";  // of rdb: as Redis is installed
+  std::string save_points = "3600 1 300 100 60 10000";  // Used with RDB. Redis's default.
   std::optional<MasterAddress> replica_of = {};
-  std::vector<std::pair<std::string, std::string>> environment = {};  // see ServerClock
-  std::vector<std::string> extra = {};  // further arguments: {"--hz", "100"}
-  // Of its own, writable; with {"--sentinel"} in `extra` the server is a sentinel. Empty: none.
+  // Extra environment variables.
+  std::vector<std::pair<std::string, std::string>> environment = {};
+  std::vector<std::string> extra = {};  // Extra arguments, such as {"--hz", "100"}.
+  // Optional configuration file, which the server may rewrite. Required with "--sentinel".
   std::filesystem::path configuration = {};
 };
 
 class RedisProcess {
  public:
-  // Starts it and returns when PING answers.
+  // Starts the server and waits until it replies to PING.
   RedisProcess(const ServerBinary& binary, RedisOptions options);
-  ~RedisProcess();  // kills it; its folder stays
+  ~RedisProcess();  // Kills the server and leaves its directory in place.
   RedisProcess(const RedisProcess&) = delete;
   RedisProcess& operator=(const RedisProcess&) = delete;
 
@@ -52,43 +53,42 @@ class RedisProcess {
   std::uint16_t port() const noexcept { return options_.port; }
   pid_t pid() const noexcept { return child_->pid(); }
 
-  // SIGSTOP and SIGCONT, proved by the kernel's state of every thread.
+  // Pause and resume the server with SIGSTOP and SIGCONT.
   Proof stop();
   Proof cont();
-  // SIGKILL, proved by the end of the process. Acknowledged writes that are only in its memory or,
-  // without AOF, not in a snapshot, are lost.
+  // Sends SIGKILL and waits for the exit. Writes that were not persisted are lost.
   Proof kill_hard();
-  // Starts the killed server again on its port; proved by a new run id. Its data are there as far
-  // as the old persistence kept them and the new one reads them; with `none` they are deleted.
+  // Restarts the server on the same port. It loads the files that `persistence` uses. With
+  // Persistence::none, the data files are deleted first.
   Proof restart(scenario::Persistence persistence, std::optional<MasterAddress> replica_of);
-  // REPLICAOF NO ONE, proved by ROLE.
+  // Sends REPLICAOF NO ONE and verifies the result with ROLE.
   Proof promote();
-  // REPLICAOF host port, proved by ROLE. Not by a finished synchronisation: see wait_for_replicas.
+  // Sends REPLICAOF and verifies the result with ROLE. Does not wait for synchronization.
   Proof follow(const MasterAddress& master);
 
-  // Waits until `count` replicas have acknowledged everything written so far (by WAIT: FID-R10 says
-  // why not by the link's state).
+  // Uses WAIT until `count` replicas have acknowledged all writes so far. master_link_status is not
+  // enough: it is "up" as much as a second before the command stream starts.
   void wait_for_replicas(int count, Duration timeout);
-  // Writes a snapshot now (SAVE).
+  // Runs SAVE.
   void save_snapshot();
 
-  // One command; an error reply is returned. Throws when there is no answer within `timeout`.
+  // Sends `command` and returns the reply, which may be an error reply. Throws on timeout.
   Reply call(const Command& command, Duration timeout = std::chrono::seconds(2));
-  // A field of INFO, e.g. ("replication", "master_repl_offset"); empty when it is not there.
+  // Returns one field of INFO `section`, or an empty string if the field is missing.
   std::string info(const std::string& section, const std::string& field);
-  std::int64_t replication_offset();  // of a master or of a replica: what it has applied
+  std::int64_t replication_offset();  // For a replica, the offset that it has applied.
 
-  bool running() { return child_->running(); }  // perhaps stopped
-  // It runs, and nobody has stopped it.
+  bool running() { return child_->running(); }  // Also true while the server is paused.
+  // Returns true if the server is running and not paused.
   bool is_responsive() { return child_->running() && !child_->stopped(); }
-  // How it ended when nobody here ended it ("n1 ended by itself: signal 11; ..."), else nothing.
+  // Returns an error message if the server exited without a call to kill_hard().
   std::optional<std::string> unexpected_exit();
 
  private:
   void launch();
   bool wait_until_ready();
   std::vector<std::string> arguments() const;
-  std::string last_words() const;  // "; ...": its last complaints, or nothing
+  std::string last_log_errors() const;  // Each error is preceded by "; ".
   [[noreturn]] void fail(const std::string& what) const;
   void expect_role(const std::string& role, const std::string& after);
 
@@ -96,7 +96,7 @@ class RedisProcess {
   RedisOptions options_;
   std::unique_ptr<ChildProcess> child_;
   std::unique_ptr<CommandConnection> commands_;
-  bool killed_ = false;  // by us
+  bool killed_ = false;  // kill_hard() was called.
 };
 
 }  // namespace holdfast::live

@@ -12,7 +12,7 @@ using namespace std::chrono_literals;
 
 namespace {
 
-constexpr Duration kBetweenLooks = 5ms;
+constexpr Duration kRolePollInterval = 5ms;
 
 }  // namespace
 
@@ -22,14 +22,14 @@ RoleWatcher::RoleWatcher(const scenario::Scenario& scenario, TestCluster& cluste
   for (const auto& master : scenario.servers) {
     const auto& sentinels = master.monitor.sentinels;
     if (sentinels.empty()) continue;
-    behind_.emplace_back(master.name, master.name);
+    masters_.emplace(master.name, master.name);
     servers_.push_back({master.name, master.name, {}});
     for (const auto& replica : scenario.servers) {
       if (replica.replica_of != master.name) continue;
       servers_.push_back({replica.name, master.name, master.name});
     }
     for (const auto& sentinel : sentinels) {
-      opinions_.push_back({sentinel, master.name, master.name});
+      views_.push_back({sentinel, master.name, master.name});
     }
   }
 }
@@ -40,73 +40,69 @@ RoleWatcher::Watched* RoleWatcher::find(const std::string& server) {
   return found == servers_.end() ? nullptr : &*found;
 }
 
-std::string& RoleWatcher::behind(const std::string& address) {
-  return std::find_if(behind_.begin(), behind_.end(),
-                      [&](const auto& one) { return one.first == address; })
-      ->second;
-}
-
-void RoleWatcher::look() {
+void RoleWatcher::poll() {
   const Instant now = host_now();
-  if (now - looked_ < kBetweenLooks) return;
-  looked_ = now;
+  if (now - last_poll_ < kRolePollInterval) return;
+  last_poll_ = now;
   for (Watched& server : servers_) {
-    if (cluster_.server(server.name).is_responsive()) look_at(server);
+    if (cluster_.server(server.name).is_responsive()) poll_server(server);
   }
   if (cluster_.sentinels() == nullptr) return;
-  for (Opinion& opinion : opinions_) {
-    if (cluster_.server(opinion.sentinel).is_responsive()) call(opinion);
+  for (SentinelView& view : views_) {
+    if (cluster_.server(view.sentinel).is_responsive()) poll_sentinel(view);
   }
 }
 
-void RoleWatcher::look_at(Watched& server) {
+void RoleWatcher::poll_server(Watched& server) {
   if (const auto ended = cluster_.monitor_ended_at(server.name)) {
     cluster_.stop_monitor(server.name);
     cluster_.start_monitor(server.name);
-    const std::string master_of = cluster_.master_of(server.name);
-    if (master_of.empty() && server.master_of.empty()) cluster_.mark_commands_missed();
-    role_is(server, master_of, *ended);
+    const std::string master = cluster_.master_of(server.name);
+    if (master.empty() && server.master.empty()) cluster_.mark_commands_missed();
+    update_role(server, master, *ended);
   }
-  if (!server.out_of_step) return;
-  // What a replica has from a snapshot no monitor shows.
+  if (!server.syncing) return;
+  // MONITOR does not show keys loaded by a full resync, so read them once the link is up.
   auto& process = cluster_.server(server.name);
   if (process.info("replication", "master_link_status") != "up") return;
   cluster_.snapshot_keys(server.name, DropCause::resync);
-  server.out_of_step = false;
+  server.syncing = false;
 }
 
-void RoleWatcher::role_is(Watched& server, const std::string& master_of, Instant since) {
-  const bool changed = server.master_of != master_of;
-  server.master_of = master_of;
-  server.out_of_step = !master_of.empty();
-  if (!master_of.empty()) {
+void RoleWatcher::update_role(Watched& server, const std::string& master, Instant since) {
+  const bool changed = server.master != master;
+  server.master = master;
+  server.syncing = !master.empty();
+  if (!master.empty()) {
     cluster_.close_to_clients(server.name);
-    if (changed) node_event(Kind::node_demoted, since, server.name, master_of);
+    if (changed) node_event(Kind::node_demoted, since, server.name, master);
     return;
   }
-  // The last commands of its old master may have been lost with the monitor.
+  // The last commands from the old master may have been missed when MONITOR was disconnected.
   cluster_.snapshot_keys(server.name, DropCause::resync);
   if (changed) node_event(Kind::node_promoted, since, server.name, {});
-  if (!changed || behind(server.address) == server.name) cluster_.open_to_clients(server.name);
+  if (!changed || masters_.at(server.address) == server.name) cluster_.open_to_clients(server.name);
 }
 
 void RoleWatcher::restarted(const std::string& server) {
   Watched* const watched = find(server);
   if (watched == nullptr) return cluster_.open_to_clients(server);
-  role_is(*watched, cluster_.master_of(server), host_now());
+  update_role(*watched, cluster_.master_of(server), host_now());
 }
 
-// The first sentinel that says so counts: from then on clients are told.
-void RoleWatcher::call(Opinion& opinion) {
-  const std::string named = cluster_.sentinels()->named(opinion.sentinel, opinion.address);
-  if (named == opinion.named) return;
-  const Watched* const server = find(named);
-  if (server == nullptr || !server->master_of.empty()) return;  // not seen as a master yet
-  opinion.named = named;
-  if (behind(opinion.address) == named) return;
-  behind(opinion.address) = named;
-  node_event(Kind::master_changed, host_now(), named, opinion.address);
-  cluster_.open_to_clients(named);
+// Records a master change as soon as any one Sentinel reports it, since clients may then learn it.
+void RoleWatcher::poll_sentinel(SentinelView& view) {
+  const std::string reported_master =
+      cluster_.sentinels()->reported_master(view.sentinel, view.address);
+  if (reported_master == view.reported_master) return;
+  const Watched* const server = find(reported_master);
+  // Wait until the promotion has been observed on the server itself.
+  if (server == nullptr || !server->master.empty()) return;
+  view.reported_master = reported_master;
+  if (masters_.at(view.address) == reported_master) return;
+  masters_.at(view.address) = reported_master;
+  node_event(Kind::master_changed, host_now(), reported_master, view.address);
+  cluster_.open_to_clients(reported_master);
 }
 
 void RoleWatcher::node_event(Kind kind, Instant at, const std::string& server,
@@ -114,7 +110,9 @@ void RoleWatcher::node_event(Kind kind, Instant at, const std::string& server,
   Event event;
   event.kind = kind;
   event.node = static_cast<history::NodeId>(names_.nodes.find(server));
-  if (!other.empty()) event.a = static_cast<std::int64_t>(names_.nodes.find(other));
+  const auto other_id = static_cast<history::NodeId>(names_.nodes.find(other));
+  if (kind == Kind::node_demoted) event.set_master(other_id);
+  if (kind == Kind::master_changed) event.set_address(other_id);
   history_.add(at, event);
 }
 

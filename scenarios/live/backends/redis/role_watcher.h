@@ -1,11 +1,11 @@
-// RoleWatcher: who is master when sentinels decide it. Servers show by themselves that they were
-// promoted or demoted, for each ends its clients' connections then, the monitor's too; sentinels
-// show it by the master that they name. Both go into the history.
+// RoleWatcher records Sentinel failovers in the history. It detects a promotion or demotion when
+// the server's MONITOR connection closes, and it polls each Sentinel for the current master.
 //
-// A client is let in to a server only while that is a master, watched, and known to the history as
-// the one that clients are told: no grant is ever older than what explains it.
+// Clients may connect to a promoted server only after MONITOR is attached again and the failover is
+// recorded. A grant therefore never appears in the history before the failover that explains it.
 #pragma once
 
+#include <map>
 #include <string>
 #include <vector>
 
@@ -20,33 +20,32 @@ namespace holdfast::live {
 
 class RoleWatcher {
  public:
-  // Of a lab that has just been started. Watches nothing when it has no sentinels.
+  // `cluster` must be newly started. The watcher does nothing if there are no Sentinels.
   RoleWatcher(const scenario::Scenario& scenario, TestCluster& cluster, LiveHistory& history,
               const history::History& names);
 
-  // To be called every few milliseconds; after the sentinels' end once more.
-  void look();
-  // A fault has started this server again; it is watched, and clients are still kept out. One that
-  // no sentinel looks after lets them in.
+  // Call every few milliseconds, and once more after the Sentinels have stopped.
+  void poll();
+  // Handles a server that a fault has restarted and that is still closed to clients. Records its
+  // role and decides whether clients may connect.
   void restarted(const std::string& server);
 
  private:
   struct Watched {
     std::string name;
-    std::string address;    // the name by which sentinels know the master of its set
-    std::string master_of;  // nothing: it is a master
-    bool out_of_step = false;
+    std::string address;  // The Sentinel master name of the server's replication group.
+    std::string master;   // Empty if the server is a master.
+    bool syncing = false;
   };
-  struct Opinion {
+  struct SentinelView {
     std::string sentinel;
     std::string address;
-    std::string named;
+    std::string reported_master;
   };
-  Watched* find(const std::string& server);  // null: no sentinel looks after it
-  std::string& behind(const std::string& address);
-  void look_at(Watched& server);
-  void role_is(Watched& server, const std::string& master_of, Instant since);
-  void call(Opinion& opinion);
+  Watched* find(const std::string& server);  // Null if no Sentinel monitors the server.
+  void poll_server(Watched& server);
+  void update_role(Watched& server, const std::string& master, Instant since);
+  void poll_sentinel(SentinelView& view);
   void node_event(history::Kind kind, Instant at, const std::string& server,
                   const std::string& other);
 
@@ -54,9 +53,10 @@ class RoleWatcher {
   LiveHistory& history_;
   const history::History& names_;
   std::vector<Watched> servers_;
-  std::vector<Opinion> opinions_;
-  std::vector<std::pair<std::string, std::string>> behind_;  // address, the server told to clients
-  Instant looked_{};
+  std::vector<SentinelView> views_;
+  // The current master of each lock address.
+  std::map<std::string, std::string> masters_;
+  Instant last_poll_{};
 };
 
 }  // namespace holdfast::live

@@ -4,6 +4,9 @@
 
 #include <algorithm>
 #include <fstream>
+#include <thread>
+
+#include <holdfast/detail/assert.h>
 
 #include "scenarios/live/environment_failure.h"
 
@@ -15,20 +18,20 @@ using namespace std::chrono_literals;
 
 namespace {
 
-constexpr Duration kAcquaintance = 20s;
+constexpr Duration kDiscoveryTimeout = 20s;
 
-// A run id as Redis makes them; the same in each run, for nobody draws anything from it.
+// Returns a fixed 40-digit run ID, so that the other Sentinels' configuration files can list it.
 std::string run_id(const Scenario& scenario, const std::string& sentinel) {
   const auto& all = scenario.sentinels;
   return fmt::format("{:040x}", std::find(all.begin(), all.end(), sentinel) - all.begin() + 1);
 }
 
-bool looks_after(const std::string& sentinel, const ServerSpec& master) {
+bool monitors(const std::string& sentinel, const ServerSpec& master) {
   const auto& all = master.monitor.sentinels;
   return std::find(all.begin(), all.end(), sentinel) != all.end();
 }
 
-bool bends_its_clock(const Scenario& scenario, const std::string& sentinel) {
+bool has_clock_fault(const Scenario& scenario, const std::string& sentinel) {
   return std::any_of(scenario.faults.begin(), scenario.faults.end(), [&](const auto& fault) {
     return fault.kind == scenario::FaultSpec::Kind::clock && fault.target == sentinel;
   });
@@ -41,8 +44,8 @@ std::string field(const Reply& all, std::string_view name) {
   return {};
 }
 
-bool answered(const Reply& instance) {
-  const std::string link = field(instance, "master-link-status");  // of a replica
+bool is_healthy(const Reply& instance) {
+  const std::string link = field(instance, "master-link-status");  // Only replicas have this field.
   return field(instance, "last-ping-sent") == "0" && (link.empty() || link == "ok") &&
          field(instance, "flags").find("down") == std::string::npos;
 }
@@ -63,15 +66,14 @@ Sentinels::Sentinels(const Scenario& scenario, const Mesh& mesh, const ServerBin
                      const std::filesystem::path& folder)
     : mesh_(mesh) {
   for (const std::string& name : scenario.sentinels) start(name, scenario, binary, folder);
-  const Instant end = host_now() + kAcquaintance;
+  const Instant end = host_now() + kDiscoveryTimeout;
   for (Sentinel& sentinel : all_) {
-    while (!in_touch(sentinel, scenario)) {
+    while (!is_ready(sentinel, scenario)) {
       if (host_now() > end) {
         throw EnvironmentFailure("sentinel " + sentinel.name +
-                                 " does not reach all that it shall look after");
+                                 " did not reach all of its monitored instances within 20 s");
       }
-      const timespec nap{0, 10'000'000};
-      nanosleep(&nap, nullptr);
+      std::this_thread::sleep_for(10ms);
     }
   }
 }
@@ -86,52 +88,52 @@ void Sentinels::start(const std::string& name, const Scenario& scenario, const S
   options.port = mesh_.port(name);
   options.configuration = folder / (name + ".conf");
   options.extra = {"--sentinel"};
-  if (bends_its_clock(scenario, name)) {
+  if (has_clock_fault(scenario, name)) {
     sentinel.clock = std::make_unique<ServerClock>(folder / (name + ".clock"), find_clock_shim());
     options.environment = sentinel.clock->environment();
   }
   mesh_.add_to(name, options.environment);
-  write_file(name, scenario, options.configuration);
+  write_config(name, scenario, options.configuration);
   sentinel.process = std::make_unique<RedisProcess>(binary, options);
 }
 
-void Sentinels::write_file(const std::string& sentinel, const Scenario& scenario,
-                           const std::filesystem::path& file) const {
+void Sentinels::write_config(const std::string& sentinel, const Scenario& scenario,
+                             const std::filesystem::path& file) const {
   std::ofstream out(file);
   out << "sentinel myid " << run_id(scenario, sentinel) << "\n";
   for (const ServerSpec& master : scenario.servers) {
-    if (!looks_after(sentinel, master)) continue;
+    if (!monitors(sentinel, master)) continue;
     const auto& monitor = master.monitor;
     const std::string& name = master.name;
-    const auto say = [&](std::string_view what, const auto& value) {
+    const auto directive = [&](std::string_view what, const auto& value) {
       out << "sentinel " << what << " " << name << " " << value << "\n";
     };
-    say("monitor", fmt::format("127.0.0.1 {} {}", mesh_.port(name), monitor.quorum));
-    say("down-after-milliseconds", monitor.down_after / 1ms);
-    say("failover-timeout", monitor.failover_timeout / 1ms);
-    say("parallel-syncs", monitor.parallel_syncs);
+    directive("monitor", fmt::format("127.0.0.1 {} {}", mesh_.port(name), monitor.quorum));
+    directive("down-after-milliseconds", monitor.down_after / 1ms);
+    directive("failover-timeout", monitor.failover_timeout / 1ms);
+    directive("parallel-syncs", monitor.parallel_syncs);
     for (const ServerSpec& replica : scenario.servers) {
       if (replica.replica_of != name) continue;
-      say("known-replica", fmt::format("127.0.0.1 {}", mesh_.port(replica.name)));
+      directive("known-replica", fmt::format("127.0.0.1 {}", mesh_.port(replica.name)));
     }
     for (const std::string& other : monitor.sentinels) {
       if (other == sentinel) continue;
-      say("known-sentinel",
-          fmt::format("127.0.0.1 {} {}", mesh_.port(other), run_id(scenario, other)));
+      directive("known-sentinel",
+                fmt::format("127.0.0.1 {} {}", mesh_.port(other), run_id(scenario, other)));
     }
   }
 }
 
-// Each of its instances has answered it, and it has had the INFO of every replica. Until their
-// first answer, a whole PING period after the start, they may look down.
-bool Sentinels::in_touch(Sentinel& sentinel, const Scenario& scenario) {
+// Returns true once the Sentinel has a PING reply from every instance and INFO from every replica.
+// Before that, which takes up to one PING period, it may consider them down.
+bool Sentinels::is_ready(Sentinel& sentinel, const Scenario& scenario) {
   for (const ServerSpec& master : scenario.servers) {
-    if (!looks_after(sentinel.name, master)) continue;
-    if (!answered(sentinel.process->call({"SENTINEL", "MASTER", master.name}))) return false;
+    if (!monitors(sentinel.name, master)) continue;
+    if (!is_healthy(sentinel.process->call({"SENTINEL", "MASTER", master.name}))) return false;
     for (const char* others : {"REPLICAS", "SENTINELS"}) {
       const Reply all = sentinel.process->call({"SENTINEL", others, master.name});
       for (const Reply& one : all.elements) {
-        if (!answered(one)) return false;
+        if (!is_healthy(one)) return false;
       }
     }
   }
@@ -148,10 +150,11 @@ RedisProcess* Sentinels::find(const std::string& name) {
 ServerClock& Sentinels::clock(const std::string& name) {
   const auto found =
       std::find_if(all_.begin(), all_.end(), [&](const Sentinel& one) { return one.name == name; });
+  HOLDFAST_CHECK(found != all_.end() && found->clock != nullptr);
   return *found->clock;
 }
 
-std::string Sentinels::named(const std::string& sentinel, const std::string& master) {
+std::string Sentinels::reported_master(const std::string& sentinel, const std::string& master) {
   const Reply address = find(sentinel)->call({"SENTINEL", "GET-MASTER-ADDR-BY-NAME", master});
   return address.elements.size() == 2 ? mesh_.name_at_port(address.elements[1].text)
                                       : std::string();

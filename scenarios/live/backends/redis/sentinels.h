@@ -1,5 +1,5 @@
-// Sentinels: the real redis-sentinels of one live run, which know each other and the replicas from
-// the start, as those of a simulated run do.
+// The real Sentinel processes of one live run. As in a simulated run, they know each other and the
+// replicas from the start.
 #pragma once
 
 #include <filesystem>
@@ -16,37 +16,36 @@
 
 namespace holdfast::live {
 
-// Completes the options of a server of the mesh: a file of its own, which keeps the role that a
-// sentinel gives it across a restart, and its place.
+// Sets the port, environment and configuration file of a server that Sentinels monitor. Sentinel
+// sends CONFIG REWRITE, so the file preserves the server's role across a restart.
 void configure_for_sentinel(const scenario::ServerSpec& spec, const Mesh& mesh,
                             RedisOptions& options);
 
 class Sentinels {
  public:
-  // Starts those of the scenario (durations scaled already), for whom and whose masters and
-  // replicas there are places in the mesh, and returns when each is in touch with all that it
-  // looks after. Throws EnvironmentFailure.
+  // Starts the scenario's Sentinels and waits until each has contacted every instance that it
+  // monitors. All of them must be in `mesh`. Throws EnvironmentFailure.
   Sentinels(const scenario::Scenario& scenario, const Mesh& mesh, const ServerBinary& binary,
             const std::filesystem::path& folder);
 
-  RedisProcess* find(const std::string& name);  // null: it is none of them
+  RedisProcess* find(const std::string& name);  // Null if `name` is not a Sentinel.
   ServerClock& clock(const std::string& name);
-  // The server that this sentinel calls the master of that name; nothing when it knows none.
-  std::string named(const std::string& sentinel, const std::string& master);
-  // How one ended that nobody here has ended.
+  // Returns the server that `sentinel` reports for the name `master`, or an empty string.
+  std::string reported_master(const std::string& sentinel, const std::string& master);
+  // Returns an error message if a Sentinel exited although no fault killed it.
   std::optional<std::string> unexpected_exit();
 
  private:
   struct Sentinel {
     std::string name;
-    std::unique_ptr<ServerClock> clock;  // only if the scenario bends it
+    std::unique_ptr<ServerClock> clock;  // Null unless a clock fault targets this Sentinel.
     std::unique_ptr<RedisProcess> process;
   };
   void start(const std::string& name, const scenario::Scenario& scenario,
              const ServerBinary& binary, const std::filesystem::path& folder);
-  void write_file(const std::string& sentinel, const scenario::Scenario& scenario,
-                  const std::filesystem::path& file) const;
-  bool in_touch(Sentinel& sentinel, const scenario::Scenario& scenario);
+  void write_config(const std::string& sentinel, const scenario::Scenario& scenario,
+                    const std::filesystem::path& file) const;
+  bool is_ready(Sentinel& sentinel, const scenario::Scenario& scenario);
 
   const Mesh& mesh_;
   std::vector<Sentinel> all_;

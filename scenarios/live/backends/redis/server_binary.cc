@@ -19,7 +19,7 @@ namespace {
 namespace fs = std::filesystem;
 
 std::string on_path(const std::string& name) {
-  const char* const configured = getenv("PATH");  // NOLINT(concurrency-mt-unsafe): nobody sets it
+  const char* const configured = getenv("PATH");  // NOLINT(concurrency-mt-unsafe): never modified
   std::istringstream folders(configured == nullptr ? "" : configured);
   for (std::string folder; std::getline(folders, folder, ':');) {
     const fs::path candidate = fs::path(folder) / name;
@@ -30,7 +30,7 @@ std::string on_path(const std::string& name) {
   return {};
 }
 
-// "Redis server v=7.0.15 sha=00000000:0 ..."
+// Parses the output of --version: "Redis server v=7.0.15 sha=00000000:0 ...".
 void read_version(ServerBinary& binary) {
   const TemporaryFolder folder;
   const fs::path output = folder.path() / "version";
@@ -47,7 +47,7 @@ void read_version(ServerBinary& binary) {
                              " (TMPDIR)");
   }
   if (std::sscanf(binary.version.c_str(), "%d.%d", &binary.major, &binary.minor) != 2) {
-    throw EnvironmentFailure(binary.path + " does not say which version of redis-server it is");
+    throw EnvironmentFailure(binary.path + " --version did not print a Redis version");
   }
 }
 

@@ -1,4 +1,4 @@
-// Where redis-server is on this machine.
+// Locates the redis-server executable.
 #pragma once
 
 #include <string>
@@ -9,12 +9,12 @@ struct ServerBinary {
   std::string path;
   int major = 0;
   int minor = 0;
-  std::string version = {};  // as it says itself: "7.0.15"
+  std::string version = {};  // From --version, for example "7.0.15".
 };
 
-// `redis-server` on the PATH, else the same program under the name that Debian's redis-tools gives
-// it (redis-check-rdb: it becomes the server when argv[0] says so). Throws EnvironmentFailure, with
-// what to install, when there is none or it does not tell its version.
+// Searches PATH for redis-server, then for redis-check-rdb. The latter, from Debian's redis-tools,
+// is the same binary and runs as a server if argv[0] is "redis-server". Throws EnvironmentFailure
+// if neither exists or the version cannot be read.
 ServerBinary find_server_binary();
 
 }  // namespace holdfast::live

@@ -1,14 +1,12 @@
 #include "scenarios/live/backends/redis/server_clock.h"
 
-#include <fcntl.h>
 #include <sys/mman.h>
 #include <time.h>
-#include <unistd.h>
 
 #include <string>
-#include <system_error>
 
 #include "scenarios/live/environment_failure.h"
+#include "scenarios/live/process/shim_support.h"
 #include "scenarios/live/shim/clock_page.h"
 
 namespace holdfast::live {
@@ -34,13 +32,14 @@ void publish(holdfast_clock_page& page, const holdfast_clock_numbers& numbers) {
   __atomic_store_n(&page.sequence, sequence + 2, __ATOMIC_RELEASE);
 }
 
-// TIME answers seconds and microseconds as two texts. Sentinels have no TIME, but INFO.
+// Reads the server's clock with TIME, or with INFO on a Sentinel, which has no TIME command.
 std::int64_t server_time_ns(RedisProcess& server) {
   const Reply reply = server.call({"TIME"});
   if (reply.elements.size() != 2) {
-    const std::string told = server.info("server", "server_time_usec");
-    if (!told.empty()) return std::stoll(told) * 1'000;
-    throw EnvironmentFailure("redis-server " + server.name() + " does not tell its TIME");
+    const std::string reported = server.info("server", "server_time_usec");
+    if (!reported.empty()) return std::stoll(reported) * 1'000;
+    throw EnvironmentFailure("redis-server " + server.name() +
+                             " did not report its time in TIME or INFO");
   }
   return std::stoll(reply.elements[0].text) * 1'000'000'000 +
          std::stoll(reply.elements[1].text) * 1'000;
@@ -48,28 +47,11 @@ std::int64_t server_time_ns(RedisProcess& server) {
 
 }  // namespace
 
-std::filesystem::path find_near_executable(const std::string& file) {
-  const std::filesystem::path program = std::filesystem::read_symlink("/proc/self/exe");
-  const std::filesystem::path beside = program.parent_path();
-  for (const auto& folder : {beside, beside.parent_path()}) {
-    if (std::filesystem::exists(folder / file)) return folder / file;
-  }
-  throw EnvironmentFailure("no " + file + " beside " + program.string());
-}
-
 std::filesystem::path find_clock_shim() { return find_near_executable("holdfast-clock-shim.so"); }
 
 ServerClock::ServerClock(const std::filesystem::path& file, std::filesystem::path shim)
     : file_(file), shim_(std::move(shim)) {
-  const int fd = open(file_.c_str(), O_RDWR | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
-  if (fd < 0) fail_with_errno("cannot create " + file_.string());
-  void* memory = MAP_FAILED;
-  if (posix_fallocate(fd, 0, sizeof(holdfast_clock_page)) == 0) {
-    memory = mmap(nullptr, sizeof(holdfast_clock_page), PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
-  }
-  close(fd);
-  if (memory == MAP_FAILED) throw EnvironmentFailure("cannot write " + file_.string());
-  page_ = static_cast<holdfast_clock_page*>(memory);
+  page_ = static_cast<holdfast_clock_page*>(map_shared_page(file_, sizeof *page_));
   publish(*page_, {read_clock(CLOCK_REALTIME), read_clock(CLOCK_MONOTONIC), 0});
 }
 
@@ -104,13 +86,14 @@ Proof ServerClock::set_rate(std::int64_t ppm, RedisProcess& server) {
 Proof ServerClock::verify(RedisProcess& server) const {
   const Instant begun = host_now();
   const std::int64_t earliest = now().time_since_epoch().count();
-  const std::int64_t told = server_time_ns(server);
+  const std::int64_t reported = server_time_ns(server);
   const std::int64_t latest = now().time_since_epoch().count();
-  constexpr std::int64_t kMicrosecond = 1000;  // TIME is cut to microseconds
-  if (told < earliest - kMicrosecond || told > latest) {
-    throw EnvironmentFailure("the clock of redis-server " + server.name() + " is " +
-                             std::to_string((told - earliest) / kMicrosecond) +
-                             " us off the time it was set to");
+  constexpr std::int64_t kMicrosecond = 1000;  // TIME truncates to microseconds.
+  if (reported < earliest - kMicrosecond || reported > latest) {
+    throw EnvironmentFailure(
+        "the clock of redis-server " + server.name() + " is " +
+        std::to_string((reported - earliest) / kMicrosecond) +
+        " us away from the time it was set to; the clock shim may not be loaded");
   }
   return {begun, host_now(),
           "TIME of " + server.name() + " is " + std::to_string(offset().count() / 1'000'000) +

@@ -1,8 +1,8 @@
-// ServerClock: bends the wall clock of one real server, by a library preloaded into it.
+// ServerClock controls the wall clock of one real server through a preloaded library.
 //
 //   ServerClock clock(folder / "n1.clock", find_clock_shim());
-//   options.environment = clock.environment();      // before the server starts
-//   clock.step(std::chrono::seconds(10), *redis);   // proved by TIME
+//   options.environment = clock.environment();      // Before the server starts.
+//   clock.step(std::chrono::seconds(10), *redis);   // Verified with TIME.
 #pragma once
 
 #include <cstdint>
@@ -20,43 +20,39 @@ struct holdfast_clock_page;
 
 namespace holdfast::live {
 
-// A file of the build: beside this program or one folder above it. Throws EnvironmentFailure.
-std::filesystem::path find_near_executable(const std::string& file);
-// The shim's file, found so.
+// Returns the path of the library to preload. Throws EnvironmentFailure if it is missing.
 std::filesystem::path find_clock_shim();
 
 class ServerClock {
  public:
-  // Creates the page in `file`; the clock shows the host's wall time until it is bent.
+  // Creates the shared page in `file`. The clock initially matches the host's wall clock.
   ServerClock(const std::filesystem::path& file, std::filesystem::path shim);
   ~ServerClock();
   ServerClock(const ServerClock&) = delete;
   ServerClock& operator=(const ServerClock&) = delete;
 
-  // What the server's process needs in its environment.
+  // Returns the environment variables that the server process needs.
   std::vector<std::pair<std::string, std::string>> environment() const;
 
-  // The clock jumps by `by`, forwards or backwards.
+  // Makes the clock jump by `by`, which may be negative.
   Proof step(Duration by, RedisProcess& server);
-  // From now on it goes (1 + ppm / 10^6) times as fast as the host's; -10^6 freezes it. No jump.
+  // Makes the clock run (1 + ppm / 10^6) times as fast as the host's. A rate of -10^6 freezes it.
   Proof set_rate(std::int64_t ppm, RedisProcess& server);
-  // The same without proof, for a server that has not started yet.
+  // Steps the clock and sets its rate without verification, for example before the server starts.
   void adjust(Duration by, std::int64_t ppm);
 
-  // Asks the server for its time and compares; throws EnvironmentFailure when it is not the clock's
-  // (within the question's round trip).
+  // Reads the server's time and throws EnvironmentFailure if it differs from now().
   Proof verify(RedisProcess& server) const;
 
-  // What the bent clock shows now.
   WallInstant now() const;
-  // How far it is ahead of the host's wall clock now.
+  // Returns how far this clock is ahead of the host's wall clock.
   Duration offset() const;
   std::int64_t rate_ppm() const;
 
  private:
   std::filesystem::path file_;
   std::filesystem::path shim_;
-  holdfast_clock_page* page_ = nullptr;  // mapped; written by this process alone
+  holdfast_clock_page* page_ = nullptr;  // Shared with the server, which only reads it.
 };
 
 }  // namespace holdfast::live

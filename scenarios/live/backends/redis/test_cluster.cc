@@ -20,14 +20,14 @@ using namespace std::chrono_literals;
 
 namespace {
 
-constexpr Duration kPatience = 10s;
+constexpr Duration kSyncTimeout = 10s;
 
 Duration wall_minus_host() {
   const auto wall = std::chrono::system_clock::now().time_since_epoch();
   return std::chrono::duration_cast<Duration>(wall) - host_now().time_since_epoch();
 }
 
-bool bends_clock(const scenario::Scenario& scenario, const ServerSpec& spec) {
+bool has_clock_skew(const scenario::Scenario& scenario, const ServerSpec& spec) {
   if (spec.clock_offset != Duration::zero() || spec.clock_ppm != 0) return true;
   return std::any_of(scenario.faults.begin(), scenario.faults.end(), [&](const FaultSpec& fault) {
     return fault.kind == FaultSpec::Kind::clock && fault.target == spec.name;
@@ -36,33 +36,33 @@ bool bends_clock(const scenario::Scenario& scenario, const ServerSpec& spec) {
 
 }  // namespace
 
-// One server, its clock and all that was seen of it.
+// One server, with its clock and everything that was observed on it.
 struct TestCluster::Server {
   std::string name;
   std::string replica_of;
   std::optional<ServerClock> clock;
-  std::unique_ptr<RedisProcess> process;  // null: a server that exists
-  CommandConnection* commands = nullptr;  // to a server that exists
-  ClockReading clock_reading;             // of a server that exists, at the start
+  std::unique_ptr<RedisProcess> process;  // Null for an existing server.
+  CommandConnection* commands = nullptr;  // Set only for an existing server.
+  ClockReading clock_reading;             // An existing server's clock at the start of the run.
   SocketAddress address;
   std::unique_ptr<Monitor> monitor;
   ProxyLink* replication = nullptr;
   std::optional<ClockTimeline> times;
-  bool shut = false;  // clients are kept out
+  bool closed = false;  // Client connections are refused.
 
-  // The history of the server in pieces: what a monitor saw, or what was found by asking.
-  struct Found {
+  // The observations form a sequence of segments, each holding MONITOR lines or a key snapshot.
+  struct KeySnapshot {
     std::string key;
     std::string value;
     std::int64_t ttl_ms;
     Instant at;
     history::DropCause when_gone;
   };
-  struct Piece {
+  struct Segment {
     std::vector<MonitorLine> lines;
-    std::vector<Found> found;
+    std::vector<KeySnapshot> found;
   };
-  std::vector<Piece> pieces;
+  std::vector<Segment> segments;
 };
 
 TestCluster::TestCluster(const scenario::Scenario& scenario, history::History& names,
@@ -95,15 +95,15 @@ TestCluster::TestCluster(const scenario::Scenario& scenario, history::History& n
   if (!scenario.sentinels.empty()) make_mesh();
   for (const bool replicas : {false, true}) {
     for (const ServerSpec& spec : scenario.servers) {
-      if (spec.replica_of.empty() != replicas) start_server(spec, bends_clock(scenario, spec));
+      if (spec.replica_of.empty() != replicas) start_server(spec, has_clock_skew(scenario, spec));
     }
   }
-  start_server(scenario.guarded_server, bends_clock(scenario, scenario.guarded_server));
+  start_server(scenario.guarded_server, has_clock_skew(scenario, scenario.guarded_server));
   for (const ServerSpec& spec : scenario.servers) {
     const auto replicas =
         std::count_if(scenario.servers.begin(), scenario.servers.end(),
                       [&](const auto& one) { return one.replica_of == spec.name; });
-    if (replicas > 0) server(spec.name).wait_for_replicas(static_cast<int>(replicas), kPatience);
+    if (replicas > 0) server(spec.name).wait_for_replicas(static_cast<int>(replicas), kSyncTimeout);
   }
   for (const auto& client : scenario.clients) open_links(client.name);
   if (mesh_ == nullptr) return;
@@ -114,7 +114,7 @@ TestCluster::TestCluster(const scenario::Scenario& scenario, history::History& n
 }
 
 TestCluster::~TestCluster() {
-  proxy_.reset();  // before the servers, which it may be holding back
+  proxy_.reset();  // Close the proxied connections before the servers are killed.
   sentinels_.reset();
   servers_.clear();
 }
@@ -134,11 +134,11 @@ void TestCluster::check_version(const ServerSpec& spec) const {
   const std::string wanted = scenario::version_words().word(*spec.version);
   const ServerBinary& binary = binary_.value();
   if (wanted == std::to_string(binary.major) + "." + std::to_string(binary.minor)) return;
-  throw EnvironmentFailure(spec.name + " is to be Redis " + wanted + ", but " + binary.path +
+  throw EnvironmentFailure(spec.name + " requires Redis " + wanted + ", but " + binary.path +
                            " is " + binary.version);
 }
 
-void TestCluster::start_server(const ServerSpec& spec, bool bends_its_clock) {
+void TestCluster::start_server(const ServerSpec& spec, bool needs_clock_shim) {
   check_version(spec);
   auto one = std::make_unique<Server>();
   one->name = spec.name;
@@ -152,10 +152,10 @@ void TestCluster::start_server(const ServerSpec& spec, bool bends_its_clock) {
     options.extra = {"--min-replicas-to-write", std::to_string(spec.min_replicas_to_write),
                      "--min-replicas-max-lag", std::to_string(spec.min_replicas_max_lag.count())};
   }
-  if (bends_its_clock) {
+  if (needs_clock_shim) {
     one->clock.emplace(folder_.path() / (spec.name + ".clock"), find_clock_shim());
     one->clock->adjust(spec.clock_offset, spec.clock_ppm);
-    one->times->bent(host_now(), one->clock->offset(), spec.clock_ppm);
+    one->times->record_change(host_now(), one->clock->offset(), spec.clock_ppm);
     options.environment = one->clock->environment();
   }
   const bool meshed = mesh_ != nullptr && mesh_->port(spec.name) != 0;
@@ -197,7 +197,7 @@ TestCluster::Server& TestCluster::find(const std::string& name) {
   for (auto& one : servers_) {
     if (one->name == name) return *one;
   }
-  throw EnvironmentFailure("there is no server " + name + " in this lab");
+  throw EnvironmentFailure("there is no server " + name + " in this run");
 }
 
 bool TestCluster::is_sentinel(const std::string& name) {
@@ -217,7 +217,9 @@ void TestCluster::stop_sentinels() { sentinels_.reset(); }
 RedisProcess& TestCluster::server(const std::string& name) {
   if (is_sentinel(name)) return *sentinels_->find(name);
   Server& one = find(name);
-  if (one.process == nullptr) throw EnvironmentFailure(name + " is not ours to strike");
+  if (one.process == nullptr)
+    throw EnvironmentFailure(
+        name + " is an existing server (--redis) and cannot be the target of a fault");
   return *one.process;
 }
 
@@ -232,12 +234,12 @@ ProxyLink& TestCluster::link(const std::string& client, const std::string& addre
   return *find_link(client, address).link;
 }
 
-bool TestCluster::may_pass(const Link& link) const {
-  const std::pair<std::string, std::string> pair{link.client, link.behind};
-  const bool shut = std::any_of(servers_.begin(), servers_.end(), [&](const auto& one) {
-    return one->name == link.behind && one->shut;
+bool TestCluster::is_open(const Link& link) const {
+  const std::pair<std::string, std::string> pair{link.client, link.target};
+  const bool closed = std::any_of(servers_.begin(), servers_.end(), [&](const auto& one) {
+    return one->name == link.target && one->closed;
   });
-  return !shut && !link.refused &&
+  return !closed && !link.refused &&
          std::find(blocked_.begin(), blocked_.end(), pair) == blocked_.end();
 }
 
@@ -250,28 +252,28 @@ Proof TestCluster::refuse(const std::string& client, const std::string& address)
 Proof TestCluster::accept(const std::string& client, const std::string& address) {
   Link& one = find_link(client, address);
   one.refused = false;
-  if (may_pass(one)) return one.link->accept();
+  if (is_open(one)) return one.link->accept();
   const Instant now = host_now();
-  return {now, now, "it stays shut for another reason"};
+  return {now, now, "the link stays closed because of another fault or a restart"};
 }
 
 void TestCluster::close_to_clients(const std::string& server) {
-  find(server).shut = true;
+  find(server).closed = true;
   for (auto& one : links_) {
-    if (one.behind == server) one.link->refuse();
+    if (one.target == server) one.link->refuse();
   }
 }
 
 void TestCluster::open_to_clients(const std::string& server) {
-  find(server).shut = false;
+  find(server).closed = false;
   for (auto& one : links_) {
-    if (one.behind == server && may_pass(one)) one.link->accept();
+    if (one.target == server && is_open(one)) one.link->accept();
   }
 }
 
 ProxyLink& TestCluster::replication_link(const std::string& replica) {
   Server& one = find(replica);
-  if (one.replication == nullptr) throw EnvironmentFailure(replica + " is no replica");
+  if (one.replication == nullptr) throw EnvironmentFailure(replica + " is not a replica");
   return *one.replication;
 }
 
@@ -279,7 +281,7 @@ std::vector<ClientConfig::Address> TestCluster::addresses(const std::string& cli
   std::vector<ClientConfig::Address> all;
   for (const auto& one : links_) {
     if (one.client != client) continue;
-    // In the mesh everybody knows the true ports, and is led through the links all the same.
+    // In a mesh, clients use the real ports and the host shim redirects them to the proxy.
     const std::uint16_t port = mesh_ == nullptr ? 0 : mesh_->port(one.address);
     all.push_back({one.address, "127.0.0.1", port == 0 ? one.link->port() : port});
   }
@@ -295,8 +297,8 @@ HostShim::Environment TestCluster::environment(const std::string& client) const 
 void TestCluster::redirect(const std::string& address, const std::string& replica) {
   for (auto& one : links_) {
     if (one.address != address) continue;
-    one.behind = replica;
-    if (!may_pass(one)) one.link->refuse();
+    one.target = replica;
+    if (!is_open(one)) one.link->refuse();
     one.link->retarget(server(replica).port());
   }
 }
@@ -310,7 +312,7 @@ Proof TestCluster::block(const std::string& client, const std::string& server) {
   const Instant begun = host_now();
   blocked_.emplace_back(client, server);
   for (auto& one : links_) {
-    if (one.client == client && one.behind == server) one.link->refuse();
+    if (one.client == client && one.target == server) one.link->refuse();
   }
   return {begun, host_now(), "no link of " + client + " leads to " + server};
 }
@@ -318,7 +320,7 @@ Proof TestCluster::block(const std::string& client, const std::string& server) {
 void TestCluster::stop_monitor(const std::string& name) {
   Server& one = find(name);
   if (!one.monitor) return;
-  one.pieces.push_back({one.monitor->lines(), {}});
+  one.segments.push_back({one.monitor->lines(), {}});
   one.monitor.reset();
 }
 
@@ -341,22 +343,18 @@ void TestCluster::start_monitor(const std::string& name) {
 void TestCluster::snapshot_keys(const std::string& name, history::DropCause when_gone) {
   Server& one = find(name);
   if (one.monitor) {
-    // What it saw until now comes before what is found; what it sees from now on, after.
-    one.monitor->catch_up(*one.process, kPatience);
-    one.pieces.push_back({one.monitor->take(), {}});
+    // Close the current segment, so that the snapshot is ordered after the commands seen so far.
+    one.monitor->catch_up(*one.process, kSyncTimeout);
+    one.segments.push_back({one.monitor->take(), {}});
   }
-  Server::Piece piece;
+  Server::Segment segment;
   for (const auto& lock : names_.setup.locks) {
     const std::string& key = names_.resources[lock.resource];
-    Command get;
-    get.add("GET").add(key);
-    const Reply value = one.process->call(get);
-    Command pttl;
-    pttl.add("PTTL").add(key);
-    const Reply ttl = one.process->call(pttl);
-    piece.found.push_back({key, value.text, ttl.integer, host_now(), when_gone});
+    const Reply value = one.process->call({"GET", key});
+    const Reply ttl = one.process->call({"PTTL", key});
+    segment.found.push_back({key, value.text, ttl.integer, host_now(), when_gone});
   }
-  one.pieces.push_back(std::move(piece));
+  one.segments.push_back(std::move(segment));
 }
 
 void TestCluster::step_clock(const std::string& name, Duration by) {
@@ -367,7 +365,7 @@ void TestCluster::step_clock(const std::string& name, Duration by) {
   Server& one = find(name);
   const Instant before = host_now();
   one.clock->step(by, *one.process);
-  one.times->bent(before, one.clock->offset(), one.clock->rate_ppm());
+  one.times->record_change(before, one.clock->offset(), one.clock->rate_ppm());
 }
 
 void TestCluster::set_clock_rate(const std::string& name, std::int64_t ppm) {
@@ -379,7 +377,7 @@ void TestCluster::set_clock_rate(const std::string& name, std::int64_t ppm) {
   const Instant before = host_now();
   const Duration ahead = one.clock->offset();
   one.clock->set_rate(ppm, *one.process);
-  one.times->bent(before, ahead, ppm);
+  one.times->record_change(before, ahead, ppm);
 }
 
 std::optional<std::string> TestCluster::unexpected_exit() {
@@ -390,7 +388,7 @@ std::optional<std::string> TestCluster::unexpected_exit() {
     if (one->process != nullptr) {
       if (auto how = one->process->unexpected_exit()) return how;
     } else if (one->monitor->ended()) {
-      return "the Redis server of " + one->name + " has closed the connection of MONITOR";
+      return "the Redis server of " + one->name + " closed the MONITOR connection";
     }
   }
   return std::nullopt;
@@ -408,65 +406,61 @@ history::ActorId TestCluster::actor_of(const std::string& client_address) const 
   return 0;
 }
 
-// The log of the guarded resource is a list: its RPUSHes, seen inside the access script, are the
-// accesses in execution order.
-void TestCluster::tell_accesses(const std::vector<MonitorLine>& lines, const ClockTimeline& times,
-                                LiveHistory& history) {
+// Records the accesses to guarded resources. The access script logs each one with RPUSH, so MONITOR
+// shows them in execution order.
+void TestCluster::record_accesses(const std::vector<MonitorLine>& lines, const ClockTimeline& times,
+                                  LiveHistory& history) {
   const auto node = static_cast<history::NodeId>(names_.nodes.find(workload::kGuardedServer));
   for (const MonitorLine& line : lines) {
     if (!line.in_script() || line.arguments.size() != 3 || line.arguments[0] != "rpush") continue;
     const auto access = workload::parse_logged_access(line.arguments[2]);
     if (!access) continue;
-    Event event;
-    event.kind = Kind::access_executed;
-    event.flag = static_cast<std::uint8_t>((access->write ? 1 : 0) | (access->accepted ? 2 : 0));
-    event.actor = access->client;
+    history::Event event = *access;
     event.node = node;
     for (const auto resource : names_.setup.guarded) {
       if (workload::log_key(names_.resources[resource]) == line.arguments[1]) {
         event.resource = resource;
       }
     }
-    event.grant = access->grant;
-    event.a = access->value;
-    event.b = access->fencing_token;
     history.add(times.host_before(line.server_time, line.arrived), event);
   }
 }
 
-void TestCluster::tell(LiveHistory& history, Instant end) {
-  bool whole = all_seen_;
+void TestCluster::record_server_events(LiveHistory& history, Instant end) {
+  bool complete = all_seen_;
   for (auto& one : servers_) {
     if (!one->monitor) continue;
     bool caught_up = false;
     if (one->process != nullptr) {
-      one->process->cont();  // it may have been left stopped
-      caught_up = one->monitor->catch_up(*one->process, kPatience);
+      one->process->cont();  // A pause fault may still be active.
+      caught_up = one->monitor->catch_up(*one->process, kSyncTimeout);
     } else {
-      caught_up = one->monitor->catch_up(*one->commands, kPatience) &&
+      caught_up = one->monitor->catch_up(*one->commands, kSyncTimeout) &&
                   read_clock(*one->commands).agrees_with(one->clock_reading);
     }
-    whole = whole && caught_up && one->monitor->malformed().empty();
+    complete = complete && caught_up && one->monitor->malformed().empty();
   }
   for (auto& one : servers_) {
-    if (one->monitor) one->pieces.push_back({one->monitor->lines(), {}});
+    if (one->monitor) one->segments.push_back({one->monitor->lines(), {}});
     if (one->name == workload::kGuardedServer) {
-      for (const auto& piece : one->pieces) tell_accesses(piece.lines, *one->times, history);
+      for (const auto& segment : one->segments)
+        record_accesses(segment.lines, *one->times, history);
       continue;
     }
     const auto node = static_cast<history::NodeId>(names_.nodes.find(one->name));
     KeyTracker keys(node, names_, history,
                     [this](const std::string& client) { return actor_of(client); });
-    for (const auto& piece : one->pieces) {
-      keys.follow(piece.lines, *one->times);
-      for (const auto& found : piece.found) {
-        keys.found(found.key, found.value, found.ttl_ms, found.at, *one->times, found.when_gone);
+    for (const auto& segment : one->segments) {
+      keys.replay(segment.lines, *one->times);
+      for (const auto& found : segment.found) {
+        keys.record_snapshot(found.key, found.value, found.ttl_ms, found.at, *one->times,
+                             found.when_gone);
       }
     }
     keys.finish(end, *one->times);
   }
-  names_.setup.evidence.server_keys = whole;
-  names_.setup.evidence.resource = whole;
+  names_.setup.evidence.server_keys = complete;
+  names_.setup.evidence.resource = complete;
 }
 
 }  // namespace holdfast::live

@@ -1,6 +1,5 @@
-// Lab: the real servers of one live run, the proxied links between them and the clients, their
-// monitors and their bent clocks. Everything is started in the constructor and ended in the
-// destructor, also when something fails on the way.
+// TestCluster owns the real Redis servers of one live run, with their MONITOR connections, their
+// clocks, and the proxied links from the clients. It stops every process that it started.
 #pragma once
 
 #include <map>
@@ -28,92 +27,92 @@ namespace holdfast::live {
 
 class TestCluster {
  public:
-  // Starts all servers of the scenario (durations scaled already) and waits until replicas are in
-  // sync; then the sentinels. Throws EnvironmentFailure.
+  // Starts the servers, waits for the replicas to synchronize, then starts the Sentinels. The
+  // scenario's durations must already be scaled. Throws EnvironmentFailure.
   TestCluster(const scenario::Scenario& scenario, history::History& names);
-  // Uses servers that exist, which must outlive the lab. Throws EnvironmentFailure.
+  // Uses `servers`, which must outlive this object. Throws EnvironmentFailure.
   TestCluster(const scenario::Scenario& scenario, history::History& names,
               const ExistingServers& servers);
   ~TestCluster();
   TestCluster(const TestCluster&) = delete;
   TestCluster& operator=(const TestCluster&) = delete;
 
-  RedisProcess& server(const std::string& name);       // or sentinel
-  Sentinels* sentinels() { return sentinels_.get(); }  // null: nobody but the scenario promotes
+  RedisProcess& server(const std::string& name);       // Also finds Sentinels.
+  Sentinels* sentinels() { return sentinels_.get(); }  // Null if there are no Sentinels.
   bool is_sentinel(const std::string& name);
-  // Where servers and sentinels reach each other, when there are sentinels.
+  // Returns the port on which a server or Sentinel listens (not a proxy port).
   std::uint16_t port(const std::string& name);
   ProxyLink& link_between(const std::string& from, const std::string& to);
-  // From now on nobody promotes or demotes any more.
+  // Kills the Sentinels, so that no further failover happens.
   void stop_sentinels();
-  // The link over which a client reaches the address of that name.
+  // Returns the link from `client` to a lock address. An address is named after its initial master.
   ProxyLink& link(const std::string& client, const std::string& address);
   ProxyLink& replication_link(const std::string& replica);
-  // Where that client finds each lock address and the guarded resources' server.
+  // Returns the endpoints that `client` uses for the lock nodes and the guarded resources.
   std::vector<ClientConfig::Address> addresses(const std::string& client);
-  // What that client's process must be started with.
+  // Returns the environment variables that the client's process needs.
   HostShim::Environment environment(const std::string& client) const;
   const std::filesystem::path& folder() const { return folder_.path(); }
 
-  // The client's connections to that address are reset and refused, until accept().
+  // Resets the client's connections to `address` and refuses new ones until accept() is called.
   Proof refuse(const std::string& client, const std::string& address);
   Proof accept(const std::string& client, const std::string& address);
-  // Clients find a server that comes back only once it is watched again: what it did before that
-  // would be known to nobody.
+  // Refuse and allow all client connections to `server`. A restarting server stays closed until
+  // MONITOR is attached again, so that no command goes unobserved.
   void close_to_clients(const std::string& server);
   void open_to_clients(const std::string& server);
-  // The server whose replica it says it is; nothing when it calls itself a master.
+  // Returns the name of the server's master according to ROLE, or an empty string for a master.
   std::string master_of(const std::string& server);
-  // The client cannot reach that server (a replica), whatever address leads to it from now on.
+  // Prevents `client` from reaching the replica `server`, even after the replica is promoted.
   Proof block(const std::string& client, const std::string& server);
   bool is_address(const std::string& name) const;
-  // Clients find `replica` behind its master's address from now on.
+  // Points `address` at the promoted `replica`, as a DNS or proxy update does after a failover.
   void redirect(const std::string& address, const std::string& replica);
-  // A server was killed: what its monitor saw is kept. Restarted: it is watched again.
+  // Detach and attach MONITOR around a restart. The commands recorded so far are kept.
   void stop_monitor(const std::string& name);
   void start_monitor(const std::string& name);
-  // When the server ended its monitor's connection, as one does that is promoted or demoted by a
-  // sentinel; nothing while it is watched, and for one that was killed.
+  // Returns when the server closed its MONITOR connection, which happens when Sentinel promotes or
+  // demotes it. Returns nothing if the connection is open or stop_monitor() was called.
   std::optional<Instant> monitor_ended_at(const std::string& name);
-  // A server's commands were seen by nobody for a while: what it did is not judged.
+  // Records a gap in MONITOR coverage. Invariants that need server-side evidence are not checked.
   void mark_commands_missed() { all_seen_ = false; }
-  // Reads the lock keys of a server that has just come back or has been resynchronised, for the
-  // history.
+  // Reads the lock keys after a restart or a full resync, because MONITOR does not show loaded
+  // data. A key that has disappeared is recorded with the cause `when_gone`.
   void snapshot_keys(const std::string& name, history::DropCause when_gone);
 
   void step_clock(const std::string& name, Duration by);
   void set_clock_rate(const std::string& name, std::int64_t ppm);
 
-  // A server that ended, or whose monitor ended, although nobody here ended it.
+  // Returns an error message if a server exited although no fault killed it.
   std::optional<std::string> unexpected_exit();
 
-  // Writes what the servers did to lock keys and guarded resources. After the last client.
-  void tell(LiveHistory& history, Instant end);
+  // Adds the servers' key changes and resource accesses to `history`. Call after all clients exit.
+  void record_server_events(LiveHistory& history, Instant end);
 
  private:
   struct Server;
   void make_mesh();
-  // Neither starts nor uses a server.
+  // Initializes the members without adding any server.
   TestCluster(const scenario::Scenario& scenario, history::History& names,
               std::optional<ServerBinary>);
   Server& find(const std::string& name);
   struct Link;
   Link& find_link(const std::string& client, const std::string& address);
-  bool may_pass(const Link& link) const;
+  bool is_open(const Link& link) const;
   void check_version(const scenario::ServerSpec& spec) const;
-  void start_server(const scenario::ServerSpec& spec, bool bends_its_clock);
+  void start_server(const scenario::ServerSpec& spec, bool needs_clock_shim);
   void open_links(const std::string& client);
-  void tell_accesses(const std::vector<MonitorLine>& lines, const ClockTimeline& times,
-                     LiveHistory& history);
+  void record_accesses(const std::vector<MonitorLine>& lines, const ClockTimeline& times,
+                       LiveHistory& history);
   history::ActorId actor_of(const std::string& client_address) const;
 
   const scenario::Scenario& scenario_;
   history::History& names_;
   Duration wall_minus_host_;
   TemporaryFolder folder_;
-  std::optional<ServerBinary> binary_;  // of the servers that this lab starts
+  std::optional<ServerBinary> binary_;  // Empty when existing servers are used.
   std::unique_ptr<Proxy> proxy_;
-  std::unique_ptr<Mesh> mesh_;  // when there are sentinels
+  std::unique_ptr<Mesh> mesh_;  // Null if there are no Sentinels.
   std::vector<std::unique_ptr<Server>> servers_;
   std::unique_ptr<Sentinels> sentinels_;
   struct Link {
@@ -121,11 +120,11 @@ class TestCluster {
     std::string client;
     std::string address;
     ProxyLink* link;
-    std::string behind;    // the server that the address leads to
-    bool refused = false;  // by a fault
+    std::string target;    // The server that currently serves `address`.
+    bool refused = false;  // A partition fault is refusing connections.
   };
   std::vector<Link> links_;
-  std::vector<std::pair<std::string, std::string>> blocked_;  // client, server
+  std::vector<std::pair<std::string, std::string>> blocked_;  // Pairs of client and server.
   bool all_seen_ = true;
 };
 

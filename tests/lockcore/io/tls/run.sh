@@ -35,5 +35,5 @@ fi
 quietly cmake --preset release -B build/tls -DHOLDFAST_TESTS=ON -DHOLDFAST_TLS=ON \
   -DHIREDIS_INCLUDE_DIR="$hiredis/include" -DHIREDIS_LIBRARY="$hiredis/lib/libhiredis.a"
 quietly cmake --build build/tls --target holdfast_hiredis_tls_test holdfast_hiredis_test
-bash tests/support/findings.sh ctest --test-dir build/tls -j "$(nproc)" --output-on-failure --no-tests=error \
+bash tests/support/run_ctest.sh ctest --test-dir build/tls -j "$(nproc)" --output-on-failure --no-tests=error \
   --label-regex '^hiredis(/tls)?$' --repeat until-pass:3

@@ -1,4 +1,4 @@
-#include "lockcore/src/io/wire.h"
+#include "lockcore/src/io/transport.h"
 
 #include <sys/socket.h>
 
@@ -20,7 +20,7 @@ std::size_t unsent(const redisContext& context) {
   return context.obuf == nullptr ? 0 : sdslen(context.obuf);
 }
 
-// sdsrange(), which hiredis does not declare for C++.
+// Replaces sdsrange(), which hiredis does not declare with C linkage.
 void drop_front(sds text, std::size_t bytes) {
   const std::size_t left = sdslen(text) - bytes;
   std::memmove(text, text + bytes, left);
@@ -28,12 +28,13 @@ void drop_front(sds text, std::size_t bytes) {
   sdssetlen(text, left);
 }
 
-std::string said(int error) { return std::generic_category().message(error); }
+std::string error_text(int error) { return std::generic_category().message(error); }
 
 }  // namespace
 
-std::shared_ptr<Wire> Wire::open(LoopCore& loop, WireUser& user, const Endpoint& endpoint,
-                                 const std::string& address, TlsContext* tls, std::string& why) {
+std::shared_ptr<Transport> Transport::open(LoopCore& loop, TransportListener& listener,
+                                           const Endpoint& endpoint, const std::string& address,
+                                           TlsContext* tls, std::string& why) {
   redisContext* const context = endpoint.unix_path.empty()
                                     ? redisConnectNonBlock(address.c_str(), endpoint.port)
                                     : redisConnectUnixNonBlock(endpoint.unix_path.c_str());
@@ -47,27 +48,28 @@ std::shared_ptr<Wire> Wire::open(LoopCore& loop, WireUser& user, const Endpoint&
     return nullptr;
   }
   set_socket_options(context->fd);
-  std::shared_ptr<Wire> wire(new Wire(loop, user, context, endpoint.host, tls));
+  std::shared_ptr<Transport> transport(new Transport(loop, listener, context, endpoint.host, tls));
   auto poll = std::make_unique<uv_poll_t>();
   if (uv_poll_init(loop.uv(), poll.get(), context->fd) < 0) {
-    why = "the socket cannot be watched";
+    why = "cannot poll the socket";
     return nullptr;
   }
-  poll->data = wire.get();
-  wire->poll_ = poll.release();
-  wire->watch();
-  return wire;
+  poll->data = transport.get();
+  transport->poll_ = poll.release();
+  transport->watch();
+  return transport;
 }
 
-Wire::Wire(LoopCore& loop, WireUser& user, redisContext* context, std::string host, TlsContext* tls)
-    : loop_(loop), user_(user), host_(std::move(host)), tls_(tls), context_(context) {}
+Transport::Transport(LoopCore& loop, TransportListener& listener, redisContext* context,
+                     std::string host, TlsContext* tls)
+    : loop_(loop), listener_(listener), host_(std::move(host)), tls_(tls), context_(context) {}
 
-Wire::~Wire() { close(); }
+Transport::~Transport() { close(); }
 
-void Wire::close() noexcept {
+void Transport::close() noexcept {
   if (context_ == nullptr) return;
   written_ = written();
-  if (poll_ != nullptr) {  // libuv first: the descriptor may have a new owner at once
+  if (poll_ != nullptr) {  // Stop polling first, because the descriptor can be reused immediately.
     uv_close(reinterpret_cast<uv_handle_t*>(std::exchange(poll_, nullptr)),
              [](uv_handle_t* handle) { delete reinterpret_cast<uv_poll_t*>(handle); });
   }
@@ -75,22 +77,22 @@ void Wire::close() noexcept {
   redisFree(std::exchange(context_, nullptr));
 }
 
-// Of what TLS has taken, parts may be out although it takes the whole again.
-std::uint64_t Wire::written() const noexcept {
+// OpenSSL may have sent part of a buffer that hiredis still holds, so with TLS count all of it.
+std::uint64_t Transport::written() const noexcept {
   if (context_ == nullptr) return written_;
   return session_ != nullptr ? appended_ : appended_ - unsent(*context_);
 }
 
-bool Wire::is_unheard() const noexcept {
-  return context_ != nullptr && detail::is_unheard(context_->fd);
+bool Transport::is_peer_unresponsive() const noexcept {
+  return context_ != nullptr && detail::is_peer_unresponsive(context_->fd);
 }
 
-std::uint64_t Wire::append(const Command& command) {
+std::uint64_t Transport::append(const Command& command) {
   if (context_ == nullptr) return appended_;
-  constexpr std::size_t kUsual = 16;
-  std::array<const char*, kUsual> few_arguments;
-  std::array<std::size_t, kUsual> few_lengths;
-  std::vector<const char*> many_arguments(command.size() > kUsual ? command.size() : 0);
+  constexpr std::size_t kInlineArguments = 16;
+  std::array<const char*, kInlineArguments> few_arguments;
+  std::array<std::size_t, kInlineArguments> few_lengths;
+  std::vector<const char*> many_arguments(command.size() > kInlineArguments ? command.size() : 0);
   std::vector<std::size_t> many_lengths(many_arguments.size());
   const char** const arguments =
       many_arguments.empty() ? few_arguments.data() : many_arguments.data();
@@ -105,58 +107,58 @@ std::uint64_t Wire::append(const Command& command) {
   return appended_;
 }
 
-void Wire::on_poll(uv_poll_t* poll, int status, int events) {
-  const auto wire = static_cast<Wire*>(poll->data)->shared_from_this();
+void Transport::on_poll(uv_poll_t* poll, int status, int events) {
+  const auto transport = static_cast<Transport*>(poll->data)->shared_from_this();
   if (status < 0) {
-    // libuv has stopped watching: the socket has an error, which is found by using it. There may be
-    // replies to read before it.
+    // libuv stops polling on a socket error. Read and write anyway, to get any remaining replies
+    // and then the actual error.
     events = UV_READABLE | UV_WRITABLE;
-    wire->watched_ = 0;
+    transport->watched_ = 0;
   }
-  wire->act(events);
-  wire->watch();
+  transport->handle_events(events);
+  transport->watch();
 }
 
-void Wire::act(int events) {
+void Transport::handle_events(int events) {
   if (!connected_) return finish_connecting();
-  if (!ready_) return shake_hands();
+  if (!ready_) return continue_handshake();
   if ((events & UV_READABLE) != 0) read();
   if ((events & UV_WRITABLE) != 0) write();
 }
 
-void Wire::watch() {
+void Transport::watch() {
   if (context_ == nullptr || watched_ == wanted_) return;
   watched_ = wanted_;
-  loop_.watched_otherwise();
+  loop_.poll_set_changed();
   uv_poll_start(poll_, wanted_, on_poll);
 }
 
-void Wire::finish_connecting() {
+void Transport::finish_connecting() {
   int error = 0;
   socklen_t size = sizeof error;
   if (getsockopt(context_->fd, SOL_SOCKET, SO_ERROR, &error, &size) != 0) error = errno;
-  if (error != 0) return fail(said(error));
+  if (error != 0) return fail(error_text(error));
   connected_ = true;
   wanted_ = UV_READABLE;
-  user_.connected();
+  listener_.connected();
   if (context_ == nullptr) return;
   if (tls_ != nullptr) return begin_tls();
   ready_ = true;
-  user_.ready();
+  listener_.ready();
 }
 
-void Wire::begin_tls() {
+void Transport::begin_tls() {
   std::string why;
   session_ = tls_->begin(*context_, host_, why);
   if (session_ == nullptr) return fail(why);
-  shake_hands();
+  continue_handshake();
 }
 
-void Wire::shake_hands() {
+void Transport::continue_handshake() {
   Handshake state{};
   {
     const SigpipeGuard no_sigpipe;
-    state = session_->shake();
+    state = session_->handshake();
   }
   switch (state) {
     case Handshake::wants_to_read:
@@ -165,10 +167,10 @@ void Wire::shake_hands() {
     case Handshake::wants_to_write:
       wanted_ = UV_READABLE | UV_WRITABLE;
       break;
-    case Handshake::over:
+    case Handshake::done:
       wanted_ = UV_READABLE;
       ready_ = true;
-      user_.ready();
+      listener_.ready();
       break;
     case Handshake::failed:
       fail(reason());
@@ -176,13 +178,13 @@ void Wire::shake_hands() {
   }
 }
 
-void Wire::read() {
+void Transport::read() {
   int result = REDIS_OK;
   if (session_ == nullptr) {
     result = redisBufferRead(context_);
   } else {
-    const SigpipeGuard no_sigpipe;  // TLS writes when it reads, too
-    session_->forget_errors();
+    const SigpipeGuard no_sigpipe;  // A TLS read may also write.
+    session_->clear_errors();
     result = redisBufferRead(context_);
   }
   if (result != REDIS_OK) return fail(reason());
@@ -191,55 +193,56 @@ void Wire::read() {
     if (redisGetReplyFromReader(context_, &next) != REDIS_OK) return fail(reason());
     if (next == nullptr) return;
     const std::unique_ptr<void, void (*)(void*)> reply(next, freeReplyObject);
-    answered_ = true;
-    user_.received(*static_cast<const redisReply*>(next));
+    got_reply_ = true;
+    listener_.received(*static_cast<const redisReply*>(next));
   }
 }
 
-void Wire::write() {
+void Transport::write() {
   if (context_ == nullptr || !ready_ || unsent(*context_) == 0) return;
   if (session_ != nullptr) {
-    write_by_tls();
+    write_tls();
   } else {
-    write_plainly();
+    write_plain();
   }
   if (context_ == nullptr) return;
   wanted_ = unsent(*context_) > 0 ? UV_READABLE | UV_WRITABLE : UV_READABLE;
   watch();
 }
 
-void Wire::write_by_tls() {
+void Transport::write_tls() {
   const SigpipeGuard no_sigpipe;
-  session_->forget_errors();
+  session_->clear_errors();
   int done = 0;
   if (redisBufferWrite(context_, &done) != REDIS_OK) fail(reason());
 }
 
-// By send(2), because write(2) may raise SIGPIPE, and from a buffer that is kept.
-void Wire::write_plainly() {
+// Uses send(2) instead of redisBufferWrite(), which can raise SIGPIPE and reallocates the buffer.
+void Transport::write_plain() {
   const ssize_t sent = send(context_->fd, context_->obuf, unsent(*context_), MSG_NOSIGNAL);
   if (sent > 0) drop_front(context_->obuf, static_cast<std::size_t>(sent));
-  if (sent < 0 && errno != EAGAIN && errno != EINTR) fail(said(errno));
+  if (sent < 0 && errno != EAGAIN && errno != EINTR) fail(error_text(errno));
 }
 
-std::string Wire::reason() const {
+std::string Transport::reason() const {
   if (session_ != nullptr) {
     std::string why = session_->failure(*context_);
     if (!why.empty()) return why;
-    // The server judges ours after the end of the handshake (TLS 1.3), and its word is lost when it
-    // has not read what we sent at once.
-    if (ready_ && !answered_) {
+    // In TLS 1.3 the server verifies the client certificate after the client finishes its
+    // handshake. The server's alert is lost if it closes the socket with unread commands, so add a
+    // hint.
+    if (ready_ && !got_reply_) {
       return std::string(context_->errstr) +
-             ", right after the TLS handshake: does the server want a certificate?";
+             ", right after the TLS handshake; the server may require a client certificate";
     }
   }
   return context_->errstr;
 }
 
-void Wire::fail(const std::string& why) {
+void Transport::fail(const std::string& why) {
   if (context_ == nullptr) return;
   close();
-  user_.broken(why);
+  listener_.broken(why);
 }
 
 }  // namespace holdfast::detail

@@ -1,5 +1,5 @@
 // The loop that threads share, at its beginning and its end.
-#include "lockcore/src/io/driver.h"
+#include "lockcore/src/io/shared_loop.h"
 
 #include <gtest/gtest.h>
 
@@ -16,9 +16,9 @@ using namespace std::chrono_literals;
 Task<void> nothing() { co_return; }
 
 // What runs when the driver closes has begun a task that has not taken its first step.
-TEST(Driver, ACallWhoseTaskHasNotBegunEndsWithTheDriver) {
+TEST(SharedLoop, ACallWhoseTaskHasNotBegunEndsWithTheDriver) {
   struct Shared {
-    Driver driver;
+    SharedLoop driver;
     std::promise<void> beginning;
     std::promise<bool> ended;
   };
@@ -42,12 +42,12 @@ TEST(Driver, ACallWhoseTaskHasNotBegunEndsWithTheDriver) {
 
 // A call is handed over to the loop's thread while that finds nothing to do and goes to watch. It
 // begins so in each driver anew.
-TEST(Driver, ACallThatMeetsTheLoopsThreadAtItsBeginningIsNotSleptOver) {
+TEST(SharedLoop, ACallThatMeetsTheLoopsThreadAtItsBeginningIsNotSleptOver) {
   const auto ended = std::make_shared<std::promise<bool>>();
   std::thread([ended] {  // it would wait for ever
     bool all = true;
     for (int i = 0; i < 1'000; ++i) {
-      Driver driver;
+      SharedLoop driver;
       const auto moment = std::chrono::steady_clock::now() + i % 200 * 1us;
       while (std::chrono::steady_clock::now() < moment) {
       }

@@ -1,0 +1,104 @@
+#include "lockcore/src/io/dns_lookup.h"
+
+#include <arpa/inet.h>
+#include <netdb.h>
+#include <sys/socket.h>
+
+#include <array>
+#include <mutex>
+#include <system_error>
+#include <utility>
+
+#include "lockcore/src/io/at_fork.h"
+#include "lockcore/src/io/service_thread.h"
+
+namespace holdfast::detail {
+
+bool is_ip_address(const std::string& host) {
+  in_addr address{};
+  return host.find(':') != host.npos || inet_pton(AF_INET, host.c_str(), &address) == 1;
+}
+
+namespace {
+
+// Resolves `host`, preferring IPv4 as hiredis does. Returns 0 or a getaddrinfo() error code.
+int look_up(const std::string& host, std::string& address) {
+  addrinfo wanted{};
+  wanted.ai_socktype = SOCK_STREAM;
+  addrinfo* found = nullptr;
+  if (const int error = getaddrinfo(host.c_str(), nullptr, &wanted, &found); error != 0) {
+    return error;
+  }
+  const addrinfo* best = found;
+  while (best != nullptr && best->ai_family != AF_INET) best = best->ai_next;
+  if (best == nullptr) best = found;
+  if (best == nullptr) return EAI_NONAME;
+  std::array<char, NI_MAXHOST> text{};
+  const int error = getnameinfo(best->ai_addr, best->ai_addrlen, text.data(), text.size(), nullptr,
+                                0, NI_NUMERICHOST);
+  freeaddrinfo(found);
+  if (error == 0) address = text.data();
+  return error;
+}
+
+}  // namespace
+
+struct DnsLookup::Request {
+  LoopCore& core;
+  Done done;  // Used only on the loop. Empty once the lookup is cancelled.
+};
+
+DnsLookup::Requests& DnsLookup::pending() {
+  static auto* const requests = new Requests;  // Never freed: lookup threads may outlive main().
+  static unsigned generation = 0;
+  // A forked child does not have the parent's lookup threads.
+  if (generation != AtFork::generation()) requests->clear();
+  generation = AtFork::generation();
+  return *requests;
+}
+
+// Runs on the lookup thread.
+void DnsLookup::resolve(const std::string& host) {
+  std::string address;
+  std::string why;
+  if (const int error = look_up(host, address); error != 0) {
+    why = "'" + host + "': " + gai_strerror(error);
+  }
+  const std::lock_guard lock(AtFork::global_mutex());
+  complete(host, address, why);
+}
+
+// Posts the result to every loop that is waiting for `host`. Requires AtFork::global_mutex().
+void DnsLookup::complete(const std::string& host, const std::string& address,
+                         const std::string& why) {
+  const auto waiters = pending().extract(host);
+  for (const auto& request : waiters.mapped()) {
+    request->core.post([request, address, why] {
+      const Done done = std::exchange(request->done, nullptr);
+      if (done) done(address, why);
+    });
+    request->core.wake();
+  }
+}
+
+DnsLookup::DnsLookup(LoopCore& core, std::string host, Done done)
+    : host_(std::move(host)), request_(std::make_shared<Request>(Request{core, std::move(done)})) {
+  const std::lock_guard lock(AtFork::global_mutex());
+  const auto [name, is_new] = pending().try_emplace(host_);
+  name->second.insert(request_);
+  if (!is_new) return;
+  try {
+    ServiceThread("holdfast-names", [host = host_] { resolve(host); }).detach();
+  } catch (const std::system_error& error) {
+    complete(host_, {}, error.what());
+  }
+}
+
+DnsLookup::~DnsLookup() {
+  request_->done = nullptr;
+  const std::lock_guard lock(AtFork::global_mutex());
+  const auto name = pending().find(host_);
+  if (name != pending().end()) name->second.erase(request_);
+}
+
+}  // namespace holdfast::detail
