@@ -3,7 +3,7 @@
 #include <stdexcept>
 #include <string>
 
-#include "sim/redis/nobody_watches.h"
+#include "sim/redis/server_observer.h"
 #include "sim/world.h"
 
 namespace holdfast::sim {
@@ -11,8 +11,8 @@ namespace {
 
 constexpr history::NodeId kNode = 1;
 constexpr history::ActorId kTest = 1;
-constexpr std::uint64_t kMostEvents = 10'000'000;
-constexpr Duration kPatience = std::chrono::minutes(1);
+constexpr std::uint64_t kMaxEvents = 10'000'000;
+constexpr Duration kCallTimeout = std::chrono::minutes(1);
 
 WorldPlan plan(RedisVersion version) {
   WorldPlan plan;
@@ -25,27 +25,29 @@ WorldPlan plan(RedisVersion version) {
   return plan;
 }
 
-Task<void> nothing() { co_return; }
+Task<void> idle() { co_return; }
 
-Task<void> note_end(Task<void> task, bool& done) {
+Task<void> set_when_done(Task<void> task, bool& done) {
   co_await std::move(task);
   done = true;
 }
 
-Task<Reply> ask(std::shared_ptr<RedisClient> client, Command command, Instant deadline) {
+Task<Reply> send_command(std::shared_ptr<RedisClient> client, Command command, Instant deadline) {
   auto result = co_await Call(*client, std::move(command), deadline);
   co_return std::move(result.reply);
 }
 
 }  // namespace
 
-struct FakeRedis::State final : NobodyWatches, ProcessHooks {
+struct FakeRedis::State final : ServerObserver, ProcessHooks {
   explicit State(RedisVersion version) : world(*this, *this) {
     world.reset(plan(version), 1);
-    world.process(kTest).start([](Env&) { return nothing(); });
+    world.process(kTest).start([](Env&) { return idle(); });
   }
 
-  AtPoint at_point(history::ActorId, Point, std::uint64_t) override { return AtPoint::go_on; }
+  FailpointAction at_failpoint(history::ActorId, Point, std::uint64_t) override {
+    return FailpointAction::proceed;
+  }
   void paused(history::ActorId, std::optional<Lane>) override {}
   void resumed(history::ActorId, std::optional<Lane>) override {}
   void crashed(history::ActorId) override {}
@@ -64,7 +66,7 @@ std::shared_ptr<RedisClient> FakeRedis::client() {
 }
 
 Reply FakeRedis::call(Command command) {
-  return run(ask(client(), std::move(command), env().now() + kPatience));
+  return run(send_command(client(), std::move(command), env().now() + kCallTimeout));
 }
 
 void FakeRedis::advance(Duration by) {
@@ -76,7 +78,7 @@ void FakeRedis::spawn(Task<void> task) { env().spawn(std::move(task), Lane::call
 
 void FakeRedis::run(Task<void> task) {
   bool done = false;
-  spawn(note_end(std::move(task), done));
+  spawn(set_when_done(std::move(task), done));
   run_until([&done] { return done; });
 }
 
@@ -84,7 +86,7 @@ void FakeRedis::run_until(const std::function<bool()>& done) {
   Kernel& kernel = state_->world.kernel();
   for (std::uint64_t events = 0; !done(); ++events) {
     const Kernel::End end = kernel.run(SimTime::max(), 1);
-    if ((end == Kernel::End::idle && !done()) || events == kMostEvents) {
+    if ((end == Kernel::End::idle && !done()) || events == kMaxEvents) {
       throw std::logic_error("the coroutine waits for what will never come");
     }
   }

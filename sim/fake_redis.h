@@ -44,7 +44,7 @@ class FakeRedis {
   template <class T>
   T run(Task<T> task) {
     std::optional<T> result;
-    spawn(keep(std::move(task), result));
+    spawn(store_result(std::move(task), result));
     run_until([&result] { return result.has_value(); });
     return std::move(*result);
   }
@@ -53,12 +53,12 @@ class FakeRedis {
   // Lets time pass: what becomes due in it (expiries, timers, deadlines) happens in order.
   void advance(Duration by);
 
-  // Faults: pause(), crash(), restart(), step_wall(), set_wall_rate(), answer_error(), evict() ...
+  // Faults: pause(), crash(), restart(), step_wall(), set_wall_rate(), inject_error(), evict() ...
   RedisServer& server();
 
  private:
   template <class T>
-  static Task<void> keep(Task<T> task, std::optional<T>& result) {
+  static Task<void> store_result(Task<T> task, std::optional<T>& result) {
     result = co_await std::move(task);
   }
   void spawn(Task<void> task);

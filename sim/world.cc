@@ -1,36 +1,38 @@
 #include "sim/world.h"
 
-#include <cstdlib>
 #include <utility>
 
+#include <holdfast/detail/assert.h>
+
 #include "sim/client/client_process.h"
-#include "sim/core/fabric.h"
+#include "sim/core/network.h"
 
 namespace holdfast::sim {
 
 struct World::Impl final : ClientProcess::Directory {
   // One server and its view of the network.
-  struct Node final : ServerHost {
-    Node(Impl& owner, history::NodeId number, ServerWatcher& watcher)
-        : impl(owner), node(number), server(owner.kernel, *this, watcher) {}
+  struct Host final : ServerHost {
+    Host(Impl& owner, history::NodeId number, ServerObserver& observer)
+        : impl(owner), node(number), server(owner.kernel, *this, observer) {}
 
     void send_reply(SessionId session, Reply reply) override {
-      impl.fabric.reply(node, session, std::move(reply));
+      impl.network.reply(node, session, std::move(reply));
     }
     void send_push(SessionId session, Reply message) override {
-      impl.fabric.push(node, session, std::move(message));
+      impl.network.push(node, session, std::move(message));
     }
-    void close_session(SessionId session) override { impl.fabric.closed_by_server(node, session); }
+    void close_session(SessionId session) override { impl.network.closed_by_server(node, session); }
     Duration replication_delay(history::NodeId, history::NodeId) override {
       return impl.latency.draw(replication);
     }
     RedisServer* find_server(const NodeAddress& address) override {
-      for (RedisServer* one : impl.servers) {
-        if (one->options().address() == address) return one;
+      for (std::size_t i = 0; i < impl.servers.size(); ++i) {
+        RedisServer& candidate = impl.nodes[i]->server;
+        if (candidate.options().address() == address) return &candidate;
       }
       return nullptr;
     }
-    Fabric* fabric() override { return &impl.fabric; }
+    Network* network() override { return &impl.network; }
 
     Impl& impl;
     history::NodeId node;
@@ -38,7 +40,7 @@ struct World::Impl final : ClientProcess::Directory {
     RedisServer server;
   };
 
-  Impl(ServerWatcher& w, ProcessHooks& h) : watcher(w), hooks(h) {}
+  Impl(ServerObserver& w, ProcessHooks& h) : observer(w), hooks(h) {}
 
   history::NodeId address(std::string_view name) const override {
     for (std::size_t i = 0; i < plan.nodes.size(); ++i) {
@@ -54,21 +56,21 @@ struct World::Impl final : ClientProcess::Directory {
     for (std::size_t i = 0; i < plan.clients.size(); ++i) {
       if (plan.clients[i].actor == actor) return *processes[i];
     }
-    std::abort();  // actors are checked before a run
+    HOLDFAST_UNREACHABLE();  // actors are checked before a run
   }
   void reset_nodes(std::uint64_t seed);
   void reset_processes(std::uint64_t seed);
 
-  ServerWatcher& watcher;
+  ServerObserver& observer;
   ProcessHooks& hooks;
   WorldPlan plan;
   LatencyTable latency;
   Kernel kernel;
-  Fabric fabric{kernel};
+  Network network{kernel};
   // Those of the largest plan so far: the first ones are in use.
-  std::vector<std::unique_ptr<Node>> nodes;
+  std::vector<std::unique_ptr<Host>> nodes;
   std::vector<std::unique_ptr<ClientProcess>> processes;
-  std::vector<RedisServer*> servers;
+  std::vector<Node*> servers;
   std::vector<history::NodeId> cluster_nodes;
   std::vector<history::ActorId> actors;
 };
@@ -76,7 +78,7 @@ struct World::Impl final : ClientProcess::Directory {
 void World::Impl::reset_nodes(std::uint64_t seed) {
   while (nodes.size() < plan.nodes.size()) {
     const auto number = static_cast<history::NodeId>(nodes.size() + 1);
-    nodes.push_back(std::make_unique<Node>(*this, number, watcher));
+    nodes.push_back(std::make_unique<Host>(*this, number, observer));
   }
   servers.clear();
   for (std::size_t i = 0; i < plan.nodes.size(); ++i) {
@@ -91,7 +93,7 @@ void World::Impl::reset_nodes(std::uint64_t seed) {
 
 void World::Impl::reset_processes(std::uint64_t seed) {
   while (processes.size() < plan.clients.size()) {
-    processes.push_back(std::make_unique<ClientProcess>(kernel, fabric, *this, hooks));
+    processes.push_back(std::make_unique<ClientProcess>(kernel, network, *this, hooks));
   }
   actors.clear();
   cluster_nodes.clear();
@@ -111,8 +113,8 @@ void World::Impl::reset_processes(std::uint64_t seed) {
   }
 }
 
-World::World(ServerWatcher& watcher, ProcessHooks& hooks)
-    : impl_(std::make_unique<Impl>(watcher, hooks)) {}
+World::World(ServerObserver& observer, ProcessHooks& hooks)
+    : impl_(std::make_unique<Impl>(observer, hooks)) {}
 
 World::~World() {
   for (auto& process : impl_->processes) process->end();
@@ -121,49 +123,50 @@ World::~World() {
 void World::reset(const WorldPlan& plan, std::uint64_t seed) {
   Impl& impl = *impl_;
   for (auto& process : impl.processes) process->end();
-  impl.fabric.clear();
+  impl.network.clear();
   impl.kernel.reset(seed);
   if (impl.plan.latency != plan.latency) impl.latency = LatencyTable(plan.latency);
   impl.plan = plan;
   impl.reset_nodes(seed);
   impl.reset_processes(seed);
-  impl.fabric.reset(impl.actors, impl.servers, impl.latency, seed);
+  impl.network.reset(impl.actors, impl.servers, impl.latency, seed);
   for (std::size_t i = 0; i < plan.nodes.size(); ++i) {
     const history::NodeId master = plan.nodes[i].replica_of;
-    if (master != 0) impl.servers[i]->replicate_from(*impl.servers[master - 1U]);
+    if (master != 0) impl.nodes[i]->server.replicate_from(server(master));
   }
 }
 
 Kernel& World::kernel() { return impl_->kernel; }
-RedisServer& World::server(history::NodeId node) { return *impl_->servers[node - 1U]; }
+RedisServer& World::server(history::NodeId node) { return impl_->nodes[node - 1U]->server; }
 Process& World::process(history::ActorId actor) { return impl_->process(actor); }
 
 void World::redirect(history::NodeId address, history::NodeId node) {
-  impl_->fabric.redirect(address, node);
+  impl_->network.redirect(address, node);
 }
-history::NodeId World::behind(history::NodeId address) const {
-  return impl_->fabric.behind(address);
+history::NodeId World::resolve(history::NodeId address) const {
+  return impl_->network.resolve(address);
 }
-void World::cut(history::ActorId client, history::NodeId node, Direction direction, CutMode mode) {
-  impl_->fabric.cut(client, node, direction, mode);
+void World::partition(history::ActorId client, history::NodeId node, Direction direction,
+                      PartitionMode mode) {
+  impl_->network.partition(client, node, direction, mode);
 }
-void World::heal(history::ActorId client, history::NodeId node, LinkCut still) {
-  impl_->fabric.heal(client, node, still);
+void World::heal(history::ActorId client, history::NodeId node, LinkPartition remaining) {
+  impl_->network.heal(client, node, remaining);
 }
 bool World::reset_connections(history::ActorId client, history::NodeId node) {
-  return impl_->fabric.reset_connections(client, node);
+  return impl_->network.reset_connections(client, node);
 }
 void World::delay(history::ActorId client, history::NodeId node, Direction direction,
                   Duration extra) {
-  impl_->fabric.delay(client, node, direction, extra);
+  impl_->network.delay(client, node, direction, extra);
 }
 void World::drop_replies(history::ActorId client, history::NodeId node, std::uint32_t count,
-                         bool then_reset, Action on_loss, Action on_over) {
-  impl_->fabric.lose_replies(client, node, count, then_reset, on_loss, on_over);
+                         bool then_reset, Action on_first_drop, Action on_finished) {
+  impl_->network.drop_replies(client, node, count, then_reset, on_first_drop, on_finished);
 }
 
 Traffic World::traffic(history::ActorId client, history::NodeId node) const {
-  return impl_->fabric.traffic(client, node);
+  return impl_->network.traffic(client, node);
 }
 
 }  // namespace holdfast::sim

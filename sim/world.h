@@ -10,7 +10,7 @@
 
 #include "reports/history/event.h"
 #include "sim/core/kernel.h"
-#include "sim/core/network.h"
+#include "sim/core/link.h"
 #include "sim/core/process.h"
 #include "sim/redis/server.h"
 
@@ -38,7 +38,7 @@ struct WorldPlan {
 
 class World {
  public:
-  World(ServerWatcher& watcher, ProcessHooks& hooks);
+  World(ServerObserver& observer, ProcessHooks& hooks);
   ~World();
   World(const World&) = delete;
   World& operator=(const World&) = delete;
@@ -53,23 +53,24 @@ class World {
   // Clients reach address `address` (a node's name in the plan) at this node from now on; their
   // connections to the node it meant before are reset.
   void redirect(history::NodeId address, history::NodeId node);
-  history::NodeId behind(history::NodeId address) const;
+  history::NodeId resolve(history::NodeId address) const;
 
   // Links between one client and one node's *server*. A cut is effective at once, in the given
   // direction; `refuse` also resets what is connected.
-  void cut(history::ActorId client, history::NodeId node, Direction direction, CutMode mode);
+  void partition(history::ActorId client, history::NodeId node, Direction direction,
+                 PartitionMode mode);
   // What still is cut stays cut.
-  void heal(history::ActorId client, history::NodeId node, LinkCut still = {});
+  void heal(history::ActorId client, history::NodeId node, LinkPartition remaining = {});
   // False: nothing was connected or connecting.
   bool reset_connections(history::ActorId client, history::NodeId node);
   // Added to each message's latency in that direction from now on; zero ends it.
   void delay(history::ActorId client, history::NodeId node, Direction direction, Duration extra);
   // The next `count` replies on that link are lost: executed, never told. A stream has no gaps: a
   // connection that lost a reply delivers none of the later ones either. With the last of them the
-  // connection that carried it is reset when `then_reset`. `on_loss` runs when the first is lost,
-  // `on_over` when all are and the client has none of those connections any more.
+  // connection that carried it is reset when `then_reset`. `on_first_drop` runs when the first is
+  // lost, `on_finished` when all are and the client has none of those connections any more.
   void drop_replies(history::ActorId client, history::NodeId node, std::uint32_t count,
-                    bool then_reset, Action on_loss = {}, Action on_over = {});
+                    bool then_reset, Action on_first_drop = {}, Action on_finished = {});
   // Of that client, or of all that have connections when 0.
   Traffic traffic(history::ActorId client, history::NodeId node) const;
 

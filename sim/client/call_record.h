@@ -18,15 +18,15 @@ struct CallRecord {
   std::uint32_t generation = 0;  // of this slot
   std::uint32_t alarm = 0;       // of the deadline, plus one; 0: none
   std::uint32_t replies = 0;     // expected
-  std::uint32_t answered = 0;    // of them
+  std::uint32_t received = 0;    // of them
   Lane lane = Lane::caller;
-  bool settled = false;  // the results are final
-  bool owed = false;     // in its client's list
-  bool asks = false;     // sent behind ASKING, whose answer has not come
+  bool settled = false;      // the results are final
+  bool outstanding = false;  // in its client's list
+  bool asking = false;       // sent behind ASKING, whose answer has not come
 
   // Fills all results from the first unanswered one on.
   void fill(Known known, std::string_view text) {
-    for (std::size_t i = answered; i < exchange->results.size(); ++i) {
+    for (std::size_t i = received; i < exchange->results.size(); ++i) {
       exchange->results[i] = {known, Reply::error(text)};
     }
     settled = true;

@@ -1,24 +1,37 @@
 #include "sim/client/client_process.h"
 
 #include <algorithm>
-#include <cstdlib>
 #include <utility>
+
+#include <holdfast/detail/assert.h>
 
 namespace holdfast::sim {
 namespace {
 
-std::size_t number(Lane lane) { return static_cast<std::size_t>(lane); }
+// Returns the index of an unused element of `slots`, and grows the vector if there is none.
+template <class T>
+std::uint32_t allocate_slot(std::vector<T>& slots, std::vector<std::uint32_t>& free_list) {
+  if (free_list.empty()) {
+    slots.emplace_back();
+    return static_cast<std::uint32_t>(slots.size() - 1);
+  }
+  const std::uint32_t index = free_list.back();
+  free_list.pop_back();
+  return index;
+}
+
+std::size_t thread_index(Lane lane) { return static_cast<std::size_t>(lane); }
 
 }  // namespace
 
-ClientProcess::ClientProcess(Kernel& kernel, Fabric& fabric, const Directory& directory,
+ClientProcess::ClientProcess(Kernel& kernel, Network& network, const Directory& directory,
                              ProcessHooks& hooks)
-    : kernel_(kernel), fabric_(fabric), directory_(directory), hooks_(hooks) {}
+    : kernel_(kernel), network_(network), directory_(directory), hooks_(hooks) {}
 
 ClientProcess::~ClientProcess() { end(); }
 
 void ClientProcess::end() noexcept {
-  die();
+  tear_down();
   running_ = false;
   program_ = nullptr;
 }
@@ -29,8 +42,8 @@ void ClientProcess::reset(const Start& start) {
   wall_ = Clock(start.wall, start.ppm);
   tokens_ = Random(start.seed, Purpose::tokens, start.actor);
   resume_order_ = Random(start.seed, Purpose::resume_order, start.actor);
-  std::fill(std::begin(passed_), std::end(passed_), 0);
-  held_up_ = 0;
+  std::fill(std::begin(failpoint_hits_), std::end(failpoint_hits_), 0);
+  delayed_events_ = 0;
 }
 
 // -- life
@@ -62,14 +75,14 @@ void ClientProcess::crash() {
 }
 
 void ClientProcess::crash_now() {
-  die();
+  tear_down();
   running_ = false;
   hooks_.crashed(actor_);
 }
 
 // Frames first: their destructors take themselves off timers and connections. What those had sent
 // is still under way.
-void ClientProcess::die() noexcept {
+void ClientProcess::tear_down() noexcept {
   scope_.clear();
   for (SimRedisClient* client : clients_) client->process_died();
   clients_.clear();
@@ -83,9 +96,9 @@ void ClientProcess::die() noexcept {
   records_.clear();
   free_records_.clear();
   watches_.clear();
-  paused_ = lane_paused_[0] = lane_paused_[1] = false;  // nothing pauses either
-  works_ = false;
-  stood_still_ = Duration::zero();
+  paused_ = thread_paused_[0] = thread_paused_[1] = false;  // nothing pauses either
+  working_ = false;
+  paused_time_ = Duration::zero();
   pending_ = {};
 }
 
@@ -95,45 +108,45 @@ void ClientProcess::pause(std::optional<Lane> lane) {
   if (!running_) return;
   if (!busy_) return pause_now(lane);
   if (lane) {
-    pending_.pause_lane[number(*lane)] = true;
+    pending_.pause_thread[thread_index(*lane)] = true;
   } else {
     pending_.pause = true;
   }
 }
 
 void ClientProcess::pause_now(std::optional<Lane> lane) {
-  bool& flag = lane ? lane_paused_[number(*lane)] : paused_;
+  bool& flag = lane ? thread_paused_[thread_index(*lane)] : paused_;
   if (flag) return;
-  const bool stood = worker_stands();
+  const bool was_paused = worker_paused();
   flag = true;
-  if (!stood && worker_stands()) {
-    stands_since_ = now();
-    if (works_) ++held_up_;
+  if (!was_paused && worker_paused()) {
+    paused_since_ = now();
+    if (working_) ++delayed_events_;
   }
-  hold_what_is_ready();
+  hold_ready_work();
   hooks_.paused(actor_, lane);
 }
 
 void ClientProcess::resume(std::optional<Lane> lane) {
-  bool& flag = lane ? lane_paused_[number(*lane)] : paused_;
+  bool& flag = lane ? thread_paused_[thread_index(*lane)] : paused_;
   if (!flag) return;
-  const bool stood = worker_stands();
+  const bool was_paused = worker_paused();
   flag = false;
-  if (stood && !worker_stands()) stood_still_ += now() - stands_since_;
+  if (was_paused && !worker_paused()) paused_time_ += now() - paused_since_;
   hooks_.resumed(actor_, lane);
-  release_what_was_held();
+  release_held_work();
 }
 
 bool ClientProcess::is_held(const Work& work) const {
-  return paused_ || (work.of_one_lane && lane_paused_[number(work.lane)]);
+  return paused_ || (work.thread_specific && thread_paused_[thread_index(work.lane)]);
 }
 
 void ClientProcess::hold(const Work& work) {
   held_.push_back(work);
-  ++held_up_;
+  ++delayed_events_;
 }
 
-void ClientProcess::hold_what_is_ready() {
+void ClientProcess::hold_ready_work() {
   for (std::size_t left = ready_.size(); left > 0; --left) {
     const Work work = ready_.pop_front();
     if (is_held(work)) {
@@ -146,45 +159,46 @@ void ClientProcess::hold_what_is_ready() {
 
 // libuv runs overdue timers before it looks at the sockets; a process that was stopped in its poll
 // finds the sockets first. The seed says which.
-void ClientProcess::release_what_was_held() {
+void ClientProcess::release_held_work() {
   const bool timers_first = resume_order_.next() >> 63 == 0;
-  moved_.swap(held_);
+  scratch_.swap(held_);
   held_.clear();
   for (const bool timers : {timers_first, !timers_first}) {
-    for (const Work& work : moved_) {
+    for (const Work& work : scratch_) {
       if (work.is_timer() == timers && !is_held(work)) queue(work);
     }
   }
-  for (const Work& work : moved_) {
+  for (const Work& work : scratch_) {
     if (is_held(work)) held_.push_back(work);
   }
 }
 
-void ClientProcess::settle_pending() {
-  const Pending pending = std::exchange(pending_, Pending());
+void ClientProcess::apply_pending_faults() {
+  const PendingFaults pending = std::exchange(pending_, PendingFaults());
   if (pending.crash) {
     crash_now();
     if (pending.restart) restart();
     return;
   }
   if (pending.pause) pause_now(std::nullopt);
-  if (pending.pause_lane[0]) pause_now(Lane::caller);
-  if (pending.pause_lane[1]) pause_now(Lane::watchdog);
+  if (pending.pause_thread[0]) pause_now(Lane::caller);
+  if (pending.pause_thread[1]) pause_now(Lane::watchdog);
 }
 
 bool ClientProcess::pass(Point point) {
-  const std::uint64_t nth = ++passed_[static_cast<std::size_t>(point)];
-  switch (hooks_.at_point(actor_, point, nth)) {
-    case AtPoint::go_on:
+  const std::uint64_t nth = ++failpoint_hits_[static_cast<std::size_t>(point)];
+  switch (hooks_.at_failpoint(actor_, point, nth)) {
+    case FailpointAction::proceed:
       break;
-    case AtPoint::pause:
+    case FailpointAction::pause:
       pending_.pause = true;
       break;
-    case AtPoint::crash:
+    case FailpointAction::crash:
       pending_.crash = true;
       break;
   }
-  return !pending_.crash && !pending_.pause && !pending_.pause_lane[number(lane_)];
+  return !pending_.crash && !pending_.pause &&
+         !pending_.pause_thread[thread_index(current_thread_)];
 }
 
 // -- what makes the process do something
@@ -234,7 +248,7 @@ void ClientProcess::run(const Work& work) {
       break;
   }
   busy_ = false;
-  settle_pending();
+  apply_pending_faults();
 }
 
 void ClientProcess::run_alarm(const Work& work) {
@@ -258,15 +272,217 @@ void ClientProcess::run_completion(const Work& work) {
   if (record.generation != work.generation || record.exchange == nullptr) return;
   Exchange& exchange = *std::exchange(record.exchange, nullptr);
   const Lane lane = record.lane;
-  release_if_over(work.index);
+  release_if_done(work.index);
   exchange.pending = false;
   resume_coroutine(exchange.waiting, lane);
 }
 
 void ClientProcess::resume_coroutine(std::coroutine_handle<> coroutine, Lane lane) {
-  lane_ = lane;
+  current_thread_ = lane;
   holdfast::resume(coroutine);
-  lane_ = Lane::caller;
+  current_thread_ = Lane::caller;
+}
+
+// -- alarms: what is due at a reading of the process's clock
+
+std::uint32_t ClientProcess::new_alarm(Alarm::Kind kind, void* target, std::uint32_t index,
+                                       Instant at) {
+  const std::uint32_t number = allocate_slot(alarms_, free_alarms_);
+  Alarm& alarm = alarms_[number];
+  alarm.kind = kind;
+  alarm.target = target;
+  alarm.index = index;
+  alarm.at = at;
+  schedule(number);
+  return number;
+}
+
+void ClientProcess::schedule(std::uint32_t number) {
+  Alarm& alarm = alarms_[number];
+  const SimTime due =
+      monotonic_.when(alarm.at.time_since_epoch(), kernel_.now()).value_or(SimTime::max());
+  std::uint32_t kind = event_kind(EventKind::timer, actor_);
+  if (alarm.kind == Alarm::Kind::deadline) kind = event_kind(EventKind::deadline, actor_);
+  if (alarm.kind == Alarm::Kind::retry) kind = event_kind(EventKind::retry, actor_);
+  if (alarm.kind == Alarm::Kind::watch) kind = watches_[alarm.index].action.kind;
+  alarm.event = kernel_.at(due, {&ClientProcess::alarm_due, this, number, kind});
+}
+
+void ClientProcess::free_alarm(std::uint32_t& plus_one) noexcept {
+  if (plus_one == 0) return;
+  const std::uint32_t number = std::exchange(plus_one, 0) - 1;
+  Alarm& alarm = alarms_[number];
+  kernel_.cancel(alarm.event);
+  alarm.kind = Alarm::Kind::unused;
+  ++alarm.generation;
+  free_alarms_.push_back(number);
+}
+
+void ClientProcess::alarm_due(void* self, std::uint64_t argument) {
+  auto& process = *static_cast<ClientProcess*>(self);
+  const auto number = static_cast<std::uint32_t>(argument);
+  Alarm& alarm = process.alarms_[number];
+  alarm.event = {};
+  Work work{Work::Kind::timer, Lane::caller, true, number, alarm.generation, nullptr};
+  switch (alarm.kind) {
+    case Alarm::Kind::unused:
+      return;
+    case Alarm::Kind::watch: {
+      Watch& watch = process.watches_[alarm.index];
+      process.free_alarm(watch.alarm);
+      const Action action = std::exchange(watch.action, Action());
+      return action.run(action.self, action.argument);
+    }
+    case Alarm::Kind::timer:
+      work.lane = static_cast<Timer*>(alarm.target)->lane;
+      break;
+    case Alarm::Kind::deadline:
+      work.kind = Work::Kind::deadline;
+      work.lane = process.records_[alarm.index].lane;
+      break;
+    case Alarm::Kind::retry:
+      work.kind = Work::Kind::retry;
+      work.thread_specific = false;
+      break;
+  }
+  process.deliver(work);
+}
+
+void ClientProcess::set_rate(std::int64_t ppm) {
+  monotonic_.set_rate(kernel_.now(), ppm);
+  wall_.set_rate(kernel_.now(), ppm);
+  schedule_all();
+}
+
+void ClientProcess::freeze_monotonic(bool frozen) {
+  frozen ? monotonic_.freeze(kernel_.now()) : monotonic_.unfreeze(kernel_.now());
+  schedule_all();
+}
+
+void ClientProcess::schedule_all() {
+  for (std::size_t number = 0; number < alarms_.size(); ++number) {
+    if (!alarms_[number].event) continue;  // unused, or due and waiting for its turn
+    kernel_.cancel(alarms_[number].event);
+    schedule(static_cast<std::uint32_t>(number));
+  }
+}
+
+void ClientProcess::watch_clock(std::uint32_t tag, Instant at, Action action) {
+  if (tag >= watches_.size()) watches_.resize(std::size_t{tag} + 1);
+  Watch& watch = watches_[tag];
+  free_alarm(watch.alarm);
+  watch.action = action;
+  if (action.run != nullptr) watch.alarm = new_alarm(Alarm::Kind::watch, nullptr, tag, at) + 1;
+}
+
+// -- timers and coroutines
+
+void ClientProcess::arm(Timer& timer, Instant at) {
+  if (!timer.own_lane) timer.lane = current_thread_;
+  timer.armed = true;
+  timer.world[0] = new_alarm(Alarm::Kind::timer, &timer, 0, at) + 1;
+}
+
+void ClientProcess::disarm(Timer& timer) noexcept {
+  if (!timer.armed) return;
+  timer.armed = false;
+  auto plus_one = static_cast<std::uint32_t>(timer.world[0]);
+  free_alarm(plus_one);
+}
+
+void ClientProcess::spawn(Task<void> task, Lane lane) { scope_.spawn(std::move(task), lane); }
+
+void ClientProcess::random(std::span<std::byte> out) {
+  std::uint64_t bits = 0;
+  for (std::size_t i = 0; i < out.size(); ++i) {
+    bits = i % 8 == 0 ? tokens_.next() : bits >> 8;
+    out[i] = static_cast<std::byte>(bits & 0xFF);
+  }
+}
+
+std::shared_ptr<RedisClient> ClientProcess::connect(const Endpoint& endpoint, Role role) {
+  const history::NodeId address = directory_.address(endpoint.name);
+  HOLDFAST_CHECK(address != 0);  // names are checked before a run
+  if (role != Role::commands) {
+    auto client = detail::make_pooled<SimRedisClient>(*this, address);
+    clients_.push_back(client.get());
+    return client;
+  }
+  const std::size_t index = address;
+  if (index >= shared_.size()) shared_.resize(index + 1);
+  if (shared_[index] == nullptr) {
+    shared_[index] = detail::make_pooled<SimRedisClient>(*this, address);
+    clients_.push_back(shared_[index].get());
+  }
+  return shared_[index];
+}
+
+// -- calls
+
+std::uint32_t ClientProcess::new_record(Exchange& exchange) {
+  const std::uint32_t number = allocate_slot(records_, free_records_);
+  CallRecord& record = records_[number];
+  record.exchange = &exchange;
+  record.alarm = 0;
+  record.replies = static_cast<std::uint32_t>(exchange.commands.size());
+  record.received = 0;
+  record.lane = exchange.lane.value_or(current_thread_);
+  record.settled = record.outstanding = record.asking = false;
+  exchange.world = number;
+  return number;
+}
+
+void ClientProcess::release_if_done(std::uint32_t number) {
+  CallRecord& record = records_[number];
+  if (record.exchange != nullptr || record.outstanding) return;
+  record.late = LateReply();
+  ++record.generation;
+  free_records_.push_back(number);
+}
+
+void ClientProcess::arm_deadline(std::uint32_t number, SimRedisClient& client, Instant at) {
+  const std::uint32_t alarm = new_alarm(Alarm::Kind::deadline, &client, number, at);
+  records_[number].alarm = alarm + 1;
+}
+
+std::uint32_t ClientProcess::arm_retry(SimRedisClient& client, Instant at) {
+  return new_alarm(Alarm::Kind::retry, &client, 0, at) + 1;
+}
+
+void ClientProcess::message_arrived(SimRedisClient& client) {
+  deliver({Work::Kind::message, Lane::caller, false, 0, client.epoch(), &client});
+}
+
+void ClientProcess::complete_now(std::uint32_t number) {
+  const CallRecord& record = records_[number];
+  const Work work{Work::Kind::completion, record.lane, true, number, record.generation, nullptr};
+  if (is_held(work)) {
+    held_.push_back(work);
+  } else {
+    run_completion(work);
+  }
+}
+
+void ClientProcess::complete_later(std::uint32_t number) {
+  const CallRecord& record = records_[number];
+  queue({Work::Kind::completion, record.lane, true, number, record.generation, nullptr});
+}
+
+void ClientProcess::deliver_late_reply(const CallRecord& record, const CallResult& result) {
+  const LateReply late = record.late;
+  current_thread_ = record.lane;
+  late.listener->on_late(late.tag, result);
+  current_thread_ = Lane::caller;
+}
+
+void ClientProcess::remove_client(SimRedisClient& client) noexcept {
+  std::erase(clients_, &client);
+  const auto of_client = [&client](const Work& work) { return work.client == &client; };
+  std::erase_if(held_, of_client);
+  for (std::size_t left = ready_.size(); left > 0; --left) {
+    const Work work = ready_.pop_front();
+    if (!of_client(work)) ready_.push_back(work);
+  }
 }
 
 }  // namespace holdfast::sim

@@ -17,8 +17,8 @@
 #include "sim/client/sim_redis_client.h"
 #include "sim/core/clock.h"
 #include "sim/core/event_kind.h"
-#include "sim/core/fabric.h"
 #include "sim/core/kernel.h"
+#include "sim/core/network.h"
 #include "sim/core/process.h"
 #include "sim/core/random.h"
 #include "sim/core/ring.h"
@@ -43,7 +43,7 @@ class ClientProcess final : public Process, public Env {
     std::int64_t ppm = 0;
   };
 
-  ClientProcess(Kernel& kernel, Fabric& fabric, const Directory& directory, ProcessHooks& hooks);
+  ClientProcess(Kernel& kernel, Network& network, const Directory& directory, ProcessHooks& hooks);
   ~ClientProcess() override;
 
   // A new run, in two steps: end() while kernel and network are still those of the old one.
@@ -57,9 +57,9 @@ class ClientProcess final : public Process, public Env {
   void pause(std::optional<Lane> lane) override;
   void resume(std::optional<Lane> lane) override;
   bool paused() const override { return paused_; }
-  std::uint64_t held_up() const override { return held_up_; }
-  void work(bool works) override { works_ = works; }
-  Duration stood_still() const override { return stood_still_; }
+  std::uint64_t delayed_events() const override { return delayed_events_; }
+  void set_working(bool working) override { working_ = working; }
+  Duration paused_time() const override { return paused_time_; }
   void crash() override;
   void restart() override;
   bool running() const override { return running_; }
@@ -67,7 +67,7 @@ class ClientProcess final : public Process, public Env {
   const Clock& wall() const override { return wall_; }
   void step_wall(Duration by) override { wall_.step(kernel_.now(), by); }
   void set_rate(std::int64_t ppm) override;
-  void freeze_monotonic(bool stands_still) override;
+  void freeze_monotonic(bool frozen) override;
   void watch_clock(std::uint32_t tag, Instant at, Action action) override;
 
   // -- Env
@@ -81,20 +81,19 @@ class ClientProcess final : public Process, public Env {
   bool pass(Point point) override;
 
   // -- for its connections
-  Fabric& fabric() { return fabric_; }
+  Network& network() { return network_; }
   const Directory& directory() const { return directory_; }
-  Lane current_lane() const { return lane_; }
   CallRecord& record(std::uint32_t index) { return records_[index]; }
   std::uint32_t new_record(Exchange& exchange);
-  void release_if_over(std::uint32_t record);
+  void release_if_done(std::uint32_t record);
   void arm_deadline(std::uint32_t record, SimRedisClient& client, Instant at);
   std::uint32_t arm_retry(SimRedisClient& client, Instant at);  // answers the alarm, plus one
   void free_alarm(std::uint32_t& alarm_plus_one) noexcept;
   void message_arrived(SimRedisClient& client);
   void complete_now(std::uint32_t record);    // as the last deed of an event
   void complete_later(std::uint32_t record);  // as an event of its own
-  void tell_late(const CallRecord& record, const CallResult& result);
-  void client_gone(SimRedisClient& client) noexcept;
+  void deliver_late_reply(const CallRecord& record, const CallResult& result);
+  void remove_client(SimRedisClient& client) noexcept;
 
  private:
   // Something local that is due at a reading of the monotonic clock.
@@ -112,17 +111,17 @@ class ClientProcess final : public Process, public Env {
     enum class Kind : std::uint8_t { timer, deadline, retry, message, completion };
     Kind kind = Kind::timer;
     Lane lane = Lane::caller;
-    bool of_one_lane = false;  // else of the process
-    std::uint32_t index = 0;   // alarm or record
+    bool thread_specific = false;  // else of the process
+    std::uint32_t index = 0;       // alarm or record
     std::uint32_t generation = 0;
     SimRedisClient* client = nullptr;
 
     bool is_timer() const { return kind < Kind::message; }
   };
   // What was asked for while a coroutine ran, and takes effect when it has suspended.
-  struct Pending {
+  struct PendingFaults {
     bool pause = false;
-    bool pause_lane[3] = {false, false, false};  // by Lane; never of either
+    bool pause_thread[3] = {false, false, false};  // by Lane; never of either
     bool crash = false;
     bool restart = false;  // after the crash
   };
@@ -132,7 +131,7 @@ class ClientProcess final : public Process, public Env {
   void schedule_all();  // the monotonic clock runs otherwise now
   static void alarm_due(void* self, std::uint64_t alarm);
 
-  bool worker_stands() const { return paused_ || lane_paused_[0]; }
+  bool worker_paused() const { return paused_ || thread_paused_[0]; }
   bool is_held(const Work& work) const;
   void hold(const Work& work);
   void deliver(const Work& work);
@@ -143,15 +142,15 @@ class ClientProcess final : public Process, public Env {
   void run_alarm(const Work& work);
   void run_completion(const Work& work);
   void resume_coroutine(std::coroutine_handle<> coroutine, Lane lane);
-  void settle_pending();
-  void hold_what_is_ready();
-  void release_what_was_held();
+  void apply_pending_faults();
+  void hold_ready_work();
+  void release_held_work();
   void pause_now(std::optional<Lane> lane);
   void crash_now();
-  void die() noexcept;
+  void tear_down() noexcept;
 
   Kernel& kernel_;
-  Fabric& fabric_;
+  Network& network_;
   const Directory& directory_;
   ProcessHooks& hooks_;
   history::ActorId actor_ = 0;
@@ -162,11 +161,11 @@ class ClientProcess final : public Process, public Env {
 
   bool running_ = false;
   bool paused_ = false;
-  bool lane_paused_[3] = {false, false, false};
+  bool thread_paused_[3] = {false, false, false};
   bool busy_ = false;  // code of the process runs
-  Pending pending_;
-  Lane lane_ = Lane::caller;  // of the running coroutine
-  std::uint64_t passed_[16] = {};
+  PendingFaults pending_;
+  Lane current_thread_ = Lane::caller;  // of the running coroutine
+  std::uint64_t failpoint_hits_[16] = {};
 
   std::vector<Alarm> alarms_;
   std::vector<std::uint32_t> free_alarms_;
@@ -179,13 +178,13 @@ class ClientProcess final : public Process, public Env {
   std::vector<Watch> watches_;  // by tag
 
   std::vector<Work> held_;  // by a pause, in the order of arrival
-  std::uint64_t held_up_ = 0;
-  bool works_ = false;
-  Duration stood_still_{};
-  Instant stands_since_{};  // while the worker is paused
+  std::uint64_t delayed_events_ = 0;
+  bool working_ = false;
+  Duration paused_time_{};
+  Instant paused_since_{};  // while the worker is paused
   Ring<Work> ready_;        // one event each, in this order
   EventId next_ready_ = {};
-  std::vector<Work> moved_;  // scratch
+  std::vector<Work> scratch_;  // scratch
 
   std::vector<SimRedisClient*> clients_;                 // all that live, oldest first
   std::vector<std::shared_ptr<SimRedisClient>> shared_;  // by address

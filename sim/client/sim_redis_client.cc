@@ -4,34 +4,34 @@
 #include <utility>
 
 #include "sim/client/client_process.h"
-#include "sim/core/fabric.h"
+#include "sim/core/network.h"
 
 namespace holdfast::sim {
 namespace {
 
-constexpr Duration kFirstPause = std::chrono::milliseconds(5);
-constexpr Duration kLongestPause = std::chrono::milliseconds(250);
+constexpr Duration kInitialBackoff = std::chrono::milliseconds(5);
+constexpr Duration kMaxBackoff = std::chrono::milliseconds(250);
 
 }  // namespace
 
 SimRedisClient::SimRedisClient(ClientProcess& process, history::NodeId address)
-    : process_(&process), address_(address), home_(address) {
+    : process_(&process), address_(address), target_(address) {
   connect();
 }
 
 SimRedisClient::~SimRedisClient() {
   if (process_ == nullptr) return;
-  leave_network();
-  while (!owed_.empty()) {
-    const std::uint32_t index = owed_.pop_front();
-    process_->record(index).owed = false;
-    process_->release_if_over(index);
+  disconnect();
+  while (!in_flight_.empty()) {
+    const std::uint32_t index = in_flight_.pop_front();
+    process_->record(index).outstanding = false;
+    process_->release_if_done(index);
   }
-  process_->client_gone(*this);
+  process_->remove_client(*this);
 }
 
 void SimRedisClient::process_died() {
-  leave_network();
+  disconnect();
   process_ = nullptr;
 }
 
@@ -39,23 +39,23 @@ void SimRedisClient::process_died() {
 
 void SimRedisClient::connect() {
   state_ = State::connecting;
-  connected_ = home_;
-  connection_ = &process_->fabric().open(*this, process_->actor(), home_);
+  connected_ = target_;
+  connection_ = &process_->network().open(*this, process_->actor(), target_);
 }
 
 // At once the first time after a good connection, then with growing pauses, and only while some
 // call waits or the listener wants it: the next call after that tries at once.
-void SimRedisClient::connect_soon() {
+void SimRedisClient::schedule_reconnect() {
   state_ = State::down;
   const bool listens = listener_ != nullptr && listener_->disconnected();
   if (state_ == State::closed) return;  // by the listener
-  if (pause_ == Duration::zero()) {
-    pause_ = kFirstPause;
+  if (backoff_ == Duration::zero()) {
+    backoff_ = kInitialBackoff;
     return connect();
   }
-  if (waiting_.empty() && !listens) return;
-  retry_alarm_ = process_->arm_retry(*this, process_->now() + pause_);
-  pause_ = std::min(2 * pause_, kLongestPause);
+  if (unsent_.empty() && !listens) return;
+  retry_alarm_ = process_->arm_retry(*this, process_->now() + backoff_);
+  backoff_ = std::min(2 * backoff_, kMaxBackoff);
 }
 
 void SimRedisClient::retry() {
@@ -65,32 +65,32 @@ void SimRedisClient::retry() {
 
 void SimRedisClient::accepted() {
   state_ = State::up;
-  silent_ = false;
+  timed_out_ = false;
   ++generation_;
-  for (const std::uint32_t index : waiting_) send(index);
-  waiting_.clear();
+  for (const std::uint32_t index : unsent_) send(index);
+  unsent_.clear();
   if (listener_ != nullptr) listener_->connected();
 }
 
-void SimRedisClient::leave_network() {
+void SimRedisClient::disconnect() {
   process_->free_alarm(retry_alarm_);
-  if (connection_ != nullptr) process_->fabric().close(*std::exchange(connection_, nullptr));
+  if (connection_ != nullptr) process_->network().close(*std::exchange(connection_, nullptr));
   ++epoch_;
   state_ = State::closed;
 }
 
 void SimRedisClient::close() noexcept {
   if (process_ == nullptr || state_ == State::closed) return;
-  leave_network();
-  fail_owed("connection lost: closed");
-  for (const std::uint32_t index : waiting_) {
+  disconnect();
+  fail_in_flight("connection lost: closed");
+  for (const std::uint32_t index : unsent_) {
     CallRecord& record = process_->record(index);
-    record.owed = false;
+    record.outstanding = false;
     record.fill(Known::not_executed, "connection closed");
     process_->free_alarm(record.alarm);
     process_->complete_later(index);
   }
-  waiting_.clear();
+  unsent_.clear();
 }
 
 // -- calls
@@ -108,20 +108,20 @@ void SimRedisClient::submit(Exchange& exchange) {
     record.fill(Known::not_executed, "not sent: the deadline had passed");
     return process_->complete_later(index);
   }
-  record.owed = true;
+  record.outstanding = true;
   process_->arm_deadline(index, *this, exchange.deadline);
   if (state_ == State::up) return send(index);
-  waiting_.push_back(index);
+  unsent_.push_back(index);
   if (state_ == State::down && retry_alarm_ == 0) connect();
 }
 
 void SimRedisClient::send(std::uint32_t index) {
-  owed_.push_back(index);
+  in_flight_.push_back(index);
   const std::span<Command> commands = process_->record(index).exchange->commands;
-  if (!is_in_cluster()) return process_->fabric().send(*connection_, commands);
+  if (!is_in_cluster()) return process_->network().send(*connection_, commands);
   std::vector<Command> copies(commands.begin(), commands.end());  // it may be sent elsewhere again
-  if (process_->record(index).asks) copies.insert(copies.begin(), Command{"ASKING"});
-  process_->fabric().send(*connection_, copies);
+  if (process_->record(index).asking) copies.insert(copies.begin(), Command{"ASKING"});
+  process_->network().send(*connection_, copies);
 }
 
 void SimRedisClient::abandon(Exchange& exchange) noexcept {
@@ -131,15 +131,15 @@ void SimRedisClient::abandon(Exchange& exchange) noexcept {
   CallRecord& record = process_->record(index);
   record.exchange = nullptr;
   process_->free_alarm(record.alarm);
-  if (std::erase(waiting_, index) > 0) record.owed = false;
-  process_->release_if_over(index);
+  if (std::erase(unsent_, index) > 0) record.outstanding = false;
+  process_->release_if_done(index);
 }
 
 void SimRedisClient::deadline_passed(std::uint32_t index) {
   CallRecord& record = process_->record(index);
-  silent_ = true;
-  if (std::erase(waiting_, index) > 0) {
-    record.owed = false;
+  timed_out_ = true;
+  if (std::erase(unsent_, index) > 0) {
+    record.outstanding = false;
     record.fill(Known::not_executed, "not connected before the deadline: " + last_error_);
   } else {
     record.late = std::move(record.exchange->late);
@@ -150,49 +150,49 @@ void SimRedisClient::deadline_passed(std::uint32_t index) {
 
 // -- messages
 
-void SimRedisClient::arrived() { process_->message_arrived(*this); }
+void SimRedisClient::on_message() { process_->message_arrived(*this); }
 
 void SimRedisClient::read_message() {
-  Response response = process_->fabric().read(*connection_);
+  Response response = process_->network().read(*connection_);
   switch (response.kind) {
     case Response::Kind::accepted:
       return accepted();
     case Response::Kind::reply:
-      return owed_.empty() ? heard(response) : replied(std::move(response));
+      return in_flight_.empty() ? handle_push(response) : handle_reply(std::move(response));
     case Response::Kind::push:
-      return heard(response);
+      return handle_push(response);
     case Response::Kind::refused:
     case Response::Kind::closed:
-      process_->fabric().forget(*std::exchange(connection_, nullptr));
+      process_->network().forget(*std::exchange(connection_, nullptr));
       last_error_ = std::move(response.reply.text);
-      if (!owed_.empty()) fail_owed("connection lost: " + last_error_);
+      if (!in_flight_.empty()) fail_in_flight("connection lost: " + last_error_);
       if (is_in_cluster()) try_next_node();
-      return connect_soon();
+      return schedule_reconnect();
   }
 }
 
-void SimRedisClient::replied(Response&& response) {
-  if (is_in_cluster() && (answers_asking() || is_sent_on(response))) return;
-  silent_ = false;
-  pause_ = Duration::zero();  // not when accepted: a server that is full accepts and closes
-  const std::uint32_t index = owed_.front();
+void SimRedisClient::handle_reply(Response&& response) {
+  if (is_in_cluster() && (consume_asking_reply() || try_follow_redirect(response))) return;
+  timed_out_ = false;
+  backoff_ = Duration::zero();  // not when accepted: a server that is full accepts and closes
+  const std::uint32_t index = in_flight_.front();
   CallRecord& record = process_->record(index);
-  const std::uint32_t position = record.answered++;
-  const bool last = record.answered == record.replies;
+  const std::uint32_t position = record.received++;
+  const bool last = record.received == record.replies;
   if (last) {
-    owed_.pop_front();
-    record.owed = false;
+    in_flight_.pop_front();
+    record.outstanding = false;
   }
   if (record.exchange == nullptr || record.settled) {
     if (record.late.listener != nullptr) {
-      process_->tell_late(record, classify(std::move(response.reply)));
+      process_->deliver_late_reply(record, classify(std::move(response.reply)));
     }
-    if (last) process_->release_if_over(index);
+    if (last) process_->release_if_done(index);
     return;
   }
   record.exchange->results[position] = classify(std::move(response.reply));
   if (!last) return;
-  if (home_ != connected_) move_on();
+  if (target_ != connected_) switch_node_if_idle();
   record.settled = true;
   process_->free_alarm(record.alarm);
   process_->complete_now(index);
@@ -202,30 +202,79 @@ void SimRedisClient::replied(Response&& response) {
 
 void SimRedisClient::tell(Command command) {
   if (process_ == nullptr || state_ == State::closed) return;
-  if (state_ == State::up) return process_->fabric().send(*connection_, {&command, 1});
+  if (state_ == State::up) return process_->network().send(*connection_, {&command, 1});
   if (state_ == State::down && retry_alarm_ == 0) connect();
 }
 
-void SimRedisClient::heard(const Response& response) {
+void SimRedisClient::handle_push(const Response& response) {
   if (listener_ == nullptr) return;
-  if (!response.reply.is_error()) pause_ = Duration::zero();
+  if (!response.reply.is_error()) backoff_ = Duration::zero();
   listener_->pushed(response.reply);
 }
 
 // What was sent may have been executed; nobody will say.
-void SimRedisClient::fail_owed(std::string_view why) {
-  while (!owed_.empty()) {
-    const std::uint32_t index = owed_.pop_front();
+void SimRedisClient::fail_in_flight(std::string_view why) {
+  while (!in_flight_.empty()) {
+    const std::uint32_t index = in_flight_.pop_front();
     CallRecord& record = process_->record(index);
-    record.owed = false;
+    record.outstanding = false;
     if (record.exchange == nullptr || record.settled) {
-      process_->release_if_over(index);
+      process_->release_if_done(index);
       continue;
     }
     record.fill(Known::maybe_executed, why);
     process_->free_alarm(record.alarm);
     process_->complete_later(index);
   }
+}
+
+// -- Cluster redirects
+
+bool SimRedisClient::is_in_cluster() const {
+  return !process_->directory().cluster(address_).empty();
+}
+
+// "MOVED 3300 n2:6379": the command goes there, as soon as nothing else is owed here. So it does
+// by "ASK 3300 n2:6379", behind an ASKING; what comes after it is for the node of before. One that
+// waits no longer, or is one of several, is answered as it is.
+bool SimRedisClient::try_follow_redirect(const Response& response) {
+  const std::string& text = response.reply.text;
+  const bool asking = text.starts_with("ASK ");
+  if (!response.reply.is_error() || !(asking || text.starts_with("MOVED "))) return false;
+  const std::size_t host = text.rfind(' ') + 1;
+  const history::NodeId node =
+      process_->directory().address(std::string_view(text).substr(host, text.rfind(':') - host));
+  if (node == 0) return false;
+  const std::uint32_t index = in_flight_.front();
+  CallRecord& record = process_->record(index);
+  const bool can_resend = record.replies == 1 && record.exchange != nullptr && !record.settled;
+  if (can_resend || !asking) target_ = node;
+  if (!can_resend) return false;
+  if (asking) return_to_ = connected_;
+  record.asking = asking;
+  in_flight_.pop_front();
+  unsent_.push_back(index);
+  switch_node_if_idle();
+  return true;
+}
+
+bool SimRedisClient::consume_asking_reply() {
+  if (!std::exchange(process_->record(in_flight_.front()).asking, false)) return false;
+  if (return_to_ != 0) target_ = std::exchange(return_to_, 0);
+  return true;
+}
+
+void SimRedisClient::switch_node_if_idle() {
+  if (!in_flight_.empty() || target_ == connected_) return;
+  process_->network().close(*std::exchange(connection_, nullptr));
+  ++epoch_;
+  connect();
+}
+
+void SimRedisClient::try_next_node() {
+  const auto nodes = process_->directory().cluster(address_);
+  const auto here = std::find(nodes.begin(), nodes.end(), connected_);
+  target_ = here == nodes.end() || here + 1 == nodes.end() ? nodes.front() : *(here + 1);
 }
 
 }  // namespace holdfast::sim

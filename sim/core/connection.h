@@ -8,29 +8,29 @@
 
 #include "reports/history/event.h"
 #include "sim/core/kernel.h"
+#include "sim/core/node.h"
 #include "sim/core/ring.h"
 #include "sim/core/sim_time.h"
-#include "sim/redis/server.h"
 
 namespace holdfast::sim {
 
 struct Link;
 
 // Whoever opened a connection.
-class Caller {
+class ConnectionListener {
  public:
-  virtual void arrived() = 0;         // a message can be read
-  virtual void unread_is_gone() = 0;  // a reset: what had arrived and was not read
+  virtual void on_message() = 0;           // a message can be read
+  virtual void on_unread_discarded() = 0;  // a reset: what had arrived and was not read
 
  protected:
-  ~Caller() = default;
+  ~ConnectionListener() = default;
 };
 
 struct Request {
   enum class Kind : std::uint8_t { connect, command, close };
   SimTime due{};
   Kind kind = Kind::command;
-  bool through_cuts = false;
+  bool bypasses_partition = false;
   Command command = {};
 };
 
@@ -44,7 +44,7 @@ struct Response {
   };
   SimTime due{};
   Kind kind = Kind::reply;
-  bool through_cuts = false;
+  bool bypasses_partition = false;
   Reply reply = {};
 };
 
@@ -85,14 +85,15 @@ class Stream {
 };
 
 struct Connection {
-  std::uint32_t index = 0;      // in its pool
-  Link* link = nullptr;         // null: not in use
-  Caller* client = nullptr;     // null: the client closed it or is gone
-  history::NodeId address = 0;  // what the client asked for
-  SessionId session = 0;        // 0: not accepted yet, or the server's side is over
-  bool server_done = false;     // nothing more will happen at the server
-  bool silent = false;          // nothing more is told: a reset is on its way
-  bool mute = false;  // a reply was lost: none after it is delivered, a stream has no gaps
+  std::uint32_t index = 0;               // in its pool
+  Link* link = nullptr;                  // null: not in use
+  ConnectionListener* client = nullptr;  // null: the client closed it or is gone
+  history::NodeId address = 0;           // what the client asked for
+  SessionId session = 0;                 // 0: not accepted yet, or the server's side is over
+  bool server_done = false;              // nothing more will happen at the server
+  bool resetting = false;                // nothing more is told: a reset is on its way
+  bool dropping_replies =
+      false;  // a reply was lost: none after it is delivered, a stream has no gaps
   Stream<Request> requests;
   Stream<Response> responses;
 };

@@ -45,12 +45,12 @@ class EventHeap {
     if (end_ != kRoot) sift_down(kRoot, last);
   }
 
-  // Drops the keys for which `gone` says so.
-  template <class Gone>
-  void remove_if(Gone gone) {
+  // Drops the keys for which `is_removed` says so.
+  template <class Predicate>
+  void remove_if(Predicate is_removed) {
     std::size_t kept = kRoot;
     for (std::size_t index = kRoot; index < end_; ++index) {
-      if (!gone(keys_[index])) keys_[kept++] = keys_[index];
+      if (!is_removed(keys_[index])) keys_[kept++] = keys_[index];
     }
     while (end_ > kept) keys_[--end_] = kNone;
     if (size() < 2) return;
@@ -60,11 +60,11 @@ class EventHeap {
  private:
   // With the root at 3, the children of i are 4(i-2) to 4(i-2)+3: each family starts a line.
   static constexpr std::size_t kRoot = 3;
-  static constexpr std::size_t kLine = 64;
+  static constexpr std::size_t kCacheLine = 64;
   static constexpr EventKey kNone = ~EventKey{0};  // later than anything: pads the last family
 
   struct Release {
-    void operator()(EventKey* keys) const { ::operator delete(keys, std::align_val_t(kLine)); }
+    void operator()(EventKey* keys) const { ::operator delete(keys, std::align_val_t(kCacheLine)); }
   };
 
   void sift_down(std::size_t hole, EventKey key) {

@@ -1,8 +1,9 @@
 #include "sim/core/kernel.h"
 
 #include <algorithm>
-#include <cstdlib>
 #include <limits>
+
+#include <holdfast/detail/assert.h>
 
 namespace holdfast::sim {
 
@@ -13,10 +14,10 @@ void Kernel::reset(std::uint64_t seed) {
   free_ = kNoSlot;
   for (std::size_t slot = slots_.size(); slot-- > 0;) {
     slots_[slot].generation += slots_[slot].generation % 2;
-    give_back(static_cast<std::uint32_t>(slot));
+    release_slot(static_cast<std::uint32_t>(slot));
   }
-  dead_ = 0;
-  root_is_done_ = false;
+  cancelled_ = 0;
+  root_consumed_ = false;
   stopped_ = false;
   ties_ = Random(seed, Purpose::ties);
   now_ = SimTime{};
@@ -27,9 +28,9 @@ void Kernel::reset(std::uint64_t seed) {
 
 void Kernel::add_slot() {
   const std::size_t count = slots_.size();
-  if (count >= std::size_t{1} << kSlotBits) std::abort();
+  HOLDFAST_CHECK(count < std::size_t{1} << kSlotBits);
   slots_.emplace_back();
-  give_back(static_cast<std::uint32_t>(count));
+  release_slot(static_cast<std::uint32_t>(count));
 }
 
 void Kernel::cancel(EventId& id) {
@@ -39,38 +40,38 @@ void Kernel::cancel(EventId& id) {
   Slot& slot = slots_[cancelled.slot];
   if (slot.generation != cancelled.generation) return;
   ++slot.generation;
-  ++dead_;
+  ++cancelled_;
   // Deadlines are nearly always cancelled, and lie far ahead: without this they would pile up.
-  if (dead_ > 64 && dead_ > heap_.size() / 2) sweep();
+  if (cancelled_ > 64 && cancelled_ > heap_.size() / 2) sweep();
 }
 
 void Kernel::finish_root() {
-  if (root_is_done_) heap_.pop();
-  root_is_done_ = false;
+  if (root_consumed_) heap_.pop();
+  root_consumed_ = false;
 }
 
 void Kernel::sweep() {
   finish_root();
   heap_.remove_if([this](EventKey key) {
     const std::uint32_t slot = slot_of(key);
-    const bool gone = slots_[slot].generation % 2 == 0;
-    if (gone) give_back(slot);
-    return gone;
+    const bool is_removed = slots_[slot].generation % 2 == 0;
+    if (is_removed) release_slot(slot);
+    return is_removed;
   });
-  dead_ = 0;
+  cancelled_ = 0;
 }
 
 void Kernel::run_one(EventKey key) {
   const std::uint32_t slot = slot_of(key);
   const Action action = slots_[slot].action;
   ++slots_[slot].generation;
-  give_back(slot);
+  release_slot(slot);
   now_ = time_of(key);
   ++events_;
   mix(static_cast<std::uint64_t>(key >> 64));
   const auto tie = static_cast<std::uint64_t>(key) >> (64 - kTieBits);
   mix(tie << 32 | action.kind);
-  root_is_done_ = true;
+  root_consumed_ = true;
   action.run(action.self, action.argument);
   finish_root();
 }
@@ -82,8 +83,8 @@ Kernel::End Kernel::run(SimTime until, std::uint64_t budget) {
     const std::uint32_t slot = slot_of(key);
     if (slots_[slot].generation % 2 == 0) {
       heap_.pop();
-      give_back(slot);
-      --dead_;
+      release_slot(slot);
+      --cancelled_;
       continue;
     }
     if (time_of(key) > until) {

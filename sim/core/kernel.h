@@ -41,8 +41,8 @@ class Kernel {
     Slot& taken = slots_[slot];
     taken.action = action;
     const EventKey key = make_key(time < now_ ? now_ : time, slot);
-    if (root_is_done_) {
-      root_is_done_ = false;
+    if (root_consumed_) {
+      root_consumed_ = false;
       heap_.replace_top(key);
     } else {
       heap_.push(key);
@@ -68,7 +68,7 @@ class Kernel {
 
   std::uint64_t fingerprint() const { return hash_; }
   std::uint64_t events() const { return events_; }  // that ran since reset()
-  std::size_t pending() const { return heap_.size() - dead_ - (root_is_done_ ? 1 : 0); }
+  std::size_t pending() const { return heap_.size() - cancelled_ - (root_consumed_ ? 1 : 0); }
   // Something that happened inside an event and must be equal in every replay.
   void mix(std::uint64_t value) {
     hash_ = (hash_ ^ value) * 0x9E3779B97F4A7C15;
@@ -95,7 +95,7 @@ class Kernel {
     ++slots_[slot].generation;
     return slot;
   }
-  void give_back(std::uint32_t slot) {
+  void release_slot(std::uint32_t slot) {
     slots_[slot].next_free = free_;
     free_ = slot;
   }
@@ -119,8 +119,8 @@ class Kernel {
   EventHeap heap_;  // cancelled events stay in it until they come up or are swept
   std::vector<Slot> slots_;
   std::uint32_t free_ = kNoSlot;
-  std::uint32_t dead_ = 0;     // cancelled, still in the heap
-  bool root_is_done_ = false;  // the heap's top is the event that runs: its place can be taken
+  std::uint32_t cancelled_ = 0;  // cancelled, still in the heap
+  bool root_consumed_ = false;   // the heap's top is the event that runs: its place can be taken
   bool stopped_ = false;
   Random ties_;
   SimTime now_{};

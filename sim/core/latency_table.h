@@ -5,7 +5,7 @@
 #include <cstddef>
 #include <cstdint>
 
-#include "sim/core/network.h"
+#include "sim/core/link.h"
 #include "sim/core/random.h"
 
 namespace holdfast::sim {

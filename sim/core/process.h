@@ -18,13 +18,13 @@ namespace holdfast::sim {
 
 // What a process does at a named point: go on, or stop there (paused or crashed as an event at the
 // same instant, before anything else of this process runs).
-enum class AtPoint : std::uint8_t { go_on, pause, crash };
+enum class FailpointAction : std::uint8_t { proceed, pause, crash };
 
 // The scenario's hold on a process.
 class ProcessHooks {
  public:
   virtual ~ProcessHooks() = default;
-  virtual AtPoint at_point(history::ActorId actor, Point point, std::uint64_t nth) = 0;
+  virtual FailpointAction at_failpoint(history::ActorId actor, Point point, std::uint64_t nth) = 0;
   virtual void paused(history::ActorId actor, std::optional<Lane> lane) = 0;  // has taken effect
   virtual void resumed(history::ActorId actor, std::optional<Lane> lane) = 0;
   virtual void crashed(history::ActorId actor) = 0;
@@ -44,10 +44,10 @@ class Process {
   virtual bool paused() const = 0;
   // How often in this run something that would have made it go on had to wait for a pause's end, or
   // work that it did was delayed by one.
-  virtual std::uint64_t held_up() const = 0;
-  virtual void work(bool works) = 0;
+  virtual std::uint64_t delayed_events() const = 0;
+  virtual void set_working(bool working) = 0;
   // How long its worker has stood still since the process began, by its own monotonic clock.
-  virtual Duration stood_still() const = 0;
+  virtual Duration paused_time() const = 0;
   virtual void crash() = 0;    // frames destroyed, connections reset, nothing is sent
   virtual void restart() = 0;  // the program from its beginning, a new incarnation
   virtual bool running() const = 0;
@@ -59,7 +59,7 @@ class Process {
   virtual void set_rate(std::int64_t ppm) = 0;  // both clocks: one oscillator
   // The monotonic clock stands still, as CLOCK_MONOTONIC does while its machine is suspended; the
   // wall clock goes on.
-  virtual void freeze_monotonic(bool stands_still) = 0;
+  virtual void freeze_monotonic(bool frozen) = 0;
   // Runs `action` at the true instant at which the monotonic clock reaches `at`, whether or not the
   // process runs then; follows changes of rate. Replaces the watch of the same `tag`; tag counts
   // from 0 and small. No action: removes it. Gone with a crash.

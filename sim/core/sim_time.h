@@ -8,13 +8,13 @@
 namespace holdfast::sim {
 
 using Duration = std::chrono::nanoseconds;
-struct TrueClock {
+struct SimClock {
   using duration = Duration;
   using rep = duration::rep;
   using period = duration::period;
-  using time_point = std::chrono::time_point<TrueClock, duration>;
+  using time_point = std::chrono::time_point<SimClock, duration>;
   static constexpr bool is_steady = true;
 };
-using SimTime = TrueClock::time_point;
+using SimTime = SimClock::time_point;
 
 }  // namespace holdfast::sim

@@ -15,19 +15,20 @@
 #include "reports/history/event.h"
 #include "sim/core/clock.h"
 #include "sim/core/kernel.h"
+#include "sim/core/node.h"
 #include "sim/redis/clients/client_limits.h"
 #include "sim/redis/sentinel/options.h"
+#include "sim/redis/server_observer.h"
 #include "sim/redis/version.h"
 
 namespace holdfast::sim {
 
 namespace redis {
 struct ClusterLayout;
-}
-class Fabric;
+class Instance;
+}  // namespace redis
+class Network;
 class RedisServer;
-
-using SessionId = std::uint32_t;  // 0: none
 
 enum class Persistence : std::uint8_t { none, rdb, aof_no, aof_everysec, aof_always };
 enum class CrashKind : std::uint8_t {
@@ -56,7 +57,7 @@ struct ServerOptions {
   // Other servers wait while its scripts work: filling memory takes virtual time, too. How much
   // they fill depends on what earlier runs have left in Lua's state: not for what must repeat.
   bool in_real_time = false;
-  Duration up_before{};  // how long it was up when its world begins
+  Duration initial_uptime{};  // how long it was up when its world begins
 
   NodeAddress address() const { return {host.empty() ? name : host, port}; }
 };
@@ -80,92 +81,23 @@ class ServerHost {
   }
   // Bytes of a request that is not whole yet, and what its session's largest argument makes the
   // server keep room for.
-  struct Input {
+  struct QueryBuffer {
     std::int64_t unread = 0;
-    std::int64_t room = 0;
+    std::int64_t reserved = 0;
   };
-  virtual Input input_of(SessionId) const { return {}; }
+  virtual QueryBuffer query_buffer_of(SessionId) const { return {}; }
   // One-way delay of the next replication message from one node to another (integer table, seeded).
   virtual Duration replication_delay(history::NodeId from, history::NodeId to) = 0;
   // The server that an address leads to; null: there is none.
   virtual RedisServer* find_server(const NodeAddress&) { return nullptr; }
   // By which a sentinel reaches others, as node_actor() of its node; null: it reaches nobody.
-  virtual Fabric* fabric() { return nullptr; }
+  virtual Network* network() { return nullptr; }
 };
 
-// Told of what happens to watched keys, at the true time at which the node's own clock makes it so
-// (expiry at the instant the deadline passes, not at removal). Keys that nobody watches cost
-// nothing.
-class ServerWatcher {
+class RedisServer final : public Node {
  public:
-  struct Key {
-    history::NodeId node = 0;
-    std::uint16_t watch = 0;      // what watch() answered for the key
-    std::string_view value = {};  // the value it holds (key_set: the new one; else the one before)
-    history::ActorId actor = 0;   // whose command; 0: nobody's (expiry, replication, operator)
-    // The first true instant at which it is dead, at the clock's present rate (its wall deadline
-    // plus the millisecond of FID-E1); -1: no TTL; -2: never as the clock is now (frozen).
-    history::Nanos deadline = -1;
-    std::string_view name = {};
-    int database = 0;
-    std::string_view field = {};  // the field of a hash that has only one
-  };
-  virtual ~ServerWatcher() = default;
-  // Asked when a key of database 0 comes into being; 0: not watched.
-  virtual std::uint16_t watch(history::NodeId node, std::string_view key) = 0;
-  // The same of any database's keys. Locks of the simulated world live in the first.
-  virtual std::uint16_t watch_in(history::NodeId node, int database, std::string_view key) {
-    return database == 0 ? watch(node, key) : std::uint16_t{0};
-  }
-  // Asked anew whenever a key comes into being that it did not watch before.
-  virtual bool may_watch_later() const { return false; }
-  virtual void key_set(const Key& key,
-                       std::string_view previous) = 0;  // previous: live value, or empty
-  // A command changed the deadline; or nobody (actor 0): the node's clock was stepped, frozen or
-  // changed its rate, which moves the instant of a live key's deadline.
-  virtual void key_ttl_changed(const Key& key) = 0;
-  virtual void key_deleted(const Key& key) = 0;  // a live key, by a command (also from the stream)
-  virtual void key_expired(const Key& key) = 0;
-  virtual void key_revived(const Key& key) = 0;  // the clock went back before removal
-  // A live key is gone otherwise: flush, eviction, resync; restart: at the crash already. What the
-  // restarted server has loaded comes back by key_set of nobody.
-  virtual void key_dropped(const Key& key, history::DropCause cause) = 0;
-  // RPUSH/LPUSH on a watched list (the guarded resource's record of accesses), scripts included.
-  virtual void list_appended(const Key& key, std::string_view element) = 0;
-  // A client's command that names a watched key was executed; told once for each such key, for
-  // scripts by its KEYS. Value and deadline are those before the command. After its changes.
-  virtual void command_executed(const Key& key, const Command& command, bool changed) = 0;
-
-  // -- every command, whatever its keys
-  // A client's command is about to change what it changes; EXEC and EVAL once, with all they run.
-  virtual void command_begins(history::NodeId /*node*/, const Command& /*command*/) {}
-  struct Ended {
-    enum class Of : std::uint8_t { client, transaction, script };
-    history::NodeId node = 0;
-    SessionId session = 0;  // 0: a script's
-    Of of = Of::client;
-    int database = 0;
-    const Command& command;
-  };
-  // After its changes; what a transaction or a script runs before the whole.
-  virtual void command_ended(const Ended& /*ended*/) {}
-
-  // A master refuses writes: for lack of replicas, from the first that it refuses until it has
-  // enough of them again; or because it takes its cluster for down.
-  virtual void refuses_writes(history::NodeId /*node*/, bool /*refuses*/) {}
-
-  // -- roles, when servers change them by themselves (REPLICAOF, FAILOVER, Sentinel)
-  // `master` 0: `node` is a master from now on.
-  virtual void role_changed(history::NodeId /*node*/, history::NodeId /*master*/) {}
-  // A sentinel tells clients from now on that `node` is the master of the set that `first` was the
-  // master of at the start.
-  virtual void master_named(history::NodeId /*first*/, history::NodeId /*node*/) {}
-};
-
-class RedisServer {
- public:
-  RedisServer(Kernel& kernel, ServerHost& host, ServerWatcher& watcher);
-  ~RedisServer();
+  RedisServer(Kernel& kernel, ServerHost& host, ServerObserver& observer);
+  ~RedisServer() override;
   RedisServer(const RedisServer&) = delete;
   RedisServer& operator=(const RedisServer&) = delete;
 
@@ -174,19 +106,21 @@ class RedisServer {
   void reset(const ServerOptions& options, Clock wall);
 
   // -- clients. Allowed while running or paused (a frozen server's kernel accepts connections).
-  SessionId open_session(history::ActorId client);
-  void close_session(SessionId session);  // the client closed; what had arrived is still executed
-  void receive(SessionId session, const Command& command);  // executed now, or queued while paused
+  SessionId open_session(history::ActorId client) override;
+  void close_session(
+      SessionId session) override;  // the client closed; what had arrived is still executed
+  void receive(SessionId session,
+               const Command& command) override;  // executed now, or queued while paused
   // So many commands are kept for the session until it need not wait any more, or (of all sessions)
   // until the server is free again. Redis keeps their bytes, up to client-query-buffer-limit.
-  std::size_t commands_kept(SessionId session);
+  std::size_t queued_commands(SessionId session);
   const ClientLimits& client_limits(SessionId session);
   // For INFO: bytes that all clients have sent and taken, and one who was not let in.
   void count_traffic(std::size_t received, std::size_t sent);
   void count_rejection();
 
   // -- life
-  bool running() const;
+  bool running() const override;
   bool paused() const;
   void pause();
   void resume();               // queued commands run now, in order of arrival
@@ -197,10 +131,10 @@ class RedisServer {
   void restart(Persistence persistence);
   // SIGTERM: saves when it has save points; waits for replicas that lag, up to shutdown-timeout.
   void terminate();
-  void freeze_fsync(Duration for_time);  // a slow disk: fsync takes this long from now on
-  void fail_saves(bool fail);            // RDB files can no longer be written
+  void set_fsync_latency(Duration latency);  // a slow disk: fsync takes this long from now on
+  void fail_saves(bool fail);                // RDB files can no longer be written
   // Of a stopped server: its append-only file loses this many bytes at its end (FID-P5).
-  void tear_file(std::int64_t bytes);
+  void truncate_aof(std::int64_t bytes);
   const std::string& run_id() const;
   const ServerOptions& options() const;
 
@@ -215,41 +149,39 @@ class RedisServer {
       RedisServer& master);  // REPLICAOF host port: partial or full resync, discards
   void promote();            // REPLICAOF NO ONE
   bool is_master() const;
-  RedisServer* master() const;  // null for a master
-  void hold_stream(bool held);  // at a replica: what its master sends is held back
-  void hold_acks(bool held);    // at a replica: what it sends to its master is
-  void hold_link(bool held);    // at a replica: both
-  void cut_stream(bool cut);    // at a replica: the link is down
+  RedisServer* master() const;          // null for a master
+  void hold_stream(bool held);          // at a replica: what its master sends is held back
+  void hold_acks(bool held);            // at a replica: what it sends to its master is
+  void hold_link(bool held);            // at a replica: both
+  void break_replication(bool broken);  // at a replica: the link is down
   // The same of the link to `other`, whichever of them follows the other, or comes to.
   void hold_link(bool held, RedisServer& other);
-  void cut_stream(bool cut, RedisServer& other);
-  bool follows() const;  // a replica that is in step with its master's stream
+  void break_replication(bool broken, RedisServer& other);
+  bool master_link_up() const;  // a replica that is in step with its master's stream
   std::int64_t offset() const;
   int online_replicas() const;
 
   // -- faults
   // Clients (of `actor`, or all when 0) get this error for every command (for writes only) until
   // cleared by an empty text.
-  void answer_error(history::ActorId actor, std::string text, bool writes_only);
+  void inject_error(history::ActorId actor, std::string text, bool writes_only);
   // From now on, or no longer: commands that take more memory are refused as beyond maxmemory.
-  void run_short_of_memory(bool is_short);
+  void set_out_of_memory(bool exhausted);
   void evict(std::string_view key);
   void flush();
 
   // -- for tests and proofs
-  std::int64_t wall_ms() const;
   bool holds(std::string_view key, std::string_view value) const;  // alive by its own clock
   // The same of any database; the key may be a hash, too, whose only field that is.
   bool is_held_by(std::string_view holder, int database, std::string_view key) const;
   std::size_t keys() const;  // dead ones included (DBSIZE)
-  std::size_t living_keys() const;
+  std::size_t unexpired_keys() const;
   bool has(int database, std::string_view key) const;  // alive by its own clock
   // Of its TTL, by the server's clock; none or no such key: 0.
   Duration time_left(int database, std::string_view key) const;
 
  private:
-  struct Impl;
-  std::unique_ptr<Impl> impl_;
+  std::unique_ptr<redis::Instance> instance_;
 };
 
 }  // namespace holdfast::sim

@@ -20,7 +20,7 @@ enum class RedisVersion : std::uint8_t {
 namespace redis {
 
 // What scripts and their callers are told, in the words of a version.
-struct ScriptTexts {
+struct ScriptErrorTexts {
   std::string_view no_script;        // with its code
   std::string_view unknown_command;  // this and the following without one
   std::string_view wrong_arity;
@@ -29,22 +29,22 @@ struct ScriptTexts {
   std::string_view bad_argument;
   std::string_view api = "redis";  // the name by which the texts call the scripts' library
   // 6.2: errors are strings; those of redis.call itself begin with the place in the script.
-  bool are_placed = false;
+  bool prefix_location = false;
 };
 
 struct VersionTraits {
   std::string_view redis_version;        // INFO, HELLO, redis.REDIS_VERSION
   std::string_view valkey_version = {};  // empty: Redis
-  std::uint32_t lacks = 0;               // CommandFlags of the commands that it has not
+  std::uint32_t missing_commands = 0;    // CommandFlags of the commands that it has not
   bool frozen_time = false;  // FID-E5: TIME, PTTL and relative TTLs stand still in a script or EXEC
-  bool past_deletes = false;            // FID-E15: SET PXAT in the past deletes instead
-  std::size_t evicts_scripts_over = 0;  // FID-L2: scripts that only EVAL has loaded; 0: never
-  bool conditional_expire = true;       // PEXPIRE NX, XX, GT, LT
-  bool set_nx_get = true;               // SET NX GET
-  bool compares = false;                // SET IFEQ
-  bool compares_unequal = false;        // SET IFNE (not built: IFDEQ, IFDNE, which need a digest)
-  bool old_texts = false;               // 6.2's words for commands and subcommands that are unknown
-  const ScriptTexts* script_texts = nullptr;
+  bool past_expiry_deletes = false;  // FID-E15: SET PXAT in the past deletes instead
+  std::size_t eval_cache_limit = 0;  // FID-L2: scripts that only EVAL has loaded; 0: never
+  bool conditional_expire = true;    // PEXPIRE NX, XX, GT, LT
+  bool set_nx_get = true;            // SET NX GET
+  bool set_ifeq = false;             // SET IFEQ
+  bool set_ifne = false;             // SET IFNE (not built: IFDEQ, IFDNE, which need a digest)
+  bool legacy_error_texts = false;   // 6.2's words for commands and subcommands that are unknown
+  const ScriptErrorTexts* script_texts = nullptr;
 
   bool is_valkey() const { return !valkey_version.empty(); }
 };

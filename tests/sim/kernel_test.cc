@@ -15,7 +15,7 @@ namespace {
 using std::chrono::nanoseconds;
 using std::chrono::seconds;
 
-constexpr SimTime kForEver = SimTime::max();
+constexpr SimTime kForever = SimTime::max();
 
 SimTime at(std::int64_t nanos) { return SimTime(nanoseconds(nanos)); }
 
@@ -32,7 +32,7 @@ struct KernelLog {
     log.times.push_back(log.kernel.now());
     if (log.then) log.then(number);
   }
-  Kernel::End run(SimTime until = kForEver, std::uint64_t budget = kNoBudget) {
+  Kernel::End run(SimTime until = kForever, std::uint64_t budget = kNoBudget) {
     return kernel.run(until, budget);
   }
 
@@ -108,7 +108,7 @@ TEST(Kernel, EndsWhenTheBudgetIsSpent) {
     log.add(log.kernel.now().time_since_epoch().count(), number);
   };
   log.add(1, 1);
-  EXPECT_EQ(log.run(kForEver, 1000), Kernel::End::out_of_budget);
+  EXPECT_EQ(log.run(kForever, 1000), Kernel::End::out_of_budget);
   EXPECT_EQ(log.kernel.events(), 1000U);
 }
 
@@ -233,11 +233,11 @@ TEST(Kernel, AgreesWithASortedListUnderRandomUse) {
     };
     bool wrong = false;
     log.then = [&](std::uint64_t number) {
-      const auto least =
+      const auto low =
           std::min_element(expected.begin(), expected.end(),
                            [](const Expected& a, const Expected& b) { return a.time < b.time; });
-      wrong = wrong || least == expected.end() || least->number != number;
-      if (least != expected.end()) expected.erase(least);
+      wrong = wrong || low == expected.end() || low->number != number;
+      if (low != expected.end()) expected.erase(low);
       if (count < 2000) {
         for (std::uint64_t more = random.below(4); more > 0; --more) schedule();
         for (std::uint64_t less = random.below(3); less > 0; --less) cancel_one();

@@ -1,5 +1,3 @@
-#include "sim/core/network.h"
-
 #include <gtest/gtest.h>
 
 #include <algorithm>
@@ -8,7 +6,8 @@
 #include <vector>
 
 #include "sim/core/latency_table.h"
-#include "tests/sim/world_lab.h"
+#include "sim/core/link.h"
+#include "tests/sim/world_fixture.h"
 
 namespace holdfast::sim {
 namespace {
@@ -38,41 +37,41 @@ TEST(LatencyTable, TakesATailBelowTheMedianAsNoTail) {
 }
 
 TEST(Network, CarriesACallAndItsReplyWithLatencyBothWays) {
-  WorldLab lab;
-  lab.start_both();
-  lab.call_at(1s, kA, "set", "n1", kSetA, 250ms);
-  lab.call_at(2s, kB, "set", "n1", kSetB, 250ms);
-  lab.call_at(3s, kB, "get", "n1", kGet, 250ms);
-  lab.run();
-  EXPECT_EQ(lab.log, (Log{"set: OK", "set: nil", "get: a"}));
+  WorldFixture fixture;
+  fixture.start_both();
+  fixture.call_at(1s, kA, "set", "n1", kSetA, 250ms);
+  fixture.call_at(2s, kB, "set", "n1", kSetB, 250ms);
+  fixture.call_at(3s, kB, "get", "n1", kGet, 250ms);
+  fixture.run();
+  EXPECT_EQ(fixture.log, (Log{"set: OK", "set: nil", "get: a"}));
   // The first call of a connection waits for it: two round trips.
-  EXPECT_GE(lab.times[0], 1s + 400us);
-  EXPECT_GE(lab.times[2], 3s + 200us);
-  EXPECT_LE(lab.times[2], 3s + 4ms);
+  EXPECT_GE(fixture.times[0], 1s + 400us);
+  EXPECT_GE(fixture.times[2], 3s + 200us);
+  EXPECT_LE(fixture.times[2], 3s + 4ms);
 }
 
 TEST(Network, GivesErrorRepliesTheirMeaning) {
-  WorldLab lab;
-  lab.start_both();
-  lab.call_at(1s, kA, "incr", "n1", {"INCR"}, 250ms);
-  lab.call_at(2s, kA, "no script", "n1", {"EVALSHA", std::string(40, '0'), "0"}, 250ms);
-  lab.run();
-  ASSERT_EQ(lab.log.size(), 2U);
-  EXPECT_EQ(lab.log[0], "incr: not executed: ERR wrong number of arguments for 'incr' command");
-  EXPECT_EQ(lab.log[1].rfind("no script: not executed: NOSCRIPT", 0), 0U);
+  WorldFixture fixture;
+  fixture.start_both();
+  fixture.call_at(1s, kA, "incr", "n1", {"INCR"}, 250ms);
+  fixture.call_at(2s, kA, "no script", "n1", {"EVALSHA", std::string(40, '0'), "0"}, 250ms);
+  fixture.run();
+  ASSERT_EQ(fixture.log.size(), 2U);
+  EXPECT_EQ(fixture.log[0], "incr: not executed: ERR wrong number of arguments for 'incr' command");
+  EXPECT_EQ(fixture.log[1].rfind("no script: not executed: NOSCRIPT", 0), 0U);
 }
 
-Task<void> many(Env& env, WorldLab& lab, RedisClient& client, int number) {
+Task<void> many(Env& env, WorldFixture& fixture, RedisClient& client, int number) {
   Command command{"RPUSH", "list", std::to_string(number)};
   const Instant deadline = env.now() + 1s;
   const CallResult result = co_await Call(client, command, deadline);
-  lab.note(std::to_string(number) + ": " + describe(result));
+  fixture.note(std::to_string(number) + ": " + describe(result));
 }
-Task<void> burst(Env& env, WorldLab& lab) {
+Task<void> burst(Env& env, WorldFixture& fixture) {
   const Endpoint endpoint{"n1"};
   const auto client = env.connect(endpoint, Role::commands);
   for (int i = 1; i <= 50; ++i) {
-    env.spawn(many(env, lab, *client, i), Lane::caller);
+    env.spawn(many(env, fixture, *client, i), Lane::caller);
     const Instant until = env.now() + 10us;
     co_await Sleep(env, until);
   }
@@ -80,13 +79,13 @@ Task<void> burst(Env& env, WorldLab& lab) {
 
 TEST(Network, NeverLetsOneMessageOfAConnectionOvertakeAnother) {
   for (std::uint64_t seed = 0; seed < 20; ++seed) {
-    WorldLab lab(seed);
-    lab.world.process(kA).start([&lab](Env& env) { return burst(env, lab); });
-    lab.run();
-    ASSERT_EQ(lab.log.size(), 50U);
+    WorldFixture fixture(seed);
+    fixture.world.process(kA).start([&fixture](Env& env) { return burst(env, fixture); });
+    fixture.run();
+    ASSERT_EQ(fixture.log.size(), 50U);
     for (int i = 1; i <= 50; ++i) {
       const std::string number = std::to_string(i);
-      EXPECT_EQ(lab.log[static_cast<std::size_t>(i) - 1], number + ": " + number);
+      EXPECT_EQ(fixture.log[static_cast<std::size_t>(i) - 1], number + ": " + number);
     }
   }
 }
@@ -94,172 +93,179 @@ TEST(Network, NeverLetsOneMessageOfAConnectionOvertakeAnother) {
 TEST(Network, LetsTheSeedDecideWhichOfTwoClientsIsFirst) {
   std::set<std::string> winners;
   for (std::uint64_t seed = 0; seed < 40; ++seed) {
-    WorldLab lab(seed);
-    lab.start_both();
-    lab.call_at(1s, kA, "A", "n1", kSetA, 250ms);
-    lab.call_at(1s, kB, "B", "n1", kSetB, 250ms);
-    lab.run();
-    winners.insert(lab.holds(kN1, "k", "a") ? "A" : "B");
-    const auto won = std::count_if(lab.log.begin(), lab.log.end(), [](const std::string& line) {
-      return line.find("OK") != std::string::npos;
-    });
+    WorldFixture fixture(seed);
+    fixture.start_both();
+    fixture.call_at(1s, kA, "A", "n1", kSetA, 250ms);
+    fixture.call_at(1s, kB, "B", "n1", kSetB, 250ms);
+    fixture.run();
+    winners.insert(fixture.holds(kN1, "k", "a") ? "A" : "B");
+    const auto won =
+        std::count_if(fixture.log.begin(), fixture.log.end(),
+                      [](const std::string& line) { return line.find("OK") != std::string::npos; });
     EXPECT_EQ(won, 1);
   }
   EXPECT_EQ(winners.size(), 2U);
 }
 
 TEST(Network, HoldsDataAtACutAndDeliversItWhenTheCutEnds) {
-  WorldLab lab;
-  lab.start_both();
-  lab.call_at(500ms, kA, "warm", "n1", {"PING"}, 250ms);
-  lab.at_time(1s, [&] { lab.world.cut(kA, kN1, Direction::to_server, CutMode::hold); });
-  lab.call_at(1s + 1ms, kA, "set", "n1", kSetA, 250ms);
-  lab.at_time(4s, [&] {
-    EXPECT_FALSE(lab.holds(kN1, "k", "a"));
-    lab.world.heal(kA, kN1);
+  WorldFixture fixture;
+  fixture.start_both();
+  fixture.call_at(500ms, kA, "warm", "n1", {"PING"}, 250ms);
+  fixture.at_time(
+      1s, [&] { fixture.world.partition(kA, kN1, Direction::to_server, PartitionMode::hold); });
+  fixture.call_at(1s + 1ms, kA, "set", "n1", kSetA, 250ms);
+  fixture.at_time(4s, [&] {
+    EXPECT_FALSE(fixture.holds(kN1, "k", "a"));
+    fixture.world.heal(kA, kN1);
   });
-  lab.run(5s);
-  EXPECT_EQ(lab.log, (Log{"warm: PONG", "set: maybe executed: no answer before the deadline"}));
-  EXPECT_TRUE(lab.holds(kN1, "k", "a"));  // the zombie arrived (FID-X3)
+  fixture.run(5s);
+  EXPECT_EQ(fixture.log, (Log{"warm: PONG", "set: maybe executed: no answer before the deadline"}));
+  EXPECT_TRUE(fixture.holds(kN1, "k", "a"));  // the zombie arrived (FID-X3)
 }
 
 TEST(Network, ACutTowardsTheClientLetsTheRequestThrough) {
-  WorldLab lab;
-  lab.start_both();
-  lab.call_at(500ms, kA, "warm", "n1", {"PING"}, 250ms);
-  lab.at_time(1s, [&] { lab.world.cut(kA, kN1, Direction::to_client, CutMode::hold); });
-  lab.call_at(1s + 1ms, kA, "set", "n1", kSetA, 250ms);
-  lab.at_time(1500ms, [&] { EXPECT_TRUE(lab.holds(kN1, "k", "a")); });
-  lab.at_time(2s, [&] { lab.world.heal(kA, kN1); });
-  lab.call_at(3s, kA, "get", "n1", kGet, 250ms);  // the late reply is not taken for its own
-  lab.run(5s);
-  EXPECT_EQ(lab.log,
+  WorldFixture fixture;
+  fixture.start_both();
+  fixture.call_at(500ms, kA, "warm", "n1", {"PING"}, 250ms);
+  fixture.at_time(
+      1s, [&] { fixture.world.partition(kA, kN1, Direction::to_client, PartitionMode::hold); });
+  fixture.call_at(1s + 1ms, kA, "set", "n1", kSetA, 250ms);
+  fixture.at_time(1500ms, [&] { EXPECT_TRUE(fixture.holds(kN1, "k", "a")); });
+  fixture.at_time(2s, [&] { fixture.world.heal(kA, kN1); });
+  fixture.call_at(3s, kA, "get", "n1", kGet, 250ms);  // the late reply is not taken for its own
+  fixture.run(5s);
+  EXPECT_EQ(fixture.log,
             (Log{"warm: PONG", "set: maybe executed: no answer before the deadline", "get: a"}));
 }
 
 // As a proxy does, or a connection that is older than the cut.
 TEST(Network, ConnectsThroughACutAndHoldsWhatIsSentThen) {
-  WorldLab lab;
-  lab.start_both();
-  lab.world.cut(kA, kN1, Direction::both, CutMode::hold);
-  lab.call_at(1s, kA, "first", "n1", kSetA, 250ms);
-  lab.at_time(2s, [&] { lab.world.heal(kA, kN1); });
-  lab.call_at(3s, kA, "second", "n1", kGet, 250ms);
-  lab.run();
-  EXPECT_EQ(lab.log, (Log{"first: maybe executed: no answer before the deadline", "second: a"}));
+  WorldFixture fixture;
+  fixture.start_both();
+  fixture.world.partition(kA, kN1, Direction::both, PartitionMode::hold);
+  fixture.call_at(1s, kA, "first", "n1", kSetA, 250ms);
+  fixture.at_time(2s, [&] { fixture.world.heal(kA, kN1); });
+  fixture.call_at(3s, kA, "second", "n1", kGet, 250ms);
+  fixture.run();
+  EXPECT_EQ(fixture.log,
+            (Log{"first: maybe executed: no answer before the deadline", "second: a"}));
 }
 
 TEST(Network, ARefusingCutEndsConnectionsAndRefusesNewOnes) {
-  WorldLab lab;
-  lab.start_both();
-  lab.call_at(500ms, kA, "warm", "n1", {"PING"}, 250ms);
-  lab.at_time(1s, [&] { lab.world.cut(kA, kN1, Direction::both, CutMode::refuse); });
-  lab.call_at(2s, kA, "refused", "n1", kSetA, 250ms);
-  lab.call_at(2s, kB, "other link", "n1", kGet, 250ms);
-  lab.call_at(3s, kA, "waits", "n1", kSetA, 5s);
-  lab.at_time(4s, [&] { lab.world.heal(kA, kN1); });
-  lab.run();
-  EXPECT_EQ(lab.log, (Log{"warm: PONG", "other link: nil",
-                          "refused: not executed: not connected before the deadline: Connection "
-                          "refused",
-                          "waits: OK"}));
-  EXPECT_LE(lab.times.back(), 4300ms);  // the longest pause between two attempts
+  WorldFixture fixture;
+  fixture.start_both();
+  fixture.call_at(500ms, kA, "warm", "n1", {"PING"}, 250ms);
+  fixture.at_time(
+      1s, [&] { fixture.world.partition(kA, kN1, Direction::both, PartitionMode::refuse); });
+  fixture.call_at(2s, kA, "refused", "n1", kSetA, 250ms);
+  fixture.call_at(2s, kB, "other link", "n1", kGet, 250ms);
+  fixture.call_at(3s, kA, "waits", "n1", kSetA, 5s);
+  fixture.at_time(4s, [&] { fixture.world.heal(kA, kN1); });
+  fixture.run();
+  EXPECT_EQ(fixture.log,
+            (Log{"warm: PONG", "other link: nil",
+                 "refused: not executed: not connected before the deadline: Connection "
+                 "refused",
+                 "waits: OK"}));
+  EXPECT_LE(fixture.times.back(), 4300ms);  // the longest pause between two attempts
 }
 
 TEST(Network, AResetLosesTheReplyAndTheRequestWasExecutedOrNot) {
   std::set<bool> executed;
   for (std::uint64_t seed = 0; seed < 40; ++seed) {
-    WorldLab lab(seed);
-    lab.start_both();
-    lab.call_at(500ms, kA, "warm", "n1", {"PING"}, 250ms);
-    lab.call_at(1s, kA, "set", "n1", kSetA, 250ms);
-    lab.at_time(1s + 30us, [&] { lab.world.reset_connections(kA, kN1); });
-    lab.call_at(2s, kA, "again", "n1", {"PING"}, 250ms);
-    lab.run(3s);
-    ASSERT_EQ(lab.log,
+    WorldFixture fixture(seed);
+    fixture.start_both();
+    fixture.call_at(500ms, kA, "warm", "n1", {"PING"}, 250ms);
+    fixture.call_at(1s, kA, "set", "n1", kSetA, 250ms);
+    fixture.at_time(1s + 30us, [&] { fixture.world.reset_connections(kA, kN1); });
+    fixture.call_at(2s, kA, "again", "n1", {"PING"}, 250ms);
+    fixture.run(3s);
+    ASSERT_EQ(fixture.log,
               (Log{"warm: PONG", "set: maybe executed: connection lost: Connection reset by peer",
                    "again: PONG"}));
-    EXPECT_LE(lab.times[1], 1s + 30us);
-    executed.insert(lab.holds(kN1, "k", "a"));
+    EXPECT_LE(fixture.times[1], 1s + 30us);
+    executed.insert(fixture.holds(kN1, "k", "a"));
   }
   EXPECT_EQ(executed.size(), 2U);
 }
 
 TEST(Network, AResetWhileDataIsHeldDeliversNoneOfIt) {
   for (std::uint64_t seed = 0; seed < 20; ++seed) {
-    WorldLab lab(seed);
-    lab.start_both();
-    lab.call_at(500ms, kA, "warm", "n1", {"PING"}, 250ms);
-    lab.at_time(900ms, [&] { lab.world.cut(kA, kN1, Direction::to_server, CutMode::hold); });
-    lab.call_at(1s, kA, "set", "n1", kSetA, 250ms);
-    lab.at_time(1100ms, [&] { lab.world.reset_connections(kA, kN1); });
-    lab.at_time(1200ms, [&] { lab.world.heal(kA, kN1); });
-    lab.run(3s);
-    EXPECT_EQ(lab.log.back(), "set: maybe executed: connection lost: Connection reset by peer");
-    EXPECT_FALSE(lab.holds(kN1, "k", "a"));
+    WorldFixture fixture(seed);
+    fixture.start_both();
+    fixture.call_at(500ms, kA, "warm", "n1", {"PING"}, 250ms);
+    fixture.at_time(900ms, [&] {
+      fixture.world.partition(kA, kN1, Direction::to_server, PartitionMode::hold);
+    });
+    fixture.call_at(1s, kA, "set", "n1", kSetA, 250ms);
+    fixture.at_time(1100ms, [&] { fixture.world.reset_connections(kA, kN1); });
+    fixture.at_time(1200ms, [&] { fixture.world.heal(kA, kN1); });
+    fixture.run(3s);
+    EXPECT_EQ(fixture.log.back(), "set: maybe executed: connection lost: Connection reset by peer");
+    EXPECT_FALSE(fixture.holds(kN1, "k", "a"));
   }
 }
 
 TEST(Network, ASlowLinkDelaysItsOwnDirectionOnly) {
-  WorldLab lab;
-  lab.start_both();
-  lab.call_at(500ms, kA, "warm", "n1", {"PING"}, 250ms);
-  lab.at_time(900ms, [&] { lab.world.delay(kA, kN1, Direction::to_client, 100ms); });
-  lab.call_at(1s, kA, "set", "n1", kSetA, 250ms);
-  lab.at_time(1s + 5ms, [&] { EXPECT_TRUE(lab.holds(kN1, "k", "a")); });
-  lab.at_time(1500ms, [&] { lab.world.delay(kA, kN1, Direction::both, 0ms); });
-  lab.call_at(2s, kA, "get", "n1", kGet, 250ms);
-  lab.run();
-  EXPECT_EQ(lab.log, (Log{"warm: PONG", "set: OK", "get: a"}));
-  EXPECT_GE(lab.times[1], 1100ms);
-  EXPECT_LE(lab.times[2], 2s + 4ms);
+  WorldFixture fixture;
+  fixture.start_both();
+  fixture.call_at(500ms, kA, "warm", "n1", {"PING"}, 250ms);
+  fixture.at_time(900ms, [&] { fixture.world.delay(kA, kN1, Direction::to_client, 100ms); });
+  fixture.call_at(1s, kA, "set", "n1", kSetA, 250ms);
+  fixture.at_time(1s + 5ms, [&] { EXPECT_TRUE(fixture.holds(kN1, "k", "a")); });
+  fixture.at_time(1500ms, [&] { fixture.world.delay(kA, kN1, Direction::both, 0ms); });
+  fixture.call_at(2s, kA, "get", "n1", kGet, 250ms);
+  fixture.run();
+  EXPECT_EQ(fixture.log, (Log{"warm: PONG", "set: OK", "get: a"}));
+  EXPECT_GE(fixture.times[1], 1100ms);
+  EXPECT_LE(fixture.times[2], 2s + 4ms);
 }
 
 // A stream has no gaps: what follows a lost reply on its connection cannot be read either.
 TEST(Network, ALostReplyMutesItsConnectionUntilItIsReset) {
-  WorldLab lab;
-  lab.start_both();
-  lab.call_at(500ms, kA, "warm", "n1", {"PING"}, 250ms);
-  lab.at_time(900ms, [&] { lab.world.drop_replies(kA, kN1, 1, false); });
-  lab.call_at(1s, kA, "set", "n1", kSetA, 250ms);
-  lab.call_at(1s + 10ms, kA, "get", "n1", kGet, 250ms);
-  lab.call_at(2s, kA, "still", "n1", kGet, 250ms);
-  lab.at_time(3s, [&] { EXPECT_TRUE(lab.world.reset_connections(kA, kN1)); });
-  lab.call_at(4s, kA, "again", "n1", kGet, 250ms);
-  lab.run();
+  WorldFixture fixture;
+  fixture.start_both();
+  fixture.call_at(500ms, kA, "warm", "n1", {"PING"}, 250ms);
+  fixture.at_time(900ms, [&] { fixture.world.drop_replies(kA, kN1, 1, false); });
+  fixture.call_at(1s, kA, "set", "n1", kSetA, 250ms);
+  fixture.call_at(1s + 10ms, kA, "get", "n1", kGet, 250ms);
+  fixture.call_at(2s, kA, "still", "n1", kGet, 250ms);
+  fixture.at_time(3s, [&] { EXPECT_TRUE(fixture.world.reset_connections(kA, kN1)); });
+  fixture.call_at(4s, kA, "again", "n1", kGet, 250ms);
+  fixture.run();
   const std::string unknown = ": maybe executed: no answer before the deadline";
-  EXPECT_EQ(lab.log,
+  EXPECT_EQ(fixture.log,
             (Log{"warm: PONG", "set" + unknown, "get" + unknown, "still" + unknown, "again: a"}));
 }
 
 TEST(Network, ALostReplyCanTakeTheConnectionWithIt) {
-  WorldLab lab;
-  lab.start_both();
-  lab.call_at(500ms, kA, "warm", "n1", {"PING"}, 250ms);
-  lab.at_time(900ms, [&] { lab.world.drop_replies(kA, kN1, 1, true); });
-  lab.call_at(1s, kA, "set", "n1", kSetA, 250ms);
-  lab.call_at(2s, kA, "get", "n1", kGet, 250ms);
-  lab.run();
-  EXPECT_EQ(lab.log,
+  WorldFixture fixture;
+  fixture.start_both();
+  fixture.call_at(500ms, kA, "warm", "n1", {"PING"}, 250ms);
+  fixture.at_time(900ms, [&] { fixture.world.drop_replies(kA, kN1, 1, true); });
+  fixture.call_at(1s, kA, "set", "n1", kSetA, 250ms);
+  fixture.call_at(2s, kA, "get", "n1", kGet, 250ms);
+  fixture.run();
+  EXPECT_EQ(fixture.log,
             (Log{"warm: PONG", "set: maybe executed: connection lost: Connection reset by peer",
                  "get: a"}));
 }
 
 TEST(Network, FollowsAnAddressThatMovesToAnotherNode) {
-  WorldLab lab;
-  lab.start_both();
-  lab.call_at(1s, kA, "set", "n1", kSetA, 250ms);
-  lab.at_time(2s, [&] {
-    EXPECT_EQ(lab.world.behind(kN1), kN1);
-    lab.world.redirect(kN1, kN2);
-    EXPECT_EQ(lab.world.behind(kN1), kN2);
+  WorldFixture fixture;
+  fixture.start_both();
+  fixture.call_at(1s, kA, "set", "n1", kSetA, 250ms);
+  fixture.at_time(2s, [&] {
+    EXPECT_EQ(fixture.world.resolve(kN1), kN1);
+    fixture.world.redirect(kN1, kN2);
+    EXPECT_EQ(fixture.world.resolve(kN1), kN2);
   });
-  lab.call_at(3s, kA, "moved", "n1", kGet, 250ms);
-  lab.call_at(3s + 10ms, kB, "set", "n1", kSetB, 250ms);
-  lab.run(4s);
-  EXPECT_EQ(lab.log, (Log{"set: OK", "moved: nil", "set: OK"}));
-  EXPECT_TRUE(lab.holds(kN2, "k", "b"));
-  EXPECT_TRUE(lab.holds(kN1, "k", "a"));
+  fixture.call_at(3s, kA, "moved", "n1", kGet, 250ms);
+  fixture.call_at(3s + 10ms, kB, "set", "n1", kSetB, 250ms);
+  fixture.run(4s);
+  EXPECT_EQ(fixture.log, (Log{"set: OK", "moved: nil", "set: OK"}));
+  EXPECT_TRUE(fixture.holds(kN2, "k", "b"));
+  EXPECT_TRUE(fixture.holds(kN1, "k", "a"));
 }
 
 }  // namespace

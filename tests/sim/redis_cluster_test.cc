@@ -15,11 +15,11 @@ class RedisCluster : public RedisFixture {
   RedisCluster() {
     auto layout = std::make_shared<ClusterLayout>();
     for (history::NodeId node = 1; node <= 4; ++node) {
-      layout->seats.push_back(
+      layout->nodes.push_back(
           {.node = node, .host = "n" + std::to_string(node), .port = 6379, .slots = {}});
     }
-    for (std::size_t i = 0; i < 3; ++i) layout->seats[i].slots = {redis::even_share(i, 3)};
-    layout->seats[3].master = 0;
+    for (std::size_t i = 0; i < 3; ++i) layout->nodes[i].slots = {redis::even_slot_range(i, 3)};
+    layout->nodes[3].master = 0;
     for (history::NodeId node = 1; node <= 4; ++node) {
       if (node > 1) add(node, Persistence::none);
       ServerOptions options;
@@ -48,8 +48,8 @@ TEST(HashSlots, AreThoseOfRedis) {
   EXPECT_NE(slot_of("foo{}{bar}"), slot_of("bar"));
   EXPECT_EQ(slot_of("foo{{bar}}zap"), slot_of("{bar"));
   EXPECT_EQ(slot_of("foo{bar}{zap}"), slot_of("bar"));
-  EXPECT_EQ(redis::even_share(0, 3), (redis::SlotRange{0, 5460}));
-  EXPECT_EQ(redis::even_share(2, 3), (redis::SlotRange{10923, 16383}));
+  EXPECT_EQ(redis::even_slot_range(0, 3), (redis::SlotRange{0, 5460}));
+  EXPECT_EQ(redis::even_slot_range(2, 3), (redis::SlotRange{10923, 16383}));
 }
 
 TEST_F(RedisCluster, SendsAKeyToTheMasterOfItsSlot) {

@@ -83,17 +83,17 @@ TEST_F(RedisCommands, Section7ErrorsOfTheConnection) {
 }
 
 TEST_F(RedisCommands, TheOrderOfChecksIsExistsArityInjectedReadonly) {
-  node(1).answer_error(0, "LOADING Redis is loading the dataset in memory", false);
+  node(1).inject_error(0, "LOADING Redis is loading the dataset in memory", false);
   EXPECT_EQ(run("NOSUCH").rfind("-ERR unknown command", 0), 0u);
   EXPECT_EQ(run("GET"), "-ERR wrong number of arguments for 'get' command");
   EXPECT_EQ(run("GET", "k"), "-LOADING Redis is loading the dataset in memory");
-  node(1).answer_error(0, "", false);
+  node(1).inject_error(0, "", false);
   EXPECT_EQ(run("GET", "k"), "nil");
 }
 
 TEST_F(RedisCommands, AnInjectedErrorOfWritesMeetsScriptsAtTheirWrite) {
   const SessionId other = node(1).open_session(9);
-  node(1).answer_error(9, "OOM command not allowed when used memory > 'maxmemory'.", true);
+  node(1).inject_error(9, "OOM command not allowed when used memory > 'maxmemory'.", true);
   EXPECT_EQ(run("SET", "k", "v"), "+OK");
   EXPECT_EQ(on(1, other, Command{"GET", "k"}), "v");
   const std::string reply =
@@ -107,12 +107,12 @@ TEST_F(RedisCommands, WithoutMemoryWhatGrowsIsRefusedAndTheRestGoesOn) {
   const std::string refusal = "-OOM command not allowed when used memory > 'maxmemory'.";
   EXPECT_EQ(run("SET", "k", "v"), "+OK");
   EXPECT_EQ(run("CONFIG", "SET", "maxmemory-policy", "allkeys-lru"), "+OK");
-  node(1).run_short_of_memory(true);
+  node(1).set_out_of_memory(true);
   EXPECT_EQ(run("SET", "l", "v"), refusal);
   EXPECT_EQ(run("EVAL", "return redis.call('set', 'l', 'v')", "0").rfind(refusal, 0), 0u);
   EXPECT_EQ(run("GET", "k"), "v");
   EXPECT_EQ(run("DEL", "k"), ":1");
-  node(1).run_short_of_memory(false);
+  node(1).set_out_of_memory(false);
   EXPECT_EQ(run("SET", "l", "v"), "+OK");
 }
 
@@ -125,7 +125,7 @@ TEST_F(RedisCommands, X1WhatHasArrivedIsExecutedThoughItsClientIsGone) {
   node(1).resume();
   EXPECT_TRUE(host.replies.empty());
   EXPECT_EQ(run("GET", "lock"), "a");
-  EXPECT_EQ(watcher.take(), Lines{"100 n1 set a by=5 until=-1"});
+  EXPECT_EQ(observer.take(), Lines{"100 n1 set a by=5 until=-1"});
 }
 
 TEST_F(RedisCommands, X4ArrivalsOfAllSessionsRunInTheirOrder) {
@@ -168,13 +168,13 @@ TEST_F(RedisCommands, AResetServerIsAsFresh) {
   run("SET", "lock", "a", "PX", "100");
   eval("return 7");
   kernel.reset(1);
-  watcher.take();
+  observer.take();
   ServerOptions options;
   options.node = 1;
   node(1).reset(options, Clock(milliseconds(kEpochMs), 0));
   EXPECT_EQ(node(1).keys(), 0u);
   at_ms(1000);
-  EXPECT_EQ(watcher.take(), Lines{});
+  EXPECT_EQ(observer.take(), Lines{});
   EXPECT_EQ(node(1).open_session(1), 1u);
 }
 

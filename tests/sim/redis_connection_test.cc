@@ -161,7 +161,7 @@ TEST_F(RedisConnection, AReplicaWithoutItsMasterMayRefuseToServe) {
   add(2, Persistence::none);
   node(2).replicate_from(node(1));
   at_ms(1000);
-  node(2).cut_stream(true);
+  node(2).break_replication(true);
   EXPECT_EQ(on(2, Command{"GET", "a"}), "nil");
   on(2, Command{"CONFIG", "SET", "replica-serve-stale-data", "no"});
   constexpr auto kDown =
@@ -220,7 +220,7 @@ TEST_F(RedisConnection, X12AFullServerSaysSoAndCloses) {
 TEST_F(RedisConnection, X14EvictionTakesALiveLock) {
   struct Case {
     const char* policy;
-    const char* gone;
+    const char* removed;
   };
   // The lock was used last, the others live longer or for ever.
   for (const Case& each : {Case{"volatile-ttl", "lock"}, Case{"allkeys-lru", "old"},
@@ -238,10 +238,10 @@ TEST_F(RedisConnection, X14EvictionTakesALiveLock) {
     const std::size_t begin = info.find("used_memory:") + 12;
     const std::string used = info.substr(begin, info.find('\r', begin) - begin);
     run("CONFIG", "SET", "maxmemory", std::to_string(std::stoll(used) - 1));
-    const std::string answer = run("SET", "filler", std::string(2000, 'y'));
-    EXPECT_EQ(answer == "+OK", *each.gone != 0) << each.policy << answer;
+    const std::string last_reply = run("SET", "filler", std::string(2000, 'y'));
+    EXPECT_EQ(last_reply == "+OK", *each.removed != 0) << each.policy << last_reply;
     for (const char* key : {"old", "volatile", "lock"}) {
-      EXPECT_EQ(run("EXISTS", key), std::string_view(key) == each.gone ? ":0" : ":1")
+      EXPECT_EQ(run("EXISTS", key), std::string_view(key) == each.removed ? ":0" : ":1")
           << each.policy << " " << key;
     }
   }
@@ -249,8 +249,9 @@ TEST_F(RedisConnection, X14EvictionTakesALiveLock) {
 
 TEST_F(RedisConnection, TheBuffersOfClientsAreSetByTheirKind) {
   const auto set = [this](std::string_view value) {
-    const std::string answer = run("CONFIG", "SET", "client-output-buffer-limit", value);
-    return answer.substr(answer.rfind(" - ") == answer.npos ? 0 : answer.rfind(" - ") + 3);
+    const std::string last_reply = run("CONFIG", "SET", "client-output-buffer-limit", value);
+    return last_reply.substr(
+        last_reply.rfind(" - ") == last_reply.npos ? 0 : last_reply.rfind(" - ") + 3);
   };
   EXPECT_EQ(set("normal 1 2"), "Wrong number of arguments in buffer limit configuration.");
   EXPECT_EQ(set("master 1 2 3"), "Invalid client class specified in buffer limit configuration.");

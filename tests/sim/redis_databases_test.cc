@@ -154,16 +154,16 @@ TEST_F(RedisDatabases, KeysExpireInAllOfThem) {
 
 TEST_F(RedisDatabases, WhatLeavesDatabaseZeroIsGoneForItsWatcher) {
   run("SET", "lock", "a", "PX", "1000");
-  EXPECT_EQ(watcher.take(), Lines{"0 n1 set a by=3 until=1001"});
+  EXPECT_EQ(observer.take(), Lines{"0 n1 set a by=3 until=1001"});
   run("SWAPDB", "0", "1");
-  EXPECT_EQ(watcher.take(), Lines{"0 n1 deleted a by=3"});
+  EXPECT_EQ(observer.take(), Lines{"0 n1 deleted a by=3"});
   run("SWAPDB", "1", "0");
-  EXPECT_EQ(watcher.take(), Lines{"0 n1 set a by=3 until=1001"});
+  EXPECT_EQ(observer.take(), Lines{"0 n1 set a by=3 until=1001"});
   run("MOVE", "lock", "2");
-  EXPECT_EQ(watcher.take(), Lines{"0 n1 deleted a by=3"});
+  EXPECT_EQ(observer.take(), Lines{"0 n1 deleted a by=3"});
   run("SELECT", "2");
   run("SET", "lock", "b");
-  EXPECT_EQ(watcher.take(), Lines{});
+  EXPECT_EQ(observer.take(), Lines{});
 }
 
 }  // namespace holdfast::sim

@@ -72,7 +72,7 @@ TEST_F(RedisDigest, ReloadLeavesOutWhatIsDeadAndTouchesWhatIsWatched) {
   run("watch", "k");
   at_ms(1500);
   EXPECT_EQ(run("dbsize"), ":2");
-  watcher.take();
+  observer.take();
   EXPECT_EQ(run("debug", "reload"), "+OK");
   EXPECT_EQ(run("dbsize"), ":1");
   run("multi");
@@ -81,11 +81,11 @@ TEST_F(RedisDigest, ReloadLeavesOutWhatIsDeadAndTouchesWhatIsWatched) {
 
 TEST_F(RedisDigest, ReloadWithoutAFileLosesTheData) {
   run("set", "lock", "a");
-  watcher.take();
+  observer.take();
   EXPECT_EQ(run("debug", "reload", "nosave"),
             "-ERR Error trying to load the RDB dump, check server logs.");
   EXPECT_EQ(run("dbsize"), ":0");
-  EXPECT_EQ(watcher.take().size(), 1U);
+  EXPECT_EQ(observer.take().size(), 1U);
   node(1).fail_saves(true);
   run("set", "k", "v");
   EXPECT_EQ(run("debug", "reload"), "-ERR");

@@ -231,46 +231,46 @@ TEST_F(RedisExpiry, E19ABackwardStepProlongsAndAForwardStepKills) {
 TEST_F(RedisExpiry, E19ADeadKeyRevivesWhileNobodyHasRemovedIt) {
   run("SET", "lock", "v", "PX", "10");
   at_ms(50);
-  watcher.take();
+  observer.take();
   node(1).step_wall(milliseconds(-45));
-  EXPECT_EQ(watcher.take(), Lines{"50 n1 revived v by=0 until=56"});
+  EXPECT_EQ(observer.take(), Lines{"50 n1 revived v by=0 until=56"});
   EXPECT_EQ(run("GET", "lock"), "v");
 }
 
 TEST_F(RedisExpiry, E19ASweptKeyDoesNotRevive) {
   run("SET", "lock", "v", "PX", "10");
   at_ms(150);
-  watcher.take();
+  observer.take();
   node(1).step_wall(milliseconds(-145));
-  EXPECT_EQ(watcher.take(), Lines{});
+  EXPECT_EQ(observer.take(), Lines{});
   EXPECT_EQ(run("GET", "lock"), "nil");
 }
 
 TEST_F(RedisExpiry, E20TheRateOfTheClockStretchesLives) {
   run("SET", "lock", "v", "PX", "2000");
   node(1).set_wall_rate(250'000);
-  watcher.take();
+  observer.take();
   at_ms(3000);
-  EXPECT_EQ(watcher.take(), Lines{"1600.800000 n1 expired v by=0"});
+  EXPECT_EQ(observer.take(), Lines{"1600.800000 n1 expired v by=0"});
   node(1).set_wall_rate(-200'000);
   run("SET", "lock", "v", "PX", "2000");
-  watcher.take();
+  observer.take();
   at_ms(6000);
-  EXPECT_EQ(watcher.take(), Lines{"5501.250000 n1 expired v by=0"});
+  EXPECT_EQ(observer.take(), Lines{"5501.250000 n1 expired v by=0"});
 }
 
 TEST_F(RedisExpiry, AFrozenClockKeepsKeysAlive) {
   run("SET", "lock", "v", "PX", "100");
   node(1).freeze_wall(true);
-  watcher.take();
+  observer.take();
   at_ms(500);
   EXPECT_EQ(run("PTTL", "lock"), ":100");
   EXPECT_EQ(run("SET", "lock2", "v", "PX", "100"), "+OK");
-  EXPECT_EQ(watcher.take(), Lines{"500 n1 set v by=3 until=-2"});
+  EXPECT_EQ(observer.take(), Lines{"500 n1 set v by=3 until=-2"});
   node(1).freeze_wall(false);
-  watcher.take();
+  observer.take();
   at_ms(700);
-  EXPECT_EQ(watcher.take(), (Lines{"601 n1 expired v by=0", "601 n1 expired v by=0"}));
+  EXPECT_EQ(observer.take(), (Lines{"601 n1 expired v by=0", "601 n1 expired v by=0"}));
 }
 
 }  // namespace holdfast::sim

@@ -86,9 +86,9 @@ class RecordingHost : public ServerHost {
 };
 
 // Watches keys whose name begins with "lock" or "list". Lines: "<true ms> n<node> <what> ...".
-class RecordingWatcher : public ServerWatcher {
+class RecordingObserver : public ServerObserver {
  public:
-  explicit RecordingWatcher(Kernel& kernel) : kernel_(kernel) {}
+  explicit RecordingObserver(Kernel& kernel) : kernel_(kernel) {}
   std::uint16_t watch(history::NodeId, std::string_view key) override {
     ++asked;
     return key.starts_with("lock") || key.starts_with("list") ? 7 : 0;
@@ -156,7 +156,7 @@ inline constexpr std::int64_t kEpochMs = 1'700'000'000'000;
 
 class RedisFixture : public testing::Test {
  public:
-  RedisFixture() : host(kernel), watcher(kernel) {
+  RedisFixture() : host(kernel), observer(kernel) {
     kernel.reset(1);
     add(1, Persistence::none);
   }
@@ -164,7 +164,7 @@ class RedisFixture : public testing::Test {
   // Nodes count from 1; the first is there already.
   RedisServer& add(history::NodeId node, Persistence persistence, Duration wall_ahead = {},
                    std::int64_t ppm = 0) {
-    auto server = std::make_unique<RedisServer>(kernel, host, watcher);
+    auto server = std::make_unique<RedisServer>(kernel, host, observer);
     ServerOptions options;
     options.name = "n" + std::to_string(node);
     options.node = node;
@@ -208,7 +208,7 @@ class RedisFixture : public testing::Test {
 
   Kernel kernel;
   RecordingHost host;
-  RecordingWatcher watcher;
+  RecordingObserver observer;
   std::map<history::NodeId, std::unique_ptr<RedisServer>> servers;
   std::map<history::NodeId, SessionId> sessions;
 };

@@ -45,7 +45,7 @@ TEST_F(RedisPersistence, P1AKilledServerLosesNothingFromItsAof) {
 
 TEST_F(RedisPersistence, P3EverysecPostponesWritesWhileASlowFsyncRuns) {
   start(Persistence::aof_everysec);
-  node(1).freeze_fsync(seconds(3));
+  node(1).set_fsync_latency(seconds(3));
   at_ms(1500);
   run("SET", "first", "v");  // its fsync runs until 4.5 s
   at_ms(1600);
@@ -60,7 +60,7 @@ TEST_F(RedisPersistence, P3EverysecPostponesWritesWhileASlowFsyncRuns) {
 TEST_F(RedisPersistence, P3APostponedWriteIsDoneInTheSecondAfterNext) {
   for (const int killed_at : {2950, 3050}) {
     start(Persistence::aof_everysec);
-    node(1).freeze_fsync(seconds(10));
+    node(1).set_fsync_latency(seconds(10));
     at_ms(1500);
     run("SET", "first", "v");
     at_ms(1600);
@@ -104,7 +104,7 @@ TEST_F(RedisPersistence, P4AlwaysLosesNothingAndNoLosesWhatTheKernelHeld) {
 
 TEST_F(RedisPersistence, ASlowDiskHoldsTheReplyBackUnderAlways) {
   start(Persistence::aof_always);
-  node(1).freeze_fsync(milliseconds(300));
+  node(1).set_fsync_latency(milliseconds(300));
   EXPECT_EQ(run("SET", "lock", "v"), "none");
   EXPECT_EQ(run("GET", "lock"), "none");  // nobody is served meanwhile
   at_ms(299);
@@ -123,7 +123,7 @@ TEST_F(RedisPersistence, ASlowDiskHoldsTheReplyBackUnderAlways) {
 // of whoever comes next.
 TEST_F(RedisPersistence, AnExpiryCycleWaitsForASlowDiskItself) {
   start(Persistence::aof_always);
-  node(1).freeze_fsync(seconds(1));
+  node(1).set_fsync_latency(seconds(1));
   run("SET", "lock", "v", "PX", "1500");
   at_ms(2000);
   EXPECT_EQ(run("GET", "other"), "none");  // the cycle at 1.6 s waits until 2.6 s
@@ -136,12 +136,12 @@ TEST_F(RedisPersistence, AnExpiryCycleWaitsForASlowDiskItself) {
 
 TEST_F(RedisPersistence, AStoppedServerOwesNoFsyncFromBefore) {
   start(Persistence::aof_always);
-  node(1).freeze_fsync(seconds(4));
+  node(1).set_fsync_latency(seconds(4));
   run("SET", "lock", "v", "PX", "500");
   at_ms(1000);
   node(1).pause();
   at_ms(5000);
-  node(1).freeze_fsync({});
+  node(1).set_fsync_latency({});
   at_ms(6000);
   node(1).resume();
   EXPECT_EQ(run("GET", "other"), "nil");
@@ -151,7 +151,7 @@ TEST_F(RedisPersistence, AReplicaWaitsForItsSlowDiskToo) {
   add(2, Persistence::aof_always);
   node(2).replicate_from(node(1));
   at_ms(500);
-  node(2).freeze_fsync(seconds(1));
+  node(2).set_fsync_latency(seconds(1));
   run("SET", "lock", "v");
   at_ms(1000);
   EXPECT_EQ(on(2, {"GET", "lock"}), "none");
@@ -239,16 +239,16 @@ TEST_F(RedisPersistence, TheWatcherSeesKeysGoWithTheCrashAndComeWithTheLoad) {
   start(Persistence::aof_always);
   run("SET", "lock", "v", "PX", "60000");
   run("SET", "lock2", "v", "PX", "100");
-  watcher.take();
+  observer.take();
   at_ms(10);
   node(1).crash(CrashKind::kill);
-  EXPECT_EQ(watcher.take(),
+  EXPECT_EQ(observer.take(),
             (Lines{"10 n1 dropped v by=0 cause=3", "10 n1 dropped v by=0 cause=3"}));
   EXPECT_FALSE(node(1).holds("lock", "v"));
   at_ms(500);
-  EXPECT_EQ(watcher.take(), Lines{});
+  EXPECT_EQ(observer.take(), Lines{});
   node(1).restart(Persistence::aof_always);
-  EXPECT_EQ(watcher.take(), Lines{"500 n1 set v by=0 until=60001"});
+  EXPECT_EQ(observer.take(), Lines{"500 n1 set v by=0 until=60001"});
   EXPECT_TRUE(node(1).holds("lock", "v"));
 }
 
@@ -282,7 +282,7 @@ TEST_F(RedisPersistence, P5ATornTailIsDropped) {
   run("SET", "a", "1");
   run("SET", "lock", "v");
   node(1).crash(CrashKind::kill);
-  node(1).tear_file(5);
+  node(1).truncate_aof(5);
   crash_and_restart(Persistence::aof_everysec, CrashKind::kill);
   EXPECT_EQ(run("GET", "a"), "1");
   EXPECT_EQ(run("GET", "lock"), "nil");
@@ -293,7 +293,7 @@ TEST_F(RedisPersistence, P5OfATransactionNothingIsKept) {
   run("SET", "a", "1");
   eval("redis.call('incr', 'n') redis.call('incr', 'm')");
   node(1).crash(CrashKind::kill);
-  node(1).tear_file(5);
+  node(1).truncate_aof(5);
   crash_and_restart(Persistence::aof_everysec, CrashKind::kill);
   EXPECT_EQ(run("DBSIZE"), ":1");
 }

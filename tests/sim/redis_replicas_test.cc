@@ -117,9 +117,9 @@ TEST_F(RedisReplicas, InfoShowsTheLagAndWhereAReplicaIsReached) {
 TEST_F(RedisReplicas, N2AClosedLinkIsSeenAtOnce) {
   need_one_replica();
   at_ms(10'500);
-  node(2).cut_stream(true);
+  node(2).break_replication(true);
   EXPECT_EQ(run("SET", "k", "v"), kRefused);
-  node(2).cut_stream(false);
+  node(2).break_replication(false);
   at_ms(11'600);
   EXPECT_EQ(run("SET", "k", "v"), "+OK");
 }
@@ -155,9 +155,9 @@ TEST_F(RedisReplicas, N4AGreatJumpMakesEitherSideDropTheLink) {
     EXPECT_EQ(node(1).online_replicas(), 1);
     node(jumps).step_wall(seconds(120));
     at_ms(jump + 499);
-    EXPECT_TRUE(node(2).follows()) << jumps;
+    EXPECT_TRUE(node(2).master_link_up()) << jumps;
     at_ms(jump + 500);
-    EXPECT_FALSE(node(2).follows()) << jumps;
+    EXPECT_FALSE(node(2).master_link_up()) << jumps;
     EXPECT_EQ(node(1).online_replicas(), 0) << jumps;
     run("SET", "k", std::to_string(jump));
     at_ms(jump + 510);
@@ -172,7 +172,7 @@ TEST_F(RedisReplicas, N4ASmallerJumpDropsNothing) {
   node(1).step_wall(seconds(40));
   node(2).step_wall(seconds(-100));
   at_ms(90'000);
-  EXPECT_TRUE(node(2).follows());
+  EXPECT_TRUE(node(2).master_link_up());
   EXPECT_EQ(node(1).online_replicas(), 1);
 }
 
@@ -190,13 +190,13 @@ TEST_F(RedisReplicas, ASilentPeerIsDroppedAfterReplTimeout) {
   EXPECT_EQ(node(1).online_replicas(), 1);
   node(2).hold_stream(true);
   at_ms(131'999);  // the link came up in second 71
-  EXPECT_TRUE(node(2).follows());
+  EXPECT_TRUE(node(2).master_link_up());
   at_ms(132'000);
-  EXPECT_FALSE(node(2).follows());
+  EXPECT_FALSE(node(2).master_link_up());
   EXPECT_EQ(node(1).online_replicas(), 0);
   node(2).hold_stream(false);
   at_ms(132'100);
-  EXPECT_TRUE(node(2).follows());
+  EXPECT_TRUE(node(2).master_link_up());
 }
 
 TEST_F(RedisReplicas, N5APausedReplicaStaysGood) {
@@ -220,15 +220,15 @@ TEST_F(RedisReplicas, R10ADisklessSyncWaitsForMoreReplicas) {
   at_ms(300);
   add(3, Persistence::none).replicate_from(node(1));
   at_ms(4999);
-  EXPECT_FALSE(node(3).follows());
+  EXPECT_FALSE(node(3).master_link_up());
   run("SET", "k", "w");
   at_ms(5001);
-  EXPECT_TRUE(node(3).follows());
+  EXPECT_TRUE(node(3).master_link_up());
   EXPECT_EQ(on(3, Command{"GET", "k"}), "w");
   configure(1, "repl-diskless-sync", "no");
   add(4, Persistence::none).replicate_from(node(1));
   at_ms(5004);
-  EXPECT_TRUE(node(4).follows());
+  EXPECT_TRUE(node(4).master_link_up());
 }
 
 TEST_F(RedisReplicas, R15AStaleReplicaMayRefuse) {
@@ -236,7 +236,7 @@ TEST_F(RedisReplicas, R15AStaleReplicaMayRefuse) {
       "-MASTERDOWN Link with MASTER is down and replica-serve-stale-data is set to 'no'.";
   run("SET", "k", "v");
   at_ms(10);
-  node(2).cut_stream(true);
+  node(2).break_replication(true);
   EXPECT_EQ(on(2, Command{"GET", "k"}), "v");
   configure(2, "replica-serve-stale-data", "no");
   EXPECT_EQ(on(2, Command{"GET", "k"}), kDown);
@@ -246,7 +246,7 @@ TEST_F(RedisReplicas, R15AStaleReplicaMayRefuse) {
   EXPECT_EQ(on(2, Command{"MULTI"}), "+OK");
   EXPECT_EQ(on(2, Command{"DISCARD"}), "+OK");
   EXPECT_EQ(field(2, "master_link_status"), "down");
-  node(2).cut_stream(false);
+  node(2).break_replication(false);
   at_ms(1100);
   EXPECT_EQ(on(2, Command{"GET", "k"}), "v");
 }
@@ -266,10 +266,10 @@ TEST_F(RedisReplicas, R16AReplicaLoadsForAsLongAsItsDataAreLarge) {
   run("SET", "late", "v");
   at_ms(25);
   EXPECT_EQ(on(3, Command{"PING"}), kLoads);
-  EXPECT_FALSE(node(3).follows());
+  EXPECT_FALSE(node(3).master_link_up());
   at_ms(29);
   EXPECT_EQ(on(3, Command{"GET", "late"}), "v");
-  EXPECT_TRUE(node(3).follows());
+  EXPECT_TRUE(node(3).master_link_up());
 }
 
 TEST_F(RedisReplicas, R16AServerLoadsBeforeItServes) {

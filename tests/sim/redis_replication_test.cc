@@ -15,11 +15,11 @@ class RedisReplication : public RedisFixture {
     EXPECT_EQ(node(1).online_replicas(), 1);
     return replica;
   }
-  void check_another_master(void (*disturb)(RedisServer&, bool)) {
+  void check_another_master(void (*inject)(RedisServer&, bool)) {
     attach();
     add(3, Persistence::none).replicate_from(node(1));
     at_ms(100);
-    disturb(node(3), true);
+    inject(node(3), true);
     run("SET", "k", "v");
     at_ms(200);
     EXPECT_EQ(on(3, Command{"GET", "k"}), "nil");
@@ -34,7 +34,7 @@ class RedisReplication : public RedisFixture {
     run("SET", "k", "x");
     at_ms(3000);
     EXPECT_EQ(on(3, Command{"GET", "k"}), "w") << "that link is as it was";
-    disturb(node(3), false);
+    inject(node(3), false);
     at_ms(6000);
     EXPECT_EQ(on(3, Command{"GET", "k"}), "x");
   }
@@ -131,9 +131,9 @@ TEST_F(RedisReplication, R3ScriptsSendTheirEffectsTogether) {
 TEST_F(RedisReplication, R4AReplicaHidesADeadKeyAndDoesNotRemoveIt) {
   attach(milliseconds(500));
   run("SET", "lock", "v", "PX", "400");
-  watcher.take();
+  observer.take();
   at_ms(5);
-  EXPECT_EQ(watcher.take(), (Lines{"4 n2 set v by=0 until=4", "4 n2 expired v by=0"}));
+  EXPECT_EQ(observer.take(), (Lines{"4 n2 set v by=0 until=4", "4 n2 expired v by=0"}));
   EXPECT_EQ(on(2, Command{"GET", "lock"}), "nil");
   EXPECT_EQ(on(2, Command{"EXISTS", "lock"}), ":0");
   EXPECT_EQ(on(2, Command{"PTTL", "lock"}), ":-2");
@@ -142,8 +142,8 @@ TEST_F(RedisReplication, R4AReplicaHidesADeadKeyAndDoesNotRemoveIt) {
   run("PEXPIRE", "lock", "2000");
   at_ms(6);
   EXPECT_EQ(on(2, Command{"GET", "lock"}), "v");
-  EXPECT_EQ(watcher.take(), (Lines{"5 n1 ttl v by=3 until=2006", "6 n2 revived v by=0 until=1506",
-                                   "6 n2 ttl v by=0 until=1506"}));
+  EXPECT_EQ(observer.take(), (Lines{"5 n1 ttl v by=3 until=2006", "6 n2 revived v by=0 until=1506",
+                                    "6 n2 ttl v by=0 until=1506"}));
 }
 
 TEST_F(RedisReplication, R5ASkewedReplicaShowsTheSkew) {
@@ -158,8 +158,8 @@ TEST_F(RedisReplication, TheWatcherIsToldOfTheReplicasKeysToo) {
   run("SET", "lock", "v", "PX", "100");
   run("DEL", "lock");
   at_ms(200);
-  EXPECT_EQ(watcher.take(), (Lines{"3 n1 set v by=3 until=104", "3 n1 deleted v by=3",
-                                   "4 n2 set v by=0 until=104", "4 n2 deleted v by=0"}));
+  EXPECT_EQ(observer.take(), (Lines{"3 n1 set v by=3 until=104", "3 n1 deleted v by=3",
+                                    "4 n2 set v by=0 until=104", "4 n2 deleted v by=0"}));
 }
 
 TEST_F(RedisReplication, R6APromotedReplicaIsWritableAtOnce) {
@@ -217,7 +217,7 @@ TEST_F(RedisReplication, R7AndR9ACleanSwapNeedsNoFullResync) {
   attach();
   run("SET", "lock", "a", "PX", "60000");
   at_ms(10);
-  watcher.take();
+  observer.take();
   node(2).promote();
   node(1).replicate_from(node(2));
   EXPECT_FALSE(node(1).is_master());
@@ -226,7 +226,7 @@ TEST_F(RedisReplication, R7AndR9ACleanSwapNeedsNoFullResync) {
   on(2, Command{"SET", "k", "v"});
   at_ms(20);
   EXPECT_EQ(run("GET", "k"), "v");
-  EXPECT_EQ(watcher.take(), Lines{});  // nothing was thrown away and loaded again
+  EXPECT_EQ(observer.take(), Lines{});  // nothing was thrown away and loaded again
   const std::string info = run("INFO", "replication");
   EXPECT_NE(info.find("role:slave"), std::string::npos);
   EXPECT_NE(info.find("master_link_status:up"), std::string::npos);
@@ -240,13 +240,13 @@ TEST_F(RedisReplication, R8ADemotedMasterDiscardsWhatOnlyItHad) {
   run("SET", "lock", "divergent", "PX", "60000");
   run("SET", "lock2", "divergent");
   on(2, Command{"SET", "lock3", "new"});
-  watcher.take();
+  observer.take();
   node(1).replicate_from(node(2));
   EXPECT_EQ(run("GET", "lock"), "divergent");  // until the load
   EXPECT_EQ(run("SET", "lock", "x"), "-READONLY You can't write against a read only replica.");
   at_ms(20);
   EXPECT_EQ(run("GET", "lock"), "a");
-  EXPECT_EQ(watcher.take(),
+  EXPECT_EQ(observer.take(),
             (Lines{"12 n1 dropped divergent by=0 cause=4", "12 n1 dropped divergent by=0 cause=4",
                    "12 n1 set a by=0 until=60004", "12 n1 set new by=0 until=-1"}));
 }
@@ -255,18 +255,18 @@ TEST_F(RedisReplication, R11AShortCutIsFollowedByAPartialResync) {
   attach();
   run("SET", "lock", "a");
   at_ms(10);
-  watcher.take();
-  node(2).cut_stream(true);
+  observer.take();
+  node(2).break_replication(true);
   EXPECT_EQ(node(1).online_replicas(), 0);
   run("SET", "lock", "b");
   at_ms(200);
   EXPECT_EQ(on(2, Command{"GET", "lock"}), "a");
-  node(2).cut_stream(false);
+  node(2).break_replication(false);
   at_ms(1000);
   EXPECT_EQ(on(2, Command{"GET", "lock"}), "a");  // tried again a second after the cut
   at_ms(1020);
   EXPECT_EQ(on(2, Command{"GET", "lock"}), "b");
-  EXPECT_EQ(watcher.take(),
+  EXPECT_EQ(observer.take(),
             (Lines{"10 n1 set b by=3 was=a until=-1", "1012 n2 set b by=0 was=a until=-1"}));
 }
 
@@ -274,14 +274,14 @@ TEST_F(RedisReplication, R11BeyondTheBacklogTheResyncIsFull) {
   attach();
   run("SET", "lock", "a");
   at_ms(10);
-  node(2).cut_stream(true);
+  node(2).break_replication(true);
   run("DEL", "lock");
   const std::string big(200'000, 'x');
   for (int i = 0; i < 7; ++i) run("SET", "big", big);
-  node(2).cut_stream(false);
-  watcher.take();
+  node(2).break_replication(false);
+  observer.take();
   at_ms(1100);
-  EXPECT_EQ(watcher.take(), Lines{"1012 n2 dropped a by=0 cause=4"});
+  EXPECT_EQ(observer.take(), Lines{"1012 n2 dropped a by=0 cause=4"});
 }
 
 TEST_F(RedisReplication, R12AnEmptyRestartOfTheMasterEmptiesTheReplica) {
@@ -292,11 +292,11 @@ TEST_F(RedisReplication, R12AnEmptyRestartOfTheMasterEmptiesTheReplica) {
   at_ms(500);
   EXPECT_EQ(on(2, Command{"GET", "lock"}), "a");
   node(1).restart(Persistence::none);
-  watcher.take();
+  observer.take();
   at_ms(1009);
   EXPECT_EQ(on(2, Command{"GET", "lock"}), "a");
   at_ms(1100);
-  EXPECT_EQ(watcher.take(), Lines{"1012 n2 dropped a by=0 cause=4"});
+  EXPECT_EQ(observer.take(), Lines{"1012 n2 dropped a by=0 cause=4"});
   EXPECT_EQ(on(2, Command{"GET", "lock"}), "nil");
 }
 
@@ -398,7 +398,7 @@ TEST_F(RedisReplication, AHoldOfALinkDoesNotFollowTheReplicaToAnotherMaster) {
   check_another_master([](RedisServer& replica, bool on) { replica.hold_stream(on); });
 }
 TEST_F(RedisReplication, ACutOfALinkDoesNotFollowTheReplicaToAnotherMaster) {
-  check_another_master([](RedisServer& replica, bool on) { replica.cut_stream(on); });
+  check_another_master([](RedisServer& replica, bool on) { replica.break_replication(on); });
 }
 
 TEST_F(RedisReplication, W7WaitaofIsUnknown) {

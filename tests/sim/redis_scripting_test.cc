@@ -322,13 +322,14 @@ TEST_F(RedisScripting, TheWatcherIsToldOfAScriptOnceAndOfItsChanges) {
       "if redis.call('get',KEYS[1]) == ARGV[1] then return redis.call('del',KEYS[1]) "
       "else return 0 end";
   run("SET", "lock", "a", "PX", "1000");
-  watcher.take();
+  observer.take();
   EXPECT_EQ(run("EVAL", release, "1", "lock", "b"), ":0");
-  EXPECT_EQ(watcher.take(true), Lines{"0 n1 command a by=3 unchanged EVAL"});
+  EXPECT_EQ(observer.take(true), Lines{"0 n1 command a by=3 unchanged EVAL"});
   EXPECT_EQ(run("EVAL", release, "1", "lock", "a"), ":1");
-  EXPECT_EQ(watcher.take(true), (Lines{"0 n1 deleted a by=3", "0 n1 command a by=3 changed EVAL"}));
+  EXPECT_EQ(observer.take(true),
+            (Lines{"0 n1 deleted a by=3", "0 n1 command a by=3 changed EVAL"}));
   EXPECT_EQ(run("EVAL", release, "1", "lock", "a"), ":0");
-  EXPECT_EQ(watcher.take(true), Lines{"0 n1 command  by=3 unchanged EVAL"});
+  EXPECT_EQ(observer.take(true), Lines{"0 n1 command  by=3 unchanged EVAL"});
 }
 
 }  // namespace holdfast::sim

@@ -9,7 +9,7 @@ TEST(RedisSessions, ThoseThatComeAndGoAreNotKept) {
   Sessions sessions;
   const SessionId stays = sessions.open(1, {});
   for (SessionId id = stays + 1; id <= 10'000; ++id) {
-    sessions.forget_closed();
+    sessions.recycle_closed();
     ASSERT_EQ(sessions.open(1, {}), id);
     sessions[id].name = "guest";
     ASSERT_TRUE(sessions.is_open(id));
@@ -27,7 +27,7 @@ TEST(RedisSessions, OneThatIsNoMoreIsAClosedOne) {
   for (int i = 0; i < 100; ++i) sessions.open(1, {});
   sessions[7].name = "seven";
   for (SessionId id = 1; id <= 99; ++id) sessions.closed(sessions[id]);
-  sessions.forget_closed();
+  sessions.recycle_closed();
   EXPECT_FALSE(sessions.knows(7));
   EXPECT_FALSE(sessions.knows(0));
   EXPECT_FALSE(sessions.knows(101));
@@ -48,10 +48,10 @@ TEST(RedisSessions, WhatAClosedOneHadSentKeepsIt) {
   for (int i = 0; i < 100; ++i) sessions.open(1, {});
   sessions.queue(3, Command{"PING"});
   for (SessionId id = 1; id <= 100; ++id) sessions.closed(sessions[id]);
-  sessions.forget_closed();
+  sessions.recycle_closed();
   EXPECT_TRUE(sessions.knows(3));
   sessions.take_arrival();
-  sessions.forget_closed();
+  sessions.recycle_closed();
   EXPECT_FALSE(sessions.knows(3));
 }
 

@@ -102,10 +102,10 @@ TEST_F(RedisVersions, ADeadlineInThePastDeletesAtOnceInValkey) {
   EXPECT_EQ(run("DBSIZE"), ":1");
   become(RedisVersion::valkey_8);
   run("SET", "lock", "a");
-  watcher.take();
+  observer.take();
   EXPECT_EQ(run("SET", "lock", "b", "PXAT", "1"), kOk);
   EXPECT_EQ(run("DBSIZE"), ":0");
-  EXPECT_EQ(watcher.take(), (Lines{"0 n1 deleted a by=3"}));
+  EXPECT_EQ(observer.take(), (Lines{"0 n1 deleted a by=3"}));
   run("SET", "lock", "a");
   EXPECT_EQ(run("SET", "lock", "b", "NX", "PXAT", "1"), "nil");
   EXPECT_EQ(run("SET", "lock", "b", "GET", "PXAT", "1"), "a");

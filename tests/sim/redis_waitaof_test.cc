@@ -58,13 +58,13 @@ TEST_F(Waitaof, UnderEverysecItWaitsForTheNextFsync) {
 
 TEST_F(Waitaof, ItEndsAtItsTimeoutWhenTheDiskIsSlow) {
   start(Persistence::aof_everysec);
-  node(1).freeze_fsync(seconds(5));
+  node(1).set_fsync_latency(seconds(5));
   at_ms(1100);
   run("SET", "k", "v");
   EXPECT_EQ(later({"WAITAOF", "1", "0", "300"}), "[:0 :0]");
   EXPECT_EQ(took, milliseconds(301));
   start(Persistence::aof_everysec);
-  node(1).freeze_fsync(seconds(5));
+  node(1).set_fsync_latency(seconds(5));
   const Duration begin = kernel.now().time_since_epoch();
   at(begin + milliseconds(1100));
   run("SET", "k", "v");

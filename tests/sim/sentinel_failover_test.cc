@@ -1,7 +1,7 @@
 // The instants of a failover by Sentinel (FID-T1 to T6, T10, T14).
 #include <gtest/gtest.h>
 
-#include "tests/sim/sentinel_lab.h"
+#include "tests/sim/sentinel_fixture.h"
 
 namespace holdfast::sim {
 namespace {
@@ -13,33 +13,33 @@ struct Instants {
   std::int64_t down, elected, writable, promoted, first_switch, last_switch;
 };
 
-bool has_new_master(SentinelLab& lab) {
-  return lab.server("n2").is_master() || lab.server("n3").is_master();
+bool has_new_master(SentinelFixture& fixture) {
+  return fixture.server("n2").is_master() || fixture.server("n3").is_master();
 }
 
 Instants crash_master(Duration down_after, std::uint64_t seed) {
-  SentinelLab lab({.down_after = down_after, .seed = seed});
-  lab.run_to(seconds(20) + milliseconds(137) * seed);
-  const Duration death = lab.now();
-  lab.server("n1").crash(CrashKind::kill);
-  EXPECT_TRUE(lab.run_until([&] { return has_new_master(lab); }, seconds(20)));
-  const std::int64_t writable = ms(lab.now() - death);
-  lab.run_for(seconds(8));
-  EXPECT_GE(lab.of("+switch-master").size(), 3U);
-  const auto after = [&](Duration time) { return ms(time - death); };
-  return {after(lab.first("+sdown")),
-          after(lab.first("+elected-leader")),
+  SentinelFixture fixture({.down_after = down_after, .seed = seed});
+  fixture.run_to(seconds(20) + milliseconds(137) * seed);
+  const Duration crash_time = fixture.now();
+  fixture.server("n1").crash(CrashKind::kill);
+  EXPECT_TRUE(fixture.run_until([&] { return has_new_master(fixture); }, seconds(20)));
+  const std::int64_t writable = ms(fixture.now() - crash_time);
+  fixture.run_for(seconds(8));
+  EXPECT_GE(fixture.events_on("+switch-master").size(), 3U);
+  const auto after = [&](Duration time) { return ms(time - crash_time); };
+  return {after(fixture.first("+sdown")),
+          after(fixture.first("+elected-leader")),
           writable,
-          after(lab.first("+promoted-slave")),
-          after(lab.first("+switch-master")),
-          after(lab.of("+switch-master").back().at)};
+          after(fixture.first("+promoted-slave")),
+          after(fixture.first("+switch-master")),
+          after(fixture.events_on("+switch-master").back().at)};
 }
 
 // FID-T5. Seldom a hello is late or a sentinel falls into the pause between two attempts to
 // connect, as in Redis: such a run is out of line by a second.
 struct Row {
   int down_after;
-  Instants least, most;  // as measured
+  Instants low, high;  // as measured
 };
 constexpr Row kTable[] = {
     {500, {521, 677, 841, 1666, 1735, 2755}, {579, 817, 1275, 1792, 1874, 2914}},
@@ -48,7 +48,7 @@ constexpr Row kTable[] = {
 };
 
 TEST(SentinelFailover, FollowsTheMeasuredTable) {
-  constexpr std::int64_t kWider = 150;
+  constexpr std::int64_t kTolerance = 150;
   constexpr std::size_t kRuns = 9;
   for (const Row& row : kTable) {
     std::vector<Instants> runs;
@@ -59,90 +59,91 @@ TEST(SentinelFailover, FollowsTheMeasuredTable) {
          {&Instants::down, &Instants::elected, &Instants::writable, &Instants::promoted,
           &Instants::first_switch, &Instants::last_switch}) {
       const auto is_in = [&](const Instants& run) {
-        return run.*field >= row.least.*field - kWider && run.*field <= row.most.*field + kWider;
+        return run.*field >= row.low.*field - kTolerance &&
+               run.*field <= row.high.*field + kTolerance;
       };
       EXPECT_GE(std::count_if(runs.begin(), runs.end(), is_in), kRuns - 1)
-          << row.down_after << " " << row.least.*field;
+          << row.down_after << " " << row.low.*field;
     }
   }
 }
 
 TEST(SentinelFailover, IsToldByTheFollowersFirstAndByTheLeaderLast) {
-  SentinelLab lab;
-  lab.run_to(seconds(20));
-  lab.server("n1").crash(CrashKind::kill);
-  lab.run_for(seconds(8));
-  const std::string leader = lab.of("+promoted-slave").at(0).sentinel;
-  const auto switches = lab.of("+switch-master");
+  SentinelFixture fixture;
+  fixture.run_to(seconds(20));
+  fixture.server("n1").crash(CrashKind::kill);
+  fixture.run_for(seconds(8));
+  const std::string leader = fixture.events_on("+promoted-slave").at(0).sentinel;
+  const auto switches = fixture.events_on("+switch-master");
   ASSERT_EQ(switches.size(), 3U);
   EXPECT_NE(switches[0].sentinel, leader);
   EXPECT_NE(switches[1].sentinel, leader);
   EXPECT_EQ(switches[2].sentinel, leader);
-  EXPECT_EQ(lab.of("+config-update-from").size(), 2U);
-  EXPECT_EQ(lab.of("+failover-end").size(), 1U);
-  EXPECT_LE(lab.first("+failover-end"), switches[2].at);
-  const std::string now = lab.server("n2").is_master() ? "n2" : "n3";
+  EXPECT_EQ(fixture.events_on("+config-update-from").size(), 2U);
+  EXPECT_EQ(fixture.events_on("+failover-end").size(), 1U);
+  EXPECT_LE(fixture.first("+failover-end"), switches[2].at);
+  const std::string now = fixture.server("n2").is_master() ? "n2" : "n3";
   for (const auto& one : switches) EXPECT_EQ(one.text, "mymaster n1 6379 " + now + " 6379");
 }
 
 // FID-T6.
 TEST(SentinelFailover, TheLeaderNamesTheNewMasterOnceItIsPromotedTheOthersWithTheirSwitch) {
-  SentinelLab lab;
-  lab.run_to(seconds(20));
-  lab.server("n1").crash(CrashKind::kill);
+  SentinelFixture fixture;
+  fixture.run_to(seconds(20));
+  fixture.server("n1").crash(CrashKind::kill);
   const auto named_by = [&](const std::string& sentinel) {
-    return lab.ask(sentinel, Command{"SENTINEL", "GET-MASTER-ADDR-BY-NAME", "mymaster"});
+    return fixture.call(sentinel, Command{"SENTINEL", "GET-MASTER-ADDR-BY-NAME", "mymaster"});
   };
-  ASSERT_TRUE(lab.run_until([&] { return has_new_master(lab); }, seconds(9)));
-  lab.each_sentinel([&](const auto& each) { EXPECT_EQ(named_by(each), "[n1 6379]"); });
-  const std::string now = lab.server("n2").is_master() ? "[n2 6379]" : "[n3 6379]";
-  ASSERT_TRUE(lab.run_until([&] { return lab.saw("+promoted-slave"); }, seconds(9)));
-  EXPECT_EQ(named_by(lab.of("+promoted-slave").at(0).sentinel), now);
-  lab.each_sentinel([&](const auto& each) {
-    ASSERT_TRUE(lab.run_until([&] { return lab.saw("+switch-master", each); }, seconds(9)));
+  ASSERT_TRUE(fixture.run_until([&] { return has_new_master(fixture); }, seconds(9)));
+  fixture.each_sentinel([&](const auto& each) { EXPECT_EQ(named_by(each), "[n1 6379]"); });
+  const std::string now = fixture.server("n2").is_master() ? "[n2 6379]" : "[n3 6379]";
+  ASSERT_TRUE(fixture.run_until([&] { return fixture.saw("+promoted-slave"); }, seconds(9)));
+  EXPECT_EQ(named_by(fixture.events_on("+promoted-slave").at(0).sentinel), now);
+  fixture.each_sentinel([&](const auto& each) {
+    ASSERT_TRUE(fixture.run_until([&] { return fixture.saw("+switch-master", each); }, seconds(9)));
     EXPECT_EQ(named_by(each), now);
   });
-  EXPECT_EQ(lab.ask("s1", Command{"SENTINEL", "get-master-addr-by-name", "other"}), "nil*");
+  EXPECT_EQ(fixture.call("s1", Command{"SENTINEL", "get-master-addr-by-name", "other"}), "nil*");
 }
 
 TEST(SentinelFailover, LeadsTheOtherReplicaToTheNewMaster) {
-  SentinelLab lab;
-  lab.run_to(seconds(20));
-  lab.write("n1");
-  lab.run_for(milliseconds(50));
-  lab.server("n1").crash(CrashKind::kill);
-  lab.run_for(seconds(8));
-  const bool second = lab.server("n2").is_master();
-  RedisServer& master = lab.server(second ? "n2" : "n3");
-  RedisServer& replica = lab.server(second ? "n3" : "n2");
+  SentinelFixture fixture;
+  fixture.run_to(seconds(20));
+  fixture.write("n1");
+  fixture.run_for(milliseconds(50));
+  fixture.server("n1").crash(CrashKind::kill);
+  fixture.run_for(seconds(8));
+  const bool second = fixture.server("n2").is_master();
+  RedisServer& master = fixture.server(second ? "n2" : "n3");
+  RedisServer& replica = fixture.server(second ? "n3" : "n2");
   EXPECT_EQ(replica.master(), &master);
-  EXPECT_TRUE(replica.follows());
+  EXPECT_TRUE(replica.master_link_up());
   EXPECT_TRUE(replica.holds("k", "1"));
-  EXPECT_EQ(lab.of("+slave-reconf-done").size(), 1U);
+  EXPECT_EQ(fixture.events_on("+slave-reconf-done").size(), 1U);
 }
 
 // FID-T14, and the negative controls.
 TEST(SentinelFailover, DoesNotHappenWithoutAMajority) {
-  SentinelLab lab({.failover_timeout = seconds(4)});
-  lab.run_to(seconds(20));
-  lab.server("s2").crash(CrashKind::kill);
-  lab.server("s3").crash(CrashKind::kill);
-  lab.server("n1").crash(CrashKind::kill);
-  lab.run_for(seconds(30));
-  EXPECT_TRUE(lab.saw("+sdown", "s1"));
-  EXPECT_FALSE(lab.saw("+odown"));
-  EXPECT_FALSE(has_new_master(lab));
+  SentinelFixture fixture({.failover_timeout = seconds(4)});
+  fixture.run_to(seconds(20));
+  fixture.server("s2").crash(CrashKind::kill);
+  fixture.server("s3").crash(CrashKind::kill);
+  fixture.server("n1").crash(CrashKind::kill);
+  fixture.run_for(seconds(30));
+  EXPECT_TRUE(fixture.saw("+sdown", "s1"));
+  EXPECT_FALSE(fixture.saw("+odown"));
+  EXPECT_FALSE(has_new_master(fixture));
 }
 
 TEST(SentinelFailover, WithQuorumOneAloneIsTriedAndNotElected) {
-  SentinelLab lab({.quorum = 1, .failover_timeout = seconds(4)});
-  lab.run_to(seconds(20));
-  lab.server("s2").crash(CrashKind::kill);
-  lab.server("s3").crash(CrashKind::kill);
-  lab.server("n1").crash(CrashKind::kill);
-  lab.run_for(seconds(16));
-  const auto tries = lab.of("+try-failover");
-  const auto aborts = lab.of("-failover-abort-not-elected");
+  SentinelFixture fixture({.quorum = 1, .failover_timeout = seconds(4)});
+  fixture.run_to(seconds(20));
+  fixture.server("s2").crash(CrashKind::kill);
+  fixture.server("s3").crash(CrashKind::kill);
+  fixture.server("n1").crash(CrashKind::kill);
+  fixture.run_for(seconds(16));
+  const auto tries = fixture.events_on("+try-failover");
+  const auto aborts = fixture.events_on("-failover-abort-not-elected");
   ASSERT_EQ(tries.size(), 2U);
   ASSERT_GE(aborts.size(), 1U);
   // After the timeout, and up to a second of desynchronisation.
@@ -152,43 +153,43 @@ TEST(SentinelFailover, WithQuorumOneAloneIsTriedAndNotElected) {
   const Duration again = tries[1].at - tries[0].at;
   EXPECT_GE(again, seconds(8));
   EXPECT_LE(again, milliseconds(9200));
-  EXPECT_FALSE(has_new_master(lab));
+  EXPECT_FALSE(has_new_master(fixture));
 }
 
 TEST(SentinelFailover, NothingHappensWhileTheMasterIsThere) {
-  SentinelLab lab;
-  lab.run_to(seconds(60));
-  EXPECT_FALSE(lab.saw("+sdown"));
-  EXPECT_FALSE(lab.saw("+tilt"));
-  EXPECT_FALSE(lab.saw("+new-epoch"));
+  SentinelFixture fixture;
+  fixture.run_to(seconds(60));
+  EXPECT_FALSE(fixture.saw("+sdown"));
+  EXPECT_FALSE(fixture.saw("+tilt"));
+  EXPECT_FALSE(fixture.saw("+new-epoch"));
 }
 
 // FID-T15.
 TEST(SentinelFailover, ARestartWithinDownAfterIsNotNoticed) {
-  SentinelLab lab({.down_after = seconds(2)});
-  lab.run_to(seconds(20));
-  lab.write("n1");
-  lab.run_for(milliseconds(50));
-  lab.server("n1").crash(CrashKind::kill);
-  lab.run_for(milliseconds(74));
-  lab.server("n1").restart(Persistence::none);
-  lab.run_for(seconds(15));
-  EXPECT_FALSE(lab.saw("+sdown"));
-  EXPECT_FALSE(lab.saw("+try-failover"));
-  for (const char* node : {"n1", "n2", "n3"}) EXPECT_EQ(lab.server(node).keys(), 0U) << node;
+  SentinelFixture fixture({.down_after = seconds(2)});
+  fixture.run_to(seconds(20));
+  fixture.write("n1");
+  fixture.run_for(milliseconds(50));
+  fixture.server("n1").crash(CrashKind::kill);
+  fixture.run_for(milliseconds(74));
+  fixture.server("n1").restart(Persistence::none);
+  fixture.run_for(seconds(15));
+  EXPECT_FALSE(fixture.saw("+sdown"));
+  EXPECT_FALSE(fixture.saw("+try-failover"));
+  for (const char* node : {"n1", "n2", "n3"}) EXPECT_EQ(fixture.server(node).keys(), 0U) << node;
 }
 
 // FID-T2.
 TEST(SentinelFailover, TakesTheReplicaThatIsMostUpToDate) {
   for (const char* behind : {"n2", "n3"}) {
-    SentinelLab lab;
-    lab.run_to(seconds(20));
-    lab.server(behind).hold_stream(true);
-    lab.write("n1");
-    lab.run_for(milliseconds(50));
-    lab.server("n1").crash(CrashKind::kill);
-    ASSERT_TRUE(lab.run_until([&] { return has_new_master(lab); }, seconds(9)));
-    EXPECT_FALSE(lab.server(behind).is_master()) << behind;
+    SentinelFixture fixture;
+    fixture.run_to(seconds(20));
+    fixture.server(behind).hold_stream(true);
+    fixture.write("n1");
+    fixture.run_for(milliseconds(50));
+    fixture.server("n1").crash(CrashKind::kill);
+    ASSERT_TRUE(fixture.run_until([&] { return has_new_master(fixture); }, seconds(9)));
+    EXPECT_FALSE(fixture.server(behind).is_master()) << behind;
   }
 }
 
@@ -197,11 +198,11 @@ TEST(SentinelFailover, OfTwoReplicasThatAreAlikeTheSeedPromotesOne) {
   int second = 0;
   constexpr int kSeeds = 20;
   for (int seed = 1; seed <= kSeeds; ++seed) {
-    SentinelLab lab({.seed = static_cast<std::uint64_t>(seed)});
-    lab.run_to(seconds(12));
-    lab.server("n1").crash(CrashKind::kill);
-    ASSERT_TRUE(lab.run_until([&] { return has_new_master(lab); }, seconds(9)));
-    if (lab.server("n2").is_master()) ++second;
+    SentinelFixture fixture({.seed = static_cast<std::uint64_t>(seed)});
+    fixture.run_to(seconds(12));
+    fixture.server("n1").crash(CrashKind::kill);
+    ASSERT_TRUE(fixture.run_until([&] { return has_new_master(fixture); }, seconds(9)));
+    if (fixture.server("n2").is_master()) ++second;
   }
   EXPECT_GT(second, kSeeds / 5);
   EXPECT_LT(second, kSeeds - kSeeds / 5);
@@ -209,94 +210,94 @@ TEST(SentinelFailover, OfTwoReplicasThatAreAlikeTheSeedPromotesOne) {
 
 TEST(SentinelFailover, PriorityCountsMoreThanTheOffsetAndZeroMeansNever) {
   for (const char* priority : {"10", "0"}) {
-    SentinelLab lab;
-    EXPECT_EQ(lab.ask("n2", Command{"CONFIG", "SET", "replica-priority", priority}), "+OK");
-    lab.run_to(seconds(20));
-    lab.server(priority[0] == '0' ? "n3" : "n2").hold_stream(true);
-    lab.write("n1");
-    lab.run_for(milliseconds(50));
-    lab.server("n1").crash(CrashKind::kill);
-    ASSERT_TRUE(lab.run_until([&] { return has_new_master(lab); }, seconds(9)));
-    EXPECT_EQ(lab.server("n2").is_master(), priority[0] != '0');
+    SentinelFixture fixture;
+    EXPECT_EQ(fixture.call("n2", Command{"CONFIG", "SET", "replica-priority", priority}), "+OK");
+    fixture.run_to(seconds(20));
+    fixture.server(priority[0] == '0' ? "n3" : "n2").hold_stream(true);
+    fixture.write("n1");
+    fixture.run_for(milliseconds(50));
+    fixture.server("n1").crash(CrashKind::kill);
+    ASSERT_TRUE(fixture.run_until([&] { return has_new_master(fixture); }, seconds(9)));
+    EXPECT_EQ(fixture.server("n2").is_master(), priority[0] != '0');
   }
 }
 
 TEST(SentinelFailover, AReplicaThatIsDownIsNoCandidate) {
-  SentinelLab lab({.replicas = 1, .failover_timeout = seconds(5)});
-  lab.run_to(seconds(20));
-  lab.server("n2").pause();
-  lab.run_for(seconds(3));
-  lab.server("n1").crash(CrashKind::kill);
-  lab.run_for(seconds(6));
-  EXPECT_TRUE(lab.saw("-failover-abort-no-good-slave"));
-  EXPECT_FALSE(lab.server("n2").is_master());
+  SentinelFixture fixture({.replicas = 1, .failover_timeout = seconds(5)});
+  fixture.run_to(seconds(20));
+  fixture.server("n2").pause();
+  fixture.run_for(seconds(3));
+  fixture.server("n1").crash(CrashKind::kill);
+  fixture.run_for(seconds(6));
+  EXPECT_TRUE(fixture.saw("-failover-abort-no-good-slave"));
+  EXPECT_FALSE(fixture.server("n2").is_master());
 }
 
 // FID-T10: the old master goes on until the sentinels see in its next INFO that it is none.
 TEST(SentinelFailover, OnRequestLosesWhatTheOldMasterTakesForTenSeconds) {
-  SentinelLab lab;
-  lab.run_to(seconds(20));
-  const Duration asked = lab.now();
-  EXPECT_EQ(lab.ask("s2", Command{"SENTINEL", "FAILOVER", "mymaster"}), "+OK");
-  EXPECT_EQ(lab.ask("s2", Command{"SENTINEL", "FAILOVER", "mymaster"}),
+  SentinelFixture fixture;
+  fixture.run_to(seconds(20));
+  const Duration asked = fixture.now();
+  EXPECT_EQ(fixture.call("s2", Command{"SENTINEL", "FAILOVER", "mymaster"}), "+OK");
+  EXPECT_EQ(fixture.call("s2", Command{"SENTINEL", "FAILOVER", "mymaster"}),
             "-INPROG Failover already in progress");
-  ASSERT_TRUE(lab.run_until([&] { return has_new_master(lab); }, seconds(5)));
+  ASSERT_TRUE(fixture.run_until([&] { return has_new_master(fixture); }, seconds(5)));
   Duration last{};
   for (int i = 0; i < 20'000; ++i) {
-    lab.run_for(milliseconds(1));
-    if (lab.write("n1") == "+OK") last = lab.now();
+    fixture.run_for(milliseconds(1));
+    if (fixture.write("n1") == "+OK") last = fixture.now();
   }
   EXPECT_GE(last - asked, milliseconds(10'500));
   EXPECT_LE(last - asked, milliseconds(12'800));
-  EXPECT_FALSE(lab.server("n1").is_master());
-  EXPECT_EQ(lab.server("n1").keys(), 0U);
+  EXPECT_FALSE(fixture.server("n1").is_master());
+  EXPECT_EQ(fixture.server("n1").keys(), 0U);
 }
 
 // FID-T11.
 TEST(ManualFailover, HoldsWritesForAMomentAndLosesNone) {
-  SentinelLab lab({.sentinels = 0});
-  lab.run_to(milliseconds(20'300));
-  EXPECT_EQ(lab.write("n1"), "+OK");
-  EXPECT_EQ(lab.ask("n1", Command{"FAILOVER"}), "+OK");
-  EXPECT_EQ(lab.ask("n1", Command{"FAILOVER"}), "-ERR FAILOVER already in progress.");
-  EXPECT_EQ(lab.write("n1"), "none");
-  const Duration begin = lab.now();
-  ASSERT_TRUE(lab.run_until([&] { return lab.answer != "none"; }, seconds(3)));
-  EXPECT_EQ(lab.answer.substr(0, 9), "-READONLY");
-  EXPECT_LE(lab.now() - begin, milliseconds(1100));
-  ASSERT_TRUE(has_new_master(lab));
-  RedisServer& master = lab.server(lab.server("n2").is_master() ? "n2" : "n3");
+  SentinelFixture fixture({.sentinels = 0});
+  fixture.run_to(milliseconds(20'300));
+  EXPECT_EQ(fixture.write("n1"), "+OK");
+  EXPECT_EQ(fixture.call("n1", Command{"FAILOVER"}), "+OK");
+  EXPECT_EQ(fixture.call("n1", Command{"FAILOVER"}), "-ERR FAILOVER already in progress.");
+  EXPECT_EQ(fixture.write("n1"), "none");
+  const Duration begin = fixture.now();
+  ASSERT_TRUE(fixture.run_until([&] { return fixture.last_reply != "none"; }, seconds(3)));
+  EXPECT_EQ(fixture.last_reply.substr(0, 9), "-READONLY");
+  EXPECT_LE(fixture.now() - begin, milliseconds(1100));
+  ASSERT_TRUE(has_new_master(fixture));
+  RedisServer& master = fixture.server(fixture.server("n2").is_master() ? "n2" : "n3");
   EXPECT_TRUE(master.holds("k", "1"));
-  lab.run_for(seconds(1));
-  EXPECT_EQ(lab.server("n1").master(), &master);
-  EXPECT_TRUE(lab.server("n1").holds("k", "1"));
+  fixture.run_for(seconds(1));
+  EXPECT_EQ(fixture.server("n1").master(), &master);
+  EXPECT_TRUE(fixture.server("n1").holds("k", "1"));
 }
 
 TEST(ManualFailover, WaitsForTheReplicaUntilItsTimeoutOrForcesIt) {
   for (const bool force : {false, true}) {
-    SentinelLab lab({.replicas = 1, .sentinels = 0});
-    lab.run_to(seconds(20));
-    lab.server("n2").hold_stream(true);
-    lab.write("n1");
+    SentinelFixture fixture({.replicas = 1, .sentinels = 0});
+    fixture.run_to(seconds(20));
+    fixture.server("n2").hold_stream(true);
+    fixture.write("n1");
     Command command{"FAILOVER", "TO", "n2", "6379"};
     if (force) command.add("FORCE");
     command.add("TIMEOUT").add("500");
-    EXPECT_EQ(lab.ask("n1", command), "+OK");
-    EXPECT_EQ(lab.write("n1"), "none");
-    lab.run_for(milliseconds(490));
-    EXPECT_EQ(lab.answer, "none");
-    lab.run_for(milliseconds(20));
-    EXPECT_EQ(lab.answer.substr(0, 3), force ? "-RE" : "+OK");
-    EXPECT_EQ(lab.server("n2").is_master(), force);
-    EXPECT_EQ(lab.server("n1").is_master(), !force);
+    EXPECT_EQ(fixture.call("n1", command), "+OK");
+    EXPECT_EQ(fixture.write("n1"), "none");
+    fixture.run_for(milliseconds(490));
+    EXPECT_EQ(fixture.last_reply, "none");
+    fixture.run_for(milliseconds(20));
+    EXPECT_EQ(fixture.last_reply.substr(0, 3), force ? "-RE" : "+OK");
+    EXPECT_EQ(fixture.server("n2").is_master(), force);
+    EXPECT_EQ(fixture.server("n1").is_master(), !force);
   }
 }
 
 TEST(ManualFailover, IsRefusedWhereItMakesNoSense) {
-  SentinelLab lab({.replicas = 1, .sentinels = 0});
-  lab.run_to(seconds(20));
+  SentinelFixture fixture({.replicas = 1, .sentinels = 0});
+  fixture.run_to(seconds(20));
   const auto failover = [&](const std::string& node, Command command) {
-    return lab.ask(node, std::move(command));
+    return fixture.call(node, std::move(command));
   };
   EXPECT_EQ(failover("n1", Command{"FAILOVER", "ABORT"}), "-ERR No failover in progress.");
   EXPECT_EQ(failover("n2", Command{"FAILOVER"}),
@@ -309,15 +310,15 @@ TEST(ManualFailover, IsRefusedWhereItMakesNoSense) {
 }
 
 TEST(ReplicaOf, ChangesTheRoleByCommand) {
-  SentinelLab lab({.sentinels = 0});
-  lab.run_to(seconds(20));
-  EXPECT_EQ(lab.ask("n2", Command{"REPLICAOF", "NO", "ONE"}), "+OK");
-  EXPECT_TRUE(lab.server("n2").is_master());
-  EXPECT_EQ(lab.ask("n2", Command{"SLAVEOF", "n1", "6379"}), "+OK");
-  EXPECT_EQ(lab.server("n2").master(), &lab.server("n1"));
-  EXPECT_EQ(lab.ask("n2", Command{"REPLICAOF", "n1", "6379"}),
+  SentinelFixture fixture({.sentinels = 0});
+  fixture.run_to(seconds(20));
+  EXPECT_EQ(fixture.call("n2", Command{"REPLICAOF", "NO", "ONE"}), "+OK");
+  EXPECT_TRUE(fixture.server("n2").is_master());
+  EXPECT_EQ(fixture.call("n2", Command{"SLAVEOF", "n1", "6379"}), "+OK");
+  EXPECT_EQ(fixture.server("n2").master(), &fixture.server("n1"));
+  EXPECT_EQ(fixture.call("n2", Command{"REPLICAOF", "n1", "6379"}),
             "+OK Already connected to specified master");
-  EXPECT_EQ(lab.ask("n2", Command{"REPLICAOF", "n1", "x"}), "-ERR Invalid master port");
+  EXPECT_EQ(fixture.call("n2", Command{"REPLICAOF", "n1", "x"}), "-ERR Invalid master port");
 }
 
 }  // namespace

@@ -4,7 +4,7 @@
 #include <chrono>
 #include <string>
 
-#include "tests/sim/sentinel_lab.h"
+#include "tests/sim/sentinel_fixture.h"
 
 namespace holdfast::sim {
 namespace {
@@ -17,24 +17,25 @@ Command set_option(std::string_view option, std::string_view value) {
 }
 
 TEST(SentinelOptions, AreKeptOverARestart) {
-  SentinelLab lab;
-  lab.run_to(seconds(3));
-  EXPECT_EQ(lab.ask("s1", set_option("quorum", "3")), "+OK");
-  EXPECT_EQ(lab.ask("s1", Command{"SENTINEL", "MONITOR", "other", "n2", "6379", "1"}), "+OK");
-  lab.server("s1").crash(CrashKind::kill);
-  lab.run_for(seconds(1));
-  lab.server("s1").restart(Persistence::none);
-  lab.run_for(seconds(5));
-  EXPECT_NE(lab.ask("s1", Command{"SENTINEL", "MASTER", "mymaster"}).find("quorum 3"),
+  SentinelFixture fixture;
+  fixture.run_to(seconds(3));
+  EXPECT_EQ(fixture.call("s1", set_option("quorum", "3")), "+OK");
+  EXPECT_EQ(fixture.call("s1", Command{"SENTINEL", "MONITOR", "other", "n2", "6379", "1"}), "+OK");
+  fixture.server("s1").crash(CrashKind::kill);
+  fixture.run_for(seconds(1));
+  fixture.server("s1").restart(Persistence::none);
+  fixture.run_for(seconds(5));
+  EXPECT_NE(fixture.call("s1", Command{"SENTINEL", "MASTER", "mymaster"}).find("quorum 3"),
             std::string::npos);
-  EXPECT_EQ(lab.ask("s1", Command{"SENTINEL", "GET-MASTER-ADDR-BY-NAME", "other"}), "[n2 6379]");
+  EXPECT_EQ(fixture.call("s1", Command{"SENTINEL", "GET-MASTER-ADDR-BY-NAME", "other"}),
+            "[n2 6379]");
 }
 
 TEST(SentinelOptions, NameWhatIsInTheSimulatedNetwork) {
-  SentinelLab lab;
-  lab.run_to(seconds(3));
-  const auto monitor = [&lab](std::string_view host) {
-    return lab.ask("s1", Command{"SENTINEL", "MONITOR", host, host, "6379", "1"});
+  SentinelFixture fixture;
+  fixture.run_to(seconds(3));
+  const auto monitor = [&fixture](std::string_view host) {
+    return fixture.call("s1", Command{"SENTINEL", "MONITOR", host, host, "6379", "1"});
   };
   EXPECT_EQ(monitor("n3"), "+OK");
   EXPECT_EQ(monitor("10.0.0.1"), "+OK");
@@ -44,29 +45,31 @@ TEST(SentinelOptions, NameWhatIsInTheSimulatedNetwork) {
 
 // A server that has no such command does not answer it: what was renamed is never sent.
 TEST(SentinelOptions, RenameTheCommandsThatAreSent) {
-  SentinelLab lab;
-  lab.run_to(seconds(3));
-  EXPECT_EQ(lab.ask("s1", Command{"SENTINEL", "SET", "mymaster", "rename-command", "PING", "PONG"}),
-            "+OK");
-  lab.run_for(seconds(5));
-  EXPECT_FALSE(lab.of("+sdown", "s1").empty());
-  EXPECT_EQ(lab.ask("s1", Command{"SENTINEL", "SET", "mymaster", "rename-command", "ping", "PING"}),
-            "+OK");
-  lab.run_for(seconds(2));
-  EXPECT_FALSE(lab.of("-sdown", "s1").empty());
+  SentinelFixture fixture;
+  fixture.run_to(seconds(3));
+  EXPECT_EQ(
+      fixture.call("s1", Command{"SENTINEL", "SET", "mymaster", "rename-command", "PING", "PONG"}),
+      "+OK");
+  fixture.run_for(seconds(5));
+  EXPECT_FALSE(fixture.events_on("+sdown", "s1").empty());
+  EXPECT_EQ(
+      fixture.call("s1", Command{"SENTINEL", "SET", "mymaster", "rename-command", "ping", "PING"}),
+      "+OK");
+  fixture.run_for(seconds(2));
+  EXPECT_FALSE(fixture.events_on("-sdown", "s1").empty());
 }
 
 // Until the next PING is answered, up to a second after INFO told of it.
 TEST(SentinelOptions, MakeAMasterDownThatHasRestartedAndDoesNotAnswerInTime) {
   const auto seen_down = [](std::string_view period) {
-    SentinelLab lab({.replicas = 0, .sentinels = 1, .down_after = seconds(5)});
-    lab.run_to(milliseconds(9900));
-    lab.ask("s1", set_option("master-reboot-down-after-period", period));
-    lab.server("n1").crash(CrashKind::kill);
-    lab.server("n1").restart(Persistence::none);
-    lab.run_for(seconds(4));
-    EXPECT_TRUE(lab.saw("+reboot"));
-    return lab.saw("+sdown");
+    SentinelFixture fixture({.replicas = 0, .sentinels = 1, .down_after = seconds(5)});
+    fixture.run_to(milliseconds(9900));
+    fixture.call("s1", set_option("master-reboot-down-after-period", period));
+    fixture.server("n1").crash(CrashKind::kill);
+    fixture.server("n1").restart(Persistence::none);
+    fixture.run_for(seconds(4));
+    EXPECT_TRUE(fixture.saw("+reboot"));
+    return fixture.saw("+sdown");
   };
   EXPECT_TRUE(seen_down("100"));
   EXPECT_FALSE(seen_down("2000"));

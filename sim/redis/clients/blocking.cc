@@ -3,7 +3,7 @@
 #include <cmath>
 #include <optional>
 
-#include "sim/redis/instance.h"
+#include "sim/redis/server/instance.h"
 #include "sim/redis/text/float_text.h"
 
 namespace holdfast::sim::redis {
@@ -14,9 +14,9 @@ bool read_timeout(Execution& run, std::string_view text, std::int64_t& timeout_m
     run.error("ERR timeout is not a float or out of range");
     return false;
   }
-  constexpr long double kMost = 9.2e18L;
+  constexpr long double kMax = 9.2e18L;
   const long double ms = std::ceil(*seconds * 1000);
-  if (*seconds < 0 || ms > kMost) {  // the sum overflows in Redis
+  if (*seconds < 0 || ms > kMax) {  // the sum overflows in Redis
     run.error("ERR timeout is negative");
     return false;
   }
@@ -24,10 +24,10 @@ bool read_timeout(Execution& run, std::string_view text, std::int64_t& timeout_m
   return true;
 }
 
-void wait_for(Execution& run, const KeyWaiting::Wish& wish) {
-  if (must_not_wait(run)) return run.no_array();
+void block_for_keys(Execution& run, const BlockedClients::BlockRequest& request) {
+  if (cannot_block(run)) return run.no_array();
   run.deferred = true;
-  run.server.key_waiting().add(run.session, run.spec, run.command, wish);
+  run.server.blocked_clients().add(run.session, run.spec, run.command, request);
 }
 
 }  // namespace holdfast::sim::redis

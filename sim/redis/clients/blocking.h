@@ -4,7 +4,7 @@
 #include <cstdint>
 #include <string_view>
 
-#include "sim/redis/clients/key_waiting.h"
+#include "sim/redis/clients/blocked_clients.h"
 #include "sim/redis/commands/command.h"
 
 namespace holdfast::sim::redis {
@@ -13,8 +13,8 @@ namespace holdfast::sim::redis {
 bool read_timeout(Execution& run, std::string_view text, std::int64_t& timeout_ms);
 
 // Inside EXEC and scripts there is no waiting: it is as if the time was over.
-inline bool must_not_wait(const Execution& run) { return run.in_transaction || run.in_script; }
+inline bool cannot_block(const Execution& run) { return run.in_transaction || run.in_script; }
 // The client waits for what it wishes; nothing (as an array) where it must not.
-void wait_for(Execution& run, const KeyWaiting::Wish& wish);
+void block_for_keys(Execution& run, const BlockedClients::BlockRequest& request);
 
 }  // namespace holdfast::sim::redis

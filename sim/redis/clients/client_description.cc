@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
-#include "sim/redis/instance.h"
-#include "sim/redis/replication/stream_log.h"
+#include "sim/redis/replication/backlog.h"
+#include "sim/redis/server/instance.h"
 
 namespace holdfast::sim::redis {
 
@@ -11,8 +11,9 @@ namespace {
 
 // Buffer sizes of a connection at rest, and what it takes in all.
 constexpr std::int64_t kQueryBuffer = 20'474;
-constexpr std::int64_t kAtRest = 22'272;
-constexpr Duration kKeepsBuffer = std::chrono::seconds(2);  // the query buffer of who is silent
+constexpr std::int64_t kIdleClientMemory = 22'272;
+constexpr Duration kQueryBufferIdleTime =
+    std::chrono::seconds(2);  // the query buffer of who is silent
 
 class Line {
  public:
@@ -30,20 +31,20 @@ class Line {
 
 std::string flags_of(const Session& session) {
   std::string flags;
-  const auto flag = [&flags](bool is_set, char letter) {
-    if (is_set) flags.push_back(letter);
+  const auto flag = [&flags](bool is_set, char ch) {
+    if (is_set) flags.push_back(ch);
   };
   const bool tracking = session.is(kTracking);
   flag(session.is(kMonitors), 'O');
-  flag(session.is(kReadsStream), 'S');
+  flag(session.is(kExternalReplica), 'S');
   flag(session.is(kSubscribed), 'P');
   flag(session.is(kInMulti), 'x');
   flag(session.blocked, 'b');
   flag(tracking, 't');
   flag(tracking && session.extras->tracking.redirect_broken, 'R');
   flag(tracking && session.extras->tracking.broadcast, 'B');
-  flag(session.is(kTouched), 'd');
-  flag(session.is(kCloses), 'c');
+  flag(session.is(kDirtyCas), 'd');
+  flag(session.is(kCloseAfterReply), 'c');
   flag(session.is(kNoEvict), 'e');
   return flags.empty() ? "N" : flags;
 }
@@ -61,7 +62,7 @@ std::int64_t queue_bytes(const Session& session) {
   return bytes;
 }
 
-std::int64_t listens(const Session& session, ChannelKind kind) {
+std::int64_t subscription_count(const Session& session, ChannelKind kind) {
   if (!session.extras) return 0;
   const auto& names = session.extras->channels[static_cast<std::size_t>(kind)];
   return static_cast<std::int64_t>(names.size());
@@ -78,7 +79,7 @@ std::string own_address(Instance& server) {
 }
 
 std::string_view client_type(const Session& session) {
-  if (session.is(kReadsStream)) return "replica";
+  if (session.is(kExternalReplica)) return "replica";
   return session.is(kSubscribed) ? "pubsub" : "normal";
 }
 
@@ -106,11 +107,11 @@ std::string LinkDescription::line(SimTime now) const {
   constexpr Duration kSecond = std::chrono::seconds(1);
   Line line;
   line.add("id", id).add("addr", address).add("laddr", own_address).add("fd", 8).add("name", "");
-  line.add("age", (now - peer.since) / kSecond).add("idle", (now - peer.heard) / kSecond);
+  line.add("age", (now - peer.since) / kSecond).add("idle", (now - peer.last_contact) / kSecond);
   line.add("flags", peer.is_master ? "M" : "S").add("db", 0).add("sub", 0).add("psub", 0);
   line.add("ssub", 0).add("multi", -1).add("qbuf", 0).add("qbuf-free", 0).add("argv-mem", 0);
   line.add("multi-mem", 0).add("rbs", 1024).add("rbp", 0).add("obl", 0).add("oll", 0);
-  line.add("omem", 0).add("tot-mem", kAtRest - kQueryBuffer).add("events", "r");
+  line.add("omem", 0).add("tot-mem", kIdleClientMemory - kQueryBuffer).add("events", "r");
   line.add("cmd", peer.is_master ? "ping" : "replconf");
   line.add("user", peer.is_master ? "(superuser)" : "default").add("redir", -1).add("resp", 2);
   return line.take();
@@ -120,7 +121,7 @@ std::string describe_client(Instance& server, SessionId id) {
   const Session& session = server.sessions()[id];
   const SimTime now = server.kernel().now();
   const Command* running = id == server.running_session() ? server.running_command() : nullptr;
-  const ServerHost::Input input = server.host().input_of(id);
+  const ServerHost::QueryBuffer input = server.host().query_buffer_of(id);
   const std::int64_t unread = running == nullptr ? input.unread : wire_size(*running);
   const bool in_multi = session.is(kInMulti);
   constexpr Duration kSecond = std::chrono::seconds(1);
@@ -129,24 +130,25 @@ std::string describe_client(Instance& server, SessionId id) {
   line.add("fd", id + 7).add("name", session.name);
   line.add("age", (now - session.opened) / kSecond).add("idle", (now - session.active) / kSecond);
   line.add("flags", flags_of(session)).add("db", session.database);
-  line.add("sub", listens(session, ChannelKind::channel));
-  line.add("psub", listens(session, ChannelKind::pattern));
-  line.add("ssub", listens(session, ChannelKind::shard));
+  line.add("sub", subscription_count(session, ChannelKind::channel));
+  line.add("psub", subscription_count(session, ChannelKind::pattern));
+  line.add("ssub", subscription_count(session, ChannelKind::shard));
   const std::size_t queued = in_multi && session.extras ? session.extras->queue.size() : 0;
   line.add("multi", in_multi ? static_cast<std::int64_t>(queued) : -1);
-  const std::int64_t buffer =
-      now - session.active > kKeepsBuffer ? unread : std::max({kQueryBuffer, unread, input.room});
+  const std::int64_t buffer = now - session.active > kQueryBufferIdleTime
+                                  ? unread
+                                  : std::max({kQueryBuffer, unread, input.reserved});
   line.add("qbuf", unread).add("qbuf-free", buffer - unread);
   line.add("argv-mem", running == nullptr ? 0 : argument_bytes(*running));
   line.add("multi-mem", queue_bytes(session));
   line.add("rbs", 1024).add("rbp", 0).add("obl", 0).add("oll", 0).add("omem", 0);
-  line.add("tot-mem", kAtRest - kQueryBuffer + buffer + unread).add("events", "r");
+  line.add("tot-mem", kIdleClientMemory - kQueryBuffer + buffer + unread).add("events", "r");
   const CommandSpec* last = session.last_command;
   line.add("cmd", last == nullptr ? "NULL" : last->name).add("user", "default");
   const bool tracking = session.is(kTracking);
   line.add("redir", tracking ? std::int64_t{session.extras->tracking.redirect} : -1);
   line.add("resp", session.resp3 ? 3 : 2);
-  if ((server.version().lacks & kSince72) == 0) {
+  if ((server.version().missing_commands & kSince72) == 0) {
     static const LibraryName kNone;
     const LibraryName& library = session.extras ? session.extras->library : kNone;
     line.add("lib-name", library.name).add("lib-ver", library.version);

@@ -5,7 +5,7 @@
 
 #include "sim/redis/clients/client_description.h"
 #include "sim/redis/commands/command.h"
-#include "sim/redis/instance.h"
+#include "sim/redis/server/instance.h"
 #include "sim/redis/text/integer_text.h"
 #include "sim/redis/text/letter_case.h"
 
@@ -20,11 +20,11 @@ struct Filter {
   std::optional<std::int64_t> id = {};
   bool skip_me = true;
 
-  bool takes(std::string_view its_address, std::string_view its_own, std::string_view its_type,
-             std::int64_t its_id) const {
-    return (address.empty() || address == its_address) &&
-           (own_address.empty() || own_address == its_own) && (type.empty() || type == its_type) &&
-           (!id || *id == its_id);
+  bool matches(std::string_view peer_address, std::string_view local_address,
+               std::string_view peer_type, std::int64_t peer_id) const {
+    return (address.empty() || address == peer_address) &&
+           (own_address.empty() || own_address == local_address) &&
+           (type.empty() || type == peer_type) && (!id || *id == peer_id);
   }
 };
 
@@ -32,19 +32,19 @@ struct Filter {
 std::int64_t kill(Execution& run, const Filter& filter) {
   std::int64_t killed = 0;
   for (const LinkDescription& link : describe_links(run.server)) {
-    if (!filter.takes(link.address, link.own_address, link.type, link.id)) continue;
+    if (!filter.matches(link.address, link.own_address, link.type, link.id)) continue;
     ++killed;
     run.server.replication().close_link(link.peer);
   }
   run.server.sessions().each([&](Session& session) {
     const SessionId id = session.id;
-    if (!filter.takes(client_address(run.server, id), own_address(run.server), client_type(session),
-                      id)) {
+    if (!filter.matches(client_address(run.server, id), own_address(run.server),
+                        client_type(session), id)) {
       return;
     }
     if (id == run.session && filter.skip_me) return;
     ++killed;
-    id == run.session ? void(session.modes |= kCloses) : run.server.disconnect(id);
+    id == run.session ? void(session.modes |= kCloseAfterReply) : run.server.disconnect(id);
   });
   return killed;
 }

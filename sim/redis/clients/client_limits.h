@@ -7,18 +7,18 @@
 namespace holdfast::sim {
 
 // One class of client-output-buffer-limit; 0 bytes: none.
-struct UnreadLimit {
-  std::int64_t most = 0;  // the client is closed at once
+struct OutputBufferLimit {
+  std::int64_t hard = 0;  // the client is closed at once
   std::int64_t soft = 0;  // or when it has left so much unread for longer than this
   std::int64_t seconds = 0;
 };
 
 struct ClientLimits {
-  std::int64_t longest_argument = 512LL << 20;  // proto-max-bulk-len
-  std::int64_t most_unrun = 1LL << 30;          // client-query-buffer-limit
-  UnreadLimit unread = {};
-  UnreadLimit unread_messages = {32LL << 20, 8LL << 20, 60};  // of those who listen
-  bool stranger = false;                                      // it has not authenticated, and must
+  std::int64_t max_bulk_length = 512LL << 20;  // proto-max-bulk-len
+  std::int64_t max_query_buffer = 1LL << 30;   // client-query-buffer-limit
+  OutputBufferLimit normal_output = {};
+  OutputBufferLimit pubsub_output = {32LL << 20, 8LL << 20, 60};  // of those who listen
+  bool unauthenticated = false;  // it has not authenticated, and must
 };
 
 }  // namespace holdfast::sim

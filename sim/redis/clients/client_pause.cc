@@ -4,8 +4,8 @@
 #include <utility>
 
 #include "sim/redis/clients/wall_timeout.h"
-#include "sim/redis/event_kinds.h"
-#include "sim/redis/instance.h"
+#include "sim/redis/server/event_kinds.h"
+#include "sim/redis/server/instance.h"
 
 namespace holdfast::sim::redis {
 
@@ -13,16 +13,16 @@ void ClientPause::reset() {
   kind_ = Kind::none;
   held_.clear();
   timer_ = {};
-  ++run_;
+  ++generation_;
 }
 
 void ClientPause::begin(Kind kind, std::int64_t for_ms) {
-  constexpr std::int64_t kLongest = 7'000'000'000'000;  // an instant holds no more
-  const Duration until = end_of_timeout(server_.data().wall_now(), std::min(for_ms, kLongest));
+  constexpr std::int64_t kMaxMs = 7'000'000'000'000;  // an instant holds no more
+  const Duration until = timeout_deadline(server_.data().wall_now(), std::min(for_ms, kMaxMs));
   until_ = kind_ == Kind::none ? until : std::max(until_, until);
   kind_ = std::max(kind_, kind);
   server_.data().hold_removals(true);
-  server_.review();
+  server_.update_slow_path();
   arm();
 }
 
@@ -31,12 +31,12 @@ void ClientPause::arm() {
   Kernel& kernel = server_.kernel();
   kernel.cancel(timer_);
   const auto end = server_.data().wall().when(until_, kernel.now());
-  if (end) timer_ = kernel.at(*end, {&ClientPause::on_end, this, run_, kPauseEnds});
+  if (end) timer_ = kernel.at(*end, {&ClientPause::on_end, this, generation_, kPauseEnds});
 }
 
-void ClientPause::on_end(void* self, std::uint64_t run) {
+void ClientPause::on_end(void* self, std::uint64_t generation) {
   auto& pause = *static_cast<ClientPause*>(self);
-  if (run == pause.run_ && !pause.server_.busy()) pause.check();
+  if (generation == pause.generation_ && !pause.server_.busy()) pause.check();
 }
 
 void ClientPause::check() {
@@ -48,7 +48,7 @@ void ClientPause::end() {
   kind_ = Kind::none;
   server_.kernel().cancel(timer_);
   server_.data().hold_removals(false);
-  server_.review();
+  server_.update_slow_path();
   for (const SessionId session : std::exchange(held_, {})) server_.release(session);
   server_.replication().arm_inbox();
 }

@@ -31,14 +31,14 @@ class ClientPause {
 
  private:
   void arm();
-  static void on_end(void* self, std::uint64_t run);
+  static void on_end(void* self, std::uint64_t generation);
 
   Instance& server_;
   Kind kind_ = Kind::none;
   Duration until_{};  // reading of the wall clock
   EventId timer_;
   std::vector<SessionId> held_;  // in the order of their commands
-  std::uint64_t run_ = 0;
+  std::uint64_t generation_ = 0;
 };
 
 }  // namespace holdfast::sim::redis

@@ -1,54 +1,55 @@
 #include "sim/redis/clients/idle_clients.h"
 
-#include "sim/redis/event_kinds.h"
-#include "sim/redis/instance.h"
+#include "sim/redis/server/event_kinds.h"
+#include "sim/redis/server/instance.h"
 
 namespace holdfast::sim::redis {
 
 namespace {
 
-constexpr Duration kIdleLook = std::chrono::milliseconds(100);  // the server's cron
+constexpr Duration kIdleCheckInterval = std::chrono::milliseconds(100);  // the server's cron
 
 }  // namespace
 
 void IdleClients::reset() {
   timer_.forget();
-  ++run_;
+  ++generation_;
 }
 
 // It is accepted, told, and sent away.
 void IdleClients::opened(SessionId session) {
-  const std::int64_t most = server_.config().number(Setting::maxclients);
-  if (server_.sessions().open_count() > most) {
+  const std::int64_t limit = server_.config().number(Setting::maxclients);
+  if (server_.sessions().open_count() > limit) {
     server_.sessions()[session].blocked = true;
-    const std::uint64_t both = run_ << 32 | session;
-    server_.kernel().after({}, {&IdleClients::on_too_many, this, both, kTooManyClients});
+    const std::uint64_t packed = generation_ << 32 | session;
+    server_.kernel().after({}, {&IdleClients::on_too_many, this, packed, kTooManyClients});
   }
-  look();
+  schedule_check();
 }
 
-void IdleClients::on_too_many(void* self, std::uint64_t both) {
+void IdleClients::on_too_many(void* self, std::uint64_t packed) {
   auto& clients = *static_cast<IdleClients*>(self);
-  if (both >> 32 != (clients.run_ & 0xffffffff)) return;
-  const auto session = static_cast<SessionId>(both);
+  if (packed >> 32 != (clients.generation_ & 0xffffffff)) return;
+  const auto session = static_cast<SessionId>(packed);
   clients.server_.reply(session, Reply::error("ERR max number of clients reached"));
   clients.server_.disconnect(session);
 }
 
-void IdleClients::look() {
+void IdleClients::schedule_check() {
   if (server_.config().number(Setting::timeout) == 0 || server_.sessions().open_count() == 0)
     return;
   const SimTime now = server_.kernel().now();
-  const SimTime next = server_.started() + ((now - server_.started()) / kIdleLook + 1) * kIdleLook;
-  timer_.arm(server_.kernel(), next, {&IdleClients::on_look, this, run_, kIdleClients});
+  const SimTime next =
+      server_.started() + ((now - server_.started()) / kIdleCheckInterval + 1) * kIdleCheckInterval;
+  timer_.arm(server_.kernel(), next, {&IdleClients::on_check, this, generation_, kIdleClients});
 }
 
-void IdleClients::on_look(void* self, std::uint64_t run) {
+void IdleClients::on_check(void* self, std::uint64_t generation) {
   auto& clients = *static_cast<IdleClients*>(self);
-  if (run != clients.run_) return;
+  if (generation != clients.generation_) return;
   clients.timer_.fired();
   if (!clients.server_.busy()) clients.close_idle();
-  clients.look();
+  clients.schedule_check();
 }
 
 // By whole seconds of the wall clock, as it is now. Who waits, or listens to channels, is not idle.

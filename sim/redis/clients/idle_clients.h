@@ -5,7 +5,7 @@
 #include <cstdint>
 
 #include "sim/redis/server.h"
-#include "sim/redis/timer.h"
+#include "sim/redis/server/timer.h"
 
 namespace holdfast::sim::redis {
 
@@ -17,16 +17,16 @@ class IdleClients {
   void reset();
 
   void opened(SessionId session);
-  void look();  // the configuration, or the wall clock, has changed
+  void schedule_check();  // the configuration, or the wall clock, has changed
 
  private:
   void close_idle();
-  static void on_look(void* self, std::uint64_t run);
+  static void on_check(void* self, std::uint64_t generation);
   static void on_too_many(void* self, std::uint64_t session);
 
   Instance& server_;
   Timer timer_;
-  std::uint64_t run_ = 0;
+  std::uint64_t generation_ = 0;
 };
 
 }  // namespace holdfast::sim::redis

@@ -3,22 +3,22 @@
 #include <chrono>
 
 #include "sim/redis/clients/client_description.h"
-#include "sim/redis/instance.h"
+#include "sim/redis/server/instance.h"
 #include "sim/redis/text/letter_case.h"
 
 namespace holdfast::sim::redis {
 
 namespace {
 
-void add_escaped(std::string& line, char letter) {
+void add_escaped(std::string& line, char ch) {
   constexpr std::string_view kNamed = "\n\r\t\a\b\\\"";
   constexpr std::string_view kNames = "nrtab\\\"";
   constexpr std::string_view kDigits = "0123456789abcdef";
-  const auto byte = static_cast<unsigned char>(letter);
-  if (const std::size_t at = kNamed.find(letter); at != std::string_view::npos) {
+  const auto byte = static_cast<unsigned char>(ch);
+  if (const std::size_t at = kNamed.find(ch); at != std::string_view::npos) {
     line.append("\\").push_back(kNames[at]);
-  } else if (letter >= ' ' && letter <= '~') {
-    line.push_back(letter);
+  } else if (ch >= ' ' && ch <= '~') {
+    line.push_back(ch);
   } else {
     line.append("\\x").push_back(kDigits[byte / 16]);
     line.push_back(kDigits[byte % 16]);
@@ -43,13 +43,13 @@ std::string seconds_with_micros(Duration time) {
 }  // namespace
 
 void Monitors::begins(const Execution& run) {
-  if ((run.spec.flags & kScript) != 0) tell(run);
+  if ((run.spec.flags & kScript) != 0) notify(run);
 }
 
 // What a waiting client gets was told when it began to wait.
 void Monitors::ran(const Execution& run) {
-  if ((run.spec.flags & (kAdmin | kSkipsMonitor)) == 0 && !server_.key_waiting().serves())
-    tell(run);
+  if ((run.spec.flags & (kAdmin | kSkipsMonitor)) == 0 && !server_.blocked_clients().is_serving())
+    notify(run);
 }
 
 void Monitors::replays(const CommandSpec* spec, const Command& command, int database) {
@@ -57,23 +57,24 @@ void Monitors::replays(const CommandSpec* spec, const Command& command, int data
   const Replication* const master = server_.replication().master();
   if (master == nullptr) return;
   const NodeAddress address = master->announced();
-  tell(database, address.host + ":" + std::to_string(address.port), command);
+  notify(database, address.host + ":" + std::to_string(address.port), command);
 }
 
-void Monitors::tell(const Execution& run) {
-  if (run.in_script) return tell(run.data.selected(), "lua", run.command);
-  tell(server_.sessions()[run.session].database, client_address(server_, run.session), run.command);
+void Monitors::notify(const Execution& run) {
+  if (run.in_script) return notify(run.data.selected(), "lua", run.command);
+  notify(server_.sessions()[run.session].database, client_address(server_, run.session),
+         run.command);
 }
 
-void Monitors::tell(int database, std::string_view who, const Command& command) {
+void Monitors::notify(int database, std::string_view source, const Command& command) {
   std::string line = seconds_with_micros(server_.data().wall_now());
-  line.append(" [").append(std::to_string(database)).append(" ").append(who).append("]");
+  line.append(" [").append(std::to_string(database)).append(" ").append(source).append("]");
   for (std::size_t i = 0; i < command.size(); ++i) {
     line.append(" \"");
     if (is_secret(command, i)) {
       line.append("(redacted)");
     } else {
-      for (const char letter : command[i]) add_escaped(line, letter);
+      for (const char ch : command[i]) add_escaped(line, ch);
     }
     line.push_back('"');
   }

@@ -24,8 +24,8 @@ class Monitors {
   void replays(const CommandSpec* spec, const Command& command, int database);  // of the master
 
  private:
-  void tell(const Execution& run);
-  void tell(int database, std::string_view who, const Command& command);
+  void notify(const Execution& run);
+  void notify(int database, std::string_view source, const Command& command);
 
   Instance& server_;
   std::vector<SessionId> sessions_;

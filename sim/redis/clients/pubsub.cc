@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "sim/redis/instance.h"
+#include "sim/redis/server/instance.h"
 #include "sim/redis/text/glob.h"
 
 namespace holdfast::sim::redis {
@@ -19,7 +19,7 @@ void PubSub::changed(SessionId id) {
 }
 
 void PubSub::subscribe(SessionId id, ChannelKind kind, std::string_view name) {
-  auto& own = server_.sessions()[id].more().channels[static_cast<std::size_t>(kind)];
+  auto& own = server_.sessions()[id].ensure_extras().channels[static_cast<std::size_t>(kind)];
   if (std::find(own.begin(), own.end(), name) != own.end()) return;
   own.emplace_back(name);
   Listeners& all = of(kind);
@@ -30,7 +30,7 @@ void PubSub::subscribe(SessionId id, ChannelKind kind, std::string_view name) {
 }
 
 void PubSub::unsubscribe(SessionId id, ChannelKind kind, std::string_view name) {
-  auto& own = server_.sessions()[id].more().channels[static_cast<std::size_t>(kind)];
+  auto& own = server_.sessions()[id].ensure_extras().channels[static_cast<std::size_t>(kind)];
   const auto mine = std::find(own.begin(), own.end(), name);
   if (mine == own.end()) return;
   const auto it = of(kind).find(name);
@@ -67,15 +67,15 @@ std::int64_t PubSub::publish(std::string_view channel, std::string_view message)
   if (const auto it = channels.find(channel); it != channels.end()) {
     for (const SessionId session : it->second) {
       server_.push(session,
-                   push_of({Reply::bulk("message"), Reply::bulk(channel), Reply::bulk(message)}));
+                   make_push({Reply::bulk("message"), Reply::bulk(channel), Reply::bulk(message)}));
       ++receivers;
     }
   }
   for (const auto& [pattern, sessions] : of(ChannelKind::pattern)) {
     if (!matches_glob(pattern, channel)) continue;
     for (const SessionId session : sessions) {
-      server_.push(session, push_of({Reply::bulk("pmessage"), Reply::bulk(pattern),
-                                     Reply::bulk(channel), Reply::bulk(message)}));
+      server_.push(session, make_push({Reply::bulk("pmessage"), Reply::bulk(pattern),
+                                       Reply::bulk(channel), Reply::bulk(message)}));
       ++receivers;
     }
   }
@@ -88,7 +88,7 @@ std::int64_t PubSub::publish_to_shard(std::string_view channel, std::string_view
   if (it == shards.end()) return 0;
   for (const SessionId session : it->second) {
     server_.push(session,
-                 push_of({Reply::bulk("smessage"), Reply::bulk(channel), Reply::bulk(message)}));
+                 make_push({Reply::bulk("smessage"), Reply::bulk(channel), Reply::bulk(message)}));
   }
   return static_cast<std::int64_t>(it->second.size());
 }

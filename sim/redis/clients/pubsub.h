@@ -47,7 +47,7 @@ class PubSub {
 };
 
 // A message, confirmation or invalidation as a subscriber gets it.
-inline Reply push_of(std::vector<Reply> parts) {
+inline Reply make_push(std::vector<Reply> parts) {
   Reply message;
   message.type = Reply::Type::push;
   message.elements = std::move(parts);

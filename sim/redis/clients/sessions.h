@@ -26,18 +26,18 @@ struct CommandSpec;
 // What a session is that a plain one is not. For a plain one all of it is one test of zero.
 enum SessionModes : std::uint32_t {
   kInMulti = 1,
-  kBadQueue = 1 << 1,  // a command was refused while queueing: EXEC is
-  kTouched = 1 << 2,   // a watched key was
+  kDirtyExec = 1 << 1,  // a command was refused while queueing: EXEC is
+  kDirtyCas = 1 << 2,   // a watched key was
   kSubscribed = 1 << 3,
   kTracking = 1 << 4,
-  kNoReplies = 1 << 5,  // CLIENT REPLY OFF
-  kSkipsNext = 1 << 6,  // CLIENT REPLY SKIP
+  kNoReplies = 1 << 5,      // CLIENT REPLY OFF
+  kSkipNextReply = 1 << 6,  // CLIENT REPLY SKIP
   kNotAuthenticated = 1 << 7,
-  kCloses = 1 << 8,  // after the running command's answer
+  kCloseAfterReply = 1 << 8,  // after the running command's answer
   kNoEvict = 1 << 9,
-  kReadsHere = 1 << 10,    // READONLY: reads of its master's slots are welcome at a replica
-  kAsking = 1 << 11,       // ASKING, for the next command
-  kReadsStream = 1 << 12,  // SYNC
+  kReadOnlyClient = 1 << 10,   // READONLY: reads of its master's slots are welcome at a replica
+  kAsking = 1 << 11,           // ASKING, for the next command
+  kExternalReplica = 1 << 12,  // SYNC
   kMonitors = 1 << 13,
 };
 
@@ -73,10 +73,10 @@ struct Session {
   SimTime opened{};
   SimTime active{};       // its last command
   std::string name = {};  // CLIENT SETNAME
-  std::vector<Command> behind = {};
+  std::vector<Command> queued_commands = {};
   std::unique_ptr<SessionExtras> extras = nullptr;
 
-  SessionExtras& more() {
+  SessionExtras& ensure_extras() {
     if (!extras) extras = std::make_unique<SessionExtras>();
     return *extras;
   }
@@ -84,7 +84,7 @@ struct Session {
 };
 
 // The session that a client names by this number; 0 when none can have it.
-inline SessionId session_of(std::int64_t number) {
+inline SessionId to_session_id(std::int64_t number) {
   return number > 0 && number <= std::numeric_limits<SessionId>::max()
              ? static_cast<SessionId>(number)
              : 0;
@@ -100,9 +100,9 @@ struct Arrival {
 class Sessions {
  public:
   void reset() {
-    forget_arrivals();
-    while (!known_.empty()) put_aside();
-    opened_ = forgotten_ = 0;
+    clear_arrivals();
+    while (!known_.empty()) recycle_last();
+    opened_ = received_baseline_ = 0;
     open_ = 0;
   }
 
@@ -124,7 +124,7 @@ class Sessions {
   }
   // To be called when nobody is in the middle of anything: closed sessions are no more, when they
   // are many.
-  void forget_closed() {
+  void recycle_closed() {
     constexpr std::size_t kMany = 64;
     const std::size_t closed = known_.size() - static_cast<std::size_t>(open_);
     if (closed < kMany || 2 * closed < known_.size() || has_arrivals()) return;
@@ -132,28 +132,29 @@ class Sessions {
     for (auto& session : known_) {
       if (session->open) known_[kept++].swap(session);
     }
-    while (known_.size() > kept) put_aside();
+    while (known_.size() > kept) recycle_last();
   }
 
   std::int64_t open_count() const { return open_; }
   SessionId opened() const { return opened_; }  // so many ever; the last one's id
-  std::int64_t received() const { return opened_ - forgotten_; }
-  void forget_received() { forgotten_ = opened_; }  // CONFIG RESETSTAT
+  std::int64_t received() const { return opened_ - received_baseline_; }
+  void reset_received() { received_baseline_ = opened_; }  // CONFIG RESETSTAT
   // Closed ones may be known, or not.
-  bool knows(SessionId id) const { return place_of(id) < known_.size(); }
-  bool is_open(SessionId id) const { return knows(id) && known_[place_of(id)]->open; }
+  bool knows(SessionId id) const { return index_of(id) < known_.size(); }
+  bool is_open(SessionId id) const { return knows(id) && known_[index_of(id)]->open; }
   // Of a session that is not known any more: a closed one.
   Session& operator[](SessionId id) {
-    const std::size_t place = place_of(id);
+    const std::size_t place = index_of(id);
     if (place < known_.size()) return *known_[place];
-    nobody_ = Session();
-    return nobody_;
+    closed_placeholder_ = Session();
+    return closed_placeholder_;
   }
-  // Calls use(session) for each open one, in the order of their ids. Some may be closed meanwhile.
-  template <class Use>
-  void each(Use use) {
+  // Calls visit(session) for each open one, in the order of their ids. Some may be closed
+  // meanwhile.
+  template <class Visitor>
+  void each(Visitor visit) {
     for (std::size_t place = 0; place < known_.size(); ++place) {
-      if (known_[place]->open) use(*known_[place]);
+      if (known_[place]->open) visit(*known_[place]);
     }
   }
   std::size_t kept() const { return known_.size() + spare_.size(); }  // in memory
@@ -166,14 +167,14 @@ class Sessions {
   std::size_t arrivals() const { return arrivals_.size() - next_; }
   Arrival take_arrival() {
     Arrival arrival = std::move(arrivals_[next_++]);
-    if (next_ == arrivals_.size()) forget_arrivals();
+    if (next_ == arrivals_.size()) clear_arrivals();
     return arrival;
   }
-  void forget_arrivals() {
+  void clear_arrivals() {
     arrivals_.clear();
     next_ = 0;
   }
-  void forget_arrivals_of(SessionId session) {
+  void drop_arrivals_of(SessionId session) {
     const auto waiting = arrivals_.begin() + static_cast<std::ptrdiff_t>(next_);
     const auto is_its = [session](const Arrival& one) { return one.session == session; };
     arrivals_.erase(std::remove_if(waiting, arrivals_.end(), is_its), arrivals_.end());
@@ -181,7 +182,7 @@ class Sessions {
 
  private:
   // known_.size(): nowhere. As long as none has been forgotten, it is where its id says.
-  std::size_t place_of(SessionId id) const {
+  std::size_t index_of(SessionId id) const {
     const std::size_t guess = static_cast<std::size_t>(id) - 1;
     if (guess < known_.size() && known_[guess]->id == id) return guess;
     const auto found = std::lower_bound(
@@ -191,24 +192,24 @@ class Sessions {
     return is_it ? static_cast<std::size_t>(found - known_.begin()) : known_.size();
   }
   // The last one, blank, with the memory of its texts.
-  void put_aside() {
+  void recycle_last() {
     Session& session = *known_.back();
     std::string name = std::move(session.name);
-    std::vector<Command> behind = std::move(session.behind);
+    std::vector<Command> queued_commands = std::move(session.queued_commands);
     name.clear();
-    behind.clear();
+    queued_commands.clear();
     session = Session();
     session.name = std::move(name);
-    session.behind = std::move(behind);
+    session.queued_commands = std::move(queued_commands);
     spare_.push_back(std::move(known_.back()));
     known_.pop_back();
   }
 
   std::vector<std::unique_ptr<Session>> known_;  // in the order of their ids
   std::vector<std::unique_ptr<Session>> spare_;
-  Session nobody_;
+  Session closed_placeholder_;
   SessionId opened_ = 0;
-  SessionId forgotten_ = 0;
+  SessionId received_baseline_ = 0;
   std::int64_t open_ = 0;
   std::vector<Arrival> arrivals_;
   std::size_t next_ = 0;

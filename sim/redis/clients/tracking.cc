@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "sim/redis/instance.h"
+#include "sim/redis/server/instance.h"
 
 namespace holdfast::sim::redis {
 
@@ -17,7 +17,7 @@ void Tracking::reset() {
   sessions_ = 0;
   readers_.clear();
   prefixes_.clear();
-  own_.clear();
+  deferred_.clear();
   broadcasts_.clear();
 }
 
@@ -25,7 +25,7 @@ void Tracking::enable(SessionId id, const TrackingOptions& options) {
   Session& session = server_.sessions()[id];
   if ((session.modes & kTracking) == 0) ++sessions_;
   session.modes |= kTracking;
-  TrackingOptions& own = session.more().tracking;
+  TrackingOptions& own = session.ensure_extras().tracking;
   std::vector<std::string> prefixes = std::move(own.prefixes);
   own = options;
   own.prefixes = std::move(prefixes);
@@ -66,58 +66,58 @@ void Tracking::remember(SessionId id, std::string_view key) {
   if (std::find(readers.begin(), readers.end(), id) == readers.end()) readers.push_back(id);
 }
 
-void Tracking::command_over(Session& session) {
+void Tracking::command_finished(Session& session) {
   if (session.is(kInMulti)) return;
   if (session.last_command != nullptr && session.last_command->name.starts_with("client|")) return;
-  session.extras->tracking.caching = TrackingOptions::Caching::unsaid;
+  session.extras->tracking.caching = TrackingOptions::Caching::unset;
 }
 
-void Tracking::key_modified(const Entry& entry, SessionId by) {
+void Tracking::key_modified(const Entry& entry, SessionId writer) {
   for (const auto& [prefix, listeners] : prefixes_) {
     if (!std::string_view(entry.name).starts_with(prefix)) continue;
-    broadcasts_.emplace(entry.name, by);
+    broadcasts_.emplace(entry.name, writer);
     break;
   }
-  if (const auto it = readers_.find(entry.name); it != readers_.end()) invalidate(it, by, true);
+  if (const auto it = readers_.find(entry.name); it != readers_.end()) invalidate(it, writer, true);
 }
 
-void Tracking::invalidate(Readers::iterator key, SessionId by, bool by_its_change) {
+void Tracking::invalidate(Readers::iterator key, SessionId writer, bool key_changed) {
   const auto [name, readers] = std::move(*key);
   readers_.erase(key);
   for (const SessionId id : readers) {
     const Session& session = server_.sessions()[id];
     if ((session.modes & kTracking) == 0 || session.extras->tracking.broadcast) continue;
-    if (by_its_change && id == by && session.extras->tracking.no_loop) continue;
+    if (key_changed && id == writer && session.extras->tracking.no_loop) continue;
     Reply keys = Reply::array({Reply::bulk(name)});
-    tell_now_or_later(id, by, std::move(keys));
+    notify_or_defer(id, writer, std::move(keys));
   }
 }
 
-void Tracking::keep_limit(SessionId by) {
+void Tracking::enforce_key_limit(SessionId writer) {
   const std::int64_t limit = server_.config().number(Setting::tracking_table_max_keys);
   if (limit == 0) return;
   while (readers_.size() > static_cast<std::size_t>(limit)) {
     const auto drawn = server_.data().random().below(readers_.size());
-    invalidate(std::next(readers_.begin(), static_cast<std::ptrdiff_t>(drawn)), by, false);
+    invalidate(std::next(readers_.begin(), static_cast<std::ptrdiff_t>(drawn)), writer, false);
   }
 }
 
-void Tracking::emptying(SessionId by) {
+void Tracking::emptying(SessionId writer) {
   readers_.clear();
   server_.sessions().each([&](const Session& session) {
-    if (session.is(kTracking)) tell_now_or_later(session.id, by, Reply());
+    if (session.is(kTracking)) notify_or_defer(session.id, writer, Reply());
   });
 }
 
 // What a session invalidates itself follows its answer.
-void Tracking::tell_now_or_later(SessionId id, SessionId by, Reply keys) {
-  if (id != by) return tell(id, std::move(keys));
-  own_.emplace_back(id, std::move(keys));
+void Tracking::notify_or_defer(SessionId id, SessionId writer, Reply keys) {
+  if (id != writer) return notify(id, std::move(keys));
+  deferred_.emplace_back(id, std::move(keys));
 }
 
-void Tracking::send_own() {
-  if (own_.empty()) return;
-  for (auto& [session, keys] : std::exchange(own_, {})) tell(session, std::move(keys));
+void Tracking::send_deferred() {
+  if (deferred_.empty()) return;
+  for (auto& [session, keys] : std::exchange(deferred_, {})) notify(session, std::move(keys));
 }
 
 void Tracking::send_broadcasts() {
@@ -131,15 +131,15 @@ void Tracking::broadcast(const std::string& prefix, const std::vector<SessionId>
   for (const SessionId id : listeners) {
     const bool no_loop = server_.sessions()[id].extras->tracking.no_loop;
     Reply keys = Reply::array({});
-    for (const auto& [key, by] : broadcasts_) {
-      if (!std::string_view(key).starts_with(prefix) || (no_loop && by == id)) continue;
+    for (const auto& [key, writer] : broadcasts_) {
+      if (!std::string_view(key).starts_with(prefix) || (no_loop && writer == id)) continue;
       keys.elements.push_back(Reply::bulk(key));
     }
-    if (!keys.elements.empty()) tell(id, std::move(keys));
+    if (!keys.elements.empty()) notify(id, std::move(keys));
   }
 }
 
-void Tracking::tell(SessionId id, Reply keys) {
+void Tracking::notify(SessionId id, Reply keys) {
   Session* session = &server_.sessions()[id];
   if ((session->modes & kTracking) == 0) return;
   const SessionId redirect = session->extras->tracking.redirect;
@@ -148,17 +148,18 @@ void Tracking::tell(SessionId id, Reply keys) {
     if (!other.open) {
       session->extras->tracking.redirect_broken = true;
       if (!session->resp3) return;
-      return server_.push(id,
-                          push_of({Reply::bulk("tracking-redir-broken"), Reply::number(redirect)}));
+      return server_.push(
+          id, make_push({Reply::bulk("tracking-redir-broken"), Reply::number(redirect)}));
     }
     session = &other;
     id = redirect;
   }
   if (session->resp3) {
-    return server_.push(id, push_of({Reply::bulk("invalidate"), std::move(keys)}));
+    return server_.push(id, make_push({Reply::bulk("invalidate"), std::move(keys)}));
   }
   if (redirect == 0 || (session->modes & kSubscribed) == 0) return;
-  server_.push(id, push_of({Reply::bulk("message"), Reply::bulk(kInvalidations), std::move(keys)}));
+  server_.push(id,
+               make_push({Reply::bulk("message"), Reply::bulk(kInvalidations), std::move(keys)}));
 }
 
 }  // namespace holdfast::sim::redis

@@ -25,8 +25,8 @@ struct TrackingOptions {
   bool no_loop = false;
   std::vector<std::string> prefixes = {};  // with broadcast; the empty one: every key
   // CLIENT CACHING, for the command after it.
-  enum class Caching : std::uint8_t { unsaid, yes, no };
-  Caching caching = Caching::unsaid;
+  enum class Caching : std::uint8_t { unset, yes, no };
+  Caching caching = Caching::unset;
   bool redirect_broken = false;
 };
 
@@ -52,30 +52,30 @@ class Tracking {
   // The session has executed a command that reads the key.
   void remember(SessionId session, std::string_view key);
   // The session's command is over: CLIENT CACHING holds for one command, or one transaction.
-  void command_over(Session& session);
+  void command_finished(Session& session);
 
-  // `by`: the session whose command runs; 0: none. Its own invalidations follow its answer.
-  void key_modified(const Entry& entry, SessionId by);
-  void emptying(SessionId by);
+  // `writer`: the session whose command runs; 0: none. Its own invalidations follow its answer.
+  void key_modified(const Entry& entry, SessionId writer);
+  void emptying(SessionId writer);
   // No more keys are remembered than tracking-table-max-keys; who has read one that is forgotten is
   // told.
-  void keep_limit(SessionId by);
-  void send_own();         // after the answer
+  void enforce_key_limit(SessionId writer);
+  void send_deferred();    // after the answer
   void send_broadcasts();  // when everything that followed from the command is done
 
  private:
   using Readers = std::map<std::string, std::vector<SessionId>, std::less<>>;
 
-  void invalidate(Readers::iterator key, SessionId by, bool by_its_change);
-  void tell(SessionId session, Reply keys);
-  void tell_now_or_later(SessionId session, SessionId by, Reply keys);
+  void invalidate(Readers::iterator key, SessionId writer, bool key_changed);
+  void notify(SessionId session, Reply keys);
+  void notify_or_defer(SessionId session, SessionId writer, Reply keys);
   void broadcast(const std::string& prefix, const std::vector<SessionId>& listeners);
 
   Instance& server_;
   std::size_t sessions_ = 0;
   Readers readers_;  // of a name in any database
   std::map<std::string, std::vector<SessionId>, std::less<>> prefixes_;
-  std::vector<std::pair<SessionId, Reply>> own_;              // for the session whose command runs
+  std::vector<std::pair<SessionId, Reply>> deferred_;         // for the session whose command runs
   std::map<std::string, SessionId, std::less<>> broadcasts_;  // keys, and who changed them first
 };
 

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "sim/redis/instance.h"
+#include "sim/redis/server/instance.h"
 
 namespace holdfast::sim::redis {
 
@@ -18,7 +18,7 @@ WatchedKey* find(std::vector<WatchedKey>& watched, KeyView key) {
 
 void Watches::add(SessionId id, KeyView key) {
   Session& session = server_.sessions()[id];
-  std::vector<WatchedKey>& watched = session.more().watched;
+  std::vector<WatchedKey>& watched = session.ensure_extras().watched;
   if (find(watched, key) != nullptr) return;
   const Entry* entry = server_.data().databases()[key.database].find(key.name);
   const bool dead = entry != nullptr && entry->present() && server_.data().dead(*entry);
@@ -46,7 +46,7 @@ bool Watches::has_expired(SessionId id) const {
   const Databases& all = server_.data().databases();
   return std::any_of(session.extras->watched.begin(), session.extras->watched.end(),
                      [&](const WatchedKey& watched) {
-                       if (watched.was_dead) return false;
+                       if (watched.was_expired) return false;
                        const Entry* entry = all[watched.key.database].find(watched.key.name);
                        return entry != nullptr && entry->present() && server_.data().dead(*entry);
                      });
@@ -65,7 +65,7 @@ void Watches::touch(const std::vector<SessionId>& watching, KeyView key, Changed
     Session& session = server_.sessions()[id];
     WatchedKey* watched = find(session.extras->watched, key);
     if (!changed(*watched)) continue;
-    session.modes |= kTouched;
+    session.modes |= kDirtyCas;
     forget(id);
   }
 }
@@ -75,9 +75,9 @@ void Watches::key_modified(const Entry& entry) {
   const auto it = sessions_.find(key);
   if (it == sessions_.end()) return;
   touch(it->second, key, [&entry](WatchedKey& watched) {
-    const bool removed_dead = watched.was_dead && !entry.present();
-    if (removed_dead) watched.was_dead = false;
-    return !removed_dead;
+    const bool removed_expired = watched.was_expired && !entry.present();
+    if (removed_expired) watched.was_expired = false;
+    return !removed_expired;
   });
 }
 
@@ -91,9 +91,9 @@ void Watches::emptying(int database) {
     const auto it = sessions_.find(KeyView(key));
     if (it == sessions_.end()) continue;
     touch(it->second, key, [](WatchedKey& watched) {
-      const bool was_dead = watched.was_dead;
-      watched.was_dead = false;
-      return !was_dead;
+      const bool was_expired = watched.was_expired;
+      watched.was_expired = false;
+      return !was_expired;
     });
   }
 }
@@ -114,8 +114,8 @@ void Watches::swapped(int one, int other) {
     const bool has = now != nullptr && now->present();
     const bool dead = has && server_.data().dead(*now);
     touch(it->second, key, [&](WatchedKey& watched) {
-      const bool was_nothing = watched.was_dead || !had;
-      if (was_nothing) watched.was_dead = dead;
+      const bool was_nothing = watched.was_expired || !had;
+      if (was_nothing) watched.was_expired = dead;
       return !was_nothing || (has && !dead);
     });
   }

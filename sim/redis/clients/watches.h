@@ -16,7 +16,7 @@ class Instance;
 struct WatchedKey {
   KeyName key;
   // It had expired when WATCH came: its removal changes nothing for the transaction.
-  bool was_dead = false;
+  bool was_expired = false;
 };
 
 class Watches {

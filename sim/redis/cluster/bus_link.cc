@@ -2,9 +2,9 @@
 
 #include <utility>
 
-#include "sim/core/fabric.h"
+#include "sim/core/network.h"
 #include "sim/redis/cluster/cluster.h"
-#include "sim/redis/instance.h"
+#include "sim/redis/server/instance.h"
 
 namespace holdfast::sim::redis {
 
@@ -12,45 +12,45 @@ void BusLink::open() {
   Instance& server = cluster_.server();
   const history::ActorId self = node_actor(server.options().node);
   opened_ms_ = cluster_.now_ms();
-  connection_ = &server.host().fabric()->open(*this, self, cluster_.map()[to_].node);
+  connection_ = &server.host().network()->open(*this, self, cluster_.map()[to_].node);
 }
 
 void BusLink::send(const std::string& message) {
-  Command command{kBusWord, message};
-  cluster_.server().host().fabric()->send(*connection_, {&command, 1});
+  Command command{kBusCommand, message};
+  cluster_.server().host().network()->send(*connection_, {&command, 1});
 }
 
 void BusLink::close() {
   if (connection_ == nullptr) return;
-  cluster_.server().host().fabric()->close(*std::exchange(connection_, nullptr));
+  cluster_.server().host().network()->close(*std::exchange(connection_, nullptr));
   forget();
 }
 
 void BusLink::forget() {
   connection_ = nullptr;
   is_up_ = false;
-  arrived_ = 0;
+  unread_ = 0;
 }
 
 void BusLink::read() {
-  while (connection_ != nullptr && arrived_ > 0 && !cluster_.server().busy()) take_one();
+  while (connection_ != nullptr && unread_ > 0 && !cluster_.server().busy()) read_one();
 }
 
-void BusLink::take_one() {
-  --arrived_;
-  Fabric& fabric = *cluster_.server().host().fabric();
-  const Response response = fabric.read(*connection_);
+void BusLink::read_one() {
+  --unread_;
+  Network& network = *cluster_.server().host().network();
+  const Response response = network.read(*connection_);
   switch (response.kind) {
     case Response::Kind::accepted:
       is_up_ = true;
       return cluster_.link_is_up(to_);
     case Response::Kind::reply:
-      return cluster_.heard(response.reply.text, true);
+      return cluster_.receive(response.reply.text, true);
     case Response::Kind::push:
       return;
     case Response::Kind::refused:
     case Response::Kind::closed:
-      fabric.forget(*std::exchange(connection_, nullptr));
+      network.forget(*std::exchange(connection_, nullptr));
       return forget();
   }
 }

@@ -12,11 +12,11 @@ namespace holdfast::sim::redis {
 class Cluster;
 
 // What a message on the bus is as a command. Clients cannot send it: its session must be a node's.
-inline constexpr std::string_view kBusWord =
+inline constexpr std::string_view kBusCommand =
     "\x01"
     "bus";
 
-class BusLink final : public Caller {
+class BusLink final : public ConnectionListener {
  public:
   BusLink(Cluster& cluster, MemberId to) : cluster_(cluster), to_(to) {}
   BusLink(const BusLink&) = delete;
@@ -32,20 +32,20 @@ class BusLink final : public Caller {
   void read();    // what has arrived, unless the node is stopped: then it is read when it goes on
 
   // -- Caller
-  void arrived() override {
-    ++arrived_;
+  void on_message() override {
+    ++unread_;
     read();
   }
-  void unread_is_gone() override { arrived_ = 0; }
+  void on_unread_discarded() override { unread_ = 0; }
 
  private:
-  void take_one();
+  void read_one();
 
   Cluster& cluster_;
   const MemberId to_;
   Connection* connection_ = nullptr;
   bool is_up_ = false;
-  std::size_t arrived_ = 0;
+  std::size_t unread_ = 0;
   std::int64_t opened_ms_ = 0;
 };
 

@@ -41,21 +41,21 @@ class NumberReader {
   bool good_ = true;
 };
 
-enum WireFlags : unsigned { kSaysPaused = 1, kSaysForced = 2, kSaysMaybeDown = 4, kSaysDown = 8 };
+enum WireFlags : unsigned { kWirePaused = 1, kWireForced = 2, kWirePfail = 4, kWireFail = 8 };
 
 }  // namespace
 
-std::string BusMessage::written() const {
+std::string BusMessage::serialize() const {
   NumberWriter out;
   out << static_cast<unsigned>(kind) << sender << epoch << config_epoch << offset << master;
-  out << ((is_paused ? kSaysPaused : 0U) | (is_forced ? kSaysForced : 0U)) << about << slots.size();
+  out << ((is_paused ? kWirePaused : 0U) | (is_forced ? kWireForced : 0U)) << about << slots.size();
   for (const SlotRange& range : slots) out << range.first << range.last;
-  if (is_of_client()) {
+  if (is_publish()) {
     out << channel.size();
     return out.text + channel + text;
   }
   for (const Gossip& each : gossip) {
-    out << each.about << ((each.maybe_down ? kSaysMaybeDown : 0U) | (each.down ? kSaysDown : 0U))
+    out << each.about << ((each.pfail ? kWirePfail : 0U) | (each.down ? kWireFail : 0U))
         << each.pong_s;
   }
   return out.text;
@@ -73,11 +73,11 @@ std::optional<BusMessage> BusMessage::read(std::string_view text) {
     return std::nullopt;
   }
   message.kind = static_cast<BusKind>(kind);
-  message.is_paused = (flags & kSaysPaused) != 0;
-  message.is_forced = (flags & kSaysForced) != 0;
+  message.is_paused = (flags & kWirePaused) != 0;
+  message.is_forced = (flags & kWireForced) != 0;
   message.slots.resize(ranges);
   for (SlotRange& range : message.slots) in >> range.first >> range.last;
-  if (message.is_of_client()) {
+  if (message.is_publish()) {
     std::size_t length = 0;
     in >> length;
     if (!in.good() || length > in.rest().size()) return std::nullopt;
@@ -88,8 +88,8 @@ std::optional<BusMessage> BusMessage::read(std::string_view text) {
   while (in.good() && !in.at_end()) {
     Gossip& each = message.gossip.emplace_back();
     in >> each.about >> flags >> each.pong_s;
-    each.maybe_down = (flags & kSaysMaybeDown) != 0;
-    each.down = (flags & kSaysDown) != 0;
+    each.pfail = (flags & kWirePfail) != 0;
+    each.down = (flags & kWireFail) != 0;
   }
   return in.good() ? std::optional<BusMessage>(std::move(message)) : std::nullopt;
 }

@@ -25,28 +25,28 @@ enum class BusKind : std::uint8_t {
 
 // What one node thinks of another.
 struct Gossip {
-  MemberId about = kNobody;
-  bool maybe_down = false;
+  MemberId about = kNoMember;
+  bool pfail = false;
   bool down = false;
   std::int64_t pong_s = 0;  // when it last answered, in whole seconds of the teller's wall clock
 };
 
 struct BusMessage {
   BusKind kind = BusKind::ping;
-  MemberId sender = kNobody;
+  MemberId sender = kNoMember;
   std::uint64_t epoch = 0;
   std::uint64_t config_epoch = 0;  // of the sender's master, as the slots
   std::int64_t offset = 0;         // of its replication
-  MemberId master = kNobody;       // of a sender that is a replica
+  MemberId master = kNoMember;     // of a sender that is a replica
   bool is_paused = false;          // it holds writes for a replica that takes over
   bool is_forced = false;          // a vote is wanted although the master is not down
-  MemberId about = kNobody;
+  MemberId about = kNoMember;
   std::vector<SlotRange> slots = {};
   std::vector<Gossip> gossip = {};
   std::string channel = {}, text = {};  // of a client's message
 
-  bool is_of_client() const { return kind >= BusKind::publish; }
-  std::string written() const;
+  bool is_publish() const { return kind >= BusKind::publish; }
+  std::string serialize() const;
   static std::optional<BusMessage> read(std::string_view text);
 };
 

@@ -15,7 +15,7 @@
 #include "sim/redis/cluster/bus_message.h"
 #include "sim/redis/cluster/cluster_map.h"
 #include "sim/redis/commands/command.h"
-#include "sim/redis/timer.h"
+#include "sim/redis/server/timer.h"
 
 namespace holdfast::sim::redis {
 
@@ -38,22 +38,22 @@ class Cluster {
   Instance& server() const { return server_; }
   ClusterMap& map() { return map_; }
   const ClusterMap& map() const { return map_; }
-  bool is_ok() const { return ok_; }                       // cluster_state
-  bool hands_over() const { return manual_.end_ms != 0; }  // CLUSTER FAILOVER goes on
+  bool is_ok() const { return ok_; }                                   // cluster_state
+  bool manual_failover_active() const { return manual_.end_ms != 0; }  // CLUSTER FAILOVER goes on
   std::int64_t now_ms() const;
 
   // -- clients (redirection.cc)
   // Why the command cannot run here; empty: it can.
   std::string redirection(const Session& session, const CommandSpec& spec, const Command& command);
-  std::string_view script_refusal(const Session& session, const CommandSpec& spec,
-                                  const Command& command);
-  void command_over(Session& session);  // ASKING is for one command
+  std::string_view script_rejection(const Session& session, const CommandSpec& spec,
+                                    const Command& command);
+  void command_finished(Session& session);  // ASKING is for one command
 
   // -- operators (cluster_commands.cc)
   void set_owner(Slot slot, MemberId to);
-  void raise_epoch();               // our slots are the newest truth, without asking anybody
+  void bump_epoch();                // our slots are the newest truth, without asking anybody
   void follow_master(MemberId of);  // CLUSTER REPLICATE, or because our slots are its now
-  void forget_all();                // CLUSTER RESET
+  void reset_membership();          // CLUSTER RESET
   void meet(MemberId id);
   enum class Failover : std::uint8_t { lossless, force, takeover };
   void begin_failover(Failover how);  // of a replica (FID-K5)
@@ -61,18 +61,19 @@ class Cluster {
   // -- the bus
   // A client's message, to the listeners at all nodes, or at those with our slots.
   void publish(std::string_view channel, std::string_view text, bool to_shard);
-  bool take_request(SessionId session, const Command& command);  // false: it is none of the bus
-  void heard(std::string_view text, bool is_answer);
+  bool handle_bus_request(SessionId session,
+                          const Command& command);  // false: it is none of the bus
+  void receive(std::string_view text, bool is_reply);
   void link_is_up(MemberId to);
   bool is_linked(MemberId to) const;
   std::uint64_t messages_sent() const { return sent_; }
   std::uint64_t messages_received() const { return received_; }
 
  private:
-  struct Asked;
-  enum class Answer : std::uint8_t;
-  Answer place(const Asked& asked, MemberId& where, Slot& slot);
-  bool leaves_its_slot(Slot slot);
+  struct RouteRequest;
+  enum class Route : std::uint8_t;
+  Route route(const RouteRequest& votes_requested, MemberId& where, Slot& slot);
+  bool script_crosses_slots(Slot slot);
 
   std::int64_t timeout_ms() const;  // cluster-node-timeout
   std::int64_t draw_ms(std::int64_t below) {
@@ -83,14 +84,14 @@ class Cluster {
 
   // -- timer (heartbeat.cc)
   void arm(Duration delay);
-  static void on_tick(void* self, std::uint64_t run);
+  static void on_tick(void* self, std::uint64_t generation);
   void tick();
   void reconnect(MemberId to);
   void ping_one_at_random();
-  bool look_at(MemberId id);  // true: it is newly in doubt
-  void settle();              // what a turn of the event loop ends with
-  void review_state();
-  void become(bool ok);
+  bool check_member(MemberId id);  // true: it is newly in doubt
+  void before_sleep();             // what a turn of the event loop ends with
+  void update_state();
+  void set_state(bool ok);
 
   // -- messages (messages.cc)
   BusMessage message(BusKind kind) const;
@@ -98,34 +99,34 @@ class Cluster {
   void broadcast(const BusMessage& message);
   void ping(MemberId to);
   void add_gossip(BusMessage& message);
-  void take(const BusMessage& message, bool is_answer);
-  void take_heartbeat(const BusMessage& message, bool is_answer);
-  void take_update(const BusMessage& message);
-  void take_role(const BusMessage& message);
-  void take_slots(const BusMessage& message);
-  void take_gossip(const BusMessage& message);
+  void process_message(const BusMessage& message, bool is_reply);
+  void process_heartbeat(const BusMessage& message, bool is_reply);
+  void process_update(const BusMessage& message);
+  void process_role(const BusMessage& message);
+  void process_slots(const BusMessage& message);
+  void process_gossip(const BusMessage& message);
   void claim_slots(MemberId owner, std::uint64_t config_epoch, const std::vector<SlotRange>& slots);
-  void tell_newer_owner(const BusMessage& message);
-  void settle_epoch_collision(const BusMessage& message);
+  void send_update_if_stale(const BusMessage& message);
+  void resolve_epoch_collision(const BusMessage& message);
   void drop_keys(const std::vector<Slot>& slots);
 
   // -- who is down (failure.cc)
-  void answered(MemberId id);
-  void report(ClusterMember& member, MemberId by, bool is_bad);
-  void judge(MemberId id);
-  void take_failure(const BusMessage& message);
+  void process_pong(MemberId id);
+  void update_failure_report(ClusterMember& member, MemberId by, bool failing);
+  void mark_down_if_agreed(MemberId id);
+  void process_failure(const BusMessage& message);
   void mark_down(MemberId id);
 
   // -- who takes over (election.cc)
   void step_election();
-  bool has_old_data() const;
+  bool has_stale_data() const;
   int rank() const;
-  void begin_election(bool by_hand);
+  void begin_election(bool manual);
   void ask_for_votes();
   void consider_vote(const BusMessage& message);
-  void take_vote(const BusMessage& message);
+  void process_vote(const BusMessage& message);
   void take_over();
-  void hold_writes_for(MemberId replica);
+  void pause_writes_for(MemberId replica);
   void step_manual_failover();
   void check_manual_failover();
   void end_manual_failover();
@@ -135,21 +136,21 @@ class Cluster {
     std::uint64_t epoch = 0;
     std::size_t votes = 0;
     int rank = 0;
-    bool asked = false;
+    bool votes_requested = false;
   };
   struct ManualFailover {
     std::int64_t end_ms = 0;          // 0: none
     bool can_start = false;           // at the replica: it has all that its master has
-    MemberId replica = kNobody;       // at the master
+    MemberId replica = kNoMember;     // at the master
     std::int64_t master_offset = -1;  // at the replica, when its master holds writes
   };
-  enum ToDo : std::uint32_t { kReviewState = 1, kStepElection = 2, kStepManualFailover = 4 };
+  enum ToDo : std::uint32_t { kUpdateState = 1, kStepElection = 2, kStepManualFailover = 4 };
 
   Instance& server_;
   ClusterMap map_;
-  MemberId first_master_ = kNobody;   // of our slots, at the start of the run
-  std::uint32_t script_command_ = 0;  // Dataset's count: the script that script_slot_ is about
-  Slot script_slot_ = 0;              // the first that it has touched
+  MemberId first_master_ = kNoMember;  // of our slots, at the start of the run
+  std::uint32_t script_command_ = 0;   // Dataset's count: the script that script_slot_ is about
+  Slot script_slot_ = 0;               // the first that it has touched
   bool ok_ = true;
   std::int64_t started_ms_ = 0;    // the process
   std::int64_t minority_ms_ = 0;   // when we last saw too few masters
@@ -158,7 +159,7 @@ class Cluster {
   std::uint32_t ticks_ = 0;
   Timer timer_;
   bool tick_is_due_ = false;  // while the server was stopped
-  std::uint64_t run_ = 0;
+  std::uint64_t generation_ = 0;
   std::uint32_t to_do_ = 0;
   Election election_;
   ManualFailover manual_;

@@ -6,7 +6,7 @@
 #include "sim/redis/cluster/cluster.h"
 #include "sim/redis/cluster/cluster_description.h"
 #include "sim/redis/commands/command.h"
-#include "sim/redis/instance.h"
+#include "sim/redis/server/instance.h"
 #include "sim/redis/text/letter_case.h"
 
 namespace holdfast::sim::redis {
@@ -40,11 +40,11 @@ bool read_slot(Execution& run, std::size_t index, Slot& slot, std::string_view e
 }
 constexpr std::string_view kBadSlot = "ERR Invalid or out of range slot";
 
-template <class Use>
-void each_key_of(Execution& run, Slot slot, Use use) {
+template <class Visitor>
+void each_key_of(Execution& run, Slot slot, Visitor visit) {
   run.data.catch_up();
   run.data.databases()[0].each([&](const Entry& entry) {
-    if (slot_of(entry.name) == slot) use(entry);
+    if (slot_of(entry.name) == slot) visit(entry);
   });
 }
 
@@ -64,13 +64,13 @@ void countkeysinslot(Execution& run, Cluster&) {
 
 void getkeysinslot(Execution& run, Cluster&) {
   Slot slot = 0;
-  std::int64_t most = 0;
+  std::int64_t limit = 0;
   constexpr std::string_view kError = "ERR Invalid slot or number of keys";
-  if (!run.integer(3, most) || !read_slot(run, 2, slot, kError)) return;
-  if (most < 0) return run.error(kError);
+  if (!run.integer(3, limit) || !read_slot(run, 2, slot, kError)) return;
+  if (limit < 0) return run.error(kError);
   run.array();
   each_key_of(run, slot, [&](const Entry& entry) {
-    if (static_cast<std::int64_t>(run.reply.elements.size()) < most) run.element(entry.name);
+    if (static_cast<std::int64_t>(run.reply.elements.size()) < limit) run.element(entry.name);
   });
 }
 
@@ -79,7 +79,7 @@ void assign_slots(Execution& run, Cluster& cluster, bool add) {
   for (std::size_t i = 2; i < run.size(); ++i) {
     Slot slot = 0;
     if (!read_slot(run, i, slot, kBadSlot)) return;
-    const bool owned = cluster.map().owner(slot) != kNobody;
+    const bool owned = cluster.map().owner(slot) != kNoMember;
     const std::string number = std::to_string(slot);
     if (owned && add) return run.error("ERR Slot " + number + " is already busy");
     if (!owned && !add) return run.error("ERR Slot " + number + " is already unassigned");
@@ -88,22 +88,22 @@ void assign_slots(Execution& run, Cluster& cluster, bool add) {
     }
     wanted.push_back(slot);
   }
-  for (const Slot slot : wanted) cluster.set_owner(slot, add ? cluster.map().self() : kNobody);
+  for (const Slot slot : wanted) cluster.set_owner(slot, add ? cluster.map().self() : kNoMember);
   run.ok();
 }
 void addslots(Execution& run, Cluster& cluster) { assign_slots(run, cluster, true); }
 void delslots(Execution& run, Cluster& cluster) { assign_slots(run, cluster, false); }
 
-// The member that an argument names; kNobody after an error answer.
+// The member that an argument names; kNoMember after an error answer.
 MemberId member_at(Execution& run, Cluster& cluster, std::size_t index, std::string_view unknown) {
   const MemberId id = cluster.map().find(run[index]);
-  if (id == kNobody) run.error(std::string(unknown) + std::string(run[index]));
+  if (id == kNoMember) run.error(std::string(unknown) + std::string(run[index]));
   return id;
 }
-constexpr std::string_view kStranger = "ERR I don't know about node ";
+constexpr std::string_view kNodeNotKnown = "ERR I don't know about node ";
 constexpr std::string_view kUnknownNode = "ERR Unknown node ";
 
-bool is_master_or_error(Execution& run, const Cluster& cluster, MemberId id) {
+bool require_master(Execution& run, const Cluster& cluster, MemberId id) {
   if (cluster.map()[id].is_master()) return true;
   run.error("ERR Target node is not a master");
   return false;
@@ -114,8 +114,8 @@ void start_migrating(Execution& run, Cluster& cluster, Slot slot) {
   if (map.owner(slot) != map.self()) {
     return run.error("ERR I'm not the owner of hash slot " + std::to_string(slot));
   }
-  const MemberId to = member_at(run, cluster, 4, kStranger);
-  if (to == kNobody || !is_master_or_error(run, cluster, to)) return;
+  const MemberId to = member_at(run, cluster, 4, kNodeNotKnown);
+  if (to == kNoMember || !require_master(run, cluster, to)) return;
   map.migrate(slot, to);
   run.ok();
 }
@@ -125,27 +125,27 @@ void start_importing(Execution& run, Cluster& cluster, Slot slot) {
   if (map.owner(slot) == map.self()) {
     return run.error("ERR I'm already the owner of hash slot " + std::to_string(slot));
   }
-  const MemberId from = member_at(run, cluster, 4, kStranger);
-  if (from == kNobody || !is_master_or_error(run, cluster, from)) return;
+  const MemberId from = member_at(run, cluster, 4, kNodeNotKnown);
+  if (from == kNoMember || !require_master(run, cluster, from)) return;
   map.import(slot, from);
   run.ok();
 }
 
-void give_slot(Execution& run, Cluster& cluster, Slot slot) {
+void assign_to_node(Execution& run, Cluster& cluster, Slot slot) {
   ClusterMap& map = cluster.map();
   const MemberId to = member_at(run, cluster, 4, kUnknownNode);
-  if (to == kNobody || !is_master_or_error(run, cluster, to)) return;
+  if (to == kNoMember || !require_master(run, cluster, to)) return;
   const bool gives_away = map.owner(slot) == map.self() && to != map.self();
   const std::int64_t keys = keys_of(run, slot);
   if (gives_away && keys > 0) {
     return run.error("ERR Can't assign hashslot " + std::to_string(slot) +
                      " to a different node while I still hold keys for this hash slot.");
   }
-  if (keys == 0) map.migrate(slot, kNobody);
+  if (keys == 0) map.migrate(slot, kNoMember);
   cluster.set_owner(slot, to);
-  if (to == map.self() && map.imported_from(slot) != kNobody) {
-    cluster.raise_epoch();  // others must believe us
-    map.import(slot, kNobody);
+  if (to == map.self() && map.imported_from(slot) != kNoMember) {
+    cluster.bump_epoch();  // others must believe us
+    map.import(slot, kNoMember);
   }
   run.ok();
 }
@@ -157,18 +157,18 @@ void setslot(Execution& run, Cluster& cluster) {
   if (!read_slot(run, 2, slot, kBadSlot)) return;
   if (run.size() == 5 && same_word(run[3], "migrating")) return start_migrating(run, cluster, slot);
   if (run.size() == 5 && same_word(run[3], "importing")) return start_importing(run, cluster, slot);
-  if (run.size() == 5 && same_word(run[3], "node")) return give_slot(run, cluster, slot);
+  if (run.size() == 5 && same_word(run[3], "node")) return assign_to_node(run, cluster, slot);
   if (run.size() != 4 || !same_word(run[3], "stable")) {
     return run.error("ERR Invalid CLUSTER SETSLOT action or number of arguments. Try CLUSTER HELP");
   }
-  map.migrate(slot, kNobody);
-  map.import(slot, kNobody);
+  map.migrate(slot, kNoMember);
+  map.import(slot, kNoMember);
   run.ok();
 }
 
 void replicas(Execution& run, Cluster& cluster) {
   const MemberId master = member_at(run, cluster, 2, kUnknownNode);
-  if (master == kNobody) return;
+  if (master == kNoMember) return;
   if (!cluster.map()[master].is_master()) {
     return run.error("ERR The specified node is not a master");
   }
@@ -182,7 +182,7 @@ void replicas(Execution& run, Cluster& cluster) {
 void replicate(Execution& run, Cluster& cluster) {
   const ClusterMap& map = cluster.map();
   const MemberId master = member_at(run, cluster, 2, kUnknownNode);
-  if (master == kNobody) return;
+  if (master == kNoMember) return;
   if (master == map.self()) return run.error("ERR Can't replicate myself");
   if (!map[master].is_master()) {
     return run.error("ERR I can only replicate a master, not a replica.");
@@ -236,11 +236,11 @@ void reset(Execution& run, Cluster& cluster) {
   if (cluster.map().own().is_master() && run.server.keys() > 0) {
     return run.error("ERR CLUSTER RESET can't be called with master nodes containing keys");
   }
-  cluster.forget_all();
+  cluster.reset_membership();
   run.ok();
 }
 
-bool is_node(Execution& run) {
+bool require_cluster(Execution& run) {
   if (run.server.cluster() != nullptr) return true;
   run.error("ERR This instance has cluster support disabled");
   return false;
@@ -248,31 +248,31 @@ bool is_node(Execution& run) {
 
 void help(Execution& run, Cluster&) { list_subcommands(run); }
 
-template <void (*Use)(Execution& run, Cluster& cluster)>
+template <void (*Visitor)(Execution& run, Cluster& cluster)>
 void on_node(Execution& run) {
-  if (is_node(run)) Use(run, *run.server.cluster());
+  if (require_cluster(run)) Visitor(run, *run.server.cluster());
 }
 
 void readonly(Execution& run) {
-  if (!is_node(run)) return;
-  run.client().modes |= kReadsHere;
+  if (!require_cluster(run)) return;
+  run.client().modes |= kReadOnlyClient;
   run.ok();
 }
 
 void readwrite(Execution& run) {
-  if (!is_node(run)) return;
-  run.client().modes &= ~kReadsHere;
+  if (!require_cluster(run)) return;
+  run.client().modes &= ~kReadOnlyClient;
   run.ok();
 }
 
 void asking(Execution& run) {
-  if (!is_node(run)) return;
+  if (!require_cluster(run)) return;
   run.client().modes |= kAsking;
   run.ok();
 }
 
 constexpr std::uint32_t kClusterFlags = kLoading | kStale;
-constexpr std::uint32_t kOrders = kAdmin | kStale;
+constexpr std::uint32_t kClusterAdminFlags = kAdmin | kStale;
 constexpr CommandSpec kClusterCommands[] = {
     {"readonly", 1, kClusterFlags | kFast, 0, 0, 0, readonly},
     {"readwrite", 1, kClusterFlags | kFast, 0, 0, 0, readwrite},
@@ -286,15 +286,15 @@ constexpr CommandSpec kClusterCommands[] = {
     {"cluster|keyslot", 3, kStale, 0, 0, 0, on_node<keyslot>},
     {"cluster|countkeysinslot", 3, kStale, 0, 0, 0, on_node<countkeysinslot>},
     {"cluster|getkeysinslot", 4, kStale, 0, 0, 0, on_node<getkeysinslot>},
-    {"cluster|addslots", -3, kOrders, 0, 0, 0, on_node<addslots>},
-    {"cluster|delslots", -3, kOrders, 0, 0, 0, on_node<delslots>},
-    {"cluster|setslot", -4, kOrders, 0, 0, 0, on_node<setslot>},
-    {"cluster|replicas", 3, kOrders, 0, 0, 0, on_node<replicas>},
-    {"cluster|slaves", 3, kOrders, 0, 0, 0, on_node<replicas>},
-    {"cluster|meet", -4, kOrders, 0, 0, 0, on_node<meet>},
-    {"cluster|replicate", 3, kOrders, 0, 0, 0, on_node<replicate>},
-    {"cluster|failover", -2, kOrders, 0, 0, 0, on_node<failover>},
-    {"cluster|reset", -2, kOrders | kNotInScript, 0, 0, 0, on_node<reset>},
+    {"cluster|addslots", -3, kClusterAdminFlags, 0, 0, 0, on_node<addslots>},
+    {"cluster|delslots", -3, kClusterAdminFlags, 0, 0, 0, on_node<delslots>},
+    {"cluster|setslot", -4, kClusterAdminFlags, 0, 0, 0, on_node<setslot>},
+    {"cluster|replicas", 3, kClusterAdminFlags, 0, 0, 0, on_node<replicas>},
+    {"cluster|slaves", 3, kClusterAdminFlags, 0, 0, 0, on_node<replicas>},
+    {"cluster|meet", -4, kClusterAdminFlags, 0, 0, 0, on_node<meet>},
+    {"cluster|replicate", 3, kClusterAdminFlags, 0, 0, 0, on_node<replicate>},
+    {"cluster|failover", -2, kClusterAdminFlags, 0, 0, 0, on_node<failover>},
+    {"cluster|reset", -2, kClusterAdminFlags | kNotInScript, 0, 0, 0, on_node<reset>},
     {"cluster|help", 2, kClusterFlags, 0, 0, 0, on_node<help>},
 };
 

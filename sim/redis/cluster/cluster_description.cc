@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "sim/redis/instance.h"
+#include "sim/redis/server/instance.h"
 
 namespace holdfast::sim::redis {
 
@@ -14,7 +14,7 @@ std::string flags_of(const ClusterMap& map, MemberId id) {
   const ClusterMember& member = map[id];
   std::string flags = id == map.self() ? "myself," : "";
   flags += member.is_master() ? "master" : "slave";
-  if (member.maybe_down && !member.down) flags += ",fail?";
+  if (member.pfail && !member.down) flags += ",fail?";
   if (member.down) flags += ",fail";
   return flags;
 }
@@ -24,25 +24,25 @@ std::string range_text(const SlotRange& range) {
   return range.first == range.last ? text : text + "-" + std::to_string(range.last);
 }
 
-struct Share {
+struct OwnedRange {
   SlotRange slots;
   MemberId owner;
 };
 
-std::vector<Share> shares(const ClusterMap& map) {
-  std::vector<Share> all;
+std::vector<OwnedRange> owned_ranges(const ClusterMap& map) {
+  std::vector<OwnedRange> all;
   map.each_known([&](MemberId id) {
     for (const SlotRange& range : map.ranges(id)) all.push_back({range, id});
   });
   std::sort(all.begin(), all.end(),
-            [](const Share& a, const Share& b) { return a.slots.first < b.slots.first; });
+            [](const OwnedRange& a, const OwnedRange& b) { return a.slots.first < b.slots.first; });
   return all;
 }
 
-template <class Use>
-void each_replica(const ClusterMap& map, MemberId master, Use use) {
+template <class Visitor>
+void each_replica(const ClusterMap& map, MemberId master, Visitor visit) {
   map.each_known([&](MemberId id) {
-    if (map[id].master == master) use(id);
+    if (map[id].master == master) visit(id);
   });
 }
 
@@ -50,7 +50,7 @@ Reply address_of(const Cluster& cluster, MemberId id) {
   const ClusterMember& member = cluster.map()[id];
   std::vector<Reply> fields = {Reply::bulk(member.host), Reply::number(member.port),
                                Reply::bulk(member.id)};
-  if (!cluster.server().version().old_texts) {
+  if (!cluster.server().version().legacy_error_texts) {
     fields.emplace_back();
     fields.back().type = Reply::Type::map;
   }
@@ -111,10 +111,10 @@ std::string describe_nodes(const Cluster& cluster) {
 Reply describe_slots(const Cluster& cluster) {
   const ClusterMap& map = cluster.map();
   Reply all = Reply::array({});
-  for (const Share& share : shares(map)) {
-    Reply row = Reply::array({Reply::number(share.slots.first), Reply::number(share.slots.last),
-                              address_of(cluster, share.owner)});
-    each_replica(map, share.owner, [&](MemberId id) {
+  for (const OwnedRange& owned : owned_ranges(map)) {
+    Reply row = Reply::array({Reply::number(owned.slots.first), Reply::number(owned.slots.last),
+                              address_of(cluster, owned.owner)});
+    each_replica(map, owned.owner, [&](MemberId id) {
       if (!map[id].down) row.elements.push_back(address_of(cluster, id));
     });
     all.elements.push_back(std::move(row));
@@ -147,7 +147,7 @@ Reply describe_shards(Cluster& cluster) {
 std::string describe_state(const Cluster& cluster) {
   const ClusterMap& map = cluster.map();
   std::size_t assigned = 0;
-  std::size_t doubted = 0;
+  std::size_t suspected = 0;
   std::size_t failed = 0;
   std::size_t members = 0;
   map.each_known([&](MemberId id) {
@@ -155,8 +155,8 @@ std::string describe_state(const Cluster& cluster) {
     assigned += map[id].slots;
     if (map[id].down) {
       failed += map[id].slots;
-    } else if (map[id].maybe_down) {
-      doubted += map[id].slots;
+    } else if (map[id].pfail) {
+      suspected += map[id].slots;
     }
   });
   std::string text;
@@ -168,8 +168,8 @@ std::string describe_state(const Cluster& cluster) {
   };
   line("cluster_state", cluster.is_ok() ? "ok" : "fail");
   number("cluster_slots_assigned", assigned);
-  number("cluster_slots_ok", assigned - doubted - failed);
-  number("cluster_slots_pfail", doubted);
+  number("cluster_slots_ok", assigned - suspected - failed);
+  number("cluster_slots_pfail", suspected);
   number("cluster_slots_fail", failed);
   number("cluster_known_nodes", members);
   number("cluster_size", map.masters_with_slots());

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "sim/redis/random_id.h"
+#include "sim/redis/server/random_id.h"
 
 namespace holdfast::sim::redis {
 
@@ -13,24 +13,24 @@ constexpr std::uint32_t kMemberIds = 0x20000;  // beside those of runs and histo
 }  // namespace
 
 void ClusterMap::reset(const ClusterLayout& layout, history::NodeId own_node) {
-  members_.assign(layout.seats.size(), ClusterMember());
-  ranges_.assign(layout.seats.size(), Ranges());
-  owners_.fill(kNobody);
-  settle_moves();
+  members_.assign(layout.nodes.size(), ClusterMember());
+  ranges_.assign(layout.nodes.size(), Ranges());
+  owners_.fill(kNoMember);
+  clear_migrations();
   epoch = vote_epoch = 0;
   for (std::size_t i = 0; i < members_.size(); ++i) {
-    const ClusterSeat& seat = layout.seats[i];
+    const ClusterNodeConfig& config = layout.nodes[i];
     ClusterMember& member = members_[i];
     const auto id = static_cast<MemberId>(i);
-    make_random_id(0, seat.node, kMemberIds, member.id);
-    member.node = seat.node;
-    member.host = seat.host;
-    member.port = seat.port;
-    member.master = seat.master;
-    if (seat.node == own_node) self_ = id;
-    if (seat.master != kNobody) continue;
+    make_random_id(0, config.node, kMemberIds, member.id);
+    member.node = config.node;
+    member.host = config.host;
+    member.port = config.port;
+    member.master = config.master;
+    if (config.node == own_node) self_ = id;
+    if (config.master != kNoMember) continue;
     member.config_epoch = ++epoch;
-    for (const SlotRange& range : seat.slots) {
+    for (const SlotRange& range : config.slots) {
       for (unsigned slot = range.first; slot <= range.last; ++slot) {
         assign(static_cast<Slot>(slot), id);
       }
@@ -42,15 +42,15 @@ MemberId ClusterMap::find(std::string_view id) const {
   for (std::size_t i = 0; i < members_.size(); ++i) {
     if (members_[i].known && members_[i].id == id) return static_cast<MemberId>(i);
   }
-  return kNobody;
+  return kNoMember;
 }
 
 void ClusterMap::assign(Slot slot, MemberId to) {
   if (owners_[slot] == to) return;
-  if (owners_[slot] != kNobody) --members_[owners_[slot]].slots;
-  if (to != kNobody) ++members_[to].slots;
-  forget_ranges(owners_[slot]);
-  forget_ranges(to);
+  if (owners_[slot] != kNoMember) --members_[owners_[slot]].slots;
+  if (to != kNoMember) ++members_[to].slots;
+  invalidate_ranges(owners_[slot]);
+  invalidate_ranges(to);
   owners_[slot] = to;
 }
 
@@ -68,31 +68,31 @@ const std::vector<SlotRange>& ClusterMap::ranges(MemberId of) const {
   return found;
 }
 
-MemberId ClusterMap::find(const Moving& moving, Slot slot) {
-  if (moving.empty()) return kNobody;
-  const auto found = moving.find(slot);
-  return found == moving.end() ? kNobody : found->second;
+MemberId ClusterMap::find(const Migrations& migrations, Slot slot) {
+  if (migrations.empty()) return kNoMember;
+  const auto found = migrations.find(slot);
+  return found == migrations.end() ? kNoMember : found->second;
 }
 
-void ClusterMap::set(Moving& moving, Slot slot, MemberId member) {
-  moving.erase(slot);
-  if (member != kNobody) moving.emplace(slot, member);
+void ClusterMap::set(Migrations& migrations, Slot slot, MemberId member) {
+  migrations.erase(slot);
+  if (member != kNoMember) migrations.emplace(slot, member);
 }
 
-void ClusterMap::settle_moves() {
+void ClusterMap::clear_migrations() {
   migrating_.clear();
   importing_.clear();
 }
 
-void ClusterMap::make_master(MemberId id) { members_[id].master = kNobody; }
+void ClusterMap::make_master(MemberId id) { members_[id].master = kNoMember; }
 
 void ClusterMap::make_replica(MemberId id, MemberId of) {
   if (members_[id].slots > 0) {
     for (MemberId& owner : owners_) {
-      if (owner == id) owner = kNobody;
+      if (owner == id) owner = kNoMember;
     }
     members_[id].slots = 0;
-    forget_ranges(id);
+    invalidate_ranges(id);
   }
   members_[id].master = of;
 }

@@ -14,7 +14,7 @@
 namespace holdfast::sim::redis {
 
 struct FailureReport {
-  MemberId by = kNobody;  // a master
+  MemberId by = kNoMember;  // a master
   std::int64_t at_ms = 0;
 };
 
@@ -24,22 +24,22 @@ struct ClusterMember {
   std::string host;
   std::uint16_t port = 0;
   bool known = true;
-  MemberId master = kNobody;  // of a replica
-  std::size_t slots = 0;      // how many it serves
+  MemberId master = kNoMember;  // of a replica
+  std::size_t slots = 0;        // how many it serves
   std::uint64_t config_epoch = 0;
   std::int64_t offset = 0;  // of its replication, as it last said
 
-  bool maybe_down = false;  // PFAIL: silent for cluster-node-timeout
-  bool down = false;        // FAIL: a majority of masters says so
+  bool pfail = false;  // PFAIL: silent for cluster-node-timeout
+  bool down = false;   // FAIL: a majority of masters says so
   std::int64_t down_since_ms = 0;
   std::vector<FailureReport> reports = {};
   std::int64_t voted_ms = 0;  // when we last voted for one of its replicas
 
   std::int64_t ping_sent_ms = 0;  // of the unanswered one; 0: none
   std::int64_t pong_ms = 0;
-  std::int64_t heard_ms = 0;
+  std::int64_t data_received_ms = 0;
 
-  bool is_master() const { return master == kNobody; }
+  bool is_master() const { return master == kNoMember; }
   std::string address() const { return host + ":" + std::to_string(port); }
 };
 
@@ -54,30 +54,30 @@ class ClusterMap {
   std::size_t size() const { return members_.size(); }
   ClusterMember& operator[](MemberId id) { return members_[id]; }
   const ClusterMember& operator[](MemberId id) const { return members_[id]; }
-  MemberId find(std::string_view id) const;  // kNobody: unknown
+  MemberId find(std::string_view id) const;  // kNoMember: unknown
   // The master whose slots this member has or backs up; itself for a master.
   MemberId master_of(MemberId id) const {
     return members_[id].is_master() ? id : members_[id].master;
   }
-  template <class Use>
-  void each_known(Use use) const {
+  template <class Visitor>
+  void each_known(Visitor visit) const {
     for (std::size_t i = 0; i < members_.size(); ++i) {
-      if (members_[i].known) use(static_cast<MemberId>(i));
+      if (members_[i].known) visit(static_cast<MemberId>(i));
     }
   }
 
   // -- slots
   MemberId owner(Slot slot) const { return owners_[slot]; }
-  void assign(Slot slot, MemberId to);  // kNobody: not served any more
+  void assign(Slot slot, MemberId to);  // kNoMember: not served any more
   const std::vector<SlotRange>& ranges(MemberId of) const;
   MemberId migrates_to(Slot slot) const { return find(migrating_, slot); }
   MemberId imported_from(Slot slot) const { return find(importing_, slot); }
-  void migrate(Slot slot, MemberId to) { set(migrating_, slot, to); }  // kNobody: no more
+  void migrate(Slot slot, MemberId to) { set(migrating_, slot, to); }  // kNoMember: no more
   void import(Slot slot, MemberId from) { set(importing_, slot, from); }
-  using Moving = std::map<Slot, MemberId>;
-  const Moving& migrating() const { return migrating_; }
-  const Moving& importing() const { return importing_; }
-  void settle_moves();  // none is on its way any more
+  using Migrations = std::map<Slot, MemberId>;
+  const Migrations& migrating() const { return migrating_; }
+  const Migrations& importing() const { return importing_; }
+  void clear_migrations();  // none is on its way any more
 
   // -- roles
   void make_master(MemberId id);
@@ -88,10 +88,10 @@ class ClusterMap {
   std::uint64_t vote_epoch = 0;  // lastVoteEpoch
 
  private:
-  static MemberId find(const Moving& moving, Slot slot);
-  static void set(Moving& moving, Slot slot, MemberId member);
-  void forget_ranges(MemberId of) {
-    if (of != kNobody) ranges_[of].is_known = false;
+  static MemberId find(const Migrations& migrations, Slot slot);
+  static void set(Migrations& migrations, Slot slot, MemberId member);
+  void invalidate_ranges(MemberId of) {
+    if (of != kNoMember) ranges_[of].is_known = false;
   }
 
   MemberId self_ = 0;
@@ -102,8 +102,8 @@ class ClusterMap {
   };
   mutable std::vector<Ranges> ranges_;  // by member, when they were asked for since the last change
   std::array<MemberId, kSlots> owners_{};
-  Moving migrating_;
-  Moving importing_;
+  Migrations migrating_;
+  Migrations importing_;
 };
 
 }  // namespace holdfast::sim::redis

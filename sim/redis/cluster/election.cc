@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "sim/redis/cluster/cluster.h"
-#include "sim/redis/instance.h"
+#include "sim/redis/server/instance.h"
 
 namespace holdfast::sim::redis {
 
@@ -21,7 +21,7 @@ constexpr std::int64_t kManualFailoverMs = 5000;
 // -- as a replica
 
 // Its data must not be older than the time that a failure needs to be noticed.
-bool Cluster::has_old_data() const {
+bool Cluster::has_stale_data() const {
   const std::int64_t factor = server_.config().number(Setting::cluster_replica_validity_factor);
   if (factor == 0 || server_.replication().connected()) return false;
   std::int64_t age = now_ms() - connected_ms_;
@@ -44,51 +44,51 @@ int Cluster::rank() const {
 void Cluster::step_election() {
   const std::int64_t now = now_ms();
   const std::int64_t age = now - election_.at_ms;
-  const std::int64_t patience = std::max(2 * timeout_ms(), kShortestElectionMs);
-  const bool by_hand = manual_.end_ms != 0 && manual_.can_start;
+  const std::int64_t election_timeout = std::max(2 * timeout_ms(), kShortestElectionMs);
+  const bool manual = manual_.end_ms != 0 && manual_.can_start;
   const ClusterMember& own = map_.own();
   if (own.is_master() || map_[own.master].slots == 0) return;
-  if (!map_[own.master].down && !by_hand) return;
+  if (!map_[own.master].down && !manual) return;
   const bool may = server_.config().text(Setting::cluster_replica_no_failover) == "no";
-  if (!may && !by_hand) return;
-  if (has_old_data() && !by_hand) return;
-  if (age > 2 * patience) return begin_election(by_hand);
-  if (!election_.asked && manual_.end_ms == 0) {
+  if (!may && !manual) return;
+  if (has_stale_data() && !manual) return;
+  if (age > 2 * election_timeout) return begin_election(manual);
+  if (!election_.votes_requested && manual_.end_ms == 0) {
     const int rank_now = rank();
     election_.at_ms += kRankDelayMs * std::max(rank_now - election_.rank, 0);
     election_.rank = std::max(election_.rank, rank_now);
   }
-  if (now < election_.at_ms || age > patience) return;
-  if (!election_.asked) return ask_for_votes();
+  if (now < election_.at_ms || age > election_timeout) return;
+  if (!election_.votes_requested) return ask_for_votes();
   if (election_.votes < map_.masters_with_slots() / 2 + 1) return;
   map_.own().config_epoch = std::max(own.config_epoch, election_.epoch);
   take_over();
 }
 
-void Cluster::begin_election(bool by_hand) {
+void Cluster::begin_election(bool manual) {
   election_ = {};
-  election_.rank = by_hand ? 0 : rank();
+  election_.rank = manual ? 0 : rank();
   election_.at_ms = now_ms();
-  if (by_hand) {
+  if (manual) {
     to_do_ |= kStepElection;
   } else {
     election_.at_ms += kFixedDelayMs + draw_ms(kRandomDelayMs) + kRankDelayMs * election_.rank;
   }
-  const BusMessage news = message(BusKind::pong);  // its siblings learn its offset
+  const BusMessage update = message(BusKind::pong);  // its siblings learn its offset
   map_.each_known([&](MemberId id) {
-    if (map_[id].master == map_.own().master) send(id, news);
+    if (map_[id].master == map_.own().master) send(id, update);
   });
 }
 
 void Cluster::ask_for_votes() {
-  election_.asked = true;
+  election_.votes_requested = true;
   election_.epoch = ++map_.epoch;
   BusMessage request = message(BusKind::vote_request);
   request.is_forced = manual_.end_ms != 0;
   broadcast(request);
 }
 
-void Cluster::take_vote(const BusMessage& message) {
+void Cluster::process_vote(const BusMessage& message) {
   const ClusterMember& sender = map_[message.sender];
   if (!sender.is_master() || sender.slots == 0 || message.epoch < election_.epoch) return;
   ++election_.votes;
@@ -97,16 +97,16 @@ void Cluster::take_vote(const BusMessage& message) {
 
 void Cluster::take_over() {
   const MemberId old = map_.own().master;
-  if (old == kNobody) return;
+  if (old == kNoMember) return;
   map_.make_master(map_.self());
   server_.facade().promote();
   for (std::size_t slot = 0; slot < kSlots; ++slot) {
     const auto one = static_cast<Slot>(slot);
     if (map_.owner(one) == old) map_.assign(one, map_.self());
   }
-  server_.watcher().role_changed(server_.options().node, 0);
-  server_.watcher().master_named(map_[first_master_].node, server_.options().node);
-  review_state();
+  server_.observer().role_changed(server_.options().node, 0);
+  server_.observer().master_announced(map_[first_master_].node, server_.options().node);
+  update_state();
   broadcast(message(BusKind::pong));
   end_manual_failover();
 }
@@ -125,7 +125,7 @@ void Cluster::consider_vote(const BusMessage& message) {
   for (const SlotRange& range : message.slots) {
     for (unsigned slot = range.first; slot <= range.last; ++slot) {
       const MemberId owner = map_.owner(static_cast<Slot>(slot));
-      if (owner != kNobody && map_[owner].config_epoch > message.config_epoch) return;
+      if (owner != kNoMember && map_[owner].config_epoch > message.config_epoch) return;
     }
   }
   master.voted_ms = now_ms();
@@ -140,7 +140,7 @@ void Cluster::begin_failover(Failover how) {
   manual_.end_ms = now_ms() + kManualFailoverMs;
   switch (how) {
     case Failover::takeover:
-      raise_epoch();
+      bump_epoch();
       return take_over();
     case Failover::force:
       manual_.can_start = true;  // from the next look on
@@ -150,11 +150,11 @@ void Cluster::begin_failover(Failover how) {
   }
 }
 
-void Cluster::hold_writes_for(MemberId replica) {
+void Cluster::pause_writes_for(MemberId replica) {
   end_manual_failover();
   manual_.end_ms = now_ms() + kManualFailoverMs;
   manual_.replica = replica;
-  server_.pausing().begin(ClientPause::Kind::writes, 2 * kManualFailoverMs);
+  server_.client_pause().begin(ClientPause::Kind::writes, 2 * kManualFailoverMs);
   ping(replica);
 }
 
@@ -173,7 +173,7 @@ void Cluster::check_manual_failover() {
 }
 
 void Cluster::end_manual_failover() {
-  if (manual_.replica != kNobody) server_.pausing().end();
+  if (manual_.replica != kNoMember) server_.client_pause().end();
   manual_ = {};
 }
 

@@ -3,27 +3,30 @@
 #include <utility>
 
 #include "sim/redis/cluster/cluster.h"
-#include "sim/redis/event_kinds.h"
-#include "sim/redis/instance.h"
+#include "sim/redis/server/event_kinds.h"
+#include "sim/redis/server/instance.h"
 
 namespace holdfast::sim::redis {
 
 namespace {
 
-constexpr Duration kBeat = std::chrono::milliseconds(100);
-constexpr std::uint32_t kBeatsASecond = 10;
+constexpr Duration kClusterCronInterval = std::chrono::milliseconds(100);
+constexpr std::uint32_t kTicksPerSecond = 10;
 constexpr int kSampled = 5;  // of whom the one that was silent for longest is pinged
+
+constexpr std::int64_t kReportValidity = 2;  // node timeouts
+constexpr std::int64_t kUndoAfter = 2;       // node timeouts, of a master that nobody replaced
 
 }  // namespace
 
 void Cluster::arm(Duration delay) {
   Kernel& kernel = server_.kernel();
-  timer_.arm(kernel, kernel.now() + delay, {&Cluster::on_tick, this, run_, kClusterTick});
+  timer_.arm(kernel, kernel.now() + delay, {&Cluster::on_tick, this, generation_, kClusterTick});
 }
 
-void Cluster::on_tick(void* self, std::uint64_t run) {
+void Cluster::on_tick(void* self, std::uint64_t generation) {
   auto& cluster = *static_cast<Cluster*>(self);
-  if (run != cluster.run_) return;
+  if (generation != cluster.generation_) return;
   cluster.timer_.fired();
   if (cluster.server_.busy()) {
     cluster.tick_is_due_ = true;
@@ -34,20 +37,20 @@ void Cluster::on_tick(void* self, std::uint64_t run) {
 
 void Cluster::tick() {
   tick_is_due_ = false;
-  arm(kBeat);
-  if (server_.host().fabric() == nullptr) return;
+  arm(kClusterCronInterval);
+  if (server_.host().network() == nullptr) return;
   map_.each_known([this](MemberId id) { reconnect(id); });
-  if (ticks_++ % kBeatsASecond == 0) ping_one_at_random();
-  bool news = false;
-  map_.each_known([&](MemberId id) { news = look_at(id) || news; });
+  if (ticks_++ % kTicksPerSecond == 0) ping_one_at_random();
+  bool update = false;
+  map_.each_known([&](MemberId id) { update = check_member(id) || update; });
   check_manual_failover();
   if (server_.replication().connected()) connected_ms_ = now_ms();
   if (!map_.own().is_master()) {
     step_manual_failover();
     step_election();
   }
-  if (news || !ok_) review_state();
-  settle();
+  if (update || !ok_) update_state();
+  before_sleep();
 }
 
 void Cluster::reconnect(MemberId to) {
@@ -64,28 +67,28 @@ void Cluster::link_is_up(MemberId to) {
 }
 
 void Cluster::ping_one_at_random() {
-  MemberId oldest = kNobody;
+  MemberId oldest = kNoMember;
   for (int i = 0; i < kSampled; ++i) {
     const auto id = static_cast<MemberId>(random_.below(map_.size()));
     const ClusterMember& member = map_[id];
     if (id == map_.self() || !member.known || !is_linked(id) || member.ping_sent_ms != 0) continue;
-    if (oldest == kNobody || member.pong_ms < map_[oldest].pong_ms) oldest = id;
+    if (oldest == kNoMember || member.pong_ms < map_[oldest].pong_ms) oldest = id;
   }
-  if (oldest != kNobody) ping(oldest);
+  if (oldest != kNoMember) ping(oldest);
 }
 
-bool Cluster::look_at(MemberId id) {
+bool Cluster::check_member(MemberId id) {
   if (id == map_.self()) return false;
   ClusterMember& member = map_[id];
   BusLink& link = *links_[id];
   const std::int64_t now = now_ms();
   const std::int64_t half = timeout_ms() / 2;
-  const std::int64_t unanswered = now - member.ping_sent_ms;
-  const std::int64_t unheard = now - member.heard_ms;
+  const std::int64_t ping_delay = now - member.ping_sent_ms;
+  const std::int64_t data_delay = now - member.data_received_ms;
   const bool waits = member.ping_sent_ms != 0;
   // Perhaps only the connection is broken.
-  if (link.is_open() && now - link.opened_ms() > timeout_ms() && waits && unanswered > half &&
-      unheard > half) {
+  if (link.is_open() && now - link.opened_ms() > timeout_ms() && waits && ping_delay > half &&
+      data_delay > half) {
     link.close();
   }
   const bool serves_failover = manual_.end_ms != 0 && manual_.replica == id;
@@ -93,14 +96,14 @@ bool Cluster::look_at(MemberId id) {
     ping(id);
     return false;
   }
-  if (!waits || std::min(unanswered, unheard) <= timeout_ms()) return false;
-  if (member.maybe_down || member.down) return false;
-  member.maybe_down = true;
+  if (!waits || std::min(ping_delay, data_delay) <= timeout_ms()) return false;
+  if (member.pfail || member.down) return false;
+  member.pfail = true;
   return true;
 }
 
 // What asks for itself meanwhile is done when the event loop turns again.
-void Cluster::settle() {
+void Cluster::before_sleep() {
   const std::uint32_t now_due = std::exchange(to_do_, 0U);
   if (!map_.own().is_master() && (now_due & kStepManualFailover) != 0) {
     step_manual_failover();
@@ -108,7 +111,56 @@ void Cluster::settle() {
   } else if ((now_due & kStepElection) != 0) {
     step_election();
   }
-  if ((now_due & kReviewState) != 0) review_state();
+  if ((now_due & kUpdateState) != 0) update_state();
+}
+
+// -- Failure detection. PFAIL becomes FAIL when a majority of the masters reports it.
+
+void Cluster::process_pong(MemberId id) {
+  ClusterMember& member = map_[id];
+  member.ping_sent_ms = 0;
+  member.pong_ms = now_ms();
+  if (member.pfail) {
+    member.pfail = false;
+    to_do_ |= kUpdateState;
+  } else if (member.down) {
+    const bool is_replaced = !member.is_master() || member.slots == 0;
+    if (!is_replaced && now_ms() - member.down_since_ms <= kUndoAfter * timeout_ms()) return;
+    member.down = false;
+    to_do_ |= kUpdateState;
+  }
+}
+
+void Cluster::update_failure_report(ClusterMember& member, MemberId by, bool failing) {
+  std::erase_if(member.reports, [by](const FailureReport& each) { return each.by == by; });
+  if (failing) member.reports.push_back({by, now_ms()});
+}
+
+void Cluster::mark_down_if_agreed(MemberId id) {
+  ClusterMember& member = map_[id];
+  if (!member.pfail || member.down) return;
+  const std::int64_t oldest = now_ms() - kReportValidity * timeout_ms();
+  std::erase_if(member.reports, [&](const FailureReport& each) { return each.at_ms < oldest; });
+  const std::size_t reporters = member.reports.size() + (map_.own().is_master() ? 1 : 0);
+  if (reporters < map_.masters_with_slots() / 2 + 1) return;
+  mark_down(id);
+  BusMessage failed = message(BusKind::failed);
+  failed.about = id;
+  broadcast(failed);
+}
+
+void Cluster::mark_down(MemberId id) {
+  ClusterMember& member = map_[id];
+  member.pfail = false;
+  member.down = true;
+  member.down_since_ms = now_ms();
+  to_do_ |= kUpdateState;
+}
+
+void Cluster::process_failure(const BusMessage& message) {
+  const bool is_news =
+      message.about < map_.size() && message.about != map_.self() && !map_[message.about].down;
+  if (is_news) mark_down(message.about);
 }
 
 }  // namespace holdfast::sim::redis

@@ -15,18 +15,18 @@
 namespace holdfast::sim::redis {
 
 using MemberId = std::uint16_t;  // a node of the cluster: its place in the layout
-inline constexpr MemberId kNobody = std::numeric_limits<MemberId>::max();
+inline constexpr MemberId kNoMember = std::numeric_limits<MemberId>::max();
 
-struct ClusterSeat {
+struct ClusterNodeConfig {
   history::NodeId node = 0;
   std::string host = {};  // where clients reach it
   std::uint16_t port = 0;
-  MemberId master = kNobody;          // of a replica
+  MemberId master = kNoMember;        // of a replica
   std::vector<SlotRange> slots = {};  // of a master
 };
 
 struct ClusterLayout {
-  std::vector<ClusterSeat> seats;
+  std::vector<ClusterNodeConfig> nodes;
   Duration node_timeout = std::chrono::seconds(15);  // cluster-node-timeout
 };
 

@@ -1,9 +1,9 @@
 // What a node tells the others and makes of what they tell.
 #include <algorithm>
 
-#include "sim/core/fabric.h"
+#include "sim/core/network.h"
 #include "sim/redis/cluster/cluster.h"
-#include "sim/redis/instance.h"
+#include "sim/redis/server/instance.h"
 
 namespace holdfast::sim::redis {
 
@@ -26,7 +26,7 @@ BusMessage Cluster::message(BusKind kind) const {
 void Cluster::send(MemberId to, const BusMessage& message) {
   if (to == map_.self() || !links_[to]->is_open()) return;
   ++sent_;
-  links_[to]->send(message.written());
+  links_[to]->send(message.serialize());
 }
 
 void Cluster::broadcast(const BusMessage& message) {
@@ -53,31 +53,31 @@ void Cluster::ping(MemberId to) {
 
 // A tenth of the members, at least three, and all that seem to be down.
 void Cluster::add_gossip(BusMessage& message) {
-  constexpr std::size_t kLeast = 3;
+  constexpr std::size_t kMinEntries = 3;
   const std::size_t others = map_.size() < 2 ? 0 : map_.size() - 2;
-  const std::size_t wanted = std::min(std::max(map_.size() / 10, kLeast), others);
-  std::vector<bool> told(map_.size());
+  const std::size_t wanted = std::min(std::max(map_.size() / 10, kMinEntries), others);
+  std::vector<bool> included(map_.size());
   const auto add = [&](MemberId id) {
     const ClusterMember& member = map_[id];
-    told[id] = true;
-    message.gossip.push_back({id, member.maybe_down, member.down, member.pong_ms / 1000});
+    included[id] = true;
+    message.gossip.push_back({id, member.pfail, member.down, member.pong_ms / 1000});
   };
   for (std::size_t draws = 3 * wanted; draws > 0 && message.gossip.size() < wanted; --draws) {
     const auto id = static_cast<MemberId>(random_.below(map_.size()));
     const ClusterMember& member = map_[id];
-    if (id == map_.self() || !member.known || member.maybe_down || told[id]) continue;
+    if (id == map_.self() || !member.known || member.pfail || included[id]) continue;
     if (!links_[id]->is_open() && member.slots == 0) continue;
     add(id);
   }
   map_.each_known([&](MemberId id) {
-    if (map_[id].maybe_down && !told[id]) add(id);
+    if (map_[id].pfail && !included[id]) add(id);
   });
 }
 
 // -- hearing
 
-bool Cluster::take_request(SessionId session, const Command& command) {
-  if (command[0] != kBusWord || command.size() != 2) return false;
+bool Cluster::handle_bus_request(SessionId session, const Command& command) {
+  if (command[0] != kBusCommand || command.size() != 2) return false;
   if (!is_node_actor(server_.sessions()[session].client)) return false;
   const auto message = BusMessage::read(command[1]);
   if (!message) return true;
@@ -85,27 +85,27 @@ bool Cluster::take_request(SessionId session, const Command& command) {
     BusMessage pong = this->message(BusKind::pong);
     add_gossip(pong);
     ++sent_;
-    server_.reply(session, Reply::bulk(pong.written()));
+    server_.reply(session, Reply::bulk(pong.serialize()));
   }
-  heard(command[1], false);
+  receive(command[1], false);
   return true;
 }
 
-void Cluster::heard(std::string_view text, bool is_answer) {
+void Cluster::receive(std::string_view text, bool is_reply) {
   const auto message = BusMessage::read(text);
   if (!message || message->sender >= map_.size() || message->sender == map_.self()) return;
   if (!map_[message->sender].known) return;
   ++received_;
-  take(*message, is_answer);
-  settle();
+  process_message(*message, is_reply);
+  before_sleep();
 }
 
-void Cluster::take(const BusMessage& message, bool is_answer) {
+void Cluster::process_message(const BusMessage& message, bool is_reply) {
   ClusterMember& sender = map_[message.sender];
-  sender.heard_ms = now_ms();
+  sender.data_received_ms = now_ms();
   map_.epoch = std::max(map_.epoch, message.epoch);
   if (message.kind != BusKind::update) {
-    if (message.master == kNobody && message.config_epoch > sender.config_epoch) {
+    if (message.master == kNoMember && message.config_epoch > sender.config_epoch) {
       sender.config_epoch = message.config_epoch;
     }
     sender.offset = message.offset;
@@ -119,18 +119,18 @@ void Cluster::take(const BusMessage& message, bool is_answer) {
   switch (message.kind) {
     case BusKind::ping:
     case BusKind::pong:
-      return take_heartbeat(message, is_answer);
+      return process_heartbeat(message, is_reply);
     case BusKind::failed:
-      return take_failure(message);
+      return process_failure(message);
     case BusKind::vote_request:
       return consider_vote(message);
     case BusKind::vote:
-      return take_vote(message);
+      return process_vote(message);
     case BusKind::start_failover:
-      if (map_.own().is_master() && sender.master == map_.self()) hold_writes_for(message.sender);
+      if (map_.own().is_master() && sender.master == map_.self()) pause_writes_for(message.sender);
       return;
     case BusKind::update:
-      return take_update(message);
+      return process_update(message);
     case BusKind::publish:
       server_.pubsub().publish(message.channel, message.text);
       return;
@@ -140,31 +140,31 @@ void Cluster::take(const BusMessage& message, bool is_answer) {
   }
 }
 
-void Cluster::take_heartbeat(const BusMessage& message, bool is_answer) {
-  if (is_answer && message.kind == BusKind::pong) answered(message.sender);
-  take_role(message);
-  take_slots(message);
-  settle_epoch_collision(message);
-  take_gossip(message);
+void Cluster::process_heartbeat(const BusMessage& message, bool is_reply) {
+  if (is_reply && message.kind == BusKind::pong) process_pong(message.sender);
+  process_role(message);
+  process_slots(message);
+  resolve_epoch_collision(message);
+  process_gossip(message);
 }
 
-void Cluster::take_role(const BusMessage& message) {
+void Cluster::process_role(const BusMessage& message) {
   ClusterMember& sender = map_[message.sender];
   if (message.master == sender.master) return;
-  if (message.master == kNobody) {
+  if (message.master == kNoMember) {
     map_.make_master(message.sender);
   } else {
     map_.make_replica(message.sender, message.master);
   }
-  to_do_ |= kReviewState;
+  to_do_ |= kUpdateState;
 }
 
-void Cluster::take_slots(const BusMessage& message) {
+void Cluster::process_slots(const BusMessage& message) {
   const ClusterMember& sender = map_[message.sender];
   const MemberId master = map_.master_of(message.sender);
   if (message.slots == map_.ranges(master)) return;
   if (sender.is_master()) claim_slots(message.sender, message.config_epoch, message.slots);
-  tell_newer_owner(message);
+  send_update_if_stale(message);
 }
 
 // The owner with the newest epoch is believed. Who loses its last slot, or its master's, follows
@@ -179,13 +179,13 @@ void Cluster::claim_slots(MemberId owner, std::uint64_t config_epoch,
     for (unsigned number = range.first; number <= range.last; ++number) {
       const auto slot = static_cast<Slot>(number);
       const MemberId before = map_.owner(slot);
-      if (before == owner || map_.imported_from(slot) != kNobody) continue;
-      if (before != kNobody && map_[before].config_epoch >= config_epoch) continue;
+      if (before == owner || map_.imported_from(slot) != kNoMember) continue;
+      if (before != kNoMember && map_[before].config_epoch >= config_epoch) continue;
       if (before == map_.self()) lost.push_back(slot);
       took_ours = took_ours || before == our_master;
       map_.assign(slot, owner);
-      map_.migrate(slot, kNobody);
-      to_do_ |= kReviewState;
+      map_.migrate(slot, kNoMember);
+      to_do_ |= kUpdateState;
     }
   }
   if (took_ours && map_[our_master].slots == 0) {
@@ -206,11 +206,11 @@ void Cluster::drop_keys(const std::vector<Slot>& slots) {
 }
 
 // A sender that still believes in a former owner is told.
-void Cluster::tell_newer_owner(const BusMessage& message) {
+void Cluster::send_update_if_stale(const BusMessage& message) {
   for (const SlotRange& range : message.slots) {
     for (unsigned number = range.first; number <= range.last; ++number) {
       const MemberId owner = map_.owner(static_cast<Slot>(number));
-      if (owner == kNobody || owner == message.sender) continue;
+      if (owner == kNoMember || owner == message.sender) continue;
       if (map_[owner].config_epoch <= message.config_epoch) continue;
       BusMessage update = this->message(BusKind::update);
       update.about = owner;
@@ -221,7 +221,7 @@ void Cluster::tell_newer_owner(const BusMessage& message) {
   }
 }
 
-void Cluster::take_update(const BusMessage& message) {
+void Cluster::process_update(const BusMessage& message) {
   if (message.about >= map_.size()) return;
   ClusterMember& owner = map_[message.about];
   if (owner.config_epoch >= message.config_epoch) return;
@@ -231,30 +231,30 @@ void Cluster::take_update(const BusMessage& message) {
 }
 
 // Two masters with one epoch: the one with the smaller name takes a new one.
-void Cluster::settle_epoch_collision(const BusMessage& message) {
+void Cluster::resolve_epoch_collision(const BusMessage& message) {
   const ClusterMember& sender = map_[message.sender];
   if (!sender.is_master() || !map_.own().is_master()) return;
   if (message.config_epoch != map_.own().config_epoch || sender.id <= map_.own().id) return;
   map_.own().config_epoch = ++map_.epoch;
 }
 
-void Cluster::take_gossip(const BusMessage& message) {
+void Cluster::process_gossip(const BusMessage& message) {
   const bool from_master = map_[message.sender].is_master();
   const std::int64_t now = now_ms();
-  for (const Gossip& said : message.gossip) {
-    if (said.about >= map_.size()) continue;
-    if (!map_[said.about].known && !said.maybe_down && !said.down) meet(said.about);
-    if (!map_[said.about].known) continue;
-    ClusterMember& member = map_[said.about];
-    const bool is_bad = said.maybe_down || said.down;
-    if (from_master && said.about != map_.self()) {
-      report(member, message.sender, is_bad);
-      if (is_bad) judge(said.about);
+  for (const Gossip& entry : message.gossip) {
+    if (entry.about >= map_.size()) continue;
+    if (!map_[entry.about].known && !entry.pfail && !entry.down) meet(entry.about);
+    if (!map_[entry.about].known) continue;
+    ClusterMember& member = map_[entry.about];
+    const bool failing = entry.pfail || entry.down;
+    if (from_master && entry.about != map_.self()) {
+      update_failure_report(member, message.sender, failing);
+      if (failing) mark_down_if_agreed(entry.about);
     }
-    const std::int64_t pong = said.pong_s * 1000;
+    const std::int64_t pong = entry.pong_s * 1000;
     const bool is_quiet = member.ping_sent_ms == 0 && member.reports.empty();
     constexpr std::int64_t kSkew = 500;
-    if (!is_bad && is_quiet && pong <= now + kSkew && pong > member.pong_ms) member.pong_ms = pong;
+    if (!failing && is_quiet && pong <= now + kSkew && pong > member.pong_ms) member.pong_ms = pong;
   }
 }
 

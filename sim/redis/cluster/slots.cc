@@ -32,14 +32,14 @@ std::string_view hashed_part(std::string_view key) {
 
 Slot slot_of(std::string_view key) {
   unsigned crc = 0;
-  for (const char letter : hashed_part(key)) {
-    const auto byte = static_cast<unsigned char>(letter);
+  for (const char ch : hashed_part(key)) {
+    const auto byte = static_cast<unsigned char>(ch);
     crc = ((crc << 8) & 0xFFFFU) ^ kCrcTable[((crc >> 8) ^ byte) & 0xFFU];
   }
   return static_cast<Slot>(crc % kSlots);
 }
 
-SlotRange even_share(std::size_t index, std::size_t count) {
+SlotRange even_slot_range(std::size_t index, std::size_t count) {
   // Rounded to the nearest slot: 0-5460, 5461-10922, 10923-16383 for three.
   const auto bound = [count](std::size_t part) {
     return (2 * part * kSlots + count) / (2 * count);

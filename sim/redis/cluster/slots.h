@@ -22,6 +22,6 @@ struct SlotRange {
 };
 
 // The `index`th of `count` parts of all slots, as even as redis-cli --cluster create makes them.
-SlotRange even_share(std::size_t index, std::size_t count);
+SlotRange even_slot_range(std::size_t index, std::size_t count);
 
 }  // namespace holdfast::sim::redis

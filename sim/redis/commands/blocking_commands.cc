@@ -36,7 +36,7 @@ void take_first(Execution& run, ValueType type, Use use) {
     run.element(run[i]);
     return use(*entry, run[i]);
   }
-  wait_for(run, {type, keys, pop_from, timeout_ms});
+  block_for_keys(run, {type, keys, pop_from, timeout_ms});
 }
 
 void pop(Execution& run, End end) {
@@ -74,9 +74,9 @@ void move(Execution& run, const Move& move) {
   if (!read_timeout(run, run[run.size() - 1], timeout_ms)) return;
   Entry* source = nullptr;
   if (!run.find(move.from, ValueType::list, source)) return;
-  if (source == nullptr && must_not_wait(run)) return;  // nil
+  if (source == nullptr && cannot_block(run)) return;  // nil
   if (source == nullptr) {
-    return wait_for(run, {ValueType::list, {&move.from, 1}, same_again, timeout_ms});
+    return block_for_keys(run, {ValueType::list, {&move.from, 1}, same_again, timeout_ms});
   }
   Entry* target = nullptr;
   if (!run.find(move.to, ValueType::list, target)) return;

@@ -3,7 +3,7 @@
 
 #include "sim/redis/clients/client_description.h"
 #include "sim/redis/commands/command.h"
-#include "sim/redis/instance.h"
+#include "sim/redis/server/instance.h"
 #include "sim/redis/text/integer_text.h"
 #include "sim/redis/text/letter_case.h"
 
@@ -43,7 +43,7 @@ void list_by_id(Execution& run) {
     for (const LinkDescription& link : describe_links(run.server)) {
       if (link.id == *number) lines += link.line(run.server.kernel().now()) + "\n";
     }
-    const SessionId session = session_of(*number);
+    const SessionId session = to_session_id(*number);
     if (!run.server.sessions().is_open(session)) continue;
     lines += describe_client(run.server, session) + "\n";
   }
@@ -87,24 +87,25 @@ void pause(Execution& run) {
   const auto time = parse_integer(run[2]);
   if (!time) return run.error("ERR timeout is not an integer or out of range");
   if (*time < 0) return run.error("ERR timeout is negative");
-  run.server.pausing().begin(writes ? ClientPause::Kind::writes : ClientPause::Kind::all, *time);
+  run.server.client_pause().begin(writes ? ClientPause::Kind::writes : ClientPause::Kind::all,
+                                  *time);
   run.ok();
 }
 
 void unpause(Execution& run) {
-  run.server.pausing().end();
+  run.server.client_pause().end();
   run.ok();
 }
 
 void reply(Execution& run) {
   Session& session = run.client();
   if (same_word(run[2], "on")) {
-    session.modes &= ~(kNoReplies | kSkipsNext);
+    session.modes &= ~(kNoReplies | kSkipNextReply);
     return run.ok();
   }
   const bool off = same_word(run[2], "off");
   if (!off && !same_word(run[2], "skip")) return run.syntax_error();
-  session.modes |= off ? kNoReplies : kSkipsNext;
+  session.modes |= off ? kNoReplies : kSkipNextReply;
   run.deferred = true;  // no answer
 }
 
@@ -126,7 +127,7 @@ void setinfo(Execution& run) {
     return run.error(std::string("ERR ").append(name ? "lib-name" : "lib-ver") +
                      " cannot contain spaces, newlines or special characters.");
   }
-  LibraryName& library = run.client().more().library;
+  LibraryName& library = run.client().ensure_extras().library;
   (name ? library.name : library.version) = run[3];
   run.ok();
 }
@@ -150,7 +151,7 @@ void unblock(Execution& run) {
   if (!run.integer(2, number)) return;
   const Reply answer =
       error ? Reply::error("UNBLOCKED client unblocked via CLIENT UNBLOCK") : Reply();
-  const bool ended = run.server.end_wait(session_of(number), answer);
+  const bool ended = run.server.end_wait(to_session_id(number), answer);
   run.number(ended ? 1 : 0);
 }
 

@@ -7,7 +7,7 @@
 #include "sim/redis/commands/command.h"
 #include "sim/redis/commands/command_words.h"
 #include "sim/redis/commands/key_use.h"
-#include "sim/redis/instance.h"
+#include "sim/redis/server/instance.h"
 #include "sim/redis/text/glob.h"
 #include "sim/redis/text/letter_case.h"
 
@@ -18,7 +18,7 @@ namespace {
 std::vector<const CommandSpec*> known_subcommands(const Execution& run, const CommandSpec& spec) {
   if ((spec.flags & kContainer) == 0) return {};
   std::vector<const CommandSpec*> subcommands = subcommands_of(spec.name);
-  std::erase_if(subcommands, [&run](const CommandSpec* each) { return !run.server.known(each); });
+  std::erase_if(subcommands, [&run](const CommandSpec* each) { return !run.server.if_supported(each); });
   return subcommands;
 }
 
@@ -27,7 +27,7 @@ Reply describe(const Execution& run, const CommandSpec& spec) {
   Reply answer = Reply::array({Reply::bulk(spec.name), Reply::number(spec.arity), flags_of(spec),
                                Reply::number(spec.first_key), Reply::number(spec.last_key),
                                Reply::number(spec.key_step), categories_of(spec)});
-  if ((run.server.version().lacks & kSince70) != 0) return answer;
+  if ((run.server.version().missing_commands & kSince70) != 0) return answer;
   Reply subcommands;
   subcommands.type = Reply::Type::set;
   for (const CommandSpec* each : known_subcommands(run, spec)) {
@@ -42,7 +42,7 @@ Reply describe(const Execution& run, const CommandSpec& spec) {
 std::vector<const CommandSpec*> known_commands(const Execution& run) {
   std::vector<const CommandSpec*> known;
   for (const CommandSpec* spec : all_commands()) {
-    if (run.server.known(spec) != nullptr) known.push_back(spec);
+    if (run.server.if_supported(spec) != nullptr) known.push_back(spec);
   }
   return known;
 }
@@ -60,7 +60,7 @@ void command_info(Execution& run) {
   if (run.size() == 2) return all(run);
   run.array();
   for (std::size_t i = 2; i < run.size(); ++i) {
-    const CommandSpec* spec = run.server.known(find_command(run[i]));
+    const CommandSpec* spec = run.server.if_supported(find_command(run[i]));
     run.reply.elements.push_back(spec == nullptr ? Reply() : describe(run, *spec));
   }
 }
@@ -96,7 +96,7 @@ void command_list(Execution& run) {
 void show_keys(Execution& run, bool with_flags) {
   Command command;
   for (std::size_t i = 2; i < run.size(); ++i) command.add(run[i]);
-  const CommandSpec* spec = run.server.known(find_command(command));
+  const CommandSpec* spec = run.server.if_supported(find_command(command));
   if (spec == nullptr) return run.error("ERR Invalid command specified");
   if (!names_keys(*spec) || key_use(*spec, command, 0) == "not_key") {
     return run.error("ERR The command has no key arguments");

@@ -106,8 +106,9 @@ const CommandTable& table() {
 // FIDELITY 7: cut at 128, line ends become spaces.
 std::string unknown_subcommand(const Command& command, std::string_view container,
                                const VersionTraits& version) {
-  std::string text = version.old_texts ? "ERR Unknown subcommand or wrong number of arguments for '"
-                                       : "ERR unknown subcommand '";
+  std::string text = version.legacy_error_texts
+                         ? "ERR Unknown subcommand or wrong number of arguments for '"
+                         : "ERR unknown subcommand '";
   text.append(shown_word(command[1], 128)).append("'. Try ");
   return text.append(uppered(container)).append(" HELP.");
 }
@@ -142,11 +143,11 @@ std::string unknown_command(const Command& command, const CommandSpec* container
                             const VersionTraits& version) {
   std::string text;
   const bool has_subcommands = container != nullptr && (container->flags & kContainer) != 0;
-  if (has_subcommands && (container->flags & version.lacks) == 0) {
+  if (has_subcommands && (container->flags & version.missing_commands) == 0) {
     text = unknown_subcommand(command, container->name, version);
   } else {
-    const std::string_view quote = version.old_texts ? "`" : "'";
-    const std::string_view between = version.old_texts ? "`, " : "' ";
+    const std::string_view quote = version.legacy_error_texts ? "`" : "'";
+    const std::string_view between = version.legacy_error_texts ? "`, " : "' ";
     text.append("ERR unknown command ").append(quote).append(shown_word(command[0], 128));
     text.append(quote).append(", with args beginning with: ");
     std::string arguments;

@@ -1,8 +1,8 @@
 // Deleting a key that still holds a value, without a script: DELEX (Redis 8.4), DELIFEQ (Valkey 9).
 // SET IFEQ is an option of SET.
 #include "sim/redis/commands/command.h"
-#include "sim/redis/instance.h"
 #include "sim/redis/keys/dataset.h"
+#include "sim/redis/server/instance.h"
 #include "sim/redis/text/letter_case.h"
 
 namespace holdfast::sim::redis {

@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "sim/redis/commands/command.h"
-#include "sim/redis/instance.h"
+#include "sim/redis/server/instance.h"
 #include "sim/redis/text/glob.h"
 #include "sim/redis/text/letter_case.h"
 
@@ -85,12 +85,12 @@ void set(Execution& run) {
   }
   for (auto& [row, text] : values) run.server.config().set(row, std::move(text));
   run.server.apply_configuration();
-  run.server.memory().make_room();
+  run.server.memory().evict_if_needed();
   run.ok();
 }
 
 void resetstat(Execution& run) {
-  run.server.forget_statistics();
+  run.server.reset_statistics();
   run.ok();
 }
 

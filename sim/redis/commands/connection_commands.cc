@@ -4,7 +4,7 @@
 #include <string>
 
 #include "sim/redis/commands/command.h"
-#include "sim/redis/instance.h"
+#include "sim/redis/server/instance.h"
 #include "sim/redis/text/integer_text.h"
 #include "sim/redis/text/letter_case.h"
 
@@ -29,12 +29,12 @@ void ping(Execution& run) {
 void echo(Execution& run) { run.bulk(run[1]); }
 
 void quit(Execution& run) {
-  run.client().modes |= kCloses;
+  run.client().modes |= kCloseAfterReply;
   run.ok();
 }
 
 void reset(Execution& run) {
-  run.server.make_plain(run.session);
+  run.server.reset_connection(run.session);
   run.status("RESET");
 }
 
@@ -141,14 +141,15 @@ void users(Execution& run) {
   run.element("default");
 }
 
-void wait_for(Execution& run, const Waiting::Aim& aim, std::int64_t timeout_ms) {
-  Waiting& waiting = run.server.waiting();
-  if (run.in_transaction || waiting.is_met(aim)) {
-    run.reply = waiting.answer(aim);
+void block_for_keys(Execution& run, const AckWaiters::Condition& condition,
+                    std::int64_t timeout_ms) {
+  AckWaiters& waiting = run.server.ack_waiters();
+  if (run.in_transaction || waiting.is_met(condition)) {
+    run.reply = waiting.make_reply(condition);
     return;
   }
   run.deferred = true;
-  waiting.add(run.session, aim, timeout_ms);
+  waiting.add(run.session, condition, timeout_ms);
 }
 
 bool read_timeout(Execution& run, std::size_t index, std::int64_t& timeout_ms) {
@@ -173,7 +174,7 @@ void wait(Execution& run) {
   std::int64_t need = 0;
   std::int64_t timeout_ms = 0;
   if (!run.integer(1, need) || !read_timeout(run, 2, timeout_ms)) return;
-  wait_for(run, {.replicas = need, .offset = run.client().replicated_up_to}, timeout_ms);
+  block_for_keys(run, {.replicas = need, .offset = run.client().replicated_up_to}, timeout_ms);
 }
 
 // FID-W7: WAITAOF numlocal numreplicas timeout, from 7.2.
@@ -201,15 +202,15 @@ void waitaof(Execution& run) {
         "replicas are just local and are not propagated.");
   }
   if (own == 1 && run.server.disk().known_synced_offset() < 0) {
-    return run.error(kNoFileToWaitFor);
+    return run.error(kWaitaofWithoutAof);
   }
-  wait_for(run,
-           {.replicas = replicas,
-            .offset = run.client().replicated_up_to,
-            .fsynced = true,
-            .own_file = own == 1,
-            .position = run.client().appended_up_to},
-           timeout_ms);
+  block_for_keys(run,
+                 {.replicas = replicas,
+                  .offset = run.client().replicated_up_to,
+                  .fsynced = true,
+                  .local_fsync = own == 1,
+                  .position = run.client().appended_up_to},
+                 timeout_ms);
 }
 
 constexpr std::uint32_t kAnyState = kLoading | kStale;

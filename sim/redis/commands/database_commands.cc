@@ -1,6 +1,6 @@
 // The numbered databases: choosing, counting, emptying, exchanging them.
 #include "sim/redis/commands/command.h"
-#include "sim/redis/instance.h"
+#include "sim/redis/server/instance.h"
 #include "sim/redis/text/letter_case.h"
 
 namespace holdfast::sim::redis {

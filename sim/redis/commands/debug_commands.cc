@@ -7,9 +7,9 @@
 
 #include "sim/redis/commands/command.h"
 #include "sim/redis/commands/debug_protocol.h"
-#include "sim/redis/instance.h"
 #include "sim/redis/keys/data_digest.h"
 #include "sim/redis/scripting/functions.h"
+#include "sim/redis/server/instance.h"
 #include "sim/redis/text/letter_case.h"
 
 namespace holdfast::sim::redis {
@@ -89,7 +89,7 @@ void populate(Execution& run) {
 
 // A real server that cannot read its file ends.
 void load_file(Execution& run) {
-  if (!run.server.disk().reload_file()) {
+  if (!run.server.disk().reload_aof()) {
     return run.error("ERR Error trying to load the AOF files, check server logs.");
   }
   run.ok();

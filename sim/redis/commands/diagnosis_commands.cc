@@ -1,6 +1,6 @@
 // MONITOR; LATENCY, SLOWLOG, MEMORY: a server on which nothing is ever slow.
 #include "sim/redis/commands/command.h"
-#include "sim/redis/instance.h"
+#include "sim/redis/server/instance.h"
 #include "sim/redis/text/integer_text.h"
 
 namespace holdfast::sim::redis {

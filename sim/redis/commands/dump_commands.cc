@@ -4,8 +4,8 @@
 #include <utility>
 
 #include "sim/redis/commands/command.h"
-#include "sim/redis/instance.h"
-#include "sim/redis/rdb_file.h"
+#include "sim/redis/persistence/rdb_file.h"
+#include "sim/redis/server/instance.h"
 #include "sim/redis/text/integer_text.h"
 #include "sim/redis/text/letter_case.h"
 
@@ -80,11 +80,11 @@ void restore(Execution& run) {
   if (!run.integer(2, ttl)) return;
   if (ttl < 0) return run.error("ERR Invalid TTL value, must be >= 0");
   Value value;
-  const Restored read = restore_value(run[3], run.data.limits(), value);
-  if (read == Restored::damaged) {
+  const RestoreResult read = restore_value(run[3], run.data.limits(), value);
+  if (read == RestoreResult::corrupt) {
     return run.error("ERR DUMP payload version or checksum are wrong");
   }
-  if (read != Restored::yes) return run.error("ERR Bad data format");
+  if (read != RestoreResult::ok) return run.error("ERR Bad data format");
   const bool relative = ttl != 0 && !options.absolute;
   const std::int64_t deadline =
       ttl == 0 ? kNoDeadline : wrapped_sum(ttl, relative ? run.data.command_ms() : 0);

@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "sim/redis/commands/command.h"
-#include "sim/redis/instance.h"
+#include "sim/redis/server/instance.h"
 #include "sim/redis/text/float_text.h"
 #include "sim/redis/text/integer_text.h"
 #include "sim/redis/text/letter_case.h"
@@ -119,7 +119,8 @@ void Execution::changed_as_said(std::int64_t changes) {
 
 Command* Execution::changed_as(std::int64_t changes) {
   // Redis does not count what goes from a list to a client that waited for it, but for BLMPOP.
-  const bool is_counted = !server.key_waiting().serves_list() || same_word(command[0], "blmpop");
+  const bool is_counted =
+      !server.blocked_clients().is_serving_list() || same_word(command[0], "blmpop");
   if (is_counted) server.disk().changed(changes);
   Propagation& propagation = server.propagation();
   return propagation.wanted() ? &propagation.add() : nullptr;

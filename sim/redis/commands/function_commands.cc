@@ -4,9 +4,9 @@
 #include <vector>
 
 #include "sim/redis/commands/command.h"
-#include "sim/redis/instance.h"
 #include "sim/redis/scripting/functions.h"
 #include "sim/redis/scripting/scripting_flags.h"
+#include "sim/redis/server/instance.h"
 #include "sim/redis/text/glob.h"
 #include "sim/redis/text/integer_text.h"
 #include "sim/redis/text/letter_case.h"
@@ -117,7 +117,7 @@ Reply describe_running(const Execution& run) {
   for (std::size_t i = 0; i < scripts.running_command().size(); ++i) {
     command.elements.push_back(Reply::bulk(scripts.running_command()[i]));
   }
-  const Duration so_far = run.server.kernel().now() - run.server.script_begun();
+  const Duration so_far = run.server.kernel().now() - run.server.script_start_time();
   return map_of({Reply::bulk("name"), Reply::bulk(scripts.running().sha), Reply::bulk("command"),
                  std::move(command), Reply::bulk("duration_ms"),
                  Reply::number(so_far / std::chrono::milliseconds(1))});

@@ -1,6 +1,6 @@
 // HELP of the commands that have subcommands: which they are.
 #include "sim/redis/commands/command.h"
-#include "sim/redis/instance.h"
+#include "sim/redis/server/instance.h"
 #include "sim/redis/text/letter_case.h"
 
 namespace holdfast::sim::redis {
@@ -13,7 +13,7 @@ void list_subcommands(Execution& run) {
   };
   line(uppered(container) + " <subcommand> [<arg> [value] [opt] ...]. Subcommands are:");
   for (const CommandSpec* spec : subcommands_of(container)) {
-    const bool is_here = run.server.known(spec) != nullptr && spec != &run.spec;
+    const bool is_here = run.server.if_supported(spec) != nullptr && spec != &run.spec;
     if (is_here) line(uppered(spec->name.substr(container.size() + 1)));
   }
   line("HELP");

@@ -8,8 +8,8 @@
 #include <utility>
 
 #include "sim/redis/commands/command.h"
-#include "sim/redis/instance.h"
 #include "sim/redis/scripting/functions.h"
+#include "sim/redis/server/instance.h"
 #include "sim/redis/text/letter_case.h"
 
 namespace holdfast::sim::redis {
@@ -132,11 +132,11 @@ void memory_section(Execution& run, InfoText& info) {
 void persistence_section(Execution& run, InfoText& info) {
   info.section("Persistence");
   Disk& disk = run.server.disk();
-  const bool saves_behind = disk.saves_behind();
+  const bool poll_background_save = disk.poll_background_save();
   info.line("loading", std::int64_t{run.server.loading() ? 1 : 0});
   info.line("async_loading", std::int64_t{0});
   info.line("rdb_changes_since_last_save", disk.changes());
-  info.line("rdb_bgsave_in_progress", std::int64_t{saves_behind ? 1 : 0});
+  info.line("rdb_bgsave_in_progress", std::int64_t{poll_background_save ? 1 : 0});
   info.line("rdb_last_save_time", disk.last_save_second());
   info.line("rdb_last_bgsave_status", disk.last_save_failed() ? "err" : "ok");
   const bool aof = run.server.config().text(Setting::appendonly) == "yes";
@@ -178,7 +178,7 @@ void stats_section(Execution& run, InfoText& info) {
   const Replication::Syncs& syncs = run.server.replication().syncs();
   info.line("sync_full", syncs.full);
   info.line("sync_partial_ok", syncs.partial);
-  info.line("sync_partial_err", syncs.not_partial);
+  info.line("sync_partial_err", syncs.partial_rejected);
   info.line("expired_keys", static_cast<std::int64_t>(run.data.expired_keys()));
   info.line("evicted_keys", run.server.memory().evicted());
   info.line("keyspace_hits", run.data.lookups().hits);
@@ -238,7 +238,7 @@ void replication_section(Execution& run, InfoText& info) {
     info.line("master_host", address.host);
     info.line("master_port", std::int64_t{address.port});
     info.line("master_link_status", replication.connected() ? "up" : "down");
-    const Duration silent = run.server.kernel().now() - replication.heard_master();
+    const Duration silent = run.server.kernel().now() - replication.last_master_contact();
     info.line("master_last_io_seconds_ago",
               replication.connected() ? silent / std::chrono::seconds(1) : -1);
     info.line("master_sync_in_progress", std::int64_t{0});
@@ -251,21 +251,21 @@ void replication_section(Execution& run, InfoText& info) {
     info.line("slave_read_only", std::int64_t{run.server.is_read_only() ? 1 : 0});
     info.line("replica_announced", std::int64_t{1});
   }
-  info.line("connected_slaves", static_cast<std::int64_t>(replication.followers().size() +
-                                                          replication.readers().size()));
+  info.line("connected_slaves", static_cast<std::int64_t>(replication.replicas().size() +
+                                                          replication.external_replicas().size()));
   if (run.server.config().number(Setting::min_replicas_to_write) > 0) {
     info.line("min_slaves_good_slaves", replication.good());
   }
   std::size_t index = 0;
-  for (const Replication::Follower& follower : replication.followers()) {
-    const NodeAddress address = follower.replica->announced();
-    const std::int64_t lag = follower.online ? replication.lag(index) : 0;
+  for (const Replication::ReplicaState& state : replication.replicas()) {
+    const NodeAddress address = state.replica->announced();
+    const std::int64_t lag = state.online ? replication.lag(index) : 0;
     info.line("slave" + std::to_string(index++),
               "ip=" + address.host + ",port=" + std::to_string(address.port) +
-                  ",state=" + (follower.online ? "online" : "wait_bgsave") +
-                  ",offset=" + std::to_string(follower.acked) + ",lag=" + std::to_string(lag));
+                  ",state=" + (state.online ? "online" : "wait_bgsave") +
+                  ",offset=" + std::to_string(state.acked) + ",lag=" + std::to_string(lag));
   }
-  for (const Replication::Reader& reader : replication.readers()) {
+  for (const Replication::ExternalReplica& reader : replication.external_replicas()) {
     const std::string address = run.server.host().client_address(reader.session);
     info.line("slave" + std::to_string(index++),
               "ip=" + address.substr(0, address.rfind(':')) +
@@ -273,7 +273,7 @@ void replication_section(Execution& run, InfoText& info) {
   }
   info.line("master_failover_state",
             run.server.manual_failover().on() ? "waiting-for-sync" : "no-failover");
-  info.line("master_replid", replication.told_id());
+  info.line("master_replid", replication.reported_replid());
   info.line("master_replid2",
             replication.replid2().empty() ? std::string(40, '0') : replication.replid2());
   info.line("master_repl_offset", replication.offset());

@@ -115,7 +115,7 @@ void blocking_multi_pop(Execution& run, ValueType type) {
   std::int64_t timeout_ms = 0;
   if (!read_multi_pop(run, 2, type, wanted) || !read_timeout(run, run[1], timeout_ms)) return;
   if (take_several(run, type, wanted)) return;
-  wait_for(run, {type, wanted.keys, several_from, timeout_ms});
+  block_for_keys(run, {type, wanted.keys, several_from, timeout_ms});
 }
 void blmpop(Execution& run) { blocking_multi_pop(run, ValueType::list); }
 void bzmpop(Execution& run) { blocking_multi_pop(run, ValueType::sorted_set); }

@@ -1,6 +1,6 @@
 // SAVE, BGSAVE, LASTSAVE, BGREWRITEAOF and SHUTDOWN.
 #include "sim/redis/commands/command.h"
-#include "sim/redis/instance.h"
+#include "sim/redis/server/instance.h"
 #include "sim/redis/text/letter_case.h"
 
 namespace holdfast::sim::redis {
@@ -10,24 +10,24 @@ namespace {
 constexpr std::string_view kSavesBehind = "ERR Background save already in progress";
 
 void save(Execution& run) {
-  if (run.server.disk().saves_behind()) return run.error(kSavesBehind);
+  if (run.server.disk().poll_background_save()) return run.error(kSavesBehind);
   if (!run.server.disk().save()) return run.error("ERR");
-  run.server.review();
+  run.server.update_slow_path();
   run.ok();
 }
 
 void bgsave(Execution& run) {
   const bool schedule = run.size() == 2 && same_word(run[1], "schedule");
   if (run.size() > 1 && !schedule) return run.syntax_error();
-  if (run.server.disk().saves_behind()) return run.error(kSavesBehind);
-  run.server.disk().save_behind();
+  if (run.server.disk().poll_background_save()) return run.error(kSavesBehind);
+  run.server.disk().background_save();
   run.status("Background saving started");
 }
 
 void lastsave(Execution& run) { run.number(run.server.disk().last_save_second()); }
 
 void bgrewriteaof(Execution& run) {
-  const bool waits = run.in_transaction || run.server.disk().saves_behind();
+  const bool waits = run.in_transaction || run.server.disk().poll_background_save();
   run.server.disk().rewrite();
   run.status(waits ? "Background append only file rewriting scheduled"
                    : "Background append only file rewriting started");

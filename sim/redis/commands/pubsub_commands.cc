@@ -4,7 +4,7 @@
 
 #include "sim/redis/cluster/cluster.h"
 #include "sim/redis/commands/command.h"
-#include "sim/redis/instance.h"
+#include "sim/redis/server/instance.h"
 #include "sim/redis/text/glob.h"
 
 namespace holdfast::sim::redis {
@@ -19,7 +19,7 @@ class Confirmations {
       : run_(run), verb_(verb), kind_(kind) {}
   void add(Reply name) {
     const std::int64_t count = run_.server.pubsub().count(run_.session, kind_);
-    Reply said = push_of({Reply::bulk(verb_), std::move(name), Reply::number(count)});
+    Reply said = make_push({Reply::bulk(verb_), std::move(name), Reply::number(count)});
     if (run_.in_transaction) {
       run_.reply.type = Reply::Type::push;
       run_.reply.elements.push_back(std::move(said));
@@ -47,7 +47,7 @@ void unsubscribe_from(Execution& run, ChannelKind kind) {
   Confirmations confirmations(run, run.spec.name, kind);
   std::vector<std::string> names;
   for (std::size_t i = 1; i < run.size(); ++i) names.emplace_back(run[i]);
-  if (names.empty()) names = run.client().more().channels[static_cast<std::size_t>(kind)];
+  if (names.empty()) names = run.client().ensure_extras().channels[static_cast<std::size_t>(kind)];
   for (const std::string& name : names) {
     run.server.pubsub().unsubscribe(run.session, kind, name);
     confirmations.add(Reply::bulk(name));

@@ -3,7 +3,7 @@
 #include <string>
 
 #include "sim/redis/commands/command.h"
-#include "sim/redis/instance.h"
+#include "sim/redis/server/instance.h"
 #include "sim/redis/text/integer_text.h"
 #include "sim/redis/text/letter_case.h"
 
@@ -14,7 +14,7 @@ namespace {
 void become_master(Execution& run) {
   if (!run.data.master()) {
     run.server.replication().promote();
-    run.server.watcher().role_changed(run.server.options().node, 0);
+    run.server.observer().role_changed(run.server.options().node, 0);
   }
   run.ok();
 }
@@ -33,14 +33,14 @@ void replicaof(Execution& run) {
   const NodeAddress address{std::string(run[1]), static_cast<std::uint16_t>(port)};
   RedisServer* const master = run.server.host().find_server(address);
   if (master == nullptr) {
-    run.server.follow_nobody(address);
+    run.server.replicate_from_unreachable(address);
     return run.ok();
   }
   if (run.server.facade().master() == master) {
     return run.status("OK Already connected to specified master");
   }
   run.server.facade().replicate_from(*master);
-  run.server.watcher().role_changed(run.server.options().node, master->options().node);
+  run.server.observer().role_changed(run.server.options().node, master->options().node);
   run.ok();
 }
 
@@ -81,9 +81,9 @@ bool read_failover(Execution& run, FailoverWords& words) {
 
 // The replica that is to be master; null after an error answer.
 const RedisServer* failover_target(Execution& run, const NodeAddress& address) {
-  for (const Replication::Follower& follower : run.server.replication().followers()) {
-    if (follower.replica->server().options().address() != address) continue;
-    if (follower.online) return &follower.replica->server().facade();
+  for (const Replication::ReplicaState& state : run.server.replication().replicas()) {
+    if (state.replica->server().options().address() != address) continue;
+    if (state.online) return &state.replica->server().facade();
     run.error("ERR FAILOVER target replica is not online.");
     return nullptr;
   }
@@ -106,7 +106,7 @@ void failover(Execution& run) {
   }
   if (manual.on()) return run.error("ERR FAILOVER already in progress.");
   if (!run.data.master()) return run.error("ERR FAILOVER is not valid when server is a replica.");
-  if (run.server.replication().followers().empty()) {
+  if (run.server.replication().replicas().empty()) {
     return run.error("ERR FAILOVER requires connected replicas.");
   }
   if (words.force && (!words.timeout_ms || !words.to)) {

@@ -1,6 +1,6 @@
 // EVAL, EVALSHA and SCRIPT (FID-L2 to L4).
 #include "sim/redis/commands/command.h"
-#include "sim/redis/instance.h"
+#include "sim/redis/server/instance.h"
 #include "sim/redis/text/letter_case.h"
 
 namespace holdfast::sim::redis {

@@ -2,7 +2,7 @@
 #include <string>
 
 #include "sim/redis/commands/command.h"
-#include "sim/redis/instance.h"
+#include "sim/redis/server/instance.h"
 #include "sim/redis/text/integer_text.h"
 
 namespace holdfast::sim::redis {
@@ -32,12 +32,12 @@ void role(Execution& run) {
   run.element("master");
   run.reply.elements.push_back(Reply::number(replication.offset()));
   std::vector<Reply> replicas;
-  for (const Replication::Follower& follower : replication.followers()) {
-    if (!follower.online) continue;
-    const NodeAddress address = follower.replica->announced();
+  for (const Replication::ReplicaState& state : replication.replicas()) {
+    if (!state.online) continue;
+    const NodeAddress address = state.replica->announced();
     replicas.push_back(
         Reply::array({Reply::bulk(address.host), Reply::bulk(std::to_string(address.port)),
-                      Reply::bulk(std::to_string(follower.acked))}));
+                      Reply::bulk(std::to_string(state.acked))}));
   }
   run.reply.elements.push_back(Reply::array(std::move(replicas)));
 }

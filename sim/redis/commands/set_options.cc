@@ -2,7 +2,7 @@
 
 #include <limits>
 
-#include "sim/redis/instance.h"
+#include "sim/redis/server/instance.h"
 #include "sim/redis/text/letter_case.h"
 
 namespace holdfast::sim::redis {
@@ -48,8 +48,8 @@ constexpr Word kWords[] = {
 };
 
 bool known_to(const VersionTraits& version, const SetOptions& options) {
-  if (options.is(SetOptions::kIfEq) && !version.compares) return false;
-  if (options.is(SetOptions::kIfNe) && !version.compares_unequal) return false;
+  if (options.is(SetOptions::kIfEq) && !version.set_ifeq) return false;
+  if (options.is(SetOptions::kIfNe) && !version.set_ifne) return false;
   return version.set_nx_get || !options.is(SetOptions::kNx) || !options.is(SetOptions::kGet);
 }
 

@@ -7,8 +7,8 @@
 #include <vector>
 
 #include "sim/redis/commands/command.h"
-#include "sim/redis/instance.h"
 #include "sim/redis/keys/set_members.h"
+#include "sim/redis/server/instance.h"
 #include "sim/redis/text/float_text.h"
 #include "sim/redis/text/letter_case.h"
 
@@ -153,7 +153,7 @@ void put_in_order(const SortOptions& options, std::vector<Sorted>& elements) {
   std::sort(elements.begin(), elements.end(), is_before);
 }
 
-void keep_limit(const SortOptions& options, std::vector<Sorted>& elements) {
+void enforce_key_limit(const SortOptions& options, std::vector<Sorted>& elements) {
   const auto size = static_cast<std::int64_t>(elements.size());
   const std::int64_t first = std::clamp<std::int64_t>(options.offset, 0, size);
   const std::int64_t count =
@@ -207,7 +207,7 @@ void sort(Execution& run) {
   } else if (type != ValueType::set && options.descending) {
     std::reverse(elements.begin(), elements.end());
   }
-  keep_limit(options, elements);
+  enforce_key_limit(options, elements);
   answer(run, options, elements);
   if (options.store) store(run, options);
 }

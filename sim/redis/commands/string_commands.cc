@@ -4,7 +4,7 @@
 
 #include "sim/redis/commands/command.h"
 #include "sim/redis/commands/set_options.h"
-#include "sim/redis/instance.h"
+#include "sim/redis/server/instance.h"
 #include "sim/redis/text/integer_text.h"
 #include "sim/redis/text/letter_case.h"
 
@@ -24,7 +24,7 @@ void get(Execution& run) { answer_text(run, run[1]); }
 void propagate_set(Execution& run, const SetOptions& options, std::int64_t deadline_ms) {
   Command* effect = run.changed_as();
   if (effect == nullptr) return;
-  const bool keeps_pxat = (run.server.version().lacks & kSince72) == 0;
+  const bool keeps_pxat = (run.server.version().missing_commands & kSince72) == 0;
   const bool as_said = options.ttl_from == 0 || (options.is(SetOptions::kPxat) && keeps_pxat);
   if (!as_said) {
     effect->add("SET")
@@ -50,7 +50,7 @@ bool allows(const Execution& run, const SetOptions& options, const Entry* old) {
 
 // Where a deadline that has passed deletes at once (FID-E15).
 bool is_past(const Execution& run, std::int64_t deadline_ms) {
-  return run.server.version().past_deletes && run.data.master() && !run.data.replaying() &&
+  return run.server.version().past_expiry_deletes && run.data.master() && !run.data.replaying() &&
          deadline_ms <= run.data.command_ms();
 }
 

@@ -2,7 +2,7 @@
 #include <string>
 
 #include "sim/redis/commands/command.h"
-#include "sim/redis/instance.h"
+#include "sim/redis/server/instance.h"
 #include "sim/redis/text/letter_case.h"
 
 namespace holdfast::sim::redis {
@@ -11,17 +11,17 @@ namespace {
 
 void begin_stream(Execution& run, bool with_id) {
   Session& client = run.client();
-  if (client.is(kReadsStream)) {
+  if (client.is(kExternalReplica)) {
     run.deferred = true;  // nothing is said
     return;
   }
   if (!run.data.master()) {
     return run.error("NOMASTERLINK Can't SYNC while not connected with my master");
   }
-  if (!run.server.replication().add_reader(run.session, with_id)) {
+  if (!run.server.replication().add_external_replica(run.session, with_id)) {
     return run.error("ERR the stream is for clients on sockets");
   }
-  client.modes |= kReadsStream;
+  client.modes |= kExternalReplica;
   run.deferred = true;
 }
 
@@ -45,7 +45,7 @@ void replconf(Execution& run) {
     if (is_ack || same_word(run[i], "getack")) {  // neither is answered
       std::int64_t offset = 0;
       if (is_ack && run.integer(i + 1, offset)) {
-        run.server.replication().take_reader_ack(run.session, offset);
+        run.server.replication().handle_external_ack(run.session, offset);
       }
       run.reply = Reply();
       run.deferred = true;

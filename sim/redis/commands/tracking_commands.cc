@@ -2,7 +2,7 @@
 #include <string>
 
 #include "sim/redis/commands/command.h"
-#include "sim/redis/instance.h"
+#include "sim/redis/server/instance.h"
 #include "sim/redis/text/letter_case.h"
 
 namespace holdfast::sim::redis {
@@ -18,7 +18,7 @@ bool read_redirect(Execution& run, std::size_t at, TrackingOptions& options) {
   }
   std::int64_t id = 0;
   if (!run.integer(at, id)) return false;
-  if (!run.server.sessions().is_open(session_of(id))) {
+  if (!run.server.sessions().is_open(to_session_id(id))) {
     run.error("ERR The client ID you want redirect to does not exist");
     return false;
   }

@@ -3,14 +3,14 @@
 #include <utility>
 
 #include "sim/redis/commands/command.h"
-#include "sim/redis/instance.h"
+#include "sim/redis/server/instance.h"
 
 namespace holdfast::sim::redis {
 
 void discard_transaction(Instance& server, SessionId id) {
   Session& session = server.sessions()[id];
   if (session.extras) session.extras->queue.clear();
-  session.modes &= ~(kInMulti | kBadQueue | kTouched);
+  session.modes &= ~(kInMulti | kDirtyExec | kDirtyCas);
   server.watches().forget(id);
   server.interest().review();
 }
@@ -53,9 +53,9 @@ void send_rest(Execution& run, std::size_t places) {
 class AmongAnswers {
  public:
   explicit AmongAnswers(Execution& run) : server_(run.server) {
-    server_.tell_among(&run.reply.elements);
+    server_.redirect_pushes_to(&run.reply.elements);
   }
-  ~AmongAnswers() { server_.tell_among(nullptr); }
+  ~AmongAnswers() { server_.redirect_pushes_to(nullptr); }
   AmongAnswers(const AmongAnswers&) = delete;
   AmongAnswers& operator=(const AmongAnswers&) = delete;
 
@@ -75,17 +75,17 @@ void run_all(Execution& run, const std::vector<QueuedCommand>& queue) {
 void exec(Execution& run) {
   Session& session = run.client();
   if ((session.modes & kInMulti) == 0) return run.error("ERR EXEC without MULTI");
-  if (run.server.watches().has_expired(run.session)) session.modes |= kTouched;
-  if ((session.modes & kBadQueue) != 0) {
+  if (run.server.watches().has_expired(run.session)) session.modes |= kDirtyCas;
+  if ((session.modes & kDirtyExec) != 0) {
     run.error("EXECABORT Transaction discarded because of previous errors.");
     return discard_transaction(run.server, run.session);
   }
-  if ((session.modes & kTouched) != 0) {
+  if ((session.modes & kDirtyCas) != 0) {
     run.reply.type = Reply::Type::null_array;
     return discard_transaction(run.server, run.session);
   }
   // A queued command may change the session (RESET is not queued; CLIENT KILL of itself is).
-  const std::vector<QueuedCommand> queue = std::exchange(session.more().queue, {});
+  const std::vector<QueuedCommand> queue = std::exchange(session.ensure_extras().queue, {});
   discard_transaction(run.server, run.session);
   run.array();
   run_all(run, queue);
@@ -96,7 +96,7 @@ void watch(Execution& run) {
   Session& session = run.client();
   if ((session.modes & kInMulti) != 0) return run.error("ERR WATCH inside MULTI is not allowed");
   run.ok();
-  if ((session.modes & kTouched) != 0) return;  // the transaction fails anyway
+  if ((session.modes & kDirtyCas) != 0) return;  // the transaction fails anyway
   for (std::size_t i = 1; i < run.size(); ++i) {
     run.server.watches().add(run.session, {session.database, run[i]});
   }
@@ -106,7 +106,7 @@ void watch(Execution& run) {
 void unwatch(Execution& run) {
   run.server.watches().forget(run.session);
   run.server.interest().review();
-  run.client().modes &= ~kTouched;
+  run.client().modes &= ~kDirtyCas;
   run.ok();
 }
 

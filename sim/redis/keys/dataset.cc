@@ -69,9 +69,9 @@ void Dataset::go_on(const Halfway& halfway) {
   select(halfway.database);
 }
 
-ServerWatcher::Key Dataset::describe(const Entry& entry, std::string_view value) const {
-  ServerWatcher::Key key{node_, entry.watch, value,          actor_,
-                         -1,    entry.name,  entry.database, only_field(entry.value)};
+ServerObserver::Key Dataset::describe(const Entry& entry, std::string_view value) const {
+  ServerObserver::Key key{node_, entry.watch, value,          actor_,
+                          -1,    entry.name,  entry.database, only_field(entry.value)};
   if (entry.present() && entry.deadline_ms != kNoDeadline) {
     const auto end = death(entry.deadline_ms);
     key.deadline = end ? end->time_since_epoch().count() : -2;
@@ -125,7 +125,7 @@ std::size_t Dataset::living() const {
 void Dataset::tell_expired(Entry& entry) {
   if (!tells(entry) || entry.told_dead) return;
   entry.told_dead = true;
-  ServerWatcher::Key key = describe(entry, text_of(entry));
+  ServerObserver::Key key = describe(entry, text_of(entry));
   key.actor = 0;
   watcher_.key_expired(key);
 }
@@ -218,7 +218,7 @@ void Dataset::set_deadline(Entry& entry, std::int64_t deadline_ms) {
   entry.changed_by = command_;
   entry.told_dead = false;
   if (tells(entry)) {
-    const ServerWatcher::Key key = describe(entry, text_of(entry));
+    const ServerObserver::Key key = describe(entry, text_of(entry));
     if (was_dead && !dead(entry)) watcher_.key_revived(key);
     watcher_.key_ttl_changed(key);
   }

@@ -15,7 +15,7 @@
 #include "sim/redis/keys/keyspace.h"
 #include "sim/redis/replication/propagation.h"
 #include "sim/redis/server.h"
-#include "sim/redis/timer.h"
+#include "sim/redis/server/timer.h"
 
 namespace holdfast::sim::redis {
 
@@ -29,7 +29,7 @@ inline std::int64_t whole_ms(Duration reading) {
 
 class Dataset {
  public:
-  Dataset(Kernel& kernel, ServerWatcher& watcher, Propagation& propagation)
+  Dataset(Kernel& kernel, ServerObserver& watcher, Propagation& propagation)
       : kernel_(kernel), watcher_(watcher), propagation_(propagation) {}
   Dataset(const Dataset&) = delete;
   Dataset& operator=(const Dataset&) = delete;
@@ -185,7 +185,7 @@ class Dataset {
   // First instant at which a key with this deadline is dead, at the clock's present rate.
   std::optional<SimTime> death(std::int64_t deadline_ms) const;
 
-  ServerWatcher::Key describe(const Entry& entry, std::string_view value) const;
+  ServerObserver::Key describe(const Entry& entry, std::string_view value) const;
 
  private:
   Entry* shown(std::string_view key, Entry* found) {
@@ -212,7 +212,7 @@ class Dataset {
   bool tells(const Entry& entry) const { return entry.watch != 0 && !silent_; }
 
   Kernel& kernel_;
-  ServerWatcher& watcher_;
+  ServerObserver& watcher_;
   Propagation& propagation_;
   KeyListener* listener_ = nullptr;
   EncodingLimits limits_;
@@ -236,7 +236,7 @@ class Dataset {
   bool sweeping_ = true;
   bool removals_held_ = false;
   bool active_expiry_ = true;
-  bool asks_again_ = false;     // ServerWatcher::may_watch_later()
+  bool asks_again_ = false;     // ServerObserver::may_watch_later()
   std::uint8_t witnesses_ = 0;  // RemovalWitness
   std::uint64_t expired_ = 0;
   Lookups lookups_;

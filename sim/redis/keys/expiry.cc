@@ -5,8 +5,8 @@
 #include <limits>
 #include <optional>
 
-#include "sim/redis/event_kinds.h"
 #include "sim/redis/keys/dataset.h"
+#include "sim/redis/server/event_kinds.h"
 
 namespace holdfast::sim::redis {
 
@@ -36,7 +36,7 @@ void Dataset::arm(Entry& entry) {
     if (fresh_ms() > entry.deadline_ms) {
       tell_expired(entry);
     } else if (const auto end = death(entry.deadline_ms)) {
-      deaths_.arm(kernel_, *end, {&Dataset::on_death, this, run_, kKeyDies});
+      deaths_.arm(kernel_, *end, {&Dataset::on_death, this, run_, kKeyExpires});
     }
   }
   arm_sweep(entry.deadline_ms);
@@ -63,7 +63,7 @@ void Dataset::rearm_deaths() {
   });
   if (!first) return;
   if (const auto end = death(*first)) {
-    deaths_.arm(kernel_, *end, {&Dataset::on_death, this, run_, kKeyDies});
+    deaths_.arm(kernel_, *end, {&Dataset::on_death, this, run_, kKeyExpires});
   }
 }
 
@@ -94,7 +94,7 @@ void Dataset::on_sweep(void* self, std::uint64_t run) {
   data.begin(0);
   data.settle();
   data.rearm_sweep();
-  data.propagation_.cycle_over();
+  data.propagation_.expiry_cycle_finished();
 }
 
 void Dataset::catch_up() {
@@ -213,7 +213,7 @@ void Dataset::clock_changed() {
   databases_.each([this](Entry& entry) {
     if (entry.deadline_ms == kNoDeadline || !tells(entry)) return;
     if (dead(entry)) return tell_expired(entry);
-    const ServerWatcher::Key key = describe(entry, entry.value.text);
+    const ServerObserver::Key key = describe(entry, entry.value.text);
     if (entry.told_dead) {
       entry.told_dead = false;
       watcher_.key_revived(key);

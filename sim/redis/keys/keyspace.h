@@ -24,7 +24,7 @@ struct Entry {
   Value value;                             // ValueType::none: there is no such key
   std::int64_t deadline_ms = kNoDeadline;  // absolute wall time; dead when the clock is beyond it
   std::uint32_t changed_by = 0;            // the command (Dataset's count) that changed it last
-  std::uint16_t watch = 0;                 // ServerWatcher's number; 0: nobody watches
+  std::uint16_t watch = 0;                 // ServerObserver's number; 0: nobody watches
   bool told_dead = false;                  // the watcher knows that it has expired
   std::uint8_t database = 0;
 

@@ -10,7 +10,7 @@
 #include <holdfast/redis_client.h>
 
 #include "sim/core/sim_time.h"
-#include "sim/redis/snapshot.h"
+#include "sim/redis/persistence/snapshot.h"
 
 namespace holdfast::sim::redis {
 

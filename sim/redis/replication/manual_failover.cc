@@ -2,69 +2,69 @@
 
 #include <limits>
 
-#include "sim/redis/event_kinds.h"
-#include "sim/redis/instance.h"
+#include "sim/redis/server/event_kinds.h"
+#include "sim/redis/server/instance.h"
 
 namespace holdfast::sim::redis {
 
 void ManualFailover::reset() {
   on_ = false;
-  ++run_;
+  ++generation_;
 }
 
 void ManualFailover::begin(const Plan& plan) {
   on_ = true;
   plan_ = plan;
   end_ms_ = server_.data().fresh_ms() + plan.timeout_ms.value_or(0);
-  server_.pausing().begin(ClientPause::Kind::writes, std::numeric_limits<std::int64_t>::max());
-  look_soon();
+  server_.client_pause().begin(ClientPause::Kind::writes, std::numeric_limits<std::int64_t>::max());
+  schedule_check();
 }
 
 void ManualFailover::abort() {
   reset();
-  server_.pausing().end();
+  server_.client_pause().end();
 }
 
 // A real server looks before it sleeps, each time its event loop turns.
-void ManualFailover::look_soon() {
+void ManualFailover::schedule_check() {
   server_.kernel().after(std::chrono::milliseconds(1),
-                         {&ManualFailover::on_look, this, run_, kFailoverLooks});
+                         {&ManualFailover::on_check, this, generation_, kFailoverPoll});
 }
 
-void ManualFailover::on_look(void* self, std::uint64_t run) {
+void ManualFailover::on_check(void* self, std::uint64_t generation) {
   auto& failover = *static_cast<ManualFailover*>(self);
-  if (run != failover.run_) return;
-  failover.server_.busy() ? failover.look_soon() : failover.look();
+  if (generation != failover.generation_) return;
+  failover.server_.busy() ? failover.schedule_check() : failover.check();
 }
 
-void ManualFailover::look() {
-  if (RedisServer* const to = ready()) return hand_over(*to);
+void ManualFailover::check() {
+  if (RedisServer* const to = ready()) return swap_roles(*to);
   const bool late = plan_.timeout_ms && server_.data().fresh_ms() >= end_ms_;
-  if (!late) return look_soon();
+  if (!late) return schedule_check();
   RedisServer* const target =
       plan_.force ? server_.host().find_server(plan_.target->options().address()) : nullptr;
-  target == nullptr || !target->running() ? abort() : hand_over(*target);
+  target == nullptr || !target->running() ? abort() : swap_roles(*target);
 }
 
 // A replica that has acknowledged the whole stream.
 RedisServer* ManualFailover::ready() const {
-  for (const Replication::Follower& follower : server_.replication().followers()) {
-    Instance& replica = follower.replica->server();
+  for (const Replication::ReplicaState& state : server_.replication().replicas()) {
+    Instance& replica = state.replica->server();
     if (plan_.target != nullptr && &replica.facade() != plan_.target) continue;
-    if (!follower.online || replica.busy()) continue;
-    if (follower.acked == server_.replication().offset()) return &replica.facade();
+    if (!state.online || replica.busy()) continue;
+    if (state.acked == server_.replication().offset()) return &replica.facade();
   }
   return nullptr;
 }
 
-void ManualFailover::hand_over(RedisServer& to) {
+void ManualFailover::swap_roles(RedisServer& to) {
   reset();
-  ServerWatcher& watcher = server_.watcher();
+  ServerObserver& observer = server_.observer();
   to.promote();
-  watcher.role_changed(to.options().node, 0);
+  observer.role_changed(to.options().node, 0);
   server_.facade().replicate_from(to);
-  watcher.role_changed(server_.options().node, to.options().node);
-  server_.pausing().end();
+  observer.role_changed(server_.options().node, to.options().node);
+  server_.client_pause().end();
 }
 
 }  // namespace holdfast::sim::redis

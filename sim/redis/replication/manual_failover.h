@@ -27,17 +27,17 @@ class ManualFailover {
   void abort();
 
  private:
-  void look_soon();
-  static void on_look(void* self, std::uint64_t run);
-  void look();
+  void schedule_check();
+  static void on_check(void* self, std::uint64_t generation);
+  void check();
   RedisServer* ready() const;
-  void hand_over(RedisServer& to);
+  void swap_roles(RedisServer& to);
 
   Instance& server_;
   bool on_ = false;
   Plan plan_;
   std::int64_t end_ms_ = 0;
-  std::uint64_t run_ = 0;
+  std::uint64_t generation_ = 0;
 };
 
 }  // namespace holdfast::sim::redis

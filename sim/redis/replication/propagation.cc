@@ -6,31 +6,30 @@
 
 namespace holdfast::sim::redis {
 
-Propagation::Unfinished Propagation::put_aside() {
+Propagation::PendingEffects Propagation::suspend() {
   return {std::exchange(effects_, {}), std::exchange(used_, 0),
-          std::exchange(targets_, std::uint8_t{kToEverybody}),
-          std::exchange(all_for_everybody_, true)};
+          std::exchange(targets_, std::uint8_t{kToAll}), std::exchange(all_targets_, true)};
 }
 
-void Propagation::go_on(Unfinished unit) {
+void Propagation::resume(PendingEffects unit) {
   effects_ = std::move(unit.effects);
   used_ = unit.used;
   targets_ = unit.targets;
-  all_for_everybody_ = unit.all_for_everybody;
+  all_targets_ = unit.all_targets;
 }
 
-void Propagation::flush(bool together) {
+void Propagation::flush(bool atomic) {
   if (used_ == 0) return;
   const std::span<const Effect> effects(effects_.data(), used_);
   used_ = 0;
-  if (!std::exchange(all_for_everybody_, true)) return repeat_partly(effects, together);
-  const std::span<const Effect> unit = unit_of(effects, together);
-  if (file_ != nullptr) file_->repeat(unit, false);
-  if (replicas_ != nullptr) replicas_->repeat(unit, false);
+  if (!std::exchange(all_targets_, true)) return feed_by_target(effects, atomic);
+  const std::span<const Effect> unit = wrap_in_multi(effects, atomic);
+  if (aof_ != nullptr) aof_->feed(unit);
+  if (replicas_ != nullptr) replicas_->feed(unit);
 }
 
-std::span<const Effect> Propagation::unit_of(std::span<const Effect> effects, bool together) {
-  if (!together || effects.size() == 1) return effects;
+std::span<const Effect> Propagation::wrap_in_multi(std::span<const Effect> effects, bool atomic) {
+  if (!atomic || effects.size() == 1) return effects;
   unit_.clear();
   unit_.push_back({Command{"MULTI"}, effects.front().database});
   unit_.insert(unit_.end(), effects.begin(), effects.end());
@@ -39,13 +38,13 @@ std::span<const Effect> Propagation::unit_of(std::span<const Effect> effects, bo
 }
 
 // To each who repeats what is for it.
-void Propagation::repeat_partly(std::span<const Effect> effects, bool together) {
-  for (const std::uint8_t target : {kToFile, kToReplicas}) {
-    EffectListener* const listener = target == kToFile ? file_ : replicas_;
+void Propagation::feed_by_target(std::span<const Effect> effects, bool atomic) {
+  for (const std::uint8_t target : {kToAof, kToReplicas}) {
+    EffectListener* const listener = target == kToAof ? aof_ : replicas_;
     std::vector<Effect> part;
     std::copy_if(effects.begin(), effects.end(), std::back_inserter(part),
                  [target](const Effect& effect) { return (effect.targets & target) != 0; });
-    if (listener != nullptr && !part.empty()) listener->repeat(unit_of(part, together), false);
+    if (listener != nullptr && !part.empty()) listener->feed(wrap_in_multi(part, atomic));
   }
 }
 
@@ -54,7 +53,7 @@ void Propagation::publish(const Command& command) {
   if (replicas_ == nullptr || (targets_ & kToReplicas) == 0) return;
   add_in(database_) = command;
   effects_[used_ - 1].targets = kToReplicas;
-  all_for_everybody_ = false;
+  all_targets_ = false;
 }
 
 }  // namespace holdfast::sim::redis

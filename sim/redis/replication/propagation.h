@@ -12,12 +12,12 @@
 namespace holdfast::sim::redis {
 
 // Who repeats them, as a bit each (redis.set_repl).
-enum EffectTargets : std::uint8_t { kToFile = 1, kToReplicas = 2, kToEverybody = 3 };
+enum EffectTargets : std::uint8_t { kToAof = 1, kToReplicas = 2, kToAll = 3 };
 
 struct Effect {
   Command command;
   int database = 0;  // kAnyDatabase: it is about none
-  std::uint8_t targets = kToEverybody;
+  std::uint8_t targets = kToAll;
 };
 inline constexpr int kAnyDatabase = -1;
 
@@ -26,8 +26,8 @@ class EffectListener {
  public:
   virtual ~EffectListener() = default;
   // All effects of one unit. `published`: a message, not a change of data.
-  virtual void repeat(std::span<const Effect> effects, bool published) = 0;
-  virtual void cycle_over() {}  // an expiry cycle, which no client waits for
+  virtual void feed(std::span<const Effect> effects) = 0;
+  virtual void expiry_cycle_finished() {}  // an expiry cycle, which no client waits for
 };
 
 class Propagation {
@@ -35,14 +35,14 @@ class Propagation {
   void reset() {
     used_ = 0;
     database_ = 0;
-    targets_ = kToEverybody;
+    targets_ = kToAll;
     replicas_ = nullptr;
-    file_ = nullptr;
+    aof_ = nullptr;
   }
   void set_replicas(EffectListener* listener) { replicas_ = listener; }
   EffectListener* replicas() const { return replicas_; }
-  void set_file(EffectListener* listener) { file_ = listener; }
-  bool wanted() const { return replicas_ != nullptr || file_ != nullptr; }
+  void set_aof(EffectListener* listener) { aof_ = listener; }
+  bool wanted() const { return replicas_ != nullptr || aof_ != nullptr; }
 
   // The database that the next effects are about.
   void select(int database) { database_ = database; }
@@ -51,7 +51,7 @@ class Propagation {
   Command& add() {
     Command& command = add_in(database_);
     effects_[used_ - 1].targets = targets_;
-    all_for_everybody_ = all_for_everybody_ && targets_ == kToEverybody;
+    all_targets_ = all_targets_ && targets_ == kToAll;
     return command;
   }
   // What is for everybody: the removal of a dead key.
@@ -60,37 +60,37 @@ class Propagation {
     Effect& effect = effects_[used_++];
     effect.command.clear();
     effect.database = database;
-    effect.targets = kToEverybody;
+    effect.targets = kToAll;
     return effect.command;
   }
   // What the running unit has changed so far, while others are served in its middle.
-  struct Unfinished {
+  struct PendingEffects {
     std::vector<Effect> effects = {};
     std::size_t used = 0;
-    std::uint8_t targets = kToEverybody;
-    bool all_for_everybody = true;
+    std::uint8_t targets = kToAll;
+    bool all_targets = true;
   };
-  Unfinished put_aside();
-  void go_on(Unfinished unit);
-  // The running unit is over. Several effects become one MULTI..EXEC when `together`.
-  void flush(bool together);
+  PendingEffects suspend();
+  void resume(PendingEffects unit);
+  // The running unit is over. Several effects become one MULTI..EXEC when `atomic`.
+  void flush(bool atomic);
   void publish(const Command& command);  // to the replicas alone
-  void cycle_over() {
-    if (file_ != nullptr) file_->cycle_over();
+  void expiry_cycle_finished() {
+    if (aof_ != nullptr) aof_->expiry_cycle_finished();
   }
 
  private:
-  std::span<const Effect> unit_of(std::span<const Effect> effects, bool together);
-  void repeat_partly(std::span<const Effect> effects, bool together);
+  std::span<const Effect> wrap_in_multi(std::span<const Effect> effects, bool atomic);
+  void feed_by_target(std::span<const Effect> effects, bool atomic);
 
   std::vector<Effect> effects_;  // the first used_ are in use
   std::size_t used_ = 0;
   int database_ = 0;
-  std::uint8_t targets_ = kToEverybody;
-  bool all_for_everybody_ = true;
+  std::uint8_t targets_ = kToAll;
+  bool all_targets_ = true;
   std::vector<Effect> unit_;
   EffectListener* replicas_ = nullptr;
-  EffectListener* file_ = nullptr;
+  EffectListener* aof_ = nullptr;
 };
 
 }  // namespace holdfast::sim::redis

@@ -5,9 +5,9 @@
 #include <cstdlib>
 #include <limits>
 
-#include "sim/redis/instance.h"
 #include "sim/redis/scripting/lua_library.h"
 #include "sim/redis/scripting/scripting.h"
+#include "sim/redis/server/instance.h"
 #include "sim/redis/text/integer_text.h"
 
 namespace holdfast::sim::redis {
@@ -15,7 +15,7 @@ namespace holdfast::sim::redis {
 namespace {
 
 bool errors_are_placed(lua_State* lua) {
-  return engine_of(lua).server().version().script_texts->are_placed;
+  return engine_of(lua).server().version().script_texts->prefix_location;
 }
 
 constexpr int kDeepest = 64;

@@ -4,10 +4,10 @@
 #include <string_view>
 #include <utility>
 
-#include "sim/redis/instance.h"
 #include "sim/redis/scripting/lua_conversion.h"
 #include "sim/redis/scripting/lua_memory.h"
 #include "sim/redis/scripting/scripting.h"
+#include "sim/redis/server/instance.h"
 
 namespace holdfast::sim::redis {
 
@@ -27,7 +27,7 @@ LuaMemory& memory_of(lua_State* lua) {
 int refuse_change(lua_State* lua) { return luaL_error(lua, "Attempt to modify a readonly table"); }
 
 bool errors_are_old(lua_State* lua) {
-  return engine_of(lua).server().version().script_texts->are_placed;
+  return engine_of(lua).server().version().script_texts->prefix_location;
 }
 
 // In 6.2 a script in Lua watched over the globals: its place is told, then the place in the script.

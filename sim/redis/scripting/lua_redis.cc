@@ -5,18 +5,18 @@
 #include <string_view>
 
 #include "sim/redis/commands/command_work.h"
-#include "sim/redis/instance.h"
 #include "sim/redis/scripting/functions.h"
 #include "sim/redis/scripting/lua_conversion.h"
 #include "sim/redis/scripting/lua_library.h"
 #include "sim/redis/scripting/scripting.h"
 #include "sim/redis/scripting/sha1.h"
+#include "sim/redis/server/instance.h"
 
 namespace holdfast::sim::redis {
 
 namespace {
 
-const ScriptTexts& texts_of(lua_State* lua) {
+const ScriptErrorTexts& texts_of(lua_State* lua) {
   return *engine_of(lua).server().version().script_texts;
 }
 
@@ -38,7 +38,7 @@ bool take_command(lua_State* lua, Command& command) {
 
 // Why a command did not run, with its code.
 void push_refusal(lua_State* lua, std::string_view text) {
-  if (!texts_of(lua).are_placed) return push_error(lua, text, true);
+  if (!texts_of(lua).prefix_location) return push_error(lua, text, true);
   const bool plain = text.starts_with("ERR ");
   push_error(lua, plain ? std::string(text.substr(4)) : "-" + std::string(text), false);
 }
@@ -94,7 +94,7 @@ int redis_error_reply(lua_State* lua) {
   std::size_t length = 0;
   std::string_view text = lua_tolstring(lua, 1, &length);
   if (!text.empty() && text.front() == '-') text.remove_prefix(1);
-  if (texts_of(lua).are_placed) {
+  if (texts_of(lua).prefix_location) {
     push_error(lua, lua_tostring(lua, 1), true);
   } else {
     push_error(lua, text, text.find(' ') != std::string_view::npos);
@@ -151,7 +151,7 @@ int redis_set_repl(lua_State* lua) {
                        valkey ? " requires one argument." : " requires two arguments.");
   }
   const auto targets = lua_tointeger(lua, 1);
-  if ((targets & ~lua_Integer{kToEverybody}) != 0) {
+  if ((targets & ~lua_Integer{kToAll}) != 0) {
     return raise_error(
         lua, "Invalid replication flags. Use REPL_AOF, REPL_REPLICA, REPL_ALL or REPL_NONE.");
   }
@@ -245,7 +245,7 @@ void set_version(lua_State* lua, const std::string& name, std::string_view versi
 
 // 6.2 tells nobody who it is.
 void set_versions(lua_State* lua, const VersionTraits& version) {
-  if ((version.lacks & kSince70) != 0) return;
+  if ((version.missing_commands & kSince70) != 0) return;
   set_version(lua, "REDIS_VERSION", version.redis_version);
   if (!version.is_valkey()) return;
   set_version(lua, "VALKEY_VERSION", version.valkey_version);

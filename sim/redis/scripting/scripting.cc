@@ -3,13 +3,13 @@
 #include <algorithm>
 #include <lua.hpp>
 
-#include "sim/redis/instance.h"
 #include "sim/redis/scripting/functions.h"
 #include "sim/redis/scripting/lua_conversion.h"
 #include "sim/redis/scripting/lua_library.h"
 #include "sim/redis/scripting/lua_memory.h"
 #include "sim/redis/scripting/scripting_flags.h"
 #include "sim/redis/scripting/sha1.h"
+#include "sim/redis/server/instance.h"
 #include "sim/redis/text/letter_case.h"
 
 namespace holdfast::sim::redis {
@@ -66,7 +66,7 @@ void ScriptEngine::leave() {
   if (memory_->used() > kMostKept) renew_state();
 }
 
-const ScriptTexts& ScriptEngine::texts() const { return *server_.version().script_texts; }
+const ScriptErrorTexts& ScriptEngine::texts() const { return *server_.version().script_texts; }
 
 void ScriptEngine::open_state() {
   memory_ = std::make_unique<LuaMemory>(*this);
@@ -132,7 +132,7 @@ void ScriptEngine::count_instructions(lua_State* lua, int count) {
   if (instructions_ >= kScriptStep && ending_ == Ending::none) {
     const auto steps = static_cast<std::uint64_t>(instructions_ / kScriptStep);
     instructions_ %= kScriptStep;
-    server_.let_time_pass(steps_ += steps, steps);
+    server_.advance_script_time(steps_ += steps, steps);
   }
   constexpr std::uint64_t kLongestLoad = 500;  // a real server gives a library as many ms
   if (functions_->loading() && steps_ > kLongestLoad) ending_ = Ending::killed;
@@ -194,8 +194,8 @@ Script* ScriptEngine::find(std::string_view sha) {
   return script != nullptr && script->visible_in == generation_ ? script : nullptr;
 }
 
-void ScriptEngine::make_room() {
-  const std::size_t most = server_.version().evicts_scripts_over;
+void ScriptEngine::evict_if_needed() {
+  const std::size_t most = server_.version().eval_cache_limit;
   const auto counts = [this](const auto& script) {
     return script->by_eval_alone && script->visible_in == generation_;
   };
@@ -239,7 +239,7 @@ Script* ScriptEngine::load(std::string_view body, LoadedBy by, std::string& erro
   }
   const bool by_eval = by == LoadedBy::eval;
   if (script->visible_in != generation_) {
-    if (by_eval) make_room();
+    if (by_eval) evict_if_needed();
     script->by_eval_alone = by_eval;
     script->visible_in = generation_;
     script->used = ++uses_;
@@ -304,9 +304,9 @@ void ScriptEngine::run(Script& script, const Command& command, std::size_t keys,
   if (status == 0) {
     make_reply(lua_, reply);
   } else {
-    answer_error(script, reply);
+    inject_error(script, reply);
   }
-  server_.propagation().set_targets(kToEverybody);
+  server_.propagation().set_targets(kToAll);
   leave();
 }
 
@@ -326,7 +326,7 @@ void ScriptEngine::begin(const Script& script, bool read_only) {
   lua_sethook(lua_, count_hook, script.may_last ? LUA_MASKCOUNT : 0, kScriptStep);
 }
 
-void ScriptEngine::answer_error(const Script& script, Reply& reply) {
+void ScriptEngine::inject_error(const Script& script, Reply& reply) {
   std::string text = "ERR unknown error";
   if (lua_istable(lua_, -1)) {
     lua_getfield(lua_, -1, "err");
@@ -343,8 +343,8 @@ void ScriptEngine::answer_error(const Script& script, Reply& reply) {
       text.append(":").append(line).append(".");
     }
   } else if (const char* message = lua_tostring(lua_, -1)) {
-    text = texts().are_placed ? "ERR Error running script (call to f_" + script.sha + "): "
-                              : "ERR Error running script " + script.sha + ", ";
+    text = texts().prefix_location ? "ERR Error running script (call to f_" + script.sha + "): "
+                                   : "ERR Error running script " + script.sha + ", ";
     text += message;
   }
   reply = Reply::error(text);

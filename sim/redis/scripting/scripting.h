@@ -22,7 +22,7 @@ namespace holdfast::sim::redis {
 class FunctionLibraries;
 class Instance;
 class LuaMemory;
-struct ScriptTexts;
+struct ScriptErrorTexts;
 struct VersionTraits;
 
 // What others are told while a script, or a function, goes on.
@@ -144,13 +144,13 @@ class ScriptEngine {
   void leave();
   void forget_scripts();
   bool compile(Script& script);
-  const ScriptTexts& texts() const;
-  void make_room();
+  const ScriptErrorTexts& texts() const;
+  void evict_if_needed();
   void push_list(const Command& command, std::size_t first, std::size_t end);
   void begin(const Script& script, bool read_only);
   void forget_arguments();
   int call(const Script& script, const Command& command, std::size_t keys);
-  void answer_error(const Script& script, Reply& reply);
+  void inject_error(const Script& script, Reply& reply);
   Script* find_known(std::string_view sha);
   Script* find_body(std::string_view body);
 

@@ -5,9 +5,9 @@
 #include <iterator>
 
 #include "sim/redis/commands/command.h"
-#include "sim/redis/instance.h"
 #include "sim/redis/scripting/functions.h"
 #include "sim/redis/scripting/scripting.h"
+#include "sim/redis/server/instance.h"
 #include "sim/redis/text/letter_case.h"
 #include "sim/redis/text/split_words.h"
 

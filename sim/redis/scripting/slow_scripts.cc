@@ -2,8 +2,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "sim/redis/event_kinds.h"
-#include "sim/redis/instance.h"
+#include "sim/redis/server/event_kinds.h"
+#include "sim/redis/server/instance.h"
 #include "sim/redis/text/letter_case.h"
 
 namespace holdfast::sim::redis {
@@ -20,23 +20,23 @@ bool Instance::may_last(SessionId id, const CommandSpec& spec, const Command& co
   });
 }
 
-void Instance::run_slowly(SessionId id, const CommandSpec& spec, const Command& command) {
+void Instance::run_suspendable(SessionId id, const CommandSpec& spec, const Command& command) {
   slow_.session = id;
   slow_.spec = &spec;
   slow_.command = command;
   slow_.answer = Reply();
   slow_.begun = kernel_.now();
-  if (slow_.stack.start(&Instance::work_slowly, this)) {
-    conclude(id, slow_.deferred, std::move(slow_.answer));
+  if (slow_.stack.start(&Instance::suspendable_main, this)) {
+    complete_command(id, slow_.deferred, std::move(slow_.answer));
   } else {
     sessions_[id].blocked = true;
   }
 }
 
-void Instance::work_slowly(void* self) {
+void Instance::suspendable_main(void* self) {
   auto& instance = *static_cast<Instance*>(self);
   SlowScript& slow = instance.slow_;
-  instance.withholds_ = true;
+  instance.withholding_replies_ = true;
   try {
     slow.deferred = !instance.execute(slow.session, *slow.spec, slow.command, slow.answer);
   } catch (const ScriptAbandoned&) {
@@ -44,7 +44,7 @@ void Instance::work_slowly(void* self) {
   }
 }
 
-void Instance::let_time_pass(std::uint64_t steps, std::uint64_t so_many) {
+void Instance::advance_script_time(std::uint64_t steps, std::uint64_t so_many) {
   if (!slow_.stack.at_work()) return;
   const Duration so_far = kernel_.now() - slow_.begun;
   const Duration time = std::chrono::milliseconds(so_many);
@@ -55,7 +55,7 @@ void Instance::let_time_pass(std::uint64_t steps, std::uint64_t so_many) {
 // the server sleeps.
 void Instance::sleep(Duration time) {
   if (!slow_.stack.at_work()) {
-    asleep_ += time;
+    pending_sleep_ += time;
     return;
   }
   slow_.sleeps = true;
@@ -70,21 +70,21 @@ void Instance::suspend_for(Duration time) {
   const Dataset::Halfway halfway = data_.stop_halfway();
   const SessionId session = std::exchange(running_session_, 0);
   const Command* const command = std::exchange(running_command_, nullptr);
-  std::vector<Reply>* const answers = std::exchange(answers_, nullptr);
-  Propagation::Unfinished changes = propagation_.put_aside();
-  std::vector<Named> named = std::move(named_);
-  const std::size_t named_count = std::exchange(named_count_, 0);
+  std::vector<Reply>* const answers = std::exchange(push_sink_, nullptr);
+  Propagation::PendingEffects changes = propagation_.suspend();
+  std::vector<ObservedKey> named = std::move(observed_keys_);
+  const std::size_t named_count = std::exchange(observed_key_count_, 0);
   if (!std::exchange(slow_.suspended, true)) data_.stop_sweeping();
   slow_.due = kernel_.now() + time;
   await_step();
   slow_.stack.suspend();
-  named_ = std::move(named);
-  named_count_ = named_count;
+  observed_keys_ = std::move(named);
+  observed_key_count_ = named_count;
   running_session_ = session;
   running_command_ = command;
-  answers_ = answers;
+  push_sink_ = answers;
   data_.go_on(halfway);
-  propagation_.go_on(std::move(changes));
+  propagation_.resume(std::move(changes));
 }
 
 // The next instant at which something is to be done about the script.
@@ -92,7 +92,7 @@ void Instance::await_step() {
   SimTime next = slow_.due;
   if (const auto threshold = busy_from()) next = std::min(next, *threshold);
   kernel_.cancel(slow_.timer);
-  slow_.timer = kernel_.at(next, {&Instance::on_script_step, this, run_, kScriptStepEnds});
+  slow_.timer = kernel_.at(next, {&Instance::on_script_step, this, generation_, kScriptStepEnds});
 }
 
 // When others are told; nothing when they are already, or never will be.
@@ -103,9 +103,9 @@ std::optional<SimTime> Instance::busy_from() const {
   return slow_.begun + std::chrono::milliseconds(std::min(threshold, kLongest));
 }
 
-void Instance::on_script_step(void* self, std::uint64_t run) {
+void Instance::on_script_step(void* self, std::uint64_t generation) {
   auto& instance = *static_cast<Instance*>(self);
-  if (run == instance.run_ && instance.slow_.suspended) instance.step_script();
+  if (generation == instance.generation_ && instance.slow_.suspended) instance.step_script();
 }
 
 void Instance::step_script() {
@@ -113,8 +113,8 @@ void Instance::step_script() {
   if (paused_) return;
   if (const auto threshold = busy_from(); threshold && kernel_.now() >= *threshold) {
     slow_.busy = true;
-    tell_withheld();
-    review();
+    flush_withheld_replies();
+    update_slow_path();
     drain();
   }
   if (!slow_.suspended) return;  // it was shut down
@@ -135,16 +135,16 @@ void Instance::end_slow_script() {
   const SessionId id = slow_.session;
   slow_.suspended = false;
   slow_.busy = false;
-  review();
-  sweep_again();
+  update_slow_path();
+  resume_active_expiry();
   Session& session = sessions_[id];
   session.blocked = false;
   if (session.open) {
-    resumed_.push_back(id);
+    unblocked_.push_back(id);
   } else {
     end_session(id);
   }
-  conclude(id, slow_.deferred, std::move(slow_.answer));
+  complete_command(id, slow_.deferred, std::move(slow_.answer));
   drain();
 }
 

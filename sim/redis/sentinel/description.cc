@@ -29,8 +29,8 @@ std::string flags_of(const Monitored& instance) {
       {instance.is(kSubjectivelyDown), "s_down"},
       {instance.is(kObjectivelyDown), "o_down"},
       {true, kind_name(instance.kind)},
-      {instance.contact.disconnected, "disconnected"},
-      {instance.is(kSaidDown), "master_down"},
+      {instance.link.disconnected, "disconnected"},
+      {instance.is(kReportsMasterDown), "master_down"},
       {instance.is(kFailingOver), "failover_in_progress"},
       {instance.is(kPromoted), "promoted"},
       {instance.is(kReconfigureSent), "reconf_sent"},
@@ -52,14 +52,14 @@ std::string_view state_name(FailoverState state) {
   return kNames[static_cast<std::size_t>(state)];
 }
 
-void add_contact(Fields& fields, const Monitored& instance, WallMs now) {
-  const Contact& contact = instance.contact;
-  fields.add("link-pending-commands", contact.pending);
+void add_link(Fields& fields, const Monitored& instance, WallMs now) {
+  const InstanceLink& link = instance.link;
+  fields.add("link-pending-commands", link.pending);
   fields.add("link-refcount", 1);
   if (instance.is(kFailingOver)) fields.add("failover-state", state_name(instance.set.failover));
-  fields.add("last-ping-sent", contact.unanswered_since == 0 ? 0 : now - contact.unanswered_since);
-  fields.add("last-ok-ping-reply", now - contact.available);
-  fields.add("last-ping-reply", now - contact.ponged);
+  fields.add("last-ping-sent", link.ping_pending_since == 0 ? 0 : now - link.ping_pending_since);
+  fields.add("last-ok-ping-reply", now - link.last_available);
+  fields.add("last-ping-reply", now - link.last_pong);
   if (instance.is(kSubjectivelyDown)) {
     fields.add("s-down-time", now - instance.subjectively_down_since);
   }
@@ -81,15 +81,16 @@ void add_master(Fields& fields, const MasterSet& set) {
 void add_replica(Fields& fields, const Monitored& replica) {
   fields.add("master-link-down-time", replica.master_link_down);
   fields.add("master-link-status", replica.master_link_up ? "ok" : "err");
-  fields.add("master-host", replica.its_master.host.empty() ? "?" : replica.its_master.host);
-  fields.add("master-port", replica.its_master.port);
+  fields.add("master-host",
+             replica.reported_master.host.empty() ? "?" : replica.reported_master.host);
+  fields.add("master-port", replica.reported_master.port);
   fields.add("slave-priority", replica.priority);
   fields.add("slave-repl-offset", replica.offset);
   fields.add("replica-announced", 1);
 }
 
 void add_sentinel(Fields& fields, const Monitored& sentinel, WallMs now) {
-  fields.add("last-hello-message", now - sentinel.hello_heard);
+  fields.add("last-hello-message", now - sentinel.last_hello);
   fields.add("voted-leader", sentinel.leader.empty() ? "?" : sentinel.leader);
   fields.add("voted-leader-epoch", static_cast<std::int64_t>(sentinel.leader_epoch));
 }
@@ -120,7 +121,7 @@ Reply describe(const Monitored& instance, WallMs now) {
   fields.add("port", instance.address.port);
   fields.add("runid", instance.run_id);
   fields.add("flags", flags_of(instance));
-  add_contact(fields, instance, now);
+  add_link(fields, instance, now);
   if (!instance.is_sentinel()) {
     fields.add("info-refresh", instance.refreshed == 0 ? 0 : now - instance.refreshed);
     fields.add("role-reported", instance.reports_master ? "master" : "slave");

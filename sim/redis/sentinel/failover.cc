@@ -1,9 +1,12 @@
 // The steps of a failover: one a tick (FID-T3, T4, T10, T14).
 #include <algorithm>
+#include <map>
+#include <string>
+#include <tuple>
 #include <utility>
 
-#include "sim/redis/instance.h"
 #include "sim/redis/sentinel/sentinel.h"
+#include "sim/redis/server/instance.h"
 
 namespace holdfast::sim::redis {
 
@@ -11,6 +14,17 @@ namespace {
 
 constexpr WallMs kElectionTimeout = 10'000;
 constexpr WallMs kReconfigureTimeout = 10'000;
+
+constexpr WallMs kMaxPingAge = 5000;
+constexpr WallMs kFreshInfo = 5000;  // while the master is down; INFO comes every second then
+constexpr WallMs kOldInfo = 30'000;
+
+bool is_better(const Monitored& one, const Monitored& other) {
+  const bool one_unknown = one.run_id.empty();
+  const bool other_unknown = other.run_id.empty();
+  return std::tuple(one.priority, -one.offset, one_unknown, std::string_view(one.run_id)) <
+         std::tuple(other.priority, -other.offset, other_unknown, std::string_view(other.run_id));
+}
 
 }  // namespace
 
@@ -29,8 +43,8 @@ bool Sentinel::start_failover_if_needed(MasterSet& set) {
 void Sentinel::start_failover(MasterSet& set) {
   set.master.flags |= kFailingOver;
   set.failover_epoch = ++epoch_;
-  tell_plainly("+new-epoch", std::to_string(epoch_));
-  tell("+try-failover", set.master);
+  publish_event("+new-epoch", std::to_string(epoch_));
+  emit("+try-failover", set.master);
   set.failover_started = now() + desync();
   enter(set, FailoverState::wait_start);
 }
@@ -55,56 +69,57 @@ void Sentinel::step_failover(MasterSet& set) {
 }
 
 void Sentinel::wait_for_election(MasterSet& set) {
-  const bool is_leader = elected(set, set.failover_epoch) == id_;
+  const bool is_leader = elect_leader(set, set.failover_epoch) == id_;
   if (!is_leader && !set.master.is(kForced)) {
-    const WallMs patience = std::min(kElectionTimeout, set.failover_timeout());
-    if (now() - set.failover_started > patience) {
-      tell("-failover-abort-not-elected", set.master);
+    const WallMs timeout = std::min(kElectionTimeout, set.failover_timeout());
+    if (now() - set.failover_started > timeout) {
+      emit("-failover-abort-not-elected", set.master);
       abort_failover(set);
     }
     return;
   }
-  tell("+elected-leader", set.master);
+  emit("+elected-leader", set.master);
   enter(set, FailoverState::select_replica);
-  tell("+failover-state-select-slave", set.master);
+  emit("+failover-state-select-slave", set.master);
 }
 
 void Sentinel::select_replica(MasterSet& set) {
   Monitored* const chosen = choose_replica(set);
   if (chosen == nullptr) {
-    tell("-failover-abort-no-good-slave", set.master);
+    emit("-failover-abort-no-good-slave", set.master);
     return abort_failover(set);
   }
-  tell("+selected-slave", *chosen);
+  emit("+selected-slave", *chosen);
   chosen->flags |= kPromoted;
   set.promoted = chosen;
   enter(set, FailoverState::send_promotion);
-  tell("+failover-state-send-slaveof-noone", *chosen);
+  emit("+failover-state-send-slaveof-noone", *chosen);
 }
 
 void Sentinel::send_promotion(MasterSet& set) {
-  if (set.promoted->contact.disconnected) return wait_for_promotion(set);
+  if (set.promoted->link.disconnected) return wait_for_promotion(set);
   send_replica_of(*set.promoted, nullptr);
-  tell("+failover-state-wait-promotion", *set.promoted);
+  emit("+failover-state-wait-promotion", *set.promoted);
   enter(set, FailoverState::wait_promotion);
 }
 
 // That it is a master now is seen in its INFO.
 void Sentinel::wait_for_promotion(MasterSet& set) {
   if (now() - set.failover_state_since <= set.failover_timeout()) return;
-  tell("-failover-abort-slave-timeout", set.master);
+  emit("-failover-abort-slave-timeout", set.master);
   abort_failover(set);
 }
 
 // FID-T3. Its clients and subscribers are disconnected: they look for the master again.
 void Sentinel::send_replica_of(Monitored& instance, const NodeAddress* master) {
   const std::string port = master == nullptr ? "ONE" : std::to_string(master->port);
-  ask(instance, Command{"MULTI"}, Asked::other);
-  ask(instance, Command{"SLAVEOF", master == nullptr ? "NO" : master->host, port}, Asked::other);
-  ask(instance, Command{"CONFIG", "REWRITE"}, Asked::other);
-  ask(instance, Command{"CLIENT", "KILL", "TYPE", "normal"}, Asked::other);
-  ask(instance, Command{"CLIENT", "KILL", "TYPE", "pubsub"}, Asked::other);
-  ask(instance, Command{"EXEC"}, Asked::other);
+  send_command(instance, Command{"MULTI"}, ReplyHandler::other);
+  send_command(instance, Command{"SLAVEOF", master == nullptr ? "NO" : master->host, port},
+               ReplyHandler::other);
+  send_command(instance, Command{"CONFIG", "REWRITE"}, ReplyHandler::other);
+  send_command(instance, Command{"CLIENT", "KILL", "TYPE", "normal"}, ReplyHandler::other);
+  send_command(instance, Command{"CLIENT", "KILL", "TYPE", "pubsub"}, ReplyHandler::other);
+  send_command(instance, Command{"EXEC"}, ReplyHandler::other);
 }
 
 // A few replicas at a time: while one loads the new master's data it serves nobody.
@@ -116,15 +131,15 @@ void Sentinel::reconfigure_replicas(MasterSet& set) {
     if (busy >= set.options.parallel_syncs) break;
     if (replica->is(kPromoted | kReconfigured)) continue;
     if (replica->is(kReconfigureSent) && now() - replica->reconfigure_sent > kReconfigureTimeout) {
-      tell("-slave-reconf-sent-timeout", *replica);
+      emit("-slave-reconf-sent-timeout", *replica);
       replica->flags &= ~std::uint32_t{kReconfigureSent};
       replica->flags |= kReconfigured;
     }
-    if (replica->is(kReconfigureSent | kReconfiguring) || replica->contact.disconnected) continue;
+    if (replica->is(kReconfigureSent | kReconfiguring) || replica->link.disconnected) continue;
     send_replica_of(*replica, &set.promoted->address);
     replica->flags |= kReconfigureSent;
     replica->reconfigure_sent = now();
-    tell("+slave-reconf-sent", *replica);
+    emit("+slave-reconf-sent", *replica);
     ++busy;
   }
   end_failover_if_done(set);
@@ -136,16 +151,16 @@ void Sentinel::end_failover_if_done(MasterSet& set) {
     return replica->is(kPromoted | kReconfigured | kSubjectivelyDown);
   });
   const bool late = now() - set.failover_state_since > set.failover_timeout();
-  if (late) tell("+failover-end-for-timeout", set.master);
+  if (late) emit("+failover-end-for-timeout", set.master);
   if (!all && !late) return;
-  tell("+failover-end", set.master);
+  emit("+failover-end", set.master);
   enter(set, FailoverState::update_config);
   if (!late) return;
   for (const auto& replica : set.replicas) {
     if (replica->is(kPromoted | kReconfigured | kReconfigureSent)) continue;
-    if (replica->contact.disconnected) continue;
+    if (replica->link.disconnected) continue;
     send_replica_of(*replica, &set.promoted->address);
-    tell("+slave-reconf-sent-be", *replica);
+    emit("+slave-reconf-sent-be", *replica);
     replica->flags |= kReconfigureSent;
   }
 }
@@ -160,7 +175,8 @@ void Sentinel::abort_failover(MasterSet& set) {
 // The replicas are found again, the old master is one of them now; the sentinels stay.
 void Sentinel::switch_master(MasterSet& set, const NodeAddress& to) {
   const NodeAddress from = set.master.address;
-  tell_plainly("+switch-master", set.options.name + " " + written(from) + " " + written(to));
+  publish_event("+switch-master",
+                set.options.name + " " + format_address(from) + " " + format_address(to));
   std::vector<NodeAddress> replicas;
   for (const auto& replica : set.replicas) {
     if (replica->address != to) replicas.push_back(replica->address);
@@ -170,13 +186,13 @@ void Sentinel::switch_master(MasterSet& set, const NodeAddress& to) {
   set.master.address = to;
   set.master.subjectively_down_since = set.master.objectively_down_since = 0;
   for (const NodeAddress& address : replicas) add_replica(set, address);
-  tell_current(set);
+  announce_master(set);
 }
 
 void Sentinel::reset_set(MasterSet& set) {
   retire(set.replicas);
   Monitored& master = set.master;
-  close(master.contact);
+  close(master.link);
   master.flags = 0;
   master.leader.clear();
   set.failover = FailoverState::none;
@@ -184,16 +200,82 @@ void Sentinel::reset_set(MasterSet& set) {
   set.promoted = nullptr;
   master.run_id.clear();
   const WallMs time = now();
-  master.contact.unanswered_since = master.contact.available = master.contact.ponged = time;
-  master.contact.pinged = 0;
+  master.link.ping_pending_since = master.link.last_available = master.link.last_pong = time;
+  master.link.last_ping = 0;
   master.role_reported = time;
   master.reports_master = true;
 }
 
-void Sentinel::forget_others(MasterSet& set) {
+void Sentinel::reset_master(MasterSet& set) {
   retire(set.sentinels);
   reset_set(set);
-  tell("+reset-master", set.master);
+  emit("+reset-master", set.master);
+}
+
+// -- Leader election
+
+const std::string& Sentinel::vote(MasterSet& set, std::uint64_t epoch, std::string_view candidate,
+                                  std::uint64_t& vote_epoch) {
+  learn_epoch(epoch);
+  Monitored& master = set.master;
+  if (master.leader_epoch < epoch && epoch_ <= epoch) {
+    master.leader = candidate;
+    master.leader_epoch = epoch_;
+    publish_event("+vote-for-leader", master.leader + " " + std::to_string(epoch_));
+    // Who voted for another does not start a failover of its own for a while.
+    if (master.leader != id_) set.failover_started = now() + desync();
+  }
+  vote_epoch = master.leader_epoch;
+  return master.leader;
+}
+
+// Up to a second, so that sentinels do not all begin together.
+WallMs Sentinel::desync() { return static_cast<WallMs>(random_.below(1000)); }
+
+// Who has the votes of a majority of all sentinels, and of the quorum; empty: nobody.
+std::string Sentinel::elect_leader(MasterSet& set, std::uint64_t epoch) {
+  std::map<std::string, int> votes;
+  for (const auto& sentinel : set.sentinels) {
+    if (!sentinel->leader.empty() && sentinel->leader_epoch == epoch_) ++votes[sentinel->leader];
+  }
+  std::string winner;
+  int max_votes = 0;
+  for (const auto& [candidate, count] : votes) {
+    if (count > max_votes) {
+      winner = candidate;
+      max_votes = count;
+    }
+  }
+  // The own vote goes to the one who leads, or to oneself.
+  std::uint64_t vote_epoch = 0;
+  const std::string own = vote(set, epoch, winner.empty() ? id_ : winner, vote_epoch);
+  if (!own.empty() && vote_epoch == epoch && ++votes[own] > max_votes) {
+    winner = own;
+    max_votes = votes[own];
+  }
+  const auto voters = static_cast<int>(set.sentinels.size()) + 1;
+  const bool enough = max_votes >= voters / 2 + 1 && max_votes >= set.options.quorum;
+  return enough ? winner : std::string();
+}
+
+// -- Replica selection
+
+Monitored* Sentinel::choose_replica(MasterSet& set) const {
+  const WallMs time = now();
+  const bool master_down = set.master.is(kSubjectivelyDown);
+  WallMs longest_link_down = set.down_after() * 10;
+  if (master_down) longest_link_down += time - set.master.subjectively_down_since;
+  const WallMs oldest_info = master_down ? kFreshInfo : kOldInfo;
+  Monitored* best = nullptr;
+  for (const auto& replica : set.replicas) {
+    if (replica->is(kSubjectivelyDown) || replica->link.disconnected) continue;
+    if (time - replica->link.last_available > kMaxPingAge) continue;
+    if (replica->priority == 0) continue;
+    if (time - replica->refreshed > oldest_info) continue;
+    if (replica->master_link_down > longest_link_down) continue;
+    if (best == nullptr || is_better(*replica, *best)) best = replica.get();
+  }
+  return best;
 }
 
 }  // namespace holdfast::sim::redis

@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "sim/redis/sentinel/options.h"
-#include "sim/redis/sentinel/uplink.h"
+#include "sim/redis/sentinel/sentinel_connection.h"
 
 namespace holdfast::sim::redis {
 
@@ -22,7 +22,7 @@ enum class MonitoredKind : std::uint8_t { master, replica, sentinel };
 enum MonitoredFlags : std::uint32_t {
   kSubjectivelyDown = 1,
   kObjectivelyDown = 1 << 1,
-  kSaidDown = 1 << 2,  // a sentinel: it said that the master is down
+  kReportsMasterDown = 1 << 2,  // a sentinel: it said that the master is down
   kFailingOver = 1 << 3,
   kPromoted = 1 << 4,
   kReconfigureSent = 1 << 5,
@@ -33,22 +33,22 @@ enum MonitoredFlags : std::uint32_t {
 };
 
 // The two connections to one process, and what their activity says.
-struct Contact {
-  Contact(Sentinel& sentinel, Monitored& target)
+struct InstanceLink {
+  InstanceLink(Sentinel& sentinel, Monitored& target)
       : commands(sentinel, target), events(sentinel, target) {}
 
-  Uplink commands;
-  Uplink events;             // what is published there; not to sentinels
-  bool disconnected = true;  // one of those that there should be is missing
-  int pending = 0;           // commands without an answer
-  WallMs tried = 0;          // to connect
+  SentinelConnection commands;
+  SentinelConnection events;  // what is published there; not to sentinels
+  bool disconnected = true;   // one of those that there should be is missing
+  int pending = 0;            // commands without an answer
+  WallMs last_reconnect = 0;  // to connect
   WallMs commands_opened = 0;
   WallMs events_opened = 0;
-  WallMs event_heard = 0;
-  WallMs unanswered_since = 0;  // the oldest PING without a good answer; 0: none
-  WallMs pinged = 0;
-  WallMs available = 0;  // when it last answered a PING well
-  WallMs ponged = 0;     // when it last answered one at all
+  WallMs last_pubsub_activity = 0;
+  WallMs ping_pending_since = 0;  // the oldest PING without a good answer; 0: none
+  WallMs last_ping = 0;
+  WallMs last_available = 0;  // when it last answered a PING well
+  WallMs last_pong = 0;       // when it last answered one at all
 };
 
 struct Monitored {
@@ -64,7 +64,7 @@ struct Monitored {
   std::uint32_t flags = 0;
   NodeAddress address;
   std::string run_id = {};
-  Contact contact;
+  InstanceLink link;
   WallMs published = 0;  // hello
   WallMs subjectively_down_since = 0;
   WallMs objectively_down_since = 0;
@@ -76,15 +76,15 @@ struct Monitored {
   WallMs role_reported = 0;  // when it last changed
   WallMs master_link_down = 0;
   bool master_link_up = false;
-  NodeAddress its_master = {};
-  WallMs its_master_changed = 0;
+  NodeAddress reported_master = {};
+  WallMs reported_master_changed = 0;
   std::int64_t priority = 100;
   std::int64_t offset = 0;
   WallMs reconfigure_sent = 0;
 
   // -- a sentinel; leader also a master: whom we vote for
-  WallMs hello_heard = 0;
-  WallMs master_down_answered = 0;
+  WallMs last_hello = 0;
+  WallMs last_master_down_reply = 0;
   std::string leader = {};
   std::uint64_t leader_epoch = 0;
 };

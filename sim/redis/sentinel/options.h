@@ -16,13 +16,13 @@ struct NodeAddress {
   friend bool operator==(const NodeAddress&, const NodeAddress&) = default;
 };
 // "host port"
-inline std::string written(const NodeAddress& address) {
+inline std::string format_address(const NodeAddress& address) {
   return address.host + " " + std::to_string(address.port);
 }
 
 namespace redis {
 
-struct FellowSentinel {
+struct KnownSentinel {
   NodeAddress address;
   std::string id;
 };
@@ -44,7 +44,7 @@ struct MonitorOptions {
   std::string user = {}, password = {};  // at the master and its replicas; empty: no AUTH
   std::vector<RenamedCommand> renamed = {};
   std::vector<NodeAddress> replicas = {};  // known from earlier
-  std::vector<FellowSentinel> fellows = {};
+  std::vector<KnownSentinel> known_sentinels = {};
 };
 
 // Monitors nothing: it is no sentinel.

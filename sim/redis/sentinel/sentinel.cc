@@ -1,17 +1,19 @@
 // A sentinel's life and its timer.
 #include "sim/redis/sentinel/sentinel.h"
 
+#include <string>
 #include <utility>
 
-#include "sim/redis/event_kinds.h"
-#include "sim/redis/instance.h"
+#include "sim/redis/sentinel/description.h"
+#include "sim/redis/server/event_kinds.h"
+#include "sim/redis/server/instance.h"
 
 namespace holdfast::sim::redis {
 
 namespace {
 
 constexpr WallMs kTiltTrigger = 2000;
-constexpr WallMs kTiltLasts = 30'000;
+constexpr WallMs kTiltPeriod = 30'000;
 
 }  // namespace
 
@@ -20,14 +22,14 @@ Monitored::Monitored(Sentinel& sentinel, MasterSet& of, MonitoredKind what, Node
     : set(of),
       kind(what),
       address(std::move(where)),
-      contact(sentinel, *this),
+      link(sentinel, *this),
       published(now),
       reports_master(what == MonitoredKind::master),
       role_reported(now),
-      its_master_changed(now),
-      hello_heard(now),
-      master_down_answered(now) {
-  contact.unanswered_since = contact.available = contact.ponged = now;
+      reported_master_changed(now),
+      last_hello(now),
+      last_master_down_reply(now) {
+  link.ping_pending_since = link.last_available = link.last_pong = now;
 }
 
 MasterSet::MasterSet(Sentinel& sentinel, const MonitorOptions& monitor, WallMs now)
@@ -36,7 +38,7 @@ MasterSet::MasterSet(Sentinel& sentinel, const MonitorOptions& monitor, WallMs n
 WallMs Sentinel::now() const { return server_.data().fresh_ms(); }
 
 void Sentinel::reset(const SentinelOptions& options) {
-  ++run_;
+  ++generation_;
   timer_.forget();
   sets_.clear();
   retired_.clear();
@@ -46,8 +48,8 @@ void Sentinel::reset(const SentinelOptions& options) {
   for (const MonitorOptions& monitor : options.monitors) {
     MasterSet& set = *sets_.emplace_back(std::make_unique<MasterSet>(*this, monitor, now()));
     for (const NodeAddress& replica : monitor.replicas) add_replica(set, replica);
-    for (const FellowSentinel& fellow : monitor.fellows) {
-      add_sentinel(set, fellow.address, fellow.id);
+    for (const KnownSentinel& peer : monitor.known_sentinels) {
+      add_sentinel(set, peer.address, peer.id);
     }
   }
   begin();
@@ -61,12 +63,12 @@ void Sentinel::begin() {
 }
 
 void Sentinel::crash() {
-  ++run_;
+  ++generation_;
   timer_.stop(server_.kernel());
   for (const auto& set : sets_) {
-    close(set->master.contact);
-    for (const auto& replica : set->replicas) close(replica->contact);
-    for (const auto& sentinel : set->sentinels) close(sentinel->contact);
+    close(set->master.link);
+    for (const auto& replica : set->replicas) close(replica->link);
+    for (const auto& sentinel : set->sentinels) close(sentinel->link);
   }
 }
 
@@ -91,8 +93,8 @@ void Sentinel::restart() {
 
 void Sentinel::catch_up() {
   const auto read = [](Monitored& instance) {
-    instance.contact.commands.read();
-    instance.contact.events.read();
+    instance.link.commands.read();
+    instance.link.events.read();
   };
   for (const auto& set : sets_) {
     read(set->master);
@@ -104,12 +106,12 @@ void Sentinel::catch_up() {
 
 void Sentinel::arm(Duration delay) {
   timer_.arm(server_.kernel(), server_.kernel().now() + delay,
-             {&Sentinel::on_tick, this, run_, kSentinelTick});
+             {&Sentinel::on_tick, this, generation_, kSentinelTick});
 }
 
-void Sentinel::on_tick(void* self, std::uint64_t run) {
+void Sentinel::on_tick(void* self, std::uint64_t generation) {
   auto& sentinel = *static_cast<Sentinel*>(self);
-  if (run != sentinel.run_) return;
+  if (generation != sentinel.generation_) return;
   sentinel.timer_.fired();
   if (sentinel.server_.busy()) {
     sentinel.tick_is_due_ = true;
@@ -123,7 +125,7 @@ void Sentinel::on_tick(void* self, std::uint64_t run) {
 void Sentinel::tick() {
   retired_.clear();
   check_tilt();
-  for (const auto& set : sets_) look_after(*set);
+  for (const auto& set : sets_) handle_set(*set);
   const auto hz = static_cast<std::int64_t>(10 + random_.below(10));
   arm(std::chrono::milliseconds(1000 / hz));
 }
@@ -136,41 +138,41 @@ void Sentinel::check_tilt() {
   if (passed >= 0 && passed <= kTiltTrigger) return;
   tilted_ = true;
   tilted_since_ = time;
-  tell_plainly("+tilt", "#tilt mode entered");
+  publish_event("+tilt", "#tilt mode entered");
 }
 
-void Sentinel::look_after(MasterSet& set) {
-  if (look_after(set.master)) act(set);
-  for (const auto& replica : set.replicas) look_after(*replica);
-  for (const auto& sentinel : set.sentinels) look_after(*sentinel);
+void Sentinel::handle_set(MasterSet& set) {
+  if (handle_instance(set.master)) handle_master(set);
+  for (const auto& replica : set.replicas) handle_instance(*replica);
+  for (const auto& sentinel : set.sentinels) handle_instance(*sentinel);
   if (set.failover == FailoverState::update_config) {
     const NodeAddress to = set.promoted != nullptr ? set.promoted->address : set.master.address;
     switch_master(set, to);
   }
 }
 
-bool Sentinel::look_after(Monitored& instance) {
+bool Sentinel::handle_instance(Monitored& instance) {
   reconnect(instance);
-  converse(instance);
+  send_periodic_commands(instance);
   if (tilted_) {
-    if (now() - tilted_since_ < kTiltLasts) return false;
+    if (now() - tilted_since_ < kTiltPeriod) return false;
     tilted_ = false;
-    tell_plainly("-tilt", "#tilt mode exited");
+    publish_event("-tilt", "#tilt mode exited");
   }
-  judge_subjectively(instance);
+  check_subjectively_down(instance);
   return true;
 }
 
-void Sentinel::act(MasterSet& set) {
-  judge_objectively(set);
-  if (start_failover_if_needed(set)) ask_others(set, true);
+void Sentinel::handle_master(MasterSet& set) {
+  check_objectively_down(set);
+  if (start_failover_if_needed(set)) ask_other_sentinels(set, true);
   step_failover(set);
-  ask_others(set, false);
+  ask_other_sentinels(set, false);
 }
 
 void Sentinel::retire(std::vector<std::unique_ptr<Monitored>>& instances) {
   for (auto& instance : instances) {
-    close(instance->contact);
+    close(instance->link);
     retired_.push_back(std::move(instance));
   }
   instances.clear();
@@ -178,12 +180,12 @@ void Sentinel::retire(std::vector<std::unique_ptr<Monitored>>& instances) {
 
 void Sentinel::monitor(const MonitorOptions& options) {
   MasterSet& set = *sets_.emplace_back(std::make_unique<MasterSet>(*this, options, now()));
-  tell("+monitor", set.master, " quorum " + std::to_string(options.quorum));
+  emit("+monitor", set.master, " quorum " + std::to_string(options.quorum));
 }
 
 void Sentinel::remove(MasterSet& set) {
-  tell("-monitor", set.master);
-  close(set.master.contact);
+  emit("-monitor", set.master);
+  close(set.master.link);
   retire(set.replicas);
   retire(set.sentinels);
   std::erase_if(sets_, [&set](const auto& one) { return one.get() == &set; });
@@ -201,6 +203,33 @@ MasterSet* Sentinel::find_by_master(const NodeAddress& address) const {
     if (set->master.address == address) return set.get();
   }
   return nullptr;
+}
+
+// -- Events
+
+// "slave n2:6379 n2 6379 @ mymaster n1 6379"
+void Sentinel::emit(std::string_view event, const Monitored& about, std::string_view more) {
+  std::string text(kind_name(about.kind));
+  text.append(" ").append(name_of(about)).append(" ").append(format_address(about.address));
+  if (!about.is_master()) {
+    const MasterSet& set = about.set;
+    text.append(" @ ")
+        .append(set.options.name)
+        .append(" ")
+        .append(format_address(set.master.address));
+  }
+  publish_event(event, text.append(more));
+}
+
+void Sentinel::publish_event(std::string_view event, std::string_view text) {
+  server_.pubsub().publish(event, text);
+}
+
+void Sentinel::announce_master(const MasterSet& set) {
+  const RedisServer* const first = server_.host().find_server(set.options.master);
+  const RedisServer* const master = server_.host().find_server(set.current());
+  if (first == nullptr || master == nullptr) return;
+  server_.observer().master_announced(first->options().node, master->options().node);
 }
 
 }  // namespace holdfast::sim::redis

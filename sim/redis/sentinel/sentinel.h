@@ -13,7 +13,7 @@
 
 #include "sim/core/random.h"
 #include "sim/redis/sentinel/monitored.h"
-#include "sim/redis/timer.h"
+#include "sim/redis/server/timer.h"
 
 namespace holdfast::sim::redis {
 
@@ -35,9 +35,9 @@ class Sentinel {
 
   // -- for its connections
   Instance& server() { return server_; }
-  void answered(Monitored& from, Asked asked, const Reply& reply);
-  void heard(Monitored& from, const Reply& message);
-  void link_lost(Monitored& at, const Uplink& link);
+  void handle_reply(Monitored& from, ReplyHandler handler, const Reply& reply);
+  void handle_push(Monitored& from, const Reply& message);
+  void link_lost(Monitored& at, const SentinelConnection& connection);
 
   // -- for its clients' commands
   using Sets = std::vector<std::unique_ptr<MasterSet>>;
@@ -49,49 +49,49 @@ class Sentinel {
   WallMs now() const;
   MasterSet* find(std::string_view name) const;
   MasterSet* find_by_master(const NodeAddress& address) const;
-  void take_hello(std::string_view message);
+  void process_hello(std::string_view message);
   // The vote of that epoch: the first who asked for it.
   const std::string& vote(MasterSet& set, std::uint64_t epoch, std::string_view candidate,
-                          std::uint64_t& of_epoch);
+                          std::uint64_t& vote_epoch);
   Monitored* choose_replica(MasterSet& set) const;
   void start_failover(MasterSet& set);
-  void forget_others(MasterSet& set);  // SENTINEL RESET
+  void reset_master(MasterSet& set);  // SENTINEL RESET
   int usable_sentinels(const MasterSet& set) const;
   void monitor(const MonitorOptions& options);  // one more; its name must be free
   void remove(MasterSet& set);
   void drop_connections(MasterSet& set);  // to the master and its replicas, which are opened anew
-  void tell(std::string_view event, const Monitored& about, std::string_view more = {});
+  void emit(std::string_view event, const Monitored& about, std::string_view more = {});
 
  private:
   // -- the timer
   void begin();
-  static void on_tick(void* self, std::uint64_t run);
+  static void on_tick(void* self, std::uint64_t generation);
   void tick();
   void arm(Duration delay);
   void check_tilt();
-  void look_after(MasterSet& set);
-  bool look_after(Monitored& instance);  // false: the sentinel is tilted
-  void act(MasterSet& set);
+  void handle_set(MasterSet& set);
+  bool handle_instance(Monitored& instance);  // false: the sentinel is tilted
+  void handle_master(MasterSet& set);
 
   // -- contact
   void reconnect(Monitored& instance);
-  void converse(Monitored& instance);
+  void send_periodic_commands(Monitored& instance);
   void ping(Monitored& instance);
-  void say_hello(Monitored& instance);
-  void say_hello_soon(MasterSet& set);
-  void ponged(Monitored& instance, const Reply& reply);
-  void ask(Monitored& instance, Command command, Asked asked);
-  static void close(Contact& contact);
+  void send_hello(Monitored& instance);
+  void force_hello_update(MasterSet& set);
+  void process_pong(Monitored& instance, const Reply& reply);
+  void send_command(Monitored& instance, Command command, ReplyHandler handler);
+  static void close(InstanceLink& link);
 
   // -- down
-  void judge_subjectively(Monitored& instance);
-  void judge_objectively(MasterSet& set);
-  void ask_others(MasterSet& set, bool at_once);
-  void take_master_down(Monitored& from, const Reply& reply);
+  void check_subjectively_down(Monitored& instance);
+  void check_objectively_down(MasterSet& set);
+  void ask_other_sentinels(MasterSet& set, bool force);
+  void process_master_down_reply(Monitored& from, const Reply& reply);
 
   // -- failover
   bool start_failover_if_needed(MasterSet& set);
-  std::string elected(MasterSet& set, std::uint64_t epoch);
+  std::string elect_leader(MasterSet& set, std::uint64_t epoch);
   WallMs desync();
   void step_failover(MasterSet& set);
   void wait_for_election(MasterSet& set);
@@ -107,21 +107,21 @@ class Sentinel {
   void send_replica_of(Monitored& instance, const NodeAddress* master);
 
   // -- what INFO says
-  void take_info(Monitored& instance, std::string_view text);
+  void process_info(Monitored& instance, std::string_view text);
   void note_reboot(Monitored& instance);
   void add_replica(MasterSet& set, NodeAddress address);
   void note_role(Monitored& instance, bool is_master);
   void act_on_role(Monitored& instance);
   void replica_became_master(Monitored& instance);
-  void check_its_master(Monitored& instance);
+  void check_reported_master(Monitored& instance);
   void check_reconfiguration(Monitored& instance);
   bool looks_sane(const Monitored& master) const;
   bool has_been_up_for(const Monitored& instance, WallMs time) const;
 
   // -- events
-  void tell_plainly(std::string_view event, std::string_view text);
+  void publish_event(std::string_view event, std::string_view text);
   void learn_epoch(std::uint64_t epoch);
-  void tell_current(const MasterSet& set);  // the world: whom clients are told of
+  void announce_master(const MasterSet& set);  // the world: whom clients are told of
   Monitored& add_sentinel(MasterSet& set, NodeAddress address, std::string_view id);
   void retire(std::vector<std::unique_ptr<Monitored>>& instances);
 
@@ -135,7 +135,7 @@ class Sentinel {
   Random random_;
   Timer timer_;
   bool tick_is_due_ = false;  // while the server was stopped
-  std::uint64_t run_ = 0;
+  std::uint64_t generation_ = 0;
   // Dismissed while one of their messages may be in hand: gone with the next tick.
   std::vector<std::unique_ptr<Monitored>> retired_;
 };

@@ -1,12 +1,14 @@
 // What a sentinel answers to its clients and to other sentinels.
 #include <algorithm>
+#include <iterator>
+#include <limits>
 #include <string>
 #include <string_view>
 
 #include "sim/redis/commands/command.h"
-#include "sim/redis/instance.h"
 #include "sim/redis/sentinel/description.h"
-#include "sim/redis/sentinel/monitor_commands.h"
+#include "sim/redis/sentinel/sentinel.h"
+#include "sim/redis/server/instance.h"
 #include "sim/redis/text/glob.h"
 #include "sim/redis/text/integer_text.h"
 #include "sim/redis/text/letter_case.h"
@@ -28,7 +30,7 @@ void describe_all(Execution& run, const std::vector<std::unique_ptr<Monitored>>&
   for (const auto& one : instances) run.reply.elements.push_back(describe(*one, now));
 }
 
-void tell_masters(Execution& run) {
+void sentinel_masters(Execution& run) {
   run.array();
   const Sentinel& sentinel = *run.server.sentinel();
   for (const auto& set : sentinel.sets()) {
@@ -36,21 +38,21 @@ void tell_masters(Execution& run) {
   }
 }
 
-void tell_master(Execution& run) {
+void sentinel_master(Execution& run) {
   const MasterSet* const set = named_master(run, 2);
   if (set != nullptr) run.reply = describe(set->master, run.server.sentinel()->now());
 }
 
-void tell_replicas(Execution& run) {
+void sentinel_replicas(Execution& run) {
   if (const MasterSet* const set = named_master(run, 2)) describe_all(run, set->replicas);
 }
 
-void tell_sentinels(Execution& run) {
+void sentinel_sentinels(Execution& run) {
   if (const MasterSet* const set = named_master(run, 2)) describe_all(run, set->sentinels);
 }
 
 // FID-T6.
-void tell_master_address(Execution& run) {
+void sentinel_master_address(Execution& run) {
   const MasterSet* const set = run.server.sentinel()->find(run[2]);
   if (set == nullptr) return run.no_array();
   run.array();
@@ -59,7 +61,7 @@ void tell_master_address(Execution& run) {
 }
 
 // FID-T1: an opinion for whoever asks, and a vote for who asks with its id.
-void tell_master_down(Execution& run) {
+void sentinel_master_down(Execution& run) {
   Sentinel& sentinel = *run.server.sentinel();
   std::int64_t port = 0;
   std::int64_t epoch = 0;
@@ -68,16 +70,16 @@ void tell_master_down(Execution& run) {
       sentinel.find_by_master({std::string(run[2]), static_cast<std::uint16_t>(port)});
   const bool down = set != nullptr && !sentinel.tilted() && set->master.is(kSubjectivelyDown);
   std::string leader;
-  std::uint64_t of_epoch = 0;
+  std::uint64_t vote_epoch = 0;
   if (set != nullptr && run[5] != "*") {
-    leader = sentinel.vote(*set, static_cast<std::uint64_t>(epoch), run[5], of_epoch);
+    leader = sentinel.vote(*set, static_cast<std::uint64_t>(epoch), run[5], vote_epoch);
   }
   run.reply = Reply::array({Reply::number(down ? 1 : 0),
                             Reply::bulk(leader.empty() ? "*" : std::string_view(leader)),
-                            Reply::number(static_cast<std::int64_t>(of_epoch))});
+                            Reply::number(static_cast<std::int64_t>(vote_epoch))});
 }
 
-void order_failover(Execution& run) {
+void sentinel_failover(Execution& run) {
   MasterSet* const set = named_master(run, 2);
   if (set == nullptr) return;
   Sentinel& sentinel = *run.server.sentinel();
@@ -111,29 +113,29 @@ void check_quorum(Execution& run) {
   run.error(text);
 }
 
-void tell_own_id(Execution& run) { run.bulk(run.server.sentinel()->id()); }
+void sentinel_myid(Execution& run) { run.bulk(run.server.sentinel()->id()); }
 
 void reset_masters(Execution& run) {
   Sentinel& sentinel = *run.server.sentinel();
   std::int64_t count = 0;
   for (const auto& set : sentinel.sets()) {
     if (!matches_glob(run[2], set->options.name)) continue;
-    sentinel.forget_others(*set);
+    sentinel.reset_master(*set);
     ++count;
   }
   run.number(count);
 }
 
 // Other sentinels say hello here, and nobody anything else.
-void take_publication(Execution& run) {
+void sentinel_publish(Execution& run) {
   if (run[1] != kHelloChannel) {
     return run.error("ERR Only HELLO messages are accepted by Sentinel instances.");
   }
-  run.server.sentinel()->take_hello(run[2]);
+  run.server.sentinel()->process_hello(run[2]);
   run.number(1);
 }
 
-void tell_sentinel_role(Execution& run) {
+void sentinel_role(Execution& run) {
   std::vector<Reply> names;
   for (const auto& set : run.server.sentinel()->sets()) {
     names.push_back(Reply::bulk(set->options.name));
@@ -141,7 +143,7 @@ void tell_sentinel_role(Execution& run) {
   run.reply = Reply::array({Reply::bulk("sentinel"), Reply::array(std::move(names))});
 }
 
-void tell_sentinel_info(Execution& run) {
+void sentinel_info(Execution& run) {
   const Sentinel& sentinel = *run.server.sentinel();
   std::string text =
       "# Server\r\nredis_version:" + std::string(run.server.version().redis_version) +
@@ -161,26 +163,174 @@ void tell_sentinel_info(Execution& run) {
   run.reply.type = Reply::Type::verbatim;
 }
 
+constexpr std::int64_t kMaxPort = 65535;
+
+// Names are resolved only in a simulated network, in which they are the addresses.
+bool is_resolvable(Instance& server, const NodeAddress& address) {
+  const std::string_view host = address.host;
+  const bool is_ipv6 = host.find(':') != std::string_view::npos &&
+                       host.find_first_not_of("0123456789abcdefABCDEF:.") == std::string_view::npos;
+  const bool is_ipv4 = std::count(host.begin(), host.end(), '.') == 3 &&
+                       host.find_first_not_of("0123456789.") == std::string_view::npos;
+  if (is_ipv4 || is_ipv6) return true;
+  const RedisServer* const named = server.host().find_server(address);
+  return named != nullptr && named->options().address() == address;
+}
+
+// More than 292 years are 292 years.
+Duration from_ms(std::int64_t count) {
+  constexpr auto kMax = Duration::max() / std::chrono::milliseconds(1);
+  return std::chrono::milliseconds(std::min<std::int64_t>(count, kMax));
+}
+int from_count(std::int64_t count) {
+  return static_cast<int>(std::min<std::int64_t>(count, std::numeric_limits<int>::max()));
+}
+
+struct NumberOption {
+  std::string_view name;
+  std::int64_t minimum;
+  void (*apply)(MonitorOptions& options, std::int64_t value);
+};
+constexpr NumberOption kNumberOptions[] = {
+    {"down-after-milliseconds", 1, [](auto& all, auto value) { all.down_after = from_ms(value); }},
+    {"failover-timeout", 1, [](auto& all, auto value) { all.failover_timeout = from_ms(value); }},
+    {"parallel-syncs", 1, [](auto& all, auto value) { all.parallel_syncs = from_count(value); }},
+    {"quorum", 1, [](auto& all, auto value) { all.quorum = from_count(value); }},
+    {"master-reboot-down-after-period", 0,
+     [](auto& all, auto value) { all.reboot_down_after = from_ms(value); }},
+};
+
+// One option behind SENTINEL SET <master>.
+struct OptionChange {
+  Execution& run;
+  MasterSet& set;
+  std::size_t at;        // of its name
+  std::size_t size = 0;  // with its name, once it is known
+  bool is_secret = false;
+
+  std::string_view name() const { return run[at]; }
+  std::string_view value(std::size_t number = 1) const { return run[at + number]; }
+  bool is(std::string_view word, std::size_t values = 1) const {
+    return same_word(name(), word) && run.size() - at > values;
+  }
+  bool refuse(std::string_view value) const {
+    run.error("ERR Invalid argument '" + std::string(value) + "' for SENTINEL SET '" +
+              std::string(name()) + "'");
+    return false;
+  }
+};
+
+bool rename_command(OptionChange& change) {
+  change.size = 3;
+  const std::string_view from = change.value();
+  const std::string_view to = change.value(2);
+  if (from.empty() || to.empty()) return change.refuse("");
+  auto& renamed = change.set.options.renamed;
+  std::erase_if(renamed, [from](const auto& one) { return same_word(from, one.from); });
+  if (!same_name(from, to)) renamed.push_back({lowered(from), std::string(to)});
+  return true;
+}
+
+bool set_number(OptionChange& change, const NumberOption& option) {
+  const auto value = parse_integer(change.value());
+  if (!value || *value < option.minimum) return change.refuse(change.value());
+  option.apply(change.set.options, *value);
+  return true;
+}
+
+// False after an error answer. What was changed before stays so.
+bool apply(OptionChange& change) {
+  change.size = 2;
+  MonitorOptions& options = change.set.options;
+  const auto* const number =
+      std::find_if(std::begin(kNumberOptions), std::end(kNumberOptions),
+                   [&change](const NumberOption& option) { return change.is(option.name); });
+  if (number != std::end(kNumberOptions)) return set_number(change, *number);
+  if (change.is("notification-script") || change.is("client-reconfig-script")) {
+    change.run.error(
+        "ERR Reconfiguration of scripts path is denied for security reasons. Check the "
+        "deny-scripts-reconfig configuration directive in your Sentinel configuration");
+    return false;
+  }
+  change.is_secret = change.is("auth-pass");
+  if (change.is_secret || change.is("auth-user")) {
+    (change.is_secret ? options.password : options.user) = change.value();
+    change.run.server.sentinel()->drop_connections(change.set);
+    return true;
+  }
+  if (change.is("rename-command", 2)) return rename_command(change);
+  change.run.error("ERR Unknown option or number of arguments for SENTINEL SET '" +
+                   std::string(change.name()) + "'");
+  return false;
+}
+
+void monitor_master(Execution& run) {
+  std::int64_t quorum = 0;
+  std::int64_t port = 0;
+  if (!run.integer32(5, quorum, "ERR Invalid quorum") ||
+      !run.integer32(4, port, "ERR Invalid port")) {
+    return;
+  }
+  if (quorum <= 0) return run.error("ERR Quorum must be 1 or greater.");
+  MonitorOptions options;
+  options.name = run[2];
+  options.master = {std::string(run[3]), static_cast<std::uint16_t>(port)};
+  options.quorum = static_cast<int>(quorum);
+  if (!is_resolvable(run.server, options.master)) {
+    return run.error("ERR Invalid IP address or hostname specified");
+  }
+  if (port < 0 || port > kMaxPort) return run.error("ERR Invalid port number.");
+  Sentinel& sentinel = *run.server.sentinel();
+  if (sentinel.find(run[2]) != nullptr) return run.error("ERR Duplicate master name.");
+  sentinel.monitor(options);
+  run.ok();
+}
+
+void remove_master(Execution& run) {
+  Sentinel& sentinel = *run.server.sentinel();
+  MasterSet* const set = named_master(run, 2);
+  if (set == nullptr) return;
+  sentinel.remove(*set);
+  run.ok();
+}
+
+void set_master_options(Execution& run) {
+  Sentinel& sentinel = *run.server.sentinel();
+  MasterSet* const set = named_master(run, 2);
+  if (set == nullptr) return;
+  for (std::size_t at = 3; at < run.size();) {
+    OptionChange change{run, *set, at};
+    if (!apply(change)) return;
+    std::string details;
+    for (std::size_t i = 0; i < change.size; ++i) {
+      details.append(" ").append(i > 0 && change.is_secret ? "******" : run[at + i]);
+    }
+    sentinel.emit("+set", set->master, details);
+    at += change.size;
+  }
+  run.ok();
+}
+
 constexpr std::uint32_t kSentinelFlags = kAdmin | kNotInScript;
 constexpr CommandSpec kSentinelOwn[] = {
     {"sentinel", -2, kContainer, 0, 0, 0, nullptr},
-    {"sentinel|masters", 2, kSentinelFlags, 0, 0, 0, tell_masters},
-    {"sentinel|master", 3, kSentinelFlags, 0, 0, 0, tell_master},
-    {"sentinel|replicas", 3, kSentinelFlags, 0, 0, 0, tell_replicas},
-    {"sentinel|slaves", 3, kSentinelFlags, 0, 0, 0, tell_replicas},
-    {"sentinel|sentinels", 3, kSentinelFlags, 0, 0, 0, tell_sentinels},
-    {"sentinel|get-master-addr-by-name", 3, kSentinelFlags, 0, 0, 0, tell_master_address},
-    {"sentinel|is-master-down-by-addr", 6, kSentinelFlags, 0, 0, 0, tell_master_down},
-    {"sentinel|failover", 3, kSentinelFlags, 0, 0, 0, order_failover},
+    {"sentinel|masters", 2, kSentinelFlags, 0, 0, 0, sentinel_masters},
+    {"sentinel|master", 3, kSentinelFlags, 0, 0, 0, sentinel_master},
+    {"sentinel|replicas", 3, kSentinelFlags, 0, 0, 0, sentinel_replicas},
+    {"sentinel|slaves", 3, kSentinelFlags, 0, 0, 0, sentinel_replicas},
+    {"sentinel|sentinels", 3, kSentinelFlags, 0, 0, 0, sentinel_sentinels},
+    {"sentinel|get-master-addr-by-name", 3, kSentinelFlags, 0, 0, 0, sentinel_master_address},
+    {"sentinel|is-master-down-by-addr", 6, kSentinelFlags, 0, 0, 0, sentinel_master_down},
+    {"sentinel|failover", 3, kSentinelFlags, 0, 0, 0, sentinel_failover},
     {"sentinel|ckquorum", 3, kSentinelFlags, 0, 0, 0, check_quorum},
-    {"sentinel|myid", 2, kSentinelFlags, 0, 0, 0, tell_own_id},
+    {"sentinel|myid", 2, kSentinelFlags, 0, 0, 0, sentinel_myid},
     {"sentinel|reset", 3, kSentinelFlags, 0, 0, 0, reset_masters},
     {"sentinel|monitor", 6, kSentinelFlags, 0, 0, 0, monitor_master},
     {"sentinel|remove", 3, kSentinelFlags, 0, 0, 0, remove_master},
     {"sentinel|set", -5, kSentinelFlags, 0, 0, 0, set_master_options},
-    {"publish", 3, kPubSub | kLoading | kStale | kFast, 0, 0, 0, take_publication},
-    {"role", 1, kLoading | kStale | kFast, 0, 0, 0, tell_sentinel_role},
-    {"info", -1, kLoading | kStale, 0, 0, 0, tell_sentinel_info},
+    {"publish", 3, kPubSub | kLoading | kStale | kFast, 0, 0, 0, sentinel_publish},
+    {"role", 1, kLoading | kStale | kFast, 0, 0, 0, sentinel_role},
+    {"info", -1, kLoading | kStale, 0, 0, 0, sentinel_info},
 };
 
 // Of a server's commands a sentinel has these.

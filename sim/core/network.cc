@@ -1,0 +1,411 @@
+#include "sim/core/network.h"
+
+#include <algorithm>
+
+#include <holdfast/detail/assert.h>
+
+#include "sim/core/event_kind.h"
+
+namespace holdfast::sim {
+
+void Network::clear() {
+  for (std::size_t i = 0; i < allocated_; ++i) {
+    Connection& connection = *pool_[i];
+    kernel_.cancel(connection.requests.event);
+    kernel_.cancel(connection.responses.event);
+    connection.requests.clear();
+    connection.responses.clear();
+    connection.link = nullptr;
+    connection.client = nullptr;
+  }
+  allocated_ = 0;
+  free_.clear();
+  for (Port& port : ports_) port.sessions.clear();
+}
+
+void Network::reset(const std::vector<history::ActorId>& clients, const std::vector<Node*>& servers,
+                    const LatencyTable& latency, std::uint64_t seed) {
+  clear();
+  latency_ = &latency;
+  reset_random_ = Random(seed, Purpose::faults, ~std::uint64_t{0});
+  nodes_ = servers.size();
+  ports_.resize(nodes_);
+  resolved_.resize(nodes_ + 1);
+  for (std::size_t i = 0; i < nodes_; ++i) {
+    ports_[i].server = servers[i];
+    resolved_[i + 1] = static_cast<history::NodeId>(i + 1);
+  }
+  links_.clear();
+  for (std::size_t row = 0; row < clients.size(); ++row) {
+    if (row_.size() <= clients[row]) row_.resize(std::size_t{clients[row]} + 1);
+    row_[clients[row]] = static_cast<std::uint16_t>(row);
+    for (std::size_t node = 1; node <= nodes_; ++node) {
+      Link& added = links_.emplace_back();
+      added.client = clients[row];
+      added.node = static_cast<history::NodeId>(node);
+      added.latency = Random(seed, Purpose::latency, row << 16 | node);
+    }
+  }
+}
+
+Link& Network::link(history::ActorId client, history::NodeId node) {
+  HOLDFAST_CHECK(client < row_.size() && node >= 1 && node <= nodes_);
+  return links_[row_[client] * nodes_ + node - 1];
+}
+
+SimTime Network::due(Link& link, Duration extra) {
+  if (extra != Duration::zero()) ++link.traffic.impeded;
+  return kernel_.now() + latency_->draw(link.latency) + extra;
+}
+
+// A client's connection is opened although its link holds or delays what is sent, as by the live
+// lab's proxies. Most real ones are older than the fault, and what is sent on them arrives late;
+// here they are opened when they are first needed. Those of servers and sentinels are older here,
+// too: they open others to find out whether a link is dead.
+bool Network::handshake_bypasses_faults(const Link& link) { return !is_node_actor(link.client); }
+
+// -- the client's side
+
+Connection& Network::open(ConnectionListener& client, history::ActorId actor,
+                          history::NodeId address) {
+  std::size_t index = allocated_;
+  if (!free_.empty()) {
+    index = free_.back();
+    free_.pop_back();
+  } else {
+    if (allocated_ == pool_.size()) pool_.push_back(std::make_unique<Connection>());
+    ++allocated_;
+  }
+  Connection& connection = *pool_[index];
+  connection.index = static_cast<std::uint32_t>(index);
+  connection.link = &link(actor, resolved_[address]);
+  connection.client = &client;
+  connection.address = address;
+  connection.session = 0;
+  connection.server_done = false;
+  connection.resetting = connection.dropping_replies = false;
+  const bool bypasses = handshake_bypasses_faults(*connection.link);
+  const Duration extra = bypasses ? Duration() : connection.link->extra_to_server;
+  connection.requests.push({due(*connection.link, extra), Request::Kind::connect, bypasses});
+  schedule_request(connection);
+  return connection;
+}
+
+void Network::send(Connection& connection, std::span<Command> commands) {
+  // Together, as one write.
+  const SimTime arrival = due(*connection.link, connection.link->extra_to_server);
+  for (Command& command : commands) {
+    connection.requests.push({arrival, Request::Kind::command, false, std::move(command)});
+  }
+  schedule_request(connection);
+}
+
+Response Network::read(Connection& connection) { return connection.responses.take(); }
+
+void Network::close(Connection& connection) {
+  connection.client = nullptr;
+  finish_dropping(connection);
+  kernel_.cancel(connection.responses.event);
+  connection.responses.clear();
+  if (!connection.server_done) {
+    connection.requests.push(
+        {due(*connection.link, connection.link->extra_to_server), Request::Kind::close});
+    schedule_request(connection);
+  }
+  release_if_done(connection);
+}
+
+void Network::forget(Connection& connection) {
+  connection.client = nullptr;
+  release_if_done(connection);
+}
+
+void Network::release_if_done(Connection& connection) {
+  if (connection.client != nullptr || !connection.server_done) return;
+  kernel_.cancel(connection.requests.event);
+  kernel_.cancel(connection.responses.event);
+  connection.requests.clear();
+  connection.responses.clear();
+  connection.link = nullptr;
+  free_.push_back(connection.index);
+}
+
+// -- messages under way
+
+void Network::schedule_request(Connection& connection) {
+  Stream<Request>& stream = connection.requests;
+  if (stream.event || !stream.in_flight()) return;
+  const Link& link = *connection.link;
+  stream.event = kernel_.at(stream.next_in_flight().due,
+                            {&Network::request_due, this, connection.index,
+                             event_kind(EventKind::request, link.client, link.node)});
+}
+
+void Network::schedule_response(Connection& connection) {
+  Stream<Response>& stream = connection.responses;
+  if (stream.event || !stream.in_flight()) return;
+  const Link& link = *connection.link;
+  stream.event = kernel_.at(stream.next_in_flight().due,
+                            {&Network::response_due, this, connection.index,
+                             event_kind(EventKind::response, link.client, link.node)});
+}
+
+// What meets a cut stays where it is; heal() sets it moving again.
+void Network::request_due(void* self, std::uint64_t index) {
+  auto& network = *static_cast<Network*>(self);
+  Connection& connection = *network.pool_[index];
+  Stream<Request>& stream = connection.requests;
+  stream.event = {};
+  if (connection.link->held_to_server && !stream.next_in_flight().bypasses_partition) {
+    ++connection.link->traffic.impeded;
+    return;
+  }
+  stream.arrive();
+  Request request = stream.take();
+  network.schedule_request(connection);
+  network.deliver_to_server(connection, std::move(request));
+}
+
+void Network::response_due(void* self, std::uint64_t index) {
+  auto& network = *static_cast<Network*>(self);
+  Connection& connection = *network.pool_[index];
+  Stream<Response>& stream = connection.responses;
+  stream.event = {};
+  if (connection.link->held_to_client && !stream.next_in_flight().bypasses_partition) {
+    ++connection.link->traffic.impeded;
+    return;
+  }
+  stream.arrive();
+  network.schedule_response(connection);
+  connection.client->on_message();
+}
+
+void Network::respond(Connection& connection, Response::Kind kind, Reply&& reply) {
+  if (connection.client == nullptr) return;
+  Link& link = *connection.link;
+  const bool bypasses = kind == Response::Kind::accepted && handshake_bypasses_faults(link);
+  const Duration extra = bypasses ? Duration() : link.extra_to_client;
+  connection.responses.push({due(link, extra), kind, bypasses, std::move(reply)});
+  schedule_response(connection);
+}
+
+// -- the server's side
+
+void Network::deliver_to_server(Connection& connection, Request&& request) {
+  switch (request.kind) {
+    case Request::Kind::connect:
+      return accept(connection);
+    case Request::Kind::command:
+      if (connection.session != 0) {
+        ++connection.link->traffic.requests;
+        Node& server = *ports_[connection.link->node - 1U].server;
+        server.receive(connection.session, request.command);
+      }
+      return;
+    case Request::Kind::close:
+      end_session(connection);
+      connection.server_done = true;
+      return release_if_done(connection);
+  }
+}
+
+// A frozen server's kernel accepts connections; where no process listens they are refused (FID-X5).
+void Network::accept(Connection& connection) {
+  Port& port = ports_[connection.link->node - 1U];
+  if (connection.link->refused || !port.server->running()) {
+    if (connection.link->refused) ++connection.link->traffic.impeded;
+    connection.server_done = true;
+    connection.requests.clear();
+    kernel_.cancel(connection.requests.event);
+    respond(connection, Response::Kind::refused, Reply::error("Connection refused"));
+    return release_if_done(connection);
+  }
+  connection.session = port.server->open_session(connection.link->client);
+  HOLDFAST_CHECK(connection.session != 0);
+  port.sessions.emplace_back(connection.session, &connection);
+  respond(connection, Response::Kind::accepted, Reply());
+}
+
+void Network::end_session(Connection& connection) {
+  if (connection.session == 0) return;
+  const SessionId session = std::exchange(connection.session, 0);
+  Port& port = ports_[connection.link->node - 1U];
+  std::erase_if(port.sessions, [session](const auto& entry) { return entry.first == session; });
+  port.server->close_session(session);
+}
+
+Connection* Network::find(history::NodeId node, SessionId session) {
+  for (const auto& [id, connection] : ports_[node - 1U].sessions) {
+    if (id == session) return connection;
+  }
+  return nullptr;
+}
+
+void Network::reply(history::NodeId node, SessionId session, Reply&& reply) {
+  Connection* const connection = find(node, session);
+  if (connection == nullptr || connection->client == nullptr || connection->resetting) return;
+  Link& link = *connection->link;
+  if (link.replies_to_drop == 0 && !connection->dropping_replies) {
+    return respond(*connection, Response::Kind::reply, std::move(reply));
+  }
+  connection->dropping_replies = true;
+  if (const Action callback = std::exchange(link.on_first_drop, Action());
+      callback.run != nullptr) {
+    callback.run(callback.self, callback.argument);
+  }
+  const bool was_last = link.replies_to_drop == 1;
+  if (link.replies_to_drop > 0) --link.replies_to_drop;
+  if (!was_last || !link.then_reset) return;
+  connection->resetting = true;
+  finish_dropping(*connection);
+  respond(*connection, Response::Kind::closed, Reply::error("Connection reset by peer"));
+  connection->requests.push({kernel_.now(), Request::Kind::close});
+  schedule_request(*connection);
+}
+
+// Nothing passes by a reply that was lost.
+void Network::push(history::NodeId node, SessionId session, Reply&& message) {
+  Connection* const connection = find(node, session);
+  if (connection == nullptr || connection->resetting || connection->dropping_replies) return;
+  respond(*connection, Response::Kind::push, std::move(message));
+}
+
+void Network::closed_by_server(history::NodeId node, SessionId session) {
+  Connection* const connection = find(node, session);
+  if (connection == nullptr) return;
+  std::erase_if(ports_[node - 1U].sessions,
+                [session](const auto& entry) { return entry.first == session; });
+  connection->session = 0;
+  connection->server_done = true;
+  connection->requests.clear();
+  kernel_.cancel(connection->requests.event);
+  finish_dropping(*connection);
+  if (!connection->resetting) {
+    respond(*connection, Response::Kind::closed, Reply::error("Server closed the connection"));
+  }
+  release_if_done(*connection);
+}
+
+// -- faults
+
+void Network::redirect(history::NodeId address, history::NodeId node) {
+  const history::NodeId before = std::exchange(resolved_[address], node);
+  if (before == node) return;
+  for (std::size_t i = 0; i < allocated_; ++i) {
+    Connection& connection = *pool_[i];
+    if (connection.link != nullptr && connection.address == address) break_connection(connection);
+  }
+}
+
+void Network::partition(history::ActorId client, history::NodeId node, Direction direction,
+                        PartitionMode mode) {
+  Link& target = link(client, node);
+  if (mode == PartitionMode::refuse) {
+    target.refused = true;
+    if (break_all(target)) ++target.traffic.impeded;
+    return;
+  }
+  if (direction != Direction::to_client) target.held_to_server = true;
+  if (direction != Direction::to_server) target.held_to_client = true;
+}
+
+void Network::heal(history::ActorId client, history::NodeId node, LinkPartition remaining) {
+  Link& healed = link(client, node);
+  healed.refused = remaining.refuses;
+  healed.held_to_server = remaining.holds_to_server;
+  healed.held_to_client = remaining.holds_to_client;
+  for (std::size_t i = 0; i < allocated_; ++i) {
+    Connection& connection = *pool_[i];
+    if (connection.link != &healed) continue;
+    if (!connection.requests.event && connection.requests.in_flight()) {
+      connection.requests.next_in_flight().due = due(healed, healed.extra_to_server);
+      schedule_request(connection);
+    }
+    if (!connection.responses.event && connection.responses.in_flight()) {
+      connection.responses.next_in_flight().due = due(healed, healed.extra_to_client);
+      schedule_response(connection);
+    }
+  }
+}
+
+bool Network::reset_connections(history::ActorId client, history::NodeId node) {
+  return break_all(link(client, node));
+}
+
+bool Network::break_all(Link& link) {
+  bool any = false;
+  for (std::size_t i = 0; i < allocated_; ++i) {
+    if (pool_[i]->link == &link) any = break_connection(*pool_[i]) || any;
+  }
+  return any;
+}
+
+// Of the requests in flight the first few, by seed, still reach the server; none do that wait at a
+// cut. Replies in flight are lost. The client learns of it at once, whatever is cut.
+bool Network::break_connection(Connection& connection) {
+  if (connection.client == nullptr || connection.resetting) return false;  // over already
+  connection.resetting = true;
+  finish_dropping(connection);
+  kernel_.cancel(connection.responses.event);
+  connection.responses.clear();
+  connection.client->on_unread_discarded();
+  connection.responses.push(
+      {kernel_.now(), Response::Kind::closed, true, Reply::error("Connection reset by peer")});
+  schedule_response(connection);
+  if (connection.server_done) return true;
+
+  Stream<Request>& requests = connection.requests;
+  kernel_.cancel(requests.event);
+  if (connection.session == 0) {  // was not accepted yet
+    requests.clear();
+    connection.server_done = true;
+    return true;
+  }
+  std::size_t arriving = 0;
+  if (!connection.link->held_to_server && !requests.empty()) {
+    arriving = reset_random_.below(requests.size() + 1);
+  }
+  requests.truncate(arriving);
+  requests.push({kernel_.now(), Request::Kind::close, true});
+  schedule_request(connection);
+  return true;
+}
+
+void Network::delay(history::ActorId client, history::NodeId node, Direction direction,
+                    Duration extra) {
+  Link& slow = link(client, node);
+  if (direction != Direction::to_client) slow.extra_to_server = extra;
+  if (direction != Direction::to_server) slow.extra_to_client = extra;
+}
+
+Traffic Network::traffic(history::ActorId client, history::NodeId node) const {
+  Traffic sum;
+  for (const Link& one : links_) {
+    if (one.node != node || (client != 0 && one.client != client)) continue;
+    sum.requests += one.traffic.requests;
+    sum.impeded += one.traffic.impeded;
+  }
+  return sum;
+}
+
+void Network::drop_replies(history::ActorId client, history::NodeId node, std::uint32_t count,
+                           bool then_reset, Action on_first_drop, Action on_finished) {
+  Link& lossy = link(client, node);
+  lossy.replies_to_drop = count;
+  lossy.then_reset = then_reset;
+  lossy.on_first_drop = on_first_drop;
+  if (on_finished.run != nullptr) lossy.on_drops_finished.push_back(on_finished);
+}
+
+void Network::finish_dropping(Connection& connection) {
+  if (!std::exchange(connection.dropping_replies, false)) return;
+  Link& link = *connection.link;
+  if (link.replies_to_drop > 0) return;
+  for (std::size_t i = 0; i < allocated_; ++i) {
+    if (pool_[i]->link == &link && pool_[i]->dropping_replies) return;
+  }
+  for (const Action& callback : std::exchange(link.on_drops_finished, {}))
+    callback.run(callback.self, callback.argument);
+}
+
+}  // namespace holdfast::sim

@@ -1,0 +1,450 @@
+#include "sim/redis/persistence/disk.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "sim/redis/server/instance.h"
+#include "sim/redis/text/integer_text.h"
+
+namespace holdfast::sim::redis {
+
+namespace {
+
+// An fsync on an idle disk. The measured rate under `always` is 330 to 390 a second (FIDELITY 9);
+// there it is not charged to the client unless the disk is made slow.
+constexpr Duration kDefaultFsyncTime = std::chrono::milliseconds(3);
+constexpr std::int64_t kPostponeSeconds = 2;  // FID-P3: of the wall clock, as it turns
+constexpr Duration kKernelFlush = std::chrono::seconds(30);  // Linux dirty_expire_centisecs
+constexpr Duration kSaveRetry = std::chrono::seconds(5);     // after a save that failed
+constexpr Duration kDiskCronInterval = std::chrono::milliseconds(100);  // serverCron at hz 10
+
+}  // namespace
+
+void Disk::reset(Persistence mode) {
+  mode_ = mode;
+  fsync_time_ = {};
+  pending_fsync_time_ = {};
+  started_ = advanced_to_ = last_save_ = server_.kernel().now();
+  rdb_.clear();
+  base_.clear();
+  background_save_.reset();
+  rdb_exists_ = saves_fail_ = last_failed_ = fsyncing_ = torn_ = false;
+  dirty_ = 0;
+  next_attempt_ = {};
+  last_save_second_ = wall_second(started_);
+  read_save_points();
+  appended_ = written_ = synced_ = known_synced_ = 0;
+  rewritten_ = known_offset_ = 0;
+  selected_ = kAnyDatabase;
+  aof_exists_ = aof_enabled();
+  postponed_since_.reset();
+  last_fsync_second_ = aof_enabled() ? wall_second(started_) : 0;
+  next_flush_ = started_ + kKernelFlush;
+  if (aof_enabled()) server_.propagation().set_aof(this);
+}
+
+void Disk::before_change() {
+  if (!save_points_.empty()) snapshot_if_due();
+}
+
+void Disk::emptied() {
+  background_save_.reset();
+  if (has_save_points()) save();
+}
+
+void Disk::read_save_points() {
+  save_points_.clear();
+  std::string_view text = server_.config().text(Setting::save);
+  std::vector<std::int64_t> numbers;
+  while (!text.empty()) {
+    const std::size_t end = std::min(text.find(' '), text.size());
+    if (const auto number = parse_integer(text.substr(0, end))) numbers.push_back(*number);
+    text.remove_prefix(std::min(end + 1, text.size()));
+  }
+  for (std::size_t i = 0; i + 1 < numbers.size(); i += 2) {
+    save_points_.push_back({std::chrono::seconds(numbers[i]), numbers[i + 1]});
+  }
+}
+
+void Disk::configure() {
+  const Configuration& config = server_.config();
+  advance();
+  snapshot_if_due();
+  read_save_points();
+  Persistence mode = has_save_points() ? Persistence::rdb : Persistence::none;
+  if (config.text(Setting::appendonly) == "yes") {
+    const std::string& when = config.text(Setting::appendfsync);
+    mode = when == "always" ? Persistence::aof_always
+           : when == "no"   ? Persistence::aof_no
+                            : Persistence::aof_everysec;
+  }
+  if (mode == mode_) return;
+  const bool appended = aof_enabled();
+  watch_cycles(mode, fsync_time_);
+  mode_ = mode;
+  if (aof_enabled() && !appended) start_aof();
+  if (aof_enabled() == appended) return;
+  if (!aof_enabled()) {
+    written_ = synced_ = appended_;
+    server_.ack_waiters().on_aof_disabled();
+  }
+  server_.propagation().set_aof(aof_enabled() ? this : nullptr);
+}
+
+// The save points are looked at all the time; a copy is needed only before the data change again.
+void Disk::snapshot_if_due() {
+  if (poll_background_save()) return;
+  const SimTime now = server_.kernel().now();
+  Duration interval{};
+  for (const SavePoint& point : save_points_) {
+    const bool is_due =
+        dirty_ >= std::max<std::int64_t>(point.changes, 1) && now >= last_save_ + point.after;
+    if (is_due && (interval == Duration::zero() || point.after < interval)) interval = point.after;
+    if (is_due && point.after == Duration::zero()) interval = Duration(1);
+  }
+  if (interval == Duration::zero() || (last_failed_ && now < next_attempt_)) return;
+  last_failed_ = saves_fail_;
+  if (saves_fail_) {
+    const SimTime tried = std::max(last_save_ + interval, next_attempt_);
+    next_attempt_ = tried + ((now - tried) / kSaveRetry + 1) * kSaveRetry;
+    return;
+  }
+  snapshot(last_save_ + (now - last_save_) / interval * interval);
+}
+
+void Disk::snapshot(SimTime at) {
+  server_.copy_to(rdb_);
+  rdb_exists_ = true;
+  dirty_ = 0;
+  last_save_ = at;
+  last_save_second_ = wall_second(server_.kernel().now());
+}
+
+void Disk::fail_saves(bool fail) {
+  snapshot_if_due();
+  saves_fail_ = fail;
+  server_.update_slow_path();
+}
+
+bool Disk::last_save_failed() {
+  snapshot_if_due();
+  return last_failed_;
+}
+
+void Disk::feed(std::span<const Effect> effects) {
+  if (!aof_enabled()) return;
+  advance();
+  for (const Effect& effect : effects) {
+    if (effect.database != kAnyDatabase && effect.database != selected_) {
+      selected_ = effect.database;
+      append(Command{"SELECT", IntegerText(selected_).view()});
+    }
+    append(effect.command);
+  }
+  const SimTime now = server_.kernel().now();
+  switch (mode_) {
+    case Persistence::aof_always:
+      written_ = appended_;
+      if (fsync_time_ == Duration::zero()) fsync_finished();
+      pending_fsync_time_ = fsync_time_;
+      break;
+    case Persistence::aof_everysec:
+      write_out();
+      if (written_ == appended_ && !fsyncing_ && wall_second(now) > last_fsync_second_) {
+        start_fsync(now);
+      }
+      break;
+    default:
+      written_ = appended_;
+  }
+}
+
+void Disk::append(const Command& command) {
+  if (appended_ == aof_.size()) aof_.emplace_back();
+  aof_[appended_++] = command;
+}
+
+// FID-P3: while an fsync runs the write waits, up to two seconds; the reply does not. The server's
+// cron looks for a write that waits, too.
+void Disk::write_out() {
+  const SimTime now = server_.kernel().now();
+  if (fsyncing_) {
+    if (!postponed_since_) postponed_since_ = wall_second(now);
+    if (wall_second(now) - *postponed_since_ < kPostponeSeconds) return;
+  }
+  postponed_since_.reset();
+  written_ = appended_;
+}
+
+void Disk::write_overdue() {
+  if (!postponed_since_) return;
+  const Duration second = std::chrono::seconds(*postponed_since_ + kPostponeSeconds);
+  const auto due = server_.data().wall().when(second, advanced_to_);
+  if (!due || next_tick(*due - Duration(1)) > server_.kernel().now()) return;
+  postponed_since_.reset();
+  written_ = appended_;
+}
+
+Duration Disk::take_fsync_time() {
+  const Duration owed = pending_fsync_time_;
+  pending_fsync_time_ = {};
+  return owed;
+}
+
+void Disk::fsync_finished() {
+  synced_ = known_synced_ = written_;
+  known_offset_ = server_.replication().offset();
+}
+
+std::int64_t Disk::known_synced() {
+  advance();
+  return rewritten_ + static_cast<std::int64_t>(known_synced_);
+}
+
+std::int64_t Disk::known_synced_offset() {
+  if (!aof_enabled()) return -1;
+  advance();
+  return known_synced_ == appended_ ? server_.replication().offset() : known_offset_;
+}
+
+void Disk::set_fsync_time(Duration time) {
+  advance();
+  watch_cycles(mode_, time);
+  fsync_time_ = time;
+}
+
+// Where every change waits for a slow disk, so does the server after an expiry cycle that removed
+// keys: when that was matters.
+void Disk::watch_cycles(Persistence mode, Duration fsync_time) {
+  const bool waits = mode == Persistence::aof_always && fsync_time > Duration::zero();
+  server_.data().watch_removals(RemovalWitness::slow_disk, waits);
+}
+
+void Disk::expiry_cycle_finished() { server_.wait_for_disk(); }
+
+void Disk::before_clock_change() { advance(); }
+
+std::int64_t Disk::wall_second(SimTime at) const {
+  return server_.data().wall().read(at) / std::chrono::seconds(1);
+}
+
+SimTime Disk::next_tick(SimTime after) const {
+  return started_ + ((after - started_) / kDiskCronInterval + 1) * kDiskCronInterval;
+}
+
+void Disk::advance() {
+  if (mode_ == Persistence::aof_everysec) advance_everysec();
+  if (mode_ == Persistence::aof_no) advance_kernel_flush();
+  advanced_to_ = server_.kernel().now();
+}
+
+void Disk::start_fsync(SimTime at) {
+  fsyncing_ = true;
+  fsync_covers_ = written_;
+  fsync_offset_ = server_.replication().offset();
+  fsync_done_ = at + (fsync_time_ > Duration::zero() ? fsync_time_ : kDefaultFsyncTime);
+  last_fsync_second_ = wall_second(at);
+}
+
+// Alternates: an fsync ends; at the next tick what was postponed is written; at the first tick of a
+// later second what is written and not synced gets a new fsync.
+void Disk::advance_everysec() {
+  const SimTime now = server_.kernel().now();
+  while (true) {
+    if (fsyncing_) {
+      if (fsync_done_ > now) return write_overdue();
+      fsyncing_ = false;
+      synced_ = known_synced_ = std::max(synced_, fsync_covers_);
+      known_offset_ = fsync_offset_;
+      advanced_to_ = std::max(advanced_to_, fsync_done_);
+    }
+    if (written_ < appended_) {
+      const SimTime tick = next_tick(advanced_to_);
+      if (tick > now) return;
+      written_ = appended_;
+      postponed_since_.reset();
+      advanced_to_ = tick;
+    }
+    if (synced_ == written_) return;
+    const Duration next_second = std::chrono::seconds(last_fsync_second_ + 1);
+    const auto second = server_.data().wall().when(next_second, advanced_to_);
+    if (!second) return;
+    const SimTime tick = next_tick(*second - Duration(1));
+    if (tick > now) return;
+    start_fsync(std::max(tick, advanced_to_));
+  }
+}
+
+void Disk::advance_kernel_flush() {
+  while (next_flush_ <= server_.kernel().now()) {
+    synced_ = written_;
+    next_flush_ += kKernelFlush;
+  }
+}
+
+bool Disk::save() {
+  background_save_.reset();
+  if (saves_fail_) return false;
+  last_failed_ = false;
+  snapshot(server_.kernel().now());
+  return true;
+}
+
+void Disk::background_save() {
+  const SimTime now = server_.kernel().now();
+  const auto keys = static_cast<std::int64_t>(server_.keys());
+  const std::int64_t delay = server_.config().number(Setting::rdb_key_save_delay);
+  if (delay > 0 && keys > 0 && !saves_fail_) {
+    background_save_ = std::make_unique<BackgroundSave>();
+    server_.copy_to(background_save_->data);
+    background_save_->changes = dirty_;
+    background_save_->done = now + keys * std::chrono::microseconds(delay);
+    return;
+  }
+  last_failed_ = !save();
+  next_attempt_ = now + kSaveRetry;
+  server_.update_slow_path();
+}
+
+bool Disk::poll_background_save() {
+  if (!background_save_) return false;
+  if (server_.kernel().now() < background_save_->done) return true;
+  rdb_.keys.copy_from(background_save_->data.keys);
+  rdb_.libraries = std::move(background_save_->data.libraries);
+  rdb_exists_ = true;
+  last_failed_ = false;
+  dirty_ -= background_save_->changes;
+  last_save_ = background_save_->done;
+  last_save_second_ = wall_second(last_save_);
+  background_save_.reset();
+  return false;
+}
+
+std::int64_t Disk::last_save_second() {
+  poll_background_save();
+  return last_save_second_;
+}
+
+bool Disk::reload(bool flush) {
+  Databases all;
+  if (!flush) all.copy_from(server_.data().databases());
+  rdb_.keys.each([&all](const Entry& saved) {
+    bool is_new = false;
+    Entry& entry = all[saved.database].intern(saved.name, is_new);
+    entry.value.copy_from(saved.value);
+    entry.deadline_ms = saved.deadline_ms;
+  });
+  server_.data().reload(all);
+  if (flush) server_.scripts().forget_libraries();
+  server_.scripts().add_libraries(rdb_.libraries);
+  return rdb_exists_;
+}
+
+// Nobody repeats what the file says again.
+bool Disk::reload_aof() {
+  if (!aof_exists_) return false;
+  Propagation& propagation = server_.propagation();
+  EffectListener* const replicas = propagation.replicas();
+  propagation.set_aof(nullptr);
+  propagation.set_replicas(nullptr);
+  server_.data().reload(base_.keys);
+  server_.scripts().forget_libraries();
+  server_.scripts().add_libraries(base_.libraries);
+  int database = 0;
+  for (std::size_t i = 0; i < appended_; ++i) server_.replay(aof_[i], database);
+  propagation.set_aof(aof_enabled() ? this : nullptr);
+  propagation.set_replicas(replicas);
+  return true;
+}
+
+bool Disk::shut_down(bool with_rdb) {
+  if (with_rdb && !save()) return false;
+  if (!aof_enabled()) return true;
+  advance();
+  written_ = synced_ = appended_;
+  return true;
+}
+
+// The power takes what had not reached the disk; of the next command a part may have.
+void Disk::crash(CrashKind kind) {
+  snapshot_if_due();
+  background_save_.reset();
+  if (!aof_enabled()) return;
+  advance();
+  torn_ = kind == CrashKind::power_loss && synced_ < appended_;
+  appended_ = kind == CrashKind::kill ? written_ : synced_;
+  written_ = synced_ = appended_;
+}
+
+void Disk::truncate_aof(std::int64_t bytes) {
+  while (bytes > 0 && appended_ > 0) {
+    const std::int64_t size = wire_size(aof_[--appended_]);
+    torn_ = bytes < size;
+    bytes -= size;
+  }
+  written_ = synced_ = appended_;
+}
+
+// A transaction whose end is missing is no part of the file (FID-P5).
+void Disk::drop_incomplete_transaction() {
+  for (std::size_t i = appended_; i > 0; --i) {
+    if (aof_[i - 1][0] == "EXEC") return;
+    if (aof_[i - 1][0] != "MULTI") continue;
+    appended_ = i - 1;
+    torn_ = true;
+    return;
+  }
+}
+
+bool Disk::restart(Persistence mode) {
+  server_.propagation().set_aof(nullptr);
+  mode_ = mode;
+  read_save_points();
+  if (aof_enabled()) {
+    drop_incomplete_transaction();
+    if (torn_ && !server_.options().load_truncated) return false;
+    load_aof();
+  } else if (rdb_exists_) {
+    server_.load(rdb_);
+    if (server_.data().master()) server_.data().forget_dead();  // FID-P8
+  }
+  if (aof_enabled()) start_aof();
+  server_.propagation().set_aof(aof_enabled() ? this : nullptr);
+  started_ = advanced_to_ = last_save_ = server_.kernel().now();
+  next_flush_ = started_ + kKernelFlush;
+  dirty_ = 0;
+  last_failed_ = false;
+  last_save_second_ = wall_second(started_);
+  watch_cycles(mode_, fsync_time_);
+  return true;
+}
+
+void Disk::load_aof() {
+  if (!aof_exists_) return;
+  server_.load(base_);
+  int database = 0;
+  for (std::size_t i = 0; i < appended_; ++i) server_.replay(aof_[i], database);
+}
+
+void Disk::rebase() {
+  // The master's snapshot came as a file, which a server without AOF starts from (FID-R8).
+  if (!aof_enabled()) snapshot(server_.kernel().now());
+  ++dirty_;
+  if (aof_enabled()) start_aof();
+}
+
+void Disk::rewrite() { start_aof(); }
+
+// From the data as they are.
+void Disk::start_aof() {
+  server_.copy_to(base_);
+  rewritten_ += static_cast<std::int64_t>(appended_);
+  appended_ = written_ = synced_ = known_synced_ = 0;
+  selected_ = kAnyDatabase;
+  aof_exists_ = true;
+  fsyncing_ = torn_ = false;
+  postponed_since_.reset();
+  last_fsync_second_ = wall_second(server_.kernel().now());
+}
+
+}  // namespace holdfast::sim::redis

@@ -1,0 +1,140 @@
+#include "sim/redis/replication/ack_waiters.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "sim/redis/server/event_kinds.h"
+#include "sim/redis/server/instance.h"
+
+namespace holdfast::sim::redis {
+
+void AckWaiters::reset() {
+  waiters_.clear();
+  needs_getack_ = false;
+  cron_.forget();
+  ++generation_;
+}
+
+bool AckWaiters::is_met(const Condition& condition) {
+  const Replication& replication = server_.replication();
+  const std::int64_t confirmed = condition.fsynced ? replication.fsynced(condition.offset)
+                                                   : replication.acked(condition.offset);
+  return confirmed >= condition.replicas &&
+         (!condition.local_fsync || server_.disk().known_synced() >= condition.position);
+}
+
+Reply AckWaiters::make_reply(const Condition& condition) {
+  const Replication& replication = server_.replication();
+  if (!condition.fsynced) return Reply::number(replication.acked(condition.offset));
+  Disk& disk = server_.disk();
+  const bool own = disk.known_synced_offset() >= 0 && disk.known_synced() >= condition.position;
+  return Reply::array(
+      {Reply::number(own ? 1 : 0), Reply::number(replication.fsynced(condition.offset))});
+}
+
+void AckWaiters::add(SessionId session, const Condition& condition, std::int64_t timeout_ms) {
+  Waiter waiter{session, condition, {}, !is_infinite_timeout(timeout_ms), {}};
+  if (waiter.timed) waiter.until = timeout_deadline(server_.data().wall_now(), timeout_ms);
+  arm(waiter);
+  waiters_.push_back(waiter);
+  server_.sessions()[session].blocked = true;
+  if (condition.local_fsync) arm_cron();
+  needs_getack_ = needs_getack_ || condition.replicas > 0;
+}
+
+void AckWaiters::request_acks() {
+  if (std::exchange(needs_getack_, false)) server_.replication().request_acks();
+}
+
+// Its background thread's fsyncs the server notices in its cron.
+void AckWaiters::arm_cron() {
+  Kernel& kernel = server_.kernel();
+  cron_.arm(kernel, server_.disk().next_tick(kernel.now()),
+            {&AckWaiters::on_cron, this, generation_, kWaitEnds});
+}
+
+void AckWaiters::on_cron(void* self, std::uint64_t generation) {
+  auto& waiting = *static_cast<AckWaiters*>(self);
+  if (generation != waiting.generation_) return;
+  waiting.cron_.fired();
+  if (!waiting.server_.busy()) waiting.check();
+  const auto waits = [](const Waiter& waiter) { return waiter.condition.local_fsync; };
+  if (std::any_of(waiting.waiters_.begin(), waiting.waiters_.end(), waits)) waiting.arm_cron();
+}
+
+void AckWaiters::arm(Waiter& waiter) {
+  if (!waiter.timed) return;
+  Kernel& kernel = server_.kernel();
+  kernel.cancel(waiter.timeout);
+  const auto end = server_.data().wall().when(waiter.until, kernel.now());
+  if (end)
+    waiter.timeout = kernel.at(*end, {&AckWaiters::on_timeout, this, generation_, kWaitEnds});
+}
+
+void AckWaiters::on_timeout(void* self, std::uint64_t generation) {
+  auto& waiting = *static_cast<AckWaiters*>(self);
+  if (generation == waiting.generation_ && !waiting.server_.busy())
+    waiting.server_.end_overdue_waits();
+}
+
+// In the order in which they began.
+void AckWaiters::check() {
+  std::vector<Waiter> finished;
+  std::erase_if(waiters_, [&](const Waiter& waiter) {
+    const bool is_over = is_met(waiter.condition);
+    if (is_over) finished.push_back(waiter);
+    return is_over;
+  });
+  for (Waiter& waiter : finished) {
+    server_.kernel().cancel(waiter.timeout);
+    server_.unblock(waiter.session, make_reply(waiter.condition));
+  }
+}
+
+void AckWaiters::add_overdue(Duration wall, std::vector<OverdueWait>& waits) const {
+  for (const Waiter& waiter : waiters_) {
+    if (waiter.timed && wall >= waiter.until) waits.push_back({waiter.until, waiter.session});
+  }
+}
+
+void AckWaiters::clock_changed() {
+  for (Waiter& waiter : waiters_) arm(waiter);
+}
+
+void AckWaiters::forget(SessionId session) {
+  std::erase_if(waiters_, [&](Waiter& waiter) {
+    if (waiter.session != session) return false;
+    server_.kernel().cancel(waiter.timeout);
+    return true;
+  });
+}
+
+bool AckWaiters::end(SessionId session, const Reply& instead) {
+  for (const Waiter& waiter : waiters_) {
+    if (waiter.session != session) continue;
+    const Reply now = make_reply(waiter.condition);
+    forget(session);
+    server_.unblock(session, Reply(instead.is_nil() ? now : instead));
+    return true;
+  }
+  return false;
+}
+
+void AckWaiters::on_aof_disabled() {
+  std::vector<SessionId> sessions;
+  for (const Waiter& waiter : waiters_) {
+    if (waiter.condition.local_fsync) sessions.push_back(waiter.session);
+  }
+  for (const SessionId session : sessions) end(session, Reply::error(kWaitaofWithoutAof));
+}
+
+void AckWaiters::disconnect_all() {
+  std::vector<Waiter> waiters;
+  waiters.swap(waiters_);
+  for (Waiter& waiter : waiters) {
+    server_.kernel().cancel(waiter.timeout);
+    server_.force_unblocked(waiter.session);
+  }
+}
+
+}  // namespace holdfast::sim::redis

@@ -1,0 +1,306 @@
+// A master's part in replication: numbering effects, feeding replicas, counting their acks.
+#include <algorithm>
+#include <string>
+#include <utility>
+
+#include "sim/redis/persistence/rdb_file.h"
+#include "sim/redis/replication/replication.h"
+#include "sim/redis/server/event_kinds.h"
+#include "sim/redis/server/instance.h"
+#include "sim/redis/server/random_id.h"
+#include "sim/redis/text/integer_text.h"
+
+namespace holdfast::sim::redis {
+namespace {
+
+void append_line(std::string& wire, char type, std::size_t count) {
+  wire.push_back(type);
+  wire.append(std::to_string(count)).append("\r\n");
+}
+
+std::string encode_command(const Command& command) {
+  std::string wire;
+  append_line(wire, '*', command.size());
+  for (std::size_t i = 0; i < command.size(); ++i) {
+    append_line(wire, '$', command[i].size());
+    wire.append(command[i]).append("\r\n");
+  }
+  return wire;
+}
+
+}  // namespace
+
+// The first replica makes a master keep a stream; a new history begins with it.
+void Replication::create_backlog() {
+  if (has_backlog_) return;
+  has_backlog_ = true;
+  backlog_.restart(backlog_.offset());
+  change_id();
+}
+
+std::string Replication::reported_replid() const {
+  std::string id = replid_;
+  if (id.empty()) make_random_id(server_.options().seed, server_.options().node, 0x10000, id);
+  return id;
+}
+
+void Replication::change_id() {
+  make_random_id(server_.options().seed, server_.options().node, 0x10000 + ++ids_, replid_);
+  replid2_.clear();
+  second_offset_ = -1;
+}
+
+void Replication::feed(std::span<const Effect> effects) {
+  for (ReplicaState& state : replicas_) {
+    if (!state.waits_for_sync) message_to(state, Message::Kind::effects);
+  }
+  for (const Effect& effect : effects) {
+    select(effect.database);
+    send(effect.command);
+  }
+  for (ReplicaState& state : replicas_) state.replica->arm_inbox();
+}
+
+void Replication::select(int database) {
+  if (database == kAnyDatabase || database == selected_) return;
+  selected_ = database;
+  send(Command{"SELECT", IntegerText(database).view()});
+}
+
+void Replication::send(const Command& command) {
+  backlog_.append(command);
+  if (!external_replicas_.empty()) feed_external_replicas(command);
+  for (ReplicaState& state : replicas_) {
+    if (!state.waits_for_sync) state.replica->inbox_.back().add(command);
+  }
+}
+
+Message& Replication::message_to(ReplicaState& state, Message::Kind kind) {
+  Instance& receiver = state.replica->server_;
+  const Duration delay =
+      server_.host().replication_delay(server_.options().node, receiver.options().node);
+  // The stream leaves when the append-only file is safe, as the reply does (FID-P1).
+  const SimTime arrival = server_.kernel().now() + server_.disk().pending_fsync_time() + delay;
+  state.last_arrival = std::max(state.last_arrival, arrival);
+  return state.replica->inbox_.add(kind, state.last_arrival);
+}
+
+// Somebody repeats from now on what changes.
+void Replication::start_feeding() {
+  create_backlog();
+  if (server_.data().master()) server_.propagation().set_replicas(this);
+  server_.data().watch_removals(RemovalWitness::replicas, true);
+  arm_ping();
+}
+
+void Replication::accept(Replication& replica) {
+  if (server_.busy()) {
+    pending_syncs_.push_back(&replica);
+    return;
+  }
+  if (server_.loading() || (master_ != nullptr && link_ != Link::connected)) {
+    return replica.refused();  // Redis: -LOADING, -NOMASTERLINK
+  }
+  start_feeding();
+  const SimTime now = server_.kernel().now();
+  replicas_.push_back({&replica, 0, -1, false, false, now, {now, wall_second(now)}});
+  ReplicaState& state = replicas_.back();
+  const bool same = replica.replid_ == replid_;
+  const bool forked = replica.replid_ == replid2_ && replica.offset() < second_offset_;
+  if (!replica.replid_.empty() && (same || forked) && backlog_.covers(replica.offset())) {
+    ++syncs_.partial;
+    send_partial_resync(state);
+    return replica.arm_inbox();
+  }
+  ++syncs_.full;
+  syncs_.partial_rejected += replica.replid_.empty() ? 0 : 1;
+  state.waits_for_sync = true;
+  start_due_syncs();
+}
+
+// FID-R10: a snapshot that goes straight to sockets waits for more replicas, by the whole seconds
+// of the wall clock, looked at once a second.
+void Replication::start_due_syncs() {
+  const auto waits = [](const ReplicaState& state) { return state.waits_for_sync; };
+  const auto first = std::find_if(replicas_.begin(), replicas_.end(), waits);
+  if (first == replicas_.end()) return;
+  const SimTime now = server_.kernel().now();
+  const bool diskless = server_.config().text(Setting::repl_diskless_sync) == "yes";
+  const std::int64_t delay =
+      diskless ? server_.config().number(Setting::repl_diskless_sync_delay) : 0;
+  const bool is_over = wall_second(now) - first->last_contact.second >= delay;
+  if (delay > 0 && !(is_over && tick_before(now) == now)) {
+    sync_due_.arm(server_.kernel(), tick_before(now) + std::chrono::seconds(1),
+                  {&Replication::on_sync_due, this, generation_, kSyncDue});
+    return;
+  }
+  for (ReplicaState& state : replicas_) {
+    if (!std::exchange(state.waits_for_sync, false)) continue;
+    send_full_resync(state);
+    state.replica->arm_inbox();
+  }
+}
+
+void Replication::on_sync_due(void* self, std::uint64_t generation) {
+  auto& replication = *static_cast<Replication*>(self);
+  if (generation != replication.generation_) return;
+  replication.sync_due_.fired();
+  if (!replication.server_.paused()) replication.start_due_syncs();
+}
+
+void Replication::send_partial_resync(ReplicaState& state) {
+  Message& message = message_to(state, Message::Kind::resume);
+  message.replid = replid_;
+  backlog_.after(state.replica->offset(), [&](const Command& command) { message.add(command); });
+  state.online = true;
+  recount();
+}
+
+void Replication::send_full_resync(ReplicaState& state) {
+  Message& message = message_to(state, Message::Kind::snapshot);
+  message.replid = replid_;
+  message.offset = backlog_.offset();
+  if (!message.data) message.data = std::make_unique<Snapshot>();
+  server_.copy_to(*message.data);
+  message.database = stream_database_;
+  selected_ = kAnyDatabase;
+}
+
+void Replication::accept_pending() {
+  std::vector<Replication*> pending;
+  pending.swap(pending_syncs_);
+  for (Replication* replica : pending) accept(*replica);
+}
+
+Replication::ReplicaState* Replication::find(const Replication& replica) {
+  for (ReplicaState& state : replicas_) {
+    if (state.replica == &replica) return &state;
+  }
+  return nullptr;
+}
+
+void Replication::remove_replica(Replication& replica) {
+  std::erase_if(replicas_, [&](const ReplicaState& state) { return state.replica == &replica; });
+  std::erase(pending_syncs_, &replica);
+  if (replicas_.empty() && external_replicas_.empty()) {
+    server_.data().watch_removals(RemovalWitness::replicas, false);
+  }
+  recount();
+}
+
+// They come back at once and learn of the new history.
+void Replication::disconnect_replicas() {
+  disconnect_external_replicas();
+  std::vector<ReplicaState> replicas;
+  replicas.swap(replicas_);
+  server_.data().watch_removals(RemovalWitness::replicas, false);
+  recount();
+  for (const ReplicaState& state : replicas) {
+    state.replica->lose_link(false);
+    state.replica->connect();
+  }
+}
+
+std::vector<Replication::Peer> Replication::peers() {
+  std::vector<Peer> peers;
+  if (connected()) peers.push_back({master_, true, link_changed_, last_master_contact()});
+  for (const ReplicaState& state : replicas_) {
+    const SimTime since = std::min(state.replica->link_changed_, state.last_contact.at);
+    peers.push_back({state.replica, false, since, state.last_contact.at});
+  }
+  return peers;
+}
+
+void Replication::close_link(const Peer& peer) {
+  Replication& replica = peer.is_master ? *this : *peer.replication;
+  replica.lose_link(false);
+  replica.connect();
+}
+
+int Replication::online() const {
+  return static_cast<int>(std::count_if(replicas_.begin(), replicas_.end(),
+                                        [](const ReplicaState& state) { return state.online; }));
+}
+
+std::int64_t Replication::acked(std::int64_t offset) const {
+  const auto replicas = std::count_if(
+      replicas_.begin(), replicas_.end(),
+      [offset](const ReplicaState& state) { return state.online && state.acked >= offset; });
+  return replicas +
+         std::count_if(external_replicas_.begin(), external_replicas_.end(),
+                       [offset](const ExternalReplica& each) { return each.acked >= offset; });
+}
+
+std::int64_t Replication::fsynced(std::int64_t offset) const {
+  return std::count_if(replicas_.begin(), replicas_.end(), [offset](const ReplicaState& state) {
+    return state.online && state.fsynced >= offset;
+  });
+}
+
+void Replication::request_acks() {
+  if (replicas_.empty() && external_replicas_.empty()) return;
+  const Effect ask{Command{"REPLCONF", "GETACK", "*"}, kAnyDatabase};
+  feed({&ask, 1});
+}
+
+void Replication::handle_ack(Replication& replica, std::int64_t offset, std::int64_t fsynced) {
+  ReplicaState* state = find(replica);
+  if (state == nullptr) return;
+  refresh_good();
+  const SimTime now = server_.kernel().now();
+  state->last_contact = {now, wall_second(now)};
+  replica.initial_contact_.reset();
+  if (!std::exchange(state->online, true)) recount();
+  state->acked = std::max(state->acked, offset);
+  state->fsynced = std::max(state->fsynced, fsynced);
+  server_.ack_waiters().check();
+}
+
+// -- External replicas
+
+// It gets the data of now, at once, and whatever changes them from now on.
+bool Replication::add_external_replica(SessionId session, bool with_id) {
+  start_feeding();
+  server_.data().catch_up();
+  const std::string file = rdb_file(server_.data().databases(), server_.scripts().libraries());
+  std::string wire;
+  if (with_id) {
+    wire.append("+FULLRESYNC ").append(replid_).append(" ");
+    wire.append(std::to_string(backlog_.offset())).append("\r\n");
+  }
+  append_line(wire, '$', file.size());
+  wire.append(file);
+  if (!server_.host().send_bytes(session, wire)) return false;
+  ++syncs_.full;
+  external_replicas_.push_back({session});
+  selected_ = kAnyDatabase;  // the stream has not said it to this one
+  return true;
+}
+
+void Replication::feed_external_replicas(const Command& command) {
+  const std::string wire = encode_command(command);
+  for (const ExternalReplica& external : external_replicas_)
+    server_.host().send_bytes(external.session, wire);
+}
+
+void Replication::handle_external_ack(SessionId session, std::int64_t offset) {
+  for (ExternalReplica& external : external_replicas_) {
+    if (external.session == session) external.acked = std::max(external.acked, offset);
+  }
+  server_.ack_waiters().check();
+}
+
+void Replication::remove_external_replica(SessionId session) {
+  std::erase_if(external_replicas_,
+                [session](const ExternalReplica& external) { return external.session == session; });
+  if (replicas_.empty() && external_replicas_.empty()) {
+    server_.data().watch_removals(RemovalWitness::replicas, false);
+  }
+}
+
+void Replication::disconnect_external_replicas() {
+  for (const ExternalReplica& external : std::exchange(external_replicas_, {}))
+    server_.disconnect(external.session);
+}
+
+}  // namespace holdfast::sim::redis

@@ -1,0 +1,314 @@
+// A replica's part in replication: connecting, synchronizing, following the stream, acknowledging.
+#include <algorithm>
+#include <utility>
+
+#include <holdfast/detail/assert.h>
+
+#include "sim/redis/commands/command.h"
+#include "sim/redis/replication/replication.h"
+#include "sim/redis/server/event_kinds.h"
+#include "sim/redis/server/instance.h"
+#include "sim/redis/server/random_id.h"
+
+namespace holdfast::sim::redis {
+
+void Replication::follow(Replication& master) {
+  if (master_ == &master) return;
+  const bool was_master = master_ == nullptr;
+  if (!was_master) leave_master();
+  if (was_master) {
+    server_.propagation().set_replicas(nullptr);  // nor what this transaction has changed so far
+    server_.ack_waiters().disconnect_all();
+    server_.blocked_clients().disconnect_all();
+    server_.data().set_master(false);
+    server_.update_slow_path();
+  }
+  master_ = &master;
+  master.configured_.push_back(this);
+  link_ = Link::down;
+  link_changed_ = server_.kernel().now();
+  const bool world_begins = link_changed_ == SimTime{};
+  if (world_begins && master.server_.options().initial_uptime > Duration::zero()) {
+    initial_contact_ = {link_changed_, master.wall_second(link_changed_)};
+    master.recount();
+  }
+  // Later versions keep their replicas until they know whether they go on from where they are.
+  if ((server_.version().missing_commands & kSince70) != 0) disconnect_replicas();
+  connect();
+}
+
+void Replication::leave_master() {
+  HOLDFAST_CHECK(master_ != nullptr);
+  lose_link(false);
+  handshake_held_ = false;
+  std::erase(master_->configured_, this);
+  master_ = nullptr;
+  link_ = Link::none;
+}
+
+// FID-R7: a new history, the old one valid up to here.
+void Replication::promote() {
+  if (master_ == nullptr) return;
+  leave_master();
+  replid2_ = replid_;
+  second_offset_ = backlog_.offset() + 1;
+  make_random_id(server_.options().seed, server_.options().node, 0x10000 + ++ids_, replid_);
+  selected_ = kAnyDatabase;
+  has_backlog_ = true;
+  server_.data().set_master(true);
+  server_.update_slow_path();
+  server_.propagation().set_replicas(this);
+  disconnect_replicas();
+}
+
+Duration Replication::down_for() const { return server_.kernel().now() - link_changed_; }
+
+void Replication::connect() {
+  if (!server_.running() || server_.paused() || is_link_broken() || !master_->server_.running())
+    return;
+  handshake_held_ = is_held() || are_acks_held();
+  if (handshake_held_) return;
+  inbox_.clear();
+  link_ = Link::syncing;
+  Kernel& kernel = server_.kernel();
+  const Duration delay =
+      server_.host().replication_delay(server_.options().node, master_->server_.options().node);
+  kernel.after(delay, {&Replication::on_sync, this, epoch_, kSyncArrives});
+}
+
+void Replication::on_sync(void* self, std::uint64_t epoch) {
+  auto& replica = *static_cast<Replication*>(self);
+  if (epoch != replica.epoch_) return;
+  replica.master_->accept(replica);
+}
+
+// FID-R11: a lost link is tried again once a second.
+void Replication::connect_later() {
+  if (link_ != Link::down || is_link_broken() || master_ == nullptr) return;
+  const SimTime now = server_.kernel().now();
+  constexpr Duration kSecond = std::chrono::seconds(1);
+  const SimTime at = link_changed_ + ((now - link_changed_) / kSecond + 1) * kSecond;
+  server_.kernel().at(at, {&Replication::on_reconnect, this, epoch_, kReconnect});
+}
+
+void Replication::refused() {
+  link_ = Link::down;
+  link_changed_ = server_.kernel().now();
+  connect_later();
+}
+
+void Replication::on_reconnect(void* self, std::uint64_t epoch) {
+  auto& replica = *static_cast<Replication*>(self);
+  if (epoch == replica.epoch_ && replica.link_ == Link::down) replica.connect();
+}
+
+// What was sent by a master that died is still delivered; what the network holds, when it is free.
+void Replication::lose_link(bool keep_in_flight) {
+  initial_contact_.reset();
+  if (master_ != nullptr) master_->remove_replica(*this);
+  ++epoch_;
+  link_ = Link::down;
+  link_changed_ = server_.kernel().now();
+  acks_.clear();
+  ack_due_.stop(server_.kernel());
+  ack_timer_.stop(server_.kernel());
+  if (keep_in_flight && !inbox_.has_handshake()) return;
+  inbox_.clear();
+  inbox_timer_.stop(server_.kernel());
+}
+
+NodeAddress Replication::announced() const {
+  NodeAddress address = server_.options().address();
+  const std::string& host = server_.config().text(Setting::replica_announce_ip);
+  const std::int64_t port = server_.config().number(Setting::replica_announce_port);
+  if (!host.empty()) address.host = host;
+  if (port != 0) address.port = static_cast<std::uint16_t>(port);
+  return address;
+}
+
+void Replication::hold(bool held, const Replication* master) {
+  const bool was_held = is_held();
+  if (held) {
+    const Replication* const target = master != nullptr ? master : master_;
+    const bool is_current = target == master_ && master_ != nullptr;
+    if (is_current && !was_held) on_pings_stopped();
+    return held_.inject(target);
+  }
+  held_.heal(master);
+  if (!was_held || is_held()) return;
+  pinged_since_ = server_.kernel().now();
+  read_stream();
+  if (!are_acks_held() && handshake_held_) connect();
+}
+
+void Replication::set_link_broken(bool broken, const Replication* master) {
+  const bool was_broken = is_link_broken();
+  broken ? broken_.inject(master != nullptr ? master : master_) : broken_.heal(master);
+  if (is_link_broken() == was_broken || master_ == nullptr) return;
+  if (broken) {
+    lose_link(false);
+  } else {
+    connect_later();
+  }
+}
+
+void Replication::arm_inbox() {
+  if (inbox_.empty()) return;
+  inbox_timer_.arm(server_.kernel(), inbox_.front().arrival,
+                   {&Replication::on_stream, this, generation_, kStreamArrives});
+}
+
+void Replication::on_stream(void* self, std::uint64_t generation) {
+  auto& replica = *static_cast<Replication*>(self);
+  if (generation != replica.generation_) return;
+  replica.inbox_timer_.fired();
+  replica.read_stream();
+}
+
+void Replication::read_stream() {
+  while (!inbox_.empty() && !is_held() && !server_.busy() && !server_.loading()) {
+    if (inbox_.front().arrival > server_.kernel().now()) return arm_inbox();
+    if (is_postponed(inbox_.front())) return;
+    apply(inbox_.front());
+    inbox_.pop();
+    server_.wait_for_disk();
+  }
+}
+
+// CLIENT PAUSE holds the master's commands as those of any client; the acknowledgements go on
+// (FID-N5).
+bool Replication::is_postponed(const Message& message) {
+  if (message.kind != Message::Kind::effects) return false;
+  const ClientPause::Kind pause = server_.client_pause().kind();
+  if (pause != ClientPause::Kind::writes) return pause == ClientPause::Kind::all;
+  const auto* const end = message.commands.data() + message.count;
+  return std::any_of(message.commands.data(), end, [](const Command& command) {
+    const CommandSpec* spec = find_command(command);
+    return spec != nullptr && (spec->flags & (kWrites | kReplicates)) != 0;
+  });
+}
+
+void Replication::apply(Message& message) {
+  master_contact_ = {server_.kernel().now(), wall_second(server_.kernel().now())};
+  switch (message.kind) {
+    case Message::Kind::effects:
+      apply_commands(message);
+      break;
+    case Message::Kind::resume:
+      adopt(message.replid);
+      apply_commands(message);
+      break;
+    case Message::Kind::snapshot:
+      load(message);
+      break;
+  }
+  if (message.kind != Message::Kind::effects && !server_.loading()) return link_is_up();
+  arm_ack();
+}
+
+void Replication::link_is_up() {
+  link_ = Link::connected;
+  link_changed_ = server_.kernel().now();
+  heartbeats_since_ = pinged_since_ = link_changed_;
+  send_ack(backlog_.offset());  // brings us online at the master
+  arm_ack();
+}
+
+void Replication::apply_commands(const Message& message) {
+  const std::span<const Command> commands(message.commands.data(), message.count);
+  for (const Command& command : commands) {
+    if (command[0] == "REPLCONF") send_ack(backlog_.offset());
+    server_.replay(command, stream_database_);
+    backlog_.append(command);
+  }
+  for (ReplicaState& state : replicas_) {
+    if (state.waits_for_sync) continue;
+    Message& copy = message_to(state, Message::Kind::effects);
+    for (const Command& command : commands) copy.add(command);
+    state.replica->arm_inbox();
+  }
+}
+
+void Replication::adopt(const std::string& replid) {
+  if (replid == replid_) return;
+  replid2_ = replid_;
+  second_offset_ = backlog_.offset() + 1;
+  replid_ = replid;
+  disconnect_replicas();
+}
+
+// FID-R8: what we had and the master has not is gone.
+void Replication::load(Message& message) {
+  server_.data().replace(message.data->keys, history::DropCause::resync);
+  server_.scripts().forget_libraries();
+  server_.scripts().add_libraries(message.data->libraries);
+  stream_database_ = message.database;
+  backlog_.restart(message.offset);
+  has_backlog_ = true;
+  replid_ = message.replid;
+  replid2_.clear();
+  second_offset_ = -1;
+  server_.disk().rebase();
+  server_.begin_loading(loading_time(server_.data().databases()));
+  disconnect_replicas();
+}
+
+void Replication::send_ack(std::int64_t offset) {
+  if (master_ == nullptr || link_ != Link::connected) return;
+  ack_sent_ = offset;
+  fsync_sent_ = server_.disk().known_synced_offset();
+  const Duration delay =
+      server_.host().replication_delay(server_.options().node, master_->server_.options().node);
+  SimTime arrival = server_.kernel().now() + server_.disk().pending_fsync_time() + delay;
+  if (!acks_.empty()) arrival = std::max(arrival, acks_.back().arrival);
+  acks_.push_back({arrival, offset, fsync_sent_});
+  ack_timer_.arm(server_.kernel(), acks_.front().arrival,
+                 {&Replication::on_ack, this, generation_, kAckArrives});
+}
+
+void Replication::on_ack(void* self, std::uint64_t generation) {
+  auto& replica = *static_cast<Replication*>(self);
+  if (generation != replica.generation_) return;
+  replica.ack_timer_.fired();
+  replica.deliver_acks();
+}
+
+// A frozen master reads them when it goes on.
+void Replication::deliver_acks() {
+  const SimTime now = server_.kernel().now();
+  while (!acks_.empty() && acks_.front().arrival <= now) {
+    if (master_ == nullptr || master_->server_.busy() || are_acks_held()) return;
+    const Ack ack = acks_.front();
+    acks_.erase(acks_.begin());
+    master_->handle_ack(*this, ack.offset, ack.fsynced);
+  }
+  if (acks_.empty()) return;
+  ack_timer_.arm(server_.kernel(), acks_.front().arrival,
+                 {&Replication::on_ack, this, generation_, kAckArrives});
+}
+
+bool Replication::has_unacked_progress() const {
+  if (ack_sent_ < backlog_.offset()) return true;
+  const bool reports_fsyncs = (server_.version().missing_commands & kSince72) == 0;
+  return reports_fsyncs && fsync_sent_ >= 0 && fsync_sent_ < backlog_.offset();
+}
+
+// FID-R1: once a second. Only when there is news: repeating an offset changes nothing.
+void Replication::arm_ack() {
+  if (link_ != Link::connected || !has_unacked_progress()) return;
+  constexpr Duration kSecond = std::chrono::seconds(1);
+  const SimTime now = server_.kernel().now();
+  const SimTime at = link_changed_ + ((now - link_changed_) / kSecond + 1) * kSecond;
+  ack_due_.arm(server_.kernel(), at, {&Replication::on_ack_due, this, generation_, kAckDue});
+}
+
+void Replication::on_ack_due(void* self, std::uint64_t generation) {
+  auto& replica = *static_cast<Replication*>(self);
+  if (generation != replica.generation_) return;
+  replica.ack_due_.fired();
+  if (replica.server_.busy()) return;
+  replica.send_ack(replica.backlog_.offset());
+  replica.arm_ack();
+}
+
+}  // namespace holdfast::sim::redis

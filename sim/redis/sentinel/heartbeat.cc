@@ -1,0 +1,235 @@
+// How a sentinel keeps in contact with what it looks after: connections, PING, INFO, hello.
+#include <algorithm>
+#include <array>
+#include <string>
+#include <utility>
+
+#include "sim/redis/sentinel/sentinel.h"
+#include "sim/redis/server/instance.h"
+#include "sim/redis/text/integer_text.h"
+
+namespace holdfast::sim::redis {
+
+namespace {
+
+constexpr WallMs kPingPeriod = 1000;
+constexpr WallMs kInfoPeriod = 10'000;
+constexpr WallMs kUrgentInfoPeriod = 1000;
+constexpr WallMs kHelloPeriod = 2000;
+constexpr int kMaxPendingCommands = 100;
+
+void send_auth(const Monitored& instance, SentinelConnection& connection) {
+  const MonitorOptions& options = instance.set.options;
+  if (instance.is_sentinel() || options.password.empty()) return;
+  Command login{"AUTH"};
+  if (!options.user.empty()) login.add(options.user);
+  connection.send(std::move(login.add(options.password)), ReplyHandler::none);
+}
+
+// sentinel's host, port, id, epoch; master's name, host, port, configuration epoch.
+using HelloFields = std::array<std::string_view, 8>;
+
+bool split_hello(std::string_view message, HelloFields& fields) {
+  for (std::size_t i = 0; i < fields.size(); ++i) {
+    const std::size_t comma = message.find(',');
+    const bool last = i + 1 == fields.size();
+    if ((comma == std::string_view::npos) != last) return false;
+    fields[i] = message.substr(0, comma);
+    if (!last) message.remove_prefix(comma + 1);
+  }
+  return true;
+}
+
+NodeAddress address_of(std::string_view host, std::string_view port) {
+  return {std::string(host), static_cast<std::uint16_t>(parse_integer(port).value_or(0))};
+}
+
+std::uint64_t epoch_of(std::string_view text) {
+  return static_cast<std::uint64_t>(parse_integer(text).value_or(0));
+}
+
+}  // namespace
+
+void Sentinel::close(InstanceLink& link) {
+  link.commands.close();
+  link.events.close();
+  link.pending = 0;
+  link.disconnected = true;
+}
+
+void Sentinel::drop_connections(MasterSet& set) {
+  close(set.master.link);
+  for (const auto& replica : set.replicas) close(replica->link);
+}
+
+void Sentinel::reconnect(Monitored& instance) {
+  InstanceLink& link = instance.link;
+  const WallMs time = now();
+  if (!link.disconnected || time - link.last_reconnect < kPingPeriod) return;
+  link.last_reconnect = time;
+  if (!link.commands.is_open()) {
+    link.commands.open();
+    if (link.commands.is_open()) {
+      link.pending = 0;
+      link.commands_opened = time;
+      send_auth(instance, link.commands);
+      link.commands.send(Command{"CLIENT", "SETNAME", "sentinel-" + id_.substr(0, 8) + "-cmd"},
+                         ReplyHandler::none);
+      ping(instance);
+    }
+  }
+  const bool wants_events = !instance.is_sentinel();
+  if (wants_events && !link.events.is_open()) {
+    link.events.open();
+    if (link.events.is_open()) {
+      link.events_opened = time;
+      send_auth(instance, link.events);
+      link.events.send(Command{"CLIENT", "SETNAME", "sentinel-" + id_.substr(0, 8) + "-pubsub"},
+                       ReplyHandler::none);
+      link.events.send(Command{"SUBSCRIBE", kHelloChannel}, ReplyHandler::none);
+    }
+  }
+  link.disconnected = !link.commands.is_open() || (wants_events && !link.events.is_open());
+}
+
+void Sentinel::link_lost(Monitored& at, const SentinelConnection& connection) {
+  at.link.disconnected = true;
+  if (&connection == &at.link.commands) at.link.pending = 0;
+}
+
+void Sentinel::send_command(Monitored& instance, Command command, ReplyHandler handler) {
+  instance.link.commands.send(std::move(command), handler);
+  ++instance.link.pending;
+}
+
+void Sentinel::ping(Monitored& instance) {
+  InstanceLink& link = instance.link;
+  send_command(instance, Command{"PING"}, ReplyHandler::ping);
+  link.last_ping = now();
+  if (link.ping_pending_since == 0) link.ping_pending_since = link.last_ping;
+}
+
+// While an answer is out, INFO and hello are sent again with each tick, as Redis does.
+void Sentinel::send_periodic_commands(Monitored& instance) {
+  InstanceLink& link = instance.link;
+  if (link.disconnected || link.pending >= kMaxPendingCommands) return;
+  const WallMs time = now();
+  const MasterSet& set = instance.set;
+  const bool urgent = instance.is_replica() && (set.master.is(kObjectivelyDown | kFailingOver) ||
+                                                instance.master_link_down != 0);
+  const WallMs info_period = urgent ? kUrgentInfoPeriod : kInfoPeriod;
+  if (!instance.is_sentinel() &&
+      (instance.refreshed == 0 || time - instance.refreshed > info_period)) {
+    send_command(instance, Command{"INFO"}, ReplyHandler::info);
+  }
+  const WallMs ping_period = std::min(set.down_after(), kPingPeriod);
+  if (time - link.last_pong > ping_period && time - link.last_ping > ping_period / 2) {
+    ping(instance);
+  }
+  if (time - instance.published > kHelloPeriod) send_hello(instance);
+}
+
+void Sentinel::handle_reply(Monitored& from, ReplyHandler handler, const Reply& reply) {
+  if (handler == ReplyHandler::none) return;
+  --from.link.pending;
+  switch (handler) {
+    case ReplyHandler::ping:
+      return process_pong(from, reply);
+    case ReplyHandler::info:
+      if (reply.type == Reply::Type::bulk) process_info(from, reply.text);
+      return;
+    case ReplyHandler::publish:
+      if (!reply.is_error()) from.published = now();
+      return;
+    case ReplyHandler::master_down:
+      return process_master_down_reply(from, reply);
+    case ReplyHandler::other:
+    case ReplyHandler::none:
+      return;
+  }
+}
+
+// A server that loads, or whose master is down, is there.
+void Sentinel::process_pong(Monitored& instance, const Reply& reply) {
+  InstanceLink& link = instance.link;
+  const std::string_view text = reply.text;
+  if (text == "PONG" || text.starts_with("LOADING") || text.starts_with("MASTERDOWN")) {
+    link.last_available = now();
+    link.ping_pending_since = 0;
+    if (text == "PONG") instance.flags &= ~std::uint32_t{kRebooted};
+  }
+  link.last_pong = now();
+}
+
+void Sentinel::handle_push(Monitored& from, const Reply& message) {
+  from.link.last_pubsub_activity = now();
+  if (message.elements.size() == 3 && message.elements[0].text == "message") {
+    process_hello(message.elements[2].text);
+  }
+}
+
+void Sentinel::send_hello(Monitored& instance) {
+  if (instance.link.disconnected) return;
+  const MasterSet& set = instance.set;
+  const NodeAddress self = server_.options().address();
+  const NodeAddress& master = set.current();
+  const std::string hello = self.host + "," + std::to_string(self.port) + "," + id_ + "," +
+                            std::to_string(epoch_) + "," + set.options.name + "," + master.host +
+                            "," + std::to_string(master.port) + "," +
+                            std::to_string(set.config_epoch);
+  send_command(instance, Command{"PUBLISH", kHelloChannel, hello}, ReplyHandler::publish);
+}
+
+void Sentinel::force_hello_update(MasterSet& set) {
+  const auto hurry = [](Monitored& instance) { instance.published -= kHelloPeriod + 1; };
+  hurry(set.master);
+  for (const auto& replica : set.replicas) hurry(*replica);
+  for (const auto& sentinel : set.sentinels) hurry(*sentinel);
+}
+
+// -- Incoming hello messages, which announce other sentinels and newer configurations
+
+void Sentinel::process_hello(std::string_view message) {
+  HelloFields field;
+  if (!split_hello(message, field) || field[2] == id_) return;
+  MasterSet* const set = find(field[4]);
+  if (set == nullptr) return;
+  const auto it = std::find_if(set->sentinels.begin(), set->sentinels.end(),
+                               [&](const auto& one) { return one->run_id == field[2]; });
+  Monitored& sender = it != set->sentinels.end()
+                          ? **it
+                          : add_sentinel(*set, address_of(field[0], field[1]), field[2]);
+  learn_epoch(epoch_of(field[3]));
+  const std::uint64_t config_epoch = epoch_of(field[7]);
+  if (set->config_epoch < config_epoch) {
+    set->config_epoch = config_epoch;
+    const NodeAddress master = address_of(field[5], field[6]);
+    if (master != set->master.address) {
+      emit("+config-update-from", sender);
+      switch_master(*set, master);
+    }
+  }
+  sender.last_hello = now();
+}
+
+Monitored& Sentinel::add_sentinel(MasterSet& set, NodeAddress address, std::string_view id) {
+  set.sentinels.push_back(
+      std::make_unique<Monitored>(*this, set, MonitoredKind::sentinel, std::move(address), now()));
+  set.sentinels.back()->run_id = id;
+  emit("+sentinel", *set.sentinels.back());
+  return *set.sentinels.back();
+}
+
+void Sentinel::learn_epoch(std::uint64_t epoch) {
+  if (epoch <= epoch_) return;
+  epoch_ = epoch;
+  publish_event("+new-epoch", std::to_string(epoch));
+}
+
+int Sentinel::usable_sentinels(const MasterSet& set) const {
+  return 1 + static_cast<int>(
+                 std::count_if(set.sentinels.begin(), set.sentinels.end(),
+                               [](const auto& one) { return !one->is(kSubjectivelyDown); }));
+}
+
+}  // namespace holdfast::sim::redis

@@ -1,0 +1,241 @@
+#include "sim/redis/server/configuration.h"
+
+#include <algorithm>
+#include <cctype>
+#include <limits>
+#include <utility>
+
+#include "sim/redis/cluster/layout.h"
+#include "sim/redis/keys/keyspace_events.h"
+#include "sim/redis/text/float_text.h"
+#include "sim/redis/text/integer_text.h"
+#include "sim/redis/text/letter_case.h"
+
+namespace holdfast::sim::redis {
+
+namespace {
+
+std::vector<std::string_view> split_words(std::string_view text, std::string_view between) {
+  std::vector<std::string_view> found;
+  while (!text.empty()) {
+    const std::size_t end = std::min(text.find(between), text.size());
+    if (end > 0) found.push_back(text.substr(0, end));
+    text.remove_prefix(std::min(end + between.size(), text.size()));
+  }
+  return found;
+}
+
+bool are_save_points(std::string_view text) {
+  const auto parts = split_words(text, " ");
+  if (parts.size() % 2 != 0) return false;
+  return std::all_of(parts.begin(), parts.end(), [](std::string_view part) {
+    const auto number = parse_integer(part);
+    return number && *number >= 0;
+  });
+}
+
+// "0.0 50 99.9"; the text becomes that which is shown.
+bool are_percentiles(std::string_view value, std::string& text) {
+  text.clear();
+  for (const std::string_view part : split_words(value, " ")) {
+    const auto number = parse_long_double(part);
+    if (!number || *number < 0 || *number > 100) return false;
+    if (!text.empty()) text.push_back(' ');
+    text += plain_text(*number);
+  }
+  return true;
+}
+
+// "pubsub 32mb 8mb 60" changes one class of clients of those in `text`.
+std::string change_output_limits(std::string_view value, std::string& text) {
+  constexpr std::size_t kFieldsPerClass = 4;  // its name, hard, soft, seconds
+  const auto given = split_words(value, " ");
+  const auto spaces = static_cast<std::size_t>(std::count(value.begin(), value.end(), ' '));
+  if (!value.empty() && (given.size() != spaces + 1 || given.size() % kFieldsPerClass != 0)) {
+    return "Wrong number of arguments in buffer limit configuration.";
+  }
+  const auto kept = split_words(text, " ");
+  std::vector<std::string> changed(kept.begin(), kept.end());
+  for (std::size_t i = 0; i < given.size(); i += kFieldsPerClass) {
+    const std::string name = lowered(given[i]) == "replica" ? "slave" : lowered(given[i]);
+    const auto of_class = std::find(changed.begin(), changed.end(), name);
+    if (of_class == changed.end() || !std::isalpha(static_cast<unsigned char>(name[0]))) {
+      return "Invalid client class specified in buffer limit configuration.";
+    }
+    const auto hard = parse_bytes(given[i + 1]);
+    const auto soft = parse_bytes(given[i + 2]);
+    const auto seconds = parse_integer(given[i + 3]);
+    if (!hard || !soft || *hard < 0 || *soft < 0 || !seconds || *seconds < 0) {
+      return "Error in hard, soft or soft_seconds setting in buffer limit configuration.";
+    }
+    of_class[1] = std::to_string(*hard);
+    of_class[2] = std::to_string(*soft);
+    of_class[3] = std::to_string(*seconds);
+  }
+  text.clear();
+  for (const std::string& word : changed) text.append(text.empty() ? "" : " ").append(word);
+  return {};
+}
+
+using Kind = Parameter::Kind;
+
+std::string range_error(std::int64_t minimum, std::int64_t maximum) {
+  return "argument must be between " + std::to_string(minimum) + " and " + std::to_string(maximum) +
+         " inclusive";
+}
+
+// Why a value is refused; empty: it is taken. `text` is the present value before, and the new one
+// as it is kept after.
+std::string validate_value(const Parameter& parameter, std::string_view value, std::string& text) {
+  if (parameter.kind == Kind::output_limits) return change_output_limits(value, text);
+  text = value;
+  switch (parameter.kind) {
+    case Kind::fixed:
+      return "can't set immutable config";
+    case Kind::yes_no:
+      text = lowered(value);
+      return text == "yes" || text == "no" ? "" : "argument must be 'yes' or 'no'";
+    case Kind::percentiles:
+      return are_percentiles(value, text) ? ""
+                                          : "Invalid latency-tracking-info-percentiles parameters";
+    case Kind::bytes_or_percent:
+      if (value.ends_with("%")) {
+        const auto percent = parse_integer(value.substr(0, value.size() - 1));
+        if (!percent || *percent < 0) return "argument must be a memory or percent value";
+        return *percent <= 100 ? "" : "percentage argument must be less or equal to 100";
+      }
+      [[fallthrough]];
+    case Kind::bytes: {
+      const auto bytes = parse_bytes(value);
+      if (!bytes) return "argument must be a memory value";
+      if (*bytes < parameter.minimum) {
+        return range_error(parameter.minimum, std::numeric_limits<std::int64_t>::max());
+      }
+      text = std::to_string(*bytes);
+      return {};
+    }
+    case Kind::number: {
+      const auto number = parse_integer(value);
+      if (!number) return "argument couldn't be parsed into an integer";
+      if (*number < parameter.minimum || *number > parameter.maximum) {
+        return range_error(parameter.minimum, parameter.maximum);
+      }
+      return {};
+    }
+    case Kind::one_of: {
+      text = lowered(value);
+      const auto choices = split_words(parameter.choices, ", ");
+      if (std::find(choices.begin(), choices.end(), text) != choices.end()) return {};
+      return "argument(s) must be one of the following: " + std::string(parameter.choices);
+    }
+    case Kind::events: {
+      const auto events = KeyspaceEvents::canonical(value);
+      if (!events) return "Invalid event class character. Use 'Ag$lshzxeKEtmdn'.";
+      text = *events;
+      return {};
+    }
+    case Kind::save_points:
+      return are_save_points(value) ? "" : "Invalid save parameters";
+    case Kind::text:
+    case Kind::output_limits:
+      return {};
+  }
+  return {};
+}
+
+}  // namespace
+
+// Called in each of thousands of runs: it allocates nothing.
+OutputBufferLimit parse_output_limit(std::string_view output_limits, std::string_view clients) {
+  const std::size_t found = output_limits.find(clients);
+  if (found == std::string_view::npos) return {};
+  std::string_view rest = output_limits.substr(found + clients.size());
+  const auto number = [&rest] {
+    rest.remove_prefix(std::min<std::size_t>(1, rest.size()));
+    const std::string_view word = rest.substr(0, rest.find(' '));
+    rest.remove_prefix(word.size());
+    return parse_integer(word).value_or(0);
+  };
+  const std::int64_t maximum = number();
+  const std::int64_t soft = number();
+  return {maximum, soft, number()};
+}
+
+std::optional<std::int64_t> parse_bytes(std::string_view text) {
+  const std::size_t digits = std::min(text.find_first_not_of("0123456789"), text.size());
+  const auto number = parse_integer(text.substr(0, digits));
+  if (!number) return std::nullopt;
+  const std::string unit = lowered(text.substr(digits));
+  struct Unit {
+    std::string_view name;
+    std::int64_t bytes;
+  };
+  constexpr std::int64_t kK = 1024;
+  constexpr Unit kUnits[] = {
+      {"", 1},          {"b", 1},        {"k", 1000},          {"kb", kK},
+      {"m", 1'000'000}, {"mb", kK * kK}, {"g", 1'000'000'000}, {"gb", kK * kK * kK}};
+  for (const Unit& each : kUnits) {
+    if (unit != each.name) continue;
+    if (*number > std::numeric_limits<std::int64_t>::max() / each.bytes) return std::nullopt;
+    return *number * each.bytes;
+  }
+  return std::nullopt;
+}
+
+void Configuration::reset(const ServerOptions& options) {
+  const auto all = parameters();
+  if (texts_.empty()) {
+    texts_.resize(all.size());
+    numbers_.resize(all.size());
+    for (std::size_t row = 0; row < all.size(); ++row) changed_.push_back(row);
+  }
+  // A server is reset in each of thousands of runs, and few rows change in one.
+  for (const std::size_t row : changed_) {
+    texts_[row] = all[row].initial;
+    numbers_[row] = parse_integer(all[row].initial).value_or(0);
+  }
+  changed_.clear();
+  set(Setting::hz, options.hz);
+  set(Setting::port, options.port);
+  if (options.cluster != nullptr) {
+    const Duration timeout = options.cluster->node_timeout;
+    set(Setting::cluster_enabled, "yes");
+    set(Setting::cluster_node_timeout, timeout / std::chrono::milliseconds(1));
+  }
+  set(Setting::repl_diskless_sync_delay, options.diskless_sync_delay);
+  set(Setting::min_replicas_to_write, options.min_replicas_to_write);
+  set(Setting::min_replicas_max_lag, options.min_replicas_max_lag.count());
+  const Persistence mode = options.persistence;
+  if (mode == Persistence::rdb) set(Setting::save, std::string(options.save_points));
+  if (mode >= Persistence::aof_no) set(Setting::appendonly, "yes");
+  if (mode == Persistence::aof_no) set(Setting::appendfsync, "no");
+  if (mode == Persistence::aof_always) set(Setting::appendfsync, "always");
+}
+
+std::optional<std::size_t> Configuration::find(std::string_view name) {
+  for (const ParameterAlias& alias : parameter_aliases()) {
+    if (same_word(name, alias.name)) return find(alias.means);
+  }
+  const auto all = parameters();
+  for (std::size_t row = 0; row < all.size(); ++row) {
+    if (same_word(name, all[row].name)) return row;
+  }
+  return std::nullopt;
+}
+
+std::optional<std::string> Configuration::read(std::size_t row, std::string_view value,
+                                               std::string& problem) const {
+  std::string text = texts_[row];
+  problem = validate_value(parameters()[row], value, text);
+  if (!problem.empty()) return std::nullopt;
+  return text;
+}
+
+void Configuration::set(std::size_t row, std::string text) {
+  if (text == texts_[row]) return;
+  changed_.push_back(row);
+  numbers_[row] = parse_integer(text).value_or(0);
+  texts_[row] = std::move(text);
+}
+
+}  // namespace holdfast::sim::redis

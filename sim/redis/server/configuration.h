@@ -1,0 +1,126 @@
+// Configuration: the parameters of one server, as CONFIG GET and SET know them. Texts are kept as
+// Redis shows them; what only says how a real server uses its machine is remembered, no more.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "sim/redis/server.h"
+
+namespace holdfast::sim::redis {
+
+// Those that the server itself asks for; the first rows of the table, in this order.
+enum class Setting : std::uint8_t {
+  requirepass,
+  maxmemory,
+  maxmemory_policy,
+  notify_keyspace_events,
+  min_replicas_to_write,
+  min_replicas_max_lag,
+  replica_serve_stale_data,
+  enable_debug_command,
+  hz,
+  save,
+  appendonly,
+  appendfsync,
+  port,
+  repl_timeout,
+  repl_ping_replica_period,
+  repl_backlog_size,
+  repl_diskless_sync,
+  repl_diskless_sync_delay,
+  replica_announce_ip,
+  replica_announce_port,
+  shutdown_timeout,
+  stop_writes_on_bgsave_error,
+  maxclients,
+  timeout,
+  hash_max_listpack_entries,
+  hash_max_listpack_value,
+  set_max_intset_entries,
+  zset_max_listpack_entries,
+  zset_max_listpack_value,
+  cluster_enabled,
+  cluster_node_timeout,
+  cluster_replica_validity_factor,
+  cluster_require_full_coverage,
+  busy_reply_threshold,
+  tracking_table_max_keys,
+  rdb_key_save_delay,
+  proto_max_bulk_len,
+  client_query_buffer_limit,
+  client_output_buffer_limit,
+  cluster_replica_no_failover,
+  replica_read_only,
+};
+
+struct Parameter {
+  enum class Kind : std::uint8_t {
+    text,
+    fixed,
+    number,
+    bytes,
+    bytes_or_percent,
+    percentiles,
+    yes_no,
+    one_of,
+    events,
+    save_points,
+    output_limits
+  };
+  std::string_view name;
+  Kind kind = Kind::text;
+  std::string_view initial;
+  std::string_view choices = {};  // one_of: "a, b, c"
+  std::int64_t minimum = 0;       // number, bytes
+  std::int64_t maximum = 2'147'483'647;
+  bool hidden = false;  // no pattern finds it
+};
+std::span<const Parameter> parameters();
+
+struct ParameterAlias {
+  std::string_view name;  // of earlier versions
+  std::string_view means;
+};
+std::span<const ParameterAlias> parameter_aliases();
+
+class Configuration {
+ public:
+  void reset(const ServerOptions& options);
+
+  // The row of a name or alias in any letter case.
+  static std::optional<std::size_t> find(std::string_view name);
+
+  const std::string& text(Setting setting) const { return text(static_cast<std::size_t>(setting)); }
+  const std::string& text(std::size_t row) const { return texts_[row]; }
+  std::int64_t number(Setting setting) const { return numbers_[static_cast<std::size_t>(setting)]; }
+
+  // The value as it would be kept; nothing, with the reason in `problem`, when it is refused.
+  std::optional<std::string> read(std::size_t row, std::string_view value,
+                                  std::string& problem) const;
+  void set(std::size_t row, std::string text);
+
+ private:
+  void set(Setting setting, std::string text) {
+    set(static_cast<std::size_t>(setting), std::move(text));
+  }
+  void set(Setting setting, std::int64_t value) {
+    if (value != number(setting)) set(setting, std::to_string(value));
+  }
+
+  std::vector<std::string> texts_;
+  std::vector<std::int64_t> numbers_;  // of those that are numbers
+  std::vector<std::size_t> changed_;   // since the reset; perhaps twice
+};
+
+// That of "normal", "slave" or "pubsub" in client-output-buffer-limit.
+OutputBufferLimit parse_output_limit(std::string_view output_limits, std::string_view clients);
+
+// "3mb", "1kb", "5k", "100": bytes.
+std::optional<std::int64_t> parse_bytes(std::string_view text);
+
+}  // namespace holdfast::sim::redis

@@ -1,0 +1,92 @@
+#include "sim/redis/server/shutdown.h"
+
+#include <algorithm>
+#include <limits>
+#include <utility>
+
+#include "sim/redis/server/event_kinds.h"
+#include "sim/redis/server/instance.h"
+
+namespace holdfast::sim::redis {
+
+namespace {
+
+constexpr Duration kShutdownPollInterval = std::chrono::milliseconds(100);  // the server's cron
+
+}  // namespace
+
+void Shutdown::reset() {
+  pending_ = false;
+  session_ = 0;
+  tick_.forget();
+  ++generation_;
+}
+
+bool Shutdown::replicas_caught_up() const {
+  const Replication& replication = server_.replication();
+  const auto& replicas = replication.replicas();
+  return std::all_of(replicas.begin(), replicas.end(),
+                     [&](const auto& state) { return state.acked == replication.offset(); });
+}
+
+bool Shutdown::begin(SessionId session, const Plan& plan) {
+  if (!server_.running()) return true;
+  plan_ = plan;
+  const std::int64_t timeout = server_.config().number(Setting::shutdown_timeout);
+  if (plan.now || timeout == 0 || replicas_caught_up()) return finish();
+  session_ = session;
+  if (session != 0) server_.sessions()[session].blocked = true;
+  if (std::exchange(pending_, true)) return true;
+  until_ = server_.data().wall_now() + std::chrono::seconds(timeout);
+  server_.client_pause().begin(ClientPause::Kind::writes, std::numeric_limits<std::int64_t>::max());
+  arm();
+  return true;
+}
+
+void Shutdown::arm() {
+  const SimTime now = server_.kernel().now();
+  const SimTime next = server_.started() + ((now - server_.started()) / kShutdownPollInterval + 1) *
+                                               kShutdownPollInterval;
+  tick_.arm(server_.kernel(), next, {&Shutdown::on_tick, this, generation_, kShutdownTick});
+}
+
+void Shutdown::on_tick(void* self, std::uint64_t generation) {
+  auto& shutdown = *static_cast<Shutdown*>(self);
+  if (generation != shutdown.generation_ || !shutdown.pending_) return;
+  shutdown.tick_.fired();
+  const bool over = shutdown.server_.data().wall_now() >= shutdown.until_;
+  const bool ends = !shutdown.server_.busy() && (over || shutdown.replicas_caught_up());
+  if (!ends) return shutdown.arm();
+  if (!shutdown.finish()) shutdown.cancel_wait();
+}
+
+bool Shutdown::finish() {
+  Disk& disk = server_.disk();
+  const bool saves = plan_.saves == Saves::yes ||
+                     (plan_.saves == Saves::when_configured && disk.has_save_points());
+  if (!disk.shut_down(saves && !server_.loading()) && !plan_.force) return false;
+  server_.shut_down();
+  return true;
+}
+
+// The server goes on.
+void Shutdown::cancel_wait() {
+  pending_ = false;
+  tick_.stop(server_.kernel());
+  server_.client_pause().end();
+  const SessionId session = std::exchange(session_, 0);
+  if (session == 0) return;
+  server_.unblock(session, Reply::error("ERR Errors trying to SHUTDOWN. Check logs."));
+}
+
+bool Shutdown::abort() {
+  if (!pending_) return false;
+  cancel_wait();
+  return true;
+}
+
+void Shutdown::forget(SessionId session) {
+  if (session_ == session) session_ = 0;
+}
+
+}  // namespace holdfast::sim::redis

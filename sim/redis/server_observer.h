@@ -1,0 +1,82 @@
+// Callbacks through which a simulated server reports key changes, commands and role changes.
+#pragma once
+
+#include <cstdint>
+#include <string_view>
+
+#include "reports/history/event.h"
+#include "sim/core/node.h"
+
+namespace holdfast::sim {
+
+// Every callback does nothing by default. Key callbacks run only for keys that watch() selected, so
+// other keys cost nothing. "Watch" here is unrelated to the WATCH command.
+class ServerObserver {
+ public:
+  struct Key {
+    history::NodeId node = 0;
+    std::uint16_t watch = 0;      // The id that watch() returned for this key.
+    std::string_view value = {};  // The new value in key_set(), otherwise the previous value.
+    history::ActorId actor = 0;   // The client responsible; 0 for expiry, replication and faults.
+    // The first simulation time at which the key is expired, at the wall clock's current rate.
+    // Redis expires a key 1 ms after its deadline. -1 means no TTL; -2 means the clock is frozen.
+    history::Nanos deadline = -1;
+    std::string_view name = {};
+    int database = 0;
+    std::string_view field = {};  // The field name, if the key is a hash with exactly one field.
+  };
+  // A command that has finished executing.
+  struct Ended {
+    enum class Origin : std::uint8_t { client, transaction, script };
+    history::NodeId node = 0;
+    SessionId session = 0;  // 0 if a script called the command.
+    Origin origin = Origin::client;
+    int database = 0;
+    const Command& command;
+  };
+
+  virtual ~ServerObserver() = default;
+
+  // Called when a key is created in database 0. Returns a nonzero id to watch the key.
+  virtual std::uint16_t watch(history::NodeId, std::string_view /*key*/) { return 0; }
+  // Like watch(), but called for keys in every database.
+  virtual std::uint16_t watch_in(history::NodeId node, int database, std::string_view key) {
+    return database == 0 ? watch(node, key) : std::uint16_t{0};
+  }
+  // Returns true if the server must call watch() again each time an unwatched key is recreated.
+  virtual bool may_watch_later() const { return false; }
+
+  // Called when a key is written. `previous` is empty if the key was missing or expired.
+  virtual void key_set(const Key&, std::string_view /*previous*/) {}
+  // Called when a command changes the TTL, or when a clock fault moves the deadline (actor 0).
+  virtual void key_ttl_changed(const Key&) {}
+  // Called when a command from a client or from the master deletes an unexpired key.
+  virtual void key_deleted(const Key&) {}
+  // Called when the deadline passes on the server's clock, not when Redis later removes the key.
+  virtual void key_expired(const Key&) {}
+  // Called when an expired key becomes valid before its removal, as after a backward clock jump.
+  virtual void key_revived(const Key&) {}
+  // Called when a flush, eviction, resync or crash removes an unexpired key. A restarted server
+  // reports the keys that it loads through key_set(), with actor 0.
+  virtual void key_dropped(const Key&, history::DropCause) {}
+  // Called for each element that RPUSH or LPUSH adds to a watched list, including from scripts.
+  virtual void list_appended(const Key&, std::string_view /*element*/) {}
+  // Called after a client command, once for each watched key in its arguments (KEYS for a script).
+  // The value and deadline are those from before the command.
+  virtual void command_executed(const Key&, const Command&, bool /*changed*/) {}
+
+  // Called before every client command, but not before the commands inside EXEC or a script.
+  virtual void command_begins(history::NodeId, const Command&) {}
+  // Called after every command. Commands inside EXEC or a script end before the enclosing command.
+  virtual void command_ended(const Ended&) {}
+
+  // Called when a master starts or stops rejecting writes with NOREPLICAS or CLUSTERDOWN.
+  virtual void refuses_writes(history::NodeId, bool /*refuses*/) {}
+  // Called when a command or a failover changes a node's role. `master` is 0 after a promotion.
+  virtual void role_changed(history::NodeId /*node*/, history::NodeId /*master*/) {}
+  // Called when Sentinel or Cluster starts directing clients to `node`. `first` identifies the
+  // replication group by its master at the start of the run.
+  virtual void master_announced(history::NodeId /*first*/, history::NodeId /*node*/) {}
+};
+
+}  // namespace holdfast::sim

@@ -1,0 +1,159 @@
+// ClusterFixture: the nodes of a Redis Cluster in one simulated network: masters n1 .. nM, and
+// their replicas behind them, nM+1 the first one's. Clients talk to each node beside that network.
+#pragma once
+
+#include <gtest/gtest.h>
+
+#include <functional>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "sim/core/network.h"
+#include "sim/redis/cluster/layout.h"
+#include "sim/redis/server.h"
+#include "tests/sim/redis_fixture.h"
+
+namespace holdfast::sim {
+
+struct ClusterFixtureOptions {
+  int masters = 3;
+  int replicas = 3;  // the first one's first, and so on around
+  Duration node_timeout = seconds(1);
+  std::uint64_t seed = 1;
+};
+
+class ClusterFixture {
+ public:
+  // The key of all writes below; its slot, 3300, is one of n1.
+  static constexpr std::string_view kKey = "b";
+
+  explicit ClusterFixture(const ClusterFixtureOptions& options = {}) : observer(kernel) {
+    kernel.reset(options.seed);
+    network.clear();
+    auto layout = std::make_shared<redis::ClusterLayout>();
+    layout->node_timeout = options.node_timeout;
+    const auto masters = static_cast<std::size_t>(options.masters);
+    const std::size_t count = masters + static_cast<std::size_t>(options.replicas);
+    std::vector<history::ActorId> callers;
+    std::vector<RedisServer*> servers;
+    for (std::size_t i = 0; i < count; ++i) {
+      const auto number = static_cast<history::NodeId>(i + 1);
+      nodes.push_back(std::make_unique<Host>(*this, number));
+      callers.push_back(node_actor(number));
+      servers.push_back(&nodes.back()->server);
+      redis::ClusterNodeConfig& config = layout->nodes.emplace_back();
+      config.node = number;
+      config.host = "n" + std::to_string(number);
+      config.port = 6379;
+      if (i < masters) config.slots = {redis::even_slot_range(i, masters)};
+      if (i >= masters) config.master = static_cast<redis::MemberId>((i - masters) % masters);
+    }
+    network.reset(callers, {servers.begin(), servers.end()}, latency, options.seed);
+    for (std::size_t i = 0; i < count; ++i) {
+      ServerOptions server;
+      server.name = layout->nodes[i].host;
+      server.node = layout->nodes[i].node;
+      server.cluster = layout;
+      server.seed = options.seed;
+      nodes[i]->server.reset(server, Clock(milliseconds(kEpochMs), 0));
+      const redis::MemberId master = layout->nodes[i].master;
+      if (master != redis::kNoMember) nodes[i]->server.replicate_from(nodes[master]->server);
+    }
+  }
+
+  struct Host final : ServerHost {
+    Host(ClusterFixture& owner, history::NodeId own)
+        : fixture(owner),
+          number(own),
+          random(own, Purpose::service),
+          server(owner.kernel, *this, owner.observer) {}
+
+    void send_reply(SessionId session, Reply reply) override {
+      if (fixture.network.has_session(number, session)) {
+        return fixture.network.reply(number, session, std::move(reply));
+      }
+      fixture.last_reply = show(reply);
+      ++fixture.reply_count;
+    }
+    void send_push(SessionId, Reply) override {}
+    void close_session(SessionId session) override {
+      fixture.network.closed_by_server(number, session);
+      if (session == client_session) client_session = 0;
+    }
+    Duration replication_delay(history::NodeId, history::NodeId) override {
+      return fixture.latency.draw(random);
+    }
+    RedisServer* find_server(const NodeAddress& wanted) override {
+      for (const auto& node : fixture.nodes) {
+        if (node->server.options().address() == wanted) return &node->server;
+      }
+      return nullptr;
+    }
+    Network* network() override { return &fixture.network; }
+
+    ClusterFixture& fixture;
+    history::NodeId number;
+    Random random;
+    RedisServer server;
+    SessionId client_session = 0;
+  };
+
+  RedisServer& server(int number) { return nodes[static_cast<std::size_t>(number) - 1]->server; }
+
+  // What that node answers at once to a client; "none": nothing yet.
+  std::string call(int number, Command command) {
+    last_reply = "none";
+    if (!server(number).running()) return last_reply;
+    SessionId& session = nodes[static_cast<std::size_t>(number) - 1]->client_session;
+    if (session == 0) session = server(number).open_session(0);
+    server(number).receive(session, std::move(command));
+    if (last_reply == "none") session = 0;  // it waits: others do not
+    return last_reply;
+  }
+  std::string write(int number) { return call(number, {"SET", kKey, std::to_string(++written)}); }
+  bool accepts_writes(int number) { return write(number) == "+OK"; }
+  bool is_ok(int number) {
+    return call(number, {"CLUSTER", "INFO"}).find("cluster_state:ok") != std::string::npos;
+  }
+
+  Duration now() { return kernel.now().time_since_epoch(); }
+  void run_to(Duration time) { kernel.advance(SimTime(time)); }
+  void run_for(Duration time) { run_to(now() + time); }
+  // How many milliseconds later it holds, as seen at such steps; -1: not within a minute.
+  std::int64_t ms_until(const std::function<bool()>& holds, Duration step = milliseconds(5)) {
+    const Duration begin = now();
+    while (!holds()) {
+      if (now() - begin >= seconds(60)) return -1;
+      run_for(step);
+    }
+    return (now() - begin) / milliseconds(1);
+  }
+
+  // Between those two nodes nothing passes, or all that was held.
+  void partition(int one, int other, bool partitioned) {
+    for (const auto& [from, to] : {std::pair(one, other), std::pair(other, one)}) {
+      const history::ActorId caller = node_actor(static_cast<history::NodeId>(from));
+      const auto node = static_cast<history::NodeId>(to);
+      partitioned ? network.partition(caller, node, Direction::both, PartitionMode::hold)
+                  : network.heal(caller, node);
+      if (server(from).master() == &server(to)) server(from).hold_stream(partitioned);
+    }
+  }
+  void isolate(int number, bool partitioned) {
+    for (int other = 1; other <= static_cast<int>(nodes.size()); ++other) {
+      if (other != number) partition(number, other, partitioned);
+    }
+  }
+
+  Kernel kernel;
+  LatencyTable latency;
+  RecordingObserver observer;
+  Network network{kernel};
+  std::vector<std::unique_ptr<Host>> nodes;
+  std::string last_reply;
+  int reply_count = 0;
+  int written = 0;
+};
+
+}  // namespace holdfast::sim
