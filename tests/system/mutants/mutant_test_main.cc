@@ -15,11 +15,11 @@
 #include <variant>
 #include <vector>
 
-#include "reports/check/verdict.h"
+#include "reports/check/checker.h"
 #include "scenarios/format/catalogue_files.h"
 #include "scenarios/format/parse.h"
 #include "scenarios/runner/batch.h"
-#include "scenarios/runner/tally.h"
+#include "scenarios/runner/expectations.h"
 
 namespace {
 
@@ -53,18 +53,18 @@ bool expects(const Scenario& scenario, const std::string& invariant) {
 bool hold_against(const Kill& kill, Scenario scenario, bool mutated) {
   if (!mutated) scenario.requires_facts.clear();
   const std::atomic<bool> stop{false};
-  const runner::Tally tally = runner::run_seeds(scenario, 1, kSeeds, 1, stop);
+  const runner::BatchResult batch = runner::run_seeds(scenario, 1, kSeeds, 1, stop);
   bool good = true;
   bool distinguishes = false;
   std::printf("%s: %s: %llu of %llu runs judged\n", scenario.name.c_str(), kill.name.c_str(),
-              static_cast<unsigned long long>(tally.judged),
-              static_cast<unsigned long long>(tally.runs));
-  if (tally.judged == 0) good = fail("no run was judged: " + tally.vacuous_because);
+              static_cast<unsigned long long>(batch.statistics.checked),
+              static_cast<unsigned long long>(batch.statistics.runs));
+  if (batch.statistics.checked == 0) good = fail("no run was judged: " + batch.vacuous_reason);
   for (const std::string& invariant : kill.violates) {
-    const auto& count = tally.invariants[check::find_invariant(invariant)];
+    const auto& count = batch.statistics.invariants[check::find_invariant(invariant)];
     std::printf("  %s: violated in %llu, held in %llu; %s\n", invariant.c_str(),
                 static_cast<unsigned long long>(count.violated),
-                static_cast<unsigned long long>(count.held), count.why_not_judged.c_str());
+                static_cast<unsigned long long>(count.held), count.not_checked_reason.c_str());
     const bool expected = expects(scenario, invariant);
     distinguishes = distinguishes || (!expected && (mutated || count.held > 0));
     if (mutated && count.violated == 0) good = fail("the bug does not violate " + invariant);

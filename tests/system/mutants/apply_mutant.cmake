@@ -1,0 +1,51 @@
+# Writes patched copies of the files that a mutant changes. CMakeLists.txt describes the format.
+# Usage: cmake -DMUTANT=file -DSOURCE_DIR=dir -DOUTPUT_DIR=dir -P apply_mutant.cmake
+cmake_minimum_required(VERSION 3.25)
+
+# Splits `text` at the first `separator` into the variables named by `before` and `after`.
+function(split text separator before after)
+  string(FIND "${text}" "${separator}" position)
+  if(position EQUAL -1)
+    message(FATAL_ERROR "${MUTANT}: a line \"--- becomes\" or \"--- end\" is missing")
+  endif()
+  string(SUBSTRING "${text}" 0 ${position} head)
+  string(LENGTH "${head}${separator}" position)
+  string(SUBSTRING "${text}" ${position} -1 tail)
+  set(${before} "${head}" PARENT_SCOPE)
+  set(${after} "${tail}" PARENT_SCOPE)
+endfunction()
+
+# Replaces the only occurrence of `old` in `variable` with `new`, ignoring layout.
+function(replace_once variable old new)
+  string(STRIP "${old}" pattern)
+  string(REGEX REPLACE "[][\\.*+?^$()|]" "\\\\\\0" pattern "${pattern}")
+  string(REPLACE "(" "( " pattern "${pattern}")
+  string(REGEX REPLACE "[ \n]+" "[ \n]*" pattern "${pattern}")
+  string(REGEX REPLACE "${pattern}" "@MUTATION@" text "${${variable}}")
+  string(REGEX MATCHALL "@MUTATION@" matches "${text}")
+  list(LENGTH matches count)
+  if(NOT count EQUAL 1)
+    message(FATAL_ERROR "${MUTANT}: this code must occur once, but occurs ${count} times. "
+      "Update the mutant to match the source.\n${old}")
+  endif()
+  string(REPLACE "@MUTATION@" "${new}\n" text "${text}")
+  set(${variable} "${text}" PARENT_SCOPE)
+endfunction()
+
+file(READ ${MUTANT} rest)
+split("${rest}" "\n--- " description rest)
+set(files)
+while(NOT rest STREQUAL "end\n")
+  split("${rest}" "\n" file rest)
+  split("${rest}" "\n--- becomes" old rest)
+  split("${rest}" "\n--- " new rest)
+  if(NOT file IN_LIST files)
+    list(APPEND files ${file})
+    file(READ ${SOURCE_DIR}/${file} text)
+    string(REGEX REPLACE "([ \n])//[^\n]*" "\\1" text_of_${file} "${text}")  # Remove comments.
+  endif()
+  replace_once(text_of_${file} "${old}" "${new}")
+endwhile()
+foreach(file IN LISTS files)
+  file(WRITE ${OUTPUT_DIR}/${file} "${text_of_${file}}")
+endforeach()
