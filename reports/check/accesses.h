@@ -1,58 +1,40 @@
-// What the invariants that a workload declares read: a guarded resource's accepted accesses, in
-// its own order of execution.
+// Helpers for workload invariants, which inspect the accesses that a guarded resource accepted.
 #pragma once
 
 #include <cstdint>
 #include <string_view>
 
-#include "reports/check/case.h"
+#include "reports/check/context.h"
 
 namespace holdfast::check {
 
-inline constexpr std::uint8_t kWrote = 1, kAccepted = 2;  // flag bits of access_executed
-
-// Calls visit(event, moment, grant) for each accepted access of the resource. `grant` is the
-// outermost successful acquire that it was made under, 0: none.
+// Calls visit(event, moment, grant) for each accepted access to `resource`, in execution order.
+// `grant` is the outermost successful acquire under which the client made the access, or 0.
 template <typename Visit>
-void each_accepted(const Case& one, ResourceId resource, Visit visit) {
-  for (const EventIndex index : one.timeline.accesses) {
-    const Event& event = one.event(index);
-    if (event.resource != resource || (event.flag & kAccepted) == 0) continue;
-    const GrantIndex found = one.timeline.find(event.actor, event.grant);
-    const GrantIndex outer = found == 0 ? 0 : one.grant(found).outer;
-    visit(event, Moment{event.at, index}, outer != 0 && one.grant(outer).acquired ? outer : 0);
+void for_each_accepted(const CheckContext& context, ResourceId resource, Visit visit) {
+  for (const EventIndex index : context.timeline.accesses) {
+    const Event& event = context.event(index);
+    if (event.resource != resource || !event.is_accepted()) continue;
+    const GrantIndex found = context.timeline.find(event.actor, event.grant);
+    const GrantIndex outer = found == 0 ? 0 : context.grant(found).outer;
+    visit(event, Moment{event.at, index}, outer != 0 && context.grant(outer).acquired ? outer : 0);
   }
 }
 
-inline bool is_write(const Event& event) { return (event.flag & kWrote) != 0; }
+// Reports a violation caused by one access to `resource` under `grant`. `other` is the grant that
+// the access conflicts with. Either grant may be 0.
+Witness& report_access(CheckContext& context, ResourceId resource, Moment access, GrantIndex grant,
+                       GrantIndex other);
 
-// A witness whose instant is one access, by `grant` (0: of nobody's) and, where two are involved,
-// after what `other` did. `resource` replaces the lock as what it is about.
-Witness& witness_access(Case& one, Invariant invariant, ResourceId resource, Moment access,
-                        GrantIndex grant, GrantIndex other);
-
-using Declared = bool history::Workload::*;
-
-// Runs `judge(workload)` for each workload that declares `what`, and closes the invariant: held
-// when one of them returned true.
-template <typename Judge>
-void judge_workloads(Case& one, Invariant invariant, Declared what, std::string_view nothing,
-                     Judge judge) {
-  const auto& setup = one.history.setup;
-  bool declared = false;
-  bool judged = false;
-  for (const history::Workload& workload : setup.workloads) {
-    if (!(workload.*what)) continue;
-    declared = true;
-    judged = judge(workload) || judged;
+// Calls visit(workload) for each workload that declares the current invariant. Returns true if any
+// call returned true.
+template <typename Visit>
+bool check_workloads(const CheckContext& context, Visit visit) {
+  bool checked = false;
+  for (const history::Workload& workload : context.history.setup.workloads) {
+    if (context.is_declared_by(workload)) checked = visit(workload) || checked;
   }
-  if (!declared) {
-    one.close(invariant, kNotDeclared);
-  } else if (!setup.evidence.resource) {
-    one.close(invariant, "no record of what the resource accepted");
-  } else {
-    one.close(invariant, judged ? "" : nothing);
-  }
+  return checked;
 }
 
 }  // namespace holdfast::check

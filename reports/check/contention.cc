@@ -3,10 +3,10 @@
 #include <algorithm>
 
 namespace holdfast::check {
-Interval interest(const Timeline& timeline, const Grant& grant) {
+Interval active_interval(const Timeline& timeline, const Grant& grant) {
   const auto until = [&]() -> Nanos {
     if (grant.acquired && grant.section.end >= grant.returned.at) {
-      return std::max({grant.returned.at, grant.section.end, grant.promise.end});
+      return std::max({grant.returned.at, grant.section.end, grant.window.end});
     }
     if (grant.returned.happened()) return grant.returned.at;
     return grant.crashed.happened() ? grant.crashed.at : timeline.end;
@@ -14,19 +14,19 @@ Interval interest(const Timeline& timeline, const Grant& grant) {
   return {grant.called.at, until()};
 }
 
-void count_grants(Case& one) {
-  const Timeline& timeline = one.timeline;
+void count_grants(CheckContext& context) {
+  const Timeline& timeline = context.timeline;
   const auto& grants = timeline.grants;
-  one.judgement.grants = static_cast<std::uint32_t>(timeline.acquired.size());
-  one.judgement.contended_grants = 0;
-  auto& contended = one.workspace.flags;
+  context.result.grants = static_cast<std::uint32_t>(timeline.acquired.size());
+  context.result.contended_grants = 0;
+  auto& contended = context.workspace.flags;
   contended.assign(grants.size(), 0);
-  auto& open = one.workspace.active;  // earlier calls that are not over yet
+  auto& open = context.workspace.active;  // Earlier grants that are still active.
   open.clear();
   for (std::size_t i = 1; i < grants.size(); ++i) {
-    const Interval mine = interest(timeline, grants[i]);
+    const Interval mine = active_interval(timeline, grants[i]);
     std::erase_if(open, [&](GrantIndex other) {
-      return interest(timeline, grants[other]).end <= mine.begin;
+      return active_interval(timeline, grants[other]).end <= mine.begin;
     });
     for (const GrantIndex other : open) {
       if (grants[other].actor == grants[i].actor || grants[other].lock != grants[i].lock) continue;
@@ -36,26 +36,26 @@ void count_grants(Case& one) {
     if (!mine.empty()) open.push_back(static_cast<GrantIndex>(i));
   }
   for (const GrantIndex index : timeline.acquired) {
-    one.judgement.contended_grants += contended[index];
+    context.result.contended_grants += contended[index];
   }
 }
 
-void find_unserved(Case& one) {
+void find_unserved(CheckContext& context) {
   enum : std::uint8_t { kNothing, kAsked, kServed };
-  const std::size_t locks = one.history.setup.locks.size();
-  auto& standing = one.workspace.flags;  // by actor and lock
-  standing.assign(one.history.actors.size() * locks, kNothing);
-  for (std::size_t i = 1; i < one.timeline.grants.size(); ++i) {
-    const Grant& grant = one.timeline.grants[i];
-    std::uint8_t& reached = standing[grant.actor * locks + grant.lock];
+  const std::size_t locks = context.history.setup.locks.size();
+  auto& status = context.workspace.flags;  // Indexed by actor and lock.
+  status.assign(context.history.actors.size() * locks, kNothing);
+  for (std::size_t i = 1; i < context.timeline.grants.size(); ++i) {
+    const Grant& grant = context.timeline.grants[i];
+    std::uint8_t& reached = status[grant.actor * locks + grant.lock];
     reached = std::max<std::uint8_t>(reached, grant.acquired ? kServed : kAsked);
   }
-  one.judgement.unserved.clear();
-  for (std::size_t i = 0; i < standing.size(); ++i) {
-    if (standing[i] != kAsked) continue;
+  context.result.unserved.clear();
+  for (std::size_t i = 0; i < status.size(); ++i) {
+    if (status[i] != kAsked) continue;
     const auto lock = static_cast<LockIndex>(i % locks);
-    one.judgement.unserved.push_back(
-        {static_cast<history::ActorId>(i / locks), one.lock(lock).resource});
+    context.result.unserved.push_back(
+        {static_cast<history::ActorId>(i / locks), context.lock(lock).resource});
   }
 }
 

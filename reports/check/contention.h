@@ -1,19 +1,18 @@
-// How many grants there were, how many of them were contended, and who never got one.
+// Contention statistics of a run.
 #pragma once
 
-#include "reports/check/case.h"
+#include "reports/check/context.h"
 
 namespace holdfast::check {
 
-// The time in which the grant's actor wants or holds the lock.
-Interval interest(const Timeline& timeline, const Grant& grant);
+// Returns the interval in which the grant's client waits for or holds the lock.
+Interval active_interval(const Timeline& timeline, const Grant& grant);
 
-// A grant is contended when, at some time between its acquire's call and the end of its section and
-// promise, another owner waited for the same lock or held it: whoever tries in vain while it is
-// held makes it so, however uncontended it was when it was obtained.
-void count_grants(Case& one);
+// Sets CheckResult::grants and contended_grants. A grant is contended if another client waits for
+// or holds the same lock at any time during the grant's active_interval().
+void count_grants(CheckContext& context);
 
-// Who asked for a lock and never got it: by client, then by lock.
-void find_unserved(Case& one);
+// Sets CheckResult::unserved, ordered by client and then by lock.
+void find_unserved(CheckContext& context);
 
 }  // namespace holdfast::check

@@ -7,20 +7,20 @@ namespace holdfast::check {
 using history::Kind;
 
 namespace {
-constexpr std::uint8_t kCrashed = 1, kPaused = 2;  // down_
-constexpr std::uint8_t kCut = 1, kImpaired = 2;    // links_; kImpaired for each
+constexpr std::uint8_t kCrashed = 1, kPaused = 2;        // Bits of down_.
+constexpr std::uint8_t kPartitioned = 1, kImpaired = 2;  // Values of links_.
 }  // namespace
 
 void Reachability::reset(const history::History& history) {
   nodes_ = history.nodes.size();
   paused_.assign(history.actors.size(), 0);
   down_.assign(nodes_, 0);
-  held_.clear();
+  stalled_.clear();
   links_.assign(history.actors.size() * nodes_, 0);
-  sought_.assign(links_.size(), 0);
+  undiscovered_.assign(links_.size(), 0);
   master_.assign(nodes_, 0);
-  behind_.resize(nodes_);
-  for (std::size_t node = 0; node < nodes_; ++node) behind_[node] = static_cast<NodeId>(node);
+  node_at_.resize(nodes_);
+  for (std::size_t node = 0; node < nodes_; ++node) node_at_[node] = static_cast<NodeId>(node);
   for (const auto& node : history.setup.nodes) {
     if (node.node < nodes_) master_[node.node] = node.replica_of;
   }
@@ -34,12 +34,11 @@ bool Reachability::set(std::uint8_t& flags, std::uint8_t flag, bool on) {
 
 bool Reachability::apply(const Event& event) {
   if (event.node >= nodes_ || event.actor >= paused_.size()) return false;
-  const auto lane = static_cast<std::uint8_t>(1U << (event.a >= 0 && event.a <= 2 ? event.a : 0));
   switch (event.kind) {
     case Kind::process_paused:
-      return set(paused_[event.actor], lane, true);
     case Kind::process_resumed:
-      return set(paused_[event.actor], lane, false);
+      return set(paused_[event.actor], static_cast<std::uint8_t>(1U << scope_index(event)),
+                 event.kind == Kind::process_paused);
     case Kind::process_crashed:
       return set(paused_[event.actor], 7, false);
     case Kind::node_crashed:
@@ -51,15 +50,15 @@ bool Reachability::apply(const Event& event) {
     case Kind::node_resumed:
       return set(down_[event.node], kPaused, false);
     case Kind::replication_held:
-      held_.push_back({event.node, static_cast<NodeId>(event.a)});
+      stalled_.push_back({event.node, event.master()});
       return true;
     case Kind::replication_resumed:
-      return std::erase_if(held_, [&event](const Stream& one) {
-               return event.a == 0 ? one.replica == event.node
-                                   : one.is_between(event.node, static_cast<NodeId>(event.a));
+      return std::erase_if(stalled_, [&event](const Stream& stream) {
+               return event.master() == 0 ? stream.replica == event.node
+                                          : stream.is_between(event.node, event.master());
              }) > 0;
     case Kind::command_executed:
-      return set(sought_[event.actor * nodes_ + event.node], 1, false);
+      return set(undiscovered_[event.actor * nodes_ + event.node], 1, false);
     case Kind::link_down:
     case Kind::link_up:
     case Kind::node_impaired:
@@ -72,12 +71,12 @@ bool Reachability::apply(const Event& event) {
 bool Reachability::apply_link(const Event& event) {
   std::uint8_t& link = links_[event.actor * nodes_ + event.node];
   if (event.kind == Kind::node_impaired) {
-    if (event.a == 0 && link < kImpaired) return false;
-    link = static_cast<std::uint8_t>(event.a != 0 ? link + kImpaired : link - kImpaired);
+    if (!event.impaired() && link < kImpaired) return false;
+    link = static_cast<std::uint8_t>(event.impaired() ? link + kImpaired : link - kImpaired);
     return true;
   }
-  if (event.kind == Kind::link_up) return set(link, kCut, false);
-  return set(link, kCut, true);
+  if (event.kind == Kind::link_up) return set(link, kPartitioned, false);
+  return set(link, kPartitioned, true);
 }
 
 bool Reachability::apply_role(const Event& event) {
@@ -86,15 +85,16 @@ bool Reachability::apply_role(const Event& event) {
       master_[event.node] = 0;
       return true;
     case Kind::node_demoted:
-      if (event.a > 0 && event.a < static_cast<std::int64_t>(nodes_)) {
-        master_[event.node] = static_cast<NodeId>(event.a);
+      if (event.master() > 0 && event.master() < nodes_) {
+        master_[event.node] = event.master();
       }
       return true;
     case Kind::master_changed:
-      if (event.a > 0 && event.a < static_cast<std::int64_t>(nodes_)) {
-        behind_[static_cast<std::size_t>(event.a)] = event.node;
+      if (event.address() > 0 && event.address() < nodes_) {
+        node_at_[event.address()] = event.node;
       }
-      for (std::size_t at = event.node; at < sought_.size(); at += nodes_) sought_[at] = 1;
+      for (std::size_t at = event.node; at < undiscovered_.size(); at += nodes_)
+        undiscovered_[at] = 1;
       return true;
     default:
       return false;
@@ -104,8 +104,8 @@ bool Reachability::apply_role(const Event& event) {
 int Reachability::replicas(NodeId master) const {
   int count = 0;
   for (std::size_t node = 1; node < nodes_; ++node) {
-    const bool held = std::any_of(held_.begin(), held_.end(), [&](const Stream& one) {
-      return one.is_between(static_cast<NodeId>(node), master);
+    const bool held = std::any_of(stalled_.begin(), stalled_.end(), [&](const Stream& stream) {
+      return stream.is_between(static_cast<NodeId>(node), master);
     });
     const bool prompt = down_[node] == 0 && !held && links_[node] == 0;
     if (master_[node] == master && prompt) ++count;

@@ -1,5 +1,4 @@
-// Reachability: whether a client's commands can get to a node and back at a given point of the
-// history, as far as the faults that it records tell.
+// Replays the fault events of a history to track which clients can reach which nodes.
 #pragma once
 
 #include <cstdint>
@@ -11,23 +10,22 @@ namespace holdfast::check {
 
 class Reachability {
  public:
-  // All up and connected, replicas as in the set-up. Keeps its memory.
+  // Restores the initial topology, with all nodes running and connected.
   void reset(const history::History& history);
-  // The next event; returns whether it changed anything. A command that was executed does when the
-  // client has found a new master by it: it is the first of this client's there since clients are
-  // told of that master.
+  // Applies the next event and returns true if the state changed. A client's first command on a new
+  // master counts as a change, because it shows that the client has discovered the master.
   bool apply(const Event& event);
 
   bool runs(ActorId actor) const { return paused_[actor] == 0; }
-  // The node runs, and the link between them carries.
+  // Returns true if the node is running and its link to the client is healthy.
   bool reaches(ActorId actor, NodeId node) const {
     return node < nodes_ && down_[node] == 0 && links_[actor * nodes_ + node] == 0 &&
            links_[node] == 0;
   }
   bool is_master(NodeId node) const { return master_[node] == 0; }
-  // Replicas of this node that get its stream, and are not late with their answers.
+  // Returns the number of replicas that follow `master` without delay.
   int replicas(NodeId master) const;
-  NodeId behind(NodeId address) const { return behind_[address]; }
+  NodeId node_at(NodeId address) const { return node_at_[address]; }
 
  private:
   bool set(std::uint8_t& flags, std::uint8_t flag, bool on);
@@ -35,22 +33,24 @@ class Reachability {
   bool apply_role(const Event& event);
 
   std::size_t nodes_ = 0;
-  std::vector<std::uint8_t> paused_;  // by actor: bit per lane
-  std::vector<std::uint8_t> down_;    // by node: bits of crashed, paused
-  struct Stream {                     // from one to the other, whichever is the master
+  std::vector<std::uint8_t> paused_;  // One bit per PauseScope for each actor.
+  std::vector<std::uint8_t> down_;    // The kCrashed and kPaused bits of each node.
+  struct Stream {                     // A replication link. It matches in either direction.
     NodeId replica = 0;
-    NodeId master = 0;  // 0: whoever it is
-    bool is_between(NodeId one, NodeId other) const {
-      return (replica == one && (master == 0 || master == other)) ||
-             (replica == other && master == one);
+    NodeId master = 0;  // 0 matches any master.
+    bool is_between(NodeId node, NodeId other) const {
+      return (replica == node && (master == 0 || master == other)) ||
+             (replica == other && master == node);
     }
   };
-  std::vector<Stream> held_;  // replication that stands still
-  // By actor (0: all) and node: 1 cut, and 2 for each impairment, of which several may overlap.
+  std::vector<Stream> stalled_;
+  // Indexed by actor (0 for all) and node. Holds kPartitioned, plus kImpaired per active
+  // impairment.
   std::vector<std::uint8_t> links_;
-  std::vector<NodeId> master_;        // by node; 0: is one
-  std::vector<NodeId> behind_;        // by address
-  std::vector<std::uint8_t> sought_;  // by actor and node: a new master that it has not found yet
+  std::vector<NodeId> master_;   // The master of each node, or 0 if the node is a master.
+  std::vector<NodeId> node_at_;  // The node that currently serves each address.
+  // Indexed like links_. Set while the client has not yet reached a new master.
+  std::vector<std::uint8_t> undiscovered_;
 };
 
 }  // namespace holdfast::check

@@ -5,8 +5,8 @@
 namespace holdfast::check {
 
 using history::Belief;
+using history::DropCause;
 using history::History;
-using history::Kind;
 using history::LockSetup;
 using history::Setup;
 
@@ -16,8 +16,7 @@ constexpr Nanos kMillion = 1'000'000;
 
 }  // namespace
 
-// No more than true time: whoever runs fast may take as long.
-Nanos pace_of_clock(Nanos ppm) { return kMillion + std::clamp<Nanos>(ppm, -kMillion, 0); }
+Nanos rate_from_drift(Nanos ppm) { return kMillion + std::clamp<Nanos>(ppm, -kMillion, 0); }
 
 void Timeline::build(const History& history) {
   prepare(history);
@@ -39,14 +38,14 @@ void Timeline::build(const History& history) {
         on_acquire(event, now);
         break;
       case Kind::validity_checked:
-        validities.push_back(i);
+        validity_checks.push_back(i);
         break;
       case Kind::valid_until:
       case Kind::valid_until_reached:
       case Kind::loss_notified:
       case Kind::held_returned:
       case Kind::renewal_sent:
-        on_handle(event, now);
+        on_lease(event, now);
         break;
       case Kind::release_called:
       case Kind::release_sent:
@@ -78,20 +77,20 @@ void Timeline::prepare(const History& history) {
   end = history.events.empty() ? 0 : history.events.back().at;
   grants.resize(1);
   acquired.clear();
-  holdings.resize(1);
+  key_spans.resize(1);
   changes.clear();
-  touches.clear();
+  key_writes.clear();
   pauses.clear();
-  process_paces.clear();
-  node_paces.clear();
+  process_rates.clear();
+  node_rates.clear();
   accesses.clear();
   renewals.clear();
-  helds.clear();
-  validities.clear();
+  held_results.clear();
+  validity_checks.clear();
   faults.clear();
   environment_failed = kNoEvent;
   out_of_budget = false;
-  reachability = false;
+  had_disruption = false;
 
   const Setup& setup = history.setup;
   locks_ = setup.locks.size();
@@ -101,10 +100,10 @@ void Timeline::prepare(const History& history) {
     if (client < actors_.size()) actors_[client].client = true;
   }
   tokens_.assign(history.tokens.size(), Token());
-  node_cells_.assign(nodes_ * locks_, Cell());
+  key_states_.assign(nodes_ * locks_, KeyState());
   down_.assign(nodes_, 0);
-  behind_.resize(nodes_);
-  for (std::size_t node = 0; node < nodes_; ++node) behind_[node] = static_cast<NodeId>(node);
+  node_at_.resize(nodes_);
+  for (std::size_t node = 0; node < nodes_; ++node) node_at_[node] = static_cast<NodeId>(node);
   lock_of_.assign(history.resources.size(), kNoLock);
   prepare_locks(setup);
 }
@@ -137,41 +136,40 @@ void Timeline::prepare_locks(const Setup& setup) {
   first_cell_.clear();
   lock_of_cell_.clear();
   for (std::size_t lock = 0; lock < locks_; ++lock) {
-    const LockSetup& one = setup.locks[lock];
-    if (one.resource < lock_of_.size()) lock_of_[one.resource] = static_cast<LockIndex>(lock);
+    const LockSetup& entry = setup.locks[lock];
+    if (entry.resource < lock_of_.size()) lock_of_[entry.resource] = static_cast<LockIndex>(lock);
     first_cell_.push_back(static_cast<std::uint32_t>(lock_of_cell_.size()));
-    for (std::size_t i = 0; i < one.nodes.size(); ++i) {
+    for (std::size_t i = 0; i < entry.nodes.size(); ++i) {
       lock_of_cell_.push_back(static_cast<LockIndex>(lock));
     }
     for (std::size_t other = 0; other < lock; ++other) {
-      const bool share = guard_one_resource(one, setup.locks[other]);
+      const bool share = guard_one_resource(entry, setup.locks[other]);
       share_[lock * locks_ + other] = share_[other * locks_ + lock] = share ? 1 : 0;
     }
   }
 }
 
-// What is open at the end of the run ends there.
+// Closes all intervals that are still open at the end of the run.
 void Timeline::finish() {
   for (std::size_t i = 1; i < grants.size(); ++i) {
     Grant& grant = grants[i];
     if (grant.section_open) grant.section.end = end;
-    if (grant.promise_open) grant.promise.end = end;
+    if (grant.window_open) grant.window.end = end;
   }
-  for (std::size_t i = 1; i < holdings.size(); ++i) {
-    if (holdings[i].closed == kNoEvent) holdings[i].to = end;
+  for (std::size_t i = 1; i < key_spans.size(); ++i) {
+    if (key_spans[i].closed == kNoEvent) key_spans[i].to = end;
   }
-  clients_over = -1;
+  clients_done_at = -1;
   bool known = true;
   for (const ActorId client : history_->setup.clients) {
     const Nanos over = client < actors_.size() ? actors_[client].over : -1;
     known = known && over >= 0;
-    clients_over = std::max(clients_over, over);
+    clients_done_at = std::max(clients_done_at, over);
   }
-  if (!known) clients_over = -1;
+  if (!known) clients_done_at = -1;
   for (std::size_t actor = 0; actor < actors_.size(); ++actor) {
-    for (std::uint8_t lane = 0; lane < 3; ++lane) {
-      const Nanos since = actors_[actor].paused_since[lane];
-      if (since >= 0) pauses.push_back({static_cast<ActorId>(actor), lane, since, end});
+    for (const Nanos since : actors_[actor].paused_since) {
+      if (since >= 0) pauses.push_back({static_cast<ActorId>(actor), since, end});
     }
   }
 }
@@ -198,11 +196,11 @@ GrantIndex Timeline::latest_before(ActorId actor, LockIndex lock, EventIndex eve
   return i;
 }
 
-Nanos Timeline::running_from(ActorId actor, Nanos at, Nanos span) const {
+Nanos Timeline::running_from(ActorId actor, Nanos at, Nanos duration) const {
   for (bool moved = true; moved;) {
     moved = false;
     for (const Pause& pause : pauses) {
-      if (pause.actor != actor || pause.from > at + span || pause.to <= at) continue;
+      if (pause.actor != actor || pause.from > at + duration || pause.to <= at) continue;
       at = pause.to;
       moved = true;
     }
@@ -210,23 +208,23 @@ Nanos Timeline::running_from(ActorId actor, Nanos at, Nanos span) const {
   return at;
 }
 
-Nanos Timeline::counted(const std::vector<Pace>& paces, std::uint16_t whose, Nanos at,
-                        Nanos span) const {
+Nanos Timeline::deadline_after(const std::vector<TimeRate>& rates, std::uint16_t id, Nanos at,
+                               Nanos duration) const {
   Nanos ppm = kMillion;
-  const auto counted_until = [&](Nanos then) { return (then - at) / 1'000 * ppm / 1'000; };
-  for (const Pace& next : paces) {
-    if (next.whose != whose) continue;
+  const auto elapsed_until = [&](Nanos then) { return (then - at) / 1'000 * ppm / 1'000; };
+  for (const TimeRate& next : rates) {
+    if (next.id != id) continue;
     if (next.at > at) {
-      const Nanos counted = counted_until(next.at);
-      if (counted >= span) break;
-      span -= counted;
+      const Nanos elapsed = elapsed_until(next.at);
+      if (elapsed >= duration) break;
+      duration -= elapsed;
       at = next.at;
     }
     ppm = next.ppm;
   }
-  if (span <= 0) return at;
-  if (ppm == 0 || counted_until(end) < span) return end + 1;
-  return at + span + (span / ppm + 1) * (kMillion - ppm);  // not too early, whatever is rounded
+  if (duration <= 0) return at;
+  if (ppm == 0 || elapsed_until(end) < duration) return end + 1;
+  return at + duration + (duration / ppm + 1) * (kMillion - ppm);  // Rounds up.
 }
 
 GrantIndex Timeline::grant_for(const Event& event) {
@@ -249,8 +247,8 @@ GrantIndex Timeline::grant_for(const Event& event) {
   grant.outer = index;
   grant.previous_of_actor = actor.last_grant;
   const Belief belief = history_->setup.locks[lock].belief;
-  grant.promise_judged =
-      belief == Belief::handle ? history_->setup.evidence.handle : belief != Belief::not_judged;
+  grant.window_known =
+      belief == Belief::handle ? history_->setup.evidence.handle : belief != Belief::not_checked;
   actor.last_grant = index;
   return index;
 }
@@ -260,14 +258,15 @@ void Timeline::on_process(const Event& event, Moment now) {
   Actor& actor = actors_[event.actor];
   switch (event.kind) {
     case Kind::process_started:
-      if (event.b > 0) actor.incarnation = static_cast<std::uint32_t>(event.b);
+      if (event.incarnation() > 0)
+        actor.incarnation = static_cast<std::uint32_t>(event.incarnation());
       actor.over = -1;
       break;
     case Kind::process_crashed:
       actor.over = now.at;
       on_crash(event.actor, now);
       break;
-    case Kind::client_done:  // its code has left whatever it was in
+    case Kind::client_done:  // A finished client has left all of its critical sections.
       actor.over = now.at;
       for (GrantIndex i = actor.last_grant; i != 0; i = grants[i].previous_of_actor) {
         end_section(grants[i], now);
@@ -280,40 +279,38 @@ void Timeline::on_process(const Event& event, Moment now) {
 }
 
 void Timeline::on_pause(const Event& event, Moment now) {
-  const auto lane = static_cast<std::uint8_t>(event.a >= 0 && event.a <= 2 ? event.a : 0);
-  Nanos& since = actors_[event.actor].paused_since[lane];
+  Nanos& since = actors_[event.actor].paused_since[scope_index(event)];
   if (event.kind == Kind::process_paused) {
     if (since < 0) since = now.at;
   } else {
-    if (since >= 0) pauses.push_back({event.actor, lane, since, now.at});
+    if (since >= 0) pauses.push_back({event.actor, since, now.at});
     since = -1;
   }
-  on_pace(event.actor, now.at);
+  update_rate(event.actor, now.at);
 }
 
-void Timeline::on_pace(ActorId actor, Nanos now) {
-  const Actor& one = actors_[actor];
-  const bool paused = std::ranges::any_of(one.paused_since, [](Nanos at) { return at >= 0; });
-  process_paces.push_back({actor, now, paused ? 0 : pace_of_clock(one.clock_ppm)});
+void Timeline::update_rate(ActorId actor, Nanos now) {
+  const Actor& state = actors_[actor];
+  const bool paused = std::ranges::any_of(state.paused_since, [](Nanos at) { return at >= 0; });
+  process_rates.push_back({actor, now, paused ? 0 : rate_from_drift(state.clock_ppm)});
 }
 
 void Timeline::on_crash(ActorId actor, Moment now) {
   for (GrantIndex i = actors_[actor].last_grant; i != 0; i = grants[i].previous_of_actor) {
     Grant& grant = grants[i];
-    if (grant.crashed.happened()) break;  // it and its elders belong to earlier incarnations
+    if (grant.crashed.happened()) break;  // Older grants belong to earlier incarnations.
     grant.crashed = now;
     end_section(grant, now);
-    end_promise(grant, now.at, now.event);
+    end_window(grant, now.at, now.event);
   }
-  for (std::uint8_t lane = 0; lane < 3; ++lane) {
-    Nanos& since = actors_[actor].paused_since[lane];
-    if (since >= 0) pauses.push_back({actor, lane, since, now.at});
+  for (Nanos& since : actors_[actor].paused_since) {
+    if (since >= 0) pauses.push_back({actor, since, now.at});
     since = -1;
   }
-  on_pace(actor, now.at);
+  update_rate(actor, now.at);
 }
 
-void Timeline::announce(TokenId token, GrantIndex grant) {
+void Timeline::register_token(TokenId token, GrantIndex grant) {
   if (token == 0 || token >= tokens_.size()) return;
   GrantIndex& owner = tokens_[token].owner;
   if (owner == 0) owner = grant;
@@ -327,10 +324,10 @@ void Timeline::on_acquire(const Event& event, Moment now) {
   switch (event.kind) {
     case Kind::acquire_called:
       grant.called = now;
-      grant.acquire_bound = event.a;
+      grant.acquire_bound = event.call_bound();
       break;
     case Kind::attempt_sent:
-      announce(event.token, index);
+      register_token(event.token, index);
       if (event.token < tokens_.size()) tokens_[event.token].sent = now;
       if (!grant.first_attempt.happened()) grant.first_attempt = now;
       grant.last_attempt = now;
@@ -338,8 +335,8 @@ void Timeline::on_acquire(const Event& event, Moment now) {
     default:
       if (grant.returned.happened()) break;
       grant.returned = now;
-      grant.acquire_outcome = event.a;
-      if (event.a == 0) on_acquired(index, event, now);
+      grant.acquire_outcome = event.acquire_outcome();
+      if (event.acquired()) on_acquired(index, event, now);
       break;
   }
   if (!grant.called.happened()) grant.called = now;
@@ -349,48 +346,49 @@ void Timeline::on_acquired(GrantIndex index, const Event& event, Moment now) {
   Grant& grant = grants[index];
   grant.acquired = true;
   grant.token = event.token;
-  grant.fencing_token = event.b;
-  announce(event.token, index);
+  grant.fencing_token = event.fencing_token();
+  register_token(event.token, index);
   grant.sent = grant.last_attempt.happened() ? grant.last_attempt : grant.called;
   if (owner_of(event.token) == index && tokens_[event.token].sent.happened()) {
     grant.sent = tokens_[event.token].sent;
   }
   for (GrantIndex i = grant.previous_of_actor; i != 0; i = grants[i].previous_of_actor) {
-    const Grant& elder = grants[i];
-    if (!elder.section_open || elder.lock != grant.lock || elder.token != grant.token) continue;
-    grant.outer = elder.outer;
+    const Grant& earlier = grants[i];
+    if (!earlier.section_open || earlier.lock != grant.lock || earlier.token != grant.token)
+      continue;
+    grant.outer = earlier.outer;
     return;
   }
   acquired.push_back(index);
-  grant.section = grant.promise = {now.at, now.at};
+  grant.section = grant.window = {now.at, now.at};
   grant.section_open = true;
-  grant.promise_open = !grant.promise_over;
-  if (grant.promise_over) grant.promise_end = now.event;
+  grant.window_open = !grant.window_ended;
+  if (grant.window_ended) grant.window_end = now.event;
 }
 
-void Timeline::on_handle(const Event& event, Moment now) {
-  if (event.kind == Kind::held_returned) helds.push_back(now.event);
+void Timeline::on_lease(const Event& event, Moment now) {
+  if (event.kind == Kind::held_returned) held_results.push_back(now.event);
   if (event.kind == Kind::renewal_sent) renewals.push_back(now.event);
   const GrantIndex index = grant_for(event);
   if (index == 0) return;
   Grant& grant = grants[index];
   switch (event.kind) {
     case Kind::renewal_sent:
-      announce(event.token, index);
+      register_token(event.token, index);
       break;
     case Kind::valid_until:
-      grant.valid_until = event.a;
+      grant.valid_until = event.validity_end();
       break;
-    case Kind::held_returned:  // by the call's begin at the latest it was over
-      if (event.a == 0) end_promise(grant, std::min(event.b, now.at), now.event);
+    case Kind::held_returned:  // A false result ends the window at the start of the call.
+      if (!event.held()) end_window(grant, std::min(event.called_at(), now.at), now.event);
       break;
     case Kind::loss_notified:
       if (!grant.lost.happened()) grant.lost = now;
-      end_promise(grant, now.at, now.event);
+      end_window(grant, now.at, now.event);
       break;
     default:
       if (!grant.validity_reached.happened()) grant.validity_reached = now;
-      end_promise(grant, now.at, now.event);
+      end_window(grant, now.at, now.event);
       break;
   }
 }
@@ -402,17 +400,17 @@ void Timeline::on_release(const Event& event, Moment now) {
   switch (event.kind) {
     case Kind::release_called:
       if (!grant.release_called.happened()) grant.release_called = now;
-      grant.release_bound = event.a;
-      end_promise(grant, now.at, now.event);
+      grant.release_bound = event.call_bound();
+      end_window(grant, now.at, now.event);
       break;
     case Kind::release_sent:
-      announce(event.token, index);
+      register_token(event.token, index);
       grant.release_sent = now;
       break;
     case Kind::release_returned:
       if (grant.release_returned.happened()) break;
       grant.release_returned = now;
-      grant.release_outcome = event.a;
+      grant.release_outcome = event.release_outcome();
       break;
     default:
       end_section(grant, now);
@@ -427,12 +425,240 @@ void Timeline::end_section(Grant& grant, Moment now) {
   grant.section_end = now.event;
 }
 
-void Timeline::end_promise(Grant& grant, Nanos at, EventIndex event) {
-  grant.promise_over = true;  // also before the acquire has returned: then it never begins
-  if (!grant.promise_open) return;
-  grant.promise_open = false;
-  grant.promise.end = std::max(at, grant.promise.begin);
-  grant.promise_end = event;
+void Timeline::end_window(Grant& grant, Nanos at, EventIndex event) {
+  grant.window_ended = true;  // If acquire has not returned yet, the window never opens.
+  if (!grant.window_open) return;
+  grant.window_open = false;
+  grant.window.end = std::max(at, grant.window.begin);
+  grant.window_end = event;
+}
+
+void Timeline::on_key(const Event& event, Moment now) {
+  const LockIndex lock = lock_of(event.resource);
+  if (lock == kNoLock || event.node == 0 || event.node >= nodes_) return;
+  const KeySpanIndex previous = cell(event.node, lock).span;
+  const bool command = event.kind == Kind::key_set || event.kind == Kind::key_deleted ||
+                       event.kind == Kind::key_ttl_changed;
+  if (command && previous != 0 && is_client(event.actor)) {
+    const auto next = static_cast<KeySpanIndex>(key_spans.size());
+    key_writes.push_back({now.event, previous, event.kind == Kind::key_deleted ? 0 : next});
+  }
+  switch (event.kind) {
+    case Kind::key_set:
+    case Kind::key_revived:
+      on_key_set(event, now, lock);
+      break;
+    case Kind::key_ttl_changed:
+      replace_deadline(event.node, lock, event.deadline(), now);
+      break;
+    case Kind::key_dropped:
+      on_key_dropped(event, now, lock);
+      break;
+    default:
+      close(event.node, lock, now);
+      break;
+  }
+}
+
+// Returns the grant that wrote a key. Uses the token if it is unique, then the event's grant id,
+// and finally the client's latest acquire call.
+GrantIndex Timeline::writer_of(const Event& event, LockIndex lock) const {
+  if (const GrantIndex owner = owner_of(event.token); owner != 0) return owner;
+  if (event.actor == 0 || event.actor >= actors_.size()) return 0;
+  if (event.grant != 0) return find(event.actor, event.grant);
+  const GrantIndex last = actors_[event.actor].last_grant;
+  return last != 0 && grants[last].lock == lock ? last : 0;
+}
+
+// Finds the original of a replicated key, because a constant token does not identify the owner.
+// Prefers a span with the same deadline, then the latest one in the same replication group.
+KeySpanIndex Timeline::original_of(const Event& copy, LockIndex lock) const {
+  const auto first_master = [this](NodeId node) {
+    const auto& nodes = history_->setup.nodes;
+    for (std::size_t above = 0; above < nodes.size(); ++above) {
+      for (const auto& entry : nodes) {
+        if (entry.node == node && entry.replica_of != 0) node = entry.replica_of;
+      }
+    }
+    return node;
+  };
+  KeySpanIndex latest = 0;
+  for (auto i = static_cast<KeySpanIndex>(key_spans.size()); --i > 0;) {
+    const KeySpan& entry = key_spans[i];
+    if (entry.lock != lock || entry.token != copy.token || entry.setter == 0) continue;
+    if (entry.node == copy.node || first_master(entry.node) != first_master(copy.node)) continue;
+    if (entry.deadline == copy.deadline()) return i;
+    if (latest == 0) latest = i;
+  }
+  return latest;
+}
+
+void Timeline::on_key_set(const Event& event, Moment now, LockIndex lock) {
+  KeySpan span;
+  span.lock = lock;
+  span.node = event.node;
+  span.token = event.token;
+  span.deadline = event.deadline();
+  const KeySpanIndex before = cell(event.node, lock).span;
+  const GrantIndex writer = writer_of(event, lock);
+  span.grant = writer;
+  span.setter = writer != 0 ? grants[writer].actor : event.actor;
+  // A key that arrives through replication or is loaded from disk keeps its owner.
+  if (event.actor == 0 && writer == 0) {
+    const bool is_again = before != 0 && key_spans[before].token == event.token;
+    const KeySpanIndex same = is_again ? before : original_of(event, lock);
+    span.grant = key_spans[same].grant;
+    span.setter = key_spans[same].setter;
+  }
+  if (event.kind == Kind::key_revived && event.deadline() == 0) span.deadline = kUnknownDeadline;
+  open(span, now);
+}
+
+// Closes the key's span. A key that a crash lost counts as present until the node has restarted.
+void Timeline::on_key_dropped(const Event& event, Moment now, LockIndex lock) {
+  const bool restart = event.drop_cause() == DropCause::restart;
+  if (restart && down_[event.node] != 0) {
+    cell(event.node, lock).lost_at_restart = true;
+    return;
+  }
+  close(event.node, lock, now);
+}
+
+void Timeline::open(KeySpan span, Moment now) {
+  KeyState& place = cell(span.node, span.lock);
+  if (place.span != 0) {
+    key_spans[place.span].to = now.at;
+    key_spans[place.span].closed = now.event;
+  }
+  span.from = now.at;
+  span.opened = now.event;
+  place.span = static_cast<KeySpanIndex>(key_spans.size());
+  place.lost_at_restart = false;
+  const NodeId node = span.node;
+  const LockIndex lock = span.lock;
+  key_spans.push_back(span);
+  key_spans.back().visible = publish(node, lock, now);
+}
+
+void Timeline::close(NodeId node, LockIndex lock, Moment now) {
+  KeyState& place = cell(node, lock);
+  place.lost_at_restart = false;
+  if (place.span == 0) return;
+  key_spans[place.span].to = now.at;
+  key_spans[place.span].closed = now.event;
+  place.span = 0;
+  publish(node, lock, now);
+}
+
+void Timeline::replace_deadline(NodeId node, LockIndex lock, Nanos deadline, Moment now) {
+  const KeyState& place = cell(node, lock);
+  if (place.span == 0) return;
+  KeySpan span = key_spans[place.span];
+  const bool lost = place.lost_at_restart;
+  span.closed = kNoEvent;
+  span.deadline = deadline;
+  open(span, now);
+  cell(node, lock).lost_at_restart = lost;
+}
+
+bool Timeline::publish(NodeId node, LockIndex lock, Moment now) {
+  bool shown = false;
+  const auto& addresses = history_->setup.locks[lock].nodes;
+  for (std::size_t i = 0; i < addresses.size(); ++i) {
+    if (addresses[i] >= nodes_ || node_at_[addresses[i]] != node) continue;
+    changes.push_back({now.at, now.event, first_cell_[lock] + static_cast<std::uint32_t>(i),
+                       cell(node, lock).span});
+    shown = true;
+  }
+  return shown;
+}
+
+void Timeline::on_node(const Event& event, Moment now) {
+  switch (event.kind) {
+    case Kind::node_started:
+      if (event.node >= nodes_) break;
+      down_[event.node] = 0;
+      for (std::size_t i = 0; i < locks_; ++i) {
+        const auto lock = static_cast<LockIndex>(i);
+        if (cell(event.node, lock).lost_at_restart) close(event.node, lock, now);
+      }
+      had_disruption = had_disruption || event.incarnation() > 1;
+      break;
+    case Kind::node_crashed:
+      if (event.node < nodes_) down_[event.node] = 1;
+      had_disruption = true;
+      break;
+    case Kind::master_changed:
+      on_master_changed(event, now);
+      had_disruption = true;
+      break;
+    case Kind::clock_rate:
+      if (event.actor != 0 && event.actor < actors_.size()) {
+        actors_[event.actor].clock_ppm = event.drift_ppm();
+        update_rate(event.actor, now.at);
+      }
+      if (event.node != 0)
+        node_rates.push_back({event.node, now.at, rate_from_drift(event.drift_ppm())});
+      [[fallthrough]];
+    case Kind::clock_stepped:
+      forget_valid_until(event.actor);
+      for (LockIndex lock = 0; event.node < nodes_ && lock < locks_; ++lock) {
+        // A deadline that was recorded at this instant already reflects the clock change.
+        const KeySpanIndex held = cell(event.node, lock).span;
+        if (held == 0 || key_spans[held].from == now.at || key_spans[held].deadline == kNoTtl) {
+          continue;
+        }
+        replace_deadline(event.node, lock, kUnknownDeadline, now);
+      }
+      break;
+    case Kind::node_paused:
+    case Kind::node_resumed:
+    case Kind::node_promoted:
+    case Kind::node_demoted:
+    case Kind::link_up:
+    case Kind::link_down:
+    case Kind::connection_lost:
+    case Kind::replication_held:
+    case Kind::replication_resumed:
+    case Kind::node_impaired:
+      had_disruption = true;
+      break;
+    case Kind::fault_fired:
+    case Kind::fault_verified:
+      faults.push_back(now.event);
+      break;
+    case Kind::environment_failed:
+      if (environment_failed == kNoEvent) environment_failed = now.event;
+      break;
+    case Kind::run_ended:
+      out_of_budget = event.run_end() == history::RunEnd::out_of_budget;
+      break;
+    default:
+      break;
+  }
+}
+
+// Discards the client's valid_until times, which were converted using the old clock rate.
+void Timeline::forget_valid_until(ActorId actor) {
+  if (actor == 0 || actor >= actors_.size()) return;
+  for (GrantIndex i = actors_[actor].last_grant; i != 0; i = grants[i].previous_of_actor) {
+    grants[i].valid_until = -1;
+  }
+}
+
+void Timeline::on_master_changed(const Event& event, Moment now) {
+  const NodeId address = event.address();
+  if (event.node == 0 || event.node >= nodes_ || address == 0 || address >= nodes_) return;
+  node_at_[address] = event.node;
+  for (std::size_t at = 0; at < locks_; ++at) {
+    const auto lock = static_cast<LockIndex>(at);
+    const auto& addresses = history_->setup.locks[lock].nodes;
+    for (std::size_t i = 0; i < addresses.size(); ++i) {
+      if (addresses[i] != address) continue;
+      changes.push_back({now.at, now.event, first_cell_[lock] + static_cast<std::uint32_t>(i),
+                         cell(event.node, lock).span});
+    }
+  }
 }
 
 }  // namespace holdfast::check

@@ -1,14 +1,15 @@
-// Timeline: what the invariants ask a history about, derived from its events in one pass: grants
-// with their sections and promises, and which server held which token from when to when.
+// An index of a history, built in one pass and shared by all invariants. It lists the grants with
+// their critical sections and validity windows, and the lifetime of each key on each node.
 //
-// Under-estimates throughout, so that a reported overlap is real: of two possible instants an
-// interval begins at the later and ends at the earlier one.
+// Intervals are conservative, so that a reported overlap is real: when in doubt, an interval starts
+// late and ends early.
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <vector>
 
-#include "reports/check/verdict.h"
+#include "reports/check/checker.h"
 #include "reports/history/history.h"
 
 namespace holdfast::check {
@@ -16,24 +17,26 @@ namespace holdfast::check {
 using history::ActorId;
 using history::Event;
 using history::GrantId;
+using history::Kind;
+using history::kNoTtl;
 using history::Nanos;
 using history::NodeId;
 using history::ResourceId;
 using history::TokenId;
 
-using EventIndex = std::uint32_t;  // in History::events
+using EventIndex = std::uint32_t;  // An index into History::events.
 inline constexpr EventIndex kNoEvent = 0xFFFF'FFFF;
-using GrantIndex = std::uint32_t;    // in Timeline::grants; 0 is none
-using HoldingIndex = std::uint32_t;  // in Timeline::holdings; 0 is none
-using LockIndex = std::uint16_t;     // in Setup::locks
+using GrantIndex = std::uint32_t;    // An index into Timeline::grants. 0 means none.
+using KeySpanIndex = std::uint32_t;  // An index into Timeline::key_spans. 0 means none.
+using LockIndex = std::uint16_t;     // An index into Setup::locks.
 inline constexpr LockIndex kNoLock = 0xFFFF;
 
-// An event and when it was.
+// An optional reference to an event, with the event's time.
 struct Moment {
   Nanos at = 0;
   EventIndex event = kNoEvent;
   bool happened() const { return event != kNoEvent; }
-  // In the total order of events, which also orders what happened at one instant.
+  // Compares positions in the history. Returns false unless both events happened.
   bool before(const Moment& other) const {
     return happened() && other.happened() && event < other.event;
   }
@@ -46,143 +49,150 @@ inline Interval intersection(const Interval& a, const Interval& b) {
   return {a.begin > b.begin ? a.begin : b.begin, a.end < b.end ? a.end : b.end};
 }
 
-// One acquire call of one owner (an actor's incarnation) and what became of it. A nested acquire
-// (same owner, same lock and token while the outer section is open) points to its outer grant and
-// has neither section nor promise.
+// One acquire call, successful or not, and the resulting lease. A reentrant acquire refers to its
+// outer grant and has no critical section or validity window of its own.
 struct Grant {
   GrantId id = 0;
   ActorId actor = 0;
   std::uint32_t incarnation = 0;
   LockIndex lock = kNoLock;
-  GrantIndex outer = 0;              // itself when it is outermost
-  GrantIndex previous_of_actor = 0;  // the actor's acquire call before this one
-  TokenId token = 0;                 // the winning attempt's
+  GrantIndex outer = 0;              // The outermost grant, which may be this one.
+  GrantIndex previous_of_actor = 0;  // The same client's previous acquire call.
+  TokenId token = 0;                 // The token of the successful attempt.
   bool acquired = false;
-  bool promise_judged = false;  // the world can tell when this lock's promises end
-  bool section_open = false, promise_open = false, promise_over = false;
-  std::int64_t acquire_outcome = -1;  // as AcquireOutcome; -1: has not returned
-  std::int64_t release_outcome = -1;  // as ReleaseOutcome; -1: has not returned
-  std::int64_t fencing_token = 0;     // 0: none
-  Nanos valid_until = -1;  // as the handle last said, in true time; -1: its clock was bent since
+  bool window_known = false;  // The history records when the validity window ends.
+  bool section_open = false, window_open = false, window_ended = false;
+  std::optional<history::AcquireOutcome> acquire_outcome;  // Empty until the call returns.
+  std::optional<history::ReleaseOutcome> release_outcome;
+  std::int64_t fencing_token = 0;  // 0 if the lock issues no fencing tokens.
+  Nanos valid_until = -1;  // The lease's latest value in true time, or -1 after a clock fault.
   Nanos acquire_bound = 0, release_bound = 0;
 
   Moment called, first_attempt, last_attempt, returned;
-  Moment sent;  // the winning attempt
+  Moment sent;  // When the successful attempt was sent.
   Moment release_called, release_sent, release_returned;
   Moment lost, validity_reached, crashed;
-  Interval section, promise;
-  EventIndex section_end = kNoEvent, promise_end = kNoEvent;  // kNoEvent: the run's end
+  Interval section, window;
+  EventIndex section_end = kNoEvent, window_end = kNoEvent;  // kNoEvent if the run ended first.
 
-  // Whether the acquire call is still open at the end of the run.
+  // Returns true if the acquire call is still pending at the end of the run.
   bool waiting() const { return called.happened() && !returned.happened() && !crashed.happened(); }
 };
 
-// One token in a lock's key on one node, with one deadline: a change of the TTL or of the node's
-// clock closes one holding and opens the next. A node that died keeps what it held until it is back
-// without it: nobody can get the key from it meanwhile.
-struct Holding {
+// A period in which a lock key on one node has the same token and deadline. A change of the TTL or
+// of the node's clock starts a new span. The span continues while the node is down, because no
+// other client can take the key then.
+struct KeySpan {
   LockIndex lock = kNoLock;
   NodeId node = 0;
   TokenId token = 0;
-  ActorId setter = 0;    // the client whose SET it was; 0 unknown
-  GrantIndex grant = 0;  // whose attempt token; 0 unknown
-  bool visible = false;  // opened while the node was behind an address of the lock
-  EventIndex opened = kNoEvent, closed = kNoEvent;  // kNoEvent: still there at the run's end
+  ActorId setter = 0;    // The client that set the key, or 0 if unknown.
+  GrantIndex grant = 0;  // The grant that owns the token, or 0 if unknown.
+  bool visible = false;  // The node served one of the lock's addresses when the span began.
+  EventIndex opened = kNoEvent, closed = kNoEvent;  // `closed` is kNoEvent if the run ended first.
   Nanos from = 0, to = 0;
-  Nanos deadline = 0;  // true ns; kNoTtl; kUnknownDeadline after a change of the node's clock
+  Nanos deadline = 0;  // The expiry time, kNoTtl, or kUnknownDeadline after a clock fault.
 };
-inline constexpr Nanos kNoTtl = -1;
+
 inline constexpr Nanos kUnknownDeadline = -2;
 
-// From this event on the node behind one address of a lock holds `holding` (0: nothing).
-struct Change {
+// A change of the key that clients see in one cell (see Timeline::first_cell). `span` is 0 if
+// the key is now absent.
+struct CellChange {
   Nanos at = 0;
   EventIndex event = kNoEvent;
-  std::uint32_t cell = 0;  // lock's first cell + index in LockSetup::nodes
-  HoldingIndex holding = 0;
+  std::uint32_t cell = 0;
+  KeySpanIndex span = 0;
 };
 
-// A client's command set, deleted or changed the TTL of a key that was alive until then.
-struct Touch {
+// A client command that overwrote, deleted or changed the TTL of an unexpired key.
+struct KeyWrite {
   EventIndex event = kNoEvent;
-  HoldingIndex previous = 0;
-  HoldingIndex next = 0;  // what it opened; 0 for a deletion
+  KeySpanIndex previous = 0;
+  KeySpanIndex next = 0;  // 0 for a deletion.
 };
+
+inline constexpr std::size_t kPauseScopes = 3;
+// Returns the scope of a pause or resume event as an index, which is valid even for a corrupt file.
+inline std::size_t scope_index(const Event& event) {
+  return static_cast<std::size_t>(event.pause_scope()) % kPauseScopes;
+}
 
 struct Pause {
   ActorId actor = 0;
-  std::uint8_t lane = 0;  // 0 whole process, 1 caller alone, 2 watchdog alone
   Nanos from = 0, to = 0;
 };
 
-// From then on a process or node counts so many millionths of true time: none while a lane of the
-// process is paused, fewer than a million while its clock runs slow.
-struct Pace {
-  std::uint16_t whose = 0;  // ActorId or NodeId
+// The speed at which time passes for a process or node from `at` on, in millionths of true time. It
+// is 0 during a pause and below 1,000,000 while the clock is slow.
+struct TimeRate {
+  std::uint16_t id = 0;  // An ActorId or a NodeId.
   Nanos at = 0;
   Nanos ppm = 0;
 };
-Nanos pace_of_clock(Nanos ppm);  // by its rate against true time
+// Converts a clock's drift to a speed. A fast clock counts as exact, so it never shortens a bound.
+Nanos rate_from_drift(Nanos ppm);
 
 class Timeline {
  public:
-  // Everything below is of this history until the next call; keeps its memory between calls.
+  // Indexes `history`, which must outlive all queries. Reuses the memory of the previous call.
   void build(const history::History& history);
 
-  // Index of a grant by the actor that it belongs to; 0 when there is none.
+  // Returns the grant with this id, or 0. `actor` only speeds up the search.
   GrantIndex find(ActorId actor, GrantId id) const;
-  // The actor's last acquire of the lock called before that event; 0 when there is none.
+  // Returns the client's last acquire call for `lock` before `event`, or 0.
   GrantIndex latest_before(ActorId actor, LockIndex lock, EventIndex event) const;
-  // The first instant from `at` on from which no lane of the actor is paused for `span`.
-  Nanos running_from(ActorId actor, Nanos at, Nanos span) const;
-  // When the actor's process, by its own clock, has counted `span` since `at`; beyond the run's end
-  // when it never does.
-  Nanos counted_from(ActorId actor, Nanos at, Nanos span) const {
-    return counted(process_paces, actor, at, span);
+  // Returns the first time at or after `at` from which the client runs unpaused for `duration`.
+  Nanos running_from(ActorId actor, Nanos at, Nanos duration) const;
+  // Returns the true time at which the client has run for `duration` since `at`, measured by its
+  // own clock. The result is greater than `end` if the run ends first.
+  Nanos client_deadline(ActorId actor, Nanos at, Nanos duration) const {
+    return deadline_after(process_rates, actor, at, duration);
   }
-  // The same of a node, by whose clock a WAIT ends.
-  Nanos counted_at(NodeId node, Nanos at, Nanos span) const {
-    return counted(node_paces, node, at, span);
+  // Returns the true time at which `duration` has passed since `at` on the node's clock.
+  Nanos node_deadline(NodeId node, Nanos at, Nanos duration) const {
+    return deadline_after(node_rates, node, at, duration);
   }
   LockIndex lock_of(ResourceId resource) const {
     return resource < lock_of_.size() ? lock_of_[resource] : kNoLock;
   }
-  bool is_guarded(ResourceId resource) const;  // by any lock
+  bool is_guarded(ResourceId resource) const;  // Returns true if any lock guards the resource.
   bool share_a_resource(LockIndex a, LockIndex b) const { return share_[a * locks_ + b] != 0; }
   bool is_client(ActorId actor) const { return actor < actors_.size() && actors_[actor].client; }
-  // Whether the holding carries an attempt token of this grant.
-  bool backs(const Holding& holding, GrantIndex grant) const {
-    if (holding.grant != 0) return grants[holding.grant].outer == grant;
-    return holding.token == grants[grant].token &&
-           (holding.setter == 0 || holding.setter == grants[grant].actor);
+  // Returns true if the key holds a token of this grant.
+  bool backs(const KeySpan& span, GrantIndex grant) const {
+    if (span.grant != 0) return grants[span.grant].outer == grant;
+    return span.token == grants[grant].token &&
+           (span.setter == 0 || span.setter == grants[grant].actor);
   }
-  // The grant that alone announced this token; 0 when none or several did.
+  // Returns the grant that used this token, or 0 if none or several did.
   GrantIndex owner_of(TokenId token) const {
     return token < tokens_.size() && tokens_[token].owner != kAmbiguous ? tokens_[token].owner : 0;
   }
-  // Cells of a lock: one per address, in the order of LockSetup::nodes.
+  // Returns the lock's first cell. A cell is a (lock, address) pair. The cells of a lock are
+  // numbered consecutively in the order of LockSetup::nodes.
   std::uint32_t first_cell(LockIndex lock) const { return first_cell_[lock]; }
   LockIndex lock_of_cell(std::uint32_t cell) const { return lock_of_cell_[cell]; }
   std::uint32_t cells() const { return static_cast<std::uint32_t>(lock_of_cell_.size()); }
 
-  Nanos end = 0;                       // of the run
-  std::vector<Grant> grants;           // in order of their first event; element 0 is none
-  std::vector<GrantIndex> acquired;    // outermost successful ones, in order of their return
-  std::vector<Holding> holdings;       // in order of their opening; element 0 is none
-  std::vector<Change> changes;         // in order
-  std::vector<Touch> touches;          // in order
-  std::vector<Pause> pauses;           // in order of their end
-  std::vector<Pace> process_paces;     // in order; each starts with a million
-  std::vector<Pace> node_paces;        // the same
-  std::vector<EventIndex> accesses;    // access_executed
-  std::vector<EventIndex> renewals;    // renewal_sent
-  std::vector<EventIndex> helds;       // held_returned
-  std::vector<EventIndex> validities;  // validity_checked
-  std::vector<EventIndex> faults;      // fault_fired, fault_proved
+  Nanos end = 0;                     // When the run ended.
+  std::vector<Grant> grants;         // Ordered by first event. Element 0 is unused.
+  std::vector<GrantIndex> acquired;  // Successful outermost grants, ordered by return time.
+  std::vector<KeySpan> key_spans;    // Ordered by start time. Element 0 is unused.
+  std::vector<CellChange> changes;
+  std::vector<KeyWrite> key_writes;
+  std::vector<Pause> pauses;  // Ordered by end time.
+  std::vector<TimeRate> process_rates;
+  std::vector<TimeRate> node_rates;
+  std::vector<EventIndex> accesses;         // All access_executed events.
+  std::vector<EventIndex> renewals;         // All renewal_sent events.
+  std::vector<EventIndex> held_results;     // All held_returned events.
+  std::vector<EventIndex> validity_checks;  // All validity_checked events.
+  std::vector<EventIndex> faults;           // All fault_fired and fault_verified events.
   EventIndex environment_failed = kNoEvent;
-  Nanos clients_over = -1;  // when the last client was done or dead for good; -1: never
+  Nanos clients_done_at = -1;  // When the last client finished or permanently crashed, or -1.
   bool out_of_budget = false;
-  bool reachability = false;  // any event of links, nodes, replication after the start
+  bool had_disruption = false;  // A link, node or replication stream changed state.
 
  private:
   static constexpr GrantIndex kAmbiguous = 0xFFFF'FFFF;
@@ -190,16 +200,16 @@ class Timeline {
     bool client = false;
     std::uint32_t incarnation = 1;
     GrantIndex last_grant = 0;
-    Nanos paused_since[3] = {-1, -1, -1};  // by lane
-    Nanos clock_ppm = 0;                   // its clock's rate against true time
-    Nanos over = -1;                       // its steps were done or its process dead since then
+    Nanos paused_since[kPauseScopes] = {-1, -1, -1};  // -1 while running.
+    Nanos clock_ppm = 0;                              // The drift of the client's clock.
+    Nanos over = -1;                                  // When the client finished or crashed, or -1.
   };
   struct Token {
     GrantIndex owner = 0;
     Moment sent;
   };
-  struct Cell {  // one lock's key on one node
-    HoldingIndex holding = 0;
+  struct KeyState {  // The state of one lock key on one node.
+    KeySpanIndex span = 0;
     bool lost_at_restart = false;
   };
 
@@ -211,15 +221,16 @@ class Timeline {
   void on_process(const Event& event, Moment now);
   void on_pause(const Event& event, Moment now);
   void on_crash(ActorId actor, Moment now);
-  void on_pace(ActorId actor, Nanos now);
-  Nanos counted(const std::vector<Pace>& paces, std::uint16_t whose, Nanos at, Nanos span) const;
+  void update_rate(ActorId actor, Nanos now);
+  Nanos deadline_after(const std::vector<TimeRate>& rates, std::uint16_t id, Nanos at,
+                       Nanos duration) const;
   void on_acquire(const Event& event, Moment now);
   void on_acquired(GrantIndex index, const Event& event, Moment now);
-  void on_handle(const Event& event, Moment now);
+  void on_lease(const Event& event, Moment now);
   void on_release(const Event& event, Moment now);
   void end_section(Grant& grant, Moment now);
-  void end_promise(Grant& grant, Nanos at, EventIndex event);
-  void announce(TokenId token, GrantIndex grant);
+  void end_window(Grant& grant, Nanos at, EventIndex event);
+  void register_token(TokenId token, GrantIndex grant);
 
   void on_key(const Event& event, Moment now);
   void on_key_set(const Event& event, Moment now, LockIndex lock);
@@ -227,26 +238,27 @@ class Timeline {
   void on_node(const Event& event, Moment now);
   void on_master_changed(const Event& event, Moment now);
   void forget_valid_until(ActorId actor);
-  Cell& cell(NodeId node, LockIndex lock) { return node_cells_[node * locks_ + lock]; }
-  void open(Holding holding, Moment now);
+  KeyState& cell(NodeId node, LockIndex lock) { return key_states_[node * locks_ + lock]; }
+  void open(KeySpan span, Moment now);
   void close(NodeId node, LockIndex lock, Moment now);
   void replace_deadline(NodeId node, LockIndex lock, Nanos deadline, Moment now);
-  bool publish(NodeId node, LockIndex lock, Moment now);  // whether an address shows it
+  // Records a change for each address that the node serves. Returns false if it serves none.
+  bool publish(NodeId node, LockIndex lock, Moment now);
   GrantIndex writer_of(const Event& event, LockIndex lock) const;
-  HoldingIndex original_of(const Event& copy, LockIndex lock) const;
+  KeySpanIndex original_of(const Event& copy, LockIndex lock) const;
 
   const history::History* history_ = nullptr;
   std::size_t locks_ = 0;
   std::size_t nodes_ = 0;
-  std::vector<LockIndex> lock_of_;  // by resource
+  std::vector<LockIndex> lock_of_;  // Indexed by resource.
   std::vector<std::uint8_t> share_;
-  std::vector<std::uint32_t> first_cell_;  // by lock
+  std::vector<std::uint32_t> first_cell_;  // Indexed by lock.
   std::vector<LockIndex> lock_of_cell_;
-  std::vector<NodeId> behind_;  // by address
+  std::vector<NodeId> node_at_;  // The node that currently serves each address.
   std::vector<Actor> actors_;
   std::vector<Token> tokens_;
-  std::vector<Cell> node_cells_;
-  std::vector<std::uint8_t> down_;  // by node
+  std::vector<KeyState> key_states_;
+  std::vector<std::uint8_t> down_;  // Indexed by node.
 };
 
 }  // namespace holdfast::check

@@ -1,114 +1,140 @@
-// Event: one entry of the flat history that both worlds write and the judge reads.
+// One entry of a run's history. Simulated and live runs write events, and the checker reads them.
 //
-// Compact and without strings: names, keys and tokens are numbers of tables in History. All times
-// are nanoseconds of true time since the start of the run (live: of the one host's clock).
+// Events contain no strings: names, keys and tokens are indices into the tables of History. Times
+// are in true time, which clock faults do not affect: the simulator's clock or the live host's.
 #pragma once
 
 #include <cstdint>
 
+#include <holdfast/detail/assert.h>
+
 namespace holdfast::history {
 
-using Nanos = std::int64_t;
+using Nanos = std::int64_t;  // A duration, or a time since the start of the run.
 
-// Indices into the tables of History. 0 is "none" in each of them.
-using ActorId = std::uint16_t;     // a client process of the scenario, or the fault injector
-using NodeId = std::uint16_t;      // a Redis server (lock node, replica, guarded resource's server)
-using ResourceId = std::uint16_t;  // a lock (its name) or a guarded resource
-using TokenId = std::uint32_t;     // a value of a lock key: an attempt token
-// One acquire call of one incarnation of one actor: unique in the run and above 0, but neither
-// dense nor in the order of the calls.
+// Indices into the tables of History. 0 means none.
+using ActorId = std::uint16_t;     // A client process, or the fault injector.
+using NodeId = std::uint16_t;      // A Redis server or Sentinel.
+using ResourceId = std::uint16_t;  // A lock key or a guarded resource.
+using TokenId = std::uint32_t;     // The value that an acquire attempt stores in a lock key.
+// Identifies one acquire call. Ids are positive and unique in a run, but not dense or ordered.
 using GrantId = std::uint32_t;
 
-// What happened. In brackets the fields that count beside at, seq and kind; `a` and `b` as said.
-// "actor" events are written by the client's world just before the action that they announce.
+// The type of an event. Event's accessors list the additional fields of each kind. A client records
+// an event just before it performs the action.
 enum class Kind : std::uint8_t {
   none,
 
-  // -- processes and owners [actor]
-  process_started,  // b: incarnation from 1; a restarted process is a new owner
-  process_paused,   // a: Lane paused (0 whole process, 1 caller alone, 2 watchdog alone)
-  process_resumed,  // a: as above
+  // Client processes. These events set `actor`.
+  process_started,
+  process_paused,
+  process_resumed,
   process_crashed,
-  client_done,   // the actor's steps are over; a: so many locks a watchdog keeps for it
-  point_passed,  // a: Point, b: how often passed by this actor, from 1
+  client_done,  // The client finished its last step.
+  failpoint_hit,
 
-  // -- acquiring [actor, resource, grant]
-  acquire_called,  // a: bound of the call in ns of running time (wait + node deadline + slack);
-                   // b: its own TTL in ns; 0: the lock's
-  attempt_sent,    // token; a: attempt number from 1
+  // Lock operations. These events set `actor`, `resource`, `grant` and, if known, `token`.
+  acquire_called,
+  attempt_sent,
   quorum_counted,
-  validity_checked,  // token; a: valid_until in true ns at the process's present clock rate; b: 1
-                     // for a renewal, 0 for an acquire. at = t2
-  acquire_returned,  // a: AcquireOutcome (0 = acquired); token; b: fencing token (0 none).
-                     // Outcome 0 opens the section and the promise of the grant.
-  valid_until,       // as sampled from the handle; a: true ns of the instant at the process's
-                     // present clock rate (for people; the judge uses valid_until_reached)
-  valid_until_reached,  // the process's clock passed valid_until (written at the true instant)
-  loss_notified,        // a: LossReason
+  validity_checked,     // The client computed its remaining validity after counting a quorum.
+  acquire_returned,     // On success, this starts the critical section and the validity window.
+  valid_until,          // The lease reported a new end of its validity window.
+  valid_until_reached,  // The client's clock reached that end. Recorded even during a pause.
+  loss_notified,
   held_called,
-  held_returned,  // a: 0 or 1; b: true ns at which the call began
-  renewal_sent,   // token
-  renewed,        // token
+  held_returned,
+  renewal_sent,
+  renewed,
   renewal_failed,
-  release_called,    // a: bound of the call in ns of running time
-  release_sent,      // token; a: 1 for a clean-up after a failed acquire
-  release_returned,  // a: ReleaseOutcome
-  section_left,      // the owner's code left the section (release about to be called, loss obeyed,
-                     // or its steps ended)
+  release_called,
+  release_sent,
+  release_returned,
+  section_left,  // The client left its critical section.
 
-  // -- guarded resource
-  write_sent,       // [actor, resource, grant] a: value; b: fencing token
-  read_sent,        // [actor, resource, grant] b: fencing token
-  access_returned,  // [actor, resource, grant] a: 1 accepted, 0 refused, -1 unknown; b: value read
-  access_executed,  // [actor, resource, grant, node] at the resource, in execution order.
-                    // a: value; b: fencing token; flag bit 0: write, bit 1: accepted
+  // Accesses to a guarded resource. These events set `actor`, `resource` and `grant`.
+  write_sent,
+  read_sent,
+  access_returned,
+  access_executed,  // Recorded at the resource's `node`, in execution order.
 
-  // -- lock keys at the servers [node, resource, token]; actor = the client whose command did it
-  key_set,           // a: deadline in true ns at the node's present clock rate, -1 without TTL
-  key_ttl_changed,   // a: as key_set
-  key_deleted,       // by a command of `actor`
-  key_expired,       // the node's wall clock passed the deadline (at the true instant, not removal)
-  key_revived,       // a dead but unremoved key became alive again by the node's clock
-  key_dropped,       // not by a lock client; a: DropCause
-  command_executed,  // [actor, node, resource, token] a command that names the lock key ran; a: 1
-                     // when it changed the key. Grant: as far as the world knows it, else 0
+  // Lock keys. These events set `node`, `resource`, `token` and, for client commands, `actor`.
+  key_set,
+  key_ttl_changed,
+  key_deleted,
+  key_expired,       // The node's clock passed the key's deadline. Redis may remove the key later.
+  key_revived,       // The node's clock jumped back before Redis removed the expired key.
+  key_dropped,       // Something other than a lock client removed the key.
+  command_executed,  // A command that names the key ran. `grant` is 0 if unknown.
 
-  // -- nodes [node]
-  node_started,  // b: incarnation from 1
+  // Nodes and links. These events set `node`. For links, `actor` is the client, or 0 for all.
+  node_started,
   node_paused,
   node_resumed,
   node_crashed,
   node_promoted,
-  node_demoted,    // a: NodeId of its new master
-  master_changed,  // clients are told that `node` is the address a (NodeId of the address) from now
-  link_up,         // [actor, node]: connections between them can be made from now on
-  link_down,       // [actor, node] b: 1 hold, 2 refuse, 3 reset
-  connection_lost,  // [actor, node]
-  clock_stepped,    // [node or actor] a: ns
-  clock_rate,       // [node or actor] a: ppm relative to true time
-  // [node = replica] link from its master, a (0: whoever that is), stopped delivering; it is the
-  // same when they change their roles
-  replication_held,
+  node_demoted,
+  master_changed,  // Clients that look up address() are now directed to `node`.
+  link_up,
+  link_down,
+  connection_lost,
+  clock_stepped,     // The clock of `node` or `actor` jumped.
+  clock_rate,        // The clock of `node` or `actor` changed speed.
+  replication_held,  // Replication between `node` and master() stalls, even if they swap roles.
   replication_resumed,
-  node_impaired,  // [actor (0: all clients), node] a: 1 from now on, 0 no longer: the node answers
-                  // that client with errors, or late, or not at all, though the link is up; b: 1
-                  // when late and no more. The judge takes it as not reachable for progress.
-  write_lost,     // [node, resource, token] an acknowledged change that this node does not have
-                  // (failover, resync, restart); a: DropCause
+  node_impaired,  // The link is up, but the node replies with errors, late or not at all.
+  write_lost,     // `node` lacks an acknowledged write of `token` to `resource`.
 
-  // -- faults: index from 1 in the scenario's list
-  fault_fired,         // a: index
-  fault_proved,        // a: index: it was seen to have taken effect
-  fault_ended,         // a: index
-  environment_failed,  // live: a server died by itself, a port was taken, ...; note says what
-  run_ended,           // a: 1 all clients done, 2 `until` reached, 3 out of budget
+  // Faults and the run.
+  fault_fired,
+  fault_verified,  // The fault was observed to take effect.
+  fault_ended,
+  environment_failed,  // A live run broke, for example because a port was in use. See `note`.
+  run_ended,
 };
 
-enum class DropCause : std::uint8_t { none, flush, evict, restart, resync, failover, operator_del };
+// These three mirror the enums in <holdfast/observer.h>, which the checker must not depend on.
+enum class AcquireOutcome : std::uint8_t {
+  acquired,
+  taken,
+  too_late,
+  no_replica_ack,
+  unreachable,
+  refused,
+  cancelled,
+  invalid
+};
+enum class ReleaseOutcome : std::uint8_t { released, already_expired, not_owner, unknown };
+enum class LossReason : std::uint8_t { expired, stolen, quorum_lost, max_hold, released };
 
+enum class AccessOutcome : std::int8_t { unknown = -1, refused = 0, accepted = 1 };
+enum class DropCause : std::uint8_t { none, flush, evict, restart, resync, failover, operator_del };
+enum class LinkFailure : std::uint8_t { none, hold, refuse, reset };
+enum class PauseScope : std::uint8_t { process, caller, watchdog };
+enum class RunEnd : std::uint8_t { none, clients_done, time_limit, out_of_budget };
+
+inline constexpr Nanos kNoTtl = -1;  // The deadline of a key that never expires.
+
+// Defines name() and a chainable set_name(). Both abort unless the event has a listed kind.
+// NOLINTBEGIN(bugprone-macro-parentheses): `Type` is a type.
+#define HOLDFAST_EVENT_FIELD(Type, name, slot, ...) \
+  Type name() const {                               \
+    using enum Kind;                                \
+    HOLDFAST_CHECK(is(__VA_ARGS__));                \
+    return static_cast<Type>(slot);                 \
+  }                                                 \
+  Event& set_##name(Type field) {                   \
+    using enum Kind;                                \
+    HOLDFAST_CHECK(is(__VA_ARGS__));                \
+    slot = static_cast<std::int64_t>(field);        \
+    return *this;                                   \
+  }
+// NOLINTEND(bugprone-macro-parentheses)
+
+// Example: record(Event{.kind = Kind::clock_rate, .node = node}.set_drift_ppm(500));
 struct Event {
   Nanos at = 0;
-  std::uint32_t seq = 0;  // order of writing; the total order is the order in History::events
+  std::uint32_t seq = 0;  // The recording order. History::events defines the total order.
   Kind kind = Kind::none;
   std::uint8_t flag = 0;
   ActorId actor = 0;
@@ -116,10 +142,89 @@ struct Event {
   ResourceId resource = 0;
   GrantId grant = 0;
   TokenId token = 0;
-  std::uint32_t note = 0;  // index in History::notes; only in full recordings
-  std::int64_t a = 0;
+  std::uint32_t note = 0;  // An index into History::notes, or 0.
+  std::int64_t a = 0;      // DO NOT USE a, b, flag: they are going away. Use the accessors below.
   std::int64_t b = 0;
+
+  // Returns true if the event has one of the given kinds.
+  bool is(auto... kinds) const { return ((kind == kinds) || ...); }
+
+  // Incarnations, failpoint hits, attempts and faults are numbered from 1.
+  HOLDFAST_EVENT_FIELD(std::int64_t, incarnation, b, process_started, node_started)
+  HOLDFAST_EVENT_FIELD(PauseScope, pause_scope, a, process_paused, process_resumed)
+  // The number of locks that the client's watchdog keeps renewing after the last step.
+  HOLDFAST_EVENT_FIELD(std::int64_t, renewed_locks, a, client_done)
+  HOLDFAST_EVENT_FIELD(std::int64_t, failpoint, a, failpoint_hit)  // A holdfast::Failpoint value.
+  HOLDFAST_EVENT_FIELD(std::uint64_t, hit_count, b, failpoint_hit)
+
+  // The longest time that the call may take, excluding pauses. 0 means unbounded.
+  HOLDFAST_EVENT_FIELD(Nanos, call_bound, a, acquire_called, release_called)
+  HOLDFAST_EVENT_FIELD(Nanos, ttl_override, b, acquire_called)  // 0 means the lock's default TTL.
+  HOLDFAST_EVENT_FIELD(std::int64_t, attempt, a, attempt_sent)
+  // When the validity window ends, assuming that the client's clock keeps its current rate.
+  HOLDFAST_EVENT_FIELD(Nanos, validity_end, a, validity_checked, valid_until, valid_until_reached)
+  HOLDFAST_EVENT_FIELD(bool, renewal, b, validity_checked)  // False for an acquire.
+  HOLDFAST_EVENT_FIELD(AcquireOutcome, acquire_outcome, a, acquire_returned)
+  bool acquired() const { return acquire_outcome() == AcquireOutcome::acquired; }
+  HOLDFAST_EVENT_FIELD(LossReason, loss_reason, a, loss_notified)
+  HOLDFAST_EVENT_FIELD(bool, held, a, held_returned)
+  HOLDFAST_EVENT_FIELD(Nanos, called_at, b, held_returned)
+  HOLDFAST_EVENT_FIELD(bool, cleanup, a, release_sent)  // The release undoes a failed attempt.
+  HOLDFAST_EVENT_FIELD(ReleaseOutcome, release_outcome, a, release_returned)
+
+  // The fencing token is 0 if the lock does not issue any.
+  HOLDFAST_EVENT_FIELD(std::int64_t, fencing_token, b, acquire_returned, write_sent, read_sent,
+                       access_executed)
+  HOLDFAST_EVENT_FIELD(std::int64_t, value, a, write_sent, access_executed)
+  HOLDFAST_EVENT_FIELD(AccessOutcome, access_outcome, a, access_returned)
+  HOLDFAST_EVENT_FIELD(std::int64_t, value_read, b, access_returned)
+  bool is_write() const { return has_access_flag(kWrite); }
+  bool is_accepted() const { return has_access_flag(kAccepted); }
+  bool is_accepted_write() const { return is_write() && is_accepted(); }
+  Event& set_access(bool write, bool accepted) {
+    HOLDFAST_CHECK(kind == Kind::access_executed);
+    flag = static_cast<std::uint8_t>((write ? kWrite : 0) | (accepted ? kAccepted : 0));
+    return *this;
+  }
+
+  // When the key expires, assuming that the node's clock keeps its current rate, or kNoTtl.
+  HOLDFAST_EVENT_FIELD(Nanos, deadline, a, key_set, key_ttl_changed, key_revived)
+  HOLDFAST_EVENT_FIELD(DropCause, drop_cause, a, key_dropped, write_lost)
+  HOLDFAST_EVENT_FIELD(bool, changed_key, a, command_executed)
+
+  // The master that `node` replicates from. In replication events, 0 means any master.
+  HOLDFAST_EVENT_FIELD(NodeId, master, a, node_demoted, replication_held, replication_resumed)
+  // The replication group that failed over, identified by its initial master.
+  HOLDFAST_EVENT_FIELD(NodeId, address, a, master_changed)
+  HOLDFAST_EVENT_FIELD(LinkFailure, link_failure, b, link_down)
+  HOLDFAST_EVENT_FIELD(Nanos, clock_step, a, clock_stepped)
+  HOLDFAST_EVENT_FIELD(std::int64_t, drift_ppm, a, clock_rate)  // -1,000,000 is a frozen clock.
+  // Returns the step or drift of a clock event. A positive value puts the clock ahead.
+  std::int64_t clock_change() const { return is(Kind::clock_rate) ? drift_ppm() : clock_step(); }
+  HOLDFAST_EVENT_FIELD(bool, impaired, a, node_impaired)    // False when the impairment ends.
+  HOLDFAST_EVENT_FIELD(bool, delay_only, b, node_impaired)  // Replies are late but correct.
+
+  HOLDFAST_EVENT_FIELD(std::int64_t, fault_number, a, fault_fired, fault_verified, fault_ended)
+  HOLDFAST_EVENT_FIELD(RunEnd, run_end, a, run_ended)
+
+  // Hashes all fields except `at`, `seq` and `note`, for the run's fingerprint.
+  std::uint64_t hash() const {
+    const auto ids = static_cast<std::uint64_t>(kind) << 56 | std::uint64_t{actor} << 48 |
+                     std::uint64_t{node} << 40 | std::uint64_t{resource} << 32 | token;
+    return ids ^ static_cast<std::uint64_t>(a) * 0x9e3779b97f4a7c15ULL ^
+           (static_cast<std::uint64_t>(b) + flag) * 0xc2b2ae3d27d4eb4fULL ^
+           std::uint64_t{grant} * 0x165667b19e3779f9ULL;
+  }
   friend bool operator==(const Event&, const Event&) = default;
+
+ private:
+  static constexpr std::uint8_t kWrite = 1, kAccepted = 2;
+  bool has_access_flag(std::uint8_t bit) const {
+    HOLDFAST_CHECK(kind == Kind::access_executed);
+    return (flag & bit) != 0;
+  }
 };
+
+#undef HOLDFAST_EVENT_FIELD
 
 }  // namespace holdfast::history

@@ -4,7 +4,7 @@ namespace holdfast::history {
 
 std::uint32_t Names::find(std::string_view name) const {
   if (name.empty()) return 0;
-  // From the newest: on the steady path that is what is asked for.
+  // Search backwards, because most lookups are for a recent token.
   for (std::uint32_t id = size_; id-- > 1;) {
     if (names_[id] == name) return id;
   }
@@ -16,7 +16,7 @@ std::uint32_t Names::intern(std::string_view name) {
   const std::uint32_t known = find(name);
   if (known != 0) return known;
   if (size_ < names_.size()) {
-    names_[size_].assign(name);  // the capacity of a forgotten name
+    names_[size_].assign(name);  // Reuses the buffer of a truncated entry.
   } else {
     names_.emplace_back(name);
   }

@@ -6,15 +6,15 @@
 namespace holdfast::history {
 namespace {
 
-// In the order of Kind.
-constexpr std::array<std::string_view, static_cast<std::size_t>(kLastKind) + 1> kWords = {
+// Indexed by Kind.
+constexpr std::array<std::string_view, static_cast<std::size_t>(kLastKind) + 1> kKindNames = {
     "none",
     "process_started",
     "process_paused",
     "process_resumed",
     "process_crashed",
     "client_done",
-    "point_passed",
+    "failpoint_hit",
     "acquire_called",
     "attempt_sent",
     "quorum_counted",
@@ -60,23 +60,23 @@ constexpr std::array<std::string_view, static_cast<std::size_t>(kLastKind) + 1> 
     "node_impaired",
     "write_lost",
     "fault_fired",
-    "fault_proved",
+    "fault_verified",
     "fault_ended",
     "environment_failed",
     "run_ended",
 };
-static_assert(!kWords.back().empty(), "a kind without a word");
+static_assert(!kKindNames.back().empty(), "every Kind needs an entry in kKindNames");
 
 }  // namespace
 
 std::string_view kind_name(Kind kind) {
   const auto index = static_cast<std::size_t>(kind);
-  return index < kWords.size() ? kWords[index] : kWords[0];
+  return index < kKindNames.size() ? kKindNames[index] : kKindNames[0];
 }
 
 Kind find_kind(std::string_view name) {
-  for (std::size_t i = 1; i < kWords.size(); ++i) {
-    if (kWords[i] == name) return static_cast<Kind>(i);
+  for (std::size_t i = 1; i < kKindNames.size(); ++i) {
+    if (kKindNames[i] == name) return static_cast<Kind>(i);
   }
   return Kind::none;
 }

@@ -1,4 +1,4 @@
-// Stable words for the kinds of events: what history files say. A word never changes its meaning.
+// The names of event kinds in history files.
 #pragma once
 
 #include <string_view>
@@ -7,8 +7,8 @@
 
 namespace holdfast::history {
 
-std::string_view kind_name(Kind kind);  // "acquire_called"
-Kind find_kind(std::string_view name);  // Kind::none when there is none of that name
+std::string_view kind_name(Kind kind);  // For example, "acquire_called".
+Kind find_kind(std::string_view name);  // Returns Kind::none for an unknown name.
 inline constexpr auto kLastKind = Kind::run_ended;
 
 }  // namespace holdfast::history

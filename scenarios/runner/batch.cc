@@ -1,18 +1,42 @@
 #include "scenarios/runner/batch.h"
 
 #include "scenarios/runner/sim_run.h"
+#include "scenarios/runner/verdict_text.h"
 
 namespace holdfast::runner {
 
-Tally run_seeds(const scenario::Scenario& scenario, std::uint64_t first, std::uint64_t count,
-                std::uint64_t stride, const std::atomic<bool>& stop) {
-  Tally tally;
+void BatchResult::add(const history::History& history, const check::CheckResult& result) {
+  statistics.add(history, result);
+  const std::uint64_t seed = history.setup.seed;
+  if (statistics.first_vacuous_seed == seed) vacuous_reason = vacuous_text(history, result);
+  for (std::size_t i = 0; i < check::kInvariants; ++i) {
+    if (statistics.invariants[i].first_not_checked_seed != seed) continue;
+    not_checked_reasons[i] = result.findings[i].why;
+  }
+}
+
+void BatchResult::add(const BatchResult& other) {
+  statistics.add(other.statistics);
+  if (statistics.first_vacuous_seed == other.statistics.first_vacuous_seed) {
+    vacuous_reason = other.vacuous_reason;
+  }
+  for (std::size_t i = 0; i < check::kInvariants; ++i) {
+    const auto& seed = other.statistics.invariants[i].first_not_checked_seed;
+    if (statistics.invariants[i].first_not_checked_seed != seed) continue;
+    not_checked_reasons[i] = other.not_checked_reasons[i];
+  }
+  if (environment_failure.empty()) environment_failure = other.environment_failure;
+}
+
+BatchResult run_seeds(const scenario::Scenario& scenario, std::uint64_t first, std::uint64_t count,
+                      std::uint64_t stride, const std::atomic<bool>& stop) {
+  BatchResult batch;
   SimRun run(scenario);
   for (std::uint64_t i = 0; i < count && !stop.load(std::memory_order_relaxed); ++i) {
-    const check::Judgement& judgement = run.run(first + i * stride);
-    tally.add(run.history(), judgement);
+    const check::CheckResult& check_result = run.run(first + i * stride);
+    batch.add(run.history(), check_result);
   }
-  return tally;
+  return batch;
 }
 
 report::ViolationRun record_violation(const scenario::Scenario& scenario, std::uint64_t seed,
@@ -21,10 +45,9 @@ report::ViolationRun record_violation(const scenario::Scenario& scenario, std::u
   violation.seed = seed;
   violation.reproduce = std::move(reproduce);
   SimRun run(scenario);
-  violation.judgement = run.run(seed);
+  violation.check_result = run.run(seed);
   violation.history = run.history();
-  // A second world, from scratch: the same fingerprint shows that nothing of an earlier run leaked
-  // in.
+  // Repeat the run in a new world. Equal fingerprints confirm that it is deterministic.
   SimRun again(scenario);
   again.run(seed);
   violation.rerun_identical = again.history().fingerprint == violation.history.fingerprint;

@@ -37,12 +37,12 @@ std::shared_ptr<const ClusterLayout> cluster_layout(const Scenario& scenario,
   std::size_t part = 0;
   for (const ServerSpec& server : scenario.servers) {
     const sim::NodeAddress where = address(server.name);
-    sim::redis::ClusterSeat& seat = layout->seats.emplace_back();
-    seat.node = static_cast<history::NodeId>(layout->seats.size());
+    sim::redis::ClusterNodeConfig& seat = layout->nodes.emplace_back();
+    seat.node = static_cast<history::NodeId>(layout->nodes.size());
     seat.host = where.host;
     seat.port = where.port;
     if (server.replica_of.empty()) {
-      seat.slots = {sim::redis::even_share(part++, parts)};
+      seat.slots = {sim::redis::even_slot_range(part++, parts)};
     } else {
       seat.master = member(scenario, server.replica_of);
     }
@@ -54,7 +54,7 @@ const ServerSpec& server_of(const Scenario& scenario, std::string_view key) {
   const auto all = masters(scenario);
   const sim::redis::Slot slot = sim::redis::slot_of(key);
   std::size_t part = 0;
-  while (slot > sim::redis::even_share(part, all.size()).last) ++part;
+  while (slot > sim::redis::even_slot_range(part, all.size()).last) ++part;
   return *all[part];
 }
 

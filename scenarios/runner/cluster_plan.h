@@ -1,4 +1,4 @@
-// The Redis Cluster that a scenario's servers form. It was formed long before the run.
+// Builds the Redis Cluster topology of a scenario. The cluster is already formed when a run starts.
 #pragma once
 
 #include <memory>
@@ -10,11 +10,11 @@
 
 namespace holdfast::runner {
 
-// Null when they form none. Nodes are numbered from 1 in the order of the servers.
+// Returns null if the scenario has no cluster. Nodes are numbered from 1 in file order.
 std::shared_ptr<const sim::redis::ClusterLayout> cluster_layout(const scenario::Scenario& scenario,
                                                                 const AddressOf& address);
 
-// The server that has the key at the start: the master of its slot.
+// Returns the master that initially owns the key's hash slot.
 const scenario::ServerSpec& server_of(const scenario::Scenario& scenario, std::string_view key);
 
 }  // namespace holdfast::runner

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "sim/core/fabric.h"
+#include "sim/core/network.h"
 
 namespace holdfast::runner {
 
@@ -85,7 +85,7 @@ void FaultSchedule::fired(std::size_t index) {
 }
 
 void FaultSchedule::proved(std::size_t index) {
-  log_.record({.kind = Kind::fault_proved, .a = static_cast<std::int64_t>(index) + 1});
+  log_.record({.kind = Kind::fault_verified, .a = static_cast<std::int64_t>(index) + 1});
 }
 
 void FaultSchedule::strike(std::size_t index) {
@@ -118,15 +118,16 @@ bool FaultSchedule::comes_too_late(const FaultSpec& fault) const {
          log_.is_over(actor(fault.target));
 }
 
-sim::AtPoint FaultSchedule::at_point(history::ActorId actor_id, Point point, std::uint64_t nth) {
-  sim::AtPoint answer = sim::AtPoint::go_on;
+sim::FailpointAction FaultSchedule::at_failpoint(history::ActorId actor_id, Failpoint point,
+                                                 std::uint64_t nth) {
+  sim::FailpointAction answer = sim::FailpointAction::proceed;
   for (std::size_t i = 0; i < scenario_.faults.size(); ++i) {
     const auto& when = scenario_.faults[i].when;
     if (!when.on || when.on->point != point || when.on->nth != nth) continue;
     if (actor(when.on->client) != actor_id) continue;
     if (when.sometimes_ppm && !random_.chance(*when.sometimes_ppm)) continue;
     if (is_left_out(i)) continue;
-    log_.record({.kind = Kind::point_passed,
+    log_.record({.kind = Kind::failpoint_hit,
                  .actor = actor_id,
                  .a = static_cast<std::int64_t>(point),
                  .b = static_cast<std::int64_t>(nth)});
@@ -138,7 +139,7 @@ sim::AtPoint FaultSchedule::at_point(history::ActorId actor_id, Point point, std
 
 // A client that is stopped or killed at its own point: the process does it itself, so that nothing
 // of it runs in between.
-bool FaultSchedule::strike_at_point(std::size_t index, sim::AtPoint& answer) {
+bool FaultSchedule::strike_at_point(std::size_t index, sim::FailpointAction& answer) {
   const FaultSpec& fault = scenario_.faults[index];
   const bool at_once = fault.when.after == Duration::zero();
   const bool own = at_once && fault.target == fault.when.on->client;
@@ -149,10 +150,10 @@ bool FaultSchedule::strike_at_point(std::size_t index, sim::AtPoint& answer) {
   }
   if (!own) return false;
   if (fault.kind == FaultSpec::Kind::pause) {
-    answer = sim::AtPoint::pause;
+    answer = sim::FailpointAction::pause;
     standing_.begins(fault);
   } else if (fault.kind == FaultSpec::Kind::crash) {
-    answer = sim::AtPoint::crash;
+    answer = sim::FailpointAction::crash;
     standing_.died(fault.target);
   } else {
     return false;
@@ -292,24 +293,24 @@ bool FaultSchedule::take_server_effect(std::size_t index) {
     case FaultSpec::Kind::promote:
       return promote_target(index);
     case FaultSpec::Kind::evict: {
-      const std::size_t before = server(fault.target).living_keys();
+      const std::size_t before = server(fault.target).unexpired_keys();
       server(fault.target).evict(fault.key);
-      return server(fault.target).living_keys() < before;
+      return server(fault.target).unexpired_keys() < before;
     }
     case FaultSpec::Kind::flush: {
-      const std::size_t before = server(fault.target).living_keys();
+      const std::size_t before = server(fault.target).unexpired_keys();
       server(fault.target).flush();
-      return before > 0 && server(fault.target).living_keys() == 0;
+      return before > 0 && server(fault.target).unexpired_keys() == 0;
     }
     case FaultSpec::Kind::error: {
       const auto client = fault.peer.empty() ? history::ActorId{0} : actor(fault.peer);
       impaired(client, node(fault.target), true, Impairment::loses);
-      server(fault.target).answer_error(client, fault.text, fault.writes_only);
+      server(fault.target).inject_error(client, fault.text, fault.writes_only);
       return true;
     }
     default:  // slow_fsync: what waits for the disk is answered late
       impaired(0, node(fault.target), true, Impairment::is_late);
-      server(fault.target).freeze_fsync(standing_.fsync_time(fault.target));
+      server(fault.target).set_fsync_latency(standing_.fsync_time(fault.target));
       return server(fault.target).options().persistence >= sim::Persistence::aof_everysec;
   }
 }
@@ -345,12 +346,12 @@ void FaultSchedule::end(std::size_t index) {
       impaired(client, node(fault.target), false, Impairment::loses);
       const FaultSpec* other = standing_.beside(fault);
       server(fault.target)
-          .answer_error(client, other == nullptr ? "" : other->text,
+          .inject_error(client, other == nullptr ? "" : other->text,
                         other != nullptr && other->writes_only);
       break;
     }
     case FaultSpec::Kind::slow_fsync:
-      server(fault.target).freeze_fsync(standing_.fsync_time(fault.target));
+      server(fault.target).set_fsync_latency(standing_.fsync_time(fault.target));
       schedule(index, Phase::clear, fault.by);  // the last slow one is still under way
       break;
     default:
@@ -373,7 +374,7 @@ void FaultSchedule::clear(std::size_t index) {
   if (is_sentinel(fault.target)) return;
   // A replica whose link was refused comes back by itself, up to a second later (FID-R11).
   constexpr sim::Duration kLook = std::chrono::milliseconds(10);
-  const bool is_back = !replicates(fault) || server(replica_at(fault)).follows();
+  const bool is_back = !replicates(fault) || server(replica_at(fault)).master_link_up();
   if (is_back) return tell_stream(fault, Kind::replication_resumed);
   schedule(index, Phase::clear, kLook);
 }

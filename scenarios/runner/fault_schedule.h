@@ -37,7 +37,7 @@ class FaultSchedule {
   // `without`, by their index, draw and do not strike.
   void begin(std::uint64_t seed, const std::vector<std::size_t>& without = {});
   // A client passes a point.
-  sim::AtPoint at_point(history::ActorId actor, Point point, std::uint64_t nth);
+  sim::FailpointAction at_failpoint(history::ActorId actor, Failpoint point, std::uint64_t nth);
   // The run is over: what still lasts is proved or not.
   void finish();
 
@@ -60,7 +60,7 @@ class FaultSchedule {
   void clear(std::size_t index);  // the last of a fault that had ended
   void fired(std::size_t index);
   void proved(std::size_t index);
-  bool strike_at_point(std::size_t index, sim::AtPoint& answer);
+  bool strike_at_point(std::size_t index, sim::FailpointAction& answer);
 
   bool pause_target(const scenario::FaultSpec& fault);
   bool bend_clock(std::size_t index, bool back);

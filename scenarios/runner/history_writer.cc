@@ -9,7 +9,7 @@ using history::Kind;
 
 namespace {
 
-// A watch is the resource's id; this bit marks the access log of a guarded resource.
+// A watch id is a resource id. This bit is set if the key is the resource's access log.
 constexpr std::uint16_t kLogBit = 0x8000;
 
 history::ResourceId resource_of(std::uint16_t watch) {
@@ -32,21 +32,14 @@ HistoryWriter::HistoryWriter(history::History& history) : history_(history) {
 void HistoryWriter::begin(sim::Kernel& kernel) {
   kernel_ = &kernel;
   history_.clear_run();
-  history_.tokens.truncate(1);  // numbers of tokens must not depend on earlier runs
-  behind_.assign(history_.nodes.size(), 0);
+  history_.tokens.truncate(1);  // Token ids must not depend on earlier runs.
+  announced_master_.assign(history_.nodes.size(), 0);
 }
 
 void HistoryWriter::write(Event event) {
   event.at = kernel_->now().time_since_epoch().count();
   event.seq = static_cast<std::uint32_t>(history_.events.size());
-  const auto ids = static_cast<std::uint64_t>(event.kind) << 56 |
-                   static_cast<std::uint64_t>(event.actor) << 48 |
-                   static_cast<std::uint64_t>(event.node) << 40 |
-                   static_cast<std::uint64_t>(event.resource) << 32 | event.token;
-  const auto numbers = static_cast<std::uint64_t>(event.a) * 0x9e3779b97f4a7c15ULL ^
-                       (static_cast<std::uint64_t>(event.b) + event.flag) * 0xc2b2ae3d27d4eb4fULL ^
-                       std::uint64_t{event.grant} * 0x165667b19e3779f9ULL;
-  kernel_->mix(ids ^ numbers);
+  kernel_->mix(event.hash());
   history_.events.push_back(event);
 }
 
@@ -58,65 +51,55 @@ std::uint16_t HistoryWriter::watch(history::NodeId node, std::string_view key) {
   return 0;
 }
 
-// As when a fault makes it answer with errors: no lock is to blame for what it cannot write.
+// The node counts as impaired, so that the checker does not blame the lock for rejected writes.
 void HistoryWriter::refuses_writes(history::NodeId node, bool refuses) {
-  write({.kind = Kind::node_impaired, .node = node, .a = refuses ? 1 : 0});
+  write(Event{.kind = Kind::node_impaired, .node = node}.set_impaired(refuses));
 }
 
 void HistoryWriter::role_changed(history::NodeId node, history::NodeId master) {
-  write({.kind = master == 0 ? Kind::node_promoted : Kind::node_demoted,
-         .node = node,
-         .a = static_cast<std::int64_t>(master)});
+  if (master == 0) return write({.kind = Kind::node_promoted, .node = node});
+  write(Event{.kind = Kind::node_demoted, .node = node}.set_master(master));
 }
 
-// The first sentinel that says so counts: from then on clients are told.
-void HistoryWriter::master_named(history::NodeId first, history::NodeId node) {
-  const history::NodeId before = behind_[first] == 0 ? first : behind_[first];
+// Only the first Sentinel that announces a new master produces an event.
+void HistoryWriter::master_announced(history::NodeId first, history::NodeId node) {
+  const history::NodeId before = announced_master_[first] == 0 ? first : announced_master_[first];
   if (before == node) return;
-  behind_[first] = node;
-  write({.kind = Kind::master_changed, .node = node, .a = static_cast<std::int64_t>(first)});
+  announced_master_[first] = node;
+  write(Event{.kind = Kind::master_changed, .node = node}.set_address(first));
 }
 
-void HistoryWriter::write_key(Kind kind, const Key& key, std::int64_t a) {
+void HistoryWriter::write_key(const Key& key, Event event) {
   if (is_log(key.watch)) return;
-  Event event;
-  event.kind = kind;
   event.actor = key.actor;
   event.node = key.node;
   event.resource = resource_of(key.watch);
   event.token = token(key.value);
-  event.a = a;
   write(event);
 }
 
-void HistoryWriter::key_set(const Key& key, std::string_view previous) {
-  static_cast<void>(previous);  // the judge follows the holdings itself
-  write_key(Kind::key_set, key, key.deadline);
+void HistoryWriter::key_set(const Key& key, std::string_view /*previous*/) {
+  write_key(key, Event{.kind = Kind::key_set}.set_deadline(key.deadline));
 }
 void HistoryWriter::key_ttl_changed(const Key& key) {
-  write_key(Kind::key_ttl_changed, key, key.deadline);
+  write_key(key, Event{.kind = Kind::key_ttl_changed}.set_deadline(key.deadline));
 }
-void HistoryWriter::key_deleted(const Key& key) { write_key(Kind::key_deleted, key, 0); }
-void HistoryWriter::key_expired(const Key& key) { write_key(Kind::key_expired, key, 0); }
-void HistoryWriter::key_revived(const Key& key) { write_key(Kind::key_revived, key, key.deadline); }
+void HistoryWriter::key_deleted(const Key& key) { write_key(key, {.kind = Kind::key_deleted}); }
+void HistoryWriter::key_expired(const Key& key) { write_key(key, {.kind = Kind::key_expired}); }
+void HistoryWriter::key_revived(const Key& key) {
+  write_key(key, Event{.kind = Kind::key_revived}.set_deadline(key.deadline));
+}
 void HistoryWriter::key_dropped(const Key& key, history::DropCause cause) {
-  write_key(Kind::key_dropped, key, static_cast<std::int64_t>(cause));
+  write_key(key, Event{.kind = Kind::key_dropped}.set_drop_cause(cause));
 }
 
 void HistoryWriter::list_appended(const Key& key, std::string_view element) {
   if (!is_log(key.watch)) return;
-  const auto access = workload::parse_logged_access(element);
+  auto access = workload::parse_logged_access(element);
   if (!access) return;
-  Event event;
-  event.kind = Kind::access_executed;
-  event.flag = static_cast<std::uint8_t>((access->write ? 1 : 0) | (access->accepted ? 2 : 0));
-  event.actor = key.actor;
-  event.node = key.node;
-  event.resource = resource_of(key.watch);
-  event.grant = access->grant;
-  event.a = access->value;
-  event.b = access->fencing_token;
-  write(event);
+  access->node = key.node;
+  access->resource = resource_of(key.watch);
+  write(*access);
 }
 
 void HistoryWriter::command_executed(const Key& key, const Command& command, bool changed) {
@@ -126,8 +109,8 @@ void HistoryWriter::command_executed(const Key& key, const Command& command, boo
   event.actor = key.actor;
   event.node = key.node;
   event.resource = resource_of(key.watch);
-  event.a = changed ? 1 : 0;
-  // The grant's token travels as an argument of everything that its owner sends about the key.
+  event.set_changed_key(changed);
+  // Identify the grant by looking for a known token among the command's arguments.
   for (std::size_t i = command.size(); i > 1 && event.token == 0; --i) {
     event.token = history_.tokens.find(command[i - 1]);
   }

@@ -1,6 +1,5 @@
-// HistoryWriter: writes what happens in the simulated world into one History, in the order in which
-// it happens: what clients announce, what servers do to lock keys and guarded resources, pauses and
-// crashes.
+// Appends the events of a simulated run to a History. It observes the simulated servers, and it
+// receives client and fault events through write().
 #pragma once
 
 #include <cstdint>
@@ -14,12 +13,12 @@
 
 namespace holdfast::runner {
 
-class HistoryWriter final : public sim::ServerWatcher {
+class HistoryWriter final : public sim::ServerObserver {
  public:
-  // `history` has its names and set-up already.
+  // `history` must have been initialized by init_history().
   explicit HistoryWriter(history::History& history);
 
-  // Every event also enters the kernel's fingerprint.
+  // Starts a new run. Each event that follows is also mixed into the kernel's fingerprint.
   void begin(sim::Kernel& kernel);
   void write(history::Event event);
   history::TokenId token(std::string_view value) { return history_.tokens.intern(value); }
@@ -27,7 +26,7 @@ class HistoryWriter final : public sim::ServerWatcher {
     return static_cast<history::ResourceId>(history_.resources.find(name));
   }
 
-  // sim::ServerWatcher
+  // sim::ServerObserver
   std::uint16_t watch(history::NodeId node, std::string_view key) override;
   void key_set(const Key& key, std::string_view previous) override;
   void key_ttl_changed(const Key& key) override;
@@ -39,19 +38,20 @@ class HistoryWriter final : public sim::ServerWatcher {
   void command_executed(const Key& key, const Command& command, bool changed) override;
   void refuses_writes(history::NodeId node, bool refuses) override;
   void role_changed(history::NodeId node, history::NodeId master) override;
-  void master_named(history::NodeId first, history::NodeId node) override;
+  void master_announced(history::NodeId first, history::NodeId node) override;
 
  private:
   struct Watched {
     std::string key;
     std::uint16_t watch;
   };
-  void write_key(history::Kind kind, const Key& key, std::int64_t a);
+  void write_key(const Key& key, history::Event event);
 
   history::History& history_;
   sim::Kernel* kernel_ = nullptr;
   std::vector<Watched> watched_;
-  std::vector<history::NodeId> behind_;  // by address, as sentinels have told clients; 0: itself
+  std::vector<history::NodeId>
+      announced_master_;  // The announced master of each address, or 0 if unchanged.
 };
 
 }  // namespace holdfast::runner

@@ -2,7 +2,7 @@
 #include <utility>
 
 #include "scenarios/runner/fault_schedule.h"
-#include "sim/core/fabric.h"
+#include "sim/core/network.h"
 
 namespace holdfast::runner {
 
@@ -52,9 +52,9 @@ bool FaultSchedule::replicates(const FaultSpec& fault) {
 
 // As far as the cuts go that still last, whoever of the two follows the other, or comes to.
 void FaultSchedule::set_stream(const FaultSpec& fault) {
-  const sim::LinkCut cut = standing_.cut(fault);
+  const sim::LinkPartition cut = standing_.cut(fault);
   server(fault.target).hold_link(cut.holds(), server(fault.peer));
-  server(fault.target).cut_stream(cut.refuses, server(fault.peer));
+  server(fault.target).break_replication(cut.refuses, server(fault.peer));
 }
 
 void FaultSchedule::tell_stream(const FaultSpec& fault, Kind kind) {
@@ -94,8 +94,8 @@ bool FaultSchedule::take_effect_on(const Way& way, std::size_t index) {
     case FaultSpec::Kind::partition: {
       const bool hold = fault.mode == FaultSpec::Cut::hold;
       if (told) link_event(Kind::link_down, way.opener, way.node, hold ? 1 : 2);
-      world_.cut(way.opener, way.node, direction_of(fault),
-                 hold ? sim::CutMode::hold : sim::CutMode::refuse);
+      world_.partition(way.opener, way.node, direction_of(fault),
+                 hold ? sim::PartitionMode::hold : sim::PartitionMode::refuse);
       return true;
     }
     case FaultSpec::Kind::reset:
@@ -122,7 +122,7 @@ void FaultSchedule::delay(const Way& way, const FaultSpec& fault) {
 }
 
 void FaultSchedule::heal(const FaultSpec& fault) {
-  const sim::LinkCut still = standing_.cut(fault);
+  const sim::LinkPartition still = standing_.cut(fault);
   for (const Way& way : ways(fault)) {
     if (is_client(fault.target) && !still.any()) link_event(Kind::link_up, way.opener, way.node);
     world_.heal(way.opener, way.node, still);

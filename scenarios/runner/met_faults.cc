@@ -105,7 +105,7 @@ std::int64_t MetFaults::count(const FaultSpec& fault) const {
 std::uint64_t MetFaults::count_alone(const FaultSpec& fault) const {
   const history::ActorId actor = client(fault.target);
   if (actor == 0) return world_.traffic(client(fault.peer), node(fault.target)).requests;
-  if (fault.kind == FaultSpec::Kind::pause) return world_.process(actor).held_up();
+  if (fault.kind == FaultSpec::Kind::pause) return world_.process(actor).delayed_events();
   return world_.traffic(actor, node(fault.peer)).impeded;
 }
 

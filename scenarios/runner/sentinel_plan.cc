@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "sim/redis/random_id.h"
+#include "sim/redis/server/random_id.h"
 
 namespace holdfast::runner {
 
@@ -11,10 +11,10 @@ using scenario::ServerSpec;
 
 namespace {
 
-constexpr std::uint16_t kPort = 6379;  // of nodes that are named, not addressed
-constexpr std::uint32_t kIdCount = 0x5e471e1;
+constexpr std::uint16_t kPort = 6379;  // All simulated nodes use the same port.
+constexpr std::uint32_t kIdSalt = 0x5e471e1;
 
-bool looks_after(const std::string& sentinel, const ServerSpec& master) {
+bool is_monitoring(const std::string& sentinel, const ServerSpec& master) {
   const auto& all = master.monitor.sentinels;
   return std::find(all.begin(), all.end(), sentinel) != all.end();
 }
@@ -23,7 +23,7 @@ std::string id_of(const Scenario& scenario, const std::string& sentinel) {
   const auto& all = scenario.sentinels;
   const auto place = std::find(all.begin(), all.end(), sentinel) - all.begin() + 1;
   std::string id;
-  sim::redis::make_random_id(0, static_cast<history::NodeId>(place), kIdCount, id);
+  sim::redis::make_random_id(0, static_cast<history::NodeId>(place), kIdSalt, id);
   return id;
 }
 
@@ -36,7 +36,7 @@ sim::redis::SentinelOptions sentinel_options(const Scenario& scenario, const std
   sim::redis::SentinelOptions options;
   options.id = id_of(scenario, sentinel);
   for (const ServerSpec& master : scenario.servers) {
-    if (!looks_after(sentinel, master)) continue;
+    if (!is_monitoring(sentinel, master)) continue;
     sim::redis::MonitorOptions& monitor = options.monitors.emplace_back();
     monitor.name = master.name;
     monitor.master = address(master.name);
@@ -48,7 +48,8 @@ sim::redis::SentinelOptions sentinel_options(const Scenario& scenario, const std
       if (server.replica_of == master.name) monitor.replicas.push_back(address(server.name));
     }
     for (const std::string& other : master.monitor.sentinels) {
-      if (other != sentinel) monitor.fellows.push_back({address(other), id_of(scenario, other)});
+      if (other != sentinel)
+        monitor.known_sentinels.push_back({address(other), id_of(scenario, other)});
     }
   }
   return options;

@@ -1,5 +1,5 @@
-// The sentinels of a scenario. They know each other and the replicas from an earlier life: a run
-// begins with a cluster that has been up for a while.
+// Configures a scenario's Sentinels. They already know each other and the replicas when a run
+// starts.
 #pragma once
 
 #include <functional>
@@ -12,17 +12,17 @@
 
 namespace holdfast::runner {
 
-// Where a server or sentinel of that name is reached.
+// Maps the name of a server or Sentinel to its network address.
 using AddressOf = std::function<sim::NodeAddress(const std::string& name)>;
 
-// In a simulated network: its name.
+// Returns the address in the simulated network, where a node's name is its host name.
 sim::NodeAddress address_by_name(const std::string& name);
 
-// What one of them finds in its configuration file, but for the seed.
+// Returns the equivalent of one Sentinel's sentinel.conf.
 sim::redis::SentinelOptions sentinel_options(const scenario::Scenario& scenario,
                                              const std::string& sentinel, const AddressOf& address);
 
-// All of them as nodes of a simulated world.
+// Returns a simulated node for each Sentinel.
 std::vector<sim::NodePlan> sentinel_plans(const scenario::Scenario& scenario,
                                           const history::History& names);
 

@@ -9,8 +9,8 @@
 #include "scenarios/format/requires.h"
 #include "scenarios/runner/cluster_plan.h"
 #include "scenarios/runner/fault_schedule.h"
+#include "scenarios/runner/history_setup.h"
 #include "scenarios/runner/history_writer.h"
-#include "scenarios/runner/plan.h"
 #include "scenarios/runner/sentinel_plan.h"
 #include "scenarios/workload/client_program.h"
 #include "scenarios/workload/guarded_resource.h"
@@ -27,13 +27,12 @@ namespace {
 
 static_assert(
     static_cast<int>(scenario::RedisVersion::valkey_9) ==
-    static_cast<int>(sim::RedisVersion::valkey_9));  // the same versions in the same order
+    static_cast<int>(sim::RedisVersion::valkey_9));  // The two enums must have the same values.
 
 constexpr std::uint32_t kValidUntilAction = 0x0a11d;
 constexpr std::uint32_t kSettledAction = 0x0e2d;
-// Servers have been up for longer than any lease when a run begins: a lock that asks for their age
-// finds no reason to wait.
-constexpr Duration kUpBefore = std::chrono::days(400);
+// The initial uptime exceeds any TTL, so that no server is excluded as recently restarted.
+constexpr Duration kInitialUptime = std::chrono::days(400);
 
 sim::WorldPlan world_plan(const Scenario& scenario, const history::History& names) {
   sim::WorldPlan plan;
@@ -44,7 +43,7 @@ sim::WorldPlan world_plan(const Scenario& scenario, const history::History& name
     node.server.node = static_cast<history::NodeId>(names.nodes.find(spec.name));
     node.server.persistence = static_cast<sim::Persistence>(spec.persistence);
     node.server.cluster = cluster;
-    node.server.up_before = kUpBefore;
+    node.server.initial_uptime = kInitialUptime;
     node.server.min_replicas_to_write = spec.min_replicas_to_write;
     node.server.min_replicas_max_lag = spec.min_replicas_max_lag;
     if (spec.version) node.server.version = static_cast<sim::RedisVersion>(*spec.version);
@@ -73,7 +72,7 @@ sim::WorldPlan world_plan(const Scenario& scenario, const history::History& name
 struct SimRun::Impl final : sim::ProcessHooks, FaultLog {
   explicit Impl(const Scenario& one)
       : scenario(one),
-        writer((describe(one, "sim", history), history)),
+        writer((init_history(one, "sim", history), history)),
         plan(world_plan(one, history)),
         world(writer, *this),
         faults(one, history, world, *this),
@@ -86,23 +85,18 @@ struct SimRun::Impl final : sim::ProcessHooks, FaultLog {
     }
   }
 
-  // A client process as the run sees it; the Recorder of its program.
+  // Owns the program of one simulated client and records its events.
   struct Client final : workload::Recorder {
     Client(Impl& owner, std::size_t place)
         : run(owner), index(place), actor(static_cast<history::ActorId>(place + 1)) {}
 
-    history::Nanos record(const workload::ClientEvent& event) override {
-      Event full;
-      full.kind = event.kind;
-      full.actor = actor;
-      full.grant = event.grant;
-      full.resource = run.writer.resource(event.resource);
-      full.token = event.token.empty() ? 0 : run.writer.token(event.token);
-      full.a = event.a;
-      full.b = event.b;
-      run.writer.write(full);
+    history::Nanos record(Event event, std::string_view resource, std::string_view token) override {
+      event.actor = actor;
+      event.resource = run.writer.resource(resource);
+      event.token = run.writer.token(token);
+      run.writer.write(event);
       if (event.kind == Kind::client_done) {
-        over = event.a == 0;
+        over = event.renewed_locks() == 0;
         finish();
       }
       return run.history.events.back().at;
@@ -130,8 +124,8 @@ struct SimRun::Impl final : sim::ProcessHooks, FaultLog {
         run.world.process(actor).watch_clock(tag, Instant(), {});
       }
     }
-    void works(bool works) override { run.world.process(actor).work(works); }
-    Duration stood_still() override { return run.world.process(actor).stood_still(); }
+    void set_working(bool working) override { run.world.process(actor).set_working(working); }
+    Duration paused_time() override { return run.world.process(actor).paused_time(); }
     static void reached(void* self, std::uint64_t tag) {
       auto& client = *static_cast<Client*>(self);
       const Watch watch = std::exchange(client.watches[tag], Watch{});
@@ -147,7 +141,7 @@ struct SimRun::Impl final : sim::ProcessHooks, FaultLog {
       done = true;
     }
     Task<void> program(Env& env) {
-      if (std::exchange(done, false)) ++run.open;  // back after a crash
+      if (std::exchange(done, false)) ++run.open;  // The client restarted after a crash.
       over = false;
       workload::ClientSetup setup{run.scenario,
                                   run.scenario.clients[index],
@@ -156,7 +150,7 @@ struct SimRun::Impl final : sim::ProcessHooks, FaultLog {
                                   ++incarnation,
                                   run.endpoints,
                                   {std::string(workload::kGuardedServer)}};
-      // Nothing of an earlier incarnation runs any more: its frames are gone.
+      // It is safe to replace the previous incarnation, because its coroutines were destroyed.
       running.emplace(env, std::move(setup));
       return running->run();
     }
@@ -175,25 +169,27 @@ struct SimRun::Impl final : sim::ProcessHooks, FaultLog {
     std::size_t index;
     history::ActorId actor;
     std::uint32_t incarnation = 0;
-    bool done = false;  // or dead
-    bool over = false;  // done, and no lock is left for its watchdog
+    bool done = false;  // The client finished its steps or crashed.
+    bool over = false;  // It finished its steps, and its watchdog renews no lock.
     std::vector<Watch> watches;
     std::optional<workload::ClientProgram> running;
   };
 
   // -- sim::ProcessHooks
-  sim::AtPoint at_point(history::ActorId actor, Point point, std::uint64_t nth) override {
-    return faults.at_point(actor, point, nth);
+  sim::FailpointAction at_failpoint(history::ActorId actor, Failpoint point,
+                                    std::uint64_t nth) override {
+    return faults.at_failpoint(actor, point, nth);
   }
-  static std::int64_t lane_number(std::optional<Lane> lane) {
-    if (!lane) return 0;
-    return *lane == Lane::caller ? 1 : 2;
+  static history::PauseScope pause_scope(std::optional<ThreadRole> lane) {
+    if (!lane) return history::PauseScope::process;
+    return *lane == ThreadRole::caller ? history::PauseScope::caller
+                                       : history::PauseScope::watchdog;
   }
-  void paused(history::ActorId actor, std::optional<Lane> lane) override {
-    record({.kind = Kind::process_paused, .actor = actor, .a = lane_number(lane)});
+  void paused(history::ActorId actor, std::optional<ThreadRole> lane) override {
+    record(Event{.kind = Kind::process_paused, .actor = actor}.set_pause_scope(pause_scope(lane)));
   }
-  void resumed(history::ActorId actor, std::optional<Lane> lane) override {
-    record({.kind = Kind::process_resumed, .actor = actor, .a = lane_number(lane)});
+  void resumed(history::ActorId actor, std::optional<ThreadRole> lane) override {
+    record(Event{.kind = Kind::process_resumed, .actor = actor}.set_pause_scope(pause_scope(lane)));
   }
   void crashed(history::ActorId actor) override {
     record({.kind = Kind::process_crashed, .actor = actor});
@@ -208,8 +204,8 @@ struct SimRun::Impl final : sim::ProcessHooks, FaultLog {
   void fault_closed() override { close(); }
   bool is_over(history::ActorId actor) const override { return clients[actor - 1U]->over; }
 
-  // The run ends when all clients are done and all faults are over, after a time in which clean-up
-  // and late packets can land.
+  // Marks a client or fault as finished. After the last one, the run continues briefly so that
+  // cleanup and delayed packets can complete.
   void close() {
     if (--open == 0) world.kernel().after(settle(), {&Impl::settled, this, 0, kSettledAction});
   }
@@ -221,27 +217,28 @@ struct SimRun::Impl final : sim::ProcessHooks, FaultLog {
     if (run.open == 0) run.world.kernel().stop();
   }
 
-  const check::Judgement& run(std::uint64_t seed, const std::vector<std::size_t>& without) {
+  const check::CheckResult& run(std::uint64_t seed, const std::vector<std::size_t>& without) {
+    const holdfast::detail::SeedScope seed_scope(seed);
     world.reset(plan, seed);
     history.setup.seed = seed;
     writer.begin(world.kernel());
     open = static_cast<std::int64_t>(clients.size());
     for (const auto& node : history.setup.nodes) {
-      record({.kind = Kind::node_started, .node = node.node, .b = 1});
+      record(Event{.kind = Kind::node_started, .node = node.node}.set_incarnation(1));
     }
-    for (const Event& bent : clocks_at_start(scenario, history)) record(bent);
+    for (const Event& skew : clocks_at_start(scenario, history)) record(skew);
     faults.begin(seed, without);
     for (auto& client : clients) client->begin();
     const sim::SimTime until(scenario.until);
     const auto end = world.kernel().run(until, kEventBudget);
-    std::int64_t how = 1;
-    if (end == sim::Kernel::End::until) how = 2;
-    if (end == sim::Kernel::End::out_of_budget) how = 3;
+    auto reason = history::RunEnd::clients_done;
+    if (end == sim::Kernel::End::until) reason = history::RunEnd::time_limit;
+    if (end == sim::Kernel::End::out_of_budget) reason = history::RunEnd::out_of_budget;
     faults.finish();
-    record({.kind = Kind::run_ended, .a = how});
+    record(Event{.kind = Kind::run_ended}.set_run_end(reason));
     history.fingerprint = world.kernel().fingerprint();
     history.kernel_events = world.kernel().events();
-    return judge.judge(history, unmet_requires());
+    return checker.check(history, unmet_requires());
   }
 
   std::string_view unmet_requires() {
@@ -259,14 +256,14 @@ struct SimRun::Impl final : sim::ProcessHooks, FaultLog {
   FaultSchedule faults;
   std::vector<Endpoint> endpoints;
   std::vector<std::unique_ptr<Client>> clients;
-  std::vector<scenario::Fact> facts;  // what it requires; the texts were checked when it was read
-  check::Judge judge;
+  std::vector<scenario::Fact> facts;  // The scenario's `requires`, already validated by the parser.
+  check::Checker checker;
   std::int64_t open = 0;
 };
 
 SimRun::SimRun(const Scenario& scenario) : impl_(std::make_unique<Impl>(scenario)) {}
 SimRun::~SimRun() = default;
-const check::Judgement& SimRun::run(std::uint64_t seed, const std::vector<std::size_t>& without) {
+const check::CheckResult& SimRun::run(std::uint64_t seed, const std::vector<std::size_t>& without) {
   return impl_->run(seed, without);
 }
 const history::History& SimRun::history() const { return impl_->history; }

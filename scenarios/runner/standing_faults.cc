@@ -42,12 +42,13 @@ Duration StandingFaults::delay(const Spec& of_link, Spec::Direction one_way) con
   return longest;
 }
 
-sim::LinkCut StandingFaults::cut(const Spec& of_link) const {
+sim::LinkPartition StandingFaults::cut(const Spec& of_link) const {
   return cut_between(of_link.target, of_link.peer);
 }
 
-sim::LinkCut StandingFaults::cut_between(const std::string& end, const std::string& other) const {
-  sim::LinkCut cut;
+sim::LinkPartition StandingFaults::cut_between(const std::string& end,
+                                               const std::string& other) const {
+  sim::LinkPartition cut;
   for (const Spec* one : standing_) {
     if (one->kind != Spec::Kind::partition || !is_link(*one, end, other)) continue;
     if (one->mode == Spec::Cut::refuse) {

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "scenarios/format/model.h"
-#include "sim/core/network.h"
+#include "sim/core/link.h"
 
 namespace holdfast::runner {
 
@@ -34,8 +34,8 @@ class StandingFaults {
   bool pauses_beside(const Spec& pause) const;
   // Of that fault's link: the longest delay in one direction, and what its cuts stop.
   Duration delay(const Spec& of_link, Spec::Direction one_way) const;
-  sim::LinkCut cut(const Spec& of_link) const;
-  sim::LinkCut cut_between(const std::string& end, const std::string& other) const;
+  sim::LinkPartition cut(const Spec& of_link) const;
+  sim::LinkPartition cut_between(const std::string& end, const std::string& other) const;
   // The last rate that a fault gave to a clock, else the one that it has from the start; and slews.
   std::int64_t clock_rate(const std::string& target) const;
   bool clock_stands_still(const std::string& target) const;

@@ -13,11 +13,11 @@ using check::Invariant;
 
 namespace {
 
-// Something that a run is to be shown for.
-struct Exhibit {
+// A kind of violation for which the report needs an example.
+struct Example {
   Invariant focus = Invariant::mutual_exclusion;
-  Blame blame = Blame::none;  // none: any
-  std::uint64_t seed = 0;     // of the first run that shows it
+  Blame blame = Blame::none;  // Blame::none matches any overlap.
+  std::uint64_t seed = 0;     // The lowest seed with this violation.
   bool expected = true;
 };
 
@@ -33,29 +33,30 @@ bool met(const report::ScenarioResult& result, Invariant invariant) {
   return count == nullptr || count->met;
 }
 
-std::vector<Exhibit> exhibits(const report::ScenarioResult& result) {
-  std::vector<Exhibit> all;
+std::vector<Example> examples(const report::ScenarioResult& result) {
+  std::vector<Example> all;
   for (const auto& kind : result.kinds) {
-    const bool met_each_other = kind.blame != Blame::lied_nobody_hurt;
-    const Invariant focus = met_each_other ? Invariant::mutual_exclusion : Invariant::promise;
+    const bool sections_overlap = kind.blame != Blame::only_leases_overlap;
+    const Invariant focus =
+        sections_overlap ? Invariant::mutual_exclusion : Invariant::lease_exclusion;
     all.push_back({focus, kind.blame, kind.first_seed, met(result, focus)});
   }
-  for (const Invariant invariant : report::kByStrength) {
+  for (const Invariant invariant : check::kBySeverity) {
     const auto* count = count_of(result, invariant);
     if (count == nullptr || !count->first_violated_seed) continue;
     all.push_back({invariant, Blame::none, *count->first_violated_seed, count->met});
   }
-  std::vector<Exhibit> worst_first;
+  std::vector<Example> worst_first;
   for (const bool expected : {false, true}) {
     std::copy_if(all.begin(), all.end(), std::back_inserter(worst_first),
-                 [expected](const Exhibit& one) { return one.expected == expected; });
+                 [expected](const Example& one) { return one.expected == expected; });
   }
   return worst_first;
 }
 
-bool shows(const report::ViolationRun& run, const Exhibit& exhibit) {
-  if (exhibit.blame != Blame::none) return run.judgement.blame == exhibit.blame;
-  return run.judgement[exhibit.focus].state == check::State::violated;
+bool covers(const report::ViolationRun& run, const Example& example) {
+  if (example.blame != Blame::none) return run.check_result.blame == example.blame;
+  return run.check_result[example.focus].state == check::State::violated;
 }
 
 }  // namespace
@@ -64,17 +65,17 @@ std::vector<report::ViolationRun> witness_runs(
     const report::ScenarioResult& result,
     const std::function<report::ViolationRun(std::uint64_t seed)>& record,
     const std::function<std::vector<std::uint32_t>(const report::ViolationRun&, Invariant)>&
-        needless) {
+        redundant) {
   std::vector<report::ViolationRun> runs;
-  for (const Exhibit& exhibit : exhibits(result)) {
-    const bool shown =
-        std::any_of(runs.begin(), runs.end(), [&](const auto& run) { return shows(run, exhibit); });
-    if (shown || runs.size() == kMostWitnessRuns) continue;
-    report::ViolationRun run = record(exhibit.seed);
-    run.explanation = report::explain(run.history, run.judgement, exhibit.focus);
-    if (needless) {
-      run.needless = needless(run, run.explanation.invariant);
-      run.explanation = report::explain(run.history, run.judgement, exhibit.focus, run.needless);
+  for (const Example& example : examples(result)) {
+    const bool shown = std::any_of(runs.begin(), runs.end(),
+                                   [&](const auto& run) { return covers(run, example); });
+    if (shown || runs.size() == kMaxWitnessRuns) continue;
+    report::ViolationRun run = record(example.seed);
+    run.explanation = report::explain(run.history, run.check_result, example.focus);
+    if (redundant) {
+      run.needless = redundant(run, run.explanation.invariant);
+      run.explanation = report::explain(run.history, run.check_result, example.focus, run.needless);
     }
     runs.push_back(std::move(run));
   }

@@ -1,4 +1,4 @@
-// Which runs of a scenario are recorded in full and explained.
+// Selects the violating runs that a report explains in detail.
 #pragma once
 
 #include <cstdint>
@@ -9,17 +9,16 @@
 
 namespace holdfast::runner {
 
-// At most so many a scenario.
-inline constexpr std::size_t kMostWitnessRuns = 5;
+// The maximum number of explained runs per scenario.
+inline constexpr std::size_t kMaxWitnessRuns = 5;
 
-// One run for each kind of verdict sentence and for each violated invariant, what the file did not
-// expect first, then the worst; a run that shows several counts for all. `record` gives the full
-// record of a seed, without explanation; `needless` the faults without which that invariant is
-// violated in the same way, where that can be known.
+// Returns explained runs that together cover each kind of overlap and each violated invariant.
+// Unexpected violations come first, then the most severe. `record` returns the full record of a
+// seed. The optional `redundant` returns the faults that a violation does not depend on.
 std::vector<report::ViolationRun> witness_runs(
     const report::ScenarioResult& result,
     const std::function<report::ViolationRun(std::uint64_t seed)>& record,
     const std::function<std::vector<std::uint32_t>(const report::ViolationRun&, check::Invariant)>&
-        needless = {});
+        redundant = {});
 
 }  // namespace holdfast::runner

@@ -7,102 +7,104 @@
 #include <string>
 #include <utility>
 
-#include <holdfast/acquire_all.h>
-#include <holdfast/lock.h>
-#include <holdfast/reentrant_lock.h>
-
 #include "lockcore/src/async/quorum.h"
 #include "scenarios/format/guarding.h"
 #include "scenarios/workload/guarded_resource.h"
 #include "scenarios/workload/known_values.h"
+#include "scenarios/workload/lock_driver.h"
 #include "scenarios/workload/observer_bridge.h"
-#include "scenarios/workload/protocol_client.h"
 
 namespace holdfast::workload {
 
+using history::Event;
 using history::Kind;
 using scenario::Step;
 using scenario::taken_by;
 
 namespace {
 
-struct Held {
+struct HeldLock {
   std::shared_ptr<Lease> lease;
   history::GrantId grant = 0;
-  bool inside = true;                               // its section is open
-  std::shared_ptr<ReentrantLock> handle = nullptr;  // of a lock that may be taken again
-  std::shared_ptr<LeaseSet> set = nullptr;          // that it was taken with
-  std::string set_name = {};                        // Step::target of its acquire_all
+  bool inside = true;                       // The critical section is still open.
+  std::shared_ptr<LeaseSet> set = nullptr;  // Set if the lock came from acquire_all.
+  std::string set_name = {};                // The Step::target of that acquire_all.
 };
 
 }  // namespace
 
-AnswersInTurn answers_in_turn(const scenario::LockSpec& lock) {
-  if (!lock.protocol) return {};
-  const scenario::Protocol& protocol = *lock.protocol;
-  const std::size_t nodes = protocol.quorum && protocol.sequential ? lock.nodes.size() : 1;
-  const auto answers = [nodes](const std::vector<scenario::ProtocolStep>& steps) {
-    return static_cast<int>(std::max<std::size_t>(steps.size() * nodes, 2));
-  };
-  return {answers(protocol.acquire), answers(protocol.release)};
-}
-
-class ClientProgram::Steps {
+class ClientProgram::Interpreter {
  public:
-  Steps(Env& env, ClientSetup setup)
+  Interpreter(Env& env, ClientSetup setup)
       : env_(env),
         setup_(std::move(setup)),
-        bridge_(setup_.recorder, setup_.scenario.lock.options,
-                answers_in_turn(setup_.scenario.lock), setup_.actor, setup_.incarnation) {
-    if (setup_.scenario.lock.protocol) {
-      protocol_.emplace(env_, setup_.nodes, *setup_.scenario.lock.protocol, setup_.client.name,
-                        bridge_);
-    } else {
-      core_.emplace(env_, setup_.nodes, bridge_);
-    }
+        bridge_(setup_.recorder, setup_.scenario.lock.options, setup_.actor, setup_.incarnation),
+        driver_(make_lock_driver(env_, setup_.scenario.lock, setup_.nodes, setup_.client.name,
+                                 bridge_)) {
+    bridge_.set_round_trips(driver_->round_trips());
   }
 
   Task<void> run() {
-    record(Kind::process_started, 0, {}, {}, 0, setup_.incarnation);
+    record(Event{.kind = Kind::process_started}.set_incarnation(setup_.incarnation));
     co_await run_steps(setup_.client.steps);
-    for (auto& held : held_) leave(held);
-    record(Kind::client_done, 0, {}, {}, renewed_locks());
+    for (auto& held : held_) leave_section(held);
+    record(Event{.kind = Kind::client_done}.set_renewed_locks(renewed_locks()));
   }
 
   bool holds_locks() const { return !held_.empty(); }
 
  private:
-  // So many does a watchdog keep for it.
+  // Returns the number of locks that the watchdog is still renewing.
   std::int64_t renewed_locks() {
-    const auto& lock = setup_.scenario.lock;
-    if (lock.protocol ? lock.protocol->renew.empty() : !lock.options.watchdog) return 0;
-    return std::count_if(held_.begin(), held_.end(), [this](const Held& held) {
+    if (!driver_->has_watchdog()) return 0;
+    return std::count_if(held_.begin(), held_.end(), [this](const HeldLock& held) {
       return env_.now() < held.lease->valid_until();
     });
   }
 
-  // How a list of steps goes on after one of them. On the way to the release that belongs to the
-  // lock skip_key_, which may be behind this list, other locks are released, and nothing else done.
+  // The control flow after a step. After a failed acquire or a lost lock, the client skips ahead to
+  // the matching release of skip_key_, which may be in an enclosing list. On the way it runs only
+  // the releases of other locks.
   enum class Flow : std::uint8_t {
     next,
-    stop,          // the client's steps are over
-    skip_release,  // go on after it
-    to_release,    // go on with it
+    stop,          // End the program.
+    skip_release,  // Skip to the step after the release.
+    to_release,    // Skip to the release and run it.
   };
 
-  history::Nanos record(Kind kind, history::GrantId grant, std::string_view resource = {},
-                        std::string_view token = {}, std::int64_t a = 0, std::int64_t b = 0) {
-    return setup_.recorder.record({kind, grant, resource, token, a, b});
+  history::Nanos record(const Event& event, std::string_view resource = {}) {
+    return setup_.recorder.record(event, resource, {});
+  }
+
+  void record_acquired(history::GrantId grant, const Lease& lease) {
+    Event event{.kind = Kind::acquire_returned, .grant = grant};
+    event.set_acquire_outcome(history::AcquireOutcome::acquired);
+    setup_.recorder.record(event.set_fencing_token(lease.fencing_token()), lease.key(),
+                           lease.token());
+  }
+
+  void record_not_acquired(history::GrantId grant, std::string_view key, AcquireOutcome outcome) {
+    Event event{.kind = Kind::acquire_returned, .grant = grant};
+    record(event.set_acquire_outcome(static_cast<history::AcquireOutcome>(outcome)), key);
+  }
+
+  history::Nanos record_held_called(const HeldLock& held) {
+    return record({.kind = Kind::held_called, .grant = held.grant}, held.lease->key());
+  }
+
+  void record_held_returned(const HeldLock& held, bool result, history::Nanos called_at) {
+    Event event{.kind = Kind::held_returned, .grant = held.grant};
+    record(event.set_held(result).set_called_at(called_at), held.lease->key());
   }
 
   Task<Flow> run_steps(const std::vector<Step>& steps, Flow flow = Flow::next) {
     for (const Step& step : steps) {
-      const std::size_t behind = static_cast<std::size_t>(&step - steps.data()) + 1;
-      rest_.push_back(std::span(steps).subspan(behind));
+      const std::size_t next_index = static_cast<std::size_t>(&step - steps.data()) + 1;
+      rest_.push_back(std::span(steps).subspan(next_index));
       if (flow == Flow::next) {
         flow = co_await run_step(step);
       } else {
-        flow = co_await pass_over(step, flow);
+        flow = co_await skip_step(step, flow);
       }
       rest_.pop_back();
       if (flow == Flow::stop) break;
@@ -114,16 +116,16 @@ class ClientProgram::Steps {
     return step.kind == Step::Kind::release || step.kind == Step::Kind::release_all;
   }
 
-  // Who may take a lock again has a release for each time.
-  Task<Flow> pass_over(const Step& step, Flow flow) {
-    const bool takes_again = setup_.scenario.lock.reentrant && step.kind == Step::Kind::acquire;
-    if (takes_again && step.target == skip_key_) ++releases_to_pass_;
+  // Handles a step while skipping ahead. Each skipped reentrant acquire adds a release to skip.
+  Task<Flow> skip_step(const Step& step, Flow flow) {
+    const bool reenters = setup_.scenario.lock.reentrant && step.kind == Step::Kind::acquire;
+    if (reenters && step.target == skip_key_) ++releases_to_skip_;
     if (!is_release(step)) co_return flow;
-    const bool is_its = step.target == skip_key_;
-    if (!is_its || flow == Flow::to_release) {
+    const bool matches = step.target == skip_key_;
+    if (!matches || flow == Flow::to_release) {
       co_await run_step(step);
     }
-    co_return is_its && --releases_to_pass_ == 0 ? Flow::next : flow;
+    co_return matches && --releases_to_skip_ == 0 ? Flow::next : flow;
   }
 
   Task<Flow> run_step(const Step& step) {
@@ -163,14 +165,15 @@ class ClientProgram::Steps {
     for (int i = 0; i < step.times; ++i) {
       flow = co_await run_steps(step.steps, flow);
       if (flow == Flow::next) continue;
-      // The next round may have the release, or without any take the lock anew.
-      const auto is_its = [this](const Step& one) { return one.target == skip_key_; };
+      // Keep iterating if the loop contains the release, or if it reacquires a lock that no step
+      // releases.
+      const auto matches = [this](const Step& entry) { return entry.target == skip_key_; };
       const auto& steps = step.steps;
-      const bool releases = std::any_of(steps.begin(), steps.end(), [&](const Step& one) {
-        return is_release(one) && is_its(one);
+      const bool releases = std::any_of(steps.begin(), steps.end(), [&](const Step& entry) {
+        return is_release(entry) && matches(entry);
       });
-      const bool takes = std::any_of(steps.begin(), steps.end(), [&](const Step& one) {
-        return !taken_by(one).empty() && is_its(one);
+      const bool takes = std::any_of(steps.begin(), steps.end(), [&](const Step& entry) {
+        return !taken_by(entry).empty() && matches(entry);
       });
       if (flow == Flow::stop || (!releases && (!takes || is_released_later()))) break;
       if (!releases && i + 1 < step.times) flow = Flow::next;
@@ -188,7 +191,7 @@ class ClientProgram::Steps {
 
   Task<Flow> acquire(const Step& step) {
     const auto own = find(step.target);
-    if (own != held_.end() && own->handle) {
+    if (own != held_.end() && driver_->reentrancy_depth(*own->lease) > 0) {
       co_return co_await acquire_again(step, *own);
     }
     LockOptions options = setup_.scenario.lock.options;
@@ -196,62 +199,45 @@ class ClientProgram::Steps {
     options.ttl = step.ttl.value_or(options.ttl);
     bridge_.expect(options.wait, step.ttl);
     const history::GrantId grant = bridge_.grant(++acquisitions_);
-    AcquireResult result;
-    std::shared_ptr<ReentrantLock> handle;
-    if (setup_.scenario.lock.reentrant) {
-      handle = std::make_shared<ReentrantLock>(*core_, step.target, options);
-      result = co_await handle->acquire(std::stop_token());
-    } else if (core_) {
-      result = co_await core_->acquire(step.target, options, std::stop_token());
-    } else {
-      result = co_await protocol_->acquire(step.target, options, std::stop_token());
-    }
-    const auto outcome = static_cast<std::int64_t>(result.outcome);
+    AcquireResult result = co_await driver_->acquire(step.target, options);
     if (!result.lease) {
-      record(Kind::acquire_returned, grant, step.target, {}, outcome);
-      co_return failed(step);
+      record_not_acquired(grant, step.target, result.outcome);
+      co_return on_failed(step);
     }
-    record(Kind::acquire_returned, grant, step.target, result.lease->token(), outcome,
-           result.lease->fencing_token());
-    hold({std::move(result.lease), grant, true, std::move(handle)});
-    co_return sample(held_.back()) || !setup_.client.abort_on_loss ? Flow::next
-                                                                   : lost(held_.back());
+    HOLDFAST_CHECK(result.lease->acquisition() == acquisitions_);
+    record_acquired(grant, *result.lease);
+    hold({std::move(result.lease), grant});
+    co_return poll_held(held_.back()) || !setup_.client.abort_on_loss ? Flow::next
+                                                                      : on_lost(held_.back());
   }
 
-  Flow failed(const Step& step) {
+  Flow on_failed(const Step& step) {
     skip_key_ = step.target;
-    releases_to_pass_ = 1;
+    releases_to_skip_ = 1;
     return step.on_failure == Step::OnFailure::skip ? Flow::skip_release : Flow::stop;
   }
 
-  // No grant of its own: it says whether the outer one lasts, as held() does.
-  Task<Flow> acquire_again(const Step& step, Held& outer) {
-    const std::string& key = outer.lease->key();
-    const history::Nanos asked = record(Kind::held_called, outer.grant, key);
-    const AcquireResult result = co_await outer.handle->acquire(std::stop_token());
-    record(Kind::held_returned, outer.grant, key, {}, result.lease ? 1 : 0, asked);
+  // Reenters a held lock. This creates no grant, so the history records it as a held() call.
+  Task<Flow> acquire_again(const Step& step, HeldLock& outer) {
+    const history::Nanos called_at = record_held_called(outer);
+    const AcquireResult result = co_await driver_->reenter(*outer.lease);
+    record_held_returned(outer, result.lease != nullptr, called_at);
     if (result.lease) co_return Flow::next;
-    if (!setup_.client.abort_on_loss) co_return failed(step);
-    const Flow flow = lost(outer);
-    ++releases_to_pass_;  // and the one that belongs to this step
+    if (!setup_.client.abort_on_loss) co_return on_failed(step);
+    const Flow flow = on_lost(outer);
+    ++releases_to_skip_;  // Include the release that matches this step.
     co_return flow;
   }
 
   Task<Flow> release(const Step& step) {
     const auto held = find(step.target);
     if (held == held_.end()) co_return Flow::next;
-    const std::shared_ptr<ReentrantLock> handle = held->handle;
     const std::shared_ptr<Lease> lease = held->lease;
-    if (!handle || handle->depth() == 1) {
-      leave(*held);
+    if (driver_->reentrancy_depth(*lease) <= 1) {
+      leave_section(*held);
       held_.erase(held);
     }
-    // The outcome is told to the observer.
-    if (handle) {
-      co_await handle->release();
-    } else {
-      co_await lease->release();
-    }
+    co_await driver_->release(*lease);  // The observer records the outcome.
     co_return Flow::next;
   }
 
@@ -259,34 +245,30 @@ class ClientProgram::Steps {
     LockOptions options = setup_.scenario.lock.options;
     options.wait = step.wait.value_or(options.wait);
     bridge_.begin_all(options.wait, step.keys.size());
-    AcquireAllResult all =
-        co_await holdfast::acquire_all(*core_, step.keys, options, std::stop_token());
+    AcquireAllResult all = co_await driver_->acquire_all(step.keys, options);
     const auto members = bridge_.end_all();
     acquisitions_ += members.size();
-    // Those of earlier tries, which had waited for too long, come first.
+    // The members of abandoned attempts come before the successful ones.
     const std::size_t got = all.leases ? all.leases->members().size() : 0;
     const std::size_t begin = members.size() - got;
     for (std::size_t i = 0; i < members.size(); ++i) {
       const history::GrantId grant = bridge_.grant(members[i].acquisition);
       if (i >= begin) {
         const std::shared_ptr<Lease>& lease = all.leases->members()[i - begin];
-        record(Kind::acquire_returned, grant, members[i].key, lease->token(), 0,
-               lease->fencing_token());
-        hold({lease, grant, true, nullptr, all.leases, step.target});
+        record_acquired(grant, *lease);
+        hold({lease, grant, true, all.leases, step.target});
       } else {
-        const AcquireOutcome outcome = outcome_of(members[i], all);
-        record(Kind::acquire_returned, grant, members[i].key, {},
-               static_cast<std::int64_t>(outcome));
+        record_not_acquired(grant, members[i].key, outcome_of(members[i], all));
       }
     }
-    if (!all.leases) co_return failed(step);
+    if (!all.leases) co_return on_failed(step);
     for (auto& held : held_) {
-      if (!sample(held) && setup_.client.abort_on_loss) co_return lost(held);
+      if (!poll_held(held) && setup_.client.abort_on_loss) co_return on_lost(held);
     }
     co_return Flow::next;
   }
 
-  // That one is taken says nothing of the others: for them the call was given up.
+  // Returns the outcome for one key. If a different key made the call fail, this one is cancelled.
   static AcquireOutcome outcome_of(const ObserverBridge::Member& member,
                                    const AcquireAllResult& all) {
     const bool another = !all.failed_key.empty() && member.key != all.failed_key;
@@ -297,60 +279,62 @@ class ClientProgram::Steps {
     std::shared_ptr<LeaseSet> set;
     for (auto& held : held_) {
       if (held.set_name != step.target) continue;
-      leave(held);
+      leave_section(held);
       set = held.set;
     }
-    std::erase_if(held_, [&](const Held& held) { return held.set_name == step.target; });
+    std::erase_if(held_, [&](const HeldLock& held) { return held.set_name == step.target; });
     if (set) {
-      co_await set->release();  // the outcomes are told to the observer
+      co_await set->release();  // The observer records the outcomes.
     }
     co_return Flow::next;
   }
 
-  // What came of it is told to the observer.
   Task<Flow> extend(const Step& step) {
     const auto held = find(step.target);
     if (held == held_.end()) co_return Flow::next;
-    co_await held->lease->extend();
+    co_await driver_->extend(*held->lease);
     co_return co_await check_held(step);
   }
 
-  // The application's check before an access, when it has one, comes before the point at which a
-  // scenario may stop it: checking first and writing later is a race that no check closes.
+  // Reads or writes a guarded resource. The abort_on_loss check deliberately comes before the
+  // failpoint, so that a scenario can pause the client between the check and the access.
   Task<Flow> access(const Step& step) {
     if (setup_.client.abort_on_loss) {
       for (auto& held : held_) {
-        if (!sample(held)) co_return lost(held);
+        if (!poll_held(held)) co_return on_lost(held);
       }
     }
     Access access;
     access.client = setup_.actor;
     access.write = step.kind == Step::Kind::write;
-    if (!values_.wants(step)) co_return Flow::next;
-    const Point point = access.write ? Point::before_write : Point::before_read;
-    co_await Checkpoint(env_, point);
-    const Right right = right_to(step.target, access.write);
-    access.grant = right.grant;
-    access.fencing_token = right.fencing_token;
+    if (!values_.should_run(step)) co_return Flow::next;
+    const Failpoint point = access.write ? Failpoint::before_write : Failpoint::before_read;
+    co_await HitFailpoint(env_, point);
+    const Credential credential = credential_for(step.target, access.write);
+    access.grant = credential.grant;
+    access.fencing_token = credential.fencing_token;
     access.fenced = fenced(step);
     if (access.write) access.value = values_.next(step);
-    record(access.write ? Kind::write_sent : Kind::read_sent, access.grant, step.target, {},
-           access.value, access.fencing_token);
+    Event sent{.kind = access.write ? Kind::write_sent : Kind::read_sent, .grant = access.grant};
+    if (access.write) sent.set_value(access.value);
+    record(sent.set_fencing_token(access.fencing_token), step.target);
     const Instant deadline = env_.now() + setup_.scenario.lock.options.ttl;
     const AccessResult result =
         co_await access_resource(env_, setup_.guarded, step.target, access, deadline);
-    const std::int64_t seen = result.nothing_yet ? values_.start(step.target) : result.value;
-    record(Kind::access_returned, access.grant, step.target, {}, result.accepted, seen);
-    if (!access.write) values_.note_read(step.target, result.accepted == 1, seen);
-    for (auto& held : held_) sample(held);
+    const std::int64_t seen = result.never_written ? values_.start(step.target) : result.value;
+    Event returned{.kind = Kind::access_returned, .grant = access.grant};
+    record(returned.set_access_outcome(result.outcome).set_value_read(seen), step.target);
+    const bool accepted = result.outcome == history::AccessOutcome::accepted;
+    if (!access.write) values_.store_read(step.target, accepted, seen);
+    for (auto& held : held_) poll_held(held);
     co_return Flow::next;
   }
 
-  // Work is done while the process runs: a pause in the middle makes it end later by as much.
+  // Performs work that needs running time. A pause postpones its end by the length of the pause.
   Task<Flow> work(const Step& step) {
     Instant until = env_.now() + step.duration;
-    Duration stood = setup_.recorder.stood_still();
-    setup_.recorder.works(true);
+    Duration paused = setup_.recorder.paused_time();
+    setup_.recorder.set_working(true);
     bool gone = false;
     do {
       if (held_.empty() || !setup_.client.abort_on_loss) {
@@ -360,92 +344,94 @@ class ClientProgram::Steps {
       } else {
         gone = co_await any_lost(until);
       }
-      const Duration stood_by_now = setup_.recorder.stood_still();
-      until += stood_by_now - std::exchange(stood, stood_by_now);
+      const Duration paused_now = setup_.recorder.paused_time();
+      until += paused_now - std::exchange(paused, paused_now);
     } while (!gone && env_.now() < until);
-    setup_.recorder.works(false);
+    setup_.recorder.set_working(false);
     if (gone) {
-      co_return lost(*std::find_if(held_.begin(), held_.end(),
-                                   [](const Held& held) { return !held.lease->held(); }));
+      co_return on_lost(*std::find_if(held_.begin(), held_.end(), [this](const HeldLock& held) {
+        return !driver_->held(*held.lease);
+      }));
     }
     for (auto& held : held_) {
-      if (!sample(held) && setup_.client.abort_on_loss) co_return lost(held);
+      if (!poll_held(held) && setup_.client.abort_on_loss) co_return on_lost(held);
     }
     co_return Flow::next;
   }
 
   Task<Flow> check_held(const Step& step) {
     const auto held = find(step.target);
-    const bool gone = held != held_.end() && !sample(*held);
-    co_return gone&& setup_.client.abort_on_loss ? lost(*held) : Flow::next;
+    const bool gone = held != held_.end() && !poll_held(*held);
+    co_return gone&& setup_.client.abort_on_loss ? on_lost(*held) : Flow::next;
   }
 
-  // Asks the handle and records question and answer.
-  bool sample(Held& held) {
-    const std::string& key = held.lease->key();
-    const history::Nanos asked = record(Kind::held_called, held.grant, key);
-    const bool answer = held.lease->held();
-    record(Kind::held_returned, held.grant, key, {}, answer ? 1 : 0, asked);
-    return answer;
+  // Calls held() and records the call and its result.
+  bool poll_held(HeldLock& held) {
+    const history::Nanos called_at = record_held_called(held);
+    const bool result = driver_->held(*held.lease);
+    record_held_returned(held, result, called_at);
+    return result;
   }
 
-  Flow lost(Held& held) {
+  Flow on_lost(HeldLock& held) {
     skip_key_ = held.set ? held.set_name : held.lease->key();
-    releases_to_pass_ = held.handle ? static_cast<int>(held.handle->depth()) : 1;
+    releases_to_skip_ = std::max(1, driver_->reentrancy_depth(*held.lease));
     for (auto& other : held_) {
-      if (&other == &held || (held.set && other.set == held.set)) leave(other);
+      if (&other == &held || (held.set && other.set == held.set)) leave_section(other);
     }
     return Flow::to_release;
   }
 
-  void leave(Held& held) {
-    if (held.inside) record(Kind::section_left, held.grant, held.lease->key());
+  void leave_section(HeldLock& held) {
+    if (held.inside) record({.kind = Kind::section_left, .grant = held.grant}, held.lease->key());
     held.inside = false;
-    std::erase_if(left_, [&held](const Right& one) { return one.key == held.lease->key(); });
-    left_.push_back(right_of(held));
+    std::erase_if(ended_,
+                  [&held](const Credential& entry) { return entry.key == held.lease->key(); });
+    ended_.push_back(credential_of(held));
   }
 
-  // A lease of that key that has ended meanwhile is replaced, and its section with it.
-  void hold(Held held) {
+  // Adds a lock to held_. It replaces an earlier lease of the same key and ends its critical
+  // section.
+  void hold(HeldLock held) {
     const auto before = find(held.lease->key());
     if (before != held_.end()) {
-      leave(*before);
+      leave_section(*before);
       held_.erase(before);
     }
     held_.push_back(std::move(held));
   }
 
-  std::vector<Held>::iterator find(const std::string& key) {
+  std::vector<HeldLock>::iterator find(const std::string& key) {
     return std::find_if(held_.begin(), held_.end(),
-                        [&](const Held& held) { return held.lease->key() == key; });
+                        [&](const HeldLock& held) { return held.lease->key() == key; });
   }
 
-  // By which lock it accesses a resource.
-  struct Right {
+  // The lock under which the client accesses a resource.
+  struct Credential {
     std::string key = {};
     history::GrantId grant = 0;
     std::int64_t fencing_token = 0;
   };
 
-  static Right right_of(const Held& held) {
+  static Credential credential_of(const HeldLock& held) {
     return {held.lease->key(), held.grant, held.lease->fencing_token()};
   }
 
-  // That of a key that guards it, else the one that it took last. A write behind its release is
-  // this owner's all the same, and late.
-  Right right_to(const std::string& resource, bool write) {
+  // Chooses the lock that guards `resource`, or else the most recently acquired one. A write after
+  // release still uses the released grant, so that the checker can detect a stale write.
+  Credential credential_for(const std::string& resource, bool write) {
     const auto guarded =
         std::find_if(setup_.scenario.guarded.begin(), setup_.scenario.guarded.end(),
-                     [&resource](const auto& one) { return one.name == resource; });
+                     [&resource](const auto& entry) { return entry.name == resource; });
     if (guarded != setup_.scenario.guarded.end() && guarded->guarded_by.size() == 1) {
       const std::string& key = guarded->guarded_by.front();
-      if (const auto held = find(key); held != held_.end()) return right_of(*held);
-      const auto left = std::find_if(left_.begin(), left_.end(),
-                                     [&key](const Right& one) { return one.key == key; });
-      if (write && left != left_.end()) return *left;
+      if (const auto held = find(key); held != held_.end()) return credential_of(*held);
+      const auto left = std::find_if(ended_.begin(), ended_.end(),
+                                     [&key](const Credential& entry) { return entry.key == key; });
+      if (write && left != ended_.end()) return *left;
     }
-    if (!held_.empty()) return right_of(held_.back());
-    return write && !left_.empty() ? left_.back() : Right();
+    if (!held_.empty()) return credential_of(held_.back());
+    return write && !ended_.empty() ? ended_.back() : Credential();
   }
 
   static Task<Vote<bool>> await_loss(std::shared_ptr<Lease> lease, Instant until) {
@@ -456,9 +442,10 @@ class ClientProgram::Steps {
 
   Task<bool> any_lost(Instant until) {
     Children<bool> children;
-    for (const Held& held : held_) children.push_back(await_loss(held.lease, until));
-    const std::optional<Point> no_point;
-    const auto tally = co_await quorum(env_, Lane::caller, std::move(children), 1, until, no_point);
+    for (const HeldLock& held : held_) children.push_back(await_loss(held.lease, until));
+    const std::optional<Failpoint> no_point;
+    const auto tally =
+        co_await quorum(env_, ThreadRole::caller, std::move(children), 1, until, no_point);
     co_return tally.reached();
   }
 
@@ -473,21 +460,20 @@ class ClientProgram::Steps {
   Env& env_;
   ClientSetup setup_;
   ObserverBridge bridge_;
-  std::optional<LockClient> core_;
-  std::optional<ProtocolClient> protocol_;
+  std::unique_ptr<LockDriver> driver_;
   KnownValues values_{setup_.scenario, setup_.actor};
-  std::vector<Held> held_;
-  std::vector<Right> left_;  // what it has given back last of each key, the latest at the end
+  std::vector<HeldLock> held_;
+  std::vector<Credential> ended_;  // The last ended grant of each key, most recent last.
   std::string skip_key_;
-  int releases_to_pass_ = 0;
-  std::vector<std::span<const Step>> rest_;  // of the lists that run, behind the running steps
+  int releases_to_skip_ = 0;
+  std::vector<std::span<const Step>> rest_;  // The remaining steps of each enclosing list.
   std::uint64_t acquisitions_ = 0;
 };
 
 ClientProgram::ClientProgram(Env& env, ClientSetup setup)
-    : steps_(std::make_unique<Steps>(env, std::move(setup))) {}
+    : interpreter_(std::make_unique<Interpreter>(env, std::move(setup))) {}
 ClientProgram::~ClientProgram() = default;
-Task<void> ClientProgram::run() { return steps_->run(); }
-bool ClientProgram::holds_locks() const { return steps_->holds_locks(); }
+Task<void> ClientProgram::run() { return interpreter_->run(); }
+bool ClientProgram::holds_locks() const { return interpreter_->holds_locks(); }
 
 }  // namespace holdfast::workload

@@ -1,5 +1,4 @@
-// ClientProgram: one scenario client's steps, run over the real lock core (or a lock protocol) in
-// whichever world `env` stands for.
+// Interprets the steps of one scenario client. The same code runs in simulated and live runs.
 #pragma once
 
 #include <cstdint>
@@ -20,28 +19,27 @@ struct ClientSetup {
   Recorder& recorder;
   history::ActorId actor = 0;
   std::uint32_t incarnation = 1;
-  std::vector<Endpoint> nodes;  // the lock's addresses, in the order of the file
-  Endpoint guarded;             // the server of the guarded resources
+  std::vector<Endpoint> nodes;  // The lock's addresses, in the order of the scenario file.
+  Endpoint guarded;             // The server that stores the guarded resources.
 };
 
 class ClientProgram {
  public:
-  // Everything that `setup` refers to outlives the program; the program outlives the process whose
-  // `env` it uses: what its locks have still to tell after the last step (late replies, clean-up)
-  // comes to it.
+  // The objects that `setup` refers to must outlive the program. The program must outlive all tasks
+  // of `env`, because late replies and cleanup still emit events after the last step.
   ClientProgram(Env& env, ClientSetup setup);
   ~ClientProgram();
   ClientProgram(const ClientProgram&) = delete;
   ClientProgram& operator=(const ClientProgram&) = delete;
 
-  // Runs the steps from the first to the last. Once.
+  // Runs the client's steps. Call it only once.
   Task<void> run();
-  // Its steps have not given back all that they took.
+  // Returns true if the steps have acquired a lock that they have not released.
   bool holds_locks() const;
 
  private:
-  class Steps;
-  std::unique_ptr<Steps> steps_;
+  class Interpreter;
+  std::unique_ptr<Interpreter> interpreter_;
 };
 
 }  // namespace holdfast::workload

@@ -9,9 +9,8 @@
 namespace holdfast::workload {
 namespace {
 
-// KEYS: value, log, highest token. ARGV: "w" or "r", fenced, token, value, whose (a grant).
-// The token is compared from the first access on, reads included: a reader with an old token must
-// not base a later write on what it saw.
+// KEYS: value, log, highest token. ARGV: "w" or "r", fenced (0 or 1), token, value, grant id.
+// Reads can be fenced too, so that a client with an old token cannot base a write on what it read.
 constexpr std::string_view kAccessBody = R"lua(
 local entry = ' ' .. ARGV[5] .. ' ' .. ARGV[3] .. ' ' .. ARGV[4]
 if ARGV[2] == '1' then
@@ -29,20 +28,20 @@ return {1, redis.call('get', KEYS[1])}
 )lua";
 constexpr std::string_view kAccessSha1 = "041aef1b28982a24001465c8942bc0407a36fc16";
 
-// Under this number a client accesses a resource without any lock: acquisitions count from 1.
+// The acquisition number of an access without a lock. Real acquisitions start at 1.
 constexpr std::uint64_t kNoAcquisition = 0;
 
 Command access_command(std::string_view verb, std::string_view script, const std::string& resource,
                        const Access& access) {
-  constexpr std::size_t kRest = 96;  // suffixes, flags and three numbers
+  constexpr std::size_t kRest = 96;  // Room for the key suffixes, flags and three numbers.
   Command command;
   command.reserve(verb.size() + script.size() + 3 * resource.size() + kRest);
   command.add(verb).add(script).add("3").add(resource).add(log_key(resource));
   command.add(resource + ":token").add(access.write ? "w" : "r").add(access.fenced ? "1" : "0");
   command.add(access.fencing_token).add(access.value);
-  const history::GrantId whose =
+  const history::GrantId grant =
       access.grant != 0 ? access.grant : grant_id(access.client, 0, kNoAcquisition);
-  command.add(static_cast<std::int64_t>(whose));
+  command.add(static_cast<std::int64_t>(grant));
   return command;
 }
 
@@ -58,25 +57,24 @@ Task<AccessResult> access_resource(Env& env, Endpoint server, std::string resour
   auto client = env.connect(server, Role::commands);
   Command by_sha1 = access_command("EVALSHA", kAccessSha1, resource, access);
   CallResult result = co_await Call(*client, std::move(by_sha1), deadline);
-  if (result.known == Known::not_executed && result.reply.text.starts_with("NOSCRIPT")) {
+  if (result.status == ExecutionStatus::not_executed && result.reply.text.starts_with("NOSCRIPT")) {
     Command by_source = access_command("EVAL", kAccessBody, resource, access);
     result = co_await Call(*client, std::move(by_source), deadline);
   }
-  AccessResult answer;
+  AccessResult parsed;
   if (result.answered() && result.reply.elements.size() == 2) {
-    answer.accepted = result.reply.elements[0].integer;
+    parsed.outcome = static_cast<history::AccessOutcome>(result.reply.elements[0].integer);
     const std::string& text = result.reply.elements[1].text;
-    answer.nothing_yet = result.reply.elements[1].is_nil();
-    std::from_chars(text.data(), text.data() + text.size(), answer.value);
+    parsed.never_written = result.reply.elements[1].is_nil();
+    std::from_chars(text.data(), text.data() + text.size(), parsed.value);
   }
-  co_return answer;
+  co_return parsed;
 }
 
-std::optional<LoggedAccess> parse_logged_access(std::string_view element) {
+std::optional<history::Event> parse_logged_access(std::string_view element) {
   if (element.size() < 3 || (element[0] != 'w' && element[0] != 'r')) return std::nullopt;
-  LoggedAccess access;
-  access.write = element[0] == 'w';
-  access.accepted = element[1] == '1';
+  history::Event access{.kind = history::Kind::access_executed};
+  access.set_access(element[0] == 'w', element[1] == '1');
   const char* end = element.data() + element.size();
   const char* next = element.data() + 3;
   std::int64_t numbers[3] = {0, 0, 0};
@@ -85,12 +83,10 @@ std::optional<LoggedAccess> parse_logged_access(std::string_view element) {
     if (error != std::errc()) return std::nullopt;
     next = stop == end ? stop : stop + 1;
   }
-  const auto whose = static_cast<history::GrantId>(numbers[0]);
-  access.client = actor_of(whose);
-  if (whose != grant_id(access.client, 0, kNoAcquisition)) access.grant = whose;
-  access.fencing_token = numbers[1];
-  access.value = numbers[2];
-  return access;
+  const auto grant = static_cast<history::GrantId>(numbers[0]);
+  access.actor = actor_of(grant);
+  if (grant != grant_id(access.actor, 0, kNoAcquisition)) access.grant = grant;
+  return access.set_fencing_token(numbers[1]).set_value(numbers[2]);
 }
 
 }  // namespace holdfast::workload

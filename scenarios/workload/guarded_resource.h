@@ -1,6 +1,5 @@
-// The guarded resource: a value on a Redis server of its own. An access (read or write) is one
-// script that compares the fencing token when the scenario says so, keeps a log of every access in
-// execution order, and answers accepted or refused.
+// A guarded resource is the data that a lock protects: a value on a separate Redis server. Each
+// read or write runs one script, which optionally checks the fencing token and logs the access.
 #pragma once
 
 #include <cstdint>
@@ -16,12 +15,12 @@
 
 namespace holdfast::workload {
 
-// Name of the server that hosts the guarded resources of a scenario.
+// The name of the server that stores a scenario's guarded resources.
 inline constexpr std::string_view kGuardedServer = "guarded";
 
-std::string log_key(std::string_view resource);  // the list of accesses
+std::string log_key(std::string_view resource);  // Returns the key of the access log.
 
-// The script of an access and its SHA-1 (40 hex digits).
+// Return the access script and its SHA-1 as 40 hex digits.
 std::string_view access_script();
 std::string_view access_script_sha1();
 
@@ -29,28 +28,22 @@ struct Access {
   bool write = false;
   bool fenced = false;
   history::ActorId client = 0;
-  history::GrantId grant = 0;  // 0: it holds no lock
+  history::GrantId grant = 0;  // 0 if the client holds no lock.
   std::int64_t fencing_token = 0;
   std::int64_t value = 0;
 };
 struct AccessResult {
-  std::int64_t accepted = -1;  // 1, 0 refused, -1 unknown
-  std::int64_t value = 0;      // as read
-  bool nothing_yet = false;    // nobody has written so far
+  history::AccessOutcome outcome = history::AccessOutcome::unknown;
+  std::int64_t value = 0;      // The resource's value after the access.
+  bool never_written = false;  // The resource has never been written.
 };
 
+// Performs one access. The outcome is unknown if there is no valid reply by `deadline`.
 Task<AccessResult> access_resource(Env& env, Endpoint server, std::string resource, Access access,
                                    Instant deadline);
 
-// One entry of the log, as it stands in the list; nothing when it is not one.
-struct LoggedAccess {
-  bool write = false;
-  bool accepted = false;
-  history::ActorId client = 0;
-  history::GrantId grant = 0;  // 0: it held no lock
-  std::int64_t fencing_token = 0;
-  std::int64_t value = 0;
-};
-std::optional<LoggedAccess> parse_logged_access(std::string_view element);
+// Parses an entry of the access log into an access_executed event, without its node and resource.
+// Returns nullopt if the entry is malformed.
+std::optional<history::Event> parse_logged_access(std::string_view element);
 
 }  // namespace holdfast::workload

@@ -4,7 +4,7 @@
 
 namespace holdfast::workload {
 
-bool KnownValues::wants(const scenario::Step& step) {
+bool KnownValues::should_run(const scenario::Step& step) {
   if (!step.add && !step.if_above) return true;
   const auto& read = reading_of(step.target).value;
   return read && (!step.if_above || *read > *step.if_above);
@@ -19,10 +19,10 @@ std::int64_t KnownValues::next(const scenario::Step& step) {
   return value;
 }
 
-void KnownValues::note_read(const std::string& resource, bool given, std::int64_t value) {
+void KnownValues::store_read(const std::string& resource, bool succeeded, std::int64_t value) {
   Reading& reading = reading_of(resource);
   reading.value.reset();
-  if (given) reading.value = value;
+  if (succeeded) reading.value = value;
 }
 
 KnownValues::Reading& KnownValues::reading_of(const std::string& resource) {

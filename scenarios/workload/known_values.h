@@ -1,4 +1,4 @@
-// KnownValues: what one client has read of the guarded resources, and what it writes there.
+// Remembers the values that one client has read, and computes the values that it writes.
 #pragma once
 
 #include <cstdint>
@@ -16,19 +16,20 @@ class KnownValues {
   KnownValues(const scenario::Scenario& scenario, history::ActorId client)
       : scenario_(scenario), client_(client) {}
 
-  // A write that depends on what was read needs that, and may be for some values only.
-  bool wants(const scenario::Step& step);
-  // What that write is to put there; without a word about it each client counts its own.
+  // Returns false if the step depends on a read that failed, or if its `if_above` condition is
+  // false.
+  bool should_run(const scenario::Step& step);
+  // Returns the value to write. The default is 1000 times the client's id plus a counter.
   std::int64_t next(const scenario::Step& step);
-  // `given`: the resource answered, and not with a refusal.
-  void note_read(const std::string& resource, bool given, std::int64_t value);
-  // Before the first write.
+  // Stores the result of a read. An unsuccessful read discards the previous value.
+  void store_read(const std::string& resource, bool succeeded, std::int64_t value);
+  // Returns the resource's value before the first write.
   std::int64_t start(const std::string& resource) const;
 
  private:
   struct Reading {
     std::string resource;
-    std::optional<std::int64_t> value = {};  // of the last read, if the resource gave it
+    std::optional<std::int64_t> value = {};  // Empty unless the last read succeeded.
   };
   Reading& reading_of(const std::string& resource);
 

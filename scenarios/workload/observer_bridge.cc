@@ -5,37 +5,53 @@
 
 namespace holdfast::workload {
 
+using history::Event;
 using history::Kind;
+
+// The history mirrors these enums, and their values are converted by static_cast.
+static_assert(static_cast<int>(AcquireOutcome::invalid) ==
+              static_cast<int>(history::AcquireOutcome::invalid));
+static_assert(static_cast<int>(ReleaseOutcome::unknown) ==
+              static_cast<int>(history::ReleaseOutcome::unknown));
+static_assert(static_cast<int>(LossReason::released) ==
+              static_cast<int>(history::LossReason::released));
 
 Duration request_timeout(const LockOptions& options) {
   using namespace std::chrono_literals;
   return options.request_timeout.value_or(std::clamp<Duration>(options.ttl / 20, 5ms, 250ms));
 }
 
-// The last try may start when the wait is all but over.
+// The last attempt may start just before the wait ends.
 Duration ObserverBridge::acquire_bound(Duration wait) const {
   using namespace std::chrono_literals;
-  return wait + answers_.acquire * request_timeout(options_) + 20ms;
+  return wait + round_trips_.acquire * request_timeout(options_) + 20ms;
 }
 
 Duration ObserverBridge::release_bound() const {
   using namespace std::chrono_literals;
-  return options_.min_hold + answers_.release * request_timeout(options_) + 20ms;
+  return options_.min_hold + round_trips_.release * request_timeout(options_) + 20ms;
 }
 
-void ObserverBridge::put(Kind kind, const LockEvent& event, std::int64_t a, std::int64_t b) {
-  recorder_.record({kind, grant(event.acquisition), event.key, event.token, a, b});
+void ObserverBridge::record(const LockEvent& source, Event entry) {
+  entry.grant = grant(source.acquisition);
+  recorder_.record(entry, source.key, source.token);
 }
 
-// Each key can take one try, and those that were taken are released at the end.
+void ObserverBridge::update_valid_until(const LockEvent& event) {
+  const history::Nanos end = recorder_.true_time(event.valid_until);
+  record(event, Event{.kind = Kind::valid_until}.set_validity_end(end));
+  recorder_.watch_valid_until(grant(event.acquisition), event.key, event.valid_until);
+}
+
+// The bound allows one extra attempt per key, plus the release of the keys already acquired.
 void ObserverBridge::begin_all(Duration wait, std::size_t keys) {
-  const Duration one_try = acquire_bound(Duration::zero());
-  wait_ = wait + static_cast<int>(keys) * one_try + release_bound();
-  all_ = true;
+  const Duration one_attempt = acquire_bound(Duration::zero());
+  wait_ = wait + static_cast<int>(keys) * one_attempt + release_bound();
+  in_acquire_all_ = true;
 }
 
 std::vector<ObserverBridge::Member> ObserverBridge::end_all() {
-  all_ = false;
+  in_acquire_all_ = false;
   return std::exchange(members_, {});
 }
 
@@ -61,7 +77,7 @@ bool ObserverBridge::on_member_event(const LockEvent& event) {
       recorder_.forget_valid_until(grant(event.acquisition));
       return true;
     case LockEvent::Kind::release_sent:
-      put(Kind::release_sent, event, 1);
+      record(event, Event{.kind = Kind::release_sent}.set_cleanup(true));
       return true;
     case LockEvent::Kind::released:
       return true;
@@ -71,65 +87,54 @@ bool ObserverBridge::on_member_event(const LockEvent& event) {
 }
 
 void ObserverBridge::on_event(const LockEvent& event) {
-  if (all_ && on_member_event(event)) return;
-  switch (event.kind) {
-    case LockEvent::Kind::acquire_called:
-    case LockEvent::Kind::attempt_sent:
-    case LockEvent::Kind::quorum_counted:
-    case LockEvent::Kind::validity_checked:
-    case LockEvent::Kind::acquired:
-      return on_acquire_event(event);
-    case LockEvent::Kind::node_answered:  // the servers' own events say it better
-    case LockEvent::Kind::node_unknown:
-    case LockEvent::Kind::acquire_failed:  // acquire_returned says it
-      return;
-    default:
-      return on_lease_event(event);
-  }
-}
-
-void ObserverBridge::on_acquire_event(const LockEvent& event) {
+  if (in_acquire_all_ && on_member_event(event)) return;
   switch (event.kind) {
     case LockEvent::Kind::acquire_called:
       attempts_ = 0;
-      return put(Kind::acquire_called, event, acquire_bound(wait_).count(), ttl_.count());
+      return record(event, Event{.kind = Kind::acquire_called}
+                               .set_call_bound(acquire_bound(wait_).count())
+                               .set_ttl_override(ttl_.count()));
     case LockEvent::Kind::attempt_sent:
-      return put(Kind::attempt_sent, event, ++attempts_);
+      return record(event, Event{.kind = Kind::attempt_sent}.set_attempt(++attempts_));
     case LockEvent::Kind::quorum_counted:
-      return put(Kind::quorum_counted, event);
+      return record(event, {.kind = Kind::quorum_counted});
     case LockEvent::Kind::validity_checked:
-      return put(Kind::validity_checked, event, recorder_.true_time(event.valid_until),
-                 event.renewal ? 1 : 0);
-    default:  // acquired
-      put(Kind::valid_until, event, recorder_.true_time(event.valid_until));
-      return recorder_.watch_valid_until(grant(event.acquisition), event.key, event.valid_until);
+      return record(event, Event{.kind = Kind::validity_checked}
+                               .set_validity_end(recorder_.true_time(event.valid_until))
+                               .set_renewal(event.renewal));
+    case LockEvent::Kind::acquired:
+      return update_valid_until(event);
+    default:
+      return on_lease_event(event);
   }
 }
 
 void ObserverBridge::on_lease_event(const LockEvent& event) {
   switch (event.kind) {
     case LockEvent::Kind::renewal_sent:
-    case LockEvent::Kind::repair_sent:  // under a token of its own
-      return put(Kind::renewal_sent, event);
+    case LockEvent::Kind::repair_sent:  // A repair uses a new token.
+      return record(event, {.kind = Kind::renewal_sent});
     case LockEvent::Kind::renewed:
-      put(Kind::renewed, event);
+      record(event, {.kind = Kind::renewed});
       [[fallthrough]];
     case LockEvent::Kind::valid_until_moved:
-      put(Kind::valid_until, event, recorder_.true_time(event.valid_until));
-      return recorder_.watch_valid_until(grant(event.acquisition), event.key, event.valid_until);
+      return update_valid_until(event);
     case LockEvent::Kind::renewal_failed:
-      return put(Kind::renewal_failed, event);
+      return record(event, {.kind = Kind::renewal_failed});
     case LockEvent::Kind::lost:
       recorder_.forget_valid_until(grant(event.acquisition));
-      return put(Kind::loss_notified, event, static_cast<std::int64_t>(event.loss_reason));
+      return record(event, Event{.kind = Kind::loss_notified}.set_loss_reason(
+                               static_cast<history::LossReason>(event.loss_reason)));
     case LockEvent::Kind::release_called:
       recorder_.forget_valid_until(grant(event.acquisition));
-      return put(Kind::release_called, event, release_bound().count());
+      return record(event,
+                    Event{.kind = Kind::release_called}.set_call_bound(release_bound().count()));
     case LockEvent::Kind::release_sent:
-      return put(Kind::release_sent, event, event.cleanup ? 1 : 0);
+      return record(event, Event{.kind = Kind::release_sent}.set_cleanup(event.cleanup));
     case LockEvent::Kind::released:
-      return put(Kind::release_returned, event, static_cast<std::int64_t>(event.release_outcome));
-    default:
+      return record(event, Event{.kind = Kind::release_returned}.set_release_outcome(
+                               static_cast<history::ReleaseOutcome>(event.release_outcome)));
+    default:  // Server events and acquire_returned already cover node replies and failed acquires.
       return;
   }
 }

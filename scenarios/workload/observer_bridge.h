@@ -1,4 +1,4 @@
-// ObserverBridge: turns what the lock core tells its Observer into events of the history.
+// Converts the LockEvents of a lock driver into history events.
 #pragma once
 
 #include <cstddef>
@@ -9,69 +9,66 @@
 #include <holdfast/lock.h>
 #include <holdfast/observer.h>
 
+#include "scenarios/workload/lock_driver.h"
 #include "scenarios/workload/recorder.h"
 
 namespace holdfast::workload {
 
+// Returns options.request_timeout, or the default that the lock core derives from the TTL.
 Duration request_timeout(const LockOptions& options);
-
-// Answers that a try to acquire, and a release, await one after the other, each within the node
-// deadline. The lock core's: a script and, with replicas, a WAIT.
-struct AnswersInTurn {
-  int acquire = 2;
-  int release = 2;
-};
 
 class ObserverBridge final : public Observer {
  public:
-  ObserverBridge(Recorder& recorder, const LockOptions& options, AnswersInTurn answers,
-                 history::ActorId actor, std::uint32_t incarnation)
+  ObserverBridge(Recorder& recorder, const LockOptions& options, history::ActorId actor,
+                 std::uint32_t incarnation)
       : recorder_(recorder),
         options_(options),
-        answers_(answers),
+
         actor_(actor),
         incarnation_(incarnation) {}
 
+  void set_round_trips(RoundTrips round_trips) { round_trips_ = round_trips; }
   void on_event(const LockEvent& event) override;
   history::GrantId grant(std::uint64_t acquisition) const {
     return grant_id(actor_, incarnation_, acquisition);
   }
-  // Of the acquire that is called next: its wait, which bounds the call, and its own TTL, if any.
+  // Sets the maximum wait and the optional TTL override of the next acquire call.
   void expect(Duration wait, std::optional<Duration> ttl) {
     wait_ = wait;
     ttl_ = ttl.value_or(Duration::zero());
   }
 
-  // One lock of an acquire_all(), as far as that has come.
+  // One lock of an acquire_all() call.
   struct Member {
     std::uint64_t acquisition = 0;
     std::string key = {};
-    AcquireOutcome outcome = AcquireOutcome::cancelled;  // of itself, when it failed
+    AcquireOutcome outcome = AcquireOutcome::cancelled;  // Set if acquiring this key failed.
   };
-  // An acquire_all() of so many keys is called next. Until end_all() its locks are part of one
-  // call: nobody is told of one that it has; what it gives back it has never had.
+  // Marks the start of an acquire_all() call. Until end_all(), a release of one of its locks is
+  // recorded as cleanup, because the application never received that lock.
   void begin_all(Duration wait, std::size_t keys);
-  std::vector<Member> end_all();  // by acquisition
+  std::vector<Member> end_all();  // Returns the members in acquisition order.
 
  private:
-  // True when the event is the inner business of the acquire_all() that is under way.
+  // Returns true if the event is internal to the current acquire_all() and has been handled.
   bool on_member_event(const LockEvent& event);
-  void on_acquire_event(const LockEvent& event);
   void on_lease_event(const LockEvent& event);
-  void put(history::Kind kind, const LockEvent& event, std::int64_t a = 0, std::int64_t b = 0);
-  // Longest that one acquire and one release may take, in time during which the process runs.
+  void update_valid_until(const LockEvent& event);
+  // Records `entry` with the grant, key and token of `source`.
+  void record(const LockEvent& source, history::Event entry);
+  // Return the maximum duration of an acquire or release call, excluding pauses.
   Duration acquire_bound(Duration wait) const;
   Duration release_bound() const;
 
   Recorder& recorder_;
   const LockOptions& options_;
-  AnswersInTurn answers_;
+  RoundTrips round_trips_;
   history::ActorId actor_;
   std::uint32_t incarnation_;
   Duration wait_{};
   Duration ttl_{};
-  std::int64_t attempts_ = 0;  // of the present acquire call
-  bool all_ = false;           // an acquire_all() is under way
+  std::int64_t attempts_ = 0;  // The number of attempts in the current acquire call.
+  bool in_acquire_all_ = false;
   std::vector<Member> members_ = {};
 };
 

@@ -6,94 +6,96 @@ namespace holdfast::workload {
 
 using scenario::Believes;
 
-ProtocolLease::ProtocolLease(std::shared_ptr<ProtocolSide> side, ProtocolUse use,
+ProtocolLease::ProtocolLease(std::shared_ptr<ProtocolContext> context, ProtocolArgs args,
                              std::uint64_t acquisition, Instant sent)
-    : side_(std::move(side)), use_(std::move(use)), acquisition_(acquisition) {
-  believe(sent);
+    : context_(std::move(context)), args_(std::move(args)), acquisition_(acquisition) {
+  update_validity(sent);
 }
 
-void ProtocolLease::believe(Instant sent) {
-  if (!bounded()) return;
-  const bool from_send = side_->protocol.believes == Believes::ttl_from_send;
-  valid_until_ = (from_send ? sent : side_->env.now()) + use_.lease;
+void ProtocolLease::update_validity(Instant sent) {
+  if (!can_expire()) return;
+  const bool from_send = context_->protocol.believes == Believes::ttl_from_send;
+  valid_until_ = (from_send ? sent : context_->env.now()) + args_.lease;
 }
 
-bool ProtocolLease::bounded() const { return side_->protocol.believes != Believes::until_release; }
+bool ProtocolLease::can_expire() const {
+  return context_->protocol.believes != Believes::until_release;
+}
 
 LockEvent ProtocolLease::event(LockEvent::Kind kind) const {
-  LockEvent event{kind, acquisition_, side_->env.now(), use_.key};
-  event.token = use_.token;
+  LockEvent event{kind, acquisition_, context_->env.now(), args_.key};
+  event.token = args_.token;
   event.valid_until = valid_until_;
   return event;
 }
 
-void ProtocolLease::tell(LockEvent::Kind kind) const { side_->observer.on_event(event(kind)); }
+void ProtocolLease::emit(LockEvent::Kind kind) const { context_->observer.on_event(event(kind)); }
 
 bool ProtocolLease::held() {
   if (released_) return false;
-  if (bounded() && side_->env.now() >= valid_until_) over_ = true;
-  return !over_;
+  if (can_expire() && context_->env.now() >= valid_until_) expired_ = true;
+  return !expired_;
 }
 
 Task<bool> ProtocolLease::lost_or(Instant until) {
-  co_await Sleep(side_->env, until);
+  co_await Sleep(context_->env, until);
   co_return !held();
 }
 
-Task<StepsEnd> ProtocolLease::renew() {
-  const Instant sent = side_->env.now();
-  tell(LockEvent::Kind::renewal_sent);
-  const StepsEnd end = co_await run_steps(side_, side_->protocol.renew, use_);
-  if (end == StepsEnd::done && open()) {
-    believe(sent);
-    tell(LockEvent::Kind::renewed);
+Task<StepResult> ProtocolLease::renew() {
+  const Instant sent = context_->env.now();
+  emit(LockEvent::Kind::renewal_sent);
+  const StepResult end = co_await run_steps(context_, context_->protocol.renew, args_);
+  if (end == StepResult::done && open()) {
+    update_validity(sent);
+    emit(LockEvent::Kind::renewed);
   }
   co_return end;
 }
 
 Task<bool> ProtocolLease::extend() {
-  if (side_->protocol.renew.empty() || !held()) co_return false;
-  const StepsEnd end = co_await renew();
-  co_return end == StepsEnd::done&& held();
+  if (context_->protocol.renew.empty() || !held()) co_return false;
+  const StepResult end = co_await renew();
+  co_return end == StepResult::done&& held();
 }
 
 Task<ReleaseOutcome> ProtocolLease::release() {
-  tell(LockEvent::Kind::release_called);
+  emit(LockEvent::Kind::release_called);
   released_ = true;
-  co_await Checkpoint(side_->env, Point::before_release);
-  tell(LockEvent::Kind::release_sent);
-  const StepsEnd end = co_await run_steps(side_, side_->protocol.release, use_);
+  co_await HitFailpoint(context_->env, Failpoint::before_release);
+  emit(LockEvent::Kind::release_sent);
+  const StepResult end = co_await run_steps(context_, context_->protocol.release, args_);
   ReleaseOutcome outcome = ReleaseOutcome::unknown;
-  if (end == StepsEnd::done) outcome = ReleaseOutcome::released;
-  if (end == StepsEnd::refused) outcome = ReleaseOutcome::already_expired;
-  co_await Checkpoint(side_->env, Point::released);
-  LockEvent told = event(LockEvent::Kind::released);
-  told.release_outcome = outcome;
-  side_->observer.on_event(told);
+  if (end == StepResult::done) outcome = ReleaseOutcome::released;
+  if (end == StepResult::refused) outcome = ReleaseOutcome::already_expired;
+  co_await HitFailpoint(context_->env, Failpoint::released);
+  LockEvent released = event(LockEvent::Kind::released);
+  released.release_outcome = outcome;
+  context_->observer.on_event(released);
   co_return outcome;
 }
 
 namespace {
 
 Task<void> keep_renewing(std::shared_ptr<ProtocolLease> lease) {
-  ProtocolSide& side = lease->side();
+  ProtocolContext& context = lease->context();
   while (lease->open()) {
-    co_await Sleep(side.env, side.env.now() + side.protocol.every);
+    co_await Sleep(context.env, context.env.now() + context.protocol.every);
     if (!lease->open()) break;
-    co_await Checkpoint(side.env, Point::before_renew);
-    const StepsEnd end = co_await lease->renew();
-    if (end == StepsEnd::refused) break;
-    if (end != StepsEnd::done || !lease->open()) continue;
-    co_await Checkpoint(side.env, Point::renewed);
+    co_await HitFailpoint(context.env, Failpoint::before_renew);
+    const StepResult end = co_await lease->renew();
+    if (end == StepResult::refused) break;
+    if (end != StepResult::done || !lease->open()) continue;
+    co_await HitFailpoint(context.env, Failpoint::renewed);
   }
 }
 
 }  // namespace
 
 void start_renewing(const std::shared_ptr<ProtocolLease>& lease) {
-  const ProtocolSide& side = lease->side();
-  if (side.protocol.renew.empty() || side.protocol.every <= Duration::zero()) return;
-  lease->side().env.spawn(keep_renewing(lease), Lane::watchdog);
+  const ProtocolContext& context = lease->context();
+  if (context.protocol.renew.empty() || context.protocol.every <= Duration::zero()) return;
+  lease->context().env.spawn(keep_renewing(lease), ThreadRole::watchdog);
 }
 
 }  // namespace holdfast::workload

@@ -1,4 +1,4 @@
-// ProtocolLease: a lock that a protocol has acquired, and what its owner believes about it.
+// A lease acquired through a protocol file. The file's `believes` key defines its validity window.
 #pragma once
 
 #include <memory>
@@ -13,26 +13,26 @@ namespace holdfast::workload {
 
 class ProtocolLease final : public Lease {
  public:
-  // `sent`: when the first acquire step was sent.
-  ProtocolLease(std::shared_ptr<ProtocolSide> side, ProtocolUse use, std::uint64_t acquisition,
-                Instant sent);
+  // `sent` is when the first acquire command was sent.
+  ProtocolLease(std::shared_ptr<ProtocolContext> context, ProtocolArgs args,
+                std::uint64_t acquisition, Instant sent);
 
-  // The belief begins, or begins anew after a renewal sent at `sent` and answered now.
-  void believe(Instant sent);
-  // It ends by a clock, not only by release.
-  bool bounded() const;
+  // Updates valid_until after the successful reply to an acquire or renewal sent at `sent`.
+  void update_validity(Instant sent);
+  // Returns true if the validity window can time out, and false if only a release ends it.
+  bool can_expire() const;
   bool open() const { return !released_; }
-  const ProtocolUse& use() const { return use_; }
-  ProtocolSide& side() const { return *side_; }
-  void tell(LockEvent::Kind kind) const;
-  // One run of the protocol's renew steps.
-  Task<StepsEnd> renew();
+  const ProtocolArgs& args() const { return args_; }
+  ProtocolContext& context() const { return *context_; }
+  void emit(LockEvent::Kind kind) const;
+  // Runs the protocol's renew steps once.
+  Task<StepResult> renew();
 
   bool held() override;
   Instant valid_until() const override { return valid_until_; }
   std::int64_t fencing_token() const override { return 0; }
-  const std::string& key() const override { return use_.key; }
-  const std::string& token() const override { return use_.token; }
+  const std::string& key() const override { return args_.key; }
+  const std::string& token() const override { return args_.token; }
   std::uint64_t acquisition() const override { return acquisition_; }
   std::stop_token lost() const override { return lost_.get_token(); }
   std::optional<LossReason> loss() const override { return std::nullopt; }
@@ -43,16 +43,17 @@ class ProtocolLease final : public Lease {
  private:
   LockEvent event(LockEvent::Kind kind) const;
 
-  std::shared_ptr<ProtocolSide> side_;
-  ProtocolUse use_;
+  std::shared_ptr<ProtocolContext> context_;
+  ProtocolArgs args_;
   std::uint64_t acquisition_;
   Instant valid_until_{Duration::max()};
   std::stop_source lost_;
   bool released_ = false;
-  bool over_ = false;
+  bool expired_ = false;
 };
 
-// Runs the protocol's renew steps every `every` until release, or until they are refused.
+// Starts a watchdog that renews the lease periodically until it is released or a renewal is
+// refused.
 void start_renewing(const std::shared_ptr<ProtocolLease>& lease);
 
 }  // namespace holdfast::workload

@@ -15,18 +15,18 @@ using scenario::ProtocolStep;
 
 namespace {
 
-std::string substitute(const std::string& argument, const ProtocolUse& use) {
-  if (argument == "$key") return use.key;
-  if (argument == "$token") return use.token;
+std::string substitute(const std::string& argument, const ProtocolArgs& args) {
+  if (argument == "$key") return args.key;
+  if (argument == "$token") return args.token;
   using std::chrono::duration_cast;
   if (argument == "$lease_ms") {
-    return std::to_string(duration_cast<std::chrono::milliseconds>(use.lease).count());
+    return std::to_string(duration_cast<std::chrono::milliseconds>(args.lease).count());
   }
   if (argument == "$lease_s") {
-    return std::to_string(duration_cast<std::chrono::seconds>(use.lease).count());
+    return std::to_string(duration_cast<std::chrono::seconds>(args.lease).count());
   }
   if (argument == "$lease_end_ms") {
-    const Duration since_1970 = use.lease_end.time_since_epoch();
+    const Duration since_1970 = args.lease_end.time_since_epoch();
     return std::to_string(duration_cast<std::chrono::milliseconds>(since_1970).count());
   }
   return argument;
@@ -34,24 +34,24 @@ std::string substitute(const std::string& argument, const ProtocolUse& use) {
 
 }  // namespace
 
-Command command_of(const ProtocolStep& step, const ProtocolUse& use) {
+Command build_command(const ProtocolStep& step, const ProtocolArgs& args) {
   Command command;
-  for (const auto& argument : step.send) command.add(substitute(argument, use));
+  for (const auto& argument : step.send) command.add(substitute(argument, args));
   return command;
 }
 
-std::string unexpected(const ProtocolStep& step, const ProtocolUse& use, const Reply& reply) {
+std::string reply_mismatch(const ProtocolStep& step, const ProtocolArgs& args, const Reply& reply) {
   if (reply.is_error()) return reply.text;
   if (!step.expect) return {};
-  const std::string expected = substitute(*step.expect, use);
+  const std::string expected = substitute(*step.expect, args);
   const bool number = reply.type == Reply::Type::integer;
-  std::string said = number ? std::to_string(reply.integer) : reply.text;
-  if (reply.is_nil()) said = "nil";
-  if (said == expected) return {};
-  return said + ", the file expects " + expected;
+  std::string actual = number ? std::to_string(reply.integer) : reply.text;
+  if (reply.is_nil()) actual = "nil";
+  if (actual == expected) return {};
+  return actual + ", the file expects " + expected;
 }
 
-RedisClient& ProtocolSide::connection(std::size_t node) {
+RedisClient& ProtocolContext::connection(std::size_t node) {
   connections.resize(nodes.size());
   if (connections[node] == nullptr) {
     connections[node] = connector.connect(node, Role::commands);
@@ -61,67 +61,67 @@ RedisClient& ProtocolSide::connection(std::size_t node) {
 
 namespace {
 
-StepsEnd judge_answer(const CallResult& result, const ProtocolStep& step, const ProtocolUse& use) {
-  if (result.known == Known::maybe_executed) return StepsEnd::unknown;
-  // What never got there was not refused: of the key nothing is known.
+StepResult classify_reply(const CallResult& result, const ProtocolStep& step,
+                          const ProtocolArgs& args) {
+  if (result.status == ExecutionStatus::maybe_executed) return StepResult::unknown;
+  // Only an error from Redis is a refusal. A connection error reveals nothing about the key.
   if (!result.answered()) {
-    return said_by_redis(result.reply.text) ? StepsEnd::refused : StepsEnd::unknown;
+    return is_redis_error(result.reply.text) ? StepResult::refused : StepResult::unknown;
   }
-  return unexpected(step, use, result.reply).empty() ? StepsEnd::done : StepsEnd::refused;
+  return reply_mismatch(step, args, result.reply).empty() ? StepResult::done : StepResult::refused;
 }
 
-Task<Vote<StepsEnd>> send_to_node(std::shared_ptr<ProtocolSide> side, std::size_t node,
-                                  const ProtocolStep& step, ProtocolUse use) {
-  use.lease_end = side->env.wall_now() + use.lease;
-  Command command = command_of(step, use);
-  RedisClient& client = side->connection(node);
-  const Instant deadline = side->env.now() + use.request_timeout;
+Task<Vote<StepResult>> send_to_node(std::shared_ptr<ProtocolContext> context, std::size_t node,
+                                    const ProtocolStep& step, ProtocolArgs args) {
+  args.lease_end = context->env.wall_now() + args.lease;
+  Command command = build_command(step, args);
+  RedisClient& client = context->connection(node);
+  const Instant deadline = context->env.now() + args.request_timeout;
   const CallResult result = co_await Call(client, std::move(command), deadline);
-  if (is_suspicious(result)) client.doubt();
-  Vote<StepsEnd> vote;
-  vote.value = judge_answer(result, step, use);
-  vote.yes = vote.value == StepsEnd::done;
+  if (suggests_failover(result)) client.rediscover_master();
+  Vote<StepResult> vote;
+  vote.value = classify_reply(result, step, args);
+  vote.yes = vote.value == StepResult::done;
   co_return vote;
 }
 
-// What a majority's answers come to.
-StepsEnd conclude(std::size_t yes, std::size_t unknown, std::size_t nodes) {
-  if (yes > nodes / 2) return StepsEnd::done;
-  return unknown > 0 ? StepsEnd::unknown : StepsEnd::refused;
+StepResult majority_result(std::size_t yes, std::size_t unknown, std::size_t nodes) {
+  if (yes > nodes / 2) return StepResult::done;
+  return unknown > 0 ? StepResult::unknown : StepResult::refused;
 }
 
-// Node after node, like a loop in a script.
-Task<StepsEnd> send_in_turn(std::shared_ptr<ProtocolSide> side, const ProtocolStep& step,
-                            ProtocolUse use) {
-  const std::size_t nodes = side->protocol.quorum ? side->nodes.size() : 1;
+// Sends the step to one node at a time and waits for each reply.
+Task<StepResult> send_sequentially(std::shared_ptr<ProtocolContext> context,
+                                   const ProtocolStep& step, ProtocolArgs args) {
+  const std::size_t nodes = context->protocol.quorum ? context->nodes.size() : 1;
   std::size_t yes = 0;
   std::size_t unknown = 0;
   for (std::size_t node = 0; node < nodes; ++node) {
-    const Vote<StepsEnd> vote = co_await send_to_node(side, node, step, use);
+    const Vote<StepResult> vote = co_await send_to_node(context, node, step, args);
     if (vote.yes) ++yes;
-    if (vote.value == StepsEnd::unknown) ++unknown;
+    if (vote.value == StepResult::unknown) ++unknown;
   }
-  co_return conclude(yes, unknown, nodes);
+  co_return majority_result(yes, unknown, nodes);
 }
 
-Task<StepsEnd> send_at_once(std::shared_ptr<ProtocolSide> side, const ProtocolStep& step,
-                            ProtocolUse use) {
-  const std::size_t nodes = side->nodes.size();
-  Children<StepsEnd> children;
+Task<StepResult> send_in_parallel(std::shared_ptr<ProtocolContext> context,
+                                  const ProtocolStep& step, ProtocolArgs args) {
+  const std::size_t nodes = context->nodes.size();
+  Children<StepResult> children;
   for (std::size_t node = 0; node < nodes; ++node) {
-    children.push_back(send_to_node(side, node, step, use));
+    children.push_back(send_to_node(context, node, step, args));
   }
-  Env& env = side->env;
-  const Instant deadline = env.now() + use.request_timeout;
-  const std::optional<Point> no_point;
+  Env& env = context->env;
+  const Instant deadline = env.now() + args.request_timeout;
+  const std::optional<Failpoint> no_point;
   const std::size_t need = nodes / 2 + 1;
-  const Tally<StepsEnd> tally =
-      co_await quorum(env, Lane::caller, std::move(children), need, deadline, no_point);
+  const Tally<StepResult> tally =
+      co_await quorum(env, ThreadRole::caller, std::move(children), need, deadline, no_point);
   std::size_t unknown = tally.open();
   for (const auto& vote : tally.votes) {
-    if (vote && vote->value == StepsEnd::unknown) ++unknown;
+    if (vote && vote->value == StepResult::unknown) ++unknown;
   }
-  co_return conclude(tally.yes, unknown, nodes);
+  co_return majority_result(tally.yes, unknown, nodes);
 }
 
 }  // namespace
@@ -138,23 +138,23 @@ std::string random_token(Env& env) {
   return token;
 }
 
-Task<StepsEnd> run_steps(std::shared_ptr<ProtocolSide> side, const std::vector<ProtocolStep>& steps,
-                         ProtocolUse use) {
-  const bool at_once = side->protocol.quorum && !side->protocol.sequential;
+Task<StepResult> run_steps(std::shared_ptr<ProtocolContext> context,
+                           const std::vector<ProtocolStep>& steps, ProtocolArgs args) {
+  const bool parallel = context->protocol.quorum && !context->protocol.sequential;
   for (std::size_t i = 0; i < steps.size(); ++i) {
     if (i > 0) {
-      co_await Checkpoint(side->env, Point::protocol_step);
+      co_await HitFailpoint(context->env, Failpoint::protocol_step);
     }
     const ProtocolStep& step = steps[i];
-    StepsEnd end = StepsEnd::unknown;
-    if (at_once) {
-      end = co_await send_at_once(side, step, use);
+    StepResult end = StepResult::unknown;
+    if (parallel) {
+      end = co_await send_in_parallel(context, step, args);
     } else {
-      end = co_await send_in_turn(side, step, use);
+      end = co_await send_sequentially(context, step, args);
     }
-    if (end != StepsEnd::done) co_return end;
+    if (end != StepResult::done) co_return end;
   }
-  co_return StepsEnd::done;
+  co_return StepResult::done;
 }
 
 }  // namespace holdfast::workload

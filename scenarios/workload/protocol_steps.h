@@ -1,4 +1,4 @@
-// The steps of a lock protocol, sent to its nodes: exactly what the file says and nothing more.
+// Sends the commands of a protocol file to the lock's nodes and evaluates the replies.
 #pragma once
 
 #include <cstdint>
@@ -16,49 +16,50 @@
 
 namespace holdfast::workload {
 
-// One process's side of a protocol; lives as long as anything of it runs.
-struct ProtocolSide {
+// The state that one client's driver, leases and background tasks share.
+struct ProtocolContext {
   Env& env;
   std::vector<Endpoint> nodes;
-  const scenario::Protocol& protocol;  // outlives the run
+  const scenario::Protocol& protocol;
   std::string process_token;
   Observer& observer;
   std::uint64_t acquisitions = 0;
   Connector connector = Connector(env, nodes);
-  std::vector<std::shared_ptr<RedisClient>> connections = {};  // by node, once needed
+  std::vector<std::shared_ptr<RedisClient>> connections = {};  // One per node, opened on first use.
 
   RedisClient& connection(std::size_t node);
 };
 
-// What one use of the protocol's steps works on.
-struct ProtocolUse {
+// The parameters of one lock operation, including the values of the commands' placeholders.
+struct ProtocolArgs {
   std::string key;
   std::string token;
   Duration lease{};
   Duration request_timeout{};
-  WallInstant lease_end{};  // by the client's wall clock, when the command is sent
+  WallInstant lease_end{};  // The client's wall clock at sending time, plus `lease`.
 };
 
-// The step's command, with what stands for the key, the token and the lease.
-Command command_of(const scenario::ProtocolStep& step, const ProtocolUse& use);
+// Builds the step's command, replacing placeholders such as $key, $token and $lease_ms.
+Command build_command(const scenario::ProtocolStep& step, const ProtocolArgs& args);
 
-// "OK, the file expects 1": an answer after which the protocol does not go on; empty: it does.
-std::string unexpected(const scenario::ProtocolStep& step, const ProtocolUse& use,
-                       const Reply& reply);
+// Returns "" if the reply is the expected one. Otherwise returns the error or the mismatch, such as
+// "OK, the file expects 1".
+std::string reply_mismatch(const scenario::ProtocolStep& step, const ProtocolArgs& args,
+                           const Reply& reply);
 
-enum class StepsEnd : std::uint8_t {
+enum class StepResult : std::uint8_t {
   done,
-  refused,  // a step was answered otherwise than the file expects
-  unknown,  // a step had no answer
+  refused,  // A reply differed from the expected one.
+  unknown,  // A command got no reply.
 };
 
-// Runs the steps in order, each on the first node, or with "quorum" on all (one after the other
-// when "sequential") with a majority as expected. Between two steps the client passes
-// Point::protocol_step. `steps` are of the protocol.
-Task<StepsEnd> run_steps(std::shared_ptr<ProtocolSide> side,
-                         const std::vector<scenario::ProtocolStep>& steps, ProtocolUse use);
+// Runs `steps` in order until one fails, hitting the protocol_step failpoint between steps. Each
+// step goes to the first node. With "quorum", it goes to all nodes and needs a majority. `steps`
+// must belong to the context's protocol.
+Task<StepResult> run_steps(std::shared_ptr<ProtocolContext> context,
+                           const std::vector<scenario::ProtocolStep>& steps, ProtocolArgs args);
 
-// A random token of 128 bits, as 32 hex digits.
+// Returns a random 128-bit token as 32 hex digits.
 std::string random_token(Env& env);
 
 }  // namespace holdfast::workload

@@ -1,5 +1,5 @@
-// Recorder: where a scenario client's own events go. Simulated: straight into the History. Live:
-// each event is one write(2) before the action that it announces, so that a SIGKILL loses nothing.
+// The sink for a client's events. A simulated run appends them to the History. A live client writes
+// each event to a pipe before it acts, so that SIGKILL cannot lose an event.
 #pragma once
 
 #include <cstdint>
@@ -11,36 +11,26 @@
 
 namespace holdfast::workload {
 
-// An event as a client knows it: names and tokens as text; time, sequence and actor are the
-// recorder's to fill in.
-struct ClientEvent {
-  history::Kind kind = history::Kind::none;
-  history::GrantId grant = 0;
-  std::string_view resource = {};
-  std::string_view token = {};
-  std::int64_t a = 0;
-  std::int64_t b = 0;
-};
-
 class Recorder {
  public:
   virtual ~Recorder() = default;
-  // Returns the true time of the record.
-  virtual history::Nanos record(const ClientEvent& event) = 0;
-  // The true time at which the process's monotonic clock reads `at`, by its present rate.
+  // Records the event and returns its true time. Fills in the time and actor, and converts the
+  // resource and token, which may be empty, to ids.
+  virtual history::Nanos record(history::Event event, std::string_view resource,
+                                std::string_view token) = 0;
+  // Converts a time on the client's monotonic clock to true time, using the clock's current rate.
   virtual history::Nanos true_time(Instant at) = 0;
-  // The world writes valid_until_reached for this grant when the process's clock reaches `at`, also
-  // while the process is stopped. Replaces an earlier instant of the same grant.
+  // Schedules a valid_until_reached event for when the client's clock reaches `at`, even if the
+  // client is paused then. Replaces the grant's previously scheduled event.
   virtual void watch_valid_until(history::GrantId grant, std::string_view resource, Instant at) = 0;
   virtual void forget_valid_until(history::GrantId grant) = 0;
-  // The process works from now on, or no longer: standing still costs it time.
-  virtual void works(bool /*works*/) {}
-  // How long the process has stood still since its start, by its own clock.
-  virtual Duration stood_still() = 0;
+  // Marks the start or end of a `work` step, which a pause would prolong.
+  virtual void set_working(bool /*working*/) {}
+  // Returns the total time for which the process has been paused, by its own clock.
+  virtual Duration paused_time() = 0;
 };
 
-// Grants are numbered so that no two acquire calls of a run share a number, whichever process,
-// incarnation or world they belong to.
+// Returns an id that identifies an acquire call across all clients and incarnations of a run.
 constexpr history::GrantId grant_id(history::ActorId actor, std::uint32_t incarnation,
                                     std::uint64_t acquisition) {
   return (static_cast<history::GrantId>(actor) << 24) | ((incarnation & 0xFU) << 20) |

@@ -164,8 +164,8 @@ TEST(Chain, DatesAKeyThatARestartLostAtTheRestartInBothWorlds) {
     h.at(3'100).calls("B", 1'000);
     acquires(h, "B", "B1:1", 3'100);
     h.at(5'000).releases("B").released("B").releases("A").released("A", 2).ends(6'000);
-    const check::Judgement judgement = h.judged();
-    const Explanation why = explain(h.history, judgement);
+    const check::CheckResult check_result = h.check();
+    const Explanation why = explain(h.history, check_result);
     ASSERT_EQ(why.causes.size(), 4U) << why.sentence << live;
     EXPECT_EQ(why.causes[1].text, "n1 died (F1: crash n1 and restart it 1 s later, at 2 s)");
     EXPECT_EQ(why.causes[2].text, "n1 started again without A's key");
@@ -204,8 +204,8 @@ TEST(Chain, BlamesTheOwnersClockForAnEndThatTheOwnerHadSaid) {
   h.calls("B", 1'000);
   acquires(h, "B", "B1", 3'002);
   h.at(5'000).releases("B").released("B").releases("A").released("A", 2).ends(6'000);
-  const check::Judgement judgement = h.judged();
-  const Explanation why = explain(h.history, judgement);
+  const check::CheckResult check_result = h.check();
+  const Explanation why = explain(h.history, check_result);
   std::string chain;
   for (const Cause& cause : why.causes) chain += cause.text + "\n";
   EXPECT_NE(chain.find("before its TTL of 10 s was over: A had said when, by its own clock\n"),
@@ -227,8 +227,8 @@ TEST(Chain, AHungWorkerIsNotWhyItsKeyExpired) {
     h.at(13'500).key(Kind::key_expired, "n1", "", "a1");
     acquires(h.calls("B"), "B", "b1", 14'000);
     h.ends(20'000);
-    const check::Judgement judgement = h.judged();
-    const Explanation why = explain(h.history, judgement);
+    const check::CheckResult check_result = h.check();
+    const Explanation why = explain(h.history, check_result);
     ASSERT_EQ(why.causes.size(), given_up ? 5U : 4U);
     EXPECT_EQ(
         why.causes[why.causes.size() - 2].text,

@@ -28,7 +28,7 @@ HistoryBuilder late_promotion() {
 
 TEST(Page, TheBackingEndsInThePictureWhenTheTextSaysSo) {
   const ViolationRun run = run_of(late_promotion());
-  EXPECT_EQ(run.explanation.invariant, Invariant::backed);
+  EXPECT_EQ(run.explanation.invariant, Invariant::quorum_backed);
   EXPECT_EQ(run.explanation.sentence,
             "From 6.000 s until 8.000 s A believed that it held jobs/42, but n1r, the server that "
             "clients were told to ask, did not hold its key");

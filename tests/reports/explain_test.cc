@@ -13,10 +13,10 @@ using check::Witness;
 
 // Only `invariant` violated, by this witness.
 Explanation explained_as(const HistoryBuilder& builder, Invariant invariant, Witness witness) {
-  check::Judgement judgement;
-  judgement[invariant].state = check::State::violated;
-  judgement[invariant].witnesses.push_back(std::move(witness));
-  return explain(builder.history, judgement);
+  check::CheckResult check_result;
+  check_result[invariant].state = check::State::violated;
+  check_result[invariant].witnesses.push_back(std::move(witness));
+  return explain(builder.history, check_result);
 }
 
 TEST(Explain, TheSentenceNamesBothHoldersTheOverlapAndTheLateWrite) {
@@ -206,14 +206,14 @@ TEST(Explain, ARunThatViolatesNothingHasNoCauses) {
 
 TEST(Explain, AFocusThatWasViolatedIsTheHeadlineAndTheRestIsNamed) {
   HistoryBuilder h = gc_pause();
-  const check::Judgement judgement = h.judged();
-  const Explanation why = explain(h.history, judgement, Invariant::stale_write);
+  const check::CheckResult check_result = h.check();
+  const Explanation why = explain(h.history, check_result, Invariant::stale_write);
   EXPECT_EQ(why.invariant, Invariant::stale_write);
   EXPECT_EQ(why.sentence.find("At 17.202 s stock accepted A's write"), 0U) << why.sentence;
   ASSERT_FALSE(why.also.empty());
   EXPECT_EQ(why.also[0].invariant, Invariant::mutual_exclusion);
-  EXPECT_EQ(why.also[0].sentence, explain(h.history, judgement).sentence);
-  EXPECT_EQ(explain(h.history, judgement, Invariant::foreign_touch).invariant,
+  EXPECT_EQ(why.also[0].sentence, explain(h.history, check_result).sentence);
+  EXPECT_EQ(explain(h.history, check_result, Invariant::non_owner_write).invariant,
             Invariant::mutual_exclusion);
 }
 
@@ -231,7 +231,7 @@ TEST(Explain, ThePairThatIsToldOfIsTheOneThatTheVerdictIsAbout) {
   acquires(h, "B", "B1:1", 8'000);
   h.ends(9'000);
   const Explanation why = explained(h);
-  EXPECT_EQ(why.blame, check::Blame::lock_lied);
+  EXPECT_EQ(why.blame, check::Blame::lock_unsafe);
   EXPECT_NE(why.sentence.find("A (since 6.000 s) and B (since 8.000 s)"), std::string::npos)
       << why.sentence;
 }
@@ -241,7 +241,7 @@ HistoryBuilder told_and_writes(bool on_its_way) {
   HistoryBuilder h = story({"n1"}, "told");
   h.at(0).calls("A");
   acquires(h, "A", "A1:1", 0);
-  if (on_its_way) h.at(1'999).does(Kind::point_passed, "A", 3, 1);
+  if (on_its_way) h.at(1'999).does(Kind::failpoint_hit, "A", 3, 1);
   h.at(2'000).does(Kind::process_paused, "A");
   h.at(9'898).does(Kind::valid_until_reached, "A");
   h.at(10'001).key(Kind::key_expired, "n1", "", "A1:1");
@@ -287,16 +287,16 @@ TEST(Explain, AKeyThatTheServerLostBeforeTheApplicationOutlivedIsHalfOfTheVerdic
 }
 
 TEST(Strongest, MutualExclusionComesBeforeAllAndBoundedCallsLast) {
-  check::Judgement judgement;
-  EXPECT_EQ(strongest(judgement), check::kInvariants);
-  judgement[Invariant::bounded_calls].state = check::State::violated;
-  EXPECT_EQ(strongest(judgement), static_cast<std::size_t>(Invariant::bounded_calls));
-  judgement[Invariant::foreign_touch].state = check::State::violated;
-  EXPECT_EQ(strongest(judgement), static_cast<std::size_t>(Invariant::foreign_touch));
-  judgement[Invariant::stale_write].state = check::State::violated;
-  EXPECT_EQ(strongest(judgement), static_cast<std::size_t>(Invariant::stale_write));
-  judgement[Invariant::mutual_exclusion].state = check::State::violated;
-  EXPECT_EQ(strongest(judgement), static_cast<std::size_t>(Invariant::mutual_exclusion));
+  check::CheckResult check_result;
+  EXPECT_EQ(strongest(check_result), check::kInvariants);
+  check_result[Invariant::bounded_calls].state = check::State::violated;
+  EXPECT_EQ(strongest(check_result), static_cast<std::size_t>(Invariant::bounded_calls));
+  check_result[Invariant::non_owner_write].state = check::State::violated;
+  EXPECT_EQ(strongest(check_result), static_cast<std::size_t>(Invariant::non_owner_write));
+  check_result[Invariant::stale_write].state = check::State::violated;
+  EXPECT_EQ(strongest(check_result), static_cast<std::size_t>(Invariant::stale_write));
+  check_result[Invariant::mutual_exclusion].state = check::State::violated;
+  EXPECT_EQ(strongest(check_result), static_cast<std::size_t>(Invariant::mutual_exclusion));
 }
 
 // -- the sentences of the other invariants, each from a story in which a judge would find it
@@ -328,7 +328,7 @@ TEST(ExplainSentence, PromiseSaysThatTwoHadIt) {
   Witness witness = of(h, "A", "B", 1'100, 3'104);
   witness.first = {100 * kMs, 3'104 * kMs};
   witness.second = {1'100 * kMs, 4'100 * kMs};
-  EXPECT_EQ(explained_as(h, Invariant::promise, witness).sentence,
+  EXPECT_EQ(explained_as(h, Invariant::lease_exclusion, witness).sentence,
             "At 1.100 s jobs/42 was promised to two clients at once: A (since 0.100 s) and B "
             "(since 1.100 s); overlap 2.004 s; at 3.102 s A wrote value 3 after B's write had been "
             "accepted");
@@ -346,11 +346,11 @@ TEST(ExplainSentence, StaleWriteNamesBothWritesInTheOrderOfTheResource) {
 
 TEST(ExplainSentence, BackedCountsTheServersThatStillHeldTheKey) {
   const HistoryBuilder h = clock_step();
-  EXPECT_EQ(explained_as(h, Invariant::backed, of(h, "A", "", 1'000, 3'104)).sentence,
+  EXPECT_EQ(explained_as(h, Invariant::quorum_backed, of(h, "A", "", 1'000, 3'104)).sentence,
             "From 1.000 s until 3.104 s A believed that it held jobs/42, but 2 of 5 servers held "
             "its key (3 needed); missing on n3, n4 and n5");
   const HistoryBuilder one = failover();
-  EXPECT_EQ(explained_as(one, Invariant::backed, of(one, "A", "", 300, 3'000)).sentence,
+  EXPECT_EQ(explained_as(one, Invariant::quorum_backed, of(one, "A", "", 300, 3'000)).sentence,
             "From 0.300 s until 3.000 s A believed that it held jobs/42, but n1r, the server that "
             "clients were told to ask, did not hold its key");
 }
@@ -359,7 +359,7 @@ TEST(ExplainSentence, ForeignTouchSaysWhoseKeyWasDeletedByWhom) {
   const HistoryBuilder h = bare_del();
   Witness witness = of(h, "A", "B", 15'000, 15'000);
   witness.events = {first_event(h, Kind::key_deleted)};
-  const Explanation why = explained_as(h, Invariant::foreign_touch, witness);
+  const Explanation why = explained_as(h, Invariant::non_owner_write, witness);
   EXPECT_EQ(why.sentence,
             "At 15.000 s A deleted the key jobs/42 on n1, which was B's since 10.150 s");
   EXPECT_NE(text_of(why.causes).find("F1: pause A for 10 s"), std::string::npos);
@@ -430,11 +430,11 @@ TEST(ExplainSentence, LateLossTellsAFalseAnswerFromSilence) {
   h.ends(13'000);
   Witness witness = of(h, "A", "", 12'000, 12'000);
   witness.events = {first_event(h, Kind::held_returned)};
-  EXPECT_EQ(explained_as(h, Invariant::late_loss, witness).sentence,
+  EXPECT_EQ(explained_as(h, Invariant::loss_notification, witness).sentence,
             "At 12.000 s A was told that it still holds jobs/42, although its promise had ended at "
             "9.900 s");
   witness.events.clear();
-  EXPECT_EQ(explained_as(h, Invariant::late_loss, witness).sentence,
+  EXPECT_EQ(explained_as(h, Invariant::loss_notification, witness).sentence,
             "At 12.000 s A ran on without being told that jobs/42 was lost: its promise had ended "
             "at 9.900 s");
 }
@@ -560,7 +560,7 @@ TEST(ExplainSentence, SumSaysWhatIsLeftAndWhoDiedAfterWhichWrite) {
   HistoryBuilder h = story({"n1"}, "transfer");
   history::Workload account;
   account.resource = h.resource("stock");
-  account.sum = true;
+  account.invariants = {"sum"};
   account.start = 100;
   h.setup().workloads.push_back(account);
   fault(h, "crash A when it passes before_write (2nd time)");

@@ -1,7 +1,8 @@
-// A small language for hand-built histories. Times are milliseconds; names are made on first use.
+// Builds histories by hand. Times are in milliseconds, and names are interned on first use. The
+// parameters `a` and `b` are an event's fields as a history file stores them (see event.h).
 //
-//   HistoryBuilder h;                       // one lock "L" on node n1, guarding resource "stock"
-//   h.at(0).acquires("A", "t1", 10'000);    // call, attempt, key on all nodes, return
+//   HistoryBuilder h;                     // Lock "L" on node n1 guards the resource "stock".
+//   h.at(0).acquires("A", "t1", 10'000);  // Adds the call, the attempt, the keys and the return.
 //   h.at(5'000).writes("A");
 #pragma once
 
@@ -11,7 +12,7 @@
 #include <string_view>
 #include <vector>
 
-#include "reports/check/verdict.h"
+#include "reports/check/checker.h"
 #include "reports/history/history.h"
 
 namespace holdfast::check {
@@ -45,7 +46,7 @@ class HistoryBuilder {
     one.poll = 1'000 * kMs;
     setup().locks.push_back(one);
   }
-  // Everything from here on is about this lock.
+  // Selects the lock for the following events.
   HistoryBuilder& on(const std::string& name) {
     lock_ = name;
     return *this;
@@ -64,10 +65,10 @@ class HistoryBuilder {
     return static_cast<history::ResourceId>(history.resources.intern(name));
   }
   history::TokenId token(const std::string& name) { return history.tokens.intern(name); }
-  history::GrantId grant(const std::string& who) { return current_[who]; }
-  // The actor's next events are about this grant of its past.
-  HistoryBuilder& about(const std::string& who, history::GrantId grant) {
-    current_[who] = grant;
+  history::GrantId grant(const std::string& client) { return current_[client]; }
+  // Attributes the client's following events to one of its earlier grants.
+  HistoryBuilder& about(const std::string& client, history::GrantId grant) {
+    current_[client] = grant;
     return *this;
   }
 
@@ -83,71 +84,71 @@ class HistoryBuilder {
     return *this;
   }
 
-  // -- an actor's own events
-  HistoryBuilder& does(Kind kind, const std::string& who, std::int64_t a = 0, std::int64_t b = 0,
+  // Client events.
+  HistoryBuilder& does(Kind kind, const std::string& client, std::int64_t a = 0, std::int64_t b = 0,
                        const std::string& token_name = "") {
     Event event;
     event.kind = kind;
-    event.actor = actor(who);
-    event.grant = current_[who];
+    event.actor = actor(client);
+    event.grant = current_[client];
     event.resource = resource(lock_);
     event.token = token(token_name);
     event.a = a;
     event.b = b;
     return add(event);
   }
-  HistoryBuilder& calls(const std::string& who, std::int64_t bound_ms = 0) {
-    current_[who] = (history::GrantId{actor(who)} << 24) + ++counts_[who];
-    return does(Kind::acquire_called, who, bound_ms * kMs);
+  HistoryBuilder& calls(const std::string& client, std::int64_t bound_ms = 0) {
+    current_[client] = (history::GrantId{actor(client)} << 24) + ++counts_[client];
+    return does(Kind::acquire_called, client, bound_ms * kMs);
   }
-  HistoryBuilder& sends(const std::string& who, const std::string& name) {
-    tokens_[who] = name;
-    return does(Kind::attempt_sent, who, 1, 0, name);
+  HistoryBuilder& sends(const std::string& client, const std::string& name) {
+    tokens_[client] = name;
+    return does(Kind::attempt_sent, client, 1, 0, name);
   }
-  HistoryBuilder& returns(const std::string& who, std::int64_t outcome = 0) {
-    return does(Kind::acquire_returned, who, outcome, 0, outcome == 0 ? tokens_[who] : "");
+  HistoryBuilder& returns(const std::string& client, std::int64_t outcome = 0) {
+    return does(Kind::acquire_returned, client, outcome, 0, outcome == 0 ? tokens_[client] : "");
   }
-  HistoryBuilder& returns_token(const std::string& who, std::int64_t fencing_token) {
-    return does(Kind::acquire_returned, who, 0, fencing_token, tokens_[who]);
+  HistoryBuilder& returns_token(const std::string& client, std::int64_t fencing_token) {
+    return does(Kind::acquire_returned, client, 0, fencing_token, tokens_[client]);
   }
-  // The whole of a successful acquire at this instant, with a key of `ttl_ms` on `nodes` (all).
-  HistoryBuilder& acquires(const std::string& who, const std::string& name, std::int64_t ttl_ms,
+  // Adds all events of a successful acquire. An empty `nodes` sets the key on all nodes.
+  HistoryBuilder& acquires(const std::string& client, const std::string& name, std::int64_t ttl_ms,
                            std::vector<std::string> nodes = {}) {
-    calls(who).sends(who, name);
-    sets(who, name, ttl_ms, nodes);
-    return returns(who);
+    calls(client).sends(client, name);
+    sets(client, name, ttl_ms, nodes);
+    return returns(client);
   }
-  HistoryBuilder& sets(const std::string& who, const std::string& name, std::int64_t ttl_ms,
+  HistoryBuilder& sets(const std::string& client, const std::string& name, std::int64_t ttl_ms,
                        std::vector<std::string> nodes = {}) {
     if (nodes.empty()) {
       for (const auto id : lock_setup().nodes) nodes.push_back(history.nodes[id]);
     }
     for (const auto& one : nodes) {
-      key(Kind::key_set, one, who, name, ttl_ms < 0 ? -1 : now_ + ttl_ms * kMs);
+      key(Kind::key_set, one, client, name, ttl_ms < 0 ? -1 : now_ + ttl_ms * kMs);
     }
     return *this;
   }
-  HistoryBuilder& releases(const std::string& who) {
-    does(Kind::section_left, who);
-    does(Kind::release_called, who, 500 * kMs);
-    return does(Kind::release_sent, who, 0, 0, tokens_[who]);
+  HistoryBuilder& releases(const std::string& client) {
+    does(Kind::section_left, client);
+    does(Kind::release_called, client, 500 * kMs);
+    return does(Kind::release_sent, client, 0, 0, tokens_[client]);
   }
-  HistoryBuilder& released(const std::string& who, std::int64_t outcome = 0) {
-    return does(Kind::release_returned, who, outcome);
+  HistoryBuilder& released(const std::string& client, std::int64_t outcome = 0) {
+    return does(Kind::release_returned, client, outcome);
   }
-  HistoryBuilder& writes(const std::string& who, bool accepted = true) {
-    return accesses(who, "stock", accepted ? 3 : 1, 0);
+  HistoryBuilder& writes(const std::string& client, bool accepted = true) {
+    return accesses(client, "stock", accepted ? 3 : 1, 0);
   }
-  HistoryBuilder& reads(const std::string& who, bool accepted = true) {
-    return accesses(who, "stock", accepted ? 2 : 0, 0);
+  HistoryBuilder& reads(const std::string& client, bool accepted = true) {
+    return accesses(client, "stock", accepted ? 2 : 0, 0);
   }
-  // flag: bit 0 write, bit 1 accepted.
-  HistoryBuilder& accesses(const std::string& who, const std::string& what, std::uint8_t flag,
+  // Bit 0 of `flag` marks a write, and bit 1 an accepted access.
+  HistoryBuilder& accesses(const std::string& client, const std::string& what, std::uint8_t flag,
                            std::int64_t value) {
     Event event;
     event.kind = Kind::access_executed;
-    event.actor = actor(who);
-    event.grant = current_[who];
+    event.actor = actor(client);
+    event.grant = current_[client];
     event.resource = resource(what);
     event.node = node("guarded");
     event.flag = flag;
@@ -155,13 +156,13 @@ class HistoryBuilder {
     return add(event);
   }
 
-  // -- servers
-  HistoryBuilder& key(Kind kind, const std::string& where, const std::string& who,
+  // Server events.
+  HistoryBuilder& key(Kind kind, const std::string& where, const std::string& client,
                       const std::string& name, std::int64_t a = 0) {
     Event event;
     event.kind = kind;
     event.node = node(where);
-    event.actor = who.empty() ? history::ActorId{0} : actor(who);
+    event.actor = client.empty() ? history::ActorId{0} : actor(client);
     event.resource = resource(lock_);
     event.token = token(name);
     event.a = a;
@@ -176,11 +177,11 @@ class HistoryBuilder {
     event.b = b;
     return add(event);
   }
-  HistoryBuilder& link(Kind kind, const std::string& who, const std::string& where,
+  HistoryBuilder& link(Kind kind, const std::string& client, const std::string& where,
                        std::int64_t b = 0) {
     Event event;
     event.kind = kind;
-    event.actor = actor(who);
+    event.actor = actor(client);
     event.node = node(where);
     event.b = b;
     return add(event);
@@ -193,9 +194,9 @@ class HistoryBuilder {
   }
   HistoryBuilder& ends(std::int64_t ms) { return at(ms).happens(Kind::run_ended, 1); }
 
-  Judgement judged(std::string_view unmet = "") {
-    Judge judge;
-    return judge.judge(history, unmet);
+  CheckResult check(std::string_view unmet = "") {
+    Checker checker;
+    return checker.check(history, unmet);
   }
 
  private:
@@ -213,22 +214,22 @@ class HistoryBuilder {
   std::map<std::string, std::uint32_t> counts_;
 };
 
-inline std::string state(const Judgement& judgement, Invariant invariant) {
-  switch (judgement[invariant].state) {
+inline std::string state(const CheckResult& check_result, Invariant invariant) {
+  switch (check_result[invariant].state) {
     case State::held:
       return "held";
     case State::violated:
       return "violated";
     default:
-      return "not judged: " + std::string(judgement[invariant].why);
+      return "not checked: " + std::string(check_result[invariant].why);
   }
 }
 
-// The names of all violated invariants, in order, separated by blanks.
-inline std::string violated(const Judgement& judgement) {
+// Returns the names of all violated invariants, separated by spaces.
+inline std::string violated(const CheckResult& check_result) {
   std::string names;
   for (std::size_t i = 0; i < kInvariants; ++i) {
-    if (judgement.findings[i].state != State::violated) continue;
+    if (check_result.findings[i].state != State::violated) continue;
     if (!names.empty()) names += ' ';
     names += name(static_cast<Invariant>(i));
   }

@@ -18,7 +18,7 @@ TEST(Names, AreNumberedFromOneInTheOrderOfFirstUse) {
   EXPECT_EQ(names.size(), 3u);
 }
 
-TEST(Names, TheEmptyNameIsNone) {
+TEST(Names, EmptyNameHasIdZero) {
   Names names;
   EXPECT_EQ(names.intern(""), 0u);
   EXPECT_EQ(names.find(""), 0u);
@@ -26,7 +26,7 @@ TEST(Names, TheEmptyNameIsNone) {
   EXPECT_EQ(names.size(), 1u);
 }
 
-TEST(Names, TruncateForgetsTheLaterOnes) {
+TEST(Names, TruncateRemovesLaterNames) {
   Names names;
   names.intern("a");
   names.intern("b");
@@ -35,13 +35,13 @@ TEST(Names, TruncateForgetsTheLaterOnes) {
   EXPECT_EQ(names.find("b"), 0u);
   EXPECT_EQ(names.intern("c"), 2u);
   EXPECT_EQ(names[2], "c");
-  names.truncate(9);  // never grows
+  names.truncate(9);  // Truncating never grows the table.
   EXPECT_EQ(names.size(), 3u);
-  names.truncate(0);  // 0 stays
+  names.truncate(0);  // The empty name always remains.
   EXPECT_EQ(names.size(), 1u);
 }
 
-TEST(Names, ForgottenNamesDoNotCountWhenComparing) {
+TEST(Names, ComparisonIgnoresTruncatedNames) {
   Names used;
   used.intern("a");
   used.intern("b");
@@ -72,7 +72,14 @@ TEST(History, ClearRunKeepsTheSetUpAndTheNames) {
   EXPECT_EQ(history.setup.scenario, "s");
 }
 
-TEST(KindNames, EachKindHasAWordOfItsOwn) {
+TEST(EventDeathTest, AccessorsRejectOtherKinds) {
+  Event event = Event{.kind = Kind::key_set}.set_deadline(7);
+  EXPECT_EQ(event.deadline(), 7);
+  EXPECT_DEATH(event.fencing_token(), "internal check failed");
+  EXPECT_DEATH(event.set_drift_ppm(1), "internal check failed");
+}
+
+TEST(KindNames, RoundTrip) {
   for (int i = 1; i <= static_cast<int>(kLastKind); ++i) {
     const auto kind = static_cast<Kind>(i);
     EXPECT_FALSE(kind_name(kind).empty());
@@ -80,7 +87,7 @@ TEST(KindNames, EachKindHasAWordOfItsOwn) {
   }
   EXPECT_EQ(find_kind("acquire_caled"), Kind::none);
   EXPECT_EQ(find_kind("none"), Kind::none);
-  // Fixed points of the table: a word moved by one would be a different history.
+  // Spot checks detect a name table that is shifted relative to the enum.
   EXPECT_EQ(kind_name(Kind::acquire_called), "acquire_called");
   EXPECT_EQ(kind_name(Kind::access_executed), "access_executed");
   EXPECT_EQ(kind_name(Kind::key_dropped), "key_dropped");

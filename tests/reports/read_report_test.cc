@@ -29,7 +29,7 @@ Report finished_run() {
   report.scenarios[2].world = "live";
   report.scenarios[2].met = false;
   report.scenarios[2].seconds = 1.0 / 3;
-  report.scenarios[2].not_met_because = report.scenarios[2].vacuous_because = "nothing happened";
+  report.scenarios[2].not_met_because = report.scenarios[2].vacuous_reason = "nothing happened";
   report.scenarios[2].environment_failures = 1;
   report.scenarios[2].environment_failure = "no redis-server";
   report.scenarios[2].vacuous = 3;
@@ -39,10 +39,10 @@ Report finished_run() {
       {check::Invariant::leak, "holds", 1, 0, 2, true, "no key was left"});
   report.scenarios[2].second_attempt = "link A->n1 does not refuse";
   ScenarioResult& first = report.scenarios[0];
-  first.kinds = {{check::Blame::lock_lied, 3, 17}, {check::Blame::lied_nobody_hurt, 1, 2}};
+  first.kinds = {{check::Blame::lock_unsafe, 3, 17}, {check::Blame::only_leases_overlap, 1, 2}};
   first.invariants[0].first_violated_seed = 0;
   ViolationRun& run = first.violations[0];
-  run.explanation = explain(run.history, run.judgement, check::Invariant::stale_write);
+  run.explanation = explain(run.history, run.check_result, check::Invariant::stale_write);
   report.interrupted = true;
   return report;
 }
@@ -108,13 +108,13 @@ TEST(ReadReport, JudgesAndExplainsTheHistoryAnew) {
   ViolationRun& run = first.scenarios[0].violations[0];
   const std::string sentence = run.explanation.sentence;
   run.explanation.sentence = "words of an older program";
-  run.judgement = {};
+  run.check_result = {};
   ASSERT_EQ(write_reports(first, folder.path()), std::nullopt);
   auto read = read_report(folder.path());
   ASSERT_TRUE(std::holds_alternative<Report>(read));
   const ViolationRun& again = std::get<Report>(read).scenarios[0].violations[0];
   EXPECT_EQ(again.explanation.sentence, sentence);
-  EXPECT_EQ(again.judgement.verdict, check::RunVerdict::violated);
+  EXPECT_EQ(again.check_result.verdict, check::RunVerdict::violated);
   EXPECT_EQ(again.seed, 7u);
   EXPECT_TRUE(again.rerun_identical);
 }

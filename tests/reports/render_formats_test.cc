@@ -93,7 +93,7 @@ TEST(JUnit, ASmallReportLooksAsRecorded) {
 TEST(Kinds, AreCountedWithASeedOfEachInJUnitAndJson) {
   Report report = short_report();
   ScenarioResult& result = report.scenarios.front();
-  result.kinds = {{check::Blame::lock_lied, 47, 3},
+  result.kinds = {{check::Blame::lock_unsafe, 47, 3},
                   {check::Blame::application_outlived_lease, 1'053, 1}};
   result.invariants[0].first_violated_seed = 3;
   const std::string xml = render_junit(report);
@@ -154,7 +154,7 @@ TEST(JUnit, TellsFailuresFromErrorsAndSkipsNothing) {
 TEST(JUnit, AVacuousScenarioThatWasExpectedPasses) {
   Report report = short_report();
   report.scenarios[0].vacuous = 1'000;
-  report.scenarios[0].vacuous_because = "the fault never fired";
+  report.scenarios[0].vacuous_reason = "the fault never fired";
   EXPECT_EQ(render_junit(report).find("<failure"), std::string::npos);
 }
 

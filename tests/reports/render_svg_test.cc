@@ -14,7 +14,7 @@ namespace {
 
 std::string svg_of(const ViolationRun& run) {
   const Record record(run.history);
-  return draw_svg(make_picture(record, run.judgement, run.explanation));
+  return draw_svg(make_picture(record, run.check_result, run.explanation));
 }
 
 TEST(Picture, TheDrawingOfAStoryLooksAsRecorded) {

@@ -79,10 +79,10 @@ inline HistoryBuilder gc_pause(bool fenced = false) {
   h.at(200).calls("A", 1'000);
   acquires(h, "A", "A1:1", 200, {}, fenced ? 7 : 0);
   access(h, "A", 1, fenced ? 7 : 0, kAcceptedWrite, 201);
-  h.at(2'202).does(Kind::point_passed, "A", 3, 2);
+  h.at(2'202).does(Kind::failpoint_hit, "A", 3, 2);
   strikes(h, 1, 2'202);
   h.does(Kind::process_paused, "A");
-  h.happens(Kind::fault_proved, 1);
+  h.happens(Kind::fault_verified, 1);
   h.at(9'000).calls("B", 61'000);
   h.sends("B", "B1:1").does(Kind::valid_until_reached, "A").about("A", h.grant("A"));
   h.history.events.back().at = 10'098 * kMs;
@@ -116,7 +116,7 @@ inline HistoryBuilder clock_step() {
   access(h, "A", 1, 0, kAcceptedWrite, 101);
   strikes(h, 3, 1'000);
   h.at_node(Kind::clock_stepped, "n3", 10'100 * kMs);
-  h.key(Kind::key_expired, "n3", "", "A1:1").happens(Kind::fault_proved, 3);
+  h.key(Kind::key_expired, "n3", "", "A1:1").happens(Kind::fault_verified, 3);
   h.at(1'100).calls("B", 1'000);
   acquires(h, "B", "B1:1", 1'100, {"n3", "n4", "n5"});
   access(h, "B", 2, 0, kAcceptedWrite, 1'102);
@@ -141,7 +141,7 @@ inline HistoryBuilder bare_del() {
   access(h, "A", 1, 0, kAcceptedWrite, 101);
   h.at(5'000).does(Kind::section_left, "A").does(Kind::release_called, "A", 500 * kMs);
   strikes(h, 1, 5'000);
-  h.does(Kind::process_paused, "A").happens(Kind::fault_proved, 1);
+  h.does(Kind::process_paused, "A").happens(Kind::fault_verified, 1);
   h.at_ns(10'100 * kMs + 200'000).key(Kind::key_expired, "n1", "", "A1:1");
   h.at(10'150).calls("B", 1'000);
   acquires(h, "B", "B1:1", 10'150);
@@ -200,20 +200,20 @@ inline std::string text_of(const std::vector<Cause>& causes) {
 }
 
 inline Explanation explained(HistoryBuilder builder) {
-  const check::Judgement judgement = builder.judged();
-  return explain(builder.history, judgement);
+  const check::CheckResult check_result = builder.check();
+  return explain(builder.history, check_result);
 }
 
 inline ViolationRun run_of(HistoryBuilder builder) {
   ViolationRun run;
   run.seed = builder.history.setup.seed;
-  run.judgement = builder.judged();
+  run.check_result = builder.check();
   run.history = std::move(builder.history);
   run.history.fingerprint = 0x1234'5678'9abc'def0;
   run.reproduce = "holdfast run scenarios/catalogue/" + run.history.setup.scenario +
                   ".json --seed " + std::to_string(run.seed);
   run.rerun_identical = true;
-  run.explanation = explain(run.history, run.judgement);
+  run.explanation = explain(run.history, run.check_result);
   return run;
 }
 

@@ -1,5 +1,5 @@
-// The catalogue: every file meets its expectations in the simulated world, and the broken form that
-// it names fails there.
+// Tests that each catalogue scenario meets its expectations in simulation and that its negative
+// controls fail.
 #include <gtest/gtest.h>
 
 #include <algorithm>
@@ -8,11 +8,11 @@
 #include <string>
 #include <vector>
 
-#include "reports/check/verdict.h"
+#include "reports/check/checker.h"
 #include "scenarios/format/parse.h"
 #include "scenarios/runner/batch.h"
+#include "scenarios/runner/expectations.h"
 #include "scenarios/runner/sim_run.h"
-#include "scenarios/runner/tally.h"
 
 namespace holdfast {
 namespace {
@@ -39,9 +39,9 @@ Scenario parse(const std::string& file, const std::map<std::string, std::string>
   return std::move(std::get<Scenario>(parsed));
 }
 
-std::string in_words(const report::ScenarioResult& result) {
+std::string summary(const report::ScenarioResult& result) {
   std::string text = result.verdict_text + "; " + result.not_met_because;
-  if (!result.vacuous_because.empty()) text += "; vacuous: " + result.vacuous_because;
+  if (!result.vacuous_reason.empty()) text += "; vacuous: " + result.vacuous_reason;
   return text;
 }
 
@@ -51,26 +51,26 @@ TEST_P(Catalogue, MeetsItsExpectationsInTheSimulatedWorld) {
   const Scenario scenario = parse(GetParam());
   if (!scenario.sim) return;
   const std::atomic<bool> stop{false};
-  const auto tally = runner::run_seeds(scenario, 1, 200, 1, stop);
-  const auto result = runner::conclude(scenario, "sim", 1, tally);
-  EXPECT_TRUE(result.met) << in_words(result);
+  const auto batch = runner::run_seeds(scenario, 1, 200, 1, stop);
+  const auto result = runner::conclude(scenario, "sim", 1, batch);
+  EXPECT_TRUE(result.met) << summary(result);
 }
 
-TEST_P(Catalogue, TheBrokenFormsThatItNamesFail) {
+TEST_P(Catalogue, NegativeControlsFail) {
   const Scenario scenario = parse(GetParam());
-  EXPECT_FALSE(scenario.kills.empty()) << "names no broken form that must fail here";
+  EXPECT_FALSE(scenario.kills.empty()) << "the scenario has no negative control";
   const std::atomic<bool> stop{false};
   for (const Kill& kill : scenario.kills) {
-    if (!kill.mutant.empty()) continue;  // mutants of the lock core have their own test
+    if (!kill.mutant.empty()) continue;  // tests/system/mutants covers these.
     const Scenario broken = parse(GetParam(), kill.set);
-    const auto tally = runner::run_seeds(broken, 1, 50, 1, stop);
+    const auto batch = runner::run_seeds(broken, 1, 50, 1, stop);
     EXPECT_FALSE(kill.violates.empty()) << kill.name;
     for (const auto& invariant : kill.violates) {
       const std::size_t index = check::find_invariant(invariant);
       ASSERT_LT(index, check::kInvariants) << invariant;
-      EXPECT_GT(tally.invariants[index].violated, 0U)
-          << kill.name << " must violate " << invariant << "; judged " << tally.judged << " of "
-          << tally.runs << "; " << tally.vacuous_because;
+      EXPECT_GT(batch.statistics.invariants[index].violated, 0U)
+          << kill.name << " must violate " << invariant << "; checked " << batch.statistics.checked
+          << " of " << batch.statistics.runs << "; " << batch.vacuous_reason;
     }
   }
 }
@@ -90,7 +90,7 @@ TEST_P(Catalogue, IsAPureFunctionOfScenarioAndSeed) {
   }
   const std::uint64_t third = fresh.history().fingerprint;
   fresh.run(5);
-  EXPECT_NE(fresh.history().fingerprint, third) << "the seed changes nothing";
+  EXPECT_NE(fresh.history().fingerprint, third) << "different seeds gave the same run";
 }
 
 INSTANTIATE_TEST_SUITE_P(All, Catalogue, testing::ValuesIn(catalogue()), [](const auto& file) {

@@ -1,6 +1,6 @@
-// Prints one line a catalogue scenario: its name and the order-free sum of the fingerprints of its
-// seeds. The same lines must come out of every compiler, optimisation level and worker count.
-//   holdfast_fingerprints SEEDS WORKERS
+// Usage: holdfast_fingerprints SEEDS WORKERS
+// Prints each catalogue scenario with a hash of all its runs. The output must not depend on the
+// compiler, the optimization level or the number of workers.
 #include <algorithm>
 #include <atomic>
 #include <cstdint>
@@ -29,20 +29,20 @@ int main(int argc, char** argv) {
     const auto parsed = scenario::parse_file(file);
     const auto* one = std::get_if<scenario::Scenario>(&parsed);
     if (one == nullptr || !one->sim) continue;
-    std::vector<runner::Tally> tallies(workers);
+    std::vector<runner::BatchResult> batches(workers);
     std::vector<std::thread> threads;
     for (std::uint64_t worker = 0; worker < workers; ++worker) {
       const std::uint64_t count = seeds / workers + (worker < seeds % workers ? 1 : 0);
       threads.emplace_back([&, worker, count] {
-        tallies[worker] = runner::run_seeds(*one, 1 + worker, count, workers, stop);
+        batches[worker] = runner::run_seeds(*one, 1 + worker, count, workers, stop);
       });
     }
     for (auto& thread : threads) thread.join();
-    runner::Tally all;
-    for (const auto& tally : tallies) all.add(tally);
+    runner::BatchResult all;
+    for (const auto& batch : batches) all.add(batch);
     std::printf("%s %llu runs %016llx\n", one->name.c_str(),
-                static_cast<unsigned long long>(all.runs),
-                static_cast<unsigned long long>(all.fingerprints));
+                static_cast<unsigned long long>(all.statistics.runs),
+                static_cast<unsigned long long>(all.statistics.fingerprints));
   }
   return 0;
 }

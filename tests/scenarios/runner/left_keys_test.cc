@@ -1,4 +1,4 @@
-// Files in which the lock core once left a key behind, for its whole TTL.
+// Regression tests for cases in which the lock core left a key behind until it expired.
 #include <gtest/gtest.h>
 
 #include <string>
@@ -10,7 +10,7 @@
 namespace holdfast::runner {
 namespace {
 
-// Seeds in which `leak` does not hold, of a hundred.
+// Returns the number of seeds, out of 100, for which `leak` does not hold.
 int leaks(const std::string& more) {
   const auto parsed = scenario::parse_text(
       R"({ "holdfast": 1, "name": "small", "description": "x", "until": "60s", )" + more + " }",
@@ -26,9 +26,8 @@ int leaks(const std::string& more) {
   return count;
 }
 
-// Two renewals that are on their way when the first is answered: each finds that n3 has lost the
-// key, and gives it back under a token of its own.
-TEST(LeftKeys, ARepairThatWasNeverSentDoesNotHideTheOneBeforeIt) {
+// Two overlapping renewals both find that n3 has lost the key. Each repairs it with a new token.
+TEST(LeftKeys, UnsentRepairDoesNotHideEarlierRepair) {
   EXPECT_EQ(leaks(R"("servers": { "n1": {}, "n2": {}, "n3": {} },
     "lock": { "algorithm": "redlock", "nodes": ["n1", "n2", "n3"], "ttl": "30s",
               "watchdog": false, "durable_nodes": true },
@@ -38,9 +37,8 @@ TEST(LeftKeys, ARepairThatWasNeverSentDoesNotHideTheOneBeforeIt) {
             0);
 }
 
-// The first renewal takes each lock to a connection of its own, which is not up when the release
-// comes.
-TEST(LeftKeys, AReleaseDoesNotWaitForAConnectionThatIsNotUp) {
+// The first renewal moves each lock to its own connection, which is still connecting at release.
+TEST(LeftKeys, ReleaseDoesNotWaitForPendingConnection) {
   EXPECT_EQ(leaks(R"("servers": { "n1": { "sentinels": 3 }, "n1r": { "replica_of": "n1" },
                                   "n1s": { "replica_of": "n1" } },
     "lock": { "ttl": "30s", "replicas": 1 },
@@ -50,8 +48,8 @@ TEST(LeftKeys, AReleaseDoesNotWaitForAConnectionThatIsNotUp) {
             0);
 }
 
-// Not by the lock core, but by servers that refuse to delete until their cluster is whole again.
-TEST(LeftKeys, AClusterThatIsDownIsNotTheClientsFault) {
+// The key remains because the servers reject the release while the cluster is down.
+TEST(LeftKeys, ClusterOutageIsNotALeak) {
   EXPECT_EQ(leaks(R"("servers": { "n1": {}, "n2": {}, "n3": {}, "r1": { "replica_of": "n1" } },
     "cluster": { "node_timeout": "1s" }, "lock": { "ttl": "10s", "nodes": ["n1"] },
     "clients": { "A": [ { "acquire": "k", "wait": "60s" }, { "work": "4s" }, { "release": "k" } ],

@@ -32,8 +32,8 @@ std::vector<Event> events_of(const std::string& faults, Kind kind,
   }
   const auto scenario = std::get<scenario::Scenario>(parsed);
   SimRun run(scenario);
-  const check::Judgement judgement = run.run(1);
-  EXPECT_EQ(judgement.vacuous_because, "");
+  const check::CheckResult check_result = run.run(1);
+  EXPECT_EQ(check_result.vacuous_reason, "");
   std::vector<Event> found;
   for (const Event& event : run.history().events) {
     if (event.kind == kind) found.push_back(event);

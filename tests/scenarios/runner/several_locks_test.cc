@@ -1,5 +1,4 @@
-// Clients with several locks, or with one several times: which of them guards an access, whose loss
-// they obey, and what they still hold.
+// Tests clients that hold several locks or a reentrant lock.
 #include <gtest/gtest.h>
 
 #include <string>
@@ -15,8 +14,8 @@ namespace {
 using check::Invariant;
 using check::State;
 
-// `more`: guarded resources, lock, clients, faults and what must have happened.
-check::Judgement judged_on_n1(const std::string& more) {
+// Runs and checks a one-server scenario. `more` holds the remaining JSON members.
+check::CheckResult run_on_n1(const std::string& more) {
   const auto parsed = scenario::parse_text(
       R"({ "holdfast": 1, "name": "small", "description": "x", "servers": { "n1": {} }, )" + more +
           " }",
@@ -26,14 +25,14 @@ check::Judgement judged_on_n1(const std::string& more) {
   }
   const auto& scenario = std::get<scenario::Scenario>(parsed);
   SimRun run(scenario);
-  const check::Judgement judgement = run.run(1);
-  EXPECT_EQ(judgement.vacuous_because, "");
-  return judgement;
+  const check::CheckResult check_result = run.run(1);
+  EXPECT_EQ(check_result.vacuous_reason, "");
+  return check_result;
 }
 
-// Both hold u2 where they meet; B waits for it while A has it, with u3 in hand.
-TEST(SeveralLocks, OneThatAllHaveInCommonKeepsThemApart) {
-  const check::Judgement found = judged_on_n1(R"("guarded": { "x": {}, "y": {}, "z": {} },
+// Both clients write y while holding u2. Their other locks differ.
+TEST(SeveralLocks, OneCommonLockGivesExclusion) {
+  const check::CheckResult found = run_on_n1(R"("guarded": { "x": {}, "y": {}, "z": {} },
     "lock": { "ttl": "10s", "retry": "100ms" },
     "clients": {
       "A": [ { "sleep": "1s" }, { "acquire": "u1" }, { "acquire": "u2", "wait": "30s" },
@@ -45,9 +44,9 @@ TEST(SeveralLocks, OneThatAllHaveInCommonKeepsThemApart) {
   EXPECT_EQ(found[Invariant::stale_write].state, State::held);
 }
 
-// B has used log often, and its token is ahead of the one of k.
-TEST(SeveralLocks, AnAccessCarriesTheTokenOfTheKeyThatGuardsIt) {
-  judged_on_n1(R"("guarded": { "stock": { "fencing": true } },
+// The fencing tokens of "log" and "k" differ. The write must carry the token of "k".
+TEST(SeveralLocks, AccessUsesTokenOfGuardingLock) {
+  run_on_n1(R"("guarded": { "stock": { "fencing": true } },
     "lock": { "ttl": "10s", "retry": "100ms", "fencing": true },
     "clients": {
       "A": [ { "repeat": 3, "steps": [ { "acquire": "k" }, { "write": "stock" },
@@ -57,8 +56,8 @@ TEST(SeveralLocks, AnAccessCarriesTheTokenOfTheKeyThatGuardsIt) {
     "requires": ["B wrote"])");
 }
 
-TEST(SeveralLocks, ALateWriteIsThatOfTheLockThatWasLost) {
-  const check::Judgement found = judged_on_n1(R"("guarded": { "stock": {} },
+TEST(SeveralLocks, LateWriteBelongsToLostLock) {
+  const check::CheckResult found = run_on_n1(R"("guarded": { "stock": {} },
     "lock": { "ttl": "2s", "watchdog": false, "retry": "100ms" },
     "clients": {
       "A": [ { "acquire": "k" }, { "work": "4s" }, { "acquire": "j" }, { "write": "stock" },
@@ -68,8 +67,8 @@ TEST(SeveralLocks, ALateWriteIsThatOfTheLockThatWasLost) {
   EXPECT_EQ(found[Invariant::stale_write].state, State::violated);
 }
 
-TEST(SeveralLocks, WhatNoLockGuardsHasNoStaleWrites) {
-  const check::Judgement found = judged_on_n1(R"("guarded": { "stock": {}, "journal": {} },
+TEST(SeveralLocks, UnguardedResourceHasNoStaleWrites) {
+  const check::CheckResult found = run_on_n1(R"("guarded": { "stock": {}, "journal": {} },
     "lock": { "ttl": "10s", "retry": "100ms", "guards": ["stock"] },
     "clients": {
       "A": [ { "acquire": "k" }, { "write": "stock" }, { "release": "k" }, { "sleep": "3s" },
@@ -80,9 +79,9 @@ TEST(SeveralLocks, WhatNoLockGuardsHasNoStaleWrites) {
   EXPECT_EQ(found[Invariant::stale_write].state, State::held);
 }
 
-// Of k, the first of two, and A gives back the second one on its way.
-TEST(SeveralLocks, TheLossOfAnyIsObeyedAndTheOthersAreReleased) {
-  const check::Judgement found = judged_on_n1(R"("abort_on_loss": true,
+// A loses k and releases j while it skips ahead to the release of k.
+TEST(SeveralLocks, LosingOneLockAbortsAndReleasesOthers) {
+  const check::CheckResult found = run_on_n1(R"("abort_on_loss": true,
     "lock": { "ttl": "10s", "watchdog": false, "retry": "100ms" },
     "clients": {
       "A": [ { "acquire": "k", "ttl": "2s" }, { "acquire": "j" }, { "work": "8s" },
@@ -94,8 +93,8 @@ TEST(SeveralLocks, TheLossOfAnyIsObeyedAndTheOthersAreReleased) {
   EXPECT_EQ(found[Invariant::mutual_exclusion].state, State::held);
 }
 
-TEST(SeveralLocks, AKeyThatIsTakenAnewIsReleasedAsThatOne) {
-  const check::Judgement found = judged_on_n1(R"(
+TEST(SeveralLocks, ReacquireReplacesExpiredLease) {
+  const check::CheckResult found = run_on_n1(R"(
     "lock": { "ttl": "2s", "watchdog": false, "retry": "100ms" },
     "clients": {
       "A": [ { "acquire": "k" }, { "work": "3s" }, { "acquire": "k", "wait": "5s" },
@@ -106,9 +105,9 @@ TEST(SeveralLocks, AKeyThatIsTakenAnewIsReleasedAsThatOne) {
   EXPECT_EQ(found[Invariant::mutual_exclusion].state, State::held);
 }
 
-// The second round holds another key than the first.
-TEST(SeveralLocks, WhatGuardsAnAccessIsLookedForInEachRound) {
-  const check::Judgement found = judged_on_n1(R"("guarded": { "stock": {} },
+// The second iteration holds a different lock from the first.
+TEST(SeveralLocks, GuardingLockIsChosenPerIteration) {
+  const check::CheckResult found = run_on_n1(R"("guarded": { "stock": {} },
     "lock": { "ttl": "10s", "watchdog": false, "retry": "100ms" },
     "clients": {
       "A": [ { "acquire": "old" },
@@ -121,9 +120,9 @@ TEST(SeveralLocks, WhatGuardsAnAccessIsLookedForInEachRound) {
   EXPECT_EQ(found[Invariant::mutual_exclusion].state, State::violated);
 }
 
-// No release is behind it: each round is a new try.
-TEST(SeveralLocks, AFailedTryOfARepetitionIsFollowedByTheNext) {
-  judged_on_n1(R"("guarded": { "stock": {} },
+// No step releases the lock, so each iteration makes a new attempt.
+TEST(SeveralLocks, LoopContinuesAfterFailedAcquire) {
+  run_on_n1(R"("guarded": { "stock": {} },
     "lock": { "ttl": "3s", "watchdog": false, "retry": "100ms" },
     "clients": {
       "A": [ { "acquire": "k" }, { "work": "5s" }, { "release": "k" } ],
@@ -134,9 +133,9 @@ TEST(SeveralLocks, AFailedTryOfARepetitionIsFollowedByTheNext) {
     "requires": ["B failed at least 3 times", "B acquired"])");
 }
 
-// The matching release is in the next round, behind the write.
-TEST(SeveralLocks, WhatIsSkippedMayReachIntoTheNextRound) {
-  const check::Judgement found = judged_on_n1(
+// The matching release is in the next iteration, after the write.
+TEST(SeveralLocks, SkippingContinuesIntoNextIteration) {
+  const check::CheckResult found = run_on_n1(
       R"("guarded": { "stock": { "start": 10, "checked_by": ["lost-update"] } },
     "lock": { "ttl": "10s", "retry": "100ms" },
     "clients": {
@@ -154,25 +153,25 @@ constexpr const char* kReentrant =
     R"("guarded": { "stock": { "checked_by": ["lost-update"] } },
     "lock": { "ttl": "3s", "watchdog": false, "retry": "100ms", "reentrant": true }, )";
 
-// Both releases of A are behind its loss.
-TEST(SeveralLocks, WhoLosesAReentrantLockLeavesAllOfItsSections) {
-  judged_on_n1(kReentrant + std::string(R"("abort_on_loss": true, "clients": {
+// A loses the lock before either release.
+TEST(SeveralLocks, LostReentrantLockAbortsAllLevels) {
+  run_on_n1(kReentrant + std::string(R"("abort_on_loss": true, "clients": {
       "A": [ { "acquire": "k" }, { "sleep": "5s" }, { "acquire": "k" }, { "write": "stock" },
              { "release": "k" }, { "write": "stock" }, { "release": "k" } ] },
     "requires": ["A lost", "A never wrote"])"));
 }
 
-TEST(SeveralLocks, WhoDoesNotGetAReentrantLockGoesOnAfterItsLastRelease) {
-  judged_on_n1(kReentrant + std::string(R"("clients": {
+TEST(SeveralLocks, FailedReentrantAcquireSkipsToOutermostRelease) {
+  run_on_n1(kReentrant + std::string(R"("clients": {
       "A": [ { "acquire": "k" }, { "work": "2s" }, { "release": "k" } ],
       "B": [ { "sleep": "1s" }, { "acquire": "k", "on_failure": "skip" }, { "acquire": "k" },
              { "release": "k" }, { "write": "stock" }, { "release": "k" }, { "sleep": "1s" } ] },
     "requires": ["B failed", "B never wrote"])"));
 }
 
-// The inner release of A ends no section.
-TEST(SeveralLocks, AReentrantLockGuardsUntilItsLastRelease) {
-  const check::Judgement found = judged_on_n1(kReentrant + std::string(R"("clients": {
+// A's inner release does not end its critical section.
+TEST(SeveralLocks, ReentrantLockGuardsUntilOutermostRelease) {
+  const check::CheckResult found = run_on_n1(kReentrant + std::string(R"("clients": {
       "A": [ { "acquire": "g" }, { "work": "1s" }, { "acquire": "k", "wait": "20s" },
              { "acquire": "k" }, { "write": "stock" }, { "release": "k" }, { "write": "stock" },
              { "release": "k" }, { "release": "g" } ],
@@ -182,9 +181,9 @@ TEST(SeveralLocks, AReentrantLockGuardsUntilItsLastRelease) {
   EXPECT_EQ(found[Invariant::mutual_exclusion].state, State::held);
 }
 
-// The matching release is behind the repetition.
-TEST(SeveralLocks, WhatIsSkippedIsSoBeyondTheEndOfARepetition) {
-  judged_on_n1(R"("guarded": { "stock": {} }, "lock": { "ttl": "20s", "watchdog": false },
+// The matching release comes after the loop.
+TEST(SeveralLocks, SkippingContinuesPastEndOfLoop) {
+  run_on_n1(R"("guarded": { "stock": {} }, "lock": { "ttl": "20s", "watchdog": false },
     "clients": {
       "A": [ { "sleep": "1s" },
              { "repeat": 2, "steps": [ { "acquire": "a", "on_failure": "skip" },

@@ -1,4 +1,4 @@
-// Runs of small scenarios: what a run waits for, and what it records of its faults.
+// Tests when a simulated run ends and how it records faults.
 #include "scenarios/runner/sim_run.h"
 
 #include <gtest/gtest.h>
@@ -18,7 +18,6 @@ using check::State;
 using history::Event;
 using history::Kind;
 
-// Clients A and B hold the lock for a second, one after the other; `more` is the rest of the file.
 const std::string kLock = R"("lock": { "algorithm": "single", "nodes": ["n1"], "ttl": "3s",
     "watchdog": false, "retry": "200ms", "request_timeout": "100ms" })";
 
@@ -37,7 +36,7 @@ class OneRun {
     }
     scenario_ = std::make_unique<scenario::Scenario>(std::get<scenario::Scenario>(parsed));
     run_ = std::make_unique<SimRun>(*scenario_);
-    judgement = run_->run(seed);
+    check_result = run_->run(seed);
   }
   std::vector<Event> all(Kind kind) const {
     std::vector<Event> found;
@@ -48,7 +47,7 @@ class OneRun {
   }
   std::size_t count(Kind kind) const { return all(kind).size(); }
 
-  check::Judgement judgement;
+  check::CheckResult check_result;
 
  private:
   std::unique_ptr<scenario::Scenario> scenario_;
@@ -60,9 +59,9 @@ const std::string kTwo = R"("clients": {
     "B": [ { "sleep": "500ms" }, { "acquire": "k", "wait": "20s" }, { "work": "1s" },
            { "release": "k" } ] })";
 
-// A writes at once, on a link that holds or delays what is sent for 15 s, and dies at 2.0. B, in at
-// 10.0, writes then and at 20.0: A's write comes in between, as it does live.
-TEST(SimRun, AFirstWriteIsLateAndNotLost) {
+// A's write is delayed by 15 s, and A crashes at 2 s. The write must still arrive between B's two
+// writes, as it does on a real network.
+TEST(SimRun, DelayedFirstWriteSurvivesClientCrash) {
   for (const std::string fault :
        {R"({ "delay": ["A", "guarded"], "by": "15s", )",
         R"({ "partition": ["A", "guarded"], "mode": "hold", "for": "15s", )"}) {
@@ -73,13 +72,12 @@ TEST(SimRun, AFirstWriteIsLateAndNotLost) {
         "faults": [ )" +
                      fault + R"("direction": "to_server", "at": "0s" },
                     { "crash": "A", "at": "2s" } ])");
-    EXPECT_EQ(run.judgement[Invariant::stale_write].state, State::violated) << fault;
+    EXPECT_EQ(run.check_result[Invariant::stale_write].state, State::violated) << fault;
   }
 }
 
-// What n1 had sent before it died reaches n1r when the link is free again, long before n1r is
-// promoted: A's key is there. While the link is held until then, it is not.
-TEST(SimRun, WhatADeadMasterHadSentComesWhenTheLinkIsFreeAgain) {
+// Data that n1 sent before its crash reaches n1r if the partition heals before the promotion.
+TEST(SimRun, CrashedMastersDataArrivesAfterHeal) {
   for (const bool freed : {true, false}) {
     const OneRun run(std::string(R"("clients": {
         "A": [ { "sleep": "1s" }, { "acquire": "k" }, { "work": "1800ms" }, { "release": "k" } ],
@@ -88,73 +86,84 @@ TEST(SimRun, WhatADeadMasterHadSentComesWhenTheLinkIsFreeAgain) {
                          (freed ? R"(, "for": "1500ms")" : "") + R"( },
                     { "crash": "n1", "at": "1500ms" }, { "promote": "n1r", "at": "2200ms" } ])",
                      kLock, R"({}, "n1r": { "replica_of": "n1" })");
-    EXPECT_EQ(run.judgement[Invariant::backed].state, freed ? State::held : State::violated);
+    EXPECT_EQ(run.check_result[Invariant::quorum_backed].state,
+              freed ? State::held : State::violated);
   }
 }
 
-TEST(SimRun, WaitsForAClientThatCameBackAfterItsCrash) {
+// The parser rejects acquire_all with a protocol file. Bypassing it fails a check during the run.
+TEST(SimRunDeathTest, FailedCheckPrintsSeed) {
+  const std::string text = R"({ "holdfast": 1, "name": "small", "description": "x",
+    "servers": { "n1": {} }, "lock": { "ttl": "3s" },
+    "clients": { "A": [ { "acquire_all": ["k", "l"] } ] } })";
+  auto invalid = std::get<scenario::Scenario>(scenario::parse_text(text, "small.json"));
+  invalid.lock.protocol.emplace();
+  SimRun run(invalid);
+  EXPECT_DEATH(run.run(4711), "reproduce with --seed 4711 ");
+}
+
+TEST(SimRun, WaitsForRestartedClient) {
   const OneRun run(R"("clients": { "A": [ { "sleep": "5s" }, { "acquire": "k" }, { "work": "5s" },
       { "release": "k" } ] },
       "faults": [ { "crash": "A", "at": "1s", "restart_after": "1s" } ])");
   EXPECT_EQ(run.count(Kind::client_done), 1U);
   EXPECT_EQ(run.count(Kind::release_returned), 1U);
-  EXPECT_EQ(run.all(Kind::run_ended).at(0).a, 1);
+  EXPECT_EQ(run.all(Kind::run_ended).at(0).run_end(), history::RunEnd::clients_done);
 }
 
-TEST(SimRun, ARestOfSlowMessagesKeepsTheLinkSlow) {
+TEST(SimRun, LinkIsImpairedUntilDelayedMessagesArrive) {
   const OneRun run(kTwo + R"(, "faults": [ { "delay": ["B", "n1"], "by": "900ms", "at": "400ms",
       "direction": "to_server", "for": "500ms" } ])");
   const auto impaired = run.all(Kind::node_impaired);
   ASSERT_EQ(impaired.size(), 2U);
-  EXPECT_EQ(impaired[1].a, 0);
+  EXPECT_FALSE(impaired[1].impaired());
   EXPECT_EQ(impaired[1].at - impaired[0].at, 1'400'000'000);
-  EXPECT_EQ(run.judgement.verdict, RunVerdict::no_violation);
+  EXPECT_EQ(run.check_result.verdict, RunVerdict::no_violation);
 }
 
-// Each fsync takes longer than a node deadline: a server that answers nobody in time is none that
-// withholds a free lock.
-TEST(SimRun, AServerWithASlowDiskIsNotBlamedForProgress) {
+// Each fsync exceeds the request timeout, so the lock cannot be expected to make progress.
+TEST(SimRun, SlowDiskDoesNotViolateProgress) {
   const OneRun run(kTwo + R"(, "faults": [ { "slow_fsync": "n1", "by": "400ms", "at": "400ms",
       "for": "5s" } ])",
                    kLock, R"({ "persistence": "aof_always" })");
   const auto impaired = run.all(Kind::node_impaired);
   ASSERT_EQ(impaired.size(), 2U);
   EXPECT_EQ(impaired[1].at - impaired[0].at, 5'400'000'000);
-  EXPECT_NE(run.judgement[Invariant::progress].state, State::violated);
+  EXPECT_NE(run.check_result[Invariant::progress].state, State::violated);
 }
 
-TEST(SimRun, AReplyThatWasNeverThereCannotBeDropped) {
+TEST(SimRun, DropReplyWithoutTrafficIsVacuous) {
   for (const bool dropped : {true, false}) {
     const std::string at = dropped ? "0s" : "50s";
     const OneRun run(kTwo + R"(, "faults": [ { "drop_reply": ["A", "n1"], "at": ")" + at +
                      R"(" } ])");
     EXPECT_EQ(run.count(Kind::fault_fired), 1U);
-    EXPECT_EQ(run.count(Kind::fault_proved), dropped ? 1U : 0U);
-    EXPECT_EQ(run.judgement.vacuous_because.empty(), dropped) << run.judgement.vacuous_because;
+    EXPECT_EQ(run.count(Kind::fault_verified), dropped ? 1U : 0U);
+    EXPECT_EQ(run.check_result.vacuous_reason.empty(), dropped) << run.check_result.vacuous_reason;
   }
 }
 
-TEST(SimRun, AConnectionThatWasNeverThereCannotBeReset) {
+TEST(SimRun, ResetWithoutConnectionIsVacuous) {
   for (const bool connected : {true, false}) {
     const std::string at = connected ? "600ms" : "100ms";
     const OneRun run(kTwo + R"(, "faults": [ { "reset": ["B", "n1"], "at": ")" + at + R"(" } ])");
-    EXPECT_EQ(run.count(Kind::fault_proved), connected ? 1U : 0U);
+    EXPECT_EQ(run.count(Kind::fault_verified), connected ? 1U : 0U);
     EXPECT_EQ(run.count(Kind::connection_lost), connected ? 1U : 0U);
-    EXPECT_EQ(run.judgement.verdict, connected ? RunVerdict::no_violation : RunVerdict::vacuous);
+    EXPECT_EQ(run.check_result.verdict, connected ? RunVerdict::no_violation : RunVerdict::vacuous);
   }
 }
 
-TEST(SimRun, AClockThatIsOffFromTheStartIsRecorded) {
+TEST(SimRun, RecordsInitialClockSkew) {
   const OneRun straight(kTwo);
   EXPECT_EQ(straight.count(Kind::clock_rate) + straight.count(Kind::clock_stepped), 0U);
-  const OneRun bent(kTwo, kLock, R"({ "clock": { "offset": "-3s", "rate_ppm": 900 } })");
-  ASSERT_EQ(bent.count(Kind::clock_rate), 1U);
-  EXPECT_EQ(bent.all(Kind::clock_rate)[0].a, 900);
-  EXPECT_EQ(bent.all(Kind::clock_rate)[0].at, 0);
-  EXPECT_EQ(bent.all(Kind::clock_stepped).at(0).a, -3'000'000'000);
+  const OneRun skewed(kTwo, kLock, R"({ "clock": { "offset": "-3s", "rate_ppm": 900 } })");
+  ASSERT_EQ(skewed.count(Kind::clock_rate), 1U);
+  EXPECT_EQ(skewed.all(Kind::clock_rate)[0].drift_ppm(), 900);
+  EXPECT_EQ(skewed.all(Kind::clock_rate)[0].at, 0);
+  EXPECT_EQ(skewed.all(Kind::clock_stepped).at(0).clock_step(), -3'000'000'000);
 }
 
-TEST(SimRun, AReplicaWhoseLinkWasRefusedFollowsAgainWhenItIsBack) {
+TEST(SimRun, ReplicationResumesAfterHeal) {
   for (const bool hold : {true, false}) {
     const std::string mode = hold ? "hold" : "refuse";
     const OneRun run(kTwo + R"(, "faults": [ { "partition": ["n1", "n1r"], "mode": ")" + mode +
@@ -167,9 +176,8 @@ TEST(SimRun, AReplicaWhoseLinkWasRefusedFollowsAgainWhenItIsBack) {
   }
 }
 
-// The cluster has been up for long when a run begins: the master need not hear of its replicas
-// first.
-TEST(SimRun, AWriteAtTheVeryBeginIsNotRefusedForLackOfReplicas) {
+// Replication is already established when a run starts.
+TEST(SimRun, MinReplicasIsSatisfiedFromStart) {
   const std::string replica = R"({ "replica_of": "n1" })";
   const OneRun run(
       kTwo, kLock,
@@ -177,39 +185,39 @@ TEST(SimRun, AWriteAtTheVeryBeginIsNotRefusedForLackOfReplicas) {
   const auto set = run.all(Kind::key_set);
   ASSERT_FALSE(set.empty());
   EXPECT_LT(set[0].at, 100'000'000);
-  EXPECT_EQ(run.judgement.verdict, RunVerdict::no_violation);
+  EXPECT_EQ(run.check_result.verdict, RunVerdict::no_violation);
 }
 
 const std::string kNeedsItsReplica =
     R"({ "min_replicas_to_write": 1, "min_replicas_max_lag": "1s" },
     "n1r": { "replica_of": "n1" })";
 
-// The only replica dies while A holds the lock: its release is refused, and so is all that B tries.
-TEST(SimRun, NoLockIsBlamedForWhatAMasterWithoutReplicasRefuses) {
+// The only replica crashes while A holds the lock. The master then rejects all writes of A and B.
+TEST(SimRun, NoReplicasErrorsAreNotViolations) {
   const OneRun run(kTwo + R"(, "faults": [ { "crash": "n1r", "at": "500ms" } ])", kLock,
                    kNeedsItsReplica);
   const auto impaired = run.all(Kind::node_impaired);
   ASSERT_EQ(impaired.size(), 1U);
-  EXPECT_EQ(impaired[0].a, 1);
+  EXPECT_TRUE(impaired[0].impaired());
   EXPECT_EQ(run.count(Kind::key_deleted), 0U);
-  EXPECT_EQ(run.judgement.verdict, RunVerdict::no_violation);
+  EXPECT_EQ(run.check_result.verdict, RunVerdict::no_violation);
 }
 
-// Its replica answers again at 6.5 s. Nobody writes then; the master looks once a second.
-TEST(SimRun, AMasterThatHasItsReplicasBackIsNoExcuseAnyMore) {
+// The replica resumes at 6.5 s. The master notices within a second, even without client writes.
+TEST(SimRun, ImpairmentEndsWhenReplicaReturns) {
   const OneRun run(R"("clients": {
       "A": [ { "acquire": "k" }, { "work": "2500ms" }, { "release": "k" }, { "sleep": "9s" } ] },
       "faults": [ { "pause": "n1r", "at": "500ms", "for": "6s" } ])",
                    kLock, kNeedsItsReplica);
   const auto impaired = run.all(Kind::node_impaired);
   ASSERT_EQ(impaired.size(), 2U);
-  EXPECT_EQ(impaired[1].a, 0);
+  EXPECT_FALSE(impaired[1].impaired());
   EXPECT_GT(impaired[1].at, 6'500'000'000);
   EXPECT_LE(impaired[1].at, 8'000'000'000);
 }
 
-// SETNX executed, its reply lost with the connection, nobody gets through to send EXPIRE.
-TEST(SimRun, AnEternalKeyIsALeakThoughItsWriterIsCutOff) {
+// SETNX executes, and then a partition prevents the client from sending EXPIRE.
+TEST(SimRun, KeyWithoutTtlLeaksDespitePartition) {
   const std::string lock = R"("lock": { "nodes": ["n1"], "ttl": "3s", "request_timeout": "100ms",
     "retry": "200ms", "protocol": { "holdfast-protocol": 1, "name": "setnx-expire", "lease": "3s",
       "believes": "until_release",
@@ -221,53 +229,53 @@ TEST(SimRun, AnEternalKeyIsALeakThoughItsWriterIsCutOff) {
       "faults": [ { "partition": ["A", "n1"], "mode": "refuse",
                     "on": { "client": "A", "point": "protocol_step" } } ])",
                    lock);
-  EXPECT_EQ(run.judgement[Invariant::leak].state, State::violated);
+  EXPECT_EQ(run.check_result[Invariant::leak].state, State::violated);
 }
 
-// A is done at 1 s, B at 2 s and more.
-TEST(SimRun, AFaultOfAClientThatIsDoneProvesNothing) {
+// A finishes at 1 s and B shortly after 2 s.
+TEST(SimRun, FaultOnFinishedClientIsVacuous) {
   for (const std::string fault : {R"({ "pause": "A", "for": "1s", )", R"({ "crash": "A", )",
                                   R"({ "partition": ["A", "n1"], )"}) {
     for (const std::string at : {"700ms", "1500ms"}) {
       const OneRun run(kTwo + R"(, "faults": [ )" + fault + R"("at": ")" + at + R"(" } ])");
-      EXPECT_EQ(run.count(Kind::fault_proved), at == "700ms" ? 1U : 0U) << fault;
-      EXPECT_EQ(run.judgement.vacuous_because.empty(), at == "700ms") << fault;
+      EXPECT_EQ(run.count(Kind::fault_verified), at == "700ms" ? 1U : 0U) << fault;
+      EXPECT_EQ(run.check_result.vacuous_reason.empty(), at == "700ms") << fault;
     }
   }
 }
 
-TEST(SimRun, AFaultThatStrikesWhenAllIsOverProvesNothing) {
+TEST(SimRun, FaultAfterAllClientsFinishIsVacuous) {
   const OneRun run(kTwo + R"(, "faults": [ { "clock": "n1", "step": "60m", "at": "30s" } ])");
-  EXPECT_EQ(run.judgement.verdict, RunVerdict::vacuous);
-  EXPECT_NE(run.judgement.vacuous_because.find(
-                "struck at 30.000 s, after the last client was done at 2."),
+  EXPECT_EQ(run.check_result.verdict, RunVerdict::vacuous);
+  EXPECT_NE(run.check_result.vacuous_reason.find(
+                "injected at 30.000 s, after the last client was done at 2."),
             std::string::npos)
-      << run.judgement.vacuous_because;
+      << run.check_result.vacuous_reason;
 }
 
-TEST(SimRun, AFlushThatRemovesNothingProvesNothing) {
+TEST(SimRun, FlushOfEmptyServerIsVacuous) {
   for (const bool keys : {true, false}) {
     const std::string at = keys ? "500ms" : "0s";
     const OneRun run(kTwo + R"(, "faults": [ { "flush": "n1", "at": ")" + at + R"(" } ])");
-    EXPECT_EQ(run.count(Kind::fault_proved), keys ? 1U : 0U);
+    EXPECT_EQ(run.count(Kind::fault_verified), keys ? 1U : 0U);
   }
 }
 
-// The server's clock goes back an hour: by it the dead holder's key lives on for as long.
-TEST(SimRun, AWaitThatEndsBeforeItsBoundIsNotHeld) {
+// The server's clock jumps back an hour, which extends the crashed holder's key by an hour.
+TEST(SimRun, WaitShorterThanBoundIsNotChecked) {
   const OneRun run(R"("clients": { "A": [ { "acquire": "k" }, { "work": "5s" } ],
       "B": [ { "sleep": "500ms" }, { "acquire": "k", "wait": "40s" } ] },
       "faults": [ { "crash": "A", "at": "1100ms" },
                   { "clock": "n1", "step": "-60m", "at": "1s" } ])");
   for (const Invariant invariant : {Invariant::progress, Invariant::leak}) {
-    EXPECT_EQ(run.judgement[invariant].state, State::not_judged) << name(invariant);
-    EXPECT_EQ(run.judgement[invariant].why.find("the bound, 3,60"), 0U)
-        << run.judgement[invariant].why;
+    EXPECT_EQ(run.check_result[invariant].state, State::not_checked) << name(invariant);
+    EXPECT_EQ(run.check_result[invariant].why.find("the time bound of 3,60"), 0U)
+        << run.check_result[invariant].why;
   }
 }
 
-// The release is called at 1.0 and its thread stops there: the key lives until its lease ends.
-TEST(SimRun, AThreadStopsAtItsPointBeforeItSendsAnything) {
+// The thread is paused when it calls release at 1 s, so the key stays until it expires.
+TEST(SimRun, FailpointPausesThreadBeforeItSends) {
   for (std::uint64_t seed = 1; seed <= 8; ++seed) {
     const OneRun run(R"("clients": { "A": [ { "acquire": "k" }, { "work": "1s" },
                                             { "release": "k" } ] },

@@ -10,8 +10,8 @@
 
 #include "scenarios/format/keys.h"
 #include "scenarios/format/parse.h"
+#include "scenarios/runner/expectations.h"
 #include "scenarios/runner/sim_run.h"
-#include "scenarios/runner/tally.h"
 
 namespace holdfast::runner {
 namespace {
@@ -28,11 +28,11 @@ scenario::Scenario parsed(const std::string& text) {
 std::string judged_vacuous(const std::string& text) {
   const scenario::Scenario scenario = parsed(text);
   SimRun run(scenario);
-  return run.run(1).vacuous_because;
+  return run.run(1).vacuous_reason;
 }
 
 // A uses n1 from 0 s on and from 3 s on, and nobody uses n2, which stands alone; n1r follows n1.
-std::string vacuous_because(const std::string& fault) {
+std::string vacuous_reason(const std::string& fault) {
   return judged_vacuous(R"({ "holdfast": 1, "name": "small", "description": "x",
     "servers": { "n1": { "persistence": "aof_always" }, "n1r": { "replica_of": "n1" },
                  "n2": { "persistence": "aof_always" } },
@@ -111,8 +111,8 @@ const std::vector<Pair>& pairs() {
 
 TEST(VacuousFaults, AreThoseThatMeetNothing) {
   for (const Pair& pair : pairs()) {
-    for (const std::string& fault : pair.effective) EXPECT_EQ(vacuous_because(fault), "") << fault;
-    for (const std::string& fault : pair.idle) EXPECT_NE(vacuous_because(fault), "") << fault;
+    for (const std::string& fault : pair.effective) EXPECT_EQ(vacuous_reason(fault), "") << fault;
+    for (const std::string& fault : pair.idle) EXPECT_NE(vacuous_reason(fault), "") << fault;
   }
 }
 
@@ -121,24 +121,24 @@ TEST(VacuousFaults, AreNoneOfThoseThatStrikeTogether) {
   const std::string used = R"({ "partition": ["A", "n1"], "at": "2s" })";
   const std::string idle = R"({ "partition": ["A", "n2"], "at": "2s" })";
   const std::string later = R"({ "partition": ["A", "n2"], "at": "2100ms" })";
-  EXPECT_EQ(vacuous_because(used + ", " + idle), "");
-  EXPECT_EQ(vacuous_because(idle + ", " + used), "");
-  EXPECT_NE(vacuous_because(used + ", " + later), "");
+  EXPECT_EQ(vacuous_reason(used + ", " + idle), "");
+  EXPECT_EQ(vacuous_reason(idle + ", " + used), "");
+  EXPECT_NE(vacuous_reason(used + ", " + later), "");
   const std::string shorter = R"({ "partition": ["A", "n2"], "at": "2s", "for": "500ms" })";
-  EXPECT_EQ(vacuous_because(used + ", " + shorter), "");
-  EXPECT_EQ(vacuous_because(shorter + ", " + used), "");
+  EXPECT_EQ(vacuous_reason(used + ", " + shorter), "");
+  EXPECT_EQ(vacuous_reason(shorter + ", " + used), "");
 }
 
 // What one fault holds up, the next one of the same kind holds up for longer.
 TEST(VacuousFaults, AreNoneOfThoseThatProlongOthers) {
-  EXPECT_EQ(vacuous_because(
+  EXPECT_EQ(vacuous_reason(
                 R"({ "pause": "A", "on": { "client": "A", "point": "acquired" }, "for": "1s" },
                                { "pause": "A", "at": "500ms", "for": "1s" })"),
             "");
-  EXPECT_EQ(vacuous_because(R"({ "clock": "A", "rate_ppm": 200, "at": "1s", "for": "1s" },
+  EXPECT_EQ(vacuous_reason(R"({ "clock": "A", "rate_ppm": 200, "at": "1s", "for": "1s" },
                                { "clock": "A", "rate_ppm": 200, "at": "1500ms", "for": "1s" })"),
             "");
-  EXPECT_EQ(vacuous_because(R"({ "pause": "n1", "at": "2900ms", "for": "1s" },
+  EXPECT_EQ(vacuous_reason(R"({ "pause": "n1", "at": "2900ms", "for": "1s" },
                                { "error": "n1", "text": "OOM x", "at": "3050ms", "for": "1s" })"),
             "");
 }
@@ -198,12 +198,12 @@ TEST(VacuousFaults, AFaultThatWaitsForALockSaysWhyNobodyGotIt) {
                 { "pause": "A", "on": { "client": "A", "point": "acquired" }, "for": "20s" } ],
     "until": "60s" })");
   SimRun run(scenario);
-  Tally tally;
-  const check::Judgement& judgement = run.run(1);
-  tally.add(run.history(), judgement);
-  EXPECT_TRUE(tally.vacuous_because.ends_with(
+  BatchResult batch;
+  const check::CheckResult& check_result = run.run(1);
+  batch.add(run.history(), check_result);
+  EXPECT_TRUE(batch.vacuous_reason.ends_with(
       "passes acquired) did not fire; A never got the lock k: no_replica_ack"))
-      << tally.vacuous_because;
+      << batch.vacuous_reason;
 }
 
 }  // namespace

@@ -1,4 +1,4 @@
-// The scenario in which what monitoring counts moves before the violation.
+// Tests that lock metrics give an early warning in a scenario whose work outgrows the lease.
 #include <gtest/gtest.h>
 
 #include <algorithm>
@@ -13,25 +13,25 @@ namespace {
 
 using report::WatchSlice;
 
-// The alert rules of the README, on the figures of one slice.
+// The recommended alert rules, applied to one time slice.
 bool long_hold(const WatchSlice& slice) { return slice.longest_hold > 800; }
 bool many_fail(const WatchSlice& slice) {
   return slice.acquired + slice.failed >= 3 && slice.failed_percent() > 50;
 }
 
-TEST(WarningSigns, HoldTimeAndFailuresMoveWellBeforeTwoAreInside) {
+TEST(WarningSigns, AlertsFireWellBeforeViolation) {
   auto parsed =
       scenario::parse_file(HOLDFAST_SOURCE_DIR "/scenarios/catalogue/work-grows.json", {});
   ASSERT_TRUE(std::holds_alternative<scenario::Scenario>(parsed));
   runner::SimRun run(std::get<scenario::Scenario>(parsed));
   for (std::uint64_t seed = 1; seed <= 50; ++seed) {
-    const check::Judgement judgement = run.run(seed);
-    const check::Finding& finding = judgement[check::Invariant::mutual_exclusion];
+    const check::CheckResult check_result = run.run(seed);
+    const check::Finding& finding = check_result[check::Invariant::mutual_exclusion];
     ASSERT_EQ(finding.state, check::State::violated) << seed;
     const history::Nanos violated = finding.witnesses.front().overlap.begin;
     const auto slices = report::watch(report::Record(run.history()));
 
-    // What has been seen by the end of a slice that ended a lease (10 s) before.
+    // Returns true if the alert fires at least one lease duration (10 s) before the violation.
     const auto seen_in_time = [&](bool (*sign)(const WatchSlice&)) {
       return std::any_of(slices.begin(), slices.end(), [&](const WatchSlice& slice) {
         return sign(slice) && slice.end + 10'000'000'000 <= violated;
@@ -39,7 +39,7 @@ TEST(WarningSigns, HoldTimeAndFailuresMoveWellBeforeTwoAreInside) {
     };
     EXPECT_TRUE(seen_in_time(long_hold)) << seed;
     EXPECT_TRUE(seen_in_time(many_fail)) << seed;
-    // While the work was short, neither said anything: the signs are no constant.
+    // Neither alert may fire while the work is still short.
     for (const WatchSlice& slice : slices) {
       if (slice.end > 10'000'000'000) break;
       EXPECT_FALSE(long_hold(slice)) << seed << " at " << slice.begin;

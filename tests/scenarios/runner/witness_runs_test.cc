@@ -1,4 +1,4 @@
-// Which runs are shown: what nobody expected first, then the worst, each once.
+// Tests the selection and order of the runs that a report explains.
 #include "scenarios/runner/witness_runs.h"
 
 #include <gtest/gtest.h>
@@ -12,7 +12,7 @@ namespace {
 using check::Blame;
 using check::Invariant;
 
-// What the run of each seed violates, and its blame.
+// The violations of one seed's run.
 struct Shown {
   std::vector<Invariant> violated;
   Blame blame = Blame::none;
@@ -22,7 +22,7 @@ using Runs = std::map<std::uint64_t, Shown>;
 std::vector<std::uint64_t> seeds_of(const Runs& runs, const std::vector<Invariant>& expected) {
   report::ScenarioResult result;
   for (const Blame blame :
-       {Blame::lock_lied, Blame::application_outlived_lease, Blame::lied_nobody_hurt}) {
+       {Blame::lock_unsafe, Blame::application_outlived_lease, Blame::only_leases_overlap}) {
     for (const auto& [seed, run] : runs) {
       if (run.blame != blame) continue;
       result.kinds.push_back({blame, 1, seed});
@@ -45,9 +45,9 @@ std::vector<std::uint64_t> seeds_of(const Runs& runs, const std::vector<Invarian
   for (const auto& run : witness_runs(result, [&](std::uint64_t seed) {
          report::ViolationRun record;
          record.seed = seed;
-         record.judgement.blame = runs.at(seed).blame;
+         record.check_result.blame = runs.at(seed).blame;
          for (const Invariant invariant : runs.at(seed).violated) {
-           record.judgement[invariant].state = check::State::violated;
+           record.check_result[invariant].state = check::State::violated;
          }
          return record;
        })) {
@@ -59,33 +59,33 @@ std::vector<std::uint64_t> seeds_of(const Runs& runs, const std::vector<Invarian
 constexpr auto kExclusion = Invariant::mutual_exclusion;
 using Seeds = std::vector<std::uint64_t>;
 
-TEST(WitnessRuns, ARunThatShowsAllIsEnough) {
-  EXPECT_EQ(seeds_of({{1, {{kExclusion, Invariant::leak}, Blame::lock_lied}},
-                      {2, {{kExclusion}, Blame::lock_lied}}},
+TEST(WitnessRuns, OneRunCanCoverSeveralViolations) {
+  EXPECT_EQ(seeds_of({{1, {{kExclusion, Invariant::leak}, Blame::lock_unsafe}},
+                      {2, {{kExclusion}, Blame::lock_unsafe}}},
                      {kExclusion, Invariant::leak}),
             Seeds{1});
 }
 
-TEST(WitnessRuns, EachKindOfVerdictHasOneTheWorstFirst) {
+TEST(WitnessRuns, CoversEachKindOfOverlapBySeverity) {
   EXPECT_EQ(seeds_of({{1, {{kExclusion}, Blame::application_outlived_lease}},
-                      {2, {{Invariant::promise}, Blame::lied_nobody_hurt}},
-                      {3, {{kExclusion, Invariant::promise}, Blame::lock_lied}}},
-                     {kExclusion, Invariant::promise}),
+                      {2, {{Invariant::lease_exclusion}, Blame::only_leases_overlap}},
+                      {3, {{kExclusion, Invariant::lease_exclusion}, Blame::lock_unsafe}}},
+                     {kExclusion, Invariant::lease_exclusion}),
             (Seeds{3, 1, 2}));
 }
 
-TEST(WitnessRuns, WhatWasNotExpectedComesBeforeWhatWas) {
-  const Runs runs = {{1, {{kExclusion}, Blame::lock_lied}}, {2, {{Invariant::leak}}}};
+TEST(WitnessRuns, UnexpectedViolationsComeFirst) {
+  const Runs runs = {{1, {{kExclusion}, Blame::lock_unsafe}}, {2, {{Invariant::leak}}}};
   EXPECT_EQ(seeds_of(runs, {kExclusion}), (Seeds{2, 1}));
   EXPECT_EQ(seeds_of(runs, {kExclusion, Invariant::leak}), (Seeds{1, 2}));
 }
 
-TEST(WitnessRuns, AreAHandful) {
+TEST(WitnessRuns, NumberOfRunsIsLimited) {
   Runs runs;
   for (std::size_t i = 0; i < check::kInvariants; ++i) {
     runs[i + 1] = {{static_cast<Invariant>(i)}};
   }
-  EXPECT_EQ(seeds_of(runs, {}).size(), kMostWitnessRuns);
+  EXPECT_EQ(seeds_of(runs, {}).size(), kMaxWitnessRuns);
   EXPECT_EQ(seeds_of({}, {}), Seeds{});
 }
 

@@ -1,0 +1,128 @@
+#include "reports/check/checker.h"
+
+#include <utility>
+
+#include "reports/check/contention.h"
+#include "reports/check/context.h"
+#include "reports/check/time_format.h"
+
+namespace holdfast::check {
+
+struct Checker::Scratch {
+  Timeline timeline;
+  Workspace workspace;
+  CheckResult result;
+  std::vector<Witness> spare;
+};
+
+Checker::Checker() : scratch_(std::make_unique<Scratch>()) {}
+Checker::~Checker() = default;
+
+std::string_view name(RunVerdict verdict) {
+  constexpr std::array kNames = {"violated", "environment failure", "out of budget", "vacuous",
+                                 "no violation"};
+  return kNames[static_cast<std::size_t>(verdict)];
+}
+
+namespace {
+
+// Returns the most severe classification among all overlaps in the run.
+Blame worst_blame(const CheckResult& result) {
+  Blame worst = Blame::none;
+  for (const Witness& witness : result[Invariant::mutual_exclusion].witnesses) {
+    if (witness.blame == Blame::lock_unsafe) return Blame::lock_unsafe;
+    if (worst == Blame::none) worst = witness.blame;
+  }
+  for (const Witness& witness : result[Invariant::lease_exclusion].witnesses) {
+    if (witness.blame == Blame::lock_unsafe) return Blame::lock_unsafe;
+    if (worst == Blame::none) worst = witness.blame;
+  }
+  return worst;
+}
+
+Moment find_fault_event(const CheckContext& context, history::Kind kind, std::size_t fault) {
+  for (const EventIndex index : context.timeline.faults) {
+    const Event& event = context.event(index);
+    if (event.kind == kind && event.fault_number() == static_cast<std::int64_t>(fault))
+      return {event.at, index};
+  }
+  return {};
+}
+
+// Returns why the fault had no effect, as the end of a sentence, or "" if it had one.
+std::string no_effect_reason(const CheckContext& context, std::size_t fault) {
+  const Moment fired = find_fault_event(context, history::Kind::fault_fired, fault);
+  if (!fired.happened()) return " did not fire";
+  const Nanos over = context.timeline.clients_done_at;
+  if (over >= 0 && fired.at > over) {
+    return " was injected at " + format_instant(fired.at) + ", after the last client was done at " +
+           format_instant(over);
+  }
+  const bool verified = find_fault_event(context, history::Kind::fault_verified, fault).happened();
+  if (verified) return "";
+  const bool simulated =
+      context.history.setup.world == "sim";  // The simulator observes every effect.
+  return simulated ? " had no effect" : " could not be verified to have taken effect";
+}
+
+void find_random_faults(CheckContext& context) {
+  const std::vector<bool>& unconditional = context.history.setup.fault_unconditional;
+  context.result.random_faults.clear();
+  for (std::size_t i = 0; i < unconditional.size(); ++i) {
+    if (!unconditional[i] && no_effect_reason(context, i + 1).empty()) {
+      context.result.random_faults.push_back(i + 1);
+    }
+  }
+}
+
+// Returns why the run is vacuous, or "" if it is not.
+std::string vacuous_reason(const CheckContext& context, std::string_view unmet_requires) {
+  const auto& setup = context.history.setup;
+  for (std::size_t i = 0; i < setup.fault_unconditional.size(); ++i) {
+    if (!setup.fault_unconditional[i]) continue;
+    const std::string why = no_effect_reason(context, i + 1);
+    if (why.empty()) continue;
+    if (find_fault_event(context, history::Kind::fault_fired, i + 1).happened())
+      context.result.ineffective_fault = i + 1;
+    const auto& texts = context.history.fault_text;
+    std::string fault = "fault " + std::to_string(i + 1);
+    if (i + 1 < texts.size() && !texts[i + 1].empty()) fault += " (" + texts[i + 1] + ")";
+    return fault + why;
+  }
+  if (!unmet_requires.empty()) return "did not occur: " + std::string(unmet_requires);
+  return {};
+}
+
+RunVerdict verdict_of(const CheckContext& context, std::string_view unmet_requires) {
+  CheckResult& result = context.result;
+  result.ineffective_fault = 0;
+  result.vacuous_reason = vacuous_reason(context, unmet_requires);
+  for (const Finding& finding : result.findings) {
+    if (finding.state == State::violated) return RunVerdict::violated;
+  }
+  if (context.timeline.environment_failed != kNoEvent) return RunVerdict::environment_failure;
+  if (context.timeline.out_of_budget) return RunVerdict::out_of_budget;
+  return result.vacuous_reason.empty() ? RunVerdict::no_violation : RunVerdict::vacuous;
+}
+
+}  // namespace
+
+const CheckResult& Checker::check(const history::History& history,
+                                  std::string_view unmet_requires) {
+  CheckResult& result = scratch_->result;
+  for (Finding& finding : result.findings) {
+    for (Witness& witness : finding.witnesses) scratch_->spare.push_back(std::move(witness));
+    finding.witnesses.clear();
+  }
+  scratch_->timeline.build(history);
+  CheckContext context(history, scratch_->timeline, result, scratch_->workspace, scratch_->spare);
+  for (const InvariantInfo& invariant : kRegistry) context.run(invariant);
+  count_grants(context);
+  find_unserved(context);
+  find_random_faults(context);
+  result.blame = worst_blame(result);
+  result.verdict = verdict_of(context, unmet_requires);
+  return result;
+}
+
+}  // namespace holdfast::check

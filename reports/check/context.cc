@@ -1,0 +1,87 @@
+#include "reports/check/context.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace holdfast::check {
+namespace {
+
+void clear(Witness& witness) {
+  std::vector<std::uint32_t> events = std::move(witness.events);
+  events.clear();
+  witness = Witness();
+  witness.events = std::move(events);
+}
+
+}  // namespace
+
+void CheckContext::run(const InvariantInfo& invariant) {
+  current_ = &invariant;
+  const history::Setup& setup = history.setup;
+  const auto declares = [this](const auto& workload) { return is_declared_by(workload); };
+  if (invariant.needs(kDeclaration) && std::ranges::none_of(setup.workloads, declares)) {
+    finish(kNotDeclared);
+  } else if (invariant.needs(kServerKeys) && !setup.evidence.server_keys) {
+    finish("no record of the servers' keys");
+  } else if (invariant.needs(kLeaseEvents) && !setup.evidence.handle) {
+    finish("no record of the clients' leases");
+  } else if (invariant.needs(kAccessLog) && !setup.evidence.resource) {
+    finish("no record of what the resource accepted");
+  } else {
+    invariant.check(*this);
+  }
+  HOLDFAST_CHECK(current_ == nullptr);  // Every check function must call finish().
+}
+
+Witness& CheckContext::add_violation() {
+  auto& witnesses = result[current_->id].witnesses;
+  if (witnesses.size() >= kMaxWitnesses) {
+    clear(discarded_);
+    return discarded_;
+  }
+  if (spare_.empty()) return witnesses.emplace_back();
+  witnesses.push_back(std::move(spare_.back()));
+  spare_.pop_back();
+  clear(witnesses.back());
+  return witnesses.back();
+}
+
+Witness& CheckContext::add_violation(GrantIndex first, GrantIndex second) {
+  Witness& witness = add_violation();
+  const Grant& a = grant(first);
+  witness.first_actor = a.actor;
+  witness.first_grant = a.id;
+  if (a.lock != kNoLock) witness.resource = lock(a.lock).resource;
+  add_event(witness, a.returned.event);
+  if (second == 0) return witness;
+  const Grant& b = grant(second);
+  witness.second_actor = b.actor;
+  witness.second_grant = b.id;
+  add_event(witness, b.returned.event);
+  return witness;
+}
+
+void CheckContext::finish(std::string_view reason) {
+  Finding& finding = result[std::exchange(current_, nullptr)->id];
+  finding.why.clear();
+  if (!finding.witnesses.empty()) {
+    finding.state = State::violated;
+    std::sort(finding.witnesses.begin(), finding.witnesses.end(),
+              [](const Witness& a, const Witness& b) {
+                if (a.overlap.begin != b.overlap.begin) return a.overlap.begin < b.overlap.begin;
+                return a.events < b.events;
+              });
+    return;
+  }
+  finding.state = reason.empty() ? State::held : State::not_checked;
+  finding.why = reason;
+}
+
+void add_event(Witness& witness, EventIndex event) {
+  if (event == kNoEvent) return;
+  auto& events = witness.events;
+  const auto place = std::lower_bound(events.begin(), events.end(), event);
+  if (place == events.end() || *place != event) events.insert(place, event);
+}
+
+}  // namespace holdfast::check

@@ -1,0 +1,84 @@
+// The input and output of an invariant's check function.
+#pragma once
+
+#include <cstdint>
+#include <string_view>
+#include <vector>
+
+#include "reports/check/checker.h"
+#include "reports/check/reachability.h"
+#include "reports/check/timeline.h"
+
+namespace holdfast::check {
+
+// The state that the progress check keeps for a pending acquire call.
+struct Waiter {
+  GrantIndex grant = 0;
+  Nanos since = -1;          // When the lock became available to the waiter, or -1.
+  Nanos last_attempt = -1;   // When the latest attempt was sent.
+  std::uint64_t served = 0;  // Bit set of addresses that executed its commands after `since`.
+  bool no_ttl = false;       // A key without a TTL blocked it after `since`.
+  bool reported = false;     // A violation was already reported for this wait.
+};
+
+// Scratch memory that is reused between checks and runs. Reset a member before using it.
+struct Workspace {
+  std::vector<GrantIndex> active;
+  std::vector<KeySpanIndex> cells;  // The key that is currently visible in each cell.
+  std::vector<std::uint32_t> counts;
+  std::vector<Moment> moments;
+  std::vector<std::uint8_t> flags;
+  std::vector<Waiter> waiters;
+  Reachability reachability;
+};
+
+class CheckContext {
+ public:
+  static constexpr std::size_t kMaxWitnesses = 8;  // Per invariant and run.
+
+  CheckContext(const history::History& run_history, const Timeline& run_timeline,
+               CheckResult& output, Workspace& scratch, std::vector<Witness>& spare)
+      : history(run_history),
+        timeline(run_timeline),
+        result(output),
+        workspace(scratch),
+        spare_(spare) {}
+  CheckContext(const CheckContext&) = delete;
+  CheckContext& operator=(const CheckContext&) = delete;
+
+  // Runs the invariant's check function if it applies to the history, and stores the finding.
+  void run(const InvariantInfo& invariant);
+  // Returns true if `workload` asks for the invariant that is being checked.
+  bool is_declared_by(const history::Workload& workload) const {
+    return workload.invariants.contains(current_->name);
+  }
+
+  // Reports a violation and returns an empty witness for the caller to fill in. Witnesses beyond
+  // kMaxWitnesses are discarded.
+  Witness& add_violation();
+  // Reports a violation by one or two grants (`second` may be 0). The returned witness already
+  // names their clients, the lock and the acquire events.
+  Witness& add_violation(GrantIndex first, GrantIndex second);
+  // Ends the check. Without a violation, the invariant held if `reason` is empty. Otherwise it
+  // counts as not checked for that reason.
+  void finish(std::string_view reason);
+
+  const Event& event(EventIndex index) const { return history.events[index]; }
+  const history::LockSetup& lock(LockIndex index) const { return history.setup.locks[index]; }
+  const Grant& grant(GrantIndex index) const { return timeline.grants[index]; }
+
+  const history::History& history;
+  const Timeline& timeline;
+  CheckResult& result;
+  Workspace& workspace;
+
+ private:
+  const InvariantInfo* current_ = nullptr;
+  std::vector<Witness>& spare_;  // Witnesses of earlier runs, kept to reuse their memory.
+  Witness discarded_;
+};
+
+// Adds an event to a witness, keeping the events sorted and unique. Ignores kNoEvent.
+void add_event(Witness& witness, EventIndex event);
+
+}  // namespace holdfast::check

@@ -1,0 +1,63 @@
+// bounded-calls: every acquire and release returns within its time bound.
+//
+// The bound is Event::call_bound() plus 1 % for clock drift plus Setup::slack. Time does not count
+// while any thread of the client is paused, and it counts more slowly while the client's clock is
+// slow. A call that never returns is measured until the client crashes or the run ends.
+//
+// Not checked if no call had a bound.
+#include <cstdint>
+
+#include "reports/check/context.h"
+
+namespace holdfast::check {
+namespace {
+
+constexpr Nanos kUnbounded = INT64_MAX / 4;  // Larger bounds are treated as unbounded.
+
+struct Call {
+  Moment called, returned;
+  Nanos bound = 0;
+};
+
+// Returns false if the call was not made or has no bound.
+bool check_call(CheckContext& context, GrantIndex index, const Call& call) {
+  if (!call.called.happened() || call.bound <= 0 || call.bound > kUnbounded) return false;
+  const Grant& grant = context.grant(index);
+  Interval open{call.called.at, context.timeline.end};
+  if (call.returned.happened()) {
+    open.end = call.returned.at;
+  } else if (grant.crashed.happened()) {
+    open.end = grant.crashed.at;
+  }
+  const Nanos bound = call.bound + call.bound / 100 + context.history.setup.slack;
+  if (open.end - open.begin <= bound) return true;
+  // The client's timeouts follow its own clock, so they fire late if that clock is slow or frozen.
+  const Nanos due = context.timeline.client_deadline(grant.actor, open.begin, bound);
+  if (open.end <= due) return true;
+  Witness& witness = context.add_violation();
+  witness.resource = context.lock(grant.lock).resource;
+  witness.first_actor = grant.actor;
+  witness.first_grant = grant.id;
+  witness.first = open;
+  witness.overlap = {due, open.end};
+  add_event(witness, call.called.event);
+  add_event(witness, call.returned.event);
+  return true;
+}
+
+}  // namespace
+
+void check_bounded_calls(CheckContext& context) {
+  bool any = false;
+  const auto count = static_cast<GrantIndex>(context.timeline.grants.size());
+  for (GrantIndex i = 1; i < count; ++i) {
+    const Grant& grant = context.grant(i);
+    any = check_call(context, i, {grant.called, grant.returned, grant.acquire_bound}) || any;
+    any = check_call(context, i,
+                     {grant.release_called, grant.release_returned, grant.release_bound}) ||
+          any;
+  }
+  context.finish(any ? "" : "no call had a time bound");
+}
+
+}  // namespace holdfast::check

@@ -1,0 +1,168 @@
+// leak: no lock key remains after its owner is done with it.
+//
+// 1. After a failed acquire or a release, the grant's key disappears from each node within one
+//    request timeout. The timeout starts when the release has been sent, the node is reachable and
+//    the grant's last command has executed there. A release that is not sent at once may use the
+//    call's whole time bound. If the client could not clean up (see cleanup.h), the key may stay
+//    until it expires.
+// 2. No lock key lacks a TTL for longer than one request timeout while its owner has no call in
+//    progress. This also applies if the owner has crashed or cannot reach the node, because nothing
+//    else would free the lock. Time does not count while the node is down.
+//
+// Keys on replicas, keys with an unknown owner and fencing counters are ignored.
+//
+// Not checked if no grant with a key has ended, or if such a key is unexpired when the run ends.
+#include <algorithm>
+
+#include "reports/check/cleanup.h"
+#include "reports/check/context.h"
+#include "reports/check/time_format.h"
+
+namespace holdfast::check {
+namespace {
+
+// Returns true if the command belongs to the grant. Uses the event's grant id, then its token, and
+// finally the client's latest acquire call.
+bool belongs_to(const CheckContext& context, EventIndex command, GrantIndex index) {
+  const Event& event = context.event(command);
+  if (context.timeline.lock_of(event.resource) != context.grant(index).lock) return false;
+  if (event.grant != 0) return event.grant == context.grant(index).id;
+  if (event.token != 0) return context.timeline.owner_of(event.token) == index;
+  return context.timeline.latest_before(event.actor, context.grant(index).lock, command) == index;
+}
+
+// Returns when the grant's last command ran on `node`, or `from` if that is later.
+Nanos last_command(const CheckContext& context, GrantIndex index, NodeId node, Nanos from) {
+  Nanos last = from;
+  for (EventIndex i = 0; i < context.history.events.size(); ++i) {
+    const Event& event = context.event(i);
+    if (event.kind != Kind::command_executed || event.node != node) continue;
+    if (event.actor != context.grant(index).actor || event.at <= last) continue;
+    if (belongs_to(context, i, index)) last = event.at;
+  }
+  return last;
+}
+
+void report_leak(CheckContext& context, const KeySpan& span, Interval leaked, EventIndex end) {
+  const Grant& grant = context.grant(span.grant);
+  Witness& witness = context.add_violation();
+  witness.resource = context.lock(span.lock).resource;
+  witness.node = span.node;
+  witness.first_actor = grant.actor;
+  witness.first_grant = grant.id;
+  witness.first = {span.from, span.to};
+  witness.overlap = leaked;
+  add_event(witness, span.opened);
+  add_event(witness, end);
+  add_event(witness, span.closed);
+}
+
+Nanos grace_period(const CheckContext& context, LockIndex lock) {
+  return context.lock(lock).request_timeout + context.history.setup.slack;
+}
+
+// Tracks whether the run lasted long enough to see leftover keys disappear.
+struct Leftovers {
+  bool any = false;        // At least one key disappeared during the run.
+  Nanos beyond = 0;        // The longest remaining TTL among keys that outlast the run.
+  bool unbounded = false;  // A key without a known expiry time outlasts the run.
+
+  // Adds a key that its owner stopped needing at `over`.
+  void add(const CheckContext& context, const KeySpan& span, Moment over) {
+    if (!over.happened()) return;
+    const Nanos due = span.deadline;
+    if (span.closed != kNoEvent || (due >= 0 && due <= context.timeline.end)) {
+      any = true;
+    } else if (due < 0) {
+      unbounded = true;
+    } else {
+      beyond = std::max(beyond, due - over.at);
+    }
+  }
+  std::string reason() const {
+    if (unbounded) return "a key with an unknown expiry time outlasted the run";
+    if (beyond > 0)
+      return "the time bound of " + format_seconds(beyond) + " extends past the end of the run";
+    return any ? "" : "every lock key was still in use at the end";
+  }
+};
+
+// Checks rule 1.
+void check_leftover(CheckContext& context, const KeySpan& span, Leftovers& leftovers) {
+  const Grant& grant = context.grant(span.grant);
+  const bool failed = grant.returned.happened() && !grant.acquired;
+  const Moment end = failed ? grant.returned : grant.release_called;
+  const Nanos grace = grace_period(context, span.lock);
+  leftovers.add(context, span, end.happened() ? end : grant.crashed);
+  if (!end.happened() || span.to <= end.at + grace) return;
+  const bool removed = span.closed != kNoEvent &&
+                       context.event(span.closed).kind == Kind::key_deleted &&
+                       context.event(span.closed).actor == span.setter;
+  if (removed) return;  // The owner deleted the key, although late.
+  Nanos from = std::max(span.from, end.at);
+  // A release_sent event before the release call is the cleanup of an earlier attempt.
+  const bool sent = failed ? grant.release_sent.happened() : end.before(grant.release_sent);
+  if (sent) {
+    from = std::max(from, grant.release_sent.at);
+  } else if (!failed) {
+    from =
+        std::max(from, context.timeline.client_deadline(grant.actor, end.at, grant.release_bound));
+  }
+  if (from >= span.to) return;
+  from = last_command(context, span.grant, span.node, from);
+  from = execution_deadline(context, grant, span.node, {from, span.to});
+  if (from >= span.to || is_cleanup_excused(context, grant, span.node, from)) return;
+  report_leak(context, span, {from, span.to}, end.event);
+}
+
+// Returns when the key was removed or its node crashed.
+Nanos held_until(const CheckContext& context, const KeySpan& span) {
+  if (!context.timeline.had_disruption) return span.to;
+  for (EventIndex i = span.opened; i < context.history.events.size(); ++i) {
+    const Event& event = context.event(i);
+    if (event.at >= span.to) break;
+    if (event.kind == Kind::node_crashed && event.node == span.node) return event.at;
+  }
+  return span.to;
+}
+
+// Checks rule 2 for one interval without a call in progress. Returns true on a violation.
+bool check_idle_interval(CheckContext& context, const KeySpan& span, Moment since, Nanos until) {
+  const Nanos to = std::min(held_until(context, span), until);
+  const Nanos from = std::max(span.from, since.at) + grace_period(context, span.lock);
+  if (from >= to) return false;
+  report_leak(context, span, {from, to}, since.event);
+  return true;
+}
+
+void check_missing_ttl(CheckContext& context, const KeySpan& span, Leftovers& leftovers) {
+  const Grant& grant = context.grant(span.grant);
+  Moment idle = grant.returned.happened() ? grant.returned : grant.crashed;
+  leftovers.add(context, span, idle);
+  if (!idle.happened()) return;
+  const bool releases = grant.release_called.happened();
+  if (check_idle_interval(context, span, idle, releases ? grant.release_called.at : span.to))
+    return;
+  if (!releases) return;
+  idle = grant.release_returned.happened() ? grant.release_returned : grant.crashed;
+  if (idle.happened()) check_idle_interval(context, span, idle, span.to);
+}
+
+}  // namespace
+
+void check_leak(CheckContext& context) {
+  const auto& key_spans = context.timeline.key_spans;
+
+  Leftovers leftovers;
+  for (std::size_t i = 1; i < key_spans.size(); ++i) {
+    if (!key_spans[i].visible || key_spans[i].grant == 0) continue;
+    if (key_spans[i].deadline == kNoTtl) {
+      check_missing_ttl(context, key_spans[i], leftovers);
+    } else {
+      check_leftover(context, key_spans[i], leftovers);
+    }
+  }
+  context.finish(key_spans.size() > 1 ? leftovers.reason() : "no lock key");
+}
+
+}  // namespace holdfast::check

@@ -1,0 +1,77 @@
+// non-owner-write: no client deletes, overwrites or changes the TTL of an unexpired lock key that
+// belongs to another grant. Expiry, eviction, resync and operator commands do not count.
+//
+// A key belongs to the client that set it, even if all clients use the same token. A single client
+// violates the invariant if one of its grants overwrites the key of another, or deletes that key
+// before it is released. Retries within one acquire call belong to the same grant.
+//
+// Not checked if no lock key was set or acquire was called fewer than two times.
+#include "reports/check/context.h"
+
+namespace holdfast::check {
+namespace {
+
+bool own_grants_differ(const CheckContext& context, const KeyWrite& write, const KeySpan& before) {
+  const Event& event = context.event(write.event);
+  if (before.grant == 0) return false;
+  const Grant& owner = context.grant(before.grant);
+  if (event.kind == Kind::key_set) {
+    const KeySpan& after = context.timeline.key_spans[write.next];
+    return after.token != before.token && after.grant != 0 &&
+           context.grant(after.grant).outer != owner.outer;
+  }
+  if (event.kind != Kind::key_deleted) return false;
+  const GrantIndex writer = context.timeline.find(event.actor, event.grant);
+  const bool released = owner.release_sent.happened() || owner.release_called.happened();
+  return writer != 0 && context.grant(writer).outer != owner.outer && !released;
+}
+
+GrantIndex writing_grant(const CheckContext& context, const KeyWrite& write, LockIndex lock) {
+  const Event& event = context.event(write.event);
+  if (event.kind == Kind::key_set && context.timeline.key_spans[write.next].grant != 0) {
+    return context.timeline.key_spans[write.next].grant;
+  }
+  if (const GrantIndex known = context.timeline.find(event.actor, event.grant); known != 0) {
+    return known;
+  }
+  return context.timeline.latest_before(event.actor, lock, write.event);
+}
+
+void report_write(CheckContext& context, const KeyWrite& write, const KeySpan& before) {
+  const Event& event = context.event(write.event);
+  Witness& witness = context.add_violation();
+  witness.resource = event.resource;
+  witness.node = event.node;
+  witness.first_actor = event.actor;
+  if (const GrantIndex writer = writing_grant(context, write, before.lock); writer != 0) {
+    witness.first_grant = context.grant(writer).id;
+    witness.first = context.grant(writer).window;
+    add_event(witness, context.grant(writer).returned.event);
+  }
+  witness.second_actor = before.setter;
+  if (before.grant != 0) {
+    witness.second_grant = context.grant(before.grant).id;
+    witness.second = context.grant(before.grant).window;
+  }
+  witness.overlap = {event.at, event.at};
+  add_event(witness, before.opened);
+  add_event(witness, write.event);
+}
+
+}  // namespace
+
+void check_non_owner_write(CheckContext& context) {
+  for (const KeyWrite& write : context.timeline.key_writes) {
+    const KeySpan& before = context.timeline.key_spans[write.previous];
+    const ActorId writer = context.event(write.event).actor;
+    const bool foreign = before.setter != 0 && before.setter != writer;
+    if (foreign || (before.setter == writer && own_grants_differ(context, write, before))) {
+      report_write(context, write, before);
+    }
+  }
+  const bool contended = context.timeline.grants.size() > 2;
+  const bool keys = context.timeline.key_spans.size() > 1;
+  context.finish(!keys ? "no lock key" : contended ? "" : "no contention");
+}
+
+}  // namespace holdfast::check

@@ -1,0 +1,155 @@
+// quorum-backed: throughout every validity window, a quorum of the lock's nodes holds a token of
+// that grant which is unexpired by the node's own clock.
+//
+// The check uses server events instead of trusting the client. It needs no competing client, and it
+// implies lease-exclusion.
+// - For each address, the node that counts is the one to which clients are currently directed.
+// - A crashed node still counts, because no client can take the key from it. The key is lost only
+//   when the node restarts without it or another node takes over the address.
+// - If several clients use the same token, the key counts for the client that set it.
+// - Changes at the same instant are applied together, so a gap of zero length is not a violation.
+//
+// Not checked if the run has no validity window with a known end (see lease_exclusion.cc).
+#include <algorithm>
+#include <cstdint>
+
+#include "reports/check/context.h"
+
+namespace holdfast::check {
+namespace {
+
+class QuorumTracker {
+ public:
+  explicit QuorumTracker(CheckContext& context)
+      : context_(context),
+        timeline_(context.timeline),
+        active_(context.workspace.active),
+        cells_(context.workspace.cells),
+        quorum_lost_(context.workspace.moments) {
+    active_.clear();
+    cells_.assign(timeline_.cells(), 0);
+    quorum_lost_.assign(timeline_.grants.size(), Moment());
+  }
+
+  // Returns true if there was a validity window to check.
+  bool check();
+
+ private:
+  Nanos next_begin() const;
+  void step(Nanos now);
+  void apply_changes(Nanos now);
+  void assess(GrantIndex index, Nanos now);
+  void retire(GrantIndex index);
+  void witness(GrantIndex index, Nanos until);
+  GrantIndex competitor(GrantIndex index) const;
+
+  CheckContext& context_;
+  const Timeline& timeline_;
+  std::vector<GrantIndex>& active_;
+  std::vector<KeySpanIndex>& cells_;
+  std::vector<Moment>& quorum_lost_;  // When each grant lost its quorum.
+  std::size_t next_change_ = 0, next_grant_ = 0;
+  EventIndex last_change_ = kNoEvent;
+  bool checked_ = false;
+};
+
+bool QuorumTracker::check() {
+  for (;;) {
+    Nanos now = next_begin();
+    if (!active_.empty() && next_change_ < timeline_.changes.size()) {
+      now = std::min(now, timeline_.changes[next_change_].at);
+    }
+    if (now == INT64_MAX) break;
+    step(now);
+  }
+  for (const GrantIndex index : active_) retire(index);
+  return checked_;
+}
+
+Nanos QuorumTracker::next_begin() const {
+  if (next_grant_ == timeline_.acquired.size()) return INT64_MAX;
+  return timeline_.grants[timeline_.acquired[next_grant_]].returned.at;
+}
+
+void QuorumTracker::step(Nanos now) {
+  // Retire finished windows first, so that changes after their end do not count against them.
+  std::erase_if(active_, [&](GrantIndex index) {
+    if (timeline_.grants[index].window.end > now) return false;
+    retire(index);
+    return true;
+  });
+  apply_changes(now);
+  for (; next_begin() == now; ++next_grant_) {
+    const GrantIndex index = timeline_.acquired[next_grant_];
+    const Grant& grant = timeline_.grants[index];
+    if (!grant.window_known || grant.window.empty()) continue;
+    checked_ = true;
+    active_.push_back(index);
+  }
+  for (const GrantIndex index : active_) assess(index, now);
+}
+
+void QuorumTracker::apply_changes(Nanos now) {
+  const auto& changes = timeline_.changes;
+  for (; next_change_ < changes.size() && changes[next_change_].at <= now; ++next_change_) {
+    cells_[changes[next_change_].cell] = changes[next_change_].span;
+    last_change_ = changes[next_change_].event;
+  }
+}
+
+void QuorumTracker::assess(GrantIndex index, Nanos now) {
+  const LockIndex lock = timeline_.grants[index].lock;
+  const auto& setup = context_.lock(lock);
+  const std::uint32_t first = timeline_.first_cell(lock);
+  std::uint32_t count = 0;
+  for (std::uint32_t i = 0; i < setup.nodes.size(); ++i) {
+    const KeySpanIndex held = cells_[first + i];
+    if (held != 0 && timeline_.backs(timeline_.key_spans[held], index)) ++count;
+  }
+  if (count >= setup.quorum) {
+    if (quorum_lost_[index].happened()) witness(index, now);
+    quorum_lost_[index] = Moment();
+  } else if (!quorum_lost_[index].happened()) {
+    const EventIndex cause =
+        last_change_ == kNoEvent ? timeline_.grants[index].returned.event : last_change_;
+    quorum_lost_[index] = {now, cause};
+  }
+}
+
+void QuorumTracker::retire(GrantIndex index) {
+  if (quorum_lost_[index].happened()) witness(index, timeline_.grants[index].window.end);
+}
+
+// Returns another grant whose token is on one of this grant's nodes, or 0.
+GrantIndex QuorumTracker::competitor(GrantIndex index) const {
+  const LockIndex lock = timeline_.grants[index].lock;
+  const std::uint32_t first = timeline_.first_cell(lock);
+  for (std::uint32_t i = 0; i < context_.lock(lock).nodes.size(); ++i) {
+    const KeySpanIndex held = cells_[first + i];
+    if (held == 0 || timeline_.backs(timeline_.key_spans[held], index)) continue;
+    if (const GrantIndex other = timeline_.key_spans[held].grant; other != 0) return other;
+  }
+  return 0;
+}
+
+void QuorumTracker::witness(GrantIndex index, Nanos until) {
+  const Grant& grant = timeline_.grants[index];
+  const Moment since = quorum_lost_[index];
+  Witness& witness = context_.add_violation(index, competitor(index));
+  witness.first = grant.window;
+  witness.overlap = {since.at, until};
+  if (since.event < context_.history.events.size()) {
+    witness.node = context_.event(since.event).node;
+  }
+  add_event(witness, since.event);
+  add_event(witness, grant.window_end);
+}
+
+}  // namespace
+
+void check_quorum_backed(CheckContext& context) {
+  const bool checked = QuorumTracker(context).check();
+  context.finish(checked ? "" : "no validity window with a known end");
+}
+
+}  // namespace holdfast::check

@@ -1,0 +1,101 @@
+// stale-write: a guarded resource never accepts a write from an earlier holder after a write from a
+// later holder.
+//
+// Grant g1 is earlier than g2 if g1's acquire returned before g2's successful attempt was sent.
+// Interleaved writes (g1, g2, g1) are always a violation. The check uses the resource's execution
+// order and ignores fencing tokens. It also ignores writes made without a grant. Locks that one
+// owner holds at the same time count as a single grant.
+//
+// Not checked unless a resource that a lock guards accepted writes from at least two grants.
+#include "reports/check/accesses.h"
+
+namespace holdfast::check {
+namespace {
+
+class WriteOrder {
+ public:
+  WriteOrder(CheckContext& context, ResourceId resource)
+      : context_(context), resource_(resource), wrote_(context.workspace.moments) {
+    wrote_.assign(context.timeline.grants.size(), Moment());
+  }
+
+  // Returns true if the resource accepted writes from at least two grants.
+  bool check() {
+    for_each_accepted(context_, resource_,
+                      [this](const Event& event, Moment now, GrantIndex writer) {
+                        if (event.is_write() && writer != 0) accept(writer, now);
+                      });
+    return writers_ > 1;
+  }
+
+ private:
+  void accept(GrantIndex writer, Moment now) {
+    const Grant& grant = context_.grant(writer);
+    if (const GrantIndex other = later_writer(writer); other != 0) {
+      witness(writer, other, now);
+    } else if (last_ != 0 && !held_together(last_, writer) && wrote_[writer].happened()) {
+      witness(writer, last_, now);
+    }
+    if (!wrote_[writer].happened()) ++writers_;
+    wrote_[writer] = now;
+    last_ = writer;
+    if (newest_ == 0 || context_.grant(newest_).sent.before(grant.sent)) newest_ = writer;
+  }
+
+  bool held_together(GrantIndex a, GrantIndex b) const {
+    const Grant& first = context_.grant(a);
+    const Grant& second = context_.grant(b);
+    return a == b || (first.actor == second.actor && first.incarnation == second.incarnation &&
+                      overlap(first.section, second.section));
+  }
+
+  // Returns the most recent grant that is later than `writer` and has already written, or 0.
+  GrantIndex later_writer(GrantIndex writer) const {
+    const Moment& returned = context_.grant(writer).returned;
+    if (newest_ == 0 || !returned.before(context_.grant(newest_).sent)) return 0;
+    if (!held_together(newest_, writer)) return newest_;
+    GrantIndex latest = 0;
+    for (const GrantIndex other : context_.timeline.acquired) {
+      const Grant& grant = context_.grant(other);
+      if (!wrote_[other].happened() || !returned.before(grant.sent)) continue;
+      if (held_together(other, writer)) continue;
+      if (latest == 0 || context_.grant(latest).sent.before(grant.sent)) latest = other;
+    }
+    return latest;
+  }
+
+  // Reports that a write of `late` was accepted after a write of `other`.
+  void witness(GrantIndex late, GrantIndex other, Moment now) {
+    Witness& witness = context_.add_violation(late, other);
+    witness.resource = resource_;
+    witness.node = context_.event(now.event).node;
+    witness.first = context_.grant(late).section;
+    witness.second = context_.grant(other).section;
+    witness.overlap = {now.at, now.at};
+    add_event(witness, context_.grant(other).sent.event);
+    add_event(witness, wrote_[other].event);
+    add_event(witness, now.event);
+  }
+
+  CheckContext& context_;
+  ResourceId resource_;
+  std::vector<Moment>& wrote_;  // The last accepted write of each grant.
+  GrantIndex last_ = 0;         // The grant that wrote last.
+  GrantIndex newest_ = 0;       // The writer whose acquire attempt was sent last.
+  std::uint32_t writers_ = 0;
+};
+
+}  // namespace
+
+void check_stale_write(CheckContext& context) {
+  bool checked = false;
+  for (const ResourceId resource : context.history.setup.guarded) {
+    if (context.timeline.is_guarded(resource))
+      checked = WriteOrder(context, resource).check() || checked;
+  }
+  context.finish(checked                             ? ""
+                 : context.timeline.accesses.empty() ? "no write"
+                                                     : "fewer than two lock holders wrote");
+}
+
+}  // namespace holdfast::check

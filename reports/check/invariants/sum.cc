@@ -1,0 +1,67 @@
+// sum: when the last client is done, the total of all accounts equals their initial total. An
+// account is a resource that declares this invariant.
+//
+// A lock is not a transaction. A client that crashes between the two writes of a transfer violates
+// this invariant even with a perfect lock.
+//
+// Not checked if nothing was written or a client was still running at the end.
+#include "reports/check/accesses.h"
+#include "reports/check/context.h"
+
+namespace holdfast::check {
+namespace {
+
+struct Account {
+  std::int64_t value = 0;
+  Moment written;
+  GrantIndex writer = 0;
+};
+
+Account balance(const CheckContext& context, const history::Workload& workload) {
+  Account account;
+  account.value = workload.start;
+  for_each_accepted(context, workload.resource,
+                    [&](const Event& event, Moment now, GrantIndex grant) {
+                      if (event.is_write()) account = {event.value(), now, grant};
+                    });
+  return account;
+}
+
+// Adds the last few writes to the witness. They usually include the incomplete transfer.
+void add_writes(const CheckContext& context, Witness& witness) {
+  constexpr std::size_t kShown = 6;
+  const auto& accesses = context.timeline.accesses;
+  for (auto index = accesses.rbegin(); index != accesses.rend(); ++index) {
+    const Event& event = context.event(*index);
+    if (event.is_write() && event.is_accepted()) add_event(witness, *index);
+    if (witness.events.size() >= kShown) return;
+  }
+}
+
+}  // namespace
+
+void check_sum(CheckContext& context) {
+  std::int64_t start = 0;
+  std::int64_t end = 0;
+  Account last;
+  history::ResourceId resource = 0;
+  for (const history::Workload& workload : context.history.setup.workloads) {
+    if (!context.is_declared_by(workload)) continue;
+    const Account account = balance(context, workload);
+    start += workload.start;
+    end += account.value;
+    if (!account.written.happened()) continue;
+    if (last.written.happened() && !last.written.before(account.written)) continue;
+    last = account;
+    resource = workload.resource;
+  }
+  const bool over = context.timeline.clients_done_at >= 0;
+  if (over && start != end && last.written.happened()) {
+    Witness& witness = report_access(context, resource, last.written, last.writer, 0);
+    add_writes(context, witness);
+  }
+  if (!over) return context.finish("a client was still running at the end");
+  context.finish(last.written.happened() ? "" : "nothing was written");
+}
+
+}  // namespace holdfast::check

@@ -1,0 +1,166 @@
+// truthful-outcome: the result of acquire or release was true at some instant during the call.
+//
+// - released: the lease was valid when the call began, and the call deleted the key on a quorum.
+// - already_expired: the lease ended, by the owner's clock, before the call returned.
+// - not_owner: a quorum of nodes held another token, and the conditions of `released` are not met.
+// - taken: so many nodes held another token that no quorum was left.
+//
+// In addition, an uncontended acquire must succeed if no fault has occurred and Setup::low_latency
+// is set. Ambiguous cases favour the lock: a node counts if it held another token at any instant of
+// the call, even as a replica. Setup::slack widens the call on both sides.
+//
+// Not checked for protocol files, or if no call returned one of these results.
+#include <algorithm>
+
+#include "reports/check/context.h"
+
+namespace holdfast::check {
+namespace {
+
+using history::AcquireOutcome;
+using history::ReleaseOutcome;
+
+class Outcomes {
+ public:
+  explicit Outcomes(CheckContext& context)
+      : context_(context), slack_(context.history.setup.slack) {
+    const auto& faults = context.timeline.faults;
+    if (!faults.empty()) first_fault_ = faults.front();
+  }
+
+  // Checks the result of the acquire call. Returns false if the result cannot be verified.
+  bool acquire(GrantIndex index) {
+    const Grant& grant = context_.grant(index);
+    if (!grant.returned.happened() || grant.acquired) return false;
+    const Interval call = with_slack(grant.called.at, grant.returned.at);
+    const std::size_t nodes = context_.lock(grant.lock).nodes.size();
+    const std::size_t spare = nodes - context_.lock(grant.lock).quorum;
+    const bool taken = grant.acquire_outcome == AcquireOutcome::taken;
+    if ((taken && !held_by_others(index, call, spare + 1)) || should_have_succeeded(index, call)) {
+      witness(index, grant.called, grant.returned);
+    }
+    return taken || context_.history.setup.low_latency;
+  }
+
+  bool release(GrantIndex index) {
+    const Grant& grant = context_.grant(index);
+    if (!grant.release_returned.happened() || !grant.release_called.happened()) return false;
+    const Interval call = with_slack(grant.release_called.at, grant.release_returned.at);
+    const std::uint32_t quorum = context_.lock(grant.lock).quorum;
+    bool truth = true;
+    switch (grant.release_outcome.value_or(ReleaseOutcome::unknown)) {
+      case ReleaseOutcome::released:
+        truth = grant.window.end >= call.begin && deleted_on(index, call, quorum);
+        break;
+      case ReleaseOutcome::already_expired:
+        truth = grant.window_end != grant.release_called.event || grant.valid_until < 0 ||
+                grant.valid_until <= call.end;
+        break;
+      case ReleaseOutcome::not_owner:
+        truth = held_by_others(index, call, quorum) &&
+                !(grant.window.end >= call.begin && deleted_on(index, call, quorum));
+        break;
+      default:
+        return false;
+    }
+    if (!truth) witness(index, grant.release_called, grant.release_returned);
+    return true;
+  }
+
+ private:
+  Interval with_slack(Nanos called, Nanos returned) const {
+    return {called - slack_, returned + slack_};
+  }
+
+  // Counts a node. Returns true once `enough` distinct nodes have been counted.
+  bool count_node(NodeId node, std::size_t enough) {
+    auto& seen = context_.workspace.active;
+    if (std::find(seen.begin(), seen.end(), GrantIndex{node}) == seen.end()) seen.push_back(node);
+    return seen.size() >= enough;
+  }
+
+  // Returns true if `enough` nodes held another grant's token at some instant of the call.
+  bool held_by_others(GrantIndex index, const Interval& call, std::size_t enough) {
+    const auto& key_spans = context_.timeline.key_spans;
+    context_.workspace.active.clear();
+    for (std::size_t i = key_spans.size(); i-- > 1;) {
+      const KeySpan& span = key_spans[i];
+      if (span.lock != context_.grant(index).lock || span.from > call.end) continue;
+      if (span.to < call.begin || context_.timeline.backs(span, index)) continue;
+      if (count_node(span.node, enough)) return true;
+    }
+    return false;
+  }
+
+  // Returns true if the owner deleted the grant's key on `enough` nodes during the call.
+  bool deleted_on(GrantIndex index, const Interval& call, std::size_t enough) {
+    const Grant& grant = context_.grant(index);
+    const auto& key_writes = context_.timeline.key_writes;
+    context_.workspace.active.clear();
+    const auto from = std::partition_point(
+        key_writes.begin(), key_writes.end(),
+        [&](const KeyWrite& write) { return context_.event(write.event).at < call.begin; });
+    for (auto write = from; write != key_writes.end(); ++write) {
+      const Event& event = context_.event(write->event);
+      if (event.at > call.end) break;
+      const KeySpan& previous = context_.timeline.key_spans[write->previous];
+      if (write->next != 0 || event.actor != grant.actor || previous.lock != grant.lock) continue;
+      if (!context_.timeline.backs(previous, index)) continue;
+      if (count_node(previous.node, enough)) return true;
+    }
+    return false;
+  }
+
+  bool should_have_succeeded(GrantIndex index, const Interval& call) {
+    const Grant& grant = context_.grant(index);
+    const auto outcome = grant.acquire_outcome;
+    const bool failed = outcome == AcquireOutcome::taken || outcome == AcquireOutcome::too_late ||
+                        outcome == AcquireOutcome::unreachable ||
+                        outcome == AcquireOutcome::refused;
+    if (!failed || !context_.history.setup.low_latency || context_.timeline.had_disruption)
+      return false;
+    if (first_fault_ != kNoEvent && first_fault_ < grant.returned.event) return false;
+    return !held_by_others(index, call, 1) && !others_called(index);
+  }
+
+  bool others_called(GrantIndex index) const {
+    const Grant& grant = context_.grant(index);
+    const auto& grants = context_.timeline.grants;
+    return std::any_of(grants.begin() + 1, grants.end(), [&](const Grant& other) {
+      if (&other == &grant || other.lock != grant.lock) return false;
+      const bool over = other.returned.happened() && other.returned.before(grant.called);
+      const bool later = grant.returned.before(other.called);
+      return !(over && !other.acquired) && !(over && other.release_returned.before(grant.called)) &&
+             !later;
+    });
+  }
+
+  void witness(GrantIndex index, const Moment& called, const Moment& returned) {
+    Witness& witness = context_.add_violation(index, 0);
+    witness.first = {called.at, returned.at};
+    witness.overlap = {returned.at, returned.at};
+    add_event(witness, called.event);
+    add_event(witness, returned.event);
+  }
+
+  CheckContext& context_;
+  Nanos slack_;
+  EventIndex first_fault_ = kNoEvent;
+};
+
+}  // namespace
+
+void check_truthful_outcome(CheckContext& context) {
+  Outcomes outcomes(context);
+  bool checked = false;
+  const auto count = static_cast<GrantIndex>(context.timeline.grants.size());
+  for (GrantIndex i = 1; i < count; ++i) {
+    const Grant& grant = context.grant(i);
+    if (grant.outer != i || context.lock(grant.lock).belief != history::Belief::handle) continue;
+    checked = outcomes.acquire(i) || checked;
+    checked = outcomes.release(i) || checked;
+  }
+  context.finish(checked ? "" : "no call returned a verifiable result");
+}
+
+}  // namespace holdfast::check

@@ -1,0 +1,67 @@
+// validity: whenever a client computes valid_until after an acquire or renewal, a quorum of nodes
+// holds its key with an expiry time no earlier than valid_until. In addition, an acquire does not
+// succeed if valid_until has already passed.
+//
+// Both times are compared in true time. A key counts as lasting long enough if it has no TTL or if
+// a clock fault made its expiry time unknown.
+//
+// Not checked if no client computed a validity window.
+#include <algorithm>
+
+#include "reports/check/context.h"
+
+namespace holdfast::check {
+namespace {
+
+std::uint32_t long_enough(const CheckContext& context, GrantIndex index, Nanos until) {
+  const LockIndex lock = context.grant(index).lock;
+  const std::uint32_t first = context.timeline.first_cell(lock);
+  std::uint32_t count = 0;
+  for (std::uint32_t i = 0; i < context.lock(lock).nodes.size(); ++i) {
+    const KeySpanIndex held = context.workspace.cells[first + i];
+    if (held == 0) continue;
+    const KeySpan& span = context.timeline.key_spans[held];
+    const bool lasts = span.deadline < 0 || span.deadline >= until;
+    if (lasts && context.timeline.backs(span, context.grant(index).outer)) ++count;
+  }
+  return count;
+}
+
+// Returns true if the acquire succeeded although this validity check found no time left.
+bool won_too_late(const CheckContext& context, const Grant& grant, EventIndex check) {
+  const Event& event = context.event(check);
+  const bool over = event.validity_end() + context.history.setup.slack <= event.at;
+  return over && !event.renewal() && grant.acquired && event.token == grant.token &&
+         check < grant.returned.event;
+}
+
+}  // namespace
+
+void check_validity(CheckContext& context) {
+  auto& cells = context.workspace.cells;
+  cells.assign(context.timeline.cells(), 0);
+  const auto& changes = context.timeline.changes;
+  std::size_t next = 0;
+  bool any = false;
+  for (const EventIndex check : context.timeline.validity_checks) {
+    for (; next < changes.size() && changes[next].event < check; ++next) {
+      cells[changes[next].cell] = changes[next].span;
+    }
+    const Event& event = context.event(check);
+    const GrantIndex index = context.timeline.find(event.actor, event.grant);
+    if (index == 0 || !context.grant(index).window_known) continue;
+    const bool late = won_too_late(context, context.grant(index), check);
+    if (!late && event.validity_end() <= event.at) continue;
+    any = true;
+    const std::uint32_t quorum = context.lock(context.grant(index).lock).quorum;
+    if (!late && long_enough(context, index, event.validity_end()) >= quorum) continue;
+    Witness& witness = context.add_violation(index, 0);
+    witness.first = {event.at, std::max(event.at, event.validity_end())};
+    witness.overlap = {event.at, event.at};
+    add_event(witness, context.grant(index).sent.event);
+    add_event(witness, check);
+  }
+  context.finish(any ? "" : "no client computed a validity window");
+}
+
+}  // namespace holdfast::check

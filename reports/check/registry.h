@@ -1,0 +1,136 @@
+// The registry of invariants. To add one, write invariants/<name>.cc, add its enumerator, check
+// function and row to this file, and explain its violations in reports/explain/.
+#pragma once
+
+#include <algorithm>
+#include <array>
+#include <cstddef>
+#include <cstdint>
+#include <string_view>
+
+#include <holdfast/detail/assert.h>
+
+namespace holdfast::check {
+
+// Reports list the invariants in this order.
+enum class Invariant : std::uint8_t {
+  mutual_exclusion,
+  lease_exclusion,
+  quorum_backed,
+  stale_write,
+  non_owner_write,
+  zombie_renewal,
+  leak,
+  progress,
+  loss_notification,
+  validity,
+  bounded_calls,
+  token_order,
+  truthful_outcome,
+  lost_update,
+  oversold,
+  sum,
+  runs_once,
+};
+
+// A check function calls add_violation() for each violation that it finds, and then finish().
+class CheckContext;
+void check_mutual_exclusion(CheckContext& context);
+void check_lease_exclusion(CheckContext& context);
+void check_quorum_backed(CheckContext& context);
+void check_stale_write(CheckContext& context);
+void check_non_owner_write(CheckContext& context);
+void check_zombie_renewal(CheckContext& context);
+void check_leak(CheckContext& context);
+void check_progress(CheckContext& context);
+void check_loss_notification(CheckContext& context);
+void check_validity(CheckContext& context);
+void check_bounded_calls(CheckContext& context);
+void check_token_order(CheckContext& context);
+void check_truthful_outcome(CheckContext& context);
+void check_lost_update(CheckContext& context);
+void check_oversold(CheckContext& context);
+void check_sum(CheckContext& context);
+void check_runs_once(CheckContext& context);
+
+// What a history must contain for an invariant to be checked. See history::Evidence.
+enum Requirement : std::uint8_t {
+  kClientEvents = 0,  // Every history has these.
+  kServerKeys = 1,
+  kLeaseEvents = 2,
+  kAccessLog = 4,
+  kDeclaration = 8,  // A guarded resource must list the invariant in `checked_by`.
+};
+
+struct InvariantInfo {
+  Invariant id;
+  std::string_view name;  // The spelling in scenario files and reports.
+  void (*check)(CheckContext&);
+  int requirements;  // A bit set of Requirement values.
+  std::string_view definition;
+
+  constexpr bool needs(Requirement requirement) const { return (requirements & requirement) != 0; }
+};
+
+// Ordered by decreasing severity. A report explains the first invariant that a run violates.
+inline constexpr auto kRegistry = std::to_array<InvariantInfo>({
+    {Invariant::mutual_exclusion, "mutual-exclusion", check_mutual_exclusion, kClientEvents,
+     "no two clients are in a critical section for the same resource at the same time"},
+    {Invariant::lease_exclusion, "lease-exclusion", check_lease_exclusion, kClientEvents,
+     "no two clients have a valid lease on the same lock at the same time"},
+    {Invariant::oversold, "oversold", check_oversold, kDeclaration | kAccessLog,
+     "the resource accepts no more writes than there were items"},
+    {Invariant::lost_update, "lost-update", check_lost_update, kDeclaration | kAccessLog,
+     "no client overwrites a value that has changed since the client read it"},
+    {Invariant::sum, "sum", check_sum, kDeclaration | kAccessLog,
+     "when all clients are done, the accounts add up to their initial total"},
+    {Invariant::runs_once, "runs-once", check_runs_once, kDeclaration | kAccessLog,
+     "the task runs at most once"},
+    {Invariant::stale_write, "stale-write", check_stale_write, kAccessLog,
+     "the resource accepts no write from an earlier holder after a write from a later holder"},
+    {Invariant::token_order, "token-order", check_token_order, kClientEvents,
+     "fencing tokens are unique, and a later holder gets a higher token"},
+    {Invariant::quorum_backed, "quorum-backed", check_quorum_backed, kServerKeys,
+     "while a client's lease is valid, a quorum of servers holds its token"},
+    {Invariant::non_owner_write, "non-owner-write", check_non_owner_write, kServerKeys,
+     "no client deletes, overwrites or extends another holder's unexpired key"},
+    {Invariant::validity, "validity", check_validity, kServerKeys | kLeaseEvents,
+     "a client's validity window ends no later than its key expires on a quorum of servers"},
+    {Invariant::truthful_outcome, "truthful-outcome", check_truthful_outcome,
+     kServerKeys | kLeaseEvents,
+     "the result of acquire or release was true at some instant during the call"},
+    {Invariant::loss_notification, "loss-notification", check_loss_notification, kClientEvents,
+     "when a lease ends, the client is notified and held() returns false"},
+    {Invariant::zombie_renewal, "zombie-renewal", check_zombie_renewal, kClientEvents,
+     "a lease is not renewed after a release, a loss notification or a crash"},
+    {Invariant::leak, "leak", check_leak, kServerKeys,
+     "a release or failed acquire leaves no key behind, and every lock key has a TTL"},
+    {Invariant::progress, "progress", check_progress, kServerKeys,
+     "while the lock is free and reachable, some waiter acquires it within a time bound"},
+    {Invariant::bounded_calls, "bounded-calls", check_bounded_calls, kClientEvents,
+     "every acquire and release returns within its time bound"},
+});
+inline constexpr std::size_t kInvariants = kRegistry.size();
+
+// The ids of kRegistry, in the same order.
+inline constexpr auto kBySeverity = [] {
+  std::array<Invariant, kInvariants> ids{};
+  for (std::size_t i = 0; i < kInvariants; ++i) ids[i] = kRegistry[i].id;
+  return ids;
+}();
+
+inline const InvariantInfo& info(Invariant invariant) {
+  const auto row = std::ranges::find(kRegistry, invariant, &InvariantInfo::id);
+  HOLDFAST_CHECK(row != kRegistry.end());
+  return *row;
+}
+inline std::string_view name(Invariant invariant) { return info(invariant).name; }
+inline std::string_view definition(Invariant invariant) { return info(invariant).definition; }
+
+// Returns the numeric value of the invariant with this name, or kInvariants if there is none.
+inline std::size_t find_invariant(std::string_view name) {
+  const auto row = std::ranges::find(kRegistry, name, &InvariantInfo::name);
+  return row == kRegistry.end() ? kInvariants : static_cast<std::size_t>(row->id);
+}
+
+}  // namespace holdfast::check

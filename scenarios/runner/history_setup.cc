@@ -1,0 +1,199 @@
+#include "scenarios/runner/history_setup.h"
+
+#include <algorithm>
+
+#include "scenarios/runner/cluster_plan.h"
+#include "scenarios/workload/guarded_resource.h"
+#include "scenarios/workload/observer_bridge.h"
+
+namespace holdfast::runner {
+
+using history::History;
+using scenario::Scenario;
+using scenario::Step;
+
+namespace {
+
+void add(const std::string& key, std::vector<std::string>& keys) {
+  if (std::find(keys.begin(), keys.end(), key) == keys.end()) keys.push_back(key);
+}
+
+void collect_keys(const std::vector<Step>& steps, std::vector<std::string>& keys) {
+  for (const Step& step : steps) {
+    if (step.kind == Step::Kind::acquire) add(step.target, keys);
+    for (const std::string& key : step.keys) add(key, keys);
+    collect_keys(step.steps, keys);
+  }
+}
+
+// Assigns the same group to all locks that acquire_all steps connect.
+void join_locks(const std::vector<Step>& steps, History& history) {
+  const auto set_of = [&](const std::string& key) -> std::uint32_t& {
+    const auto resource = static_cast<history::ResourceId>(history.resources.find(key));
+    return std::find_if(history.setup.locks.begin(), history.setup.locks.end(),
+                        [&](const auto& lock) { return lock.resource == resource; })
+        ->group;
+  };
+  for (const Step& step : steps) {
+    for (std::size_t i = 1; i < step.keys.size(); ++i) {
+      std::uint32_t& first = set_of(step.keys[0]);
+      const std::uint32_t other = set_of(step.keys[i]);
+      if (first == 0) first = static_cast<std::uint32_t>(history.resources.find(step.keys[0]));
+      const std::uint32_t joined = first;
+      set_of(step.keys[i]) = joined;
+      for (auto& lock : history.setup.locks) {
+        if (other != 0 && lock.group == other) lock.group = joined;
+      }
+    }
+    join_locks(step.steps, history);
+  }
+}
+
+history::Belief belief(const Scenario& scenario) {
+  if (!scenario.lock.protocol) return history::Belief::handle;
+  switch (scenario.lock.protocol->believes) {
+    case scenario::Believes::ttl_from_send:
+      return history::Belief::ttl_from_send;
+    case scenario::Believes::ttl_from_reply:
+      return history::Belief::ttl_from_reply;
+    default:
+      return history::Belief::until_release;
+  }
+}
+
+history::LockSetup lock_setup(const Scenario& scenario, const std::string& key,
+                              const History& history) {
+  const LockOptions& options = scenario.lock.options;
+  history::LockSetup lock;
+  lock.resource = static_cast<history::ResourceId>(history.resources.find(key));
+  const bool one_node = scenario.lock.protocol && !scenario.lock.protocol->quorum;
+  std::vector<std::string> nodes = scenario.lock.nodes;
+  if (scenario.cluster) nodes = {server_of(scenario, key).name};
+  for (const auto& name : nodes) {
+    lock.nodes.push_back(static_cast<history::NodeId>(history.nodes.find(name)));
+    if (one_node) break;  // A protocol without "quorum" uses only the first node.
+  }
+  lock.quorum = static_cast<std::uint32_t>(lock.nodes.size() / 2 + 1);
+  lock.ttl = options.ttl.count();
+  if (scenario.lock.protocol && scenario.lock.protocol->lease > Duration::zero()) {
+    lock.ttl = scenario.lock.protocol->lease.count();
+  }
+  lock.request_timeout = workload::request_timeout(options).count();
+  const auto jitter_ppm = static_cast<std::int64_t>(options.retry_jitter * 1'000'000.0);
+  lock.poll = options.retry.count() + options.retry.count() / 1'000'000 * jitter_ppm;
+  lock.replicas = options.replicas;
+  if (!scenario.lock.protocol && !options.durable_nodes.value_or(lock.nodes.size() == 1)) {
+    lock.restart_delay = options.longest_ttl.value_or(options.ttl).count();
+  }
+  lock.watchdog = options.watchdog;
+  lock.belief = belief(scenario);
+  for (const auto& guarded : scenario.guarded) {
+    const auto& keys = guarded.guarded_by;
+    if (std::find(keys.begin(), keys.end(), key) != keys.end()) {
+      lock.guards.push_back(static_cast<history::ResourceId>(history.resources.find(guarded.name)));
+    }
+  }
+  return lock;
+}
+
+history::Workload workload(const scenario::GuardedSpec& guarded, history::ResourceId resource) {
+  return {resource, guarded.start, {guarded.checked_by.begin(), guarded.checked_by.end()}};
+}
+
+// Returns true if latency alone cannot cause a timeout. Connecting and running an uncached script
+// takes at most eight one-way delays, and only the simulator has a known maximum delay.
+bool has_low_latency(const Scenario& scenario, const std::string& world) {
+  const Duration longest =
+      scenario.latency.median + 2 * (scenario.latency.p99 - scenario.latency.median);
+  return world == "sim" && scenario.sentinels.empty() && !scenario.cluster &&
+         8 * longest < workload::request_timeout(scenario.lock.options);
+}
+
+void describe_nodes(const Scenario& scenario, History& history) {
+  for (const auto& server : scenario.servers) history.nodes.intern(server.name);
+  for (const auto& server : scenario.servers) {
+    history.setup.nodes.push_back(
+        {static_cast<history::NodeId>(history.nodes.find(server.name)),
+         static_cast<history::NodeId>(
+             server.replica_of.empty() ? 0 : history.nodes.find(server.replica_of)),
+         false});
+  }
+  history.setup.nodes.push_back(
+      {static_cast<history::NodeId>(history.nodes.intern(workload::kGuardedServer)), 0, true});
+  // Events may name Sentinels, but they store no keys and so are not in setup.nodes.
+  for (const auto& sentinel : scenario.sentinels) history.nodes.intern(sentinel);
+}
+
+}  // namespace
+
+std::vector<std::string> lock_keys(const Scenario& scenario) {
+  std::vector<std::string> keys;
+  for (const auto& client : scenario.clients) collect_keys(client.steps, keys);
+  return keys;
+}
+
+std::vector<history::Event> clocks_at_start(const Scenario& scenario, const History& names) {
+  std::vector<history::Event> events;
+  const auto add = [&](history::Event event, Duration offset, std::int64_t ppm) {
+    if (offset != Duration::zero()) {
+      event.kind = history::Kind::clock_stepped;
+      events.push_back(event.set_clock_step(offset.count()));
+    }
+    if (ppm != 0) {
+      event.kind = history::Kind::clock_rate;
+      events.push_back(event.set_drift_ppm(ppm));
+    }
+  };
+  for (const auto& server : scenario.servers) {
+    const auto node = static_cast<history::NodeId>(names.nodes.find(server.name));
+    add({.node = node}, server.clock_offset, server.clock_ppm);
+  }
+  for (const auto& client : scenario.clients) {
+    const auto actor = static_cast<history::ActorId>(names.actors.find(client.name));
+    add({.actor = actor}, client.wall_offset, client.clock_ppm);
+  }
+  return events;
+}
+
+std::vector<Endpoint> addresses(const Scenario& scenario) {
+  std::vector<Endpoint> endpoints;
+  for (const auto& name : scenario.lock.nodes) {
+    Endpoint& endpoint = endpoints.emplace_back(Endpoint{name});
+    for (const auto& server : scenario.servers) {
+      if (server.name != name) continue;
+      for (const auto& sentinel : server.monitor.sentinels) {
+        endpoint.sentinels.push_back({.name = sentinel, .is_sentinel = true});
+      }
+    }
+  }
+  return endpoints;
+}
+
+void init_history(const Scenario& scenario, const std::string& world, History& history) {
+  history::Setup& setup = history.setup;
+  setup = {};
+  setup.scenario = scenario.name;
+  setup.world = world;
+  setup.until = scenario.until.count();
+  describe_nodes(scenario, history);
+  const auto keys = lock_keys(scenario);
+  for (const auto& key : keys) history.resources.intern(key);
+  for (const auto& guarded : scenario.guarded) {
+    const auto resource = static_cast<history::ResourceId>(history.resources.intern(guarded.name));
+    setup.guarded.push_back(resource);
+    if (!guarded.checked_by.empty()) setup.workloads.push_back(workload(guarded, resource));
+  }
+  for (const auto& key : keys) setup.locks.push_back(lock_setup(scenario, key, history));
+  for (const auto& client : scenario.clients) join_locks(client.steps, history);
+  for (const auto& client : scenario.clients) {
+    setup.clients.push_back(static_cast<history::ActorId>(history.actors.intern(client.name)));
+  }
+  setup.low_latency = has_low_latency(scenario, world);
+  setup.fault_count = static_cast<std::uint32_t>(scenario.faults.size());
+  for (const auto& fault : scenario.faults) {
+    setup.fault_unconditional.push_back(!fault.when.sometimes_ppm);
+    history.fault_text.push_back(fault.describe());
+  }
+}
+
+}  // namespace holdfast::runner

@@ -1,0 +1,31 @@
+// Translates a scenario into the ids and the Setup that a history uses.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include <holdfast/env.h>
+
+#include "reports/history/history.h"
+#include "scenarios/format/model.h"
+
+namespace holdfast::runner {
+
+// Fills in the names and setup of an empty history. `world` is "sim" or "live". Ids count from 1 in
+// file order. Nodes are the servers, then the guarded resources' server, then the Sentinels.
+// Resources are the locks, then the guarded resources.
+void init_history(const scenario::Scenario& scenario, const std::string& world,
+                  history::History& history);
+
+// Returns events for the configured initial clock offsets and drifts. `names` must have been
+// initialized by init_history().
+std::vector<history::Event> clocks_at_start(const scenario::Scenario& scenario,
+                                            const history::History& names);
+
+// Returns the distinct lock keys that the clients use, in file order.
+std::vector<std::string> lock_keys(const scenario::Scenario& scenario);
+
+// Returns the endpoints of the lock's nodes, including their Sentinels.
+std::vector<Endpoint> addresses(const scenario::Scenario& scenario);
+
+}  // namespace holdfast::runner

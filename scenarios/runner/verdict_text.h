@@ -1,0 +1,22 @@
+// Formats the one-line summaries of a scenario's expectations and results.
+#pragma once
+
+#include <string>
+
+#include "reports/report.h"
+#include "scenarios/format/model.h"
+#include "scenarios/runner/run_statistics.h"
+
+namespace holdfast::runner {
+
+// Returns, for example, "all hold" or "violated: mutual-exclusion".
+std::string expectation_text(const scenario::Scenario& scenario);
+
+// Returns, for example, "violated in 3 of 1,000". The counts in `result` must already be set.
+std::string verdict_text(const scenario::Scenario& scenario, const report::ScenarioResult& result,
+                         const RunStatistics& statistics);
+
+// Explains why a run was vacuous. Also lists clients that never got the lock, a common cause.
+std::string vacuous_text(const history::History& history, const check::CheckResult& check_result);
+
+}  // namespace holdfast::runner

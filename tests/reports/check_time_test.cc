@@ -1,0 +1,412 @@
+// Tests the invariants with time bounds: progress, loss-notification and bounded-calls.
+#include <gtest/gtest.h>
+
+#include "tests/reports/history_builder.h"
+
+namespace holdfast::check {
+namespace {
+
+constexpr auto kProgress = Invariant::progress;
+constexpr auto kNotification = Invariant::loss_notification;
+constexpr auto kBounded = Invariant::bounded_calls;
+const std::string kNone = "not checked: a waiter could not reach a quorum";
+const std::string kNoGrant =
+    "not checked: no client acquired the lock, and no wait reached the time bound";
+
+// Makes B fail one attempt per second from 1 s to `until_ms`.
+void waits(HistoryBuilder& h, std::int64_t until_ms) {
+  h.at(1'000).calls("B");
+  for (std::int64_t ms = 1'000; ms < until_ms; ms += 1'000) {
+    h.at(ms).sends("B", "b" + std::to_string(ms)).key(Kind::command_executed, "n1", "B", "");
+  }
+}
+
+// The default bound in these tests is 1 s + 3 * (1 s + 2 * 250 ms) = 5.5 s.
+TEST(Progress, DetectsWaiterThatMissesFreeLock) {
+  HistoryBuilder h;
+  waits(h, 20'000);
+  h.ends(20'000);
+  const CheckResult check_result = h.check();
+  ASSERT_EQ(state(check_result, kProgress), "violated");
+  const auto& witness = check_result[kProgress].witnesses.at(0);
+  EXPECT_EQ(h.history.actors[witness.first_actor], "B");
+  EXPECT_EQ(witness.overlap.begin, 1'000 * kMs);
+  EXPECT_EQ(witness.overlap.end, 6'500 * kMs);
+  EXPECT_EQ(check_result[kProgress].witnesses.size(), 1u);
+}
+
+TEST(Progress, HoldsIfAcquiredWithinBound) {
+  HistoryBuilder h;
+  waits(h, 6'000);
+  h.at(6'000).sends("B", "b").sets("B", "b", 60'000).returns("B").ends(20'000);
+  EXPECT_EQ(state(h.check(), kProgress), "held");
+}
+
+// The bound is a 20 ms retry interval + 250 ms to reconnect + a 60 ms round = 330 ms.
+TEST(Progress, AllowsTimeToReconnect) {
+  for (const std::int64_t acquired_at : {310, 360}) {
+    HistoryBuilder h;
+    h.lock(0).poll = h.lock(0).request_timeout = 20 * kMs;
+    h.at(0).calls("B");
+    for (std::int64_t ms = 0; ms < acquired_at; ms += 20) {
+      h.at(ms).sends("B", "b" + std::to_string(ms)).key(Kind::command_executed, "n1", "B", "");
+    }
+    h.at(acquired_at).sends("B", "b").sets("B", "b", 60'000).returns("B").ends(20'000);
+    EXPECT_EQ(state(h.check(), kProgress), acquired_at < 330 ? "held" : "violated");
+  }
+}
+
+TEST(Progress, ValidLeaseAndExpiringLeftoverExcuseWait) {
+  HistoryBuilder h;
+  h.at(0).acquires("A", "a1", 30'000);
+  waits(h, 10'000);
+  h.at(10'000).does(Kind::process_crashed, "A");
+  for (std::int64_t ms = 10'000; ms < 34'000; ms += 1'000) {
+    h.at(ms).sends("B", "c" + std::to_string(ms)).key(Kind::command_executed, "n1", "B", "");
+    if (ms == 30'000) h.key(Kind::key_expired, "n1", "", "a1");
+  }
+  HistoryBuilder never = h;
+  h.at(34'000).sends("B", "b").sets("B", "b", 60'000).returns("B").ends(40'000);
+  EXPECT_EQ(state(h.check(), kProgress), "held");
+  for (std::int64_t ms = 34'000; ms < 37'000; ms += 1'000) {
+    never.at(ms).sends("B", "d" + std::to_string(ms)).key(Kind::command_executed, "n1", "B", "");
+  }
+  EXPECT_EQ(state(never.ends(37'000).check(), kProgress), "violated");
+}
+
+// A has taken "L" and waits for "M". B waits only for "L".
+HistoryBuilder holds_one_and_waits_for_another(bool leased) {
+  HistoryBuilder h;
+  h.add_lock("M", {"n1"});
+  h.lock(0).group = h.lock(1).group = 1;
+  if (leased) h.on("M").at(0).acquires("C", "c1", 60'000);
+  h.on("L").at(1'000).calls("A").sends("A", "a1").sets("A", "a1", 10'000);
+  h.at(2'000).calls("B");
+  for (std::int64_t ms = 3'000; ms < 60'000; ms += 3'000) {
+    h.at(ms).key(Kind::key_ttl_changed, "n1", "A", "a1", (ms + 10'000) * kMs);
+    h.sends("B", "b" + std::to_string(ms)).key(Kind::command_executed, "n1", "B", "");
+  }
+  h.ends(60'000);
+  return h;
+}
+
+TEST(Progress, GroupIsAvailableOnlyIfAllItsLocksAre) {
+  EXPECT_NE(state(holds_one_and_waits_for_another(true).check(), kProgress), "violated");
+  EXPECT_EQ(state(holds_one_and_waits_for_another(false).check(), kProgress), "violated");
+  HistoryBuilder apart = holds_one_and_waits_for_another(true);
+  apart.lock(0).group = apart.lock(1).group = 0;
+  EXPECT_EQ(state(apart.check(), kProgress), "violated");
+}
+
+TEST(Progress, KeyWithoutTtlExcusesOneLeaseDuration) {
+  for (const std::int64_t waited : {14'000, 31'000}) {
+    HistoryBuilder h;
+    h.at(0).calls("A").sends("A", "a1").sets("A", "a1", -1);
+    h.at(1).does(Kind::process_crashed, "A");
+    waits(h, waited);
+    h.at(waited).returns("B", 1).ends(40'000);
+    const CheckResult check_result = h.check();
+    EXPECT_EQ(violated(check_result), waited == 31'000 ? "leak progress" : "leak");
+  }
+}
+
+TEST(Progress, EndlesslyRenewedLeftoverIsNoExcuse) {
+  HistoryBuilder h;
+  h.at(0).acquires("A", "a1", 10'000);
+  waits(h, 2'000);
+  h.at(2'000).releases("A").released("A", 3);
+  for (std::int64_t ms = 3'000; ms < 40'000; ms += 3'000) {
+    h.at(ms).key(Kind::key_ttl_changed, "n1", "A", "a1", (ms + 10'000) * kMs);
+    h.sends("B", "b" + std::to_string(ms)).key(Kind::command_executed, "n1", "B", "");
+  }
+  EXPECT_EQ(state(h.ends(40'000).check(), kProgress), "violated");
+}
+
+// The key of an old attempt is a leftover, even for its owner. That of a current attempt is not.
+TEST(Progress, AttemptKeyBecomesLeftoverAfterOneRound) {
+  for (const std::int64_t ms : {12'000, 20'000}) {
+    HistoryBuilder h;
+    waits(h, 2'000);
+    h.at(1'001).sets("B", "b1000", 10'000);
+    for (std::int64_t next = 2'000; next < ms; next += 1'000) {
+      h.at(next).sends("B", "c" + std::to_string(next)).key(Kind::command_executed, "n1", "B", "");
+      if (next == 11'000) h.key(Kind::key_expired, "n1", "", "b1000");
+    }
+    EXPECT_EQ(state(h.ends(ms).check(), kProgress), ms == 12'000 ? kNoGrant : "violated");
+  }
+  HistoryBuilder lockstep({"n1", "n2"});  // Livelock: each waiter always gets one node.
+  lockstep.at(0).calls("A").calls("B");
+  for (std::int64_t ms = 0; ms < 12'000; ms += 500) {
+    const std::string a = "a" + std::to_string(ms), b = "b" + std::to_string(ms);
+    lockstep.at(ms).sends("A", a).sends("B", b);
+    lockstep.sets("A", a, 10'000, {"n1"}).sets("B", b, 10'000, {"n2"});
+    for (const char* node : {"n1", "n2"}) {
+      lockstep.key(Kind::command_executed, node, "A", "")
+          .key(Kind::command_executed, node, "B", "");
+    }
+    lockstep.at(ms + 10).key(Kind::key_deleted, "n1", "A", a);
+    lockstep.key(Kind::key_deleted, "n2", "B", b);
+  }
+  EXPECT_EQ(state(lockstep.ends(12'000).check(), kProgress), "violated");
+}
+
+TEST(Progress, NotCheckedIfQuorumIsUnreachable) {
+  const auto blocked = [](auto&& fault) {
+    HistoryBuilder h;
+    h.at(0);
+    fault(h);
+    h.at(1'000).calls("B").at(2'000).sends("B", "b1").ends(30'000);
+    return state(h.check(), kProgress);
+  };
+  using H = HistoryBuilder;
+  EXPECT_EQ(blocked([](H& h) { h.link(Kind::link_down, "B", "n1", 1); }), kNone);
+  EXPECT_EQ(blocked([](H& h) { h.at_node(Kind::node_paused, "n1"); }), kNone);
+  EXPECT_EQ(blocked([](H& h) { h.at_node(Kind::node_crashed, "n1"); }), kNone);
+  EXPECT_EQ(blocked([](H& h) { h.at_node(Kind::node_demoted, "n1", h.node("n2")); }), kNone);
+  EXPECT_EQ(blocked([](H& h) { h.does(Kind::process_paused, "B"); }), kNone);
+  EXPECT_EQ(blocked([](H& h) { h.at_node(Kind::node_impaired, "n1", 1); }), kNone);
+  const std::string few = "not checked: the master had too few replicas to grant the lock";
+  EXPECT_EQ(blocked([](H& h) { h.lock().replicas = 1; }), few);
+  // Missing replicas remain the reason even if an attempt has left a key.
+  EXPECT_EQ(blocked([](H& h) {
+              h.lock().replicas = 1;
+              h.calls("A").sends("A", "a1").sets("A", "a1", 60'000).returns("A", 1);
+            }),
+            few);
+  // No server executed the attempts, although no fault explains it.
+  EXPECT_EQ(blocked([](H&) {}), "not checked: a waiter's attempts did not execute on a quorum");
+  // Two of three nodes are a quorum, so a waiter that sends no attempts violates the invariant.
+  HistoryBuilder idle({"n1", "n2", "n3"});
+  idle.at(0).at_node(Kind::node_crashed, "n2").at(1'000).calls("B").ends(30'000);
+  EXPECT_EQ(state(idle.check(), kProgress), "violated");
+}
+
+// The bound is 5.5 s plus 2 s for resynchronization. It does not apply while the replica lags.
+TEST(Progress, AllowsTimeForReplicasToResync) {
+  const auto violated = [](std::int64_t until, bool late) {
+    HistoryBuilder h;
+    h.lock().replicas = 1;
+    h.setup().nodes.push_back({h.node("n1r"), h.node("n1"), false});
+    if (late) h.at(0).at_node(Kind::node_impaired, "n1r", 1, 1);
+    waits(h, until);
+    h.ends(until);
+    return state(h.check(), kProgress) == "violated";
+  };
+  EXPECT_FALSE(violated(8'400, false));
+  EXPECT_TRUE(violated(8'600, false));
+  EXPECT_FALSE(violated(20'000, true));
+}
+
+// n1 fails over at 5 s, and B finds the new master at 20 s. The 5.5 s bound starts then. If B sends
+// no attempts at all, the bound starts at the failover.
+TEST(Progress, TimerStartsWhenWaiterFindsNewMaster) {
+  const auto until = [](std::int64_t acquired_at, bool looks) {
+    HistoryBuilder h;
+    h.setup().nodes.push_back({h.node("n1r"), h.node("n1"), false});
+    h.at(0).at_node(Kind::node_crashed, "n1").at(1'000).calls("B").sends("B", "b1");
+    h.at(5'000).at_node(Kind::node_promoted, "n1r");
+    h.at_node(Kind::master_changed, "n1r", h.node("n1"));
+    for (std::int64_t ms = 6'000; looks && ms < acquired_at; ms += 1'000) {
+      h.at(ms).sends("B", "b" + std::to_string(ms));
+      if (ms >= 20'000) h.key(Kind::command_executed, "n1r", "B", "");
+    }
+    h.at(acquired_at).sends("B", "b").key(Kind::command_executed, "n1r", "B", "");
+    h.sets("B", "b", 60'000, {"n1r"}).returns("B").ends(40'000);
+    return h.check();
+  };
+  EXPECT_EQ(state(until(20'000, true), kProgress), "held");
+  EXPECT_EQ(state(until(25'000, true), kProgress), "held");
+  const CheckResult never = until(30'000, true);
+  ASSERT_EQ(state(never, kProgress), "violated");
+  EXPECT_EQ(never[kProgress].witnesses.at(0).overlap.begin, 20'000 * kMs);
+  EXPECT_EQ(never[kProgress].witnesses.at(0).overlap.end, 25'500 * kMs);
+  EXPECT_EQ(state(until(12'000, false), kProgress), "violated");
+}
+
+TEST(Progress, NodeIsImpairedUntilLastImpairmentEnds) {
+  for (const int ended : {1, 2}) {
+    HistoryBuilder h;
+    h.at(0).at_node(Kind::node_impaired, "n1", 1).at_node(Kind::node_impaired, "n1", 1);
+    h.at(500);
+    for (int i = 0; i < ended; ++i) h.at_node(Kind::node_impaired, "n1", 0);
+    h.at(1'000).calls("B").ends(30'000);
+    EXPECT_EQ(state(h.check(), kProgress), ended == 2 ? "violated" : kNone);
+  }
+}
+
+// A has crashed, and a clock jump on the server makes its key last for an hour.
+TEST(Progress, NotCheckedIfBoundOutlastsRun) {
+  for (const std::int64_t deadline : {3'610'000, -2}) {
+    HistoryBuilder h;
+    h.at(0).acquires("A", "a1", 10'000);
+    h.at(1'000).calls("B").at(2'000).at_node(Kind::clock_stepped, "n1", -3'600'000 * kMs);
+    if (deadline > 0) h.key(Kind::key_ttl_changed, "n1", "", "a1", deadline * kMs);
+    h.at(3'000).does(Kind::process_crashed, "A");
+    HistoryBuilder short_wait = h;
+    short_wait.at(12'000).returns("B", 1).ends(20'000);
+    EXPECT_EQ(state(short_wait.check(), kProgress), "held")
+        << "A acquired the lock, and B waited for only one lease duration";
+    HistoryBuilder acquired_at = h;
+    h.at(121'000).returns("B", 1).ends(150'000);
+    EXPECT_EQ(state(h.check(), kProgress),
+              deadline > 0
+                  ? "not checked: the time bound of 3,613 s extends past the end of the run"
+                  : "not checked: a key with an unknown expiry time outlasted the run");
+    acquired_at.at(121'000).sends("B", "b").sets("B", "b", 10'000).returns("B").ends(150'000);
+    EXPECT_EQ(state(acquired_at.check(), kProgress), "held");
+  }
+}
+
+// B's clock freezes at 2 s, when 1 s of the 5.5 s bound has elapsed.
+TEST(Progress, TimerFollowsWaitersClock) {
+  for (const std::int64_t acquired_at : {16'000, 17'000}) {
+    HistoryBuilder h;
+    waits(h, 2'000);
+    h.at(2'000).does(Kind::clock_rate, "B", -1'000'000);
+    HistoryBuilder never = h;
+    h.at(12'000).does(Kind::clock_rate, "B", 0);
+    h.at(12'000).sends("B", "c").key(Kind::command_executed, "n1", "B", "");
+    h.at(acquired_at).sends("B", "b").sets("B", "b", 10'000).returns("B").ends(30'000);
+    EXPECT_EQ(state(h.check(), kProgress), acquired_at == 16'000 ? "held" : "violated");
+    EXPECT_EQ(state(never.ends(30'000).check(), kProgress),
+              "not checked: the wait ended before the time bound elapsed on the waiter's clock");
+  }
+}
+
+TEST(Progress, NotCheckedWithoutGrantOrExpiredTimer) {
+  HistoryBuilder h;
+  h.at(0).calls("A").at(3'000).returns("A", 4).ends(5'000);
+  EXPECT_EQ(state(h.check(), kProgress), kNoGrant);
+}
+
+TEST(Progress, NotCheckedWithoutWaiterOrEvidence) {
+  HistoryBuilder none;
+  none.at(0).happens(Kind::fault_fired, 1).ends(10);
+  const std::string no_grant =
+      "not checked: no client requested a lock with a known validity window";
+  EXPECT_EQ(state(none.check(), kProgress), no_grant);
+  HistoryBuilder h;
+  waits(h, 20'000);
+  h.ends(20'000).lock().belief = history::Belief::not_checked;
+  EXPECT_EQ(state(h.check(), kProgress), no_grant);
+  h.setup().evidence.server_keys = false;
+  EXPECT_EQ(state(h.check(), kProgress), "not checked: no record of the servers' keys");
+}
+
+// A's validity window times out at 9.9 s.
+HistoryBuilder expired() {
+  HistoryBuilder h;
+  h.at(0).acquires("A", "a1", 10'000);
+  h.at(9'900).does(Kind::valid_until_reached, "A");
+  return h;
+}
+
+TEST(LossNotification, MustBeImmediate) {
+  HistoryBuilder notified = expired();
+  notified.does(Kind::loss_notified, "A").ends(20'000);
+  EXPECT_EQ(state(notified.check(), kNotification), "held");
+  HistoryBuilder late = expired();
+  late.at(12'000).does(Kind::loss_notified, "A").ends(20'000);
+  const CheckResult check_result = late.check();
+  ASSERT_EQ(state(check_result, kNotification), "violated");
+  EXPECT_EQ(check_result[kNotification].witnesses.at(0).overlap.begin, 9'900 * kMs);
+  EXPECT_EQ(check_result[kNotification].witnesses.at(0).overlap.end, 12'000 * kMs);
+  EXPECT_EQ(state(expired().ends(20'000).check(), kNotification), "violated");
+  late.setup().slack = 3'000 * kMs;  // The tolerance of a live run.
+  EXPECT_EQ(state(late.check(), kNotification), "held");
+}
+
+TEST(LossNotification, AllowsNotificationBeforeTimeout) {
+  for (const std::int64_t reason : {1, 4}) {  // LossReason::stolen and LossReason::released.
+    HistoryBuilder h;
+    h.at(0).acquires("A", "a1", 10'000).at(100).does(Kind::loss_notified, "A", reason).ends(20'000);
+    EXPECT_EQ(state(h.check(), kNotification),
+              reason == 1 ? "held" : "not checked: no lease was lost");
+  }
+}
+
+TEST(LossNotification, PauseOfAnyThreadPostponesDeadline) {
+  for (const std::int64_t scope : {0, 1, 2}) {
+    for (const std::int64_t notified : {15'000, 15'500}) {
+      HistoryBuilder h;
+      h.at(0).acquires("A", "a1", 10'000);
+      h.at(5'000).does(Kind::process_paused, "A", scope);
+      h.at(9'900).does(Kind::valid_until_reached, "A");
+      h.at(15'000).does(Kind::process_resumed, "A", scope);
+      h.at(notified).does(Kind::loss_notified, "A").ends(20'000);
+      EXPECT_EQ(state(h.check(), kNotification), notified == 15'000 ? "held" : "violated");
+    }
+  }
+}
+
+TEST(LossNotification, HeldMustReturnFalseAfterWindow) {
+  for (const bool began_before : {true, false}) {
+    HistoryBuilder h = expired();
+    h.does(Kind::loss_notified, "A");
+    h.at(10'000).does(Kind::held_returned, "A", 1, (began_before ? 9'800 : 9'950) * kMs);
+    EXPECT_EQ(state(h.ends(20'000).check(), kNotification), began_before ? "held" : "violated");
+  }
+}
+
+TEST(LossNotification, NotCheckedWithoutLostLease) {
+  const std::string none = "not checked: no lease was lost";
+  HistoryBuilder released;
+  released.at(0).acquires("A", "a1", 10'000).at(100).releases("A").ends(20'000);
+  EXPECT_EQ(state(released.check(), kNotification), none);
+  HistoryBuilder crashed;
+  crashed.at(0).acquires("A", "a1", 10'000).at(100).does(Kind::process_crashed, "A");
+  EXPECT_EQ(state(crashed.ends(20'000).check(), kNotification), none);
+  HistoryBuilder protocol = expired();
+  protocol.ends(20'000).lock().belief = history::Belief::ttl_from_send;
+  EXPECT_EQ(state(protocol.check(), kNotification), none);
+}
+
+TEST(BoundedCalls, DetectsSlowCall) {
+  for (const std::int64_t took : {500, 600}) {
+    HistoryBuilder h;
+    h.at(0).calls("A", 500).at(took).returns("A", 1).ends(1'000);
+    EXPECT_EQ(state(h.check(), kBounded), took == 500 ? "held" : "violated");
+    HistoryBuilder r;
+    r.at(0).acquires("A", "a1", 10'000).releases("A").at(took).released("A").ends(1'000);
+    EXPECT_EQ(state(r.check(), kBounded), took == 500 ? "held" : "violated");
+  }
+}
+
+TEST(BoundedCalls, CallMustReturnUnlessClientCrashes) {
+  HistoryBuilder open;
+  open.at(0).calls("A", 500).ends(1'000);
+  EXPECT_EQ(state(open.check(), kBounded), "violated");
+  HistoryBuilder died;
+  died.at(0).calls("A", 500).at(400).does(Kind::process_crashed, "A").ends(1'000);
+  EXPECT_EQ(state(died.check(), kBounded), "held");
+}
+
+TEST(BoundedCalls, ExcludesPausedTime) {
+  for (const std::int64_t pause : {200, 50}) {
+    HistoryBuilder h;
+    h.at(0).calls("A", 500).at(100).does(Kind::process_paused, "A");
+    h.at(100 + pause).does(Kind::process_resumed, "A").at(650).returns("A").ends(1'000);
+    EXPECT_EQ(state(h.check(), kBounded), pause == 200 ? "held" : "violated");
+  }
+}
+
+TEST(BoundedCalls, SlowClockExtendsBound) {
+  for (const std::int64_t ppm : {-500'000, 0, 500'000}) {
+    HistoryBuilder h;
+    h.at(0).does(Kind::clock_rate, "A", ppm).calls("A", 500).at(900).returns("A").ends(1'000);
+    EXPECT_EQ(state(h.check(), kBounded), ppm < 0 ? "held" : "violated");
+  }
+  HistoryBuilder frozen;  // The clock is frozen from 100 to 600 ms.
+  frozen.at(0).calls("A", 500).at(100).does(Kind::clock_rate, "A", -1'000'000);
+  frozen.at(600).does(Kind::clock_rate, "A", 0).at(990).returns("A").ends(1'100);
+  EXPECT_EQ(state(frozen.check(), kBounded), "held");
+}
+
+TEST(BoundedCalls, NotCheckedWithoutBound) {
+  HistoryBuilder h;
+  h.at(0).calls("A", 0).at(600).returns("A", 1).ends(1'000);
+  EXPECT_EQ(state(h.check(), kBounded), "not checked: no call had a time bound");
+}
+
+}  // namespace
+}  // namespace holdfast::check

@@ -1,0 +1,151 @@
+// Tests the workload invariants: lost-update, oversold, sum and runs-once.
+#include <gtest/gtest.h>
+
+#include "tests/reports/history_builder.h"
+
+namespace holdfast::check {
+namespace {
+
+constexpr std::uint8_t kWrite = 3;
+
+HistoryBuilder declared(history::Workload workload) {
+  HistoryBuilder h;
+  workload.resource = h.resource("stock");
+  h.setup().workloads.push_back(workload);
+  return h;
+}
+
+void holds(HistoryBuilder& h, const std::string& client, std::int64_t ms) {
+  h.at(ms).acquires(client, client + std::to_string(ms), 1'000);
+}
+void leaves(HistoryBuilder& h, const std::string& client, std::int64_t ms) {
+  h.at(ms).does(Kind::section_left, client).does(Kind::release_called, client);
+}
+
+TEST(Workload, NotCheckedUnlessDeclared) {
+  HistoryBuilder h;
+  holds(h, "A", 0);
+  h.at(1).reads("A").writes("A").ends(100);
+  for (const auto invariant :
+       {Invariant::lost_update, Invariant::oversold, Invariant::sum, Invariant::runs_once}) {
+    EXPECT_EQ(state(h.check(), invariant), "not checked: not declared");
+  }
+}
+
+TEST(LostUpdate, DetectsWriteBasedOnOutdatedRead) {
+  HistoryBuilder h = declared({.invariants = {"lost-update"}});
+  holds(h, "A", 0);
+  h.at(1).reads("A");
+  holds(h, "B", 1'100);
+  h.at(1'101).reads("B").at(1'102).writes("B");
+  h.at(1'200).writes("A").ends(1'500);
+  const CheckResult check_result = h.check();
+  ASSERT_EQ(state(check_result, Invariant::lost_update), "violated");
+  const auto& witness = check_result[Invariant::lost_update].witnesses.at(0);
+  EXPECT_EQ(h.history.actors[witness.first_actor], "A");
+  EXPECT_EQ(h.history.actors[witness.second_actor], "B");
+  EXPECT_EQ(witness.overlap.begin, 1'200 * kMs);
+}
+
+TEST(LostUpdate, AllowsRefusedWritesAndFreshReads) {
+  for (const bool refused : {true, false}) {
+    HistoryBuilder h = declared({.invariants = {"lost-update"}});
+    holds(h, "A", 0);
+    h.at(1).reads("A");
+    holds(h, "B", 1'100);
+    h.at(1'101).reads("B").at(1'102).writes("B");
+    if (!refused) h.at(1'150).reads("A");
+    h.at(1'200).writes("A", !refused).ends(1'500);
+    EXPECT_EQ(state(h.check(), Invariant::lost_update), "held");
+  }
+}
+
+TEST(LostUpdate, AllowsConsecutiveWritesByOneClient) {
+  HistoryBuilder h = declared({.invariants = {"lost-update"}});
+  holds(h, "A", 0);
+  h.at(1).reads("A").at(2).writes("A").at(3).writes("A").ends(100);
+  EXPECT_EQ(state(h.check(), Invariant::lost_update), "held");
+}
+
+// A reads before acquiring or under an earlier grant. A read before a crash does not count.
+TEST(LostUpdate, CountsReadsOutsideCriticalSection) {
+  for (const std::string when : {"before", "earlier", "before a crash"}) {
+    HistoryBuilder h = declared({.invariants = {"lost-update"}});
+    if (when != "before") holds(h, "A", 0);
+    h.at(1).reads("A");
+    if (when == "before a crash") h.at(2).does(Kind::process_crashed, "A");
+    if (when == "earlier") leaves(h, "A", 2);
+    holds(h, "B", 1'100);
+    h.at(1'101).reads("B").at(1'102).writes("B");
+    leaves(h, "B", 1'103);
+    holds(h, "A", 1'200);
+    h.at(1'201).writes("A").ends(1'500);
+    EXPECT_EQ(state(h.check(), Invariant::lost_update),
+              when == "before a crash" ? "held" : "violated")
+        << when;
+  }
+}
+
+TEST(LostUpdate, NotCheckedForBlindWrites) {
+  HistoryBuilder h = declared({.invariants = {"lost-update"}});
+  holds(h, "A", 0);
+  h.at(1).writes("A").ends(100);
+  EXPECT_EQ(state(h.check(), Invariant::lost_update),
+            "not checked: nothing was written after it had been read");
+}
+
+TEST(Oversold, DetectsMoreWritesThanItems) {
+  for (const int sold : {2, 3}) {
+    HistoryBuilder h = declared({.start = 2, .invariants = {"oversold"}});
+    for (int i = 0; i < sold; ++i) {
+      const std::string client = i % 2 == 0 ? "A" : "B";
+      holds(h, client, 100 * i);
+      h.at(100 * i + 1).writes(client);
+      leaves(h, client, 100 * i + 2);
+    }
+    h.ends(1'000);
+    EXPECT_EQ(state(h.check(), Invariant::oversold), sold > 2 ? "violated" : "held");
+  }
+}
+
+TEST(RunsOnce, DetectsSecondRunByAnyClient) {
+  for (const std::string second : {"", "refused", "again", "A", "B"}) {
+    HistoryBuilder h = declared({.invariants = {"runs-once"}});
+    holds(h, "A", 0);
+    h.at(1).writes("A");
+    if (second == "again") h.writes("A");  // within the same grant
+    leaves(h, "A", 2);
+    if (!second.empty() && second != "again") {
+      const std::string client = second == "refused" ? "B" : second;
+      holds(h, client, 100);
+      h.at(101).writes(client, second != "refused");
+    }
+    h.ends(1'000);
+    const bool twice = !second.empty() && second != "refused";
+    EXPECT_EQ(state(h.check(), Invariant::runs_once), twice ? "violated" : "held") << second;
+  }
+}
+
+// Two accounts start at 100. A withdraws 30 from one and deposits `put` in the other.
+HistoryBuilder transfer(std::int64_t put, bool done) {
+  HistoryBuilder h = declared({.start = 100, .invariants = {"sum"}});
+  h.setup().workloads.push_back(
+      {.resource = h.resource("other"), .start = 100, .invariants = {"sum"}});
+  holds(h, "A", 0);
+  h.at(1).accesses("A", "stock", kWrite, 70);
+  if (put != 0) h.at(2).accesses("A", "other", kWrite, 100 + put);
+  if (done) h.at(3).does(Kind::client_done, "A");
+  h.ends(100);
+  return h;
+}
+
+TEST(Sum, DetectsChangedTotal) {
+  EXPECT_EQ(state(transfer(30, true).check(), Invariant::sum), "held");
+  EXPECT_EQ(state(transfer(29, true).check(), Invariant::sum), "violated");
+  EXPECT_EQ(state(transfer(0, true).check(), Invariant::sum), "violated");
+  EXPECT_EQ(state(transfer(0, false).check(), Invariant::sum),
+            "not checked: a client was still running at the end");
+}
+
+}  // namespace
+}  // namespace holdfast::check
