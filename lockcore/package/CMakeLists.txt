@@ -1,10 +1,10 @@
-# What `cmake --install` leaves for others: the libraries, their public headers, a CMake package
+# Install rules for the libraries, their public headers, a CMake package
 # (find_package(holdfast [COMPONENTS lockcore hiredis prometheus])) and files for pkg-config.
 include(GNUInstallDirs)
 include(CMakePackageConfigHelpers)
 set(package_dir ${CMAKE_INSTALL_LIBDIR}/cmake/holdfast)
 
-# An export of its own for each: who links the lock core alone needs none of their libraries.
+# Each component is exported separately, so users of the core need no third-party libraries.
 foreach(component lockcore hiredis prometheus)
   if(NOT TARGET holdfast_${component})
     continue()
@@ -16,7 +16,7 @@ foreach(component lockcore hiredis prometheus)
   install(EXPORT holdfast-${component} NAMESPACE holdfast:: DESTINATION ${package_dir})
 endforeach()
 
-# A static library's users link what it uses.
+# The libraries are static, so their users must also link the TLS dependencies.
 set(has_tls OFF)
 if(TARGET holdfast_hiredis)
   get_target_property(has_tls holdfast_hiredis HOLDFAST_TLS)

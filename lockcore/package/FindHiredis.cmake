@@ -1,4 +1,4 @@
-# Hiredis::Hiredis, for hiredis 0.14 (which ships no CMake package) and 1.x alike.
+# Defines Hiredis::Hiredis for both hiredis 0.14, which has no CMake package, and 1.x.
 find_path(HIREDIS_INCLUDE_DIR hiredis/hiredis.h)
 find_library(HIREDIS_LIBRARY hiredis)
 if(HIREDIS_INCLUDE_DIR)
@@ -17,7 +17,7 @@ if(Hiredis_FOUND AND NOT TARGET Hiredis::Hiredis)
     INTERFACE_SYSTEM_INCLUDE_DIRECTORIES ${HIREDIS_INCLUDE_DIR})
 endif()
 
-# Hiredis::Ssl, where the same hiredis has TLS (1.x, a library of its own) and OpenSSL is there.
+# Defines Hiredis::Ssl if the same installation has hiredis_ssl (1.x) and OpenSSL is found.
 if(Hiredis_FOUND AND EXISTS ${HIREDIS_INCLUDE_DIR}/hiredis/hiredis_ssl.h)
   cmake_path(GET HIREDIS_LIBRARY PARENT_PATH hiredis_folder)
   find_library(HIREDIS_SSL_LIBRARY hiredis_ssl PATHS ${hiredis_folder} NO_DEFAULT_PATH)

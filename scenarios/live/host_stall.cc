@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "scenarios/runner/tally.h"
+#include "scenarios/runner/expectations.h"
 
 namespace holdfast::live {
 

@@ -95,7 +95,7 @@ void LiveFaults::schedule_aftermath(std::size_t index, Instant struck) {
   if (fault.duration) schedule(index, Phase::end, struck + *fault.duration);
 }
 
-void LiveFaults::on_point(ClientProcess& client, Point point, std::uint64_t nth, Instant at) {
+void LiveFaults::on_point(ClientProcess& client, Failpoint point, std::uint64_t nth, Instant at) {
   bool waits = false;
   for (std::size_t i = 0; i < scenario_.faults.size(); ++i) {
     const FaultSpec& fault = scenario_.faults[i];

@@ -35,7 +35,7 @@ class LiveFaults {
   // Schedules what has a time. `seed` draws what is random.
   void begin(Instant start, std::uint64_t seed);
   // A client has told that it passes a point where a fault waits for it; `at` from its line.
-  void on_point(ClientProcess& client, Point point, std::uint64_t nth, Instant at);
+  void on_point(ClientProcess& client, Failpoint point, std::uint64_t nth, Instant at);
   // Strikes, ends and restarts what is due.
   void run_due(Instant now);
   // The next instant at which something is due.

@@ -21,8 +21,8 @@
 #include "scenarios/live/live_faults.h"
 #include "scenarios/live/live_history.h"
 #include "scenarios/live/process/stall_detector.h"
-#include "scenarios/runner/certain_turns.h"
-#include "scenarios/runner/plan.h"
+#include "scenarios/runner/expected_milestones.h"
+#include "scenarios/runner/history_setup.h"
 #include "scenarios/workload/observer_bridge.h"
 
 namespace holdfast::live {
@@ -128,7 +128,7 @@ class LiveRun {
 
   // Runs until all clients have finished or the scenario's time limit is reached, and returns
   // which.
-  std::int64_t loop() {
+  history::RunEnd loop() {
     const Instant until = start_ + scenario_.until;
     while (!interrupted_) {
       faults_.run_due(host_now());
@@ -140,8 +140,8 @@ class LiveRun {
       for (auto& client : clients_) {
         if (const auto how = client->unexpected_exit()) throw ProcessDied(*how);
       }
-      if (all_done() && faults_.over()) return 1;
-      if (host_now() >= until) return 2;
+      if (all_done() && faults_.over()) return history::RunEnd::clients_done;
+      if (host_now() >= until) return history::RunEnd::time_limit;
     }
     throw EnvironmentFailure("interrupted");
   }
@@ -166,7 +166,7 @@ class LiveRun {
         record_.add(client.actor(), line);
         if (line.kind != Kind::failpoint_hit) continue;
         const Instant at{Duration(line.at)};
-        faults_.on_point(client, static_cast<Point>(line.event().failpoint()),
+        faults_.on_point(client, static_cast<Failpoint>(line.event().failpoint()),
                          line.event().hit_count(), at);
       }
     }
@@ -218,7 +218,7 @@ LiveResult run_live(const Scenario& scenario, const LiveOptions& options,
                     const std::atomic<bool>& interrupted) {
   LiveResult result;
   const Scenario scaled = scenario::scaled(scenario, options.scale);
-  runner::describe(scaled, "live", result.history);
+  runner::init_history(scaled, "live", result.history);
   result.history.setup.seed = options.seed;
   result.history.setup.scale = options.scale;
   result.history.setup.slack = kSlack.count();
@@ -235,7 +235,7 @@ LiveResult run_live(const Scenario& scenario, const LiveOptions& options,
       if (unmet.empty() && !scenario::occurred(require, result.history)) unmet = require.text;
     }
     if (unmet.empty()) unmet = runner::missing_promotion(scaled, result.history).value_or("");
-    if (unmet.empty()) unmet = runner::idle_fault(scaled).value_or("");
+    if (unmet.empty()) unmet = runner::ineffective_fault(scaled).value_or("");
   } catch (const EnvironmentFailure& failure) {
     note_failure(result, failure);
   }

@@ -1,5 +1,5 @@
-# Benchmarks (HOLDFAST_BENCH): one program, holdfast_bench. ns-3 is measured beside our kernel when
-# it is installed (Debian: libns3-dev).
+# Benchmarks (-DHOLDFAST_BENCH=ON). holdfast_bench measures the simulator, and compares its event
+# kernel with ns-3 if that is installed (Debian: libns3-dev).
 find_package(benchmark REQUIRED)
 file(GLOB bench_sources CONFIGURE_DEPENDS *_bench.cc)
 add_executable(holdfast_bench ${bench_sources})
@@ -16,7 +16,7 @@ else()
   message(STATUS "ns-3 not found: its scheduler is not measured")
 endif()
 
-# The lock library against raw hiredis, redis-benchmark and the clients of others.
+# Compares the lock library with raw hiredis, redis-benchmark and other lock libraries.
 find_package(Hiredis REQUIRED)
 file(GLOB lock_bench_sources CONFIGURE_DEPENDS locks/*.cc)
 add_executable(holdfast_lock_bench ${lock_bench_sources})

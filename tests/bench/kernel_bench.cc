@@ -1,6 +1,6 @@
-// The event kernel against ns-3's, on one workload that never changes: N events are pending; each,
-// when it runs, schedules itself again after a delay from one table of exponentially distributed
-// delays (mean 1 ms), which both simulators walk in the same order.
+// Compares the event kernel with ns-3 on a fixed workload. N events are pending, and each one
+// reschedules itself after an exponentially distributed delay (mean 1 ms). Both simulators use the
+// same sequence of delays.
 #include <benchmark/benchmark.h>
 
 #include <array>
@@ -24,8 +24,8 @@ namespace {
 
 constexpr std::size_t kDelays = 1 << 14;
 
-// Quantiles of an exponential distribution in an order that a linear congruence shuffles. Part of
-// the measurement, not of a run: libm may be used.
+// Returns shuffled quantiles of the exponential distribution. This is not simulation code, so it
+// may use floating point.
 const std::array<std::int64_t, kDelays>& delays() {
   static const auto table = [] {
     std::array<std::int64_t, kDelays> values{};
@@ -69,7 +69,7 @@ BENCHMARK(holdfast_kernel)->Arg(100)->Arg(10'000)->Unit(benchmark::kMillisecond)
 
 #ifdef HOLDFAST_NS3
 
-// ns-3's simulator is one per process: it is destroyed and set up anew for each measurement.
+// The ns-3 simulator is a singleton, so each measurement destroys and recreates it.
 struct Ns3Workload {
   static void again() {
     ns3::Simulator::Schedule(ns3::NanoSeconds(delays()[position++ % kDelays]), &Ns3Workload::run);
@@ -107,7 +107,7 @@ NS3_KERNEL(calendar, "ns3::CalendarScheduler");
 #else
 
 void ns3_kernel(benchmark::State& state) {
-  state.SkipWithError("ns-3 was not there when this was built (Debian: libns3-dev)");
+  state.SkipWithError("built without ns-3; install libns3-dev and rebuild");
 }
 BENCHMARK(ns3_kernel);
 

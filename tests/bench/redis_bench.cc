@@ -1,5 +1,5 @@
-// Commands of the simulated redis-server per second. Frozen workloads: one watched lock key, a
-// 32-byte token, the commands of the usual lock clients.
+// Measures the throughput of the simulated Redis server for common lock commands. Do not change the
+// workloads, or results will no longer be comparable.
 #include <benchmark/benchmark.h>
 #include <malloc.h>
 
@@ -22,7 +22,7 @@ class LastReply : public ServerHost {
   Reply last;
 };
 
-class CountingWatcher : public ServerWatcher {
+class CountingWatcher : public ServerObserver {
  public:
   std::uint16_t watch(history::NodeId, std::string_view) override { return 1; }
   void key_set(const Key&, std::string_view) override { ++calls; }
@@ -129,7 +129,7 @@ void redis_reset(benchmark::State& state) {
 }
 BENCHMARK(redis_reset);
 
-// 100,000 locks that nobody releases; bytes_a_key is the counter to look at.
+// Measures the memory per key (the bytes_a_key counter) with 100,000 held locks.
 void redis_memory_of_a_lock(benchmark::State& state) {
   constexpr int kKeys = 100'000;
   for (auto _ : state) {

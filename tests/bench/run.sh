@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# run.sh [kernel] [locks] [serve]: installs what is missing, builds, and measures these, or all three.
+# Usage: run.sh [kernel] [locks] [serve]
+# Installs missing packages, then builds and runs the named benchmarks (default: all).
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 source scenarios/packages.sh
@@ -19,7 +20,7 @@ command -v npm >/dev/null || packages="$packages npm"
 install_missing $packages
 quietly cmake -S . -B build/bench -G Ninja -DCMAKE_BUILD_TYPE=Release -DCMAKE_UNITY_BUILD=ON -DHOLDFAST_BENCH=ON
 
-status=0  # 1 when a goal was missed: the rest is measured all the same
+status=0  # A missed goal sets this to 1, but the remaining benchmarks still run.
 for part in "${parts[@]}"; do
   echo "== $part"
   case "$part" in

@@ -1,20 +1,17 @@
-// Whole runs per second and core: simulated servers, clients on the real lock core, judge with
-// `backed`, fingerprint on. The workloads are frozen: they never change.
+// Measures complete simulated runs per second on one core, including checking and fingerprinting.
+// Do not change the workloads, or results will no longer be comparable.
 //
-// Where a run of gc_pause spends its 448,000 instructions (g++ 12, -O3; redlock5_clock_step has
-// 690,000), by whose code they are:
-//   Lua, in 16 scripts      25 %    network                            5 %
-//   our side of the scripts  5 %    event kernel                       4 %
-//   simulated server        11 %    history and fingerprint            3 %
-//   lock core, coroutines   17 %    judge, `requires`                  4 %
-//   client process: alarms,         the clients' steps, world          4 %
-//     calls, clocks         11 %    libc: copies, comparisons, malloc 11 %
-// No function has more than 6 %. One try for the lock runs through 105 KB of code, and a
-// processor's first cache holds 32: callgrind counts 20,000 misses of instructions a run. Tried
-// without gain: worlds that take turns, event by event; code on large pages. Link-time optimisation
-// gives 3 % for much longer links. Counted, not timed (with --cache-sim=yes the misses, too):
+// A gc_pause run takes about 448,000 instructions (g++ 12, -O3), and redlock5_clock_step 690,000.
+// The gc_pause profile is flat, with no function above 6 %:
+//   Lua and its bindings        30 %    libc                      11 %
+//   lock library and coroutines 17 %    network and event kernel   9 %
+//   simulated server            11 %    history and checker        7 %
+//   simulated client process    11 %    workload                   4 %
+// One acquire attempt runs 105 KB of code, which causes about 20,000 instruction-cache misses per
+// run. Interleaving runs and using huge pages did not help; link-time optimization gains 3 %. To
+// profile, run:
 //   valgrind --tool=callgrind --toggle-collect='holdfast::runner::SimRun::run(unsigned long)'
-//     holdfast_bench --benchmark_filter=GcPause   and   callgrind_annotate callgrind.out.*
+//     holdfast_bench --benchmark_filter=GcPause
 #include <benchmark/benchmark.h>
 
 #include <string>
@@ -38,10 +35,10 @@ void run_workload(benchmark::State& state, const std::string& file) {
   std::uint64_t history_events = 0;
   std::uint64_t violated = 0;
   for (auto _ : state) {
-    const auto& judgement = run.run(++seed);
+    const auto& check_result = run.run(++seed);
     kernel_events += run.history().kernel_events;
     history_events += run.history().events.size();
-    if (judgement.verdict == check::RunVerdict::violated) ++violated;
+    if (check_result.verdict == check::RunVerdict::violated) ++violated;
   }
   const auto runs = static_cast<double>(seed);
   state.counters["runs/s"] = benchmark::Counter(runs, benchmark::Counter::kIsRate);

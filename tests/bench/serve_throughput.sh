@@ -1,16 +1,15 @@
 #!/usr/bin/env bash
 # serve_throughput.sh [HOLDFAST] [REQUESTS] [ROUNDS]
-# How many lock requests a second `holdfast serve` answers, beside a real redis-server: what
-# redis-benchmark counts with 50 connections, one round against the one and one against the other in
-# turn. Prints the medians and their ratio. Both servers are started here, on 127.0.0.1, and ended.
+# Compares the throughput of `holdfast serve` and a real redis-server, using redis-benchmark with 50
+# connections. Starts both servers, alternates between them, and prints the medians and their ratio.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 holdfast=${1:-build/release/holdfast}
 requests=${2:-200000}
 rounds=${3:-5}
-[ -x "$holdfast" ] || { echo "$holdfast is not there: build it first (bash scenarios/run.sh)" >&2; exit 2; }
+[ -x "$holdfast" ] || { echo "$holdfast not found: build it first (bash scenarios/run.sh)" >&2; exit 2; }
 for program in redis-benchmark redis-cli; do
-  command -v "$program" >/dev/null || { echo "$program is not there (Debian: redis-tools)" >&2; exit 3; }
+  command -v "$program" >/dev/null || { echo "$program not found (Debian: redis-tools)" >&2; exit 3; }
 done
 
 folder=$(mktemp -d)
@@ -23,7 +22,7 @@ finish() {
 trap finish EXIT
 export XDG_RUNTIME_DIR=$folder
 
-# A port that nobody listens on.
+# Prints an unused TCP port.
 free_port() {
   local port
   while true; do
@@ -34,12 +33,12 @@ free_port() {
     fi
   done
 }
-answers() {
+wait_until_ready() {
   for _ in $(seq 200); do
     [ "$(redis-cli -p "$1" ping 2>/dev/null)" = PONG ] && return
     sleep 0.05
   done
-  echo "no answer from port $1" >&2
+  echo "no reply from port $1" >&2
   exit 3
 }
 
@@ -48,17 +47,17 @@ served=$(free_port)
 started+=($!)
 real=$(free_port)
 server=$(command -v redis-server || true)
-if [ -z "$server" ]; then server=$(command -v redis-check-rdb); fi  # the same program
+if [ -z "$server" ]; then server=$(command -v redis-check-rdb); fi  # The same binary.
 (exec -a redis-server "$server" --port "$real" --bind 127.0.0.1 --save "" --appendonly no \
   --dir "$folder" >"$folder/redis.log" 2>&1) &
 started+=($!)
-answers "$served"
-answers "$real"
+wait_until_ready "$served"
+wait_until_ready "$real"
 
 release="if redis.call('get',KEYS[1]) == ARGV[1] then return redis.call('del',KEYS[1]) else return 0 end"
 for port in "$served" "$real"; do sha=$(redis-cli -p "$port" script load "$release"); done
 
-# Requests a second: measure PORT PIPELINE COMMAND...
+# measure PORT PIPELINE COMMAND... prints requests per second.
 measure() {
   local port=$1 pipeline=$2
   shift 2

@@ -45,13 +45,13 @@ class EventLoop final : public Env {
   void arm(Timer& timer, Instant at) override;
   void disarm(Timer& timer) noexcept override;
   // Starts `task` on the loop's thread. The second argument matters only in the simulator.
-  void spawn(Task<void> task, Lane lane) override;
+  void spawn(Task<void> task, ThreadRole lane) override;
   // Fills `out` with getrandom(2). Aborts on failure, because predictable lock tokens are unsafe.
   void random(std::span<std::byte> out) override;
   // Returns a connection that connects in the background. An endpoint with neither host nor
   // unix_path is looked up by name (see add_endpoint()). An unknown name is used as a host name.
   std::shared_ptr<RedisClient> connect(const Endpoint& endpoint, Role role) override;
-  bool pass(Point point) override;
+  bool hit_failpoint(Failpoint point) override;
 
   // Registers the address for `endpoint.name`. Affects only connections opened later.
   void add_endpoint(Endpoint endpoint);
@@ -66,7 +66,7 @@ class EventLoop final : public Env {
   void use_tls(const TlsOptions& options);
   // For tests: sets the hook that runs whenever a coroutine hits a failpoint. If the hook returns
   // false, the coroutine yields to the loop before it continues.
-  void on_failpoint(std::function<bool(Point)> hook);
+  void on_failpoint(std::function<bool(Failpoint)> hook);
 
   // Runs until all spawned tasks have finished or stop() is called. Never raises SIGPIPE.
   void run();

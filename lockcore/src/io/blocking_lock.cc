@@ -251,7 +251,7 @@ Lock::Lock(Client& client, std::vector<std::string> keys, const LockOptions& opt
   keys.erase(std::unique(keys.begin(), keys.end()), keys.end());
   std::string reason = keys.empty() ? "it has no key" : "";
   for (const std::string& key : keys) {
-    if (reason.empty()) reason = invalid_reason(key, options, client.core_->node_count());
+    if (reason.empty()) reason = validate_options(key, options, client.core_->node_count());
   }
   if (!reason.empty()) throw LockError(LockErrc::invalid, describe_error(keys, reason));
   state_ = std::make_shared<LockState>(client.core_, std::move(keys), options, recursive);

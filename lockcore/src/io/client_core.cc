@@ -82,7 +82,7 @@ ClientCore::ClientCore(ClientOptions options) : observer_(options.observer) {
 
 // The coroutines may take references, because the calling thread blocks until they finish.
 bool ClientCore::acquire(const std::shared_ptr<LockState>& state, const LockOptions& options,
-                         TryListener& listener, AcquireResult& result) {
+                         AttemptListener& listener, AcquireResult& result) {
   return shared_loop_->run([&] { return acquire_leases(*this, state, options, listener, result); });
 }
 
@@ -106,7 +106,7 @@ Task<void> ClientCore::check_held(ClientCore& core, const std::vector<std::strin
 }
 
 Task<void> ClientCore::acquire_leases(ClientCore& core, std::shared_ptr<LockState> state,
-                                      LockOptions options, TryListener& listener,
+                                      LockOptions options, AttemptListener& listener,
                                       AcquireResult& result) {
   state->self_deadlock = core.is_held_by(owner_of(*state), state->keys);
   if (state->self_deadlock) {
@@ -208,7 +208,7 @@ void ClientCore::on_event(const LockEvent& event) {
     // The renewal succeeded just after held() returned false. Release the leases, or the watchdog
     // would keep renewing a lock that its owner considers lost.
     for (const auto& lease : found->second->leases) {
-      shared_loop_->loop().spawn(end_lease(lease), Lane::watchdog);
+      shared_loop_->loop().spawn(end_lease(lease), ThreadRole::watchdog);
     }
   }
 }

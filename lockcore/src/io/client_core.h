@@ -87,7 +87,7 @@ class ClientCore final : public Observer {
 
   // These block until the operation has run on the loop. They return false if the client is closed.
   bool acquire(const std::shared_ptr<LockState>& state, const LockOptions& options,
-               TryListener& listener, AcquireResult& result);
+               AttemptListener& listener, AcquireResult& result);
   bool release(const std::shared_ptr<LockState>& state, ReleaseOutcome& outcome);
   bool extend(const std::shared_ptr<LockState>& state, bool& extended);
   // Returns true if `thread` holds any of `keys`.
@@ -106,7 +106,7 @@ class ClientCore final : public Observer {
 
  private:
   static Task<void> acquire_leases(ClientCore& core, std::shared_ptr<LockState> state,
-                                   LockOptions options, TryListener& listener,
+                                   LockOptions options, AttemptListener& listener,
                                    AcquireResult& result);
   void register_leases(const std::shared_ptr<LockState>& state,
                        std::vector<std::shared_ptr<Lease>> leases);

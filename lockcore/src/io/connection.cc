@@ -25,7 +25,9 @@ constexpr const char* kNoAddress = "the host name has not been resolved yet";
 constexpr const char* kNoLogin = "no reply to AUTH";
 constexpr const char* kNoHandshake = "no reply to the TLS handshake; check that the port uses TLS";
 
-CallResult failure(Known known, std::string_view text) { return {known, Reply::error(text)}; }
+CallResult failure(ExecutionStatus known, std::string_view text) {
+  return {known, Reply::error(text)};
+}
 
 // Returns the error text if the server is rejecting the connection itself (protected mode or
 // maxclients), and otherwise an empty string. Shortens the long DENIED message.
@@ -144,10 +146,10 @@ void Connection::on_auth_reply(const redisReply& reply) {
   const Reply answer = convert(reply);
   if (!answer.is_error()) return on_established();
   backoff_ = kMaxBackoff;  // A quick retry would be rejected too.
-  if (refused_for_good(answer.text)) {
+  if (is_permanent_error(answer.text)) {
     last_error_ = answer.text;
     for (const auto& request : std::exchange(queued_, {})) {
-      fail_remaining(request, Known::not_executed, answer.text);
+      fail_remaining(request, ExecutionStatus::not_executed, answer.text);
     }
   } else {
     last_error_ = "AUTH was refused: " + answer.text;
@@ -207,7 +209,8 @@ void Connection::broken(const std::string& reason) {
     if (!sent.request) continue;
     Request& request = *sent.request;
     if (request.done || request.exchange == nullptr) continue;
-    const Known known = sent.end <= written ? Known::maybe_executed : Known::not_executed;
+    const ExecutionStatus known =
+        sent.end <= written ? ExecutionStatus::maybe_executed : ExecutionStatus::not_executed;
     record(request, failure(known, "connection lost: " + why));
     if (request.answered == request.count) complete(sent.request);
   }
@@ -221,7 +224,7 @@ void Connection::close() noexcept {
   last_error_ = "connection closed";
   drop();
   for (const auto& request : std::exchange(queued_, {})) {
-    fail_remaining(request, Known::not_executed, "connection closed");
+    fail_remaining(request, ExecutionStatus::not_executed, "connection closed");
   }
 }
 
@@ -230,13 +233,14 @@ void Connection::submit(Exchange& exchange) {
   request->connection = this;
   request->exchange = &exchange;
   request->count = exchange.commands.size();
-  exchange.world = reinterpret_cast<std::uintptr_t>(request.get());
+  exchange.impl_data = reinterpret_cast<std::uintptr_t>(request.get());
   exchange.pending = true;
-  if (closed_) return fail_remaining(request, Known::not_executed, last_error_);
+  if (closed_) return fail_remaining(request, ExecutionStatus::not_executed, last_error_);
   // Send a release even if a process pause made it late. Otherwise the key would stay until expiry.
-  const bool releases = exchange.in_doubt == InDoubt::go_in_turn;
+  const bool releases = exchange.during_discovery == DuringDiscovery::send_in_order;
   if (!releases && exchange.deadline <= boottime_now()) {
-    return fail_remaining(request, Known::not_executed, "not sent: the deadline had passed");
+    return fail_remaining(request, ExecutionStatus::not_executed,
+                          "not sent: the deadline had passed");
   }
   const auto at_deadline = [](void* late, bool run) {
     auto& overdue = *static_cast<Request*>(late);
@@ -244,7 +248,7 @@ void Connection::submit(Exchange& exchange) {
   };
   loop_.at(exchange.deadline, {at_deadline, request.get()}, request->deadline);
   // Only acquires are throttled. The number of releases and renewals is bounded by the locks held.
-  const bool is_acquire = exchange.in_doubt == InDoubt::wait;
+  const bool is_acquire = exchange.during_discovery == DuringDiscovery::wait;
   if (up_ && !(is_acquire && is_backlogged())) {
     send_request(request);
   } else {
@@ -273,7 +277,7 @@ void Connection::before_sleep() {
   if (transport != nullptr) transport->write();
 }
 
-void Connection::tell(Command command) {
+void Connection::send_pubsub(Command command) {
   if (!up_) return;  // The listener subscribes again after the reconnect.
   push_mode_ = true;
   transport_->append(command);
@@ -343,7 +347,7 @@ void Connection::complete(const std::shared_ptr<Request>& request) {
   loop_.soon(Event{resume_waiter, request.get()});
 }
 
-void Connection::fail_remaining(const std::shared_ptr<Request>& request, Known known,
+void Connection::fail_remaining(const std::shared_ptr<Request>& request, ExecutionStatus known,
                                 const std::string& text) {
   while (request->answered < request->count) record(*request, failure(known, text));
   complete(request);
@@ -354,15 +358,15 @@ void Connection::on_timeout(Request& request) {
   silent_ = true;
   if (std::erase(queued_, overdue) > 0) {
     if (up_)
-      return fail_remaining(overdue, Known::not_executed,
+      return fail_remaining(overdue, ExecutionStatus::not_executed,
                             "not sent: too many replies are outstanding");
     // Pass an authentication error on unchanged, so that the caller recognizes it as permanent.
-    const bool refused = refused_for_good(last_error_);
+    const bool refused = is_permanent_error(last_error_);
     const std::string why = refused ? "" : "not connected before the deadline: ";
-    return fail_remaining(overdue, Known::not_executed, why + last_error_);
+    return fail_remaining(overdue, ExecutionStatus::not_executed, why + last_error_);
   }
   request.late = request.exchange->late;
-  fail_remaining(overdue, Known::maybe_executed, "no reply before the deadline");
+  fail_remaining(overdue, ExecutionStatus::maybe_executed, "no reply before the deadline");
   // Check whether the host is gone, because a lease could expire before TCP times out. The check is
   // rate-limited, since many requests tend to time out together.
   const Instant now = boottime_now();
@@ -376,7 +380,7 @@ void Connection::on_timeout(Request& request) {
 
 void Connection::abandon(Exchange& exchange) noexcept {
   // NOLINTNEXTLINE(performance-no-int-to-ptr): Exchange stores this pointer as an integer.
-  auto* const request = reinterpret_cast<Request*>(static_cast<std::uintptr_t>(exchange.world));
+  auto* const request = reinterpret_cast<Request*>(static_cast<std::uintptr_t>(exchange.impl_data));
   exchange.pending = false;
   loop_.cancel(request->deadline);
   request->exchange = nullptr;

@@ -39,10 +39,10 @@ class Connection final : public RedisClient, public BeforeSleepHook, private Tra
   void submit(Exchange& exchange) override;
   void abandon(Exchange& exchange) noexcept override;
   std::uint64_t generation() const noexcept override { return generation_; }
-  bool is_silent() const noexcept override { return silent_; }
+  bool is_unresponsive() const noexcept override { return silent_; }
   void close() noexcept override;
   void listen(PushListener* listener) noexcept override { listener_ = listener; }
-  void tell(Command command) override;
+  void send_pubsub(Command command) override;
   bool closed() const noexcept { return closed_; }
   void before_sleep() override;
 
@@ -89,7 +89,7 @@ class Connection final : public RedisClient, public BeforeSleepHook, private Tra
   void match_reply(const redisReply& reply);
   static void record(Request& request, CallResult result);
   void complete(const std::shared_ptr<Request>& request);
-  void fail_remaining(const std::shared_ptr<Request>& request, Known known,
+  void fail_remaining(const std::shared_ptr<Request>& request, ExecutionStatus known,
                       const std::string& text);
   void on_timeout(Request& request);
 

@@ -30,7 +30,7 @@ struct EventLoop::State {
   std::map<std::string, Endpoint> names;
   std::map<ConnectionKey, std::shared_ptr<detail::Connection>> shared;
   std::vector<std::weak_ptr<detail::Connection>> exclusive;
-  std::function<bool(Point)> on_failpoint;
+  std::function<bool(Failpoint)> on_failpoint;
   detail::Credentials login;
   detail::Credentials sentinel_login;
   std::shared_ptr<detail::TlsContext> tls;
@@ -96,15 +96,17 @@ void EventLoop::arm(Timer& timer, Instant at) {
     due.armed = false;
     if (run) resume(due.waiting);
   };
-  timer.world[0] = 0;
-  state_->core.at(at, {resume_waiter, &timer}, timer.world[0]);
+  timer.impl_data[0] = 0;
+  state_->core.at(at, {resume_waiter, &timer}, timer.impl_data[0]);
 }
 
 void EventLoop::disarm(Timer& timer) noexcept {
-  if (std::exchange(timer.armed, false)) state_->core.cancel(timer.world[0]);
+  if (std::exchange(timer.armed, false)) state_->core.cancel(timer.impl_data[0]);
 }
 
-void EventLoop::spawn(Task<void> task, Lane lane) { state_->scope.spawn(std::move(task), lane); }
+void EventLoop::spawn(Task<void> task, ThreadRole lane) {
+  state_->scope.spawn(std::move(task), lane);
+}
 
 void EventLoop::random(std::span<std::byte> out) {
   while (!out.empty()) {
@@ -137,7 +139,7 @@ std::shared_ptr<RedisClient> EventLoop::connect(const Endpoint& endpoint, Role r
 
 // Flushes before calling the hook, so that submitted commands are sent even if it stops the
 // process.
-bool EventLoop::pass(Point point) {
+bool EventLoop::hit_failpoint(Failpoint point) {
   if (!state_->on_failpoint) return true;
   state_->core.flush();
   return state_->on_failpoint(point);
@@ -162,7 +164,7 @@ void EventLoop::use_tls(const TlsOptions& options) {
 
 detail::LoopCore& EventLoop::core() noexcept { return state_->core; }
 
-void EventLoop::on_failpoint(std::function<bool(Point)> hook) {
+void EventLoop::on_failpoint(std::function<bool(Failpoint)> hook) {
   state_->on_failpoint = std::move(hook);
 }
 
@@ -181,7 +183,7 @@ Task<void> flag_when_done(Task<void> task, std::shared_ptr<bool> done) {
 
 void EventLoop::run(Task<void> task) {
   const auto done = std::make_shared<bool>(false);
-  spawn(flag_when_done(std::move(task), done), Lane::caller);
+  spawn(flag_when_done(std::move(task), done), ThreadRole::caller);
   state_->core.run([done] { return *done; });
 }
 

@@ -136,7 +136,8 @@ NodeList read_nodes(const std::vector<std::string>& nodes, const std::optional<T
     }
     list.endpoints.push_back(std::move(endpoint));
   }
-  if (const std::string twice = named_twice(list.endpoints); !twice.empty()) throw_invalid(twice);
+  if (const std::string twice = find_duplicate_endpoint(list.endpoints); !twice.empty())
+    throw_invalid(twice);
   const std::size_t count = list.endpoints.size();
   if (count % 2 == 0) {
     const std::string fewer = std::to_string(count - 1);

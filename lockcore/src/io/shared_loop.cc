@@ -95,7 +95,7 @@ void SharedLoop::start(void* box, bool run) {
   }
   SharedLoop& owner = *(*call)->owner;
   CompletionGuard guard(*call);
-  owner.loop_->spawn(run_task(std::move(guard), (*call)->begin()), Lane::caller);
+  owner.loop_->spawn(run_task(std::move(guard), (*call)->begin()), ThreadRole::caller);
 }
 
 SharedLoop::SharedLoop() : loop_(std::make_unique<EventLoop>()) {

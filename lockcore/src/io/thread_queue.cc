@@ -30,7 +30,7 @@ Instant AcquireDeadline::outage_deadline() const {
          std::min(*unavailable_timeout_, kForever);
 }
 
-bool AcquireDeadline::on_failed_try(AcquireOutcome outcome, std::string text) {
+bool AcquireDeadline::on_failed_attempt(AcquireOutcome outcome, std::string text) {
   const std::lock_guard lock(state_.mutex);
   const Instant now = boottime_now();
   std::optional<Instant> unavailable_since;

@@ -19,7 +19,7 @@ inline constexpr Duration kForever = std::chrono::days(365);
 
 // Enforces LockOptions::wait and unavailable_timeout for one call, covering both the time in the
 // queue and the attempts in Redis.
-class AcquireDeadline final : public TryListener {
+class AcquireDeadline final : public AttemptListener {
  public:
   AcquireDeadline(LockState& state, const LockOptions& options);
 
@@ -28,7 +28,7 @@ class AcquireDeadline final : public TryListener {
   // Returns when the call currently times out, or Instant::max(). Requires the state's mutex.
   Instant end() const;
   // Records the failure in the shared state, so that an outage also times out the queued threads.
-  bool on_failed_try(AcquireOutcome outcome, std::string text) override;
+  bool on_failed_attempt(AcquireOutcome outcome, std::string text) override;
 
  private:
   Instant outage_deadline() const;

@@ -1,4 +1,4 @@
-# Metrics for Prometheus, where prometheus-cpp is installed (Debian: prometheus-cpp-dev).
+# The Prometheus collector. It is built only if prometheus-cpp is installed (Debian: prometheus-cpp-dev).
 option(HOLDFAST_PROMETHEUS "Build the Prometheus collector when prometheus-cpp is found" ON)
 if(HOLDFAST_PROMETHEUS)
   find_package(prometheus-cpp CONFIG QUIET)

@@ -83,7 +83,7 @@ void add_acquires(Families& families, const MetricsSnapshot& now) {
   families.begin("holdfast_acquire_wait_seconds", "Duration of acquire calls, by result.",
                  MetricType::Histogram);
   families.histogram({{"result", "acquired"}}, now.wait, kNanos);
-  families.histogram({{"result", "failed"}}, now.wait_in_vain, kNanos);
+  families.histogram({{"result", "failed"}}, now.failed_wait, kNanos);
   families.begin("holdfast_acquires_total", "Completed acquire calls, by outcome.",
                  MetricType::Counter);
   by_name(families, "outcome", kAcquireNames, now.acquires);
@@ -99,7 +99,7 @@ void add_holds(Families& families, const MetricsSnapshot& now) {
   families.begin("holdfast_hold_lease_ratio",
                  "Hold time divided by the TTL. Above 1, the lock depended on renewal.",
                  MetricType::Histogram);
-  families.histogram({}, now.hold_of_lease, kThousandths);
+  families.histogram({}, now.hold_ttl_ratio, kThousandths);
   families.begin("holdfast_renewal_age_lease_ratio",
                  "Age of a lock at each renewal, divided by its TTL.", MetricType::Histogram);
   families.histogram({}, now.age_at_renewal, kThousandths);
@@ -119,34 +119,34 @@ void add_nodes(Families& families, const MetricsSnapshot& now) {
   families.begin("holdfast_node_round_trip_seconds",
                  "Time from submitting a command to receiving the node's reply.",
                  MetricType::Histogram);
-  for (const NodeFigures& node : now.nodes) {
+  for (const NodeMetrics& node : now.nodes) {
     families.histogram({{"node", node.name}}, node.round_trip, kNanos);
   }
   families.begin("holdfast_node_answers_total",
                  "Commands per node, by reply. Unknown means a timeout or no connection.",
                  MetricType::Counter);
-  for (const NodeFigures& node : now.nodes) {
+  for (const NodeMetrics& node : now.nodes) {
     families.counter({{"node", node.name}, {"answer", "yes"}}, node.yes);
     families.counter({{"node", node.name}, {"answer", "no"}}, node.no);
     families.counter({{"node", node.name}, {"answer", "unknown"}}, node.unknown);
   }
   families.begin("holdfast_node_repairs_total",
                  "Keys that were set again on a node that lost them.", MetricType::Counter);
-  for (const NodeFigures& node : now.nodes) families.counter({{"node", node.name}}, node.repairs);
+  for (const NodeMetrics& node : now.nodes) families.counter({{"node", node.name}}, node.repairs);
 }
 
 void add_loads(Families& families, const MetricsSnapshot& now) {
   families.begin("holdfast_node_cpu_seconds_total",
                  "CPU time used by the Redis server since it started (INFO cpu).",
                  MetricType::Counter);
-  for (const NodeFigures& node : now.nodes) {
+  for (const NodeMetrics& node : now.nodes) {
     families.counter({{"node", node.name}, {"mode", "user"}}, seconds(node.cpu_user));
     families.counter({{"node", node.name}, {"mode", "system"}}, seconds(node.cpu_system));
   }
   families.begin("holdfast_node_cpu_reads_total",
                  "Successful INFO cpu polls. If this stops increasing, the CPU times are stale.",
                  MetricType::Counter);
-  for (const NodeFigures& node : now.nodes) families.counter({{"node", node.name}}, node.loads);
+  for (const NodeMetrics& node : now.nodes) families.counter({{"node", node.name}}, node.loads);
 }
 
 }  // namespace

@@ -28,7 +28,7 @@ class DriftingClient final : public RedisClient {
   std::uint64_t generation() const noexcept override { return host_->generation(); }
   void close() noexcept override { host_->close(); }
   void listen(PushListener* listener) noexcept override { host_->listen(listener); }
-  void tell(Command command) override { host_->tell(std::move(command)); }
+  void send_pubsub(Command command) override { host_->send_pubsub(std::move(command)); }
 
  private:
   std::shared_ptr<RedisClient> host_;

@@ -18,10 +18,10 @@ class DriftingEnv final : public Env {
   WallInstant wall_now() override { return host_.wall_now() + wall_offset_; }
   void arm(Timer& timer, Instant at) override { host_.arm(timer, to_host(at)); }
   void disarm(Timer& timer) noexcept override { host_.disarm(timer); }
-  void spawn(Task<void> task, Lane lane) override { host_.spawn(std::move(task), lane); }
+  void spawn(Task<void> task, ThreadRole lane) override { host_.spawn(std::move(task), lane); }
   void random(std::span<std::byte> out) override { host_.random(out); }
   std::shared_ptr<RedisClient> connect(const Endpoint& endpoint, Role role) override;
-  bool pass(Point point) override { return host_.pass(point); }
+  bool hit_failpoint(Failpoint point) override { return host_.hit_failpoint(point); }
 
   // Returns the host time at which the drifting clock reads `at`.
   Instant to_host(Instant at) const;

@@ -18,7 +18,7 @@
 #include "scenarios/live/client/client_protocol.h"
 #include "scenarios/live/client/drifting_env.h"
 #include "scenarios/live/client/key_prefix.h"
-#include "scenarios/runner/plan.h"
+#include "scenarios/runner/history_setup.h"
 #include "scenarios/workload/client_program.h"
 #include "scenarios/workload/guarded_resource.h"
 #include "scenarios/workload/observer_bridge.h"
@@ -128,7 +128,7 @@ class FailpointHandler {
   FailpointHandler(const Scenario& scenario, const std::string& client, LineRecorder& recorder)
       : scenario_(scenario), client_(client), recorder_(recorder) {}
 
-  bool pass(Point point) {
+  bool hit_failpoint(Failpoint point) {
     const std::uint64_t nth = ++hits_[point];
     bool triggers_fault = false;
     int signal_to_self = 0;
@@ -158,7 +158,7 @@ class FailpointHandler {
   const Scenario& scenario_;
   const std::string& client_;
   LineRecorder& recorder_;
-  std::map<Point, std::uint64_t> hits_;
+  std::map<Failpoint, std::uint64_t> hits_;
 };
 
 workload::ClientSetup client_setup(const Scenario& scenario, const scenario::ClientSpec& client,
@@ -208,10 +208,10 @@ int run_live_client(int events) {
   if (spec == scenario.clients.end()) return 2;
   env.emplace(loop, spec->clock_ppm, spec->wall_offset);
   pauses.emplace(*env);
-  env->spawn(pauses->run(), Lane::caller);
+  env->spawn(pauses->run(), ThreadRole::caller);
   LineRecorder recorder(loop, *env, *pauses, events, config->key_prefix);
   FailpointHandler watch(scenario, config->client, recorder);
-  loop.on_failpoint([&](Point point) { return watch.pass(point); });
+  loop.on_failpoint([&](Failpoint point) { return watch.hit_failpoint(point); });
   const Instant start{Duration(config->start_at)};
   workload::ClientProgram program(*env, client_setup(scenario, *spec, *config, recorder));
   const Duration linger = 4 * workload::request_timeout(scenario.lock.options);

@@ -1,4 +1,4 @@
-// Blocking threads: one against raw hiredis, 64 against redis-benchmark with 64 connections.
+// Benchmarks the blocking API: one thread against raw hiredis, and 64 against redis-benchmark.
 #include <hiredis/hiredis.h>
 
 #include <atomic>
@@ -17,9 +17,9 @@ namespace {
 
 constexpr const char* kToken = "0123456789abcdef0123456789abcdef:1";
 constexpr auto kWarmup = 500;
-constexpr int kRequests = 20'000;  // of redis-benchmark, of a kind
+constexpr int kRequests = 20'000;  // Per redis-benchmark invocation.
 
-// What a program without a lock library does: SET NX PX, EVALSHA, each with redisCommand.
+// The baseline without a lock library: SET NX PX and EVALSHA through redisCommand().
 class RawLock {
  public:
   explicit RawLock(const test::LiveServer& redis)
@@ -67,7 +67,7 @@ bool one_thread() {
   measure_pairs(lock, kWarmup, warm);
   std::vector<double> theirs;
   std::vector<double> ours;
-  for (int round = 0; round < 40; ++round) {  // in turn: what else the machine does strikes both
+  for (int round = 0; round < 40; ++round) {  // Alternate, so that noise affects both equally.
     measure_pairs(raw, 500, theirs);
     measure_pairs(lock, 500, ours);
   }
@@ -85,48 +85,48 @@ bool one_thread() {
 
 namespace {
 
-// Requests a second of redis-benchmark; __rand_int__ is drawn below `range`.
+// Runs redis-benchmark with a keyspace of `range` and returns its requests per second.
 double benchmark_rate(const test::LiveServer& redis, const std::string& arguments,
                       std::int64_t range, const std::string& request) {
   const std::string csv = output_of(text("redis-benchmark --csv -n %d -r %lld -p %d ", kRequests,
                                          static_cast<long long>(range), redis.by_port().port) +
                                     arguments + " " + request);
-  // "test","rps",...\n"SET ...","12345.67",...
+  // The output has the form: "test","rps",...\n"SET ...","12345.67",...
   const std::size_t line = csv.rfind("\n\"");
   const std::size_t comma = line == csv.npos ? line : csv.find("\",\"", line);
   if (comma == csv.npos) throw std::runtime_error("redis-benchmark printed no rate: " + csv);
   return std::stod(csv.substr(comma + 3));
 }
 
-std::int64_t keys(const test::LiveServer& redis) { return test::ask(redis, {"DBSIZE"}).integer; }
+std::int64_t keys(const test::LiveServer& redis) { return test::query(redis, {"DBSIZE"}).integer; }
 
 }  // namespace
 
-// Its keys are random: nearly all are free among two thousand million, and nearly all are held
-// among ten times as many as are released.
+// redis-benchmark picks random keys. The keyspaces are sized so that nearly every SET NX finds a
+// free key and nearly every release finds a held one.
 double benchmark_pairs(const test::LiveServer& redis, const std::string& arguments) {
   constexpr std::int64_t kHeld = 10 * kRequests;
   const std::string token(kToken);
-  test::ask(redis, {"FLUSHALL"});
+  test::query(redis, {"FLUSHALL"});
   const double set = benchmark_rate(redis, arguments, 2'000'000'000,
                                     "SET k:__rand_int__ " + token + " NX PX 30000");
   if (keys(redis) < kRequests * 9 / 10) throw std::runtime_error("redis-benchmark did not lock");
 
-  test::ask(redis, {"FLUSHALL"});
+  test::query(redis, {"FLUSHALL"});
   for (std::int64_t first = 0; first < kHeld; first += kRequests) {
-    test::ask(redis, {"EVAL",
-                      "for i = ARGV[2], ARGV[3] do "
-                      "redis.call('SET', string.format('k:%012d', i), ARGV[1], 'PX', 30000) end",
-                      "0", token, std::to_string(first), std::to_string(first + kRequests - 1)});
+    test::query(redis, {"EVAL",
+                        "for i = ARGV[2], ARGV[3] do "
+                        "redis.call('SET', string.format('k:%012d', i), ARGV[1], 'PX', 30000) end",
+                        "0", token, std::to_string(first), std::to_string(first + kRequests - 1)});
   }
-  test::ask(redis, {"SCRIPT", "LOAD", std::string(kReleaseScript.source)});
+  test::query(redis, {"SCRIPT", "LOAD", std::string(kReleaseScript.source)});
   const double release =
       benchmark_rate(redis, arguments, kHeld,
                      "EVALSHA " + std::string(kReleaseScript.sha1) + " 1 k:__rand_int__ " + token);
   if (keys(redis) > kHeld - kRequests * 9 / 10) {
     throw std::runtime_error("redis-benchmark did not unlock");
   }
-  test::ask(redis, {"FLUSHALL"});
+  test::query(redis, {"FLUSHALL"});
   return 1 / (1 / set + 1 / release);
 }
 

@@ -1,5 +1,4 @@
-// The coroutine API: 64 acquisitions in flight on one thread, against redis-benchmark with one
-// connection and a pipeline of 64.
+// Benchmarks 64 concurrent coroutines on one thread against redis-benchmark with a pipeline of 64.
 #include <holdfast/event_loop.h>
 #include <holdfast/lock.h>
 
@@ -8,10 +7,6 @@
 namespace holdfast::bench {
 
 namespace {
-
-struct Silent final : Observer {
-  void on_event(const LockEvent&) override {}
-};
 
 Task<void> take_turns(LockClient& locks, std::string key, int pairs, int& failures) {
   const LockOptions options;
@@ -30,13 +25,14 @@ Task<void> take_turns(LockClient& locks, std::string key, int pairs, int& failur
 
 double coroutine_pairs(const test::LiveServer& redis, int in_flight, int pairs_each) {
   EventLoop loop;
-  Silent observer;
+  test::IgnoreEvents observer;
   LockClient locks(loop, {redis.by_port()}, observer);
   int failures = 0;
   loop.run(take_turns(locks, "warm", 100, failures));
   const auto begin = Clock::now();
   for (int i = 0; i < in_flight; ++i) {
-    loop.spawn(take_turns(locks, "jobs/" + std::to_string(i), pairs_each, failures), Lane::caller);
+    loop.spawn(take_turns(locks, "jobs/" + std::to_string(i), pairs_each, failures),
+               ThreadRole::caller);
   }
   loop.run();
   const double seconds = std::chrono::duration<double>(Clock::now() - begin).count();

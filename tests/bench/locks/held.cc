@@ -1,4 +1,4 @@
-// 10,000 locks that are held and renewed: what they cost while nobody asks.
+// Measures the CPU time, memory and round trips needed to keep 10,000 locks renewed.
 #include <malloc.h>
 #include <sys/resource.h>
 
@@ -31,12 +31,12 @@ double cpu_seconds() {
   return seconds(usage.ru_utime) + seconds(usage.ru_stime);
 }
 
-// How often the server has read from its connections: a pipeline is one round trip.
+// Returns the server's number of socket reads, which approximates the number of round trips.
 double reads_of(test::LiveServer& redis) {
-  const Reply stats = test::ask(redis, {"INFO", "stats"});
+  const Reply stats = test::query(redis, {"INFO", "stats"});
   const std::string field = "total_reads_processed:";
   const std::size_t at = stats.text.find(field);
-  if (at == std::string::npos) throw std::runtime_error("INFO stats does not tell " + field);
+  if (at == std::string::npos) throw std::runtime_error("INFO stats has no field " + field);
   return std::stod(stats.text.substr(at + field.size()));
 }
 
@@ -55,7 +55,7 @@ bool held_locks() {
     if (!locks.back()->try_lock()) ++failures;
   }
   const double bytes = static_cast<double>(mallinfo2().uordblks - before) / kLocks;
-  std::this_thread::sleep_for(std::chrono::seconds(10));  // the first renewals begin
+  std::this_thread::sleep_for(std::chrono::seconds(10));  // Wait for the first renewals.
   const int renewed = counting.renewed;
   const double reads = reads_of(redis);
   const double cpu = cpu_seconds();
@@ -70,7 +70,7 @@ bool held_locks() {
     throw std::runtime_error(text("%d not acquired, %d held", failures, held));
   }
   report("10,000 held locks, TTL 30 s: renewals/s", rate, Goal::none, 0,
-         text("%.0f round trips/s, %.1f %% of one core, %.0f bytes a lock, %d lost", round_trips,
+         text("%.0f round trips/s, %.1f %% of one core, %.0f bytes/lock, %d lost", round_trips,
               busy, bytes, counting.lost.load()));
   return true;
 }

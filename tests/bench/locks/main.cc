@@ -1,9 +1,9 @@
-// The lock library against raw hiredis, redis-benchmark and the lock clients of others, on servers
-// of its own on the loopback interface. Each line is a ratio of two things measured in this run.
+// Compares the lock library with raw hiredis, redis-benchmark and other lock libraries, using local
+// servers. Each result is a ratio of two measurements from the same run.
 //
-//   build/bench/tests/bench/holdfast_lock_bench [PART...]      parts: see below
+//   build/bench/tests/bench/holdfast_lock_bench [PART...]
 //
-// Exit code 1 when a goal was missed, 2 for a part that does not exist.
+// See kParts for the names. Exits with 1 if a goal was missed, or 2 for an unknown part.
 #include <cstdio>
 #include <cstring>
 #include <exception>

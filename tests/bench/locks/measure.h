@@ -1,5 +1,4 @@
-// What the lock benchmark's parts share: its servers, percentiles, others' programs, one line a
-// result.
+// Timing and reporting helpers for the lock benchmarks. A "pair" is one acquire plus one release.
 #pragma once
 
 #include <algorithm>
@@ -22,7 +21,6 @@ struct Percentiles {
   double p99 = 0;
 };
 
-// Of durations in microseconds.
 inline Percentiles percentiles(std::vector<double> samples) {
   std::sort(samples.begin(), samples.end());
   const auto at = [&samples](double share) {
@@ -38,7 +36,7 @@ double microseconds(Action action) {
   return std::chrono::duration<double, std::micro>(Clock::now() - begin).count();
 }
 
-// What the command prints. Throws when it fails.
+// Runs a shell command and returns its output. Throws if it cannot be started.
 inline std::string output_of(const std::string& command) {
   const std::unique_ptr<FILE, int (*)(FILE*)> pipe(popen(command.c_str(), "r"), pclose);
   if (!pipe) throw std::runtime_error("cannot run " + command);
@@ -50,7 +48,7 @@ inline std::string output_of(const std::string& command) {
   return output;
 }
 
-// "at least" goals are met by what is not smaller, "within" goals by what is not larger.
+// Whether the goal is a lower bound (at_least) or an upper bound (within).
 enum class Goal { at_least, within, none };
 inline bool report(const std::string& what, double value, Goal goal, double bound,
                    const std::string& details) {
@@ -67,7 +65,7 @@ inline bool report(const std::string& what, double value, Goal goal, double boun
   return met;
 }
 
-// printf to a string.
+// Formats like printf and returns the string.
 template <class... Values>
 std::string text(const char* format, Values... values) {
   std::array<char, 256> buffer;
@@ -75,7 +73,7 @@ std::string text(const char* format, Values... values) {
   return buffer.data();
 }
 
-// The parts, each in a file of its own; false when a goal was missed.
+// The benchmarks. Each returns false if it missed a goal.
 bool one_thread();
 bool many_threads();
 bool coroutines();
@@ -83,11 +81,11 @@ bool redlock();
 bool peers();
 bool held_locks();
 
-// Pairs a second of that many coroutines on one thread, a lock each.
+// Returns the pairs per second of `in_flight` coroutines on one thread, each with its own key.
 double coroutine_pairs(const test::LiveServer& redis, int in_flight, int pairs_each);
-// Pairs a second of that many blocking threads, a lock each.
+// Returns the pairs per second of `threads` blocking threads, each with its own key.
 double thread_pairs(const test::LiveServer& redis, int threads, int pairs_each);
-// Pairs a second as redis-benchmark does them: SET NX PX and the release script, at `arguments`.
+// Returns the pairs per second of redis-benchmark running SET NX PX and the release script.
 double benchmark_pairs(const test::LiveServer& redis, const std::string& arguments);
 
 }  // namespace holdfast::bench

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# Pairs of lock and unlock a second of npm's redlock on ioredis: npm_redlock.sh PORT IN-FLIGHT SECONDS
+# Prints the lock/unlock pairs per second of the npm package redlock on ioredis.
+# Usage: npm_redlock.sh PORT IN-FLIGHT SECONDS
 set -euo pipefail
 here=$(cd "$(dirname "$0")" && pwd)
 packages=${TMPDIR:-/tmp}/holdfast-bench-npm

@@ -1,6 +1,5 @@
-// Lock clients of others at the same concurrency: npm's redlock on ioredis, 64 in flight on one
-// thread, against 64 coroutines of ours on one; python3-redis's Lock with 8 threads against 8 of
-// ours. In turn: what else the machine does strikes both.
+// Compares Holdfast with other lock libraries at equal concurrency: npm's redlock with 64
+// operations in flight, and redis-py's Lock with 8 threads. Rounds alternate to even out noise.
 #include <cstdlib>
 
 #include "tests/bench/locks/measure.h"

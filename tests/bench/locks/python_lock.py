@@ -1,4 +1,4 @@
-"""Pairs of acquire and release a second of redis.lock.Lock: python_lock.py PORT THREADS SECONDS"""
+"""Prints redis.lock.Lock's acquire/release pairs per second. Usage: python_lock.py PORT THREADS SECONDS"""
 import sys
 import threading
 import time

@@ -1,7 +1,6 @@
-// A majority of five against a single instance, and with one of the five stopped. Beside them the
-// least that any program can do: five sockets, poll(2), the third yes. What five servers cost that
-// share the machine's cores with the client is no lock library's to save; so both are measured with
-// a network between, too, where most of a lock's time is the way there and back.
+// Compares Redlock on five servers with a single instance and with a minimal hand-written quorum
+// client, and measures the effect of one paused server. On loopback the servers compete with the
+// client for CPU, so the comparison is repeated with added network latency.
 #include <hiredis/hiredis.h>
 #include <poll.h>
 
@@ -15,40 +14,40 @@
 #include <holdfast/blocking_lock.h>
 
 #include "lockcore/src/redis/scripts.h"
-#include "scenarios/live/proxy.h"
+#include "scenarios/live/network/proxy.h"
 #include "tests/bench/locks/measure.h"
 
 namespace holdfast::bench {
 
 namespace {
 
-// No deadlines, no loop, no promise: SET NX PX and EVALSHA to all, back at the quorum-th answer.
+// The minimal client: sends each command to all servers and returns once a majority has replied.
 class RawQuorum {
  public:
   explicit RawQuorum(const std::vector<std::unique_ptr<test::LiveServer>>& servers) {
     for (const auto& server : servers) {
       contexts_.emplace_back(redisConnectNonBlock("127.0.0.1", server->by_port().port), redisFree);
       sockets_.push_back({contexts_.back()->fd, POLLIN, 0});
-      test::ask(*server, {"SCRIPT", "LOAD", std::string(kReleaseScript.source)});
+      test::query(*server, {"SCRIPT", "LOAD", std::string(kReleaseScript.source)});
     }
-    poll(nullptr, 0, 50);  // connected by then
-    owed_.resize(contexts_.size());
+    poll(nullptr, 0, 50);  // Wait for the connections.
+    pending_.resize(contexts_.size());
   }
-  void lock() { ask_all("SET raw5 %s NX PX 30000", kToken); }
+  void lock() { broadcast("SET raw5 %s NX PX 30000", kToken); }
   void unlock() {
     static const std::string release = "EVALSHA " + std::string(kReleaseScript.sha1) + " 1 raw5 %s";
-    ask_all(release.c_str(), kToken);
+    broadcast(release.c_str(), kToken);
   }
 
  private:
   static constexpr const char* kToken = "0123456789abcdef0123456789abcdef:1";
 
-  void ask_all(const char* format, const char* argument) {
+  void broadcast(const char* format, const char* argument) {
     for (std::size_t i = 0; i < contexts_.size(); ++i) {
       int done = 0;
       redisAppendCommand(contexts_[i].get(), format, argument);
       if (redisBufferWrite(contexts_[i].get(), &done) != REDIS_OK) throw std::runtime_error("lost");
-      ++owed_[i];
+      ++pending_[i];
     }
     std::size_t answers = 0;
     while (answers <= contexts_.size() / 2) {
@@ -59,7 +58,7 @@ class RawQuorum {
     }
   }
 
-  // 1: the answer to the last command was among what came.
+  // Reads the available replies. Returns 1 if they include the reply to the latest command.
   std::size_t read(std::size_t node) {
     if (redisBufferRead(contexts_[node].get()) != REDIS_OK) throw std::runtime_error("lost");
     for (;;) {
@@ -69,13 +68,13 @@ class RawQuorum {
       const int type = static_cast<redisReply*>(reply)->type;
       freeReplyObject(reply);
       if (type == REDIS_REPLY_ERROR) throw std::runtime_error("raw hiredis failed");
-      if (--owed_[node] == 0) return 1;
+      if (--pending_[node] == 0) return 1;
     }
   }
 
   std::vector<std::unique_ptr<redisContext, void (*)(redisContext*)>> contexts_;
   std::vector<pollfd> sockets_;
-  std::vector<int> owed_;
+  std::vector<int> pending_;
 };
 
 template <class L>
@@ -88,32 +87,32 @@ void take_pairs(L& lock, int count, std::vector<double>& samples) {
   }
 }
 
-// Until the client has noticed who answers and who does not.
+// Runs the lock long enough for the client to learn which nodes are responding.
 void settle(Lock& lock) {
   std::vector<double> warm;
   const auto noticed = Clock::now() + std::chrono::milliseconds(600);
   while (Clock::now() < noticed) take_pairs(lock, 100, warm);
 }
 
-LockOptions of_new_servers() {
+LockOptions new_server_options() {
   LockOptions options;
-  options.durable_nodes = true;  // they have just been started
+  options.durable_nodes = true;  // Otherwise newly started nodes would not vote.
   return options;
 }
 
-// Each answer comes a millisecond later, as from another building.
-bool at_a_distance(const std::vector<std::unique_ptr<test::LiveServer>>& servers) {
+// Repeats the comparison with every reply delayed by 1 ms.
+bool with_latency(const std::vector<std::unique_ptr<test::LiveServer>>& servers) {
   live::Proxy proxy;
   ClientOptions five;
   for (const auto& server : servers) {
-    live::ProxyLink& link = proxy.open("link", server->by_port().port, live::Carries::commands);
+    live::ProxyLink& link = proxy.open("link", server->by_port().port, live::Traffic::commands);
     link.delay(live::Direction::to_client, std::chrono::milliseconds(1));
     five.nodes.push_back("127.0.0.1:" + std::to_string(link.port()));
   }
-  Client of_one({.nodes = {five.nodes[0]}});
-  Client of_five(five);
-  Lock single(of_one, "single");
-  Lock quorum(of_five, "quorum", of_new_servers());
+  Client single_client({.nodes = {five.nodes[0]}});
+  Client quorum_client(five);
+  Lock single(single_client, "single");
+  Lock quorum(quorum_client, "quorum", new_server_options());
   std::vector<double> warm, ones, fives;
   take_pairs(single, 100, warm);
   take_pairs(quorum, 100, warm);
@@ -136,10 +135,10 @@ bool redlock() {
     servers.push_back(std::make_unique<test::LiveServer>());
     five.nodes.push_back(servers.back()->address());
   }
-  Client of_one({.nodes = {servers[0]->address()}});
-  Client of_five(five);
-  Lock single(of_one, "single");
-  Lock quorum(of_five, "quorum", of_new_servers());
+  Client single_client({.nodes = {servers[0]->address()}});
+  Client quorum_client(five);
+  Lock single(single_client, "single");
+  Lock quorum(quorum_client, "quorum", new_server_options());
   RawQuorum raw(servers);
   std::vector<double> warm, ones, fives, raws, stopped;
   take_pairs(raw, 500, warm);
@@ -155,7 +154,7 @@ bool redlock() {
     settle(quorum);
     take_pairs(quorum, 400, lives);
     servers[4]->freeze();
-    take_pairs(quorum, 40, firsts);  // it is asked like the others still
+    take_pairs(quorum, 40, firsts);  // The client has not noticed the pause yet.
     settle(quorum);
     take_pairs(quorum, 400, stopped);
     servers[4]->thaw();
@@ -169,7 +168,7 @@ bool redlock() {
          text("%.0f us against %.0f us", all, least));
   bool met = report("five nodes, lock + unlock, p50 / one node", all / one, Goal::within, 2.0,
                     text("%.0f us against %.0f us", all, one));
-  met = at_a_distance(servers) && met;
+  met = with_latency(servers) && met;
   const double live = percentiles(lives).p50;
   const double first = percentiles(firsts).p50;
   const double four = percentiles(stopped).p50;

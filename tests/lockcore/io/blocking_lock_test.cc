@@ -1,4 +1,4 @@
-// The blocking front door against real servers.
+// Tests the blocking API (Client and Lock) against real Redis servers.
 #include <gtest/gtest.h>
 #include <netinet/in.h>
 #include <pthread.h>
@@ -27,9 +27,9 @@ namespace {
 
 using namespace std::chrono_literals;
 using std::chrono::steady_clock;
-using test::ask;
 using test::LiveServer;
-using test::patient;
+using test::query;
+using test::relaxed_options;
 
 LockOptions short_lease() {
   LockOptions options;
@@ -39,8 +39,8 @@ LockOptions short_lease() {
   return options;
 }
 
-bool wait_until(const std::function<bool()>& condition, Duration patience = 10s) {
-  const auto give_up = steady_clock::now() + patience;
+bool wait_until(const std::function<bool()>& condition, Duration timeout = 10s) {
+  const auto give_up = steady_clock::now() + timeout;
   while (!condition()) {
     if (steady_clock::now() > give_up) return false;
     std::this_thread::sleep_for(1ms);
@@ -48,7 +48,7 @@ bool wait_until(const std::function<bool()>& condition, Duration patience = 10s)
   return true;
 }
 
-// What standard locks ask of a type (TimedLockable, [thread.req.lockable.timed]).
+// The standard's TimedLockable requirements ([thread.req.lockable.timed]).
 template <class L>
 concept TimedLockable = requires(L lock, steady_clock::duration time, steady_clock::time_point at,
                                  std::chrono::system_clock::time_point wall) {
@@ -64,19 +64,19 @@ static_assert(TimedLockable<Lock>);
 static_assert(std::is_base_of_v<std::system_error, LockError>);
 static_assert(!std::is_copy_constructible_v<Lock> && !std::is_move_constructible_v<Lock>);
 
-TEST(BlockingLock, TheStandardGuardsTakeItAndGiveItBack) {
+TEST(BlockingLock, WorksWithStandardLockGuards) {
   LiveServer redis;
   Client client({.nodes = {redis.address()}});
-  Lock lock(client, "k", patient());
+  Lock lock(client, "k", relaxed_options());
   {
     const std::scoped_lock guard(lock);
     EXPECT_TRUE(lock.held());
     EXPECT_GT(lock.valid_for(), 25s);
-    EXPECT_EQ(ask(redis, {"EXISTS", "k"}), Reply::number(1));
+    EXPECT_EQ(query(redis, {"EXISTS", "k"}), Reply::number(1));
   }
   EXPECT_FALSE(lock.held());
   EXPECT_EQ(lock.valid_for(), 0s);
-  EXPECT_EQ(ask(redis, {"EXISTS", "k"}), Reply::number(0));
+  EXPECT_EQ(query(redis, {"EXISTS", "k"}), Reply::number(0));
   {
     std::unique_lock guard(lock, 1s);
     EXPECT_TRUE(guard.owns_lock());
@@ -89,12 +89,12 @@ TEST(BlockingLock, TheStandardGuardsTakeItAndGiveItBack) {
   guard.release();
 }
 
-TEST(BlockingLock, OneThatIsTakenIsRefusedWithTheReason) {
+TEST(BlockingLock, ContendedLockFailsWithTaken) {
   LiveServer redis;
   Client client({.nodes = {redis.address()}});
   Client other({.nodes = {redis.address()}});
-  Lock first(client, "k", patient());
-  Lock second(other, "k", patient());
+  Lock first(client, "k", relaxed_options());
+  Lock second(other, "k", relaxed_options());
   EXPECT_EQ(second.last_outcome(), AcquireOutcome::cancelled);
   const std::scoped_lock guard(first);
   EXPECT_FALSE(second.try_lock());
@@ -103,13 +103,13 @@ TEST(BlockingLock, OneThatIsTakenIsRefusedWithTheReason) {
   const auto begin = steady_clock::now();
   EXPECT_FALSE(second.try_lock_for(50ms));
   EXPECT_GE(steady_clock::now() - begin, 50ms);
-  EXPECT_FALSE(second.try_lock_for(1us)) << "shorter than a round trip: one try";
+  EXPECT_FALSE(second.try_lock_for(1us)) << "a timeout shorter than a round trip means one attempt";
   EXPECT_FALSE(second.try_lock_for(-1h));
   EXPECT_FALSE(second.try_lock_until(steady_clock::time_point::min()));
   EXPECT_FALSE(second.try_lock_until(std::chrono::sys_days::min()));
   EXPECT_FALSE(second.held());
 
-  LockOptions bounded = patient();
+  LockOptions bounded = relaxed_options();
   bounded.wait = 50ms;
   Lock third(other, "k", bounded);
   try {
@@ -122,33 +122,33 @@ TEST(BlockingLock, OneThatIsTakenIsRefusedWithTheReason) {
   }
 }
 
-TEST(BlockingLock, ATryShorterThanARoundTripIsStillATry) {
+TEST(BlockingLock, TimeoutShorterThanRoundTripStillMakesOneAttempt) {
   LiveServer redis;
   Client client({.nodes = {redis.address()}});
-  Lock lock(client, "k", patient());
+  Lock lock(client, "k", relaxed_options());
   EXPECT_TRUE(lock.try_lock_for(1ns)) << lock.last_text();
   lock.unlock();
 }
 
-TEST(BlockingLock, TheLongestTimesAreNoShortOnes) {
+TEST(BlockingLock, MaximumTimeoutsDoNotOverflow) {
   LiveServer redis;
   Client client({.nodes = {redis.address()}});
-  Lock lock(client, "k", patient());
+  Lock lock(client, "k", relaxed_options());
   EXPECT_TRUE(lock.try_lock_until(std::chrono::sys_days::max()));
   lock.unlock();
   EXPECT_TRUE(lock.try_lock_for(std::chrono::years::max()));
   lock.unlock();
-  ask(redis, {"SET", "k", "somebody-else:1", "PX", "300"});
+  query(redis, {"SET", "k", "other-owner:1", "PX", "300"});
   EXPECT_TRUE(lock.try_lock_until(steady_clock::time_point::max()));
   EXPECT_EQ(lock.release(), ReleaseOutcome::released);
 }
 
-TEST(BlockingLock, LockWaitsForTheOwnerOfAnotherClient) {
+TEST(BlockingLock, LockWaitsForAnotherClientToRelease) {
   LiveServer redis;
   Client client({.nodes = {redis.address()}});
   Client other({.nodes = {"unix:" + redis.by_socket().unix_path}});
-  Lock first(client, "k", patient());
-  Lock second(other, "k", patient());
+  Lock first(client, "k", relaxed_options());
+  Lock second(other, "k", relaxed_options());
   first.lock();
   std::atomic<bool> released = false;
   std::thread waiter([&] {
@@ -173,14 +173,14 @@ bool has_ipv6() {
   return bound;
 }
 
-TEST(BlockingLock, AServerIsReachedByIpv6) {
+TEST(BlockingLock, ConnectsOverIpv6) {
   if (!has_ipv6()) GTEST_SKIP() << "this machine has no IPv6 loopback";
   LiveServer redis({"--bind", "127.0.0.1", "::1"});
   Client client({.nodes = {"[::1]:" + std::to_string(redis.by_port().port)}});
-  Lock lock(client, "k", patient());
+  Lock lock(client, "k", relaxed_options());
   ASSERT_TRUE(lock.try_lock()) << lock.last_text();
-  EXPECT_EQ(ask(redis, {"EXISTS", "k"}), Reply::number(1));
-  const std::string connections = ask(redis, {"CLIENT", "LIST"}).text;
+  EXPECT_EQ(query(redis, {"EXISTS", "k"}), Reply::number(1));
+  const std::string connections = query(redis, {"CLIENT", "LIST"}).text;
   EXPECT_NE(connections.find("addr=[::1]:"), std::string::npos) << connections;
   EXPECT_EQ(lock.release(), ReleaseOutcome::released);
 }
@@ -188,8 +188,8 @@ TEST(BlockingLock, AServerIsReachedByIpv6) {
 TEST(BlockingLock, ThreadsThatShareAnObjectExcludeEachOther) {
   LiveServer redis;
   Client client({.nodes = {redis.address()}});
-  Lock lock(client, "k", patient());
-  int inside = 0;  // no atomic: the lock must order them
+  Lock lock(client, "k", relaxed_options());
+  int inside = 0;  // Deliberately not atomic: the lock must synchronize the threads.
   int total = 0;
   std::vector<std::thread> threads;
   for (int i = 0; i < 8; ++i) {
@@ -206,14 +206,14 @@ TEST(BlockingLock, ThreadsThatShareAnObjectExcludeEachOther) {
   EXPECT_EQ(total, 200);
 }
 
-TEST(BlockingLock, ManyThreadsWithLocksOfTheirOwnShareOneConnection) {
+TEST(BlockingLock, ThreadsWithSeparateLocksShareOneConnection) {
   LiveServer redis;
   Client client({.nodes = {redis.address()}});
   std::atomic<int> pairs = 0;
   std::vector<std::thread> threads;
   for (int i = 0; i < 16; ++i) {
     threads.emplace_back([&, i] {
-      Lock lock(client, "k" + std::to_string(i), patient());
+      Lock lock(client, "k" + std::to_string(i), relaxed_options());
       for (int round = 0; round < 100; ++round) {
         lock.lock();
         EXPECT_TRUE(lock.held());
@@ -223,7 +223,7 @@ TEST(BlockingLock, ManyThreadsWithLocksOfTheirOwnShareOneConnection) {
   }
   for (auto& thread : threads) thread.join();
   EXPECT_EQ(pairs, 1600);
-  const std::string connections = ask(redis, {"CLIENT", "LIST"}).text;
+  const std::string connections = query(redis, {"CLIENT", "LIST"}).text;
   EXPECT_EQ(std::count(connections.begin(), connections.end(), '\n'), 2) << connections;
 }
 
@@ -233,8 +233,8 @@ TEST(BlockingLock, StdLockTakesSeveralWithoutDeadlock) {
   std::atomic<int> transfers = 0;
   const auto transfer = [&](const std::string& from, const std::string& to) {
     for (int round = 0; round < 20; ++round) {
-      Lock one(client, from, patient());
-      Lock two(client, to, patient());
+      Lock one(client, from, relaxed_options());
+      Lock two(client, to, relaxed_options());
       const std::scoped_lock both(one, two);
       EXPECT_TRUE(one.held() && two.held());
       ++transfers;
@@ -245,10 +245,10 @@ TEST(BlockingLock, StdLockTakesSeveralWithoutDeadlock) {
   there.join();
   back.join();
   EXPECT_EQ(transfers, 40);
-  EXPECT_EQ(ask(redis, {"DBSIZE"}), Reply::number(0));
+  EXPECT_EQ(query(redis, {"DBSIZE"}), Reply::number(0));
 }
 
-TEST(BlockingLock, AHeldLockIsRenewedWhileNobodyCallsTheClient) {
+TEST(BlockingLock, LeaseIsRenewedInTheBackground) {
   LiveServer redis;
   Client client({.nodes = {redis.address()}});
   Lock lock(client, "k", short_lease());
@@ -260,7 +260,7 @@ TEST(BlockingLock, AHeldLockIsRenewedWhileNobodyCallsTheClient) {
   }
 }
 
-TEST(BlockingLock, ExtendGivesAWholeTtlAtOnce) {
+TEST(BlockingLock, ExtendRestoresTheFullTtl) {
   LiveServer redis;
   Client client({.nodes = {redis.address()}});
   LockOptions options;
@@ -273,7 +273,7 @@ TEST(BlockingLock, ExtendGivesAWholeTtlAtOnce) {
   EXPECT_LT(lock.valid_for(), 1700ms);
   EXPECT_TRUE(lock.extend());
   EXPECT_GT(lock.valid_for(), 1800ms);
-  ask(redis, {"DEL", "k"});
+  query(redis, {"DEL", "k"});
   EXPECT_FALSE(lock.extend());
   EXPECT_FALSE(lock.held());
   EXPECT_EQ(lock.release(), ReleaseOutcome::already_expired);
@@ -282,7 +282,7 @@ TEST(BlockingLock, ExtendGivesAWholeTtlAtOnce) {
 TEST(BlockingLock, FencingTokensGrow) {
   LiveServer redis;
   Client client({.nodes = {redis.address()}});
-  LockOptions options = patient();
+  LockOptions options = relaxed_options();
   options.fencing = true;
   Lock lock(client, "k", options);
   std::int64_t last = 0;
@@ -309,17 +309,17 @@ struct Losses {
   }
 };
 
-TEST(BlockingLock, ALossIsToldOnceWithItsReasonOnAThreadOfItsOwn) {
+TEST(BlockingLock, LossCallbackRunsOnceOnABackgroundThread) {
   LiveServer redis;
   Client client({.nodes = {redis.address()}});
   Lock lock(client, "k", short_lease());
   Losses losses;
   lock.on_lost(std::ref(losses));
-  EXPECT_FALSE(lock.lost().stop_possible()) << "not held: nothing to lose";
+  EXPECT_FALSE(lock.lost().stop_possible()) << "an unlocked Lock cannot be lost";
   lock.lock();
   std::thread::id stopped_on;
   const std::stop_callback on_stop(lock.lost(), [&] { stopped_on = std::this_thread::get_id(); });
-  ask(redis, {"SET", "k", "thief"});
+  query(redis, {"SET", "k", "thief"});
   ASSERT_TRUE(wait_until([&] { return losses.count() == 1; }));
   EXPECT_FALSE(lock.held());
   EXPECT_TRUE(lock.lost().stop_requested());
@@ -328,24 +328,24 @@ TEST(BlockingLock, ALossIsToldOnceWithItsReasonOnAThreadOfItsOwn) {
   EXPECT_NE(stopped_on, std::this_thread::get_id());
 
   Losses later;
-  lock.on_lost(std::ref(later));  // it is lost already: told at once
+  lock.on_lost(std::ref(later));  // The lease is already lost, so this fires immediately.
   EXPECT_TRUE(wait_until([&] { return later.count() == 1; }));
   EXPECT_EQ(lock.release(), ReleaseOutcome::not_owner);
-  EXPECT_EQ(ask(redis, {"GET", "k"}), Reply::bulk("thief"));
+  EXPECT_EQ(query(redis, {"GET", "k"}), Reply::bulk("thief"));
   EXPECT_EQ(losses.count(), 1u);
 }
 
-// While the thread that tells losses is busy with another lock's, whoever asks for the token does
-// not run stop callbacks in its stead.
-TEST(BlockingLock, WhoAsksForTheTokenRunsNoStopCallback) {
+// The notifier thread is blocked in another lock's callback. Calling lost() must not run the
+// pending stop callbacks on the calling thread.
+TEST(BlockingLock, LostDoesNotRunStopCallbacks) {
   LiveServer redis;
   Client client({.nodes = {redis.address()}});
   Lock other(client, "other", short_lease());
   Lock lock(client, "k", short_lease());
-  std::promise<void> telling;
+  std::promise<void> in_callback;
   std::promise<void> go_on;
   other.on_lost([&](LossReason) {
-    telling.set_value();
+    in_callback.set_value();
     go_on.get_future().wait();
   });
   other.lock();
@@ -356,9 +356,9 @@ TEST(BlockingLock, WhoAsksForTheTokenRunsNoStopCallback) {
     stopped_on = std::this_thread::get_id();
     stopped = true;
   });
-  ask(redis, {"SET", "other", "thief"});
-  telling.get_future().wait();
-  ask(redis, {"SET", "k", "thief"});
+  query(redis, {"SET", "other", "thief"});
+  in_callback.get_future().wait();
+  query(redis, {"SET", "k", "thief"});
   ASSERT_TRUE(wait_until([&] { return !lock.held(); }));
   std::this_thread::sleep_for(20ms);
   EXPECT_TRUE(lock.lost().stop_possible());
@@ -369,7 +369,7 @@ TEST(BlockingLock, WhoAsksForTheTokenRunsNoStopCallback) {
   EXPECT_TRUE(lock.lost().stop_requested());
 }
 
-TEST(BlockingLock, AFrozenServerLosesItWhenTheLeaseEnds) {
+TEST(BlockingLock, LeaseExpiresWhileServerIsPaused) {
   LiveServer redis;
   Client client({.nodes = {redis.address()}});
   Lock lock(client, "k", short_lease());
@@ -380,29 +380,29 @@ TEST(BlockingLock, AFrozenServerLosesItWhenTheLeaseEnds) {
   const auto begin = steady_clock::now();
   redis.freeze();
   EXPECT_TRUE(wait_until([&] { return !lock.held(); }, 5s));
-  // No more than one further renewal was confirmed before the server stood still.
+  // At most one more renewal can have been confirmed before the server was paused.
   EXPECT_LT(steady_clock::now() - begin, certain + 300ms);
   ASSERT_TRUE(wait_until([&] { return losses.count() == 1; }));
   EXPECT_EQ(losses.reasons.at(0), LossReason::expired);
   redis.thaw();
-  EXPECT_FALSE(lock.held()) << "once over it stays over";
+  EXPECT_FALSE(lock.held()) << "expiry must be final";
   lock.unlock();
   EXPECT_TRUE(lock.try_lock_for(5s)) << lock.last_text();
   EXPECT_TRUE(lock.held());
   lock.unlock();
 }
 
-// Stands still when the first renewal is confirmed, until the lease before it is over.
-struct StandsStill final : Observer {
+// Blocks the loop when the first renewal is confirmed, until the test has seen the lease expire.
+struct BlockingObserver final : Observer {
   std::atomic<bool> seen_over = false;
   void on_event(const LockEvent& event) override {
     if (event.kind == LockEvent::Kind::valid_until_moved) seen_over.wait(false);
   }
 };
 
-TEST(BlockingLock, WhoWasToldThatItIsOverIsToldOfTheLossToo) {
+TEST(BlockingLock, RenewalAfterObservedExpiryStillReportsLoss) {
   LiveServer redis;
-  StandsStill observer;
+  BlockingObserver observer;
   Client client({.nodes = {redis.address()}, .observer = &observer});
   Lock lock(client, "k", short_lease());
   Losses losses;
@@ -415,16 +415,17 @@ TEST(BlockingLock, WhoWasToldThatItIsOverIsToldOfTheLossToo) {
   EXPECT_TRUE(wait_until([&] { return losses.count() == 1; }));
   EXPECT_TRUE(lost.stop_requested());
   EXPECT_FALSE(lock.held());
-  const auto gone = [&redis] { return ask(redis, {"EXISTS", "k"}) == Reply::number(0); };
-  EXPECT_TRUE(wait_until(gone, 3s)) << "renewed for nobody";
+  const auto gone = [&redis] { return query(redis, {"EXISTS", "k"}) == Reply::number(0); };
+  EXPECT_TRUE(wait_until(gone, 3s)) << "the lost lease is still being renewed";
   lock.unlock();
 }
 
-// Anybody can have it by then: the next renewal, ten seconds later, would be late news.
-TEST(BlockingLock, AServerThatComesBackEmptyLosesItWithoutWaitingForTheNextRenewal) {
+// Another client can acquire the lock right after the restart, so the loss must be detected before
+// the next scheduled renewal, ten seconds later.
+TEST(BlockingLock, RestartWithoutDataIsDetectedOnReconnect) {
   LiveServer redis;
   Client client({.nodes = {redis.address()}});
-  Lock lock(client, "k", patient());
+  Lock lock(client, "k", relaxed_options());
   lock.lock();
   redis.kill_hard();
   redis.start();
@@ -432,10 +433,10 @@ TEST(BlockingLock, AServerThatComesBackEmptyLosesItWithoutWaitingForTheNextRenew
   lock.unlock();
 }
 
-TEST(BlockingLock, UnlockIsNoLoss) {
+TEST(BlockingLock, UnlockIsNotReportedAsLoss) {
   LiveServer redis;
   Client client({.nodes = {redis.address()}});
-  Lock lock(client, "k", patient());
+  Lock lock(client, "k", relaxed_options());
   Losses losses;
   lock.on_lost(std::ref(losses));
   lock.lock();
@@ -446,7 +447,7 @@ TEST(BlockingLock, UnlockIsNoLoss) {
   EXPECT_FALSE(lost.stop_requested());
 }
 
-TEST(BlockingLock, AServerThatIsDownIsUnreachableAndComesBack) {
+TEST(BlockingLock, ReportsUnreachableUntilServerRestarts) {
   LiveServer redis;
   Client client({.nodes = {redis.address()}});
   Lock lock(client, "k", short_lease());
@@ -463,26 +464,26 @@ TEST(BlockingLock, AServerThatIsDownIsUnreachableAndComesBack) {
   lock.unlock();
 }
 
-// It says so to whatever comes first, and closes.
-TEST(BlockingLock, AServerThatIsFullIsNamedAsTheReason) {
+// At maxclients, Redis sends an error to each new connection and closes it.
+TEST(BlockingLock, ReportsMaxclientsError) {
   LiveServer redis;
   Client client({.nodes = {redis.address()}});
-  Lock lock(client, "k", patient());
+  Lock lock(client, "k", relaxed_options());
   lock.lock();
-  const std::string clients = ask(redis, {"INFO", "clients"}).text;
+  const std::string clients = query(redis, {"INFO", "clients"}).text;
   const std::string field = "connected_clients:";
   const int connected = std::stoi(clients.substr(clients.find(field) + field.size()));
-  ask(redis, {"CONFIG", "SET", "maxclients", std::to_string(connected - 1)});
+  query(redis, {"CONFIG", "SET", "maxclients", std::to_string(connected - 1)});
   Client late({.nodes = {redis.address()}});
-  Lock other(late, "k", patient());
+  Lock other(late, "k", relaxed_options());
   EXPECT_FALSE(other.try_lock_for(300ms));
   EXPECT_NE(other.last_text().find("max number of clients reached"), std::string::npos)
       << other.last_text();
   lock.unlock();
 }
 
-// What it began for others, and what refers to its stack, would be left to nobody.
-TEST(BlockingLock, AThreadThatIsCancelledEndsItsCallFirst) {
+// The call may be running the loop for other threads, and its task refers to the thread's stack.
+TEST(BlockingLock, CancelledThreadFinishesItsCallFirst) {
   LiveServer redis;
   Client client({.nodes = {redis.address()}});
   Lock lock(client, "k", short_lease());
@@ -494,7 +495,7 @@ TEST(BlockingLock, AThreadThatIsCancelledEndsItsCallFirst) {
     Lock own(client, "other", short_lease());
     EXPECT_FALSE(own.try_lock_for(300ms));
     int before = 0;
-    pthread_setcancelstate(PTHREAD_CANCEL_DISABLE, &before);  // from here on nothing is tested
+    pthread_setcancelstate(PTHREAD_CANCEL_DISABLE, &before);  // Let the thread exit normally.
     returned = true;
   });
   std::this_thread::sleep_for(50ms);
@@ -506,10 +507,10 @@ TEST(BlockingLock, AThreadThatIsCancelledEndsItsCallFirst) {
   lock.unlock();
 }
 
-// Its place in the line goes with it, and the turn that it was perhaps given.
-TEST(BlockingLock, AThreadThatIsCancelledLeavesTheLine) {
+// A cancelled thread must not block the threads queued behind it.
+TEST(BlockingLock, CancelledThreadLeavesTheQueue) {
   if (test::kAddressSanitizer)
-    GTEST_SKIP() << "it takes the frames that the thread left for used ones";
+    GTEST_SKIP() << "AddressSanitizer reports false positives after pthread_cancel";
   LiveServer redis;
   Client client({.nodes = {redis.address()}});
   Lock lock(client, "k", short_lease());
@@ -526,40 +527,40 @@ TEST(BlockingLock, AThreadThatIsCancelledLeavesTheLine) {
   lock.unlock();
 }
 
-// It waits for owners as long as they please, not for nodes that cannot say who that is.
+// lock() waits indefinitely for another owner, but not for unreachable nodes.
 TEST(BlockingLock, LockGivesUpOnNodesThatStayDown) {
   Client client({.nodes = {"127.0.0.1:" + std::to_string(test::free_port())}});
   Lock lock(client, "k", short_lease());
   try {
     lock.lock();
-    FAIL() << "nobody was there to give it";
+    FAIL() << "acquired a lock without a server";
   } catch (const LockError& error) {
     EXPECT_EQ(error.code(), LockErrc::unreachable) << error.what();
   }
 }
 
-// Somebody is connected who did not come to ask for the list of clients, or to kill them.
+// Returns true if a connection exists other than those that this test uses for CLIENT commands.
 bool has_another_client(const LiveServer& redis) {
-  std::istringstream clients(ask(redis, {"CLIENT", "LIST", "TYPE", "normal"}).text);
+  std::istringstream clients(query(redis, {"CLIENT", "LIST", "TYPE", "normal"}).text);
   for (std::string client; std::getline(clients, client);) {
     if (client.find(" cmd=client") == client.npos) return true;
   }
   return false;
 }
 
-TEST(BlockingLock, AConnectionThatTheServerClosedMeanwhileCostsNoTry) {
+TEST(BlockingLock, ReconnectsInBackgroundAfterServerClosesConnection) {
   LiveServer redis;
   Client client({.nodes = {redis.address()}});
   Lock lock(client, "k", short_lease());
   for (int i = 0; i < 5; ++i) {
     ASSERT_TRUE(lock.try_lock()) << i << ": " << lock.last_text();
     lock.unlock();
-    ask(redis, {"CLIENT", "KILL", "TYPE", "normal", "SKIPME", "yes"});
-    EXPECT_TRUE(wait_until([&] { return has_another_client(redis); }));  // by itself
+    query(redis, {"CLIENT", "KILL", "TYPE", "normal", "SKIPME", "yes"});
+    EXPECT_TRUE(wait_until([&] { return has_another_client(redis); }));
   }
 }
 
-TEST(BlockingLock, AQuorumOutvotesTwoNodesThatHang) {
+TEST(BlockingLock, RedlockToleratesTwoPausedNodesOfFive) {
   std::vector<std::unique_ptr<LiveServer>> nodes;
   ClientOptions options;
   for (int i = 0; i < 5; ++i) {
@@ -569,7 +570,7 @@ TEST(BlockingLock, AQuorumOutvotesTwoNodesThatHang) {
   Client client(options);
   EXPECT_TRUE(client.warnings().empty());
   LockOptions lease = short_lease();
-  lease.durable_nodes = true;  // they have just been started
+  lease.durable_nodes = true;  // Otherwise newly started nodes would not vote.
   Lock lock(client, "k", lease);
   ASSERT_TRUE(lock.try_lock_for(5s)) << lock.last_text();
   lock.unlock();
@@ -580,7 +581,7 @@ TEST(BlockingLock, AQuorumOutvotesTwoNodesThatHang) {
     ASSERT_TRUE(lock.try_lock()) << lock.last_text();
     EXPECT_EQ(lock.release(), ReleaseOutcome::released);
   }
-  EXPECT_LT(steady_clock::now() - begin, 2s) << "nobody waits for the two";
+  EXPECT_LT(steady_clock::now() - begin, 2s) << "calls must not wait for the paused nodes";
   lock.lock();
   std::this_thread::sleep_for(1s);
   EXPECT_TRUE(lock.held()) << "renewed by three";
@@ -590,16 +591,16 @@ TEST(BlockingLock, AQuorumOutvotesTwoNodesThatHang) {
   lock.unlock();
 }
 
-TEST(BlockingLock, ALoginIsSentFirstAndARefusedOneIsNamed) {
+TEST(BlockingLock, AuthenticatesAndReportsRejectedCredentials) {
   LiveServer redis;
-  ask(redis, {"ACL", "SETUSER", "ada", "on", ">secret", "~*", "+@all"});
-  ask(redis, {"CONFIG", "SET", "requirepass", "hidden"});
+  query(redis, {"ACL", "SETUSER", "ada", "on", ">secret", "~*", "+@all"});
+  query(redis, {"CONFIG", "SET", "requirepass", "hidden"});
   Client by_user({.nodes = {redis.address()}, .user = "ada", .password = "secret"});
-  Lock lock(by_user, "k", patient());
+  Lock lock(by_user, "k", relaxed_options());
   EXPECT_TRUE(lock.try_lock()) << lock.last_text();
   lock.unlock();
   Client by_password({.nodes = {redis.address()}, .password = "hidden"});
-  Lock other(by_password, "k", patient());
+  Lock other(by_password, "k", relaxed_options());
   EXPECT_TRUE(other.try_lock()) << other.last_text();
   other.unlock();
   Client wrong({.nodes = {redis.address()}, .user = "ada", .password = "guess"});
@@ -613,38 +614,38 @@ TEST(BlockingLock, ALoginIsSentFirstAndARefusedOneIsNamed) {
   EXPECT_NE(unknown.last_text().find("NOAUTH"), std::string::npos) << unknown.last_text();
 }
 
-// As behind a name or a proxy that follows a failover, of which the old connection knows nothing.
-TEST(BlockingLock, AReplicaWhereAMasterWasIsLeftForWhoeverIsThereNow) {
+// The symlink stands in for a DNS name or proxy that is updated after a failover.
+TEST(BlockingLock, ReconnectsWhenMasterBecomesReplica) {
   LiveServer old_master;
   LiveServer new_master;
   const std::string path = old_master.by_socket().unix_path;
   Client client({.nodes = {"unix:" + path}});
-  Lock lock(client, "k", patient());
+  Lock lock(client, "k", relaxed_options());
   ASSERT_TRUE(lock.try_lock()) << lock.last_text();
   lock.unlock();
   std::filesystem::remove(path);
   std::filesystem::create_symlink(new_master.by_socket().unix_path, path);
   const std::string port = std::to_string(new_master.by_port().port);
-  ask(old_master, {"REPLICAOF", "127.0.0.1", port});
+  query(old_master, {"REPLICAOF", "127.0.0.1", port});
   EXPECT_TRUE(lock.try_lock_for(10s)) << lock.last_text();
-  EXPECT_TRUE(ask(new_master, {"EXISTS", "k"}).is_integer(1));
+  EXPECT_TRUE(query(new_master, {"EXISTS", "k"}).is_integer(1));
   lock.unlock();
 }
 
-TEST(BlockingLock, AUserWithoutPasswordIsLoggedInToo) {
+TEST(BlockingLock, AuthenticatesUserWithoutPassword) {
   LiveServer redis;
-  ask(redis, {"ACL", "SETUSER", "ada", "on", "nopass", "~*", "+@all"});
-  ask(redis, {"ACL", "SETUSER", "default", "off"});
+  query(redis, {"ACL", "SETUSER", "ada", "on", "nopass", "~*", "+@all"});
+  query(redis, {"ACL", "SETUSER", "default", "off"});
   Client client({.nodes = {redis.address()}, .user = "ada"});
-  Lock lock(client, "k", patient());
+  Lock lock(client, "k", relaxed_options());
   EXPECT_TRUE(lock.try_lock()) << lock.last_text();
   lock.unlock();
 }
 
-// The next try finds the key that was left, and would say only that another owner has it.
-TEST(BlockingLock, AReleaseThatIsRefusedSaysWhy) {
+// Without this message, the next attempt would only report that another owner holds the key.
+TEST(BlockingLock, RejectedReleaseReportsServerError) {
   LiveServer redis;
-  ask(redis, {"ACL", "SETUSER", "default", "-eval", "-evalsha"});
+  query(redis, {"ACL", "SETUSER", "default", "-eval", "-evalsha"});
   Client client({.nodes = {redis.address()}});
   LockOptions options;
   options.ttl = 2s;
@@ -654,19 +655,19 @@ TEST(BlockingLock, AReleaseThatIsRefusedSaysWhy) {
   EXPECT_NE(lock.last_text().find("NOPERM"), std::string::npos) << lock.last_text();
 }
 
-// Nobody starts a service again because a server's administrator has given it a right.
-TEST(BlockingLock, ANodeThatSaysAtLastWhoItIsHasItsVote) {
+// An ACL change must take effect without restarting the client.
+TEST(BlockingLock, NodeVotesOnceInfoIsAllowed) {
   LiveServer redis;
-  ask(redis, {"ACL", "SETUSER", "default", "-info"});
+  query(redis, {"ACL", "SETUSER", "default", "-info"});
   Client client({.nodes = {redis.address()}});
-  LockOptions options = patient();
+  LockOptions options = relaxed_options();
   options.ttl = 100ms;
   options.request_timeout = 90ms;
   options.durable_nodes = false;
   Lock lock(client, "k", options);
   EXPECT_FALSE(lock.try_lock_for(300ms));
   EXPECT_NE(lock.last_text().find("NOPERM"), std::string::npos) << lock.last_text();
-  ask(redis, {"ACL", "SETUSER", "default", "+info"});
+  query(redis, {"ACL", "SETUSER", "default", "+info"});
   EXPECT_TRUE(lock.try_lock_for(10s)) << lock.last_text();
   lock.unlock();
 }

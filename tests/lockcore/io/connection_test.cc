@@ -1,4 +1,4 @@
-// The connection against a real redis-server.
+// Tests Connection against a real redis-server.
 #include <gtest/gtest.h>
 #include <netinet/in.h>
 #include <sys/socket.h>
@@ -29,29 +29,29 @@ namespace {
 using namespace std::chrono_literals;
 using test::RedisUnderTest;
 
-constexpr Duration kPatience = 10s;  // far beyond what a healthy server needs
+constexpr Duration kLongTimeout = 10s;  // Far longer than a healthy server needs.
 constexpr Duration kShort = 50ms;
 
 using Commands = std::vector<Command>;
 using Results = std::vector<CallResult>;
 
-// Runs the commands one after the other, each after the answer to the one before.
-Task<void> in_turn(Env& env, Endpoint endpoint, Commands commands, Duration patience,
-                   Results& results) {
+// Sends the commands one at a time, waiting for each reply.
+Task<void> call_sequentially(Env& env, Endpoint endpoint, Commands commands, Duration timeout,
+                             Results& results) {
   const auto client = env.connect(endpoint, Role::commands);
   for (Command& command : commands) {
-    const Instant deadline = env.now() + patience;
+    const Instant deadline = env.now() + timeout;
     CallResult result = co_await Call(*client, std::move(command), deadline);
     results.push_back(std::move(result));
   }
 }
 
-// One command of words, with a long patience.
-Task<CallResult> say(Env& env, RedisClient& client, std::string words) {
+// Sends a command given as space-separated words.
+Task<CallResult> send_command(Env& env, RedisClient& client, std::string words) {
   Command command;
   std::istringstream in(words);
   for (std::string word; in >> word;) command.add(word);
-  co_return co_await Call(client, std::move(command), env.now() + kPatience);
+  co_return co_await Call(client, std::move(command), env.now() + kLongTimeout);
 }
 
 Task<void> kill_after(Env& env, RedisUnderTest& redis, Duration delay) {
@@ -59,35 +59,35 @@ Task<void> kill_after(Env& env, RedisUnderTest& redis, Duration delay) {
   redis.kill_hard();
 }
 
-Results ask(EventLoop& loop, const Endpoint& endpoint, Commands commands,
-            Duration patience = kPatience) {
+Results query(EventLoop& loop, const Endpoint& endpoint, Commands commands,
+              Duration timeout = kLongTimeout) {
   Results results;
-  loop.run(in_turn(loop, endpoint, std::move(commands), patience, results));
+  loop.run(call_sequentially(loop, endpoint, std::move(commands), timeout, results));
   return results;
 }
 
-TEST(Connection, SetGetAndScriptsAnswerByPort) {
+TEST(Connection, RunsCommandsAndScriptsOverTcp) {
   RedisUnderTest redis;
   EventLoop loop;
-  const Results results = ask(loop, redis.by_port(),
-                              {{"SET", "k", "v", "NX", "PX", "10000"},
-                               {"SET", "k", "w", "NX", "PX", "10000"},
-                               {"GET", "k"},
-                               {"EVAL", "return {1, ARGV[1], false}", "0", "x"},
-                               {"EVALSHA", "ffffffffffffffffffffffffffffffffffffffff", "0"}});
+  const Results results = query(loop, redis.by_port(),
+                                {{"SET", "k", "v", "NX", "PX", "10000"},
+                                 {"SET", "k", "w", "NX", "PX", "10000"},
+                                 {"GET", "k"},
+                                 {"EVAL", "return {1, ARGV[1], false}", "0", "x"},
+                                 {"EVALSHA", "ffffffffffffffffffffffffffffffffffffffff", "0"}});
   ASSERT_EQ(results.size(), 5u);
   EXPECT_TRUE(results[0].reply.is_ok());
   EXPECT_TRUE(results[1].answered() && results[1].reply.is_nil());
   EXPECT_EQ(results[2].reply, Reply::bulk("v"));
   EXPECT_EQ(results[3].reply, Reply::array({Reply::number(1), Reply::bulk("x"), Reply()}));
-  EXPECT_EQ(results[4].known, Known::not_executed);
+  EXPECT_EQ(results[4].status, ExecutionStatus::not_executed);
   EXPECT_EQ(results[4].reply.text.substr(0, 8), "NOSCRIPT");
 }
 
-TEST(Connection, AUnixSocketWorksTheSame) {
+TEST(Connection, RunsCommandsOverUnixSocket) {
   RedisUnderTest redis;
   EventLoop loop;
-  const Results results = ask(loop, redis.by_socket(), {{"SET", "k", "v"}, {"GET", "k"}});
+  const Results results = query(loop, redis.by_socket(), {{"SET", "k", "v"}, {"GET", "k"}});
   EXPECT_EQ(results.at(1).reply, Reply::bulk("v"));
 }
 
@@ -95,26 +95,26 @@ TEST(Connection, ANamedEndpointIsLookedUp) {
   RedisUnderTest redis;
   EventLoop loop;
   loop.add_endpoint(redis.by_port());
-  EXPECT_TRUE(ask(loop, {"n1"}, {{"PING"}}).at(0).answered());
+  EXPECT_TRUE(query(loop, {"n1"}, {{"PING"}}).at(0).answered());
 }
 
 TEST(Connection, BinaryAndEmptyArgumentsArriveUnchanged) {
   RedisUnderTest redis;
   EventLoop loop;
   const std::string bytes("a\0\r\n\xff", 5);
-  const Results results = ask(loop, redis.by_port(),
-                              {{"SET", "k", bytes}, {"GET", "k"}, {"SET", "e", ""}, {"GET", "e"}});
+  const Results results = query(
+      loop, redis.by_port(), {{"SET", "k", bytes}, {"GET", "k"}, {"SET", "e", ""}, {"GET", "e"}});
   EXPECT_EQ(results.at(1).reply, Reply::bulk(bytes));
   EXPECT_EQ(results.at(3).reply, Reply::bulk(""));
 }
 
 Task<void> pipeline(Env& env, Endpoint endpoint, Commands commands, Results& results) {
   const auto client = env.connect(endpoint, Role::commands);
-  const Instant deadline = env.now() + kPatience;
+  const Instant deadline = env.now() + kLongTimeout;
   results = co_await Pipeline(*client, std::move(commands), deadline, LateReply());
 }
 
-TEST(Connection, APipelineIsAnsweredInOrder) {
+TEST(Connection, PipelineRepliesArriveInOrder) {
   RedisUnderTest redis;
   EventLoop loop;
   Commands commands;
@@ -126,14 +126,15 @@ TEST(Connection, APipelineIsAnsweredInOrder) {
     EXPECT_TRUE(results[static_cast<std::size_t>(i)].reply.is_integer(i + 1));
 }
 
-TEST(Connection, ManyCoroutinesShareOneConnectionAndGetTheirOwnAnswers) {
+TEST(Connection, CoroutinesShareOneConnectionAndGetTheirOwnReplies) {
   RedisUnderTest redis;
   EventLoop loop;
   std::vector<Results> results(100);
   for (std::size_t i = 0; i < results.size(); ++i) {
     const std::string key = "k" + std::to_string(i);
     const Commands commands = {{"SET", key, key}, {"GET", key}};
-    loop.spawn(in_turn(loop, redis.by_port(), commands, kPatience, results[i]), Lane::caller);
+    loop.spawn(call_sequentially(loop, redis.by_port(), commands, kLongTimeout, results[i]),
+               ThreadRole::caller);
   }
   loop.run();
   for (std::size_t i = 0; i < results.size(); ++i) {
@@ -160,10 +161,10 @@ struct LateRecorder : LateListener {
   }
 };
 
-Task<void> give_up_then_hear_late(Env& env, RedisUnderTest& redis, Results& results,
-                                  std::shared_ptr<LateRecorder> late) {
+Task<void> time_out_then_get_late_reply(Env& env, RedisUnderTest& redis, Results& results,
+                                        std::shared_ptr<LateRecorder> late) {
   const auto client = env.connect(redis.by_port(), Role::commands);
-  co_await say(env, *client, "PING");
+  co_await send_command(env, *client, "PING");
   redis.freeze();
   Command command = {"INCR", "n"};
   LateReply to_late = {late, 7};
@@ -171,18 +172,19 @@ Task<void> give_up_then_hear_late(Env& env, RedisUnderTest& redis, Results& resu
   CallResult given_up = co_await Call(*client, std::move(command), deadline, std::move(to_late));
   results.push_back(std::move(given_up));
   redis.thaw();
-  CallResult next = co_await say(env, *client, "INCR n");
+  CallResult next = co_await send_command(env, *client, "INCR n");
   results.push_back(std::move(next));
 }
 
-TEST(Connection, ADeadlineGivesUpTheCallNotTheConnection) {
+TEST(Connection, TimeoutFailsTheCallButKeepsTheConnection) {
   RedisUnderTest redis;
   EventLoop loop;
   Results results;
   const auto late = std::make_shared<LateRecorder>();
-  loop.run(give_up_then_hear_late(loop, redis, results, late));
-  EXPECT_EQ(results.at(0).known, Known::maybe_executed);
-  EXPECT_TRUE(results.at(1).reply.is_integer(2)) << "the answer owed was taken for this one's";
+  loop.run(time_out_then_get_late_reply(loop, redis, results, late));
+  EXPECT_EQ(results.at(0).status, ExecutionStatus::maybe_executed);
+  EXPECT_TRUE(results.at(1).reply.is_integer(2))
+      << "the late reply was matched to the wrong request";
   EXPECT_EQ(late->tags, std::vector<std::uint32_t>{7});
   EXPECT_TRUE(late->results.at(0).reply.is_integer(1));
   EXPECT_EQ(loop.connect(redis.by_port(), Role::commands)->generation(), 1u);
@@ -190,11 +192,11 @@ TEST(Connection, ADeadlineGivesUpTheCallNotTheConnection) {
 
 Task<void> pass_a_deadline_twice(Env& env, Endpoint endpoint, Results& results) {
   const auto client = env.connect(endpoint, Role::commands);
-  co_await say(env, *client, "PING");
+  co_await send_command(env, *client, "PING");
   Command command = {"SET", "k", "v"};
   CallResult overdue = co_await Call(*client, std::move(command), env.now() - 1ns);
   results.push_back(std::move(overdue));
-  CallResult stored = co_await say(env, *client, "GET k");
+  CallResult stored = co_await send_command(env, *client, "GET k");
   results.push_back(std::move(stored));
 }
 
@@ -203,24 +205,24 @@ TEST(Connection, ACallWhoseDeadlineHasPassedIsNotSent) {
   EventLoop loop;
   Results results;
   loop.run(pass_a_deadline_twice(loop, redis.by_port(), results));
-  EXPECT_EQ(results.at(0).known, Known::not_executed);
+  EXPECT_EQ(results.at(0).status, ExecutionStatus::not_executed);
   EXPECT_TRUE(results.at(1).answered() && results.at(1).reply.is_nil());
 }
 
 Task<void> release_too_late(Env& env, Endpoint endpoint, Reply& left) {
   const auto client = env.connect(endpoint, Role::commands);
-  co_await say(env, *client, "SET k v");
+  co_await send_command(env, *client, "SET k v");
   Command deletion = {"DEL", "k"};
-  LateReply nobody;
+  LateReply no_listener;
   const CallResult result = co_await Call(*client, std::move(deletion), env.now() - kShort,
-                                          std::move(nobody), InDoubt::go_in_turn);
-  EXPECT_EQ(result.known, Known::maybe_executed);
-  CallResult there = co_await say(env, *client, "EXISTS k");
+                                          std::move(no_listener), DuringDiscovery::send_in_order);
+  EXPECT_EQ(result.status, ExecutionStatus::maybe_executed);
+  CallResult there = co_await send_command(env, *client, "EXISTS k");
   left = std::move(there.reply);
 }
 
-// The process stood still before it.
-TEST(Connection, AReleaseWhoseDeadlineHasPassedIsSentAllTheSame) {
+// This happens when the process is paused just before it releases.
+TEST(Connection, ReleaseIsSentEvenAfterItsDeadline) {
   RedisUnderTest redis;
   EventLoop loop;
   Reply left;
@@ -228,122 +230,122 @@ TEST(Connection, AReleaseWhoseDeadlineHasPassedIsSentAllTheSame) {
   EXPECT_TRUE(left.is_integer(0));
 }
 
-Task<void> ask_many(Env& env, std::shared_ptr<RedisClient> client, int count, Results& results) {
+Task<void> call_many(Env& env, std::shared_ptr<RedisClient> client, int count, Results& results) {
   std::vector<Command> commands(static_cast<std::size_t>(count), {"SET", "k", "v"});
-  LateReply nobody;
+  LateReply no_listener;
   std::vector<CallResult> answers =
-      co_await Pipeline(*client, std::move(commands), env.now() + kShort, std::move(nobody));
+      co_await Pipeline(*client, std::move(commands), env.now() + kShort, std::move(no_listener));
   results.push_back(std::move(answers.back()));
 }
 
-Task<void> ask_one_that_hangs(Env& env, RedisUnderTest& redis, Results& results) {
+Task<void> call_hung_server(Env& env, RedisUnderTest& redis, Results& results) {
   const auto client = env.connect(redis.by_socket(), Role::commands);
-  co_await say(env, *client, "PING");
+  co_await send_command(env, *client, "PING");
   redis.freeze();
-  co_await ask_many(env, client, 5000, results);
-  co_await ask_many(env, client, 1, results);
+  co_await call_many(env, client, 5000, results);
+  co_await call_many(env, client, 1, results);
   redis.thaw();
-  CallResult last = co_await say(env, *client, "SET k w");
+  CallResult last = co_await send_command(env, *client, "SET k w");
   results.push_back(std::move(last));
 }
 
-TEST(Connection, AServerThatHangsIsNotSentMoreAndMore) {
+TEST(Connection, LimitsCommandsBufferedForAHungServer) {
   RedisUnderTest redis;
   EventLoop loop;
   Results results;
-  loop.run(ask_one_that_hangs(loop, redis, results));
+  loop.run(call_hung_server(loop, redis, results));
   ASSERT_EQ(results.size(), 3u);
-  EXPECT_EQ(results[0].known, Known::maybe_executed);
-  EXPECT_EQ(results[1].known, Known::not_executed);
-  EXPECT_EQ(results[1].reply.text, "not sent: it owes many answers");
+  EXPECT_EQ(results[0].status, ExecutionStatus::maybe_executed);
+  EXPECT_EQ(results[1].status, ExecutionStatus::not_executed);
+  EXPECT_EQ(results[1].reply.text, "not sent: too many replies are outstanding");
   EXPECT_TRUE(results[2].reply.is_ok()) << results[2].reply.text;
 }
 
-TEST(Connection, ARefusedConnectionLetsCallsWaitUntilTheirDeadlineAndSendsNothing) {
+TEST(Connection, CallOnRefusedConnectionTimesOutAsNotExecuted) {
   EventLoop loop;
   const Instant before = loop.now();
-  const Results results = ask(loop, {"n1", "127.0.0.1", test::free_port()}, {{"PING"}}, kShort);
+  const Results results = query(loop, {"n1", "127.0.0.1", test::free_port()}, {{"PING"}}, kShort);
   EXPECT_GE(loop.now() - before, kShort);
-  EXPECT_EQ(results.at(0).known, Known::not_executed);
+  EXPECT_EQ(results.at(0).status, ExecutionStatus::not_executed);
   EXPECT_NE(results.at(0).reply.text.find("refused"), std::string::npos) << results[0].reply.text;
 }
 
 Task<void> lose_one_sent_and_reconnect(Env& env, RedisUnderTest& redis, Results& results) {
   const auto client = env.connect(redis.by_port(), Role::commands);
-  co_await say(env, *client, "PING");
+  co_await send_command(env, *client, "PING");
   redis.freeze();
-  env.spawn(kill_after(env, redis, kShort), Lane::caller);
-  CallResult lost = co_await say(env, *client, "SET k v");
+  env.spawn(kill_after(env, redis, kShort), ThreadRole::caller);
+  CallResult lost = co_await send_command(env, *client, "SET k v");
   results.push_back(std::move(lost));
   Command ping = {"PING"};
   CallResult down = co_await Call(*client, std::move(ping), env.now() + kShort);
   results.push_back(std::move(down));
   redis.start();
-  CallResult again = co_await say(env, *client, "GET k");
+  CallResult again = co_await send_command(env, *client, "GET k");
   results.push_back(std::move(again));
 }
 
-TEST(Connection, AKilledServerLeavesWhatWasSentUnknownAndTheConnectionComesBack) {
+TEST(Connection, ServerCrashMarksSentCommandMaybeExecutedAndReconnects) {
   RedisUnderTest redis;
   EventLoop loop;
   Results results;
   loop.run(lose_one_sent_and_reconnect(loop, redis, results));
-  EXPECT_EQ(results.at(0).known, Known::maybe_executed) << results[0].reply.text;
-  EXPECT_EQ(results.at(1).known, Known::not_executed) << results[1].reply.text;
+  EXPECT_EQ(results.at(0).status, ExecutionStatus::maybe_executed) << results[0].reply.text;
+  EXPECT_EQ(results.at(1).status, ExecutionStatus::not_executed) << results[1].reply.text;
   EXPECT_TRUE(results.at(2).answered() && results.at(2).reply.is_nil());
   EXPECT_EQ(loop.connect(redis.by_port(), Role::commands)->generation(), 2u);
 }
 
-// More than the sockets' buffers hold, so that the tail cannot have been written.
+// Sends more than the socket buffers hold, so the last commands cannot have been written.
 Task<void> fill_a_frozen_server(Env& env, RedisUnderTest& redis, Results& results) {
   const auto client = env.connect(redis.by_port(), Role::commands);
-  co_await say(env, *client, "PING");
+  co_await send_command(env, *client, "PING");
   redis.freeze();
   const std::string megabyte(1 << 20, 'x');
   Commands commands;
   for (int i = 0; i < 32; ++i) commands.push_back({"SET", std::to_string(i), megabyte});
-  env.spawn(kill_after(env, redis, kShort), Lane::caller);
-  // The broken connection ends the calls; building them alone takes seconds under a sanitizer.
-  const Instant deadline = env.now() + 12 * kPatience;
+  env.spawn(kill_after(env, redis, kShort), ThreadRole::caller);
+  // The deadline must not fire. Under a sanitizer, just encoding the commands takes seconds.
+  const Instant deadline = env.now() + 12 * kLongTimeout;
   results = co_await Pipeline(*client, std::move(commands), deadline, LateReply());
 }
 
-// The loop has not heard of the server's end when it writes.
-Task<void> ask_the_dead(Env& env, RedisUnderTest& redis, Results& results) {
+// Writes a command before the loop has noticed that the server is dead.
+Task<void> call_dead_server(Env& env, RedisUnderTest& redis, Results& results) {
   const auto client = env.connect(redis.by_socket(), Role::commands);
-  co_await say(env, *client, "PING");
+  co_await send_command(env, *client, "PING");
   redis.kill_hard();
   Command set = {"SET", "k", "v"};
   CallResult result = co_await Call(*client, std::move(set), env.now() + kShort);
   results.push_back(std::move(result));
 }
 
-TEST(Connection, AWriteThatFailsEndsItAndTheCallIsKnownNotToHaveRun) {
+TEST(Connection, FailedWriteMarksCommandNotExecuted) {
   RedisUnderTest redis;
   EventLoop loop;
   Results results;
-  loop.run(ask_the_dead(loop, redis, results));
-  EXPECT_EQ(results.at(0).known, Known::not_executed) << results[0].reply.text;
+  loop.run(call_dead_server(loop, redis, results));
+  EXPECT_EQ(results.at(0).status, ExecutionStatus::not_executed) << results[0].reply.text;
 }
 
-TEST(Connection, WhatWasNotWrittenWhenTheConnectionBrokeIsKnownNotToHaveRun) {
+TEST(Connection, UnwrittenCommandsAreNotExecutedWhenConnectionBreaks) {
   RedisUnderTest redis;
   EventLoop loop;
   Results results;
   loop.run(fill_a_frozen_server(loop, redis, results));
   ASSERT_EQ(results.size(), 32u);
-  EXPECT_EQ(results.front().known, Known::maybe_executed);
-  EXPECT_EQ(results.back().known, Known::not_executed);
+  EXPECT_EQ(results.front().status, ExecutionStatus::maybe_executed);
+  EXPECT_EQ(results.back().status, ExecutionStatus::not_executed);
 }
 
 Task<void> ping(Env& env, RedisClient& client, CallResult& result) {
-  result = co_await say(env, client, "PING");
+  result = co_await send_command(env, client, "PING");
 }
 
-// Answers each thing that it reads twice.
-class Babbler {
+// A broken server that sends two replies to every request.
+class DoubleReplyServer {
  public:
-  Babbler() {
+  DoubleReplyServer() {
     sockaddr_in any{};
     any.sin_family = AF_INET;
     any.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
@@ -356,7 +358,7 @@ class Babbler {
     port_ = ntohs(any.sin_port);
     thread_ = std::thread([this] { serve(); });
   }
-  ~Babbler() {
+  ~DoubleReplyServer() {
     shutdown(listener_, SHUT_RDWR);
     thread_.join();
     close(listener_);
@@ -378,10 +380,10 @@ class Babbler {
   std::thread thread_;
 };
 
-Task<void> ask_twice(Env& env, Endpoint endpoint, Results& results, std::uint64_t& connections) {
+Task<void> call_twice(Env& env, Endpoint endpoint, Results& results, std::uint64_t& connections) {
   const auto client = env.connect(endpoint, Role::commands);
   for (int i = 0; i < 2; ++i) {
-    CallResult result = co_await say(env, *client, "SET k v");
+    CallResult result = co_await send_command(env, *client, "SET k v");
     results.push_back(std::move(result));
     co_await Sleep(env, env.now() + kShort);
   }
@@ -389,67 +391,67 @@ Task<void> ask_twice(Env& env, Endpoint endpoint, Results& results, std::uint64_
   client->close();
 }
 
-TEST(Connection, ThatIsAnsweredMoreThanItAskedIsMadeAnew) {
-  const Babbler server;
+TEST(Connection, ReconnectsAfterUnsolicitedReply) {
+  const DoubleReplyServer server;
   EventLoop loop;
   Results results;
   std::uint64_t connections = 0;
-  loop.run(ask_twice(loop, server.endpoint(), results, connections));
+  loop.run(call_twice(loop, server.endpoint(), results, connections));
   ASSERT_EQ(results.size(), 2u);
   EXPECT_TRUE(results[0].reply.is_ok());
   EXPECT_TRUE(results[1].reply.is_ok());
   EXPECT_GE(connections, 2u);
 }
 
-TEST(Connection, AClosedOneSendsNothingAndTheNextConnectIsFresh) {
+TEST(Connection, ClosedConnectionSendsNothingAndIsReplaced) {
   RedisUnderTest redis;
   EventLoop loop;
-  ask(loop, redis.by_port(), {{"PING"}});
+  query(loop, redis.by_port(), {{"PING"}});
   const auto closed = loop.connect(redis.by_port(), Role::commands);
   closed->close();
   CallResult result;
   loop.run(ping(loop, *closed, result));
-  EXPECT_EQ(result.known, Known::not_executed);
-  EXPECT_TRUE(ask(loop, redis.by_port(), {{"PING"}}).at(0).answered());
+  EXPECT_EQ(result.status, ExecutionStatus::not_executed);
+  EXPECT_TRUE(query(loop, redis.by_port(), {{"PING"}}).at(0).answered());
 }
 
-TEST(Connection, ADestroyedCallIsForgottenAndItsReplyIsStillConsumed) {
+TEST(Connection, ReplyToAbandonedCallIsDiscarded) {
   RedisUnderTest redis;
   EventLoop loop;
-  ask(loop, redis.by_port(), {{"PING"}});
+  query(loop, redis.by_port(), {{"PING"}});
   const auto client = loop.connect(redis.by_port(), Role::commands);
   redis.freeze();
   {
-    Call call(*client, Command({"INCR", "n"}), loop.now() + kPatience);
+    Call call(*client, Command({"INCR", "n"}), loop.now() + kLongTimeout);
     call.await_suspend(std::noop_coroutine());
   }
   redis.thaw();
-  EXPECT_TRUE(ask(loop, redis.by_port(), {{"INCR", "n"}}).at(0).reply.is_integer(2));
+  EXPECT_TRUE(query(loop, redis.by_port(), {{"INCR", "n"}}).at(0).reply.is_integer(2));
 }
 
 Task<void> set_key(Env& env, std::shared_ptr<RedisClient> client) {
-  co_await say(env, *client, "SET k v");
+  co_await send_command(env, *client, "SET k v");
 }
 
 Task<void> submit_and_pass(Env& env, Endpoint endpoint) {
   const auto client = env.connect(endpoint, Role::commands);
-  co_await say(env, *client, "PING");
-  env.spawn(set_key(env, client), Lane::caller);
+  co_await send_command(env, *client, "PING");
+  env.spawn(set_key(env, client), ThreadRole::caller);
   const Instant now = env.now();
-  co_await Sleep(env, now);  // the command is submitted meanwhile, in this turn of the loop
-  co_await Checkpoint(env, Point::acquire_sent);
+  co_await Sleep(env, now);  // Lets the spawned task submit its command in this iteration.
+  co_await HitFailpoint(env, Failpoint::acquire_sent);
 }
 
-TEST(Connection, WhatWasSubmittedBeforeAPointIsOnItsWayWhenTheProcessStopsThere) {
+TEST(Connection, SubmittedCommandsAreFlushedBeforeFailpoint) {
   RedisUnderTest redis;
   EventLoop loop;
   bool executed = false;
-  loop.on_failpoint([&](Point) {
-    EventLoop other;  // while `loop` stands still
+  loop.on_failpoint([&](Failpoint) {
+    EventLoop other;  // `loop` is blocked in this hook.
     for (int i = 0; i < 2000 && !executed; ++i) {
       Results results;
       const Commands get = {{"GET", "k"}};
-      other.run(in_turn(other, redis.by_port(), get, kPatience, results));
+      other.run(call_sequentially(other, redis.by_port(), get, kLongTimeout, results));
       executed = results.at(0).reply == Reply::bulk("v");
     }
     return true;

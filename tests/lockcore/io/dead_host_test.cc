@@ -1,5 +1,5 @@
-// A server's host that vanishes: no answer and no reset, as with a dead machine or a firewall that
-// has forgotten the connection.
+// Tests a host that stops responding without sending RST, as after a power failure or when a
+// firewall drops the connection's state.
 #include <gtest/gtest.h>
 #include <linux/filter.h>
 #include <netinet/in.h>
@@ -26,8 +26,8 @@ std::uint16_t peer_port(int fd) {
   return known && peer.sin_family == AF_INET ? ntohs(peer.sin_port) : 0;
 }
 
-// This process hears nothing more by the connections that it has to `port` now, not even that its
-// packets have come: the kernel drops whatever arrives. Returns how many there are.
+// Drops all incoming packets, including ACKs, on this process's current connections to `port`.
+// Returns the number of connections affected.
 int silence(std::uint16_t port) {
   sock_filter nothing{BPF_RET | BPF_K, 0, 0, 0};
   const sock_fprog program{1, &nothing};
@@ -39,7 +39,7 @@ int silence(std::uint16_t port) {
   return silenced;
 }
 
-TEST(DeadHost, ALeaseOfThreeSecondsOutlivesAConnectionThatFellSilent) {
+TEST(DeadHost, ThreeSecondLeaseSurvivesBlackholedConnection) {
   test::LiveServer redis;
   Client client({.nodes = {redis.address()}});
   LockOptions lease;
@@ -55,10 +55,10 @@ TEST(DeadHost, ALeaseOfThreeSecondsOutlivesAConnectionThatFellSilent) {
   EXPECT_EQ(lock.release(), ReleaseOutcome::released);
 }
 
-TEST(DeadHost, AConnectionThatHadNothingToSayHasBeenMadeAnewWhenItIsNeeded) {
+TEST(DeadHost, KeepaliveReplacesIdleBlackholedConnection) {
   test::LiveServer redis;
   Client client({.nodes = {redis.address()}});
-  Lock lock(client, "k", test::patient());
+  Lock lock(client, "k", test::relaxed_options());
   lock.lock();
   lock.unlock();
   ASSERT_EQ(silence(redis.by_port().port), 1);

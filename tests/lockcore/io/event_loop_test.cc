@@ -1,4 +1,4 @@
-// The loop without any server: clocks, timers, order, threads.
+// Tests EventLoop's timers, task order and thread safety, without a server.
 #include <gtest/gtest.h>
 
 #include <array>
@@ -21,14 +21,14 @@ Task<void> note_at(Env& env, Instant at, int number, std::vector<int>& order) {
   order.push_back(number);
 }
 
-TEST(EventLoop, TimersFireInTheOrderOfTheirInstantsNeverEarly) {
+TEST(EventLoop, TimersFireInOrderAndNeverEarly) {
   EventLoop loop;
   std::vector<int> order;
   const Instant start = loop.now();
-  loop.spawn(note_at(loop, start + 6ms, 3, order), Lane::caller);
-  loop.spawn(note_at(loop, start + 2ms, 1, order), Lane::watchdog);
-  loop.spawn(note_at(loop, start + 4ms, 2, order), Lane::caller);
-  loop.spawn(note_at(loop, start - 1s, 0, order), Lane::caller);
+  loop.spawn(note_at(loop, start + 6ms, 3, order), ThreadRole::caller);
+  loop.spawn(note_at(loop, start + 2ms, 1, order), ThreadRole::watchdog);
+  loop.spawn(note_at(loop, start + 4ms, 2, order), ThreadRole::caller);
+  loop.spawn(note_at(loop, start - 1s, 0, order), ThreadRole::caller);
   loop.run();
   EXPECT_EQ(order, (std::vector<int>{0, 1, 2, 3}));
 }
@@ -40,7 +40,7 @@ Task<void> note(int number, std::vector<int>& order) {
 
 Task<void> spawn_between(Env& env, std::vector<int>& order) {
   order.push_back(1);
-  env.spawn(note(3, order), Lane::caller);
+  env.spawn(note(3, order), ThreadRole::caller);
   order.push_back(2);
   co_return;
 }
@@ -48,17 +48,17 @@ Task<void> spawn_between(Env& env, std::vector<int>& order) {
 TEST(EventLoop, ASpawnedTaskStartsAfterItsSpawnerHasSuspended) {
   EventLoop loop;
   std::vector<int> order;
-  loop.spawn(spawn_between(loop, order), Lane::caller);
+  loop.spawn(spawn_between(loop, order), ThreadRole::caller);
   EXPECT_TRUE(order.empty());
   loop.run();
   EXPECT_EQ(order, (std::vector<int>{1, 2, 3}));
 }
 
-TEST(EventLoop, WhatIsDueRunsAlsoAfterAStop) {
+TEST(EventLoop, RunDueIgnoresPendingStop) {
   EventLoop loop;
   loop.stop();
   std::vector<int> order;
-  loop.spawn(note(1, order), Lane::caller);
+  loop.spawn(note(1, order), ThreadRole::caller);
   loop.run_due();
   EXPECT_EQ(order, std::vector<int>{1});
 }
@@ -66,7 +66,7 @@ TEST(EventLoop, WhatIsDueRunsAlsoAfterAStop) {
 TEST(EventLoop, RunOfATaskLeavesTheOthersSuspended) {
   EventLoop loop;
   std::vector<int> order;
-  loop.spawn(note_at(loop, loop.now() + 1h, 9, order), Lane::caller);
+  loop.spawn(note_at(loop, loop.now() + 1h, 9, order), ThreadRole::caller);
   loop.run(note(1, order));
   EXPECT_EQ(order, std::vector<int>{1});
 }
@@ -74,17 +74,17 @@ TEST(EventLoop, RunOfATaskLeavesTheOthersSuspended) {
 TEST(EventLoop, StopFromAnotherThreadEndsRun) {
   EventLoop loop;
   std::vector<int> order;
-  loop.spawn(note_at(loop, loop.now() + 1h, 9, order), Lane::caller);
+  loop.spawn(note_at(loop, loop.now() + 1h, 9, order), ThreadRole::caller);
   std::thread other([&loop] { loop.stop(); });
   loop.run();
   other.join();
   EXPECT_TRUE(order.empty());
 }
 
-TEST(EventLoop, WhatOtherThreadsPostRunsOnTheLoop) {
+TEST(EventLoop, PostedActionRunsOnTheLoopThread) {
   EventLoop loop;
   std::vector<int> order;
-  loop.spawn(note_at(loop, loop.now() + 1h, 9, order), Lane::caller);
+  loop.spawn(note_at(loop, loop.now() + 1h, 9, order), ThreadRole::caller);
   std::thread::id ran_on;
   std::thread other([&] {
     loop.post([&] {
@@ -97,25 +97,25 @@ TEST(EventLoop, WhatOtherThreadsPostRunsOnTheLoop) {
   EXPECT_EQ(ran_on, std::this_thread::get_id());
 }
 
-Task<void> go_past(Env& env, Point point, std::vector<int>& order) {
-  co_await Checkpoint(env, point);
+Task<void> go_past(Env& env, Failpoint point, std::vector<int>& order) {
+  co_await HitFailpoint(env, point);
   order.push_back(static_cast<int>(point));
 }
 
-TEST(EventLoop, TheHookSeesEachPointAndMayDelayTheCoroutineByAnEvent) {
+TEST(EventLoop, FailpointHookSeesEveryHitAndCanYield) {
   EventLoop loop;
   std::vector<int> order;
-  std::vector<Point> seen;
-  loop.on_failpoint([&seen](Point point) {
+  std::vector<Failpoint> seen;
+  loop.on_failpoint([&seen](Failpoint point) {
     seen.push_back(point);
-    return point != Point::acquired;
+    return point != Failpoint::acquired;
   });
-  loop.spawn(go_past(loop, Point::acquired, order), Lane::caller);
-  loop.spawn(go_past(loop, Point::released, order), Lane::caller);
+  loop.spawn(go_past(loop, Failpoint::acquired, order), ThreadRole::caller);
+  loop.spawn(go_past(loop, Failpoint::released, order), ThreadRole::caller);
   loop.run();
-  EXPECT_EQ(seen, (std::vector<Point>{Point::acquired, Point::released}));
-  EXPECT_EQ(order, (std::vector<int>{static_cast<int>(Point::released),
-                                     static_cast<int>(Point::acquired)}));
+  EXPECT_EQ(seen, (std::vector<Failpoint>{Failpoint::acquired, Failpoint::released}));
+  EXPECT_EQ(order, (std::vector<int>{static_cast<int>(Failpoint::released),
+                                     static_cast<int>(Failpoint::acquired)}));
 }
 
 TEST(EventLoop, RandomBytesDiffer) {
@@ -127,23 +127,23 @@ TEST(EventLoop, RandomBytesDiffer) {
   EXPECT_NE(one, (std::array<std::byte, 16>{}));
 }
 
-struct SaysWhenDestroyed {
-  explicit SaysWhenDestroyed(bool& destroyed) : destroyed_(destroyed) {}
-  ~SaysWhenDestroyed() { destroyed_ = true; }
+struct DestructionFlag {
+  explicit DestructionFlag(bool& destroyed) : destroyed_(destroyed) {}
+  ~DestructionFlag() { destroyed_ = true; }
   bool& destroyed_;
 };
 
 Task<void> hold(Env& env, bool& destroyed) {
-  const SaysWhenDestroyed guard(destroyed);
+  const DestructionFlag guard(destroyed);
   co_await Sleep(env, env.now() + 1h);
 }
 
-TEST(EventLoop, ItsEndDestroysWhatIsStillSuspended) {
+TEST(EventLoop, DestructorDestroysSuspendedTasks) {
   bool destroyed = false;
   std::vector<int> order;
   {
     EventLoop loop;
-    loop.spawn(hold(loop, destroyed), Lane::caller);
+    loop.spawn(hold(loop, destroyed), ThreadRole::caller);
     loop.run(note_at(loop, loop.now() + 1ms, 1, order));
     EXPECT_FALSE(destroyed);
   }

@@ -1,4 +1,4 @@
-// What a test does in a child of its process.
+// Runs part of a test in a forked child process.
 #pragma once
 
 #include <sys/wait.h>

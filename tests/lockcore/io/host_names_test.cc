@@ -1,4 +1,4 @@
-// Nodes that have names, and a resolver that takes its time, as one does whose servers are away.
+// Tests host name resolution, including slow and failing DNS.
 #include <dlfcn.h>
 #include <gtest/gtest.h>
 #include <netdb.h>
@@ -21,13 +21,13 @@
 
 namespace {
 
-// Of "waits.test": how often the resolver was asked, and whether it answers.
-std::atomic<int> asked = 0;
-std::atomic<bool> answers = false;
+// The number of lookups of "waits.test", and whether they may finish.
+std::atomic<int> lookups = 0;
+std::atomic<bool> may_finish = false;
 
 }  // namespace
 
-// Instead of the system's, for the library and for hiredis.
+// Overrides the C library's getaddrinfo() for the whole test program.
 extern "C" int getaddrinfo(const char* host, const char* service, const addrinfo* wanted,
                            addrinfo** found) {
   using Resolver = int (*)(const char*, const char*, const addrinfo*, addrinfo**);
@@ -35,8 +35,8 @@ extern "C" int getaddrinfo(const char* host, const char* service, const addrinfo
   const std::string_view name = host == nullptr ? "" : host;
   if (name == "hangs.test") std::this_thread::sleep_for(std::chrono::seconds(3));
   if (name == "waits.test") {
-    ++asked;
-    while (!answers) std::this_thread::sleep_for(std::chrono::milliseconds(1));
+    ++lookups;
+    while (!may_finish) std::this_thread::sleep_for(std::chrono::milliseconds(1));
   }
   if (name.ends_with(".test")) return EAI_AGAIN;
   return system(host, service, wanted, found);
@@ -48,17 +48,17 @@ namespace {
 using namespace std::chrono_literals;
 using std::chrono::steady_clock;
 using test::LiveServer;
-using test::patient;
+using test::relaxed_options;
 
 TEST(HostNames, AreResolved) {
   LiveServer redis;
   Client client({.nodes = {"localhost:" + std::to_string(redis.by_port().port)}});
-  Lock lock(client, "k", patient());
+  Lock lock(client, "k", relaxed_options());
   EXPECT_TRUE(lock.try_lock()) << lock.last_text();
   lock.unlock();
 }
 
-TEST(HostNames, OneThatHasNoAddressIsNamed) {
+TEST(HostNames, ErrorNamesTheUnresolvableHost) {
   Client client({.nodes = {"nowhere.test"}});
   Lock lock(client, "k");
   EXPECT_FALSE(lock.try_lock());
@@ -66,7 +66,7 @@ TEST(HostNames, OneThatHasNoAddressIsNamed) {
   EXPECT_NE(lock.last_text().find("'nowhere.test'"), std::string::npos) << lock.last_text();
 }
 
-TEST(HostNames, AResolverThatHangsHoldsUpNoOtherNode) {
+TEST(HostNames, SlowLookupDoesNotDelayOtherNodes) {
   LiveServer one;
   LiveServer other;
   std::optional<Client> client;
@@ -79,21 +79,21 @@ TEST(HostNames, AResolverThatHangsHoldsUpNoOtherNode) {
   const auto begin = steady_clock::now();
   ASSERT_TRUE(lock.try_lock()) << lock.last_text();
   std::this_thread::sleep_for(1500ms);
-  EXPECT_TRUE(lock.held()) << "it is renewed meanwhile";
+  EXPECT_TRUE(lock.held()) << "renewal must continue during the lookup";
   lock.unlock();
   client.reset();
-  EXPECT_LT(steady_clock::now() - begin, 2900ms) << "nobody waits for the resolver";
+  EXPECT_LT(steady_clock::now() - begin, 2900ms) << "no call may wait for the resolver";
 }
 
-// Each lock with `replicas` has a connection of its own, and each of those wants to know.
-TEST(HostNames, AllWhoWantToKnowOneShareALookUp) {
-  answers = false;
-  const int before = asked;
+// Each lock with `replicas` opens its own connection, so many lookups of one name can overlap.
+TEST(HostNames, ConcurrentLookupsOfOneNameAreShared) {
+  may_finish = false;
+  const int before = lookups;
   detail::LoopCore loops[2];
-  int told[2] = {};
+  int notified[2] = {};
   std::list<detail::DnsLookup> resolutions;
   for (int i = 0; i < 100; ++i) {
-    int& count = told[i % 2];
+    int& count = notified[i % 2];
     resolutions.emplace_back(loops[i % 2], "waits.test",
                              [&count](const std::string& address, const std::string& why) {
                                EXPECT_EQ(address, "");
@@ -101,39 +101,40 @@ TEST(HostNames, AllWhoWantToKnowOneShareALookUp) {
                                ++count;
                              });
   }
-  for (int i = 0; i < 40; ++i) resolutions.pop_front();  // who has gone is not told
-  answers = true;
+  for (int i = 0; i < 40; ++i) resolutions.pop_front();  // Cancels these callbacks.
+  may_finish = true;
   for (int i = 0; i < 2; ++i) {
-    loops[i].run([&] { return told[i] >= 30; });
+    loops[i].run([&] { return notified[i] >= 30; });
     loops[i].run_due();
-    EXPECT_EQ(told[i], 30);
+    EXPECT_EQ(notified[i], 30);
   }
-  EXPECT_EQ(asked, before + 1);
-  resolutions.emplace_back(loops[0], "waits.test", [&](const auto&, const auto&) { ++told[0]; });
-  loops[0].run([&] { return told[0] > 30; });
-  EXPECT_EQ(asked, before + 2) << "an answer is not kept";
+  EXPECT_EQ(lookups, before + 1);
+  resolutions.emplace_back(loops[0], "waits.test",
+                           [&](const auto&, const auto&) { ++notified[0]; });
+  loops[0].run([&] { return notified[0] > 30; });
+  EXPECT_EQ(lookups, before + 2) << "results must not be cached";
 }
 
-// The thread that asks is the parent's.
-TEST(HostNames, AForkedChildAsksByItself) {
-  if (test::kThreadSanitizer) GTEST_SKIP() << "it starts no threads in a child";
-  answers = false;
-  const int before = asked;
+// The parent's lookup thread does not exist in the child.
+TEST(HostNames, ForkedChildStartsItsOwnLookup) {
+  if (test::kThreadSanitizer) GTEST_SKIP() << "ThreadSanitizer cannot start threads after fork()";
+  may_finish = false;
+  const int before = lookups;
   detail::LoopCore loop;
-  bool told = false;
-  const auto tell = [&told](const std::string&, const std::string&) { told = true; };
-  const detail::DnsLookup resolution(loop, "waits.test", tell);
-  while (asked == before) std::this_thread::sleep_for(1ms);
+  bool notified = false;
+  const auto on_done = [&notified](const std::string&, const std::string&) { notified = true; };
+  const detail::DnsLookup resolution(loop, "waits.test", on_done);
+  while (lookups == before) std::this_thread::sleep_for(1ms);
   const int code = test::in_child([&] {
-    answers = true;
+    may_finish = true;
     detail::LoopCore own;
-    const detail::DnsLookup mine(own, "waits.test", tell);
-    own.run([&told] { return told; });
-    return asked - before;
+    const detail::DnsLookup mine(own, "waits.test", on_done);
+    own.run([&notified] { return notified; });
+    return lookups - before;
   });
   EXPECT_EQ(code, 2);
-  answers = true;
-  loop.run([&told] { return told; });
+  may_finish = true;
+  loop.run([&notified] { return notified; });
 }
 
 }  // namespace

@@ -1,4 +1,4 @@
-// A RedisUnderTest that answers already, its address as Client takes it, and its own word.
+// Helpers for tests of the lock library against a real redis-server.
 #pragma once
 
 #include <chrono>
@@ -15,23 +15,23 @@
 
 namespace holdfast::test {
 
-inline Task<void> say(Env& env, Endpoint endpoint, Command command, Reply& reply) {
+inline Task<void> send_command(Env& env, Endpoint endpoint, Command command, Reply& reply) {
   const auto client = env.connect(endpoint, Role::commands);
   const Instant deadline = env.now() + std::chrono::seconds(10);
   CallResult result = co_await Call(*client, std::move(command), deadline);
   reply = std::move(result.reply);
 }
 
-// What the server itself says, on a connection of its own.
-inline Reply ask(const RedisUnderTest& redis, Command command) {
+// Runs `command` on a new connection and returns the reply.
+inline Reply query(const RedisUnderTest& redis, Command command) {
   EventLoop loop;
   Reply reply;
-  loop.run(say(loop, redis.by_port(), std::move(command), reply));
+  loop.run(send_command(loop, redis.by_port(), std::move(command), reply));
   return reply;
 }
 
-// A node that hangs is what it is; one that is only slow, under a sanitizer, must not fail a test.
-inline LockOptions patient() {
+// Returns options whose request timeout is long enough for sanitizer builds and busy hosts.
+inline LockOptions relaxed_options() {
   LockOptions options;
   options.request_timeout = std::chrono::seconds(5);
   options.retry = std::chrono::milliseconds(2);
@@ -39,8 +39,8 @@ inline LockOptions patient() {
 }
 
 inline bool becomes_true(const std::function<bool()>& condition,
-                         Duration patience = std::chrono::seconds(20)) {
-  const auto give_up = std::chrono::steady_clock::now() + patience;
+                         Duration timeout = std::chrono::seconds(20)) {
+  const auto give_up = std::chrono::steady_clock::now() + timeout;
   while (!condition()) {
     if (std::chrono::steady_clock::now() > give_up) return false;
     std::this_thread::sleep_for(std::chrono::milliseconds(20));
@@ -48,12 +48,16 @@ inline bool becomes_true(const std::function<bool()>& condition,
   return true;
 }
 
+struct IgnoreEvents final : Observer {
+  void on_event(const LockEvent& /*event*/) override {}
+};
+
+// A RedisUnderTest whose constructor waits until the server replies.
 class LiveServer : public RedisUnderTest {
  public:
   explicit LiveServer(std::vector<std::string> more = {}) : RedisUnderTest(std::move(more)) {
-    ask(*this, {"PING"});
+    query(*this, {"PING"});
   }
-  std::string address() const { return "127.0.0.1:" + std::to_string(by_port().port); }
 };
 
 }  // namespace holdfast::test

@@ -1,4 +1,4 @@
-// Lifetimes of the coroutines' client, on a real server.
+// Tests the coroutine API (LockClient) on a real event loop.
 #include <gtest/gtest.h>
 
 #include <chrono>
@@ -25,54 +25,54 @@ struct CountsEvents final : Observer {
 
 Task<void> take(LockClient& locks, AcquireResult& result) {
   LockOptions options;
-  options.ttl = 600ms;  // renewed each 200 ms
+  options.ttl = 600ms;  // Renewed every 200 ms.
   result = co_await locks.acquire("k", options, std::stop_token());
 }
 
 Task<void> let_pass(Env& env, Duration duration) { co_await Sleep(env, env.now() + duration); }
 
-TEST(LockClient, WithOneServerNamedTwiceGivesNoLock) {
+TEST(LockClient, DuplicateEndpointIsInvalid) {
   EventLoop loop;
-  CountsEvents told;
+  CountsEvents observer;
   LockClient locks(loop, {{"a", "127.0.0.1", 1}, {"b", "127.0.0.1", 2}, {"c", "127.0.0.1", 1}},
-                   told);
+                   observer);
   AcquireResult result;
   loop.run(take(locks, result));
   EXPECT_EQ(result.outcome, AcquireOutcome::invalid);
   EXPECT_NE(result.text.find("'a' and 'c' are the same"), std::string::npos) << result.text;
 }
 
-TEST(LockClient, SaysWhenTheBuildHasNoTls) {
+TEST(LockClient, ReportsMissingTlsSupport) {
   Endpoint endpoint{"n1", "127.0.0.1", 1};
   endpoint.tls = true;
   EventLoop loop;
-  CountsEvents told;
-  LockClient locks(loop, {endpoint}, told);
+  CountsEvents observer;
+  LockClient locks(loop, {endpoint}, observer);
   AcquireResult result;
   loop.run(take(locks, result));
   EXPECT_EQ(result.outcome, AcquireOutcome::unreachable);
   EXPECT_EQ(result.text.find("hiredis_ssl") == std::string::npos, tls_is_built_in()) << result.text;
 }
 
-TEST(LockClient, ItsLeasesOutliveItAndItsObserverHearsNoMore) {
+TEST(LockClient, LeaseOutlivesClientWithoutFurtherEvents) {
   LiveServer redis;
   EventLoop loop;
-  std::optional<CountsEvents> told(std::in_place);
-  std::optional<LockClient> locks(std::in_place, loop, std::vector{redis.by_port()}, *told);
+  std::optional<CountsEvents> observer(std::in_place);
+  std::optional<LockClient> locks(std::in_place, loop, std::vector{redis.by_port()}, *observer);
   AcquireResult result;
   loop.run(take(*locks, result));
   ASSERT_NE(result.lease, nullptr) << result.text;
   const Instant first_end = result.lease->valid_until();
-  const int until_then = told->events;
+  const int until_then = observer->events;
   locks.reset();
   loop.run(let_pass(loop, 300ms));
-  EXPECT_GT(result.lease->valid_until(), first_end) << "nobody renewed it";
-  EXPECT_EQ(told->events, until_then);
+  EXPECT_GT(result.lease->valid_until(), first_end) << "the lease was not renewed";
+  EXPECT_EQ(observer->events, until_then);
 }
 
 Task<void> hold(LockClient& locks, std::string key, AcquireResult& held) {
-  LockOptions options = patient();
-  options.ttl = 3s;  // renewed each second
+  LockOptions options = relaxed_options();
+  options.ttl = 3s;  // Renewed every second.
   options.request_timeout = 900ms;
   held = co_await locks.acquire(std::move(key), options, std::stop_token());
 }
@@ -82,20 +82,20 @@ std::int64_t number_after(const std::string& text, const std::string& field) {
   return at == text.npos ? 0 : std::stoll(text.substr(at + field.size()));
 }
 
-// Redis reads a socket once for all that has arrived there.
-TEST(LockClient, RenewalsOfManyLocksTravelTogether) {
+// Redis reads all pending commands with one read, so its read count shows the batching.
+TEST(LockClient, RenewalsOfManyLocksAreBatched) {
   LiveServer redis;
   EventLoop loop;
-  CountsEvents told;
-  LockClient locks(loop, {redis.by_port()}, told);
+  CountsEvents observer;
+  LockClient locks(loop, {redis.by_port()}, observer);
   std::vector<AcquireResult> held(200);
   for (AcquireResult& one : held) {
-    loop.spawn(hold(locks, "k" + std::to_string(&one - held.data()), one), Lane::caller);
+    loop.spawn(hold(locks, "k" + std::to_string(&one - held.data()), one), ThreadRole::caller);
   }
   loop.run(let_pass(loop, 3500ms));
   for (const AcquireResult& one : held) ASSERT_TRUE(one.lease && one.lease->held()) << one.text;
-  const std::string commands = ask(redis, {"INFO", "commandstats"}).text;
-  const std::string stats = ask(redis, {"INFO", "stats"}).text;
+  const std::string commands = query(redis, {"INFO", "commandstats"}).text;
+  const std::string stats = query(redis, {"INFO", "stats"}).text;
   const std::int64_t renewals = number_after(commands, "cmdstat_pexpire:calls=");
   const std::int64_t reads = number_after(stats, "total_reads_processed:");
   EXPECT_GE(renewals, 600);

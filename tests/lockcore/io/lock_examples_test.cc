@@ -1,5 +1,5 @@
-// How a service uses the lock, one worked example for each usual case; they compile and run on a
-// real server. The first is the README's.
+// Worked examples of common uses of the lock, run against a real server. The last test checks that
+// the examples in the READMEs and headers match the code here.
 #include <gtest/gtest.h>
 #include <sys/epoll.h>
 #include <unistd.h>
@@ -29,9 +29,9 @@ namespace holdfast {
 namespace {
 
 using namespace std::chrono_literals;
-using test::ask;
 using test::LiveServer;
-using test::patient;
+using test::query;
+using test::relaxed_options;
 
 int number(const Reply& reply) { return reply.is_nil() ? 0 : std::stoi(reply.text); }
 
@@ -40,7 +40,7 @@ std::string file(const std::string& name) {
   return {std::istreambuf_iterator<char>(in), {}};
 }
 
-// The script of lockcore/README.md, which reads, or writes when it is given a value.
+// Returns the fencing script from lockcore/README.md. It writes if given a value, and else reads.
 std::string fencing_script() {
   const std::string readme = file("/lockcore/README.md");
   const std::string mark = "```lua\n";
@@ -48,20 +48,20 @@ std::string fencing_script() {
   return readme.substr(begin, readme.find("```", begin) - begin);
 }
 
-// -- Stock deduction. The stock is a database that compares fencing tokens: here a Redis server.
+// Example: stock deduction. Stock is a data store (here Redis) that checks fencing tokens.
 class Stock {
  public:
   explicit Stock(const LiveServer& redis) : redis_(redis) {}
-  // Nothing: a later owner of the lock has been here.
+  // Returns nothing if the store has already seen a higher token.
   std::optional<int> read(const std::string& article, std::int64_t token) {
-    const Reply left = ask(redis_, {"EVAL", script_, "1", article, std::to_string(token)});
+    const Reply left = query(redis_, {"EVAL", script_, "1", article, std::to_string(token)});
     if (after_read) after_read();
     return left.is_nil() ? std::nullopt : std::optional(number(left));
   }
-  // False: the same.
+  // Returns false if the store has already seen a higher token.
   bool write(const std::string& article, int left, std::int64_t token) {
-    return !ask(redis_,
-                {"EVAL", script_, "1", article, std::to_string(token), std::to_string(left)})
+    return !query(redis_,
+                  {"EVAL", script_, "1", article, std::to_string(token), std::to_string(left)})
                 .is_nil();
   }
 
@@ -93,7 +93,7 @@ TEST(LockExamples, StockIsNeverOversold) {
   std::vector<std::thread> shops;
   for (int i = 0; i < 4; ++i) {
     shops.emplace_back([&] {
-      Client client({.nodes = {redis.address()}});  // as if in a process of its own
+      Client client({.nodes = {redis.address()}});  // Each thread stands in for a separate process.
       for (int order = 0; order < 15; ++order) {
         if (deduct(client, stock, "lamp", 1)) ++sold;
       }
@@ -101,11 +101,11 @@ TEST(LockExamples, StockIsNeverOversold) {
   }
   for (auto& shop : shops) shop.join();
   EXPECT_EQ(sold, 50) << test::kFinding;
-  EXPECT_EQ(number(ask(redis, {"HGET", "lamp", "value"})), 0) << test::kFinding;
+  EXPECT_EQ(number(query(redis, {"HGET", "lamp", "value"})), 0) << test::kFinding;
 }
 
-// A stands still between its read and its write. Its lease runs out, and B reads before A writes.
-TEST(LockExamples, WhoStoodStillSellsNothing) {
+// Client A pauses between its read and its write. Its lease expires, and B reads before A writes.
+TEST(LockExamples, FencingRejectsWriteOfPausedClient) {
   LiveServer redis;
   Stock of_a(redis);
   Stock of_b(redis);
@@ -118,7 +118,7 @@ TEST(LockExamples, WhoStoodStillSellsNothing) {
     a_is_done.get_future().wait();
   };
   of_a.after_read = [&] {
-    ask(redis, {"DEL", "stock/lamp"});  // what the end of the lease does
+    query(redis, {"DEL", "stock/lamp"});  // Simulates the expiry of the lease.
     b_sold = std::async(std::launch::async, [&] {
       Client client({.nodes = {redis.address()}});
       return deduct(client, of_b, "lamp", 1);
@@ -129,7 +129,7 @@ TEST(LockExamples, WhoStoodStillSellsNothing) {
   EXPECT_FALSE(deduct(client, of_a, "lamp", 1));
   a_is_done.set_value();
   EXPECT_TRUE(b_sold.get());
-  EXPECT_EQ(number(ask(redis, {"HGET", "lamp", "value"})), 0);
+  EXPECT_EQ(number(query(redis, {"HGET", "lamp", "value"})), 0);
 }
 
 TEST(LockExamples, AnOlderTokenIsRefusedByTheStock) {
@@ -142,15 +142,14 @@ TEST(LockExamples, AnOlderTokenIsRefusedByTheStock) {
   EXPECT_FALSE(stock.write("lamp", 9, 7));
 }
 
-// -- A scheduled task: every instance's timer rings, one instance runs it. The lock is named after
-// the slot, and its release waits for the slowest of the timers, however short the task was: who
-// comes late finds it taken.
+// Example: a scheduled task that only one of several instances may run. The key includes the time
+// slot. min_hold keeps the lock after a short run, so an instance with a late timer finds it taken.
 bool run_once(Client& client, const std::string& task, std::int64_t slot,
               const std::function<void(Lock&)>& run) {
   LockOptions options;
   options.ttl = 20s;
   options.request_timeout = 5s;
-  options.min_hold = 300ms;  // what the timers differ by at most
+  options.min_hold = 300ms;  // The largest skew between the instances' timers.
   Lock lock(client, task + "/" + std::to_string(slot), options);
   if (!lock.try_lock()) return false;
   const std::lock_guard guard(lock, std::adopt_lock);
@@ -176,22 +175,22 @@ TEST(LockExamples, AScheduledTaskRunsOnOneInstance) {
   EXPECT_EQ(runs, 1);
 }
 
-// -- A transfer: two locks at once, taken without deadlock whichever way the money goes.
+// Example: a transfer. std::scoped_lock takes both locks without deadlock, in either direction.
 void transfer(Client& client, const LiveServer& bank, const std::string& from,
               const std::string& to, int amount) {
-  if (from == to) return;  // one key twice cannot be had
+  if (from == to) return;  // Locking the same key twice would never return.
   Lock one(client, "account/" + from);
   Lock other(client, "account/" + to);
   const std::scoped_lock both(one, other);
-  const int left = number(ask(bank, {"GET", from})) - amount;
-  const int more = number(ask(bank, {"GET", to})) + amount;
-  if (!one.held() || !other.held()) return;  // lost meanwhile: nothing has been written
-  ask(bank, {"MSET", from, std::to_string(left), to, std::to_string(more)});
+  const int left = number(query(bank, {"GET", from})) - amount;
+  const int more = number(query(bank, {"GET", to})) + amount;
+  if (!one.held() || !other.held()) return;  // A lock was lost. Nothing has been written yet.
+  query(bank, {"MSET", from, std::to_string(left), to, std::to_string(more)});
 }
 
 TEST(LockExamples, TransfersKeepTheSum) {
   LiveServer redis;
-  ask(redis, {"MSET", "ada", "100", "bob", "100"});
+  query(redis, {"MSET", "ada", "100", "bob", "100"});
   const auto move = [&](const std::string& from, const std::string& to, int amount) {
     Client client({.nodes = {redis.address()}});
     for (int i = 0; i < 15; ++i) transfer(client, redis, from, to, amount);
@@ -201,23 +200,19 @@ TEST(LockExamples, TransfersKeepTheSum) {
   there.join();
   back.join();
   move("ada", "ada", 7);
-  EXPECT_EQ(number(ask(redis, {"GET", "ada"})), 100 - 45 + 75) << test::kFinding;
-  EXPECT_EQ(number(ask(redis, {"GET", "bob"})), 100 + 45 - 75) << test::kFinding;
+  EXPECT_EQ(number(query(redis, {"GET", "ada"})), 100 - 45 + 75) << test::kFinding;
+  EXPECT_EQ(number(query(redis, {"GET", "bob"})), 100 + 45 - 75) << test::kFinding;
 }
 
-// -- A program with an event loop: the same lock as coroutines. One thread, any number of locks.
-struct Silent final : Observer {
-  void on_event(const LockEvent&) override {}
-};
-
+// Example: the coroutine API, where one thread can hold any number of locks.
 Task<void> nightly_job(EventLoop& loop, LockClient& locks, int& ran) {
   LockOptions options;
   options.wait = 10s;
   AcquireResult result = co_await locks.acquire("jobs/nightly", options, std::stop_token());
-  if (!result.lease) co_return;  // result.outcome says why, result.text in words
+  if (!result.lease) co_return;  // result.outcome and result.text give the reason.
   const std::shared_ptr<Lease> lease = result.lease;
   const Instant done = loop.now() + 5ms;
-  const bool lost = co_await lease->lost_or(done);  // the work, left when the lock is lost
+  const bool lost = co_await lease->lost_or(done);  // Stands in for work that stops on loss.
   if (!lost) ++ran;
   co_await lease->release();
 }
@@ -225,15 +220,15 @@ Task<void> nightly_job(EventLoop& loop, LockClient& locks, int& ran) {
 TEST(LockExamples, CoroutinesShareOneThread) {
   LiveServer redis;
   EventLoop loop;
-  Silent observer;
+  test::IgnoreEvents observer;
   LockClient locks(loop, {redis.by_port()}, observer);
   int ran = 0;
-  for (int i = 0; i < 5; ++i) loop.spawn(nightly_job(loop, locks, ran), Lane::caller);
+  for (int i = 0; i < 5; ++i) loop.spawn(nightly_job(loop, locks, ran), ThreadRole::caller);
   loop.run();
   EXPECT_EQ(ran, 5);
 }
 
-// -- The same in a program that runs a loop of its own.
+// Example: embedding EventLoop in the application's own epoll loop.
 // [lockcore/README]
 // `epoll` waits for whatever else the program serves, too.
 void serve(int epoll, holdfast::EventLoop& loop, const std::function<bool()>& finished) {
@@ -249,19 +244,19 @@ void serve(int epoll, holdfast::EventLoop& loop, const std::function<bool()>& fi
 }
 // [lockcore/README]
 
-TEST(LockExamples, AnotherLoopRunsTheCoroutines) {
+TEST(LockExamples, EventLoopCanBeEmbeddedInEpoll) {
   LiveServer redis;
   EventLoop loop;
-  Silent observer;
+  test::IgnoreEvents observer;
   LockClient locks(loop, {redis.by_port()}, observer);
   int ran = 0;
-  for (int i = 0; i < 5; ++i) loop.spawn(nightly_job(loop, locks, ran), Lane::caller);
+  for (int i = 0; i < 5; ++i) loop.spawn(nightly_job(loop, locks, ran), ThreadRole::caller);
   const int epoll = epoll_create1(EPOLL_CLOEXEC);
   serve(epoll, loop, [&ran] { return ran == 5; });
   close(epoll);
 }
 
-// -- What the headers of the coroutines show.
+// The examples in the public headers.
 Task<void> one_lock(Env& env, Observer& observer, LockOptions options, std::function<void()> work) {
   // [lockcore/include/holdfast/lock.h]
   LockClient client(env, {{"n1"}}, observer);
@@ -284,31 +279,32 @@ Task<void> several_locks(LockClient& client, LockOptions options, std::function<
   EXPECT_EQ(outcome, ReleaseOutcome::released);
 }
 
-TEST(LockExamples, ThoseOfTheHeadersRun) {
+TEST(LockExamples, HeaderExamplesRun) {
   LiveServer redis;
   EventLoop loop;
   loop.add_endpoint({"n1", "127.0.0.1", redis.by_port().port});
-  Silent observer;
+  test::IgnoreEvents observer;
   LockClient client(loop, {{"n1"}}, observer);
   int ran = 0;
   const auto work = [&ran] { ++ran; };
-  loop.spawn(one_lock(loop, observer, patient(), work), Lane::caller);
-  loop.spawn(several_locks(client, patient(), work), Lane::caller);
+  loop.spawn(one_lock(loop, observer, relaxed_options(), work), ThreadRole::caller);
+  loop.spawn(several_locks(client, relaxed_options(), work), ThreadRole::caller);
   loop.run();
   EXPECT_EQ(ran, 2);
 }
 
-// `path` shows what stands here between two marks; a header does in its first comment.
+// Checks that the file at `path` contains the code between the two occurrences of `mark` here.
 void expect_shown(const std::string& path, const std::string& mark) {
   const std::string source = file("/tests/lockcore/io/lock_examples_test.cc");
   const std::size_t begin = source.find(mark) + mark.size();
   const std::string example = source.substr(begin, source.find(mark, begin) - begin);
   EXPECT_GT(example.size(), 200u);
   const std::string text = std::regex_replace(file(path), std::regex("\n//   "), "\n  ");
-  EXPECT_NE(text.find(example), std::string::npos) << path << " does not show this:\n" << example;
+  EXPECT_NE(text.find(example), std::string::npos) << path << " does not contain this example:\n"
+                                                   << example;
 }
 
-TEST(LockExamples, TheReadmesAndHeadersShowThem) {
+TEST(LockExamples, DocumentationMatchesTheExamples) {
   expect_shown("/README.md", "// [README]\n");
   expect_shown("/lockcore/README.md", "// [lockcore/README]\n");
   expect_shown("/lockcore/include/holdfast/lock.h", "  // [lockcore/include/holdfast/lock.h]\n");

@@ -1,5 +1,5 @@
-// Lives that end in the wrong order: clients before their locks, locks while they are renewed,
-// processes that fork. Nothing leaks, hangs or is used after its end (run under the sanitizers).
+// Tests awkward destruction orders of Client and Lock, and fork(). Run these under the sanitizers
+// to detect leaks and use-after-free.
 #include <gtest/gtest.h>
 #include <unistd.h>
 
@@ -25,12 +25,12 @@ namespace {
 
 using namespace std::chrono_literals;
 using std::chrono::steady_clock;
-using test::ask;
 using test::in_child;
 using test::LiveServer;
-using test::patient;
+using test::query;
+using test::relaxed_options;
 
-// Renews every 7 ms: some renewal is always about to be sent, or its answer to be read.
+// Returns options that renew every 7 ms, so that a renewal is nearly always in progress.
 LockOptions busy() {
   LockOptions options;
   options.ttl = 20ms;
@@ -40,43 +40,43 @@ LockOptions busy() {
 }
 
 bool exists(const LiveServer& redis, const std::string& key) {
-  return ask(redis, {"EXISTS", key}) == Reply::number(1);
+  return query(redis, {"EXISTS", key}) == Reply::number(1);
 }
 
 TEST(LockLifetime, ADestroyedLockIsReleased) {
   LiveServer redis;
   Client client({.nodes = {redis.address()}});
   {
-    Lock lock(client, "k", patient());
+    Lock lock(client, "k", relaxed_options());
     lock.lock();
     EXPECT_TRUE(exists(redis, "k"));
   }
   EXPECT_FALSE(exists(redis, "k"));
 }
 
-TEST(LockLifetime, LocksDieWhileTheyAreRenewed) {
+TEST(LockLifetime, LockCanBeDestroyedDuringRenewal) {
   LiveServer redis;
   Client client({.nodes = {redis.address()}});
   for (int round = 0; round < 100; ++round) {
     std::optional<Lock> lock;
     lock.emplace(client, "k" + std::to_string(round), busy());
-    if (!lock->try_lock()) continue;  // a slow machine
+    if (!lock->try_lock()) continue;  // The short lease can fail on a slow host.
     std::this_thread::sleep_for(std::chrono::microseconds(150 * (round % 100)));
     lock.reset();
   }
 }
 
-TEST(LockLifetime, AClientThatDiesLosesItsLocksAndSendsNothing) {
+TEST(LockLifetime, DestroyingClientLosesItsLocksWithoutReleasingThem) {
   LiveServer redis;
   std::optional<Client> client;
   client.emplace(ClientOptions{.nodes = {redis.address()}});
-  Lock lock(*client, "k", patient());
-  Lock other(*client, "other", patient());
-  std::atomic<int> told = 0;
+  Lock lock(*client, "k", relaxed_options());
+  Lock other(*client, "other", relaxed_options());
+  std::atomic<int> notified = 0;
   std::optional<LossReason> reason;
   lock.on_lost([&](LossReason why) {
     reason = why;
-    ++told;
+    ++notified;
   });
   lock.lock();
   const std::stop_token lost = lock.lost();
@@ -84,9 +84,9 @@ TEST(LockLifetime, AClientThatDiesLosesItsLocksAndSendsNothing) {
   EXPECT_FALSE(lock.held());
   EXPECT_EQ(lock.valid_for(), 0s);
   EXPECT_TRUE(lost.stop_requested());
-  EXPECT_EQ(told, 1);
+  EXPECT_EQ(notified, 1);
   EXPECT_EQ(reason, LossReason::released);
-  EXPECT_TRUE(exists(redis, "k")) << "it goes with its TTL";
+  EXPECT_TRUE(exists(redis, "k")) << "the key must remain until it expires";
   EXPECT_FALSE(lock.extend());
   EXPECT_EQ(lock.release(), ReleaseOutcome::unknown);
   EXPECT_FALSE(other.try_lock());
@@ -98,31 +98,31 @@ TEST(LockLifetime, AClientThatDiesLosesItsLocksAndSendsNothing) {
   }
 }
 
-TEST(LockLifetime, ALossThatWasToldIsNotToldAgainWhenTheClientDies) {
+TEST(LockLifetime, DestroyingClientDoesNotRepeatALossCallback) {
   LiveServer redis;
   std::optional<Client> client;
   client.emplace(ClientOptions{.nodes = {redis.address()}});
-  Lock lock(*client, "k", patient());
-  std::vector<LossReason> told;  // by one thread, which ends with the client
-  lock.on_lost([&](LossReason why) { told.push_back(why); });
+  Lock lock(*client, "k", relaxed_options());
+  std::vector<LossReason> notified;  // Written only by the notifier thread, which ~Client joins.
+  lock.on_lost([&](LossReason why) { notified.push_back(why); });
   lock.lock();
-  ask(redis, {"DEL", "k"});
+  query(redis, {"DEL", "k"});
   EXPECT_FALSE(lock.extend());
   client.reset();
-  EXPECT_EQ(told, std::vector{LossReason::quorum_lost});
+  EXPECT_EQ(notified, std::vector{LossReason::quorum_lost});
 }
 
-TEST(LockLifetime, CallsUnderWayEndWhenTheClientDies) {
+TEST(LockLifetime, DestroyingClientFailsCallsInProgress) {
   LiveServer redis;
   std::optional<Client> client;
   client.emplace(ClientOptions{.nodes = {redis.address()}});
-  Lock holder(*client, "k", patient());
+  Lock holder(*client, "k", relaxed_options());
   holder.lock();
   std::vector<std::unique_ptr<Lock>> locks;
   std::vector<std::thread> threads;
   std::atomic<int> closed = 0;
   for (int i = 0; i < 4; ++i) {
-    locks.push_back(std::make_unique<Lock>(*client, "k", patient()));
+    locks.push_back(std::make_unique<Lock>(*client, "k", relaxed_options()));
     threads.emplace_back([&, lock = locks.back().get()] {
       try {
         lock->lock();
@@ -139,11 +139,11 @@ TEST(LockLifetime, CallsUnderWayEndWhenTheClientDies) {
   EXPECT_EQ(closed, 4);
 }
 
-TEST(LockLifetime, SoDoThoseThatWaitForAnotherThreadOfTheirObject) {
+TEST(LockLifetime, DestroyingClientFailsQueuedThreads) {
   LiveServer redis;
   std::optional<Client> client;
   client.emplace(ClientOptions{.nodes = {redis.address()}});
-  Lock lock(*client, "k", patient());
+  Lock lock(*client, "k", relaxed_options());
   lock.lock();
   std::atomic<bool> ended = false;
   std::thread other([&] {
@@ -157,7 +157,7 @@ TEST(LockLifetime, SoDoThoseThatWaitForAnotherThreadOfTheirObject) {
   other.join();
 }
 
-TEST(LockLifetime, ClientsDieWhileLocksAreRenewed) {
+TEST(LockLifetime, ClientCanBeDestroyedDuringRenewal) {
   LiveServer redis;
   for (int round = 0; round < 30; ++round) {
     std::optional<Client> client;
@@ -175,7 +175,7 @@ TEST(LockLifetime, ClientsDieWhileLocksAreRenewed) {
   }
 }
 
-TEST(LockLifetime, ACallbackEndsBeforeItsLockDoes) {
+TEST(LockLifetime, DestructorWaitsForRunningCallback) {
   LiveServer redis;
   Client client({.nodes = {redis.address()}});
   std::atomic<bool> inside = false;
@@ -196,14 +196,13 @@ TEST(LockLifetime, ACallbackEndsBeforeItsLockDoes) {
   EXPECT_TRUE(over);
 }
 
-// A callback that was taken away does not run any more, also when the loss comes at that moment:
-// the spinning moves one past the other.
-TEST(LockLifetime, ACallbackThatIsTakenAwayIsNotCalledAgain) {
+// Races the removal of the callback against the loss. The spin count varies the timing.
+TEST(LockLifetime, RemovedCallbackIsNeverCalled) {
   LiveServer redis;
   Client client({.nodes = {redis.address()}});
   EventLoop loop;
   for (int round = 0; round < 200; ++round) {
-    Lock lock(client, "k", patient());
+    Lock lock(client, "k", relaxed_options());
     std::atomic<bool> taken_away = false;
     std::atomic<bool> called_late = false;
     std::atomic<bool> extending = false;
@@ -213,7 +212,7 @@ TEST(LockLifetime, ACallbackThatIsTakenAwayIsNotCalledAgain) {
     });
     lock.lock();
     Reply reply;
-    loop.run(test::say(loop, redis.by_port(), {"DEL", "k"}, reply));
+    loop.run(test::send_command(loop, redis.by_port(), {"DEL", "k"}, reply));
     std::thread other([&] {
       while (!extending) {
       }
@@ -230,28 +229,28 @@ TEST(LockLifetime, ACallbackThatIsTakenAwayIsNotCalledAgain) {
   }
 }
 
-TEST(LockLifetime, TheLastCallbackMayDestroyTheClient) {
+TEST(LockLifetime, CallbackMayDestroyTheClient) {
   LiveServer redis;
   auto client = std::make_unique<Client>(ClientOptions{.nodes = {redis.address()}});
-  Lock lock(*client, "k", patient());
+  Lock lock(*client, "k", relaxed_options());
   std::atomic<bool> destroyed = false;
   lock.lock();
   lock.on_lost([&](LossReason) {
     client.reset();
     destroyed = true;
   });
-  ask(redis, {"SET", "k", "thief"});
+  query(redis, {"SET", "k", "thief"});
   EXPECT_FALSE(lock.extend());
   while (!destroyed) std::this_thread::sleep_for(1ms);
   EXPECT_FALSE(lock.held());
 }
 
-TEST(LockLifetime, AForkedChildHasNoLockAndHarmsNone) {
+TEST(LockLifetime, ForkedChildHoldsNoLockAndDoesNotAffectParent) {
   LiveServer redis;
   std::optional<Client> client;
   client.emplace(ClientOptions{.nodes = {redis.address()}});
   std::optional<Lock> lock;
-  lock.emplace(*client, "k", patient());
+  lock.emplace(*client, "k", relaxed_options());
   lock->lock();
   const int code = in_child([&] {
     if (lock->held() || lock->valid_for() > 0s) return 1;
@@ -269,23 +268,23 @@ TEST(LockLifetime, AForkedChildHasNoLockAndHarmsNone) {
   });
   EXPECT_EQ(code, 0);
   EXPECT_TRUE(lock->held());
-  EXPECT_TRUE(lock->extend()) << "the parent's connection and threads are as they were";
+  EXPECT_TRUE(lock->extend()) << "the parent's connection and threads must still work";
   EXPECT_EQ(lock->release(), ReleaseOutcome::released);
 }
 
-// The thread that calls back is the parent's: nobody ends its call in the child.
+// The notifier thread does not exist in the child, so the callback would never finish there.
 TEST(LockLifetime, AForkedChildDoesNotWaitForACallbackOfTheParent) {
   LiveServer redis;
   Client client({.nodes = {redis.address()}});
   std::atomic<bool> inside = false;
   std::atomic<bool> go_on = false;
-  Lock lock(client, "k", patient());
+  Lock lock(client, "k", relaxed_options());
   lock.on_lost([&](LossReason) {
     inside = true;
     while (!go_on) std::this_thread::sleep_for(1ms);
   });
   lock.lock();
-  ask(redis, {"DEL", "k"});
+  query(redis, {"DEL", "k"});
   lock.extend();
   while (!inside) std::this_thread::sleep_for(1ms);
   const int code = in_child([&] {
@@ -296,18 +295,18 @@ TEST(LockLifetime, AForkedChildDoesNotWaitForACallbackOfTheParent) {
   go_on = true;
 }
 
-TEST(LockLifetime, AForkedChildMayHaveAClientOfItsOwn) {
-  if (test::kThreadSanitizer) GTEST_SKIP() << "it starts no threads in a child";
+TEST(LockLifetime, ForkedChildCanCreateItsOwnClient) {
+  if (test::kThreadSanitizer) GTEST_SKIP() << "ThreadSanitizer cannot start threads after fork()";
   LiveServer redis;
   Client client({.nodes = {redis.address()}});
-  Lock lock(client, "k", patient());
+  Lock lock(client, "k", relaxed_options());
   lock.lock();
   const int code = in_child([&] {
     Client own({.nodes = {redis.address()}});
-    Lock mine(own, "child", patient());
+    Lock mine(own, "child", relaxed_options());
     mine.lock();
     if (!mine.held()) return 1;
-    Lock rival(own, "k", patient());
+    Lock rival(own, "k", relaxed_options());
     if (rival.try_lock()) return 2;
     return 0;
   });
@@ -316,23 +315,23 @@ TEST(LockLifetime, AForkedChildMayHaveAClientOfItsOwn) {
   EXPECT_FALSE(exists(redis, "child"));
 }
 
-// As from the function of a std::thread: nobody is there to catch it.
-TEST(LockLifetime, ACallbackThatThrowsEndsTheProcess) {
-  if (test::kThreadSanitizer) GTEST_SKIP() << "it starts no threads in a child";
+// This matches the behaviour of an exception that escapes from a std::thread.
+TEST(LockLifetime, ThrowingCallbackTerminatesTheProcess) {
+  if (test::kThreadSanitizer) GTEST_SKIP() << "ThreadSanitizer cannot start threads after fork()";
   LiveServer redis;
   const auto throw_when_lost = [&redis] {
     Client client({.nodes = {redis.address()}});
-    Lock lock(client, "k", patient());
+    Lock lock(client, "k", relaxed_options());
     lock.on_lost([](LossReason) { throw std::runtime_error("by the callback"); });
     lock.lock();
-    ask(redis, {"DEL", "k"});
+    query(redis, {"DEL", "k"});
     lock.extend();
     std::this_thread::sleep_for(10s);
   };
   EXPECT_DEATH(throw_when_lost(), "by the callback");
 }
 
-TEST(LockLifetime, AProcessMayForkWhileItsThreadsLock) {
+TEST(LockLifetime, ForkIsSafeWhileOtherThreadsLock) {
   LiveServer redis;
   std::optional<Client> client;
   client.emplace(ClientOptions{.nodes = {redis.address()}});
@@ -340,7 +339,7 @@ TEST(LockLifetime, AProcessMayForkWhileItsThreadsLock) {
   std::vector<std::thread> threads;
   for (int i = 0; i < 3; ++i) {
     threads.emplace_back([&, i] {
-      Lock lock(*client, std::to_string(i), patient());
+      Lock lock(*client, std::to_string(i), relaxed_options());
       while (!stop) {
         const std::scoped_lock guard(lock);
         EXPECT_TRUE(lock.held());
@@ -356,7 +355,7 @@ TEST(LockLifetime, AProcessMayForkWhileItsThreadsLock) {
   }
   stop = true;
   for (auto& thread : threads) thread.join();
-  EXPECT_EQ(ask(redis, {"DBSIZE"}), Reply::number(0));
+  EXPECT_EQ(query(redis, {"DBSIZE"}), Reply::number(0));
 }
 
 }  // namespace

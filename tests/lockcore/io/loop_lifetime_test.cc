@@ -1,4 +1,4 @@
-// Loops that end before what uses them, and in forked children.
+// Tests an EventLoop that is stopped, destroyed before its leases, or inherited through fork().
 #include <gtest/gtest.h>
 #include <sys/resource.h>
 #include <sys/wait.h>
@@ -29,7 +29,7 @@ Task<void> increment(Env& env, std::shared_ptr<RedisClient> client, Reply& reply
   reply = std::move(result.reply);
 }
 
-// Ends a child when the test is over.
+// In the child, exits. In the parent, waits for the child and checks that it exited normally.
 void end_child(pid_t child) {
   if (child == 0) _exit(0);
   int status = 0;
@@ -53,8 +53,8 @@ TEST(LoopLifetime, AForkedChildMayDestroyTheLoop) {
   EXPECT_EQ(reply, Reply::number(2));
 }
 
-// The child gets its own epoll and timer although no descriptor is free.
-TEST(LoopLifetime, AlsoWhenTheParentHasNoDescriptorLeft) {
+// The child must get its own epoll and timer descriptors even at the descriptor limit.
+TEST(LoopLifetime, ForkedChildMayDestroyTheLoopAtDescriptorLimit) {
   LiveServer redis;
   auto loop = std::make_unique<EventLoop>();
   const auto client = loop->connect(redis.by_port(), Role::commands);
@@ -72,7 +72,7 @@ TEST(LoopLifetime, AlsoWhenTheParentHasNoDescriptorLeft) {
   end_child(child);
   for (const int fd : taken) close(fd);
   setrlimit(RLIMIT_NOFILE, &usual);
-  alarm(60);  // ends a loop that nothing wakes any more
+  alarm(60);  // Kills the test if the loop hangs.
   loop->run(increment(*loop, client, reply));
   alarm(0);
   EXPECT_EQ(reply, Reply::number(2));
@@ -81,32 +81,28 @@ TEST(LoopLifetime, AlsoWhenTheParentHasNoDescriptorLeft) {
 Task<void> fork_before_it_is_written(Env& env, std::shared_ptr<RedisClient> client, Reply& reply,
                                      pid_t& child) {
   co_await increment(env, client, reply);
-  env.spawn(increment(env, client, reply), Lane::caller);
+  env.spawn(increment(env, client, reply), ThreadRole::caller);
   const Instant now = env.now();
-  co_await Sleep(env, now);  // the command is submitted meanwhile, in this turn of the loop
+  co_await Sleep(env, now);  // Lets the spawned task submit its command in this iteration.
   child = fork();
 }
 
-TEST(LoopLifetime, AChildForkedByACoroutineSendsNothingOfItsParents) {
+TEST(LoopLifetime, ForkedChildDoesNotSendParentsBufferedCommands) {
   LiveServer redis;
   EventLoop loop;
   Reply reply;
   pid_t child = -1;
   loop.spawn(
       fork_before_it_is_written(loop, loop.connect(redis.by_port(), Role::commands), reply, child),
-      Lane::caller);
+      ThreadRole::caller);
   loop.run();
   end_child(child);
   EXPECT_EQ(reply, Reply::number(2));
-  EXPECT_EQ(ask(redis, {"GET", "n"}), Reply::bulk("2"));
+  EXPECT_EQ(query(redis, {"GET", "n"}), Reply::bulk("2"));
 }
 
-struct Deaf final : Observer {
-  void on_event(const LockEvent& /*event*/) override {}
-};
-
 Task<void> take(LockClient& locks, std::shared_ptr<Lease>& lease) {
-  AcquireResult result = co_await locks.acquire("k", patient(), std::stop_token());
+  AcquireResult result = co_await locks.acquire("k", relaxed_options(), std::stop_token());
   lease = std::move(result.lease);
 }
 
@@ -122,7 +118,7 @@ Task<void> use(Env& env, Lease& lease) {
 
 TEST(LoopLifetime, AForkedChildHasNoneOfItsParentsLeases) {
   LiveServer redis;
-  Deaf observer;
+  IgnoreEvents observer;
   std::shared_ptr<Lease> lease;
   EventLoop loop;
   LockClient locks(loop, {redis.by_port()}, observer);
@@ -131,13 +127,13 @@ TEST(LoopLifetime, AForkedChildHasNoneOfItsParentsLeases) {
   if (child == 0) _exit(lease->held() ? 1 : 0);
   int status = 0;
   waitpid(child, &status, 0);
-  EXPECT_EQ(status, 0) << "the child says that it holds the lock";
+  EXPECT_EQ(status, 0) << "held() is true in the child";
   EXPECT_TRUE(lease->held());
 }
 
 TEST(LoopLifetime, ALeaseThatOutlivesItsLoopIsLost) {
   LiveServer redis;
-  Deaf observer;
+  IgnoreEvents observer;
   std::shared_ptr<Lease> lease;
   {
     EventLoop loop;
@@ -151,53 +147,53 @@ TEST(LoopLifetime, ALeaseThatOutlivesItsLoopIsLost) {
   other.run(use(other, *lease));
 }
 
-Task<void> give_back(Lease& lease, std::optional<ReleaseOutcome>& outcome) {
+Task<void> release_lease(Lease& lease, std::optional<ReleaseOutcome>& outcome) {
   const ReleaseOutcome released = co_await lease.release();
   outcome = released;
 }
 
-Task<void> wait_for_loss(Env& env, std::shared_ptr<Lease> lease, bool& told) {
+Task<void> wait_for_loss(Env& env, std::shared_ptr<Lease> lease, bool& notified) {
   const Instant later = env.now() + 1h;
-  told = co_await lease->lost_or(later);
+  notified = co_await lease->lost_or(later);
 }
 
-TEST(LoopLifetime, AfterAStopTheLoopGoesOnWithItsLeases) {
+TEST(LoopLifetime, LeasesSurviveStopAndRestart) {
   LiveServer redis;
-  Deaf observer;
+  IgnoreEvents observer;
   std::shared_ptr<Lease> lease;
   EventLoop loop;
   LockClient locks(loop, {redis.by_port()}, observer);
   loop.run(take(locks, lease));
   ASSERT_TRUE(lease);
-  bool told = false;
-  loop.spawn(wait_for_loss(loop, lease, told), Lane::caller);
+  bool notified = false;
+  loop.spawn(wait_for_loss(loop, lease, notified), ThreadRole::caller);
   std::thread other([&loop] { loop.stop(); });
   loop.run();
   other.join();
   EXPECT_TRUE(lease->held());
-  EXPECT_FALSE(told);
-  EXPECT_EQ(ask(redis, {"EXISTS", "k"}), Reply::number(1));
+  EXPECT_FALSE(notified);
+  EXPECT_EQ(query(redis, {"EXISTS", "k"}), Reply::number(1));
   std::optional<ReleaseOutcome> outcome;
-  loop.spawn(give_back(*lease, outcome), Lane::caller);
+  loop.spawn(release_lease(*lease, outcome), ThreadRole::caller);
   loop.run();
   EXPECT_EQ(outcome, ReleaseOutcome::released);
-  EXPECT_TRUE(told);
-  EXPECT_EQ(ask(redis, {"EXISTS", "k"}), Reply::number(0));
+  EXPECT_TRUE(notified);
+  EXPECT_EQ(query(redis, {"EXISTS", "k"}), Reply::number(0));
 }
 
 Task<void> take_briefly(LockClient& locks, std::shared_ptr<Lease>& lease) {
-  LockOptions options = patient();
+  LockOptions options = relaxed_options();
   options.ttl = 1s;
-  options.request_timeout = 500ms;  // within the ttl
+  options.request_timeout = 500ms;  // Must be shorter than the TTL.
   options.wait = 1h;
   AcquireResult result = co_await locks.acquire("k", options, std::stop_token());
   lease = std::move(result.lease);
 }
 
-// Nobody renews it then, and it must not say that it is held.
-TEST(LoopLifetime, ALeaseEndsInTimeThoughItsLoopWasStopped) {
+// A stopped loop renews nothing, so held() must become false based on the clock alone.
+TEST(LoopLifetime, LeaseExpiresWhileLoopIsStopped) {
   LiveServer redis;
-  Deaf observer;
+  IgnoreEvents observer;
   std::shared_ptr<Lease> lease;
   EventLoop loop;
   LockClient locks(loop, {redis.by_port()}, observer);
@@ -208,25 +204,25 @@ TEST(LoopLifetime, ALeaseEndsInTimeThoughItsLoopWasStopped) {
   std::this_thread::sleep_for(lease->valid_until() - loop.now());
   EXPECT_FALSE(lease->held());
   std::optional<ReleaseOutcome> outcome;
-  loop.run(give_back(*lease, outcome));
+  loop.run(release_lease(*lease, outcome));
   EXPECT_EQ(outcome, ReleaseOutcome::already_expired);
 }
 
-TEST(LoopLifetime, AStoppedLoopEndsAlsoWithOwnersAndWaitersInIt) {
+TEST(LoopLifetime, LoopCanBeDestroyedWithOwnersAndWaiters) {
   LiveServer redis;
-  Deaf observer;
+  IgnoreEvents observer;
   std::shared_ptr<Lease> lease;
   std::shared_ptr<Lease> never;
-  bool told = false;
+  bool notified = false;
   {
     EventLoop loop;
     LockClient locks(loop, {redis.by_port()}, observer);
     loop.run(take(locks, lease));
     ASSERT_TRUE(lease);
-    loop.spawn(wait_for_loss(loop, lease, told), Lane::caller);
-    loop.spawn(take_briefly(locks, never), Lane::caller);
+    loop.spawn(wait_for_loss(loop, lease, notified), ThreadRole::caller);
+    loop.spawn(take_briefly(locks, never), ThreadRole::caller);
     std::thread other([&loop] {
-      std::this_thread::sleep_for(50ms);  // the waiter has asked, and sleeps or listens
+      std::this_thread::sleep_for(50ms);  // Lets the waiter make its first attempt.
       loop.stop();
     });
     loop.run();
@@ -235,11 +231,11 @@ TEST(LoopLifetime, AStoppedLoopEndsAlsoWithOwnersAndWaitersInIt) {
   }
   EXPECT_FALSE(lease->held());
   EXPECT_FALSE(never);
-  EXPECT_FALSE(told);
+  EXPECT_FALSE(notified);
 }
 
 Task<void> take_and_lose(LockClient& locks, std::shared_ptr<Lease>& lease) {
-  LockOptions options = patient();
+  LockOptions options = relaxed_options();
   options.max_hold = 1ms;
   AcquireResult result = co_await locks.acquire("k", options, std::stop_token());
   lease = std::move(result.lease);
@@ -248,9 +244,9 @@ Task<void> take_and_lose(LockClient& locks, std::shared_ptr<Lease>& lease) {
   EXPECT_TRUE(lost);
 }
 
-TEST(LoopLifetime, SoIsOneThatWasLostBefore) {
+TEST(LoopLifetime, LostLeaseMayOutliveItsLoop) {
   LiveServer redis;
-  Deaf observer;
+  IgnoreEvents observer;
   std::shared_ptr<Lease> lease;
   {
     EventLoop loop;
@@ -263,7 +259,7 @@ TEST(LoopLifetime, SoIsOneThatWasLostBefore) {
 }
 
 Task<void> take_and_let_go(std::unique_ptr<LockClient>& locks) {
-  LockOptions options = patient();
+  LockOptions options = relaxed_options();
   options.ttl = 24h;
   options.watchdog = false;
   const AcquireResult result = co_await locks->acquire("k", options, std::stop_token());
@@ -271,15 +267,14 @@ Task<void> take_and_let_go(std::unique_ptr<LockClient>& locks) {
   locks.reset();
 }
 
-// run() ends when nobody has anything to do any more: for leases and servers of no one there is
-// nothing left to watch.
-TEST(LoopLifetime, ALoopEndsWithItsLastLeaseAndClient) {
+// The watchdog and load-polling tasks must exit once their Lease and LockClient are destroyed.
+TEST(LoopLifetime, RunReturnsAfterLastLeaseAndClientAreDestroyed) {
   LiveServer redis;
-  Deaf observer;
+  IgnoreEvents observer;
   EventLoop loop;
   auto locks = std::make_unique<LockClient>(loop, std::vector{redis.by_port()}, observer);
   watch_load(*locks, 24h);
-  loop.spawn(take_and_let_go(locks), Lane::caller);
+  loop.spawn(take_and_let_go(locks), ThreadRole::caller);
   const Instant begin = loop.now();
   loop.run();
   EXPECT_LT(loop.now() - begin, 1min);
@@ -287,7 +282,7 @@ TEST(LoopLifetime, ALoopEndsWithItsLastLeaseAndClient) {
 
 Task<void> take_all(LockClient& locks, std::shared_ptr<LeaseSet>& leases) {
   const std::vector<std::string> keys = {"k", "l"};
-  AcquireAllResult result = co_await acquire_all(locks, keys, patient(), std::stop_token());
+  AcquireAllResult result = co_await acquire_all(locks, keys, relaxed_options(), std::stop_token());
   leases = std::move(result.leases);
 }
 
@@ -295,9 +290,9 @@ Task<void> release(std::shared_ptr<LeaseSet> leases, ReleaseOutcome& outcome) {
   outcome = co_await leases->release();
 }
 
-TEST(LoopLifetime, SoAreSeveralTogether) {
+TEST(LoopLifetime, LeaseSetThatOutlivesItsLoopIsLost) {
   LiveServer redis;
-  Deaf observer;
+  IgnoreEvents observer;
   std::shared_ptr<LeaseSet> leases;
   {
     EventLoop loop;

@@ -1,5 +1,5 @@
-// A real redis-server for one test: on a free port of 127.0.0.1 and a unix socket, in a folder of
-// its own. Killed and removed at the end, whatever happened.
+// Runs a real redis-server for one test, on a free TCP port and a Unix socket, in a temporary
+// directory. It depends only on the lock library, so sanitizer and TLS builds can use it.
 #pragma once
 
 #include <netinet/in.h>
@@ -12,6 +12,7 @@
 
 #include <cstdint>
 #include <filesystem>
+#include <fstream>
 #include <stdexcept>
 #include <string>
 #include <utility>
@@ -33,7 +34,7 @@ inline std::uint16_t free_port() {
   return ntohs(address.sin_port);
 }
 
-// redis-server with these arguments, which dies with this process.
+// Starts a redis-server that is killed when this process exits.
 inline pid_t start_redis(std::vector<std::string>& arguments) {
   std::vector<char*> argv;
   for (auto& argument : arguments) argv.push_back(argument.data());
@@ -44,20 +45,23 @@ inline pid_t start_redis(std::vector<std::string>& arguments) {
   prctl(PR_SET_PDEATHSIG, SIGKILL);
   if (getppid() != runner) _exit(1);
   execvp("redis-server", argv.data());
-  // The same program under the name that redis-tools gives it.
+  // Debian's redis-tools installs the same binary under this name.
   execv("/usr/bin/redis-check-rdb", argv.data());
   _exit(127);
 }
 
+inline std::filesystem::path make_temporary_directory() {
+  std::string pattern = (std::filesystem::temp_directory_path() / "holdfast-test-XXXXXX").string();
+  if (mkdtemp(pattern.data()) == nullptr) throw std::runtime_error("cannot create " + pattern);
+  return pattern;
+}
+
 class RedisUnderTest {
  public:
-  // `more`: further arguments of redis-server.
-  explicit RedisUnderTest(std::vector<std::string> more = {})
-      : more_(std::move(more)), port_(free_port()) {
-    std::string pattern =
-        (std::filesystem::temp_directory_path() / "holdfast-test-XXXXXX").string();
-    if (mkdtemp(pattern.data()) == nullptr) throw std::runtime_error("no temporary folder");
-    folder_ = pattern;
+  // `more` holds extra command-line arguments. `config` is the text of an optional config file.
+  explicit RedisUnderTest(std::vector<std::string> more = {}, const std::string& config = {})
+      : more_(std::move(more)), folder_(make_temporary_directory()), port_(free_port()) {
+    std::ofstream(folder_ / "redis.conf") << config;
     start();
   }
   ~RedisUnderTest() {
@@ -74,6 +78,7 @@ class RedisUnderTest {
                                           socket_path(),    "--save",    "",
                                           "--appendonly",   "no",        "--dir",
                                           folder_.string(), "--logfile", log};
+    arguments.insert(arguments.begin() + 1, (folder_ / "redis.conf").string());
     arguments.insert(arguments.end(), more_.begin(), more_.end());
     pid_ = start_redis(arguments);
   }
@@ -83,13 +88,15 @@ class RedisUnderTest {
     waitpid(pid_, nullptr, 0);
     pid_ = 0;
   }
-  // Has taken effect when it returns.
+  // Sends SIGSTOP and waits until the server has stopped.
   void freeze() {
     kill(pid_, SIGSTOP);
     waitpid(pid_, nullptr, WUNTRACED);
   }
   void thaw() { kill(pid_, SIGCONT); }
 
+  std::uint16_t port() const { return port_; }
+  std::string address() const { return "127.0.0.1:" + std::to_string(port_); }
   Endpoint by_port() const { return {"n1", "127.0.0.1", port_}; }
   Endpoint by_socket() const { return {"n1", {}, 0, socket_path()}; }
   const std::filesystem::path& folder() const { return folder_; }

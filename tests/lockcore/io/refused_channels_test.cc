@@ -1,5 +1,5 @@
-// Users that may not subscribe: Redis 7 gives new ones no channel. Whoever takes the refusal for a
-// lost connection keeps server and client busy for nothing.
+// Tests ACL users that may not subscribe, which is the default for new users in Redis 7. A denied
+// SUBSCRIBE must not cause a reconnect loop.
 #include <gtest/gtest.h>
 
 #include <chrono>
@@ -16,73 +16,74 @@ namespace {
 
 using namespace std::chrono_literals;
 
-// A few each second, and those that the test itself makes.
+// Allows for a few reconnects per second, plus the test's own connections.
 constexpr int kFew = 60;
 
-int connections_made(std::uint16_t port) {
-  const std::string stats = ask_at(port, {"INFO", "stats"}).text;
+int connections_made(const RedisUnderTest& server) {
+  const std::string stats = query(server, {"INFO", "stats"}).text;
   const std::string field = "total_connections_received:";
   return std::stoi(stats.substr(stats.find(field) + field.size()));
 }
 
-// One client has the lock, the other waits in vain.
+// One client holds the lock while another waits for it and times out.
 void wait_two_seconds(const ClientOptions& options) {
   Client owner(options);
   Client waiter(options);
-  Lock held(owner, "jobs/42", patient());
-  Lock wanted(waiter, "jobs/42", patient());
+  Lock held(owner, "jobs/42", relaxed_options());
+  Lock wanted(waiter, "jobs/42", relaxed_options());
   ASSERT_TRUE(held.try_lock_for(5s)) << held.last_text();
   EXPECT_FALSE(wanted.try_lock_for(2s));
   EXPECT_EQ(wanted.last_outcome(), AcquireOutcome::taken) << wanted.last_text();
   held.unlock();
 }
 
-TEST(RefusedChannels, AreAskedForAFewTimesASecondByAUserWhoLogsIn) {
+TEST(RefusedChannels, NoReconnectLoopForAclUser) {
   LiveServer redis;
-  ask(redis, {"ACL", "SETUSER", "ada", "on", ">secret", "~*", "+@all"});
+  query(redis, {"ACL", "SETUSER", "ada", "on", ">secret", "~*", "+@all"});
   wait_two_seconds({.nodes = {redis.address()}, .user = "ada", .password = "secret"});
-  EXPECT_LT(connections_made(redis.by_port().port), kFew);
+  EXPECT_LT(connections_made(redis), kFew);
 }
 
-// One channel is refused on the connection on which the other is confirmed.
-TEST(RefusedChannels, AlsoBesideOneThatIsAllowed) {
+// The denied channel and the allowed channel share one connection.
+TEST(RefusedChannels, NoReconnectLoopWhenOneChannelIsAllowed) {
   LiveServer redis;
-  ask(redis, {"ACL", "SETUSER", "ada", "on", ">secret", "~*", "+@all", "resetchannels", "&*good*"});
+  query(redis,
+        {"ACL", "SETUSER", "ada", "on", ">secret", "~*", "+@all", "resetchannels", "&*good*"});
   const ClientOptions options{.nodes = {redis.address()}, .user = "ada", .password = "secret"};
   Client owner(options);
   Client waiter(options);
-  Lock both = Lock::all_of(owner, {"good", "other"}, patient());
+  Lock both = Lock::all_of(owner, {"good", "other"}, relaxed_options());
   ASSERT_TRUE(both.try_lock_for(5s)) << both.last_text();
   const auto wait_for = [&waiter](const char* key) {
-    Lock wanted(waiter, key, patient());
+    Lock wanted(waiter, key, relaxed_options());
     EXPECT_FALSE(wanted.try_lock_for(2s));
   };
   std::thread good([&] { wait_for("good"); });
   wait_for("other");
   good.join();
   both.unlock();
-  EXPECT_LT(connections_made(redis.by_port().port), kFew);
+  EXPECT_LT(connections_made(redis), kFew);
 }
 
-TEST(RefusedChannels, AlsoAtAMasterThatSentinelsName) {
+TEST(RefusedChannels, NoReconnectLoopOnSentinelManagedMaster) {
   LiveServer redis;
-  ask(redis, {"ACL", "SETUSER", "default", "resetchannels", "&__sentinel__:hello"});
+  query(redis, {"ACL", "SETUSER", "default", "resetchannels", "&__sentinel__:hello"});
   const SentinelUnderTest sentinel(redis.by_port().port, 1);
   wait_two_seconds({.nodes = {"sentinel://" + sentinel.address() + "/mymaster"}});
-  EXPECT_LT(connections_made(redis.by_port().port), kFew);
+  EXPECT_LT(connections_made(redis), kFew);
 }
 
-TEST(RefusedChannels, AlsoAtASentinel) {
+TEST(RefusedChannels, NoReconnectLoopOnSentinel) {
   LiveServer redis;
   const SentinelUnderTest sentinel(redis.by_port().port, 1);
-  ask_at(sentinel.port(), {"ACL", "SETUSER", "ada", "on", ">secret", "+@all"});
+  query(sentinel, {"ACL", "SETUSER", "ada", "on", ">secret", "+@all"});
   Client client({.nodes = {"sentinel://" + sentinel.address() + "/mymaster"},
                  .sentinel_user = "ada",
                  .sentinel_password = "secret"});
-  Lock lock(client, "jobs/42", patient());
+  Lock lock(client, "jobs/42", relaxed_options());
   ASSERT_TRUE(lock.try_lock_for(5s)) << lock.last_text();
   std::this_thread::sleep_for(2s);
-  EXPECT_LT(connections_made(sentinel.port()), kFew);
+  EXPECT_LT(connections_made(sentinel), kFew);
   lock.unlock();
 }
 

@@ -1,4 +1,4 @@
-// Servers that refuse the login: nobody waits for what only an administrator can change.
+// Tests that authentication errors fail immediately, since retrying cannot fix them.
 #include <gtest/gtest.h>
 
 #include <chrono>
@@ -15,21 +15,21 @@ namespace {
 
 using namespace std::chrono_literals;
 
-// With so much patience a call that does not end at once outlasts the test.
+// With these options, a call that does not fail immediately makes the test time out.
 LockOptions endless() {
-  LockOptions options = patient();
+  LockOptions options = relaxed_options();
   options.wait = 24h;
   return options;
 }
 
-// Each of the calls, the first and one on a connection that was refused before.
+// Checks that every way of locking fails, both on first use and after an earlier rejection.
 void expect_refused(ClientOptions options, const std::string& text) {
   Client client(std::move(options));
   Lock lock(client, "k", endless());
   for (int time = 0; time < 2; ++time) {
     try {
       lock.lock();
-      FAIL() << "it has no right to the lock";
+      FAIL() << "acquired the lock without valid credentials";
     } catch (const LockError& error) {
       EXPECT_EQ(error.code(), LockErrc::refused) << error.what();
       EXPECT_NE(std::string(error.what()).find(text), std::string::npos) << error.what();
@@ -41,36 +41,36 @@ void expect_refused(ClientOptions options, const std::string& text) {
   }
 }
 
-TEST(RefusedLogin, OfAWrongPasswordEndsTheWait) {
+TEST(RefusedLogin, WrongPasswordFailsFast) {
   LiveServer redis({"--requirepass", "secret"});
   expect_refused({.nodes = {redis.address()}, .password = "guess"}, "WRONGPASS");
   expect_refused({.nodes = {redis.address()}}, "NOAUTH");
 }
 
-TEST(RefusedLogin, OfADisabledUserEndsTheWait) {
+TEST(RefusedLogin, DisabledUserFailsFast) {
   LiveServer redis;
-  ask(redis, {"ACL", "SETUSER", "ada", "off", ">secret", "~*", "+@all"});
+  query(redis, {"ACL", "SETUSER", "ada", "off", ">secret", "~*", "+@all"});
   expect_refused({.nodes = {redis.address()}, .user = "ada", .password = "secret"}, "WRONGPASS");
 }
 
-TEST(RefusedLogin, WhereNoPasswordIsSetEndsTheWait) {
+TEST(RefusedLogin, UnexpectedPasswordFailsFast) {
   LiveServer redis;
   expect_refused({.nodes = {redis.address()}, .password = "secret"}, "without any password");
 }
 
-TEST(RefusedLogin, OfAMasterBehindSentinelsEndsTheWait) {
+TEST(RefusedLogin, WrongMasterPasswordFailsFastWithSentinel) {
   LiveServer master;
   SentinelUnderTest sentinel(master.by_port().port, 1);
   const std::string node = "sentinel://" + sentinel.address() + "/mymaster";
   Client client({.nodes = {node}});
-  Lock lock(client, "k", patient());
+  Lock lock(client, "k", relaxed_options());
   ASSERT_TRUE(lock.try_lock()) << lock.last_text();
   lock.unlock();
-  ask(master, {"CONFIG", "SET", "requirepass", "secret"});
+  query(master, {"CONFIG", "SET", "requirepass", "secret"});
   expect_refused({.nodes = {node}, .password = "guess"}, "WRONGPASS");
 }
 
-TEST(RefusedLogin, OfAllSentinelsEndsTheWait) {
+TEST(RefusedLogin, WrongSentinelPasswordFailsFast) {
   LiveServer master;
   SentinelUnderTest sentinel(master.by_port().port, 1, "requirepass secret\n");
   const std::string node = "sentinel://" + sentinel.address() + "/mymaster";
@@ -78,13 +78,13 @@ TEST(RefusedLogin, OfAllSentinelsEndsTheWait) {
   expect_refused({.nodes = {node}}, "NOAUTH");
 }
 
-TEST(RefusedLogin, IsTriedAgainForLaterCalls) {
+TEST(RefusedLogin, LaterCallsRetryAuth) {
   LiveServer redis;
-  ask(redis, {"ACL", "SETUSER", "ada", "off", ">secret", "~*", "+@all"});
+  query(redis, {"ACL", "SETUSER", "ada", "off", ">secret", "~*", "+@all"});
   Client client({.nodes = {redis.address()}, .user = "ada", .password = "secret"});
-  Lock lock(client, "k", patient());
+  Lock lock(client, "k", relaxed_options());
   EXPECT_FALSE(lock.try_lock());
-  ask(redis, {"ACL", "SETUSER", "ada", "on"});
+  query(redis, {"ACL", "SETUSER", "ada", "on"});
   EXPECT_TRUE(becomes_true([&] { return lock.try_lock(); })) << lock.last_text();
   lock.unlock();
 }
@@ -93,16 +93,12 @@ Task<void> acquire(LockClient& locks, AcquireResult& result) {
   result = co_await locks.acquire("k", endless(), std::stop_token());
 }
 
-struct Nobody final : Observer {
-  void on_event(const LockEvent& /*event*/) override {}
-};
-
-TEST(RefusedLogin, EndsTheWaitOfACoroutineToo) {
+TEST(RefusedLogin, CoroutineApiFailsFast) {
   LiveServer redis({"--requirepass", "secret"});
   EventLoop loop;
   loop.log_in("", "guess");
-  Nobody nobody;
-  LockClient locks(loop, {redis.by_port()}, nobody);
+  IgnoreEvents observer;
+  LockClient locks(loop, {redis.by_port()}, observer);
   AcquireResult result;
   loop.run(acquire(locks, result));
   EXPECT_EQ(result.outcome, AcquireOutcome::refused);

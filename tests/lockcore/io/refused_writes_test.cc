@@ -1,4 +1,4 @@
-// Servers that refuse to write: said by a script's first write as by a command.
+// Tests servers that reject writes. The error must be reported for both SET and the acquire script.
 #include <gtest/gtest.h>
 
 #include <string>
@@ -12,10 +12,10 @@ namespace {
 
 class RefusedWrites : public testing::TestWithParam<bool> {
  protected:
-  // `why`: how the node's word begins.
+  // `why` is the expected start of the node's error message.
   void expect_refused(const std::string& why) {
-    LockOptions options = patient();
-    options.fencing = GetParam();  // by a script
+    LockOptions options = relaxed_options();
+    options.fencing = GetParam();  // With fencing, acquire uses a script.
     Lock lock(client_, "k", options);
     EXPECT_FALSE(lock.try_lock());
     EXPECT_EQ(lock.last_outcome(), AcquireOutcome::refused) << lock.last_text();
@@ -26,24 +26,24 @@ class RefusedWrites : public testing::TestWithParam<bool> {
   Client client_{ClientOptions{.nodes = {redis_.address()}}};
 };
 
-TEST_P(RefusedWrites, ForLackOfMemory) {
-  ask(redis_, {"CONFIG", "SET", "maxmemory", "1"});
+TEST_P(RefusedWrites, ReportsOom) {
+  query(redis_, {"CONFIG", "SET", "maxmemory", "1"});
   expect_refused("OOM ");
 }
 
-TEST_P(RefusedWrites, ForLackOfReplicas) {
-  ask(redis_, {"CONFIG", "SET", "min-replicas-to-write", "1"});
+TEST_P(RefusedWrites, ReportsNoReplicas) {
+  query(redis_, {"CONFIG", "SET", "min-replicas-to-write", "1"});
   expect_refused("NOREPLICAS ");
 }
 
-TEST_P(RefusedWrites, ByAReplica) {
-  ask(redis_, {"REPLICAOF", "127.0.0.1", "1"});
+TEST_P(RefusedWrites, ReportsReadOnlyReplica) {
+  query(redis_, {"REPLICAOF", "127.0.0.1", "1"});
   expect_refused("READONLY ");
 }
 
-TEST_P(RefusedWrites, ByAReplicaThatMayBeWritten) {
-  ask(redis_, {"CONFIG", "SET", "replica-read-only", "no"});
-  ask(redis_, {"REPLICAOF", "127.0.0.1", "1"});
+TEST_P(RefusedWrites, ReportsWritableReplica) {
+  query(redis_, {"CONFIG", "SET", "replica-read-only", "no"});
+  query(redis_, {"REPLICAOF", "127.0.0.1", "1"});
   expect_refused("is not a master");
 }
 

@@ -1,4 +1,4 @@
-// The front door where real Sentinels look after the master.
+// Tests the blocking API against real Sentinels.
 #include <gtest/gtest.h>
 
 #include <chrono>
@@ -22,20 +22,22 @@ using namespace std::chrono_literals;
 
 constexpr const char* kJob = "jobs/42";
 
-// A master with a replica, and three Sentinels that know all of them and each other.
+// Starts a master, a replica and three Sentinels, and waits until they have discovered each other.
 class RealSentinels : public testing::Test {
  protected:
   void SetUp() override {
     const std::string port = std::to_string(port_of(master_));
-    ask(replica_, {"REPLICAOF", "127.0.0.1", port});
+    query(replica_, {"REPLICAOF", "127.0.0.1", port});
     for (int i = 0; i < 3; ++i) {
       sentinels_.push_back(std::make_unique<SentinelUnderTest>(port_of(master_), 2));
     }
     ASSERT_TRUE(becomes_true([this] {
-      const Reply role = ask(replica_, {"ROLE"});
+      const Reply role = query(replica_, {"ROLE"});
       if (role.elements.size() < 4 || role.elements[3].text != "connected") return false;
       for (const auto& one : sentinels_) {
-        if (one->told("num-slaves") != "1" || one->told("num-other-sentinels") != "2") return false;
+        if (one->master_field("num-slaves") != "1" ||
+            one->master_field("num-other-sentinels") != "2")
+          return false;
       }
       return true;
     }));
@@ -46,7 +48,7 @@ class RealSentinels : public testing::Test {
            sentinels_[2]->address() + "/mymaster";
   }
   bool replica_is_master() {
-    const Reply role = ask(replica_, {"ROLE"});  // no answer: Sentinels kill connections then
+    const Reply role = query(replica_, {"ROLE"});  // May fail: a failover kills client connections.
     return !role.elements.empty() && role.elements[0].text == "master";
   }
 
@@ -63,9 +65,9 @@ LockOptions lease_of_6s() {
   return options;
 }
 
-// One Sentinel is dead from the beginning on, the master dies: the lease goes on at the replica,
-// and so does everything else.
-TEST_F(RealSentinels, ALockGoesOnAtTheNewMaster) {
+// One Sentinel is down from the start. After the master crashes, renewal, release and new acquires
+// must all use the promoted replica.
+TEST_F(RealSentinels, LockSurvivesFailover) {
   sentinels_[0]->kill_hard();
   Client client({.nodes = {node()}});
   LockOptions options = lease_of_6s();
@@ -73,26 +75,26 @@ TEST_F(RealSentinels, ALockGoesOnAtTheNewMaster) {
   options.confirm_renewals = false;
   Lock lock(client, kJob, options);
   lock.lock();
-  EXPECT_FALSE(ask(master_, {"GET", kJob}).is_nil());
+  EXPECT_FALSE(query(master_, {"GET", kJob}).is_nil());
   master_.kill_hard();
   ASSERT_TRUE(becomes_true([this] { return replica_is_master(); }));
   EXPECT_TRUE(lock.held());
 
-  std::this_thread::sleep_for(3s);  // a renewal is due every two seconds
+  std::this_thread::sleep_for(3s);  // The lease is renewed every two seconds.
   EXPECT_TRUE(lock.held());
   EXPECT_GT(lock.valid_for(), 1s);
-  EXPECT_FALSE(ask(replica_, {"GET", kJob}).is_nil());
+  EXPECT_FALSE(query(replica_, {"GET", kJob}).is_nil());
   EXPECT_EQ(lock.release(), ReleaseOutcome::released);
-  EXPECT_TRUE(ask(replica_, {"GET", kJob}).is_nil());
+  EXPECT_TRUE(query(replica_, {"GET", kJob}).is_nil());
 
   Lock next(client, kJob, lease_of_6s());
   ASSERT_TRUE(next.try_lock_for(5s)) << next.last_text();
-  EXPECT_FALSE(ask(replica_, {"GET", kJob}).is_nil());
+  EXPECT_FALSE(query(replica_, {"GET", kJob}).is_nil());
   next.unlock();
 }
 
-// Nobody is told of it by a lost connection or a refusal: the old master is only frozen.
-TEST_F(RealSentinels, AFrozenMasterIsLeft) {
+// The old master is only paused, so no closed connection or error reply signals the failover.
+TEST_F(RealSentinels, SwitchesAwayFromPausedMaster) {
   Client client({.nodes = {node()}});
   LockOptions options = lease_of_6s();
   options.watchdog = false;
@@ -101,19 +103,14 @@ TEST_F(RealSentinels, AFrozenMasterIsLeft) {
   lock.unlock();
   master_.freeze();
   ASSERT_TRUE(lock.try_lock_for(10s)) << lock.last_text();
-  EXPECT_FALSE(ask(replica_, {"GET", kJob}).is_nil());
+  EXPECT_FALSE(query(replica_, {"GET", kJob}).is_nil());
   EXPECT_TRUE(replica_is_master());
-  master_.thaw();  // takes what waited there; A's lock is elsewhere
+  master_.thaw();  // The old master now runs its buffered commands, which must not matter.
   lock.unlock();
   EXPECT_TRUE(lock.try_lock());
-  EXPECT_FALSE(ask(replica_, {"GET", kJob}).is_nil());
+  EXPECT_FALSE(query(replica_, {"GET", kJob}).is_nil());
   lock.unlock();
 }
-
-class Unheard final : public Observer {
- public:
-  void on_event(const LockEvent&) override {}
-};
 
 Task<void> leave_while_it_hangs(EventLoop& loop, std::unique_ptr<LockClient>& locks,
                                 LiveServer& master) {
@@ -129,18 +126,18 @@ Task<void> leave_while_it_hangs(EventLoop& loop, std::unique_ptr<LockClient>& lo
   result = co_await locks->acquire(kJob, options, never);
   EXPECT_EQ(result.outcome, AcquireOutcome::unreachable) << result.text;
   Instant later = loop.now() + 1s;
-  co_await Sleep(loop, later);  // the releases are given up, too
+  co_await Sleep(loop, later);  // Lets the cleanup releases time out too.
   locks.reset();
   master.kill_hard();
   later = loop.now() + 200ms;
   co_await Sleep(loop, later);
 }
 
-// What is owed by it may hold the last reference to the connection that ends.
-TEST(LostMaster, MayEndAfterTheClientThatItOwesAnswers) {
+// A pending late reply can hold the last reference to the connection that is being closed.
+TEST(LostMaster, ConnectionWithPendingRepliesMayCloseAfterClientIsDestroyed) {
   LiveServer master;
   const SentinelUnderTest sentinel(master.by_port().port, 1);
-  Unheard observer;
+  IgnoreEvents observer;
   EventLoop loop;
   Endpoint node{.name = "mymaster"};
   node.sentinels = {{.name = "s", .host = "127.0.0.1", .port = sentinel.port()}};
@@ -149,7 +146,7 @@ TEST(LostMaster, MayEndAfterTheClientThatItOwesAnswers) {
   loop.run(leave_while_it_hangs(loop, locks, master));
 }
 
-TEST(NoSentinels, ThatAnswerIsSaid) {
+TEST(SentinelErrors, ReportsUnreachableSentinels) {
   const std::string nowhere = "127.0.0.1:" + std::to_string(free_port());
   Client client({.nodes = {"sentinel://" + nowhere + "/mymaster"}});
   Lock lock(client, kJob, lease_of_6s());
@@ -161,7 +158,7 @@ TEST(NoSentinels, ThatAnswerIsSaid) {
   EXPECT_NE(text.find("refused"), std::string::npos) << text;
 }
 
-TEST(NoSentinels, ThatKnowTheNameIsSaid) {
+TEST(SentinelErrors, ReportsUnknownMasterName) {
   LiveServer master;
   SentinelUnderTest sentinel(master.by_port().port, 1);
   Client client({.nodes = {"sentinel://" + sentinel.address() + "/yourmaster"}});
@@ -171,12 +168,12 @@ TEST(NoSentinels, ThatKnowTheNameIsSaid) {
   EXPECT_NE(text.find("knows no master of that name"), std::string::npos) << text;
 }
 
-TEST(GuardedSentinels, AreLoggedInTo) {
+TEST(SentinelAuth, UsesSentinelPassword) {
   LiveServer master;
   SentinelUnderTest sentinel(master.by_port().port, 1, "requirepass s3cret\n");
   const std::string node = "sentinel://" + sentinel.address() + "/mymaster";
   Client client({.nodes = {node}, .sentinel_password = "s3cret"});
-  Lock lock(client, kJob, patient());
+  Lock lock(client, kJob, relaxed_options());
   EXPECT_TRUE(lock.try_lock()) << lock.last_text();
   lock.unlock();
   Client stranger({.nodes = {node}});

@@ -1,4 +1,4 @@
-// The loop that threads share, at its beginning and its end.
+// Tests races during the startup and shutdown of SharedLoop.
 #include "lockcore/src/io/shared_loop.h"
 
 #include <gtest/gtest.h>
@@ -15,14 +15,14 @@ using namespace std::chrono_literals;
 
 Task<void> nothing() { co_return; }
 
-// What runs when the driver closes has begun a task that has not taken its first step.
-TEST(SharedLoop, ACallWhoseTaskHasNotBegunEndsWithTheDriver) {
+// The loop is closed after a task was created but before its first step.
+TEST(SharedLoop, CloseEndsCallWhoseTaskHasNotStarted) {
   struct Shared {
     SharedLoop driver;
     std::promise<void> beginning;
     std::promise<bool> ended;
   };
-  // Also of the caller, which would wait for ever.
+  // Shared with the detached caller, which outlives the test if it hangs.
   const auto shared = std::make_shared<Shared>();
   std::thread([shared] {
     const bool ran = shared->driver.run([shared] {
@@ -36,15 +36,14 @@ TEST(SharedLoop, ACallWhoseTaskHasNotBegunEndsWithTheDriver) {
   shared->driver.close();
   shared->driver.end();
   auto ended = shared->ended.get_future();
-  ASSERT_EQ(ended.wait_for(5s), std::future_status::ready) << "the caller sleeps on";
-  ended.get();  // true when the loop's own thread led, which ends its turn first
+  ASSERT_EQ(ended.wait_for(5s), std::future_status::ready) << "the caller was never woken";
+  ended.get();  // Either result is valid, depending on which thread was the leader.
 }
 
-// A call is handed over to the loop's thread while that finds nothing to do and goes to watch. It
-// begins so in each driver anew.
-TEST(SharedLoop, ACallThatMeetsTheLoopsThreadAtItsBeginningIsNotSleptOver) {
+// Posts a call just as the new background thread finds no work and goes to sleep.
+TEST(SharedLoop, CallDuringStartupIsNotMissed) {
   const auto ended = std::make_shared<std::promise<bool>>();
-  std::thread([ended] {  // it would wait for ever
+  std::thread([ended] {  // Detached, so that a hang fails the test instead of blocking it.
     bool all = true;
     for (int i = 0; i < 1'000; ++i) {
       SharedLoop driver;
@@ -59,7 +58,7 @@ TEST(SharedLoop, ACallThatMeetsTheLoopsThreadAtItsBeginningIsNotSleptOver) {
   })
       .detach();
   auto result = ended->get_future();
-  ASSERT_EQ(result.wait_for(30s), std::future_status::ready) << "a caller sleeps on";
+  ASSERT_EQ(result.wait_for(30s), std::future_status::ready) << "a caller was never woken";
   EXPECT_TRUE(result.get());
 }
 

@@ -1,4 +1,4 @@
-// The order of the loop's timers, and that any of them can be taken out.
+// Tests the ordering and cancellation of timers.
 #include "lockcore/src/io/timer_heap.h"
 
 #include <gtest/gtest.h>
@@ -20,7 +20,7 @@ struct Item {
 Instant at(int microseconds) { return Instant(std::chrono::microseconds(microseconds)); }
 int number_of(Event event) { return static_cast<Item*>(event.object)->number; }
 
-TEST(TimerHeap, TimersOfOneInstantKeepTheirOrder) {
+TEST(TimerHeap, EqualTimesPopInInsertionOrder) {
   TimerHeap heap;
   std::array<Item, 50> items;
   for (int i = 0; i < 50; ++i) {
@@ -33,12 +33,12 @@ TEST(TimerHeap, TimersOfOneInstantKeepTheirOrder) {
   EXPECT_EQ(heap.earliest(), Instant::max());
 }
 
-TEST(TimerHeap, WhateverIsTakenOutTheRestComesInOrder) {
-  std::mt19937 random(1);  // NOLINT: the same each time
+TEST(TimerHeap, StaysOrderedAfterRandomRemovals) {
+  std::mt19937 random(1);  // NOLINT: the fixed seed is intentional.
   for (int round = 0; round < 200; ++round) {
     TimerHeap heap;
     std::vector<Item> items(64);
-    std::set<std::pair<int, int>> pending;  // instant, number: pushed in the order of numbers
+    std::set<std::pair<int, int>> pending;  // Pairs of time and insertion number.
     for (int i = 0; i < 64; ++i) {
       auto& item = items[static_cast<std::size_t>(i)];
       item.number = i;
@@ -59,7 +59,7 @@ TEST(TimerHeap, WhateverIsTakenOutTheRestComesInOrder) {
   }
 }
 
-TEST(TimerHeap, TakingOutWhatIsNotPendingIsHarmless) {
+TEST(TimerHeap, RemovingInactiveTimerDoesNothing) {
   TimerHeap heap;
   Item item;
   heap.remove(item.place);

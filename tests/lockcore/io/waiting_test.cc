@@ -1,4 +1,4 @@
-// Waiting for a release by pub/sub, against a real redis-server.
+// Tests waking waiters through Pub/Sub, against a real redis-server.
 #include <gtest/gtest.h>
 
 #include <chrono>
@@ -8,7 +8,7 @@
 #include <holdfast/event_loop.h>
 #include <holdfast/lock.h>
 
-#include "tests/lockcore/io/redis_under_test.h"
+#include "tests/lockcore/io/live_server.h"
 #include "tests/support/finding.h"
 
 namespace holdfast {
@@ -17,14 +17,9 @@ namespace {
 using namespace std::chrono_literals;
 using test::RedisUnderTest;
 
-// Polling alone would take longer than any of these tests may.
+// This retry interval is so long that the tests would fail if they relied on polling.
 constexpr Duration kPause = 60s;
-constexpr Duration kWoken = 10s;  // far beyond what a message takes, the wake-up's spread included
-
-class Unobserved final : public Observer {
- public:
-  void on_event(const LockEvent&) override {}
-};
+constexpr Duration kWoken = 10s;  // A generous bound for a wakeup, including its jitter.
 
 LockOptions published() {
   LockOptions lock;
@@ -40,14 +35,14 @@ LockOptions published() {
 struct RedisAndLoop {
   RedisUnderTest server;
   EventLoop loop;
-  Unobserved observer;
+  test::IgnoreEvents observer;
 
-  CallResult ask(Command command) {
+  CallResult query(Command command) {
     CallResult result;
-    loop.run(ask_on(loop, server.by_port(), std::move(command), result));
+    loop.run(query_on(loop, server.by_port(), std::move(command), result));
     return result;
   }
-  static Task<void> ask_on(Env& env, Endpoint node, Command command, CallResult& result) {
+  static Task<void> query_on(Env& env, Endpoint node, Command command, CallResult& result) {
     const auto client = env.connect(node, Role::commands);
     const Instant deadline = env.now() + 10s;
     result = co_await Call(*client, std::move(command), deadline);
@@ -61,7 +56,7 @@ struct TurnsTaken {
   std::optional<AcquireOutcome> failed;
 };
 
-// Takes the lock `times` times, `work` each; lets others in between.
+// Holds the lock `times` times for `work` each, pausing in between so that others can acquire it.
 Task<void> take_turns(RedisAndLoop& redis, int times, Duration work, LockOptions lock,
                       TurnsTaken& turns) {
   LockClient client(redis.loop, {redis.server.by_port()}, redis.observer);
@@ -85,9 +80,9 @@ Task<void> take_turns(RedisAndLoop& redis, int times, Duration work, LockOptions
   }
 }
 
-// Holds the lock until somebody listens for its release, and until `last`, if any, was answered.
-Task<void> hold_until_heard(RedisAndLoop& redis, Reply& channels, Command last,
-                            CallResult& answered) {
+// Holds the lock until a waiter has subscribed, then runs `last` (if not empty) and releases.
+Task<void> hold_until_subscribed(RedisAndLoop& redis, Reply& channels, Command last,
+                                 CallResult& answered) {
   LockClient client(redis.loop, {redis.server.by_port()}, redis.observer);
   const std::string key = "jobs/42";
   std::stop_token never;
@@ -97,11 +92,12 @@ Task<void> hold_until_heard(RedisAndLoop& redis, Reply& channels, Command last,
   while (channels.elements.empty() && redis.loop.now() < end) {
     CallResult answer;
     Command question = {"PUBSUB", "CHANNELS"};
-    co_await RedisAndLoop::ask_on(redis.loop, redis.server.by_port(), std::move(question), answer);
+    co_await RedisAndLoop::query_on(redis.loop, redis.server.by_port(), std::move(question),
+                                    answer);
     channels = std::move(answer.reply);
   }
   if (!last.empty()) {
-    co_await RedisAndLoop::ask_on(redis.loop, redis.server.by_port(), std::move(last), answered);
+    co_await RedisAndLoop::query_on(redis.loop, redis.server.by_port(), std::move(last), answered);
   }
   co_await result.lease->release();
 }
@@ -117,30 +113,30 @@ TEST(WaitingOnRedis, AReleaseWakesTheWaiter) {
   TurnsTaken turns;
   Reply channels;
   CallResult nothing;
-  redis.loop.spawn(hold_until_heard(redis, channels, {}, nothing), Lane::caller);
-  redis.loop.spawn(take_turns(redis, 1, 0ms, published(), turns), Lane::caller);
+  redis.loop.spawn(hold_until_subscribed(redis, channels, {}, nothing), ThreadRole::caller);
+  redis.loop.spawn(take_turns(redis, 1, 0ms, published(), turns), ThreadRole::caller);
   EXPECT_LT(run_all(redis), kWoken);
   EXPECT_EQ(turns.taken, 1);
   EXPECT_EQ(channels, Reply::array({Reply::bulk("{jobs/42}:released")}));
-  EXPECT_EQ(redis.ask({"PUBSUB", "CHANNELS"}).reply, Reply::array({}));
+  EXPECT_EQ(redis.query({"PUBSUB", "CHANNELS"}).reply, Reply::array({}));
 }
 
-// Subscribing and unsubscribing on one connection, over and over.
-TEST(WaitingOnRedis, TurnsAreHandedOverManyTimes) {
+// Exercises repeated SUBSCRIBE and UNSUBSCRIBE on one connection.
+TEST(WaitingOnRedis, LockIsHandedOverRepeatedly) {
   RedisAndLoop redis;
   TurnsTaken turns;
   LockOptions lock = published();
   lock.retry = 10s;
   for (int client = 0; client < 3; ++client) {
-    redis.loop.spawn(take_turns(redis, 30, 1ms, lock, turns), Lane::caller);
+    redis.loop.spawn(take_turns(redis, 30, 1ms, lock, turns), ThreadRole::caller);
   }
-  EXPECT_LT(run_all(redis), 60s);  // each is handed over after 100 ms, the spread, at most
+  EXPECT_LT(run_all(redis), 60s);  // Each handover has at most 100 ms of jitter.
   EXPECT_EQ(turns.taken, 90);
   EXPECT_FALSE(turns.overlapped) << test::kFinding;
-  EXPECT_EQ(redis.ask({"PUBSUB", "CHANNELS"}).reply, Reply::array({}));
+  EXPECT_EQ(redis.query({"PUBSUB", "CHANNELS"}).reply, Reply::array({}));
 }
 
-// Takes the lock again as soon as it has released it to somebody who waits.
+// Releases the lock to a waiter and immediately acquires it again.
 Task<void> take_twice(RedisAndLoop& redis, LockOptions lock, Duration& between) {
   LockClient client(redis.loop, {redis.server.by_port()}, redis.observer);
   const std::string key = "jobs/42";
@@ -151,7 +147,7 @@ Task<void> take_twice(RedisAndLoop& redis, LockOptions lock, Duration& between) 
   while (channels.reply.elements.empty()) {
     Command question = {"PUBSUB", "CHANNELS"};
     const Endpoint node = redis.server.by_port();
-    co_await RedisAndLoop::ask_on(redis.loop, node, std::move(question), channels);
+    co_await RedisAndLoop::query_on(redis.loop, node, std::move(question), channels);
   }
   co_await first.lease->release();
   const Instant released = redis.loop.now();
@@ -161,46 +157,46 @@ Task<void> take_twice(RedisAndLoop& redis, LockOptions lock, Duration& between) 
   co_await second.lease->release();
 }
 
-TEST(WaitingOnRedis, WhoHasReleasedItToOthersLetsThemTryFirst) {
+TEST(WaitingOnRedis, ReleasingClientYieldsToWaiters) {
   RedisAndLoop redis;
   LockOptions lock = published();
   lock.retry = 1s;
   Duration between{};
   TurnsTaken turns;
-  redis.loop.spawn(take_twice(redis, lock, between), Lane::caller);
-  redis.loop.spawn(take_turns(redis, 1, 0ms, lock, turns), Lane::caller);
+  redis.loop.spawn(take_twice(redis, lock, between), ThreadRole::caller);
+  redis.loop.spawn(take_turns(redis, 1, 0ms, lock, turns), ThreadRole::caller);
   run_all(redis);
   EXPECT_GT(between, lock.retry / 20);
   EXPECT_EQ(turns.taken, 1);
 }
 
-// The release is published while there is no connection, or none that listens again yet.
-TEST(WaitingOnRedis, AConnectionThatWasKilledIsMadeAgain) {
+// The release is published while the waiter is disconnected or has not yet resubscribed.
+TEST(WaitingOnRedis, WaiterRetriesAfterSubscriberReconnects) {
   RedisAndLoop redis;
   TurnsTaken turns;
   Reply channels;
   CallResult killed;
   const Command kill = {"CLIENT", "KILL", "TYPE", "pubsub"};
-  redis.loop.spawn(hold_until_heard(redis, channels, kill, killed), Lane::caller);
-  redis.loop.spawn(take_turns(redis, 1, 0ms, published(), turns), Lane::caller);
+  redis.loop.spawn(hold_until_subscribed(redis, channels, kill, killed), ThreadRole::caller);
+  redis.loop.spawn(take_turns(redis, 1, 0ms, published(), turns), ThreadRole::caller);
   EXPECT_LT(run_all(redis), kWoken);
   EXPECT_EQ(killed.reply, Reply::number(1));
   EXPECT_EQ(turns.taken, 1);
 }
 
-// Rights to no channel: the release is none the worse, and the waiter polls.
-TEST(WaitingOnRedis, WhereNoChannelIsAllowedItPolls) {
+// An ACL that denies all channels must not make the release fail.
+TEST(WaitingOnRedis, FallsBackToPollingWhenChannelsAreDenied) {
   RedisAndLoop redis;
   const Command no_channels = {"ACL", "SETUSER", "default", "resetchannels"};
-  ASSERT_TRUE(redis.ask(no_channels).reply.is_ok());
+  ASSERT_TRUE(redis.query(no_channels).reply.is_ok());
   TurnsTaken turns;
   LockOptions lock = published();
   lock.retry = 500ms;
-  redis.loop.spawn(take_turns(redis, 1, 300ms, lock, turns), Lane::caller);
-  redis.loop.spawn(take_turns(redis, 1, 0ms, lock, turns), Lane::caller);
+  redis.loop.spawn(take_turns(redis, 1, 300ms, lock, turns), ThreadRole::caller);
+  redis.loop.spawn(take_turns(redis, 1, 0ms, lock, turns), ThreadRole::caller);
   EXPECT_LT(run_all(redis), kWoken);
   EXPECT_EQ(turns.taken, 2);
-  EXPECT_EQ(redis.ask({"EXISTS", "jobs/42"}).reply, Reply::number(0));
+  EXPECT_EQ(redis.query({"EXISTS", "jobs/42"}).reply, Reply::number(0));
 }
 
 }  // namespace

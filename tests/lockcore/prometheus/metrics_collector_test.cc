@@ -1,5 +1,4 @@
-// Prometheus's view of locks on a real server, fetched over HTTP as Prometheus does, against what
-// the test itself did and what the server says.
+// Runs locks on a real server, scrapes the metrics over HTTP, and compares them with what happened.
 #include <arpa/inet.h>
 #include <gtest/gtest.h>
 #include <netinet/in.h>
@@ -25,9 +24,9 @@ namespace holdfast {
 namespace {
 
 using namespace std::chrono_literals;
-using test::ask;
 using test::LiveServer;
-using test::patient;
+using test::query;
+using test::relaxed_options;
 
 std::string http_get(int port, const std::string& path) {
   const int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
@@ -49,7 +48,7 @@ std::string http_get(int port, const std::string& path) {
   return answer;
 }
 
-// The samples by name and labels as they stand in the text, and the comment lines.
+// A parsed scrape. Samples are keyed by "name{labels}".
 struct Scrape {
   std::map<std::string, double> samples;
   std::vector<std::string> comments;
@@ -75,10 +74,10 @@ Scrape read(const std::string& answer) {
   return scrape;
 }
 
-// A program as its operator has it: client, metrics, and a port for Prometheus.
-class Watched {
+// A Client with metrics and a Prometheus endpoint, set up as an application would.
+class InstrumentedClient {
  public:
-  explicit Watched(const std::string& address, Duration load_every = {})
+  explicit InstrumentedClient(const std::string& address, Duration load_every = {})
       : metrics({address}),
         client({.nodes = {address}, .observer = &metrics, .load_every = load_every}) {
     exposer_.RegisterCollectable(collector_);
@@ -94,7 +93,7 @@ class Watched {
 };
 
 double cpu_seconds(const LiveServer& redis) {
-  const std::string text = ask(redis, {"INFO", "cpu"}).text;
+  const std::string text = query(redis, {"INFO", "cpu"}).text;
   double all = 0;
   for (const std::string name : {"used_cpu_user:", "used_cpu_sys:"}) {
     all += std::stod(text.substr(text.find(name) + name.size()));
@@ -102,9 +101,9 @@ double cpu_seconds(const LiveServer& redis) {
   return all;
 }
 
-TEST(Prometheus, EachOutcomeHasItsSampleBeforeAnythingHappened) {
+TEST(Prometheus, ExportsEveryOutcomeFromTheStart) {
   LiveServer redis;
-  Watched watched(redis.address());
+  InstrumentedClient watched(redis.address());
   const Scrape none = watched.scrape();
   for (const char* outcome : {"acquired", "taken", "too_late", "no_replica_ack", "unreachable",
                               "refused", "cancelled", "invalid"}) {
@@ -114,43 +113,43 @@ TEST(Prometheus, EachOutcomeHasItsSampleBeforeAnythingHappened) {
     EXPECT_EQ(none[std::string("holdfast_losses_total{reason=\"") + reason + "\"}"], 0);
   }
   EXPECT_EQ(none["holdfast_acquire_wait_seconds_count{result=\"acquired\"}"], 0);
-  const auto stands = [&](const std::string& line) {
+  const auto appears_once = [&](const std::string& line) {
     return std::count(none.comments.begin(), none.comments.end(), line) == 1;
   };
-  EXPECT_TRUE(stands("# TYPE holdfast_hold_lease_ratio histogram"));
-  EXPECT_TRUE(stands("# TYPE holdfast_node_cpu_seconds_total counter"));
-  // A help and a type for each family, and nothing twice.
+  EXPECT_TRUE(appears_once("# TYPE holdfast_hold_lease_ratio histogram"));
+  EXPECT_TRUE(appears_once("# TYPE holdfast_node_cpu_seconds_total counter"));
+  // Each family has exactly one HELP line and one TYPE line.
   EXPECT_EQ(none.comments.size() % 2, 0U);
   auto comments = none.comments;
   std::sort(comments.begin(), comments.end());
   EXPECT_EQ(std::adjacent_find(comments.begin(), comments.end()), comments.end());
 }
 
-TEST(Prometheus, CountsWhatReallyHappened) {
+TEST(Prometheus, CountersMatchTheWorkload) {
   LiveServer redis;
-  Watched watched(redis.address());
+  InstrumentedClient watched(redis.address());
   Client rival({.nodes = {redis.address()}});
   const std::string node = "node=\"" + redis.address() + "\"";
 
-  LockOptions options = patient();
+  LockOptions options = relaxed_options();
   options.ttl = 2s;
   options.request_timeout = 1s;
   options.watchdog = false;
   Lock lock(watched.client, "k", options);
   for (int i = 0; i < 5; ++i) {
     ASSERT_TRUE(lock.try_lock());
-    std::this_thread::sleep_for(i == 4 ? 1700ms : 1ms);  // once for 0.85 of its lease
+    std::this_thread::sleep_for(i == 4 ? 1700ms : 1ms);  // The last hold is 0.85 of the TTL.
     ASSERT_EQ(lock.release(), ReleaseOutcome::released);
   }
-  Lock theirs(rival, "k", patient());
+  Lock theirs(rival, "k", relaxed_options());
   theirs.lock();
   for (int i = 0; i < 3; ++i) EXPECT_FALSE(lock.try_lock());
   EXPECT_FALSE(lock.try_lock_for(300ms));
   theirs.unlock();
 
-  // One lease that somebody deletes: extend() finds it gone.
+  // Lose one lease by deleting its key.
   ASSERT_TRUE(lock.try_lock());
-  ask(redis, {"DEL", "k"});
+  query(redis, {"DEL", "k"});
   EXPECT_FALSE(lock.extend());
   lock.unlock();
 
@@ -174,7 +173,7 @@ TEST(Prometheus, CountsWhatReallyHappened) {
   EXPECT_LE(seen["holdfast_hold_lease_ratio_bucket{le=\"0.8\"}"], 5);
   EXPECT_EQ(seen["holdfast_hold_lease_ratio_bucket{le=\"+Inf\"}"], 6);
 
-  // Each try was answered, and the one renewal.
+  // Every attempt and the one renewal received a reply.
   const double yes = seen["holdfast_node_answers_total{" + node + ",answer=\"yes\"}"];
   const double no = seen["holdfast_node_answers_total{" + node + ",answer=\"no\"}"];
   EXPECT_EQ(yes, 6);
@@ -187,9 +186,9 @@ TEST(Prometheus, CountsWhatReallyHappened) {
                        seen["holdfast_acquire_wait_seconds_sum{result=\"failed\"}"] + 1);
 }
 
-TEST(Prometheus, TheWatchdogsRenewalsAndAServerThatHangs) {
+TEST(Prometheus, CountsRenewalsAndTimeouts) {
   LiveServer redis;
-  Watched watched(redis.address());
+  InstrumentedClient watched(redis.address());
   const std::string node = "node=\"" + redis.address() + "\"";
   LockOptions options;
   options.ttl = 600ms;
@@ -213,12 +212,12 @@ TEST(Prometheus, TheWatchdogsRenewalsAndAServerThatHangs) {
   redis.thaw();
 }
 
-TEST(Prometheus, TheServersProcessorTimeIsWhatTheServerSays) {
+TEST(Prometheus, CpuTimeMatchesInfo) {
   LiveServer redis;
   const std::string reads = "holdfast_node_cpu_reads_total{node=\"" + redis.address() + "\"}";
   const std::string cpu = "holdfast_node_cpu_seconds_total{node=\"" + redis.address() + "\",mode=";
   const double before = cpu_seconds(redis);
-  Watched watched(redis.address(), 1s);
+  InstrumentedClient watched(redis.address(), 1s);
   const auto at_least = [&](double count) {
     Scrape seen = watched.scrape();
     for (int i = 0; i < 400 && seen[reads] < count; ++i) {
@@ -228,22 +227,22 @@ TEST(Prometheus, TheServersProcessorTimeIsWhatTheServerSays) {
     return seen;
   };
   const Scrape first = at_least(1);
-  ask(redis, {"EVAL", "local n = 0; for i = 1, 3e7 do n = n + i end; return n", "0"});
+  query(redis, {"EVAL", "local n = 0; for i = 1, 3e7 do n = n + i end; return n", "0"});
   const Scrape second = at_least(first[reads] + 2);
   const double after = cpu_seconds(redis);
   const auto all = [&](const Scrape& scrape) {
     return scrape[cpu + "\"user\"}"] + scrape[cpu + "\"system\"}"];
   };
   EXPECT_GE(all(first), before - 1e-9);
-  EXPECT_GT(all(second), all(first) + 0.05);  // the script's
+  EXPECT_GT(all(second), all(first) + 0.05);  // The script used at least this much CPU time.
   EXPECT_LE(all(second), after + 1e-9);
 }
 
-TEST(Prometheus, AServerThatMayNotBeAskedIsNotAskedForItsLock) {
+TEST(Prometheus, LockingWorksWhenInfoIsDenied) {
   LiveServer redis;
-  ask(redis, {"ACL", "SETUSER", "default", "-info"});
-  Watched watched(redis.address(), 1s);
-  Lock lock(watched.client, "k", patient());
+  query(redis, {"ACL", "SETUSER", "default", "-info"});
+  InstrumentedClient watched(redis.address(), 1s);
+  Lock lock(watched.client, "k", relaxed_options());
   std::this_thread::sleep_for(50ms);
   EXPECT_TRUE(lock.try_lock());
   lock.unlock();

@@ -1,4 +1,4 @@
-// Processes under the lab's control: stopped, continued, killed, and each of it seen to be so.
+// Tests starting, pausing and killing child processes.
 #include "scenarios/live/process/child_process.h"
 
 #include <gtest/gtest.h>
@@ -21,7 +21,7 @@ using namespace std::chrono_literals;
 
 SpawnOptions shell(const std::string& script) { return {"/bin/sh", {"sh", "-c", script}, {}}; }
 
-TEST(ChildProcess, TellsItsExitCodeOrTheSignalThatEndedIt) {
+TEST(ChildProcess, ReportsExitCodeOrSignal) {
   ChildProcess seven(shell("exit 7"));
   ASSERT_TRUE(seven.wait_for_exit(10s));
   EXPECT_EQ(seven.exit_code(), 7);
@@ -33,7 +33,7 @@ TEST(ChildProcess, TellsItsExitCodeOrTheSignalThatEndedIt) {
   EXPECT_EQ(killed.exit_description(), "signal 9");
 }
 
-TEST(ChildProcess, AMissingProgramIsOneClearError) {
+TEST(ChildProcess, ReportsMissingProgram) {
   const SpawnOptions plan{"/nonexistent/program", {"program"}, {}};
   try {
     ChildProcess child(plan);
@@ -43,7 +43,7 @@ TEST(ChildProcess, AMissingProgramIsOneClearError) {
   }
 }
 
-TEST(ChildProcess, StopAndContAreSeenInItsState) {
+TEST(ChildProcess, StopAndContChangeTheProcessState) {
   ChildProcess child(shell("while :; do :; done"));
   EXPECT_FALSE(child.stopped());
   const Proof stopped = child.stop();
@@ -53,7 +53,7 @@ TEST(ChildProcess, StopAndContAreSeenInItsState) {
   EXPECT_FALSE(child.stopped());
 }
 
-TEST(ChildProcess, OneThatStopsItselfIsNoticed) {
+TEST(ChildProcess, DetectsChildThatStopsItself) {
   ChildProcess child(shell("kill -STOP $$; exit 3"));
   ASSERT_TRUE(child.wait_for_stop(10s));
   child.cont();
@@ -61,14 +61,14 @@ TEST(ChildProcess, OneThatStopsItselfIsNoticed) {
   EXPECT_EQ(child.exit_code(), 3);
 }
 
-TEST(ChildProcess, StoppingOneThatHasEndedIsAnError) {
+TEST(ChildProcess, StopAfterExitThrows) {
   ChildProcess child(shell("exit 0"));
   ASSERT_TRUE(child.wait_for_exit(10s));
   EXPECT_THROW(child.stop(), EnvironmentFailure);
   EXPECT_FALSE(child.stopped());
 }
 
-TEST(ChildProcess, GetsItsEnvironmentAndDescriptorsAndNoOthers) {
+TEST(ChildProcess, PassesEnvironmentAndOnlyTheListedDescriptors) {
   const TemporaryFolder folder;
   int text[2];
   ASSERT_EQ(pipe(text), 0);
@@ -84,12 +84,12 @@ TEST(ChildProcess, GetsItsEnvironmentAndDescriptorsAndNoOthers) {
   std::getline(in, words);
   std::getline(in, count);
   EXPECT_EQ(words, "one two");
-  EXPECT_EQ(count, "4") << "0, 1, 2 and the folder that ls reads";
+  EXPECT_EQ(count, "4") << "expected stdin, stdout, stderr and the directory that ls opens";
   close(text[0]);
   close(text[1]);
 }
 
-TEST(ChildProcess, DiesWithTheRunnerThatWasKilled) {
+TEST(ChildProcess, DiesWhenParentIsKilled) {
   int numbers[2];
   ASSERT_EQ(pipe(numbers), 0);
   const pid_t runner = fork();
@@ -106,7 +106,7 @@ TEST(ChildProcess, DiesWithTheRunnerThatWasKilled) {
   kill(runner, SIGKILL);
   waitpid(runner, nullptr, 0);
   const Instant end = host_now() + 10s;
-  // Once dead it may stay a zombie until its new parent reaps it.
+  // The dead process may remain a zombie until its new parent reaps it.
   const auto is_dead = [grandchild] {
     std::ifstream in("/proc/" + std::to_string(grandchild) + "/stat");
     std::string line;

@@ -1,4 +1,4 @@
-// Live runs on servers that somebody else runs.
+// Tests live runs on user-provided servers (--redis).
 #include "scenarios/live/backends/redis/existing_servers.h"
 
 #include <gtest/gtest.h>
@@ -6,8 +6,8 @@
 #include <nlohmann/json.hpp>
 
 #include "scenarios/format/parse.h"
-#include "scenarios/live/backends/redis/redis_process.h"
 #include "scenarios/live/backends/redis/monitor.h"
+#include "scenarios/live/backends/redis/redis_process.h"
 #include "scenarios/live/client/key_prefix.h"
 #include "scenarios/live/environment_failure.h"
 #include "scenarios/live/network/server_address.h"
@@ -38,7 +38,7 @@ scenario::Scenario parsed(const std::string& text) {
 
 std::string at(const RedisProcess& server) { return "127.0.0.1:" + std::to_string(server.port()); }
 
-TEST(ServerAddresses, AreHostsAndPorts) {
+TEST(ServerAddresses, ParsesHostPortLists) {
   const Addresses expected{{"127.0.0.1", 6379}, {"redis.example", 1}, {"::1", 65535}};
   EXPECT_EQ(addresses("127.0.0.1:6379,redis.example:1,[::1]:65535"), expected);
   EXPECT_EQ(expected[2].text(), "[::1]:65535");
@@ -48,7 +48,7 @@ TEST(ServerAddresses, AreHostsAndPorts) {
   }
 }
 
-TEST(KeyPrefix, StandsBeforeEveryLockKeyAndGuardedResource) {
+TEST(KeyPrefix, IsAppliedToLockKeysAndGuardedResources) {
   const auto scenario =
       with_key_prefix(parsed(holdfast::test::contents(catalogue("gc-pause"))), "{mine}:");
   EXPECT_EQ(scenario.guarded.at(0).name, "{mine}:stock");
@@ -59,7 +59,7 @@ TEST(KeyPrefix, StandsBeforeEveryLockKeyAndGuardedResource) {
   }
 }
 
-TEST(KeyPrefix, LinesAboutOthersKeysAreNotOurs) {
+TEST(KeyPrefix, StrippingDetectsForeignKeys) {
   MonitorLine ours;
   ours.arguments = {"SET", "{mine}:jobs/42", "token", "NX"};
   EXPECT_TRUE(strip_key_prefix(ours, "{mine}:"));
@@ -69,13 +69,13 @@ TEST(KeyPrefix, LinesAboutOthersKeysAreNotOurs) {
   EXPECT_FALSE(strip_key_prefix(others, "{mine}:"));
 }
 
-TEST(ClockReading, HoldsTheTrueDifferenceAndNoOther) {
+TEST(ClockReading, AgreesUnlessTheClockJumped) {
   const test::Servers servers;
   const auto node = servers.start("n1");
   CommandConnection commands("127.0.0.1", node->port());
   const ClockReading first = read_clock(commands);
   EXPECT_GT(first.error, Duration::zero());
-  EXPECT_TRUE(read_clock(commands).agrees_with(first)) << "the clock has run as the host's";
+  EXPECT_TRUE(read_clock(commands).agrees_with(first)) << "the clock has not jumped";
   ClockReading stepped = first;
   stepped.wall_minus_host += std::chrono::hours(1);
   EXPECT_FALSE(read_clock(commands).agrees_with(stepped));
@@ -89,25 +89,26 @@ std::string refusal(const std::string& text, const std::string& servers) {
 }
 
 void expect_refused(const std::string& text, const std::string& servers, const std::string& words) {
-  const std::string said = refusal(text, servers);
-  EXPECT_TRUE(said.starts_with("x.json:")) << said;
-  EXPECT_NE(said.find(words), std::string::npos) << said;
+  const std::string message = refusal(text, servers);
+  EXPECT_TRUE(message.starts_with("x.json:")) << message;
+  EXPECT_NE(message.find(words), std::string::npos) << message;
 }
 
-TEST(ExistingServers, AreNotStruckByFaults) {
+TEST(ExistingServers, RejectsServerFaults) {
   const auto text = [](const std::string& name) {
     return holdfast::test::contents(catalogue(name));
   };
   EXPECT_EQ(refusal(text("gc-pause"), "a:1,a:2"), "");
-  EXPECT_EQ(refusal(text("gc-pause"), "a:1"), "") << "the guarded resource on the last node";
-  expect_refused(text("redlock5-clock-step"), "a:1,a:2,a:3,a:4,a:5", "strikes a server");
-  expect_refused(text("redlock5-amnesia"), "a:1,a:2,a:3,a:4,a:5", "strikes a server");
+  EXPECT_EQ(refusal(text("gc-pause"), "a:1"), "")
+      << "the last node can also hold the guarded resource";
+  expect_refused(text("redlock5-clock-step"), "a:1,a:2,a:3,a:4,a:5", "targets a server");
+  expect_refused(text("redlock5-amnesia"), "a:1,a:2,a:3,a:4,a:5", "targets a server");
   expect_refused(text("fast-server-clock"), "a:1", "clock");
   expect_refused(text("failover-loses-lock"), "a:1", "replica");
 }
 
-// A promotion with the return of the old master is two faults in one place.
-TEST(ExistingServers, AreRefusedOncePerPlace) {
+// A promotion that restarts the old master expands to two faults with the same source location.
+TEST(ExistingServers, ReportsEachErrorOnce) {
   const auto errors = validate_for_existing_servers(
       parsed(holdfast::test::changed("failover-loses-lock", "{ \"promote\": \"n1r\",",
                                      "{ \"promote\": \"n1r\", "
@@ -119,7 +120,7 @@ TEST(ExistingServers, AreRefusedOncePerPlace) {
   EXPECT_GE(errors.size(), 2u);
 }
 
-TEST(ExistingServers, OfOneAddressAreOneServerWhateverTheirNames) {
+TEST(ExistingServers, DetectsAliasesOfOneServer) {
   const auto same = [](const std::string& text) {
     const auto two = addresses(text);
     return same_server(two[0], two[1]);
@@ -131,38 +132,38 @@ TEST(ExistingServers, OfOneAddressAreOneServerWhateverTheirNames) {
   EXPECT_FALSE(same("[::1]:1,127.0.0.1:1"));
 }
 
-TEST(ExistingServers, AreAsManyAsTheLockHasNodes) {
+TEST(ExistingServers, RequiresOneAddressPerNode) {
   const std::string text = holdfast::test::contents(catalogue("gc-pause"));
   expect_refused(text, "a:1,a:2,a:3", "--redis names 3 servers; expected 1 for the lock's nodes");
   const std::string five = holdfast::test::contents(catalogue("redlock5-partitioned-holder"));
   expect_refused(five, "a:1,a:2,a:3,a:4", "--redis names 4 servers; expected 5");
 }
 
-// Fencing leaves a counter without TTL behind on a server of one's own: here it must not.
-TEST(ExistingServers, AreUsedUnderAPrefixAndLeftAsTheyWere) {
+// The fencing counter has no TTL, so the run must delete it explicitly.
+TEST(ExistingServers, UsesKeyPrefixAndCleansUp) {
   const Workplace place;
   const test::Servers servers;
   const auto node = servers.start("n1");
   const auto guarded = servers.start("guarded");
-  node->call({"SET", "jobs/42", "somebody else's"});
+  node->call({"SET", "jobs/42", "unrelated"});
   const Outcome outcome =
       run_program(place,
                   {"run", catalogue("gc-pause-fenced"), "--world", "live", "--redis",
                    at(*node) + "," + at(*guarded), "--json", "all.json"},
                   place.path("no-redis-server-here"));
   EXPECT_EQ(outcome.code, 0) << outcome.out << outcome.err;
-  EXPECT_EQ(node->call({"GET", "jobs/42"}).text, "somebody else's");
+  EXPECT_EQ(node->call({"GET", "jobs/42"}).text, "unrelated");
   EXPECT_TRUE(node->call({"DBSIZE"}).is_integer(1));
   EXPECT_TRUE(guarded->call({"DBSIZE"}).is_integer(0));
   EXPECT_NE(node->info("commandstats", "cmdstat_evalsha").find("calls="), std::string::npos)
-      << "the clients did use it";
+      << "the clients must have used this server";
   EXPECT_EQ(holdfast::test::contents(place.work() / "all.json").find("{holdfast:"),
             std::string::npos)
       << "reports do not show the prefix";
   EXPECT_TRUE(place.nothing_temporary());
 }
 
-TEST(ExistingServers, OneIsEnoughForALockAndWhatItGuards) {
+TEST(ExistingServers, OneServerCanHoldLockAndResource) {
   const Workplace place;
   const test::Servers servers;
   const auto node = servers.start("n1");
@@ -178,10 +179,11 @@ TEST(ExistingServers, OneIsEnoughForALockAndWhatItGuards) {
       nlohmann::json::parse(holdfast::test::contents(place.work() / "reports-out/report.json"));
   const auto& findings =
       all.at("scenarios").at(0).at("violations").at(0).at("judgement").at("findings");
-  EXPECT_EQ(findings.at("quorum-backed").at("state"), "held") << "what the server did was followed";
+  EXPECT_EQ(findings.at("quorum-backed").at("state"), "held")
+      << "MONITOR must have provided server-side evidence";
 }
 
-TEST(ExistingServers, AreLeftAsTheyWereAfterCtrlC) {
+TEST(ExistingServers, CleansUpAfterCtrlC) {
   const Workplace place;
   const test::Servers servers;
   const auto node = servers.start("n1");
@@ -193,7 +195,7 @@ TEST(ExistingServers, AreLeftAsTheyWereAfterCtrlC) {
   EXPECT_TRUE(node->call({"DBSIZE"}).is_integer(0));
 }
 
-TEST(ExistingServers, ThatEndDuringTheRunAreNoVerdict) {
+TEST(ExistingServers, ServerCrashIsAnEnvironmentFailure) {
   const Workplace place;
   const test::Servers servers;
   const auto node = servers.start("n1");
@@ -207,7 +209,7 @@ TEST(ExistingServers, ThatEndDuringTheRunAreNoVerdict) {
   EXPECT_TRUE(place.nothing_temporary());
 }
 
-TEST(ExistingServers, ThatCannotBeReachedAreNoVerdict) {
+TEST(ExistingServers, UnreachableServerIsAnEnvironmentFailure) {
   const Workplace place;
   const test::Servers servers;
   auto gone = servers.start("n1");
@@ -222,7 +224,7 @@ TEST(ExistingServers, ThatCannotBeReachedAreNoVerdict) {
   EXPECT_EQ(all.at("scenarios").at(0).at("judged"), 0);
 }
 
-TEST(ExistingServers, AReplicaIsNoServerForALock) {
+TEST(ExistingServers, RejectsReplica) {
   const test::Servers servers;
   const auto master = servers.start("n1");
   RedisOptions options = servers.options("n1r");

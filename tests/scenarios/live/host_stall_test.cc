@@ -1,4 +1,4 @@
-// Which findings a machine that stood still excuses.
+// Tests which violations a host stall can explain.
 #include "scenarios/live/host_stall.h"
 
 #include <gtest/gtest.h>
@@ -14,9 +14,9 @@ namespace {
 using check::Invariant;
 using namespace std::chrono_literals;
 
-class Standstill : public testing::Test {
+class HostStall : public testing::Test {
  public:
-  Standstill() {
+  HostStall() {
     auto parsed = scenario::parse_text(R"({ "holdfast": 1, "name": "x", "description": "x",
       "servers": { "n1": {} }, "lock": { "algorithm": "single", "nodes": ["n1"], "ttl": "1s" },
       "clients": { "A": [ { "acquire": "k" }, { "release": "k" } ] }, "until": "5s",
@@ -33,13 +33,13 @@ class Standstill : public testing::Test {
   check::CheckResult check_result;
 };
 
-TEST_F(Standstill, ExcusesNothingWhereAllIsAsExpected) {
+TEST_F(HostStall, IgnoresExpectedViolations) {
   EXPECT_FALSE(may_be_caused_by_stall(2s, scenario, check_result));
   violate(Invariant::mutual_exclusion, 1s);
   EXPECT_FALSE(may_be_caused_by_stall(2s, scenario, check_result));
 }
 
-TEST_F(Standstill, ExcusesWhatLastedNoLonger) {
+TEST_F(HostStall, ExplainsViolationsNoLongerThanTheStall) {
   violate(Invariant::loss_notification, 1s);
   violate(Invariant::bounded_calls, 2s);
   EXPECT_TRUE(may_be_caused_by_stall(2s, scenario, check_result));
@@ -47,7 +47,7 @@ TEST_F(Standstill, ExcusesWhatLastedNoLonger) {
   EXPECT_FALSE(may_be_caused_by_stall(2s, scenario, check_result));
 }
 
-TEST_F(Standstill, ExcusesNobodyWhoTouchedWhatWasAnothers) {
+TEST_F(HostStall, DoesNotExplainTimingIndependentViolations) {
   for (const Invariant invariant :
        {Invariant::non_owner_write, Invariant::zombie_renewal, Invariant::token_order}) {
     check_result = {};

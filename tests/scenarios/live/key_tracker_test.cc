@@ -12,9 +12,9 @@ using namespace std::chrono_literals;
 
 constexpr Duration kServerWallMinusHost = 1'700'000'000s;
 
-class WatchedKeysTest : public testing::Test {
+class KeyTrackerTest : public testing::Test {
  protected:
-  WatchedKeysTest() {
+  KeyTrackerTest() {
     history_.actors.intern("A");
     history_.actors.intern("B");
     history_.nodes.intern("n1");
@@ -33,15 +33,15 @@ class WatchedKeysTest : public testing::Test {
     lines_.push_back(std::move(line));
   }
 
-  // "key_set A token-a @1.000000", in order.
-  std::vector<std::string> told(Duration end) {
+  // Replays the lines and returns the events as text, such as "set A ta @1000" (time in ms).
+  std::vector<std::string> events_until(Duration end) {
     LiveHistory live(history_, Instant());
     KeyTracker keys(1, history_, live, [](const std::string& client) -> history::ActorId {
       return client == "a" ? 1 : client == "b" ? 2 : 0;
     });
     keys.replay(lines_, times_);
     keys.finish(Instant(end), times_);
-    live.finish(Instant(end), 1);
+    live.finish(Instant(end), history::RunEnd::clients_done);
     std::vector<std::string> words;
     for (const auto& event : history_.events) {
       if (event.kind == Kind::run_ended) continue;
@@ -65,97 +65,99 @@ class WatchedKeysTest : public testing::Test {
 
 using Words = std::vector<std::string>;
 
-TEST_F(WatchedKeysTest, ASetNxOnALiveKeyChangesNothing) {
+TEST_F(KeyTrackerTest, SetNxOnUnexpiredKeyChangesNothing) {
   see("a", 1s, {"SET", "lock", "ta", "NX", "PX", "500"});
   see("b", 1400ms, {"SET", "lock", "tb", "NX", "PX", "500"});
-  EXPECT_EQ(told(1450ms), (Words{"set A ta @1000", "executed A  @1000", "executed B  @1400"}));
+  EXPECT_EQ(events_until(1450ms),
+            (Words{"set A ta @1000", "executed A  @1000", "executed B  @1400"}));
 }
 
-TEST_F(WatchedKeysTest, ASetNxOnADeadKeyTakesIt) {
+TEST_F(KeyTrackerTest, SetNxOnExpiredKeySucceeds) {
   see("a", 1s, {"SET", "lock", "ta", "NX", "PX", "500"});
   see("b", 1502ms, {"SET", "lock", "tb", "NX", "PX", "500"});
-  EXPECT_EQ(told(1600ms), (Words{"set A ta @1000", "executed A  @1000", "expired  ta @1501",
-                                 "set B tb @1502", "executed B  @1502"}));
+  EXPECT_EQ(events_until(1600ms), (Words{"set A ta @1000", "executed A  @1000", "expired  ta @1501",
+                                         "set B tb @1502", "executed B  @1502"}));
 }
 
-TEST_F(WatchedKeysTest, TheMillisecondOfTheDeadlineIsStillAlive) {
+TEST_F(KeyTrackerTest, KeyStillExistsAtItsDeadline) {
   see("a", 1s, {"SET", "lock", "ta", "NX", "PX", "500"});
   see("b", 1500ms, {"SET", "lock", "tb", "NX", "PX", "500"});
-  EXPECT_EQ(told(1500ms).back(), "executed B  @1500");
+  EXPECT_EQ(events_until(1500ms).back(), "executed B  @1500");
 }
 
-// The server's own clock for the key may be a millisecond from the one its line shows.
-TEST_F(WatchedKeysTest, AScriptThatWritesInTheLastMillisecondFoundTheKeyGone) {
+// The time that Redis uses for expiry can differ from the MONITOR timestamp by a millisecond.
+TEST_F(KeyTrackerTest, ScriptWriteInLastMillisecondImpliesExpiry) {
   see("a", 1s, {"SET", "lock", "ta", "NX", "PX", "500"});
   see("b", 1500ms, {"EVALSHA", "abc", "1", "lock", "tb"});
   see("lua", 1500ms, {"SET", "lock", "tb", "PX", "500"});
-  EXPECT_EQ(told(1600ms), (Words{"set A ta @1000", "executed A  @1000", "expired  ta @1500",
-                                 "set B tb @1500", "executed B  @1500"}));
+  EXPECT_EQ(events_until(1600ms), (Words{"set A ta @1000", "executed A  @1000", "expired  ta @1500",
+                                         "set B tb @1500", "executed B  @1500"}));
 }
 
-TEST_F(WatchedKeysTest, AScriptThatWritesBeforeTheLastMillisecondOverwrites) {
+TEST_F(KeyTrackerTest, ScriptWriteBeforeLastMillisecondOverwrites) {
   see("a", 1s, {"SET", "lock", "ta", "NX", "PX", "500"});
   see("b", 1499ms, {"EVALSHA", "abc", "1", "lock", "tb"});
   see("lua", 1499ms, {"SET", "lock", "tb", "PX", "500"});
-  EXPECT_EQ(told(1600ms),
+  EXPECT_EQ(events_until(1600ms),
             (Words{"set A ta @1000", "executed A  @1000", "set B tb @1499", "executed B  @1499"}));
 }
 
-TEST_F(WatchedKeysTest, AScriptsEffectsAreTheLinesInsideIt) {
+TEST_F(KeyTrackerTest, ScriptCommandsAreAttributedToTheCaller) {
   see("a", 1s, {"SET", "lock", "ta", "NX", "PX", "5000"});
   see("b", 2s, {"EVALSHA", "abc", "1", "lock", "tb"});
   see("lua", 2s, {"get", "lock"});
   see("a", 3s, {"EVALSHA", "abc", "1", "lock", "ta"});
   see("lua", 3s, {"get", "lock"});
   see("lua", 3s, {"del", "lock"});
-  EXPECT_EQ(told(4s), (Words{"set A ta @1000", "executed A  @1000", "executed B  @2000",
-                             "deleted A ta @3000", "executed A ta @3000"}));
+  EXPECT_EQ(events_until(4s), (Words{"set A ta @1000", "executed A  @1000", "executed B  @2000",
+                                     "deleted A ta @3000", "executed A ta @3000"}));
 }
 
-TEST_F(WatchedKeysTest, AnExtensionMovesTheExpiry) {
+TEST_F(KeyTrackerTest, AnExtensionMovesTheExpiry) {
   see("a", 1s, {"SET", "lock", "ta", "NX", "PX", "1000"});
   see("a", 1500ms, {"PEXPIRE", "lock", "1000"});
-  EXPECT_EQ(told(3s), (Words{"set A ta @1000", "executed A  @1000", "ttl A ta @1500",
-                             "executed A  @1500", "expired  ta @2501"}));
+  EXPECT_EQ(events_until(3s), (Words{"set A ta @1000", "executed A  @1000", "ttl A ta @1500",
+                                     "executed A  @1500", "expired  ta @2501"}));
 }
 
-TEST_F(WatchedKeysTest, ASetnxWithoutExpireNeverExpires) {
+TEST_F(KeyTrackerTest, ASetnxWithoutExpireNeverExpires) {
   see("a", 1s, {"SETNX", "lock", "ta"});
   see("b", 90s, {"SETNX", "lock", "tb"});
-  EXPECT_EQ(told(100s), (Words{"set A ta @1000", "executed A  @1000", "executed B  @90000"}));
+  EXPECT_EQ(events_until(100s),
+            (Words{"set A ta @1000", "executed A  @1000", "executed B  @90000"}));
 }
 
-TEST_F(WatchedKeysTest, AFlushTakesWhatIsAliveAndTheNextSetNxFindsNothing) {
+TEST_F(KeyTrackerTest, FlushDropsUnexpiredKeys) {
   see("a", 1s, {"SET", "lock", "ta", "NX", "PX", "5000"});
   see("operator", 2s, {"FLUSHALL"});
   see("b", 3s, {"SET", "lock", "tb", "NX", "PX", "500"});
   see("operator", 4s, {"flushdb", "async"});
-  EXPECT_EQ(told(9s), (Words{"set A ta @1000", "executed A  @1000", "other  ta @2000",
-                             "set B tb @3000", "executed B  @3000", "expired  tb @3501"}));
+  EXPECT_EQ(events_until(9s), (Words{"set A ta @1000", "executed A  @1000", "other  ta @2000",
+                                     "set B tb @3000", "executed B  @3000", "expired  tb @3501"}));
 }
 
-TEST_F(WatchedKeysTest, OtherKeysAreNotTold) {
+TEST_F(KeyTrackerTest, IgnoresNonLockKeys) {
   see("a", 1s, {"SET", "lock:fence", "1"});
   see("a", 1s, {"DEL", "other"});
-  EXPECT_TRUE(told(2s).empty());
+  EXPECT_TRUE(events_until(2s).empty());
 }
 
-TEST_F(WatchedKeysTest, AClockStepForwardsEndsTheKeyAtTheStep) {
+TEST_F(KeyTrackerTest, ForwardClockJumpExpiresKey) {
   see("a", 1s, {"SET", "lock", "ta", "NX", "PX", "5000"});
   times_.record_change(Instant(2s), 10s, 0);
-  EXPECT_EQ(told(3s).back(), "expired  ta @2000");
+  EXPECT_EQ(events_until(3s).back(), "expired  ta @2000");
 }
 
-// The lab notes when it is about to bend a clock, or has bent it; commands may come in between.
-TEST_F(WatchedKeysTest, WhetherAKeyIsDeadIsSaidByTheServersClockAlone) {
+// The recorded time of a clock jump is approximate, so commands can fall on either side of it.
+TEST_F(KeyTrackerTest, ExpiryIsDecidedByMonitorTimestamps) {
   see("a", 1s, {"SET", "lock", "ta", "NX", "PX", "5000"});
-  see("b", 2010ms, {"SET", "lock", "tb", "NX", "PX", "5000"});  // not stepped yet
+  see("b", 2010ms, {"SET", "lock", "tb", "NX", "PX", "5000"});  // Before the jump.
   see("b", 2030ms, {"SET", "lock", "tb", "NX", "PX", "5000"}, 10s);
   for (const Duration noted : {2000ms, 2020ms, 2040ms}) {
     times_ = ClockTimeline(kServerWallMinusHost);
     times_.record_change(Instant(noted), 10s, 0);
     history_.events.clear();
-    const Words words = told(2100ms);
+    const Words words = events_until(2100ms);
     ASSERT_EQ(words.size(), 6U);
     EXPECT_TRUE(words[2].starts_with("executed B")) << words[2];
     EXPECT_TRUE(words[3].starts_with("expired  ta @20")) << words[3];
@@ -163,13 +165,13 @@ TEST_F(WatchedKeysTest, WhetherAKeyIsDeadIsSaidByTheServersClockAlone) {
   }
 }
 
-TEST_F(WatchedKeysTest, WhatIsMissingAfterARestartIsDropped) {
+TEST_F(KeyTrackerTest, KeyMissingAfterRestartIsDropped) {
   see("a", 1s, {"SET", "lock", "ta", "NX", "PX", "5000"});
   LiveHistory live(history_, Instant());
   KeyTracker keys(1, history_, live, [](const std::string&) -> history::ActorId { return 1; });
   keys.replay(lines_, times_);
   keys.record_snapshot("lock", "", -2, Instant(2s), times_, history::DropCause::restart);
-  live.finish(Instant(3s), 1);
+  live.finish(Instant(3s), history::RunEnd::clients_done);
   const auto& last = history_.events[history_.events.size() - 2];
   EXPECT_EQ(last.kind, Kind::key_dropped);
   EXPECT_EQ(last.a, static_cast<std::int64_t>(history::DropCause::restart));

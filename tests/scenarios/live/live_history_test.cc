@@ -18,14 +18,14 @@ ClientLine line(Kind kind, Duration at, std::int64_t a = 0, std::int64_t b = 0) 
   return one;
 }
 ClientLine watch(Duration at, Duration until) {
-  return line(Kind::valid_until_reached, at, (100s + until).count(), kWatch);
+  return line(Kind::valid_until_reached, at, (100s + until).count());
 }
 
 class LiveHistoryTest : public testing::Test {
  protected:
-  // Times of valid_until_reached in ms.
+  // Returns the times of the valid_until_reached events in milliseconds.
   std::vector<std::int64_t> reached(Duration end) {
-    live_.finish(Instant(100s + end), 1);
+    live_.finish(Instant(100s + end), history::RunEnd::clients_done);
     std::vector<std::int64_t> times;
     for (const auto& event : history_.events) {
       if (event.kind == Kind::valid_until_reached) times.push_back(event.at / 1'000'000);
@@ -36,26 +36,26 @@ class LiveHistoryTest : public testing::Test {
   LiveHistory live_{history_, Instant(100s)};
 };
 
-TEST_F(LiveHistoryTest, TheEndOfValidityIsWrittenAtItsInstantAlsoWhileTheClientIsStopped) {
+TEST_F(LiveHistoryTest, EmitsValidityEndForPausedClient) {
   live_.add(1, watch(1s, 5s));
   EXPECT_EQ(reached(20s), std::vector<std::int64_t>{5000});
 }
 
-TEST_F(LiveHistoryTest, ARenewalMovesIt) {
+TEST_F(LiveHistoryTest, RenewalPostponesValidityEnd) {
   live_.add(1, watch(1s, 5s));
   live_.add(1, watch(3s, 8s));
   EXPECT_EQ(reached(20s), std::vector<std::int64_t>{8000});
 }
 
-TEST_F(LiveHistoryTest, ARenewalThatComesTooLateTakesNothingBack) {
+TEST_F(LiveHistoryTest, LateRenewalDoesNotCancelValidityEnd) {
   live_.add(1, watch(1s, 5s));
   live_.add(1, watch(6s, 8s));
   EXPECT_EQ(reached(20s), (std::vector<std::int64_t>{5000, 8000}));
 }
 
-TEST_F(LiveHistoryTest, ReleaseAndCrashTakeItBack) {
+TEST_F(LiveHistoryTest, ReleaseAndCrashCancelValidityEnd) {
   live_.add(1, watch(1s, 5s));
-  live_.add(1, line(Kind::valid_until_reached, 2s, 0, kForget));
+  live_.add(1, line(Kind::valid_until_reached, 2s, kCancelWatch));
   live_.add(2, watch(1s, 5s));
   history::Event crash;
   crash.kind = Kind::process_crashed;
@@ -64,12 +64,12 @@ TEST_F(LiveHistoryTest, ReleaseAndCrashTakeItBack) {
   EXPECT_TRUE(reached(20s).empty());
 }
 
-TEST_F(LiveHistoryTest, EventsOfAllSourcesAreInTheOrderOfTheHostsClock) {
+TEST_F(LiveHistoryTest, SortsEventsByHostTime) {
   live_.add(1, line(Kind::acquire_called, 2s));
   history::Event crash;
   crash.kind = Kind::node_crashed;
   live_.add(Instant(101s), crash);
-  live_.finish(Instant(103s), 1);
+  live_.finish(Instant(103s), history::RunEnd::clients_done);
   ASSERT_EQ(history_.events.size(), 3U);
   EXPECT_EQ(history_.events[0].kind, Kind::node_crashed);
   EXPECT_EQ(history_.events[0].at, 1'000'000'000);
@@ -77,7 +77,7 @@ TEST_F(LiveHistoryTest, EventsOfAllSourcesAreInTheOrderOfTheHostsClock) {
   EXPECT_EQ(history_.events[2].kind, Kind::run_ended);
 }
 
-TEST(ClientEvents, ALineComesBackAsItWas) {
+TEST(ClientProtocol, EventLineRoundTrips) {
   ClientLine one = line(Kind::attempt_sent, 1s, -5, 1'000'000'000'000);
   one.resource = "jobs/42";
   one.token = "abc:1";
@@ -94,13 +94,13 @@ TEST(ClientEvents, ALineComesBackAsItWas) {
   EXPECT_EQ(back->token, one.token);
 }
 
-TEST(ClientEvents, ATornLineIsNoEvent) {
+TEST(ClientProtocol, RejectsMalformedLines) {
   EXPECT_FALSE(parse_client_line(""));
   EXPECT_FALSE(parse_client_line("12\t3"));
   EXPECT_FALSE(parse_client_line("12\t999\t0\t0\t0\tr\tt"));
 }
 
-TEST(ClientEvents, OrdersComeBackAsTheyWere) {
+TEST(ClientProtocol, ConfigRoundTrips) {
   ClientConfig config;
   config.scenario_text = "{ \"a\": 1 } // \n";
   config.client = "A";

@@ -1,4 +1,4 @@
-// Real sentinels in live runs, from outside: what strikes them, what they do, what they leave.
+// End-to-end tests of live runs with real Sentinels: faults, failover and cleanup.
 #include <gtest/gtest.h>
 
 #include <nlohmann/json.hpp>
@@ -12,8 +12,8 @@ namespace {
 
 using Json = nlohmann::json;
 
-// A master that is killed after half a second, its replica and three sentinels; a client that waits
-// for what comes.
+// Returns a scenario with a master, a replica, three Sentinels and a client that idles for
+// `length`.
 std::string watched_master(const std::string& faults, const std::string& requirement,
                            const std::string& length) {
   return R"({ "holdfast": 1, "name": "watched", "description": "x", "worlds": ["live"],
@@ -29,8 +29,9 @@ std::string watched_master(const std::string& faults, const std::string& require
 
 constexpr const char* kKilled = R"({ "crash": "n1", "at": "500ms" })";
 
-// Why the run proved nothing; nothing when each fault was proved and what is required occurred.
-std::string vacuous_because(const Workplace& place, const std::string& scenario) {
+// Runs the scenario. Returns an empty string if every fault was verified and the required events
+// occurred, and otherwise the reason.
+std::string vacuous_reason(const Workplace& place, const std::string& scenario) {
   place.write("watched.json", scenario);
   const Outcome outcome =
       run_program(place, {"run", "watched.json", "--world", "live", "--json", "all.json"});
@@ -42,32 +43,32 @@ std::string vacuous_because(const Workplace& place, const std::string& scenario)
 
 TEST(LiveSentinels, PromoteTheReplicaOfAKilledMaster) {
   const Workplace place;
-  EXPECT_EQ(vacuous_because(place, watched_master(kKilled, "n1r promoted after 1400ms", "5s")), "");
+  EXPECT_EQ(vacuous_reason(place, watched_master(kKilled, "n1r promoted after 1400ms", "5s")), "");
 }
 
-TEST(LiveSentinels, PromoteWhenTheyCannotReachAMasterThatRuns) {
+TEST(LiveSentinels, FailOverWhenPartitionedFromMaster) {
   const Workplace place;
   const std::string cut = R"({ "partition": ["s1", "n1"], "at": "500ms" },
                              { "partition": ["s2", "n1"], "mode": "refuse", "at": "500ms" })";
-  EXPECT_EQ(vacuous_because(place, watched_master(cut, "n1r promoted", "6s")), "");
+  EXPECT_EQ(vacuous_reason(place, watched_master(cut, "n1r promoted", "6s")), "");
 }
 
-TEST(LiveSentinels, PromoteNobodyWhenTheyDoNotReachEachOther) {
+TEST(LiveSentinels, DoNotFailOverWhenPartitionedFromEachOther) {
   const Workplace place;
   const std::string cut = std::string(kKilled) + R"(,
     { "partition": ["s1", "s2"], "at": "0s" }, { "partition": ["s3", "s1"], "at": "0s" },
     { "partition": ["s2", "s3"], "mode": "refuse", "at": "0s" })";
-  EXPECT_EQ(vacuous_because(place, watched_master(cut, "n1r never promoted", "5s")), "");
+  EXPECT_EQ(vacuous_reason(place, watched_master(cut, "n1r never promoted", "5s")), "");
 }
 
-TEST(LiveSentinels, AreTooFewWhenTwoAreDead) {
+TEST(LiveSentinels, DoNotFailOverWithoutQuorum) {
   const Workplace place;
   const std::string dead = std::string(kKilled) + R"(,
     { "crash": "s1", "at": "100ms" }, { "crash": "s3", "at": "100ms" })";
-  EXPECT_EQ(vacuous_because(place, watched_master(dead, "n1r never promoted", "5s")), "");
+  EXPECT_EQ(vacuous_reason(place, watched_master(dead, "n1r never promoted", "5s")), "");
 }
 
-TEST(LiveSentinels, EveryFaultThatStrikesThemIsProved) {
+TEST(LiveSentinels, EverySentinelFaultIsVerified) {
   const Workplace place;
   const std::string faults = R"({ "pause": "s1", "at": "100ms", "for": "200ms" },
     { "crash": "s2", "at": "100ms", "restart_after": "300ms" },
@@ -78,19 +79,19 @@ TEST(LiveSentinels, EveryFaultThatStrikesThemIsProved) {
     { "drop_reply": ["s3", "n1"], "reset": true, "at": "500ms" },
     { "partition": ["A", "s1"], "at": "100ms", "for": "200ms" },
     { "partition": ["n1", "n1r"], "mode": "hold", "at": "100ms", "for": "200ms" })";
-  EXPECT_EQ(vacuous_because(place, watched_master(faults, "A released", "3s")), "");
+  EXPECT_EQ(vacuous_reason(place, watched_master(faults, "A released", "3s")), "");
 }
 
-// The clock of a sentinel jumps: it tilts, and two of three that do not act are too many.
-TEST(LiveSentinels, WhoseClocksJumpDoNotActForAWhile) {
+// A clock jump puts a Sentinel into TILT mode. With two of three in TILT there is no quorum.
+TEST(LiveSentinels, DoNotFailOverInTiltMode) {
   const Workplace place;
   const std::string jumps = std::string(kKilled) + R"(,
     { "clock": "s1", "step": "-10s", "at": "400ms" },
     { "clock": "s2", "step": "-10s", "at": "400ms" })";
-  EXPECT_EQ(vacuous_because(place, watched_master(jumps, "n1r never promoted", "5s")), "");
+  EXPECT_EQ(vacuous_reason(place, watched_master(jumps, "n1r never promoted", "5s")), "");
 }
 
-TEST(LiveSentinels, EndWithTheRunThatIsInterrupted) {
+TEST(LiveSentinels, AreStoppedOnInterrupt) {
   const Workplace place;
   place.write("watched.json", watched_master("", "A released", "15s"));
   StartedProgram program(place, {"run", "watched.json", "--world", "live"});
@@ -103,13 +104,13 @@ TEST(LiveSentinels, EndWithTheRunThatIsInterrupted) {
   program.interrupt();
   EXPECT_EQ(program.wait().code, 130);
   for (const pid_t child : children) {
-    EXPECT_FALSE(fs::exists("/proc/" + std::to_string(child))) << "process " << child << " stays";
+    EXPECT_FALSE(fs::exists("/proc/" + std::to_string(child))) << "process " << child << " leaked";
   }
   EXPECT_TRUE(place.nothing_temporary());
 }
 
-// The third sentinel does not start: the two that run and the servers must end.
-TEST(LiveSentinels, EndWhenOneOfThemCannotBeStarted) {
+// The third Sentinel fails to start. The other two and the servers must be stopped.
+TEST(LiveSentinels, AreStoppedWhenOneFailsToStart) {
   const Workplace place;
   fs::create_directories(place.path("bin"));
   const fs::path server = place.path("bin") / "redis-server";
@@ -127,9 +128,9 @@ TEST(LiveSentinels, EndWhenOneOfThemCannotBeStarted) {
   std::ifstream started(place.path("bin") / "started");
   std::size_t processes = 0;
   for (std::string process; started >> process; ++processes) {
-    EXPECT_FALSE(fs::exists("/proc/" + process)) << "process " << process << " stays";
+    EXPECT_FALSE(fs::exists("/proc/" + process)) << "process " << process << " leaked";
   }
-  EXPECT_EQ(processes, 3U * 5U);  // once more in a fresh lab
+  EXPECT_EQ(processes, 3U * 5U);  // The run is attempted three times, with five processes each.
   EXPECT_TRUE(place.nothing_temporary());
 }
 

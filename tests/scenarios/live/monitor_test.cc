@@ -1,4 +1,4 @@
-// What a real server executed, in its order.
+// Tests the parsing and recording of MONITOR output.
 #include "scenarios/live/backends/redis/monitor.h"
 
 #include <gtest/gtest.h>
@@ -25,7 +25,7 @@ std::vector<Words> words_of(const std::vector<MonitorLine>& lines) {
   return result;
 }
 
-TEST(MonitorLine, IsTakenApart) {
+TEST(MonitorLine, ParsesAllFields) {
   const auto line =
       parse_monitor_line(R"(1700000000.000012 [3 127.0.0.1:5000] "SET" "a \"b\\\r\n\x00\xff" "")");
   ASSERT_TRUE(line);
@@ -36,13 +36,13 @@ TEST(MonitorLine, IsTakenApart) {
   EXPECT_EQ(line->arguments, (Words{"SET", std::string("a \"b\\\r\n\0\xff", 9), ""}));
 }
 
-TEST(MonitorLine, KnowsCommandsInsideScripts) {
+TEST(MonitorLine, RecognizesScriptCommands) {
   const auto line = parse_monitor_line(R"(1.000000 [0 lua] "get" "k")");
   ASSERT_TRUE(line);
   EXPECT_TRUE(line->in_script());
 }
 
-TEST(MonitorLine, AnythingElseIsRefused) {
+TEST(MonitorLine, RejectsMalformedLines) {
   for (const char* text :
        {"", "OK", "1.5 [0 lua]", "1.5 [0 lua] ", R"(1.5 [0 lua] get)", R"(1.5 [0 lua] "get)",
         R"(1.5 [0 lua] "a" )", R"(1.5 [0 lua] "\x0")", R"(x.5 [0 lua] "get")"}) {
@@ -50,7 +50,7 @@ TEST(MonitorLine, AnythingElseIsRefused) {
   }
 }
 
-TEST(Monitor, SeesEveryCommandInOrderScriptsWithTheirCommands) {
+TEST(Monitor, RecordsCommandsAndScriptCallsInOrder) {
   test::Servers servers;
   const auto redis = servers.start("n1");
   Monitor monitor(*redis);
@@ -76,7 +76,7 @@ TEST(Monitor, SeesEveryCommandInOrderScriptsWithTheirCommands) {
   EXPECT_EQ(monitor.malformed(), "");
 }
 
-TEST(Monitor, TellsTheServersOwnTime) {
+TEST(Monitor, RecordsServerTime) {
   test::Servers servers;
   ServerClock clock(servers.folder().path() / "clock",
                     std::filesystem::path(HOLDFAST_BINARY_DIR) / "holdfast-clock-shim.so");
@@ -95,7 +95,7 @@ TEST(Monitor, TellsTheServersOwnTime) {
   EXPECT_LE(lines[0].server_time, after);
 }
 
-TEST(Monitor, ManyCommandsAreAllThere) {
+TEST(Monitor, LosesNoCommandsUnderLoad) {
   test::Servers servers;
   const auto redis = servers.start("n1");
   Monitor monitor(*redis);
@@ -109,7 +109,7 @@ TEST(Monitor, ManyCommandsAreAllThere) {
   }
 }
 
-TEST(Monitor, NoticesThatItsServerHasGone) {
+TEST(Monitor, DetectsServerExit) {
   test::Servers servers;
   const auto redis = servers.start("n1");
   Monitor monitor(*redis);
@@ -120,12 +120,12 @@ TEST(Monitor, NoticesThatItsServerHasGone) {
   }
   EXPECT_TRUE(monitor.ended());
   redis->restart(scenario::Persistence::none, std::nullopt);
-  EXPECT_FALSE(monitor.catch_up(*redis, 100ms)) << "another connection is needed";
+  EXPECT_FALSE(monitor.catch_up(*redis, 100ms)) << "a Monitor does not reconnect";
   Monitor again(*redis);
   EXPECT_TRUE(again.catch_up(*redis, 10s));
 }
 
-TEST(Monitor, OfAServerThatIsNotThereIsAnError) {
+TEST(Monitor, ThrowsIfServerIsDown) {
   test::Servers servers;
   const auto redis = servers.start("n1");
   redis->kill_hard();

@@ -1,4 +1,4 @@
-// Real servers for one live test, in a temporary folder of their own.
+// Starts real Redis servers for one test, in a temporary directory.
 #pragma once
 
 #include <memory>

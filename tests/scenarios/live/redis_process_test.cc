@@ -1,4 +1,4 @@
-// The faults that strike a whole server, each on a real one.
+// Tests server-level faults on a real redis-server.
 #include "scenarios/live/backends/redis/redis_process.h"
 
 #include <gmock/gmock.h>
@@ -27,7 +27,7 @@ const Command kReadLock = {"GET", "lock"};
 
 bool exists(pid_t pid) { return std::filesystem::exists("/proc/" + std::to_string(pid)); }
 
-TEST(RedisProcess, AnswersAndLeavesNothingBehind) {
+TEST(RedisProcess, RepliesAndCleansUp) {
   pid_t pid = 0;
   std::filesystem::path folder;
   {
@@ -43,7 +43,7 @@ TEST(RedisProcess, AnswersAndLeavesNothingBehind) {
   EXPECT_FALSE(std::filesystem::exists(folder));
 }
 
-TEST(RedisProcess, LeavesNothingBehindAfterAnExceptionToo) {
+TEST(RedisProcess, CleansUpAfterException) {
   pid_t pid = 0;
   std::filesystem::path folder;
   try {
@@ -59,7 +59,7 @@ TEST(RedisProcess, LeavesNothingBehindAfterAnExceptionToo) {
   EXPECT_FALSE(std::filesystem::exists(folder));
 }
 
-TEST(RedisProcess, ATakenPortIsOneClearError) {
+TEST(RedisProcess, ReportsPortInUse) {
   Servers servers;
   const auto first = servers.start("n1");
   RedisOptions options = servers.options("n2");
@@ -69,13 +69,13 @@ TEST(RedisProcess, ATakenPortIsOneClearError) {
     FAIL() << "it started";
   } catch (const EnvironmentFailure& failure) {
     const std::string text = failure.what();
-    EXPECT_THAT(text, testing::MatchesRegex("redis-server n2 .port [0-9]+. does not start: [^;]+; "
+    EXPECT_THAT(text, testing::MatchesRegex("redis-server n2 .port [0-9]+. failed to start: [^;]+; "
                                             "Warning: Could not create [^\n]*Address already in use"
                                             "[^\n]*"));
   }
 }
 
-TEST(RedisProcess, OneThatDiesByItselfIsNoticed) {
+TEST(RedisProcess, DetectsUnexpectedExit) {
   Servers servers;
   const auto redis = servers.start("n1");
   EXPECT_EQ(redis->unexpected_exit(), std::nullopt);
@@ -85,12 +85,12 @@ TEST(RedisProcess, OneThatDiesByItselfIsNoticed) {
   }
   ASSERT_TRUE(redis->unexpected_exit());
   EXPECT_THAT(*redis->unexpected_exit(),
-              testing::ContainsRegex("ended by itself: signal 11; [^;\n]*"
+              testing::ContainsRegex("exited unexpectedly: signal 11; [^;\n]*"
                                      "crashed by signal: 11[^;\n]*$"));
   EXPECT_THROW(redis->call({"PING"}), EnvironmentFailure);
 }
 
-TEST(RedisProcess, OneThatPanicsTellsWhy) {
+TEST(RedisProcess, ReportsPanicMessage) {
   Servers servers;
   const auto redis = servers.start("n1");
   EXPECT_THROW(redis->call({"DEBUG", "PANIC"}), EnvironmentFailure);
@@ -100,7 +100,7 @@ TEST(RedisProcess, OneThatPanicsTellsWhy) {
   EXPECT_THAT(*redis->unexpected_exit(), testing::ContainsRegex("; Guru Meditation: [^;\n]*$"));
 }
 
-TEST(RedisProcess, WhileStoppedALockExpiresAndQueuedCommandsRunAtTheThaw) {
+TEST(RedisProcess, LockExpiresDuringPauseAndQueuedCommandsRunOnResume) {
   Servers servers;
   const auto redis = servers.start("n1");
   ASSERT_TRUE(redis->call({"SET", "lock", "A", "PX", "200"}).is_ok());
@@ -155,11 +155,11 @@ INSTANTIATE_TEST_SUITE_P(Policies, RestartFromAof,
                          testing::Values(Persistence::aof_no, Persistence::aof_everysec,
                                          Persistence::aof_always));
 
-TEST(RedisProcess, ASnapshotKeepsWhatWasThereWhenItWasTaken) {
+TEST(RedisProcess, RdbRestartLosesWritesAfterTheSnapshot) {
   Servers servers;
   RedisOptions options = servers.options("n1");
   options.persistence = Persistence::rdb;
-  options.extra = {"--save", ""};  // only the snapshot that the test asks for
+  options.extra = {"--save", ""};  // Disable automatic snapshots.
   const auto redis = servers.start(options);
   ASSERT_TRUE(redis->call(kTakeLock).is_ok());
   redis->save_snapshot();
@@ -170,7 +170,7 @@ TEST(RedisProcess, ASnapshotKeepsWhatWasThereWhenItWasTaken) {
   EXPECT_TRUE(redis->call({"GET", "later"}).is_nil());
 }
 
-TEST(RedisProcess, AReplicaFollowsIsPromotedAndTheOldMasterFollowsIt) {
+TEST(RedisProcess, PromotesReplicaAndDemotesOldMaster) {
   Servers servers;
   const auto master = servers.start("n1");
   RedisOptions options = servers.options("n1r");
@@ -184,11 +184,12 @@ TEST(RedisProcess, AReplicaFollowsIsPromotedAndTheOldMasterFollowsIt) {
             "READONLY You can't write against a read only replica.");
 
   const Proof promoted = replica->promote();
-  EXPECT_EQ(promoted.seen.substr(0, 19), "ROLE answers master");
+  EXPECT_EQ(promoted.seen.substr(0, 19), "ROLE reports master");
   EXPECT_TRUE(replica->call({"DEL", "lock"}).is_integer(1));
   master->follow({"127.0.0.1", replica->port()});
   replica->wait_for_replicas(1, 10s);
-  EXPECT_TRUE(master->call(kReadLock).is_nil()) << "its own history is discarded (FID-R8)";
+  EXPECT_TRUE(master->call(kReadLock).is_nil())
+      << "the old master must adopt the new master's data";
 }
 
 TEST(RedisProcess, WaitingForMoreReplicasThanThereAreIsAnError) {

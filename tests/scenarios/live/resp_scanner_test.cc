@@ -1,4 +1,4 @@
-// Where messages end, whatever the pieces in which they come.
+// Tests RESP framing with complete, partial and concatenated messages.
 #include "scenarios/live/network/resp_scanner.h"
 
 #include <gtest/gtest.h>
@@ -31,7 +31,7 @@ TEST(RespScanner, FindsTheEndOfEveryKindOfMessage) {
   }
 }
 
-TEST(RespScanner, APrefixIsIncompleteAndGoesOnWhereItStopped) {
+TEST(RespScanner, ResumesAfterPartialInput) {
   for (const std::string& message : kMessages) {
     RespScanner scanner;
     for (std::size_t length = 0; length < message.size(); ++length) {
@@ -41,7 +41,7 @@ TEST(RespScanner, APrefixIsIncompleteAndGoesOnWhereItStopped) {
   }
 }
 
-TEST(RespScanner, MessagesBehindEachOtherAreFoundOneByOne) {
+TEST(RespScanner, SplitsConcatenatedMessages) {
   RespScanner scanner;
   std::string stream;
   for (const std::string& message : kMessages) stream += message;

@@ -1,4 +1,4 @@
-// What becomes of masters under real sentinels, as the history tells it and as clients find it.
+// Tests how real Sentinel failovers are recorded and when clients may connect.
 #include "scenarios/live/backends/redis/role_watcher.h"
 
 #include <gtest/gtest.h>
@@ -11,7 +11,7 @@
 
 #include "scenarios/format/parse.h"
 #include "scenarios/live/backends/redis/command_connection.h"
-#include "scenarios/runner/plan.h"
+#include "scenarios/runner/history_setup.h"
 
 namespace holdfast::live {
 namespace {
@@ -31,11 +31,11 @@ scenario::Scenario watched_master() {
   return std::get<scenario::Scenario>(std::move(parsed));
 }
 
-class RoleWatchTest : public testing::Test {
+class RoleWatcherTest : public testing::Test {
  protected:
-  RoleWatchTest() { runner::describe(scenario_, "live", names_); }
+  RoleWatcherTest() { runner::init_history(scenario_, "live", names_); }
 
-  bool comes_about(const std::function<bool()>& state, Duration timeout) {
+  bool poll_until(const std::function<bool()>& state, Duration timeout) {
     for (const Instant end = host_now() + timeout; host_now() < end;) {
       roles_->poll();
       if (state()) return true;
@@ -44,7 +44,7 @@ class RoleWatchTest : public testing::Test {
     }
     return false;
   }
-  // Whether the client's way to that server is open.
+  // Returns true if client A can reach `server` through its link.
   bool client_reaches(const std::string& server) {
     CommandConnection commands("127.0.0.1", cluster_->link("A", server).port());
     return commands.try_call({"PING"}, 200ms).has_value();
@@ -61,16 +61,17 @@ class RoleWatchTest : public testing::Test {
   }
   std::vector<std::string> role_changes() {
     record_->finish(host_now(), 1);
-    std::vector<std::string> told;
+    std::vector<std::string> changes;
     for (const Event& event : names_.events) {
       const std::string node = names_.nodes[event.node];
       const auto other = static_cast<std::uint32_t>(event.a);
-      if (event.kind == Kind::node_promoted) told.push_back(node + " promoted");
+      if (event.kind == Kind::node_promoted) changes.push_back(node + " promoted");
       if (event.kind == Kind::node_demoted)
-        told.push_back(node + " follows " + names_.nodes[other]);
-      if (event.kind == Kind::master_changed) told.push_back(names_.nodes[other] + " is " + node);
+        changes.push_back(node + " follows " + names_.nodes[other]);
+      if (event.kind == Kind::master_changed)
+        changes.push_back(names_.nodes[other] + " is " + node);
     }
-    return told;
+    return changes;
   }
   static void set(RedisProcess& server, const std::string& value) {
     ASSERT_TRUE(server.call({"SET", "k", value, "PX", "100000"}).is_ok());
@@ -84,28 +85,28 @@ class RoleWatchTest : public testing::Test {
       std::make_unique<RoleWatcher>(scenario_, *cluster_, *record_, names_);
 };
 
-// Ten seconds for the correction of an old master are built into sentinels (FID-T8).
-TEST_F(RoleWatchTest, AKilledMasterIsReplacedAndFollowsWhenItComesBack) {
+// This test is slow because Sentinel takes about ten seconds to reconfigure a returning master.
+TEST_F(RoleWatcherTest, OldMasterRejoinsAsReplica) {
   EXPECT_TRUE(client_reaches("n1"));
   EXPECT_FALSE(client_reaches("n1r"));
   kill("n1");
-  ASSERT_TRUE(comes_about([&] { return client_reaches("n1r"); }, 10s));
+  ASSERT_TRUE(poll_until([&] { return client_reaches("n1r"); }, 10s));
   set(cluster_->server("n1r"), "of n1r");
   start_again("n1");
-  EXPECT_TRUE(client_reaches("n1")) << "for as long as it calls itself a master";
+  EXPECT_TRUE(client_reaches("n1")) << "the old master must be reachable until it is demoted";
   set(cluster_->server("n1"), "of n1");
-  ASSERT_TRUE(comes_about(
-      [&] { return cluster_->master_of("n1") == "n1r" && !client_reaches("n1"); }, 20s));
-  ASSERT_TRUE(comes_about(
+  ASSERT_TRUE(
+      poll_until([&] { return cluster_->master_of("n1") == "n1r" && !client_reaches("n1"); }, 20s));
+  ASSERT_TRUE(poll_until(
       [&] { return cluster_->server("n1").info("replication", "master_link_status") == "up"; },
       10s));
   cluster_->stop_sentinels();
-  comes_about([] { return false; }, 50ms);
+  poll_until([] { return false; }, 50ms);
   cluster_->record_server_events(*record_, host_now());
   EXPECT_EQ(role_changes(),
             (std::vector<std::string>{"n1r promoted", "n1 is n1r", "n1 follows n1r"}));
   EXPECT_TRUE(names_.setup.evidence.server_keys);
-  // The master's key came to n1 with the snapshot, in place of its own.
+  // The full resync replaced n1's value with the new master's.
   std::vector<std::string> values;
   const auto n1 = static_cast<history::NodeId>(names_.nodes.find("n1"));
   for (const Event& event : names_.events) {
@@ -116,10 +117,10 @@ TEST_F(RoleWatchTest, AKilledMasterIsReplacedAndFollowsWhenItComesBack) {
   EXPECT_EQ(values, (std::vector<std::string>{"of n1", "of n1r"}));
 }
 
-// A promoted server keeps its role in its own file, as servers under sentinels do.
-TEST_F(RoleWatchTest, APromotedServerIsAMasterStillAfterARestart) {
+// Sentinel persists the promotion in the server's configuration file.
+TEST_F(RoleWatcherTest, PromotionSurvivesRestart) {
   kill("n1");
-  ASSERT_TRUE(comes_about([&] { return client_reaches("n1r"); }, 10s));
+  ASSERT_TRUE(poll_until([&] { return client_reaches("n1r"); }, 10s));
   kill("n1r");
   start_again("n1r");
   EXPECT_EQ(cluster_->master_of("n1r"), "");

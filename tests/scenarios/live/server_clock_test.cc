@@ -1,4 +1,4 @@
-// A real server's wall clock, bent; and what that does to a lock.
+// Tests clock faults on a real server and their effect on key expiry.
 #include "scenarios/live/backends/redis/server_clock.h"
 
 #include <gtest/gtest.h>
@@ -16,13 +16,13 @@ namespace {
 
 using namespace std::chrono_literals;
 
-struct BentServer {
+struct SkewedServer {
   test::Servers servers;
   ServerClock clock{servers.folder().path() / "clock",
                     std::filesystem::path(HOLDFAST_BINARY_DIR) / "holdfast-clock-shim.so"};
   std::unique_ptr<RedisProcess> redis;
 
-  explicit BentServer(bool preload = true) {
+  explicit SkewedServer(bool preload = true) {
     RedisOptions options = servers.options("n1");
     if (preload) options.environment = clock.environment();
     redis = servers.start(options);
@@ -33,53 +33,53 @@ struct BentServer {
   }
 };
 
-TEST(ServerClock, AStepForwardsKillsALockAtOnce) {
-  BentServer bent;
-  bent.take_lock("3000");
-  EXPECT_GT(bent.pttl(), 0);
-  const Proof proof = bent.clock.step(10s, *bent.redis);
+TEST(ServerClock, ForwardJumpExpiresLock) {
+  SkewedServer skewed;
+  skewed.take_lock("3000");
+  EXPECT_GT(skewed.pttl(), 0);
+  const Proof proof = skewed.clock.step(10s, *skewed.redis);
   EXPECT_NE(proof.seen.find("ahead of the host's"), std::string::npos);
-  EXPECT_TRUE(bent.redis->call({"GET", "lock"}).is_nil());
+  EXPECT_TRUE(skewed.redis->call({"GET", "lock"}).is_nil());
 }
 
-TEST(ServerClock, AStepBackwardsLetsItLiveLonger) {
-  BentServer bent;
-  bent.take_lock("1000");
-  bent.clock.step(-10s, *bent.redis);
-  EXPECT_GT(bent.pttl(), 9'000);
-  EXPECT_LE(bent.pttl(), 11'000);
+TEST(ServerClock, BackwardJumpExtendsLock) {
+  SkewedServer skewed;
+  skewed.take_lock("1000");
+  skewed.clock.step(-10s, *skewed.redis);
+  EXPECT_GT(skewed.pttl(), 9'000);
+  EXPECT_LE(skewed.pttl(), 11'000);
 }
 
 TEST(ServerClock, AFastClockShortensALockByItsRate) {
-  BentServer bent;
-  bent.clock.set_rate(250'000, *bent.redis);
-  bent.take_lock("60000");
+  SkewedServer skewed;
+  skewed.clock.set_rate(250'000, *skewed.redis);
+  skewed.take_lock("60000");
   const Instant begin = host_now();
-  const std::int64_t first = bent.pttl();
+  const std::int64_t first = skewed.pttl();
   while (host_now() - begin < 400ms) {
   }
-  const std::int64_t passed_by_server = first - bent.pttl();
+  const std::int64_t passed_by_server = first - skewed.pttl();
   const auto passed = std::chrono::ceil<std::chrono::milliseconds>(host_now() - begin).count();
   EXPECT_GE(passed_by_server, 400 * 5 / 4 - 2);
   EXPECT_LE(passed_by_server, passed * 5 / 4 + 2);
-  bent.clock.verify(*bent.redis);
+  skewed.clock.verify(*skewed.redis);
 }
 
-TEST(ServerClock, AFrozenClockKeepsALockForEver) {
-  BentServer bent;
-  bent.take_lock("50");
-  bent.clock.set_rate(-1'000'000, *bent.redis);
-  const std::int64_t left = bent.pttl();
+TEST(ServerClock, FrozenClockPreventsExpiry) {
+  SkewedServer skewed;
+  skewed.take_lock("50");
+  skewed.clock.set_rate(-1'000'000, *skewed.redis);
+  const std::int64_t left = skewed.pttl();
   const Instant begin = host_now();
   while (host_now() - begin < 100ms) {
   }
-  EXPECT_EQ(bent.pttl(), left);
-  EXPECT_EQ(bent.redis->call({"GET", "lock"}), Reply::bulk("A"));
-  bent.clock.set_rate(0, *bent.redis);
-  EXPECT_LE(bent.pttl(), left) << "it goes on from where it stood";
+  EXPECT_EQ(skewed.pttl(), left);
+  EXPECT_EQ(skewed.redis->call({"GET", "lock"}), Reply::bulk("A"));
+  skewed.clock.set_rate(0, *skewed.redis);
+  EXPECT_LE(skewed.pttl(), left) << "the clock must resume from its frozen value";
 }
 
-TEST(ServerClock, AnOffsetFromTheStartIsThereWhenTheServerIs) {
+TEST(ServerClock, OffsetCanBeSetBeforeServerStarts) {
   test::Servers servers;
   ServerClock clock(servers.folder().path() / "clock",
                     std::filesystem::path(HOLDFAST_BINARY_DIR) / "holdfast-clock-shim.so");
@@ -96,9 +96,9 @@ TEST(ServerClock, TheShimIsFoundNearTheProgram) {
       find_clock_shim(), std::filesystem::path(HOLDFAST_BINARY_DIR) / "holdfast-clock-shim.so"));
 }
 
-TEST(ServerClock, AServerWithoutTheShimIsFoundOut) {
-  BentServer straight(false);
-  EXPECT_THROW(straight.clock.step(10s, *straight.redis), EnvironmentFailure);
+TEST(ServerClock, VerificationFailsWithoutShim) {
+  SkewedServer unskewed(false);
+  EXPECT_THROW(unskewed.clock.step(10s, *unskewed.redis), EnvironmentFailure);
 }
 
 }  // namespace

@@ -1,4 +1,4 @@
-// Nothing is left behind: not by this run, not by one that was killed.
+// Tests that temporary directories are removed, including those of killed runs.
 #include "scenarios/live/process/temporary_folder.h"
 
 #include <gtest/gtest.h>
@@ -16,7 +16,7 @@ namespace {
 
 namespace fs = std::filesystem;
 
-TEST(TemporaryFolder, IsGoneAtItsEndWithAllThatIsInIt) {
+TEST(TemporaryFolder, DestructorRemovesContents) {
   fs::path path;
   {
     const TemporaryFolder folder;
@@ -28,7 +28,7 @@ TEST(TemporaryFolder, IsGoneAtItsEndWithAllThatIsInIt) {
   EXPECT_FALSE(fs::exists(path));
 }
 
-TEST(TemporaryFolder, IsGoneAfterAnExceptionToo) {
+TEST(TemporaryFolder, IsRemovedAfterException) {
   fs::path path;
   try {
     const TemporaryFolder folder;
@@ -40,7 +40,7 @@ TEST(TemporaryFolder, IsGoneAfterAnExceptionToo) {
   EXPECT_FALSE(fs::exists(path));
 }
 
-// A child makes a folder, tells its name and waits to be killed.
+// A child process that creates a TemporaryFolder, reports its path and waits to be killed.
 struct OtherRunner {
   pid_t pid = 0;
   fs::path folder;
@@ -74,7 +74,7 @@ struct OtherRunner {
   }
 };
 
-TEST(TemporaryFolder, TheNextRunRemovesWhatAKilledOneLeft) {
+TEST(TemporaryFolder, RemovesFolderOfKilledRun) {
   OtherRunner other;
   ASSERT_TRUE(fs::exists(other.folder));
   other.die();
@@ -83,7 +83,7 @@ TEST(TemporaryFolder, TheNextRunRemovesWhatAKilledOneLeft) {
   EXPECT_FALSE(fs::exists(other.folder));
 }
 
-TEST(TemporaryFolder, TheFolderOfALivingRunIsLeftAlone) {
+TEST(TemporaryFolder, KeepsFolderOfActiveRun) {
   OtherRunner other;
   const TemporaryFolder next;
   EXPECT_TRUE(fs::exists(other.folder));
@@ -97,7 +97,7 @@ TEST(TemporaryFolder, FoldersOfOtherProgramsAreLeftAlone) {
     fs::create_directory(parent.path() / name);
   }
   EXPECT_EQ(remove_stale_folders(parent.path()), 0);
-  // The first process is alive, but was not started at tick 0: a left-over.
+  // PID 1 exists but has a different start time, so this directory is stale.
   fs::create_directory(parent.path() / "holdfast-1-0-abc");
   EXPECT_EQ(remove_stale_folders(parent.path()), 1);
 }

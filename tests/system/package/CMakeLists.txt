@@ -1,5 +1,5 @@
-# A project of somebody else's, who uses the installed package, or this repository as a subdirectory
-# (HOLDFAST_SUBDIRECTORY). Each public header below HOLDFAST_HEADERS is compiled alone.
+# A downstream project that uses the installed package, or this repository as a subdirectory
+# (HOLDFAST_SUBDIRECTORY). It also compiles each header under HOLDFAST_HEADERS on its own.
 cmake_minimum_required(VERSION 3.25)
 project(consumer LANGUAGES CXX)
 
@@ -25,6 +25,6 @@ if(HOLDFAST_HEADERS)
 endif()
 foreach(header IN LISTS headers)
   string(MAKE_C_IDENTIFIER ${header} name)
-  file(GENERATE OUTPUT ${CMAKE_CURRENT_BINARY_DIR}/${name}.cc CONTENT "#include \"${header}\"\n")
+  file(GENERATE OUTPUT ${CMAKE_CURRENT_BINARY_DIR}/${name}.cc CONTENT "#include <${header}>\n")
   target_sources(core_consumer PRIVATE ${CMAKE_CURRENT_BINARY_DIR}/${name}.cc)
 endforeach()

@@ -1,4 +1,4 @@
-// Links the blocking front door. Nothing listens where it looks: it says so, in time.
+// Links the blocking API. No server is running, so try_lock() must fail with `unreachable`.
 #include <chrono>
 #include <cstdio>
 #include <string>

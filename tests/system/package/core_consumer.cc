@@ -5,7 +5,7 @@
 #include <holdfast/lock.h>
 
 int main() {
-  const std::string reason = holdfast::invalid_reason("", holdfast::LockOptions(), 1);
+  const std::string reason = holdfast::validate_options("", holdfast::LockOptions(), 1);
   std::puts(reason.c_str());
   return reason.empty() ? 1 : 0;
 }

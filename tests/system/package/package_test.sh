@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Installs the library and uses it as others do: find_package, pkg-config, add_subdirectory, and
-# word for word as lockcore/README.md says. No public header may show hiredis, libuv or OpenSSL.
+# Installs the library and uses it through find_package, pkg-config, add_subdirectory and the steps
+# in lockcore/README.md. Also checks that no public header includes hiredis, libuv or OpenSSL.
 # usage: package_test.sh BUILD SOURCE WORK C++-COMPILER
 set -euo pipefail
 build=$1 source=$2 work=$3 compiler=$4
@@ -10,18 +10,18 @@ prefix=$work/prefix
 cd "$work"
 
 cmake --install "$build" --prefix "$prefix" >install.log
-headers=$prefix/include/holdfast
+headers=$prefix/include
 cmake_flags=(-G Ninja "-DCMAKE_CXX_COMPILER=$compiler")
 if command -v ccache >/dev/null; then cmake_flags+=(-DCMAKE_CXX_COMPILER_LAUNCHER=ccache); fi
 
 echo "== no hiredis, libuv or OpenSSL in public headers"
-shows_library() {  # include folder, header
-  "$compiler" -std=c++20 -I"$1" -x c++ -M "$2" | grep -E '/((hiredis|uv)(/hiredis|/hiredis_ssl|/async|/unix)?|openssl/[a-z0-9_]+)\.h'
+includes_dependency() {  # Arguments: an extra include directory, and the header to check.
+  "$compiler" -std=c++20 -I"$headers" -I"$1" -x c++ -M "$2" | grep -E '/((hiredis|uv)(/hiredis|/hiredis_ssl|/async|/unix)?|openssl/[a-z0-9_]+)\.h'
 }
-shows_library "$source" "$source/lockcore/src/io/loop_core.h" >/dev/null ||
-  { echo "the check finds nothing where something is"; exit 1; }
+includes_dependency "$source" "$source/lockcore/src/io/loop_core.h" >/dev/null ||
+  { echo "the check is broken: it did not find libuv in loop_core.h"; exit 1; }
 while read -r header; do
-  if shows_library "$headers" "$header"; then echo "$header shows it"; exit 1; fi
+  if includes_dependency "$headers" "$header"; then echo "$header includes a private dependency"; exit 1; fi
 done < <(find "$headers" -name '*.h')
 
 echo "== find_package"
@@ -31,8 +31,8 @@ cmake --build package >build.log || { cat build.log; exit 1; }
 package/consumer
 package/core_consumer
 
-echo "== the README's first program, in a network of its own with a Redis at the usual port"
-block() {  # language: the first of its blocks
+echo "== the README's first program, in a network namespace with Redis on port 6379"
+block() {  # Prints the README's first code block in language $1.
   awk -v fence="\`\`\`$1" '$0 == fence { on = 1; next } on && /^```$/ { exit } on' \
     "$source/lockcore/README.md"
 }
@@ -44,7 +44,7 @@ CMAKE_PREFIX_PATH=$prefix CXX=$compiler unshare --user --map-root-user --net --p
   --kill-child bash -euo pipefail -c '
     cd readme
     ip link set lo up
-    server=$(command -v redis-server || command -v redis-check-rdb)  # the same program
+    server=$(command -v redis-server || command -v redis-check-rdb)  # The same binary.
     (exec -a redis-server "$server" --save "" --logfile redis.log) &
     until redis-cli ping >/dev/null 2>&1; do sleep 0.05; done
     source commands.sh </dev/null | tee out.log'
@@ -56,8 +56,8 @@ cmake -S "$source/tests/system/package" -B core "${cmake_flags[@]}" "-DCMAKE_PRE
 cmake --build core --target core_consumer >>core.log || { cat core.log; exit 1; }
 [ ! -e core/consumer ] && core/core_consumer
 
-echo "== find_package of what Prometheus reads"
-if [ -e "$headers/lockcore/include/holdfast/metrics_collector.h" ]; then
+echo "== find_package of the Prometheus collector"
+if [ -e "$headers/holdfast/metrics_collector.h" ]; then
   cmake -S "$source/tests/system/package" -B metrics "${cmake_flags[@]}" "-DCMAKE_PREFIX_PATH=$prefix" \
     "-DCONSUMER_COMPONENTS=lockcore;prometheus" >metrics.log
   cmake --build metrics --target prometheus_consumer >>metrics.log || { cat metrics.log; exit 1; }
@@ -85,7 +85,7 @@ cmake -S "$source/tests/system/package" -B sub "${cmake_flags[@]}" "-DHOLDFAST_S
   -DCMAKE_UNITY_BUILD=ON >sub.log
 cmake --build sub --target consumer >>sub.log || { cat sub.log; exit 1; }
 sub/consumer
-if [ -e "$headers/lockcore/include/holdfast/metrics_collector.h" ]; then
+if [ -e "$headers/holdfast/metrics_collector.h" ]; then
   cmake --build sub --target prometheus_consumer >>sub.log || { cat sub.log; exit 1; }
   sub/prometheus_consumer | grep -c '^# HELP holdfast_'
 fi

@@ -1,4 +1,4 @@
-// Links the lock core and what shows its metrics to Prometheus.
+// Links the Prometheus collector and prints its metrics.
 #include <prometheus/text_serializer.h>
 
 #include <iostream>

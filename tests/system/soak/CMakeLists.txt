@@ -1,5 +1,5 @@
-# The soak: the blocking library from several processes on real servers that are killed under it. A
-# short form in every run of the tests, minutes or hours by hand.
+# The soak test: several processes use the blocking API while real servers are killed and paused.
+# The test suite runs it for seconds. Run holdfast_soak directly for minutes or hours.
 find_package(Boost 1.74 REQUIRED COMPONENTS program_options)
 find_package(fmt REQUIRED)
 file(GLOB soak_sources CONFIGURE_DEPENDS *.cc)

@@ -10,21 +10,21 @@ using namespace std::chrono_literals;
 
 namespace {
 
-// A server's age is told in whole seconds, and it votes when it is older than the longest lease.
+// A restarted server votes again once its uptime, in whole seconds, exceeds the longest lease.
 constexpr Duration kVotesAfter = 3s;
 
 class FiveServers final : public Topology {
  public:
-  explicit FiveServers(const Ground& ground)
-      : Topology(ground.seed), ttl_(ground.ttl), writes_(ground.writes) {
+  explicit FiveServers(const TopologyOptions& setup)
+      : Topology(setup.seed), ttl_(setup.ttl), writes_(setup.writes) {
     const live::ServerBinary binary = live::find_server_binary();
     for (int i = 1; i <= 5; ++i) {
       live::RedisOptions options;
       options.name = "n" + std::to_string(i);
-      options.folder = ground.folder / options.name;
+      options.folder = setup.folder / options.name;
       servers_.push_back(std::make_unique<live::RedisProcess>(binary, options));
     }
-    strike_later();
+    schedule_fault();
   }
 
   std::vector<std::string> nodes() const override {
@@ -33,23 +33,23 @@ class FiveServers final : public Topology {
       all.push_back("127.0.0.1:" + std::to_string(server->port()));
     return all;
   }
-  void go_on() override {
-    do_what_is_due(host_now());
+  void poll() override {
+    run_due(host_now());
     for (const auto& server : servers_) {
       if (const auto how = server->unexpected_exit()) throw live::EnvironmentFailure(*how);
     }
   }
 
  private:
-  void strike_later() {
+  void schedule_fault() {
     const std::int64_t writes = writes_();
-    later(host_now() + kVotesAfter + between(0s, 1s), [this, writes] { strike(writes); });
+    later(host_now() + kVotesAfter + between(0s, 1s), [this, writes] { inject_fault(writes); });
   }
-  // Fencing tokens are in order while no node loses its counter. Those that come back without it
-  // have it again from the next grants on: there must have been some.
-  void strike(std::int64_t writes_before) {
+  // A restarted node has lost its fencing counter and relearns it from later grants. Wait for some
+  // grants before killing more nodes, or the tokens could legitimately go backwards.
+  void inject_fault(std::int64_t writes_before) {
     if (writes_() < writes_before + 20) {
-      later(host_now() + 200ms, [this, writes_before] { strike(writes_before); });
+      later(host_now() + 200ms, [this, writes_before] { inject_fault(writes_before); });
       return;
     }
     const std::size_t first = below(5);
@@ -63,7 +63,7 @@ class FiveServers final : public Topology {
       for (const std::size_t victim : victims) {
         servers_[victim]->restart(Persistence::none, std::nullopt);
       }
-      strike_later();
+      schedule_fault();
     });
   }
 
@@ -74,8 +74,8 @@ class FiveServers final : public Topology {
 
 }  // namespace
 
-std::unique_ptr<Topology> make_five(const Ground& ground) {
-  return std::make_unique<FiveServers>(ground);
+std::unique_ptr<Topology> make_five(const TopologyOptions& setup) {
+  return std::make_unique<FiveServers>(setup);
 }
 
 }  // namespace holdfast::soak

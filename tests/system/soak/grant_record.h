@@ -1,4 +1,4 @@
-// What a worker of the soak writes down of one grant, when its section is over: one line.
+// The record that a soak worker appends to its log after each critical section.
 #pragma once
 
 #include <cstdint>
@@ -9,22 +9,22 @@
 
 namespace holdfast::soak {
 
-// All instants are CLOCK_BOOTTIME of the one machine.
+// All times are the host's CLOCK_BOOTTIME.
 struct GrantRecord {
-  std::string name;       // "w2:17": the 17th grant of worker 2; stands in the resource's logs
-  Instant asked{};        // before the call that returned with the lock
-  Instant had{};          // after it
-  Instant promised_to{};  // the last instant at which the lock is known to have been promised
+  std::string name;        // For example "w2:17", the 17th grant of worker 2.
+  Instant requested_at{};  // Just before the successful acquire call.
+  Instant acquired_at{};   // Just after that call.
+  Instant valid_until{};   // The last time at which the lease is known to have been valid.
   std::int64_t token = 0;
-  int stale_refused = 0;    // writes that the register refused when the promise was over
-  int owner_refused = 0;    // and such when it was not
-  bool told_lost = false;   // the client called the loss callback
-  bool wrote_late = false;  // a write that began inside the promise was answered after its end
+  int stale_refused = 0;       // Writes rejected by fencing after the lease had expired.
+  int owner_refused = 0;       // Writes rejected by fencing while the lease was valid.
+  bool loss_notified = false;  // The loss callback was called.
+  bool wrote_late = false;     // A write started within the lease but completed after it.
 
   friend bool operator==(const GrantRecord&, const GrantRecord&) = default;
 };
 
-std::string to_line(const GrantRecord& record);  // ends with '\n'
+std::string to_line(const GrantRecord& record);  // The result ends with '\n'.
 std::optional<GrantRecord> parse_grant_record(const std::string& line);
 
 }  // namespace holdfast::soak

@@ -12,38 +12,38 @@ namespace {
 
 class OneServer final : public Topology {
  public:
-  explicit OneServer(const Ground& ground)
-      : Topology(ground.seed), server_(live::find_server_binary(), options(ground)) {
-    strike_later();
+  explicit OneServer(const TopologyOptions& setup)
+      : Topology(setup.seed), server_(live::find_server_binary(), options(setup)) {
+    schedule_fault();
   }
 
   std::vector<std::string> nodes() const override {
     return {"127.0.0.1:" + std::to_string(server_.port())};
   }
-  void go_on() override {
-    do_what_is_due(host_now());
+  void poll() override {
+    run_due(host_now());
     if (const auto how = server_.unexpected_exit()) throw live::EnvironmentFailure(*how);
   }
 
  private:
-  static live::RedisOptions options(const Ground& ground) {
+  static live::RedisOptions options(const TopologyOptions& setup) {
     live::RedisOptions options;
     options.name = "n1";
-    options.folder = ground.folder / "n1";
+    options.folder = setup.folder / "n1";
     options.persistence = Persistence::aof_always;
     return options;
   }
 
-  void strike_later() {
-    later(host_now() + between(1s, 3s), [this] { strike(); });
+  void schedule_fault() {
+    later(host_now() + between(1s, 3s), [this] { inject_fault(); });
   }
-  void strike() {
+  void inject_fault() {
     if (below(2) == 0) {
       server_.stop();
       ++pauses_;
       later(host_now() + between(200ms, 1500ms), [this] {
         server_.cont();
-        strike_later();
+        schedule_fault();
       });
       return;
     }
@@ -51,7 +51,7 @@ class OneServer final : public Topology {
     ++kills_;
     later(host_now() + between(100ms, 800ms), [this] {
       server_.restart(Persistence::aof_always, std::nullopt);
-      strike_later();
+      schedule_fault();
     });
   }
 
@@ -60,8 +60,8 @@ class OneServer final : public Topology {
 
 }  // namespace
 
-std::unique_ptr<Topology> make_one(const Ground& ground) {
-  return std::make_unique<OneServer>(ground);
+std::unique_ptr<Topology> make_one(const TopologyOptions& setup) {
+  return std::make_unique<OneServer>(setup);
 }
 
 }  // namespace holdfast::soak

@@ -7,12 +7,12 @@
 namespace holdfast::soak {
 namespace {
 
-constexpr Duration kPatience = std::chrono::seconds(10);
+constexpr Duration kReplyTimeout = std::chrono::seconds(10);
 
 constexpr const char* kWriteCounter =
     "redis.call('SET', 'counter', ARGV[1]) "
     "return redis.call('RPUSH', 'counter:log', ARGV[1] .. ' ' .. ARGV[2])";
-// The same token comes again with the same grant; with another one, the order is what is judged.
+// Accepts an equal token, because each grant writes twice. The checker detects duplicate tokens.
 constexpr const char* kWriteFenced =
     "if tonumber(ARGV[1]) < tonumber(redis.call('GET', 'fence') or '0') then return 0 end "
     "redis.call('SET', 'fence', ARGV[1]) "
@@ -27,9 +27,9 @@ std::int64_t number(const std::string& text) {
 }  // namespace
 
 Reply Resource::call(const Command& command) {
-  auto reply = server_.try_call(command, kPatience);
+  auto reply = server_.try_call(command, kReplyTimeout);
   if (!reply || reply->is_error()) {
-    throw live::EnvironmentFailure("the guarded resource does not answer: " +
+    throw live::EnvironmentFailure("cannot access the guarded resource: " +
                                    (reply ? reply->text : server_.last_error()));
   }
   return *std::move(reply);

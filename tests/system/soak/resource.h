@@ -1,6 +1,6 @@
-// What the soak's lock guards, on a server that nothing strikes: a counter that each grant reads,
-// adds one to and writes, and a register that refuses fencing tokens older than one it has seen.
-// Both log each write that they took, in order, with the grant's name.
+// The data that the soak test's lock protects, on a server without faults. It consists of a counter
+// that is incremented non-atomically and a register that rejects stale fencing tokens. Both log
+// every accepted write with the name of its grant.
 #pragma once
 
 #include <cstdint>
@@ -21,15 +21,15 @@ class Resource {
  public:
   explicit Resource(std::uint16_t port) : server_("127.0.0.1", port) {}
 
-  // Each throws live::EnvironmentFailure when the server does not answer.
+  // All methods throw live::EnvironmentFailure if the server does not reply.
   std::int64_t read_counter();
   void write_counter(std::int64_t value, const std::string& grant);
-  // False: refused.
+  // Returns false if the token is stale.
   bool write_fenced(std::int64_t token, const std::string& grant);
 
   std::vector<CounterWrite> counter_writes();
-  std::vector<std::string> fenced_writes();  // the names of the grants
-  std::int64_t writes_so_far();              // fenced ones
+  std::vector<std::string> fenced_writes();  // Returns the grant name of each accepted write.
+  std::int64_t writes_so_far();              // Counts the accepted fenced writes.
 
  private:
   Reply call(const Command& command);

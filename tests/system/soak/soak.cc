@@ -20,45 +20,44 @@ using namespace std::chrono_literals;
 namespace {
 
 constexpr Duration kTtl = 1s;
-constexpr Duration kBetweenDawdlers = 3s;
-constexpr Duration kLastSection = 5s;  // the longest that a worker is on after its time is up
+constexpr Duration kOverrunInterval = 3s;
+constexpr Duration kExitGrace = 5s;  // How long a worker may run past the end of the test.
 
 class Soak {
  public:
   explicit Soak(const SoakOptions& options)
       : options_(options), guard_(live::find_server_binary(), guard_options()) {
-    const Ground ground{folder_.path(), kTtl, options.replicas, options.seed,
-                        [this] { return resource_.writes_so_far(); }};
-    topology_ = options.kind == Kind::one    ? make_one(ground)
-                : options.kind == Kind::five ? make_five(ground)
-                                             : make_watched(ground);
+    const TopologyOptions setup{folder_.path(), kTtl, options.replicas, options.seed,
+                                [this] { return resource_.writes_so_far(); }};
+    topology_ = options.kind == Kind::one    ? make_one(setup)
+                : options.kind == Kind::five ? make_five(setup)
+                                             : make_sentinel(setup);
     begun_ = host_now();
     for (int i = 1; i <= options.workers; ++i) start_worker(i);
   }
 
   SoakResult run(const std::atomic<bool>& interrupted) {
     SoakResult result;
-    // What was seen until then is judged all the same.
+    // After an environment failure, the records collected so far are still checked.
     try {
-      strike_while_they_work(interrupted);
-      if (!interrupted) expect_good_ends();
+      run_until_workers_exit(interrupted);
+      if (!interrupted) check_worker_exits();
     } catch (const live::EnvironmentFailure& failure) {
-      result.proves_nothing = failure.what();
+      result.inconclusive = failure.what();
     }
     result.interrupted = interrupted;
-    result.complaint = crash();
+    result.lock_failure = crash();
     workers_.clear();
     result.kills = topology_->kills();
     result.pauses = topology_->pauses();
     result.failovers = topology_->failovers();
-    result.figures = judge({begun_, records(), resource_.counter_writes(),
-                            resource_.fenced_writes(), topology_->upheavals(), kTtl});
-    if (result.complaint.empty() && result.figures.unexplained > 0) {
-      result.complaint =
-          fmt::format("{} violations that nothing explains", result.figures.unexplained);
+    result.stats = check_soak({begun_, records(), resource_.counter_writes(),
+                               resource_.fenced_writes(), topology_->disruptions(), kTtl});
+    if (result.lock_failure.empty() && result.stats.unexplained > 0) {
+      result.lock_failure = fmt::format("{} unexplained violations", result.stats.unexplained);
     }
-    if (!interrupted && result.proves_nothing.empty()) {
-      result.proves_nothing = proves_nothing(result);
+    if (!interrupted && result.inconclusive.empty()) {
+      result.inconclusive = inconclusive(result);
     }
     return result;
   }
@@ -72,30 +71,30 @@ class Soak {
   }
 
   void start_worker(int number) {
-    WorkerOrders orders;
-    orders.name = "w" + std::to_string(number);
-    orders.nodes = topology_->nodes();
-    orders.resource = guard_.port();
-    orders.ttl = kTtl;
-    // Who does not wait has a good lock otherwise.
-    const bool waits = options_.broken != Broken::no_wait;
-    orders.replicas = waits ? options_.replicas : 0;
-    orders.broken = waits ? options_.broken : Broken::not_at_all;
-    orders.seed = options_.seed * 1000 + static_cast<std::uint64_t>(number);
-    orders.records = (folder_.path() / (orders.name + ".records")).string();
-    orders.until = begun_ + options_.length;
-    orders.dawdles_at = begun_ + kBetweenDawdlers * (number - 1) + 300ms;
-    orders.dawdles_every = kBetweenDawdlers * options_.workers;
-    live::SpawnOptions plan{"/proc/self/exe", {"holdfast_soak", "worker", to_json(orders)}, {}};
-    plan.output = folder_.path() / (orders.name + ".log");
-    workers_.push_back({orders, std::make_unique<live::ChildProcess>(plan)});
+    WorkerConfig config;
+    config.name = "w" + std::to_string(number);
+    config.nodes = topology_->nodes();
+    config.resource = guard_.port();
+    config.ttl = kTtl;
+    // The no-wait defect is the normal lock with `replicas` set to zero.
+    const bool waits = options_.broken != Defect::no_wait;
+    config.replicas = waits ? options_.replicas : 0;
+    config.broken = waits ? options_.broken : Defect::none;
+    config.seed = options_.seed * 1000 + static_cast<std::uint64_t>(number);
+    config.records = (folder_.path() / (config.name + ".records")).string();
+    config.until = begun_ + options_.length;
+    config.overruns_at = begun_ + kOverrunInterval * (number - 1) + 300ms;
+    config.overruns_every = kOverrunInterval * options_.workers;
+    live::SpawnOptions plan{"/proc/self/exe", {"holdfast_soak", "worker", to_json(config)}, {}};
+    plan.output = folder_.path() / (config.name + ".log");
+    workers_.push_back({config, std::make_unique<live::ChildProcess>(plan)});
   }
 
-  void strike_while_they_work(const std::atomic<bool>& interrupted) {
-    const Instant last = begun_ + options_.length + kLastSection;
+  void run_until_workers_exit(const std::atomic<bool>& interrupted) {
+    const Instant last = begun_ + options_.length + kExitGrace;
     while (!interrupted && any_works()) {
-      topology_->go_on();
-      if (host_now() > last) throw live::EnvironmentFailure("a worker does not come to its end");
+      topology_->poll();
+      if (host_now() > last) throw live::EnvironmentFailure("a worker did not exit in time");
       const timespec nap{0, 5'000'000};
       nanosleep(&nap, nullptr);
     }
@@ -107,23 +106,24 @@ class Soak {
     return any;
   }
 
-  void expect_good_ends() {
+  void check_worker_exits() {
     for (Worker& worker : workers_) {
       if (worker.process->exit_code() == 0) continue;
-      std::ifstream log(folder_.path() / (worker.orders.name + ".log"));
-      const std::string said{std::istreambuf_iterator<char>(log), {}};
-      throw live::EnvironmentFailure("worker " + worker.orders.name +
-                                     " ended: " + worker.process->exit_description() + " " + said);
+      std::ifstream log(folder_.path() / (worker.config.name + ".log"));
+      const std::string output{std::istreambuf_iterator<char>(log), {}};
+      throw live::EnvironmentFailure("worker " + worker.config.name + " ended: " +
+                                     worker.process->exit_description() + " " + output);
     }
   }
 
-  // A worker that a signal ended, unless it was one that only others send: the library's fault.
+  // Returns a message if a worker crashed. SIGKILL, SIGINT and SIGTERM come from outside, so they
+  // do not count.
   std::string crash() {
     for (Worker& worker : workers_) {
       const std::string how = worker.process->exit_description();
       const bool ended_itself = how.rfind("signal ", 0) == 0 && how != "signal 9" &&
                                 how != "signal 2" && how != "signal 15";
-      if (ended_itself) return "worker " + worker.orders.name + " crashed: " + how;
+      if (ended_itself) return "worker " + worker.config.name + " crashed: " + how;
     }
     return {};
   }
@@ -139,15 +139,15 @@ class Soak {
     return all;
   }
 
-  static std::string proves_nothing(const SoakResult& result) {
-    if (result.figures.acquisitions == 0) return "nobody ever had the lock";
-    if (result.kills + result.pauses == 0) return "nothing was struck: it was too short";
-    if (result.figures.stood_still > 0) return "a worker stood still inside its write";
+  static std::string inconclusive(const SoakResult& result) {
+    if (result.stats.acquisitions == 0) return "the lock was never acquired";
+    if (result.kills + result.pauses == 0) return "the run was too short to inject a fault";
+    if (result.stats.stalled_writes > 0) return "a worker stalled during its write";
     return {};
   }
 
   struct Worker {
-    WorkerOrders orders;
+    WorkerConfig config;
     std::unique_ptr<live::ChildProcess> process;
   };
   SoakOptions options_;

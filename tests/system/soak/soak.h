@@ -1,4 +1,4 @@
-// One soak: servers, workers, upheaval for a while; then what came of it.
+// Runs one soak test: starts servers and workers, injects faults, and checks the results.
 #pragma once
 
 #include <atomic>
@@ -16,23 +16,23 @@ struct SoakOptions {
   Kind kind = Kind::one;
   Duration length{};
   int workers = 4;
-  int replicas = 0;  // to WAIT for
-  Broken broken = Broken::not_at_all;
+  int replicas = 0;  // The number of replicas to WAIT for.
+  Defect broken = Defect::none;
   std::uint64_t seed = 1;
 };
 
 struct SoakResult {
-  Figures figures;
+  SoakStats stats;
   std::uint64_t kills = 0;
   std::uint64_t pauses = 0;
   std::uint64_t failovers = 0;
   bool interrupted = false;
-  std::string complaint = {};       // what is wrong with the locks; empty: nothing
-  std::string proves_nothing = {};  // why it does not; empty: it does
+  std::string lock_failure = {};  // Describes a failure of the lock, if there was one.
+  std::string inconclusive = {};  // Why the run is inconclusive, if it is.
 };
 
-// Ends everything that it started, also when it is interrupted or throws live::EnvironmentFailure,
-// as it does when the servers do not start or the resource cannot say what was written.
+// Runs the test and stops every process that it started, even when interrupted. Throws
+// live::EnvironmentFailure if the servers do not start or the resource's logs cannot be read.
 SoakResult run_soak(const SoakOptions& options, const std::atomic<bool>& interrupted);
 
 }  // namespace holdfast::soak

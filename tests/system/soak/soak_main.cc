@@ -1,5 +1,4 @@
-// holdfast_soak: the blocking library from several processes against real Redis servers that are
-// killed and stopped under it.
+// The command line of holdfast_soak. See kHelp.
 #include <fmt/format.h>
 
 #include <atomic>
@@ -35,13 +34,13 @@ struct Request {
 };
 
 constexpr const char* kHelp =
-    "holdfast_soak: takes locks by the blocking library from several processes, on real servers\n"
-    "that are killed and stopped, and counts what went wrong.\n"
+    "holdfast_soak: runs several processes that compete for a lock while real Redis servers are\n"
+    "killed and paused, and reports safety violations.\n"
     "  holdfast_soak --minutes 5                           every topology, for 5 minutes each\n"
     "  holdfast_soak --topology five --seconds 30\n"
     "  holdfast_soak --topology one --broken no-token      a broken lock: exit code 1\n"
-    "Exit codes: 0 as it shall be, 1 violations that nothing explains, 2 bad usage, 3 it proves\n"
-    "nothing: a server or the system failed, or nothing was tried; 130 interrupted.\n";
+    "Exit codes: 0 passed, 1 unexplained violations, 2 bad usage, 3 inconclusive (environment\n"
+    "failure or run too short), 130 interrupted.\n";
 
 options::options_description described() {
   options::options_description all("Options");
@@ -49,24 +48,24 @@ options::options_description described() {
   add("help", "this text");
   add("topology", options::value<std::string>()->default_value("all"),
       "one, five, sentinel, sentinel-wait (with WAIT) or all");
-  add("minutes", options::value<double>(), "for each topology (default 1)");
-  add("seconds", options::value<double>(), "the same in seconds");
+  add("minutes", options::value<double>(), "duration per topology (default 1)");
+  add("seconds", options::value<double>(), "duration per topology in seconds");
   add("workers", options::value<int>()->default_value(4), "processes, 2 to 64");
-  add("seed", options::value<std::uint64_t>()->default_value(1), "of what is struck when");
+  add("seed", options::value<std::uint64_t>()->default_value(1), "seed for the fault schedule");
   add("broken", options::value<std::string>()->default_value("no"),
-      "the lock: no, no-token (a release deletes whatever is there), no-lease-end (believes until "
-      "it releases), no-wait (for no replica)");
-  add("json", options::value<std::string>(), "write the figures to this file");
+      "use a deliberately broken lock: no, no-token (releases with a plain DEL), no-lease-end "
+      "(ignores expiry), no-wait (skips WAIT)");
+  add("json", options::value<std::string>(), "write the results to this file");
   return all;
 }
 
 [[noreturn]] void refuse(const std::string& why) { throw options::error(why); }
 
-Broken broken_of(const std::string& word) {
-  if (word == "no") return Broken::not_at_all;
-  if (word == "no-token") return Broken::no_token;
-  if (word == "no-lease-end") return Broken::no_lease_end;
-  if (word == "no-wait") return Broken::no_wait;
+Defect broken_of(const std::string& word) {
+  if (word == "no") return Defect::none;
+  if (word == "no-token") return Defect::no_token;
+  if (word == "no-lease-end") return Defect::no_lease_end;
+  if (word == "no-wait") return Defect::no_wait;
   refuse("--broken " + word + ": expected no, no-token, no-lease-end or no-wait");
 }
 
@@ -92,7 +91,7 @@ std::vector<Part> parts_of(const std::string& word, const SoakOptions& common) {
 
 Duration length_of(const options::variables_map& given) {
   if (given.count("minutes") + given.count("seconds") > 1) {
-    refuse("--minutes and --seconds say the same");
+    refuse("use either --minutes or --seconds");
   }
   double seconds = 60;
   if (given.count("minutes") > 0) seconds = given["minutes"].as<double>() * 60;
@@ -114,11 +113,11 @@ std::optional<Request> read(int count, char** words) {
   Request request{parts_of(given["topology"].as<std::string>(), common), {}};
   if (given.count("json") > 0) request.json_file = given["json"].as<std::string>();
   for (const Part& part : request.parts) {
-    if (common.broken == Broken::no_token && part.options.kind != Kind::one) {
-      refuse("--broken no-token knows one server only: --topology one");
+    if (common.broken == Defect::no_token && part.options.kind != Kind::one) {
+      refuse("--broken no-token requires --topology one");
     }
-    if (common.broken == Broken::no_wait && part.options.replicas == 0) {
-      refuse("--broken no-wait needs replicas to wait for: --topology sentinel-wait");
+    if (common.broken == Defect::no_wait && part.options.replicas == 0) {
+      refuse("--broken no-wait requires --topology sentinel-wait");
     }
   }
   return request;
@@ -126,75 +125,74 @@ std::optional<Request> read(int count, char** words) {
 
 void print(const Part& part, const SoakResult& result) {
   constexpr std::size_t kMostLines = 20;
-  const Figures& figures = result.figures;
+  const SoakStats& stats = result.stats;
   fmt::print(
-      "{:<14} {} acquisitions, {} renewed, {} kills, {} pauses, {} failovers, {} losses told\n"
-      "  {} promise violations, {} lost updates, {} stale writes accepted, {} refused,\n"
-      "  tokens fell back {} times, {} writes of owners refused\n",
-      part.name, figures.acquisitions, figures.renewed, result.kills, result.pauses,
-      result.failovers, figures.losses_told, figures.promise_violations, figures.lost_updates,
-      figures.stale_accepted, figures.stale_refused, figures.tokens_repeated,
-      figures.owner_refused);
-  for (std::size_t i = 0; i < std::min(kMostLines, figures.lines.size()); ++i) {
-    fmt::print("  {}\n", figures.lines[i]);
+      "{:<14} {} acquisitions, {} renewed, {} kills, {} pauses, {} failovers, {} losses notified\n"
+      "  {} lease overlaps, {} lost updates, {} stale writes accepted, {} refused,\n"
+      "  {} token regressions, {} writes by valid owners refused\n",
+      part.name, stats.acquisitions, stats.renewed, result.kills, result.pauses, result.failovers,
+      stats.losses_notified, stats.lease_overlaps, stats.lost_updates, stats.stale_accepted,
+      stats.stale_refused, stats.token_regressions, stats.owner_refused);
+  for (std::size_t i = 0; i < std::min(kMostLines, stats.lines.size()); ++i) {
+    fmt::print("  {}\n", stats.lines[i]);
   }
-  if (figures.lines.size() > kMostLines) {
-    fmt::print("  and {} more\n", figures.lines.size() - kMostLines);
+  if (stats.lines.size() > kMostLines) {
+    fmt::print("  and {} more\n", stats.lines.size() - kMostLines);
   }
-  if (!result.complaint.empty()) fmt::print("  WRONG: {}\n", result.complaint);
-  if (!result.proves_nothing.empty()) fmt::print("  proves nothing: {}\n", result.proves_nothing);
+  if (!result.lock_failure.empty()) fmt::print("  FAILED: {}\n", result.lock_failure);
+  if (!result.inconclusive.empty()) fmt::print("  inconclusive: {}\n", result.inconclusive);
   std::fflush(stdout);
 }
 
 json in_json(const Part& part, const SoakResult& result) {
-  const Figures& figures = result.figures;
+  const SoakStats& stats = result.stats;
   return {{"topology", part.name},
           {"seconds", std::chrono::duration<double>(part.options.length).count()},
           {"workers", part.options.workers},
           {"seed", part.options.seed},
-          {"acquisitions", figures.acquisitions},
-          {"renewed", figures.renewed},
+          {"acquisitions", stats.acquisitions},
+          {"renewed", stats.renewed},
           {"kills", result.kills},
           {"pauses", result.pauses},
           {"failovers", result.failovers},
-          {"losses_told", figures.losses_told},
-          {"promise_violations", figures.promise_violations},
-          {"lost_updates", figures.lost_updates},
-          {"updates_lost_by_the_machine", figures.stood_still},
-          {"stale_writes_accepted", figures.stale_accepted},
-          {"stale_writes_refused", figures.stale_refused},
-          {"tokens_fell_back", figures.tokens_repeated},
-          {"owners_writes_refused", figures.owner_refused},
-          {"unexplained", figures.unexplained},
+          {"losses_notified", stats.losses_notified},
+          {"lease_overlaps", stats.lease_overlaps},
+          {"lost_updates", stats.lost_updates},
+          {"stalled_writes", stats.stalled_writes},
+          {"stale_writes_accepted", stats.stale_accepted},
+          {"stale_writes_refused", stats.stale_refused},
+          {"token_regressions", stats.token_regressions},
+          {"owners_writes_refused", stats.owner_refused},
+          {"unexplained", stats.unexplained},
           {"interrupted", result.interrupted},
-          {"complaint", result.complaint},
-          {"proves_nothing", result.proves_nothing},
-          {"violations", figures.lines},
-          {"upheavals", figures.upheavals}};
+          {"lock_failure", result.lock_failure},
+          {"inconclusive", result.inconclusive},
+          {"violations", stats.lines},
+          {"disruptions", stats.disruptions}};
 }
 
-// One that cannot begin says so as one that ends early does: others may have found something.
+// Reports a startup failure as an inconclusive result, so that the other topologies still run.
 SoakResult soak(const SoakOptions& options) {
   try {
     return run_soak(options, interrupted);
   } catch (const live::EnvironmentFailure& failure) {
     SoakResult result;
     result.interrupted = interrupted;
-    result.proves_nothing = failure.what();
+    result.inconclusive = failure.what();
     return result;
   }
 }
 
 int run(const Request& request) {
   json all = json::array();
-  bool wrong = false, proves_nothing = false;
+  bool wrong = false, inconclusive = false;
   for (const Part& part : request.parts) {
     if (interrupted) break;
     const SoakResult result = soak(part.options);
     print(part, result);
     all.push_back(in_json(part, result));
-    wrong = wrong || !result.complaint.empty();
-    proves_nothing = proves_nothing || !result.proves_nothing.empty();
+    wrong = wrong || !result.lock_failure.empty();
+    inconclusive = inconclusive || !result.inconclusive.empty();
   }
   if (!request.json_file.empty()) {
     std::ofstream file(request.json_file);
@@ -203,7 +201,7 @@ int run(const Request& request) {
   }
   if (interrupted) return 130;
   if (wrong) return 1;
-  return proves_nothing ? 3 : 0;
+  return inconclusive ? 3 : 0;
 }
 
 int start(int count, char** words) {

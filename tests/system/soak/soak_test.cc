@@ -1,4 +1,4 @@
-// The soak as a program: what it says of good locks and of broken ones, and what it leaves behind.
+// Runs holdfast_soak with correct and broken locks, and checks its verdicts and its cleanup.
 #include <gtest/gtest.h>
 
 #include <functional>
@@ -28,16 +28,16 @@ Json soaked(const Words& arguments) {
   const Outcome outcome = SoakProgram(place, words).wait();
   EXPECT_TRUE(place.nothing_temporary());
   Json result = Json::parse(contents(place.work() / "soak.json")).at(0);
-  const bool proves_nothing = result.at("proves_nothing") != "";
-  EXPECT_EQ(outcome.code, result.at("complaint") != "" ? 1
-                          : proves_nothing             ? 3
-                                                       : 0)
+  const bool inconclusive = result.at("inconclusive") != "";
+  EXPECT_EQ(outcome.code, result.at("lock_failure") != "" ? 1
+                          : inconclusive                  ? 3
+                                                          : 0)
       << outcome.out << outcome.err;
   return result;
 }
 
-// What strikes, and who meets whom, is chance, and a busy machine has its part in it: soaks are
-// done until one proves something and it happened. Each must satisfy `always`, also those.
+// Faults and interleavings are random, so this repeats the run with new seeds until a conclusive
+// run satisfies `happened`. Every run must satisfy `always`.
 void expect_soon(
     const Words& arguments, const std::function<bool(const Json&)>& happened,
     const std::function<void(const Json&)>& always = [](const Json&) {}) {
@@ -48,21 +48,21 @@ void expect_soon(
     words.insert(words.end(), {"--seed", std::to_string(seed)});
     const Json result = soaked(words);
     always(result);
-    if (result.at("proves_nothing") == "" && happened(result)) return;
+    if (result.at("inconclusive") == "" && happened(result)) return;
     last = result.dump(2);
   }
-  ADD_FAILURE() << "not in one of " << kMost << " soaks: " << last;
+  ADD_FAILURE() << "the expected result did not occur in " << kMost << " soaks: " << last;
 }
 
 void expect_all_explained(const Json& result) {
-  EXPECT_EQ(result.at("complaint"), "") << kFinding << result.dump(2);
+  EXPECT_EQ(result.at("lock_failure"), "") << kFinding << result.dump(2);
 }
 void expect_nothing_wrong(const Json& result) {
   expect_all_explained(result);
-  EXPECT_EQ(result.at("promise_violations"), 0) << kFinding << result.dump(2);
-  EXPECT_EQ(result.at("lost_updates"), result.at("updates_lost_by_the_machine")) << kFinding;
+  EXPECT_EQ(result.at("lease_overlaps"), 0) << kFinding << result.dump(2);
+  EXPECT_EQ(result.at("lost_updates"), result.at("stalled_writes")) << kFinding;
   EXPECT_EQ(result.at("stale_writes_accepted"), 0) << kFinding;
-  EXPECT_EQ(result.at("tokens_fell_back"), 0) << kFinding;
+  EXPECT_EQ(result.at("token_regressions"), 0) << kFinding;
   EXPECT_EQ(result.at("owners_writes_refused"), 0) << kFinding;
 }
 
@@ -70,46 +70,47 @@ bool works(const Json& result) { return result.at("acquisitions") > 100; }
 bool works_under_kills(const Json& result) {
   return works(result) && result.at("kills") > 0 && result.at("renewed") > 0;
 }
-bool harms(const Json& result) { return result.at("promise_violations") > 0; }
+bool has_overlap(const Json& result) { return result.at("lease_overlaps") > 0; }
 
-TEST(Soak, OneServerThatIsKilledAndStopped) {
+TEST(Soak, SingleServerIsSafeUnderKillsAndPauses) {
   expect_soon({"--topology", "one", "--seconds", "6"}, works_under_kills, expect_nothing_wrong);
 }
 
-TEST(Soak, FiveServersOfWhichOneOrTwoAreKilledAtATime) {
+TEST(Soak, RedlockIsSafeUnderMinorityCrashes) {
   expect_soon({"--topology", "five", "--seconds", "8"}, works_under_kills, expect_nothing_wrong);
 }
 
-// Leases and counters may be lost with a master, and it is said how.
-TEST(Soak, AMasterUnderSentinelsThatIsKilled) {
+// A failover may lose leases and fencing counters, but every violation must be traced to one.
+TEST(Soak, SentinelViolationsAreExplainedByFailovers) {
   expect_soon(
       {"--topology", "sentinel", "--seconds", "12"},
       [](const Json& result) { return works(result) && result.at("failovers") > 0; },
       expect_all_explained);
 }
 
-TEST(Soak, AMasterUnderSentinelsWhoseLocksWaitForAReplica) {
+TEST(Soak, SentinelWithWaitViolationsAreExplainedByFailovers) {
   expect_soon(
       {"--topology", "sentinel-wait", "--seconds", "12"},
       [](const Json& result) { return works(result) && result.at("failovers") > 0; },
       expect_all_explained);
 }
 
-TEST(Soak, FindsTheHarmOfALockWithoutToken) {
-  expect_soon({"--topology", "one", "--seconds", "5", "--broken", "no-token"}, harms);
+TEST(Soak, DetectsLockWithoutToken) {
+  expect_soon({"--topology", "one", "--seconds", "5", "--broken", "no-token"}, has_overlap);
 }
 
-TEST(Soak, FindsTheHarmOfALeaseThatItsOwnerOutlives) {
-  expect_soon({"--topology", "one", "--seconds", "5", "--broken", "no-lease-end"},
-              [](const Json& result) { return harms(result) && result.at("lost_updates") > 0; });
+TEST(Soak, DetectsOwnerThatIgnoresExpiry) {
+  expect_soon(
+      {"--topology", "one", "--seconds", "5", "--broken", "no-lease-end"},
+      [](const Json& result) { return has_overlap(result) && result.at("lost_updates") > 0; });
 }
 
-TEST(Soak, FindsTheHarmOfALockThatDoesNotWaitForItsReplica) {
+TEST(Soak, DetectsMissingWait) {
   expect_soon({"--topology", "sentinel-wait", "--seconds", "12", "--broken", "no-wait"},
               [](const Json& result) { return result.at("unexplained") > 0; });
 }
 
-TEST(Soak, EndsWithAllItsProcessesAndFoldersWhenItIsInterrupted) {
+TEST(Soak, CleansUpWhenInterrupted) {
   const Workplace place;
   SoakProgram program(place, {"--topology", "five", "--minutes", "5", "--json", "soak.json"});
   std::vector<pid_t> children;
@@ -123,13 +124,13 @@ TEST(Soak, EndsWithAllItsProcessesAndFoldersWhenItIsInterrupted) {
   const Outcome outcome = program.wait();
   EXPECT_EQ(outcome.code, 130);
   for (const pid_t child : children) {
-    EXPECT_FALSE(fs::exists("/proc/" + std::to_string(child))) << "process " << child << " stays";
+    EXPECT_FALSE(fs::exists("/proc/" + std::to_string(child))) << "process " << child << " leaked";
   }
   EXPECT_TRUE(place.nothing_temporary());
   EXPECT_EQ(Json::parse(contents(place.work() / "soak.json")).at(0).at("interrupted"), true);
 }
 
-TEST(Soak, RefusesWhatItDoesNotUnderstand) {
+TEST(Soak, RejectsInvalidOptions) {
   const Workplace place;
   const auto refused = [&](const Words& words, const std::string& why) {
     const Outcome outcome = SoakProgram(place, words).wait();
@@ -138,13 +139,13 @@ TEST(Soak, RefusesWhatItDoesNotUnderstand) {
     EXPECT_EQ(outcome.out, "");
   };
   refused({"--seconds", "0.5"}, "the length must be 1 second to 7 days");
-  refused({"--seconds", "5", "--minutes", "1"}, "--minutes and --seconds say the same");
+  refused({"--seconds", "5", "--minutes", "1"}, "use either --minutes or --seconds");
   refused({"--workers", "1"}, "--workers must be 2 to 64");
   refused({"--broken", "x"}, "--broken x: expected no, no-token, no-lease-end or no-wait");
   refused({"--topology", "five", "--broken", "no-token"},
-          "--broken no-token knows one server only: --topology one");
+          "--broken no-token requires --topology one");
   refused({"--topology", "sentinel", "--broken", "no-wait"},
-          "--broken no-wait needs replicas to wait for: --topology sentinel-wait");
+          "--broken no-wait requires --topology sentinel-wait");
   refused({"--sconds", "5"}, "unrecognised option '--sconds'");
 }
 

@@ -16,56 +16,56 @@ using namespace std::chrono_literals;
 
 namespace {
 
-LockOptions options_of(const WorkerOrders& orders, bool watchdog) {
+LockOptions options_of(const WorkerConfig& config, bool watchdog) {
   LockOptions options;
-  options.ttl = orders.ttl;
+  options.ttl = config.ttl;
   options.watchdog = watchdog;
   options.retry = 5ms;
   options.fencing = true;
-  options.replicas = orders.replicas;
+  options.replicas = config.replicas;
   return options;
 }
 
-ClientOptions client_options(const WorkerOrders& orders) {
+ClientOptions client_options(const WorkerConfig& config) {
   ClientOptions options;
-  options.nodes = orders.nodes;
+  options.nodes = config.nodes;
   return options;
 }
 
 class LibraryLock final : public SoakedLock {
  public:
-  explicit LibraryLock(const WorkerOrders& orders)
-      : client_(client_options(orders)),
-        renewed_(client_, kSoakedKey, options_of(orders, true)),
-        unrenewed_(client_, kSoakedKey, options_of(orders, false)) {
+  explicit LibraryLock(const WorkerConfig& config)
+      : client_(client_options(config)),
+        renewed_(client_, kSoakedKey, options_of(config, true)),
+        unrenewed_(client_, kSoakedKey, options_of(config, false)) {
     for (Lock* lock : {&renewed_, &unrenewed_}) {
-      lock->on_lost([this](LossReason) { told_ = true; });
+      lock->on_lost([this](LossReason) { loss_notified_ = true; });
     }
   }
 
-  bool take(GrantRecord& record, bool no_renewal) override {
+  bool acquire(GrantRecord& record, bool no_renewal) override {
     lock_ = no_renewal ? &unrenewed_ : &renewed_;
-    told_ = false;
-    record.asked = host_now();
+    loss_notified_ = false;
+    record.requested_at = host_now();
     if (!lock_->try_lock_for(200ms)) return false;
-    record.had = host_now();
-    certain_to_ = record.had + lock_->valid_for();
+    record.acquired_at = host_now();
+    valid_until_ = record.acquired_at + lock_->valid_for();
     return true;
   }
-  // `now` comes before the question: what is promised at the answer was promised at `now`.
-  Duration promised_for() override {
+  // Reads the clock first, so that now + left never overestimates the end of the lease.
+  Duration valid_for() override {
     const Instant now = host_now();
     const Duration left = lock_->valid_for();
-    if (left > Duration::zero()) certain_to_ = now + left;
+    if (left > Duration::zero()) valid_until_ = now + left;
     return left;
   }
   std::int64_t token() override { return lock_->fencing_token(); }
-  void give_back(GrantRecord& record) override {
+  void release(GrantRecord& record) override {
     const Instant now = host_now();
-    // Held to the last: promised all the time. Else as long as it was certain when last asked.
-    record.promised_to = lock_->held() ? now : std::min(certain_to_, now);
+    // If the lease was lost, use the last expiry time that was observed.
+    record.valid_until = lock_->held() ? now : std::min(valid_until_, now);
     lock_->unlock();
-    record.told_lost = told_;
+    record.loss_notified = loss_notified_;
   }
 
  private:
@@ -73,31 +73,31 @@ class LibraryLock final : public SoakedLock {
   Lock renewed_;
   Lock unrenewed_;
   Lock* lock_ = nullptr;
-  Instant certain_to_{};
-  std::atomic<bool> told_{false};
+  Instant valid_until_{};
+  std::atomic<bool> loss_notified_{false};
 };
 
-// What many write by hand: the lease is there, but the key does not say whose it is.
+// A common hand-written lock. The key has a TTL but no owner token, and release is a plain DEL.
 class TokenlessLock final : public SoakedLock {
  public:
-  explicit TokenlessLock(const WorkerOrders& orders)
-      : ttl_(orders.ttl), server_("127.0.0.1", port_of(orders.nodes.front())) {}
+  explicit TokenlessLock(const WorkerConfig& config)
+      : ttl_(config.ttl), server_("127.0.0.1", port_of(config.nodes.front())) {}
 
-  bool take(GrantRecord& record, bool) override {
-    record.asked = host_now();
+  bool acquire(GrantRecord& record, bool) override {
+    record.requested_at = host_now();
     const auto ms = std::chrono::floor<std::chrono::milliseconds>(ttl_).count();
     const auto reply =
         server_.try_call({"SET", kSoakedKey, "1", "NX", "PX", std::to_string(ms)}, 1s);
     if (!reply || !reply->is_ok()) return false;
-    until_ = record.asked + ttl_ - ttl_ / 100;
-    record.had = host_now();
+    until_ = record.requested_at + ttl_ - ttl_ / 100;
+    record.acquired_at = host_now();
     token_ = server_.try_call({"INCR", "soak:fence"}, 1s).value_or(Reply{}).integer;
     return true;
   }
-  Duration promised_for() override { return std::max(until_ - host_now(), Duration::zero()); }
+  Duration valid_for() override { return std::max(until_ - host_now(), Duration::zero()); }
   std::int64_t token() override { return token_; }
-  void give_back(GrantRecord& record) override {
-    record.promised_to = std::min(host_now(), until_);
+  void release(GrantRecord& record) override {
+    record.valid_until = std::min(host_now(), until_);
     server_.try_call({"DEL", kSoakedKey}, 1s);
   }
 
@@ -112,20 +112,20 @@ class TokenlessLock final : public SoakedLock {
   std::int64_t token_ = 0;
 };
 
-// A good lock in the hands of one who never asks whether it lasts.
+// A correct lock whose user never checks whether the lease has expired.
 class EndlessLock final : public SoakedLock {
  public:
-  explicit EndlessLock(const WorkerOrders& orders) : lock_(orders), ttl_(orders.ttl) {}
+  explicit EndlessLock(const WorkerConfig& config) : lock_(config), ttl_(config.ttl) {}
 
-  bool take(GrantRecord& record, bool no_renewal) override {
-    return lock_.take(record, no_renewal);
+  bool acquire(GrantRecord& record, bool no_renewal) override {
+    return lock_.acquire(record, no_renewal);
   }
-  Duration promised_for() override { return ttl_; }
+  Duration valid_for() override { return ttl_; }
   std::int64_t token() override { return lock_.token(); }
-  void give_back(GrantRecord& record) override {
+  void release(GrantRecord& record) override {
     const Instant now = host_now();
-    lock_.give_back(record);
-    record.promised_to = now;
+    lock_.release(record);
+    record.valid_until = now;
   }
 
  private:
@@ -135,17 +135,17 @@ class EndlessLock final : public SoakedLock {
 
 }  // namespace
 
-std::unique_ptr<SoakedLock> make_lock(const WorkerOrders& orders) {
-  switch (orders.broken) {
-    case Broken::no_token:
-      return std::make_unique<TokenlessLock>(orders);
-    case Broken::no_lease_end:
-      return std::make_unique<EndlessLock>(orders);
-    case Broken::no_wait:
-    case Broken::not_at_all:
+std::unique_ptr<SoakedLock> make_lock(const WorkerConfig& config) {
+  switch (config.broken) {
+    case Defect::no_token:
+      return std::make_unique<TokenlessLock>(config);
+    case Defect::no_lease_end:
+      return std::make_unique<EndlessLock>(config);
+    case Defect::no_wait:
+    case Defect::none:
       break;
   }
-  return std::make_unique<LibraryLock>(orders);
+  return std::make_unique<LibraryLock>(config);
 }
 
 }  // namespace holdfast::soak

@@ -1,4 +1,4 @@
-// The lock that a worker of the soak uses: the blocking library's, or a broken one.
+// The lock that a soak worker uses: holdfast::Lock or a deliberately broken variant.
 #pragma once
 
 #include <cstdint>
@@ -10,23 +10,22 @@
 
 namespace holdfast::soak {
 
-struct WorkerOrders;
+struct WorkerConfig;
 
 inline constexpr const char* kSoakedKey = "soak";
 
 class SoakedLock {
  public:
   virtual ~SoakedLock() = default;
-  // Tries to have the lock; then record.asked and record.had say when. `no_renewal`: nobody renews
-  // it.
-  virtual bool take(GrantRecord& record, bool no_renewal) = 0;
-  // For how long it is promised still; zero: no more.
-  virtual Duration promised_for() = 0;
+  // Tries to acquire the lock and sets the times in `record`. `no_renewal` disables the watchdog.
+  virtual bool acquire(GrantRecord& record, bool no_renewal) = 0;
+  // Returns the remaining validity of the lease, or zero if it has expired.
+  virtual Duration valid_for() = 0;
   virtual std::int64_t token() = 0;
-  // Releases it; the record gets the end of its promise, and whether its loss was told.
-  virtual void give_back(GrantRecord& record) = 0;
+  // Releases the lock, and records when the lease ended and whether a loss was notified.
+  virtual void release(GrantRecord& record) = 0;
 };
 
-std::unique_ptr<SoakedLock> make_lock(const WorkerOrders& orders);
+std::unique_ptr<SoakedLock> make_lock(const WorkerConfig& config);
 
 }  // namespace holdfast::soak

@@ -4,7 +4,7 @@
 
 namespace holdfast::soak {
 
-void Topology::do_what_is_due(Instant now) {
+void Topology::run_due(Instant now) {
   for (std::size_t i = 0; i < due_.size();) {
     if (due_[i].at > now) {
       ++i;

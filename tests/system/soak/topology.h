@@ -1,4 +1,4 @@
-// The servers of a soak, and what is done to them while workers lock on them.
+// The server topologies of the soak test, each with its own schedule of random faults.
 #pragma once
 
 #include <cstdint>
@@ -14,30 +14,29 @@
 
 namespace holdfast::soak {
 
-// Which grants, by their fencing tokens.
-struct Lost {
+// A range of grants, identified by fencing tokens in (above, up_to].
+struct TokenRange {
   std::int64_t above = 0;
   std::int64_t up_to = std::numeric_limits<std::int64_t>::max();
 };
 
-// What may explain that a lock was given twice: nothing can when the servers are independent or
-// alone.
-struct Upheaval {
+// A failover or data loss that can legitimately cause a lock to be granted twice. Only the Sentinel
+// topology has these.
+struct Disruption {
   Instant from{};
   Instant to{};
-  std::string what;  // "n1 granted locks beside n2"
-  Lost lost = {};    // of what had been granted until then
+  std::string what;      // A human-readable description.
+  TokenRange lost = {};  // The earlier grants that may have been lost.
 };
 
 class Topology {
  public:
   virtual ~Topology() = default;
-  virtual std::vector<std::string> nodes() const = 0;  // for ClientOptions
-  // Strikes what is to be struck and restarts what is dead; to be called every few milliseconds.
-  // Throws live::EnvironmentFailure.
-  virtual void go_on() = 0;
-  // Which kills and pauses there were, and how often another server became the master.
-  virtual std::vector<Upheaval> upheavals() const { return {}; }
+  virtual std::vector<std::string> nodes() const = 0;  // Returns ClientOptions::nodes.
+  // Injects and heals the faults that are due. Call every few milliseconds. Throws
+  // live::EnvironmentFailure.
+  virtual void poll() = 0;
+  virtual std::vector<Disruption> disruptions() const { return {}; }
   std::uint64_t kills() const { return kills_; }
   std::uint64_t pauses() const { return pauses_; }
   std::uint64_t failovers() const { return failovers_; }
@@ -51,8 +50,7 @@ class Topology {
   std::size_t below(std::size_t bound) { return random_() % bound; }
 
   void later(Instant at, std::function<void()> act) { due_.push_back({at, std::move(act)}); }
-  void do_what_is_due(Instant now);
-  bool nothing_is_due() const { return due_.empty(); }
+  void run_due(Instant now);
 
   std::uint64_t kills_ = 0;
   std::uint64_t pauses_ = 0;
@@ -67,22 +65,21 @@ class Topology {
   std::vector<Due> due_;
 };
 
-struct Ground {
+struct TopologyOptions {
   std::filesystem::path folder;
   Duration ttl{};
-  int replicas = 0;  // that confirm each grant
+  int replicas = 0;  // Replicas that must acknowledge each grant.
   std::uint64_t seed = 1;
-  std::function<std::int64_t()> writes;  // that the resource has taken so far
+  std::function<std::int64_t()> writes;  // Returns how many writes the resource has accepted.
 };
 
-// One server, which keeps every acknowledged write, killed or stopped for a while.
-std::unique_ptr<Topology> make_one(const Ground& ground);
-// Five that keep nothing, one or two of them killed at a time, and started again when the longest
-// lease that they knew is over.
-std::unique_ptr<Topology> make_five(const Ground& ground);
-// A master and two replicas that keep nothing but their role, and three Sentinels; the master, and
-// now and then a replica or a Sentinel, killed every few seconds. Every other time nothing has
-// reached the replicas for a while when the master dies.
-std::unique_ptr<Topology> make_watched(const Ground& ground);
+// Starts one server with appendfsync always, which is repeatedly killed or paused.
+std::unique_ptr<Topology> make_one(const TopologyOptions& setup);
+// Starts five servers without persistence. One or two at a time are killed, and are restarted after
+// the lease TTL has passed.
+std::unique_ptr<Topology> make_five(const TopologyOptions& setup);
+// Starts a master, two replicas and three Sentinels, without persistence. Every few seconds one is
+// killed, usually the master. Replication is stalled before about half of the master kills.
+std::unique_ptr<Topology> make_sentinel(const TopologyOptions& setup);
 
 }  // namespace holdfast::soak

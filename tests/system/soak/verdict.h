@@ -1,4 +1,4 @@
-// What a soak comes to: from the workers' records, the resource's logs and the servers' upheavals.
+// Checks a soak run, using the workers' records, the resource's logs and the list of failovers.
 #pragma once
 
 #include <cstdint>
@@ -11,36 +11,36 @@
 
 namespace holdfast::soak {
 
-struct Seen {
+struct Observations {
   Instant begun{};
   std::vector<GrantRecord> grants;
-  std::vector<CounterWrite> counter;  // in the order of execution
-  std::vector<std::string> fenced;    // the grants whose writes were accepted, in that order
-  std::vector<Upheaval> upheavals;
-  Duration ttl = Duration::max();  // of the locks
+  std::vector<CounterWrite> counter;  // In execution order.
+  std::vector<std::string> fenced;    // The grant of each accepted fenced write, in order.
+  std::vector<Disruption> disruptions;
+  Duration ttl = Duration::max();  // The lock's TTL.
 };
 
-struct Figures {
+struct SoakStats {
   std::uint64_t acquisitions = 0;
-  std::uint64_t renewed = 0;  // were promised for longer than a ttl
-  std::uint64_t losses_told = 0;
-  std::uint64_t promise_violations = 0;  // grants whose promise was given again while it lasted
-  std::uint64_t stale_accepted = 0;      // a write of a grant after one of a later grant
+  std::uint64_t renewed = 0;  // Grants that stayed valid for longer than one TTL.
+  std::uint64_t losses_notified = 0;
+  std::uint64_t lease_overlaps = 0;  // Leases during which the lock was granted again.
+  std::uint64_t stale_accepted = 0;  // Writes accepted after a write of a later grant.
   std::uint64_t stale_refused = 0;
-  std::uint64_t owner_refused = 0;    // writes of who had the lock: its token was too low
-  std::uint64_t tokens_repeated = 0;  // times that the tokens fell back; they rise until the next
-  std::uint64_t lost_updates = 0;     // a counter's value that was written twice
-  std::uint64_t unexplained = 0;      // of all these, those that no upheaval explains
-  // Lost updates of a worker that the machine stopped between its last look at the lease and the
-  // write's execution: no lock prevents them.
-  std::uint64_t stood_still = 0;
-  std::vector<std::string> lines;      // one for each
-  std::vector<std::string> upheavals;  // all that there were
+  std::uint64_t owner_refused = 0;      // Writes by a valid owner that fencing rejected.
+  std::uint64_t token_regressions = 0;  // How often the token sequence went backwards.
+  std::uint64_t lost_updates = 0;       // Counter increments that were overwritten.
+  std::uint64_t unexplained = 0;        // Violations that no disruption explains.
+  // Updates lost because a worker stalled between checking its lease and writing. No lock can
+  // prevent these.
+  std::uint64_t stalled_writes = 0;
+  std::vector<std::string> lines;        // One description per violation.
+  std::vector<std::string> disruptions;  // One description per disruption.
 };
 
-// A violation is explained by an upheaval between the earlier grant's asking and the later grant's
-// having the lock, if that may have cost the earlier grant. A promise ends with its lease: one that
-// is given again later than a ttl after the upheaval is not explained by it.
-Figures judge(Seen seen);
+// Counts the violations. A disruption explains a violation if it happened between the two grants
+// and could have lost the earlier one. It cannot explain an overlap that starts more than one TTL
+// after it.
+SoakStats check_soak(Observations seen);
 
 }  // namespace holdfast::soak

@@ -10,6 +10,7 @@
 #include <memory>
 #include <nlohmann/json.hpp>
 #include <random>
+#include <thread>
 
 #include "scenarios/live/environment_failure.h"
 #include "scenarios/live/proof.h"
@@ -25,86 +26,82 @@ using namespace std::chrono_literals;
 
 namespace {
 
-WorkerOrders parse_orders(const std::string& text) {
+WorkerConfig parse_config(const std::string& text) {
   const json from = json::parse(text);
-  WorkerOrders orders;
-  from.at("name").get_to(orders.name);
-  from.at("nodes").get_to(orders.nodes);
-  from.at("resource").get_to(orders.resource);
-  orders.ttl = Duration(from.at("ttl").get<std::int64_t>());
-  orders.broken = static_cast<Broken>(from.at("broken").get<int>());
-  from.at("replicas").get_to(orders.replicas);
-  from.at("seed").get_to(orders.seed);
-  from.at("records").get_to(orders.records);
-  orders.until = Instant(Duration(from.at("until").get<std::int64_t>()));
-  orders.dawdles_at = Instant(Duration(from.at("dawdles_at").get<std::int64_t>()));
-  orders.dawdles_every = Duration(from.at("dawdles_every").get<std::int64_t>());
-  return orders;
-}
-
-void nap(Duration time) {
-  const auto seconds = std::chrono::floor<std::chrono::seconds>(time);
-  const timespec length{seconds.count(), (time - seconds).count()};
-  nanosleep(&length, nullptr);
+  WorkerConfig config;
+  from.at("name").get_to(config.name);
+  from.at("nodes").get_to(config.nodes);
+  from.at("resource").get_to(config.resource);
+  config.ttl = Duration(from.at("ttl").get<std::int64_t>());
+  config.broken = static_cast<Defect>(from.at("broken").get<int>());
+  from.at("replicas").get_to(config.replicas);
+  from.at("seed").get_to(config.seed);
+  from.at("records").get_to(config.records);
+  config.until = Instant(Duration(from.at("until").get<std::int64_t>()));
+  config.overruns_at = Instant(Duration(from.at("overruns_at").get<std::int64_t>()));
+  config.overruns_every = Duration(from.at("overruns_every").get<std::int64_t>());
+  return config;
 }
 
 class Worker {
  public:
-  explicit Worker(WorkerOrders orders)
-      : orders_(std::move(orders)),
-        random_(orders_.seed),
-        resource_(orders_.resource),
-        lock_(make_lock(orders_)),
-        records_(open(orders_.records.c_str(), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600)) {
-    if (records_ < 0) live::fail_with_errno("cannot write " + orders_.records);
+  explicit Worker(WorkerConfig config)
+      : config_(std::move(config)),
+        random_(config_.seed),
+        resource_(config_.resource),
+        lock_(make_lock(config_)),
+        records_(open(config_.records.c_str(), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600)) {
+    if (records_ < 0) live::fail_with_errno("cannot write " + config_.records);
   }
   ~Worker() { close(records_); }
   Worker(const Worker&) = delete;
   Worker& operator=(const Worker&) = delete;
 
   void work() {
-    while (host_now() < orders_.until) {
+    while (host_now() < config_.until) {
       GrantRecord record;
-      const bool dawdles = host_now() >= orders_.dawdles_at;
-      if (!lock_->take(record, dawdles)) {
-        nap(between(2ms, 10ms));
+      const bool overruns = host_now() >= config_.overruns_at;
+      if (!lock_->acquire(record, overruns)) {
+        std::this_thread::sleep_for(between(2ms, 10ms));
         continue;
       }
-      record.name = orders_.name + ":" + std::to_string(++grants_);
+      record.name = config_.name + ":" + std::to_string(++grants_);
       record.token = lock_->token();
-      if (dawdles) orders_.dawdles_at = record.had + orders_.dawdles_every;
-      use(record, dawdles);
-      lock_->give_back(record);
-      write_down(record);
-      nap(between(0ms, 4ms));
+      if (overruns) config_.overruns_at = record.acquired_at + config_.overruns_every;
+      use(record, overruns);
+      lock_->release(record);
+      append_record(record);
+      std::this_thread::sleep_for(between(0ms, 4ms));
     }
   }
 
  private:
-  // The section of one grant. Who dawdles outlives its lease, and writes to the register as if it
-  // had not noticed: that is what the token is for.
-  void use(GrantRecord& record, bool dawdles) {
+  // Runs one critical section. With `overruns`, the worker sleeps past the end of its lease and
+  // then writes to the register anyway, which fencing must handle.
+  void use(GrantRecord& record, bool overruns) {
     write_fenced(record);
     const std::int64_t seen = resource_.read_counter();
-    // A broken lock's harm is to be met soon: another is inside when a late DEL strikes.
-    const bool broken = orders_.broken != Broken::not_at_all;
-    const Duration longest = broken ? orders_.ttl / 4 : Duration(3ms);
-    const bool needs_renewals = !broken && random_() % 150 == 0;  // and gets them by the watchdog
-    nap(dawdles || needs_renewals ? orders_.ttl + orders_.ttl / 2 : between(0ms, longest));
-    // With less than this left a write could be answered too late, even on a busy machine.
-    if (lock_->promised_for() > orders_.ttl / 4) {
+    // With a broken lock, use long critical sections so that a late DEL is likely to hit another
+    // owner.
+    const bool broken = config_.broken != Defect::none;
+    const Duration longest = broken ? config_.ttl / 4 : Duration(3ms);
+    const bool needs_renewals = !broken && random_() % 150 == 0;  // Exercises the watchdog.
+    std::this_thread::sleep_for(overruns || needs_renewals ? config_.ttl + config_.ttl / 2
+                                                           : between(0ms, longest));
+    // Write only with a safety margin, so that the write completes in time even on a busy host.
+    if (lock_->valid_for() > config_.ttl / 4) {
       resource_.write_counter(seen + 1, record.name);
-      record.wrote_late = lock_->promised_for() == Duration::zero();
+      record.wrote_late = lock_->valid_for() == Duration::zero();
     }
     write_fenced(record);
   }
   void write_fenced(GrantRecord& record) {
     if (resource_.write_fenced(record.token, record.name)) return;
-    const bool owns = lock_->promised_for() > Duration::zero();
+    const bool owns = lock_->valid_for() > Duration::zero();
     ++(owns ? record.owner_refused : record.stale_refused);
   }
 
-  void write_down(const GrantRecord& record) const {
+  void append_record(const GrantRecord& record) const {
     const std::string line = to_line(record);
     while (::write(records_, line.data(), line.size()) < 0 && errno == EINTR) {
     }
@@ -115,7 +112,7 @@ class Worker {
     return least + Duration(static_cast<std::int64_t>(random_() % span));
   }
 
-  WorkerOrders orders_;
+  WorkerConfig config_;
   std::mt19937_64 random_;
   Resource resource_;
   std::unique_ptr<SoakedLock> lock_;
@@ -125,25 +122,25 @@ class Worker {
 
 }  // namespace
 
-std::string to_json(const WorkerOrders& orders) {
-  return json{{"name", orders.name},
-              {"nodes", orders.nodes},
-              {"resource", orders.resource},
-              {"ttl", orders.ttl.count()},
-              {"broken", static_cast<int>(orders.broken)},
-              {"replicas", orders.replicas},
-              {"seed", orders.seed},
-              {"records", orders.records},
-              {"until", orders.until.time_since_epoch().count()},
-              {"dawdles_at", orders.dawdles_at.time_since_epoch().count()},
-              {"dawdles_every", orders.dawdles_every.count()}}
+std::string to_json(const WorkerConfig& config) {
+  return json{{"name", config.name},
+              {"nodes", config.nodes},
+              {"resource", config.resource},
+              {"ttl", config.ttl.count()},
+              {"broken", static_cast<int>(config.broken)},
+              {"replicas", config.replicas},
+              {"seed", config.seed},
+              {"records", config.records},
+              {"until", config.until.time_since_epoch().count()},
+              {"overruns_at", config.overruns_at.time_since_epoch().count()},
+              {"overruns_every", config.overruns_every.count()}}
       .dump();
 }
 
-int run_worker(const std::string& orders) {
+int run_worker(const std::string& config) {
   prctl(PR_SET_PDEATHSIG, SIGKILL);
   try {
-    Worker(parse_orders(orders)).work();
+    Worker(parse_config(config)).work();
     return 0;
   } catch (const std::exception& error) {
     std::fprintf(stderr, "%s\n", error.what());

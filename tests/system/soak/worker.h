@@ -1,5 +1,4 @@
-// The worker process of the soak: takes one lock again and again by the blocking library, uses what
-// it guards, and writes down each grant.
+// A soak worker process. It repeatedly acquires the lock, updates the resource and logs the grant.
 #pragma once
 
 #include <cstdint>
@@ -10,31 +9,31 @@
 
 namespace holdfast::soak {
 
-// In which way the worker's lock is broken, to see that the soak notices.
-enum class Broken : std::uint8_t {
-  not_at_all,
-  no_token,      // SET NX without a token, and a release that deletes whatever is there
-  no_lease_end,  // takes itself for the owner until it releases, however long that is
-  no_wait,       // does not wait for the replicas that are to confirm
+// Deliberate lock defects, used to show that the soak test detects them.
+enum class Defect : std::uint8_t {
+  none,
+  no_token,      // SET NX without an owner token, released with a plain DEL.
+  no_lease_end,  // Ignores the expiry of the lease.
+  no_wait,       // Does not WAIT for replicas.
 };
 
-struct WorkerOrders {
-  std::string name;                // "w2"
-  std::vector<std::string> nodes;  // "127.0.0.1:7001", one or five
-  std::uint16_t resource = 0;      // its port
+struct WorkerConfig {
+  std::string name;                // For example "w2".
+  std::vector<std::string> nodes;  // See ClientOptions::nodes.
+  std::uint16_t resource = 0;      // The port of the resource's server.
   Duration ttl{};
-  int replicas = 0;  // to WAIT for
-  Broken broken = Broken::not_at_all;
+  int replicas = 0;  // The number of replicas to WAIT for.
+  Defect broken = Defect::none;
   std::uint64_t seed = 1;
-  std::string records;  // the file to append to
+  std::string records;  // The file to which grant records are appended.
   Instant until{};
-  // When this worker outlives its lease for the first time, and how long after that again.
-  Instant dawdles_at{};
-  Duration dawdles_every{};
+  // When the worker first overruns its lease on purpose, and the interval between overruns.
+  Instant overruns_at{};
+  Duration overruns_every{};
 };
-std::string to_json(const WorkerOrders& orders);
+std::string to_json(const WorkerConfig& config);
 
-// Works until orders.until; the exit code of the process. `orders` as by to_json().
-int run_worker(const std::string& orders);
+// Runs a worker until its end time and returns the exit code. The argument comes from to_json().
+int run_worker(const std::string& config);
 
 }  // namespace holdfast::soak

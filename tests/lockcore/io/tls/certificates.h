@@ -1,13 +1,13 @@
-// Authorities and certificates for one test, made by the openssl command in a temporary folder.
+// Creates a CA and certificates for one test with the openssl command.
 #pragma once
-
-#include <stdlib.h>
 
 #include <cstdlib>
 #include <filesystem>
 #include <fstream>
 #include <stdexcept>
 #include <string>
+
+#include "tests/lockcore/io/redis_under_test.h"
 
 namespace holdfast::test {
 
@@ -18,11 +18,7 @@ struct Certificate {
 
 class Authority {
  public:
-  Authority() {
-    std::string pattern =
-        (std::filesystem::temp_directory_path() / "holdfast-test-XXXXXX").string();
-    if (mkdtemp(pattern.data()) == nullptr) throw std::runtime_error("no temporary folder");
-    folder_ = pattern;
+  Authority() : folder_(make_temporary_directory()) {
     openssl("req -x509 -days 2 -subj '/CN=An authority' " + fresh_key("ca") + " -out ca.crt");
   }
   ~Authority() { std::filesystem::remove_all(folder_); }
@@ -30,7 +26,7 @@ class Authority {
   Authority& operator=(const Authority&) = delete;
 
   std::string file() const { return path("ca.crt"); }
-  // As `openssl rehash` makes it.
+  // Returns a CA directory prepared with `openssl rehash`.
   std::string folder() const {
     std::filesystem::create_directory(folder_ / "authorities");
     std::filesystem::copy_file(file(), folder_ / "authorities/ca.crt",
@@ -38,7 +34,8 @@ class Authority {
     openssl("rehash authorities");
     return path("authorities");
   }
-  // For `names`, as in "DNS:redis.example,IP:127.0.0.1"; over at once when `days` is 0.
+  // Issues a certificate for `names`, such as "DNS:redis.example,IP:127.0.0.1". If `days` is 0, the
+  // certificate is already expired.
   Certificate issue(const std::string& name, const std::string& names, int days = 2) const {
     std::ofstream(folder_ / "names") << "subjectAltName=" << names << "\n";
     openssl("req -new -subj '/CN=" + name + "' " + fresh_key(name) + " -out request");
@@ -46,7 +43,7 @@ class Authority {
             std::to_string(days) + " -out " + name + ".crt");
     return {path(name + ".crt"), path(name + ".key")};
   }
-  // A file of the folder with that content.
+  // Writes a file in the CA's directory and returns its path.
   std::string write(const std::string& name, const std::string& content) const {
     std::ofstream(folder_ / name) << content;
     return path(name);

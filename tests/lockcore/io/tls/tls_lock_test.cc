@@ -1,4 +1,4 @@
-// The front door by TLS, against real servers.
+// Tests the blocking API over TLS, against real servers.
 #include <gtest/gtest.h>
 
 #include <chrono>
@@ -17,21 +17,21 @@ namespace {
 
 using namespace std::chrono_literals;
 
-class LocksByTls : public testing::Test {
+class TlsLock : public testing::Test {
  protected:
   const Authority authority_;
   const Certificate own_ = authority_.issue("server", "DNS:localhost,IP:127.0.0.1");
 };
 
-void take_renew_and_give_back(Client& client, TlsServer& server) {
-  LockOptions options = patient();
+void acquire_renew_release(Client& client, TlsServer& server) {
+  LockOptions options = relaxed_options();
   options.ttl = 6s;
   Lock lock(client, kJob, options);
   ASSERT_TRUE(lock.try_lock()) << lock.last_text();
-  const Reply taken_until = server.says({"PEXPIRETIME", kJob});
+  const Reply taken_until = server.inspect({"PEXPIRETIME", kJob});
   EXPECT_GT(taken_until.integer, 0);
   const auto renewed = [&] {
-    return server.says({"PEXPIRETIME", kJob}).integer > taken_until.integer;
+    return server.inspect({"PEXPIRETIME", kJob}).integer > taken_until.integer;
   };
   EXPECT_TRUE(becomes_true(renewed));
   EXPECT_TRUE(lock.held());
@@ -39,42 +39,42 @@ void take_renew_and_give_back(Client& client, TlsServer& server) {
   EXPECT_FALSE(other.try_lock());
   EXPECT_EQ(other.last_outcome(), AcquireOutcome::taken);
   EXPECT_EQ(lock.release(), ReleaseOutcome::released);
-  EXPECT_TRUE(server.says({"GET", kJob}).is_nil());
+  EXPECT_TRUE(server.inspect({"GET", kJob}).is_nil());
 }
 
-TEST_F(LocksByTls, AreTakenRenewedAndGivenBack) {
+TEST_F(TlsLock, AcquiresRenewsAndReleases) {
   TlsServer server(authority_, own_);
   Client client({.nodes = {server.address()}, .tls = trusting(authority_)});
-  take_renew_and_give_back(client, server);
+  acquire_renew_release(client, server);
 }
 
-TEST_F(LocksByTls, AUrlAndAHostNameAreAsGood) {
+TEST_F(TlsLock, AcceptsRedissUrlWithHostName) {
   TlsServer server(authority_, own_);
   TlsOptions tls;
   tls.ca_folder = authority_.folder();
   const std::string node = "rediss://localhost:" + std::to_string(server.port());
   Client client({.nodes = {node}, .tls = tls});
-  Lock lock(client, kJob, patient());
+  Lock lock(client, kJob, relaxed_options());
   EXPECT_TRUE(lock.try_lock()) << lock.last_text();
 }
 
-TEST_F(LocksByTls, AServerMayWantACertificateAndAPassword) {
+TEST_F(TlsLock, SendsClientCertificateAndPassword) {
   TlsServer server(authority_, own_, "yes");
-  server.says({"CONFIG", "SET", "requirepass", "s3cret"});
+  server.inspect({"CONFIG", "SET", "requirepass", "s3cret"});
   const Certificate mine = authority_.issue("client", "DNS:a-client");
   TlsOptions tls = trusting(authority_);
   tls.certificate_file = mine.file;
   tls.key_file = mine.key;
   Client client({.nodes = {server.address()}, .password = "s3cret", .tls = tls});
-  Lock lock(client, kJob, patient());
+  Lock lock(client, kJob, relaxed_options());
   EXPECT_TRUE(lock.try_lock()) << lock.last_text();
 }
 
-TEST_F(LocksByTls, AWaiterHearsOfTheRelease) {
+TEST_F(TlsLock, ReleaseWakesWaiter) {
   TlsServer server(authority_, own_);
-  LockOptions options = patient();
+  LockOptions options = relaxed_options();
   options.wake = Wake::publish;
-  options.retry = 10min;  // polling would not end in time
+  options.retry = 10min;  // The test would time out if it relied on polling.
   Client client({.nodes = {server.address()}, .tls = trusting(authority_)});
   Client others({.nodes = {server.address()}, .tls = trusting(authority_)});
   Lock lock(client, kJob, options);
@@ -84,35 +84,35 @@ TEST_F(LocksByTls, AWaiterHearsOfTheRelease) {
     EXPECT_TRUE(waiting.try_lock_for(20min)) << waiting.last_text();
   });
   EXPECT_TRUE(becomes_true([&] {
-    const Reply channels = server.says({"PUBSUB", "CHANNELS"});
+    const Reply channels = server.inspect({"PUBSUB", "CHANNELS"});
     return !channels.elements.empty();
   }));
   lock.unlock();
   waiter.join();
 }
 
-TEST_F(LocksByTls, AMajorityOfThreeIsEnough) {
+TEST_F(TlsLock, AMajorityOfThreeIsEnough) {
   TlsServer one(authority_, own_);
   TlsServer two(authority_, own_);
   TlsServer three(authority_, own_);
   Client client(
       {.nodes = {one.address(), two.address(), three.address()}, .tls = trusting(authority_)});
-  LockOptions options = patient();
+  LockOptions options = relaxed_options();
   options.durable_nodes = true;
   Lock lock(client, kJob, options);
   ASSERT_TRUE(lock.try_lock()) << lock.last_text();
-  EXPECT_TRUE(becomes_true([&] { return !three.says({"GET", kJob}).is_nil(); }));
+  EXPECT_TRUE(becomes_true([&] { return !three.inspect({"GET", kJob}).is_nil(); }));
   one.process().kill_hard();
   EXPECT_TRUE(lock.extend());
   EXPECT_EQ(lock.release(), ReleaseOutcome::released);
   EXPECT_TRUE(lock.try_lock()) << lock.last_text();
-  EXPECT_FALSE(two.says({"GET", kJob}).is_nil());
+  EXPECT_FALSE(two.inspect({"GET", kJob}).is_nil());
 }
 
-TEST_F(LocksByTls, AKilledServerIsFoundAgain) {
+TEST_F(TlsLock, ReconnectsAfterServerRestart) {
   TlsServer server(authority_, own_);
   Client client({.nodes = {server.address()}, .tls = trusting(authority_)});
-  Lock lock(client, kJob, patient());
+  Lock lock(client, kJob, relaxed_options());
   ASSERT_TRUE(lock.try_lock()) << lock.last_text();
   lock.unlock();
   server.process().kill_hard();
@@ -120,7 +120,7 @@ TEST_F(LocksByTls, AKilledServerIsFoundAgain) {
   EXPECT_TRUE(lock.try_lock_for(60s)) << lock.last_text();
 }
 
-class SentinelsByTls : public LocksByTls {
+class TlsSentinel : public TlsLock {
  protected:
   std::string node(const std::string& scheme, std::uint16_t port) const {
     return scheme + "://127.0.0.1:" + std::to_string(port) + "/mymaster";
@@ -139,24 +139,24 @@ class SentinelsByTls : public LocksByTls {
   SentinelUnderTest sentinel_{master_.port(), 1, configuration()};
 };
 
-TEST_F(SentinelsByTls, NameAMasterThatIsReachedByTls) {
+TEST_F(TlsSentinel, DiscoversTlsMaster) {
   for (const char* scheme : {"sentinel", "rediss+sentinel"}) {
     Client client({.nodes = {node(scheme, tls_port_)}, .tls = trusting(authority_)});
-    Lock lock(client, kJob, patient());
+    Lock lock(client, kJob, relaxed_options());
     EXPECT_TRUE(lock.try_lock()) << lock.last_text();
-    EXPECT_FALSE(master_.says({"GET", kJob}).is_nil());
+    EXPECT_FALSE(master_.inspect({"GET", kJob}).is_nil());
   }
 }
 
-TEST_F(SentinelsByTls, MayBeAskedPlainly) {
+TEST_F(TlsSentinel, SentinelConnectionMayBePlaintext) {
   TlsOptions tls = trusting(authority_);
   tls.sentinels = false;
   Client client({.nodes = {node("sentinel", sentinel_.port())}, .tls = tls});
-  Lock lock(client, kJob, patient());
+  Lock lock(client, kJob, relaxed_options());
   EXPECT_TRUE(lock.try_lock()) << lock.last_text();
 }
 
-TEST_F(SentinelsByTls, ThatAreNotTrustedAreNotBelieved) {
+TEST_F(TlsSentinel, RejectsUntrustedSentinel) {
   const Authority stranger;
   Client client({.nodes = {node("sentinel", tls_port_)}, .tls = trusting(stranger)});
   LockOptions options;

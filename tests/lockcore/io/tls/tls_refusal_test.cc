@@ -1,4 +1,4 @@
-// Whom a client does not take for its server: each is one clear outcome in time, and no lock.
+// Tests TLS failures. Each must produce a clear error in time and must not acquire the lock.
 #include <gtest/gtest.h>
 
 #include <chrono>
@@ -13,9 +13,9 @@ namespace {
 
 using namespace std::chrono_literals;
 
-class TlsRefusals : public testing::Test {
+class TlsErrors : public testing::Test {
  protected:
-  // What the one try of a lock says that fails; empty when it succeeds.
+  // Makes one attempt and returns its error text, or an empty string on success.
   static std::string failure(const std::string& node, const TlsOptions& tls,
                              Duration deadline = 2s) {
     Client client({.nodes = {node}, .tls = tls});
@@ -30,26 +30,26 @@ class TlsRefusals : public testing::Test {
   static void expect_refused(TlsServer& server, const TlsOptions& tls, const std::string& reason) {
     const std::string text = failure(server.address(), tls);
     EXPECT_NE(text.find(reason), std::string::npos) << text;
-    EXPECT_TRUE(server.says({"GET", kJob}).is_nil());
+    EXPECT_TRUE(server.inspect({"GET", kJob}).is_nil());
   }
 
   const Authority authority_;
 };
 
-TEST_F(TlsRefusals, ACertificateByAnotherAuthority) {
+TEST_F(TlsErrors, RejectsUntrustedCa) {
   const Authority stranger;
   TlsServer server(authority_, authority_.issue("server", "IP:127.0.0.1"));
   expect_refused(server, trusting(stranger), "certificate verify failed");
-  expect_refused(server, TlsOptions(), "certificate verify failed");  // the system's
+  expect_refused(server, TlsOptions(), "certificate verify failed");  // Uses the system's CAs.
   EXPECT_EQ(failure(server.address(), trusting(authority_), 10s), "");
 }
 
-TEST_F(TlsRefusals, ACertificateThatIsOver) {
+TEST_F(TlsErrors, RejectsExpiredCertificate) {
   TlsServer server(authority_, authority_.issue("server", "IP:127.0.0.1", 0));
   expect_refused(server, trusting(authority_), "certificate has expired");
 }
 
-TEST_F(TlsRefusals, ACertificateForAnotherName) {
+TEST_F(TlsErrors, RejectsNameMismatch) {
   TlsServer server(authority_, authority_.issue("other.example", "DNS:other.example"));
   TlsOptions tls = trusting(authority_);
   expect_refused(server, tls, "IP address mismatch");
@@ -60,7 +60,7 @@ TEST_F(TlsRefusals, ACertificateForAnotherName) {
   EXPECT_EQ(failure(server.address(), tls, 10s), "");
 }
 
-TEST_F(TlsRefusals, WhatTheOptionsDoNotAskForIsNotChecked) {
+TEST_F(TlsErrors, HonorsWeakerCheckLevels) {
   const Authority stranger;
   TlsServer server(authority_, authority_.issue("other.example", "DNS:other.example"));
   TlsOptions tls = trusting(authority_);
@@ -72,22 +72,22 @@ TEST_F(TlsRefusals, WhatTheOptionsDoNotAskForIsNotChecked) {
   EXPECT_EQ(failure(server.address(), tls, 10s), "");
 }
 
-TEST_F(TlsRefusals, AClientWithoutTheCertificateThatTheServerWants) {
+TEST_F(TlsErrors, ReportsMissingClientCertificate) {
   TlsServer server(authority_, authority_.issue("server", "IP:127.0.0.1"), "yes");
   expect_refused(server, trusting(authority_), "certificate");
 }
 
-// Redis waits for the end of what it takes for a line, so nothing at all may come.
-TEST_F(TlsRefusals, APlainServer) {
+// A plaintext server parses the ClientHello as an incomplete inline command and may never reply.
+TEST_F(TlsErrors, ReportsPlaintextServer) {
   LiveServer plain;
   const std::string text = failure(plain.address(), trusting(authority_), 1s);
   EXPECT_NE(text.find("TLS"), std::string::npos) << text;
-  EXPECT_TRUE(ask(plain, {"GET", kJob}).is_nil());
+  EXPECT_TRUE(query(plain, {"GET", kJob}).is_nil());
 }
 
-TEST_F(TlsRefusals, AServerThatHangsInTheHandshakeIsDownUntilItGoesOn) {
+TEST_F(TlsErrors, RecoversFromStalledHandshake) {
   TlsServer server(authority_, authority_.issue("server", "IP:127.0.0.1"));
-  server.process().freeze();  // its kernel still accepts
+  server.process().freeze();  // The kernel still accepts TCP connections.
   Client client({.nodes = {server.address()}, .tls = trusting(authority_)});
   LockOptions options;
   options.request_timeout = 500ms;
@@ -99,7 +99,7 @@ TEST_F(TlsRefusals, AServerThatHangsInTheHandshakeIsDownUntilItGoesOn) {
   EXPECT_TRUE(lock.try_lock_for(60s)) << lock.last_text();
 }
 
-TEST_F(TlsRefusals, AServerThatIsKilledInTheHandshakeIsFoundAgain) {
+TEST_F(TlsErrors, RecoversFromCrashDuringHandshake) {
   TlsServer server(authority_, authority_.issue("server", "IP:127.0.0.1"));
   server.process().freeze();
   Client client({.nodes = {server.address()}, .tls = trusting(authority_)});
@@ -114,12 +114,12 @@ TEST_F(TlsRefusals, AServerThatIsKilledInTheHandshakeIsFoundAgain) {
   EXPECT_TRUE(lock.try_lock_for(60s)) << lock.last_text();
 }
 
-TEST_F(TlsRefusals, FilesThatCannotBeUsed) {
+TEST_F(TlsErrors, RejectsUnusableFiles) {
   const Certificate good = authority_.issue("client", "DNS:a-client");
   const Certificate other = authority_.issue("other", "DNS:other");
   const std::string no_certificate = authority_.write("text", "no certificate\n");
   authority_.openssl("ec -in client.key -aes128 -passout pass:word -out guarded.key");
-  const auto said_of = [&](const TlsOptions& tls) -> std::string {
+  const auto error_for = [&](const TlsOptions& tls) -> std::string {
     try {
       const Client client({.nodes = {"127.0.0.1:1"}, .tls = tls});
     } catch (const LockError& error) {
@@ -129,18 +129,18 @@ TEST_F(TlsRefusals, FilesThatCannotBeUsed) {
     return {};
   };
   const auto expect = [&](const TlsOptions& tls, const std::string& reason) {
-    const std::string said = said_of(tls);
-    EXPECT_NE(said.find(reason), std::string::npos) << said;
+    const std::string message = error_for(tls);
+    EXPECT_NE(message.find(reason), std::string::npos) << message;
   };
   expect({.ca_file = "/nowhere/ca.crt"}, "ca_file '/nowhere/ca.crt': No such file");
   expect({.ca_file = no_certificate}, "ca_file '" + no_certificate);
-  expect({.ca_folder = "/nowhere"}, "ca_folder '/nowhere' is no folder");
+  expect({.ca_folder = "/nowhere"}, "ca_folder '/nowhere' is not a directory");
   expect({.certificate_file = good.file}, "both or neither");
   expect({.key_file = good.key}, "both or neither");
   expect({.certificate_file = no_certificate, .key_file = good.key}, "certificate_file '");
   expect({.certificate_file = good.file, .key_file = other.key}, "key_file '" + other.key);
   expect({.certificate_file = good.file, .key_file = authority_.path("guarded.key")}, "key_file '");
-  EXPECT_EQ(said_of({.certificate_file = good.file, .key_file = good.key}), "");
+  EXPECT_EQ(error_for({.certificate_file = good.file, .key_file = good.key}), "");
 }
 
 }  // namespace

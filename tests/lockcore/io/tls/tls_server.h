@@ -1,4 +1,4 @@
-// A real redis-server that speaks TLS at one port, and plainly at another for the test itself.
+// A real redis-server with a TLS port for the client under test and a plaintext port for checks.
 #pragma once
 
 #include <cstdint>
@@ -15,7 +15,7 @@ namespace holdfast::test {
 
 inline constexpr const char* kJob = "jobs/42";
 
-// What a server or a Sentinel needs to say; `auth` as Redis' tls-auth-clients.
+// Returns the TLS arguments for a server or Sentinel. `auth` is the value of tls-auth-clients.
 inline std::vector<std::string> tls_arguments(std::uint16_t port, const Authority& authority,
                                               const Certificate& own, const std::string& auth) {
   return {"--tls-port",         std::to_string(port),
@@ -38,8 +38,8 @@ class TlsServer {
     by_tls.tls = true;
     return by_tls;
   }
-  // What it says without TLS.
-  Reply says(Command command) { return ask(server_, std::move(command)); }
+  // Runs `command` over the plaintext port.
+  Reply inspect(Command command) { return query(server_, std::move(command)); }
   LiveServer& process() { return server_; }
 
  private:

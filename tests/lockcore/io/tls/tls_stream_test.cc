@@ -1,4 +1,4 @@
-// The connection's bytes by TLS, where OpenSSL and hiredis_ssl have traps of their own.
+// Tests edge cases of reading and writing through OpenSSL and hiredis_ssl.
 #include <gtest/gtest.h>
 #include <openssl/err.h>
 
@@ -15,15 +15,15 @@ namespace {
 
 using namespace std::chrono_literals;
 
-constexpr Duration kPatience = 60s;
+constexpr Duration kLongTimeout = 60s;
 
-class StreamByTls : public testing::Test {
+class TlsStream : public testing::Test {
  protected:
-  StreamByTls() { loop_.use_tls(trusting(authority_)); }
+  TlsStream() { loop_.use_tls(trusting(authority_)); }
   static Task<void> send_all(Env& env, Endpoint endpoint, std::vector<Command> commands,
                              std::vector<CallResult>& results) {
     const auto client = env.connect(endpoint, Role::commands);
-    const Instant deadline = env.now() + kPatience;
+    const Instant deadline = env.now() + kLongTimeout;
     results = co_await Pipeline(*client, std::move(commands), deadline, LateReply());
   }
   static Task<void> kill_after(Env& env, LiveServer& server, Duration delay) {
@@ -44,14 +44,14 @@ class StreamByTls : public testing::Test {
   EventLoop loop_;
 };
 
-// The server answers only when it has all of it, and its session tickets come meanwhile.
-TEST_F(StreamByTls, AFirstCommandMayBeLongerThanAllBuffers) {
+// TLS session tickets arrive while the client is still writing its first command.
+TEST_F(TlsStream, AFirstCommandMayBeLongerThanAllBuffers) {
   const std::string much(32 << 20, 'x');
   const auto results = send({{"SET", "k", much}, {"STRLEN", "k"}});
   EXPECT_TRUE(results.at(1).reply.is_integer(32 << 20)) << results[1].reply.text;
 }
 
-TEST_F(StreamByTls, AnswersOfManyRecordsArriveWhole) {
+TEST_F(TlsStream, RepliesSpanningManyRecordsArriveIntact) {
   std::string much;
   for (int i = 0; i < 100'000; ++i) much += std::to_string(i);
   std::vector<Command> commands = {{"SET", "k", much}};
@@ -61,41 +61,42 @@ TEST_F(StreamByTls, AnswersOfManyRecordsArriveWhole) {
   EXPECT_EQ(generation(), 1u);
 }
 
-// A thread that calls the library may use OpenSSL itself.
-TEST_F(StreamByTls, ErrorsThatSomebodyElseLeftAreNotTheConnections) {
+// The application may use OpenSSL on the same thread and leave errors in its queue.
+TEST_F(TlsStream, IgnoresStaleOpenSslErrors) {
   EXPECT_TRUE(send({{"PING"}}).at(0).answered());
   ERR_raise(ERR_LIB_USER, 1);
-  const auto results = send({{"SET", "k", std::string(32 << 20, 'x')}});  // not all at once
+  const auto results = send({{"SET", "k", std::string(32 << 20, 'x')}});  // Needs several writes.
   EXPECT_TRUE(results.at(0).reply.is_ok()) << results[0].reply.text;
   EXPECT_EQ(generation(), 1u);
 }
 
-TEST_F(StreamByTls, ALostConnectionLeavesWhatWasSentUnknown) {
+TEST_F(TlsStream, LostConnectionMarksSentCommandMaybeExecuted) {
   EXPECT_TRUE(send({{"PING"}}).at(0).answered());
   server_.process().freeze();
   std::vector<CallResult> results;
-  loop_.spawn(send_all(loop_, server_.endpoint(), {{"INCR", "n"}}, results), Lane::caller);
-  loop_.spawn(kill_after(loop_, server_.process(), 50ms), Lane::caller);
+  loop_.spawn(send_all(loop_, server_.endpoint(), {{"INCR", "n"}}, results), ThreadRole::caller);
+  loop_.spawn(kill_after(loop_, server_.process(), 50ms), ThreadRole::caller);
   loop_.run();
-  EXPECT_EQ(results.at(0).known, Known::maybe_executed) << results[0].reply.text;
+  EXPECT_EQ(results.at(0).status, ExecutionStatus::maybe_executed) << results[0].reply.text;
   server_.process().start();
   EXPECT_TRUE(send({{"PING"}}).at(0).answered());
   EXPECT_EQ(generation(), 2u);
 }
 
-// OpenSSL takes all of it in one writing, and is given all of it again while the socket is full:
-// the first commands have long been sent.
-TEST_F(StreamByTls, WhatMayHaveBeenSentIsNotCalledUnsent) {
+// While the socket is full, hiredis keeps retrying SSL_write with the whole buffer, although the
+// first commands in it have already been sent.
+TEST_F(TlsStream, PartlyWrittenBufferCountsAsMaybeExecuted) {
   EXPECT_TRUE(send({{"PING"}}).at(0).answered());
   server_.process().freeze();
   std::vector<Command> commands = {{"INCR", "n"}};
   const std::string megabyte(1 << 20, 'x');
   for (int i = 0; i < 32; ++i) commands.push_back({"SET", "k", megabyte});
   std::vector<CallResult> results;
-  loop_.spawn(send_all(loop_, server_.endpoint(), std::move(commands), results), Lane::caller);
-  loop_.spawn(kill_after(loop_, server_.process(), 50ms), Lane::caller);
+  loop_.spawn(send_all(loop_, server_.endpoint(), std::move(commands), results),
+              ThreadRole::caller);
+  loop_.spawn(kill_after(loop_, server_.process(), 50ms), ThreadRole::caller);
   loop_.run();
-  EXPECT_EQ(results.at(0).known, Known::maybe_executed) << results[0].reply.text;
+  EXPECT_EQ(results.at(0).status, ExecutionStatus::maybe_executed) << results[0].reply.text;
 }
 
 }  // namespace

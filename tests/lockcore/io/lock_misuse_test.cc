@@ -1,4 +1,4 @@
-// Programming mistakes at the front door: each is one clear error, and none loses a lock.
+// Tests misuse of the blocking API. Each case must give a clear error and leave held locks intact.
 #include <gtest/gtest.h>
 
 #include <chrono>
@@ -17,9 +17,9 @@ using namespace std::chrono_literals;
 
 const ClientOptions kNowhere{.nodes = {"127.0.0.1:1"}};
 
-// The text of the LockError that `action` throws, with its code; empty when it throws none.
+// Returns the message of the LockError that `action` throws, or an empty string. Checks its code.
 template <class Action>
-std::string mistake(std::error_code code, Action action) {
+std::string error_message(std::error_code code, Action action) {
   try {
     action();
   } catch (const LockError& error) {
@@ -30,10 +30,10 @@ std::string mistake(std::error_code code, Action action) {
 }
 
 std::string refused_nodes(std::vector<std::string> nodes) {
-  return mistake(LockErrc::invalid, [&] { Client({.nodes = std::move(nodes)}); });
+  return error_message(LockErrc::invalid, [&] { Client({.nodes = std::move(nodes)}); });
 }
 
-TEST(LockMistakes, ClientsWithoutUsableNodesAreRefused) {
+TEST(LockMisuse, ValidatesNodeAddresses) {
   EXPECT_NE(refused_nodes({}).find("at least one node"), std::string::npos);
   EXPECT_NE(refused_nodes({"a:1", "b:1", "a:1"}).find("two votes"), std::string::npos);
   EXPECT_NE(refused_nodes({"a", "a:6379"}).find("two votes"), std::string::npos);
@@ -49,7 +49,7 @@ TEST(LockMistakes, ClientsWithoutUsableNodesAreRefused) {
   EXPECT_NE(refused_nodes({"unix:/" + std::string(107, 'x')}).find("107 bytes"), std::string::npos);
 }
 
-TEST(LockMistakes, MastersThatSentinelsKnowAreNamedWell) {
+TEST(LockMisuse, ValidatesSentinelUrls) {
   for (const char* bad : {"sentinel://", "sentinel://a", "sentinel://a:1/", "sentinel:///m",
                           "sentinel://a,/m", "sentinel://a:x/m", "sentinel://a,a:26379/m"}) {
     EXPECT_NE(refused_nodes({bad}).find("node 'sentinel://"), std::string::npos) << bad;
@@ -63,7 +63,7 @@ TEST(LockMistakes, MastersThatSentinelsKnowAreNamedWell) {
   EXPECT_EQ(refused_nodes({"sentinel://a/m", "sentinel://a/n", "sentinel://b/m"}), "");
 }
 
-TEST(LockMistakes, AnEvenNumberOfNodesIsWarnedOf) {
+TEST(LockMisuse, WarnsAboutRiskyTopologies) {
   EXPECT_TRUE(Client({.nodes = {"a:1"}}).warnings().empty());
   EXPECT_EQ(Client({.nodes = {"a:1", "b:1"}}).warnings().size(), 1u);
   EXPECT_TRUE(Client({.nodes = {"a:1", "b:1", "c:1"}}).warnings().empty());
@@ -72,15 +72,16 @@ TEST(LockMistakes, AnEvenNumberOfNodesIsWarnedOf) {
   EXPECT_TRUE(Client({.nodes = {"sentinel://s:1/a"}}).warnings().empty());
 }
 
-// However it is asked for, it is never left out without a word.
-TEST(LockMistakes, TlsIsRefusedWhenTheBuildHasNone) {
+// No way of requesting TLS may silently fall back to plaintext.
+TEST(LockMisuse, RejectsTlsIfNotBuiltIn) {
   ClientOptions by_option = kNowhere;
   by_option.tls = TlsOptions();
   for (const ClientOptions& options :
        {by_option, ClientOptions{.nodes = {"rediss://127.0.0.1:1"}},
         ClientOptions{.nodes = {"rediss+sentinel://127.0.0.1:1/mymaster"}},
         ClientOptions{.nodes = {"sentinel://rediss://127.0.0.1:1/mymaster"}}}) {
-    const std::string text = mistake(LockErrc::unsupported, [&] { const Client client(options); });
+    const std::string text =
+        error_message(LockErrc::unsupported, [&] { const Client client(options); });
     if (tls_is_built_in()) {
       EXPECT_EQ(text, "");
     } else {
@@ -89,7 +90,7 @@ TEST(LockMistakes, TlsIsRefusedWhenTheBuildHasNone) {
   }
 }
 
-TEST(LockMistakes, AnAddressWithASchemeHasNothingButHostAndPort) {
+TEST(LockMisuse, UrlMayContainOnlyHostAndPort) {
   EXPECT_EQ(refused_nodes({"redis://a:1", "redis://[::1]:1", "redis://b"}), "");
   EXPECT_NE(refused_nodes({"redis://a:1", "a:1", "b:1"}).find("two votes"), std::string::npos);
   for (const char* bad : {"redis://", "redis://user:word@a:1", "redis://a:1/0", "rediss://",
@@ -101,88 +102,87 @@ TEST(LockMistakes, AnAddressWithASchemeHasNothingButHostAndPort) {
   EXPECT_NE(refused_nodes({"rediss://a:1", "a:1", "b:1"}).find("two votes"), std::string::npos);
 }
 
-TEST(LockMistakes, ALockThatCannotWorkIsNotMade) {
+TEST(LockMisuse, ConstructorRejectsInvalidKeyOrTtl) {
   Client client(kNowhere);
   const auto make = [&](const std::string& key, Duration ttl) {
-    return mistake(LockErrc::invalid, [&] {
+    return error_message(LockErrc::invalid, [&] {
       LockOptions options;
       options.ttl = ttl;
       const Lock lock(client, key, options);
     });
   };
   EXPECT_EQ(make("k", 10ms), "");
-  EXPECT_EQ(make(std::string(kLongestKey, 'k'), 10s), "");
+  EXPECT_EQ(make(std::string(kMaxKeyBytes, 'k'), 10s), "");
   EXPECT_NE(make("", 10s).find("empty"), std::string::npos);
-  EXPECT_NE(make(std::string(kLongestKey + 1, 'k'), 10s).find("65535"), std::string::npos);
+  EXPECT_NE(make(std::string(kMaxKeyBytes + 1, 'k'), 10s).find("65535"), std::string::npos);
   for (const Duration ttl : {Duration(-10s), Duration(0s), Duration(9ms), Duration(366 * 24h)}) {
     EXPECT_NE(make("k", ttl).find("ttl must be 10 ms to 365 days"), std::string::npos);
   }
 }
 
-// Three addresses that look like a majority to come.
-TEST(LockMistakes, OneServerBehindSeveralAddressesHasOneVote) {
+TEST(LockMisuse, OneServerBehindSeveralAddressesHasOneVote) {
   test::LiveServer redis;
   const std::string port = std::to_string(redis.by_port().port);
   Client client(
       {.nodes = {"127.0.0.1:" + port, "localhost:" + port, "unix:" + redis.by_socket().unix_path}});
-  LockOptions options = test::patient();
-  options.durable_nodes = true;  // it has just been started
+  LockOptions options = test::relaxed_options();
+  options.durable_nodes = true;  // Otherwise the newly started node would not vote.
   Lock lock(client, "k", options);
   EXPECT_FALSE(lock.try_lock());
   EXPECT_EQ(lock.last_outcome(), AcquireOutcome::refused);
   EXPECT_NE(lock.last_text().find("is the same server as"), std::string::npos) << lock.last_text();
-  EXPECT_TRUE(test::becomes_true([&] { return test::ask(redis, {"DBSIZE"}).is_integer(0); }));
+  EXPECT_TRUE(test::becomes_true([&] { return test::query(redis, {"DBSIZE"}).is_integer(0); }));
 }
 
 class WithServer : public testing::Test {
  protected:
   test::LiveServer redis;
   Client client{{.nodes = {redis.address()}}};
-  Lock lock{client, "k", test::patient()};
+  Lock lock{client, "k", test::relaxed_options()};
 };
-using LockMistakesOn = WithServer;
+using LockMisuseOnServer = WithServer;
 
-// what() ends at the first NUL.
-TEST_F(LockMistakesOn, AKeyOfAnyBytesIsALockAndLeavesRoomForTheReason) {
+// A NUL byte in the key must not truncate what().
+TEST_F(LockMisuseOnServer, BinaryAndLongKeysWorkAndGiveReadableErrors) {
   const auto deadlock = std::make_error_code(std::errc::resource_deadlock_would_occur);
   for (const std::string& key : {std::string("a\0\r\n\xff", 5), std::string(65'535, 'a')}) {
-    Lock odd(client, key, test::patient());
-    Lock plain(client, "a", test::patient());
+    Lock odd(client, key, test::relaxed_options());
+    Lock plain(client, "a", test::relaxed_options());
     const std::scoped_lock both(odd, plain);
-    EXPECT_TRUE(test::ask(redis, {"EXISTS", key}).is_integer(1));
-    const std::string text = mistake(deadlock, [&] { odd.lock(); });
-    EXPECT_NE(text.find("this thread holds it"), std::string::npos) << text;
+    EXPECT_TRUE(test::query(redis, {"EXISTS", key}).is_integer(1));
+    const std::string text = error_message(deadlock, [&] { odd.lock(); });
+    EXPECT_NE(text.find("this thread already holds it"), std::string::npos) << text;
     EXPECT_LT(text.size(), 300u);
     EXPECT_EQ(odd.key(), key);
   }
-  EXPECT_TRUE(test::ask(redis, {"DBSIZE"}).is_integer(0));
+  EXPECT_TRUE(test::query(redis, {"DBSIZE"}).is_integer(0));
 }
 
-TEST_F(LockMistakesOn, ALockThatIsNotHeldIsNotUnlocked) {
+TEST_F(LockMisuseOnServer, OnlyTheOwnerCanUnlock) {
   lock.unlock();
   const auto not_permitted = std::make_error_code(std::errc::operation_not_permitted);
-  EXPECT_NE(mistake(not_permitted, [&] { lock.release(); }), "");
-  EXPECT_NE(mistake(not_permitted, [&] { lock.extend(); }), "");
+  EXPECT_NE(error_message(not_permitted, [&] { lock.release(); }), "");
+  EXPECT_NE(error_message(not_permitted, [&] { lock.extend(); }), "");
   lock.lock();
   std::thread stranger([&] {
     lock.unlock();
-    EXPECT_NE(mistake(not_permitted, [&] { lock.release(); }), "");
-    EXPECT_NE(mistake(not_permitted, [&] { lock.extend(); }), "");
+    EXPECT_NE(error_message(not_permitted, [&] { lock.release(); }), "");
+    EXPECT_NE(error_message(not_permitted, [&] { lock.extend(); }), "");
   });
   stranger.join();
   EXPECT_TRUE(lock.held());
   EXPECT_EQ(lock.release(), ReleaseOutcome::released);
-  EXPECT_NE(mistake(not_permitted, [&] { lock.release(); }), "");
+  EXPECT_NE(error_message(not_permitted, [&] { lock.release(); }), "");
 }
 
-// The system gives the std::thread::id of a thread that has ended to the next one.
-TEST_F(LockMistakesOn, WhatAThreadHadWhenItEndedIsNoOtherThreads) {
+// A new thread can reuse the std::thread::id of one that has exited.
+TEST_F(LockMisuseOnServer, NewThreadDoesNotInheritExitedThreadsLock) {
   std::thread([&] { lock.lock(); }).join();
   std::thread next([&] {
     const auto not_permitted = std::make_error_code(std::errc::operation_not_permitted);
     lock.unlock();
-    EXPECT_NE(mistake(not_permitted, [&] { lock.release(); }), "");
-    Lock same_key(client, "k", test::patient());
+    EXPECT_NE(error_message(not_permitted, [&] { lock.release(); }), "");
+    Lock same_key(client, "k", test::relaxed_options());
     EXPECT_FALSE(same_key.try_lock());
     EXPECT_NE(same_key.last_text().find("another owner"), std::string::npos)
         << same_key.last_text();
@@ -191,8 +191,8 @@ TEST_F(LockMistakesOn, WhatAThreadHadWhenItEndedIsNoOtherThreads) {
   EXPECT_TRUE(lock.held());
 }
 
-TEST_F(LockMistakesOn, ToAskAgainWhatBecameOfAReleaseIsNone) {
-  LockOptions options = test::patient();
+TEST_F(LockMisuseOnServer, ReleaseMayBeRepeatedAfterUnknownOutcome) {
+  LockOptions options = test::relaxed_options();
   options.request_timeout = 250ms;
   Lock hasty(client, "l", options);
   hasty.lock();
@@ -201,54 +201,56 @@ TEST_F(LockMistakesOn, ToAskAgainWhatBecameOfAReleaseIsNone) {
   EXPECT_EQ(hasty.release(), ReleaseOutcome::unknown);
   std::thread stranger([&] {
     const auto not_permitted = std::make_error_code(std::errc::operation_not_permitted);
-    EXPECT_NE(mistake(not_permitted, [&] { hasty.release(); }), "");
+    EXPECT_NE(error_message(not_permitted, [&] { hasty.release(); }), "");
   });
   stranger.join();
   redis.thaw();
 }
 
-TEST_F(LockMistakesOn, AThreadThatHoldsItCannotTakeItAgain) {
+TEST_F(LockMisuseOnServer, DetectsSelfDeadlock) {
   const std::scoped_lock guard(lock);
   const auto deadlock = std::make_error_code(std::errc::resource_deadlock_would_occur);
-  EXPECT_NE(mistake(deadlock, [&] { lock.lock(); }), "");
+  EXPECT_NE(error_message(deadlock, [&] { lock.lock(); }), "");
   EXPECT_FALSE(lock.try_lock());
   EXPECT_EQ(lock.last_outcome(), AcquireOutcome::taken);
   const auto begin = std::chrono::steady_clock::now();
   EXPECT_FALSE(lock.try_lock_for(10s));
-  EXPECT_LT(std::chrono::steady_clock::now() - begin, 5s) << "waiting would be in vain";
+  EXPECT_LT(std::chrono::steady_clock::now() - begin, 5s)
+      << "a self-deadlock must fail immediately";
   EXPECT_TRUE(lock.held());
 }
 
-TEST_F(LockMistakesOn, AServerThatMayNotBeAskedWhoItIsIsNamed) {
-  test::ask(redis, {"ACL", "SETUSER", "default", "-info"});
+TEST_F(LockMisuseOnServer, ReportsServerThatDeniesInfo) {
+  test::query(redis, {"ACL", "SETUSER", "default", "-info"});
   ASSERT_TRUE(lock.try_lock()) << lock.last_text();
   EXPECT_NE(lock.last_text().find("does not say who it is: NOPERM"), std::string::npos)
       << lock.last_text();
-  Lock several = Lock::all_of(client, {"l", "m"}, test::patient());
+  Lock several = Lock::all_of(client, {"l", "m"}, test::relaxed_options());
   ASSERT_TRUE(several.try_lock()) << several.last_text();
   EXPECT_NE(several.last_text().find("does not say who it is: NOPERM"), std::string::npos)
       << several.last_text();
 }
 
-// As when a function that locks calls another one that does: it would wait for itself for ever.
-TEST_F(LockMistakesOn, NorByAnotherObject) {
-  Lock inner(client, "k", test::patient());
+// This happens when a function that holds a key calls another function that locks the same key.
+TEST_F(LockMisuseOnServer, DetectsSelfDeadlockThroughAnotherLock) {
+  Lock inner(client, "k", test::relaxed_options());
   const std::scoped_lock guard(lock);
   const auto deadlock = std::make_error_code(std::errc::resource_deadlock_would_occur);
-  EXPECT_NE(mistake(deadlock, [&] { inner.lock(); }).find("another Lock"), std::string::npos);
+  EXPECT_NE(error_message(deadlock, [&] { inner.lock(); }).find("another Lock"), std::string::npos);
   EXPECT_FALSE(inner.try_lock_for(10s));
   EXPECT_EQ(inner.last_outcome(), AcquireOutcome::taken);
-  Lock unrelated(client, "l", test::patient());
+  Lock unrelated(client, "l", test::relaxed_options());
   unrelated.lock();
   unrelated.unlock();
-  std::thread other([&] { EXPECT_FALSE(inner.try_lock_for(20ms)) << "that one may wait"; });
+  std::thread other(
+      [&] { EXPECT_FALSE(inner.try_lock_for(20ms)) << "another thread simply times out"; });
   other.join();
   EXPECT_TRUE(lock.held());
 }
 
-// It would wait for the other thread, and that one for it.
-TEST_F(LockMistakesOn, NorByAnObjectThatAThreadWaitsBy) {
-  Lock inner(client, "k", test::patient());
+// The two threads would wait for each other.
+TEST_F(LockMisuseOnServer, DetectsSelfDeadlockBehindAQueuedThread) {
+  Lock inner(client, "k", test::relaxed_options());
   lock.lock();
   std::thread other([&] {
     inner.lock();
@@ -256,12 +258,12 @@ TEST_F(LockMistakesOn, NorByAnObjectThatAThreadWaitsBy) {
   });
   std::this_thread::sleep_for(50ms);
   const auto deadlock = std::make_error_code(std::errc::resource_deadlock_would_occur);
-  EXPECT_NE(mistake(deadlock, [&] { inner.lock(); }).find("another Lock"), std::string::npos);
+  EXPECT_NE(error_message(deadlock, [&] { inner.lock(); }).find("another Lock"), std::string::npos);
   lock.unlock();
   other.join();
 }
 
-TEST_F(LockMistakesOn, AnotherThreadsLockIsWaitedForAndNotTaken) {
+TEST_F(LockMisuseOnServer, LockHeldByAnotherThreadIsReportedAsTaken) {
   const std::scoped_lock guard(lock);
   std::thread other([&] {
     EXPECT_FALSE(lock.try_lock());

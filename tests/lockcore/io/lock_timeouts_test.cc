@@ -1,4 +1,4 @@
-// For how long a Lock is waited for and held, and what is said of it meanwhile.
+// Tests the time limits of Lock: wait, unavailable_timeout and max_hold.
 #include <gtest/gtest.h>
 
 #include <atomic>
@@ -17,15 +17,15 @@ namespace {
 
 using namespace std::chrono_literals;
 using std::chrono::steady_clock;
-using test::ask;
 using test::becomes_true;
 using test::LiveServer;
-using test::patient;
+using test::query;
+using test::relaxed_options;
 
-std::string nobody() { return "127.0.0.1:" + std::to_string(test::free_port()); }
+std::string dead_address() { return "127.0.0.1:" + std::to_string(test::free_port()); }
 
 struct Refusal {
-  std::error_code code = {};  // none: it has got the lock
+  std::error_code code = {};  // Unset if the lock was acquired.
   std::string text = {};
   steady_clock::duration after = {};
 };
@@ -41,18 +41,18 @@ Refusal refusal_of(Lock& lock) {
   return {};
 }
 
-TEST(LockBounds, PatienceIsThatOfTheOptions) {
-  Client client({.nodes = {nobody()}});
+TEST(LockTimeouts, LockHonorsUnavailableTimeout) {
+  Client client({.nodes = {dead_address()}});
   Lock lock(client, "k", {.unavailable_timeout = 300ms});
   const Refusal refusal = refusal_of(lock);
   EXPECT_EQ(refusal.code, LockErrc::unreachable) << refusal.text;
   EXPECT_GE(refusal.after, 300ms);
-  EXPECT_LT(refusal.after, 8s) << "without the option it is 10 s";
+  EXPECT_LT(refusal.after, 8s) << "the default of 10 s must not apply";
 }
 
-// Those behind it in the line would else begin to count when it has given up.
-TEST(LockBounds, PatienceCountsFromTheCallOfEachThread) {
-  Client client({.nodes = {nobody()}});
+// A queued thread's timeout must not restart when the thread ahead of it gives up.
+TEST(LockTimeouts, UnavailableTimeoutCountsFromEachThreadsCall) {
+  Client client({.nodes = {dead_address()}});
   Lock lock(client, "k", {.unavailable_timeout = 1s});
   std::vector<std::future<Refusal>> threads;
   for (int i = 0; i < 10; ++i) {
@@ -67,8 +67,8 @@ TEST(LockBounds, PatienceCountsFromTheCallOfEachThread) {
   }
 }
 
-TEST(LockBounds, LockGivesUpOnNodesThatStayDownThoughAnotherThreadGoesOn) {
-  Client client({.nodes = {nobody()}});
+TEST(LockTimeouts, QueuedLockTimesOutWhileAnotherThreadKeepsRetrying) {
+  Client client({.nodes = {dead_address()}});
   Lock lock(client, "k");
   std::atomic<bool> goes_on = true;
   std::thread other([&] {
@@ -82,12 +82,11 @@ TEST(LockBounds, LockGivesUpOnNodesThatStayDownThoughAnotherThreadGoesOn) {
   other.join();
 }
 
-// Somebody has the lock: that is no reason to give up, for whoever tries and for those behind.
-TEST(LockBounds, PatienceIsNotForOwners) {
+TEST(LockTimeouts, UnavailableTimeoutDoesNotApplyToContention) {
   LiveServer redis;
-  ask(redis, {"SET", "k", "somebody-else:1"});
+  query(redis, {"SET", "k", "other-owner:1"});
   Client client({.nodes = {redis.address()}});
-  LockOptions options = patient();
+  LockOptions options = relaxed_options();
   options.unavailable_timeout = 100ms;
   Lock lock(client, "k", options);
   std::vector<std::future<Refusal>> threads;
@@ -95,66 +94,66 @@ TEST(LockBounds, PatienceIsNotForOwners) {
     threads.push_back(std::async(std::launch::async, [&] { return refusal_of(lock); }));
   }
   std::this_thread::sleep_for(600ms);
-  ask(redis, {"DEL", "k"});
+  query(redis, {"DEL", "k"});
   for (auto& thread : threads) EXPECT_EQ(thread.get().text, "");
 }
 
-TEST(LockBounds, WhoFindsAnotherThreadTryingIsToldWhatThatOneWasTold) {
+TEST(LockTimeouts, QueuedThreadReportsTheAcquiringThreadsLastFailure) {
   LiveServer redis;
-  ask(redis, {"SET", "k", "somebody-else:1"});
+  query(redis, {"SET", "k", "other-owner:1"});
   Client client({.nodes = {redis.address()}});
   Lock lock(client, "k", {.retry = 2ms});
   std::thread other([&] {
     lock.lock();
     lock.unlock();
   });
-  const auto is_told = [&lock](const char* what) {
+  const auto reports = [&lock](const char* what) {
     EXPECT_FALSE(lock.try_lock());
     const std::string text = lock.last_text();
-    return text.find("another thread is trying") != text.npos && text.find(what) != text.npos;
+    return text.find("another thread is acquiring") != text.npos && text.find(what) != text.npos;
   };
-  EXPECT_TRUE(becomes_true([&] { return is_told("held by another owner"); })) << lock.last_text();
+  EXPECT_TRUE(becomes_true([&] { return reports("held by another owner"); })) << lock.last_text();
   EXPECT_EQ(lock.last_outcome(), AcquireOutcome::taken);
   redis.kill_hard();
-  EXPECT_TRUE(becomes_true([&] { return is_told("refused"); })) << lock.last_text();
+  EXPECT_TRUE(becomes_true([&] { return reports("refused"); })) << lock.last_text();
   EXPECT_EQ(lock.last_outcome(), AcquireOutcome::unreachable);
   redis.start();
   other.join();
 }
 
-TEST(LockBounds, TheWaitIsNotGrantedAgainBehindTheLine) {
+TEST(LockTimeouts, WaitIncludesTimeInTheQueue) {
   LiveServer redis;
   Client client({.nodes = {redis.address()}});
-  Lock lock(client, "k", patient());
+  Lock lock(client, "k", relaxed_options());
   lock.lock();
   std::thread other([&] {
     const auto begin = steady_clock::now();
     EXPECT_FALSE(lock.try_lock_for(3s));
     const auto waited = steady_clock::now() - begin;
     EXPECT_GE(waited, 3s);
-    EXPECT_LT(waited, 5s) << "2.5 s behind the other thread, then 3 s for the other owner";
+    EXPECT_LT(waited, 5s) << "the 3 s wait must not restart after 2.5 s in the queue";
   });
   std::this_thread::sleep_for(2500ms);
-  ask(redis, {"SET", "k", "somebody-else:1"});
+  query(redis, {"SET", "k", "other-owner:1"});
   lock.unlock();
   other.join();
 }
 
-TEST(LockBounds, MaxHoldLosesItToOthers) {
+TEST(LockTimeouts, MaxHoldLetsAnotherClientAcquire) {
   LiveServer redis;
   Client client({.nodes = {redis.address()}});
   Client next({.nodes = {redis.address()}});
   Lock lock(client, "k", {.ttl = 1s, .request_timeout = 300ms, .max_hold = 1500ms});
-  std::promise<LossReason> told;
-  lock.on_lost([&](LossReason reason) { told.set_value(reason); });
+  std::promise<LossReason> notified;
+  lock.on_lost([&](LossReason reason) { notified.set_value(reason); });
   const auto begin = steady_clock::now();
   lock.lock();
   const std::stop_token lost = lock.lost();
-  Lock other(next, "k", patient());
+  Lock other(next, "k", relaxed_options());
   EXPECT_TRUE(other.try_lock_for(20s)) << other.last_text();
   EXPECT_GE(steady_clock::now() - begin, 1500ms) << "renewed until then";
   EXPECT_FALSE(lock.held());
-  std::future<LossReason> reason = told.get_future();
+  std::future<LossReason> reason = notified.get_future();
   ASSERT_EQ(reason.wait_for(20s), std::future_status::ready);
   EXPECT_EQ(reason.get(), LossReason::max_hold);
   EXPECT_TRUE(becomes_true([&] { return lost.stop_requested(); }));

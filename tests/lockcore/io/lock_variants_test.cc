@@ -1,4 +1,4 @@
-// The lock of several keys, the recursive one, and one that threads share, against real servers.
+// Tests multi-key locks, recursive locks and locks shared between threads, against real servers.
 #include <gtest/gtest.h>
 
 #include <algorithm>
@@ -18,14 +18,14 @@ namespace holdfast {
 namespace {
 
 using namespace std::chrono_literals;
-using test::ask;
 using test::becomes_true;
 using test::LiveServer;
-using test::patient;
+using test::query;
+using test::relaxed_options;
 
 const std::error_code kDeadlock = std::make_error_code(std::errc::resource_deadlock_would_occur);
 
-// Of the LockError that lock() throws; none when it has got it.
+// Returns the code of the LockError that lock() throws, or no error if it succeeds.
 std::error_code error_of(Lock& lock) {
   try {
     lock.lock();
@@ -35,38 +35,38 @@ std::error_code error_of(Lock& lock) {
   return {};
 }
 
-class LockForms : public testing::Test {
+class LockVariants : public testing::Test {
  protected:
-  // Somebody else takes `key`, from whoever has it.
-  void steal(const std::string& key) { ask(redis, {"SET", key, "somebody-else:1"}); }
-  std::int64_t keys() { return ask(redis, {"DBSIZE"}).integer; }
+  // Overwrites `key` with another owner's token.
+  void steal(const std::string& key) { query(redis, {"SET", key, "other-owner:1"}); }
+  std::int64_t keys() { return query(redis, {"DBSIZE"}).integer; }
 
   LiveServer redis;
   Client client{{.nodes = {redis.address()}}};
 };
-using LockOfSeveralKeys = LockForms;
-using RecursiveLock = LockForms;
-using SharedLock = LockForms;
+using MultiKeyLock = LockVariants;
+using RecursiveLock = LockVariants;
+using SharedLock = LockVariants;
 
-TEST_F(LockOfSeveralKeys, IsNotHadOfAReplicaThatMayBeWritten) {
-  ask(redis, {"CONFIG", "SET", "replica-read-only", "no"});
-  ask(redis, {"REPLICAOF", "127.0.0.1", "1"});
-  Lock lock = Lock::all_of(client, {"a", "b"}, patient());
+TEST_F(MultiKeyLock, RejectsWritableReplica) {
+  query(redis, {"CONFIG", "SET", "replica-read-only", "no"});
+  query(redis, {"REPLICAOF", "127.0.0.1", "1"});
+  Lock lock = Lock::all_of(client, {"a", "b"}, relaxed_options());
   EXPECT_FALSE(lock.try_lock());
   EXPECT_NE(lock.last_text().find("is not a master"), std::string::npos) << lock.last_text();
   EXPECT_TRUE(becomes_true([&] { return keys() == 0; }));
 }
 
-// The connection lives on: Redis closes none when its master becomes a replica.
-TEST_F(LockForms, AreNotHadOfAMasterThatBecameAReplicaMeanwhile) {
-  Lock one(client, "a", patient());
-  Lock several = Lock::all_of(client, {"b", "c"}, patient());
+// REPLICAOF does not close client connections, so the client must check the role again.
+TEST_F(LockVariants, RejectMasterThatBecameAReplica) {
+  Lock one(client, "a", relaxed_options());
+  Lock several = Lock::all_of(client, {"b", "c"}, relaxed_options());
   for (Lock* lock : {&one, &several}) {
     EXPECT_TRUE(lock->try_lock());
     lock->unlock();
   }
-  ask(redis, {"CONFIG", "SET", "replica-read-only", "no"});
-  ask(redis, {"REPLICAOF", "127.0.0.1", "1"});
+  query(redis, {"CONFIG", "SET", "replica-read-only", "no"});
+  query(redis, {"REPLICAOF", "127.0.0.1", "1"});
   std::this_thread::sleep_for(1100ms);
   for (Lock* lock : {&several, &one}) {
     EXPECT_FALSE(lock->try_lock());
@@ -74,14 +74,14 @@ TEST_F(LockForms, AreNotHadOfAMasterThatBecameAReplicaMeanwhile) {
   }
 }
 
-TEST_F(LockOfSeveralKeys, HasAllOrNone) {
-  Lock all = Lock::all_of(client, {"c", "a", "b", "a"}, patient());
+TEST_F(MultiKeyLock, AcquiresAllKeysOrNone) {
+  Lock all = Lock::all_of(client, {"c", "a", "b", "a"}, relaxed_options());
   steal("b");
   EXPECT_FALSE(all.try_lock());
   EXPECT_EQ(all.last_outcome(), AcquireOutcome::taken);
   EXPECT_TRUE(all.last_text().starts_with("b: ")) << all.last_text();
   EXPECT_EQ(keys(), 1);
-  ask(redis, {"DEL", "b"});
+  query(redis, {"DEL", "b"});
   {
     const std::scoped_lock guard(all);
     EXPECT_TRUE(all.held());
@@ -92,14 +92,14 @@ TEST_F(LockOfSeveralKeys, HasAllOrNone) {
   EXPECT_EQ(keys(), 0);
 }
 
-// On several servers the keys are taken one after the other: in an order that all share.
-TEST(LocksOfSeveralKeys, DoNotWaitForEachOther) {
+// With several servers the keys are acquired one by one, in the same order for every client.
+TEST(MultiKeyLocks, OppositeKeyOrdersDoNotDeadlock) {
   for (const std::size_t nodes : {1u, 3u}) {
     std::deque<LiveServer> servers(nodes);
     ClientOptions options;
     for (const LiveServer& server : servers) options.nodes.push_back(server.address());
-    LockOptions lock_options = patient();
-    lock_options.durable_nodes = true;  // they have just been started
+    LockOptions lock_options = relaxed_options();
+    lock_options.durable_nodes = true;  // Otherwise newly started nodes would not vote.
     std::atomic<int> inside = 0;
     const auto take = [&](const std::vector<std::string>& keys) {
       Client client(options);
@@ -118,36 +118,36 @@ TEST(LocksOfSeveralKeys, DoNotWaitForEachOther) {
   }
 }
 
-TEST_F(LockOfSeveralKeys, IsLostWithTheFirstOfThem) {
-  Lock all = Lock::all_of(client, {"a", "b"}, patient());
+TEST_F(MultiKeyLock, IsLostWhenAnyKeyIsLost) {
+  Lock all = Lock::all_of(client, {"a", "b"}, relaxed_options());
   all.lock();
   const std::stop_token lost = all.lost();
   steal("b");
   EXPECT_FALSE(all.extend());
   EXPECT_FALSE(all.held());
   EXPECT_TRUE(becomes_true([&] { return lost.stop_requested(); }));
-  EXPECT_EQ(ask(redis, {"EXISTS", "a"}), Reply::number(1));
+  EXPECT_EQ(query(redis, {"EXISTS", "a"}), Reply::number(1));
   EXPECT_EQ(all.release(), ReleaseOutcome::not_owner);
-  EXPECT_EQ(ask(redis, {"EXISTS", "a"}), Reply::number(0));
-  EXPECT_EQ(ask(redis, {"GET", "b"}), Reply::bulk("somebody-else:1"));
+  EXPECT_EQ(query(redis, {"EXISTS", "a"}), Reply::number(0));
+  EXPECT_EQ(query(redis, {"GET", "b"}), Reply::bulk("other-owner:1"));
 }
 
-TEST_F(LockOfSeveralKeys, IsCertainForNoLongerThanEachOfThem) {
+TEST_F(MultiKeyLock, ValidityIsTheMinimumOverAllKeys) {
   for (const char* renewed : {"a", "b"}) {
-    LockOptions options = patient();
+    LockOptions options = relaxed_options();
     options.ttl = 6s;
     options.request_timeout = 1s;
     Lock all = Lock::all_of(client, {"a", "b"}, options);
     all.lock();
-    ask(redis, {"ACL", "SETUSER", "default", "resetkeys", std::string("~") + renewed});
-    std::this_thread::sleep_for(3s);  // the other's renewal was refused a second ago
+    query(redis, {"ACL", "SETUSER", "default", "resetkeys", std::string("~") + renewed});
+    std::this_thread::sleep_for(3s);  // The ACL rejects the other key's renewal at 2 s.
     EXPECT_LT(all.valid_for(), 3s) << renewed;
-    ask(redis, {"ACL", "SETUSER", "default", "allkeys"});
+    query(redis, {"ACL", "SETUSER", "default", "allkeys"});
   }
 }
 
-TEST_F(LockOfSeveralKeys, HasAFencingTokenForEach) {
-  LockOptions fenced = patient();
+TEST_F(MultiKeyLock, HasOneFencingTokenPerKey) {
+  LockOptions fenced = relaxed_options();
   fenced.fencing = true;
   Lock alone(client, "b", fenced);
   alone.lock();
@@ -162,8 +162,8 @@ TEST_F(LockOfSeveralKeys, HasAFencingTokenForEach) {
   EXPECT_EQ(all.fencing_token("b"), 0);
 }
 
-TEST_F(LockOfSeveralKeys, IsRefusedToAThreadThatHasOneOfThem) {
-  LockOptions bounded = patient();
+TEST_F(MultiKeyLock, DetectsSelfDeadlockOnOverlappingKeys) {
+  LockOptions bounded = relaxed_options();
   bounded.wait = 10s;
   Lock some = Lock::all_of(client, {"a", "b"}, bounded);
   Lock one(client, "b", bounded);
@@ -175,13 +175,13 @@ TEST_F(LockOfSeveralKeys, IsRefusedToAThreadThatHasOneOfThem) {
   EXPECT_EQ(keys(), 2);
 }
 
-TEST_F(LockOfSeveralKeys, NeedsOne) {
+TEST_F(MultiKeyLock, RejectsEmptyKeyListAndEmptyKey) {
   EXPECT_THROW(Lock::all_of(client, {}), LockError);
   EXPECT_THROW(Lock::all_of(client, {"a", ""}), LockError);
 }
 
 TEST_F(RecursiveLock, IsReleasedByTheOutermostUnlock) {
-  Lock lock = Lock::recursive(client, "k", patient());
+  Lock lock = Lock::recursive(client, "k", relaxed_options());
   {
     const std::scoped_lock outer(lock);
     {
@@ -198,8 +198,8 @@ TEST_F(RecursiveLock, IsReleasedByTheOutermostUnlock) {
   EXPECT_EQ(keys(), 0);
 }
 
-TEST_F(RecursiveLock, SendsNothingForInnerSections) {
-  Lock lock = Lock::recursive(client, "k", patient());
+TEST_F(RecursiveLock, NestedLockingSendsNoCommands) {
+  Lock lock = Lock::recursive(client, "k", relaxed_options());
   const std::scoped_lock outer(lock);
   redis.freeze();
   const auto begin = std::chrono::steady_clock::now();
@@ -207,12 +207,13 @@ TEST_F(RecursiveLock, SendsNothingForInnerSections) {
     const std::scoped_lock inner(lock);
     EXPECT_TRUE(lock.held());
   }
-  EXPECT_LT(std::chrono::steady_clock::now() - begin, 5s) << "a frozen node was waited for";
+  EXPECT_LT(std::chrono::steady_clock::now() - begin, 5s)
+      << "a nested lock waited for the paused server";
   redis.thaw();
 }
 
-TEST_F(RecursiveLock, BeginsNoInnerSectionOnceItIsLost) {
-  Lock lock = Lock::recursive(client, "k", patient());
+TEST_F(RecursiveLock, NestedLockFailsAfterLoss) {
+  Lock lock = Lock::recursive(client, "k", relaxed_options());
   lock.lock();
   lock.lock();
   steal("k");
@@ -220,14 +221,14 @@ TEST_F(RecursiveLock, BeginsNoInnerSectionOnceItIsLost) {
   EXPECT_EQ(error_of(lock), LockErrc::too_late);
   EXPECT_FALSE(lock.try_lock());
   lock.unlock();
-  EXPECT_FALSE(lock.try_lock()) << "the outer section is not left yet";
+  EXPECT_FALSE(lock.try_lock()) << "the outermost unlock() has not been called yet";
   lock.unlock();
-  ask(redis, {"DEL", "k"});
+  query(redis, {"DEL", "k"});
   EXPECT_TRUE(lock.try_lock());
 }
 
-TEST_F(RecursiveLock, TellsByItsInnerReleaseWhetherItHasLasted) {
-  Lock lock = Lock::recursive(client, "k", patient());
+TEST_F(RecursiveLock, NestedReleaseReportsWhetherLeaseIsValid) {
+  Lock lock = Lock::recursive(client, "k", relaxed_options());
   for (int time = 0; time < 3; ++time) lock.lock();
   EXPECT_EQ(lock.release(), ReleaseOutcome::released);
   steal("k");
@@ -236,18 +237,18 @@ TEST_F(RecursiveLock, TellsByItsInnerReleaseWhetherItHasLasted) {
   EXPECT_EQ(lock.release(), ReleaseOutcome::not_owner);
 }
 
-TEST_F(RecursiveLock, IsReleasedByItsDestructorHoweverOftenItWasTaken) {
+TEST_F(RecursiveLock, DestructorReleasesAllLevels) {
   {
-    Lock lock = Lock::recursive(client, "k", patient());
+    Lock lock = Lock::recursive(client, "k", relaxed_options());
     lock.lock();
     lock.lock();
   }
   EXPECT_EQ(keys(), 0);
 }
 
-// As of a mutex, the thread that gives it back would take it again before any that waits is awake.
-TEST_F(SharedLock, IsHadInTheOrderOfTheCalls) {
-  Lock lock(client, "k", patient());
+// With an unfair mutex, the releasing thread would lock again before a waiter wakes up.
+TEST_F(SharedLock, ThreadsAcquireInFifoOrder) {
+  Lock lock(client, "k", relaxed_options());
   std::atomic<int> taken = 0;
   std::atomic<bool> inside = false;
   std::atomic<bool> done = false;
@@ -269,7 +270,7 @@ TEST_F(SharedLock, IsHadInTheOrderOfTheCalls) {
   }
   done = true;
   again_and_again.join();
-  // Not all of them: this thread may have stood still before its call.
+  // Allow some misses, because this thread can be preempted just before it calls lock().
   EXPECT_GE(std::count(passed_over.begin(), passed_over.end(), 0), 70);
 }
 

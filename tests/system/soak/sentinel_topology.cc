@@ -11,8 +11,8 @@
 #include "scenarios/format/parse.h"
 #include "scenarios/live/backends/redis/sentinels.h"
 #include "scenarios/live/environment_failure.h"
+#include "tests/system/soak/replica_progress.h"
 #include "tests/system/soak/soaked_lock.h"
-#include "tests/system/soak/spread.h"
 #include "tests/system/soak/topology.h"
 
 namespace holdfast::soak {
@@ -23,11 +23,11 @@ using namespace std::chrono_literals;
 
 namespace {
 
-constexpr Duration kBetweenLooks = 20ms;
-// For longer than a lease: who has the lock at the begin does not have it all the time.
+constexpr Duration kPollInterval = 20ms;
+// Replication is stalled for longer than the TTL, so that the lock changes owner meanwhile.
 constexpr Duration kHeldBack = 1200ms;
-// Clients use a master for a second after a Sentinel has named it.
-constexpr Duration kTrust = MasterConnection::kNamedFor + 200ms;
+// How long clients may keep using a master after a Sentinel last reported it.
+constexpr Duration kMasterCacheTime = MasterConnection::kNamedFor + 200ms;
 
 scenario::Scenario three_servers() {
   auto parsed = scenario::parse_text(R"({ "holdfast": 1, "name": "soak", "description": "x",
@@ -38,13 +38,13 @@ scenario::Scenario three_servers() {
   return std::get<scenario::Scenario>(std::move(parsed));
 }
 
-class WatchedServers final : public Topology {
+class SentinelTopology final : public Topology {
  public:
-  explicit WatchedServers(const Ground& ground)
-      : Topology(ground.seed),
-        replicas_(static_cast<std::size_t>(ground.replicas)),
+  explicit SentinelTopology(const TopologyOptions& setup)
+      : Topology(setup.seed),
+        replicas_(static_cast<std::size_t>(setup.replicas)),
         scenario_(three_servers()),
-        mesh_(proxy_, ground.folder) {
+        mesh_(proxy_, setup.folder) {
     const live::ServerBinary binary = live::find_server_binary();
     for (const auto& spec : scenario_.servers) {
       mesh_.add_server(spec.name, live::Traffic::replication);
@@ -58,15 +58,15 @@ class WatchedServers final : public Topology {
     for (const auto& spec : scenario_.servers) {
       live::RedisOptions options;
       options.name = spec.name;
-      options.folder = ground.folder / spec.name;
+      options.folder = setup.folder / spec.name;
       live::configure_for_sentinel(spec, mesh_, options);
       servers_.push_back({spec.name, std::make_unique<live::RedisProcess>(binary, options)});
     }
     servers_[0].process->wait_for_replicas(2, 10s);
-    sentinels_ = std::make_unique<live::Sentinels>(scenario_, mesh_, binary, ground.folder);
+    sentinels_ = std::make_unique<live::Sentinels>(scenario_, mesh_, binary, setup.folder);
     master_ = scenario_.servers[0].name;
-    for (const auto& name : scenario_.sentinels) opinions_.emplace_back(name, master_);
-    strike_later();
+    for (const auto& name : scenario_.sentinels) views_.emplace_back(name, master_);
+    schedule_fault();
   }
 
   std::vector<std::string> nodes() const override {
@@ -77,27 +77,27 @@ class WatchedServers final : public Topology {
     }
     return {"sentinel://" + sentinels + "/" + scenario_.servers[0].name};
   }
-  void go_on() override {
-    do_what_is_due(host_now());
-    look();
+  void poll() override {
+    run_due(host_now());
+    poll_roles();
   }
-  std::vector<Upheaval> upheavals() const override { return upheavals_; }
+  std::vector<Disruption> disruptions() const override { return disruptions_; }
 
  private:
   struct Server {
     std::string name;
     std::unique_ptr<live::RedisProcess> process;
-    bool master_of = false;  // it has a master's data and gets all that is new
-    bool grants = false;     // it calls itself a master and has the replicas that must confirm
-    std::optional<Instant> killed = {};  // and not back yet
+    bool is_synced = false;              // Is a connected replica of the current master.
+    bool grants = false;                 // Is a master with enough replicas to satisfy WAIT.
+    std::optional<Instant> killed = {};  // Set while the server is down.
   };
 
-  void strike_later() {
-    later(host_now() + between(3s, 6s), [this] { strike(); });
+  void schedule_fault() {
+    later(host_now() + between(3s, 6s), [this] { inject_fault(); });
   }
-  void strike() {
-    strike_later();
-    const std::size_t lot = kills_ == 0 ? 9 : below(10);  // the master first
+  void inject_fault() {
+    schedule_fault();
+    const std::size_t lot = kills_ == 0 ? 9 : below(10);  // The first fault hits the master.
     if (lot == 0) return kill_sentinel(scenario_.sentinels[below(3)]);
     const auto is_victim = [&](const Server& server) {
       return server.process->is_responsive() && (server.name == master_) == (lot > 2);
@@ -118,39 +118,40 @@ class WatchedServers final : public Topology {
   void kill(Server& server) {
     server.process->kill_hard();
     server.killed = host_now();
-    server.master_of = server.grants = false;
+    server.is_synced = server.grants = false;
     ++kills_;
     for (live::ProxyLink* link : links_to(server)) {
-      if (link->counters().to_client.queued > 0) link->reset();  // what was held back is lost
+      if (link->counters().to_client.queued > 0) link->reset();  // Discard the held data.
       link->release(live::Direction::to_client);
     }
     if (server.name == master_) {
-      for (Server& replica : servers_) hear_out(replica);
+      for (Server& replica : servers_) drain_replica(replica);
     } else if (Server& master = find(master_); master.process->is_responsive()) {
-      spread_.may_have_reached(token_at(master));
+      progress_.may_have_reached(token_at(master));
     }
-    // Soon enough, now and then, that nobody has noticed.
+    // Sometimes restart the server before the Sentinels notice that it is down.
     const Duration dead = kills_ > 1 && below(3) == 0 ? between(300ms, 1500ms) : between(3s, 4s);
-    later(host_now() + dead, [this, &server] { come_back(server); });
+    later(host_now() + dead, [this, &server] { restart(server); });
   }
-  // What was on its way to the replica is there when it has seen the master's end.
-  void hear_out(Server& replica) {
-    if (!replica.master_of) return;
-    const Instant patience = host_now() + 5s;
-    while (replica.master_of) {
-      look_at(replica);
-      if (host_now() > patience) throw live::EnvironmentFailure(replica.name + " follows the dead");
+  // Waits until the replica sees its master link close, so that it has applied all data in flight.
+  void drain_replica(Server& replica) {
+    if (!replica.is_synced) return;
+    const Instant deadline = host_now() + 5s;
+    while (replica.is_synced) {
+      poll_server(replica);
+      if (host_now() > deadline)
+        throw live::EnvironmentFailure(replica.name + " did not notice that its master died");
     }
-    spread_.reached(replica.name, token_at(replica));
+    progress_.reached(replica.name, token_at(replica));
   }
-  void come_back(Server& server) {
+  void restart(Server& server) {
     server.process->restart(Persistence::none, std::nullopt);
     if (server.name == master_) {
-      upheavals_.push_back({*server.killed, *server.killed,
-                            server.name + ", the master, lost its keys and was not missed"});
-      spread_.begins_anew();
+      disruptions_.push_back({*server.killed, *server.killed,
+                              server.name + " (master) restarted empty without a failover"});
+      progress_.reset();
     } else {
-      spread_.reached(server.name, 0);
+      progress_.reached(server.name, 0);
     }
     server.killed.reset();
   }
@@ -163,88 +164,90 @@ class WatchedServers final : public Topology {
           [sentinel] { sentinel->restart(Persistence::none, std::nullopt); });
   }
 
-  void look() {
+  void poll_roles() {
     const Instant now = host_now();
-    if (now - looked_ < kBetweenLooks) return;
+    if (now - last_poll_ < kPollInterval) return;
     if (const auto how = sentinels_->unexpected_exit()) throw live::EnvironmentFailure(*how);
     for (Server& server : servers_) {
       if (const auto how = server.process->unexpected_exit()) throw live::EnvironmentFailure(*how);
-      if (server.process->is_responsive()) look_at(server);
+      if (server.process->is_responsive()) poll_server(server);
     }
-    for (auto& [sentinel, opinion] : opinions_) {
-      if (sentinels_->find(sentinel)->is_responsive()) hear(sentinel, opinion, now);
+    for (auto& [sentinel, view] : views_) {
+      if (sentinels_->find(sentinel)->is_responsive()) poll_sentinel(sentinel, view, now);
     }
-    if (now < agreed_ && find(replaced_).grants) both_grant();
-    looked_ = now;
+    if (now < agreed_ && find(replaced_).grants) record_split_brain();
+    last_poll_ = now;
   }
-  void look_at(Server& server) {
-    const std::int64_t token = token_at(server);  // while it is a replica still, if it is one then
+  void poll_server(Server& server) {
+    const std::int64_t token = token_at(server);  // Read before ROLE, in case of a promotion.
     const Reply role = server.process->call({"ROLE"});
     const bool is_master = role.elements.at(0).text == "master";
     server.grants = is_master && role.elements.at(2).elements.size() >= replicas_;
-    server.master_of = !is_master && role.elements.at(3).text == "connected" &&
+    server.is_synced = !is_master && role.elements.at(3).text == "connected" &&
                        mesh_.name_at_port(std::to_string(role.elements.at(2).integer)) == master_;
-    if (server.master_of) spread_.reached(server.name, token);
+    if (server.is_synced) progress_.reached(server.name, token);
   }
   static std::int64_t token_at(Server& server) {
     return std::atoll(server.process->call({"GET", fence_key(kSoakedKey)}).text.c_str());
   }
-  // The first that names another counts. Until the last one does, and for as long as clients trust
-  // what they were told, some may ask the old master.
-  void hear(const std::string& sentinel, std::string& opinion, Instant now) {
+  // Records a failover when the first Sentinel reports a new master. Clients may use the old master
+  // until all Sentinels agree and their cached address has expired.
+  void poll_sentinel(const std::string& sentinel, std::string& view, Instant now) {
     const std::string named = sentinels_->reported_master(sentinel, scenario_.servers[0].name);
-    if (!named.empty() && named != opinion) {
-      opinion = named;
+    if (!named.empty() && named != view) {
+      view = named;
       if (named != master_) replace(named, now);
     }
-    if (opinion != master_) agreed_ = now + kTrust;
+    if (view != master_) agreed_ = now + kMasterCacheTime;
   }
   void replace(const std::string& named, Instant now) {
     const std::optional<Instant> killed = find(master_).killed;
-    Lost lost = spread_.taken_over_by(named);
-    // Without WAIT nothing need be at any replica; what a master that lives on grants may be at
-    // some.
+    TokenRange lost = progress_.promote(named);
+    // There is no upper bound on the lost grants without WAIT, or if the old master is still
+    // running.
     if (replicas_ == 0 || !killed) lost = {lost.above};
     const std::string what = fmt::format("{} had tokens up to {} when {} {}", named, lost.above,
                                          master_, killed ? "was killed" : "was replaced");
-    upheavals_.push_back({killed.value_or(looked_), killed.value_or(now), what, lost});
+    disruptions_.push_back({killed.value_or(last_poll_), killed.value_or(now), what, lost});
     replaced_ = std::exchange(master_, named);
-    both_.reset();
-    agreed_ = now + kTrust;
+    split_brain_.reset();
+    agreed_ = now + kMasterCacheTime;
     ++failovers_;
   }
-  void both_grant() {
-    if (!both_) {
-      both_ = upheavals_.size();
-      upheavals_.push_back({looked_, agreed_, replaced_ + " granted locks beside " + master_});
+  void record_split_brain() {
+    if (!split_brain_) {
+      split_brain_ = disruptions_.size();
+      disruptions_.push_back(
+          {last_poll_, agreed_, replaced_ + " was master at the same time as " + master_});
     }
-    upheavals_[*both_].to = agreed_;
+    disruptions_[*split_brain_].to = agreed_;
   }
   Server& find(const std::string& name) {
     return *std::find_if(servers_.begin(), servers_.end(),
                          [&](const Server& server) { return server.name == name; });
   }
 
-  std::size_t replicas_;  // that confirm each grant
+  std::size_t replicas_;  // Replicas that must acknowledge each grant.
   scenario::Scenario scenario_;
   live::Proxy proxy_;
   live::Mesh mesh_;
   std::vector<Server> servers_;
   std::unique_ptr<live::Sentinels> sentinels_;
   std::string master_;
-  std::vector<std::pair<std::string, std::string>> opinions_;  // sentinel, server
-  std::vector<Upheaval> upheavals_;
-  Spread spread_;
-  std::string replaced_;             // the last master but one
-  Instant agreed_{};                 // from then on nobody asks that one
-  std::optional<std::size_t> both_;  // the upheaval of its being asked still
-  Instant looked_{};
+  // Each Sentinel and the master that it reports.
+  std::vector<std::pair<std::string, std::string>> views_;
+  std::vector<Disruption> disruptions_;
+  ReplicaProgress progress_;
+  std::string replaced_;                    // The previous master.
+  Instant agreed_{};                        // When clients stop using the previous master.
+  std::optional<std::size_t> split_brain_;  // Index of the disruption for the current split brain.
+  Instant last_poll_{};
 };
 
 }  // namespace
 
-std::unique_ptr<Topology> make_watched(const Ground& ground) {
-  return std::make_unique<WatchedServers>(ground);
+std::unique_ptr<Topology> make_sentinel(const TopologyOptions& setup) {
+  return std::make_unique<SentinelTopology>(setup);
 }
 
 }  // namespace holdfast::soak

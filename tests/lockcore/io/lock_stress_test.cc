@@ -1,5 +1,5 @@
-// Threads that do anything with locks that they share, while servers die and at last their client:
-// every call returns, nothing is used after its end (run under the sanitizers), no key stays.
+// Stress test: threads make random calls on shared locks while a server crashes and the Client is
+// destroyed. Every call must return and no key may remain. Run it under the sanitizers too.
 #include <gtest/gtest.h>
 
 #include <atomic>
@@ -21,7 +21,7 @@ namespace {
 using namespace std::chrono_literals;
 using Locks = std::vector<std::unique_ptr<Lock>>;
 
-// Two for each key. Leases so short that many are lost.
+// Creates two Locks per key, with leases so short that many are lost.
 Locks locks_of(Client& client) {
   Locks locks;
   for (int i = 0; i < 6; ++i) {
@@ -73,15 +73,15 @@ void do_anything(const Locks& locks, unsigned seed, const std::atomic<bool>& sto
   while (!stop) {
     try {
       do_something(*locks[random() % locks.size()], random());
-    } catch (const LockError&) {  // mistakes are welcome
+    } catch (const LockError&) {  // Misuse is part of the test.
     }
   }
   for (const auto& lock : locks) lock->unlock();
 }
 
-class LockTurmoil : public testing::TestWithParam<int> {};
+class LockStress : public testing::TestWithParam<int> {};
 
-TEST_P(LockTurmoil, EndsWell) {
+TEST_P(LockStress, AllCallsReturnAndNoKeyRemains) {
   test::LiveServer servers[3];
   std::optional<Client> client;
   std::vector<std::string> nodes;
@@ -102,16 +102,16 @@ TEST_P(LockTurmoil, EndsWell) {
     servers[0].kill_hard();
     servers[0].start();
   }
-  if (GetParam() > 1) client.reset();  // under them
+  if (GetParam() > 1) client.reset();  // The threads are still using it.
   stop = true;
   for (auto& thread : threads) thread.join();
   for (const auto& server : servers) {
-    const auto empty = [&] { return test::ask(server, {"KEYS", "k*"}).elements.empty(); };
+    const auto empty = [&] { return test::query(server, {"KEYS", "k*"}).elements.empty(); };
     EXPECT_TRUE(test::becomes_true(empty));
   }
 }
 
-INSTANTIATE_TEST_SUITE_P(OfOneAndOfThree, LockTurmoil, testing::Range(0, 4));
+INSTANTIATE_TEST_SUITE_P(SingleAndRedlock, LockStress, testing::Range(0, 4));
 
 }  // namespace
 }  // namespace holdfast

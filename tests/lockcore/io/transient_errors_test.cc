@@ -1,5 +1,5 @@
-// Servers that refuse for a while, whatever the reason: nobody is told that he has a lock, the text
-// says why, and a lock that is held lives on or is told as lost.
+// Tests transient server errors (BUSY, LOADING, MISCONF, MASTERDOWN). An acquire must fail with the
+// server's message, and a held lock must either survive or be reported as lost.
 #include <gtest/gtest.h>
 
 #include <chrono>
@@ -17,8 +17,7 @@ namespace {
 
 using namespace std::chrono_literals;
 
-// Loads 3,000 keys of a kilobyte after a restart, in half a minute unless it is told to hurry, and
-// looks for commands after each.
+// A server that takes 30 s to load 3,000 keys after a restart, and replies LOADING meanwhile.
 struct Server : LiveServer {
   Server()
       : LiveServer({"--key-load-delay", "10000", "--loading-process-events-interval-bytes", "1024",
@@ -26,31 +25,31 @@ struct Server : LiveServer {
   std::future<Reply> script = {};
 };
 
-// A snapshot cannot take the place of a folder.
+// Creating a directory at this path makes BGSAVE fail.
 std::filesystem::path snapshot(const Server& redis) { return redis.folder() / "dump.rdb"; }
 
 struct State {
-  const char* code;  // how the server's word begins
+  const char* code;  // The prefix of the error reply.
   void (*begin)(Server&);
   void (*end)(Server&);
 };
-void end_script(Server& redis) { ask(redis, {"SCRIPT", "KILL"}); }
-void load_at_once(Server& redis) { ask(redis, {"CONFIG", "SET", "key-load-delay", "0"}); }
-void lead_again(Server& redis) { ask(redis, {"REPLICAOF", "NO", "ONE"}); }
+void end_script(Server& redis) { query(redis, {"SCRIPT", "KILL"}); }
+void load_at_once(Server& redis) { query(redis, {"CONFIG", "SET", "key-load-delay", "0"}); }
+void lead_again(Server& redis) { query(redis, {"REPLICAOF", "NO", "ONE"}); }
 
 constexpr State kStates[] = {
     {"BUSY",
      [](Server& redis) {
-       ask(redis, {"CONFIG", "SET", "busy-reply-threshold", "10"});
-       const auto endless = [&redis] { return ask(redis, {"EVAL", "while true do end", "0"}); };
+       query(redis, {"CONFIG", "SET", "busy-reply-threshold", "10"});
+       const auto endless = [&redis] { return query(redis, {"EVAL", "while true do end", "0"}); };
        redis.script = std::async(std::launch::async, endless);
      },
      end_script},
     {"LOADING",
      [](Server& redis) {
-       ask(redis,
-           {"EVAL", "for i = 1, 3000 do redis.call('SET', i, string.rep('x', 1000)) end", "0"});
-       ask(redis, {"SAVE"});
+       query(redis,
+             {"EVAL", "for i = 1, 3000 do redis.call('SET', i, string.rep('x', 1000)) end", "0"});
+       query(redis, {"SAVE"});
        redis.kill_hard();
        redis.start();
      },
@@ -58,27 +57,28 @@ constexpr State kStates[] = {
     {"MISCONF",
      [](Server& redis) {
        std::filesystem::create_directory(snapshot(redis));
-       ask(redis, {"CONFIG", "SET", "save", "3600 1"});
-       ask(redis, {"BGSAVE"});
+       query(redis, {"CONFIG", "SET", "save", "3600 1"});
+       query(redis, {"BGSAVE"});
      },
      [](Server& redis) {
        std::filesystem::remove(snapshot(redis));
-       ask(redis, {"BGSAVE"});
+       query(redis, {"BGSAVE"});
      }},
     {"MASTERDOWN",
      [](Server& redis) {
-       ask(redis, {"CONFIG", "SET", "replica-read-only", "no"});  // which it would say first
-       ask(redis, {"CONFIG", "SET", "replica-serve-stale-data", "no"});
-       ask(redis, {"REPLICAOF", "127.0.0.1", "1"});
+       // Otherwise the error is READONLY.
+       query(redis, {"CONFIG", "SET", "replica-read-only", "no"});
+       query(redis, {"CONFIG", "SET", "replica-serve-stale-data", "no"});
+       query(redis, {"REPLICAOF", "127.0.0.1", "1"});
      },
      lead_again},
 };
 
-class PassingStates : public testing::TestWithParam<std::tuple<State, bool>> {
+class TransientErrors : public testing::TestWithParam<std::tuple<State, bool>> {
  protected:
-  PassingStates() {
+  TransientErrors() {
     options_.ttl = 60s;
-    options_.fencing = std::get<1>(GetParam());  // by a script
+    options_.fencing = std::get<1>(GetParam());  // With fencing, acquire uses a script.
   }
   void begin() {
     state_.begin(redis_);
@@ -88,15 +88,15 @@ class PassingStates : public testing::TestWithParam<std::tuple<State, bool>> {
     state_.end(redis_);
     EXPECT_TRUE(becomes_true([this] { return !write().is_error(); }));
   }
-  Reply write() { return ask(redis_, {"SET", "other", "x"}); }
+  Reply write() { return query(redis_, {"SET", "other", "x"}); }
 
   const State& state_ = std::get<0>(GetParam());
   Server redis_;
   Client client_{ClientOptions{.nodes = {redis_.address()}}};
-  LockOptions options_ = patient();
+  LockOptions options_ = relaxed_options();
 };
 
-TEST_P(PassingStates, GiveNoLockAndSayWhy) {
+TEST_P(TransientErrors, AcquireFailsWithTheServerError) {
   Lock lock(client_, "k", options_);
   begin();
   EXPECT_FALSE(lock.try_lock());
@@ -107,7 +107,7 @@ TEST_P(PassingStates, GiveNoLockAndSayWhy) {
   EXPECT_TRUE(lock.try_lock_for(20s)) << lock.last_text();
 }
 
-TEST_P(PassingStates, LeaveALockThatOutlastsThem) {
+TEST_P(TransientErrors, LongLeaseSurvives) {
   Lock lock(client_, "k", options_);
   lock.lock();
   begin();
@@ -118,17 +118,17 @@ TEST_P(PassingStates, LeaveALockThatOutlastsThem) {
   EXPECT_EQ(lock.release(), ReleaseOutcome::released);
 }
 
-TEST_P(PassingStates, EndALeaseThatCannotBeRenewed) {
+TEST_P(TransientErrors, ShortLeaseExpires) {
   options_.ttl = 1s;
   options_.request_timeout = 300ms;
   std::promise<LossReason> loss;
-  std::future<LossReason> told = loss.get_future();
+  std::future<LossReason> notified = loss.get_future();
   Lock lock(client_, "k", options_);
   lock.on_lost([&loss](LossReason reason) { loss.set_value(reason); });
   lock.lock();
   begin();
-  ASSERT_EQ(told.wait_for(20s), std::future_status::ready);
-  EXPECT_EQ(told.get(), LossReason::expired);
+  ASSERT_EQ(notified.wait_for(20s), std::future_status::ready);
+  EXPECT_EQ(notified.get(), LossReason::expired);
   EXPECT_FALSE(lock.held());
   EXPECT_FALSE(lock.extend());
   end();
@@ -138,7 +138,7 @@ TEST_P(PassingStates, EndALeaseThatCannotBeRenewed) {
   EXPECT_TRUE(next.try_lock_for(20s)) << next.last_text();
 }
 
-INSTANTIATE_TEST_SUITE_P(All, PassingStates,
+INSTANTIATE_TEST_SUITE_P(All, TransientErrors,
                          testing::Combine(testing::ValuesIn(kStates), testing::Bool()),
                          [](const auto& one) {
                            return std::string(std::get<0>(one.param).code) +
