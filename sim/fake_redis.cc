@@ -3,7 +3,6 @@
 #include <stdexcept>
 #include <string>
 
-#include "sim/redis/server_observer.h"
 #include "sim/world.h"
 
 namespace holdfast::sim {
@@ -45,11 +44,11 @@ struct FakeRedis::State final : ServerObserver, ProcessHooks {
     world.process(kTest).start([](Env&) { return idle(); });
   }
 
-  FailpointAction at_failpoint(history::ActorId, Point, std::uint64_t) override {
+  FailpointAction at_failpoint(history::ActorId, Failpoint, std::uint64_t) override {
     return FailpointAction::proceed;
   }
-  void paused(history::ActorId, std::optional<Lane>) override {}
-  void resumed(history::ActorId, std::optional<Lane>) override {}
+  void paused(history::ActorId, std::optional<ThreadRole>) override {}
+  void resumed(history::ActorId, std::optional<ThreadRole>) override {}
   void crashed(history::ActorId) override {}
 
   World world;
@@ -74,7 +73,7 @@ void FakeRedis::advance(Duration by) {
   kernel.advance(kernel.now() + by);
 }
 
-void FakeRedis::spawn(Task<void> task) { env().spawn(std::move(task), Lane::caller); }
+void FakeRedis::spawn(Task<void> task) { env().spawn(std::move(task), ThreadRole::caller); }
 
 void FakeRedis::run(Task<void> task) {
   bool done = false;
@@ -87,7 +86,8 @@ void FakeRedis::run_until(const std::function<bool()>& done) {
   for (std::uint64_t events = 0; !done(); ++events) {
     const Kernel::End end = kernel.run(SimTime::max(), 1);
     if ((end == Kernel::End::idle && !done()) || events == kMaxEvents) {
-      throw std::logic_error("the coroutine waits for what will never come");
+      throw std::logic_error(
+          "FakeRedis::run: the coroutine did not finish; check for an endless wait");
     }
   }
 }

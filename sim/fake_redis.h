@@ -1,6 +1,5 @@
-// FakeRedis: a Redis for unit tests, inside the test: no process, no socket, no sleeping. It
-// answers as the simulated server does (FIDELITY.md), and its clock stands still until the test
-// steps it.
+// An in-process simulated Redis for unit tests. It uses no socket and never sleeps: time passes
+// only when the test advances it. sim/README.md lists the supported features.
 //
 //   FakeRedis redis;
 //   redis.call({"SET", "session:7", "ada", "PX", "1000"});
@@ -24,23 +23,23 @@ namespace holdfast::sim {
 
 class FakeRedis {
  public:
-  static constexpr std::string_view kName = "redis";  // Endpoint{kName} leads to it
+  static constexpr std::string_view kName = "redis";  // Connect with Endpoint{kName}.
 
   explicit FakeRedis(RedisVersion version = RedisVersion::redis_7_0);
   ~FakeRedis();
   FakeRedis(const FakeRedis&) = delete;
   FakeRedis& operator=(const FakeRedis&) = delete;
 
-  // What the server answers; all calls share one connection. Time passes only while a blocking
-  // command waits. Without an answer (it is crashed or paused) an error that says so, after a
-  // minute of virtual time.
+  // Sends a command on a shared connection and returns the reply. Time passes only while the
+  // command blocks. Returns an error reply if none arrives within one simulated minute, for example
+  // because the server is crashed or paused.
   Reply call(Command command);
 
-  // For code that speaks through the lock core's interfaces: its environment, and its connection.
+  // Return the environment and the connection for code that uses the lock library's interfaces.
   Env& env();
   std::shared_ptr<RedisClient> client();
-  // Runs a coroutine of that code to its end; virtual time passes as far as it waits. Throws
-  // std::logic_error when it waits for what will never come.
+  // Runs a coroutine to completion, advancing time whenever it waits. Throws std::logic_error if
+  // the coroutine cannot finish.
   template <class T>
   T run(Task<T> task) {
     std::optional<T> result;
@@ -50,10 +49,10 @@ class FakeRedis {
   }
   void run(Task<void> task);
 
-  // Lets time pass: what becomes due in it (expiries, timers, deadlines) happens in order.
+  // Advances time. Expiries, timers and deadlines in the interval fire in order.
   void advance(Duration by);
 
-  // Faults: pause(), crash(), restart(), step_wall(), set_wall_rate(), inject_error(), evict() ...
+  // Returns the server, for injecting faults such as pause(), crash() or step_wall().
   RedisServer& server();
 
  private:

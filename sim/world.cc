@@ -10,7 +10,7 @@
 namespace holdfast::sim {
 
 struct World::Impl final : ClientProcess::Directory {
-  // One server and its view of the network.
+  // Connects one server to the network.
   struct Host final : ServerHost {
     Host(Impl& owner, history::NodeId number, ServerObserver& observer)
         : impl(owner), node(number), server(owner.kernel, *this, observer) {}
@@ -56,7 +56,7 @@ struct World::Impl final : ClientProcess::Directory {
     for (std::size_t i = 0; i < plan.clients.size(); ++i) {
       if (plan.clients[i].actor == actor) return *processes[i];
     }
-    HOLDFAST_UNREACHABLE();  // actors are checked before a run
+    HOLDFAST_UNREACHABLE();  // Scenario validation rejects unknown actors.
   }
   void reset_nodes(std::uint64_t seed);
   void reset_processes(std::uint64_t seed);
@@ -67,7 +67,7 @@ struct World::Impl final : ClientProcess::Directory {
   LatencyTable latency;
   Kernel kernel;
   Network network{kernel};
-  // Those of the largest plan so far: the first ones are in use.
+  // These two vectors never shrink. A smaller plan uses only the first elements.
   std::vector<std::unique_ptr<Host>> nodes;
   std::vector<std::unique_ptr<ClientProcess>> processes;
   std::vector<Node*> servers;
@@ -99,7 +99,7 @@ void World::Impl::reset_processes(std::uint64_t seed) {
   cluster_nodes.clear();
   for (std::size_t i = 0; i < plan.clients.size(); ++i) {
     const ClientPlan& client = plan.clients[i];
-    // Machines were started at different times: nothing may compare their monotonic clocks.
+    // Give each monotonic clock its own origin, to expose code that compares them across hosts.
     const Duration since_boot = std::chrono::hours(1) + std::chrono::seconds(977) * i;
     processes[i]->reset(
         {client.actor, seed, since_boot, plan.wall_epoch + client.wall_offset, client.clock_ppm});

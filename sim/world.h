@@ -1,5 +1,5 @@
-// World: everything that is simulated in one run: kernel, servers, client processes, network.
-// Reset, not rebuilt, from run to run.
+// A World holds everything that one run simulates: the event kernel, the network, the Redis servers
+// and the client processes. It is reset between runs so that its memory can be reused.
 #pragma once
 
 #include <cstdint>
@@ -17,9 +17,9 @@
 namespace holdfast::sim {
 
 struct NodePlan {
-  ServerOptions server;  // server.node counts from 1 in the order of the plan
+  ServerOptions server;  // `server.node` must be the 1-based position in WorldPlan::nodes.
   history::NodeId replica_of = 0;
-  Duration wall_offset{};  // of its clock at the start
+  Duration wall_offset{};  // The initial skew of the node's wall clock.
   std::int64_t wall_ppm = 0;
 };
 struct ClientPlan {
@@ -32,7 +32,7 @@ struct WorldPlan {
   std::vector<NodePlan> nodes;
   std::vector<ClientPlan> clients;
   Latency latency;
-  // Wall time at true time zero: a constant, so that runs do not depend on the date.
+  // The Unix time at simulation time zero. It is constant so that runs do not depend on the date.
   Duration wall_epoch = std::chrono::seconds(1'700'000'000);
 };
 
@@ -43,35 +43,35 @@ class World {
   World(const World&) = delete;
   World& operator=(const World&) = delete;
 
-  // Sets up the plan for one run. The same plan again is cheap.
+  // Prepares a new run. Repeating the same plan is cheap.
   void reset(const WorldPlan& plan, std::uint64_t seed);
 
   Kernel& kernel();
   RedisServer& server(history::NodeId node);
   Process& process(history::ActorId actor);
 
-  // Clients reach address `address` (a node's name in the plan) at this node from now on; their
-  // connections to the node it meant before are reset.
+  // Points the address of node `address` at `node`, like a DNS change, and resets the existing
+  // connections to that address. resolve() returns the node that an address points at.
   void redirect(history::NodeId address, history::NodeId node);
   history::NodeId resolve(history::NodeId address) const;
 
-  // Links between one client and one node's *server*. A cut is effective at once, in the given
-  // direction; `refuse` also resets what is connected.
+  // Partitions `client` from `node`, effective immediately. PartitionMode::refuse ignores
+  // `direction` and also resets open connections.
   void partition(history::ActorId client, history::NodeId node, Direction direction,
                  PartitionMode mode);
-  // What still is cut stays cut.
+  // Heals a partition. `remaining` describes what other active faults still block on this link.
   void heal(history::ActorId client, history::NodeId node, LinkPartition remaining = {});
-  // False: nothing was connected or connecting.
+  // Resets the link's connections. Returns false if none was open or connecting.
   bool reset_connections(history::ActorId client, history::NodeId node);
-  // Added to each message's latency in that direction from now on; zero ends it.
+  // Adds `extra` to the latency of later messages in `direction`. Zero removes the delay.
   void delay(history::ActorId client, history::NodeId node, Direction direction, Duration extra);
-  // The next `count` replies on that link are lost: executed, never told. A stream has no gaps: a
-  // connection that lost a reply delivers none of the later ones either. With the last of them the
-  // connection that carried it is reset when `then_reset`. `on_first_drop` runs when the first is
-  // lost, `on_finished` when all are and the client has none of those connections any more.
+  // Drops the next `count` replies on the link; the server still executes the commands. TCP has no
+  // gaps, so a connection that lost a reply delivers no later ones. If `then_reset` is set, the
+  // last drop resets its connection. `on_first_drop` runs at the first drop. `on_finished` runs
+  // once all replies have been dropped and every affected connection is closed.
   void drop_replies(history::ActorId client, history::NodeId node, std::uint32_t count,
                     bool then_reset, Action on_first_drop = {}, Action on_finished = {});
-  // Of that client, or of all that have connections when 0.
+  // Returns the counters of one link, or the sum over all links to `node` if `client` is 0.
   Traffic traffic(history::ActorId client, history::NodeId node) const;
 
  private:

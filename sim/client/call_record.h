@@ -1,5 +1,4 @@
-// CallRecord: what a client process remembers of one exchange until its coroutine goes on and its
-// last reply has come.
+// The state of one Redis call, kept until its coroutine has resumed and its last reply has arrived.
 #pragma once
 
 #include <cstdint>
@@ -13,21 +12,21 @@ namespace holdfast::sim {
 class SimRedisClient;
 
 struct CallRecord {
-  Exchange* exchange = nullptr;  // null: the coroutine went on, or is gone
-  LateReply late = {};           // set at the deadline
-  std::uint32_t generation = 0;  // of this slot
-  std::uint32_t alarm = 0;       // of the deadline, plus one; 0: none
-  std::uint32_t replies = 0;     // expected
-  std::uint32_t received = 0;    // of them
-  Lane lane = Lane::caller;
-  bool settled = false;      // the results are final
-  bool outstanding = false;  // in its client's list
-  bool asking = false;       // sent behind ASKING, whose answer has not come
+  Exchange* exchange = nullptr;  // Null once the coroutine has resumed or been destroyed.
+  LateReply late = {};           // Receives replies that arrive after the deadline.
+  std::uint32_t generation = 0;  // Incremented each time this slot is freed.
+  std::uint32_t alarm = 0;       // The index of the deadline alarm plus one, or 0 if none.
+  std::uint32_t replies = 0;     // The number of replies expected.
+  std::uint32_t received = 0;    // The number of replies received so far.
+  ThreadRole thread = ThreadRole::caller;
+  bool settled = false;      // The results are final.
+  bool outstanding = false;  // The call is in its client's unsent or in-flight queue.
+  bool asking = false;       // The call follows an ASKING whose reply is still pending.
 
-  // Fills all results from the first unanswered one on.
-  void fill(Known known, std::string_view text) {
+  // Fails every command that has no reply yet, and makes the results final.
+  void fill(ExecutionStatus status, std::string_view text) {
     for (std::size_t i = received; i < exchange->results.size(); ++i) {
-      exchange->results[i] = {known, Reply::error(text)};
+      exchange->results[i] = {status, Reply::error(text)};
     }
     settled = true;
   }

@@ -20,7 +20,7 @@ std::uint32_t allocate_slot(std::vector<T>& slots, std::vector<std::uint32_t>& f
   return index;
 }
 
-std::size_t thread_index(Lane lane) { return static_cast<std::size_t>(lane); }
+std::size_t thread_index(ThreadRole thread) { return static_cast<std::size_t>(thread); }
 
 }  // namespace
 
@@ -46,12 +46,12 @@ void ClientProcess::reset(const Start& start) {
   delayed_events_ = 0;
 }
 
-// -- life
+// -- Lifecycle
 
 void ClientProcess::start(std::function<Task<void>(Env&)> program) {
   program_ = std::move(program);
   running_ = true;
-  spawn(program_(*this), Lane::caller);
+  spawn(program_(*this), ThreadRole::caller);
 }
 
 void ClientProcess::restart() {
@@ -62,7 +62,7 @@ void ClientProcess::restart() {
   }
   if (running_) crash_now();
   running_ = true;
-  spawn(program_(*this), Lane::caller);
+  spawn(program_(*this), ThreadRole::caller);
 }
 
 void ClientProcess::crash() {
@@ -80,8 +80,8 @@ void ClientProcess::crash_now() {
   hooks_.crashed(actor_);
 }
 
-// Frames first: their destructors take themselves off timers and connections. What those had sent
-// is still under way.
+// Destroys the coroutine frames first, because their destructors deregister from timers and
+// connections. Requests that were already sent stay in flight.
 void ClientProcess::tear_down() noexcept {
   scope_.clear();
   for (SimRedisClient* client : clients_) client->process_died();
@@ -96,26 +96,26 @@ void ClientProcess::tear_down() noexcept {
   records_.clear();
   free_records_.clear();
   watches_.clear();
-  paused_ = thread_paused_[0] = thread_paused_[1] = false;  // nothing pauses either
+  paused_ = thread_paused_[0] = thread_paused_[1] = false;
   working_ = false;
   paused_time_ = Duration::zero();
   pending_ = {};
 }
 
-// -- pause and resume
+// -- Pause and resume
 
-void ClientProcess::pause(std::optional<Lane> lane) {
+void ClientProcess::pause(std::optional<ThreadRole> thread) {
   if (!running_) return;
-  if (!busy_) return pause_now(lane);
-  if (lane) {
-    pending_.pause_thread[thread_index(*lane)] = true;
+  if (!busy_) return pause_now(thread);
+  if (thread) {
+    pending_.pause_thread[thread_index(*thread)] = true;
   } else {
     pending_.pause = true;
   }
 }
 
-void ClientProcess::pause_now(std::optional<Lane> lane) {
-  bool& flag = lane ? thread_paused_[thread_index(*lane)] : paused_;
+void ClientProcess::pause_now(std::optional<ThreadRole> thread) {
+  bool& flag = thread ? thread_paused_[thread_index(*thread)] : paused_;
   if (flag) return;
   const bool was_paused = worker_paused();
   flag = true;
@@ -124,21 +124,21 @@ void ClientProcess::pause_now(std::optional<Lane> lane) {
     if (working_) ++delayed_events_;
   }
   hold_ready_work();
-  hooks_.paused(actor_, lane);
+  hooks_.paused(actor_, thread);
 }
 
-void ClientProcess::resume(std::optional<Lane> lane) {
-  bool& flag = lane ? thread_paused_[thread_index(*lane)] : paused_;
+void ClientProcess::resume(std::optional<ThreadRole> thread) {
+  bool& flag = thread ? thread_paused_[thread_index(*thread)] : paused_;
   if (!flag) return;
   const bool was_paused = worker_paused();
   flag = false;
   if (was_paused && !worker_paused()) paused_time_ += now() - paused_since_;
-  hooks_.resumed(actor_, lane);
+  hooks_.resumed(actor_, thread);
   release_held_work();
 }
 
 bool ClientProcess::is_held(const Work& work) const {
-  return paused_ || (work.thread_specific && thread_paused_[thread_index(work.lane)]);
+  return paused_ || (work.thread_specific && thread_paused_[thread_index(work.thread)]);
 }
 
 void ClientProcess::hold(const Work& work) {
@@ -157,8 +157,8 @@ void ClientProcess::hold_ready_work() {
   }
 }
 
-// libuv runs overdue timers before it looks at the sockets; a process that was stopped in its poll
-// finds the sockets first. The seed says which.
+// Queues the work that a pause held back. The seed chooses whether timers or messages go first:
+// libuv normally runs overdue timers first, but reads sockets first if it was paused while polling.
 void ClientProcess::release_held_work() {
   const bool timers_first = resume_order_.next() >> 63 == 0;
   scratch_.swap(held_);
@@ -181,11 +181,11 @@ void ClientProcess::apply_pending_faults() {
     return;
   }
   if (pending.pause) pause_now(std::nullopt);
-  if (pending.pause_thread[0]) pause_now(Lane::caller);
-  if (pending.pause_thread[1]) pause_now(Lane::watchdog);
+  if (pending.pause_thread[0]) pause_now(ThreadRole::caller);
+  if (pending.pause_thread[1]) pause_now(ThreadRole::watchdog);
 }
 
-bool ClientProcess::pass(Point point) {
+bool ClientProcess::hit_failpoint(Failpoint point) {
   const std::uint64_t nth = ++failpoint_hits_[static_cast<std::size_t>(point)];
   switch (hooks_.at_failpoint(actor_, point, nth)) {
     case FailpointAction::proceed:
@@ -201,13 +201,13 @@ bool ClientProcess::pass(Point point) {
          !pending_.pause_thread[thread_index(current_thread_)];
 }
 
-// -- what makes the process do something
+// -- Event loop
 
 void ClientProcess::deliver(const Work& work) {
   if (is_held(work)) {
     hold(work);
   } else if (!ready_.empty()) {
-    queue(work);  // not before what came earlier
+    queue(work);  // Preserve the arrival order.
   } else {
     run(work);
   }
@@ -227,7 +227,7 @@ void ClientProcess::schedule_ready() {
 void ClientProcess::next_ready(void* self, std::uint64_t) {
   auto& process = *static_cast<ClientProcess*>(self);
   process.next_ready_ = {};
-  if (process.ready_.empty()) return;  // its connection went away in the meantime
+  if (process.ready_.empty()) return;  // The item was removed after this event was scheduled.
   process.run(process.ready_.pop_front());
   process.schedule_ready();
 }
@@ -253,13 +253,13 @@ void ClientProcess::run(const Work& work) {
 
 void ClientProcess::run_alarm(const Work& work) {
   const Alarm alarm = alarms_[work.index];
-  if (alarm.generation != work.generation) return;  // disarmed in the meantime
+  if (alarm.generation != work.generation) return;  // The alarm was cancelled after it fired.
   std::uint32_t plus_one = work.index + 1;
   free_alarm(plus_one);
   if (alarm.kind == Alarm::Kind::timer) {
     auto& timer = *static_cast<Timer*>(alarm.target);
     timer.armed = false;
-    return resume_coroutine(timer.waiting, timer.lane);
+    return resume_coroutine(timer.waiting, timer.thread);
   }
   auto& client = *static_cast<SimRedisClient*>(alarm.target);
   if (alarm.kind == Alarm::Kind::retry) return client.retry();
@@ -271,19 +271,19 @@ void ClientProcess::run_completion(const Work& work) {
   CallRecord& record = records_[work.index];
   if (record.generation != work.generation || record.exchange == nullptr) return;
   Exchange& exchange = *std::exchange(record.exchange, nullptr);
-  const Lane lane = record.lane;
+  const ThreadRole thread = record.thread;
   release_if_done(work.index);
   exchange.pending = false;
-  resume_coroutine(exchange.waiting, lane);
+  resume_coroutine(exchange.waiting, thread);
 }
 
-void ClientProcess::resume_coroutine(std::coroutine_handle<> coroutine, Lane lane) {
-  current_thread_ = lane;
+void ClientProcess::resume_coroutine(std::coroutine_handle<> coroutine, ThreadRole thread) {
+  current_thread_ = thread;
   holdfast::resume(coroutine);
-  current_thread_ = Lane::caller;
+  current_thread_ = ThreadRole::caller;
 }
 
-// -- alarms: what is due at a reading of the process's clock
+// -- Alarms
 
 std::uint32_t ClientProcess::new_alarm(Alarm::Kind kind, void* target, std::uint32_t index,
                                        Instant at) {
@@ -323,7 +323,7 @@ void ClientProcess::alarm_due(void* self, std::uint64_t argument) {
   const auto number = static_cast<std::uint32_t>(argument);
   Alarm& alarm = process.alarms_[number];
   alarm.event = {};
-  Work work{Work::Kind::timer, Lane::caller, true, number, alarm.generation, nullptr};
+  Work work{Work::Kind::timer, ThreadRole::caller, true, number, alarm.generation, nullptr};
   switch (alarm.kind) {
     case Alarm::Kind::unused:
       return;
@@ -334,11 +334,11 @@ void ClientProcess::alarm_due(void* self, std::uint64_t argument) {
       return action.run(action.self, action.argument);
     }
     case Alarm::Kind::timer:
-      work.lane = static_cast<Timer*>(alarm.target)->lane;
+      work.thread = static_cast<Timer*>(alarm.target)->thread;
       break;
     case Alarm::Kind::deadline:
       work.kind = Work::Kind::deadline;
-      work.lane = process.records_[alarm.index].lane;
+      work.thread = process.records_[alarm.index].thread;
       break;
     case Alarm::Kind::retry:
       work.kind = Work::Kind::retry;
@@ -361,7 +361,7 @@ void ClientProcess::freeze_monotonic(bool frozen) {
 
 void ClientProcess::schedule_all() {
   for (std::size_t number = 0; number < alarms_.size(); ++number) {
-    if (!alarms_[number].event) continue;  // unused, or due and waiting for its turn
+    if (!alarms_[number].event) continue;  // The alarm is unused or has already fired.
     kernel_.cancel(alarms_[number].event);
     schedule(static_cast<std::uint32_t>(number));
   }
@@ -375,22 +375,24 @@ void ClientProcess::watch_clock(std::uint32_t tag, Instant at, Action action) {
   if (action.run != nullptr) watch.alarm = new_alarm(Alarm::Kind::watch, nullptr, tag, at) + 1;
 }
 
-// -- timers and coroutines
+// -- Env
 
 void ClientProcess::arm(Timer& timer, Instant at) {
-  if (!timer.own_lane) timer.lane = current_thread_;
+  if (!timer.thread_is_fixed) timer.thread = current_thread_;
   timer.armed = true;
-  timer.world[0] = new_alarm(Alarm::Kind::timer, &timer, 0, at) + 1;
+  timer.impl_data[0] = new_alarm(Alarm::Kind::timer, &timer, 0, at) + 1;
 }
 
 void ClientProcess::disarm(Timer& timer) noexcept {
   if (!timer.armed) return;
   timer.armed = false;
-  auto plus_one = static_cast<std::uint32_t>(timer.world[0]);
+  auto plus_one = static_cast<std::uint32_t>(timer.impl_data[0]);
   free_alarm(plus_one);
 }
 
-void ClientProcess::spawn(Task<void> task, Lane lane) { scope_.spawn(std::move(task), lane); }
+void ClientProcess::spawn(Task<void> task, ThreadRole thread) {
+  scope_.spawn(std::move(task), thread);
+}
 
 void ClientProcess::random(std::span<std::byte> out) {
   std::uint64_t bits = 0;
@@ -402,7 +404,7 @@ void ClientProcess::random(std::span<std::byte> out) {
 
 std::shared_ptr<RedisClient> ClientProcess::connect(const Endpoint& endpoint, Role role) {
   const history::NodeId address = directory_.address(endpoint.name);
-  HOLDFAST_CHECK(address != 0);  // names are checked before a run
+  HOLDFAST_CHECK(address != 0);  // Scenario validation rejects unknown node names.
   if (role != Role::commands) {
     auto client = detail::make_pooled<SimRedisClient>(*this, address);
     clients_.push_back(client.get());
@@ -417,7 +419,7 @@ std::shared_ptr<RedisClient> ClientProcess::connect(const Endpoint& endpoint, Ro
   return shared_[index];
 }
 
-// -- calls
+// -- Redis calls
 
 std::uint32_t ClientProcess::new_record(Exchange& exchange) {
   const std::uint32_t number = allocate_slot(records_, free_records_);
@@ -426,9 +428,9 @@ std::uint32_t ClientProcess::new_record(Exchange& exchange) {
   record.alarm = 0;
   record.replies = static_cast<std::uint32_t>(exchange.commands.size());
   record.received = 0;
-  record.lane = exchange.lane.value_or(current_thread_);
+  record.thread = exchange.thread.value_or(current_thread_);
   record.settled = record.outstanding = record.asking = false;
-  exchange.world = number;
+  exchange.impl_data = number;
   return number;
 }
 
@@ -450,12 +452,12 @@ std::uint32_t ClientProcess::arm_retry(SimRedisClient& client, Instant at) {
 }
 
 void ClientProcess::message_arrived(SimRedisClient& client) {
-  deliver({Work::Kind::message, Lane::caller, false, 0, client.epoch(), &client});
+  deliver({Work::Kind::message, ThreadRole::caller, false, 0, client.epoch(), &client});
 }
 
 void ClientProcess::complete_now(std::uint32_t number) {
   const CallRecord& record = records_[number];
-  const Work work{Work::Kind::completion, record.lane, true, number, record.generation, nullptr};
+  const Work work{Work::Kind::completion, record.thread, true, number, record.generation, nullptr};
   if (is_held(work)) {
     held_.push_back(work);
   } else {
@@ -465,14 +467,14 @@ void ClientProcess::complete_now(std::uint32_t number) {
 
 void ClientProcess::complete_later(std::uint32_t number) {
   const CallRecord& record = records_[number];
-  queue({Work::Kind::completion, record.lane, true, number, record.generation, nullptr});
+  queue({Work::Kind::completion, record.thread, true, number, record.generation, nullptr});
 }
 
 void ClientProcess::deliver_late_reply(const CallRecord& record, const CallResult& result) {
   const LateReply late = record.late;
-  current_thread_ = record.lane;
+  current_thread_ = record.thread;
   late.listener->on_late(late.tag, result);
-  current_thread_ = Lane::caller;
+  current_thread_ = ThreadRole::caller;
 }
 
 void ClientProcess::remove_client(SimRedisClient& client) noexcept {

@@ -1,5 +1,5 @@
-// ClientProcess: Process and its Env. Everything that makes a coroutine of it go on passes through
-// deliver(): a due timer, a message, a completed call. That is where a pause takes hold.
+// Implements Process, and the Env that the lock library runs on in a simulation. Each timer,
+// message and call completion is a Work item. A pause works by holding those items back.
 #pragma once
 
 #include <cstdint>
@@ -27,18 +27,18 @@ namespace holdfast::sim {
 
 class ClientProcess final : public Process, public Env {
  public:
-  // Finds the address of a node by its name; 0: there is none.
+  // Resolves node names. address() returns 0 for an unknown name.
   class Directory {
    public:
     virtual ~Directory() = default;
     virtual history::NodeId address(std::string_view name) const = 0;
-    // The nodes of the cluster that it belongs to; none: it belongs to none.
+    // Returns all nodes of the given node's Redis Cluster, or nothing for a standalone node.
     virtual std::span<const history::NodeId> cluster(history::NodeId) const { return {}; }
   };
   struct Start {
     history::ActorId actor = 0;
     std::uint64_t seed = 0;
-    Duration monotonic{};  // readings at true time zero
+    Duration monotonic{};  // The clock readings at simulation time zero.
     Duration wall{};
     std::int64_t ppm = 0;
   };
@@ -46,7 +46,7 @@ class ClientProcess final : public Process, public Env {
   ClientProcess(Kernel& kernel, Network& network, const Directory& directory, ProcessHooks& hooks);
   ~ClientProcess() override;
 
-  // A new run, in two steps: end() while kernel and network are still those of the old one.
+  // Between runs, call end() before resetting the kernel and network, and reset() afterwards.
   void end() noexcept;
   void reset(const Start& start);
 
@@ -54,8 +54,8 @@ class ClientProcess final : public Process, public Env {
   Env& env() override { return *this; }
   history::ActorId actor() const override { return actor_; }
   void start(std::function<Task<void>(Env&)> program) override;
-  void pause(std::optional<Lane> lane) override;
-  void resume(std::optional<Lane> lane) override;
+  void pause(std::optional<ThreadRole> thread) override;
+  void resume(std::optional<ThreadRole> thread) override;
   bool paused() const override { return paused_; }
   std::uint64_t delayed_events() const override { return delayed_events_; }
   void set_working(bool working) override { working_ = working; }
@@ -75,60 +75,60 @@ class ClientProcess final : public Process, public Env {
   WallInstant wall_now() override { return WallInstant(wall_.read(kernel_.now())); }
   void arm(Timer& timer, Instant at) override;
   void disarm(Timer& timer) noexcept override;
-  void spawn(Task<void> task, Lane lane) override;
+  void spawn(Task<void> task, ThreadRole thread) override;
   void random(std::span<std::byte> out) override;
   std::shared_ptr<RedisClient> connect(const Endpoint& endpoint, Role role) override;
-  bool pass(Point point) override;
+  bool hit_failpoint(Failpoint point) override;
 
-  // -- for its connections
+  // -- Used by SimRedisClient
   Network& network() { return network_; }
   const Directory& directory() const { return directory_; }
   CallRecord& record(std::uint32_t index) { return records_[index]; }
   std::uint32_t new_record(Exchange& exchange);
   void release_if_done(std::uint32_t record);
   void arm_deadline(std::uint32_t record, SimRedisClient& client, Instant at);
-  std::uint32_t arm_retry(SimRedisClient& client, Instant at);  // answers the alarm, plus one
+  std::uint32_t arm_retry(SimRedisClient& client, Instant at);  // Returns the alarm index + 1.
   void free_alarm(std::uint32_t& alarm_plus_one) noexcept;
   void message_arrived(SimRedisClient& client);
-  void complete_now(std::uint32_t record);    // as the last deed of an event
-  void complete_later(std::uint32_t record);  // as an event of its own
+  void complete_now(std::uint32_t record);    // Resumes the caller; must be the event's last step.
+  void complete_later(std::uint32_t record);  // Resumes the caller in a separate event.
   void deliver_late_reply(const CallRecord& record, const CallResult& result);
   void remove_client(SimRedisClient& client) noexcept;
 
  private:
-  // Something local that is due at a reading of the monotonic clock.
+  // An action that is due when the process's monotonic clock reaches `at`.
   struct Alarm {
     enum class Kind : std::uint8_t { unused, timer, deadline, retry, watch };
     Kind kind = Kind::unused;
     std::uint32_t generation = 0;
-    std::uint32_t index = 0;  // record or watch
-    void* target = nullptr;   // Timer or SimRedisClient
+    std::uint32_t index = 0;  // An index into records_ or watches_.
+    void* target = nullptr;   // A Timer or a SimRedisClient, depending on `kind`.
     Instant at{};
     EventId event = {};
   };
-  // Something that makes the process do something.
+  // One item for the process's event loop.
   struct Work {
     enum class Kind : std::uint8_t { timer, deadline, retry, message, completion };
     Kind kind = Kind::timer;
-    Lane lane = Lane::caller;
-    bool thread_specific = false;  // else of the process
-    std::uint32_t index = 0;       // alarm or record
+    ThreadRole thread = ThreadRole::caller;
+    bool thread_specific = false;  // If false, only a pause of the whole process holds this item.
+    std::uint32_t index = 0;       // An index into alarms_ or records_.
     std::uint32_t generation = 0;
     SimRedisClient* client = nullptr;
 
     bool is_timer() const { return kind < Kind::message; }
   };
-  // What was asked for while a coroutine ran, and takes effect when it has suspended.
+  // Faults requested while a coroutine is running. They take effect when it suspends.
   struct PendingFaults {
     bool pause = false;
-    bool pause_thread[3] = {false, false, false};  // by Lane; never of either
+    bool pause_thread[3] = {false, false, false};  // Indexed by thread role.
     bool crash = false;
-    bool restart = false;  // after the crash
+    bool restart = false;
   };
 
   std::uint32_t new_alarm(Alarm::Kind kind, void* target, std::uint32_t index, Instant at);
   void schedule(std::uint32_t alarm);
-  void schedule_all();  // the monotonic clock runs otherwise now
+  void schedule_all();  // Reschedules every alarm after the monotonic clock has changed.
   static void alarm_due(void* self, std::uint64_t alarm);
 
   bool worker_paused() const { return paused_ || thread_paused_[0]; }
@@ -141,11 +141,11 @@ class ClientProcess final : public Process, public Env {
   void run(const Work& work);
   void run_alarm(const Work& work);
   void run_completion(const Work& work);
-  void resume_coroutine(std::coroutine_handle<> coroutine, Lane lane);
+  void resume_coroutine(std::coroutine_handle<> coroutine, ThreadRole thread);
   void apply_pending_faults();
   void hold_ready_work();
   void release_held_work();
-  void pause_now(std::optional<Lane> lane);
+  void pause_now(std::optional<ThreadRole> thread);
   void crash_now();
   void tear_down() noexcept;
 
@@ -162,9 +162,9 @@ class ClientProcess final : public Process, public Env {
   bool running_ = false;
   bool paused_ = false;
   bool thread_paused_[3] = {false, false, false};
-  bool busy_ = false;  // code of the process runs
+  bool busy_ = false;  // The process is running a Work item.
   PendingFaults pending_;
-  Lane current_thread_ = Lane::caller;  // of the running coroutine
+  ThreadRole current_thread_ = ThreadRole::caller;  // The thread of the running coroutine.
   std::uint64_t failpoint_hits_[16] = {};
 
   std::vector<Alarm> alarms_;
@@ -172,22 +172,22 @@ class ClientProcess final : public Process, public Env {
   std::vector<CallRecord> records_;
   std::vector<std::uint32_t> free_records_;
   struct Watch {
-    std::uint32_t alarm = 0;  // plus one; 0: none
+    std::uint32_t alarm = 0;  // The alarm index plus one, or 0 if none.
     Action action;
   };
-  std::vector<Watch> watches_;  // by tag
+  std::vector<Watch> watches_;  // Indexed by tag.
 
-  std::vector<Work> held_;  // by a pause, in the order of arrival
+  std::vector<Work> held_;  // Items held back by a pause, in arrival order.
   std::uint64_t delayed_events_ = 0;
   bool working_ = false;
   Duration paused_time_{};
-  Instant paused_since_{};  // while the worker is paused
-  Ring<Work> ready_;        // one event each, in this order
+  Instant paused_since_{};  // Valid while the worker thread is paused.
+  Ring<Work> ready_;        // Runnable items. Each runs in its own kernel event.
   EventId next_ready_ = {};
-  std::vector<Work> scratch_;  // scratch
+  std::vector<Work> scratch_;
 
-  std::vector<SimRedisClient*> clients_;                 // all that live, oldest first
-  std::vector<std::shared_ptr<SimRedisClient>> shared_;  // by address
+  std::vector<SimRedisClient*> clients_;                 // All connections, oldest first.
+  std::vector<std::shared_ptr<SimRedisClient>> shared_;  // Indexed by node address.
   std::function<Task<void>(Env&)> program_;
   Scope scope_{*this};
 };

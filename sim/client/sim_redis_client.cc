@@ -35,7 +35,7 @@ void SimRedisClient::process_died() {
   process_ = nullptr;
 }
 
-// -- connecting
+// -- Connecting
 
 void SimRedisClient::connect() {
   state_ = State::connecting;
@@ -43,12 +43,12 @@ void SimRedisClient::connect() {
   connection_ = &process_->network().open(*this, process_->actor(), target_);
 }
 
-// At once the first time after a good connection, then with growing pauses, and only while some
-// call waits or the listener wants it: the next call after that tries at once.
+// Reconnects immediately after the first failure, then with exponential backoff. If neither a call
+// nor the listener needs the connection, stops retrying until the next call.
 void SimRedisClient::schedule_reconnect() {
   state_ = State::down;
   const bool listens = listener_ != nullptr && listener_->disconnected();
-  if (state_ == State::closed) return;  // by the listener
+  if (state_ == State::closed) return;  // The listener closed this client.
   if (backoff_ == Duration::zero()) {
     backoff_ = kInitialBackoff;
     return connect();
@@ -86,26 +86,26 @@ void SimRedisClient::close() noexcept {
   for (const std::uint32_t index : unsent_) {
     CallRecord& record = process_->record(index);
     record.outstanding = false;
-    record.fill(Known::not_executed, "connection closed");
+    record.fill(ExecutionStatus::not_executed, "connection closed");
     process_->free_alarm(record.alarm);
     process_->complete_later(index);
   }
   unsent_.clear();
 }
 
-// -- calls
+// -- Calls
 
 void SimRedisClient::submit(Exchange& exchange) {
   exchange.pending = true;
-  if (process_ == nullptr) return;  // nothing of a dead process goes on
+  if (process_ == nullptr) return;  // Calls of a crashed process never complete.
   const std::uint32_t index = process_->new_record(exchange);
   CallRecord& record = process_->record(index);
   if (state_ == State::closed) {
-    record.fill(Known::not_executed, "connection closed");
+    record.fill(ExecutionStatus::not_executed, "connection closed");
     return process_->complete_later(index);
   }
   if (exchange.deadline <= process_->now()) {
-    record.fill(Known::not_executed, "not sent: the deadline had passed");
+    record.fill(ExecutionStatus::not_executed, "not sent: the deadline had passed");
     return process_->complete_later(index);
   }
   record.outstanding = true;
@@ -119,7 +119,7 @@ void SimRedisClient::send(std::uint32_t index) {
   in_flight_.push_back(index);
   const std::span<Command> commands = process_->record(index).exchange->commands;
   if (!is_in_cluster()) return process_->network().send(*connection_, commands);
-  std::vector<Command> copies(commands.begin(), commands.end());  // it may be sent elsewhere again
+  std::vector<Command> copies(commands.begin(), commands.end());  // Keep them for a redirect.
   if (process_->record(index).asking) copies.insert(copies.begin(), Command{"ASKING"});
   process_->network().send(*connection_, copies);
 }
@@ -127,7 +127,7 @@ void SimRedisClient::send(std::uint32_t index) {
 void SimRedisClient::abandon(Exchange& exchange) noexcept {
   exchange.pending = false;
   if (process_ == nullptr) return;
-  const auto index = static_cast<std::uint32_t>(exchange.world);
+  const auto index = static_cast<std::uint32_t>(exchange.impl_data);
   CallRecord& record = process_->record(index);
   record.exchange = nullptr;
   process_->free_alarm(record.alarm);
@@ -140,15 +140,15 @@ void SimRedisClient::deadline_passed(std::uint32_t index) {
   timed_out_ = true;
   if (std::erase(unsent_, index) > 0) {
     record.outstanding = false;
-    record.fill(Known::not_executed, "not connected before the deadline: " + last_error_);
+    record.fill(ExecutionStatus::not_executed, "not connected before the deadline: " + last_error_);
   } else {
     record.late = std::move(record.exchange->late);
-    record.fill(Known::maybe_executed, "no answer before the deadline");
+    record.fill(ExecutionStatus::maybe_executed, "no reply before the deadline");
   }
   process_->complete_now(index);
 }
 
-// -- messages
+// -- Replies
 
 void SimRedisClient::on_message() { process_->message_arrived(*this); }
 
@@ -174,7 +174,7 @@ void SimRedisClient::read_message() {
 void SimRedisClient::handle_reply(Response&& response) {
   if (is_in_cluster() && (consume_asking_reply() || try_follow_redirect(response))) return;
   timed_out_ = false;
-  backoff_ = Duration::zero();  // not when accepted: a server that is full accepts and closes
+  backoff_ = Duration::zero();  // Only a reply resets it: a full server accepts, then closes.
   const std::uint32_t index = in_flight_.front();
   CallRecord& record = process_->record(index);
   const std::uint32_t position = record.received++;
@@ -198,9 +198,9 @@ void SimRedisClient::handle_reply(Response&& response) {
   process_->complete_now(index);
 }
 
-// -- messages that answer no call
+// -- Pub/sub
 
-void SimRedisClient::tell(Command command) {
+void SimRedisClient::send_pubsub(Command command) {
   if (process_ == nullptr || state_ == State::closed) return;
   if (state_ == State::up) return process_->network().send(*connection_, {&command, 1});
   if (state_ == State::down && retry_alarm_ == 0) connect();
@@ -212,7 +212,7 @@ void SimRedisClient::handle_push(const Response& response) {
   listener_->pushed(response.reply);
 }
 
-// What was sent may have been executed; nobody will say.
+// Completes every in-flight call as maybe_executed, because its reply can no longer arrive.
 void SimRedisClient::fail_in_flight(std::string_view why) {
   while (!in_flight_.empty()) {
     const std::uint32_t index = in_flight_.pop_front();
@@ -222,7 +222,7 @@ void SimRedisClient::fail_in_flight(std::string_view why) {
       process_->release_if_done(index);
       continue;
     }
-    record.fill(Known::maybe_executed, why);
+    record.fill(ExecutionStatus::maybe_executed, why);
     process_->free_alarm(record.alarm);
     process_->complete_later(index);
   }
@@ -234,9 +234,9 @@ bool SimRedisClient::is_in_cluster() const {
   return !process_->directory().cluster(address_).empty();
 }
 
-// "MOVED 3300 n2:6379": the command goes there, as soon as nothing else is owed here. So it does
-// by "ASK 3300 n2:6379", behind an ASKING; what comes after it is for the node of before. One that
-// waits no longer, or is one of several, is answered as it is.
+// Resends the oldest call if the reply is a redirect such as "MOVED 3300 n2:6379". The client
+// switches nodes once no reply is pending; after ASK it switches back. Returns false for other
+// replies, and for pipelines and timed-out calls, which receive the redirect as an error.
 bool SimRedisClient::try_follow_redirect(const Response& response) {
   const std::string& text = response.reply.text;
   const bool asking = text.starts_with("ASK ");

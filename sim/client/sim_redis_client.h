@@ -1,5 +1,5 @@
-// SimRedisClient: RedisClient over the simulated network. Replies are matched by position; a call
-// that was given up keeps its place until its reply has come.
+// A RedisClient on the simulated network. Replies are matched to calls by position, so a call that
+// has timed out stays in the queue until its reply arrives.
 #pragma once
 
 #include <cstdint>
@@ -20,33 +20,31 @@ class ClientProcess;
 
 class SimRedisClient final : public RedisClient, public ConnectionListener {
  public:
-  // Starts to connect at once. `process` owns what happens to it. In a cluster the address is where
-  // it enters: it goes where MOVED or ASK sends it (FID-K6), and to another node when its own is
-  // gone.
+  // Starts connecting immediately. In a Redis Cluster, `address` is only the seed node: the client
+  // follows MOVED and ASK, and tries the next node when a connection fails.
   SimRedisClient(ClientProcess& process, history::NodeId address);
   ~SimRedisClient() override;
 
-  // A call whose deadline has passed already is not sent: not_executed. Neither was one that still
-  // waited for the connection at its deadline.
+  // Sends a call. The result is not_executed if the deadline has already passed, or if it passes
+  // before the client is connected.
   void submit(Exchange& exchange) override;
   void abandon(Exchange& exchange) noexcept override;
   std::uint64_t generation() const noexcept override { return generation_; }
-  bool is_silent() const noexcept override { return timed_out_; }
+  bool is_unresponsive() const noexcept override { return timed_out_; }
   void close() noexcept override;
   void listen(PushListener* listener) noexcept override { listener_ = listener; }
-  void tell(Command command) override;
+  void send_pubsub(Command command) override;
 
-  // -- for the network
+  // -- ConnectionListener
   void on_message() override;
   void on_unread_discarded() override { ++epoch_; }
 
-  // -- for the process, when it runs
-  std::uint32_t epoch() const {
-    return epoch_;
-  }  // messages told of before its last change are gone
+  // -- Called by ClientProcess
+  // Returns a counter that changes whenever unread messages are discarded.
+  std::uint32_t epoch() const { return epoch_; }
   void read_message();
   void deadline_passed(std::uint32_t record);
-  void retry();  // to connect
+  void retry();  // Reconnects after the backoff.
   void process_died();
 
  private:
@@ -60,29 +58,28 @@ class SimRedisClient final : public RedisClient, public ConnectionListener {
   void handle_push(const Response& response);
   void fail_in_flight(std::string_view why);
   void disconnect();
-  // -- a cluster's nodes (moved_client.cc)
   bool is_in_cluster() const;
   bool try_follow_redirect(const Response& response);
   bool consume_asking_reply();
   void switch_node_if_idle();
   void try_next_node();
 
-  ClientProcess* process_;  // null after its end
+  ClientProcess* process_;  // Null after the process has ended.
   history::NodeId address_;
-  history::NodeId target_;  // where it connects to: elsewhere in a cluster, it may be
+  history::NodeId target_;  // The node to connect to. Cluster redirects change it.
   history::NodeId connected_ = 0;
-  history::NodeId return_to_ = 0;  // home again, when ASK's one command is over; 0: it is there
+  history::NodeId return_to_ = 0;  // The node to return to after an ASK redirect, or 0.
   State state_ = State::down;
   Connection* connection_ = nullptr;
   PushListener* listener_ = nullptr;
   std::uint64_t generation_ = 0;
   bool timed_out_ = false;
   std::uint32_t epoch_ = 0;
-  Duration backoff_{};                 // before the next attempt to connect
-  std::uint32_t retry_alarm_ = 0;      // plus one; 0: none
-  Ring<std::uint32_t> in_flight_;      // records of calls that were sent, oldest first
-  std::vector<std::uint32_t> unsent_;  // for the connection, oldest first
-  std::string last_error_ = "no answer to connect";
+  Duration backoff_{};                 // The delay before the next connection attempt.
+  std::uint32_t retry_alarm_ = 0;      // The alarm index plus one, or 0 if none.
+  Ring<std::uint32_t> in_flight_;      // Calls that await a reply, oldest first.
+  std::vector<std::uint32_t> unsent_;  // Calls that await the connection, oldest first.
+  std::string last_error_ = "connection timed out";
 };
 
 }  // namespace holdfast::sim

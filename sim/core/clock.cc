@@ -11,7 +11,7 @@ namespace {
 constexpr std::int64_t kMillion = 1'000'000;
 
 Signed128 floor_divide(Signed128 value, std::int64_t positive) {
-  if (const auto narrow = static_cast<std::int64_t>(value); narrow == value) {  // far cheaper
+  if (const auto narrow = static_cast<std::int64_t>(value); narrow == value) {  // Fast 64-bit path.
     return narrow % positive < 0 ? narrow / positive - 1 : narrow / positive;
   }
   const Signed128 quotient = value / positive;
@@ -32,11 +32,11 @@ Duration Clock::read_at_rate(SimTime now) const {
 std::optional<SimTime> Clock::when_at_rate(Duration reading, SimTime now) const {
   if (read(now) >= reading) return now;
   if (frozen_) return std::nullopt;
-  // The least t with (t - anchor) * rate + fraction >= missing.
+  // Find the smallest t with (t - anchor) * rate + fraction >= missing.
   const Signed128 missing =
       (static_cast<Signed128>(reading.count()) - reading_.count()) * kMillion - fraction_;
   const std::int64_t rate = kMillion + rate_ppm_;
-  // At rate 1 what is missing in whole nanoseconds, whatever the anchor's fraction.
+  // Without drift, the fractional part cannot affect the result.
   const Signed128 passed = rate_ppm_ == 0
                                ? static_cast<Signed128>(reading.count()) - reading_.count()
                                : floor_divide(missing + rate - 1, rate);

@@ -1,5 +1,5 @@
-// Clock: how one process's or node's clock reads at a true time: an offset, a rate, steps, freezes.
-// Integer arithmetic only; conversions in both directions are exact inverses where the clock runs.
+// The clock of one process or node, as a function of simulation time. It can be skewed, drift, jump
+// and freeze. All arithmetic is in integers, so read() and when() agree to the nanosecond.
 #pragma once
 
 #include <cstdint>
@@ -12,17 +12,16 @@ namespace holdfast::sim {
 class Clock {
  public:
   Clock() = default;
-  // Reads `reading` at true time zero and gains `rate_ppm` parts per million on true time.
+  // Creates a clock that shows `reading` at time zero and runs `rate_ppm` parts per million fast.
   Clock(Duration reading, std::int64_t rate_ppm);
 
-  // Floor of the exact value. `now` is not before the last change of the clock.
+  // Returns the reading at `now`, rounded down. `now` must not precede the clock's last change.
   Duration read(SimTime now) const {
     if (rate_ppm_ == 0 && !frozen_) return reading_ + (now - anchor_);
     return read_at_rate(now);
   }
-  // First true time at which read() >= reading, from the present segment; nothing while frozen
-  // before it, or when it lies beyond what SimTime can hold. A reading that has passed gives
-  // `now`.
+  // Returns the earliest time, not before `now`, at which read() >= `reading` at the current rate.
+  // Returns nullopt if the clock is frozen below `reading` or the result overflows SimTime.
   std::optional<SimTime> when(Duration reading, SimTime now) const {
     std::int64_t missing = 0;
     std::int64_t time = 0;
@@ -34,9 +33,9 @@ class Clock {
     return missing > 0 ? SimTime(Duration(time)) : now;
   }
 
-  void step(SimTime now, Duration by);                // both ways
-  void set_rate(SimTime now, std::int64_t rate_ppm);  // > -1'000'000
-  void freeze(SimTime now);                           // reading stands still
+  void step(SimTime now, Duration by);                // A negative `by` jumps backward.
+  void set_rate(SimTime now, std::int64_t rate_ppm);  // Clamps the rate to at least -999,999.
+  void freeze(SimTime now);
   void unfreeze(SimTime now);
   bool frozen() const { return frozen_; }
   std::int64_t rate_ppm() const { return rate_ppm_; }
@@ -46,10 +45,9 @@ class Clock {
   std::optional<SimTime> when_at_rate(Duration reading, SimTime now) const;
   void move_anchor(SimTime now);
 
-  SimTime anchor_{};    // start of the present segment
-  Duration reading_{};  // reading at the anchor, whole nanoseconds
-  // What the anchor's exact reading has beyond them, in millionths of a nanosecond: without it,
-  // each change of rate would lose a little.
+  SimTime anchor_{};    // The time of the clock's last change.
+  Duration reading_{};  // The reading at anchor_, in whole nanoseconds.
+  // The fraction of reading_, in millionths of a nanosecond. It prevents cumulative rounding error.
   std::int64_t fraction_ = 0;
   std::int64_t rate_ppm_ = 0;
   bool frozen_ = false;

@@ -1,5 +1,4 @@
-// Connection: one TCP connection between a client process and a server: an ordered stream of
-// messages each way. What it carries is moved through it; its memory is used again.
+// A simulated TCP connection: one ordered stream of messages in each direction.
 #pragma once
 
 #include <cstdint>
@@ -16,11 +15,11 @@ namespace holdfast::sim {
 
 struct Link;
 
-// Whoever opened a connection.
+// The client end of a connection.
 class ConnectionListener {
  public:
-  virtual void on_message() = 0;           // a message can be read
-  virtual void on_unread_discarded() = 0;  // a reset: what had arrived and was not read
+  virtual void on_message() = 0;           // One more message is ready for Network::read().
+  virtual void on_unread_discarded() = 0;  // A connection reset discarded all unread messages.
 
  protected:
   ~ConnectionListener() = default;
@@ -39,8 +38,8 @@ struct Response {
     accepted,
     refused,
     reply,
-    push,    // beside the answers
-    closed,  // reply.text says why
+    push,    // An out-of-band message, such as a pub/sub message.
+    closed,  // `reply.text` holds the reason.
   };
   SimTime due{};
   Kind kind = Kind::reply;
@@ -48,7 +47,7 @@ struct Response {
   Reply reply = {};
 };
 
-// Messages in flight, then those that have arrived and were not yet read, oldest first.
+// One direction of a connection. Holds the unread messages, followed by those still in flight.
 template <class Message>
 class Stream {
  public:
@@ -59,13 +58,13 @@ class Stream {
   std::size_t size() const { return messages_.size(); }
   Message& operator[](std::size_t index) { return messages_[index]; }
 
-  // Not before what was sent earlier.
+  // Appends a message, and delays it if it would overtake an earlier one.
   void push(Message&& message) {
     if (message.due < last_due_) message.due = last_due_;
     last_due_ = message.due;
     messages_.push_back(std::move(message));
   }
-  Message take() {  // the oldest that has arrived
+  Message take() {  // Removes the oldest unread message.
     --arrived_;
     return messages_.pop_front();
   }
@@ -76,7 +75,7 @@ class Stream {
   }
   void clear() { truncate(0); }
 
-  EventId event = {};  // of next_in_flight()
+  EventId event = {};  // The event that delivers next_in_flight().
 
  private:
   Ring<Message> messages_;
@@ -85,15 +84,14 @@ class Stream {
 };
 
 struct Connection {
-  std::uint32_t index = 0;               // in its pool
-  Link* link = nullptr;                  // null: not in use
-  ConnectionListener* client = nullptr;  // null: the client closed it or is gone
-  history::NodeId address = 0;           // what the client asked for
-  SessionId session = 0;                 // 0: not accepted yet, or the server's side is over
-  bool server_done = false;              // nothing more will happen at the server
-  bool resetting = false;                // nothing more is told: a reset is on its way
-  bool dropping_replies =
-      false;  // a reply was lost: none after it is delivered, a stream has no gaps
+  std::uint32_t index = 0;               // The position in the network's connection pool.
+  Link* link = nullptr;                  // Null while this pool entry is unused.
+  ConnectionListener* client = nullptr;  // Null once the client has closed the connection.
+  history::NodeId address = 0;           // The address that the client connected to.
+  SessionId session = 0;                 // 0 before the server accepts and after it closes.
+  bool server_done = false;              // The server end is closed.
+  bool resetting = false;         // A reset is on its way to the client; replies are discarded.
+  bool dropping_replies = false;  // A reply was dropped, so all later replies are dropped too.
   Stream<Request> requests;
   Stream<Response> responses;
 };

@@ -1,5 +1,5 @@
-// EventHeap: the order of pending events. A four-way heap of 16-byte keys whose groups of siblings
-// each fill one cache line, so that a step down costs one line and three comparisons.
+// The priority queue of pending events: a 4-ary min-heap of 16-byte keys. Four siblings fill one
+// cache line, so each level of a sift-down costs one cache line and three comparisons.
 #pragma once
 
 #include <cstddef>
@@ -11,7 +11,7 @@
 
 namespace holdfast::sim {
 
-// Time in the high half; below it what orders events of one time, and the event's slot.
+// The high 64 bits hold the time. The low 64 bits hold the tie-breakers and the event's slot.
 using EventKey = Unsigned128;
 
 class EventHeap {
@@ -22,7 +22,7 @@ class EventHeap {
     while (end_ > kRoot) keys_[--end_] = kNone;
   }
 
-  EventKey top() const { return keys_[kRoot]; }  // the least; not when empty
+  EventKey top() const { return keys_[kRoot]; }  // The heap must not be empty.
 
   void push(EventKey key) {
     if (end_ == capacity_) grow();
@@ -36,7 +36,7 @@ class EventHeap {
     keys_[hole] = key;
   }
 
-  // The least goes and `key` comes: one way down instead of a way down and a way up.
+  // Does the same as pop() followed by push(key), with a single sift.
   void replace_top(EventKey key) { sift_down(kRoot, key); }
 
   void pop() {
@@ -45,7 +45,6 @@ class EventHeap {
     if (end_ != kRoot) sift_down(kRoot, last);
   }
 
-  // Drops the keys for which `is_removed` says so.
   template <class Predicate>
   void remove_if(Predicate is_removed) {
     std::size_t kept = kRoot;
@@ -58,10 +57,10 @@ class EventHeap {
   }
 
  private:
-  // With the root at 3, the children of i are 4(i-2) to 4(i-2)+3: each family starts a line.
+  // With the root at index 3, the children of i start at 4(i-2), on a cache line boundary.
   static constexpr std::size_t kRoot = 3;
   static constexpr std::size_t kCacheLine = 64;
-  static constexpr EventKey kNone = ~EventKey{0};  // later than anything: pads the last family
+  static constexpr EventKey kNone = ~EventKey{0};  // Pads unused entries; sorts after every key.
 
   struct Release {
     void operator()(EventKey* keys) const { ::operator delete(keys, std::align_val_t(kCacheLine)); }
@@ -73,7 +72,7 @@ class EventHeap {
     for (;;) {
       const std::size_t first = 4 * (hole - 2);
       if (first >= end) break;
-      // Which sibling is least is a coin toss: arithmetic instead of branches.
+      // Select the smallest sibling without branches, which the CPU could not predict.
       const std::size_t left = first + std::size_t{keys[first + 1] < keys[first]};
       const std::size_t right = first + 2 + std::size_t{keys[first + 3] < keys[first + 2]};
       const std::size_t least =
@@ -88,7 +87,7 @@ class EventHeap {
   void grow();
 
   std::unique_ptr<EventKey[], Release> keys_;
-  std::size_t capacity_ = kRoot;  // a multiple of 4, but for the first
+  std::size_t capacity_ = kRoot;  // A multiple of 4 after the first allocation.
   std::size_t end_ = kRoot;
 };
 

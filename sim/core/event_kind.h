@@ -1,4 +1,4 @@
-// The kinds of kernel events outside the servers, as they enter a run's fingerprint.
+// The kinds of client and network events. Their values are hashed into the run's fingerprint.
 #pragma once
 
 #include <cstdint>
@@ -8,15 +8,15 @@
 namespace holdfast::sim {
 
 enum class EventKind : std::uint32_t {
-  timer = 1,  // a coroutine's timer is due
-  deadline,   // of a call
-  retry,      // of connecting
-  ready,      // something that had to wait for its turn in its process
-  request,    // a message reaches a server
-  response,   // a message reaches a client
+  timer = 1,  // A coroutine's timer fires.
+  deadline,   // A Redis call times out.
+  retry,      // A client reconnects.
+  ready,      // A process runs a queued work item.
+  request,    // A message reaches a server.
+  response,   // A message reaches a client.
 };
 
-// Kinds below 256 and the two ends, so that runs that differ only in who acted differ here.
+// Packs the kind, client and node into Action::kind, so that the fingerprint depends on all three.
 constexpr std::uint32_t event_kind(EventKind kind, history::ActorId actor,
                                    history::NodeId node = 0) {
   return static_cast<std::uint32_t>(kind) | (actor & 0xFFFU) << 8U | (node & 0xFFFU) << 20U;

@@ -9,8 +9,7 @@ namespace holdfast::sim {
 
 void Kernel::reset(std::uint64_t seed) {
   heap_.clear();
-  // Generations go on, so that an id kept from the run before can cancel nothing in this one. Which
-  // slot an event gets has no say in the order.
+  // Keep the slot generations, so that an id from the previous run cannot cancel a new event.
   free_ = kNoSlot;
   for (std::size_t slot = slots_.size(); slot-- > 0;) {
     slots_[slot].generation += slots_[slot].generation % 2;
@@ -41,7 +40,7 @@ void Kernel::cancel(EventId& id) {
   if (slot.generation != cancelled.generation) return;
   ++slot.generation;
   ++cancelled_;
-  // Deadlines are nearly always cancelled, and lie far ahead: without this they would pile up.
+  // Most call deadlines are cancelled long before they are due, and would otherwise fill the heap.
   if (cancelled_ > 64 && cancelled_ > heap_.size() / 2) sweep();
 }
 

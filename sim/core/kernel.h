@@ -1,6 +1,6 @@
-// Kernel: virtual time and the one queue of events. Events run in the order (time, tie-break drawn
-// from the seed, sequence); nothing else decides. A running hash over all of them is the run's
-// fingerprint, equal on every compiler, optimisation level and worker count.
+// The discrete-event scheduler. Events are ordered by time, then by a seeded random tie-breaker,
+// then by sequence number. A running hash of the executed events is the run's fingerprint. It is
+// the same for every compiler, optimisation level and number of workers.
 #pragma once
 
 #include <cstdint>
@@ -13,8 +13,7 @@
 
 namespace holdfast::sim {
 
-// What runs when an event is due: a plain function and two words. `kind` enters the fingerprint
-// (small constants, never an address); `argument` is for the receiver and does not.
+// An event callback. `kind` is hashed into the fingerprint, so it must never be an address.
 struct Action {
   void (*run)(void* self, std::uint64_t argument) = nullptr;
   void* self = nullptr;
@@ -22,21 +21,21 @@ struct Action {
   std::uint32_t kind = 0;
 };
 
-// A pending event; valid until it has run or was cancelled, checked by generation afterwards.
+// A handle to a pending event. It becomes stale once the event has run or been cancelled.
 struct EventId {
   std::uint32_t slot = 0;
-  std::uint32_t generation = 0;  // 0: none
+  std::uint32_t generation = 0;  // 0 means no event.
   explicit operator bool() const { return generation != 0; }
 };
 
 class Kernel {
  public:
-  // Time zero, nothing pending, as after construction; keeps its memory. Not from inside run().
+  // Drops all events and returns to time zero, keeping the memory. Do not call it from an event.
   void reset(std::uint64_t seed);
 
   SimTime now() const { return now_; }
-  // At most four million events are pending at a time; one more ends the program.
-  EventId at(SimTime time, Action action) {  // a time in the past means now
+  // Schedules `action` at `time`, or now if `time` has passed. Aborts above 2^22 pending events.
+  EventId at(SimTime time, Action action) {
     const std::uint32_t slot = take_slot();
     Slot& taken = slots_[slot];
     taken.action = action;
@@ -50,39 +49,38 @@ class Kernel {
     return {slot, taken.generation};
   }
   EventId after(Duration delay, Action action) { return at(now_ + delay, action); }
-  void cancel(EventId& id);  // harmless when it has run; clears `id`
+  void cancel(EventId& id);  // Cancels the event if it is still pending, and clears `id`.
 
-  // Runs events until none is left, `until` is reached, stop() was called, or `budget` events ran
-  // in this call. Events due at `until` still run; now() is `until` afterwards if End::until.
+  // Runs events up to and including time `until`. Returns early if none is left, stop() is called,
+  // or `budget` events have run. If the result is End::until, now() has advanced to `until`.
   enum class End : std::uint8_t { idle, until, stopped, out_of_budget };
   End run(SimTime until, std::uint64_t budget);
-  void stop() { stopped_ = true; }  // after the running event
-  // For a world that follows a clock from outside: runs what is due up to `until`, which is now()
-  // afterwards also when nothing is pending.
+  void stop() { stopped_ = true; }  // Makes run() return after the current event.
+  // Runs the events up to `until`, and advances now() to `until` even if no event is pending.
   void advance(SimTime until);
-  // When the next event is due, or earlier (cancelled ones may still count). Not from inside run().
+  // Returns the time of the next event, which may be a cancelled one. Do not call it from an event.
   std::optional<SimTime> next() const {
     if (heap_.empty()) return std::nullopt;
     return time_of(heap_.top());
   }
 
   std::uint64_t fingerprint() const { return hash_; }
-  std::uint64_t events() const { return events_; }  // that ran since reset()
+  std::uint64_t events() const { return events_; }  // Counts the events run since reset().
   std::size_t pending() const { return heap_.size() - cancelled_ - (root_consumed_ ? 1 : 0); }
-  // Something that happened inside an event and must be equal in every replay.
+  // Hashes `value` into the fingerprint. The value must be the same in every replay.
   void mix(std::uint64_t value) {
     hash_ = (hash_ ^ value) * 0x9E3779B97F4A7C15;
     hash_ ^= hash_ >> 32;
   }
 
  private:
-  // Below the time: tie-break, sequence (both only order), slot (finds the action).
+  // The layout of the low 64 bits of an EventKey, from the most significant bit.
   static constexpr unsigned kTieBits = 16, kSequenceBits = 26, kSlotBits = 22;
   static_assert(kTieBits + kSequenceBits + kSlotBits == 64);
 
   struct Slot {
     Action action;
-    // Odd while the event is pending; even from then on, so that old ids no longer fit.
+    // Odd while the event is pending. It is incremented afterwards, which makes old ids stale.
     std::uint32_t generation = 0;
     std::uint32_t next_free = 0;
   };
@@ -116,11 +114,11 @@ class Kernel {
   void sweep();
   void run_one(EventKey key);
 
-  EventHeap heap_;  // cancelled events stay in it until they come up or are swept
+  EventHeap heap_;  // Cancelled events remain until they reach the top or sweep() runs.
   std::vector<Slot> slots_;
   std::uint32_t free_ = kNoSlot;
-  std::uint32_t cancelled_ = 0;  // cancelled, still in the heap
-  bool root_consumed_ = false;   // the heap's top is the event that runs: its place can be taken
+  std::uint32_t cancelled_ = 0;  // The number of cancelled events still in heap_.
+  bool root_consumed_ = false;   // The top of heap_ is the running event, so at() may replace it.
   bool stopped_ = false;
   Random ties_;
   SimTime now_{};

@@ -1,4 +1,4 @@
-// LatencyTable: draws one-way delays from a distribution given by its median and 99th percentile.
+// Draws one-way network delays from a distribution defined by its median and 99th percentile.
 #pragma once
 
 #include <array>
@@ -10,18 +10,17 @@
 
 namespace holdfast::sim {
 
-// With s = p99 - median, linear between these quantiles (integers only, no libm in a run):
-//   least median / 2 | 25 % median * 4/5 | 50 % median | 75 % median + s/8 | 90 % median + s/3
-//   95 % median + s/2 | 99 % p99 | greatest median + 2 s
-// That is the skewed shape of a network round trip: a hard floor, a dense middle, a long tail.
+// The distribution has a hard minimum and a long tail. It interpolates linearly, in integers,
+// between these quantiles, where m is the median and s = p99 - m:
+//   min: m/2   p25: 4m/5   p50: m   p75: m+s/8   p90: m+s/3   p95: m+s/2   p99: m+s   max: m+2s
 class LatencyTable {
  public:
-  explicit LatencyTable(const Latency& latency = {});  // a p99 below the median counts as equal
+  explicit LatencyTable(const Latency& latency = {});  // Raises p99 to at least the median.
 
   Duration draw(Random& random) const {
     const std::uint64_t position = (random.next() >> 32) * kSteps;
     const std::size_t step = position >> 32;
-    const auto part = static_cast<std::int64_t>(position & 0xFFFF'FFFF) >> 12;  // of 2^20
+    const auto part = static_cast<std::int64_t>(position & 0xFFFF'FFFF) >> 12;  // In [0, 2^20).
     const std::int64_t low = quantiles_[step];
     return Duration(low + (((quantiles_[step + 1] - low) * part) >> 20));
   }

@@ -1,5 +1,4 @@
-// Network: connections between client processes and servers as ordered streams with latency, cuts,
-// resets and late delivery. A late packet is late, not gone.
+// Types that describe the latency, faults and traffic of a network link.
 #pragma once
 
 #include <cstdint>
@@ -8,7 +7,7 @@
 
 namespace holdfast::sim {
 
-// A latency distribution as an integer table of quantiles (no libm in a run).
+// The distribution of one-way message delays. LatencyTable defines its shape.
 struct Latency {
   Duration median = std::chrono::microseconds(200);
   Duration p99 = std::chrono::milliseconds(1);
@@ -16,18 +15,18 @@ struct Latency {
 };
 
 enum class PartitionMode : std::uint8_t {
-  hold,    // data is kept and delivered when the cut ends (or the caller times out meanwhile)
-  refuse,  // connections die, new ones are refused
+  hold,    // Messages are buffered, and delivered when the partition heals.
+  refuse,  // Open connections are reset and new ones are refused.
 };
 enum class Direction : std::uint8_t { both, to_server, to_client };
 
-// What was counted since the run began.
+// Link counters since the start of the run.
 struct Traffic {
-  std::uint64_t requests = 0;  // that reached the server
-  std::uint64_t impeded = 0;   // messages and connections that met a cut, or were delayed
+  std::uint64_t requests = 0;  // Requests that reached the server.
+  std::uint64_t impeded = 0;   // Messages and connections that a fault blocked or delayed.
 };
 
-// All that is cut of one link.
+// The combined effect of all active partitions on one link.
 struct LinkPartition {
   bool holds_to_server = false;
   bool holds_to_client = false;

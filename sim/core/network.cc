@@ -58,13 +58,12 @@ SimTime Network::due(Link& link, Duration extra) {
   return kernel_.now() + latency_->draw(link.latency) + extra;
 }
 
-// A client's connection is opened although its link holds or delays what is sent, as by the live
-// lab's proxies. Most real ones are older than the fault, and what is sent on them arrives late;
-// here they are opened when they are first needed. Those of servers and sentinels are older here,
-// too: they open others to find out whether a link is dead.
+// Returns true if connecting succeeds on a held or delayed link, as it does through live mode's
+// proxies. Simulated clients connect lazily, but a real connection usually predates the fault.
+// Nodes are not exempt, because they reconnect in order to detect a dead link.
 bool Network::handshake_bypasses_faults(const Link& link) { return !is_node_actor(link.client); }
 
-// -- the client's side
+// -- Client side
 
 Connection& Network::open(ConnectionListener& client, history::ActorId actor,
                           history::NodeId address) {
@@ -92,7 +91,7 @@ Connection& Network::open(ConnectionListener& client, history::ActorId actor,
 }
 
 void Network::send(Connection& connection, std::span<Command> commands) {
-  // Together, as one write.
+  // The commands share one arrival time, like a single write().
   const SimTime arrival = due(*connection.link, connection.link->extra_to_server);
   for (Command& command : commands) {
     connection.requests.push({arrival, Request::Kind::command, false, std::move(command)});
@@ -130,7 +129,7 @@ void Network::release_if_done(Connection& connection) {
   free_.push_back(connection.index);
 }
 
-// -- messages under way
+// -- Delivery
 
 void Network::schedule_request(Connection& connection) {
   Stream<Request>& stream = connection.requests;
@@ -150,7 +149,7 @@ void Network::schedule_response(Connection& connection) {
                              event_kind(EventKind::response, link.client, link.node)});
 }
 
-// What meets a cut stays where it is; heal() sets it moving again.
+// Delivers the next request. During a partition, the request stays queued until heal().
 void Network::request_due(void* self, std::uint64_t index) {
   auto& network = *static_cast<Network*>(self);
   Connection& connection = *network.pool_[index];
@@ -189,7 +188,7 @@ void Network::respond(Connection& connection, Response::Kind kind, Reply&& reply
   schedule_response(connection);
 }
 
-// -- the server's side
+// -- Server side
 
 void Network::deliver_to_server(Connection& connection, Request&& request) {
   switch (request.kind) {
@@ -209,7 +208,7 @@ void Network::deliver_to_server(Connection& connection, Request&& request) {
   }
 }
 
-// A frozen server's kernel accepts connections; where no process listens they are refused (FID-X5).
+// Accepts or refuses a connection. A paused server accepts, because its OS does the handshake.
 void Network::accept(Connection& connection) {
   Port& port = ports_[connection.link->node - 1U];
   if (connection.link->refused || !port.server->running()) {
@@ -263,7 +262,6 @@ void Network::reply(history::NodeId node, SessionId session, Reply&& reply) {
   schedule_request(*connection);
 }
 
-// Nothing passes by a reply that was lost.
 void Network::push(history::NodeId node, SessionId session, Reply&& message) {
   Connection* const connection = find(node, session);
   if (connection == nullptr || connection->resetting || connection->dropping_replies) return;
@@ -286,7 +284,7 @@ void Network::closed_by_server(history::NodeId node, SessionId session) {
   release_if_done(*connection);
 }
 
-// -- faults
+// -- Faults
 
 void Network::redirect(history::NodeId address, history::NodeId node) {
   const history::NodeId before = std::exchange(resolved_[address], node);
@@ -340,10 +338,10 @@ bool Network::break_all(Link& link) {
   return any;
 }
 
-// Of the requests in flight the first few, by seed, still reach the server; none do that wait at a
-// cut. Replies in flight are lost. The client learns of it at once, whatever is cut.
+// Resets a connection and notifies the client immediately. In-flight replies are lost. A random
+// prefix of the in-flight requests still reaches the server, unless a partition holds them.
 bool Network::break_connection(Connection& connection) {
-  if (connection.client == nullptr || connection.resetting) return false;  // over already
+  if (connection.client == nullptr || connection.resetting) return false;  // Already closed.
   connection.resetting = true;
   finish_dropping(connection);
   kernel_.cancel(connection.responses.event);
@@ -356,7 +354,7 @@ bool Network::break_connection(Connection& connection) {
 
   Stream<Request>& requests = connection.requests;
   kernel_.cancel(requests.event);
-  if (connection.session == 0) {  // was not accepted yet
+  if (connection.session == 0) {  // The server has not accepted the connection yet.
     requests.clear();
     connection.server_done = true;
     return true;

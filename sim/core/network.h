@@ -1,5 +1,5 @@
-// Fabric: the network itself. It opens connections, carries their messages with latency and applies
-// the links' faults. Clients read what has arrived when their process runs; servers at once.
+// The simulated network. It opens connections, delivers messages with latency and applies link
+// faults. A node receives each request on arrival; a client reads replies when its process runs.
 #pragma once
 
 #include <cstdint>
@@ -16,24 +16,24 @@
 
 namespace holdfast::sim {
 
-// As whom a node opens connections itself (a sentinel does): no client has such a number.
+// Returns the actor id for a node's outgoing connections (Sentinel, cluster bus).
 constexpr history::ActorId node_actor(history::NodeId node) {
   return static_cast<history::ActorId>(0x800 + node);
 }
 
 constexpr bool is_node_actor(history::ActorId actor) { return actor > node_actor(0); }
 
-// Between one client and one node's server.
+// The faults and counters of the path between one client and one node.
 struct Link {
   history::ActorId client = 0;
   history::NodeId node = 0;
   bool held_to_server = false;
   bool held_to_client = false;
   bool refused = false;
-  bool then_reset = false;            // after the last of replies_to_drop
-  std::uint32_t replies_to_drop = 0;  // so many of the next ones
-  Action on_first_drop = {};          // runs when the first of them is lost
-  // When none will be, and no connection is mute any more: of all that has lost some until then.
+  bool then_reset = false;  // Reset the connection after the last dropped reply.
+  std::uint32_t replies_to_drop = 0;
+  Action on_first_drop = {};
+  // These run once no replies remain to be dropped and every affected connection is closed.
   std::vector<Action> on_drops_finished = {};
   Duration extra_to_server{};
   Duration extra_to_client{};
@@ -47,20 +47,20 @@ class Network {
   Network(const Network&) = delete;
   Network& operator=(const Network&) = delete;
 
-  // No connections, no faults; each address means the node of its number. Kernel and servers are
-  // reset by the caller; servers[i] is node i + 1. `latency` outlives the run.
+  // Removes all connections, faults and redirects. `servers[i]` becomes node i + 1. The caller
+  // resets the kernel and the nodes. The nodes and `latency` must outlive the run.
   void reset(const std::vector<history::ActorId>& clients, const std::vector<Node*>& servers,
              const LatencyTable& latency, std::uint64_t seed);
-  void clear();  // forgets all connections without a word to anybody
+  void clear();  // Drops all connections without notifying either end.
 
-  // -- the client's side
+  // -- Client side
   Connection& open(ConnectionListener& client, history::ActorId actor, history::NodeId address);
-  void send(Connection& connection, std::span<Command> commands);  // moves them away
-  Response read(Connection& connection);  // the oldest message that has arrived
-  void close(Connection& connection);     // what was sent before still reaches the server
-  void forget(Connection& connection);    // after `refused` or `closed` was read
+  void send(Connection& connection, std::span<Command> commands);  // Moves from `commands`.
+  Response read(Connection& connection);  // Takes the oldest unread message, which must exist.
+  void close(Connection& connection);     // Requests already sent still reach the server.
+  void forget(Connection& connection);    // Releases a connection after `refused` or `closed`.
 
-  // -- the server's side
+  // -- Server side. Messages for an unknown or closed session are ignored.
   void reply(history::NodeId node, SessionId session, Reply&& reply);
   void push(history::NodeId node, SessionId session, Reply&& message);
   bool has_session(history::NodeId node, SessionId session) {
@@ -68,7 +68,7 @@ class Network {
   }
   void closed_by_server(history::NodeId node, SessionId session);
 
-  // -- faults, as in world.h
+  // -- Faults. sim/world.h documents each function.
   void redirect(history::NodeId address, history::NodeId node);
   history::NodeId resolve(history::NodeId address) const { return resolved_[address]; }
   void partition(history::ActorId client, history::NodeId node, Direction direction,
@@ -87,7 +87,7 @@ class Network {
   };
 
   Link& link(history::ActorId client, history::NodeId node);
-  SimTime due(Link& link, Duration extra);  // of what is sent now
+  SimTime due(Link& link, Duration extra);  // Draws the arrival time of a message sent now.
   static bool handshake_bypasses_faults(const Link& link);
   void respond(Connection& connection, Response::Kind kind, Reply&& reply);
   void schedule_request(Connection& connection);
@@ -99,20 +99,19 @@ class Network {
   void end_session(Connection& connection);
   Connection* find(history::NodeId node, SessionId session);
   bool break_connection(Connection& connection);
-  bool break_all(Link& link);  // false: nothing was connected
+  bool break_all(Link& link);  // Returns false if the link had no connection.
   void release_if_done(Connection& connection);
-  void finish_dropping(Connection& connection);  // the client no longer listens to it
+  void finish_dropping(Connection& connection);  // Called when a connection closes or is reset.
 
   Kernel& kernel_;
   const LatencyTable* latency_ = nullptr;
-  Random reset_random_;  // of what is in flight when a connection is reset
+  Random reset_random_;  // Decides how many in-flight requests survive a reset.
   std::vector<Link> links_;
-  std::vector<std::uint16_t> row_;  // by actor: its row of links_
-  std::vector<Port> ports_;         // by node - 1
+  std::vector<std::uint16_t> row_;  // Maps an actor id to its row in links_.
+  std::vector<Port> ports_;         // Indexed by node id - 1.
   std::size_t nodes_ = 0;
-  std::vector<history::NodeId> resolved_;  // by address
-  // The first `allocated_` are or were in use in this run: which one is taken next is a function of
-  // the run alone, not of the runs before it.
+  std::vector<history::NodeId> resolved_;  // Maps an address to its current node.
+  // This run has used the first `allocated_` entries. Earlier runs never affect allocation order.
   std::vector<std::unique_ptr<Connection>> pool_;
   std::size_t allocated_ = 0;
   std::vector<std::uint32_t> free_;

@@ -1,6 +1,5 @@
-// Process: one simulated client process: clocks, two lanes of coroutines, connections. It can be
-// paused, crashed and restarted at any event; nothing of it runs while it is paused, its clocks go
-// on and its messages queue.
+// A simulated client process with its own clocks and connections, and two simulated threads (the
+// worker and the watchdog). While it is paused, its clocks keep running and its messages queue up.
 #pragma once
 
 #include <cstdint>
@@ -16,17 +15,18 @@
 
 namespace holdfast::sim {
 
-// What a process does at a named point: go on, or stop there (paused or crashed as an event at the
-// same instant, before anything else of this process runs).
+// What a process does at a failpoint. A pause or crash takes effect before any more client code.
 enum class FailpointAction : std::uint8_t { proceed, pause, crash };
 
-// The scenario's hold on a process.
+// Callbacks to the scenario. `nth` counts the hits of a failpoint, from 1. The other three
+// callbacks run after the state change has taken effect.
 class ProcessHooks {
  public:
   virtual ~ProcessHooks() = default;
-  virtual FailpointAction at_failpoint(history::ActorId actor, Point point, std::uint64_t nth) = 0;
-  virtual void paused(history::ActorId actor, std::optional<Lane> lane) = 0;  // has taken effect
-  virtual void resumed(history::ActorId actor, std::optional<Lane> lane) = 0;
+  virtual FailpointAction at_failpoint(history::ActorId actor, Failpoint point,
+                                       std::uint64_t nth) = 0;
+  virtual void paused(history::ActorId actor, std::optional<ThreadRole> thread) = 0;
+  virtual void resumed(history::ActorId actor, std::optional<ThreadRole> thread) = 0;
   virtual void crashed(history::ActorId actor) = 0;
 };
 
@@ -35,34 +35,31 @@ class Process {
   virtual ~Process() = default;
   virtual Env& env() = 0;
   virtual history::ActorId actor() const = 0;
-  // Runs the process's program; it is built anew after each restart.
+  // Starts `program`. The function is called again after each restart.
   virtual void start(std::function<Task<void>(Env&)> program) = 0;
 
-  // No lane: the whole process. A pause while paused extends nothing and is not counted.
-  virtual void pause(std::optional<Lane> lane) = 0;
-  virtual void resume(std::optional<Lane> lane) = 0;
+  // Pauses one thread, or the whole process for nullopt. Pauses do not nest.
+  virtual void pause(std::optional<ThreadRole> thread) = 0;
+  virtual void resume(std::optional<ThreadRole> thread) = 0;
   virtual bool paused() const = 0;
-  // How often in this run something that would have made it go on had to wait for a pause's end, or
-  // work that it did was delayed by one.
+  // Returns how many timers, messages and periods of work (see set_working) pauses have delayed.
   virtual std::uint64_t delayed_events() const = 0;
   virtual void set_working(bool working) = 0;
-  // How long its worker has stood still since the process began, by its own monotonic clock.
+  // Returns how long the worker thread was paused in this incarnation, by its monotonic clock.
   virtual Duration paused_time() const = 0;
-  virtual void crash() = 0;    // frames destroyed, connections reset, nothing is sent
-  virtual void restart() = 0;  // the program from its beginning, a new incarnation
+  virtual void crash() = 0;    // Destroys all coroutines and closes the connections.
+  virtual void restart() = 0;  // Crashes the process if it is running, then starts it again.
   virtual bool running() const = 0;
 
-  // Clocks. Pending timers follow a change of rate.
+  // -- Clocks. Pending timers are rescheduled when the rate changes.
   virtual const Clock& monotonic() const = 0;
   virtual const Clock& wall() const = 0;
   virtual void step_wall(Duration by) = 0;
-  virtual void set_rate(std::int64_t ppm) = 0;  // both clocks: one oscillator
-  // The monotonic clock stands still, as CLOCK_MONOTONIC does while its machine is suspended; the
-  // wall clock goes on.
+  virtual void set_rate(std::int64_t ppm) = 0;  // Sets the drift of both clocks.
+  // Freezes only the monotonic clock, as suspending a machine does to CLOCK_MONOTONIC.
   virtual void freeze_monotonic(bool frozen) = 0;
-  // Runs `action` at the true instant at which the monotonic clock reaches `at`, whether or not the
-  // process runs then; follows changes of rate. Replaces the watch of the same `tag`; tag counts
-  // from 0 and small. No action: removes it. Gone with a crash.
+  // Runs `action` when the monotonic clock reaches `at`, even if the process is paused. Replaces
+  // the watch with the same `tag`, a small index. An empty action or a crash removes the watch.
   virtual void watch_clock(std::uint32_t tag, Instant at, Action action) = 0;
 };
 

@@ -15,19 +15,17 @@ std::uint64_t split_mix(std::uint64_t& state) {
 
 }  // namespace
 
-// Neighbouring seeds, purposes and indices must not give related streams: each goes through a full
-// mix before the next is added.
+// Mixes the state after each input, so that adjacent seeds or indices give unrelated streams.
 Random::Random(std::uint64_t seed, Purpose purpose, std::uint64_t index) {
   std::uint64_t state = seed;
   state = split_mix(state) ^ static_cast<std::uint64_t>(purpose);
   state = split_mix(state) ^ index;
   state_[0] = split_mix(state);
   state_[1] = split_mix(state);
-  if ((state_[0] | state_[1]) == 0) state_[0] = 1;  // the one state that never moves
+  if ((state_[0] | state_[1]) == 0) state_[0] = 1;  // An all-zero state only yields zeros.
 }
 
-// Lemire's multiply-and-reject: the product's high half is the answer, unless its low half falls
-// in the short range that would be drawn once too often.
+// Uses Lemire's multiply-and-reject method, which has no modulo bias.
 std::uint64_t Random::below(std::uint64_t bound) {
   Unsigned128 product = static_cast<Unsigned128>(next()) * bound;
   auto low = static_cast<std::uint64_t>(product);

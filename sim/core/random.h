@@ -1,6 +1,5 @@
-// Random: a small seeded generator. One per purpose (ties, latency, tokens, back-off, ...), so that
-// one more draw in one place does not reshuffle the rest. No <random> distributions: their results
-// differ between libraries.
+// A seeded random number generator. Each purpose has its own stream, so an extra draw in one place
+// does not affect the others. Do not use <random> distributions: they differ between libraries.
 #pragma once
 
 #include <bit>
@@ -23,10 +22,10 @@ enum class Purpose : std::uint64_t {
 class Random {
  public:
   Random() = default;
-  // `index` tells the generators of one purpose apart: the actor, the link, ...
+  // `index` distinguishes streams with the same purpose, such as one per client or link.
   Random(std::uint64_t seed, Purpose purpose, std::uint64_t index = 0);
 
-  std::uint64_t next() {  // 64 uniform bits
+  std::uint64_t next() {  // Returns 64 uniform bits.
     const std::uint64_t s0 = state_[0];
     std::uint64_t s1 = state_[1];
     const std::uint64_t result = std::rotl(s0 + s1, 17) + s0;
@@ -35,7 +34,7 @@ class Random {
     state_[1] = std::rotl(s1, 28);
     return result;
   }
-  std::uint64_t below(std::uint64_t bound);  // uniform in [0, bound), bound > 0; no bias
+  std::uint64_t below(std::uint64_t bound);  // Returns a uniform value in [0, bound); bound > 0.
   bool chance(std::uint32_t per_million) { return below(1'000'000) < per_million; }
 
  private:

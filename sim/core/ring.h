@@ -1,4 +1,4 @@
-// Ring: a queue that keeps its memory and can be looked into.
+// A growable ring buffer with indexed access. It keeps its memory when cleared.
 #pragma once
 
 #include <cstddef>
@@ -26,7 +26,7 @@ class Ring {
     --size_;
     return value;
   }
-  // Forgets all but the oldest `size`.
+  // Keeps only the oldest `size` elements.
   void truncate(std::size_t size) {
     while (size_ > size) (*this)[--size_] = T();
   }
@@ -43,7 +43,7 @@ class Ring {
     head_ = 0;
   }
 
-  std::vector<T> slots_;  // a power of two
+  std::vector<T> slots_;  // The size is zero or a power of two.
   std::size_t head_ = 0;
   std::size_t size_ = 0;
 };

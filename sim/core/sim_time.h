@@ -1,5 +1,4 @@
-// True time: what the simulator's kernel counts and every verdict is given in. No process can read
-// it.
+// SimTime is the simulator's global time. Simulated processes can read only their own clocks.
 #pragma once
 
 #include <chrono>

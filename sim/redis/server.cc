@@ -1,4 +1,3 @@
-// The public face of an Instance.
 #include "sim/redis/server.h"
 
 #include <utility>
@@ -25,13 +24,6 @@ std::size_t RedisServer::queued_commands(SessionId session) {
 const ClientLimits& RedisServer::client_limits(SessionId session) {
   return instance_->client_limits(session);
 }
-void RedisServer::count_traffic(std::size_t received, std::size_t sent) {
-  redis::CommandStatistics& statistics = instance_->statistics();
-  const SimTime now = instance_->kernel().now();
-  if (received > 0) statistics.received(now, static_cast<std::int64_t>(received));
-  if (sent > 0) statistics.sent(now, static_cast<std::int64_t>(sent));
-}
-void RedisServer::count_rejection() { instance_->statistics().rejected(); }
 void RedisServer::receive(SessionId session, const Command& command) {
   instance_->receive(session, command);
 }

@@ -1,8 +1,7 @@
-// RedisServer: one simulated redis-server process. Judged by how real Redis 7.0 behaves.
+// A simulated redis-server process. tests/conformance compares it with real Redis 7.0.
 //
-// It executes commands at the true time they arrive, in order of arrival; its wall clock alone
-// decides expiry. It knows nothing of networks: sessions are opened and closed by its host, which
-// also carries the replies and the replication stream.
+// The server executes commands in arrival order and expires keys by its own wall clock. It does no
+// I/O: its ServerHost delivers the replies.
 #pragma once
 
 #include <cstdint>
@@ -31,66 +30,60 @@ class Network;
 class RedisServer;
 
 enum class Persistence : std::uint8_t { none, rdb, aof_no, aof_everysec, aof_always };
-enum class CrashKind : std::uint8_t {
-  kill,
-  power_loss
-};  // power_loss: what was not fsynced is gone
+// A kill keeps the data written to the OS. A power loss keeps only the data that was fsynced.
+enum class CrashKind : std::uint8_t { kill, power_loss };
 
 struct ServerOptions {
-  std::string name;  // as in the scenario file
+  std::string name;  // The node's name in the scenario file.
   history::NodeId node = 0;
   Persistence persistence = Persistence::none;
-  // Persistence::rdb: CONFIG's "save", by default as Redis is installed.
+  // The `save` setting for Persistence::rdb. The default is that of Redis.
   std::string_view save_points = "3600 1 300 100 60 10000";
   int hz = 10;
   RedisVersion version = RedisVersion::redis_7_0;
   std::uint16_t port = 6379;
-  std::shared_ptr<const redis::ClusterLayout> cluster = {};  // null: it is no node of a cluster
-  std::uint64_t seed = 0;                                    // of what it draws by itself
-  std::string host = {};                 // where others reach it; empty: its name is its host's
-  redis::SentinelOptions sentinel = {};  // what it monitors, when it is a sentinel
-  int diskless_sync_delay = 0;           // seconds; repl-diskless-sync-delay, whose default is 5
+  std::shared_ptr<const redis::ClusterLayout> cluster = {};  // Null for a standalone server.
+  std::uint64_t seed = 0;                                    // Seeds the server's random choices.
+  std::string host = {};  // The host name that others connect to; defaults to `name`.
+  redis::SentinelOptions sentinel = {};  // Makes this process a Sentinel if it lists a master.
+  int diskless_sync_delay = 0;           // repl-diskless-sync-delay in seconds (5 in real Redis).
   bool load_truncated = true;            // aof-load-truncated
   int min_replicas_to_write = 0;
   std::chrono::seconds min_replicas_max_lag{10};
-  bool counts_commands = false;  // INFO commandstats, errorstats
-  // Other servers wait while its scripts work: filling memory takes virtual time, too. How much
-  // they fill depends on what earlier runs have left in Lua's state: not for what must repeat.
+  // Also charges time for a script's allocations, so that one script cannot stall other servers.
+  // Allocation depends on earlier runs, so leave this off for runs that must be reproducible.
   bool in_real_time = false;
-  Duration initial_uptime{};  // how long it was up when its world begins
+  Duration initial_uptime{};  // The server's uptime at the start of the run.
 
   NodeAddress address() const { return {host.empty() ? name : host, port}; }
 };
 
-// The world around a server.
+// The environment of a server. It delivers the server's output and locates other servers.
 class ServerHost {
  public:
   virtual ~ServerHost() = default;
-  // The answer to a command: one for each, in order; none after CLIENT REPLY OFF or SKIP.
+  // Sends a reply. Each command gets one, in order, unless CLIENT REPLY suppresses it.
   virtual void send_reply(SessionId session, Reply reply) = 0;
-  // What a session gets beside its answers: messages of channels, invalidations, and all but the
-  // last of several confirmations of one SUBSCRIBE.
+  // Sends a pub/sub message, a tracking invalidation, or a SUBSCRIBE confirmation before the last.
   virtual void send_push(SessionId session, Reply message) = 0;
-  virtual void close_session(SessionId session) = 0;  // the server closed or died
-  // What a replica that is no server of this world gets, as it is on the wire: the data as an RDB
-  // file, then the stream. False: sessions here carry replies only.
+  virtual void close_session(SessionId session) = 0;  // The server closed the session or crashed.
+  // Sends raw replication data to a real (not simulated) replica. Returns false if unsupported.
   virtual bool send_bytes(SessionId, std::string_view /*bytes*/) { return false; }
-  // Where the session comes from, as CLIENT LIST shows it.
+  // Returns the peer address that CLIENT LIST shows.
   virtual std::string client_address(SessionId session) const {
     return "127.0.0.1:" + std::to_string(40'000 + session);
   }
-  // Bytes of a request that is not whole yet, and what its session's largest argument makes the
-  // server keep room for.
+  // The size in bytes of a session's incomplete request, and of the buffer reserved for it.
   struct QueryBuffer {
     std::int64_t unread = 0;
     std::int64_t reserved = 0;
   };
   virtual QueryBuffer query_buffer_of(SessionId) const { return {}; }
-  // One-way delay of the next replication message from one node to another (integer table, seeded).
+  // Returns the one-way delay of the next replication message between two nodes.
   virtual Duration replication_delay(history::NodeId from, history::NodeId to) = 0;
-  // The server that an address leads to; null: there is none.
+  // Returns the server at an address, or null if there is none.
   virtual RedisServer* find_server(const NodeAddress&) { return nullptr; }
-  // By which a sentinel reaches others, as node_actor() of its node; null: it reaches nobody.
+  // Returns the network for Sentinel and cluster bus connections, or null if there is none.
   virtual Network* network() { return nullptr; }
 };
 
@@ -101,83 +94,75 @@ class RedisServer final : public Node {
   RedisServer(const RedisServer&) = delete;
   RedisServer& operator=(const RedisServer&) = delete;
 
-  // A fresh, empty, running master with a wall clock that reads `wall` at true time zero. Keeps
-  // memory and compiled scripts of earlier runs.
+  // Resets the server to an empty, running master. Keeps allocated memory and compiled scripts.
   void reset(const ServerOptions& options, Clock wall);
 
-  // -- clients. Allowed while running or paused (a frozen server's kernel accepts connections).
+  // -- Clients. A paused server still accepts connections and queues their commands.
   SessionId open_session(history::ActorId client) override;
-  void close_session(
-      SessionId session) override;  // the client closed; what had arrived is still executed
-  void receive(SessionId session,
-               const Command& command) override;  // executed now, or queued while paused
-  // So many commands are kept for the session until it need not wait any more, or (of all sessions)
-  // until the server is free again. Redis keeps their bytes, up to client-query-buffer-limit.
+  void close_session(SessionId session) override;  // Commands already received still execute.
+  void receive(SessionId session, const Command& command) override;
+  // Returns the number of commands queued behind this session's blocking command, plus those of all
+  // sessions that wait for a busy server. The host uses it for client-query-buffer-limit.
   std::size_t queued_commands(SessionId session);
   const ClientLimits& client_limits(SessionId session);
-  // For INFO: bytes that all clients have sent and taken, and one who was not let in.
-  void count_traffic(std::size_t received, std::size_t sent);
-  void count_rejection();
 
-  // -- life
+  // -- Lifecycle
   bool running() const override;
   bool paused() const;
   void pause();
-  void resume();               // queued commands run now, in order of arrival
-  void crash(CrashKind kind);  // sessions are closed; memory is gone
-  // Starts with this configuration, in the role of before, with a new run id. As real Redis: an
-  // append-only server reads its AOF, any other the RDB file, when a former one has left it. It
-  // does not start when its AOF is torn and it was told not to load such a file.
+  void resume();               // Executes the queued commands in arrival order.
+  void crash(CrashKind kind);  // Closes all sessions and discards the data in memory.
+  // Restarts in the same role with a new run id, killing the process first if it is running. Loads
+  // the AOF if `persistence` enables it, otherwise the RDB file if one exists. The server stays
+  // down if the AOF is truncated and `load_truncated` is false.
   void restart(Persistence persistence);
-  // SIGTERM: saves when it has save points; waits for replicas that lag, up to shutdown-timeout.
+  // Acts like SIGTERM: waits up to shutdown-timeout for replicas, saves if configured, and exits.
   void terminate();
-  void set_fsync_latency(Duration latency);  // a slow disk: fsync takes this long from now on
-  void fail_saves(bool fail);                // RDB files can no longer be written
-  // Of a stopped server: its append-only file loses this many bytes at its end (FID-P5).
+  void set_fsync_latency(Duration latency);  // Simulates a slow disk. Zero restores normal speed.
+  void fail_saves(bool fail);                // Makes RDB saves fail.
+  // Removes `bytes` from the end of the AOF. The server must be stopped.
   void truncate_aof(std::int64_t bytes);
   const std::string& run_id() const;
   const ServerOptions& options() const;
 
-  // -- clocks. After any change of the wall clock the server recomputes when its keys die.
+  // -- Wall clock. Each change reschedules key expiry and timeouts.
   const Clock& wall() const;
   void step_wall(Duration by);
   void set_wall_rate(std::int64_t ppm);
   void freeze_wall(bool frozen);
 
-  // -- replication
-  void replicate_from(
-      RedisServer& master);  // REPLICAOF host port: partial or full resync, discards
-  void promote();            // REPLICAOF NO ONE
+  // -- Replication
+  void replicate_from(RedisServer& master);  // REPLICAOF host port
+  void promote();                            // REPLICAOF NO ONE
   bool is_master() const;
-  RedisServer* master() const;          // null for a master
-  void hold_stream(bool held);          // at a replica: what its master sends is held back
-  void hold_acks(bool held);            // at a replica: what it sends to its master is
-  void hold_link(bool held);            // at a replica: both
-  void break_replication(bool broken);  // at a replica: the link is down
-  // The same of the link to `other`, whichever of them follows the other, or comes to.
+  RedisServer* master() const;          // Returns null for a master.
+  void hold_stream(bool held);          // On a replica: buffers the stream from its master.
+  void hold_acks(bool held);            // On a replica: buffers the ACKs to its master.
+  void hold_link(bool held);            // On a replica: buffers both directions.
+  void break_replication(bool broken);  // On a replica: disconnects and blocks reconnects.
+  // Apply the same faults to the link with `other`, whichever server is or becomes the replica.
   void hold_link(bool held, RedisServer& other);
   void break_replication(bool broken, RedisServer& other);
-  bool master_link_up() const;  // a replica that is in step with its master's stream
+  bool master_link_up() const;  // Returns true for a replica that has finished its sync.
   std::int64_t offset() const;
   int online_replicas() const;
 
-  // -- faults
-  // Clients (of `actor`, or all when 0) get this error for every command (for writes only) until
-  // cleared by an empty text.
+  // -- Faults
+  // Rejects the commands of `actor` (0 for all clients) with error `text`. An empty text heals it.
   void inject_error(history::ActorId actor, std::string text, bool writes_only);
-  // From now on, or no longer: commands that take more memory are refused as beyond maxmemory.
+  // While set, rejects commands that allocate memory with an OOM error, regardless of maxmemory.
   void set_out_of_memory(bool exhausted);
   void evict(std::string_view key);
   void flush();
 
-  // -- for tests and proofs
-  bool holds(std::string_view key, std::string_view value) const;  // alive by its own clock
-  // The same of any database; the key may be a hash, too, whose only field that is.
+  // -- Inspection. Except for keys(), these ignore keys that have expired by the server's clock.
+  bool holds(std::string_view key, std::string_view value) const;
+  // Returns true if the key is a string equal to `holder`, or a hash whose only field is `holder`.
   bool is_held_by(std::string_view holder, int database, std::string_view key) const;
-  std::size_t keys() const;  // dead ones included (DBSIZE)
+  std::size_t keys() const;  // Includes expired keys that are not yet removed, like DBSIZE.
   std::size_t unexpired_keys() const;
-  bool has(int database, std::string_view key) const;  // alive by its own clock
-  // Of its TTL, by the server's clock; none or no such key: 0.
+  bool has(int database, std::string_view key) const;
+  // Returns the remaining TTL, or zero if the key is missing or has no TTL.
   Duration time_left(int database, std::string_view key) const;
 
  private:

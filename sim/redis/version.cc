@@ -11,7 +11,7 @@ namespace {
 constexpr std::uint32_t kNewerThan72 = kSince84 | kValkey9;
 constexpr std::uint32_t kNewerThan70 = kNewerThan72 | kSince72;
 
-// 6.2's and Valkey's are from their sources.
+// The messages of Redis 6.2 and Valkey are taken from their source code.
 constexpr ScriptErrorTexts kTexts62 = {
     .no_script = "NOSCRIPT No matching script. Please use EVAL.",
     .unknown_command = "Unknown Redis command called from Lua script",
@@ -36,8 +36,9 @@ constexpr ScriptErrorTexts kTextsValkey = {
     .bad_argument = "Command arguments must be strings or integers",
     .api = "server"};
 
-// In the order of RedisVersion. Valkey 8 is 8.1, Valkey 9 is 9.1; both were asked, as 7.0.15 was,
-// and Redis 8.0.2 for what 7.2 and 8.4 share with it. 6.2 and 8.4's comparisons are from documents.
+// Indexed by RedisVersion. Redis 7.0.15 and Valkey 8.1 and 9.1 were checked against real servers,
+// and 7.2 and 8.4 against Redis 8.0.2. Redis 6.2 and 8.4's conditional SET follow the
+// documentation.
 constexpr std::array<VersionTraits, 6> kTraits = {{
     {.redis_version = "6.2.14",
      .missing_commands = kNewerThan70 | kSince70,

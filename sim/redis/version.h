@@ -1,5 +1,4 @@
-// The versions of Redis that a simulated server can be (FIDELITY 10), and what is different in each
-// where a lock could notice. 7.0 is the one against which everything else has been measured.
+// The Redis and Valkey versions that can be simulated, and the differences that affect locks.
 #pragma once
 
 #include <cstddef>
@@ -19,31 +18,31 @@ enum class RedisVersion : std::uint8_t {
 
 namespace redis {
 
-// What scripts and their callers are told, in the words of a version.
+// The wording of scripting errors in one version.
 struct ScriptErrorTexts {
-  std::string_view no_script;        // with its code
-  std::string_view unknown_command;  // this and the following without one
+  std::string_view no_script;        // Includes the error code.
+  std::string_view unknown_command;  // This and the following messages have no error code.
   std::string_view wrong_arity;
   std::string_view not_allowed;
   std::string_view no_argument;
   std::string_view bad_argument;
-  std::string_view api = "redis";  // the name by which the texts call the scripts' library
-  // 6.2: errors are strings; those of redis.call itself begin with the place in the script.
+  std::string_view api = "redis";  // The name of the Lua API table in messages.
+  // Redis 6.2 raises errors as strings, and prefixes redis.call's own errors with the script line.
   bool prefix_location = false;
 };
 
 struct VersionTraits {
-  std::string_view redis_version;        // INFO, HELLO, redis.REDIS_VERSION
-  std::string_view valkey_version = {};  // empty: Redis
-  std::uint32_t missing_commands = 0;    // CommandFlags of the commands that it has not
-  bool frozen_time = false;  // FID-E5: TIME, PTTL and relative TTLs stand still in a script or EXEC
-  bool past_expiry_deletes = false;  // FID-E15: SET PXAT in the past deletes instead
-  std::size_t eval_cache_limit = 0;  // FID-L2: scripts that only EVAL has loaded; 0: never
-  bool conditional_expire = true;    // PEXPIRE NX, XX, GT, LT
-  bool set_nx_get = true;            // SET NX GET
-  bool set_ifeq = false;             // SET IFEQ
-  bool set_ifne = false;             // SET IFNE (not built: IFDEQ, IFDNE, which need a digest)
-  bool legacy_error_texts = false;   // 6.2's words for commands and subcommands that are unknown
+  std::string_view redis_version;        // Shown by INFO, HELLO and redis.REDIS_VERSION.
+  std::string_view valkey_version = {};  // Empty for Redis.
+  std::uint32_t missing_commands = 0;    // Commands with any of these CommandFlags do not exist.
+  bool frozen_time = false;  // TIME, PTTL and relative TTLs use one timestamp in a script or EXEC.
+  bool past_expiry_deletes = false;  // SET with a PXAT in the past deletes the key.
+  std::size_t eval_cache_limit = 0;  // The most scripts that EVAL caches; 0 means no limit.
+  bool conditional_expire = true;    // Supports PEXPIRE NX, XX, GT and LT.
+  bool set_nx_get = true;            // Supports SET with both NX and GET.
+  bool set_ifeq = false;             // Supports SET IFEQ.
+  bool set_ifne = false;             // Supports SET IFNE. IFDEQ and IFDNE are not simulated.
+  bool legacy_error_texts = false;   // Uses the 6.2 errors for unknown commands and subcommands.
   const ScriptErrorTexts* script_texts = nullptr;
 
   bool is_valkey() const { return !valkey_version.empty(); }

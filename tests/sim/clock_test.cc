@@ -19,13 +19,13 @@ Duration drawn(Random& random, Duration bound) {
       static_cast<std::int64_t>(random.below(static_cast<std::uint64_t>(bound.count()))));
 }
 
-TEST(Clock, ReadsItsOffsetAtTheStartAndTrueTimeFromThenOn) {
+TEST(Clock, StartsAtItsOffsetAndFollowsSimTime) {
   const Clock clock(seconds(1'700'000'000), 0);
   EXPECT_EQ(clock.read(at(seconds(0))), seconds(1'700'000'000));
   EXPECT_EQ(clock.read(at(seconds(5))), seconds(1'700'000'005));
 }
 
-TEST(Clock, GainsItsRateAndRoundsDown) {
+TEST(Clock, DriftsAtItsRateAndRoundsDown) {
   const Clock fast(seconds(0), 250'000);
   EXPECT_EQ(fast.read(at(seconds(8))), seconds(10));
   EXPECT_EQ(fast.read(at(nanoseconds(3))), nanoseconds(3));  // 3.75
@@ -39,7 +39,7 @@ TEST(Clock, KeepsFractionsOverManyChangesOfRate) {
   EXPECT_EQ(clock.read(at(nanoseconds(1'000'000))), nanoseconds(1'333'333));
 }
 
-TEST(Clock, StepsBothWays) {
+TEST(Clock, JumpsForwardAndBackward) {
   Clock clock(seconds(100), 0);
   clock.step(at(seconds(1)), seconds(10));
   EXPECT_EQ(clock.read(at(seconds(1))), seconds(111));
@@ -47,7 +47,7 @@ TEST(Clock, StepsBothWays) {
   EXPECT_EQ(clock.read(at(seconds(3))), seconds(63));
 }
 
-TEST(Clock, StandsStillWhileFrozenAndGoesOnFromThere) {
+TEST(Clock, FreezesAndResumesFromTheSameReading) {
   Clock clock(seconds(0), 0);
   clock.freeze(at(seconds(3)));
   EXPECT_EQ(clock.read(at(seconds(9))), seconds(3));
@@ -59,15 +59,14 @@ TEST(Clock, StandsStillWhileFrozenAndGoesOnFromThere) {
   EXPECT_EQ(clock.read(at(seconds(12))), seconds(7));
 }
 
-TEST(Clock, SaysNothingForReadingsBeyondWhatTimeCanHold) {
+TEST(Clock, WhenReturnsNulloptOnOverflow) {
   const Clock slow(seconds(0), -999'999);
   EXPECT_EQ(slow.when(hours(24 * 365), at(seconds(0))), std::nullopt);
   EXPECT_NE(slow.when(seconds(1), at(seconds(0))), std::nullopt);
 }
 
-// The property that timers rest on, on clocks with random histories: when() is the first instant
-// at which the reading is reached, not one nanosecond early and not one late.
-TEST(Clock, WhenIsTheFirstInstantThatReadsAtLeastThat) {
+// Timers rely on when() being exact to the nanosecond, after any sequence of clock changes.
+TEST(Clock, WhenReturnsEarliestTimeThatReachesTheReading) {
   Random random(1, Purpose::faults);
   for (int round = 0; round < 20'000; ++round) {
     const auto rate = [&] { return static_cast<std::int64_t>(random.below(2'500'000)) - 999'999; };
@@ -93,7 +92,7 @@ TEST(Clock, WhenIsTheFirstInstantThatReadsAtLeastThat) {
   }
 }
 
-// The exact value, computed another way: reading * 10^6 as one 128-bit number.
+// The reference model keeps reading * 10^6 in a single 128-bit integer.
 TEST(Clock, ReadsTheFloorOfTheExactValueThroughEveryChangeOfRate) {
   Random random(2, Purpose::faults);
   for (int round = 0; round < 2'000; ++round) {

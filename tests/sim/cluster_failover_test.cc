@@ -1,4 +1,4 @@
-// Failover in a Redis Cluster, by its nodes alone and by hand (FID-K1 to K5).
+// Tests automatic and manual failover in Redis Cluster.
 #include <algorithm>
 
 #include "tests/sim/cluster_fixture.h"
@@ -17,12 +17,12 @@ struct Range {
 
 Duration some_time(std::uint64_t seed) { return seconds(8) + milliseconds(137) * seed; }
 
-// FID-K1, measured in three to five runs each. When the last pong came before the crash moves it
-// all by up to half a node timeout.
-TEST(ClusterFailover, HappensWhenItWasMeasuredTo) {
+// Each range comes from three to five runs of a real cluster. The time of the last PONG before the
+// crash shifts the results by up to half the node timeout.
+TEST(ClusterFailover, TimingMatchesRealCluster) {
   struct Row {
     int node_timeout;
-    Range fails, writable;  // milliseconds after the master was killed
+    Range fails, writable;  // In milliseconds after the master was killed.
     std::int64_t tolerance;
   };
   constexpr Row kTable[] = {{1000, {1361, 1597}, {2069, 2691}, 300},
@@ -46,14 +46,14 @@ TEST(ClusterFailover, HappensWhenItWasMeasuredTo) {
       EXPECT_GE(writable, fails + 500);
       EXPECT_LE(writable, fails + 1500);
       fixture.run_for(seconds(2));
-      EXPECT_TRUE(fixture.is_ok(2)) << "and the cluster stands again";
+      EXPECT_TRUE(fixture.is_ok(2)) << "the cluster should have recovered";
       EXPECT_EQ(fixture.write(2), "-MOVED 3300 n4:6379");
     }
     EXPECT_GE(fits, kRuns - 2) << row.node_timeout;
   }
 }
 
-TEST(ClusterFailover, StopsTheWholeClusterUntilItIsOver) {
+TEST(ClusterFailover, WholeClusterIsDownUntilFailoverEnds) {
   ClusterFixture fixture;
   fixture.run_to(seconds(8));
   fixture.server(1).crash(CrashKind::kill);
@@ -91,11 +91,11 @@ TEST(ClusterFailover, NeedsAReplica) {
   EXPECT_EQ(fixture.call(2, {"SET", "c", "x"}), "-CLUSTERDOWN The cluster is down");
 }
 
-TEST(ClusterFailover, IsWonByTheReplicaThatHasMore) {
+TEST(ClusterFailover, ReplicaWithHighestOffsetWins) {
   for (std::uint64_t seed = 1; seed <= kRuns; ++seed) {
     ClusterFixture fixture({.masters = 3, .replicas = 6, .seed = seed});
     fixture.run_to(some_time(seed));
-    fixture.server(4).hold_stream(true);  // n4 and n7 are n1's
+    fixture.server(4).hold_stream(true);  // n4 and n7 are the replicas of n1.
     for (int i = 0; i < 10; ++i) fixture.write(1);
     fixture.run_for(seconds(2));
     fixture.server(1).crash(CrashKind::kill);
@@ -104,22 +104,23 @@ TEST(ClusterFailover, IsWonByTheReplicaThatHasMore) {
               0);
     EXPECT_TRUE(fixture.server(7).is_master()) << seed;
     fixture.run_for(seconds(3));
-    EXPECT_EQ(fixture.server(4).master(), &fixture.server(7)) << "its sibling follows it";
+    EXPECT_EQ(fixture.server(4).master(), &fixture.server(7))
+        << "the other replica should follow the winner";
   }
 }
 
-TEST(ClusterFailover, IsNotTriedByAReplicaWithOldData) {
+TEST(ClusterFailover, StaleReplicaDoesNotFailOver) {
   ClusterFixture fixture;
   fixture.run_to(seconds(8));
   fixture.server(4).break_replication(true);
-  fixture.run_for(seconds(25));  // more than 10 s + 10 node timeouts, and one
+  fixture.run_for(seconds(25));  // Exceeds the limit of 10 s plus 11 node timeouts.
   fixture.server(1).crash(CrashKind::kill);
   fixture.run_for(seconds(30));
   EXPECT_FALSE(fixture.server(4).is_master());
   EXPECT_FALSE(fixture.is_ok(2));
 }
 
-TEST(ClusterFailover, IsNotTriedByAReplicaThatIsToldNotTo) {
+TEST(ClusterFailover, HonoursReplicaNoFailover) {
   ClusterFixture fixture;
   fixture.run_to(seconds(8));
   fixture.call(4, {"CONFIG", "SET", "cluster-replica-no-failover", "yes"});
@@ -131,8 +132,8 @@ TEST(ClusterFailover, IsNotTriedByAReplicaThatIsToldNotTo) {
   EXPECT_TRUE(fixture.server(4).is_master());
 }
 
-// FID-K3. That it stops in time follows from the node timeout only while half of it is shorter than
-// the delay of an election; with longer ones it is a matter of how the pings fell.
+// The old master is certain to stop first only if half the node timeout is shorter than the
+// election delay. With longer timeouts, the order depends on the timing of the PINGs.
 TEST(IsolatedMaster, StopsBeforeItsReplicaTakesOver) {
   struct Row {
     int node_timeout;
@@ -166,7 +167,7 @@ TEST(IsolatedMaster, StopsBeforeItsReplicaTakesOver) {
   }
 }
 
-TEST(IsolatedMaster, GoesOnWhenTheCutWasShort) {
+TEST(IsolatedMaster, RemainsMasterAfterShortPartition) {
   ClusterFixture fixture;
   fixture.run_to(seconds(8));
   fixture.isolate(1, true);
@@ -177,8 +178,8 @@ TEST(IsolatedMaster, GoesOnWhenTheCutWasShort) {
   EXPECT_FALSE(fixture.server(4).is_master());
 }
 
-// FID-K4: what waited in its buffers is executed before it learns anything.
-TEST(PausedMaster, AnswersWhatWaitedAndThenSendsClientsAway) {
+// A resumed master executes its buffered commands before it learns about the failover.
+TEST(PausedMaster, ExecutesBufferedWritesThenRedirects) {
   for (std::uint64_t seed = 1; seed <= kRuns; ++seed) {
     ClusterFixture fixture({.seed = seed});
     fixture.run_to(some_time(seed));
@@ -189,7 +190,7 @@ TEST(PausedMaster, AnswersWhatWaitedAndThenSendsClientsAway) {
     const int before = fixture.reply_count;
     fixture.server(1).resume();
     EXPECT_EQ(fixture.reply_count, before + 1);
-    EXPECT_EQ(fixture.last_reply, "+OK") << "a zombie's grant";
+    EXPECT_EQ(fixture.last_reply, "+OK") << "the stale master should accept the write";
     const std::int64_t moved =
         fixture.ms_until([&] { return fixture.write(1) == "-MOVED 3300 n4:6379"; });
     EXPECT_GE(moved, 0);
@@ -222,8 +223,8 @@ TEST(RestartedMaster, BecomesAReplicaWhenItWasReplaced) {
   EXPECT_EQ(fixture.server(1).master(), &fixture.server(4));
 }
 
-// FID-K5: no write is lost, and the stall is short: 51 ms.
-TEST(ClusterManualFailover, LosesNothing) {
+// A real cluster lost no writes and paused them for 51 ms.
+TEST(ClusterManualFailover, LosesNoWrites) {
   std::int64_t stalls = 0;
   for (std::uint64_t seed = 1; seed <= kRuns; ++seed) {
     ClusterFixture fixture({.seed = seed});
@@ -249,7 +250,7 @@ TEST(ClusterManualFailover, LosesNothing) {
   EXPECT_GE(stalls, 10 * static_cast<std::int64_t>(kRuns));
 }
 
-TEST(ClusterManualFailover, ForceAsksTheMastersButNotItsOwn) {
+TEST(ClusterManualFailover, ForceSkipsMasterHandshakeAndLosesWrites) {
   ClusterFixture fixture;
   fixture.run_to(seconds(8));
   fixture.server(4).hold_stream(true);
@@ -257,10 +258,10 @@ TEST(ClusterManualFailover, ForceAsksTheMastersButNotItsOwn) {
   EXPECT_EQ(fixture.call(4, {"CLUSTER", "FAILOVER", "FORCE"}), "+OK");
   const std::int64_t stops = fixture.ms_until([&] { return !fixture.accepts_writes(1); });
   EXPECT_GE(stops, 1);
-  EXPECT_LE(stops, 250) << "and was acknowledging all the time";
+  EXPECT_LE(stops, 250) << "the old master should stop accepting writes soon";
   EXPECT_TRUE(fixture.server(4).is_master());
   EXPECT_EQ(fixture.call(4, {"GET", ClusterFixture::kKey}), "nil")
-      << "what it acknowledged is lost";
+      << "the acknowledged writes should be lost";
 }
 
 TEST(ClusterManualFailover, ForceNeedsTheMajority) {
@@ -272,10 +273,10 @@ TEST(ClusterManualFailover, ForceNeedsTheMajority) {
   fixture.run_for(seconds(10));
   EXPECT_FALSE(fixture.server(4).is_master());
   EXPECT_EQ(fixture.call(4, {"CLUSTER", "FAILOVER", "TAKEOVER"}), "+OK");
-  EXPECT_TRUE(fixture.server(4).is_master()) << "nobody is asked";
+  EXPECT_TRUE(fixture.server(4).is_master()) << "TAKEOVER needs no votes";
 }
 
-TEST(ClusterManualFailover, IsForReplicas) {
+TEST(ClusterManualFailover, RejectsInvalidRequests) {
   ClusterFixture fixture;
   fixture.run_to(seconds(8));
   EXPECT_EQ(fixture.call(1, {"CLUSTER", "FAILOVER"}),
@@ -287,7 +288,7 @@ TEST(ClusterManualFailover, IsForReplicas) {
             "-ERR Master is down or failed, please use CLUSTER FAILOVER FORCE");
 }
 
-TEST(ClusterClocks, AJumpOfOneNodesClockMakesNobodyAMaster) {
+TEST(ClusterClocks, ClockJumpOnOneNodeCausesNoFailover) {
   ClusterFixture fixture;
   fixture.run_to(seconds(8));
   fixture.server(2).step_wall(seconds(10));

@@ -1,5 +1,5 @@
-// ClusterFixture: the nodes of a Redis Cluster in one simulated network: masters n1 .. nM, and
-// their replicas behind them, nM+1 the first one's. Clients talk to each node beside that network.
+// A Redis Cluster on a simulated network. Nodes n1 to nM are masters and the rest are replicas.
+// Test commands go directly to a node, so partitions do not affect them.
 #pragma once
 
 #include <gtest/gtest.h>
@@ -18,14 +18,14 @@ namespace holdfast::sim {
 
 struct ClusterFixtureOptions {
   int masters = 3;
-  int replicas = 3;  // the first one's first, and so on around
+  int replicas = 3;  // Assigned to the masters round-robin.
   Duration node_timeout = seconds(1);
   std::uint64_t seed = 1;
 };
 
 class ClusterFixture {
  public:
-  // The key of all writes below; its slot, 3300, is one of n1.
+  // The key that write() sets. Its slot, 3300, belongs to n1.
   static constexpr std::string_view kKey = "b";
 
   explicit ClusterFixture(const ClusterFixtureOptions& options = {}) : observer(kernel) {
@@ -101,14 +101,14 @@ class ClusterFixture {
 
   RedisServer& server(int number) { return nodes[static_cast<std::size_t>(number) - 1]->server; }
 
-  // What that node answers at once to a client; "none": nothing yet.
+  // Sends a command and returns the immediate reply, or "none" if there is no reply yet.
   std::string call(int number, Command command) {
     last_reply = "none";
     if (!server(number).running()) return last_reply;
     SessionId& session = nodes[static_cast<std::size_t>(number) - 1]->client_session;
     if (session == 0) session = server(number).open_session(0);
     server(number).receive(session, std::move(command));
-    if (last_reply == "none") session = 0;  // it waits: others do not
+    if (last_reply == "none") session = 0;  // This session is blocked; use a new one next time.
     return last_reply;
   }
   std::string write(int number) { return call(number, {"SET", kKey, std::to_string(++written)}); }
@@ -120,7 +120,7 @@ class ClusterFixture {
   Duration now() { return kernel.now().time_since_epoch(); }
   void run_to(Duration time) { kernel.advance(SimTime(time)); }
   void run_for(Duration time) { run_to(now() + time); }
-  // How many milliseconds later it holds, as seen at such steps; -1: not within a minute.
+  // Polls every `step`. Returns the milliseconds until `holds` is true, or -1 after a minute.
   std::int64_t ms_until(const std::function<bool()>& holds, Duration step = milliseconds(5)) {
     const Duration begin = now();
     while (!holds()) {
@@ -130,7 +130,7 @@ class ClusterFixture {
     return (now() - begin) / milliseconds(1);
   }
 
-  // Between those two nodes nothing passes, or all that was held.
+  // Partitions two nodes in both directions, or heals the partition.
   void partition(int one, int other, bool partitioned) {
     for (const auto& [from, to] : {std::pair(one, other), std::pair(other, one)}) {
       const history::ActorId caller = node_actor(static_cast<history::NodeId>(from));

@@ -1,4 +1,3 @@
-// The fake for unit tests: answers at once, time only by advance().
 #include "sim/fake_redis.h"
 
 #include <gtest/gtest.h>
@@ -12,7 +11,7 @@ namespace {
 
 using namespace std::chrono_literals;
 
-TEST(FakeRedis, AnswersWithoutTimePassing) {
+TEST(FakeRedis, RepliesWithoutAdvancingTime) {
   FakeRedis redis;
   const Instant before = redis.env().now();
   EXPECT_TRUE(redis.call({"SET", "a", "1", "NX", "PX", "1000"}).is_ok());
@@ -21,7 +20,7 @@ TEST(FakeRedis, AnswersWithoutTimePassing) {
   EXPECT_EQ(redis.env().now(), before);
 }
 
-TEST(FakeRedis, KeysDieWhenTheTestSaysSo) {
+TEST(FakeRedis, KeysExpireWhenTimeIsAdvanced) {
   FakeRedis redis;
   redis.call({"SET", "a", "1", "PX", "1000"});
   redis.advance(1000ms);
@@ -50,7 +49,7 @@ TEST(FakeRedis, RunsCoroutinesInVirtualTime) {
   EXPECT_EQ(redis.env().now() - before, 30s);
 }
 
-TEST(FakeRedis, ACrashedServerIsAnError) {
+TEST(FakeRedis, CallToCrashedServerReturnsError) {
   FakeRedis redis;
   redis.call({"SET", "a", "1"});
   redis.server().crash(CrashKind::kill);
@@ -61,7 +60,7 @@ TEST(FakeRedis, ACrashedServerIsAnError) {
 
 Task<void> wait_for_nothing() { co_await std::suspend_always(); }
 
-TEST(FakeRedis, ACoroutineThatNeverEndsIsAMistakeOfTheTest) {
+TEST(FakeRedis, RunThrowsIfCoroutineCannotFinish) {
   FakeRedis redis;
   EXPECT_THROW(redis.run(wait_for_nothing()), std::logic_error);
 }

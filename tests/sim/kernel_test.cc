@@ -19,7 +19,7 @@ constexpr SimTime kForever = SimTime::max();
 
 SimTime at(std::int64_t nanos) { return SimTime(nanoseconds(nanos)); }
 
-// Notes which events ran, and when.
+// Records which events ran, and when.
 struct KernelLog {
   explicit KernelLog(std::uint64_t seed) { kernel.reset(seed); }
 
@@ -53,7 +53,7 @@ TEST(Kernel, RunsEventsInTheOrderOfTheirTimes) {
   EXPECT_EQ(log.kernel.events(), 3U);
 }
 
-TEST(Kernel, OrdersEventsOfOneTimeByTheSeed) {
+TEST(Kernel, SeedOrdersSimultaneousEvents) {
   std::set<std::vector<std::uint64_t>> orders;
   for (std::uint64_t seed = 0; seed < 200; ++seed) {
     KernelLog log(seed);
@@ -79,7 +79,7 @@ TEST(Kernel, TakesATimeInThePastAsNow) {
   EXPECT_EQ(log.times, (std::vector<SimTime>{at(10), at(10)}));
 }
 
-TEST(Kernel, RunsWhatIsDueAtUntilAndNothingLater) {
+TEST(Kernel, RunsEventsUpToAndIncludingTheLimit) {
   KernelLog log(1);
   log.add(10, 1);
   log.add(11, 2);
@@ -126,7 +126,7 @@ TEST(Kernel, DoesNotRunCancelledEvents) {
   EXPECT_EQ(log.kernel.events(), 1U);
 }
 
-TEST(Kernel, LeavesALaterEventInTheSameSlotAloneWhenAnOldIdIsCancelled) {
+TEST(Kernel, StaleIdDoesNotCancelEventInReusedSlot) {
   KernelLog log(1);
   EventId old = log.add(1, 1);
   const EventId copy = old;
@@ -153,7 +153,7 @@ TEST(Kernel, LetsAnEventCancelItselfAndItsNeighbours) {
   EXPECT_EQ(log.numbers, std::vector<std::uint64_t>{1});
 }
 
-TEST(Kernel, HasTheSameFingerprintForTheSameRunAndAnotherForEveryDifference) {
+TEST(Kernel, FingerprintDependsOnSeedTimeKindAndMixedValues) {
   const auto fingerprint = [](std::uint64_t seed, std::int64_t time, std::uint32_t kind,
                               std::uint64_t argument, std::uint64_t mixed) {
     KernelLog log(seed);
@@ -165,14 +165,14 @@ TEST(Kernel, HasTheSameFingerprintForTheSameRunAndAnotherForEveryDifference) {
   };
   const std::uint64_t reference = fingerprint(1, 9, 2, 7, 0);
   EXPECT_EQ(fingerprint(1, 9, 2, 7, 0), reference);
-  EXPECT_EQ(fingerprint(1, 9, 2, 8, 0), reference);  // an argument may hold what differs
+  EXPECT_EQ(fingerprint(1, 9, 2, 8, 0), reference);  // The argument is not hashed.
   EXPECT_NE(fingerprint(2, 9, 2, 7, 0), reference);
   EXPECT_NE(fingerprint(1, 10, 2, 7, 0), reference);
   EXPECT_NE(fingerprint(1, 9, 3, 7, 0), reference);
   EXPECT_NE(fingerprint(1, 9, 2, 7, 1), reference);
 }
 
-TEST(Kernel, IsAfterAResetAsOnTheFirstDay) {
+TEST(Kernel, ResetKernelBehavesLikeNewOne) {
   const auto run = [](KernelLog& log) {
     for (std::uint64_t number = 0; number < 20; ++number) log.add(5, number);
     log.run();
@@ -204,8 +204,7 @@ TEST(Kernel, CancelsNothingWithAnIdFromBeforeAReset) {
   EXPECT_EQ(log.numbers, std::vector<std::uint64_t>{2});
 }
 
-// Against a list that is sorted anew each time: random scheduling, from inside and outside of
-// events, with so many cancellations that the kernel sweeps.
+// Schedules and cancels at random, inside and outside events, often enough to trigger sweep().
 TEST(Kernel, AgreesWithASortedListUnderRandomUse) {
   for (std::uint64_t seed = 0; seed < 30; ++seed) {
     KernelLog log(seed);
@@ -218,7 +217,7 @@ TEST(Kernel, AgreesWithASortedListUnderRandomUse) {
     std::vector<Expected> expected;
     std::uint64_t count = 0;
     const auto schedule = [&] {
-      // Distinct times: the order within one time is the seed's own.
+      // Use distinct times, because the model cannot predict how the seed breaks ties.
       const std::int64_t now = log.kernel.now().time_since_epoch().count();
       const std::int64_t time = now + static_cast<std::int64_t>(random.below(1'000'000)) + 1;
       const bool taken = std::any_of(expected.begin(), expected.end(),

@@ -18,7 +18,7 @@ const Command kSetA{"SET", "k", "a", "NX", "PX", "10000"};
 const Command kSetB{"SET", "k", "b", "NX", "PX", "10000"};
 const Command kGet{"GET", "k"};
 
-TEST(LatencyTable, HasTheMedianAndTheTailThatWereAskedFor) {
+TEST(LatencyTable, MatchesConfiguredMedianAndP99) {
   const LatencyTable table({200us, 1ms});
   Random random(1, Purpose::latency);
   std::vector<Duration> draws;
@@ -30,7 +30,7 @@ TEST(LatencyTable, HasTheMedianAndTheTailThatWereAskedFor) {
   EXPECT_NEAR(static_cast<double>(draws[99'000].count()), 1000e3, 40e3);
 }
 
-TEST(LatencyTable, TakesATailBelowTheMedianAsNoTail) {
+TEST(LatencyTable, ClampsP99ToMedian) {
   const LatencyTable table({5ms, 1ms});
   Random random(1, Purpose::latency);
   for (int i = 0; i < 1000; ++i) ASSERT_LE(table.draw(random), 5ms);
@@ -44,13 +44,13 @@ TEST(Network, CarriesACallAndItsReplyWithLatencyBothWays) {
   fixture.call_at(3s, kB, "get", "n1", kGet, 250ms);
   fixture.run();
   EXPECT_EQ(fixture.log, (Log{"set: OK", "set: nil", "get: a"}));
-  // The first call of a connection waits for it: two round trips.
+  // The first call needs two round trips, because it must connect first.
   EXPECT_GE(fixture.times[0], 1s + 400us);
   EXPECT_GE(fixture.times[2], 3s + 200us);
   EXPECT_LE(fixture.times[2], 3s + 4ms);
 }
 
-TEST(Network, GivesErrorRepliesTheirMeaning) {
+TEST(Network, ClassifiesRejectedCommandsAsNotExecuted) {
   WorldFixture fixture;
   fixture.start_both();
   fixture.call_at(1s, kA, "incr", "n1", {"INCR"}, 250ms);
@@ -71,13 +71,13 @@ Task<void> burst(Env& env, WorldFixture& fixture) {
   const Endpoint endpoint{"n1"};
   const auto client = env.connect(endpoint, Role::commands);
   for (int i = 1; i <= 50; ++i) {
-    env.spawn(many(env, fixture, *client, i), Lane::caller);
+    env.spawn(many(env, fixture, *client, i), ThreadRole::caller);
     const Instant until = env.now() + 10us;
     co_await Sleep(env, until);
   }
 }
 
-TEST(Network, NeverLetsOneMessageOfAConnectionOvertakeAnother) {
+TEST(Network, PreservesMessageOrderWithinConnection) {
   for (std::uint64_t seed = 0; seed < 20; ++seed) {
     WorldFixture fixture(seed);
     fixture.world.process(kA).start([&fixture](Env& env) { return burst(env, fixture); });
@@ -107,7 +107,7 @@ TEST(Network, LetsTheSeedDecideWhichOfTwoClientsIsFirst) {
   EXPECT_EQ(winners.size(), 2U);
 }
 
-TEST(Network, HoldsDataAtACutAndDeliversItWhenTheCutEnds) {
+TEST(Network, PartitionHoldsRequestsUntilHealed) {
   WorldFixture fixture;
   fixture.start_both();
   fixture.call_at(500ms, kA, "warm", "n1", {"PING"}, 250ms);
@@ -119,11 +119,11 @@ TEST(Network, HoldsDataAtACutAndDeliversItWhenTheCutEnds) {
     fixture.world.heal(kA, kN1);
   });
   fixture.run(5s);
-  EXPECT_EQ(fixture.log, (Log{"warm: PONG", "set: maybe executed: no answer before the deadline"}));
-  EXPECT_TRUE(fixture.holds(kN1, "k", "a"));  // the zombie arrived (FID-X3)
+  EXPECT_EQ(fixture.log, (Log{"warm: PONG", "set: maybe executed: no reply before the deadline"}));
+  EXPECT_TRUE(fixture.holds(kN1, "k", "a"));  // The timed-out SET was still executed.
 }
 
-TEST(Network, ACutTowardsTheClientLetsTheRequestThrough) {
+TEST(Network, PartitionTowardClientStillDeliversRequests) {
   WorldFixture fixture;
   fixture.start_both();
   fixture.call_at(500ms, kA, "warm", "n1", {"PING"}, 250ms);
@@ -132,14 +132,14 @@ TEST(Network, ACutTowardsTheClientLetsTheRequestThrough) {
   fixture.call_at(1s + 1ms, kA, "set", "n1", kSetA, 250ms);
   fixture.at_time(1500ms, [&] { EXPECT_TRUE(fixture.holds(kN1, "k", "a")); });
   fixture.at_time(2s, [&] { fixture.world.heal(kA, kN1); });
-  fixture.call_at(3s, kA, "get", "n1", kGet, 250ms);  // the late reply is not taken for its own
+  fixture.call_at(3s, kA, "get", "n1", kGet, 250ms);  // Must not receive the SET's reply.
   fixture.run(5s);
   EXPECT_EQ(fixture.log,
-            (Log{"warm: PONG", "set: maybe executed: no answer before the deadline", "get: a"}));
+            (Log{"warm: PONG", "set: maybe executed: no reply before the deadline", "get: a"}));
 }
 
-// As a proxy does, or a connection that is older than the cut.
-TEST(Network, ConnectsThroughACutAndHoldsWhatIsSentThen) {
+// This matches live mode's proxy, and a real connection that predates the partition.
+TEST(Network, ConnectsDuringPartitionButHoldsRequests) {
   WorldFixture fixture;
   fixture.start_both();
   fixture.world.partition(kA, kN1, Direction::both, PartitionMode::hold);
@@ -147,11 +147,10 @@ TEST(Network, ConnectsThroughACutAndHoldsWhatIsSentThen) {
   fixture.at_time(2s, [&] { fixture.world.heal(kA, kN1); });
   fixture.call_at(3s, kA, "second", "n1", kGet, 250ms);
   fixture.run();
-  EXPECT_EQ(fixture.log,
-            (Log{"first: maybe executed: no answer before the deadline", "second: a"}));
+  EXPECT_EQ(fixture.log, (Log{"first: maybe executed: no reply before the deadline", "second: a"}));
 }
 
-TEST(Network, ARefusingCutEndsConnectionsAndRefusesNewOnes) {
+TEST(Network, RefusingPartitionResetsAndRefusesConnections) {
   WorldFixture fixture;
   fixture.start_both();
   fixture.call_at(500ms, kA, "warm", "n1", {"PING"}, 250ms);
@@ -167,10 +166,10 @@ TEST(Network, ARefusingCutEndsConnectionsAndRefusesNewOnes) {
                  "refused: not executed: not connected before the deadline: Connection "
                  "refused",
                  "waits: OK"}));
-  EXPECT_LE(fixture.times.back(), 4300ms);  // the longest pause between two attempts
+  EXPECT_LE(fixture.times.back(), 4300ms);  // The reconnect backoff is at most 250 ms.
 }
 
-TEST(Network, AResetLosesTheReplyAndTheRequestWasExecutedOrNot) {
+TEST(Network, ResetLosesReplyAndMayLoseRequest) {
   std::set<bool> executed;
   for (std::uint64_t seed = 0; seed < 40; ++seed) {
     WorldFixture fixture(seed);
@@ -189,7 +188,7 @@ TEST(Network, AResetLosesTheReplyAndTheRequestWasExecutedOrNot) {
   EXPECT_EQ(executed.size(), 2U);
 }
 
-TEST(Network, AResetWhileDataIsHeldDeliversNoneOfIt) {
+TEST(Network, ResetDiscardsHeldRequests) {
   for (std::uint64_t seed = 0; seed < 20; ++seed) {
     WorldFixture fixture(seed);
     fixture.start_both();
@@ -221,8 +220,8 @@ TEST(Network, ASlowLinkDelaysItsOwnDirectionOnly) {
   EXPECT_LE(fixture.times[2], 2s + 4ms);
 }
 
-// A stream has no gaps: what follows a lost reply on its connection cannot be read either.
-TEST(Network, ALostReplyMutesItsConnectionUntilItIsReset) {
+// TCP has no gaps, so no later reply on the same connection can be delivered.
+TEST(Network, DroppedReplyBlocksLaterRepliesUntilReset) {
   WorldFixture fixture;
   fixture.start_both();
   fixture.call_at(500ms, kA, "warm", "n1", {"PING"}, 250ms);
@@ -233,12 +232,12 @@ TEST(Network, ALostReplyMutesItsConnectionUntilItIsReset) {
   fixture.at_time(3s, [&] { EXPECT_TRUE(fixture.world.reset_connections(kA, kN1)); });
   fixture.call_at(4s, kA, "again", "n1", kGet, 250ms);
   fixture.run();
-  const std::string unknown = ": maybe executed: no answer before the deadline";
+  const std::string unknown = ": maybe executed: no reply before the deadline";
   EXPECT_EQ(fixture.log,
             (Log{"warm: PONG", "set" + unknown, "get" + unknown, "still" + unknown, "again: a"}));
 }
 
-TEST(Network, ALostReplyCanTakeTheConnectionWithIt) {
+TEST(Network, DroppedReplyCanResetConnection) {
   WorldFixture fixture;
   fixture.start_both();
   fixture.call_at(500ms, kA, "warm", "n1", {"PING"}, 250ms);

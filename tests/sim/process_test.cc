@@ -21,26 +21,30 @@ constexpr history::ActorId kActor = 3;
 
 SimTime sim_time(Duration time) { return SimTime(time); }
 
-// One process without a network, and what happened to it.
+// One client process without servers, and a log of its events.
 struct ProcessFixture final : ProcessHooks, ClientProcess::Directory {
   explicit ProcessFixture(std::uint64_t seed = 1, std::int64_t ppm = 0) {
     kernel.reset(seed);
     process.reset({kActor, seed, 1000s, 5000s, ppm});
   }
 
-  FailpointAction at_failpoint(history::ActorId, Point point, std::uint64_t nth) override {
+  FailpointAction at_failpoint(history::ActorId, Failpoint point, std::uint64_t nth) override {
     return on_failpoint ? on_failpoint(point, nth) : FailpointAction::proceed;
   }
-  void paused(history::ActorId, std::optional<Lane> lane) override { note("paused", lane); }
-  void resumed(history::ActorId, std::optional<Lane> lane) override { note("resumed", lane); }
+  void paused(history::ActorId, std::optional<ThreadRole> thread) override {
+    note("paused", thread);
+  }
+  void resumed(history::ActorId, std::optional<ThreadRole> thread) override {
+    note("resumed", thread);
+  }
   void crashed(history::ActorId actor) override {
     EXPECT_EQ(actor, kActor);
     note("crashed", std::nullopt);
   }
   history::NodeId address(std::string_view) const override { return 0; }
 
-  void note(const std::string& what, std::optional<Lane> lane) {
-    note(!lane ? what : what + (*lane == Lane::caller ? " caller" : " watchdog"));
+  void note(const std::string& what, std::optional<ThreadRole> thread) {
+    note(!thread ? what : what + (*thread == ThreadRole::caller ? " caller" : " watchdog"));
   }
   void note(const std::string& what) {
     events.push_back(
@@ -48,7 +52,7 @@ struct ProcessFixture final : ProcessHooks, ClientProcess::Directory {
         std::to_string(kernel.now().time_since_epoch() / std::chrono::milliseconds(1)));
   }
   void run(Duration until = 1h) { kernel.run(sim_time(until), kNoBudget); }
-  // Does something to the process from outside, as a fault does.
+  // Schedules an action from outside the process, as a fault would.
   void at_time(Duration time, std::function<void()> action) {
     actions.push_back(std::make_unique<std::function<void()>>(std::move(action)));
     kernel.at(sim_time(time),
@@ -56,7 +60,7 @@ struct ProcessFixture final : ProcessHooks, ClientProcess::Directory {
                actions.back().get(), 0, 1000});
   }
 
-  std::function<FailpointAction(Point, std::uint64_t)> on_failpoint;
+  std::function<FailpointAction(Failpoint, std::uint64_t)> on_failpoint;
   std::vector<std::string> events;
   std::vector<std::unique_ptr<std::function<void()>>> actions;
   Kernel kernel;
@@ -66,7 +70,7 @@ struct ProcessFixture final : ProcessHooks, ClientProcess::Directory {
 
 using Events = std::vector<std::string>;
 
-// Notes its own end, whatever ends it.
+// Logs the destruction of the coroutine frame that contains it.
 struct Frame {
   explicit Frame(ProcessFixture& l) : fixture(l) {}
   Frame(const Frame&) = delete;
@@ -83,9 +87,9 @@ Task<void> sleeper(Env& env, ProcessFixture& fixture, Duration time, std::string
 
 Task<void> hits_failpoints(Env& env, ProcessFixture& fixture) {
   const Frame frame(fixture);
-  co_await Checkpoint(env, Point::acquired);
+  co_await HitFailpoint(env, Failpoint::acquired);
   fixture.note("first");
-  co_await Checkpoint(env, Point::acquired);
+  co_await HitFailpoint(env, Failpoint::acquired);
   fixture.note("second");
 }
 
@@ -116,7 +120,7 @@ TEST(Process, SleepsByItsOwnClock) {
   EXPECT_EQ(fast.events, Events{"woke @8000"});
 }
 
-TEST(Process, LetsSleepersFollowAChangeOfRate) {
+TEST(Process, TimersFollowClockRateChange) {
   ProcessFixture fixture;
   fixture.process.start(sleeps(fixture, 10s));
   fixture.at_time(2s, [&] { fixture.process.set_rate(1'000'000); });
@@ -124,7 +128,7 @@ TEST(Process, LetsSleepersFollowAChangeOfRate) {
   EXPECT_EQ(fixture.events, Events{"woke @6000"});
 }
 
-TEST(Process, LetsSleepersWaitWhileItsMonotonicClockStandsStill) {
+TEST(Process, FrozenMonotonicClockDelaysTimers) {
   ProcessFixture fixture;
   fixture.process.start(sleeps(fixture, 10s));
   fixture.at_time(2s, [&] { fixture.process.freeze_monotonic(true); });
@@ -137,7 +141,7 @@ TEST(Process, LetsSleepersWaitWhileItsMonotonicClockStandsStill) {
   EXPECT_EQ(fixture.events, Events{"woke @13000"});
 }
 
-TEST(Process, StepsOfTheWallClockMoveNoSleeper) {
+TEST(Process, WallClockJumpDoesNotAffectTimers) {
   ProcessFixture fixture;
   fixture.process.start(sleeps(fixture, 10s));
   fixture.at_time(2s, [&] { fixture.process.step_wall(1h); });
@@ -145,11 +149,11 @@ TEST(Process, StepsOfTheWallClockMoveNoSleeper) {
   EXPECT_EQ(fixture.events, Events{"woke @10000"});
 }
 
-TEST(Process, DoesNothingWhilePausedAndItsClockGoesOn) {
+TEST(Process, PauseStopsCodeButNotClocks) {
   ProcessFixture fixture;
   fixture.process.start(sleeps(fixture, 10s));
   fixture.at_time(5s, [&] { fixture.process.pause(std::nullopt); });
-  fixture.at_time(6s, [&] { fixture.process.pause(std::nullopt); });  // not counted
+  fixture.at_time(6s, [&] { fixture.process.pause(std::nullopt); });  // Pauses do not nest.
   fixture.at_time(15s, [&] {
     EXPECT_TRUE(fixture.process.paused());
     EXPECT_EQ(fixture.process.now(), Instant(1015s));
@@ -178,7 +182,7 @@ TEST(Process, CanBePausedBeforeItsFirstStep) {
   EXPECT_EQ(fixture.events, (Events{"paused @0", "resumed @4000", "woke @14000"}));
 }
 
-// Two lanes that wake at the same times.
+// Logs `name` once a second.
 Task<void> ticker(Env& env, ProcessFixture& fixture, std::string name, int times) {
   for (int i = 0; i < times; ++i) {
     const Instant until = env.now() + 1s;
@@ -187,40 +191,40 @@ Task<void> ticker(Env& env, ProcessFixture& fixture, std::string name, int times
   }
 }
 Task<void> two_threads(Env& env, ProcessFixture& fixture) {
-  env.spawn(ticker(env, fixture, "dog", 2), Lane::watchdog);
+  env.spawn(ticker(env, fixture, "dog", 2), ThreadRole::watchdog);
   co_await ticker(env, fixture, "call", 2);
 }
 
-TEST(Process, PausesOneLaneAloneAndTimersInheritTheLaneThatArmsThem) {
+TEST(Process, PausingOneThreadHoldsOnlyItsTimers) {
   ProcessFixture fixture;
   fixture.process.start([&fixture](Env& env) { return two_threads(env, fixture); });
-  fixture.at_time(500ms, [&] { fixture.process.pause(Lane::watchdog); });
-  fixture.at_time(5s, [&] { fixture.process.resume(Lane::watchdog); });
+  fixture.at_time(500ms, [&] { fixture.process.pause(ThreadRole::watchdog); });
+  fixture.at_time(5s, [&] { fixture.process.resume(ThreadRole::watchdog); });
   fixture.run();
   EXPECT_EQ(fixture.events, (Events{"paused watchdog @500", "call @1000", "call @2000",
                                     "resumed watchdog @5000", "dog @5000", "dog @6000"}));
 }
 
-TEST(Process, HoldsAPausedLaneAlsoAfterTheWholeProcessWentOn) {
+TEST(Process, PausedThreadStaysPausedWhenProcessResumes) {
   ProcessFixture fixture;
   fixture.process.start([&fixture](Env& env) { return two_threads(env, fixture); });
   fixture.at_time(100ms, [&] {
-    fixture.process.pause(Lane::caller);
+    fixture.process.pause(ThreadRole::caller);
     fixture.process.pause(std::nullopt);
   });
   fixture.at_time(3s, [&] { fixture.process.resume(std::nullopt); });
-  fixture.at_time(7s, [&] { fixture.process.resume(Lane::caller); });
+  fixture.at_time(7s, [&] { fixture.process.resume(ThreadRole::caller); });
   fixture.run();
   EXPECT_EQ(fixture.events,
             (Events{"paused caller @100", "paused @100", "resumed @3000", "dog @3000", "dog @4000",
                     "resumed caller @7000", "call @7000", "call @8000"}));
 }
 
-TEST(Process, StopsAtAPointBeforeAnythingElseOfItRuns) {
+TEST(Process, PausesAtFailpointBeforeRunningMoreCode) {
   ProcessFixture fixture;
   std::vector<std::uint64_t> counts;
-  fixture.on_failpoint = [&](Point point, std::uint64_t nth) {
-    EXPECT_EQ(point, Point::acquired);
+  fixture.on_failpoint = [&](Failpoint point, std::uint64_t nth) {
+    EXPECT_EQ(point, Failpoint::acquired);
     counts.push_back(nth);
     return nth == 2 ? FailpointAction::pause : FailpointAction::proceed;
   };
@@ -232,22 +236,22 @@ TEST(Process, StopsAtAPointBeforeAnythingElseOfItRuns) {
   EXPECT_EQ(counts, (std::vector<std::uint64_t>{1, 2}));
 }
 
-TEST(Process, PausesOneLaneAtAPointThatItPasses) {
+TEST(Process, PausesOneThreadAtFailpoint) {
   ProcessFixture fixture;
-  fixture.on_failpoint = [&](Point, std::uint64_t nth) {
-    if (nth == 1) fixture.process.pause(Lane::caller);
+  fixture.on_failpoint = [&](Failpoint, std::uint64_t nth) {
+    if (nth == 1) fixture.process.pause(ThreadRole::caller);
     return FailpointAction::proceed;
   };
   fixture.process.start([&fixture](Env& env) { return hits_failpoints(env, fixture); });
-  fixture.at_time(3s, [&] { fixture.process.resume(Lane::caller); });
+  fixture.at_time(3s, [&] { fixture.process.resume(ThreadRole::caller); });
   fixture.run();
   EXPECT_EQ(fixture.events, (Events{"paused caller @0", "resumed caller @3000", "first @3000",
                                     "second @3000", "frame gone @3000"}));
 }
 
-TEST(Process, ACrashAtAPointDestroysItsFramesAndRunsNothingMore) {
+TEST(Process, CrashAtFailpointDestroysFrames) {
   ProcessFixture fixture;
-  fixture.on_failpoint = [](Point, std::uint64_t nth) {
+  fixture.on_failpoint = [](Failpoint, std::uint64_t nth) {
     return nth == 2 ? FailpointAction::crash : FailpointAction::proceed;
   };
   fixture.process.start([&fixture](Env& env) { return hits_failpoints(env, fixture); });
@@ -258,11 +262,11 @@ TEST(Process, ACrashAtAPointDestroysItsFramesAndRunsNothingMore) {
 
 Task<void> with_frame(Env& env, ProcessFixture& fixture) {
   const Frame frame(fixture);
-  env.spawn(sleeper(env, fixture, 2s, "child"), Lane::watchdog);
+  env.spawn(sleeper(env, fixture, 2s, "child"), ThreadRole::watchdog);
   co_await sleeper(env, fixture, 10s, "woke");
 }
 
-TEST(Process, ACrashTakesAllFramesAndTimersAndARestartBeginsAnew) {
+TEST(Process, CrashDropsTimersAndRestartRerunsProgram) {
   ProcessFixture fixture;
   fixture.process.start([&fixture](Env& env) { return with_frame(env, fixture); });
   fixture.at_time(1s, [&] {
@@ -288,7 +292,7 @@ TEST(Process, ACrashEndsAPause) {
   EXPECT_EQ(fixture.events, (Events{"paused @500", "crashed @2000", "woke @5000"}));
 }
 
-TEST(Process, ARestartWhileItRunsIsACrashFirst) {
+TEST(Process, RestartOfRunningProcessCrashesItFirst) {
   ProcessFixture fixture;
   fixture.process.start(sleeps(fixture, 10s));
   fixture.at_time(1s, [&] { fixture.process.restart(); });
@@ -304,7 +308,7 @@ Task<void> crashes_itself(Env& env, ProcessFixture& fixture) {
   fixture.note("never");
 }
 
-TEST(Process, IsNotDestroyedUnderTheCodeThatRuns) {
+TEST(Process, CrashIsDeferredUntilCoroutineSuspends) {
   ProcessFixture fixture;
   fixture.process.start([&fixture](Env& env) { return crashes_itself(env, fixture); });
   fixture.run();
@@ -315,7 +319,7 @@ void note_watch(void* self, std::uint64_t argument) {
   static_cast<ProcessFixture*>(self)->note("watch " + std::to_string(argument));
 }
 
-TEST(Process, TellsTheTrueInstantAtWhichItsClockReachesAReadingThoughItIsPaused) {
+TEST(Process, ClockWatchFiresWhilePaused) {
   ProcessFixture fixture;
   fixture.process.start(sleeps(fixture, 60s));
   fixture.process.watch_clock(0, Instant(1010s), {note_watch, &fixture, 7, 50});
@@ -329,7 +333,7 @@ TEST(Process, TellsTheTrueInstantAtWhichItsClockReachesAReadingThoughItIsPaused)
   EXPECT_EQ(fixture.events, (Events{"paused @1000", "watch 7 @10000", "watch 9 @21000"}));
 }
 
-TEST(Process, AWatchOfAPassedReadingComesAtOnceAndACrashTakesTheOthers) {
+TEST(Process, OverdueClockWatchFiresImmediatelyAndCrashCancelsOthers) {
   ProcessFixture fixture;
   fixture.process.start(sleeps(fixture, 60s));
   fixture.process.watch_clock(0, Instant(3s), {note_watch, &fixture, 1, 50});
@@ -339,7 +343,7 @@ TEST(Process, AWatchOfAPassedReadingComesAtOnceAndACrashTakesTheOthers) {
   EXPECT_EQ(fixture.events, (Events{"watch 1 @0", "crashed @1000"}));
 }
 
-TEST(Process, DrawsTheSameRandomBytesForTheSameSeedAndOthersForAnother) {
+TEST(Process, RandomBytesDependOnSeed) {
   const auto draw = [](std::uint64_t seed) {
     ProcessFixture fixture(seed);
     std::array<std::byte, 20> bytes{};
@@ -356,20 +360,20 @@ Task<void> waits_for(Env& env, ProcessFixture& fixture, Signal& signal) {
   fixture.note(notified ? "notified" : "not notified");
 }
 Task<void> waiter_and_notifier(Env& env, ProcessFixture& fixture, Signal& signal) {
-  env.spawn(waits_for(env, fixture, signal), Lane::watchdog);
+  env.spawn(waits_for(env, fixture, signal), ThreadRole::watchdog);
   co_await sleeper(env, fixture, 1s, "notifies");
   signal.notify();
 }
 
-TEST(Process, AWokenWaiterKeepsItsOwnLane) {
+TEST(Process, NotifiedWaiterResumesOnItsOwnThread) {
   ProcessFixture fixture;
   Signal signal(fixture.process);
   fixture.process.start([&](Env& env) { return waiter_and_notifier(env, fixture, signal); });
-  fixture.at_time(500ms, [&] { fixture.process.pause(Lane::watchdog); });
-  fixture.at_time(3s, [&] { fixture.process.resume(Lane::watchdog); });
+  fixture.at_time(500ms, [&] { fixture.process.pause(ThreadRole::watchdog); });
+  fixture.at_time(3s, [&] { fixture.process.resume(ThreadRole::watchdog); });
   fixture.run();
-  EXPECT_EQ(fixture.events, (Events{"paused watchdog @500", "notifies @1000", "resumed watchdog @3000",
-                                    "notified @3000"}));
+  EXPECT_EQ(fixture.events, (Events{"paused watchdog @500", "notifies @1000",
+                                    "resumed watchdog @3000", "notified @3000"}));
 }
 
 TEST(Process, ReplaysARunExactly) {

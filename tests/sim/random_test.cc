@@ -14,8 +14,8 @@ TEST(Random, GivesTheSameNumbersForTheSameSeedPurposeAndIndex) {
   for (int i = 0; i < 1000; ++i) ASSERT_EQ(one.next(), same.next());
 }
 
-// A fixed value: a change of the generator changes every recorded seed, and must be seen.
-TEST(Random, StartsWithTheNumbersOnRecord) {
+// Changing the generator would make every recorded seed produce a different run.
+TEST(Random, MatchesKnownOutput) {
   Random random(1, Purpose::ties);
   EXPECT_EQ(random.next(), 12'234'756'105'524'085'235ULL);
   EXPECT_EQ(random.next(), 14'070'626'988'476'553'728ULL);
@@ -50,7 +50,7 @@ TEST(Random, HandlesBoundsNearTheWholeRange) {
   EXPECT_EQ(random.below(1), 0U);
 }
 
-TEST(Random, TakesChancesPerMillion) {
+TEST(Random, ChanceIsInPartsPerMillion) {
   Random random(9, Purpose::faults);
   int hits = 0;
   for (int i = 0; i < 100'000; ++i) hits += random.chance(250'000) ? 1 : 0;

@@ -1,11 +1,11 @@
-// BLPOP and its relatives, CLIENT UNBLOCK, CLIENT PAUSE, DEBUG SLEEP (FIDELITY E21, X6, X13).
+// Tests the blocking list commands, CLIENT UNBLOCK, CLIENT PAUSE and DEBUG SLEEP.
 #include "tests/sim/redis_clients.h"
 
 namespace holdfast::sim {
 
 class RedisBlocking : public RedisClients {};
 
-TEST_F(RedisBlocking, AListThatIsThereIsServedAtOnce) {
+TEST_F(RedisBlocking, NonEmptyListDoesNotBlock) {
   run("RPUSH", "l", "1", "2", "3");
   EXPECT_EQ(run("BLPOP", "k", "l", "0"), "[l 1]");
   EXPECT_EQ(run("BRPOP", "k", "l", "0"), "[l 3]");
@@ -36,7 +36,7 @@ TEST_F(RedisBlocking, WaitersAreServedInTheirOrderAfterTheWholeTransaction) {
   EXPECT_EQ(by(other, "PING"), "+PONG");
 }
 
-TEST_F(RedisBlocking, WhatComesBehindAWaitRunsAfterIt) {
+TEST_F(RedisBlocking, CommandsSentWhileBlockedRunAfterUnblock) {
   by(other, "BLMOVE", "k", "z", "LEFT", "RIGHT", "0");
   EXPECT_EQ(by(other, "BLPOP", "q", "0"), "none");
   const SessionId third = node(1).open_session(5);
@@ -49,7 +49,7 @@ TEST_F(RedisBlocking, WhatComesBehindAWaitRunsAfterIt) {
   EXPECT_EQ(answered(other).size(), 1u);
 }
 
-TEST_F(RedisBlocking, TheWallClockEndsAWait) {
+TEST_F(RedisBlocking, TimeoutFollowsWallClock) {
   by(other, "BLPOP", "k", "1.0");
   at_ms(1000);
   EXPECT_EQ(answered(other), Lines{});
@@ -90,7 +90,7 @@ TEST_F(RedisBlocking, BecomingAReplicaEndsWaits) {
   EXPECT_EQ(host.closed, std::vector<SessionId>{other});
 }
 
-TEST_F(RedisBlocking, APopIsReplicatedAsAPop) {
+TEST_F(RedisBlocking, ServedBlockingPopIsReplicated) {
   add(2, Persistence::none);
   node(2).replicate_from(node(1));
   at_ms(1000);
@@ -100,7 +100,7 @@ TEST_F(RedisBlocking, APopIsReplicatedAsAPop) {
   EXPECT_EQ(on(2, Command{"LRANGE", "k", "0", "-1"}), "[2]");
 }
 
-TEST_F(RedisBlocking, APauseOfWritesHoldsWhatMayReplicate) {
+TEST_F(RedisBlocking, ClientPauseWritePostponesWritesAndScripts) {
   run("SET", "k", "v", "PX", "50");
   EXPECT_EQ(run("CLIENT", "PAUSE", "300", "WRITE"), "+OK");
   EXPECT_EQ(run("GET", "k"), "v");
@@ -110,7 +110,7 @@ TEST_F(RedisBlocking, APauseOfWritesHoldsWhatMayReplicate) {
   EXPECT_EQ(by(third, "EVAL", "return 1", "0"), "none");
   at_ms(300);
   EXPECT_EQ(run("GET", "k"), "nil");
-  EXPECT_EQ(run("DBSIZE"), ":1");  // dead, hidden, not removed
+  EXPECT_EQ(run("DBSIZE"), ":1");  // The expired key is hidden but not removed during the pause.
   EXPECT_EQ(run("GET", "a"), "nil");
   host.replies.clear();
   at_ms(301);
@@ -118,7 +118,7 @@ TEST_F(RedisBlocking, APauseOfWritesHoldsWhatMayReplicate) {
   EXPECT_EQ(run("GET", "a"), "1");
 }
 
-TEST_F(RedisBlocking, APauseOfAllHoldsEverythingAndFollowsTheWallClock) {
+TEST_F(RedisBlocking, ClientPauseAllPostponesEverythingAndFollowsWallClock) {
   run("CLIENT", "PAUSE", "5000");
   EXPECT_EQ(by(other, "PING"), "none");
   EXPECT_EQ(by(other, "PING"), "none");
@@ -133,7 +133,7 @@ TEST_F(RedisBlocking, APauseOfAllHoldsEverythingAndFollowsTheWallClock) {
   EXPECT_EQ(answered(other), Lines{"101 +OK"});
 }
 
-TEST_F(RedisBlocking, DebugSleepKeepsTheServerForExactlyThatLong) {
+TEST_F(RedisBlocking, DebugSleepBlocksServerForExactDuration) {
   EXPECT_EQ(run("DEBUG", "SLEEP", "0.5"), "none");
   EXPECT_EQ(by(other, "SET", "k", "v"), "none");
   at_ms(499);

@@ -1,4 +1,4 @@
-// Several clients of one simulated server, and what each of them is told beside its answers.
+// A fixture with a second client, and access to pushes and delayed replies.
 #pragma once
 
 #include <string>
@@ -17,7 +17,7 @@ class RedisClients : public RedisFixture {
   std::string by(SessionId session, Text... text) {
     return on(1, session, Command{std::string_view(text)...});
   }
-  // What this session has been sent beside answers since the last call.
+  // Returns the pushes sent to the session since the last call.
   Lines pushed(SessionId session) {
     Lines lines;
     std::vector<RecordingHost::Sent> rest;
@@ -31,7 +31,7 @@ class RedisClients : public RedisFixture {
     host.pushes = std::move(rest);
     return lines;
   }
-  // Its answers that came later than its commands, with their times.
+  // Returns the session's replies as "<ms> <reply>", and clears the replies of all sessions.
   Lines answered(SessionId session) {
     Lines lines;
     for (const RecordingHost::Sent& sent : std::exchange(host.replies, {})) {

@@ -1,4 +1,4 @@
-// One node that is told its cluster's layout: slots and redirection (FID-K2, K6, K7).
+// Tests hash slots and redirection, with a fixed layout and no cluster bus.
 #include "sim/redis/cluster/layout.h"
 #include "tests/sim/redis_fixture.h"
 
@@ -8,8 +8,7 @@ namespace {
 using redis::ClusterLayout;
 using redis::slot_of;
 
-// Three masters n1 n2 n3 and n4, a replica of n1. Keys: {a} 15495 at n3, {b} 3300 at n1, {c} 7365
-// at n2.
+// n1 to n3 are masters and n4 replicates n1. Slots: a is 15495 (n3), b 3300 (n1), c 7365 (n2).
 class RedisCluster : public RedisFixture {
  public:
   RedisCluster() {
@@ -33,14 +32,14 @@ class RedisCluster : public RedisFixture {
     at_ms(100);
   }
   std::string id(history::NodeId node) { return on(node, {"CLUSTER", "MYID"}); }
-  // Slot of {b} is on its way from n1 to n2.
+  // Starts migrating the slot of {b} from n1 to n2.
   void move_b() {
     ASSERT_EQ(on(1, {"CLUSTER", "SETSLOT", "3300", "MIGRATING", id(2)}), "+OK");
     ASSERT_EQ(on(2, {"CLUSTER", "SETSLOT", "3300", "IMPORTING", id(1)}), "+OK");
   }
 };
 
-TEST(HashSlots, AreThoseOfRedis) {
+TEST(HashSlots, MatchRealRedis) {
   EXPECT_EQ(slot_of("123456789"), 0x31C3);
   EXPECT_EQ(slot_of("foo"), 12182);
   EXPECT_EQ(slot_of("{user1000}.following"), slot_of("user1000"));
@@ -52,7 +51,7 @@ TEST(HashSlots, AreThoseOfRedis) {
   EXPECT_EQ(redis::even_slot_range(2, 3), (redis::SlotRange{10923, 16383}));
 }
 
-TEST_F(RedisCluster, SendsAKeyToTheMasterOfItsSlot) {
+TEST_F(RedisCluster, RedirectsToSlotOwner) {
   EXPECT_EQ(on(1, {"SET", "{b}1", "x"}), "+OK");
   EXPECT_EQ(on(2, {"SET", "{b}1", "x"}), "-MOVED 3300 n1:6379");
   EXPECT_EQ(on(1, {"GET", "a"}), "-MOVED 15495 n3:6379");
@@ -61,27 +60,27 @@ TEST_F(RedisCluster, SendsAKeyToTheMasterOfItsSlot) {
   EXPECT_EQ(on(1, {"PING"}), "+PONG");
 }
 
-TEST_F(RedisCluster, RefusesKeysOfSeveralSlotsAtOnce) {
+TEST_F(RedisCluster, RejectsCrossSlotCommands) {
   EXPECT_EQ(on(1, {"MSET", "a", "1", "b", "2"}),
             "-CROSSSLOT Keys in request don't hash to the same slot");
-  EXPECT_EQ(on(1, {"SINTERCARD", "2", "b", "a"}),
+  EXPECT_EQ(on(1, {"EVAL", "return 1", "2", "b", "a"}),
             "-CROSSSLOT Keys in request don't hash to the same slot");
   EXPECT_EQ(on(1, {"MSET", "{b}1", "1", "{b}2", "2"}), "+OK");
 }
 
-TEST_F(RedisCluster, SaysAtQueueTimeThatATransactionBelongsElsewhere) {
+TEST_F(RedisCluster, RedirectsWhileQueueingTransaction) {
   on(1, {"MULTI"});
   EXPECT_EQ(on(1, {"SET", "b", "1"}), "+QUEUED");
   EXPECT_EQ(on(1, {"SET", "a", "1"}), "-MOVED 15495 n3:6379");
   EXPECT_EQ(on(1, {"EXEC"}), "-EXECABORT Transaction discarded because of previous errors.");
   on(1, {"MULTI"});
   EXPECT_EQ(on(1, {"SET", "b", "1"}), "+QUEUED");
-  EXPECT_EQ(on(1, {"SET", "{3}", "1"}), "+QUEUED") << "its slot, 1584, is also ours";
+  EXPECT_EQ(on(1, {"SET", "{3}", "1"}), "+QUEUED") << "slot 1584 also belongs to n1";
   EXPECT_EQ(on(1, {"EXEC"}), "-CROSSSLOT Keys in request don't hash to the same slot");
   EXPECT_EQ(on(1, {"EXEC"}), "-ERR EXEC without MULTI");
 }
 
-TEST_F(RedisCluster, AsksForKeysThatHaveLeftAMigratingSlot) {
+TEST_F(RedisCluster, RepliesAskForMissingKeysOfMigratingSlot) {
   EXPECT_EQ(on(1, {"SET", "{b}1", "x"}), "+OK");
   move_b();
   EXPECT_EQ(on(1, {"GET", "{b}1"}), "x");
@@ -91,7 +90,7 @@ TEST_F(RedisCluster, AsksForKeysThatHaveLeftAMigratingSlot) {
   EXPECT_EQ(on(1, {"MGET", "{b}2", "{b}3"}), "-ASK 3300 n2:6379");
 }
 
-TEST_F(RedisCluster, TakesOneCommandAfterAskingForAnImportingSlot) {
+TEST_F(RedisCluster, AskingAllowsOneCommandOnImportingSlot) {
   move_b();
   EXPECT_EQ(on(2, {"SET", "{b}2", "y"}), "-MOVED 3300 n1:6379");
   EXPECT_EQ(on(2, {"ASKING"}), "+OK");
@@ -110,7 +109,7 @@ TEST_F(RedisCluster, TakesOneCommandAfterAskingForAnImportingSlot) {
   EXPECT_EQ(on(2, {"GET", "{b}2"}), "-MOVED 3300 n1:6379");
 }
 
-TEST_F(RedisCluster, MovesASlotForGood) {
+TEST_F(RedisCluster, SetslotNodeCompletesMigration) {
   move_b();
   EXPECT_EQ(on(2, {"CLUSTER", "SETSLOT", "3300", "NODE", id(2)}), "+OK");
   EXPECT_EQ(on(1, {"CLUSTER", "SETSLOT", "3300", "NODE", id(2)}), "+OK");
@@ -118,7 +117,7 @@ TEST_F(RedisCluster, MovesASlotForGood) {
   EXPECT_EQ(on(2, {"SET", "b", "x"}), "+OK");
 }
 
-TEST_F(RedisCluster, StopsWhenASlotIsNobodys) {
+TEST_F(RedisCluster, UnassignedSlotTakesClusterDown) {
   EXPECT_EQ(on(1, {"CLUSTER", "DELSLOTS", "3300"}), "+OK");
   EXPECT_EQ(on(1, {"SET", "b", "x"}), "-CLUSTERDOWN Hash slot not served");
   EXPECT_EQ(on(1, {"SET", "{3}", "x"}), "-CLUSTERDOWN The cluster is down");
@@ -128,12 +127,12 @@ TEST_F(RedisCluster, StopsWhenASlotIsNobodys) {
   EXPECT_EQ(on(1, {"SET", "b", "x"}), "+OK");
 }
 
-TEST_F(RedisCluster, LetsAScriptTouchNoKeyThatIsNotLocal) {
+TEST_F(RedisCluster, ScriptCannotAccessNonLocalKey) {
   const std::string refused = on(1, {"EVAL", "return redis.call('get', 'a')", "1", "b"});
   EXPECT_EQ(refused.substr(0, refused.find(" script: ")),
             "-ERR Script attempted to access a non local key in a cluster node");
   EXPECT_EQ(on(1, {"EVAL", "return redis.call('set', '{3}', 'x')", "1", "b"}), "+OK")
-      << "another slot of its own";
+      << "a second local slot is allowed";
 }
 
 TEST_F(RedisCluster, KeepsAScriptWithFlagsToOneSlot) {
@@ -142,10 +141,10 @@ TEST_F(RedisCluster, KeepsAScriptWithFlagsToOneSlot) {
   EXPECT_EQ(refused.substr(0, refused.find(" script: ")),
             "-ERR Script attempted to access keys that do not hash to the same slot");
   EXPECT_EQ(on(1, {"EVAL", "#!lua flags=allow-cross-slot-keys" + body, "1", "b"}), "+OK");
-  EXPECT_EQ(on(1, {"EVAL", body, "1", "b"}), "+OK") << "as before there were flags";
+  EXPECT_EQ(on(1, {"EVAL", body, "1", "b"}), "+OK") << "a script without a shebang may cross slots";
 }
 
-TEST_F(RedisCluster, ReadsAtAReplicaOnlyWhenTheClientSaysSo) {
+TEST_F(RedisCluster, ReplicaServesReadsOnlyAfterReadonly) {
   EXPECT_EQ(on(1, {"SET", "b", "x"}), "+OK");
   at_ms(200);
   EXPECT_EQ(on(4, {"GET", "b"}), "-MOVED 3300 n1:6379");
@@ -164,10 +163,9 @@ TEST_F(RedisCluster, ReadsAtAReplicaOnlyWhenTheClientSaysSo) {
 TEST_F(RedisCluster, HasOneDatabase) {
   EXPECT_EQ(on(1, {"SELECT", "0"}), "+OK");
   EXPECT_EQ(on(1, {"SELECT", "1"}), "-ERR SELECT is not allowed in cluster mode");
-  EXPECT_EQ(on(1, {"SWAPDB", "0", "1"}), "-ERR SWAPDB is not allowed in cluster mode");
 }
 
-TEST_F(RedisCluster, TellsItsLayout) {
+TEST_F(RedisCluster, ReportsSlotsAndNodes) {
   EXPECT_EQ(on(1, {"CLUSTER", "KEYSLOT", "b"}), ":3300");
   EXPECT_TRUE(on(2, {"CLUSTER", "SLOTS"}).find("[:0 :5460 [n1 :6379 " + id(1)) != std::string::npos)
       << on(2, {"CLUSTER", "SLOTS"});
@@ -181,7 +179,7 @@ TEST_F(RedisCluster, TellsItsLayout) {
   EXPECT_EQ(on(1, {"CLUSTER", "NOSUCH"}), "-ERR unknown subcommand 'NOSUCH'. Try CLUSTER HELP.");
 }
 
-TEST_F(RedisFixture, AServerOfItsOwnHasNoCluster) {
+TEST_F(RedisFixture, StandaloneServerRejectsClusterCommands) {
   EXPECT_EQ(run("CLUSTER", "INFO"), "-ERR This instance has cluster support disabled");
   EXPECT_EQ(run("READONLY"), "-ERR This instance has cluster support disabled");
   EXPECT_EQ(run("SELECT", "1"), "+OK");

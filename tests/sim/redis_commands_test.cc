@@ -194,4 +194,20 @@ TEST_F(RedisCommands, TheSameRunGivesTheSameFingerprint) {
   EXPECT_NE(kernel.fingerprint(), first);
 }
 
+TEST_F(RedisCommands, FeaturesThatAreNotSimulatedReplyWithAnError) {
+  for (const char* name : {"SORT", "SETBIT", "SUNION", "LMPOP", "OBJECT", "SLOWLOG", "SWAPDB"}) {
+    EXPECT_TRUE(run(name, "a", "b").starts_with("-ERR unknown command")) << name;
+  }
+  const std::vector<Command> commands = {{"CLIENT", "HELP"},
+                                         {"DEBUG", "PROTOCOL", "map"},
+                                         {"DEBUG", "RELOAD", "NOSAVE"},
+                                         {"INFO", "commandstats"},
+                                         {"ZRANGE", "z", "-", "+", "BYLEX"},
+                                         {"COMMAND", "LIST", "FILTERBY", "ACLCAT", "read"}};
+  for (const Command& command : commands) {
+    EXPECT_TRUE(call(command).starts_with("-ERR the simulated Redis does not support "))
+        << command[0];
+  }
+}
+
 }  // namespace holdfast::sim

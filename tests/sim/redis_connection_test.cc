@@ -1,4 +1,4 @@
-// HELLO, AUTH, CLIENT, CONFIG, and the order of checks (FIDELITY 7): a real 7.0.15's answers.
+// Tests HELLO, AUTH, CLIENT, CONFIG and command rejection against the replies of Redis 7.0.15.
 #include "tests/sim/redis_clients.h"
 
 namespace holdfast::sim {
@@ -21,13 +21,13 @@ TEST_F(RedisConnection, HelloChoosesTheProtocol) {
   EXPECT_EQ(run("CLIENT", "GETNAME"), "nil");
 }
 
-TEST_F(RedisConnection, APasswordIsAskedForFromThenOn) {
+TEST_F(RedisConnection, RequirepassAppliesToNewConnections) {
   EXPECT_EQ(run("AUTH", "foo"),
             "-ERR AUTH <password> called without any password configured for the default user. Are "
             "you sure your configuration is correct?");
   EXPECT_EQ(run("AUTH", "default", "any"), "+OK");
   run("CONFIG", "SET", "requirepass", "secret");
-  EXPECT_EQ(run("PING"), "+PONG");  // it was connected before
+  EXPECT_EQ(run("PING"), "+PONG");  // This client connected before the password was set.
   const SessionId late = node(1).open_session(5);
   EXPECT_EQ(by(late, "PING"), "-NOAUTH Authentication required.");
   EXPECT_EQ(by(late, "GET"), "-ERR wrong number of arguments for 'get' command");
@@ -44,7 +44,7 @@ TEST_F(RedisConnection, APasswordIsAskedForFromThenOn) {
   EXPECT_EQ(by(late, "PING"), "+PONG");
 }
 
-TEST_F(RedisConnection, QuitAnswersAndCloses) {
+TEST_F(RedisConnection, QuitRepliesAndCloses) {
   EXPECT_EQ(by(other, "QUIT"), "+OK");
   EXPECT_EQ(host.closed, std::vector<SessionId>{other});
 }
@@ -65,7 +65,7 @@ TEST_F(RedisConnection, ClientListShowsEachConnection) {
             "-ERR unknown subcommand 'SETINFO'. Try CLIENT HELP.");
 }
 
-TEST_F(RedisConnection, WhoIsSilentHasNoQueryBuffer) {
+TEST_F(RedisConnection, IdleClientReleasesQueryBuffer) {
   const auto shown = [this] { return run("CLIENT", "LIST", "ID", std::to_string(other)); };
   EXPECT_NE(shown().find("qbuf-free=20474"), std::string::npos);
   at_ms(2'100);
@@ -84,7 +84,7 @@ TEST_F(RedisConnection, ClientKillClosesByIdTypeAndAddress) {
   const SessionId third = node(1).open_session(5);
   by(third, "SUBSCRIBE", "a");
   EXPECT_EQ(run("CLIENT", "KILL", "TYPE", "pubsub"), ":1");
-  EXPECT_EQ(run("CLIENT", "KILL", "127.0.0.1:40001"), "+OK");  // itself, after the answer
+  EXPECT_EQ(run("CLIENT", "KILL", "127.0.0.1:40001"), "+OK");  // The client kills itself.
   EXPECT_EQ(host.closed, (std::vector<SessionId>{2, 3, 1}));
 }
 
@@ -139,7 +139,7 @@ TEST_F(RedisConnection, WritesAreRefusedWithoutEnoughReplicas) {
   EXPECT_EQ(run("SET", "a", "1"), "+OK");
 }
 
-TEST_F(RedisConnection, MemoryThatIsFullRefusesWhatGrows) {
+TEST_F(RedisConnection, MaxmemoryRejectsCommandsThatAllocate) {
   run("RPUSH", "l", "1", "2");
   run("CONFIG", "SET", "maxmemory", "1kb");
   constexpr auto kFull = "-OOM command not allowed when used memory > 'maxmemory'.";
@@ -152,7 +152,7 @@ TEST_F(RedisConnection, MemoryThatIsFullRefusesWhatGrows) {
   EXPECT_EQ(run("EXEC"), "-EXECABORT Transaction discarded because of previous errors.");
   EXPECT_EQ(run("DEL", "m"), ":0");
   run("CONFIG", "SET", "min-replicas-to-write", "1");
-  EXPECT_EQ(run("SET", "m", "1"), kFull);  // the first check that fails answers
+  EXPECT_EQ(run("SET", "m", "1"), kFull);  // OOM is checked before NOREPLICAS.
   run("CONFIG", "SET", "min-replicas-to-write", "0", "maxmemory", "10mb");
   EXPECT_EQ(run("BRPOPLPUSH", "l", "m", "0"), "1");
 }
@@ -190,7 +190,7 @@ TEST_F(RedisConnection, ShutdownEndsTheServer) {
   EXPECT_EQ(host.closed, (std::vector<SessionId>{1, 2}));
 }
 
-TEST_F(RedisConnection, X12IdleClientsAreSentAway) {
+TEST_F(RedisConnection, IdleClientsAreDisconnected) {
   const SessionId idle = node(1).open_session(4);
   const SessionId listens = node(1).open_session(5);
   on(1, listens, Command{"SUBSCRIBE", "c"});
@@ -205,7 +205,7 @@ TEST_F(RedisConnection, X12IdleClientsAreSentAway) {
   EXPECT_EQ(run("PING"), "+PONG");
 }
 
-TEST_F(RedisConnection, X12AFullServerSaysSoAndCloses) {
+TEST_F(RedisConnection, MaxclientsSendsErrorAndCloses) {
   run("CONFIG", "SET", "maxclients", "2");
   node(1).close_session(2);
   const SessionId second = node(1).open_session(4);
@@ -217,12 +217,12 @@ TEST_F(RedisConnection, X12AFullServerSaysSoAndCloses) {
   EXPECT_EQ(on(1, second, Command{"PING"}), "+PONG");
 }
 
-TEST_F(RedisConnection, X14EvictionTakesALiveLock) {
+TEST_F(RedisConnection, EvictionCanRemoveUnexpiredLock) {
   struct Case {
     const char* policy;
     const char* removed;
   };
-  // The lock was used last, the others live longer or for ever.
+  // Of the three keys, the lock is the most recently used and has the shortest TTL.
   for (const Case& each : {Case{"volatile-ttl", "lock"}, Case{"allkeys-lru", "old"},
                            Case{"volatile-lru", "volatile"}, Case{"noeviction", ""}}) {
     run("FLUSHALL");
@@ -247,7 +247,7 @@ TEST_F(RedisConnection, X14EvictionTakesALiveLock) {
   }
 }
 
-TEST_F(RedisConnection, TheBuffersOfClientsAreSetByTheirKind) {
+TEST_F(RedisConnection, OutputBufferLimitsAreSetPerClass) {
   const auto set = [this](std::string_view value) {
     const std::string last_reply = run("CONFIG", "SET", "client-output-buffer-limit", value);
     return last_reply.substr(

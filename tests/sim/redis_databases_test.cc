@@ -28,58 +28,6 @@ TEST_F(RedisDatabases, EachHasItsOwnKeys) {
   EXPECT_EQ(run("flushall", "now"), "-ERR syntax error");
 }
 
-TEST_F(RedisDatabases, KeysMoveBetweenThem) {
-  EXPECT_EQ(run("set", "k", "v", "ex", "100"), "+OK");
-  EXPECT_EQ(run("move", "k", "0"), "-ERR source and destination objects are the same");
-  EXPECT_EQ(run("move", "k", "16"), "-ERR DB index is out of range");
-  EXPECT_EQ(run("move", "k", "x"), "-ERR value is not an integer or out of range");
-  EXPECT_EQ(run("move", "none", "1"), ":0");
-  EXPECT_EQ(run("move", "k", "2"), ":1");
-  EXPECT_EQ(run("exists", "k"), ":0");
-  EXPECT_EQ(run("select", "2"), "+OK");
-  EXPECT_EQ(run("get", "k"), "v");
-  EXPECT_EQ(run("ttl", "k"), ":100");
-  EXPECT_EQ(run("select", "0"), "+OK");
-  EXPECT_EQ(run("set", "k", "w"), "+OK");
-  EXPECT_EQ(run("move", "k", "2"), ":0");
-  EXPECT_EQ(run("get", "k"), "w");
-}
-
-TEST_F(RedisDatabases, ContentsAreExchanged) {
-  EXPECT_EQ(run("set", "k", "zero"), "+OK");
-  EXPECT_EQ(run("select", "1"), "+OK");
-  EXPECT_EQ(run("set", "k", "one"), "+OK");
-  EXPECT_EQ(run("swapdb", "0", "1"), "+OK");
-  EXPECT_EQ(run("get", "k"), "zero");
-  EXPECT_EQ(run("select", "0"), "+OK");
-  EXPECT_EQ(run("get", "k"), "one");
-  EXPECT_EQ(run("swapdb", "0", "0"), "+OK");
-  EXPECT_EQ(run("swapdb", "0", "16"), "-ERR DB index is out of range");
-  EXPECT_EQ(run("swapdb", "x", "1"), "-ERR invalid first DB index");
-  EXPECT_EQ(run("swapdb", "0", "y"), "-ERR invalid second DB index");
-}
-
-TEST_F(RedisDatabases, CopiesGoToAnyDatabase) {
-  EXPECT_EQ(run("set", "k", "v", "ex", "100"), "+OK");
-  EXPECT_EQ(run("copy", "k", "k"), "-ERR source and destination objects are the same");
-  EXPECT_EQ(run("copy", "k", "k", "db", "1"), ":1");
-  EXPECT_EQ(run("copy", "k", "k", "db", "1"), ":0");
-  EXPECT_EQ(run("copy", "k", "k", "db", "1", "replace"), ":1");
-  EXPECT_EQ(run("copy", "none", "other"), ":0");
-  EXPECT_EQ(run("copy", "k", "other"), ":1");
-  EXPECT_EQ(run("ttl", "other"), ":100");
-  EXPECT_EQ(run("copy", "k", "other"), ":0");
-  EXPECT_EQ(run("copy", "k", "k", "db", "16"), "-ERR DB index is out of range");
-  EXPECT_EQ(run("copy", "k", "k", "db", "x"), "-ERR value is not an integer or out of range");
-  EXPECT_EQ(run("copy", "k", "k", "nope"), "-ERR syntax error");
-  EXPECT_EQ(run("rpush", "list", "a", "b"), ":2");
-  EXPECT_EQ(run("copy", "list", "k"), ":0");
-  EXPECT_EQ(run("copy", "list", "k", "replace"), ":1");
-  EXPECT_EQ(run("lrange", "k", "0", "-1"), "[a b]");
-  EXPECT_EQ(run("rpush", "k", "c"), ":3");
-  EXPECT_EQ(run("lrange", "list", "0", "-1"), "[a b]");
-}
-
 TEST_F(RedisDatabases, TheStreamSaysWhichDatabaseItIsAbout) {
   RedisServer& replica = add(2, Persistence::none);
   run("SELECT", "5");
@@ -155,12 +103,6 @@ TEST_F(RedisDatabases, KeysExpireInAllOfThem) {
 TEST_F(RedisDatabases, WhatLeavesDatabaseZeroIsGoneForItsWatcher) {
   run("SET", "lock", "a", "PX", "1000");
   EXPECT_EQ(observer.take(), Lines{"0 n1 set a by=3 until=1001"});
-  run("SWAPDB", "0", "1");
-  EXPECT_EQ(observer.take(), Lines{"0 n1 deleted a by=3"});
-  run("SWAPDB", "1", "0");
-  EXPECT_EQ(observer.take(), Lines{"0 n1 set a by=3 until=1001"});
-  run("MOVE", "lock", "2");
-  EXPECT_EQ(observer.take(), Lines{"0 n1 deleted a by=3"});
   run("SELECT", "2");
   run("SET", "lock", "b");
   EXPECT_EQ(observer.take(), Lines{});

@@ -23,8 +23,6 @@ TEST_F(RedisDigest, IsThatOfARealServer) {
   run("select", "3");
   run("set", "s", "1");
   EXPECT_EQ(run("debug", "digest"), "+ca0bae8e268e82dc8e7003307158f48a4300f24f");
-  EXPECT_EQ(run("debug", "digest", "x"),
-            "-ERR unknown subcommand or wrong number of arguments for 'digest'. Try DEBUG HELP.");
 }
 
 TEST_F(RedisDigest, KnowsOrderOnlyWhereThereIsOne) {
@@ -53,16 +51,6 @@ TEST_F(RedisDigest, ReloadGoesThroughTheDisk) {
   EXPECT_EQ(run("debug", "reload"), "+OK");
   EXPECT_EQ(run("debug", "digest"), before);
   EXPECT_EQ(run("pttl", "lock"), ":1000");
-  run("set", "k", "newer");
-  run("set", "k2", "unsaved");
-  EXPECT_EQ(run("debug", "reload", "nosave"), "+OK");
-  EXPECT_EQ(run("get", "k"), "v");
-  EXPECT_EQ(run("get", "k2"), "nil");
-  run("set", "k2", "unsaved");
-  EXPECT_EQ(run("debug", "reload", "nosave", "noflush", "merge"), "+OK");
-  EXPECT_EQ(run("get", "k2"), "unsaved");
-  EXPECT_EQ(run("debug", "reload", "x"),
-            "-ERR DEBUG RELOAD only supports the MERGE, NOFLUSH and NOSAVE options.");
 }
 
 TEST_F(RedisDigest, ReloadLeavesOutWhatIsDeadAndTouchesWhatIsWatched) {
@@ -80,12 +68,6 @@ TEST_F(RedisDigest, ReloadLeavesOutWhatIsDeadAndTouchesWhatIsWatched) {
 }
 
 TEST_F(RedisDigest, ReloadWithoutAFileLosesTheData) {
-  run("set", "lock", "a");
-  observer.take();
-  EXPECT_EQ(run("debug", "reload", "nosave"),
-            "-ERR Error trying to load the RDB dump, check server logs.");
-  EXPECT_EQ(run("dbsize"), ":0");
-  EXPECT_EQ(observer.take().size(), 1U);
   node(1).fail_saves(true);
   run("set", "k", "v");
   EXPECT_EQ(run("debug", "reload"), "-ERR");

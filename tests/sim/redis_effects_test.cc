@@ -54,7 +54,7 @@ TEST_F(RedisEffects, SumsOfFractionsTravelAsTheirResult) {
 
 TEST_F(RedisEffects, ListsTravelAsTheyAreChanged) {
   run("RPUSH", "l", "1", "2", "3", "4");
-  sent({"LMPOP", "2", "x", "l", "LEFT", "COUNT", "2"}, {{"LPOP", "l", "2"}});
+  sent({"LPOP", "l", "2"}, {{"LPOP", "l", "2"}});
   sent({"LTRIM", "l", "0", "-1"}, {});
   sent({"LTRIM", "l", "0", "0"}, {{"LTRIM", "l", "0", "0"}});
   sent({"LREM", "l", "0", "none"}, {});
@@ -66,20 +66,16 @@ TEST_F(RedisEffects, WhatChangesNothingIsNotSent) {
   run("ZADD", "z", "1", "a");
   sent({"ZADD", "z", "1", "a"}, {});
   sent({"SETRANGE", "first", "0", ""}, {});
-  sent({"SINTERSTORE", "none", "other"}, {});
+  sent({"ZINTERSTORE", "none", "1", "other"}, {});
   sent({"SADD", "first", "a"}, {});
   sent({"APPEND", "first", ""}, {{"APPEND", "first", ""}});
   run("HSET", "h", "f", "1");
   sent({"HSET", "h", "f", "1"}, {{"HSET", "h", "f", "1"}});
-  sent({"ZRANGESTORE", "y", "z", "5", "6"}, {});
 }
 
 TEST_F(RedisEffects, KeysThatMoveTravelAsSaid) {
   run("SET", "a", "v", "EX", "1000");
   sent({"RENAME", "a", "b"}, {{"RENAME", "a", "b"}});
-  sent({"COPY", "b", "c", "DB", "2"}, {{"COPY", "b", "c", "DB", "2"}});
-  sent({"MOVE", "b", "3"}, {{"MOVE", "b", "3"}});
-  sent({"SWAPDB", "0", "3"}, {{"SWAPDB", "0", "3"}});
   same_on_both({"TTL", "b"});
   same_on_both({"GET", "b"});
 }

@@ -1,5 +1,4 @@
-// A tiny world for simulated redis-servers: a kernel, a host that records replies, a watcher that
-// records what it is told as lines of text.
+// A fixture for simulated servers without a network. It records replies and key events as text.
 #pragma once
 
 #include <gtest/gtest.h>
@@ -85,7 +84,7 @@ class RecordingHost : public ServerHost {
   Kernel& kernel_;
 };
 
-// Watches keys whose name begins with "lock" or "list". Lines: "<true ms> n<node> <what> ...".
+// Watches keys that start with "lock" or "list". Logs events as "<ms> n<node> <event> ...".
 class RecordingObserver : public ServerObserver {
  public:
   explicit RecordingObserver(Kernel& kernel) : kernel_(kernel) {}
@@ -118,7 +117,7 @@ class RecordingObserver : public ServerObserver {
     text.append(" ").append(command[0]);
   }
 
-  // Takes the lines since the last call; those of commands only when asked.
+  // Returns and clears the log. Includes command events only if `commands` is set.
   std::vector<std::string> take(bool commands = false) {
     std::vector<std::string> taken;
     for (std::string& text : lines) {
@@ -161,7 +160,7 @@ class RedisFixture : public testing::Test {
     add(1, Persistence::none);
   }
 
-  // Nodes count from 1; the first is there already.
+  // Adds a server. The constructor has already added node 1.
   RedisServer& add(history::NodeId node, Persistence persistence, Duration wall_ahead = {},
                    std::int64_t ppm = 0) {
     auto server = std::make_unique<RedisServer>(kernel, host, observer);
@@ -177,7 +176,7 @@ class RedisFixture : public testing::Test {
   }
   RedisServer& node(history::NodeId id) { return *servers[id]; }
 
-  // What the server answers at once; "none" when it answers later.
+  // Sends a command and returns the immediate reply, or "none" if there is no reply yet.
   std::string on(history::NodeId id, SessionId session, Command command) {
     const std::size_t before = host.replies.size();
     node(id).receive(session, std::move(command));
@@ -193,10 +192,10 @@ class RedisFixture : public testing::Test {
   std::string run(Text... text) {
     return call(Command{std::string_view(text)...});
   }
-  // EVAL without keys or arguments.
+  // Runs EVAL without keys or arguments.
   std::string eval(std::string_view body) { return call(Command{"EVAL", body, "0"}); }
 
-  // Lets the world run until this time.
+  // Runs the simulation until `time`.
   void at(Duration time) {
     kernel.at(SimTime(time), {[](void*, std::uint64_t) {}, nullptr, 0, 1});
     kernel.run(SimTime(time), 1'000'000);

@@ -45,16 +45,6 @@ TEST_F(RedisHashes, ScansShowSmallHashesWhole) {
   EXPECT_EQ(run("hscan", "h", "x"), "-ERR invalid cursor");
   EXPECT_EQ(run("hscan", "none", "0", "nope"), "[0 []]");
   EXPECT_EQ(run("hscan", "none", "x"), "-ERR invalid cursor");
-  EXPECT_EQ(run("hrandfield", "none"), "nil");
-  EXPECT_EQ(run("hrandfield", "none", "2"), "[]");
-  EXPECT_EQ(run("hset", "one", "f", "v"), ":1");
-  EXPECT_EQ(run("hrandfield", "one"), "f");
-  EXPECT_EQ(run("hrandfield", "one", "5"), "[f]");
-  EXPECT_EQ(run("hrandfield", "one", "-2"), "[f f]");
-  EXPECT_EQ(run("hrandfield", "one", "1", "withvalues"), "[f v]");
-  EXPECT_EQ(run("hrandfield", "one", "x"), "-ERR value is not an integer or out of range");
-  EXPECT_EQ(run("hrandfield", "one", "1", "nope"), "-ERR syntax error");
-  EXPECT_EQ(run("object", "encoding", "h"), "listpack");
 }
 
 }  // namespace holdfast::sim

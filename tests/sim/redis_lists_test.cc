@@ -75,18 +75,6 @@ TEST_F(RedisLists, ItemsMoveFromListToList) {
   EXPECT_EQ(run("rpoplpush", "none", "s"), "nil");
 }
 
-TEST_F(RedisLists, TheFirstListWithItemsIsPopped) {
-  EXPECT_EQ(run("rpush", "b", "1", "2", "3"), ":3");
-  EXPECT_EQ(run("lmpop", "2", "a", "b", "left"), "[b [1]]");
-  EXPECT_EQ(run("lmpop", "2", "a", "b", "right", "count", "5"), "[b [3 2]]");
-  EXPECT_EQ(run("lmpop", "2", "a", "b", "left"), "nil*");
-  EXPECT_EQ(run("lmpop", "0", "a", "left"), "-ERR numkeys should be greater than 0");
-  EXPECT_EQ(run("lmpop", "3", "a", "b", "left"), "-ERR syntax error");
-  EXPECT_EQ(run("lmpop", "1", "a", "left", "count", "0"), "-ERR count should be greater than 0");
-  EXPECT_EQ(run("lmpop", "1", "a", "up"), "-ERR syntax error");
-  EXPECT_EQ(run("lmpop", "1", "a", "left", "size", "1"), "-ERR syntax error");
-}
-
 TEST_F(RedisLists, ItemsAreFoundByRankAndCount) {
   EXPECT_EQ(run("rpush", "l", "a", "b", "c", "1", "2", "3", "c", "c"), ":8");
   EXPECT_EQ(run("lpos", "l", "c"), ":2");

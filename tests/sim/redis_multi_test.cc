@@ -77,7 +77,6 @@ TEST_F(RedisMulti, AWatchedKeyThatWasWrittenAborts) {
 
 TEST_F(RedisMulti, AWatchedKeyOfAnotherDatabaseIsAnother) {
   EXPECT_EQ(exec_after({{"SELECT", "1"}, {"SET", "k", "v"}}), "[+PONG]");
-  EXPECT_EQ(exec_after({{"SWAPDB", "0", "1"}}), "nil*");
 }
 
 TEST_F(RedisMulti, AWatchedKeyThatExpiredAborts) {

@@ -1,11 +1,11 @@
-// What a server tells the watcher of its keys, and when.
+// Tests which key events a server reports to its ServerObserver, and when.
 #include "tests/sim/redis_fixture.h"
 
 namespace holdfast::sim {
 
 class RedisObserver : public RedisFixture {};
 
-TEST_F(RedisObserver, TellsOfExpiryAtTheInstantOfTheDeadline) {
+TEST_F(RedisObserver, ReportsExpiryAtDeadline) {
   run("SET", "lock", "a", "NX", "PX", "100");
   EXPECT_EQ(observer.take(true),
             (Lines{"0 n1 set a by=3 until=101", "0 n1 command  by=3 changed SET"}));
@@ -37,10 +37,10 @@ TEST_F(RedisObserver, AnUnwatchedKeyCostsNeitherCallsNorEvents) {
   at_ms(200);
   EXPECT_EQ(observer.take(true), Lines{});
   EXPECT_EQ(observer.asked, 1);
-  EXPECT_EQ(kernel.events(), 1u);  // this test's own
+  EXPECT_EQ(kernel.events(), 1u);  // The only event is the one that at_ms() scheduled.
 }
 
-TEST_F(RedisObserver, ADeathIsToldBeforeTheCommandThatFindsIt) {
+TEST_F(RedisObserver, ReportsExpiryBeforeSimultaneousCommand) {
   run("SET", "lock", "a", "PX", "100");
   observer.take();
   kernel.at(SimTime(milliseconds(101)), {[](void* self, std::uint64_t) {
@@ -52,7 +52,7 @@ TEST_F(RedisObserver, ADeathIsToldBeforeTheCommandThatFindsIt) {
   EXPECT_EQ(observer.take(), (Lines{"101 n1 expired a by=0", "101 n1 set b by=3 until=202"}));
 }
 
-TEST_F(RedisObserver, ForwardStepsKillAndBackwardStepsMoveDeadlines) {
+TEST_F(RedisObserver, ClockJumpsMoveDeadlinesAndExpireKeys) {
   run("SET", "lock", "a", "PX", "1000");
   at_ms(100);
   observer.take();
@@ -61,7 +61,7 @@ TEST_F(RedisObserver, ForwardStepsKillAndBackwardStepsMoveDeadlines) {
   EXPECT_EQ(observer.take(), (Lines{"100 n1 ttl a by=0 until=1301", "100 n1 expired a by=0"}));
 }
 
-TEST_F(RedisObserver, TellsOfListElementsAlsoFromScripts) {
+TEST_F(RedisObserver, ReportsListPushesIncludingFromScripts) {
   run("RPUSH", "list", "x", "y");
   run("EVAL", "redis.call('lpush', KEYS[1], ARGV[1])", "1", "list", "z");
   EXPECT_EQ(observer.take(),
@@ -69,7 +69,7 @@ TEST_F(RedisObserver, TellsOfListElementsAlsoFromScripts) {
   EXPECT_EQ(run("LRANGE", "list", "0", "-1"), "[z x y]");
 }
 
-TEST_F(RedisObserver, TellsWhoDroppedAKeyThatNobodyReleased) {
+TEST_F(RedisObserver, ReportsCauseOfDroppedKey) {
   run("SET", "lock", "a");
   run("SET", "lock2", "b", "PX", "50");
   observer.take();
@@ -83,7 +83,7 @@ TEST_F(RedisObserver, TellsWhoDroppedAKeyThatNobodyReleased) {
   EXPECT_EQ(observer.take(), Lines{"51 n1 dropped c by=3 cause=1"});
 }
 
-TEST_F(RedisObserver, ACommandThatWasRefusedWasNotExecuted) {
+TEST_F(RedisObserver, DoesNotReportRejectedCommand) {
   node(1).inject_error(kActor, "OOM command not allowed when used memory > 'maxmemory'.", true);
   EXPECT_EQ(run("SET", "lock", "a"), "-OOM command not allowed when used memory > 'maxmemory'.");
   EXPECT_EQ(run("SET", "lock"), "-ERR wrong number of arguments for 'set' command");
@@ -93,7 +93,7 @@ TEST_F(RedisObserver, ACommandThatWasRefusedWasNotExecuted) {
   EXPECT_EQ(run("SET", "lock", "a"), "+OK");
 }
 
-TEST_F(RedisObserver, AKeyDiesOnTimeThoughItsServerIsFrozen) {
+TEST_F(RedisObserver, ReportsExpiryWhileServerIsPaused) {
   run("SET", "lock", "a", "PX", "100");
   observer.take();
   at_ms(50);

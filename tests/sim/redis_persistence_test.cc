@@ -1,4 +1,4 @@
-// FIDELITY section 3, row by row: what a crash leaves.
+// Tests which data survives a crash in each persistence mode.
 #include "tests/sim/redis_fixture.h"
 
 namespace holdfast::sim {
@@ -24,7 +24,7 @@ TEST_F(RedisPersistence, WithoutPersistenceEverythingIsGone) {
   EXPECT_EQ(run("GET", "lock"), "nil");
 }
 
-TEST_F(RedisPersistence, P1AKilledServerLosesNothingFromItsAof) {
+TEST_F(RedisPersistence, KillLosesNoAofData) {
   for (const Persistence mode :
        {Persistence::aof_no, Persistence::aof_everysec, Persistence::aof_always}) {
     start(mode);
@@ -38,26 +38,26 @@ TEST_F(RedisPersistence, P1AKilledServerLosesNothingFromItsAof) {
     EXPECT_EQ(run("HGET", "h", "f"), "1");
     EXPECT_EQ(run("LRANGE", "l", "0", "-1"), "[a b]");
     EXPECT_EQ(run("GET", "n"), "2");
-    crash_and_restart(mode, CrashKind::kill);  // and once more from the rewritten file
+    crash_and_restart(mode, CrashKind::kill);  // This restart loads the rewritten AOF.
     EXPECT_EQ(run("GET", "lock"), "v");
   }
 }
 
-TEST_F(RedisPersistence, P3EverysecPostponesWritesWhileASlowFsyncRuns) {
+TEST_F(RedisPersistence, EverysecPostponesWritesWhileASlowFsyncRuns) {
   start(Persistence::aof_everysec);
   node(1).set_fsync_latency(seconds(3));
   at_ms(1500);
-  run("SET", "first", "v");  // its fsync runs until 4.5 s
+  run("SET", "first", "v");  // The fsync of this write runs until 4.5 s.
   at_ms(1600);
-  run("SET", "second", "v");  // acknowledged, not even written
+  run("SET", "second", "v");  // This write is acknowledged but stays in the AOF buffer.
   crash_and_restart(Persistence::aof_everysec, CrashKind::kill);
   EXPECT_EQ(run("GET", "first"), "v");
   EXPECT_EQ(run("GET", "second"), "nil");
 }
 
-// Asked of a real server with a slow disk: the cron writes what waits when the wall second is the
-// one after next, and what comes then waits anew.
-TEST_F(RedisPersistence, P3APostponedWriteIsDoneInTheSecondAfterNext) {
+// Observed on a real server with a slow disk: the postponed write happens once the wall clock's
+// second has advanced by two. Later writes are postponed again.
+TEST_F(RedisPersistence, PostponedWriteIsFlushedWithinTwoSeconds) {
   for (const int killed_at : {2950, 3050}) {
     start(Persistence::aof_everysec);
     node(1).set_fsync_latency(seconds(10));
@@ -74,7 +74,7 @@ TEST_F(RedisPersistence, P3APostponedWriteIsDoneInTheSecondAfterNext) {
   }
 }
 
-TEST_F(RedisPersistence, P4APowerLossTakesWhatEverysecHadNotSynced) {
+TEST_F(RedisPersistence, PowerLossDiscardsUnsyncedEverysecWrites) {
   start(Persistence::aof_everysec);
   run("SET", "lock", "v");
   at_ms(999);
@@ -86,7 +86,7 @@ TEST_F(RedisPersistence, P4APowerLossTakesWhatEverysecHadNotSynced) {
   EXPECT_EQ(run("GET", "lock"), "v");
 }
 
-TEST_F(RedisPersistence, P4AlwaysLosesNothingAndNoLosesWhatTheKernelHeld) {
+TEST_F(RedisPersistence, PowerLossKeepsFsyncAlwaysWritesButLosesPageCache) {
   start(Persistence::aof_always);
   run("SET", "lock", "v");
   crash_and_restart(Persistence::aof_always, CrashKind::power_loss);
@@ -102,11 +102,11 @@ TEST_F(RedisPersistence, P4AlwaysLosesNothingAndNoLosesWhatTheKernelHeld) {
   EXPECT_EQ(run("GET", "lock"), "v");
 }
 
-TEST_F(RedisPersistence, ASlowDiskHoldsTheReplyBackUnderAlways) {
+TEST_F(RedisPersistence, SlowDiskDelaysReplyWithFsyncAlways) {
   start(Persistence::aof_always);
   node(1).set_fsync_latency(milliseconds(300));
   EXPECT_EQ(run("SET", "lock", "v"), "none");
-  EXPECT_EQ(run("GET", "lock"), "none");  // nobody is served meanwhile
+  EXPECT_EQ(run("GET", "lock"), "none");  // The fsync blocks the whole server.
   at_ms(299);
   EXPECT_TRUE(host.replies.empty());
   at_ms(300);
@@ -116,17 +116,16 @@ TEST_F(RedisPersistence, ASlowDiskHoldsTheReplyBackUnderAlways) {
   run("SET", "lock", "w");
   at_ms(400);
   crash_and_restart(Persistence::aof_always, CrashKind::power_loss);
-  EXPECT_EQ(run("GET", "lock"), "v");  // w was never acknowledged
+  EXPECT_EQ(run("GET", "lock"), "v");  // The write of "w" was never acknowledged.
 }
 
-// The removal of a dead key is written and fsynced by the cycle that removes it, not at the expense
-// of whoever comes next.
+// The expiry cycle waits for the fsync of its deletions. The next command must not wait again.
 TEST_F(RedisPersistence, AnExpiryCycleWaitsForASlowDiskItself) {
   start(Persistence::aof_always);
   node(1).set_fsync_latency(seconds(1));
   run("SET", "lock", "v", "PX", "1500");
   at_ms(2000);
-  EXPECT_EQ(run("GET", "other"), "none");  // the cycle at 1.6 s waits until 2.6 s
+  EXPECT_EQ(run("GET", "other"), "none");  // The expiry cycle at 1.6 s blocks until 2.6 s.
   at_ms(2700);
   EXPECT_EQ(run("GET", "other"), "nil");
   EXPECT_EQ(run("SET", "lock", "w", "PX", "100"), "none");
@@ -134,7 +133,7 @@ TEST_F(RedisPersistence, AnExpiryCycleWaitsForASlowDiskItself) {
   EXPECT_EQ(run("GET", "other"), "nil");
 }
 
-TEST_F(RedisPersistence, AStoppedServerOwesNoFsyncFromBefore) {
+TEST_F(RedisPersistence, ResumedServerHasNoLeftoverFsyncDelay) {
   start(Persistence::aof_always);
   node(1).set_fsync_latency(seconds(4));
   run("SET", "lock", "v", "PX", "500");
@@ -163,7 +162,7 @@ TEST_F(RedisPersistence, AReplicaWaitsForItsSlowDiskToo) {
   EXPECT_EQ(host.replies.back().text, ":1");
 }
 
-TEST_F(RedisPersistence, P7AnRdbSnapshotKeepsWhatItSaw) {
+TEST_F(RedisPersistence, RdbKeepsOnlyWritesBeforeSnapshot) {
   start(Persistence::rdb);
   run("SET", "lock", "v");
   at_ms(1500);
@@ -178,8 +177,8 @@ TEST_F(RedisPersistence, P7AnRdbSnapshotKeepsWhatItSaw) {
   EXPECT_EQ(run("GET", "lock2"), "v");
 }
 
-// The master's snapshot comes as a file, whatever the replica saves itself.
-TEST_F(RedisPersistence, R8AReplicaStartsFromWhatItWasSent) {
+// A full resync leaves an RDB file on the replica, whatever its persistence settings.
+TEST_F(RedisPersistence, RestartedReplicaLoadsSyncSnapshot) {
   start(Persistence::none);
   run("SET", "lock", "v");
   add(2, Persistence::none);
@@ -195,7 +194,7 @@ TEST_F(RedisPersistence, R8AReplicaStartsFromWhatItWasSent) {
   }
 }
 
-TEST_F(RedisPersistence, P8AnRdbLoadDropsDeadKeysAnAofLoadKeepsThem) {
+TEST_F(RedisPersistence, ExpiredKeysStayExpiredAfterRdbOrAofLoad) {
   start(Persistence::rdb);
   run("SET", "k", "v", "PX", "2000");
   at_ms(1500);
@@ -212,14 +211,14 @@ TEST_F(RedisPersistence, P8AnRdbLoadDropsDeadKeysAnAofLoadKeepsThem) {
   EXPECT_EQ(run("GET", "k"), "nil");
 }
 
-TEST_F(RedisPersistence, P9ARestartGivesANewRunId) {
+TEST_F(RedisPersistence, ARestartGivesANewRunId) {
   const std::string before = node(1).run_id();
   crash_and_restart(Persistence::none, CrashKind::kill);
   EXPECT_EQ(before.size(), 40u);
   EXPECT_NE(node(1).run_id(), before);
 }
 
-TEST_F(RedisPersistence, E22TheTtlRunsOnWhileTheServerIsDown) {
+TEST_F(RedisPersistence, TtlKeepsRunningWhileServerIsDown) {
   start(Persistence::aof_always);
   run("SET", "lock", "v", "PX", "60000");
   node(1).crash(CrashKind::kill);
@@ -235,7 +234,7 @@ TEST_F(RedisPersistence, E22TheTtlRunsOnWhileTheServerIsDown) {
   EXPECT_EQ(run("GET", "lock"), "nil");
 }
 
-TEST_F(RedisPersistence, TheWatcherSeesKeysGoWithTheCrashAndComeWithTheLoad) {
+TEST_F(RedisPersistence, ObserverSeesKeysDroppedAtCrashAndSetAtLoad) {
   start(Persistence::aof_always);
   run("SET", "lock", "v", "PX", "60000");
   run("SET", "lock2", "v", "PX", "100");
@@ -252,7 +251,7 @@ TEST_F(RedisPersistence, TheWatcherSeesKeysGoWithTheCrashAndComeWithTheLoad) {
   EXPECT_TRUE(node(1).holds("lock", "v"));
 }
 
-TEST_F(RedisPersistence, ACrashClosesSessionsAndForgetsWhatHadArrived) {
+TEST_F(RedisPersistence, CrashClosesSessionsAndDropsQueuedCommands) {
   start(Persistence::none);
   node(1).pause();
   run("SET", "k", "v");
@@ -265,19 +264,19 @@ TEST_F(RedisPersistence, ACrashClosesSessionsAndForgetsWhatHadArrived) {
   EXPECT_FALSE(node(1).paused());
 }
 
-TEST_F(RedisPersistence, WhichFileIsLoadedHangsOnTheNewConfiguration) {
+TEST_F(RedisPersistence, NewConfigurationSelectsFileToLoad) {
   start(Persistence::aof_always);
   run("SET", "k", "v");
-  crash_and_restart(Persistence::none, CrashKind::kill);  // appendonly no: the AOF is not read
+  crash_and_restart(Persistence::none, CrashKind::kill);  // The AOF is ignored.
   EXPECT_EQ(run("GET", "k"), "nil");
   start(Persistence::rdb);
   run("SET", "k", "v");
   at_ms(1500);
-  crash_and_restart(Persistence::none, CrashKind::kill);  // dump.rdb is
+  crash_and_restart(Persistence::none, CrashKind::kill);  // The RDB file is still loaded.
   EXPECT_EQ(run("GET", "k"), "v");
 }
 
-TEST_F(RedisPersistence, P5ATornTailIsDropped) {
+TEST_F(RedisPersistence, ATornTailIsDropped) {
   start(Persistence::aof_everysec);
   run("SET", "a", "1");
   run("SET", "lock", "v");
@@ -288,7 +287,7 @@ TEST_F(RedisPersistence, P5ATornTailIsDropped) {
   EXPECT_EQ(run("GET", "lock"), "nil");
 }
 
-TEST_F(RedisPersistence, P5OfATransactionNothingIsKept) {
+TEST_F(RedisPersistence, TruncatedTransactionIsDiscarded) {
   start(Persistence::aof_everysec);
   run("SET", "a", "1");
   eval("redis.call('incr', 'n') redis.call('incr', 'm')");
@@ -298,7 +297,7 @@ TEST_F(RedisPersistence, P5OfATransactionNothingIsKept) {
   EXPECT_EQ(run("DBSIZE"), ":1");
 }
 
-TEST_F(RedisPersistence, P5AServerMayRefuseATornFile) {
+TEST_F(RedisPersistence, AServerMayRefuseATornFile) {
   ServerOptions options;
   options.name = "n1";
   options.node = 1;
@@ -316,7 +315,7 @@ TEST_F(RedisPersistence, P5AServerMayRefuseATornFile) {
   }
 }
 
-TEST_F(RedisPersistence, P10AFailedSaveStopsWrites) {
+TEST_F(RedisPersistence, AFailedSaveStopsWrites) {
   start(Persistence::rdb);
   run("SET", "k", "v");
   at_ms(1500);
@@ -335,7 +334,7 @@ TEST_F(RedisPersistence, P10AFailedSaveStopsWrites) {
   run("CONFIG", "SET", "stop-writes-on-bgsave-error", "yes");
   EXPECT_EQ(run("PING"), refused);
   node(1).fail_saves(false);
-  at_ms(8500);  // tried again after five seconds
+  at_ms(8500);  // The server retries the save after five seconds.
   EXPECT_EQ(run("SET", "k", "z"), "+OK");
   crash_and_restart(Persistence::rdb, CrashKind::kill);
   EXPECT_EQ(run("GET", "k"), "y");
@@ -355,13 +354,13 @@ TEST_F(RedisPersistence, SavesByCommand) {
   EXPECT_EQ(run("BGREWRITEAOF"), "+Background append only file rewriting started");
 }
 
-TEST_F(RedisPersistence, WhatConfigSetSaysOfTheDiskHolds) {
+TEST_F(RedisPersistence, ConfigSetChangesPersistenceMode) {
   run("SET", "k", "v");
   run("CONFIG", "SET", "appendonly", "yes");
   run("SET", "l", "v");
   run("CONFIG", "SET", "appendfsync", "no");
   run("SET", "m", "v");
-  node(1).crash(CrashKind::power_loss);  // the file was whole when it was begun
+  node(1).crash(CrashKind::power_loss);  // Only the AOF's base, with key k, was fsynced.
   crash_and_restart(Persistence::aof_no, CrashKind::kill);
   EXPECT_EQ(run("DBSIZE"), ":1");
   run("CONFIG", "SET", "appendfsync", "always");
@@ -375,7 +374,7 @@ TEST_F(RedisPersistence, WhatConfigSetSaysOfTheDiskHolds) {
   run("CONFIG", "SET", "appendonly", "no", "save", "10 2");
   run("SET", "m", "v");
   at_ms(20'000);
-  run("SET", "n", "v");  // the second change; now a snapshot is due
+  run("SET", "n", "v");  // The second change makes a snapshot due.
   at_ms(20'100);
   run("SET", "o", "v");
   crash_and_restart(Persistence::none, CrashKind::kill);

@@ -1,4 +1,4 @@
-// Channels and keyspace events (FIDELITY X10, R17, E8, E23): what a real 7.0.15 sends.
+// Tests pub/sub and keyspace notifications against the output of Redis 7.0.15.
 #include "tests/sim/redis_clients.h"
 
 namespace holdfast::sim {
@@ -30,7 +30,7 @@ TEST_F(RedisPubSub, MessagesReachListenersOfChannelsPatternsAndShards) {
   EXPECT_EQ(by(other, "GET", "k"), "nil");
 }
 
-TEST_F(RedisPubSub, ARespTwoSubscriberMayDoLittleElse) {
+TEST_F(RedisPubSub, Resp2SubscriberIsLimitedToPubSubCommands) {
   by(other, "SUBSCRIBE", "a");
   constexpr std::string_view kOnly =
       ": only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in this context";
@@ -44,7 +44,7 @@ TEST_F(RedisPubSub, ARespTwoSubscriberMayDoLittleElse) {
   EXPECT_EQ(by(other, "GET", "k"), "nil");
 }
 
-TEST_F(RedisPubSub, RespThreeSubscribersGoOnWithCommands) {
+TEST_F(RedisPubSub, Resp3SubscriberCanRunAnyCommand) {
   EXPECT_EQ(by(other, "HELLO", "3"),
             "%[server redis version 7.0.15 proto :3 id :2 mode standalone role master modules []]");
   EXPECT_EQ(by(other, "SUBSCRIBE", "x"), ">[subscribe x :1]");
@@ -54,7 +54,7 @@ TEST_F(RedisPubSub, RespThreeSubscribersGoOnWithCommands) {
   EXPECT_EQ(by(other, "PING"), "+PONG");
 }
 
-TEST_F(RedisPubSub, KeyspaceEventsNameWhatHappened) {
+TEST_F(RedisPubSub, PublishesConfiguredKeyspaceEvents) {
   EXPECT_EQ(run("CONFIG", "SET", "notify-keyspace-events", "KEA"), "+OK");
   by(other, "PSUBSCRIBE", "__key*");
   run("SET", "k", "v", "PX", "60000");
@@ -80,7 +80,7 @@ TEST_F(RedisPubSub, ExpiryIsAnnouncedWhenTheKeyIsRemoved) {
   by(other, "SUBSCRIBE", "__keyevent@0__:expired");
   run("SET", "k", "v", "PX", "130");
   at_ms(199);
-  EXPECT_EQ(pushed(other), Lines{});  // dead, and still there
+  EXPECT_EQ(pushed(other), Lines{});  // The key has expired but is not yet removed.
   at_ms(200);
   EXPECT_EQ(pushed(other), Lines{"[message __keyevent@0__:expired k]"});
   run("DEBUG", "SET-ACTIVE-EXPIRE", "0");
@@ -91,7 +91,7 @@ TEST_F(RedisPubSub, ExpiryIsAnnouncedWhenTheKeyIsRemoved) {
   EXPECT_EQ(pushed(other), Lines{"[message __keyevent@0__:expired k]"});
 }
 
-TEST_F(RedisPubSub, ReplicasHearMessagesAndSeeExpiryAsDel) {
+TEST_F(RedisPubSub, ReplicasForwardMessagesAndReportExpiryAsDel) {
   add(2, Persistence::none);
   node(2).replicate_from(node(1));
   at_ms(1000);

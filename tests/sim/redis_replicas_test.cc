@@ -1,6 +1,5 @@
-// FIDELITY section 2: what a master knows of its replicas' health (N1 to N5), and how they start,
-// load, stop and stand in a chain (R10, R15, R16, R18). Each message takes 1 ms; n1's cron ticks at
-// whole seconds, n2 acknowledges 2 ms after them.
+// Tests min-replicas-to-write, repl-timeout, loading, shutdown and chained replicas. Each message
+// takes 1 ms. The cron of n1 runs at whole seconds, and n2 sends its ACK 2 ms later.
 #include "tests/sim/redis_fixture.h"
 
 namespace holdfast::sim {
@@ -26,7 +25,7 @@ class RedisReplicas : public RedisFixture {
     const std::size_t value = begin + name.size() + 3;
     return info.substr(value, info.find('\r', value) - value);
   }
-  // About this many bytes in a thousand keys.
+  // Writes about `bytes` bytes, spread over 1000 keys.
   void fill(std::size_t bytes) {
     const std::string value(bytes / 1000, 'x');
     for (int i = 0; i < 1000; ++i) run("SET", "key" + std::to_string(i), value);
@@ -37,7 +36,7 @@ class RedisReplicas : public RedisFixture {
   static constexpr auto kLoads = "-LOADING Redis is loading the dataset in memory";
 };
 
-TEST_F(RedisReplicas, N1EveryWriteIsRefusedWhereverItIs) {
+TEST_F(RedisReplicas, NoreplicasRejectsDirectQueuedAndScriptWrites) {
   configure(1, "min-replicas-to-write", "2");
   EXPECT_EQ(run("SET", "k", "v"), kRefused);
   EXPECT_EQ(run("DEL", "none"), kRefused);
@@ -56,7 +55,7 @@ TEST_F(RedisReplicas, N1EveryWriteIsRefusedWhereverItIs) {
   EXPECT_EQ(run("SET", "k", "v"), "+OK");
 }
 
-TEST_F(RedisReplicas, N2ASilentReplicaIsGoodForItsLagAndUpToTwoSeconds) {
+TEST_F(RedisReplicas, PausedReplicaStaysGoodUntilMaxLagIsExceeded) {
   need_one_replica();
   at_ms(10'500);
   node(2).pause();
@@ -72,7 +71,7 @@ TEST_F(RedisReplicas, N2ASilentReplicaIsGoodForItsLagAndUpToTwoSeconds) {
   EXPECT_EQ(run("SET", "k", "v"), "+OK");
 }
 
-TEST_F(RedisReplicas, N2AcknowledgementsThatAreHeldCountForNothing) {
+TEST_F(RedisReplicas, HeldAcksDoNotKeepReplicaGood) {
   need_one_replica();
   at_ms(10'500);
   node(2).hold_acks(true);
@@ -83,8 +82,8 @@ TEST_F(RedisReplicas, N2AcknowledgementsThatAreHeldCountForNothing) {
   EXPECT_EQ(run("SET", "k", "v"), "+OK");
 }
 
-// What the replica would say once a second of what it got before.
-TEST_F(RedisReplicas, AHeldLinkHoldsWhatTheReplicaSaysToo) {
+// The replica received the write before the fault, so its periodic ACK could satisfy WAIT.
+TEST_F(RedisReplicas, HoldLinkAlsoHoldsAcks) {
   for (const bool held : {false, true}) {
     at_ms(held ? 30'200 : 20'200);
     run("SET", "k", "v");
@@ -98,7 +97,7 @@ TEST_F(RedisReplicas, AHeldLinkHoldsWhatTheReplicaSaysToo) {
   }
 }
 
-TEST_F(RedisReplicas, InfoShowsTheLagAndWhereAReplicaIsReached) {
+TEST_F(RedisReplicas, InfoShowsReplicaLagAndAnnouncedAddress) {
   configure(2, "replica-announce-ip", "10.0.0.7");
   configure(2, "replica-announce-port", "7002");
   at_ms(9'500);
@@ -114,7 +113,7 @@ TEST_F(RedisReplicas, InfoShowsTheLagAndWhereAReplicaIsReached) {
   EXPECT_EQ(field(1, "min_slaves_good_slaves"), "0");
 }
 
-TEST_F(RedisReplicas, N2AClosedLinkIsSeenAtOnce) {
+TEST_F(RedisReplicas, AClosedLinkIsSeenAtOnce) {
   need_one_replica();
   at_ms(10'500);
   node(2).break_replication(true);
@@ -124,7 +123,7 @@ TEST_F(RedisReplicas, N2AClosedLinkIsSeenAtOnce) {
   EXPECT_EQ(run("SET", "k", "v"), "+OK");
 }
 
-TEST_F(RedisReplicas, N3AWriteInsideTheLagIsAcknowledgedAndLost) {
+TEST_F(RedisReplicas, AWriteInsideTheLagIsAcknowledgedAndLost) {
   need_one_replica();
   node(2).hold_stream(true);
   EXPECT_EQ(run("SET", "lock", "a"), "+OK");
@@ -133,7 +132,7 @@ TEST_F(RedisReplicas, N3AWriteInsideTheLagIsAcknowledgedAndLost) {
   EXPECT_EQ(on(2, Command{"GET", "lock"}), "nil");
 }
 
-TEST_F(RedisReplicas, N4AJumpOfTheClockLooksLikeLag) {
+TEST_F(RedisReplicas, AJumpOfTheClockLooksLikeLag) {
   need_one_replica();
   at_ms(10'500);
   node(1).step_wall(seconds(5));
@@ -146,7 +145,7 @@ TEST_F(RedisReplicas, N4AJumpOfTheClockLooksLikeLag) {
   EXPECT_EQ(run("SET", "k", "v"), "+OK");
 }
 
-TEST_F(RedisReplicas, N4AGreatJumpMakesEitherSideDropTheLink) {
+TEST_F(RedisReplicas, LargeClockJumpOnEitherSideDropsLink) {
   const std::string replid = field(2, "master_replid");
   for (history::NodeId jumps = 1; jumps <= 2; ++jumps) {
     const std::int64_t start = kernel.now().time_since_epoch() / milliseconds(1);
@@ -167,7 +166,7 @@ TEST_F(RedisReplicas, N4AGreatJumpMakesEitherSideDropTheLink) {
   EXPECT_EQ(field(2, "master_replid"), replid);
 }
 
-TEST_F(RedisReplicas, N4ASmallerJumpDropsNothing) {
+TEST_F(RedisReplicas, SmallClockJumpKeepsLink) {
   at_ms(10'500);
   node(1).step_wall(seconds(40));
   node(2).step_wall(seconds(-100));
@@ -179,7 +178,7 @@ TEST_F(RedisReplicas, N4ASmallerJumpDropsNothing) {
 TEST_F(RedisReplicas, ASilentPeerIsDroppedAfterReplTimeout) {
   at_ms(10'500);
   node(2).pause();
-  at_ms(70'999);  // it was heard in second 10
+  at_ms(70'999);  // The last ACK arrived in second 10.
   EXPECT_EQ(node(1).online_replicas(), 1);
   at_ms(71'000);
   EXPECT_EQ(node(1).online_replicas(), 0);
@@ -189,7 +188,7 @@ TEST_F(RedisReplicas, ASilentPeerIsDroppedAfterReplTimeout) {
   EXPECT_EQ(on(2, Command{"GET", "k"}), "v");
   EXPECT_EQ(node(1).online_replicas(), 1);
   node(2).hold_stream(true);
-  at_ms(131'999);  // the link came up in second 71
+  at_ms(131'999);  // The link came up in second 71.
   EXPECT_TRUE(node(2).master_link_up());
   at_ms(132'000);
   EXPECT_FALSE(node(2).master_link_up());
@@ -199,7 +198,7 @@ TEST_F(RedisReplicas, ASilentPeerIsDroppedAfterReplTimeout) {
   EXPECT_TRUE(node(2).master_link_up());
 }
 
-TEST_F(RedisReplicas, N5APausedReplicaStaysGood) {
+TEST_F(RedisReplicas, APausedReplicaStaysGood) {
   need_one_replica();
   at_ms(1000);
   on(2, Command{"CLIENT", "PAUSE", "100000", "WRITE"});
@@ -214,7 +213,7 @@ TEST_F(RedisReplicas, N5APausedReplicaStaysGood) {
   EXPECT_EQ(on(2, Command{"GET", "k"}), "v");
 }
 
-TEST_F(RedisReplicas, R10ADisklessSyncWaitsForMoreReplicas) {
+TEST_F(RedisReplicas, ADisklessSyncWaitsForMoreReplicas) {
   configure(1, "repl-diskless-sync-delay", "5");
   run("SET", "k", "v");
   at_ms(300);
@@ -231,7 +230,7 @@ TEST_F(RedisReplicas, R10ADisklessSyncWaitsForMoreReplicas) {
   EXPECT_TRUE(node(4).master_link_up());
 }
 
-TEST_F(RedisReplicas, R15AStaleReplicaMayRefuse) {
+TEST_F(RedisReplicas, StaleReplicaCanReplyMasterdown) {
   constexpr auto kDown =
       "-MASTERDOWN Link with MASTER is down and replica-serve-stale-data is set to 'no'.";
   run("SET", "k", "v");
@@ -251,8 +250,8 @@ TEST_F(RedisReplicas, R15AStaleReplicaMayRefuse) {
   EXPECT_EQ(on(2, Command{"GET", "k"}), "v");
 }
 
-TEST_F(RedisReplicas, R16AReplicaLoadsForAsLongAsItsDataAreLarge) {
-  fill(1'000'000);  // and 60 bytes a key besides: 14 ns a byte
+TEST_F(RedisReplicas, ReplicaLoadTimeGrowsWithDatasetSize) {
+  fill(1'000'000);  // Loading takes 14 ns per byte, including 60 bytes of overhead per key.
   at_ms(10);
   add(3, Persistence::none).replicate_from(node(1));
   at_ms(13);
@@ -272,7 +271,7 @@ TEST_F(RedisReplicas, R16AReplicaLoadsForAsLongAsItsDataAreLarge) {
   EXPECT_TRUE(node(3).master_link_up());
 }
 
-TEST_F(RedisReplicas, R16AServerLoadsBeforeItServes) {
+TEST_F(RedisReplicas, AServerLoadsBeforeItServes) {
   configure(1, "appendonly", "yes");
   fill(1'000'000);
   node(1).crash(CrashKind::kill);
@@ -288,12 +287,12 @@ TEST_F(RedisReplicas, R16AServerLoadsBeforeItServes) {
   EXPECT_EQ(on(2, Command{"GET", "k"}), "v");
 }
 
-TEST_F(RedisReplicas, R18AShutdownWaitsForReplicasThatLag) {
+TEST_F(RedisReplicas, AShutdownWaitsForReplicasThatLag) {
   node(2).hold_acks(true);
   run("SET", "k", "v");
   at_ms(150);
   node(1).terminate();
-  EXPECT_EQ(run("SET", "k", "w"), "none");  // held
+  EXPECT_EQ(run("SET", "k", "w"), "none");  // Writes are paused.
   const SessionId other = node(1).open_session(4);
   EXPECT_EQ(on(1, other, Command{"GET", "k"}), "v");
   at_ms(10'190);
@@ -302,7 +301,7 @@ TEST_F(RedisReplicas, R18AShutdownWaitsForReplicasThatLag) {
   EXPECT_FALSE(node(1).running());
 }
 
-TEST_F(RedisReplicas, R18AShutdownEndsWhenTheReplicasHaveAll) {
+TEST_F(RedisReplicas, ShutdownCompletesWhenReplicasCatchUp) {
   run("SET", "k", "v");
   at_ms(150);
   const SessionId other = node(1).open_session(4);
@@ -314,7 +313,7 @@ TEST_F(RedisReplicas, R18AShutdownEndsWhenTheReplicasHaveAll) {
   EXPECT_FALSE(node(1).running());
 }
 
-TEST_F(RedisReplicas, AShutdownCanBeGivenUpOrHurried) {
+TEST_F(RedisReplicas, ShutdownSupportsAbortAndNow) {
   node(2).hold_acks(true);
   run("SET", "k", "v");
   const SessionId other = node(1).open_session(4);
@@ -351,8 +350,8 @@ TEST_F(RedisReplicas, AReplicaInTheMiddleOfAChainIsPromoted) {
   EXPECT_EQ(on(2, Command{"WAIT", "1", "100"}), ":1");
 }
 
-// What is written there is its own affair, until the next full resync.
-TEST_F(RedisReplicas, AReplicaTakesWritesWhenItIsToldTo) {
+// Writes to a replica stay local, and last until the next full resync.
+TEST_F(RedisReplicas, WritableReplicaKeepsWritesLocal) {
   EXPECT_EQ(on(2, Command{"SET", "own", "1"}), kReadOnly);
   configure(2, "replica-read-only", "no");
   EXPECT_EQ(on(2, Command{"SET", "own", "1"}), "+OK");

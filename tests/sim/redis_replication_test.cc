@@ -1,4 +1,4 @@
-// FIDELITY section 2, row by row: a master n1 and replicas n2, n3. Each message takes 1 ms.
+// Tests replication and WAIT with master n1 and replicas n2 and n3. Each message takes 1 ms.
 #include <algorithm>
 
 #include "tests/sim/redis_fixture.h"
@@ -7,7 +7,7 @@ namespace holdfast::sim {
 
 class RedisReplication : public RedisFixture {
  public:
-  // n2 follows n1 and is in sync when it returns, at 3 ms.
+  // Makes n2 a replica of n1 and runs until it is in sync, at 3 ms.
   RedisServer& attach(Duration wall_ahead = {}) {
     RedisServer& replica = add(2, Persistence::none, wall_ahead);
     replica.replicate_from(node(1));
@@ -33,16 +33,16 @@ class RedisReplication : public RedisFixture {
     node(3).replicate_from(node(1));
     run("SET", "k", "x");
     at_ms(3000);
-    EXPECT_EQ(on(3, Command{"GET", "k"}), "w") << "that link is as it was";
+    EXPECT_EQ(on(3, Command{"GET", "k"}), "w") << "the link to n1 should still be faulted";
     inject(node(3), false);
     at_ms(6000);
     EXPECT_EQ(on(3, Command{"GET", "k"}), "x");
   }
-  // The effects that the commands on n1 send, as a replica's own replica would see them.
+  // Returns how many bytes the replication offset of n1 has advanced since `before`.
   std::string grown(std::int64_t before) { return std::to_string(node(1).offset() - before); }
 };
 
-TEST_F(RedisReplication, R1TheReplyDoesNotWaitForAReplica) {
+TEST_F(RedisReplication, TheReplyDoesNotWaitForAReplica) {
   attach();
   EXPECT_EQ(run("SET", "k", "v"), "+OK");
   EXPECT_EQ(on(2, Command{"GET", "k"}), "nil");
@@ -50,7 +50,7 @@ TEST_F(RedisReplication, R1TheReplyDoesNotWaitForAReplica) {
   EXPECT_EQ(on(2, Command{"GET", "k"}), "v");
 }
 
-TEST_F(RedisReplication, R1ReplicasAcknowledgeOnceASecond) {
+TEST_F(RedisReplication, ReplicasAcknowledgeOnceASecond) {
   attach();
   run("SET", "k", "v");
   const auto acked = [this] {
@@ -64,9 +64,9 @@ TEST_F(RedisReplication, R1ReplicasAcknowledgeOnceASecond) {
   EXPECT_EQ(acked(), node(1).offset());
 }
 
-TEST_F(RedisReplication, R2RelativeTimesTravelAsAbsoluteOnes) {
+TEST_F(RedisReplication, RelativeTtlsAreReplicatedAsAbsoluteTimes) {
   attach();
-  run("SET", "first", "v");  // the stream's SELECT is out
+  run("SET", "first", "v");  // Keep the initial SELECT out of the measurements.
   const auto sent = [this](Command command, const Command& effect) {
     std::string wire = "*" + std::to_string(effect.size()) + "\r\n";
     for (std::size_t i = 0; i < effect.size(); ++i) {
@@ -99,18 +99,18 @@ TEST_F(RedisReplication, R2RelativeTimesTravelAsAbsoluteOnes) {
   sent({"SCRIPT", "LOAD", "return 1"}, {});
 }
 
-TEST_F(RedisReplication, R2ExpiryTravelsAsADeletion) {
+TEST_F(RedisReplication, ExpiryIsReplicatedAsDel) {
   attach();
   run("SET", "k", "v", "PX", "20");
   at_ms(90);
   const std::int64_t before = node(1).offset();
   EXPECT_EQ(node(2).keys(), 1u);
-  at_ms(102);  // the cycle at 100 ms removes it
+  at_ms(102);  // The expiry cycle at 100 ms removes the key.
   EXPECT_GT(node(1).offset(), before);
   EXPECT_EQ(node(2).keys(), 0u);
 }
 
-TEST_F(RedisReplication, R3ScriptsSendTheirEffectsTogether) {
+TEST_F(RedisReplication, ScriptEffectsAreReplicatedAtomically) {
   attach();
   run("SET", "first", "v");
   std::int64_t before = node(1).offset();
@@ -128,7 +128,7 @@ TEST_F(RedisReplication, R3ScriptsSendTheirEffectsTogether) {
   EXPECT_EQ(on(2, Command{"GET", "b"}), "1");
 }
 
-TEST_F(RedisReplication, R4AReplicaHidesADeadKeyAndDoesNotRemoveIt) {
+TEST_F(RedisReplication, ReplicaHidesExpiredKeyWithoutRemovingIt) {
   attach(milliseconds(500));
   run("SET", "lock", "v", "PX", "400");
   observer.take();
@@ -146,14 +146,14 @@ TEST_F(RedisReplication, R4AReplicaHidesADeadKeyAndDoesNotRemoveIt) {
                                     "6 n2 ttl v by=0 until=1506"}));
 }
 
-TEST_F(RedisReplication, R5ASkewedReplicaShowsTheSkew) {
+TEST_F(RedisReplication, ReplicaTtlReflectsClockSkew) {
   attach(seconds(-3));
   run("SET", "k", "v", "PX", "500");
   at_ms(4);
   EXPECT_EQ(on(2, Command{"PTTL", "k"}), ":3499");
 }
 
-TEST_F(RedisReplication, TheWatcherIsToldOfTheReplicasKeysToo) {
+TEST_F(RedisReplication, ObserverSeesReplicaKeyChanges) {
   attach();
   run("SET", "lock", "v", "PX", "100");
   run("DEL", "lock");
@@ -162,16 +162,16 @@ TEST_F(RedisReplication, TheWatcherIsToldOfTheReplicasKeysToo) {
                                     "4 n2 set v by=0 until=104", "4 n2 deleted v by=0"}));
 }
 
-TEST_F(RedisReplication, R6APromotedReplicaIsWritableAtOnce) {
+TEST_F(RedisReplication, APromotedReplicaIsWritableAtOnce) {
   attach();
   node(2).promote();
   EXPECT_TRUE(node(2).is_master());
   EXPECT_EQ(on(2, Command{"SET", "k", "v"}), "+OK");
-  EXPECT_EQ(on(2, Command{"ROLE"}), "[master :50 []]");  // SELECT 0 and the SET
+  EXPECT_EQ(on(2, Command{"ROLE"}), "[master :50 []]");  // The offset covers SELECT and SET.
   EXPECT_EQ(node(1).online_replicas(), 0);
 }
 
-TEST_F(RedisReplication, R6DeadKeysVanishAfterPromotion) {
+TEST_F(RedisReplication, PromotedReplicaRemovesExpiredKeys) {
   attach(milliseconds(500));
   run("SET", "k", "v", "PX", "400");
   at_ms(150);
@@ -204,7 +204,7 @@ TEST_F(RedisReplication, HeldWritesArriveWhenTheHoldEnds) {
   EXPECT_EQ(on(2, Command{"GET", "k"}), "a");
 }
 
-TEST_F(RedisReplication, WhatADyingMasterHadSentStillArrives) {
+TEST_F(RedisReplication, InFlightWritesSurviveMasterCrash) {
   attach();
   run("SET", "k", "a");
   node(1).crash(CrashKind::kill);
@@ -213,7 +213,7 @@ TEST_F(RedisReplication, WhatADyingMasterHadSentStillArrives) {
   EXPECT_EQ(on(2, Command{"GET", "k"}), "a");
 }
 
-TEST_F(RedisReplication, R7AndR9ACleanSwapNeedsNoFullResync) {
+TEST_F(RedisReplication, CleanRoleSwapNeedsNoFullResync) {
   attach();
   run("SET", "lock", "a", "PX", "60000");
   at_ms(10);
@@ -226,13 +226,13 @@ TEST_F(RedisReplication, R7AndR9ACleanSwapNeedsNoFullResync) {
   on(2, Command{"SET", "k", "v"});
   at_ms(20);
   EXPECT_EQ(run("GET", "k"), "v");
-  EXPECT_EQ(observer.take(), Lines{});  // nothing was thrown away and loaded again
+  EXPECT_EQ(observer.take(), Lines{});  // No key was dropped and reloaded.
   const std::string info = run("INFO", "replication");
   EXPECT_NE(info.find("role:slave"), std::string::npos);
   EXPECT_NE(info.find("master_link_status:up"), std::string::npos);
 }
 
-TEST_F(RedisReplication, R8ADemotedMasterDiscardsWhatOnlyItHad) {
+TEST_F(RedisReplication, DemotedMasterDiscardsDivergentWrites) {
   attach();
   run("SET", "lock", "a", "PX", "60000");
   at_ms(10);
@@ -242,7 +242,7 @@ TEST_F(RedisReplication, R8ADemotedMasterDiscardsWhatOnlyItHad) {
   on(2, Command{"SET", "lock3", "new"});
   observer.take();
   node(1).replicate_from(node(2));
-  EXPECT_EQ(run("GET", "lock"), "divergent");  // until the load
+  EXPECT_EQ(run("GET", "lock"), "divergent");  // The old data is served until the resync.
   EXPECT_EQ(run("SET", "lock", "x"), "-READONLY You can't write against a read only replica.");
   at_ms(20);
   EXPECT_EQ(run("GET", "lock"), "a");
@@ -251,7 +251,7 @@ TEST_F(RedisReplication, R8ADemotedMasterDiscardsWhatOnlyItHad) {
                    "12 n1 set a by=0 until=60004", "12 n1 set new by=0 until=-1"}));
 }
 
-TEST_F(RedisReplication, R11AShortCutIsFollowedByAPartialResync) {
+TEST_F(RedisReplication, ShortDisconnectEndsWithPartialResync) {
   attach();
   run("SET", "lock", "a");
   at_ms(10);
@@ -263,14 +263,14 @@ TEST_F(RedisReplication, R11AShortCutIsFollowedByAPartialResync) {
   EXPECT_EQ(on(2, Command{"GET", "lock"}), "a");
   node(2).break_replication(false);
   at_ms(1000);
-  EXPECT_EQ(on(2, Command{"GET", "lock"}), "a");  // tried again a second after the cut
+  EXPECT_EQ(on(2, Command{"GET", "lock"}), "a");  // The replica reconnects after a second.
   at_ms(1020);
   EXPECT_EQ(on(2, Command{"GET", "lock"}), "b");
   EXPECT_EQ(observer.take(),
             (Lines{"10 n1 set b by=3 was=a until=-1", "1012 n2 set b by=0 was=a until=-1"}));
 }
 
-TEST_F(RedisReplication, R11BeyondTheBacklogTheResyncIsFull) {
+TEST_F(RedisReplication, BeyondTheBacklogTheResyncIsFull) {
   attach();
   run("SET", "lock", "a");
   at_ms(10);
@@ -284,7 +284,7 @@ TEST_F(RedisReplication, R11BeyondTheBacklogTheResyncIsFull) {
   EXPECT_EQ(observer.take(), Lines{"1012 n2 dropped a by=0 cause=4"});
 }
 
-TEST_F(RedisReplication, R12AnEmptyRestartOfTheMasterEmptiesTheReplica) {
+TEST_F(RedisReplication, AnEmptyRestartOfTheMasterEmptiesTheReplica) {
   attach();
   run("SET", "lock", "a");
   at_ms(10);
@@ -300,7 +300,7 @@ TEST_F(RedisReplication, R12AnEmptyRestartOfTheMasterEmptiesTheReplica) {
   EXPECT_EQ(on(2, Command{"GET", "lock"}), "nil");
 }
 
-TEST_F(RedisReplication, R13DemotionDisconnectsClientsThatWait) {
+TEST_F(RedisReplication, DemotionDisconnectsClientsThatWait) {
   attach();
   node(2).hold_stream(true);
   run("SET", "k", "v");
@@ -313,7 +313,7 @@ TEST_F(RedisReplication, R13DemotionDisconnectsClientsThatWait) {
   EXPECT_EQ(host.closed, std::vector<SessionId>{sessions[1]});
 }
 
-TEST_F(RedisReplication, R14AReplicaRefusesWrites) {
+TEST_F(RedisReplication, AReplicaRefusesWrites) {
   attach();
   const std::string refused = "READONLY You can't write against a read only replica.";
   EXPECT_EQ(on(2, Command{"SET", "k", "v"}), "-" + refused);
@@ -336,29 +336,29 @@ TEST_F(RedisReplication, AReplicaOfAReplicaFollowsToo) {
   EXPECT_EQ(node(3).offset(), node(1).offset());
 }
 
-TEST_F(RedisReplication, W1WaitCountsReplicasThatHaveTheConnectionsLastWrite) {
+TEST_F(RedisReplication, WaitCountsReplicasThatHaveTheConnectionsLastWrite) {
   attach();
   run("SET", "k", "v");
   EXPECT_EQ(run("WAIT", "1", "100"), "none");
   at_ms(50);
   ASSERT_EQ(host.replies.size(), 2u);
   EXPECT_EQ(host.replies[1].text, ":1");
-  EXPECT_EQ(host.replies[1].at, SimTime(milliseconds(5)));  // GETACK there, ACK back
+  EXPECT_EQ(host.replies[1].at, SimTime(milliseconds(5)));  // One GETACK round trip.
 }
 
-TEST_F(RedisReplication, W3AWaitEndsAtItsTimeoutWithTheNumberThereIs) {
+TEST_F(RedisReplication, WaitReturnsCurrentCountAtTimeout) {
   attach();
   run("SET", "k", "v");
   EXPECT_EQ(run("WAIT", "2", "200"), "none");
-  EXPECT_EQ(run("GET", "k"), "none");  // queues behind it
+  EXPECT_EQ(run("GET", "k"), "none");  // The GET queues behind the WAIT.
   at_ms(1000);
   ASSERT_EQ(host.replies.size(), 3u);
   EXPECT_EQ(host.replies[1].text, ":1");
   EXPECT_EQ(host.replies[1].at, SimTime(milliseconds(204)));
-  EXPECT_EQ(host.replies[2].text, "v");  // the write stays
+  EXPECT_EQ(host.replies[2].text, "v");  // The timeout does not undo the write.
 }
 
-TEST_F(RedisReplication, W3TheTimeoutFollowsTheWallClock) {
+TEST_F(RedisReplication, TheTimeoutFollowsTheWallClock) {
   run("SET", "k", "v");
   EXPECT_EQ(run("WAIT", "1", "1000"), "none");
   at_ms(100);
@@ -368,15 +368,15 @@ TEST_F(RedisReplication, W3TheTimeoutFollowsTheWallClock) {
   EXPECT_EQ(host.replies.back().at, SimTime(milliseconds(501)));
 }
 
-TEST_F(RedisReplication, W4EdgesOfWait) {
+TEST_F(RedisReplication, WaitHandlesZeroAndNegativeArguments) {
   EXPECT_EQ(run("WAIT", "0", "0"), ":0");
   EXPECT_EQ(run("WAIT", "0", "-1"), "-ERR timeout is negative");
   EXPECT_EQ(run("WAIT", "1", "0"), "none");
   at_ms(1'000'000);
-  EXPECT_EQ(host.replies.size(), 2u);  // zero: for ever
+  EXPECT_EQ(host.replies.size(), 2u);  // A timeout of 0 blocks indefinitely.
 }
 
-TEST_F(RedisReplication, W5OnAFreshConnectionWaitIsSatisfiedAtOnce) {
+TEST_F(RedisReplication, OnAFreshConnectionWaitIsSatisfiedAtOnce) {
   attach();
   node(2).hold_stream(true);
   run("SET", "k", "v");
@@ -388,25 +388,25 @@ TEST_F(RedisReplication, W5OnAFreshConnectionWaitIsSatisfiedAtOnce) {
   EXPECT_EQ(host.replies.back().text, ":0");
 }
 
-TEST_F(RedisReplication, W6WaitIsRefusedOnAReplica) {
+TEST_F(RedisReplication, WaitIsRefusedOnAReplica) {
   attach();
   EXPECT_EQ(on(2, Command{"WAIT", "1", "0"}).rfind("-ERR WAIT cannot be used with replica", 0), 0u);
 }
 
-// What is disturbed is the link between those two.
-TEST_F(RedisReplication, AHoldOfALinkDoesNotFollowTheReplicaToAnotherMaster) {
+// A link fault applies to one pair of servers, not to every master of the replica.
+TEST_F(RedisReplication, HeldLinkDoesNotAffectAnotherMaster) {
   check_another_master([](RedisServer& replica, bool on) { replica.hold_stream(on); });
 }
-TEST_F(RedisReplication, ACutOfALinkDoesNotFollowTheReplicaToAnotherMaster) {
+TEST_F(RedisReplication, BrokenLinkDoesNotAffectAnotherMaster) {
   check_another_master([](RedisServer& replica, bool on) { replica.break_replication(on); });
 }
 
-TEST_F(RedisReplication, W7WaitaofIsUnknown) {
+TEST_F(RedisReplication, WaitaofIsUnknown) {
   EXPECT_EQ(run("WAITAOF", "0", "0", "0"),
             "-ERR unknown command 'WAITAOF', with args beginning with: '0' '0' '0' ");
 }
 
-TEST_F(RedisReplication, W8AConfirmedWriteIsLostWhenAnotherReplicaIsPromoted) {
+TEST_F(RedisReplication, AConfirmedWriteIsLostWhenAnotherReplicaIsPromoted) {
   attach();
   add(3, Persistence::none);
   node(3).replicate_from(node(1));
@@ -421,7 +421,7 @@ TEST_F(RedisReplication, W8AConfirmedWriteIsLostWhenAnotherReplicaIsPromoted) {
   EXPECT_EQ(on(3, Command{"SET", "lock", "b", "NX"}), "+OK");
 }
 
-TEST_F(RedisReplication, AFrozenReplicaAppliesEverythingOnThaw) {
+TEST_F(RedisReplication, PausedReplicaAppliesStreamOnResume) {
   attach();
   node(2).pause();
   run("SET", "k", "v");
@@ -432,7 +432,7 @@ TEST_F(RedisReplication, AFrozenReplicaAppliesEverythingOnThaw) {
   EXPECT_EQ(on(2, Command{"GET", "k"}), "v");
 }
 
-TEST_F(RedisReplication, AFrozenMasterAcceptsItsReplicaOnThaw) {
+TEST_F(RedisReplication, PausedMasterAcceptsReplicaOnResume) {
   node(1).pause();
   add(2, Persistence::none).replicate_from(node(1));
   at_ms(500);

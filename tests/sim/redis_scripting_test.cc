@@ -332,4 +332,26 @@ TEST_F(RedisScripting, TheWatcherIsToldOfAScriptOnceAndOfItsChanges) {
   EXPECT_EQ(observer.take(true), Lines{"0 n1 command  by=3 unchanged EVAL"});
 }
 
+TEST_F(RedisScripting, ReadOnlyTablesCanBeReadButNotModified) {
+  EXPECT_EQ(eval("return type(getmetatable(redis))"), "nil");
+  EXPECT_EQ(eval("local n = 0 for k in pairs(redis) do n = n + 1 end return n > 9"), ":1");
+  for (const char* body : {"getmetatable(_G).__index = {}", "getmetatable('').__index = {}",
+                           "setmetatable(_G, {})", "redis.call = 1", "cjson.encode = 1"}) {
+    EXPECT_NE(eval(body).find("Attempt to modify a readonly table"), std::string::npos) << body;
+  }
+  EXPECT_EQ(eval("local a = {} for i = 1, 7999 do a[i] = 1 end "
+                 "return redis.call('rpush', 'l', unpack(a))"),
+            ":7999");
+}
+
+TEST_F(RedisScripting, WritesAfterReplNoneAreNotAppendedToTheAof) {
+  run("CONFIG", "SET", "appendonly", "yes", "appendfsync", "always");
+  eval("redis.call('SET','kept','1') redis.set_repl(redis.REPL_NONE) redis.call('SET','lost','1')");
+  EXPECT_EQ(run("MGET", "kept", "lost"), "[1 1]");
+  node(1).crash(CrashKind::kill);
+  node(1).restart(Persistence::aof_always);
+  sessions[1] = node(1).open_session(kActor);
+  EXPECT_EQ(run("MGET", "kept", "lost"), "[1 nil]");
+}
+
 }  // namespace holdfast::sim

@@ -1,11 +1,11 @@
-// Sessions: ids are unique, what closed ones took is used again.
+// Tests that session ids stay unique while closed sessions are recycled.
 #include "sim/redis/clients/sessions.h"
 #include "tests/sim/redis_fixture.h"
 
 namespace holdfast::sim::redis {
 namespace {
 
-TEST(RedisSessions, ThoseThatComeAndGoAreNotKept) {
+TEST(RedisSessions, ClosedSessionsAreRecycled) {
   Sessions sessions;
   const SessionId stays = sessions.open(1, {});
   for (SessionId id = stays + 1; id <= 10'000; ++id) {
@@ -22,7 +22,7 @@ TEST(RedisSessions, ThoseThatComeAndGoAreNotKept) {
   EXPECT_TRUE(sessions.is_open(stays));
 }
 
-TEST(RedisSessions, OneThatIsNoMoreIsAClosedOne) {
+TEST(RedisSessions, RecycledSessionAppearsClosed) {
   Sessions sessions;
   for (int i = 0; i < 100; ++i) sessions.open(1, {});
   sessions[7].name = "seven";
@@ -43,7 +43,7 @@ TEST(RedisSessions, OneThatIsNoMoreIsAClosedOne) {
   EXPECT_EQ(sessions.open(1, {}), 1U);
 }
 
-TEST(RedisSessions, WhatAClosedOneHadSentKeepsIt) {
+TEST(RedisSessions, QueuedCommandPreventsRecycling) {
   Sessions sessions;
   for (int i = 0; i < 100; ++i) sessions.open(1, {});
   sessions.queue(3, Command{"PING"});

@@ -20,7 +20,6 @@ TEST_F(RedisSortedSets, ScoresAreShownWithSeventeenDigits) {
   EXPECT_EQ(run("zadd", "z", "nan", "x"), "-ERR value is not a valid float");
   EXPECT_EQ(run("zadd", "z", "x", "x"), "-ERR value is not a valid float");
   EXPECT_EQ(run("zadd", "z", " 1", "x"), "-ERR value is not a valid float");
-  EXPECT_EQ(run("object", "encoding", "z"), "listpack");
 }
 
 TEST_F(RedisSortedSets, OptionsOfZadd) {
@@ -63,11 +62,6 @@ TEST_F(RedisSortedSets, RangesByRankScoreAndName) {
   EXPECT_EQ(run("zrange", "z", "(2", "+inf", "byscore", "limit", "0", "1"), "[c]");
   EXPECT_EQ(run("zrange", "z", "+inf", "(2", "byscore", "rev", "withscores"), "[d 4 c 3]");
   EXPECT_EQ(run("zrange", "z", "2", "3", "rev", "byscore"), "[]");
-  EXPECT_EQ(
-      run("zrange", "z", "0", "1", "limit", "0", "1"),
-      "-ERR syntax error, LIMIT is only supported in combination with either BYSCORE or BYLEX");
-  EXPECT_EQ(run("zrange", "z", "-", "+", "bylex", "withscores"),
-            "-ERR syntax error, WITHSCORES not supported in combination with BYLEX");
   EXPECT_EQ(run("zrangebyscore", "z", "-inf", "(3", "withscores", "limit", "1", "2"), "[b 2 bb 2]");
   EXPECT_EQ(run("zrangebyscore", "z", "1", "4", "limit", "1", "-1"), "[b bb c d]");
   EXPECT_EQ(run("zrangebyscore", "z", "1", "4", "limit", "-1", "2"), "[]");
@@ -79,21 +73,6 @@ TEST_F(RedisSortedSets, RangesByRankScoreAndName) {
   EXPECT_EQ(run("zcount", "z", "(1", "3"), ":3");
   EXPECT_EQ(run("zcount", "z", "3", "1"), ":0");
   EXPECT_EQ(run("zcount", "none", "1", "2"), ":0");
-  EXPECT_EQ(run("zadd", "n", "0", "a", "0", "b", "0", "c", "0", "d"), ":4");
-  EXPECT_EQ(run("zrange", "n", "[b", "(d", "bylex"), "[b c]");
-  EXPECT_EQ(run("zrange", "n", "+", "[c", "bylex", "rev"), "[d c]");
-  EXPECT_EQ(run("zrangebylex", "n", "-", "[b"), "[a b]");
-  EXPECT_EQ(run("zrangebylex", "n", "-", "+", "limit", "1", "2"), "[b c]");
-  EXPECT_EQ(run("zrevrangebylex", "n", "+", "-", "limit", "0", "2"), "[d c]");
-  EXPECT_EQ(run("zlexcount", "n", "(a", "+"), ":3");
-  EXPECT_EQ(run("zrangebylex", "n", "a", "b"), "-ERR min or max not valid string range item");
-  EXPECT_EQ(run("zrange", "n", "+", "-", "bylex"), "[]");
-  EXPECT_EQ(run("zrangestore", "t", "z", "1", "3"), ":3");
-  EXPECT_EQ(run("zrange", "t", "0", "-1", "withscores"), "[b 2 bb 2 c 3]");
-  EXPECT_EQ(run("zrangestore", "t", "z", "9", "10", "byscore"), ":0");
-  EXPECT_EQ(run("exists", "t"), ":0");
-  EXPECT_EQ(run("zrangestore", "t", "z", "4", "2", "byscore", "rev", "limit", "0", "1"), ":1");
-  EXPECT_EQ(run("zrange", "t", "0", "-1"), "[d]");
 }
 
 TEST_F(RedisSortedSets, RanksAndRemovals) {
@@ -105,7 +84,6 @@ TEST_F(RedisSortedSets, RanksAndRemovals) {
   EXPECT_EQ(run("zrem", "z", "a", "none"), ":1");
   EXPECT_EQ(run("zremrangebyrank", "z", "0", "0"), ":1");
   EXPECT_EQ(run("zremrangebyscore", "z", "(3", "4"), ":1");
-  EXPECT_EQ(run("zremrangebylex", "z", "[x", "[y"), ":0");
   EXPECT_EQ(run("zcard", "z"), ":2");
   EXPECT_EQ(run("zpopmin", "z"), "[c 3]");
   EXPECT_EQ(run("zpopmax", "z", "5"), "[e 5]");
@@ -116,13 +94,6 @@ TEST_F(RedisSortedSets, RanksAndRemovals) {
   EXPECT_EQ(run("zpopmin", "z", "x"), "-ERR value is out of range, must be positive");
   EXPECT_EQ(run("zpopmin", "z", "1", "2"), "-ERR syntax error");
   EXPECT_EQ(run("zadd", "z", "1", "a"), ":1");
-  EXPECT_EQ(run("zrandmember", "z"), "a");
-  EXPECT_EQ(run("zrandmember", "z", "3", "withscores"), "[a 1]");
-  EXPECT_EQ(run("zrandmember", "z", "-2"), "[a a]");
-  EXPECT_EQ(run("zrandmember", "z", "0"), "[]");
-  EXPECT_EQ(run("zrandmember", "none"), "nil");
-  EXPECT_EQ(run("zrandmember", "none", "1"), "[]");
-  EXPECT_EQ(run("zrandmember", "z", "x"), "-ERR value is not an integer or out of range");
   EXPECT_EQ(run("zscan", "z", "0"), "[0 [a 1]]");
   EXPECT_EQ(run("zscan", "none", "0"), "[0 []]");
 }

@@ -70,35 +70,4 @@ TEST_F(RedisStrings, FractionsAreCountedWithoutExponent) {
   EXPECT_EQ(run("ttl", "f"), ":100");
 }
 
-TEST_F(RedisStrings, EncodingsFollowTheValue) {
-  run("set", "k", "12345");
-  EXPECT_EQ(run("object", "encoding", "k"), "int");
-  EXPECT_EQ(run("object", "refcount", "k"), ":1");
-  run("set", "k", "123");
-  EXPECT_EQ(run("object", "refcount", "k"), ":2147483647");
-  run("set", "k", "12345678901234567890123456789012345678901234");
-  EXPECT_EQ(run("object", "encoding", "k"), "embstr");
-  run("set", "k", "123456789012345678901234567890123456789012345");
-  EXPECT_EQ(run("object", "encoding", "k"), "raw");
-  run("set", "k", "a");
-  run("append", "k", "b");
-  EXPECT_EQ(run("object", "encoding", "k"), "raw");
-  run("del", "k");
-  run("append", "k", "1");
-  EXPECT_EQ(run("object", "encoding", "k"), "int");
-  run("incr", "k");
-  EXPECT_EQ(run("object", "encoding", "k"), "int");
-  run("incrbyfloat", "k", "1");
-  EXPECT_EQ(run("object", "encoding", "k"), "embstr");
-  EXPECT_EQ(run("object", "encoding", "none"), "nil");
-  EXPECT_EQ(run("object", "freq", "k"),
-            "-ERR An LFU maxmemory policy is not selected, access frequency not tracked. Please "
-            "note that when switching between policies at runtime LRU and LFU data will take some "
-            "time to adjust.");
-  EXPECT_EQ(run("object", "idletime", "k"), ":0");
-  EXPECT_EQ(run("object", "encoding"),
-            "-ERR wrong number of arguments for 'object|encoding' command");
-  EXPECT_EQ(run("object", "nope", "k"), "-ERR unknown subcommand 'nope'. Try OBJECT HELP.");
-}
-
 }  // namespace holdfast::sim

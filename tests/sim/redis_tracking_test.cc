@@ -1,4 +1,4 @@
-// CLIENT TRACKING (FIDELITY X11): the invalidations that a real 7.0.15 sends.
+// Tests CLIENT TRACKING against the invalidations that Redis 7.0.15 sends.
 #include "tests/sim/redis_clients.h"
 
 namespace holdfast::sim {
@@ -27,7 +27,7 @@ TEST_F(RedisTracking, AKeyThatWasReadIsInvalidatedOnce) {
   EXPECT_EQ(invalidations(), Lines{">[invalidate _]"});
 }
 
-TEST_F(RedisTracking, ScriptsReadForTheirDeclaredKeys) {
+TEST_F(RedisTracking, ScriptsTrackOnlyDeclaredKeys) {
   run("CLIENT", "TRACKING", "ON");
   run("EVAL", "return redis.call('get',KEYS[1])", "1", "k");
   by(other, "SET", "k", "1");
@@ -49,7 +49,7 @@ TEST_F(RedisTracking, OwnWritesCountUnlessNoloop) {
   EXPECT_EQ(invalidations(), Lines{});
 }
 
-TEST_F(RedisTracking, ADeadKeyIsInvalidatedWhenItIsRemoved) {
+TEST_F(RedisTracking, ExpiredKeyIsInvalidatedOnRemoval) {
   run("CLIENT", "TRACKING", "ON");
   by(other, "SET", "k", "1", "PX", "130");
   run("GET", "k");
@@ -72,7 +72,7 @@ TEST_F(RedisTracking, BroadcastsGoByPrefix) {
             "and then re-enabling it with a different mode.");
 }
 
-TEST_F(RedisTracking, OptinTracksWhatCachingSays) {
+TEST_F(RedisTracking, OptinTracksOnlyAfterCachingYes) {
   run("CLIENT", "TRACKING", "ON", "OPTIN");
   run("GET", "k");
   by(other, "SET", "k", "1");

@@ -1,4 +1,4 @@
-// WAITAOF, which servers have from 7.2 on (FID-W7).
+// Tests WAITAOF, which was added in Redis 7.2.
 #include <algorithm>
 
 #include "tests/sim/redis_fixture.h"
@@ -23,7 +23,7 @@ class Waitaof : public RedisFixture {
     node(2).replicate_from(node(1));
     at_ms(kernel.now().time_since_epoch() / milliseconds(1) + 100);
   }
-  // What comes for a command, and when after it.
+  // Runs a command for up to 20 s and returns its reply. Stores the time it blocked in `took`.
   std::string later(Command command) {
     const SimTime begin = kernel.now();
     const std::string now = call(std::move(command));
@@ -37,7 +37,7 @@ class Waitaof : public RedisFixture {
   Duration took{};
 };
 
-TEST_F(Waitaof, OwnFileIsFsyncedBeforeTheReplyUnderAlways) {
+TEST_F(Waitaof, ReturnsImmediatelyWithFsyncAlways) {
   start(Persistence::aof_always);
   EXPECT_EQ(run("SET", "k", "v"), "+OK");
   EXPECT_EQ(run("WAITAOF", "1", "0", "0"), "[:1 :0]");
@@ -46,11 +46,11 @@ TEST_F(Waitaof, OwnFileIsFsyncedBeforeTheReplyUnderAlways) {
 TEST_F(Waitaof, UnderEverysecItWaitsForTheNextFsync) {
   start(Persistence::aof_everysec);
   at_ms(1100);
-  run("SET", "k", "v");  // fsynced in the background from now on
+  run("SET", "k", "v");  // This write starts a background fsync.
   at_ms(1350);
   EXPECT_EQ(run("WAITAOF", "1", "0", "0"), "[:1 :0]");
   run("SET", "k", "w");
-  EXPECT_EQ(run("WAITAOF", "0", "0", "0"), "[:0 :0]") << "and says how things are";
+  EXPECT_EQ(run("WAITAOF", "0", "0", "0"), "[:0 :0]") << "the second write is not yet fsynced";
   EXPECT_EQ(later({"WAITAOF", "1", "0", "0"}), "[:1 :0]");
   EXPECT_GE(took, milliseconds(650));
   EXPECT_LE(took, milliseconds(900));
@@ -73,26 +73,26 @@ TEST_F(Waitaof, ItEndsAtItsTimeoutWhenTheDiskIsSlow) {
   EXPECT_LE(took, milliseconds(5100));
 }
 
-TEST_F(Waitaof, WhatIsLeftToTheKernelIsNeverConfirmed) {
+TEST_F(Waitaof, NeverConfirmsWithFsyncNo) {
   start(Persistence::aof_no);
   run("SET", "k", "v");
   at_ms(60'000);
   EXPECT_EQ(later({"WAITAOF", "1", "0", "100"}), "[:0 :0]");
 }
 
-TEST_F(Waitaof, WithoutAFileOfItsOwnItRefusesToWaitForOne) {
+TEST_F(Waitaof, RejectsNumlocalWithoutAof) {
   start(Persistence::none);
   EXPECT_EQ(run("WAITAOF", "1", "0", "0"),
             "-ERR WAITAOF cannot be used when numlocal is set but appendonly is disabled.");
   EXPECT_EQ(run("WAITAOF", "0", "0", "0"), "[:0 :0]");
 }
 
-TEST_F(Waitaof, AReplicaCountsWhenItsOwnFileHasTheWrite) {
+TEST_F(Waitaof, CountsReplicaAfterItsFsync) {
   start(Persistence::none, Persistence::aof_everysec);
   attach();
   run("SET", "k", "v");
   EXPECT_EQ(later({"WAITAOF", "0", "1", "0"}), "[:0 :1]");
-  EXPECT_LE(took, milliseconds(2200)) << "its fsync, then its next acknowledgement";
+  EXPECT_LE(took, milliseconds(2200)) << "should take at most one fsync period plus one ACK period";
   EXPECT_EQ(later({"WAIT", "1", "0"}), ":1");
 }
 
@@ -131,7 +131,7 @@ TEST_F(Waitaof, InATransactionItDoesNotWait) {
   EXPECT_EQ(run("EXEC"), "[+OK [:0 :0]]");
 }
 
-TEST_F(Waitaof, WhoWaitsForAFileThatIsTurnedOffIsToldSo) {
+TEST_F(Waitaof, DisablingAofFailsBlockedClient) {
   start(Persistence::aof_no);
   run("SET", "k", "v");
   EXPECT_EQ(run("WAITAOF", "1", "0", "0"), "none");
@@ -147,7 +147,7 @@ TEST_F(Waitaof, WhoWaitsForAFileThatIsTurnedOffIsToldSo) {
             1);
 }
 
-TEST_F(Waitaof, EdgesAndTexts) {
+TEST_F(Waitaof, RejectsInvalidArgumentsAndReplicas) {
   start(Persistence::aof_always);
   attach();
   EXPECT_EQ(run("WAITAOF", "2", "0", "0"),
@@ -161,7 +161,7 @@ TEST_F(Waitaof, EdgesAndTexts) {
             "replicas are just local and are not propagated.");
 }
 
-TEST_F(Waitaof, NewerServersHaveItToo) {
+TEST_F(Waitaof, ExistsOnlyInNewerVersions) {
   for (const auto version :
        {RedisVersion::redis_8_4, RedisVersion::valkey_8, RedisVersion::valkey_9}) {
     start(Persistence::aof_always, Persistence::none, version);

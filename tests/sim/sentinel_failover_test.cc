@@ -1,4 +1,4 @@
-// The instants of a failover by Sentinel (FID-T1 to T6, T10, T14).
+// Tests the steps and timing of a Sentinel failover.
 #include <gtest/gtest.h>
 
 #include "tests/sim/sentinel_fixture.h"
@@ -8,7 +8,7 @@ namespace {
 
 std::int64_t ms(Duration time) { return time / milliseconds(1); }
 
-// Milliseconds after the master's death.
+// Times in milliseconds after the master crashed.
 struct Instants {
   std::int64_t down, elected, writable, promoted, first_switch, last_switch;
 };
@@ -35,11 +35,11 @@ Instants crash_master(Duration down_after, std::uint64_t seed) {
           after(fixture.events_on("+switch-master").back().at)};
 }
 
-// FID-T5. Seldom a hello is late or a sentinel falls into the pause between two attempts to
-// connect, as in Redis: such a run is out of line by a second.
+// Timings measured on real Redis. One outlier is allowed, because a late hello or reconnect
+// occasionally delays a failover by a second, as it does in Redis.
 struct Row {
   int down_after;
-  Instants low, high;  // as measured
+  Instants low, high;
 };
 constexpr Row kTable[] = {
     {500, {521, 677, 841, 1666, 1735, 2755}, {579, 817, 1275, 1792, 1874, 2914}},
@@ -47,7 +47,7 @@ constexpr Row kTable[] = {
     {5000, {5054, 5221, 5391, 6186, 6243, 7326}, {5107, 5299, 5459, 6266, 6333, 7378}},
 };
 
-TEST(SentinelFailover, FollowsTheMeasuredTable) {
+TEST(SentinelFailover, TimingMatchesRealSentinel) {
   constexpr std::int64_t kTolerance = 150;
   constexpr std::size_t kRuns = 9;
   for (const Row& row : kTable) {
@@ -68,7 +68,7 @@ TEST(SentinelFailover, FollowsTheMeasuredTable) {
   }
 }
 
-TEST(SentinelFailover, IsToldByTheFollowersFirstAndByTheLeaderLast) {
+TEST(SentinelFailover, LeaderPublishesSwitchMasterLast) {
   SentinelFixture fixture;
   fixture.run_to(seconds(20));
   fixture.server("n1").crash(CrashKind::kill);
@@ -86,8 +86,7 @@ TEST(SentinelFailover, IsToldByTheFollowersFirstAndByTheLeaderLast) {
   for (const auto& one : switches) EXPECT_EQ(one.text, "mymaster n1 6379 " + now + " 6379");
 }
 
-// FID-T6.
-TEST(SentinelFailover, TheLeaderNamesTheNewMasterOnceItIsPromotedTheOthersWithTheirSwitch) {
+TEST(SentinelFailover, LeaderReportsNewMasterAtPromotionAndOthersAtSwitch) {
   SentinelFixture fixture;
   fixture.run_to(seconds(20));
   fixture.server("n1").crash(CrashKind::kill);
@@ -106,7 +105,7 @@ TEST(SentinelFailover, TheLeaderNamesTheNewMasterOnceItIsPromotedTheOthersWithTh
   EXPECT_EQ(fixture.call("s1", Command{"SENTINEL", "get-master-addr-by-name", "other"}), "nil*");
 }
 
-TEST(SentinelFailover, LeadsTheOtherReplicaToTheNewMaster) {
+TEST(SentinelFailover, ReconfiguresRemainingReplica) {
   SentinelFixture fixture;
   fixture.run_to(seconds(20));
   fixture.write("n1");
@@ -122,7 +121,6 @@ TEST(SentinelFailover, LeadsTheOtherReplicaToTheNewMaster) {
   EXPECT_EQ(fixture.events_on("+slave-reconf-done").size(), 1U);
 }
 
-// FID-T14, and the negative controls.
 TEST(SentinelFailover, DoesNotHappenWithoutAMajority) {
   SentinelFixture fixture({.failover_timeout = seconds(4)});
   fixture.run_to(seconds(20));
@@ -135,7 +133,7 @@ TEST(SentinelFailover, DoesNotHappenWithoutAMajority) {
   EXPECT_FALSE(has_new_master(fixture));
 }
 
-TEST(SentinelFailover, WithQuorumOneAloneIsTriedAndNotElected) {
+TEST(SentinelFailover, LoneSentinelWithQuorumOneLosesElection) {
   SentinelFixture fixture({.quorum = 1, .failover_timeout = seconds(4)});
   fixture.run_to(seconds(20));
   fixture.server("s2").crash(CrashKind::kill);
@@ -146,7 +144,7 @@ TEST(SentinelFailover, WithQuorumOneAloneIsTriedAndNotElected) {
   const auto aborts = fixture.events_on("-failover-abort-not-elected");
   ASSERT_EQ(tries.size(), 2U);
   ASSERT_GE(aborts.size(), 1U);
-  // After the timeout, and up to a second of desynchronisation.
+  // The attempt lasts for failover-timeout plus a random delay of up to a second.
   const Duration lasted = aborts[0].at - tries[0].at;
   EXPECT_GE(lasted, seconds(4));
   EXPECT_LE(lasted, milliseconds(5200));
@@ -156,7 +154,7 @@ TEST(SentinelFailover, WithQuorumOneAloneIsTriedAndNotElected) {
   EXPECT_FALSE(has_new_master(fixture));
 }
 
-TEST(SentinelFailover, NothingHappensWhileTheMasterIsThere) {
+TEST(SentinelFailover, HealthyMasterCausesNoFailover) {
   SentinelFixture fixture;
   fixture.run_to(seconds(60));
   EXPECT_FALSE(fixture.saw("+sdown"));
@@ -164,7 +162,6 @@ TEST(SentinelFailover, NothingHappensWhileTheMasterIsThere) {
   EXPECT_FALSE(fixture.saw("+new-epoch"));
 }
 
-// FID-T15.
 TEST(SentinelFailover, ARestartWithinDownAfterIsNotNoticed) {
   SentinelFixture fixture({.down_after = seconds(2)});
   fixture.run_to(seconds(20));
@@ -179,7 +176,6 @@ TEST(SentinelFailover, ARestartWithinDownAfterIsNotNoticed) {
   for (const char* node : {"n1", "n2", "n3"}) EXPECT_EQ(fixture.server(node).keys(), 0U) << node;
 }
 
-// FID-T2.
 TEST(SentinelFailover, TakesTheReplicaThatIsMostUpToDate) {
   for (const char* behind : {"n2", "n3"}) {
     SentinelFixture fixture;
@@ -193,8 +189,8 @@ TEST(SentinelFailover, TakesTheReplicaThatIsMostUpToDate) {
   }
 }
 
-// By the run id that comes first, which nobody chooses: a scenario must meet both.
-TEST(SentinelFailover, OfTwoReplicasThatAreAlikeTheSeedPromotesOne) {
+// Sentinel breaks the tie by run id, which is random, so scenarios must see both outcomes.
+TEST(SentinelFailover, SeedBreaksTieBetweenEqualReplicas) {
   int second = 0;
   constexpr int kSeeds = 20;
   for (int seed = 1; seed <= kSeeds; ++seed) {
@@ -233,8 +229,8 @@ TEST(SentinelFailover, AReplicaThatIsDownIsNoCandidate) {
   EXPECT_FALSE(fixture.server("n2").is_master());
 }
 
-// FID-T10: the old master goes on until the sentinels see in its next INFO that it is none.
-TEST(SentinelFailover, OnRequestLosesWhatTheOldMasterTakesForTenSeconds) {
+// The old master accepts writes until the sentinels demote it after its next INFO reply.
+TEST(SentinelFailover, ForcedFailoverLosesTenSecondsOfOldMasterWrites) {
   SentinelFixture fixture;
   fixture.run_to(seconds(20));
   const Duration asked = fixture.now();
@@ -253,7 +249,6 @@ TEST(SentinelFailover, OnRequestLosesWhatTheOldMasterTakesForTenSeconds) {
   EXPECT_EQ(fixture.server("n1").keys(), 0U);
 }
 
-// FID-T11.
 TEST(ManualFailover, HoldsWritesForAMomentAndLosesNone) {
   SentinelFixture fixture({.sentinels = 0});
   fixture.run_to(milliseconds(20'300));
@@ -293,7 +288,7 @@ TEST(ManualFailover, WaitsForTheReplicaUntilItsTimeoutOrForcesIt) {
   }
 }
 
-TEST(ManualFailover, IsRefusedWhereItMakesNoSense) {
+TEST(ManualFailover, RejectsInvalidRequests) {
   SentinelFixture fixture({.replicas = 1, .sentinels = 0});
   fixture.run_to(seconds(20));
   const auto failover = [&](const std::string& node, Command command) {

@@ -1,5 +1,4 @@
-// SentinelFixture: a master, its replicas and sentinels in one simulated network. What the
-// sentinels publish is recorded with its time.
+// A master, its replicas and sentinels on a simulated network. Records the sentinels' events.
 #pragma once
 
 #include <gtest/gtest.h>
@@ -24,7 +23,7 @@ struct SentinelFixtureOptions {
   Duration down_after = seconds(1);
   Duration failover_timeout = seconds(180);
   int parallel_syncs = 1;
-  bool know_each_other = true;  // from an earlier life
+  bool know_each_other = true;  // The sentinels start with known replicas and peers.
   std::uint64_t seed = 1;
 };
 
@@ -43,7 +42,7 @@ class SentinelFixture {
     for (int i = 0; i <= options.replicas; ++i) add("n" + std::to_string(i + 1));
     for (int i = 0; i < options.sentinels; ++i) add("s" + std::to_string(i + 1));
     if (options.know_each_other) {
-      // The first is the master; sentinels come after the replicas.
+      // `nodes` holds the master, then the replicas, then the sentinels.
       const auto replicas = static_cast<std::size_t>(options.replicas);
       for (std::size_t i = 1; i <= replicas; ++i) {
         monitor.replicas.push_back(nodes[i]->address());
@@ -131,7 +130,7 @@ class SentinelFixture {
     Random random;
     ServerOptions options;
     RedisServer server;
-    SessionId writer = 0;  // of a client that writes there
+    SessionId writer = 0;  // The session that write() uses.
   };
 
   Host& node(const std::string& name) {
@@ -144,7 +143,7 @@ class SentinelFixture {
     return std::string(39, 'e') + std::to_string(node.number);
   }
 
-  // What that node answers at once to a fresh client.
+  // Sends a command on a new connection and returns the immediate reply, or "none".
   std::string call(const std::string& name, Command command) {
     RedisServer& asked = server(name);
     last_reply = "none";
@@ -153,7 +152,7 @@ class SentinelFixture {
     asked.close_session(session);
     return last_reply;
   }
-  // A client that stays connected writes; it connects again when it was thrown out.
+  // Sends a SET on a persistent connection, reconnecting if the server has closed it.
   std::string write(const std::string& name) {
     Host& there = node(name);
     if (there.writer == 0) there.writer = there.server.open_session(0);
@@ -165,7 +164,7 @@ class SentinelFixture {
   Duration now() { return kernel.now().time_since_epoch(); }
   void run_to(Duration time) { kernel.advance(SimTime(time)); }
   void run_for(Duration time) { run_to(now() + time); }
-  // Steps of a millisecond until it holds; false: not within that time.
+  // Advances in 1 ms steps until `holds` is true. Returns false on timeout.
   bool run_until(const std::function<bool()>& holds, Duration timeout) {
     const Duration end = now() + timeout;
     while (!holds()) {
@@ -175,7 +174,7 @@ class SentinelFixture {
     return true;
   }
 
-  // The events of that channel, of one sentinel or of all.
+  // Returns the events on `channel` from sentinel `by`, or from all sentinels if `by` is empty.
   std::vector<Event> events_on(const std::string& channel, const std::string& by = {}) const {
     std::vector<Event> found;
     for (const Event& event : events) {
@@ -186,7 +185,7 @@ class SentinelFixture {
   bool saw(const std::string& channel, const std::string& by = {}) const {
     return !events_on(channel, by).empty();
   }
-  // When the first event of that channel came; -1 ms: never.
+  // Returns the time of the first event on `channel`, or -1 ms if there was none.
   Duration first(const std::string& channel) const {
     const auto found = events_on(channel);
     return found.empty() ? milliseconds(-1) : found.front().at;

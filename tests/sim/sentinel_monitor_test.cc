@@ -1,4 +1,4 @@
-// What a running sentinel is told to look after, and how.
+// Tests SENTINEL MONITOR and SENTINEL SET.
 #include <gtest/gtest.h>
 
 #include <chrono>
@@ -31,7 +31,7 @@ TEST(SentinelOptions, AreKeptOverARestart) {
             "[n2 6379]");
 }
 
-TEST(SentinelOptions, NameWhatIsInTheSimulatedNetwork) {
+TEST(SentinelOptions, MonitorAcceptsIpAddressesAndSimulatedHosts) {
   SentinelFixture fixture;
   fixture.run_to(seconds(3));
   const auto monitor = [&fixture](std::string_view host) {
@@ -43,7 +43,7 @@ TEST(SentinelOptions, NameWhatIsInTheSimulatedNetwork) {
   EXPECT_EQ(monitor("n99"), "-ERR Invalid IP address or hostname specified");
 }
 
-// A server that has no such command does not answer it: what was renamed is never sent.
+// The servers do not know the renamed PING, so the sentinel marks them as down.
 TEST(SentinelOptions, RenameTheCommandsThatAreSent) {
   SentinelFixture fixture;
   fixture.run_to(seconds(3));
@@ -59,8 +59,8 @@ TEST(SentinelOptions, RenameTheCommandsThatAreSent) {
   EXPECT_FALSE(fixture.events_on("-sdown", "s1").empty());
 }
 
-// Until the next PING is answered, up to a second after INFO told of it.
-TEST(SentinelOptions, MakeAMasterDownThatHasRestartedAndDoesNotAnswerInTime) {
+// The master counts as rebooting until its next PONG, up to a second after INFO shows a new run id.
+TEST(SentinelOptions, RebootDownAfterPeriodMarksRestartedMasterDown) {
   const auto seen_down = [](std::string_view period) {
     SentinelFixture fixture({.replicas = 0, .sentinels = 1, .down_after = seconds(5)});
     fixture.run_to(milliseconds(9900));
@@ -73,7 +73,7 @@ TEST(SentinelOptions, MakeAMasterDownThatHasRestartedAndDoesNotAnswerInTime) {
   };
   EXPECT_TRUE(seen_down("100"));
   EXPECT_FALSE(seen_down("2000"));
-  EXPECT_FALSE(seen_down("0"));  // off
+  EXPECT_FALSE(seen_down("0"));  // 0 disables the check.
 }
 
 }  // namespace

@@ -1,5 +1,4 @@
-// WorldFixture: a simulated world under test: clients whose programs are a few calls, a log of what
-// came back, actions at given times.
+// A World with two servers and two clients. Tests schedule calls and faults, then check the log.
 #pragma once
 
 #include <gtest/gtest.h>
@@ -27,8 +26,8 @@ inline std::string describe(const Reply& reply) {
 }
 inline std::string describe(const CallResult& result) {
   const char* known = "";
-  if (result.known == Known::not_executed) known = "not executed: ";
-  if (result.known == Known::maybe_executed) known = "maybe executed: ";
+  if (result.status == ExecutionStatus::not_executed) known = "not executed: ";
+  if (result.status == ExecutionStatus::maybe_executed) known = "maybe executed: ";
   return known + describe(result.reply);
 }
 
@@ -52,11 +51,11 @@ struct WorldFixture : ServerObserver, ProcessHooks {
     world.reset(plan, seed);
   }
 
-  FailpointAction at_failpoint(history::ActorId, Point, std::uint64_t) override {
+  FailpointAction at_failpoint(history::ActorId, Failpoint, std::uint64_t) override {
     return FailpointAction::proceed;
   }
-  void paused(history::ActorId, std::optional<Lane>) override { note("paused"); }
-  void resumed(history::ActorId, std::optional<Lane>) override { note("resumed"); }
+  void paused(history::ActorId, std::optional<ThreadRole>) override { note("paused"); }
+  void resumed(history::ActorId, std::optional<ThreadRole>) override { note("resumed"); }
   void crashed(history::ActorId) override { note("crashed"); }
 
   void note(const std::string& what) {
@@ -73,12 +72,12 @@ struct WorldFixture : ServerObserver, ProcessHooks {
     };
     world.kernel().at(SimTime(time), {call, actions.back().get(), 0, 1000});
   }
-  // `actor` calls `command` at `node` at `time` and notes "name: answer".
+  // Makes `actor` send `command` to `node` at `time`, and logs "<name>: <result>".
   void call_at(Duration time, history::ActorId actor, std::string name, std::string node,
                Command command, Duration timeout) {
     at_time(time, [=, this] {
       Env& env = world.process(actor).env();
-      env.spawn(one_call(env, *this, name, node, command, timeout), Lane::caller);
+      env.spawn(one_call(env, *this, name, node, command, timeout), ThreadRole::caller);
     });
   }
   void start_both() {
@@ -100,9 +99,9 @@ struct WorldFixture : ServerObserver, ProcessHooks {
   }
 
   std::vector<std::string> log;
-  std::vector<Duration> times;  // of the log's entries
+  std::vector<Duration> times;  // The time of each log entry.
   std::vector<std::unique_ptr<std::function<void()>>> actions;
-  World world{*this, *this};  // last: the frames that die with it may note something
+  World world{*this, *this};  // Declared last, because destroying its coroutines may log.
 };
 
 using Log = std::vector<std::string>;

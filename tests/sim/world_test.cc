@@ -21,7 +21,7 @@ const Command kSetB{"SET", "k", "b", "NX", "PX", "10000"};
 const Command kGet{"GET", "k"};
 const Command kPing{"PING"};
 
-// A call whose reply comes, and whose deadline passes, while the process is paused.
+// Runs a call whose reply and deadline both arrive while the process is paused.
 Log paused_over_deadline(std::uint64_t seed) {
   WorldFixture fixture(seed);
   fixture.start_both();
@@ -38,12 +38,12 @@ Log paused_over_deadline(std::uint64_t seed) {
 TEST(World, ASeedDecidesWhetherOverdueTimersOrReadySocketsComeFirstAfterAPause) {
   std::set<Log> seen;
   for (std::uint64_t seed = 0; seed < 40; ++seed) seen.insert(paused_over_deadline(seed));
-  const std::string late = "set: maybe executed: no answer before the deadline";
+  const std::string late = "set: maybe executed: no reply before the deadline";
   EXPECT_EQ(seen, (std::set<Log>{{"warm: PONG", "paused", "resumed", "set: OK"},
                                  {"warm: PONG", "paused", "resumed", late}}));
 }
 
-TEST(World, APausedProcessAnswersNothingAndItsPeersGoOn) {
+TEST(World, PausedProcessDoesNotAffectOthers) {
   WorldFixture fixture;
   fixture.start_both();
   fixture.call_at(1s, kA, "A", "n1", kSetA, 250ms);
@@ -91,7 +91,7 @@ TEST(World, ACrashDestroysFramesAndWhatWasSentIsStillExecuted) {
   EXPECT_TRUE(fixture.holds(kN1, "k", "a"));
 }
 
-TEST(World, ARestartedProcessConnectsAnewAndHearsNoOldReplies) {
+TEST(World, RestartedProcessReconnectsAndGetsNoOldReplies) {
   WorldFixture fixture;
   int incarnation = 0;
   fixture.world.process(kA).start(
@@ -103,7 +103,7 @@ TEST(World, ARestartedProcessConnectsAnewAndHearsNoOldReplies) {
   EXPECT_TRUE(fixture.holds(kN1, "k", "2"));
 }
 
-TEST(World, ACrashedServerIsRefusedAndComesBackWithItsConnections) {
+TEST(World, CrashedServerRefusesConnectionsUntilRestart) {
   WorldFixture fixture;
   fixture.start_both();
   fixture.call_at(1s, kA, "set", "n1", kSetA, 250ms);
@@ -131,7 +131,7 @@ TEST(World, ACallInFlightWhenItsServerDiesIsLostWithTheConnection) {
       (Log{"warm: PONG", "set: maybe executed: connection lost: Server closed the connection"}));
 }
 
-TEST(World, AFrozenServerAcceptsConnectionsAndRunsWhatCameWhenItThaws) {
+TEST(World, PausedServerAcceptsConnectionsAndExecutesOnResume) {
   WorldFixture fixture;
   fixture.start_both();
   fixture.at_time(900ms, [&] { fixture.world.server(kN1).pause(); });
@@ -139,10 +139,10 @@ TEST(World, AFrozenServerAcceptsConnectionsAndRunsWhatCameWhenItThaws) {
   fixture.at_time(3s, [&] { fixture.world.server(kN1).resume(); });
   fixture.call_at(4s, kB, "get", "n1", kGet, 250ms);
   fixture.run();
-  EXPECT_EQ(fixture.log, (Log{"set: maybe executed: no answer before the deadline", "get: a"}));
+  EXPECT_EQ(fixture.log, (Log{"set: maybe executed: no reply before the deadline", "get: a"}));
 }
 
-// -- late replies, pipelines, exclusive connections, close
+// -- Late replies, pipelines and exclusive connections
 
 struct LateRecorder final : LateListener {
   explicit LateRecorder(WorldFixture& l) : fixture(l) {}
@@ -170,23 +170,23 @@ Task<void> impatient(Env& env, WorldFixture& fixture, std::shared_ptr<LateListen
   for (const CallResult& result : results) fixture.note(describe(result));
 }
 
-TEST(World, TellsOfRepliesThatComeAfterTheirDeadlineInOrder) {
+TEST(World, DeliversLateRepliesInOrder) {
   WorldFixture fixture;
   const auto recorder = std::make_shared<LateRecorder>(fixture);
   fixture.world.process(kA).start([&](Env& env) { return impatient(env, fixture, recorder); });
   fixture.run();
-  const std::string text = "maybe executed: no answer before the deadline";
+  const std::string text = "maybe executed: no reply before the deadline";
   EXPECT_EQ(fixture.log, (Log{text, text, "late 7: OK", "late 7: a"}));
 }
 
-TEST(World, TellsADeadProcessOfNoLateReplies) {
+TEST(World, CrashedProcessGetsNoLateReplies) {
   WorldFixture fixture;
   const auto recorder = std::make_shared<LateRecorder>(fixture);
   fixture.world.process(kA).start([&](Env& env) { return impatient(env, fixture, recorder); });
   fixture.at_time(200ms, [&] { fixture.world.process(kA).crash(); });
   fixture.run();
   EXPECT_EQ(fixture.log.back(), "crashed");
-  EXPECT_EQ(recorder.use_count(), 1);  // nothing of the dead process keeps it
+  EXPECT_EQ(recorder.use_count(), 1);  // The crashed process has released the listener.
 }
 
 Task<void> pipelines(Env& env, WorldFixture& fixture) {
@@ -199,7 +199,7 @@ Task<void> pipelines(Env& env, WorldFixture& fixture) {
   for (const CallResult& result : results) fixture.note(describe(result));
 }
 
-TEST(World, AnswersAPipelineInOrder) {
+TEST(World, PipelineRepliesArriveInOrder) {
   WorldFixture fixture;
   fixture.world.process(kA).start([&fixture](Env& env) { return pipelines(env, fixture); });
   fixture.run();
@@ -244,7 +244,7 @@ Task<void> call(Env& env, WorldFixture& fixture, std::shared_ptr<RedisClient> cl
 Task<void> close_soon(Env& env, WorldFixture& fixture) {
   const Endpoint endpoint{"n1"};
   const auto client = env.connect(endpoint, Role::exclusive);
-  env.spawn(call(env, fixture, client), Lane::caller);
+  env.spawn(call(env, fixture, client), ThreadRole::caller);
   const Instant soon = env.now() + 100ms;
   co_await Sleep(env, soon);
   client->close();
@@ -252,7 +252,7 @@ Task<void> close_soon(Env& env, WorldFixture& fixture) {
   co_await Sleep(env, later);
 }
 
-TEST(World, ACallThatWaitsForAConnectionEndsWithItsClientAndHasNoDeadlineLeft) {
+TEST(World, CloseFailsUnsentCallAndCancelsItsDeadline) {
   WorldFixture fixture;
   fixture.world.server(kN1).crash(CrashKind::kill);
   fixture.world.process(kA).start([&fixture](Env& env) { return close_soon(env, fixture); });
@@ -260,21 +260,21 @@ TEST(World, ACallThatWaitsForAConnectionEndsWithItsClientAndHasNoDeadlineLeft) {
   EXPECT_EQ(fixture.log, (Log{"not executed: connection closed"}));
 }
 
-// -- lanes
+// -- Threads
 
-TEST(World, ACallOfAPausedLaneIsAnsweredWhenTheLaneGoesOn) {
+TEST(World, CallOfPausedThreadCompletesOnResume) {
   WorldFixture fixture;
   fixture.start_both();
   fixture.call_at(500ms, kA, "warm", "n1", kPing, 250ms);
-  fixture.call_at(1s, kA, "set", "n1", kSetA, 250ms);  // spawned in the caller's lane
-  fixture.at_time(1s + 20us, [&] { fixture.world.process(kA).pause(Lane::caller); });
-  fixture.at_time(5s, [&] { fixture.world.process(kA).resume(Lane::caller); });
+  fixture.call_at(1s, kA, "set", "n1", kSetA, 250ms);  // Runs on the caller thread.
+  fixture.at_time(1s + 20us, [&] { fixture.world.process(kA).pause(ThreadRole::caller); });
+  fixture.at_time(5s, [&] { fixture.world.process(kA).resume(ThreadRole::caller); });
   fixture.run();
   EXPECT_EQ(fixture.log, (Log{"warm: PONG", "paused", "resumed", "set: OK"}));
   EXPECT_EQ(fixture.times.back(), 5s);
 }
 
-// -- runs
+// -- Determinism and reuse
 
 std::pair<std::uint64_t, Log> busy_run(WorldFixture& fixture) {
   fixture.start_both();
@@ -313,7 +313,7 @@ TEST(World, RunsDifferentlyWithAnotherSeed) {
   EXPECT_EQ(fingerprints.size(), 20U);
 }
 
-TEST(World, TakesAnotherPlanAfterTheFirst) {
+TEST(World, CanBeResetWithDifferentPlan) {
   WorldFixture fixture;
   busy_run(fixture);
   WorldPlan one = WorldFixture::default_plan();
@@ -342,7 +342,7 @@ TEST(World, StartsReplicasThatFollowTheirMaster) {
   EXPECT_TRUE(fixture.holds(kN2, "k", "a"));
 }
 
-// Two masters, each with half of the slots; slot 3300, of key b, is on its way from n1 to n2.
+// Returns a cluster of two masters. Slot 3300, which holds key b, starts on n1.
 WorldPlan plan_of_a_cluster() {
   WorldPlan plan = WorldFixture::default_plan();
   const auto layout = std::make_shared<redis::ClusterLayout>();
@@ -356,7 +356,7 @@ WorldPlan plan_of_a_cluster() {
   return plan;
 }
 
-TEST(World, AClientOfAClusterFollowsAKeyThatIsOnItsWay) {
+TEST(World, ClusterClientFollowsAskRedirect) {
   WorldFixture fixture(1, plan_of_a_cluster());
   fixture.start_both();
   fixture.call_at(1s, kB, "n1", "n1", {"CLUSTER", "MYID"}, 1s);

@@ -95,8 +95,7 @@ bool BlockedClients::end(SessionId session, Reply reply) {
 }
 
 void BlockedClients::disconnect_all() {
-  const std::vector<Waiter> waiters = std::exchange(waiters_, {});
-  for (Waiter waiter : waiters) {
+  for (Waiter& waiter : std::exchange(waiters_, {})) {
     server_.kernel().cancel(waiter.timeout);
     server_.force_unblocked(waiter.session);
   }
@@ -119,20 +118,7 @@ void BlockedClients::key_modified(const Entry& entry) {
   mark_ready({entry.database, entry.name}, entry.value.type);
 }
 
-void BlockedClients::swapped(int one, int other) {
-  std::vector<KeyName> keys;
-  for (const Waiter& waiter : waiters_) {
-    for (const KeyName& key : waiter.keys) {
-      if (key.database == one || key.database == other) keys.push_back(key);
-    }
-  }
-  for (const KeyName& key : keys) {
-    const Entry* entry = server_.data().databases()[key.database].find(key.name);
-    if (entry != nullptr) mark_ready(key, entry->value.type);
-  }
-}
-
-// Serving one may make another key ready (BLMOVE).
+// Loops because serving a BLMOVE can make another key ready.
 void BlockedClients::serve() {
   while (!ready_.empty()) {
     for (const KeyName& key : std::exchange(ready_, {})) serve_key(key);
@@ -148,10 +134,8 @@ void BlockedClients::serve_key(const KeyName& key) {
       return waiter.type == entry->value.type && waits_for(waiter.keys, key);
     });
     if (it == waiters_.end()) return;
-    const Waiter waiter = std::move(*it);
-    Kernel& kernel = server_.kernel();
-    EventId timeout = waiter.timeout;
-    kernel.cancel(timeout);
+    Waiter waiter = std::move(*it);
+    server_.kernel().cancel(waiter.timeout);
     waiters_.erase(it);
     served_ = &key;
     served_type_ = waiter.type;

@@ -1,5 +1,4 @@
-// BlockedClients: the clients that BLPOP, BZPOPMIN and their relatives keep waiting for a list or a
-// sorted set (FID-E21).
+// The clients that are blocked on a list or sorted set by commands such as BLPOP and BZPOPMIN.
 #pragma once
 
 #include <cstdint>
@@ -22,7 +21,7 @@ struct CommandSpec;
 
 class BlockedClients {
  public:
-  // Makes of the command of a waiting client the one that takes from this key alone.
+  // Rewrites a blocked command so that it pops only from `key`.
   using Retry = Command (*)(const Command& command, std::string_view key);
 
   explicit BlockedClients(Instance& server) : server_(server) {}
@@ -33,32 +32,26 @@ class BlockedClients {
     ValueType type = ValueType::list;
     std::span<const std::string_view> keys;
     Retry retry = nullptr;
-    std::int64_t timeout_ms = 0;  // 0: for ever
+    std::int64_t timeout_ms = 0;  // 0 blocks indefinitely.
   };
-  // The session waits until one of the keys holds such a value, or the wall clock has gained the
-  // timeout.
+  // Blocks the session until a key holds the requested type or the wall clock passes the timeout.
   void add(SessionId session, const CommandSpec& spec, const Command& command,
            const BlockRequest& request);
   void forget(SessionId session);
-  // CLIENT UNBLOCK; false: it does not wait here.
+  // Unblocks the session with `reply`. Returns false if it is not blocked on a key.
   bool end(SessionId session, Reply reply);
 
   void key_modified(const Entry& entry);
-  void swapped(int one, int other);
-  bool is_serving() const {
-    return served_ != nullptr;
-  }  // a waiting client is being given something
-  // A waiting client is being given of this key: as Redis sees it, whoever added the element has
-  // modified it.
+  bool is_serving() const { return served_ != nullptr; }
+  // Returns true while a blocked client pops from this key. Redis attributes that to the pusher.
   bool is_serving_key(const Entry& entry) const;
   bool is_serving_list() const { return is_serving() && served_type_ == ValueType::list; }
-  // Serves those whose keys have got what they wait for: after the command, in the order of their
-  // waiting.
+  // Serves the clients whose keys are ready, longest waiting first. Call it after each command.
   void serve();
 
   void add_overdue(Duration wall, std::vector<OverdueWait>& waits) const;
   void clock_changed();
-  void disconnect_all();  // the server becomes a replica (R13)
+  void disconnect_all();  // Called when the server becomes a replica.
 
  private:
   struct Waiter {
@@ -68,7 +61,7 @@ class BlockedClients {
     ValueType type = ValueType::list;
     std::vector<KeyName> keys;
     Retry retry = nullptr;
-    Duration until{};  // reading of the wall clock
+    Duration until{};  // The deadline on the wall clock.
     bool timed = false;
     EventId timeout;
   };
@@ -78,7 +71,7 @@ class BlockedClients {
   void mark_ready(KeyView key, ValueType type);
 
   Instance& server_;
-  std::vector<Waiter> waiters_;  // in the order in which they began
+  std::vector<Waiter> waiters_;  // Oldest first.
   std::vector<KeyName> ready_;
   const KeyName* served_ = nullptr;
   ValueType served_type_ = ValueType::none;

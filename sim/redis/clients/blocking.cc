@@ -16,7 +16,7 @@ bool read_timeout(Execution& run, std::string_view text, std::int64_t& timeout_m
   }
   constexpr long double kMax = 9.2e18L;
   const long double ms = std::ceil(*seconds * 1000);
-  if (*seconds < 0 || ms > kMax) {  // the sum overflows in Redis
+  if (*seconds < 0 || ms > kMax) {  // In Redis, a huge timeout overflows and becomes negative.
     run.error("ERR timeout is negative");
     return false;
   }

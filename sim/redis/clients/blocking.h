@@ -1,4 +1,4 @@
-// What the commands share that wait until a key has something to take.
+// Helpers for commands that block on keys, such as BLPOP.
 #pragma once
 
 #include <cstdint>
@@ -9,12 +9,12 @@
 
 namespace holdfast::sim::redis {
 
-// Seconds with a fraction, as milliseconds rounded up; false after an error answer.
+// Parses fractional seconds into milliseconds, rounding up. Returns false after an error reply.
 bool read_timeout(Execution& run, std::string_view text, std::int64_t& timeout_ms);
 
-// Inside EXEC and scripts there is no waiting: it is as if the time was over.
+// Returns true inside EXEC or a script, where a blocking command times out immediately.
 inline bool cannot_block(const Execution& run) { return run.in_transaction || run.in_script; }
-// The client waits for what it wishes; nothing (as an array) where it must not.
+// Blocks the client, or replies with a null array if the client cannot block.
 void block_for_keys(Execution& run, const BlockedClients::BlockRequest& request);
 
 }  // namespace holdfast::sim::redis

@@ -9,11 +9,10 @@ namespace holdfast::sim::redis {
 
 namespace {
 
-// Buffer sizes of a connection at rest, and what it takes in all.
+// The query buffer size and total memory of an idle connection in Redis, in bytes.
 constexpr std::int64_t kQueryBuffer = 20'474;
 constexpr std::int64_t kIdleClientMemory = 22'272;
-constexpr Duration kQueryBufferIdleTime =
-    std::chrono::seconds(2);  // the query buffer of who is silent
+constexpr Duration kQueryBufferIdleTime = std::chrono::seconds(2);  // Then Redis frees the buffer.
 
 class Line {
  public:
@@ -83,7 +82,7 @@ std::string_view client_type(const Session& session) {
   return session.is(kSubscribed) ? "pubsub" : "normal";
 }
 
-// The replica has opened the link, from a port of no other use.
+// Lists the replication links. Each replica gets a made-up source port based on its node id.
 std::vector<LinkDescription> describe_links(Instance& server) {
   constexpr std::int64_t kFirst = std::int64_t{1} << 31;
   constexpr int kFirstPort = 60'000;

@@ -1,4 +1,4 @@
-// A connection as CLIENT LIST and INFO show it.
+// Formats connections for CLIENT LIST and CLIENT INFO.
 #pragma once
 
 #include <cstdint>
@@ -14,21 +14,21 @@ namespace holdfast::sim::redis {
 class Instance;
 struct Session;
 
-// One line without its end.
+// Returns the session's CLIENT LIST line, without a newline.
 std::string describe_client(Instance& server, SessionId session);
 
-// "127.0.0.1:40001" as the server sees its peer, and itself.
+// Return the `addr` and `laddr` fields, such as "127.0.0.1:40001".
 std::string client_address(Instance& server, SessionId session);
 std::string own_address(Instance& server);
 
-// "normal", "pubsub" or "replica": the classes that a client connection can be in.
+// Returns "normal", "pubsub" or "replica".
 std::string_view client_type(const Session& session);
 
-// A link of replication, which is no session.
+// A replication link. CLIENT LIST shows it although it has no Session.
 struct LinkDescription {
-  std::int64_t id = 0;  // beyond those of sessions
+  std::int64_t id = 0;  // Chosen above the range of session ids.
   std::string address = {}, own_address = {};
-  std::string_view type = {};  // "master" or "replica": what the peer is
+  std::string_view type = {};  // The peer's role: "master" or "replica".
   Replication::Peer peer = {};
 
   std::string line(SimTime now) const;

@@ -14,9 +14,9 @@ namespace holdfast::sim::redis {
 namespace {
 
 struct Filter {
-  std::string address = {};  // empty: any
+  std::string address = {};  // An empty filter field matches every client.
   std::string own_address = {};
-  std::string type = {};  // lower case
+  std::string type = {};  // In lower case.
   std::optional<std::int64_t> id = {};
   bool skip_me = true;
 
@@ -28,7 +28,7 @@ struct Filter {
   }
 };
 
-// Closes the running session after its answer, any other one at once.
+// Closes the matching clients and returns their count. The caller is closed after its reply.
 std::int64_t kill(Execution& run, const Filter& filter) {
   std::int64_t killed = 0;
   for (const LinkDescription& link : describe_links(run.server)) {

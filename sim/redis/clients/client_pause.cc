@@ -17,7 +17,7 @@ void ClientPause::reset() {
 }
 
 void ClientPause::begin(Kind kind, std::int64_t for_ms) {
-  constexpr std::int64_t kMaxMs = 7'000'000'000'000;  // an instant holds no more
+  constexpr std::int64_t kMaxMs = 7'000'000'000'000;  // Larger values would overflow Duration.
   const Duration until = timeout_deadline(server_.data().wall_now(), std::min(for_ms, kMaxMs));
   until_ = kind_ == Kind::none ? until : std::max(until_, until);
   kind_ = std::max(kind_, kind);

@@ -1,4 +1,4 @@
-// ClientPause: CLIENT PAUSE holds commands back until the wall clock says so (FID-E21, X6).
+// Implements CLIENT PAUSE, which postpones commands until a deadline on the wall clock.
 #pragma once
 
 #include <cstdint>
@@ -19,15 +19,15 @@ class ClientPause {
   void reset();
 
   Kind kind() const { return kind_; }
-  // While another one runs, the stricter kind holds until the later end.
+  // Starts a pause. Overlapping pauses combine into the stricter kind and the later deadline.
   void begin(Kind kind, std::int64_t for_ms);
   void end();
-  void hold(SessionId session);  // its command is kept in front of what it sends meanwhile
+  void hold(SessionId session);  // Blocks the session until the pause ends.
   void forget(SessionId session);
   std::size_t held() const { return held_.size(); }
 
   void clock_changed() { arm(); }
-  void check();  // it may be over
+  void check();  // Ends the pause if its deadline has passed.
 
  private:
   void arm();
@@ -35,9 +35,9 @@ class ClientPause {
 
   Instance& server_;
   Kind kind_ = Kind::none;
-  Duration until_{};  // reading of the wall clock
+  Duration until_{};  // The deadline on the wall clock.
   EventId timer_;
-  std::vector<SessionId> held_;  // in the order of their commands
+  std::vector<SessionId> held_;  // In the order in which their commands arrived.
   std::uint64_t generation_ = 0;
 };
 

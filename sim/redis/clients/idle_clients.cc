@@ -5,18 +5,12 @@
 
 namespace holdfast::sim::redis {
 
-namespace {
-
-constexpr Duration kIdleCheckInterval = std::chrono::milliseconds(100);  // the server's cron
-
-}  // namespace
-
 void IdleClients::reset() {
   timer_.forget();
   ++generation_;
 }
 
-// It is accepted, told, and sent away.
+// Like Redis, a full server accepts the connection, sends an error and then closes it.
 void IdleClients::opened(SessionId session) {
   const std::int64_t limit = server_.config().number(Setting::maxclients);
   if (server_.sessions().open_count() > limit) {
@@ -38,9 +32,7 @@ void IdleClients::on_too_many(void* self, std::uint64_t packed) {
 void IdleClients::schedule_check() {
   if (server_.config().number(Setting::timeout) == 0 || server_.sessions().open_count() == 0)
     return;
-  const SimTime now = server_.kernel().now();
-  const SimTime next =
-      server_.started() + ((now - server_.started()) / kIdleCheckInterval + 1) * kIdleCheckInterval;
+  const SimTime next = server_.next_cron_tick(server_.kernel().now());
   timer_.arm(server_.kernel(), next, {&IdleClients::on_check, this, generation_, kIdleClients});
 }
 
@@ -52,7 +44,7 @@ void IdleClients::on_check(void* self, std::uint64_t generation) {
   clients.schedule_check();
 }
 
-// By whole seconds of the wall clock, as it is now. Who waits, or listens to channels, is not idle.
+// Measures idle time in whole wall clock seconds. Blocked and subscribed clients are exempt.
 void IdleClients::close_idle() {
   constexpr Duration kSecond = std::chrono::seconds(1);
   const std::int64_t timeout = server_.config().number(Setting::timeout);

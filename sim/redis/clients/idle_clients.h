@@ -1,5 +1,4 @@
-// IdleClients: who connects to a full server, and who is silent for longer than `timeout` says, is
-// sent away (FID-X12).
+// Disconnects clients that exceed `maxclients` or stay idle for longer than `timeout`.
 #pragma once
 
 #include <cstdint>
@@ -17,7 +16,7 @@ class IdleClients {
   void reset();
 
   void opened(SessionId session);
-  void schedule_check();  // the configuration, or the wall clock, has changed
+  void schedule_check();  // Call this after the configuration or the wall clock changes.
 
  private:
   void close_idle();

@@ -25,7 +25,7 @@ void add_escaped(std::string& line, char ch) {
   }
 }
 
-// Nobody is shown passwords.
+// Returns true if the argument is a credential, which MONITOR redacts.
 bool is_secret(const Command& command, std::size_t index) {
   if (index > 0 && same_word(command[0], "auth")) return true;
   if (!same_word(command[0], "hello")) return false;
@@ -46,7 +46,7 @@ void Monitors::begins(const Execution& run) {
   if ((run.spec.flags & kScript) != 0) notify(run);
 }
 
-// What a waiting client gets was told when it began to wait.
+// Skips the retry of a blocked command, which was already reported when it blocked.
 void Monitors::ran(const Execution& run) {
   if ((run.spec.flags & (kAdmin | kSkipsMonitor)) == 0 && !server_.blocked_clients().is_serving())
     notify(run);

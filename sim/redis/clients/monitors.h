@@ -1,4 +1,4 @@
-// Monitors: the clients that have asked by MONITOR to be told of each command that runs.
+// Sends executed commands to the clients that have issued MONITOR.
 #pragma once
 
 #include <string>
@@ -18,10 +18,10 @@ class Monitors {
   void add(SessionId session) { sessions_.push_back(session); }
   void forget(SessionId session) { std::erase(sessions_, session); }
 
-  // A script is told before what it calls, everything else when it has run.
+  // A script is reported before the commands that it calls. Other commands are reported afterwards.
   void begins(const Execution& run);
   void ran(const Execution& run);
-  void replays(const CommandSpec* spec, const Command& command, int database);  // of the master
+  void replays(const CommandSpec* spec, const Command& command, int database);
 
  private:
   void notify(const Execution& run);

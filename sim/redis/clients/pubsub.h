@@ -1,4 +1,4 @@
-// PubSub: who listens to which channels, patterns and shard channels of one server (FID-X10).
+// The subscriptions of one server to channels, patterns and shard channels.
 #pragma once
 
 #include <array>
@@ -28,12 +28,12 @@ class PubSub {
 
   void subscribe(SessionId session, ChannelKind kind, std::string_view name);
   void unsubscribe(SessionId session, ChannelKind kind, std::string_view name);
-  void forget(SessionId session);  // from everything, silently
-  // As SUBSCRIBE and UNSUBSCRIBE report it: channels and patterns together, shard channels apart.
+  void forget(SessionId session);  // Removes all its subscriptions without confirmations.
+  // Returns the count that SUBSCRIBE reports: channels plus patterns, or shard channels alone.
   std::int64_t count(SessionId session, ChannelKind kind) const;
   const Listeners& listeners(ChannelKind kind) const { return of(kind); }
 
-  // To this server's listeners; how many they were.
+  // Deliver a message to local subscribers and return the number of receivers.
   std::int64_t publish(std::string_view channel, std::string_view message);
   std::int64_t publish_to_shard(std::string_view channel, std::string_view message);
 
@@ -46,7 +46,7 @@ class PubSub {
   std::array<Listeners, kChannelKinds> listeners_;
 };
 
-// A message, confirmation or invalidation as a subscriber gets it.
+// Builds a push reply, as used for pub/sub messages and tracking invalidations.
 inline Reply make_push(std::vector<Reply> parts) {
   Reply message;
   message.type = Reply::Type::push;

@@ -1,4 +1,4 @@
-// Sessions: the client connections of one server, and what has arrived but not yet been executed.
+// The client connections of one server, and the commands that wait while the server is busy.
 #pragma once
 
 #include <algorithm>
@@ -23,21 +23,21 @@ namespace holdfast::sim::redis {
 
 struct CommandSpec;
 
-// What a session is that a plain one is not. For a plain one all of it is one test of zero.
+// Session flags, like Redis's CLIENT_* flags. An ordinary session has none.
 enum SessionModes : std::uint32_t {
   kInMulti = 1,
-  kDirtyExec = 1 << 1,  // a command was refused while queueing: EXEC is
-  kDirtyCas = 1 << 2,   // a watched key was
+  kDirtyExec = 1 << 1,  // A command was rejected inside MULTI, so EXEC fails.
+  kDirtyCas = 1 << 2,   // A key under WATCH was modified.
   kSubscribed = 1 << 3,
   kTracking = 1 << 4,
   kNoReplies = 1 << 5,      // CLIENT REPLY OFF
   kSkipNextReply = 1 << 6,  // CLIENT REPLY SKIP
   kNotAuthenticated = 1 << 7,
-  kCloseAfterReply = 1 << 8,  // after the running command's answer
+  kCloseAfterReply = 1 << 8,
   kNoEvict = 1 << 9,
-  kReadOnlyClient = 1 << 10,   // READONLY: reads of its master's slots are welcome at a replica
-  kAsking = 1 << 11,           // ASKING, for the next command
-  kExternalReplica = 1 << 12,  // SYNC
+  kReadOnlyClient = 1 << 10,   // READONLY: a cluster replica may serve this client's reads.
+  kAsking = 1 << 11,           // ASKING, which applies to the next command.
+  kExternalReplica = 1 << 12,  // The client has sent SYNC or PSYNC.
   kMonitors = 1 << 13,
 };
 
@@ -50,11 +50,11 @@ struct LibraryName {  // CLIENT SETINFO
   std::string name = {}, version = {};
 };
 
-// What most sessions never need.
+// Session state that is rarely needed and is allocated on first use.
 struct SessionExtras {
   std::vector<QueuedCommand> queue = {};                              // MULTI
-  std::vector<WatchedKey> watched = {};                               // Watches
-  std::array<std::vector<std::string>, kChannelKinds> channels = {};  // PubSub
+  std::vector<WatchedKey> watched = {};                               // WATCH
+  std::array<std::vector<std::string>, kChannelKinds> channels = {};  // SUBSCRIBE
   TrackingOptions tracking = {};
   LibraryName library = {};
 };
@@ -63,15 +63,15 @@ struct Session {
   SessionId id = 0;
   history::ActorId client = 0;
   bool open = false;
-  bool blocked = false;  // WAIT, BLPOP, CLIENT PAUSE; what arrives meanwhile queues behind it
+  bool blocked = false;  // Set by WAIT, BLPOP or CLIENT PAUSE. New commands are queued.
   bool resp3 = false;    // HELLO 3
   int database = 0;
-  std::uint32_t modes = 0;            // SessionModes
-  std::int64_t replicated_up_to = 0;  // replication offset after its last command (FID-W1)
-  std::int64_t appended_up_to = 0;    // the same in the append-only file (FID-W7)
+  std::uint32_t modes = 0;            // A combination of SessionModes.
+  std::int64_t replicated_up_to = 0;  // The replication offset after the last command, for WAIT.
+  std::int64_t appended_up_to = 0;    // The AOF position after the last command, for WAITAOF.
   const CommandSpec* last_command = nullptr;
   SimTime opened{};
-  SimTime active{};       // its last command
+  SimTime active{};       // The time of the last command.
   std::string name = {};  // CLIENT SETNAME
   std::vector<Command> queued_commands = {};
   std::unique_ptr<SessionExtras> extras = nullptr;
@@ -83,7 +83,7 @@ struct Session {
   bool is(std::uint32_t mode) const { return (modes & mode) != 0; }
 };
 
-// The session that a client names by this number; 0 when none can have it.
+// Converts a client id from a command argument. Returns 0 if it is out of range.
 inline SessionId to_session_id(std::int64_t number) {
   return number > 0 && number <= std::numeric_limits<SessionId>::max()
              ? static_cast<SessionId>(number)
@@ -95,8 +95,7 @@ struct Arrival {
   Command command;
 };
 
-// Ids count from 1 and are never given twice. What a closed session takes is used again, so that
-// clients that come and go cost nothing.
+// The session table. Ids start at 1 and are never reused; the Session objects are recycled.
 class Sessions {
  public:
   void reset() {
@@ -122,8 +121,7 @@ class Sessions {
     open_ -= session.open ? 1 : 0;
     session.open = false;
   }
-  // To be called when nobody is in the middle of anything: closed sessions are no more, when they
-  // are many.
+  // Recycles closed sessions once there are many. Do not call it while a command is in progress.
   void recycle_closed() {
     constexpr std::size_t kMany = 64;
     const std::size_t closed = known_.size() - static_cast<std::size_t>(open_);
@@ -136,30 +134,29 @@ class Sessions {
   }
 
   std::int64_t open_count() const { return open_; }
-  SessionId opened() const { return opened_; }  // so many ever; the last one's id
+  SessionId opened() const { return opened_; }  // Returns the highest id issued so far.
   std::int64_t received() const { return opened_ - received_baseline_; }
-  void reset_received() { received_baseline_ = opened_; }  // CONFIG RESETSTAT
-  // Closed ones may be known, or not.
+  void reset_received() { received_baseline_ = opened_; }
+  // Returns true if the session is open, or is closed but not yet recycled.
   bool knows(SessionId id) const { return index_of(id) < known_.size(); }
   bool is_open(SessionId id) const { return knows(id) && known_[index_of(id)]->open; }
-  // Of a session that is not known any more: a closed one.
+  // Returns the session, or a closed placeholder if the id is unknown.
   Session& operator[](SessionId id) {
     const std::size_t place = index_of(id);
     if (place < known_.size()) return *known_[place];
     closed_placeholder_ = Session();
     return closed_placeholder_;
   }
-  // Calls visit(session) for each open one, in the order of their ids. Some may be closed
-  // meanwhile.
+  // Visits each open session in id order. The visitor may close sessions.
   template <class Visitor>
   void each(Visitor visit) {
     for (std::size_t place = 0; place < known_.size(); ++place) {
       if (known_[place]->open) visit(*known_[place]);
     }
   }
-  std::size_t kept() const { return known_.size() + spare_.size(); }  // in memory
+  std::size_t kept() const { return known_.size() + spare_.size(); }  // Counts allocated sessions.
 
-  // Arrivals in order, over all sessions.
+  // Appends a command to the queue that all sessions share while the server is busy.
   void queue(SessionId session, Command command) {
     arrivals_.push_back({session, std::move(command)});
   }
@@ -181,7 +178,7 @@ class Sessions {
   }
 
  private:
-  // known_.size(): nowhere. As long as none has been forgotten, it is where its id says.
+  // Returns the index in known_, or known_.size(). The index is id - 1 until sessions are recycled.
   std::size_t index_of(SessionId id) const {
     const std::size_t guess = static_cast<std::size_t>(id) - 1;
     if (guess < known_.size() && known_[guess]->id == id) return guess;
@@ -191,7 +188,7 @@ class Sessions {
     const bool is_it = found != known_.end() && (*found)->id == id;
     return is_it ? static_cast<std::size_t>(found - known_.begin()) : known_.size();
   }
-  // The last one, blank, with the memory of its texts.
+  // Clears the last session and moves it to spare_, keeping its buffers allocated.
   void recycle_last() {
     Session& session = *known_.back();
     std::string name = std::move(session.name);
@@ -205,7 +202,7 @@ class Sessions {
     known_.pop_back();
   }
 
-  std::vector<std::unique_ptr<Session>> known_;  // in the order of their ids
+  std::vector<std::unique_ptr<Session>> known_;  // Sorted by id.
   std::vector<std::unique_ptr<Session>> spare_;
   Session closed_placeholder_;
   SessionId opened_ = 0;

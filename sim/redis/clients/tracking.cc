@@ -9,7 +9,7 @@ namespace holdfast::sim::redis {
 
 namespace {
 
-constexpr std::string_view kInvalidations = "__redis__:invalidate";  // for RESP2 (redirected)
+constexpr std::string_view kInvalidations = "__redis__:invalidate";  // The channel for RESP2.
 
 }  // namespace
 
@@ -109,7 +109,6 @@ void Tracking::emptying(SessionId writer) {
   });
 }
 
-// What a session invalidates itself follows its answer.
 void Tracking::notify_or_defer(SessionId id, SessionId writer, Reply keys) {
   if (id != writer) return notify(id, std::move(keys));
   deferred_.emplace_back(id, std::move(keys));
@@ -126,7 +125,7 @@ void Tracking::send_broadcasts() {
   broadcasts_.clear();
 }
 
-// One message with all keys of the prefix; those of NOLOOP without what they changed themselves.
+// Sends each listener one message with the prefix's changed keys. NOLOOP omits its own writes.
 void Tracking::broadcast(const std::string& prefix, const std::vector<SessionId>& listeners) {
   for (const SessionId id : listeners) {
     const bool no_loop = server_.sessions()[id].extras->tracking.no_loop;

@@ -1,5 +1,4 @@
-// Tracking: server-assisted client caching (FID-X11): which sessions have read which keys, or
-// want to hear of all keys with a prefix, and the invalidations that they are owed.
+// Implements CLIENT TRACKING: records which sessions cache which keys, and sends invalidations.
 #pragma once
 
 #include <cstdint>
@@ -16,15 +15,14 @@ namespace holdfast::sim::redis {
 class Instance;
 struct Session;
 
-// CLIENT TRACKING's options of one session.
 struct TrackingOptions {
-  SessionId redirect = 0;  // 0: to the session itself
+  SessionId redirect = 0;  // The session that receives invalidations; 0 means this one.
   bool broadcast = false;
   bool opt_in = false;
   bool opt_out = false;
   bool no_loop = false;
-  std::vector<std::string> prefixes = {};  // with broadcast; the empty one: every key
-  // CLIENT CACHING, for the command after it.
+  std::vector<std::string> prefixes = {};  // For BCAST. The empty prefix matches every key.
+  // The CLIENT CACHING choice, which applies to the next command.
   enum class Caching : std::uint8_t { unset, yes, no };
   Caching caching = Caching::unset;
   bool redirect_broken = false;
@@ -34,13 +32,13 @@ class Tracking {
  public:
   explicit Tracking(Instance& server) : server_(server) {}
   void reset();
-  // What was read stays known when its reader asks for no more invalidations: it may ask again.
+  // Returns true if any tracking state exists. As in Redis, read keys outlive TRACKING OFF.
   bool any() const { return sessions_ > 0 || !readers_.empty(); }
-  // For INFO.
+  // Return the tracking counters for INFO.
   std::size_t sessions() const { return sessions_; }
   std::size_t keys() const { return readers_.size(); }
   std::size_t prefixes() const { return prefixes_.size(); }
-  std::size_t items() const {  // a key as often as it has readers
+  std::size_t items() const {  // Counts (key, session) pairs.
     std::size_t count = 0;
     for (const auto& [key, readers] : readers_) count += readers.size();
     return count;
@@ -49,19 +47,18 @@ class Tracking {
   void enable(SessionId session, const TrackingOptions& options);
   void disable(SessionId session);
 
-  // The session has executed a command that reads the key.
+  // Records that the session has read `key`.
   void remember(SessionId session, std::string_view key);
-  // The session's command is over: CLIENT CACHING holds for one command, or one transaction.
+  // Clears the CLIENT CACHING choice, which lasts for one command or one transaction.
   void command_finished(Session& session);
 
-  // `writer`: the session whose command runs; 0: none. Its own invalidations follow its answer.
+  // Invalidates a key. `writer` is the current session or 0; it is notified after its reply.
   void key_modified(const Entry& entry, SessionId writer);
   void emptying(SessionId writer);
-  // No more keys are remembered than tracking-table-max-keys; who has read one that is forgotten is
-  // told.
+  // Invalidates random keys until the table fits tracking-table-max-keys.
   void enforce_key_limit(SessionId writer);
-  void send_deferred();    // after the answer
-  void send_broadcasts();  // when everything that followed from the command is done
+  void send_deferred();    // Sends the writer's own invalidations, after its reply.
+  void send_broadcasts();  // Sends BCAST invalidations, after all other work of a command.
 
  private:
   using Readers = std::map<std::string, std::vector<SessionId>, std::less<>>;
@@ -73,10 +70,10 @@ class Tracking {
 
   Instance& server_;
   std::size_t sessions_ = 0;
-  Readers readers_;  // of a name in any database
+  Readers readers_;  // Keyed by name only: tracking ignores the database.
   std::map<std::string, std::vector<SessionId>, std::less<>> prefixes_;
-  std::vector<std::pair<SessionId, Reply>> deferred_;         // for the session whose command runs
-  std::map<std::string, SessionId, std::less<>> broadcasts_;  // keys, and who changed them first
+  std::vector<std::pair<SessionId, Reply>> deferred_;  // Invalidations for the current session.
+  std::map<std::string, SessionId, std::less<>> broadcasts_;  // Maps a key to its first writer.
 };
 
 }  // namespace holdfast::sim::redis

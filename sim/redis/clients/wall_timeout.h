@@ -1,5 +1,4 @@
-// Timeouts of clients count by the wall clock (FID-E21): they are over when its millisecond is
-// beyond the last one.
+// Timeouts of blocked clients. Like Redis, they use the wall clock and fire 1 ms past the deadline.
 #pragma once
 
 #include <chrono>
@@ -11,18 +10,18 @@
 
 namespace holdfast::sim::redis {
 
-// A wait of that many milliseconds never ends: 0, or more than an instant can hold (200 years).
+// Returns true for 0, and for timeouts that would overflow Duration (over 200 years).
 inline bool is_infinite_timeout(std::int64_t timeout_ms) {
   return timeout_ms <= 0 || timeout_ms >= 7'000'000'000'000;
 }
 
-// The reading of the clock at which it is over.
+// Returns the wall clock reading at which the timeout fires.
 inline Duration timeout_deadline(Duration wall_now, std::int64_t timeout_ms) {
   const auto now = std::chrono::floor<std::chrono::milliseconds>(wall_now);
   return now + std::chrono::milliseconds(timeout_ms + 1);
 }
 
-// A client's wait that is over, since the wall clock read `end`.
+// A blocked client whose timeout expired at wall clock time `end`.
 struct OverdueWait {
   Duration end{};
   SessionId session = 0;

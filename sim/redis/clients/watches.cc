@@ -57,10 +57,10 @@ bool Watches::exists(KeyView key) const {
   return entry != nullptr && entry->present();
 }
 
-// Marks those who watch the key. changed(watched): it is a change for this one.
+// Aborts the transaction of each watching session for which `changed` returns true.
 template <class Changed>
 void Watches::touch(const std::vector<SessionId>& watching, KeyView key, Changed changed) {
-  // A copy: marking one forgets its watches.
+  // Iterate over a copy, because forget() modifies the list.
   for (const SessionId id : std::vector<SessionId>(watching)) {
     Session& session = server_.sessions()[id];
     WatchedKey* watched = find(session.extras->watched, key);
@@ -94,29 +94,6 @@ void Watches::emptying(int database) {
       const bool was_expired = watched.was_expired;
       watched.was_expired = false;
       return !was_expired;
-    });
-  }
-}
-
-// What is dead counts as nothing, as long as it was dead when the watch began.
-void Watches::swapped(int one, int other) {
-  std::vector<KeyName> keys;
-  for (const auto& [key, watching] : sessions_) {
-    if (key.database != one && key.database != other) continue;
-    if (exists({one, key.name}) || exists({other, key.name})) keys.push_back(key);
-  }
-  for (const KeyName& key : keys) {
-    const auto it = sessions_.find(KeyView(key));
-    if (it == sessions_.end()) continue;
-    const int went_to = key.database == one ? other : one;
-    const bool had = exists({went_to, key.name});
-    const Entry* now = server_.data().databases()[key.database].find(key.name);
-    const bool has = now != nullptr && now->present();
-    const bool dead = has && server_.data().dead(*now);
-    touch(it->second, key, [&](WatchedKey& watched) {
-      const bool was_nothing = watched.was_expired || !had;
-      if (was_nothing) watched.was_expired = dead;
-      return !was_nothing || (has && !dead);
     });
   }
 }

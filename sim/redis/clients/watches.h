@@ -1,4 +1,4 @@
-// Watches: which sessions WATCH which keys (FID-X9).
+// Implements WATCH: makes a session's EXEC fail if a watched key changes.
 #pragma once
 
 #include <string_view>
@@ -12,10 +12,9 @@ namespace holdfast::sim::redis {
 
 class Instance;
 
-// One key that a session watches.
 struct WatchedKey {
   KeyName key;
-  // It had expired when WATCH came: its removal changes nothing for the transaction.
+  // The key was already expired at WATCH, so its removal does not abort the transaction.
   bool was_expired = false;
 };
 
@@ -26,12 +25,11 @@ class Watches {
   bool any() const { return !sessions_.empty(); }
 
   void add(SessionId session, KeyView key);
-  void forget(SessionId session);             // UNWATCH, EXEC, DISCARD, the end
-  bool has_expired(SessionId session) const;  // a watched key, since WATCH
+  void forget(SessionId session);             // Unwatches all keys of the session.
+  bool has_expired(SessionId session) const;  // Returns true if a key has expired since WATCH.
 
   void key_modified(const Entry& entry);
   void emptying(int database);
-  void swapped(int one, int other);
 
  private:
   template <class Changed>

@@ -1,4 +1,4 @@
-// BusLink: the connection that one node of a cluster has opened to the bus of another.
+// An outgoing cluster bus connection to another node.
 #pragma once
 
 #include <cstdint>
@@ -11,7 +11,7 @@ namespace holdfast::sim::redis {
 
 class Cluster;
 
-// What a message on the bus is as a command. Clients cannot send it: its session must be a node's.
+// The command name that carries bus messages. The server accepts it only from other nodes.
 inline constexpr std::string_view kBusCommand =
     "\x01"
     "bus";
@@ -22,16 +22,15 @@ class BusLink final : public ConnectionListener {
   BusLink(const BusLink&) = delete;
   BusLink& operator=(const BusLink&) = delete;
 
-  bool is_open() const { return connection_ != nullptr; }  // or being opened
+  bool is_open() const { return connection_ != nullptr; }  // Also true while connecting.
   bool is_up() const { return is_up_; }
   std::int64_t opened_ms() const { return opened_ms_; }
   void open();
   void send(const std::string& message);
   void close();
-  void forget();  // the network is gone
-  void read();    // what has arrived, unless the node is stopped: then it is read when it goes on
+  void forget();  // Drops the connection state without calling the network.
+  void read();    // Processes received messages, unless the server is busy.
 
-  // -- Caller
   void on_message() override {
     ++unread_;
     read();

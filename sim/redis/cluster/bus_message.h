@@ -1,4 +1,4 @@
-// BusMessage: what nodes of a cluster tell each other, and how it travels: as numbers in one text.
+// Cluster bus messages. They are encoded as space-separated numbers, not in Redis's binary format.
 #pragma once
 
 #include <cstdint>
@@ -13,37 +13,37 @@ namespace holdfast::sim::redis {
 
 enum class BusKind : std::uint8_t {
   ping,
-  pong,          // the answer to a ping, or news told to all
-  failed,        // `about` is down
-  vote_request,  // a replica wants to be master
+  pong,          // Replies to a ping, or broadcasts a configuration change.
+  failed,        // Announces that node `about` is in the FAIL state.
+  vote_request,  // A replica asks for votes to replace its master.
   vote,
-  start_failover,  // a replica asks its master to hold writes for it
-  update,          // `about` has these slots with this config_epoch
-  publish,         // a client's message, for the listeners at the receiver
+  start_failover,  // A replica asks its master to pause writes for a manual failover.
+  update,          // Announces that node `about` owns `slots` at `config_epoch`.
+  publish,         // Forwards a PUBLISH to the receiver's subscribers.
   shard_publish,
 };
 
-// What one node thinks of another.
+// The sender's view of another node.
 struct Gossip {
   MemberId about = kNoMember;
   bool pfail = false;
   bool down = false;
-  std::int64_t pong_s = 0;  // when it last answered, in whole seconds of the teller's wall clock
+  std::int64_t pong_s = 0;  // The time of the last PONG, in seconds on the sender's wall clock.
 };
 
 struct BusMessage {
   BusKind kind = BusKind::ping;
   MemberId sender = kNoMember;
   std::uint64_t epoch = 0;
-  std::uint64_t config_epoch = 0;  // of the sender's master, as the slots
-  std::int64_t offset = 0;         // of its replication
-  MemberId master = kNoMember;     // of a sender that is a replica
-  bool is_paused = false;          // it holds writes for a replica that takes over
-  bool is_forced = false;          // a vote is wanted although the master is not down
+  std::uint64_t config_epoch = 0;  // A replica sends its master's config epoch and slots.
+  std::int64_t offset = 0;         // The sender's replication offset.
+  MemberId master = kNoMember;     // Set if the sender is a replica.
+  bool is_paused = false;          // The sender has paused writes for a manual failover.
+  bool is_forced = false;          // Requests a vote even though the master has not failed.
   MemberId about = kNoMember;
   std::vector<SlotRange> slots = {};
   std::vector<Gossip> gossip = {};
-  std::string channel = {}, text = {};  // of a client's message
+  std::string channel = {}, text = {};  // The payload of a forwarded PUBLISH.
 
   bool is_publish() const { return kind >= BusKind::publish; }
   std::string serialize() const;

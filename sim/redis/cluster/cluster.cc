@@ -1,4 +1,3 @@
-// A node's life in its cluster, its state, and what operators do to it.
 #include "sim/redis/cluster/cluster.h"
 
 #include <algorithm>
@@ -10,10 +9,10 @@ namespace holdfast::sim::redis {
 
 namespace {
 
-constexpr std::uint64_t kRandomIndexBase = 0x10000;  // beside the nodes' other generators
+constexpr std::uint64_t kRandomIndexBase = 0x10000;  // Avoids the node's other random streams.
 constexpr std::int64_t kLongAgoMs = 3'600'000;
-constexpr std::int64_t kRestartWaitMs = 2000;    // before a restarted master serves
-constexpr std::int64_t kShortestRejoinMs = 500;  // of a master that was in a minority
+constexpr std::int64_t kRestartWaitMs = 2000;    // A restarted master waits this long to serve.
+constexpr std::int64_t kShortestRejoinMs = 500;  // Bounds the wait after a minority partition.
 constexpr std::int64_t kLongestRejoinMs = 5000;
 constexpr Duration kMaxStartDelay = std::chrono::milliseconds(100);
 
@@ -28,7 +27,7 @@ void Cluster::reset(const ClusterLayout& layout) {
   const std::int64_t now = now_ms();
   started_ms_ = minority_ms_ = now - kLongAgoMs;
   connected_ms_ = now;
-  // Pings are as far apart as after a long life, not in step.
+  // Stagger the last PONG times, as in a cluster that has been running for a while.
   map_.each_known([&](MemberId id) {
     map_[id].pong_ms = map_[id].data_received_ms = now - draw_ms(timeout_ms() / 2);
   });
@@ -44,7 +43,7 @@ void Cluster::reset(const ClusterLayout& layout) {
   update_state();
 }
 
-// Nodes were started at different times: each has its own beat.
+// Starts the timer at a random phase, because real nodes do not start at the same instant.
 void Cluster::begin() {
   ++generation_;
   ticks_ = 0;
@@ -60,8 +59,6 @@ void Cluster::crash() {
   manual_ = {};
 }
 
-// What nodes.conf does not keep is as at a first start. Its master, if it has one, is followed by
-// Replication as before.
 void Cluster::restart() {
   started_ms_ = now_ms();
   minority_ms_ = 0;
@@ -89,8 +86,8 @@ std::int64_t Cluster::timeout_ms() const {
   return server_.config().number(Setting::cluster_node_timeout);
 }
 
-// cluster_state. With cluster-require-full-coverage one slot that nobody serves stops the whole
-// cluster (FID-K2); too few reachable masters stop this node (K3).
+// Recomputes cluster_state, like clusterUpdateState(). The state is "fail" if this node cannot
+// reach a majority of masters, or if a slot is unserved and cluster-require-full-coverage is on.
 void Cluster::update_state() {
   to_do_ &= ~static_cast<std::uint32_t>(kUpdateState);
   const std::int64_t now = now_ms();
@@ -137,7 +134,7 @@ void Cluster::bump_epoch() {
   map_.own().config_epoch = map_.epoch = newest + 1;
 }
 
-// A node of its own, without slots or data.
+// Forgets all other nodes and all slots. A replica becomes an empty master.
 void Cluster::reset_membership() {
   if (!map_.own().is_master()) {
     map_.make_master(map_.self());

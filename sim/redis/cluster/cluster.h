@@ -1,7 +1,6 @@
-// Cluster: what makes an Instance a node of a Redis Cluster (FID-K1 to K7): its map of the cluster,
-// where it sends clients, and the bus, by which the nodes find out who is down and who takes over.
-// Everything happens in its timer, or when a message arrives; all it decides by is its own wall
-// clock. The order of looks is Redis's, because the measured instants follow from it.
+// Redis Cluster support for one node: redirection, gossip, failure detection and failover. All
+// timeouts use the node's wall clock. The steps run in the same order as in Redis's cluster.c, so
+// that failover timing matches measurements of real clusters.
 #pragma once
 
 #include <cstdint>
@@ -28,41 +27,41 @@ class Cluster {
   Cluster(const Cluster&) = delete;
   Cluster& operator=(const Cluster&) = delete;
 
-  // -- life, with that of its server
-  // A new run, in a new network: the cluster was formed long ago. `layout` outlives it.
+  // -- Lifecycle
+  // Starts a run as a member of an established cluster.
   void reset(const ClusterLayout& layout);
   void crash();
-  void restart();   // from its nodes.conf, which is written at every change
-  void catch_up();  // after a pause: what has arrived, then the timer
+  void restart();   // Keeps only the state that Redis stores in nodes.conf.
+  void catch_up();  // After a pause, processes received messages and then the overdue tick.
 
   Instance& server() const { return server_; }
   ClusterMap& map() { return map_; }
   const ClusterMap& map() const { return map_; }
-  bool is_ok() const { return ok_; }                                   // cluster_state
-  bool manual_failover_active() const { return manual_.end_ms != 0; }  // CLUSTER FAILOVER goes on
+  bool is_ok() const { return ok_; }  // The cluster_state field of CLUSTER INFO.
+  bool manual_failover_active() const { return manual_.end_ms != 0; }
   std::int64_t now_ms() const;
 
-  // -- clients (redirection.cc)
-  // Why the command cannot run here; empty: it can.
+  // -- Redirection (redirection.cc)
+  // Returns an error such as MOVED or CLUSTERDOWN, or "" if this node can run the command.
   std::string redirection(const Session& session, const CommandSpec& spec, const Command& command);
   std::string_view script_rejection(const Session& session, const CommandSpec& spec,
                                     const Command& command);
-  void command_finished(Session& session);  // ASKING is for one command
+  void command_finished(Session& session);  // Clears ASKING, which lasts for one command.
 
-  // -- operators (cluster_commands.cc)
+  // -- Administration
   void set_owner(Slot slot, MemberId to);
-  void bump_epoch();                // our slots are the newest truth, without asking anybody
-  void follow_master(MemberId of);  // CLUSTER REPLICATE, or because our slots are its now
+  void bump_epoch();                // Takes the highest config epoch without an election.
+  void follow_master(MemberId of);  // Makes this node a replica of the given master.
   void reset_membership();          // CLUSTER RESET
   void meet(MemberId id);
   enum class Failover : std::uint8_t { lossless, force, takeover };
-  void begin_failover(Failover how);  // of a replica (FID-K5)
+  void begin_failover(Failover how);  // Implements CLUSTER FAILOVER on a replica.
 
-  // -- the bus
-  // A client's message, to the listeners at all nodes, or at those with our slots.
+  // -- Cluster bus
+  // Forwards a pub/sub message to all nodes, or only within this shard if `to_shard` is set.
   void publish(std::string_view channel, std::string_view text, bool to_shard);
-  bool handle_bus_request(SessionId session,
-                          const Command& command);  // false: it is none of the bus
+  // Processes a command from another node. Returns false if it is not a bus message.
+  bool handle_bus_request(SessionId session, const Command& command);
   void receive(std::string_view text, bool is_reply);
   void link_is_up(MemberId to);
   bool is_linked(MemberId to) const;
@@ -82,18 +81,18 @@ class Cluster {
 
   void begin();
 
-  // -- timer (heartbeat.cc)
+  // -- clusterCron (heartbeat.cc)
   void arm(Duration delay);
   static void on_tick(void* self, std::uint64_t generation);
   void tick();
   void reconnect(MemberId to);
   void ping_one_at_random();
-  bool check_member(MemberId id);  // true: it is newly in doubt
-  void before_sleep();             // what a turn of the event loop ends with
+  bool check_member(MemberId id);  // Returns true if the member has just entered PFAIL.
+  void before_sleep();
   void update_state();
   void set_state(bool ok);
 
-  // -- messages (messages.cc)
+  // -- Messages (messages.cc)
   BusMessage message(BusKind kind) const;
   void send(MemberId to, const BusMessage& message);
   void broadcast(const BusMessage& message);
@@ -110,14 +109,14 @@ class Cluster {
   void resolve_epoch_collision(const BusMessage& message);
   void drop_keys(const std::vector<Slot>& slots);
 
-  // -- who is down (failure.cc)
+  // -- Failure detection (heartbeat.cc)
   void process_pong(MemberId id);
   void update_failure_report(ClusterMember& member, MemberId by, bool failing);
   void mark_down_if_agreed(MemberId id);
   void process_failure(const BusMessage& message);
   void mark_down(MemberId id);
 
-  // -- who takes over (election.cc)
+  // -- Failover (election.cc)
   void step_election();
   bool has_stale_data() const;
   int rank() const;
@@ -139,36 +138,36 @@ class Cluster {
     bool votes_requested = false;
   };
   struct ManualFailover {
-    std::int64_t end_ms = 0;          // 0: none
-    bool can_start = false;           // at the replica: it has all that its master has
-    MemberId replica = kNoMember;     // at the master
-    std::int64_t master_offset = -1;  // at the replica, when its master holds writes
+    std::int64_t end_ms = 0;          // The deadline, or 0 if no manual failover is active.
+    bool can_start = false;           // On the replica: it has caught up with the master.
+    MemberId replica = kNoMember;     // On the master: the replica that is taking over.
+    std::int64_t master_offset = -1;  // On the replica: the offset at which the master paused.
   };
   enum ToDo : std::uint32_t { kUpdateState = 1, kStepElection = 2, kStepManualFailover = 4 };
 
   Instance& server_;
   ClusterMap map_;
-  MemberId first_master_ = kNoMember;  // of our slots, at the start of the run
-  std::uint32_t script_command_ = 0;   // Dataset's count: the script that script_slot_ is about
-  Slot script_slot_ = 0;               // the first that it has touched
+  MemberId first_master_ = kNoMember;  // This shard's master at the start of the run.
+  std::uint32_t script_command_ = 0;   // Identifies the script call that script_slot_ belongs to.
+  Slot script_slot_ = 0;               // The first slot that the script accessed.
   bool ok_ = true;
-  std::int64_t started_ms_ = 0;    // the process
-  std::int64_t minority_ms_ = 0;   // when we last saw too few masters
-  std::int64_t connected_ms_ = 0;  // when we last saw our master's stream
+  std::int64_t started_ms_ = 0;    // When this process started.
+  std::int64_t minority_ms_ = 0;   // When this node was last in a minority partition.
+  std::int64_t connected_ms_ = 0;  // When the replication link was last seen up.
   Random random_;
   std::uint32_t ticks_ = 0;
   Timer timer_;
-  bool tick_is_due_ = false;  // while the server was stopped
+  bool tick_is_due_ = false;  // A tick was missed while the server was busy.
   std::uint64_t generation_ = 0;
   std::uint32_t to_do_ = 0;
   Election election_;
   ManualFailover manual_;
-  std::vector<std::unique_ptr<BusLink>> links_;  // by member; null for ourselves
+  std::vector<std::unique_ptr<BusLink>> links_;  // Indexed by member id.
   std::uint64_t sent_ = 0;
   std::uint64_t received_ = 0;
 };
 
-// An EXEC that is answered so is over, without more words.
+// Returns true for cluster errors such as MOVED. EXEC returns them without an EXECABORT prefix.
 bool is_redirection(std::string_view error);
 
 }  // namespace holdfast::sim::redis

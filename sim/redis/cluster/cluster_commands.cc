@@ -1,5 +1,4 @@
-// CLUSTER, READONLY, READWRITE and ASKING. A server that is no node of a cluster answers all of
-// them with one error.
+// The CLUSTER, READONLY, READWRITE and ASKING commands. They fail on a standalone server.
 #include <algorithm>
 #include <string>
 
@@ -31,7 +30,7 @@ void myid(Execution& run, Cluster& cluster) { run.bulk(cluster.map().own().id); 
 
 void keyslot(Execution& run, Cluster&) { run.number(slot_of(run[2])); }
 
-// False after an error answer.
+// Parses a slot argument. If it is invalid, replies with `error` and returns false.
 bool read_slot(Execution& run, std::size_t index, Slot& slot, std::string_view error) {
   std::int64_t number = 0;
   if (!run.integer_between(index, 0, kSlots - 1, number, error)) return false;
@@ -94,7 +93,7 @@ void assign_slots(Execution& run, Cluster& cluster, bool add) {
 void addslots(Execution& run, Cluster& cluster) { assign_slots(run, cluster, true); }
 void delslots(Execution& run, Cluster& cluster) { assign_slots(run, cluster, false); }
 
-// The member that an argument names; kNoMember after an error answer.
+// Looks up a node id argument. If it is unknown, replies with an error and returns kNoMember.
 MemberId member_at(Execution& run, Cluster& cluster, std::size_t index, std::string_view unknown) {
   const MemberId id = cluster.map().find(run[index]);
   if (id == kNoMember) run.error(std::string(unknown) + std::string(run[index]));
@@ -144,7 +143,7 @@ void assign_to_node(Execution& run, Cluster& cluster, Slot slot) {
   if (keys == 0) map.migrate(slot, kNoMember);
   cluster.set_owner(slot, to);
   if (to == map.self() && map.imported_from(slot) != kNoMember) {
-    cluster.bump_epoch();  // others must believe us
+    cluster.bump_epoch();  // Make the other nodes accept the new owner.
     map.import(slot, kNoMember);
   }
   run.ok();
@@ -178,7 +177,6 @@ void replicas(Execution& run, Cluster& cluster) {
   });
 }
 
-// CLUSTER REPLICATE
 void replicate(Execution& run, Cluster& cluster) {
   const ClusterMap& map = cluster.map();
   const MemberId master = member_at(run, cluster, 2, kUnknownNode);
@@ -215,7 +213,7 @@ void failover(Execution& run, Cluster& cluster) {
   cluster.begin_failover(how);
 }
 
-// CLUSTER MEET host port: of those that the scenario has.
+// Implements CLUSTER MEET. Only nodes in the initial layout can be added.
 void meet(Execution& run, Cluster& cluster) {
   ClusterMap& map = cluster.map();
   for (std::size_t i = 0; i < map.size(); ++i) {
@@ -245,8 +243,6 @@ bool require_cluster(Execution& run) {
   run.error("ERR This instance has cluster support disabled");
   return false;
 }
-
-void help(Execution& run, Cluster&) { list_subcommands(run); }
 
 template <void (*Visitor)(Execution& run, Cluster& cluster)>
 void on_node(Execution& run) {
@@ -295,7 +291,6 @@ constexpr CommandSpec kClusterCommands[] = {
     {"cluster|replicate", 3, kClusterAdminFlags, 0, 0, 0, on_node<replicate>},
     {"cluster|failover", -2, kClusterAdminFlags, 0, 0, 0, on_node<failover>},
     {"cluster|reset", -2, kClusterAdminFlags | kNotInScript, 0, 0, 0, on_node<reset>},
-    {"cluster|help", 2, kClusterFlags, 0, 0, 0, on_node<help>},
 };
 
 }  // namespace

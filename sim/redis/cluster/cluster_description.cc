@@ -8,7 +8,7 @@ namespace holdfast::sim::redis {
 
 namespace {
 
-constexpr int kBusOffset = 10000;  // the port of the bus, behind that of clients
+constexpr int kBusOffset = 10000;  // The bus port is the client port plus this offset.
 
 std::string flags_of(const ClusterMap& map, MemberId id) {
   const ClusterMember& member = map[id];

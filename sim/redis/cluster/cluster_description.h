@@ -7,7 +7,7 @@
 
 namespace holdfast::sim::redis {
 
-std::string describe_member(const Cluster& cluster, MemberId id);  // its line of CLUSTER NODES
+std::string describe_member(const Cluster& cluster, MemberId id);  // One CLUSTER NODES line.
 std::string describe_nodes(const Cluster& cluster);
 Reply describe_slots(const Cluster& cluster);
 Reply describe_shards(Cluster& cluster);

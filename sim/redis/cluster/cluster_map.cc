@@ -8,7 +8,7 @@ namespace holdfast::sim::redis {
 
 namespace {
 
-constexpr std::uint32_t kMemberIds = 0x20000;  // beside those of runs and histories
+constexpr std::uint32_t kMemberIds = 0x20000;  // Keeps node ids distinct from run ids and replids.
 
 }  // namespace
 

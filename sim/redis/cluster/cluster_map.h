@@ -1,5 +1,4 @@
-// ClusterMap: what one node knows of its cluster: the members, who serves which slot, which of its
-// own slots are on their way. Instants are milliseconds of the node's own wall clock (FID-E3).
+// One node's view of the members, slot owners and migrations. Times are on the node's wall clock.
 #pragma once
 
 #include <array>
@@ -14,7 +13,7 @@
 namespace holdfast::sim::redis {
 
 struct FailureReport {
-  MemberId by = kNoMember;  // a master
+  MemberId by = kNoMember;  // The master that reported the failure.
   std::int64_t at_ms = 0;
 };
 
@@ -24,18 +23,18 @@ struct ClusterMember {
   std::string host;
   std::uint16_t port = 0;
   bool known = true;
-  MemberId master = kNoMember;  // of a replica
-  std::size_t slots = 0;        // how many it serves
+  MemberId master = kNoMember;  // Set only for a replica.
+  std::size_t slots = 0;        // The number of slots that this member owns.
   std::uint64_t config_epoch = 0;
-  std::int64_t offset = 0;  // of its replication, as it last said
+  std::int64_t offset = 0;  // The last replication offset that this member reported.
 
-  bool pfail = false;  // PFAIL: silent for cluster-node-timeout
-  bool down = false;   // FAIL: a majority of masters says so
+  bool pfail = false;  // PFAIL: no reply for cluster-node-timeout.
+  bool down = false;   // FAIL: a majority of the masters agrees.
   std::int64_t down_since_ms = 0;
   std::vector<FailureReport> reports = {};
-  std::int64_t voted_ms = 0;  // when we last voted for one of its replicas
+  std::int64_t voted_ms = 0;  // When this node last voted for one of the member's replicas.
 
-  std::int64_t ping_sent_ms = 0;  // of the unanswered one; 0: none
+  std::int64_t ping_sent_ms = 0;  // When the pending PING was sent, or 0 if none is pending.
   std::int64_t pong_ms = 0;
   std::int64_t data_received_ms = 0;
 
@@ -45,7 +44,7 @@ struct ClusterMember {
 
 class ClusterMap {
  public:
-  // As the layout says: masters' epochs count from 1, in their order.
+  // Loads `layout`. The masters get config epochs 1, 2, ... in layout order.
   void reset(const ClusterLayout& layout, history::NodeId own_node);
 
   MemberId self() const { return self_; }
@@ -54,8 +53,8 @@ class ClusterMap {
   std::size_t size() const { return members_.size(); }
   ClusterMember& operator[](MemberId id) { return members_[id]; }
   const ClusterMember& operator[](MemberId id) const { return members_[id]; }
-  MemberId find(std::string_view id) const;  // kNoMember: unknown
-  // The master whose slots this member has or backs up; itself for a master.
+  MemberId find(std::string_view id) const;  // Returns kNoMember for an unknown id.
+  // Returns the member's master, or the member itself if it is a master.
   MemberId master_of(MemberId id) const {
     return members_[id].is_master() ? id : members_[id].master;
   }
@@ -66,22 +65,20 @@ class ClusterMap {
     }
   }
 
-  // -- slots
   MemberId owner(Slot slot) const { return owners_[slot]; }
-  void assign(Slot slot, MemberId to);  // kNoMember: not served any more
+  void assign(Slot slot, MemberId to);  // kNoMember unassigns the slot.
   const std::vector<SlotRange>& ranges(MemberId of) const;
   MemberId migrates_to(Slot slot) const { return find(migrating_, slot); }
   MemberId imported_from(Slot slot) const { return find(importing_, slot); }
-  void migrate(Slot slot, MemberId to) { set(migrating_, slot, to); }  // kNoMember: no more
+  void migrate(Slot slot, MemberId to) { set(migrating_, slot, to); }  // kNoMember cancels it.
   void import(Slot slot, MemberId from) { set(importing_, slot, from); }
   using Migrations = std::map<Slot, MemberId>;
   const Migrations& migrating() const { return migrating_; }
   const Migrations& importing() const { return importing_; }
-  void clear_migrations();  // none is on its way any more
+  void clear_migrations();
 
-  // -- roles
   void make_master(MemberId id);
-  void make_replica(MemberId id, MemberId of);  // its slots are nobody's then
+  void make_replica(MemberId id, MemberId of);  // Also unassigns the slots of `id`.
   std::size_t masters_with_slots() const;
 
   std::uint64_t epoch = 0;       // currentEpoch
@@ -100,7 +97,7 @@ class ClusterMap {
     bool is_known = false;
     std::vector<SlotRange> all = {};
   };
-  mutable std::vector<Ranges> ranges_;  // by member, when they were asked for since the last change
+  mutable std::vector<Ranges> ranges_;  // A cache for ranges(), indexed by member id.
   std::array<MemberId, kSlots> owners_{};
   Migrations migrating_;
   Migrations importing_;

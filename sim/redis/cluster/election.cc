@@ -1,5 +1,5 @@
-// Who takes over: a replica whose master is down asks the masters for their votes; who has most of
-// them in one epoch is the new master. CLUSTER FAILOVER is the same with less patience (FID-K5).
+// Cluster failover. A replica of a failed master is promoted when a majority of the masters votes
+// for it in one epoch. CLUSTER FAILOVER uses the same election without the initial delay.
 #include <algorithm>
 
 #include "sim/redis/cluster/cluster.h"
@@ -9,8 +9,8 @@ namespace holdfast::sim::redis {
 
 namespace {
 
-constexpr std::int64_t kFixedDelayMs = 500;   // for the news of the failure to spread
-constexpr std::int64_t kRandomDelayMs = 500;  // so that replicas do not start together
+constexpr std::int64_t kFixedDelayMs = 500;   // Lets the FAIL message propagate.
+constexpr std::int64_t kRandomDelayMs = 500;  // Keeps replicas from starting simultaneously.
 constexpr std::int64_t kRankDelayMs = 1000;
 constexpr std::int64_t kShortestElectionMs = 2000;
 constexpr std::int64_t kPingPeriodMs = 10'000;  // repl-ping-replica-period
@@ -18,9 +18,9 @@ constexpr std::int64_t kManualFailoverMs = 5000;
 
 }  // namespace
 
-// -- as a replica
+// -- Replica side
 
-// Its data must not be older than the time that a failure needs to be noticed.
+// Returns true if the master link has been down for too long (cluster-replica-validity-factor).
 bool Cluster::has_stale_data() const {
   const std::int64_t factor = server_.config().number(Setting::cluster_replica_validity_factor);
   if (factor == 0 || server_.replication().connected()) return false;
@@ -29,7 +29,7 @@ bool Cluster::has_stale_data() const {
   return age > kPingPeriodMs + timeout_ms() * factor;
 }
 
-// How many replicas of our master have more of its data.
+// Returns the number of sibling replicas with a higher replication offset.
 int Cluster::rank() const {
   int rank = 0;
   const std::int64_t offset = server_.replication().offset();
@@ -74,7 +74,7 @@ void Cluster::begin_election(bool manual) {
   } else {
     election_.at_ms += kFixedDelayMs + draw_ms(kRandomDelayMs) + kRankDelayMs * election_.rank;
   }
-  const BusMessage update = message(BusKind::pong);  // its siblings learn its offset
+  const BusMessage update = message(BusKind::pong);  // Send this node's offset to its siblings.
   map_.each_known([&](MemberId id) {
     if (map_[id].master == map_.own().master) send(id, update);
   });
@@ -111,9 +111,9 @@ void Cluster::take_over() {
   end_manual_failover();
 }
 
-// -- as a master
+// -- Master side
 
-// One vote an epoch, and none for the same master's replicas within two node timeouts.
+// Grants at most one vote per epoch, and one per failed master within twice the node timeout.
 void Cluster::consider_vote(const BusMessage& message) {
   if (!map_.own().is_master() || map_.own().slots == 0) return;
   if (message.epoch < map_.epoch || map_.vote_epoch == map_.epoch) return;
@@ -133,7 +133,7 @@ void Cluster::consider_vote(const BusMessage& message) {
   send(message.sender, this->message(BusKind::vote));
 }
 
-// -- by hand
+// -- Manual failover
 
 void Cluster::begin_failover(Failover how) {
   end_manual_failover();
@@ -143,7 +143,7 @@ void Cluster::begin_failover(Failover how) {
       bump_epoch();
       return take_over();
     case Failover::force:
-      manual_.can_start = true;  // from the next look on
+      manual_.can_start = true;  // The election starts at the next tick.
       return;
     case Failover::lossless:
       return send(map_.own().master, message(BusKind::start_failover));
@@ -158,7 +158,7 @@ void Cluster::pause_writes_for(MemberId replica) {
   ping(replica);
 }
 
-// It has all that its master had when it stopped taking writes?
+// Allows the election once this replica has reached the offset at which its master paused writes.
 void Cluster::step_manual_failover() {
   if (manual_.end_ms == 0 || manual_.can_start || manual_.master_offset < 0) return;
   if (server_.replication().offset() == manual_.master_offset) {

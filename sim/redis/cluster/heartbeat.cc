@@ -1,4 +1,4 @@
-// The timer of a node: links, pings, whose silence is too long, and what is to be done next.
+// The periodic work of a cluster node, like clusterCron(): reconnects, pings and failure detection.
 #include <algorithm>
 #include <utility>
 
@@ -12,10 +12,10 @@ namespace {
 
 constexpr Duration kClusterCronInterval = std::chrono::milliseconds(100);
 constexpr std::uint32_t kTicksPerSecond = 10;
-constexpr int kSampled = 5;  // of whom the one that was silent for longest is pinged
+constexpr int kSampled = 5;  // Of this many random nodes, the one with the oldest PONG is pinged.
 
-constexpr std::int64_t kReportValidity = 2;  // node timeouts
-constexpr std::int64_t kUndoAfter = 2;       // node timeouts, of a master that nobody replaced
+constexpr std::int64_t kReportValidity = 2;  // In multiples of the node timeout.
+constexpr std::int64_t kUndoAfter = 2;  // Node timeouts before an unreplaced master can leave FAIL.
 
 }  // namespace
 
@@ -41,15 +41,15 @@ void Cluster::tick() {
   if (server_.host().network() == nullptr) return;
   map_.each_known([this](MemberId id) { reconnect(id); });
   if (ticks_++ % kTicksPerSecond == 0) ping_one_at_random();
-  bool update = false;
-  map_.each_known([&](MemberId id) { update = check_member(id) || update; });
+  bool newly_pfail = false;
+  map_.each_known([&](MemberId id) { newly_pfail = check_member(id) || newly_pfail; });
   check_manual_failover();
   if (server_.replication().connected()) connected_ms_ = now_ms();
   if (!map_.own().is_master()) {
     step_manual_failover();
     step_election();
   }
-  if (update || !ok_) update_state();
+  if (newly_pfail || !ok_) update_state();
   before_sleep();
 }
 
@@ -59,7 +59,7 @@ void Cluster::reconnect(MemberId to) {
 
 bool Cluster::is_linked(MemberId to) const { return links_[to]->is_up(); }
 
-// A ping that is still unanswered counts from when it was sent first.
+// Pings after a reconnect. A pending PING keeps its original time, so the timeout does not restart.
 void Cluster::link_is_up(MemberId to) {
   const std::int64_t before = map_[to].ping_sent_ms;
   ping(to);
@@ -86,7 +86,7 @@ bool Cluster::check_member(MemberId id) {
   const std::int64_t ping_delay = now - member.ping_sent_ms;
   const std::int64_t data_delay = now - member.data_received_ms;
   const bool waits = member.ping_sent_ms != 0;
-  // Perhaps only the connection is broken.
+  // Reconnect after half the timeout, in case only the connection has failed.
   if (link.is_open() && now - link.opened_ms() > timeout_ms() && waits && ping_delay > half &&
       data_delay > half) {
     link.close();
@@ -102,7 +102,7 @@ bool Cluster::check_member(MemberId id) {
   return true;
 }
 
-// What asks for itself meanwhile is done when the event loop turns again.
+// Runs the deferred work, like clusterBeforeSleep(). Work requested here waits for the next call.
 void Cluster::before_sleep() {
   const std::uint32_t now_due = std::exchange(to_do_, 0U);
   if (!map_.own().is_master() && (now_due & kStepManualFailover) != 0) {
@@ -158,9 +158,9 @@ void Cluster::mark_down(MemberId id) {
 }
 
 void Cluster::process_failure(const BusMessage& message) {
-  const bool is_news =
+  const bool is_new =
       message.about < map_.size() && message.about != map_.self() && !map_[message.about].down;
-  if (is_news) mark_down(message.about);
+  if (is_new) mark_down(message.about);
 }
 
 }  // namespace holdfast::sim::redis

@@ -1,5 +1,4 @@
-// The cluster that a server belongs to, as its nodes have agreed on it before the run: who they are
-// and who serves which slots.
+// The initial configuration of a Redis Cluster: its nodes and their slots.
 #pragma once
 
 #include <chrono>
@@ -14,15 +13,15 @@
 
 namespace holdfast::sim::redis {
 
-using MemberId = std::uint16_t;  // a node of the cluster: its place in the layout
+using MemberId = std::uint16_t;  // An index into ClusterLayout::nodes.
 inline constexpr MemberId kNoMember = std::numeric_limits<MemberId>::max();
 
 struct ClusterNodeConfig {
   history::NodeId node = 0;
-  std::string host = {};  // where clients reach it
+  std::string host = {};  // The host name announced to clients.
   std::uint16_t port = 0;
-  MemberId master = kNoMember;        // of a replica
-  std::vector<SlotRange> slots = {};  // of a master
+  MemberId master = kNoMember;        // Set only for a replica.
+  std::vector<SlotRange> slots = {};  // Set only for a master.
 };
 
 struct ClusterLayout {

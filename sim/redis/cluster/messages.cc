@@ -1,4 +1,4 @@
-// What a node tells the others and makes of what they tell.
+// Sends and processes cluster bus messages.
 #include <algorithm>
 
 #include "sim/core/network.h"
@@ -7,7 +7,7 @@
 
 namespace holdfast::sim::redis {
 
-// -- telling
+// -- Sending
 
 BusMessage Cluster::message(BusKind kind) const {
   const MemberId master = map_.master_of(map_.self());
@@ -51,7 +51,7 @@ void Cluster::ping(MemberId to) {
   send(to, message);
 }
 
-// A tenth of the members, at least three, and all that seem to be down.
+// Adds gossip about a random tenth of the members (at least three) and about every PFAIL member.
 void Cluster::add_gossip(BusMessage& message) {
   constexpr std::size_t kMinEntries = 3;
   const std::size_t others = map_.size() < 2 ? 0 : map_.size() - 2;
@@ -74,7 +74,7 @@ void Cluster::add_gossip(BusMessage& message) {
   });
 }
 
-// -- hearing
+// -- Receiving
 
 bool Cluster::handle_bus_request(SessionId session, const Command& command) {
   if (command[0] != kBusCommand || command.size() != 2) return false;
@@ -167,8 +167,8 @@ void Cluster::process_slots(const BusMessage& message) {
   send_update_if_stale(message);
 }
 
-// The owner with the newest epoch is believed. Who loses its last slot, or its master's, follows
-// the one who took it; who keeps others forgets the keys of those that went.
+// Gives each slot to `owner` if its config epoch is newer. If this shard loses its last slot, this
+// node becomes a replica of `owner`. Otherwise it deletes the keys in the slots that it lost.
 void Cluster::claim_slots(MemberId owner, std::uint64_t config_epoch,
                           const std::vector<SlotRange>& slots) {
   if (owner == map_.self()) return;
@@ -205,7 +205,7 @@ void Cluster::drop_keys(const std::vector<Slot>& slots) {
   for (const std::string& key : keys) server_.evict(key);
 }
 
-// A sender that still believes in a former owner is told.
+// Sends an UPDATE if the sender claims a slot that has an owner with a newer config epoch.
 void Cluster::send_update_if_stale(const BusMessage& message) {
   for (const SlotRange& range : message.slots) {
     for (unsigned number = range.first; number <= range.last; ++number) {
@@ -230,7 +230,7 @@ void Cluster::process_update(const BusMessage& message) {
   claim_slots(message.about, message.config_epoch, message.slots);
 }
 
-// Two masters with one epoch: the one with the smaller name takes a new one.
+// If two masters have the same config epoch, the one with the smaller node id takes a new epoch.
 void Cluster::resolve_epoch_collision(const BusMessage& message) {
   const ClusterMember& sender = map_[message.sender];
   if (!sender.is_master() || !map_.own().is_master()) return;

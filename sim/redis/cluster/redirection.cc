@@ -1,4 +1,4 @@
-// Where a command belongs: the order of looks is that of FIDELITY K2, K6, K7.
+// Decides which node must run a command. The checks follow Redis's getNodeByQuery().
 #include <array>
 #include <utility>
 
@@ -8,7 +8,7 @@
 
 namespace holdfast::sim::redis {
 
-// EXEC asks for all that is queued.
+// The command to route. EXEC is routed by the keys of all queued commands.
 struct Cluster::RouteRequest {
   const Session& session;
   const CommandSpec& spec;
@@ -39,7 +39,7 @@ constexpr std::array<std::string_view, 5> kCodes = {"MOVED ", "ASK ", "TRYAGAIN 
                                                     "CLUSTERDOWN "};
 
 bool uses_shard_channels(const CommandSpec& spec) {
-  return (spec.flags & kPubSub) != 0;  // those that name keys are SSUBSCRIBE and its kin
+  return (spec.flags & kPubSub) != 0;  // Only sharded pub/sub commands declare keys.
 }
 
 struct Keys {
@@ -133,7 +133,7 @@ std::string Cluster::redirection(const Session& session, const CommandSpec& spec
   return {};
 }
 
-// A script with a first line of flags keeps to one slot unless they say otherwise.
+// Returns true if a "#!lua" script without allow-cross-slot-keys accesses a second slot.
 bool Cluster::script_crosses_slots(Slot slot) {
   const std::uint32_t flags = server_.scripts().flags();
   if (slot == kNoSlot || (flags & kSaysFlags) == 0 || (flags & kAllowsCrossSlot) != 0) return false;
@@ -142,7 +142,7 @@ bool Cluster::script_crosses_slots(Slot slot) {
   return slot != script_slot_;
 }
 
-// What a script does is the same question, with other words.
+// Routes a redis.call() like a client command, but returns the scripting form of each error.
 std::string_view Cluster::script_rejection(const Session& session, const CommandSpec& spec,
                                            const Command& command) {
   MemberId where = kNoMember;

@@ -40,7 +40,7 @@ Slot slot_of(std::string_view key) {
 }
 
 SlotRange even_slot_range(std::size_t index, std::size_t count) {
-  // Rounded to the nearest slot: 0-5460, 5461-10922, 10923-16383 for three.
+  // Round to the nearest slot. Three masters get 0-5460, 5461-10922 and 10923-16383.
   const auto bound = [count](std::size_t part) {
     return (2 * part * kSlots + count) / (2 * count);
   };

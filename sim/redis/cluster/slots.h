@@ -1,4 +1,4 @@
-// Hash slots: which of the 16384 parts of a cluster's key space a key belongs to.
+// Maps keys to the 16384 hash slots of Redis Cluster.
 #pragma once
 
 #include <cstddef>
@@ -11,17 +11,16 @@ using Slot = std::uint16_t;
 inline constexpr std::size_t kSlots = 16384;
 inline constexpr Slot kNoSlot = 0xFFFF;
 
-// CRC16 (XMODEM) of the key, or of what stands between its first "{" and the next "}" when that is
-// not empty.
+// Returns the slot of `key`, from the CRC16 of its hash tag or, without a tag, of the whole key.
 Slot slot_of(std::string_view key);
 
 struct SlotRange {
   Slot first = 0;
-  Slot last = 0;  // included
+  Slot last = 0;  // Inclusive.
   friend bool operator==(const SlotRange&, const SlotRange&) = default;
 };
 
-// The `index`th of `count` parts of all slots, as even as redis-cli --cluster create makes them.
+// Returns the slots that `redis-cli --cluster create` gives to master `index` out of `count`.
 SlotRange even_slot_range(std::size_t index, std::size_t count);
 
 }  // namespace holdfast::sim::redis

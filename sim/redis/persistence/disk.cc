@@ -10,13 +10,12 @@ namespace holdfast::sim::redis {
 
 namespace {
 
-// An fsync on an idle disk. The measured rate under `always` is 330 to 390 a second (FIDELITY 9);
-// there it is not charged to the client unless the disk is made slow.
+// The measured duration of an fsync on an idle disk (330 to 390 per second). Under `appendfsync
+// always`, clients wait for fsync only if a fault has slowed the disk.
 constexpr Duration kDefaultFsyncTime = std::chrono::milliseconds(3);
-constexpr std::int64_t kPostponeSeconds = 2;  // FID-P3: of the wall clock, as it turns
+constexpr std::int64_t kPostponeSeconds = 2;                 // See Redis's flushAppendOnlyFile().
 constexpr Duration kKernelFlush = std::chrono::seconds(30);  // Linux dirty_expire_centisecs
-constexpr Duration kSaveRetry = std::chrono::seconds(5);     // after a save that failed
-constexpr Duration kDiskCronInterval = std::chrono::milliseconds(100);  // serverCron at hz 10
+constexpr Duration kSaveRetry = std::chrono::seconds(5);     // The delay after a failed save.
 
 }  // namespace
 
@@ -24,22 +23,22 @@ void Disk::reset(Persistence mode) {
   mode_ = mode;
   fsync_time_ = {};
   pending_fsync_time_ = {};
-  started_ = advanced_to_ = last_save_ = server_.kernel().now();
+  advanced_to_ = last_save_ = server_.kernel().now();
   rdb_.clear();
   base_.clear();
   background_save_.reset();
   rdb_exists_ = saves_fail_ = last_failed_ = fsyncing_ = torn_ = false;
   dirty_ = 0;
   next_attempt_ = {};
-  last_save_second_ = wall_second(started_);
+  last_save_second_ = wall_second(server_.started());
   read_save_points();
   appended_ = written_ = synced_ = known_synced_ = 0;
   rewritten_ = known_offset_ = 0;
   selected_ = kAnyDatabase;
   aof_exists_ = aof_enabled();
   postponed_since_.reset();
-  last_fsync_second_ = aof_enabled() ? wall_second(started_) : 0;
-  next_flush_ = started_ + kKernelFlush;
+  last_fsync_second_ = aof_enabled() ? wall_second(server_.started()) : 0;
+  next_flush_ = server_.started() + kKernelFlush;
   if (aof_enabled()) server_.propagation().set_aof(this);
 }
 
@@ -91,7 +90,7 @@ void Disk::configure() {
   server_.propagation().set_aof(aof_enabled() ? this : nullptr);
 }
 
-// The save points are looked at all the time; a copy is needed only before the data change again.
+// Evaluates the save points lazily. The copy can wait until just before the dataset next changes.
 void Disk::snapshot_if_due() {
   if (poll_background_save()) return;
   const SimTime now = server_.kernel().now();
@@ -106,7 +105,7 @@ void Disk::snapshot_if_due() {
   last_failed_ = saves_fail_;
   if (saves_fail_) {
     const SimTime tried = std::max(last_save_ + interval, next_attempt_);
-    next_attempt_ = tried + ((now - tried) / kSaveRetry + 1) * kSaveRetry;
+    next_attempt_ = next_tick(tried, kSaveRetry, now);
     return;
   }
   snapshot(last_save_ + (now - last_save_) / interval * interval);
@@ -164,8 +163,8 @@ void Disk::append(const Command& command) {
   aof_[appended_++] = command;
 }
 
-// FID-P3: while an fsync runs the write waits, up to two seconds; the reply does not. The server's
-// cron looks for a write that waits, too.
+// Writes the AOF buffer. Like Redis, postpones the write by up to two seconds while a background
+// fsync is running. The client's reply is not postponed.
 void Disk::write_out() {
   const SimTime now = server_.kernel().now();
   if (fsyncing_) {
@@ -180,16 +179,12 @@ void Disk::write_overdue() {
   if (!postponed_since_) return;
   const Duration second = std::chrono::seconds(*postponed_since_ + kPostponeSeconds);
   const auto due = server_.data().wall().when(second, advanced_to_);
-  if (!due || next_tick(*due - Duration(1)) > server_.kernel().now()) return;
+  if (!due || server_.next_cron_tick(*due - Duration(1)) > server_.kernel().now()) return;
   postponed_since_.reset();
   written_ = appended_;
 }
 
-Duration Disk::take_fsync_time() {
-  const Duration owed = pending_fsync_time_;
-  pending_fsync_time_ = {};
-  return owed;
-}
+Duration Disk::take_fsync_time() { return std::exchange(pending_fsync_time_, {}); }
 
 void Disk::fsync_finished() {
   synced_ = known_synced_ = written_;
@@ -213,8 +208,7 @@ void Disk::set_fsync_time(Duration time) {
   fsync_time_ = time;
 }
 
-// Where every change waits for a slow disk, so does the server after an expiry cycle that removed
-// keys: when that was matters.
+// Requests exactly timed expiry cycles if their deletions would stall the server on a slow disk.
 void Disk::watch_cycles(Persistence mode, Duration fsync_time) {
   const bool waits = mode == Persistence::aof_always && fsync_time > Duration::zero();
   server_.data().watch_removals(RemovalWitness::slow_disk, waits);
@@ -226,10 +220,6 @@ void Disk::before_clock_change() { advance(); }
 
 std::int64_t Disk::wall_second(SimTime at) const {
   return server_.data().wall().read(at) / std::chrono::seconds(1);
-}
-
-SimTime Disk::next_tick(SimTime after) const {
-  return started_ + ((after - started_) / kDiskCronInterval + 1) * kDiskCronInterval;
 }
 
 void Disk::advance() {
@@ -246,8 +236,8 @@ void Disk::start_fsync(SimTime at) {
   last_fsync_second_ = wall_second(at);
 }
 
-// Alternates: an fsync ends; at the next tick what was postponed is written; at the first tick of a
-// later second what is written and not synced gets a new fsync.
+// Replays the everysec cycle up to now. After an fsync ends, the next cron tick writes postponed
+// data. The first tick in a later second then starts a new fsync.
 void Disk::advance_everysec() {
   const SimTime now = server_.kernel().now();
   while (true) {
@@ -259,7 +249,7 @@ void Disk::advance_everysec() {
       advanced_to_ = std::max(advanced_to_, fsync_done_);
     }
     if (written_ < appended_) {
-      const SimTime tick = next_tick(advanced_to_);
+      const SimTime tick = server_.next_cron_tick(advanced_to_);
       if (tick > now) return;
       written_ = appended_;
       postponed_since_.reset();
@@ -269,7 +259,7 @@ void Disk::advance_everysec() {
     const Duration next_second = std::chrono::seconds(last_fsync_second_ + 1);
     const auto second = server_.data().wall().when(next_second, advanced_to_);
     if (!second) return;
-    const SimTime tick = next_tick(*second - Duration(1));
+    const SimTime tick = server_.next_cron_tick(*second - Duration(1));
     if (tick > now) return;
     start_fsync(std::max(tick, advanced_to_));
   }
@@ -325,36 +315,10 @@ std::int64_t Disk::last_save_second() {
   return last_save_second_;
 }
 
-bool Disk::reload(bool flush) {
-  Databases all;
-  if (!flush) all.copy_from(server_.data().databases());
-  rdb_.keys.each([&all](const Entry& saved) {
-    bool is_new = false;
-    Entry& entry = all[saved.database].intern(saved.name, is_new);
-    entry.value.copy_from(saved.value);
-    entry.deadline_ms = saved.deadline_ms;
-  });
-  server_.data().reload(all);
-  if (flush) server_.scripts().forget_libraries();
-  server_.scripts().add_libraries(rdb_.libraries);
-  return rdb_exists_;
-}
-
-// Nobody repeats what the file says again.
-bool Disk::reload_aof() {
-  if (!aof_exists_) return false;
-  Propagation& propagation = server_.propagation();
-  EffectListener* const replicas = propagation.replicas();
-  propagation.set_aof(nullptr);
-  propagation.set_replicas(nullptr);
-  server_.data().reload(base_.keys);
+void Disk::reload() {
+  server_.data().reload(rdb_.keys);
   server_.scripts().forget_libraries();
-  server_.scripts().add_libraries(base_.libraries);
-  int database = 0;
-  for (std::size_t i = 0; i < appended_; ++i) server_.replay(aof_[i], database);
-  propagation.set_aof(aof_enabled() ? this : nullptr);
-  propagation.set_replicas(replicas);
-  return true;
+  server_.scripts().add_libraries(rdb_.libraries);
 }
 
 bool Disk::shut_down(bool with_rdb) {
@@ -365,7 +329,7 @@ bool Disk::shut_down(bool with_rdb) {
   return true;
 }
 
-// The power takes what had not reached the disk; of the next command a part may have.
+// A power loss discards data that was not fsynced and leaves a partial command at the AOF's end.
 void Disk::crash(CrashKind kind) {
   snapshot_if_due();
   background_save_.reset();
@@ -385,7 +349,7 @@ void Disk::truncate_aof(std::int64_t bytes) {
   written_ = synced_ = appended_;
 }
 
-// A transaction whose end is missing is no part of the file (FID-P5).
+// Removes a trailing MULTI block that has no EXEC, as Redis does when it loads a truncated AOF.
 void Disk::drop_incomplete_transaction() {
   for (std::size_t i = appended_; i > 0; --i) {
     if (aof_[i - 1][0] == "EXEC") return;
@@ -406,15 +370,16 @@ bool Disk::restart(Persistence mode) {
     load_aof();
   } else if (rdb_exists_) {
     server_.load(rdb_);
-    if (server_.data().master()) server_.data().forget_dead();  // FID-P8
+    // A master skips expired keys in an RDB.
+    if (server_.data().master()) server_.data().forget_dead();
   }
   if (aof_enabled()) start_aof();
   server_.propagation().set_aof(aof_enabled() ? this : nullptr);
-  started_ = advanced_to_ = last_save_ = server_.kernel().now();
-  next_flush_ = started_ + kKernelFlush;
+  advanced_to_ = last_save_ = server_.kernel().now();
+  next_flush_ = server_.started() + kKernelFlush;
   dirty_ = 0;
   last_failed_ = false;
-  last_save_second_ = wall_second(started_);
+  last_save_second_ = wall_second(server_.started());
   watch_cycles(mode_, fsync_time_);
   return true;
 }
@@ -427,15 +392,13 @@ void Disk::load_aof() {
 }
 
 void Disk::rebase() {
-  // The master's snapshot came as a file, which a server without AOF starts from (FID-R8).
+  // A replica stores the master's snapshot as its RDB file, and loads it after a restart.
   if (!aof_enabled()) snapshot(server_.kernel().now());
   ++dirty_;
   if (aof_enabled()) start_aof();
 }
 
-void Disk::rewrite() { start_aof(); }
-
-// From the data as they are.
+// Starts a new AOF whose base is the current dataset.
 void Disk::start_aof() {
   server_.copy_to(base_);
   rewritten_ += static_cast<std::int64_t>(appended_);

@@ -1,6 +1,5 @@
-// Disk: what one server has made durable, and what a crash leaves of it (FID-P1 to P10). Nothing of
-// it costs kernel events: what the background threads would have done by now is worked out when
-// somebody looks. Rewrites take no time, snapshots none but by rdb-key-save-delay.
+// Models RDB and AOF persistence, and what survives a crash. Background work is computed lazily and
+// needs no kernel events. Saves and rewrites are instant unless rdb-key-save-delay is set.
 #pragma once
 
 #include <cstdint>
@@ -23,64 +22,55 @@ class Disk : public EffectListener {
  public:
   explicit Disk(Instance& server) : server_(server) {}
 
-  void reset(Persistence mode);  // an empty disk
-  // CONFIG SET save, appendonly, appendfsync: from now on.
+  void reset(Persistence mode);  // Starts with an empty disk.
+  // Applies the current save, appendonly and appendfsync settings.
   void configure();
-  // A command that may write is about to run.
+  // Takes any snapshot that is due. Call it before a command that may write.
   void before_change();
-  void changed(std::int64_t changes) { dirty_ += changes; }  // keys or elements
-  void emptied();  // FLUSHALL: with save points the RDB file is empty at once, too
+  void changed(std::int64_t changes) { dirty_ += changes; }  // Counts toward the save points.
+  void emptied();  // Handles FLUSHALL, which also saves an empty RDB if save points are set.
   void feed(std::span<const Effect> effects) override;
   void expiry_cycle_finished() override;
-  // For how long the command that just ran has to wait for its fsync (appendfsync always); asking
-  // again gives zero.
+  // Returns and clears the time that the last command must wait under `appendfsync always`.
   Duration take_fsync_time();
-  void fsync_finished();  // that time has passed
+  void fsync_finished();  // Call this when the time from take_fsync_time() has passed.
   Duration pending_fsync_time() const { return pending_fsync_time_; }
   void set_fsync_time(Duration time);
-  // What WAITAOF counts by (FID-W7): how much has been appended in this life, how much of it the
-  // server knows to be fsynced, and up to where it knows that of the replication stream.
+  // Return, for WAITAOF, the number of commands appended, the number known to be fsynced, and the
+  // replication offset known to be fsynced.
   std::int64_t position() const { return rewritten_ + static_cast<std::int64_t>(appended_); }
   std::int64_t known_synced();
-  std::int64_t known_synced_offset();      // without an append-only file -1
-  SimTime next_tick(SimTime after) const;  // of the server's cron, in which it learns of fsyncs
-  void before_clock_change();  // the wall clock is about to change (everysec counts its seconds)
-  // The data were replaced (full resync): the file starts anew from them.
+  std::int64_t known_synced_offset();  // Returns -1 if AOF is disabled.
+  void before_clock_change();          // Needed because everysec counts wall clock seconds.
+  // Recreates the RDB or AOF after a full resync has replaced the dataset.
   void rebase();
 
-  // SAVE: an RDB file, whatever the mode; false: it cannot be written. Ends what saves behind.
+  // Implements SAVE and cancels any background save. Returns false if the write fails.
   bool save();
-  void background_save();  // BGSAVE; lasts rdb-key-save-delay a key
-  bool poll_background_save();
-  // DEBUG RELOAD: the keys of the RDB file take the place of all keys, or (unless `flush`) come to
-  // them. False: there is no file; the data are gone nevertheless when they were to be flushed.
-  bool reload(bool flush);
-  // DEBUG LOADAOF: what the append-only file says takes the place of all keys. False: there is
-  // none.
-  bool reload_aof();
-  void rewrite();  // BGREWRITEAOF
+  void background_save();       // Implements BGSAVE, which takes rdb-key-save-delay per key.
+  bool poll_background_save();  // Completes a due BGSAVE. Returns true if one is still running.
+  void reload();  // Replaces the dataset with the last RDB snapshot, for DEBUG RELOAD.
+  void rewrite() { start_aof(); }  // BGREWRITEAOF
   void fail_saves(bool fail);
-  // The last snapshot that was due, or asked for, could not be written (FID-P10).
+  // Returns true if the most recent scheduled or requested snapshot failed.
   bool last_save_failed();
   bool saves_may_fail() const { return saves_fail_ || last_failed_; }
   bool has_save_points() const { return !save_points_.empty(); }
-  std::int64_t changes() const { return dirty_; }  // since the last snapshot
+  std::int64_t changes() const { return dirty_; }  // Counts changes since the last snapshot.
   std::int64_t last_save_second();
-  // Of the file of a stopped server: its last bytes are gone (FID-P5).
+  // Removes `bytes` from the end of the AOF. The server must be stopped.
   void truncate_aof(std::int64_t bytes);
-  // The process is about to end by its own will. False: an RDB file that it shall leave cannot be
-  // written.
+  // Flushes the AOF for a graceful exit. Returns false if `with_rdb` is set and the save fails.
   bool shut_down(bool with_rdb);
   void crash(CrashKind kind);
-  // Loads into the empty server what a start with this configuration finds: the AOF when it has
-  // one, else the RDB file. Then keeps on in the new mode. False: the file is torn, and shall not
-  // be loaded then.
+  // Switches to `mode` and loads the AOF if that mode enables it, otherwise the RDB file. Returns
+  // false if the AOF is truncated and aof-load-truncated is off.
   bool restart(Persistence mode);
 
  private:
   bool aof_enabled() const { return mode_ >= Persistence::aof_no; }
   void watch_cycles(Persistence mode, Duration fsync_time);
-  void advance();  // background work up to now
+  void advance();  // Catches up on background writes and fsyncs.
   void advance_everysec();
   void advance_kernel_flush();
   void start_fsync(SimTime at);
@@ -101,9 +91,8 @@ class Disk : public EffectListener {
 
   Instance& server_;
   Persistence mode_ = Persistence::none;
-  Duration fsync_time_{};          // 0: the usual
-  Duration pending_fsync_time_{};  // by the command that just ran
-  SimTime started_{};
+  Duration fsync_time_{};  // Zero means a disk of normal speed.
+  Duration pending_fsync_time_{};
 
   // RDB
   Snapshot rdb_;
@@ -111,40 +100,40 @@ class Disk : public EffectListener {
   bool saves_fail_ = false;
   bool last_failed_ = false;
   std::vector<SavePoint> save_points_;
-  std::int64_t dirty_ = 0;  // changes since the last snapshot
+  std::int64_t dirty_ = 0;  // The number of changes since the last snapshot.
   SimTime last_save_{};
-  SimTime next_attempt_{};             // after one that failed
+  SimTime next_attempt_{};             // The earliest retry after a failed save.
   std::int64_t last_save_second_ = 0;  // LASTSAVE
   struct BackgroundSave {
     Snapshot data;
-    std::int64_t changes = 0;  // that it holds
+    std::int64_t changes = 0;  // The value of dirty_ when the save began.
     SimTime done{};
   };
   std::unique_ptr<BackgroundSave> background_save_;
 
-  // AOF: base_ and the first kept_ of aof_ have been written by write(2), the first synced_ are
-  // safe from a power loss; the rest waits in the server's buffer.
+  // The AOF is base_ plus the first appended_ commands of aof_. The first written_ have been passed
+  // to write(2) and survive a kill. The first synced_ also survive a power loss.
   Snapshot base_;
   std::vector<Command> aof_;
   std::size_t appended_ = 0;
   std::size_t written_ = 0;
   std::size_t synced_ = 0;
-  std::size_t known_synced_ = 0;   // by an fsync of the server's own, not by the kernel's
-  std::int64_t known_offset_ = 0;  // of replication, when that fsync began
-  std::int64_t rewritten_ = 0;     // commands of files before this one
-  int selected_ = kAnyDatabase;    // the database that the file is about, when it has said so
+  std::size_t known_synced_ = 0;   // Like synced_, but ignores writeback by the OS.
+  std::int64_t known_offset_ = 0;  // The replication offset that matches known_synced_.
+  std::int64_t rewritten_ = 0;     // The number of commands appended before the last rewrite.
+  int selected_ = kAnyDatabase;    // The database of the last SELECT in the AOF.
   bool aof_exists_ = false;
-  bool torn_ = false;  // a part of a command follows the last whole one
+  bool torn_ = false;  // The AOF ends with an incomplete command.
 
-  // everysec: the background fsync that runs
+  // The background fsync of `appendfsync everysec`.
   bool fsyncing_ = false;
   SimTime fsync_done_{};
   std::size_t fsync_covers_ = 0;
-  std::int64_t fsync_offset_ = 0;  // of replication, when it began
+  std::int64_t fsync_offset_ = 0;  // The replication offset when the fsync began.
   std::int64_t last_fsync_second_ = 0;
-  std::optional<std::int64_t> postponed_since_;  // wall second
-  SimTime advanced_to_{};                        // background work is done up to here
-  // no: what the kernel will have flushed by itself
+  std::optional<std::int64_t> postponed_since_;  // In wall clock seconds.
+  SimTime advanced_to_{};                        // Background work is computed up to this time.
+  // The next writeback by the OS, under `appendfsync no`.
   SimTime next_flush_{};
 };
 

@@ -14,13 +14,13 @@ namespace holdfast::sim::redis {
 
 namespace {
 
-// Types of values and what else an item may begin with (rdb.h).
+// Value types and opcodes from Redis's rdb.h.
 enum RdbOpcode : std::uint8_t {
   kString = 0,
   kList = 1,
   kSet = 2,
   kHash = 4,
-  kSortedSet = 5,  // with scores as eight bytes
+  kSortedSet = 5,  // RDB_TYPE_ZSET_2, with binary scores.
   kLibrary = 0xf5,
   kDeadline = 0xfc,
   kDatabase = 0xfe,
@@ -99,9 +99,9 @@ void write_value(RdbWriter& file, const Value& value) {
 }
 
 constexpr unsigned kVersion = 10;
-constexpr std::size_t kFooter = 10;  // two bytes for the version, eight for the checksum
+constexpr std::size_t kFooter = 10;  // A 2-byte version and an 8-byte checksum.
 
-// CRC-64 as Redis uses it (Jones), the lowest bit first.
+// Computes Redis's CRC-64 (Jones polynomial, least significant bit first).
 std::uint64_t checksum(std::string_view bytes) {
   constexpr std::uint64_t kPolynomial = 0x95ac9329ac4bc9b5ULL;
   std::uint64_t sum = 0;
@@ -140,7 +140,7 @@ class RdbReader {
     const auto first = rest_.empty() ? 0U : static_cast<unsigned char>(rest_.front());
     if (first < 0xc0) return std::string(take(size()));
     number(1);
-    if (first > 0xc2) good_ = false;  // compressed
+    if (first > 0xc2) good_ = false;  // LZF compression is not supported.
     if (!good_) return {};
     if (first == 0xc0) return std::to_string(static_cast<std::int8_t>(number(1)));
     if (first == 0xc1) return std::to_string(static_cast<std::int16_t>(number(2)));
@@ -148,7 +148,7 @@ class RdbReader {
   }
   double score() {
     const auto value = std::bit_cast<double>(number(8));
-    good_ = good_ && !std::isnan(value);  // which has no place in any order
+    good_ = good_ && !std::isnan(value);  // NaN is not a valid score.
     return good_ ? value : 0;
   }
 
@@ -187,14 +187,14 @@ void read_element(RdbReader& file, const EncodingLimits& limits, Value& value) {
       longest = std::max(longest, text.size());
       value.fields.set(name, text);
       if (longest > limits.hash_value || value.fields.size() > limits.hash_entries) {
-        value.form = Value::Form::large;
+        value.large = true;
       }
       return;
     }
     default:
       value.sorted.set(name, file.score());
       if (longest > limits.sorted_set_value || value.sorted.size() > limits.sorted_set_entries) {
-        value.form = Value::Form::large;
+        value.large = true;
       }
   }
 }
@@ -256,7 +256,7 @@ std::string rdb_file(const Databases& all, const std::vector<std::string>& libra
     });
   }
   file.byte(kEnd);
-  file.little_endian(0);  // no checksum
+  file.little_endian(0);  // Zero means that the file has no checksum.
   return file.take();
 }
 

@@ -1,5 +1,4 @@
-// The data as an RDB file, for replicas that are real servers, and single values for DUMP and
-// RESTORE.
+// The RDB encoding, used to sync real replicas and for DUMP and RESTORE.
 #pragma once
 
 #include <cstdint>
@@ -11,15 +10,13 @@
 
 namespace holdfast::sim::redis {
 
-// Version 10, as redis-server 7.0 reads it: each value in its plainest form, without a checksum.
-// `libraries`: the code of its functions.
+// Encodes the keys and function libraries as RDB version 10, uncompressed and without a checksum.
 std::string rdb_file(const Databases& all, const std::vector<std::string>& libraries);
 
-// One value in such a form, with the version and a checksum.
+// Returns the DUMP payload of a value, including the RDB version and checksum.
 std::string dump_value(const Value& value);
 enum class RestoreResult : std::uint8_t { ok, corrupt, unsupported_encoding };
-// Reads what dump_value() has written, and numbers as real servers keep them; no other compact
-// form.
+// Decodes the output of dump_value(). Of Redis's compact encodings, only integers are supported.
 RestoreResult restore_value(std::string_view payload, const EncodingLimits& limits, Value& value);
 
 }  // namespace holdfast::sim::redis

@@ -1,4 +1,4 @@
-// Snapshot: what an RDB file holds: the keys, and the libraries of functions.
+// The contents of an RDB file: the keys and the function libraries.
 #pragma once
 
 #include <string>
@@ -10,7 +10,7 @@ namespace holdfast::sim::redis {
 
 struct Snapshot {
   Databases keys;
-  std::vector<std::string> libraries;  // as FUNCTION LOAD got them
+  std::vector<std::string> libraries;  // The source code passed to FUNCTION LOAD.
 
   void clear() {
     keys.clear();

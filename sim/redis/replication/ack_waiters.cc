@@ -46,10 +46,10 @@ void AckWaiters::request_acks() {
   if (std::exchange(needs_getack_, false)) server_.replication().request_acks();
 }
 
-// Its background thread's fsyncs the server notices in its cron.
+// Schedules a check at the next cron tick, when the server notices completed background fsyncs.
 void AckWaiters::arm_cron() {
   Kernel& kernel = server_.kernel();
-  cron_.arm(kernel, server_.disk().next_tick(kernel.now()),
+  cron_.arm(kernel, server_.next_cron_tick(kernel.now()),
             {&AckWaiters::on_cron, this, generation_, kWaitEnds});
 }
 
@@ -77,7 +77,6 @@ void AckWaiters::on_timeout(void* self, std::uint64_t generation) {
     waiting.server_.end_overdue_waits();
 }
 
-// In the order in which they began.
 void AckWaiters::check() {
   std::vector<Waiter> finished;
   std::erase_if(waiters_, [&](const Waiter& waiter) {
@@ -129,9 +128,7 @@ void AckWaiters::on_aof_disabled() {
 }
 
 void AckWaiters::disconnect_all() {
-  std::vector<Waiter> waiters;
-  waiters.swap(waiters_);
-  for (Waiter& waiter : waiters) {
+  for (Waiter& waiter : std::exchange(waiters_, {})) {
     server_.kernel().cancel(waiter.timeout);
     server_.force_unblocked(waiter.session);
   }

@@ -1,4 +1,4 @@
-// Waiting: the clients that WAIT for replicas (FID-W1 to W6), or by WAITAOF for fsyncs (FID-W7).
+// The clients that are blocked in WAIT or WAITAOF.
 #pragma once
 
 #include <cstdint>
@@ -22,36 +22,34 @@ class AckWaiters {
   explicit AckWaiters(Instance& server) : server_(server) {}
   void reset();
 
-  // What a session waits for.
   struct Condition {
-    std::int64_t replicas = 0;  // that have acknowledged ...
-    std::int64_t offset = 0;    // ... this; with `fsynced`: that it is in their append-only files
-    bool fsynced = false;
-    bool local_fsync = false;   // and that ours is fsynced ...
-    std::int64_t position = 0;  // ... up to here
+    std::int64_t replicas = 0;  // The number of replicas that must acknowledge `offset`.
+    std::int64_t offset = 0;
+    bool fsynced = false;      // For WAITAOF: the replicas must also have fsynced `offset`.
+    bool local_fsync = false;  // The local AOF must be fsynced up to `position`.
+    std::int64_t position = 0;
   };
   bool is_met(const Condition& condition);
-  Reply make_reply(const Condition& condition);  // as it is now
-  // The session's reply comes when its aim is met, or when the wall clock has gained `timeout_ms`
-  // (0: never), with the numbers there are then.
+  Reply make_reply(const Condition& condition);  // Builds the reply from the current counts.
+  // Blocks the session until `condition` is met or `timeout_ms` passes (wall clock; 0 is no limit).
   void add(SessionId session, const Condition& condition, std::int64_t timeout_ms);
-  // Asks replicas how far they are, if somebody has begun to wait for that. Only when his command
-  // is over: the question is behind the offset that his next WAIT is about.
+  // Sends REPLCONF GETACK if a client has just blocked. Call it after recording the session's
+  // offset, so that the client's next WAIT does not also wait for the GETACK.
   void request_acks();
   void forget(SessionId session);
-  // CLIENT UNBLOCK; nil: the answer is that of the timeout. False: it does not wait here.
+  // Unblocks with `instead`, or as a timeout if it is nil. Returns false if not blocked here.
   bool end(SessionId session, const Reply& instead);
-  void check();  // a replica has told of more
+  void check();  // Unblocks the clients whose condition is met, oldest first.
   void add_overdue(Duration wall, std::vector<OverdueWait>& waits) const;
   void clock_changed();
-  void on_aof_disabled();  // appendonly no: who waits for it gets an error
-  void disconnect_all();   // the server becomes a replica (R13)
+  void on_aof_disabled();  // Fails the clients that wait for a local fsync.
+  void disconnect_all();   // Called when the server becomes a replica.
 
  private:
   struct Waiter {
     SessionId session = 0;
     Condition condition;
-    Duration until{};  // reading of the wall clock (E3)
+    Duration until{};  // The deadline on the wall clock.
     bool timed = false;
     EventId timeout;
   };
@@ -63,7 +61,7 @@ class AckWaiters {
   Instance& server_;
   std::vector<Waiter> waiters_;
   bool needs_getack_ = false;
-  Timer cron_;  // while somebody waits for our own file
+  Timer cron_;  // Armed while a client waits for a local fsync.
   std::uint64_t generation_ = 0;
 };
 

@@ -1,5 +1,4 @@
-// Backlog: the replication stream of one server: its byte offset and the backlog from which a
-// replica that was away can be served (FID-R1, R11).
+// The replication offset and the backlog of recent commands, which serves partial resyncs.
 #pragma once
 
 #include <cstdint>
@@ -9,22 +8,22 @@
 
 namespace holdfast::sim::redis {
 
-// Bytes of a command on the wire.
+// Returns the size of the command's RESP encoding, in bytes.
 std::int64_t wire_size(const Command& command);
 
 class Backlog {
  public:
   void set_capacity(std::int64_t bytes) { capacity_ = bytes; }  // repl-backlog-size
 
-  // An empty backlog that begins after `offset`.
+  // Empties the backlog and sets the offset.
   void restart(std::int64_t offset);
   void append(const Command& command);
 
   std::int64_t offset() const { return offset_; }
   std::int64_t begins_after() const { return begins_after_; }
-  // Everything after `offset` is still there (and `offset` is not ahead of us).
+  // Returns true if a replica at `offset` can continue with a partial resync.
   bool covers(std::int64_t offset) const;
-  // Calls visit(command) for everything after `offset`.
+  // Visits every command after `offset`.
   template <class Visitor>
   void after(std::int64_t offset, Visitor visit) const {
     for (std::size_t i = 0; i < used_; ++i) {
@@ -34,7 +33,7 @@ class Backlog {
 
  private:
   struct Record {
-    std::int64_t end = 0;  // offset behind it
+    std::int64_t end = 0;  // The offset just after this command.
     Command command;
   };
   void trim();
@@ -42,7 +41,7 @@ class Backlog {
   std::int64_t capacity_ = 1 << 20;
   std::int64_t offset_ = 0;
   std::int64_t begins_after_ = 0;
-  std::vector<Record> records_;  // the first used_ are in use
+  std::vector<Record> records_;  // Only the first used_ are valid.
   std::size_t used_ = 0;
 };
 

@@ -1,5 +1,4 @@
-// FaultedLinks: the masters to whom a server's link is struck by a fault, be it later that it
-// follows them. Null stands for whatever master there will be.
+// The current or future masters to which a replica's link is faulted. Null matches any master.
 #pragma once
 
 #include <algorithm>
@@ -14,7 +13,7 @@ class FaultedLinks {
   void inject(const Replication* master) {
     if (!contains(master)) masters_.push_back(master);
   }
-  void heal(const Replication* master) {  // null: all
+  void heal(const Replication* master) {  // Null heals all links.
     if (master == nullptr) return masters_.clear();
     std::erase(masters_, master);
   }

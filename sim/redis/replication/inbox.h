@@ -1,5 +1,4 @@
-// Inbox: what a master has sent to one replica and the replica has not yet read: in flight, or in
-// its socket buffer. Messages keep their memory.
+// The messages that a master has sent and its replica has not yet read. Their memory is reused.
 #pragma once
 
 #include <cstdint>
@@ -16,17 +15,17 @@ namespace holdfast::sim::redis {
 
 struct Message {
   enum class Kind : std::uint8_t {
-    effects,   // one unit of the stream
-    resume,    // +CONTINUE and what the replica has missed
-    snapshot,  // +FULLRESYNC and the whole data set
+    effects,   // The writes of one command, script or transaction.
+    resume,    // +CONTINUE and the commands that the replica missed.
+    snapshot,  // +FULLRESYNC and the whole dataset.
   };
   Kind kind = Kind::effects;
   SimTime arrival{};
-  std::string replid;              // resume, snapshot
-  std::int64_t offset = 0;         // snapshot: the stream goes on behind it
-  std::unique_ptr<Snapshot> data;  // snapshot
-  int database = 0;                // snapshot: the stream behind it is about this one
-  std::vector<Command> commands;   // effects, resume; the first `count` are in use
+  std::string replid;       // Set for `resume` and `snapshot`.
+  std::int64_t offset = 0;  // The replication offset of the snapshot.
+  std::unique_ptr<Snapshot> data;
+  int database = 0;               // The database selected in the stream after the snapshot.
+  std::vector<Command> commands;  // Only the first `count` are valid.
   std::size_t count = 0;
 
   void add(const Command& command) {

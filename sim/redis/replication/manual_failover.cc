@@ -25,7 +25,7 @@ void ManualFailover::abort() {
   server_.client_pause().end();
 }
 
-// A real server looks before it sleeps, each time its event loop turns.
+// Polls every millisecond. Real Redis checks in each iteration of its event loop.
 void ManualFailover::schedule_check() {
   server_.kernel().after(std::chrono::milliseconds(1),
                          {&ManualFailover::on_check, this, generation_, kFailoverPoll});
@@ -46,7 +46,7 @@ void ManualFailover::check() {
   target == nullptr || !target->running() ? abort() : swap_roles(*target);
 }
 
-// A replica that has acknowledged the whole stream.
+// Returns an eligible replica that has acknowledged the whole stream, or null.
 RedisServer* ManualFailover::ready() const {
   for (const Replication::ReplicaState& state : server_.replication().replicas()) {
     Instance& replica = state.replica->server();

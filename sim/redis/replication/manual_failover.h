@@ -1,5 +1,4 @@
-// ManualFailover: FAILOVER hands the role of a master over without losing a write (FID-T11): writes
-// are held until a replica has acknowledged everything, then the two change places.
+// Implements FAILOVER. The master pauses writes until a replica catches up, then they swap roles.
 #pragma once
 
 #include <cstdint>
@@ -19,9 +18,9 @@ class ManualFailover {
 
   bool on() const { return on_; }
   struct Plan {
-    const RedisServer* target = nullptr;          // null: whichever replica is ready first
-    std::optional<std::int64_t> timeout_ms = {};  // by the wall clock; absent: it waits
-    bool force = false;  // when the time is over, `target` becomes master as it is
+    const RedisServer* target = nullptr;          // Null selects the first replica to catch up.
+    std::optional<std::int64_t> timeout_ms = {};  // Wall clock time; unlimited if absent.
+    bool force = false;  // On timeout, promote `target` even if it is behind.
   };
   void begin(const Plan& plan);
   void abort();

@@ -37,7 +37,7 @@ std::span<const Effect> Propagation::wrap_in_multi(std::span<const Effect> effec
   return unit_;
 }
 
-// To each who repeats what is for it.
+// Sends each listener only the effects that target it.
 void Propagation::feed_by_target(std::span<const Effect> effects, bool atomic) {
   for (const std::uint8_t target : {kToAof, kToReplicas}) {
     EffectListener* const listener = target == kToAof ? aof_ : replicas_;
@@ -48,7 +48,6 @@ void Propagation::feed_by_target(std::span<const Effect> effects, bool atomic) {
   }
 }
 
-// In its place among the unit's changes.
 void Propagation::publish(const Command& command) {
   if (replicas_ == nullptr || (targets_ & kToReplicas) == 0) return;
   add_in(database_) = command;

@@ -1,6 +1,5 @@
-// Propagation: what the running command, script or expiry cycle has changed, as the commands that
-// repeat the change elsewhere ("effects", FID-R2, R3). When it is over they go together to the
-// replicas and to the append-only file.
+// Collects the effects of a command, script or expiry cycle, and sends them to the replicas and the
+// AOF when it ends. An effect is a command that reproduces one change, as in alsoPropagate().
 #pragma once
 
 #include <cstdint>
@@ -11,23 +10,23 @@
 
 namespace holdfast::sim::redis {
 
-// Who repeats them, as a bit each (redis.set_repl).
+// A bit mask of destinations, as set by redis.set_repl().
 enum EffectTargets : std::uint8_t { kToAof = 1, kToReplicas = 2, kToAll = 3 };
 
 struct Effect {
   Command command;
-  int database = 0;  // kAnyDatabase: it is about none
+  int database = 0;  // kAnyDatabase if the command needs no SELECT.
   std::uint8_t targets = kToAll;
 };
 inline constexpr int kAnyDatabase = -1;
 
-// Who repeats effects.
+// A destination for effects: the AOF or the replication stream.
 class EffectListener {
  public:
   virtual ~EffectListener() = default;
-  // All effects of one unit. `published`: a message, not a change of data.
+  // Receives all effects of one command, script or expiry cycle.
   virtual void feed(std::span<const Effect> effects) = 0;
-  virtual void expiry_cycle_finished() {}  // an expiry cycle, which no client waits for
+  virtual void expiry_cycle_finished() {}
 };
 
 class Propagation {
@@ -44,17 +43,17 @@ class Propagation {
   void set_aof(EffectListener* listener) { aof_ = listener; }
   bool wanted() const { return replicas_ != nullptr || aof_ != nullptr; }
 
-  // The database that the next effects are about.
+  // Set the database and the destinations of subsequent effects.
   void select(int database) { database_ = database; }
-  void set_targets(std::uint8_t targets) { targets_ = targets; }  // of the next effects
-  // The next effect, empty, to be filled. Only when wanted().
+  void set_targets(std::uint8_t targets) { targets_ = targets; }
+  // Appends an empty effect for the caller to fill in. Call it only if wanted() is true.
   Command& add() {
     Command& command = add_in(database_);
     effects_[used_ - 1].targets = targets_;
     all_targets_ = all_targets_ && targets_ == kToAll;
     return command;
   }
-  // What is for everybody: the removal of a dead key.
+  // Like add(), but ignores set_targets(). It is used to delete expired keys.
   Command& add_in(int database) {
     if (used_ == effects_.size()) effects_.emplace_back();
     Effect& effect = effects_[used_++];
@@ -63,7 +62,7 @@ class Propagation {
     effect.targets = kToAll;
     return effect.command;
   }
-  // What the running unit has changed so far, while others are served in its middle.
+  // The effects of a suspended script, saved while other commands run.
   struct PendingEffects {
     std::vector<Effect> effects = {};
     std::size_t used = 0;
@@ -72,9 +71,9 @@ class Propagation {
   };
   PendingEffects suspend();
   void resume(PendingEffects unit);
-  // The running unit is over. Several effects become one MULTI..EXEC when `atomic`.
+  // Sends the collected effects. If `atomic` is set, wraps multiple effects in MULTI/EXEC.
   void flush(bool atomic);
-  void publish(const Command& command);  // to the replicas alone
+  void publish(const Command& command);  // Adds a PUBLISH, which goes to replicas but not the AOF.
   void expiry_cycle_finished() {
     if (aof_ != nullptr) aof_->expiry_cycle_finished();
   }
@@ -83,7 +82,7 @@ class Propagation {
   std::span<const Effect> wrap_in_multi(std::span<const Effect> effects, bool atomic);
   void feed_by_target(std::span<const Effect> effects, bool atomic);
 
-  std::vector<Effect> effects_;  // the first used_ are in use
+  std::vector<Effect> effects_;  // Only the first used_ are valid.
   std::size_t used_ = 0;
   int database_ = 0;
   std::uint8_t targets_ = kToAll;

@@ -1,4 +1,3 @@
-// What concerns both roles: the life of the process.
 #include "sim/redis/replication/replication.h"
 
 #include <utility>
@@ -103,7 +102,7 @@ void Replication::loaded() {
   read_stream();
 }
 
-// The role of before; a replica needs a full resync, replicas of a master come back by themselves.
+// Reconnects to the master and lets the replicas reconnect. A restart always causes a full resync.
 void Replication::restart() {
   if (master_ != nullptr) connect();
   for (Replication* replica : configured_) replica->connect_later();

@@ -1,5 +1,5 @@
-// Replication: one server's part in it. As a master it numbers its effects, keeps a backlog and
-// feeds its replicas; as a replica it follows the stream of its master (FID-R1 to R9, R11, R12).
+// The replication state of one server, as a master, a replica or both. Simulated servers replicate
+// through an Inbox rather than the Network, so this class has its own link faults.
 #pragma once
 
 #include <cstdint>
@@ -28,38 +28,38 @@ class Replication : public EffectListener {
   Replication& operator=(const Replication&) = delete;
   void reset();
 
-  // -- both roles
+  // -- Both roles
   std::int64_t offset() const { return backlog_.offset(); }
-  std::int64_t backlog() const { return backlog_.offset() - backlog_.begins_after(); }  // bytes
+  std::int64_t backlog() const { return backlog_.offset() - backlog_.begins_after(); }  // In bytes.
   const std::string& replid() const { return replid_; }
-  std::string reported_replid() const;  // also of a server that has never had a replica
+  std::string reported_replid() const;  // Like replid(), but never empty; used by INFO.
   const std::string& replid2() const { return replid2_; }
   std::int64_t second_offset() const { return second_offset_; }
   Replication* master() const { return master_; }
   Instance& server() { return server_; }
-  void catch_up();      // the server is no longer busy: what has arrived meanwhile
-  void arm_inbox();     // reads what has arrived as an event of its own
-  void loaded();        // the server has, from disk or from its master's snapshot
-  void before_pause();  // the server is about to be frozen
+  void catch_up();   // Processes the input that arrived while the server was busy.
+  void arm_inbox();  // Schedules an event to read the next message from the master.
+  void loaded();     // Called when the server has finished loading its dataset.
+  void before_pause();
   void after_resume();
-  void before_clock_change();  // the wall clock is about to change
+  void before_clock_change();
   void clock_changed();
   void crash();
 
-  // -- as a master (replication_source.cc)
+  // -- Master side (replication_master.cc)
   void feed(std::span<const Effect> effects) override;
   int online() const;
-  std::int64_t acked(std::int64_t offset) const;    // online replicas that have acknowledged it
-  std::int64_t fsynced(std::int64_t offset) const;  // ... and have it in their append-only files
+  std::int64_t acked(std::int64_t offset) const;    // Counts replicas that ACKed `offset`.
+  std::int64_t fsynced(std::int64_t offset) const;  // Counts replicas that fsynced `offset`.
   void request_acks();
-  // Replicas that are online and whose last acknowledgement is no older than the whole seconds of
-  // min-replicas-max-lag, as of the last cron tick, attachment or detachment (FID-N2).
+  // Counts the online replicas within min-replicas-max-lag. As in Redis, the count is refreshed
+  // only once a second and when a replica connects or disconnects.
   std::int64_t good();
-  bool refuses_writes();  // there are fewer than min-replicas-to-write (FID-N1, N2)
+  bool refuses_writes();  // Returns true if good() is below min-replicas-to-write.
   void recount();
-  void configure();  // repl-*, min-replicas-* have changed
-  void change_id();  // DEBUG CHANGE-REPL-ID: a history that nobody can continue
-  // The last sign of life of a peer, by the hearer's wall clock.
+  void configure();  // Applies the repl-* and min-replicas-* settings.
+  void change_id();  // Generates a new replication id, which rules out a partial resync.
+  // When a peer last sent data, in simulation time and in seconds on the receiver's wall clock.
   struct LastContact {
     SimTime at{};
     std::int64_t second = 0;
@@ -67,34 +67,33 @@ class Replication : public EffectListener {
   struct ReplicaState {
     Replication* replica = nullptr;
     std::int64_t acked = 0;
-    std::int64_t fsynced = -1;  // by its append-only file; -1: it has none
+    std::int64_t fsynced = -1;  // The offset fsynced to the replica's AOF, or -1 without AOF.
     bool online = false;
-    bool waits_for_sync = false;  // repl-diskless-sync-delay
-    SimTime last_arrival{};       // the stream stays in order
+    bool waits_for_sync = false;  // The replica is waiting out repl-diskless-sync-delay.
+    SimTime last_arrival{};       // Prevents a message from overtaking an earlier one.
     LastContact last_contact = {};
   };
   const std::vector<ReplicaState>& replicas() const { return replicas_; }
-  // Clients that have asked for the stream by SYNC or PSYNC (replication_readers.cc): replicas that
-  // are no servers of this world. They are not counted by min-replicas-to-write.
+  // A real (not simulated) client that sent SYNC or PSYNC. min-replicas-to-write does not count it.
   struct ExternalReplica {
     SessionId session = 0;
     std::int64_t acked = 0;
   };
   const std::vector<ExternalReplica>& external_replicas() const { return external_replicas_; }
-  bool add_external_replica(SessionId session,
-                            bool with_id);  // false: this world has no such clients
+  // Starts a full sync. Returns false if the host does not support ServerHost::send_bytes().
+  bool add_external_replica(SessionId session, bool with_id);
   void handle_external_ack(SessionId session, std::int64_t offset);
   void remove_external_replica(SessionId session);
   struct Syncs {
     std::int64_t full = 0;
     std::int64_t partial = 0;
-    std::int64_t partial_rejected = 0;  // asked for, and not possible
+    std::int64_t partial_rejected = 0;
   };
-  const Syncs& syncs() const { return syncs_; }  // since the start
-  void reset_syncs() { syncs_ = {}; }            // CONFIG RESETSTAT
-  std::int64_t lag(std::size_t state);           // whole seconds since its last acknowledgement
+  const Syncs& syncs() const { return syncs_; }
+  void reset_syncs() { syncs_ = {}; }
+  std::int64_t lag(std::size_t index);  // Returns the seconds since that replica's last ACK.
 
-  // -- links with other servers, as clients of this one: CLIENT LIST, CLIENT KILL
+  // -- Replication links, for CLIENT LIST and CLIENT KILL
   struct Peer {
     Replication* replication = nullptr;
     bool is_master = false;
@@ -102,20 +101,20 @@ class Replication : public EffectListener {
     SimTime last_contact{};
   };
   std::vector<Peer> peers();
-  void close_link(const Peer& peer);  // the replica comes back at once
+  void close_link(const Peer& peer);  // The replica reconnects immediately.
 
-  // -- as a replica (replication_link.cc)
+  // -- Replica side (replication_replica.cc)
   void follow(Replication& master);
   void promote();
-  // Of the link to `master`, whom it follows or may come to follow; null: to the present one, and
-  // when the fault is over to all.
+  // Inject or heal a fault on the link to `master`, which need not be the current master. Null
+  // means the current master when injecting, and all masters when healing.
   void hold(bool held, const Replication* master = nullptr);
   void hold_acks(bool held, const Replication* master = nullptr);
   void set_link_broken(bool broken, const Replication* master = nullptr);
-  NodeAddress announced() const;  // where it says that it is reached (replica-announce-*)
-  SimTime last_master_contact();  // when anything came from it last
+  NodeAddress announced() const;  // Returns this server's address, honouring replica-announce-*.
+  SimTime last_master_contact();
   bool connected() const { return link_ == Link::connected; }
-  Duration down_for() const;  // when not connected
+  Duration down_for() const;  // Meaningful only while the link is down.
 
  private:
   enum class Link : std::uint8_t { none, down, syncing, connected };
@@ -123,7 +122,7 @@ class Replication : public EffectListener {
   void detach();
   void clear_volatile_state();
 
-  // As a master.
+  // -- Master side
   void create_backlog();
   void select(int database);
   void send(const Command& command);
@@ -139,7 +138,7 @@ class Replication : public EffectListener {
   void remove_replica(Replication& replica);
   void disconnect_replicas();
   void handle_ack(Replication& replica, std::int64_t offset, std::int64_t fsynced);
-  bool has_unacked_progress() const;  // for the master
+  bool has_unacked_progress() const;
   ReplicaState* find(const Replication& replica);
   void update_replica_contact(ReplicaState& state, SimTime before);
   void count_good(SimTime at);
@@ -154,14 +153,14 @@ class Replication : public EffectListener {
   static void on_ping_due(void* self, std::uint64_t generation);
   void ping();
 
-  // Both (replication_beats.cc).
+  // -- Timeouts (replication_heartbeat.cc)
   std::int64_t wall_second(SimTime at) const;
   SimTime tick_before(SimTime at) const;
   void arm_timeout(const LastContact& since);
   void schedule_timeout_check();
   static void on_timeout_check(void* self, std::uint64_t generation);
 
-  // As a replica.
+  // -- Replica side
   bool sends_heartbeats() const;
   bool is_pinged() const;
   void update_master_contact();
@@ -169,7 +168,7 @@ class Replication : public EffectListener {
   void drop_timed_out_master();
   void restart();
   void connect();
-  void connect_later();  // at the next whole second since the link went down
+  void connect_later();
   void refused();
   void lose_link(bool keep_in_flight);
   void read_stream();
@@ -198,50 +197,49 @@ class Replication : public EffectListener {
 
   Instance& server_;
   std::uint64_t generation_ = 0;
-  std::uint32_t ids_ = 0;  // replication ids made so far
+  std::uint32_t ids_ = 0;  // The number of replication ids generated so far.
   Backlog backlog_;
   bool has_backlog_ = false;
-  int selected_ = kAnyDatabase;  // the database that our stream is about, when it has said so
+  int selected_ = kAnyDatabase;  // The database of the last SELECT sent to replicas.
   std::string replid_;
-  std::string replid2_;  // the history of our former master, valid up to second_offset_
+  std::string replid2_;  // The previous replication id, valid up to second_offset_.
   std::int64_t second_offset_ = -1;
 
-  std::vector<ReplicaState> replicas_;  // attached
+  std::vector<ReplicaState> replicas_;  // The connected replicas.
   std::vector<ExternalReplica> external_replicas_;
-  std::vector<Replication*> configured_;     // replicas that are told to follow us
-  std::vector<Replication*> pending_syncs_;  // asked while we were frozen
+  std::vector<Replication*> configured_;     // All replicas of this server, connected or not.
+  std::vector<Replication*> pending_syncs_;  // Sync requests received while the server was busy.
   Syncs syncs_;
   std::int64_t good_ = 0;
   SimTime good_as_of_{};
-  bool too_few_replicas_ = false;  // replicas, as the world was told
-  Timer min_replicas_timer_;       // looks whether it still does
+  bool too_few_replicas_ = false;  // The state last reported to the observer.
+  Timer min_replicas_timer_;
   Timer sync_due_;
   Timer ping_due_;
-  Timer timeout_timer_;  // of either role: a peer may have been silent for too long
+  Timer timeout_timer_;  // Checks repl-timeout, in either role.
 
   Replication* master_ = nullptr;
   Link link_ = Link::none;
-  int stream_database_ = 0;  // that the master's stream is about
-  std::uint64_t epoch_ = 0;  // of the link: what belongs to an earlier one is void
+  int stream_database_ = 0;  // The database of the last SELECT received from the master.
+  std::uint64_t epoch_ = 0;  // Incremented when the link drops, to invalidate its pending events.
   FaultedLinks held_;
   FaultedLinks acks_held_;
   FaultedLinks broken_;
   bool is_held() const { return held_.affects(master_); }
   bool are_acks_held() const { return acks_held_.affects(master_); }
   bool is_link_broken() const { return broken_.affects(master_); }
-  bool handshake_held_ = false;  // the handshake does, on a link that is held
-  SimTime heartbeats_since_{};   // our acknowledgements go out once a second
-  SimTime pinged_since_{};       // the master's PINGs come
+  bool handshake_held_ = false;  // The handshake is waiting for a held link to heal.
+  SimTime heartbeats_since_{};   // Since when this replica's ACKs have been reaching the master.
+  SimTime pinged_since_{};       // Since when the master's PINGs have been arriving.
   LastContact master_contact_ = {};
-  // When our master had heard of us at the begin of a world in which both had been up for long;
-  // until it does so in this world.
+  // With ServerOptions::initial_uptime, makes this replica count as good until its first real ACK.
   std::optional<LastContact> initial_contact_;
-  SimTime link_changed_{};  // came up, or went down
+  SimTime link_changed_{};  // When the link last came up or went down.
   Inbox inbox_;
   Timer inbox_timer_;
   Timer ack_timer_;
   Timer ack_due_;
-  std::vector<Ack> acks_;  // on their way to the master
+  std::vector<Ack> acks_;  // ACKs in flight to the master.
   std::int64_t ack_sent_ = -1;
   std::int64_t fsync_sent_ = -1;
 };

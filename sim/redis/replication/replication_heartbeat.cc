@@ -1,7 +1,6 @@
-// Signs of life between a master and its replicas: who was last heard when, by the hearer's wall
-// clock (FID-N2, N4, N5). Acknowledgements that bring no news cost no kernel events: when the last
-// one came is worked out when somebody looks, and before it would be forgotten. So is when the last
-// PING came, which a replica hears though it may not run commands.
+// Replication heartbeats, repl-timeout and min-replicas-to-write. ACKs that repeat an offset are
+// not simulated as events. The time of the last ACK or PING is instead computed on demand, and just
+// before a pause, link fault or clock change would make that computation impossible.
 #include <algorithm>
 #include <utility>
 
@@ -16,7 +15,7 @@ namespace {
 
 constexpr Duration kCronPeriod = std::chrono::seconds(1);
 
-// The last of the instants `first` + k * `period` that is before `before`.
+// Returns the latest time `first` + k * `period` earlier than `before`, or `first` if none is.
 SimTime last_tick_before(SimTime first, Duration period, SimTime before) {
   const Duration since = before - first - Duration(1);
   return since < Duration::zero() ? first : first + since / period * period;
@@ -28,12 +27,12 @@ std::int64_t Replication::wall_second(SimTime at) const {
   return server_.data().wall().read(at) / kCronPeriod;
 }
 
-// The server's cron looks after replication once a second.
+// Returns the time of the last replicationCron() run up to `at`. It runs once a second.
 SimTime Replication::tick_before(SimTime at) const {
   return last_tick_before(server_.started(), kCronPeriod, at + Duration(1));
 }
 
-// -- a master's view
+// -- Master side
 
 bool Replication::sends_heartbeats() const {
   return link_ == Link::connected && server_.running() && !server_.paused() && !are_acks_held();
@@ -41,9 +40,9 @@ bool Replication::sends_heartbeats() const {
 
 void Replication::update_replica_contact(ReplicaState& state, SimTime before) {
   if (!state.online || !state.replica->sends_heartbeats()) return;
-  const SimTime beat = last_tick_before(state.replica->link_changed_, kCronPeriod, before);
-  if (beat < state.replica->heartbeats_since_ || beat <= state.last_contact.at) return;
-  state.last_contact = {beat, wall_second(beat)};
+  const SimTime last_ack = last_tick_before(state.replica->link_changed_, kCronPeriod, before);
+  if (last_ack < state.replica->heartbeats_since_ || last_ack <= state.last_contact.at) return;
+  state.last_contact = {last_ack, wall_second(last_ack)};
 }
 
 void Replication::count_good(SimTime at) {
@@ -79,7 +78,7 @@ bool Replication::refuses_writes() {
   return too_few;
 }
 
-// Enough of them may be back though nobody writes: it is looked at once a second.
+// Notifies the observer of a change. Rechecks every second, so recovery is seen without a write.
 void Replication::report_too_few_replicas(bool too_few) {
   if (too_few != std::exchange(too_few_replicas_, too_few)) {
     server_.observer().refuses_writes(server_.options().node, too_few);
@@ -116,7 +115,7 @@ std::int64_t Replication::lag(std::size_t index) {
   return wall_second(now) - replicas_[index].last_contact.second;
 }
 
-// Its acknowledgements no longer come.
+// Records the replica's last ACK and starts the repl-timeout countdown.
 void Replication::on_acks_stopped(Replication& replica) {
   refresh_good();
   ReplicaState* state = find(replica);
@@ -153,7 +152,7 @@ SimTime Replication::ping_before(SimTime at) const {
   return last_tick_before(server_.started(), ping_period(), at);
 }
 
-// FID-R2: a PING in the stream, which moves the offset as any other command does.
+// Schedules the next PING to the replicas. Like any command, it advances the replication offset.
 void Replication::arm_ping() {
   const SimTime next = ping_before(server_.kernel().now() + Duration(1)) + ping_period();
   ping_due_.arm(server_.kernel(), next, {&Replication::on_ping_due, this, generation_, kPingDue});
@@ -168,7 +167,7 @@ void Replication::on_ping_due(void* self, std::uint64_t generation) {
   replication.arm_ping();
 }
 
-// Not while a replica that is to take over waits until it has everything.
+// Sends a PING, except during a manual failover, when the offset must not move.
 void Replication::ping() {
   const bool manual_failover_active =
       server_.manual_failover().on() ||
@@ -178,7 +177,7 @@ void Replication::ping() {
   feed({&ping, 1});
 }
 
-// -- a replica's view
+// -- Replica side
 
 bool Replication::is_pinged() const {
   return link_ == Link::connected && master_->server_.running() && !master_->server_.paused() &&
@@ -215,9 +214,9 @@ void Replication::drop_timed_out_master() {
   }
 }
 
-// -- of both
+// -- Both roles
 
-// A frozen server counts nothing: what it had let in before, it lets in until its cron runs.
+// Freezes the count of good replicas, so commands queued during the pause see the stale count.
 void Replication::before_pause() {
   refresh_good();
   good_as_of_ = SimTime::max();
@@ -225,8 +224,7 @@ void Replication::before_pause() {
   for (const ReplicaState& state : replicas_) state.replica->on_pings_stopped();
 }
 
-// What has arrived is read before any silence is noticed. A link that was lost meanwhile is made
-// anew.
+// Counts buffered heartbeats before checking for timeouts, and reconnects if the link was lost.
 void Replication::after_resume() {
   const SimTime now = server_.kernel().now();
   heartbeats_since_ = now;
@@ -265,14 +263,14 @@ void Replication::before_clock_change() {
 
 void Replication::clock_changed() { schedule_timeout_check(); }
 
-// At the next tick; a step of the clock may have made the silence too long.
+// Checks repl-timeout at the next cron tick, because a pause or clock jump may have exceeded it.
 void Replication::schedule_timeout_check() {
   if (!server_.running() || (master_ == nullptr && replicas_.empty())) return;
   timeout_timer_.arm(server_.kernel(), tick_before(server_.kernel().now()) + kCronPeriod,
                      {&Replication::on_timeout_check, this, generation_, kReplicationTimeout});
 }
 
-// At the first tick at which it has lasted for too long.
+// Schedules a check for the first cron tick at which repl-timeout has passed since `since`.
 void Replication::arm_timeout(const LastContact& since) {
   const std::int64_t timeout = server_.config().number(Setting::repl_timeout);
   const Duration end = std::chrono::seconds(since.second + timeout + 1);
@@ -286,7 +284,7 @@ void Replication::on_timeout_check(void* self, std::uint64_t generation) {
   auto& replication = *static_cast<Replication*>(self);
   if (generation != replication.generation_) return;
   replication.timeout_timer_.fired();
-  if (replication.server_.paused()) return;  // after_resume() looks
+  if (replication.server_.paused()) return;  // after_resume() schedules another check.
   replication.refresh_good();
   replication.drop_timed_out_master();
   replication.drop_timed_out_replicas();

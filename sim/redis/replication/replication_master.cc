@@ -1,4 +1,4 @@
-// A master's part in replication: numbering effects, feeding replicas, counting their acks.
+// The master side of replication: accepting syncs, feeding replicas and counting their ACKs.
 #include <algorithm>
 #include <string>
 #include <utility>
@@ -30,7 +30,7 @@ std::string encode_command(const Command& command) {
 
 }  // namespace
 
-// The first replica makes a master keep a stream; a new history begins with it.
+// Creates the backlog and a new replication id when the first replica connects.
 void Replication::create_backlog() {
   if (has_backlog_) return;
   has_backlog_ = true;
@@ -79,13 +79,12 @@ Message& Replication::message_to(ReplicaState& state, Message::Kind kind) {
   Instance& receiver = state.replica->server_;
   const Duration delay =
       server_.host().replication_delay(server_.options().node, receiver.options().node);
-  // The stream leaves when the append-only file is safe, as the reply does (FID-P1).
+  // Under `appendfsync always`, replicas get a write only after its fsync, as the client does.
   const SimTime arrival = server_.kernel().now() + server_.disk().pending_fsync_time() + delay;
   state.last_arrival = std::max(state.last_arrival, arrival);
   return state.replica->inbox_.add(kind, state.last_arrival);
 }
 
-// Somebody repeats from now on what changes.
 void Replication::start_feeding() {
   create_backlog();
   if (server_.data().master()) server_.propagation().set_replicas(this);
@@ -99,7 +98,7 @@ void Replication::accept(Replication& replica) {
     return;
   }
   if (server_.loading() || (master_ != nullptr && link_ != Link::connected)) {
-    return replica.refused();  // Redis: -LOADING, -NOMASTERLINK
+    return replica.refused();  // Redis replies -LOADING or -NOMASTERLINK.
   }
   start_feeding();
   const SimTime now = server_.kernel().now();
@@ -118,8 +117,7 @@ void Replication::accept(Replication& replica) {
   start_due_syncs();
 }
 
-// FID-R10: a snapshot that goes straight to sockets waits for more replicas, by the whole seconds
-// of the wall clock, looked at once a second.
+// Starts pending full syncs. Diskless ones wait for the first tick after repl-diskless-sync-delay.
 void Replication::start_due_syncs() {
   const auto waits = [](const ReplicaState& state) { return state.waits_for_sync; };
   const auto first = std::find_if(replicas_.begin(), replicas_.end(), waits);
@@ -167,9 +165,7 @@ void Replication::send_full_resync(ReplicaState& state) {
 }
 
 void Replication::accept_pending() {
-  std::vector<Replication*> pending;
-  pending.swap(pending_syncs_);
-  for (Replication* replica : pending) accept(*replica);
+  for (Replication* replica : std::exchange(pending_syncs_, {})) accept(*replica);
 }
 
 Replication::ReplicaState* Replication::find(const Replication& replica) {
@@ -188,7 +184,7 @@ void Replication::remove_replica(Replication& replica) {
   recount();
 }
 
-// They come back at once and learn of the new history.
+// Disconnects all replicas, so that they reconnect and learn the new replication id.
 void Replication::disconnect_replicas() {
   disconnect_external_replicas();
   std::vector<ReplicaState> replicas;
@@ -258,7 +254,7 @@ void Replication::handle_ack(Replication& replica, std::int64_t offset, std::int
 
 // -- External replicas
 
-// It gets the data of now, at once, and whatever changes them from now on.
+// Sends the client an RDB snapshot immediately and subscribes it to the replication stream.
 bool Replication::add_external_replica(SessionId session, bool with_id) {
   start_feeding();
   server_.data().catch_up();
@@ -273,7 +269,7 @@ bool Replication::add_external_replica(SessionId session, bool with_id) {
   if (!server_.host().send_bytes(session, wire)) return false;
   ++syncs_.full;
   external_replicas_.push_back({session});
-  selected_ = kAnyDatabase;  // the stream has not said it to this one
+  selected_ = kAnyDatabase;  // Force a SELECT for the new replica.
   return true;
 }
 

@@ -1,4 +1,4 @@
-// A replica's part in replication: connecting, synchronizing, following the stream, acknowledging.
+// The replica side of replication: connecting, syncing, applying the stream and sending ACKs.
 #include <algorithm>
 #include <utility>
 
@@ -17,7 +17,7 @@ void Replication::follow(Replication& master) {
   const bool was_master = master_ == nullptr;
   if (!was_master) leave_master();
   if (was_master) {
-    server_.propagation().set_replicas(nullptr);  // nor what this transaction has changed so far
+    server_.propagation().set_replicas(nullptr);  // Also skips the current MULTI's effects.
     server_.ack_waiters().disconnect_all();
     server_.blocked_clients().disconnect_all();
     server_.data().set_master(false);
@@ -32,7 +32,7 @@ void Replication::follow(Replication& master) {
     initial_contact_ = {link_changed_, master.wall_second(link_changed_)};
     master.recount();
   }
-  // Later versions keep their replicas until they know whether they go on from where they are.
+  // Redis 6.2 disconnects its replicas here. Later versions wait for the result of the resync.
   if ((server_.version().missing_commands & kSince70) != 0) disconnect_replicas();
   connect();
 }
@@ -46,7 +46,7 @@ void Replication::leave_master() {
   link_ = Link::none;
 }
 
-// FID-R7: a new history, the old one valid up to here.
+// Becomes a master with a new replication id. The old id remains valid up to the current offset.
 void Replication::promote() {
   if (master_ == nullptr) return;
   leave_master();
@@ -82,12 +82,10 @@ void Replication::on_sync(void* self, std::uint64_t epoch) {
   replica.master_->accept(replica);
 }
 
-// FID-R11: a lost link is tried again once a second.
+// Schedules a reconnect. Like Redis, a replica retries once a second.
 void Replication::connect_later() {
   if (link_ != Link::down || is_link_broken() || master_ == nullptr) return;
-  const SimTime now = server_.kernel().now();
-  constexpr Duration kSecond = std::chrono::seconds(1);
-  const SimTime at = link_changed_ + ((now - link_changed_) / kSecond + 1) * kSecond;
+  const SimTime at = next_tick(link_changed_, std::chrono::seconds(1), server_.kernel().now());
   server_.kernel().at(at, {&Replication::on_reconnect, this, epoch_, kReconnect});
 }
 
@@ -102,7 +100,7 @@ void Replication::on_reconnect(void* self, std::uint64_t epoch) {
   if (epoch == replica.epoch_ && replica.link_ == Link::down) replica.connect();
 }
 
-// What was sent by a master that died is still delivered; what the network holds, when it is free.
+// Drops the link. With `keep_in_flight`, writes that the master has already sent are still applied.
 void Replication::lose_link(bool keep_in_flight) {
   initial_contact_.reset();
   if (master_ != nullptr) master_->remove_replica(*this);
@@ -175,8 +173,7 @@ void Replication::read_stream() {
   }
 }
 
-// CLIENT PAUSE holds the master's commands as those of any client; the acknowledgements go on
-// (FID-N5).
+// Returns true if CLIENT PAUSE on this replica postpones the message. ACKs continue meanwhile.
 bool Replication::is_postponed(const Message& message) {
   if (message.kind != Message::Kind::effects) return false;
   const ClientPause::Kind pause = server_.client_pause().kind();
@@ -210,7 +207,7 @@ void Replication::link_is_up() {
   link_ = Link::connected;
   link_changed_ = server_.kernel().now();
   heartbeats_since_ = pinged_since_ = link_changed_;
-  send_ack(backlog_.offset());  // brings us online at the master
+  send_ack(backlog_.offset());  // The master marks this replica online at its first ACK.
   arm_ack();
 }
 
@@ -237,7 +234,7 @@ void Replication::adopt(const std::string& replid) {
   disconnect_replicas();
 }
 
-// FID-R8: what we had and the master has not is gone.
+// Applies a full resync, which discards any data that the master does not have.
 void Replication::load(Message& message) {
   server_.data().replace(message.data->keys, history::DropCause::resync);
   server_.scripts().forget_libraries();
@@ -273,7 +270,7 @@ void Replication::on_ack(void* self, std::uint64_t generation) {
   replica.deliver_acks();
 }
 
-// A frozen master reads them when it goes on.
+// Delivers the ACKs that have arrived. If the master is busy, its catch_up() delivers them later.
 void Replication::deliver_acks() {
   const SimTime now = server_.kernel().now();
   while (!acks_.empty() && acks_.front().arrival <= now) {
@@ -293,12 +290,10 @@ bool Replication::has_unacked_progress() const {
   return reports_fsyncs && fsync_sent_ >= 0 && fsync_sent_ < backlog_.offset();
 }
 
-// FID-R1: once a second. Only when there is news: repeating an offset changes nothing.
+// Schedules the once-per-second ACK, unless it would only repeat the previous offsets.
 void Replication::arm_ack() {
   if (link_ != Link::connected || !has_unacked_progress()) return;
-  constexpr Duration kSecond = std::chrono::seconds(1);
-  const SimTime now = server_.kernel().now();
-  const SimTime at = link_changed_ + ((now - link_changed_) / kSecond + 1) * kSecond;
+  const SimTime at = next_tick(link_changed_, std::chrono::seconds(1), server_.kernel().now());
   ack_due_.arm(server_.kernel(), at, {&Replication::on_ack_due, this, generation_, kAckDue});
 }
 

@@ -1,4 +1,4 @@
-// How a sentinel shows what it looks after.
+// Formats monitored instances for SENTINEL commands, INFO and events.
 #pragma once
 
 #include <string>
@@ -8,12 +8,12 @@
 
 namespace holdfast::sim::redis {
 
-std::string name_of(const Monitored& instance);  // a master's own, "host:port", a sentinel's id
+std::string name_of(const Monitored& instance);  // The master name, "host:port" or sentinel id.
 std::string_view kind_name(MonitoredKind kind);  // "master", "slave", "sentinel"
 
-// The map of fields that SENTINEL MASTER, REPLICAS and SENTINELS show.
+// Returns the fields that SENTINEL MASTER, REPLICAS and SENTINELS show.
 Reply describe(const Monitored& instance, WallMs now);
-// "master0:name=..." of INFO, behind the colon.
+// Returns the value of a "master0:" line in INFO.
 std::string info_line(const MasterSet& set);
 
 }  // namespace holdfast::sim::redis

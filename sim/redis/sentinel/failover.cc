@@ -1,4 +1,4 @@
-// The steps of a failover: one a tick (FID-T3, T4, T10, T14).
+// Sentinel's failover state machine, which advances by at most one state per tick.
 #include <algorithm>
 #include <map>
 #include <string>
@@ -16,7 +16,7 @@ constexpr WallMs kElectionTimeout = 10'000;
 constexpr WallMs kReconfigureTimeout = 10'000;
 
 constexpr WallMs kMaxPingAge = 5000;
-constexpr WallMs kFreshInfo = 5000;  // while the master is down; INFO comes every second then
+constexpr WallMs kFreshInfo = 5000;  // The INFO age limit while the master is down.
 constexpr WallMs kOldInfo = 30'000;
 
 bool is_better(const Monitored& one, const Monitored& other) {
@@ -103,14 +103,14 @@ void Sentinel::send_promotion(MasterSet& set) {
   enter(set, FailoverState::wait_promotion);
 }
 
-// That it is a master now is seen in its INFO.
+// Checks only the timeout. process_info() detects a successful promotion.
 void Sentinel::wait_for_promotion(MasterSet& set) {
   if (now() - set.failover_state_since <= set.failover_timeout()) return;
   emit("-failover-abort-slave-timeout", set.master);
   abort_failover(set);
 }
 
-// FID-T3. Its clients and subscribers are disconnected: they look for the master again.
+// Sends SLAVEOF (NO ONE for null), and disconnects clients so that they rediscover the master.
 void Sentinel::send_replica_of(Monitored& instance, const NodeAddress* master) {
   const std::string port = master == nullptr ? "ONE" : std::to_string(master->port);
   send_command(instance, Command{"MULTI"}, ReplyHandler::other);
@@ -122,7 +122,7 @@ void Sentinel::send_replica_of(Monitored& instance, const NodeAddress* master) {
   send_command(instance, Command{"EXEC"}, ReplyHandler::other);
 }
 
-// A few replicas at a time: while one loads the new master's data it serves nobody.
+// Points the replicas at the new master, at most parallel-syncs at a time.
 void Sentinel::reconfigure_replicas(MasterSet& set) {
   auto busy = std::count_if(set.replicas.begin(), set.replicas.end(), [](const auto& replica) {
     return replica->is(kReconfigureSent | kReconfiguring);
@@ -172,7 +172,7 @@ void Sentinel::abort_failover(MasterSet& set) {
   set.promoted = nullptr;
 }
 
-// The replicas are found again, the old master is one of them now; the sentinels stay.
+// Starts monitoring `to` as the master and the old master as a replica. Keeps the known sentinels.
 void Sentinel::switch_master(MasterSet& set, const NodeAddress& to) {
   const NodeAddress from = set.master.address;
   publish_event("+switch-master",
@@ -222,17 +222,17 @@ const std::string& Sentinel::vote(MasterSet& set, std::uint64_t epoch, std::stri
     master.leader = candidate;
     master.leader_epoch = epoch_;
     publish_event("+vote-for-leader", master.leader + " " + std::to_string(epoch_));
-    // Who voted for another does not start a failover of its own for a while.
+    // After voting for another sentinel, delay this sentinel's own failover attempt.
     if (master.leader != id_) set.failover_started = now() + desync();
   }
   vote_epoch = master.leader_epoch;
   return master.leader;
 }
 
-// Up to a second, so that sentinels do not all begin together.
+// Returns a random delay of under a second, so that sentinels do not start failovers together.
 WallMs Sentinel::desync() { return static_cast<WallMs>(random_.below(1000)); }
 
-// Who has the votes of a majority of all sentinels, and of the quorum; empty: nobody.
+// Returns the id of the sentinel whose votes reach both a majority and the quorum, or "".
 std::string Sentinel::elect_leader(MasterSet& set, std::uint64_t epoch) {
   std::map<std::string, int> votes;
   for (const auto& sentinel : set.sentinels) {
@@ -246,7 +246,7 @@ std::string Sentinel::elect_leader(MasterSet& set, std::uint64_t epoch) {
       max_votes = count;
     }
   }
-  // The own vote goes to the one who leads, or to oneself.
+  // Vote for the leading candidate, or for this sentinel if there is none.
   std::uint64_t vote_epoch = 0;
   const std::string own = vote(set, epoch, winner.empty() ? id_ : winner, vote_epoch);
   if (!own.empty() && vote_epoch == epoch && ++votes[own] > max_votes) {

@@ -1,4 +1,4 @@
-// Subjectively and objectively down (FID-T1).
+// Decides when an instance is subjectively down (SDOWN) or objectively down (ODOWN).
 #include <string>
 
 #include "sim/redis/sentinel/sentinel.h"
@@ -8,8 +8,8 @@ namespace holdfast::sim::redis {
 
 namespace {
 
-constexpr WallMs kMinReconnectPeriod = 15'000;  // a connection younger than this is not replaced
-constexpr WallMs kPubsubIdleTimeout = 6'000;    // one on which hellos should have come
+constexpr WallMs kMinReconnectPeriod = 15'000;  // A younger connection is never replaced.
+constexpr WallMs kPubsubIdleTimeout = 6'000;    // Three hello periods.
 constexpr WallMs kWrongRoleTimeout = 20'000;
 constexpr WallMs kAskPeriod = 1000;
 constexpr WallMs kReplyValidity = 5000;
@@ -68,7 +68,7 @@ void Sentinel::check_objectively_down(MasterSet& set) {
   master.flags ^= kObjectivelyDown;
 }
 
-// The question is also the request for a vote once a failover has begun.
+// Sends SENTINEL is-master-down-by-addr. During a failover, this also requests the peer's vote.
 void Sentinel::ask_other_sentinels(MasterSet& set, bool force) {
   const WallMs time = now();
   for (const auto& sentinel : set.sentinels) {
@@ -80,11 +80,11 @@ void Sentinel::ask_other_sentinels(MasterSet& set, bool force) {
     if (!set.master.is(kSubjectivelyDown) || sentinel->link.disconnected) continue;
     if (!force && age < kAskPeriod) continue;
     const bool votes = set.failover != FailoverState::none;
-    Command question{"SENTINEL", "is-master-down-by-addr", set.master.address.host};
-    question.add(std::int64_t{set.master.address.port});
-    question.add(static_cast<std::int64_t>(epoch_));
-    question.add(votes ? std::string_view(id_) : std::string_view("*"));
-    send_command(*sentinel, std::move(question), ReplyHandler::master_down);
+    Command request{"SENTINEL", "is-master-down-by-addr", set.master.address.host};
+    request.add(std::int64_t{set.master.address.port});
+    request.add(static_cast<std::int64_t>(epoch_));
+    request.add(votes ? std::string_view(id_) : std::string_view("*"));
+    send_command(*sentinel, std::move(request), ReplyHandler::master_down);
   }
 }
 

@@ -1,4 +1,4 @@
-// How a sentinel keeps in contact with what it looks after: connections, PING, INFO, hello.
+// Sentinel's periodic traffic with monitored instances: reconnects, PING, INFO and hello messages.
 #include <algorithm>
 #include <array>
 #include <string>
@@ -26,7 +26,7 @@ void send_auth(const Monitored& instance, SentinelConnection& connection) {
   connection.send(std::move(login.add(options.password)), ReplyHandler::none);
 }
 
-// sentinel's host, port, id, epoch; master's name, host, port, configuration epoch.
+// The sender's host, port, id and epoch, then the master's name, host, port and config epoch.
 using HelloFields = std::array<std::string_view, 8>;
 
 bool split_hello(std::string_view message, HelloFields& fields) {
@@ -109,7 +109,7 @@ void Sentinel::ping(Monitored& instance) {
   if (link.ping_pending_since == 0) link.ping_pending_since = link.last_ping;
 }
 
-// While an answer is out, INFO and hello are sent again with each tick, as Redis does.
+// Sends the commands that are due. Like Redis, resends INFO and hello each tick until they succeed.
 void Sentinel::send_periodic_commands(Monitored& instance) {
   InstanceLink& link = instance.link;
   if (link.disconnected || link.pending >= kMaxPendingCommands) return;
@@ -149,7 +149,7 @@ void Sentinel::handle_reply(Monitored& from, ReplyHandler handler, const Reply& 
   }
 }
 
-// A server that loads, or whose master is down, is there.
+// Handles a PING reply. LOADING and MASTERDOWN errors also count as signs of availability.
 void Sentinel::process_pong(Monitored& instance, const Reply& reply) {
   InstanceLink& link = instance.link;
   const std::string_view text = reply.text;

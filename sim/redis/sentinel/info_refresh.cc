@@ -1,4 +1,4 @@
-// What a sentinel learns from an INFO answer, and does about it.
+// Processes INFO replies, like sentinelRefreshInstanceInfo(): finds replicas and corrects roles.
 #include <algorithm>
 #include <string>
 
@@ -10,10 +10,10 @@ namespace holdfast::sim::redis {
 
 namespace {
 
-constexpr WallMs kRoleChangeWait = 8000;  // newer configurations may still arrive (FID-T7)
+constexpr WallMs kRoleChangeWait = 8000;  // Leaves time for a newer configuration to arrive.
 constexpr WallMs kMaxInfoAge = 20'000;
 
-// Calls visit(name, value) for each line.
+// Calls visit(name, value) for each "name:value" line.
 template <class Visitor>
 void each_line(std::string_view text, Visitor visit) {
   while (!text.empty()) {
@@ -25,7 +25,7 @@ void each_line(std::string_view text, Visitor visit) {
   }
 }
 
-// "ip=n2,port=6379,state=online,..."
+// Returns field `name` of a list such as "ip=n2,port=6379,state=online".
 std::string_view part(std::string_view value, std::string_view name) {
   while (!value.empty()) {
     const std::size_t end = std::min(value.find(','), value.size());
@@ -127,7 +127,7 @@ void Sentinel::replica_became_master(Monitored& instance) {
     force_hello_update(set);
     return announce_master(set);
   }
-  // It came back as a master, or somebody made it one (FID-T7, T8).
+  // An old master has returned, or a replica was promoted manually. Demote it after a delay.
   if (instance.is(kPromoted) || !looks_sane(set.master)) return;
   if (!has_been_up_for(instance, kRoleChangeWait)) return;
   if (now() - instance.role_reported <= kRoleChangeWait) return;

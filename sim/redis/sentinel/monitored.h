@@ -1,6 +1,4 @@
-// What a sentinel knows of each process that it looks after: masters, their replicas, the other
-// sentinels. Instants are milliseconds of the sentinel's own wall clock, as everything Sentinel
-// decides by (FID-E3).
+// A sentinel's state for each master, replica and peer. Times are on the sentinel's wall clock.
 #pragma once
 
 #include <cstdint>
@@ -22,33 +20,33 @@ enum class MonitoredKind : std::uint8_t { master, replica, sentinel };
 enum MonitoredFlags : std::uint32_t {
   kSubjectivelyDown = 1,
   kObjectivelyDown = 1 << 1,
-  kReportsMasterDown = 1 << 2,  // a sentinel: it said that the master is down
+  kReportsMasterDown = 1 << 2,  // This peer sentinel considers the master down.
   kFailingOver = 1 << 3,
   kPromoted = 1 << 4,
   kReconfigureSent = 1 << 5,
   kReconfiguring = 1 << 6,
   kReconfigured = 1 << 7,
-  kForced = 1 << 8,    // a failover that was asked for: no election
-  kRebooted = 1 << 9,  // a master that has not answered PONG since
+  kForced = 1 << 8,    // SENTINEL FAILOVER, which skips the election.
+  kRebooted = 1 << 9,  // The master has restarted and not yet replied PONG.
 };
 
-// The two connections to one process, and what their activity says.
+// The two connections to an instance and their activity, like Redis's instanceLink.
 struct InstanceLink {
   InstanceLink(Sentinel& sentinel, Monitored& target)
       : commands(sentinel, target), events(sentinel, target) {}
 
   SentinelConnection commands;
-  SentinelConnection events;  // what is published there; not to sentinels
-  bool disconnected = true;   // one of those that there should be is missing
-  int pending = 0;            // commands without an answer
-  WallMs last_reconnect = 0;  // to connect
+  SentinelConnection events;  // The pub/sub connection; unused for peer sentinels.
+  bool disconnected = true;   // At least one required connection is closed.
+  int pending = 0;            // The number of commands that await a reply.
+  WallMs last_reconnect = 0;
   WallMs commands_opened = 0;
   WallMs events_opened = 0;
   WallMs last_pubsub_activity = 0;
-  WallMs ping_pending_since = 0;  // the oldest PING without a good answer; 0: none
+  WallMs ping_pending_since = 0;  // When the oldest PING without a valid reply was sent, or 0.
   WallMs last_ping = 0;
-  WallMs last_available = 0;  // when it last answered a PING well
-  WallMs last_pong = 0;       // when it last answered one at all
+  WallMs last_available = 0;  // The time of the last valid reply to PING.
+  WallMs last_pong = 0;       // The time of the last reply to PING, valid or not.
 };
 
 struct Monitored {
@@ -65,15 +63,15 @@ struct Monitored {
   NodeAddress address;
   std::string run_id = {};
   InstanceLink link;
-  WallMs published = 0;  // hello
+  WallMs published = 0;  // When a hello was last published to this instance.
   WallMs subjectively_down_since = 0;
   WallMs objectively_down_since = 0;
   WallMs rebooted_at = 0;
 
-  // -- a master or replica, as its INFO said
-  WallMs refreshed = 0;  // 0: never
+  // -- For masters and replicas, from INFO
+  WallMs refreshed = 0;  // The time of the last INFO reply, or 0.
   bool reports_master = false;
-  WallMs role_reported = 0;  // when it last changed
+  WallMs role_reported = 0;  // When the reported role last changed.
   WallMs master_link_down = 0;
   bool master_link_up = false;
   NodeAddress reported_master = {};
@@ -82,7 +80,7 @@ struct Monitored {
   std::int64_t offset = 0;
   WallMs reconfigure_sent = 0;
 
-  // -- a sentinel; leader also a master: whom we vote for
+  // -- For peer sentinels. On a master, `leader` holds this sentinel's own vote.
   WallMs last_hello = 0;
   WallMs last_master_down_reply = 0;
   std::string leader = {};
@@ -91,7 +89,7 @@ struct Monitored {
 
 enum class FailoverState : std::uint8_t {
   none,
-  wait_start,  // for the election
+  wait_start,  // Waiting for the leader election.
   select_replica,
   send_promotion,
   wait_promotion,
@@ -99,7 +97,7 @@ enum class FailoverState : std::uint8_t {
   update_config,
 };
 
-// A master with everything that belongs to it.
+// A monitored master with its replicas, peer sentinels and failover state.
 struct MasterSet {
   MasterSet(Sentinel& sentinel, const MonitorOptions& monitor, WallMs now);
 
@@ -122,7 +120,7 @@ struct MasterSet {
   WallMs reboot_down_after() const {
     return options.reboot_down_after / std::chrono::milliseconds(1);
   }
-  // The one that clients are told of.
+  // Returns the master address that clients should use.
   const NodeAddress& current() const {
     const bool moved = promoted != nullptr && failover >= FailoverState::reconfigure_replicas;
     return moved ? promoted->address : master.address;

@@ -1,4 +1,4 @@
-// What a sentinel finds in its configuration file when it starts.
+// The initial configuration of a sentinel, equivalent to sentinel.conf.
 #pragma once
 
 #include <cstdint>
@@ -9,13 +9,12 @@
 
 namespace holdfast::sim {
 
-// An address as Redis tells it: in a simulated network a name, on real ports an IP.
+// A server address. The host is a node name in a simulation and an IP address on real ports.
 struct NodeAddress {
   std::string host = {};
   std::uint16_t port = 0;
   friend bool operator==(const NodeAddress&, const NodeAddress&) = default;
 };
-// "host port"
 inline std::string format_address(const NodeAddress& address) {
   return address.host + " " + std::to_string(address.port);
 }
@@ -27,7 +26,7 @@ struct KnownSentinel {
   std::string id;
 };
 
-// As the master and its replicas have renamed it; the first in small letters.
+// A rename-command entry for the monitored servers. `from` is in lower case.
 struct RenamedCommand {
   std::string from, to;
 };
@@ -40,17 +39,17 @@ struct MonitorOptions {
   Duration down_after = std::chrono::seconds(30);
   Duration failover_timeout = std::chrono::minutes(3);
   int parallel_syncs = 1;
-  Duration reboot_down_after{};          // a restarted master may be silent so long; 0: off
-  std::string user = {}, password = {};  // at the master and its replicas; empty: no AUTH
+  Duration reboot_down_after{};          // master-reboot-down-after-period; zero disables it.
+  std::string user = {}, password = {};  // For the monitored servers. No password means no AUTH.
   std::vector<RenamedCommand> renamed = {};
-  std::vector<NodeAddress> replicas = {};  // known from earlier
+  std::vector<NodeAddress> replicas = {};  // The known-replica entries.
   std::vector<KnownSentinel> known_sentinels = {};
 };
 
-// Monitors nothing: it is no sentinel.
+// A server runs in Sentinel mode if `monitors` is not empty.
 struct SentinelOptions {
   std::vector<MonitorOptions> monitors = {};
-  std::string id = {};  // its own, 40 hexadecimal digits
+  std::string id = {};  // This sentinel's id: 40 hexadecimal digits.
   std::uint64_t seed = 0;
 };
 

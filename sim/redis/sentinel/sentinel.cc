@@ -1,4 +1,3 @@
-// A sentinel's life and its timer.
 #include "sim/redis/sentinel/sentinel.h"
 
 #include <string>
@@ -58,7 +57,7 @@ void Sentinel::reset(const SentinelOptions& options) {
 void Sentinel::begin() {
   tilted_ = tick_is_due_ = false;
   last_tick_ = now();
-  // Sentinels were started at different times: their ticks are not in step.
+  // Start the timer at a random phase, because real sentinels do not start at the same instant.
   arm(Duration(static_cast<std::int64_t>(random_.below(100'000'000))));
 }
 
@@ -66,13 +65,12 @@ void Sentinel::crash() {
   ++generation_;
   timer_.stop(server_.kernel());
   for (const auto& set : sets_) {
-    close(set->master.link);
-    for (const auto& replica : set->replicas) close(replica->link);
+    drop_connections(*set);
     for (const auto& sentinel : set->sentinels) close(sentinel->link);
   }
 }
 
-// Epochs, votes, addresses and who belongs to whom are in its file; all else begins anew.
+// Keeps the epochs and the addresses of masters, replicas and peers. Resets everything else.
 void Sentinel::restart() {
   Sets before = std::exchange(sets_, {});
   for (const auto& old : before) {
@@ -120,8 +118,7 @@ void Sentinel::on_tick(void* self, std::uint64_t generation) {
   }
 }
 
-// Its frequency is drawn anew each time, between 10 and 19 a second, so that sentinels do not ask
-// for votes at the same moment again and again.
+// Runs like sentinelTimer(), at a random 10 to 19 Hz, which avoids repeated split votes.
 void Sentinel::tick() {
   retired_.clear();
   check_tilt();
@@ -130,7 +127,7 @@ void Sentinel::tick() {
   arm(std::chrono::milliseconds(1000 / hz));
 }
 
-// FID-T12.
+// Enters TILT mode if the clock went backward or advanced by over two seconds since the last tick.
 void Sentinel::check_tilt() {
   const WallMs time = now();
   const WallMs passed = time - last_tick_;
@@ -207,7 +204,7 @@ MasterSet* Sentinel::find_by_master(const NodeAddress& address) const {
 
 // -- Events
 
-// "slave n2:6379 n2 6379 @ mymaster n1 6379"
+// Publishes an event about an instance, such as "slave n2:6379 n2 6379 @ mymaster n1 6379".
 void Sentinel::emit(std::string_view event, const Monitored& about, std::string_view more) {
   std::string text(kind_name(about.kind));
   text.append(" ").append(name_of(about)).append(" ").append(format_address(about.address));

@@ -1,8 +1,6 @@
-// Sentinel: what makes an Instance a redis-sentinel (FID-T1 to T16): it looks after masters, their
-// replicas and the other sentinels over connections of its own, and fails over. Everything happens
-// in its timer, or when an answer or message arrives; all it decides by is its own wall clock.
-//
-// The order of looks and steps is Redis's, because the measured instants (FID-T5) follow from it.
+// Sentinel mode: monitors masters, replicas and peer sentinels, and performs failovers. All
+// timeouts use the sentinel's wall clock. The steps run in the same order as in Redis's sentinel.c,
+// so that failover timing matches measurements of real sentinels.
 #pragma once
 
 #include <cstdint>
@@ -27,19 +25,19 @@ class Sentinel {
   Sentinel(const Sentinel&) = delete;
   Sentinel& operator=(const Sentinel&) = delete;
 
-  // -- life, with that of its server
-  void reset(const SentinelOptions& options);  // a new run, in a new network
+  // -- Lifecycle
+  void reset(const SentinelOptions& options);
   void crash();
-  void restart();   // from its configuration file, which is written at every change
-  void catch_up();  // after a pause: what has arrived, then the timer
+  void restart();   // Keeps only the state that Redis stores in sentinel.conf.
+  void catch_up();  // After a pause, processes received messages and then the overdue tick.
 
-  // -- for its connections
+  // -- Called by SentinelConnection
   Instance& server() { return server_; }
   void handle_reply(Monitored& from, ReplyHandler handler, const Reply& reply);
   void handle_push(Monitored& from, const Reply& message);
   void link_lost(Monitored& at, const SentinelConnection& connection);
 
-  // -- for its clients' commands
+  // -- Called by command handlers
   using Sets = std::vector<std::unique_ptr<MasterSet>>;
   const std::string& id() const { return id_; }
   const Sets& sets() const { return sets_; }
@@ -50,30 +48,30 @@ class Sentinel {
   MasterSet* find(std::string_view name) const;
   MasterSet* find_by_master(const NodeAddress& address) const;
   void process_hello(std::string_view message);
-  // The vote of that epoch: the first who asked for it.
+  // Votes for `candidate` unless already voted in `epoch`. Returns the latest vote and its epoch.
   const std::string& vote(MasterSet& set, std::uint64_t epoch, std::string_view candidate,
                           std::uint64_t& vote_epoch);
   Monitored* choose_replica(MasterSet& set) const;
   void start_failover(MasterSet& set);
   void reset_master(MasterSet& set);  // SENTINEL RESET
   int usable_sentinels(const MasterSet& set) const;
-  void monitor(const MonitorOptions& options);  // one more; its name must be free
+  void monitor(const MonitorOptions& options);  // The master's name must not be in use.
   void remove(MasterSet& set);
-  void drop_connections(MasterSet& set);  // to the master and its replicas, which are opened anew
+  void drop_connections(MasterSet& set);  // Forces a reconnect to the master and its replicas.
   void emit(std::string_view event, const Monitored& about, std::string_view more = {});
 
  private:
-  // -- the timer
+  // -- Timer (sentinel.cc)
   void begin();
   static void on_tick(void* self, std::uint64_t generation);
   void tick();
   void arm(Duration delay);
   void check_tilt();
   void handle_set(MasterSet& set);
-  bool handle_instance(Monitored& instance);  // false: the sentinel is tilted
+  bool handle_instance(Monitored& instance);  // Returns false in TILT mode.
   void handle_master(MasterSet& set);
 
-  // -- contact
+  // -- Heartbeats (heartbeat.cc)
   void reconnect(Monitored& instance);
   void send_periodic_commands(Monitored& instance);
   void ping(Monitored& instance);
@@ -83,13 +81,13 @@ class Sentinel {
   void send_command(Monitored& instance, Command command, ReplyHandler handler);
   static void close(InstanceLink& link);
 
-  // -- down
+  // -- SDOWN and ODOWN (failure_detection.cc)
   void check_subjectively_down(Monitored& instance);
   void check_objectively_down(MasterSet& set);
   void ask_other_sentinels(MasterSet& set, bool force);
   void process_master_down_reply(Monitored& from, const Reply& reply);
 
-  // -- failover
+  // -- Failover (failover.cc)
   bool start_failover_if_needed(MasterSet& set);
   std::string elect_leader(MasterSet& set, std::uint64_t epoch);
   WallMs desync();
@@ -106,7 +104,7 @@ class Sentinel {
   void reset_set(MasterSet& set);
   void send_replica_of(Monitored& instance, const NodeAddress* master);
 
-  // -- what INFO says
+  // -- INFO replies (info_refresh.cc)
   void process_info(Monitored& instance, std::string_view text);
   void note_reboot(Monitored& instance);
   void add_replica(MasterSet& set, NodeAddress address);
@@ -118,10 +116,10 @@ class Sentinel {
   bool looks_sane(const Monitored& master) const;
   bool has_been_up_for(const Monitored& instance, WallMs time) const;
 
-  // -- events
+  // -- Events and membership
   void publish_event(std::string_view event, std::string_view text);
   void learn_epoch(std::uint64_t epoch);
-  void announce_master(const MasterSet& set);  // the world: whom clients are told of
+  void announce_master(const MasterSet& set);  // Reports the current master to the observer.
   Monitored& add_sentinel(MasterSet& set, NodeAddress address, std::string_view id);
   void retire(std::vector<std::unique_ptr<Monitored>>& instances);
 
@@ -134,9 +132,9 @@ class Sentinel {
   WallMs last_tick_ = 0;
   Random random_;
   Timer timer_;
-  bool tick_is_due_ = false;  // while the server was stopped
+  bool tick_is_due_ = false;  // A tick was missed while the server was busy.
   std::uint64_t generation_ = 0;
-  // Dismissed while one of their messages may be in hand: gone with the next tick.
+  // Removed instances. They are freed at the next tick, because a handler may still be using them.
   std::vector<std::unique_ptr<Monitored>> retired_;
 };
 

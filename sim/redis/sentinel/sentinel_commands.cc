@@ -1,4 +1,4 @@
-// What a sentinel answers to its clients and to other sentinels.
+// The commands that a server accepts in Sentinel mode.
 #include <algorithm>
 #include <iterator>
 #include <limits>
@@ -17,7 +17,7 @@ namespace holdfast::sim::redis {
 
 namespace {
 
-// The master of that name, or null after an error answer.
+// Looks up a master name argument. If it is unknown, replies with an error and returns null.
 MasterSet* named_master(Execution& run, std::size_t argument) {
   MasterSet* const set = run.server.sentinel()->find(run[argument]);
   if (set == nullptr) run.error("ERR No such master with that name");
@@ -51,7 +51,6 @@ void sentinel_sentinels(Execution& run) {
   if (const MasterSet* const set = named_master(run, 2)) describe_all(run, set->sentinels);
 }
 
-// FID-T6.
 void sentinel_master_address(Execution& run) {
   const MasterSet* const set = run.server.sentinel()->find(run[2]);
   if (set == nullptr) return run.no_array();
@@ -60,7 +59,7 @@ void sentinel_master_address(Execution& run) {
   run.element(IntegerText(set->current().port).view());
 }
 
-// FID-T1: an opinion for whoever asks, and a vote for who asks with its id.
+// Implements SENTINEL is-master-down-by-addr. A run id other than "*" also requests a vote.
 void sentinel_master_down(Execution& run) {
   Sentinel& sentinel = *run.server.sentinel();
   std::int64_t port = 0;
@@ -126,7 +125,7 @@ void reset_masters(Execution& run) {
   run.number(count);
 }
 
-// Other sentinels say hello here, and nobody anything else.
+// Implements PUBLISH, which a sentinel accepts only for hello messages.
 void sentinel_publish(Execution& run) {
   if (run[1] != kHelloChannel) {
     return run.error("ERR Only HELLO messages are accepted by Sentinel instances.");
@@ -165,7 +164,7 @@ void sentinel_info(Execution& run) {
 
 constexpr std::int64_t kMaxPort = 65535;
 
-// Names are resolved only in a simulated network, in which they are the addresses.
+// Returns true for an IP address or for the name of a simulated server. DNS is never used.
 bool is_resolvable(Instance& server, const NodeAddress& address) {
   const std::string_view host = address.host;
   const bool is_ipv6 = host.find(':') != std::string_view::npos &&
@@ -177,7 +176,7 @@ bool is_resolvable(Instance& server, const NodeAddress& address) {
   return named != nullptr && named->options().address() == address;
 }
 
-// More than 292 years are 292 years.
+// Converts milliseconds to a Duration, saturating at about 292 years.
 Duration from_ms(std::int64_t count) {
   constexpr auto kMax = Duration::max() / std::chrono::milliseconds(1);
   return std::chrono::milliseconds(std::min<std::int64_t>(count, kMax));
@@ -200,12 +199,12 @@ constexpr NumberOption kNumberOptions[] = {
      [](auto& all, auto value) { all.reboot_down_after = from_ms(value); }},
 };
 
-// One option behind SENTINEL SET <master>.
+// One option of SENTINEL SET <master>.
 struct OptionChange {
   Execution& run;
   MasterSet& set;
-  std::size_t at;        // of its name
-  std::size_t size = 0;  // with its name, once it is known
+  std::size_t at;        // The argument index of the option's name.
+  std::size_t size = 0;  // The number of arguments consumed, including the name.
   bool is_secret = false;
 
   std::string_view name() const { return run[at]; }
@@ -238,7 +237,7 @@ bool set_number(OptionChange& change, const NumberOption& option) {
   return true;
 }
 
-// False after an error answer. What was changed before stays so.
+// Applies one option, or replies with an error and returns false. Earlier options stay applied.
 bool apply(OptionChange& change) {
   change.size = 2;
   MonitorOptions& options = change.set.options;
@@ -333,7 +332,7 @@ constexpr CommandSpec kSentinelOwn[] = {
     {"info", -1, kLoading | kStale, 0, 0, 0, sentinel_info},
 };
 
-// Of a server's commands a sentinel has these.
+// The regular Redis commands that are also available in Sentinel mode.
 constexpr std::string_view kSentinelShared[] = {
     "ping", "auth",      "hello",       "acl",        "client",       "command", "reset",
     "quit", "subscribe", "unsubscribe", "psubscribe", "punsubscribe", "shutdown"};

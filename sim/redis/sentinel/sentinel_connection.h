@@ -1,5 +1,4 @@
-// Uplink: one connection that a sentinel has opened to another node, as hiredis gives it: commands
-// can be sent from the first moment on, and answers are matched by position.
+// A sentinel's connection to another node. As in hiredis, commands may be sent while it connects.
 #pragma once
 
 #include <cstdint>
@@ -12,7 +11,7 @@ namespace holdfast::sim::redis {
 class Sentinel;
 struct Monitored;
 
-// What an answer is for.
+// Selects how a reply is handled. `other` is only counted as pending; `none` is ignored.
 enum class ReplyHandler : std::uint8_t { none, other, ping, info, publish, master_down };
 
 class SentinelConnection final : public ConnectionListener {
@@ -23,13 +22,12 @@ class SentinelConnection final : public ConnectionListener {
   SentinelConnection& operator=(const SentinelConnection&) = delete;
 
   bool is_open() const { return connection_ != nullptr; }
-  void open();  // it stays closed when the target's address leads nowhere
+  void open();  // Does nothing if no server has the target's address.
   void send(Command command, ReplyHandler handler);
   void close();
-  // What has arrived, unless the sentinel is stopped: then it is read when it goes on.
+  // Processes received messages, unless the sentinel is busy.
   void read();
 
-  // -- Caller
   void on_message() override {
     ++unread_;
     read();

@@ -1,4 +1,4 @@
-// Whether a client's command may run: FIDELITY 7, order of checks, as one table.
+// The checks that may reject a command before it runs, in the order of Redis's processCommand().
 #include <array>
 #include <string>
 
@@ -10,7 +10,7 @@ namespace holdfast::sim::redis {
 
 namespace {
 
-// What is asked about. EXEC answers for what is queued: it writes when one of them does.
+// The command to check. For EXEC, `flags` combines the flags of the queued commands.
 struct AdmissionRequest {
   Instance& server;
   const Session& session;
@@ -56,7 +56,7 @@ std::string not_in_multi(const AdmissionRequest& request) {
   return "ERR Command not allowed inside a transaction";
 }
 
-// What a scenario makes the server answer.
+// Returns the error that a fault has injected for this client, if any.
 std::string injected(const AdmissionRequest& request) {
   const std::string* text =
       request.server.injected_errors().find(request.session.client, request.is(kWrites));
@@ -69,7 +69,7 @@ std::string cluster_redirect(const AdmissionRequest& request) {
                             : cluster->redirection(request.session, request.spec, request.command);
 }
 
-// A queue takes memory, too.
+// Evicts keys if needed. Inside MULTI even reads can fail with OOM, because queueing uses memory.
 std::string out_of_memory(const AdmissionRequest& request) {
   Memory& memory = request.server.memory();
   memory.evict_if_needed();
@@ -121,7 +121,7 @@ std::string only_monitors(const AdmissionRequest& request) {
   return "ERR Replica can't interact with the keyspace";
 }
 
-using Check = std::string (*)(const AdmissionRequest& request);  // the error; empty: it passes
+using Check = std::string (*)(const AdmissionRequest& request);  // Returns an error, or "" to pass.
 constexpr std::array<Check, 14> kAdmissionChecks = {
     protected_command, not_authenticated, not_in_multi,     injected,     cluster_redirect,
     out_of_memory,     saves_failed,      too_few_replicas, read_only,    only_pubsub,
@@ -145,10 +145,9 @@ std::string Instance::rejection(const Session& session, const CommandSpec& spec,
   return {};
 }
 
-// A refused command spoils the transaction that it was to be queued for; a refused EXEC ends it.
+// Builds the error reply. A rejection inside MULTI makes EXEC fail; a rejected EXEC discards MULTI.
 Reply Instance::reject(SessionId id, const CommandSpec* spec, std::string_view error) {
   Session& session = sessions_[id];
-  if (statistics_.on()) statistics_.refused(spec, error);
   if (spec == nullptr || (spec->flags & kRunsQueue) == 0) {
     if (session.is(kInMulti)) session.modes |= kDirtyExec;
     return Reply::error(error);
@@ -172,7 +171,7 @@ Instance::Admission Instance::admit(SessionId id, const CommandSpec& spec, const
     return Admission::held;
   }
   if (session.is(kInMulti) && (spec.flags & kNotQueued) == 0) {
-    // What will not run anyway is not kept.
+    // Do not store the command if EXEC is already certain to fail.
     if (!session.is(kDirtyExec | kDirtyCas))
       session.ensure_extras().queue.push_back({&spec, command});
     result = Reply::status("QUEUED");
@@ -181,7 +180,7 @@ Instance::Admission Instance::admit(SessionId id, const CommandSpec& spec, const
   return Admission::runs;
 }
 
-// A write inside a script meets its refusals in another order; the script itself may run.
+// Returns the error for a redis.call(), or "". Redis's scriptCall() has its own order of checks.
 std::string_view Instance::script_rejection(const CommandSpec& spec, const Command& command) {
   const std::string_view error = script_write_rejection(spec);
   if (!error.empty() || !cluster_) return error;
@@ -194,7 +193,7 @@ std::string_view Instance::script_write_rejection(const CommandSpec& spec) {
   }
   if ((spec.flags & kWrites) == 0) return {};
   if (const std::string* text = injected_errors_.find(data_.actor(), true)) return *text;
-  if (scripts_.has_written()) return {};  // to end half-way would be worse
+  if (scripts_.has_written()) return {};  // Failing after a write would break atomicity.
   if (is_read_only()) return "READONLY You can't write against a read only replica.";
   if (const std::string_view error = disk_error(); !error.empty()) return error;
   if (lacks_replicas()) return "NOREPLICAS Not enough good replicas to write.";
@@ -202,7 +201,6 @@ std::string_view Instance::script_write_rejection(const CommandSpec& spec) {
   return full ? "OOM command not allowed when used memory > 'maxmemory'." : std::string_view();
 }
 
-// FID-P10: data that can no longer be saved must not grow.
 std::string_view Instance::disk_error() {
   if (!disk_.saves_may_fail() || !disk_.has_save_points() || !data_.master()) return {};
   if (config_.text(Setting::stop_writes_on_bgsave_error) == "no" || !disk_.last_save_failed()) {
@@ -219,7 +217,6 @@ bool Instance::is_read_only() const {
   return !data_.master() && config_.text(Setting::replica_read_only) == "yes";
 }
 
-// Asked before each request.
 const ClientLimits& Instance::client_limits(SessionId session) {
   if (!slow_path_ || config_.text(Setting::requirepass).empty()) return limits_;
   return sessions_[session].is(kNotAuthenticated) ? unauthenticated_limits_ : limits_;

@@ -7,7 +7,6 @@
 
 #include "sim/redis/cluster/layout.h"
 #include "sim/redis/keys/keyspace_events.h"
-#include "sim/redis/text/float_text.h"
 #include "sim/redis/text/integer_text.h"
 #include "sim/redis/text/letter_case.h"
 
@@ -34,21 +33,9 @@ bool are_save_points(std::string_view text) {
   });
 }
 
-// "0.0 50 99.9"; the text becomes that which is shown.
-bool are_percentiles(std::string_view value, std::string& text) {
-  text.clear();
-  for (const std::string_view part : split_words(value, " ")) {
-    const auto number = parse_long_double(part);
-    if (!number || *number < 0 || *number > 100) return false;
-    if (!text.empty()) text.push_back(' ');
-    text += plain_text(*number);
-  }
-  return true;
-}
-
-// "pubsub 32mb 8mb 60" changes one class of clients of those in `text`.
+// Applies an update such as "pubsub 32mb 8mb 60" to the limits in `text`. Returns an error or "".
 std::string change_output_limits(std::string_view value, std::string& text) {
-  constexpr std::size_t kFieldsPerClass = 4;  // its name, hard, soft, seconds
+  constexpr std::size_t kFieldsPerClass = 4;  // Class name, hard limit, soft limit, seconds.
   const auto given = split_words(value, " ");
   const auto spaces = static_cast<std::size_t>(std::count(value.begin(), value.end(), ' '));
   if (!value.empty() && (given.size() != spaces + 1 || given.size() % kFieldsPerClass != 0)) {
@@ -84,8 +71,7 @@ std::string range_error(std::int64_t minimum, std::int64_t maximum) {
          " inclusive";
 }
 
-// Why a value is refused; empty: it is taken. `text` is the present value before, and the new one
-// as it is kept after.
+// Returns an error, or "" after replacing the current value in `text` with the normalized `value`.
 std::string validate_value(const Parameter& parameter, std::string_view value, std::string& text) {
   if (parameter.kind == Kind::output_limits) return change_output_limits(value, text);
   text = value;
@@ -95,9 +81,6 @@ std::string validate_value(const Parameter& parameter, std::string_view value, s
     case Kind::yes_no:
       text = lowered(value);
       return text == "yes" || text == "no" ? "" : "argument must be 'yes' or 'no'";
-    case Kind::percentiles:
-      return are_percentiles(value, text) ? ""
-                                          : "Invalid latency-tracking-info-percentiles parameters";
     case Kind::bytes_or_percent:
       if (value.ends_with("%")) {
         const auto percent = parse_integer(value.substr(0, value.size() - 1));
@@ -145,7 +128,7 @@ std::string validate_value(const Parameter& parameter, std::string_view value, s
 
 }  // namespace
 
-// Called in each of thousands of runs: it allocates nothing.
+// Avoids allocation, because it is called at the start of every run.
 OutputBufferLimit parse_output_limit(std::string_view output_limits, std::string_view clients) {
   const std::size_t found = output_limits.find(clients);
   if (found == std::string_view::npos) return {};
@@ -189,7 +172,7 @@ void Configuration::reset(const ServerOptions& options) {
     numbers_.resize(all.size());
     for (std::size_t row = 0; row < all.size(); ++row) changed_.push_back(row);
   }
-  // A server is reset in each of thousands of runs, and few rows change in one.
+  // Restore only the changed rows, because this is called at the start of every run.
   for (const std::size_t row : changed_) {
     texts_[row] = all[row].initial;
     numbers_[row] = parse_integer(all[row].initial).value_or(0);

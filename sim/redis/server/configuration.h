@@ -1,5 +1,5 @@
-// Configuration: the parameters of one server, as CONFIG GET and SET know them. Texts are kept as
-// Redis shows them; what only says how a real server uses its machine is remembered, no more.
+// The parameters of one server, for CONFIG GET and CONFIG SET. Values are stored as Redis prints
+// them. Tuning parameters that do not apply to a simulated server are stored but have no effect.
 #pragma once
 
 #include <cstdint>
@@ -13,7 +13,7 @@
 
 namespace holdfast::sim::redis {
 
-// Those that the server itself asks for; the first rows of the table, in this order.
+// The parameters that the server reads. The order must match the first rows of parameters().
 enum class Setting : std::uint8_t {
   requirepass,
   maxmemory,
@@ -65,7 +65,6 @@ struct Parameter {
     number,
     bytes,
     bytes_or_percent,
-    percentiles,
     yes_no,
     one_of,
     events,
@@ -75,15 +74,15 @@ struct Parameter {
   std::string_view name;
   Kind kind = Kind::text;
   std::string_view initial;
-  std::string_view choices = {};  // one_of: "a, b, c"
-  std::int64_t minimum = 0;       // number, bytes
+  std::string_view choices = {};  // The values allowed for Kind::one_of, as "a, b, c".
+  std::int64_t minimum = 0;       // Applies to Kind::number and Kind::bytes.
   std::int64_t maximum = 2'147'483'647;
-  bool hidden = false;  // no pattern finds it
+  bool hidden = false;  // CONFIG GET matches only the exact name, not a glob pattern.
 };
 std::span<const Parameter> parameters();
 
 struct ParameterAlias {
-  std::string_view name;  // of earlier versions
+  std::string_view name;  // The name in earlier Redis versions.
   std::string_view means;
 };
 std::span<const ParameterAlias> parameter_aliases();
@@ -92,14 +91,14 @@ class Configuration {
  public:
   void reset(const ServerOptions& options);
 
-  // The row of a name or alias in any letter case.
+  // Returns the index in parameters() of a name or alias, ignoring case.
   static std::optional<std::size_t> find(std::string_view name);
 
   const std::string& text(Setting setting) const { return text(static_cast<std::size_t>(setting)); }
   const std::string& text(std::size_t row) const { return texts_[row]; }
   std::int64_t number(Setting setting) const { return numbers_[static_cast<std::size_t>(setting)]; }
 
-  // The value as it would be kept; nothing, with the reason in `problem`, when it is refused.
+  // Returns `value` in normalized form. If it is invalid, sets `problem` and returns nullopt.
   std::optional<std::string> read(std::size_t row, std::string_view value,
                                   std::string& problem) const;
   void set(std::size_t row, std::string text);
@@ -113,14 +112,14 @@ class Configuration {
   }
 
   std::vector<std::string> texts_;
-  std::vector<std::int64_t> numbers_;  // of those that are numbers
-  std::vector<std::size_t> changed_;   // since the reset; perhaps twice
+  std::vector<std::int64_t> numbers_;  // The parsed values of numeric parameters.
+  std::vector<std::size_t> changed_;   // The rows changed since reset(); may contain duplicates.
 };
 
-// That of "normal", "slave" or "pubsub" in client-output-buffer-limit.
+// Extracts the limit of one class ("normal", "slave" or "pubsub") from client-output-buffer-limit.
 OutputBufferLimit parse_output_limit(std::string_view output_limits, std::string_view clients);
 
-// "3mb", "1kb", "5k", "100": bytes.
+// Parses a size such as "3mb", "5k" or "100" into bytes. Returns nullopt if it is invalid.
 std::optional<std::int64_t> parse_bytes(std::string_view text);
 
 }  // namespace holdfast::sim::redis

@@ -1,5 +1,4 @@
-// The table of configuration parameters: those of a 7.0 server that clients and operators ask for,
-// with its defaults.
+// The Redis 7.0 configuration parameters that clients and operators use, with their defaults.
 #include <limits>
 
 #include "sim/redis/server/configuration.h"
@@ -13,7 +12,7 @@ constexpr std::int64_t kMax = std::numeric_limits<std::int64_t>::max();
 constexpr std::int64_t kInt = 2'147'483'647;
 
 constexpr Parameter kParameters[] = {
-    // As in Setting.
+    // These rows must be in the order of the Setting enum.
     {"requirepass", Kind::text, ""},
     {"maxmemory", Kind::bytes, "0"},
     {"maxmemory-policy", Kind::one_of, "noeviction",
@@ -58,7 +57,7 @@ constexpr Parameter kParameters[] = {
      "normal 0 0 0 slave 268435456 67108864 60 pubsub 33554432 8388608 60"},
     {"cluster-replica-no-failover", Kind::yes_no, "no"},
     {"replica-read-only", Kind::yes_no, "yes"},
-    // The others.
+    // The remaining parameters are looked up by name.
     {"acl-pubsub-default", Kind::one_of, "resetchannels", "allchannels, resetchannels"},
     {"acllog-max-len", Kind::number, "128", {}, 0, kMax},
     {"aclfile", Kind::fixed, ""},
@@ -94,12 +93,9 @@ constexpr Parameter kParameters[] = {
     {"dir", Kind::text, "/"},
     {"disable-thp", Kind::fixed, "yes"},
     {"dynamic-hz", Kind::yes_no, "yes"},
-    {"hll-sparse-max-bytes", Kind::bytes, "3000"},
     {"io-threads", Kind::fixed, "1"},
     {"io-threads-do-reads", Kind::fixed, "no"},
-    {"latency-monitor-threshold", Kind::number, "0", {}, 0, kMax},
     {"jemalloc-bg-thread", Kind::yes_no, "yes"},
-    {"latency-tracking", Kind::yes_no, "yes"},
     {"lazyfree-lazy-eviction", Kind::yes_no, "no"},
     {"lazyfree-lazy-expire", Kind::yes_no, "no"},
     {"lazyfree-lazy-server-del", Kind::yes_no, "no"},
@@ -137,15 +133,11 @@ constexpr Parameter kParameters[] = {
     {"set-proc-title", Kind::fixed, "yes"},
     {"shutdown-on-sigint", Kind::text, "default"},
     {"shutdown-on-sigterm", Kind::text, "default"},
-    {"slowlog-log-slower-than", Kind::number, "10000", {}, -1, kMax},
-    {"slowlog-max-len", Kind::number, "128", {}, 0, kMax},
-    {"stream-node-max-bytes", Kind::bytes, "4096"},
-    {"stream-node-max-entries", Kind::number, "100", {}, 0, kMax},
     {"supervised", Kind::fixed, "no"},
     {"tcp-backlog", Kind::fixed, "511"},
     {"tcp-keepalive", Kind::number, "300"},
     {"unixsocket", Kind::fixed, ""},
-    // Of machines, and of networks that this server does not use.
+    // Host and network settings, which have no effect in the simulator.
     {"always-show-logo", Kind::fixed, "no"},
     {"aof_rewrite_cpulist", Kind::fixed, ""},
     {"bgsave_cpulist", Kind::fixed, ""},
@@ -162,7 +154,6 @@ constexpr Parameter kParameters[] = {
     {"enable-module-command", Kind::fixed, "no"},
     {"enable-protected-configs", Kind::fixed, "no"},
     {"ignore-warnings", Kind::text, ""},
-    {"latency-tracking-info-percentiles", Kind::percentiles, "50 99 99.9"},
     {"oom-score-adj", Kind::one_of, "no", "no, yes, relative, absolute"},
     {"oom-score-adj-values", Kind::text, "0 200 800"},
     {"proc-title-template", Kind::text, "{title} {listen-addr} {server-mode}"},
@@ -173,7 +164,7 @@ constexpr Parameter kParameters[] = {
     {"syslog-facility", Kind::fixed, "local0"},
     {"syslog-ident", Kind::fixed, "redis"},
     {"unixsocketperm", Kind::fixed, "0"},
-    // A delay for tests, which this server has by other means.
+    // This Redis test setting is accepted but ignored.
     {"key-load-delay", Kind::number, "0", {}, -kInt - 1, kInt, true},
 };
 

@@ -1,4 +1,4 @@
-// Kinds of the kernel events of a simulated server. They enter the run's fingerprint.
+// The kinds of a server's kernel events. Their values are hashed into the run's fingerprint.
 #pragma once
 
 #include <cstdint>

@@ -1,4 +1,4 @@
-// How a client's command runs: checks, execution, effects, watcher, reply.
+// Command processing: dispatch, execution, propagation and the reply.
 #include "sim/redis/server/instance.h"
 
 #include <utility>
@@ -16,7 +16,7 @@ std::string wrong_arity(const CommandSpec& spec) {
   return "ERR wrong number of arguments for '" + std::string(spec.name) + "' command";
 }
 
-// Commands that this server has not, but that a script is refused by another error (FID-L10).
+// Returns true for commands that scripts must see as forbidden, even if they are not simulated.
 bool barred_from_scripts(std::string_view name) {
   for (const std::string_view barred :
        {"multi",      "exec",       "discard",     "watch",        "unwatch",   "subscribe",
@@ -28,12 +28,12 @@ bool barred_from_scripts(std::string_view name) {
   return false;
 }
 
-// Somebody else's browser may be made to send it: nothing that follows is executed.
+// Detects an HTTP request, which Redis treats as a cross-protocol scripting attack.
 bool is_http_request(std::string_view name) {
   return same_word(name, "post") || same_word(name, "host:");
 }
 
-// What of a reply enters the run's fingerprint.
+// Hashes a reply for the run's fingerprint.
 std::uint64_t digest(const Reply& reply) {
   std::uint64_t value = static_cast<std::uint64_t>(reply.type) + 0x51ULL;
   value = value * 31 + static_cast<std::uint64_t>(reply.integer);
@@ -42,7 +42,7 @@ std::uint64_t digest(const Reply& reply) {
   const auto ch = [text](std::size_t at) {
     return std::uint64_t{static_cast<unsigned char>(text[at])};
   };
-  // Four letters at a step: each waits for the one before it otherwise, and INFO has a thousand.
+  // Hash four bytes per step. This shortens the dependency chain for long replies such as INFO.
   constexpr std::uint64_t kSquare = std::uint64_t{31} * 31;
   std::size_t at = 0;
   for (; at + 4 <= text.size(); at += 4) {
@@ -65,7 +65,7 @@ SessionId Instance::open_session(history::ActorId client) {
 
 void Instance::close_session(SessionId session) {
   if (!sessions_.knows(session)) return;
-  if (slow_.suspended && slow_.session == session) {  // FID-L13: it goes on to its end
+  if (slow_.suspended && slow_.session == session) {  // The client's script keeps running.
     sessions_.closed(sessions_[session]);
     sessions_[session].queued_commands.clear();
     return;
@@ -73,7 +73,7 @@ void Instance::close_session(SessionId session) {
   end_session(session);
 }
 
-// Behind a wait nothing runs once the client is gone.
+// Frees a session's state and discards any commands queued behind a blocking command.
 void Instance::end_session(SessionId session) {
   Session& closed = sessions_[session];
   sessions_.closed(closed);
@@ -128,7 +128,7 @@ void Instance::dispatch(SessionId id, const Command& command) {
     const std::string error = spec == nullptr ? unknown_command_error(command) : wrong_arity(*spec);
     return finish(id, reject(id, spec, error));
   }
-  // The usual case: a plain session of a plain master.
+  // The admission checks are skipped for an ordinary client of an ordinary master.
   if (slow_path_ || (session.modes | (spec->flags & kProtected)) != 0) {
     const Admission admission = admit(id, *spec, command, result);
     if (admission == Admission::held) return;
@@ -141,7 +141,7 @@ void Instance::dispatch(SessionId id, const Command& command) {
   complete_command(id, deferred, std::move(result));
 }
 
-// A command has been executed: what it cost, and its answer.
+// Records the offsets for WAIT, stalls for any fsync or sleep, and replies unless `deferred`.
 void Instance::complete_command(SessionId id, bool deferred, Reply&& result) {
   sessions_[id].replicated_up_to = replication_.offset();
   sessions_[id].appended_up_to = disk_.position();
@@ -169,8 +169,8 @@ void Instance::finish(SessionId id, Reply&& result) {
   after_command(id);
 }
 
-// What follows the answer: own invalidations, clients that waited for a key, what they had sent
-// meanwhile, invalidations for everybody.
+// Runs the follow-up work in Redis's order: this client's tracking invalidations, clients blocked
+// on keys, the commands that those clients queued, and finally broadcast invalidations.
 void Instance::after_command(SessionId id) {
   Session& session = sessions_[id];
   if (!slow_path_ && session.modes == 0 && unblocked_.empty()) return;
@@ -202,7 +202,7 @@ void Instance::process_unblocked_clients() {
   tracking_.send_broadcasts();
 }
 
-// False: the answer comes later.
+// Executes and propagates a command. Returns false if the client blocked and has no reply yet.
 bool Instance::execute(SessionId id, const CommandSpec& spec, const Command& command,
                        Reply& result) {
   const Session& session = sessions_[id];
@@ -214,14 +214,14 @@ bool Instance::execute(SessionId id, const CommandSpec& spec, const Command& com
   if (!interrupts_script()) observer_.command_begins(options_.node, command);
   run(execution);
   if (slow_.stack.at_work()) flush_withheld_replies();
-  // What these two remove because it is dead has nothing in common.
-  propagation_.flush(spec.name != "scan" && spec.name != "randomkey");
+  // Like Redis, do not wrap the expiry deletions of SCAN in MULTI/EXEC.
+  propagation_.flush(spec.name != "scan");
   running_session_ = 0;
   running_command_ = nullptr;
   return !execution.deferred;
 }
 
-// One command, by itself or of a transaction.
+// Calls the command's handler and notifies monitors and observers, like Redis's call().
 void Instance::run(Execution& execution) {
   const CommandSpec& spec = execution.spec;
   if ((spec.flags & (kWrites | kScript)) != 0) disk_.before_change();
@@ -229,9 +229,6 @@ void Instance::run(Execution& execution) {
   if (monitors_.any()) monitors_.begins(execution);
   spec.run(execution);
   if (monitors_.any()) monitors_.ran(execution);
-  // A command that waits is counted when its client goes on: unblock().
-  const bool counts = statistics_.on() && !execution.deferred && !blocked_clients_.is_serving();
-  if (counts) statistics_.ran(kernel_.now(), spec, execution.reply);
   if (observed_key_count_ > 0) notify_observed_keys(execution.command);
   notify_command_ended(execution);
   if (tracking_.any()) track_read_keys(execution);
@@ -247,10 +244,9 @@ void Instance::run_queued(SessionId id, const CommandSpec& spec, const Command& 
   observed_key_count_ = 0;
 }
 
-// The command of a client that waited runs now; its session goes on.
 void Instance::serve_blocked_client(SessionId id, const CommandSpec& spec, const Command& command) {
   Reply result;
-  if (!execute(id, spec, command, result)) return;  // it waits again
+  if (!execute(id, spec, command, result)) return;  // The client blocked again.
   sessions_[id].replicated_up_to = replication_.offset();
   sessions_[id].appended_up_to = disk_.position();
   wait_for_disk();
@@ -258,7 +254,7 @@ void Instance::serve_blocked_client(SessionId id, const CommandSpec& spec, const
   tracking_.send_deferred();
 }
 
-// Scripts read in the name of their caller: for his own KEYS (as 7.0 does).
+// Records read keys for CLIENT TRACKING. As in Redis 7.0, a script that reads tracks its KEYS.
 void Instance::track_read_keys(const Execution& execution) {
   const SessionId id = execution.session != 0 ? execution.session : running_session_;
   if (id == 0 || !sessions_[id].is(kTracking)) return;
@@ -319,10 +315,7 @@ void Instance::notify_command_ended(const Execution& execution) {
 bool Instance::call_from_script(const Command& command, bool read_only, Reply& result) {
   const CommandSpec* spec = if_supported(find_command(command));
   const ScriptErrorTexts& texts = *version_->script_texts;
-  const auto fail = [&](std::string_view text) {
-    if (statistics_.on()) statistics_.refused(spec, text);
-    return result = Reply::error(text), false;
-  };
+  const auto fail = [&](std::string_view text) { return result = Reply::error(text), false; };
   const auto fail_by = [&](std::string_view text) { return fail("ERR " + std::string(text)); };
   if (spec == nullptr) {
     return fail_by(barred_from_scripts(command[0]) ? texts.not_allowed : texts.unknown_command);
@@ -343,7 +336,6 @@ bool Instance::call_from_script(const Command& command, bool read_only, Reply& r
   spec->run(execution);
   notify_command_ended(execution);
   if (monitors_.any()) monitors_.ran(execution);
-  if (statistics_.on()) statistics_.ran(kernel_.now(), *spec, result);
   if (tracking_.any()) track_read_keys(execution);
   if (!scripts_.resp3()) make_resp2(result);
   return true;
@@ -352,7 +344,7 @@ bool Instance::call_from_script(const Command& command, bool read_only, Reply& r
 void Instance::replay(const Command& command, int& database) {
   const CommandSpec* spec = if_supported(find_command(command));
   if (monitors_.any()) monitors_.replays(spec, command, database);
-  if (spec == nullptr || (spec->flags & kNotQueued) != 0) return;  // units arrive whole
+  if (spec == nullptr || (spec->flags & kNotQueued) != 0) return;  // Skip MULTI and EXEC.
   data_.begin(0);
   data_.select(database);
   if ((spec->flags & (kWrites | kScript)) != 0) disk_.before_change();
@@ -382,7 +374,7 @@ void Instance::flush_pending_replies() {
   }
 }
 
-// While the server waits for its disk nothing leaves it.
+// Sends a reply or push, or buffers it while the server is stalled or inside a long script.
 void Instance::send_to_client(SessionId id, Reply&& text, bool is_push) {
   if (stalled_ || withholding_replies_) {
     pending_replies_.push_back({id, std::move(text), is_push});

@@ -1,5 +1,4 @@
-// Instance: one simulated redis-server process: its parts, its life, and how a command runs through
-// them.
+// The implementation of RedisServer, comparable to `struct redisServer`. It owns the subsystems.
 #pragma once
 
 #include <cstdint>
@@ -20,7 +19,6 @@
 #include "sim/redis/clients/tracking.h"
 #include "sim/redis/clients/watches.h"
 #include "sim/redis/commands/command.h"
-#include "sim/redis/commands/command_statistics.h"
 #include "sim/redis/keys/dataset.h"
 #include "sim/redis/keys/key_interest.h"
 #include "sim/redis/keys/keyspace_events.h"
@@ -37,11 +35,11 @@
 #include "sim/redis/server/injected_errors.h"
 #include "sim/redis/server/memory.h"
 #include "sim/redis/server/shutdown.h"
+#include "sim/redis/server/timer.h"
 
 namespace holdfast::sim::redis {
 
 class Cluster;
-class Instance;
 class Sentinel;
 void discard_transaction(Instance& server, SessionId session);
 
@@ -54,7 +52,7 @@ class Instance {
 
   void reset(const ServerOptions& options, Clock wall);
 
-  // -- parts, for each other
+  // -- Subsystems
   Kernel& kernel() { return kernel_; }
   ServerHost& host() { return host_; }
   RedisServer& facade() { return facade_; }
@@ -65,7 +63,6 @@ class Instance {
   AckWaiters& ack_waiters() { return ack_waiters_; }
   ScriptEngine& scripts() { return scripts_; }
   Sessions& sessions() { return sessions_; }
-  CommandStatistics& statistics() { return statistics_; }
   InjectedErrors& injected_errors() { return injected_errors_; }
   PubSub& pubsub() { return pubsub_; }
   KeyspaceEvents& keyspace_events() { return keyspace_events_; }
@@ -78,23 +75,26 @@ class Instance {
   Monitors& monitors() { return monitors_; }
   ManualFailover& manual_failover() { return manual_failover_; }
   Configuration& config() { return config_; }
-  Cluster* cluster() { return cluster_.get(); }  // null: it is no node of one
+  Cluster* cluster() { return cluster_.get(); }  // Null unless in cluster mode.
   ServerObserver& observer() { return observer_; }
-  Sentinel* sentinel() { return sentinel_.get(); }  // null: it is none
+  Sentinel* sentinel() { return sentinel_.get(); }  // Null unless in Sentinel mode.
   Shutdown& shutdown() { return shutdown_; }
   const ServerOptions& options() const { return options_; }
   const VersionTraits& version() const { return *version_; }
-  // Null when this version has no such command.
+  // Returns `spec`, or null if the simulated version does not have that command.
   const CommandSpec* if_supported(const CommandSpec* spec) const {
     return spec == nullptr || (spec->flags & version_->missing_commands) != 0 ? nullptr : spec;
   }
   const std::string& run_id() const { return run_id_; }
   SimTime started() const { return started_; }
-  // As INFO tells it: from the wall clock's second of the start to its present one, which is up to
-  // a second more than it was up.
+  // Returns the time of the first serverCron run later than `after`, at the default hz of 10.
+  SimTime next_cron_tick(SimTime after) const {
+    return next_tick(started_, std::chrono::milliseconds(100), after);
+  }
+  // Returns the uptime for INFO. Like Redis, it subtracts whole seconds and may be 1 s too high.
   std::chrono::seconds uptime() const;
 
-  // -- clients
+  // -- Clients
   SessionId open_session(history::ActorId client);
   void close_session(SessionId session);
   void receive(SessionId session, const Command& command);
@@ -104,93 +104,88 @@ class Instance {
   void reply(SessionId session, Reply&& result) {
     send_to_client(session, std::move(result), false);
   }
-  void push(SessionId session, Reply&& message);  // beside the answers to its commands
-  // The running client's EXEC: what it is told meanwhile stands among the answers. Null: no longer.
+  void push(SessionId session, Reply&& message);  // Sends an out-of-band message.
+  // Appends pushes for the current client to `sink`, the reply array of its EXEC. Null ends this.
   void redirect_pushes_to(std::vector<Reply>* sink) { push_sink_ = sink; }
-  // Its wait is over: the answer, then the session's next commands run.
+  // Sends `result` to a blocked client, then runs the commands that it sent while blocked.
   void unblock(SessionId session, Reply&& result);
-  void release(SessionId session);          // the same without an answer: CLIENT PAUSE
-  void force_unblocked(SessionId session);  // FID-R13: an error, and the connection is closed
-  // CLIENT UNBLOCK; a nil answer is that of the timeout. False: it does not wait.
+  void release(SessionId session);          // Unblocks without a reply, after CLIENT PAUSE.
+  void force_unblocked(SessionId session);  // Sends an UNBLOCKED error and disconnects.
+  // Unblocks a client with `result`, or as a timeout if it is nil. Returns false if not blocked.
   bool end_wait(SessionId session, const Reply& result);
   void end_overdue_waits();
-  // A dead key is removed now, as when a command finds it.
+  // Removes the key if it has expired, like Redis's expireIfNeeded().
   void expire_if_needed(int database, std::string_view key);
-  // What a client that waited for a key executes now.
+  // Executes the command of a client whose key has become ready, and unblocks the client.
   void serve_blocked_client(SessionId session, const CommandSpec& spec, const Command& command);
-  void disconnect(SessionId session);                             // by the server
-  void reset_connection(SessionId session);                       // as just connected (RESET)
-  SessionId running_session() const { return running_session_; }  // 0: none
+  void disconnect(SessionId session);
+  void reset_connection(SessionId session);                       // Implements RESET.
+  SessionId running_session() const { return running_session_; }  // 0 between commands.
   const Command* running_command() const { return running_command_; }
-  bool processing_unblocked() const {
-    return processing_unblocked_ || serving_;
-  }  // what follows from a command goes on
+  bool processing_unblocked() const { return processing_unblocked_ || serving_; }
 
-  // -- life
+  // -- Lifecycle
   bool running() const { return running_; }
   bool paused() const { return paused_; }
-  void wait_for_disk();  // for what changed, when no client's command does so
-  // It executes nothing now: stopped, frozen, waiting for its disk, or in the middle of a script.
+  void wait_for_disk();  // Stalls for the fsync of changes that no client command made.
+  // Returns true if the server is down, paused, waiting for fsync or inside a long script.
   bool busy() const { return !running_ || paused_ || stalled_ || slow_.suspended; }
-  // Clients are answered, if only by BUSY.
+  // Returns true if a command would get a reply now, even if only a BUSY error.
   bool accepts_commands() const { return !busy() || (busy_with_script() && !paused_); }
-  // Not for what an EXEC does before and after it, as to sleep.
+  // Returns true while a script is suspended, but not during a DEBUG SLEEP inside EXEC.
   bool in_slow_script() const { return slow_.suspended && scripts_.runs(); }
-  SimTime script_start_time() const { return slow_.begun; }                 // of that script
-  bool busy_with_script() const { return in_slow_script() && slow_.busy; }  // FID-L12
-  // What runs now is served in the middle of another client's script, or EXEC.
+  SimTime script_start_time() const { return slow_.begun; }
+  bool busy_with_script() const { return in_slow_script() && slow_.busy; }
+  // Returns true if the current command runs while another client's script or EXEC is suspended.
   bool interrupts_script() const { return slow_.suspended && !slow_.stack.at_work(); }
   void pause();
   void resume();
   void crash(CrashKind kind);
-  void reset_statistics();  // what INFO counts: CONFIG RESETSTAT, and a new process
+  void reset_statistics();  // Resets the INFO counters, on CONFIG RESETSTAT and on restart.
   void restart(Persistence mode);
-  void shut_down();  // when the running command is over
-  // The data are there; so long it answers LOADING (FID-R16). Nothing when that is under 1 ms.
+  void shut_down();  // Exits after the current command.
+  // Replies LOADING for `time`, to model the cost of a load. Does nothing if `time` is under 1 ms.
   void begin_loading(Duration time);
   bool loading() const { return loading_; }
 
-  // -- the operator
-  void evict(std::string_view key, int database = 0);  // a live key goes (FID-X14)
+  // -- Dataset
+  void evict(std::string_view key, int database = 0);
   void flush();
   std::size_t keys();
 
-  // -- all that an RDB file holds
   void copy_to(Snapshot& snapshot);
-  void load(const Snapshot& snapshot);  // into the empty server
+  void load(const Snapshot& snapshot);  // The dataset must be empty.
 
-  void before_clock_change();  // it is about to be
-  void clock_changed();        // the wall clock was stepped, frozen or bent
-  // Something that makes this server more than a plain master may have changed.
+  void before_clock_change();
+  void clock_changed();  // Reschedules timeouts after a wall clock jump, freeze or rate change.
+  // Recomputes slow_path_. Call it after changing any state that the admission checks read.
   void update_slow_path();
-  // REPLICAOF with an address where no server is: a replica whose master never answers.
+  // Handles REPLICAOF to an address without a server: the link to the master stays down.
   void replicate_from_unreachable(const NodeAddress& address);
   void apply_configuration();
   const ClientLimits& client_limits(SessionId session);
-  bool is_read_only() const;  // a replica, which takes no writes but its master's
+  bool is_read_only() const;
   bool lacks_replicas();
-  std::string_view disk_error();  // MISCONF, or empty
-  bool is_stale();                // it has lost its master, and is not to answer for it
-  // The running command keeps the server busy for so long (DEBUG SLEEP).
+  std::string_view disk_error();  // Returns the MISCONF error after a failed save, otherwise "".
+  bool is_stale();                // The master link is down and replica-serve-stale-data is off.
+  // Blocks the server for `time`, for DEBUG SLEEP.
   void sleep(Duration time);
 
-  // -- commands inside other things
-  // A command of the running EXEC. The reply must be empty.
+  // -- Transactions, scripts and replay
+  // Executes one queued command of the current EXEC. `reply` must be empty.
   void run_queued(SessionId session, const CommandSpec& spec, const Command& command, Reply& reply);
-  // A command of a running script. The reply must be empty.
-  // False: it was refused, and did not run.
+  // Executes a redis.call(). `reply` must be empty. Returns false if the command was rejected.
   bool call_from_script(const Command& command, bool read_only, Reply& reply);
-  // For the running script: `new_steps` steps are over, `steps` in all; virtual time goes by.
+  // Suspends the current script for the time that `new_steps` take. `steps` is the total so far.
   void advance_script_time(std::uint64_t steps, std::uint64_t new_steps);
-  bool kill_script();  // false: it has written
-  // DEBUG SET-DISABLE-DENY-SCRIPTS: scripts may call what they may not otherwise.
+  bool kill_script();  // Implements SCRIPT KILL. Returns false if the script has written data.
+  // Lets scripts call `noscript` commands, for DEBUG SET-DISABLE-DENY-SCRIPTS.
   void allow_all_in_scripts(bool allowed) { scripts_unrestricted_ = allowed; }
-  // One unit of the master's stream or of the append-only file.
-  // `database` is the one that it is about; a SELECT changes it.
+  // Applies a command from the master or the AOF to `database`. A SELECT updates `database`.
   void replay(const Command& command, int& database);
 
  private:
-  struct ObservedKey {  // a watched key that the running command names, as it was before
+  struct ObservedKey {  // The state of an observed key before the current command.
     Entry* entry = nullptr;
     std::int64_t deadline = -1;
     std::string value;
@@ -233,10 +228,10 @@ class Instance {
   void notify_observed_keys(const Command& command);
   void process_session_queue(SessionId session);
   void drain();
-  void stall(Duration for_time);
-  void resume_active_expiry();  // unless something else keeps it from that
+  void stall(Duration duration);
+  void resume_active_expiry();  // Does nothing while the server is still busy.
   static void on_loaded(void* self, std::uint64_t generation);
-  // -- slow_scripts.cc
+  // -- Long-running scripts, implemented in sim/redis/scripting
   bool may_last(SessionId session, const CommandSpec& spec, const Command& command);
   void run_suspendable(SessionId session, const CommandSpec& spec, const Command& command);
   static void suspendable_main(void* self);
@@ -263,7 +258,6 @@ class Instance {
   AckWaiters ack_waiters_;
   ScriptEngine scripts_;
   Sessions sessions_;
-  CommandStatistics statistics_;
   InjectedErrors injected_errors_;
   Configuration config_;
   ClientLimits limits_;
@@ -283,33 +277,31 @@ class Instance {
   IdleClients idle_;
   Shutdown shutdown_;
   SlowScript slow_;
-  std::unique_ptr<RedisServer> unreachable_master_;  // never runs
-  bool slow_path_ = false;  // not 0: more than a plain master (update_slow_path())
+  std::unique_ptr<RedisServer> unreachable_master_;  // A placeholder that never runs.
+  bool slow_path_ = false;  // If false, sessions without mode flags skip the admission checks.
   SessionId running_session_ = 0;
   const Command* running_command_ = nullptr;
   std::vector<Reply>* push_sink_ = nullptr;
-  std::vector<SessionId>
-      unblocked_;  // their waits are over; what they had sent meanwhile is to run
+  std::vector<SessionId> unblocked_;  // Unblocked sessions whose queued commands have yet to run.
   bool serving_ = false;
   bool processing_unblocked_ = false;
   bool scripts_unrestricted_ = false;
-  bool script_reads_ = false;  // the running script has called a command that reads
+  bool script_reads_ = false;  // The current script has called a read command.
   std::string run_id_;
   SimTime started_{};
-  std::chrono::seconds start_second_{};  // of the wall clock
-  std::uint64_t generation_ = 0;         // tells events of this run from those of an earlier one
+  std::chrono::seconds start_second_{};  // The wall clock time at startup.
+  std::uint64_t generation_ = 0;  // Incremented on reset and crash, to invalidate pending events.
   std::uint32_t starts_ = 0;
   bool running_ = false;
   bool paused_ = false;
   bool loading_ = false;
-  bool stalled_ = false;   // in fsync, or asleep
-  bool sleeping_ = false;  // DEBUG SLEEP: who waits for a key is served when it is over
+  bool stalled_ = false;   // The server is blocked in fsync or DEBUG SLEEP.
+  bool sleeping_ = false;  // The stall is a DEBUG SLEEP; blocked clients are served afterwards.
   Duration pending_sleep_{};
-  // In the middle of a script, or EXEC, that may take time: others are told at its end, or when
-  // they are told BUSY.
+  // Set during a long script or EXEC. Output is buffered until it ends or the server turns BUSY.
   bool withholding_replies_ = false;
-  std::vector<PendingReply> pending_replies_;  // while stalled, or withheld
-  std::vector<ObservedKey> observed_keys_;     // the first observed_key_count_ are in use
+  std::vector<PendingReply> pending_replies_;  // Output buffered during a stall or script.
+  std::vector<ObservedKey> observed_keys_;     // Only the first observed_key_count_ are valid.
   std::size_t observed_key_count_ = 0;
   Reply scratch_;
 };

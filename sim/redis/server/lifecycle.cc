@@ -1,4 +1,4 @@
-// An instance's life: start, pause, stall in fsync, crash, restart.
+// The lifecycle of an Instance: start, pause, fsync stalls, crash and restart.
 #include <algorithm>
 #include <memory>
 #include <utility>
@@ -56,7 +56,6 @@ void Instance::reset(const ServerOptions& options, Clock wall) {
   sessions_.reset();
   injected_errors_.reset();
   memory_.reset();
-  statistics_.reset(options.counts_commands);
   scripts_.reset();
   ack_waiters_.reset();
   replication_.reset();
@@ -76,7 +75,6 @@ void Instance::reset_cluster() {
   cluster_->reset(*options_.cluster);
 }
 
-// What belongs to connections, and ends with them all.
 void Instance::reset_client_state() {
   pubsub_.reset();
   watches_.reset();
@@ -158,8 +156,7 @@ void Instance::resume() {
   resume_active_expiry();
 }
 
-// Everything that piled up while the server was busy, in order of arrival; then what waited at the
-// replication links.
+// Processes the input that arrived while the server was busy, starting with client commands.
 void Instance::drain() {
   while (accepts_commands() && sessions_.has_arrivals()) {
     const Arrival arrival = sessions_.take_arrival();
@@ -177,10 +174,10 @@ void Instance::wait_for_disk() {
   if (busy > Duration::zero() && !stalled_) stall(busy);
 }
 
-void Instance::stall(Duration for_time) {
+void Instance::stall(Duration duration) {
   data_.stop_sweeping();
   stalled_ = true;
-  kernel_.after(for_time, {&Instance::on_stall_over, this, generation_, kFsyncDone});
+  kernel_.after(duration, {&Instance::on_stall_over, this, generation_, kFsyncDone});
 }
 
 void Instance::on_stall_over(void* self, std::uint64_t generation) {
@@ -188,7 +185,7 @@ void Instance::on_stall_over(void* self, std::uint64_t generation) {
   if (generation != instance.generation_ || !instance.stalled_) return;
   instance.stalled_ = false;
   instance.disk_.fsync_finished();
-  if (instance.paused_) return;  // resume() goes on
+  if (instance.paused_) return;  // resume() does the remaining work.
   instance.finish_stall();
   instance.drain();
   instance.resume_active_expiry();
@@ -198,7 +195,7 @@ void Instance::resume_active_expiry() {
   if (!paused_ && !stalled_ && !slow_.suspended) data_.start_sweeping();
 }
 
-// What was to be said and done when the server had waited for its disk, or had slept.
+// Sends the buffered replies and serves blocked clients after an fsync stall or DEBUG SLEEP.
 void Instance::finish_stall() {
   if (stalled_ || withholding_replies_) return;
   flush_pending_replies();
@@ -209,8 +206,6 @@ void Instance::finish_stall() {
 
 void Instance::unblock(SessionId session, Reply&& result) {
   kernel_.mix(static_cast<std::uint64_t>(result.integer));
-  const CommandSpec* const spec = sessions_[session].last_command;
-  if (statistics_.on() && spec != nullptr) statistics_.ran(kernel_.now(), *spec, result);
   reply(session, std::move(result));
   release(session);
 }
@@ -232,8 +227,7 @@ bool Instance::end_wait(SessionId session, const Reply& result) {
          (blocked_clients_.end(session, result) || ack_waiters_.end(session, result));
 }
 
-// In the order of their ends, whatever they are for; what their clients had sent meanwhile runs
-// when all know.
+// Times out blocked clients in deadline order. Their queued commands run after all have a reply.
 void Instance::end_overdue_waits() {
   std::vector<OverdueWait> waits;
   ack_waiters_.add_overdue(data_.wall_now(), waits);
@@ -246,9 +240,7 @@ void Instance::end_overdue_waits() {
 }
 
 void Instance::process_session_queue(SessionId session) {
-  std::vector<Command> queued_commands;
-  queued_commands.swap(sessions_[session].queued_commands);
-  for (Command& command : queued_commands) {
+  for (Command& command : std::exchange(sessions_[session].queued_commands, {})) {
     if (!accepts_commands()) {
       sessions_.queue(session, std::move(command));
     } else {
@@ -260,7 +252,7 @@ void Instance::process_session_queue(SessionId session) {
 void Instance::disconnect(SessionId session) {
   if (!sessions_[session].open) return;
   end_session(session);
-  sessions_.drop_arrivals_of(session);  // nobody reads its socket any more
+  sessions_.drop_arrivals_of(session);  // The server no longer reads this socket.
   host_.close_session(session);
 }
 
@@ -310,7 +302,7 @@ void Instance::flush() {
 }
 
 std::size_t Instance::keys() {
-  Propagation::PendingEffects changes = propagation_.suspend();  // of a script that asks
+  Propagation::PendingEffects changes = propagation_.suspend();  // A script may be running.
   data_.catch_up();
   propagation_.flush(false);
   propagation_.resume(std::move(changes));
@@ -378,7 +370,6 @@ void Instance::crash(CrashKind kind) {
 }
 
 void Instance::reset_statistics() {
-  statistics_.forget();
   sessions_.reset_received();
   replication_.reset_syncs();
   memory_.reset_evicted();

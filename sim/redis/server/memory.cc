@@ -6,11 +6,11 @@ namespace holdfast::sim::redis {
 
 namespace {
 
-// What an empty 7.0.15 reports, and what each connection adds.
+// The bytes that Redis 7.0.15 reports for an empty server and for each connection.
 constexpr std::int64_t kServer = 870'000;
 constexpr std::int64_t kClient = 22'272;
-constexpr std::int64_t kKey = 56;      // hash table entry and object
-constexpr std::int64_t kElement = 48;  // of a collection, with a short text
+constexpr std::int64_t kKey = 56;      // A hash table entry and its object.
+constexpr std::int64_t kElement = 48;  // One short element of a collection.
 
 }  // namespace
 
@@ -42,7 +42,7 @@ void Memory::set_limit(std::int64_t bytes) {
 }
 
 std::int64_t Memory::used() {
-  if (!limited()) forget();  // nobody has told us of changes
+  if (!limited()) forget();  // Changes are tracked only while a limit is set.
   if (!counted_) count_all();
   return kServer + server_.sessions().open_count() * kClient + keys_;
 }
@@ -58,8 +58,7 @@ void Memory::evict_if_needed() {
   }
 }
 
-// Redis takes the best of a few samples; here it is the best of all. Frequencies are not counted:
-// the least frequently used key is the one that was not used for longest.
+// Picks the key to evict. Unlike Redis, it scans all keys instead of sampling; LFU acts as LRU.
 const Entry* Memory::victim() {
   const std::string_view policy = server_.config().text(Setting::maxmemory_policy);
   const bool any = policy.starts_with("allkeys");

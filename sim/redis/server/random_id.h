@@ -1,7 +1,5 @@
-// The 40 hexadecimal digits that Redis draws for a run or a replication history. Here they follow
-// from the run's seed, the node and a count: unique, and equal in every replay. Of two replicas
-// that are alike in all else sentinels promote the one whose id comes first, so that the seed
-// decides.
+// Generates the 40 hex digits of a run id or replication id from the seed, node and a counter.
+// Sentinel breaks ties between replicas by run id, so the seed decides which one is promoted.
 #pragma once
 
 #include <cstddef>

@@ -9,12 +9,6 @@
 
 namespace holdfast::sim::redis {
 
-namespace {
-
-constexpr Duration kShutdownPollInterval = std::chrono::milliseconds(100);  // the server's cron
-
-}  // namespace
-
 void Shutdown::reset() {
   pending_ = false;
   session_ = 0;
@@ -44,9 +38,7 @@ bool Shutdown::begin(SessionId session, const Plan& plan) {
 }
 
 void Shutdown::arm() {
-  const SimTime now = server_.kernel().now();
-  const SimTime next = server_.started() + ((now - server_.started()) / kShutdownPollInterval + 1) *
-                                               kShutdownPollInterval;
+  const SimTime next = server_.next_cron_tick(server_.kernel().now());
   tick_.arm(server_.kernel(), next, {&Shutdown::on_tick, this, generation_, kShutdownTick});
 }
 
@@ -69,7 +61,7 @@ bool Shutdown::finish() {
   return true;
 }
 
-// The server goes on.
+// Abandons the shutdown, resumes writes and sends an error to the client that requested it.
 void Shutdown::cancel_wait() {
   pending_ = false;
   tick_.stop(server_.kernel());

@@ -1,5 +1,4 @@
-// Shutdown: a server that ends by its own will, by SHUTDOWN or SIGTERM (FID-R18). While replicas
-// lag it takes no writes and waits for them, as long as shutdown-timeout says by the wall clock.
+// Graceful shutdown. If replicas lag, the server pauses writes and waits up to shutdown-timeout.
 #pragma once
 
 #include <cstdint>
@@ -16,17 +15,16 @@ class Shutdown {
   enum class Saves : std::uint8_t { when_configured, yes, no };
   struct Plan {
     Saves saves = Saves::when_configured;
-    bool now = false;    // does not wait for replicas
-    bool force = false;  // also when its data cannot be saved
+    bool now = false;    // Do not wait for replicas.
+    bool force = false;  // Exit even if the save fails.
   };
 
   explicit Shutdown(Instance& server) : server_(server) {}
   void reset();
 
-  // The session that asked (0: a signal) waits for the end. False: its data cannot be saved, it
-  // goes on.
+  // Starts a shutdown for `session` (0 for SIGTERM). Returns false if a failed save prevents it.
   bool begin(SessionId session, const Plan& plan);
-  bool abort();  // false: none is going on
+  bool abort();  // Returns false if no shutdown is in progress.
   void forget(SessionId session);
 
  private:
@@ -40,7 +38,7 @@ class Shutdown {
   Plan plan_;
   bool pending_ = false;
   SessionId session_ = 0;
-  Duration until_{};  // reading of the wall clock
+  Duration until_{};  // The deadline on the wall clock.
   Timer tick_;
   std::uint64_t generation_ = 0;
 };

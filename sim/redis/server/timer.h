@@ -1,10 +1,15 @@
-// Timer: at most one pending kernel event of one purpose, kept at the earliest time asked for. A
-// timer that turns out to be too early costs one event; moving it at every renewal would cost more.
+// A kernel event that keeps the earliest requested time. The callback must tolerate firing early,
+// which is cheaper than rescheduling the event whenever a deadline is extended.
 #pragma once
 
 #include "sim/core/kernel.h"
 
 namespace holdfast::sim::redis {
+
+// Returns the earliest time `origin` + k * `period` that is later than `after`.
+inline SimTime next_tick(SimTime origin, Duration period, SimTime after) {
+  return origin + ((after - origin) / period + 1) * period;
+}
 
 class Timer {
  public:
@@ -16,8 +21,8 @@ class Timer {
     id_ = kernel.at(time, action);
   }
   void stop(Kernel& kernel) { kernel.cancel(id_); }
-  void fired() { id_ = {}; }   // to be called first by what it runs
-  void forget() { id_ = {}; }  // the kernel was reset
+  void fired() { id_ = {}; }   // The callback must call this first.
+  void forget() { id_ = {}; }  // Call this after the kernel has been reset.
   bool pending() const { return static_cast<bool>(id_); }
 
  private:

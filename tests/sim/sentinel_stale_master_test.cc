@@ -1,4 +1,4 @@
-// Old masters that come back, partitions, stopped and bent sentinels (FID-T7 to T9, T12, T13, T16).
+// Tests old masters that return after a failover, partitions, and Sentinel's TILT mode.
 #include <gtest/gtest.h>
 
 #include "tests/sim/sentinel_fixture.h"
@@ -10,7 +10,7 @@ bool has_new_master(SentinelFixture& fixture) {
   return fixture.server("n2").is_master() || fixture.server("n3").is_master();
 }
 
-// Writes there every millisecond for `time`; how long it went on taking them.
+// Writes to `node` every millisecond for `time`. Returns how long it kept accepting writes.
 Duration accepts_writes_for(SentinelFixture& fixture, const std::string& node, Duration time) {
   const Duration start = fixture.now();
   Duration last{};
@@ -21,7 +21,7 @@ Duration accepts_writes_for(SentinelFixture& fixture, const std::string& node, D
   return last;
 }
 
-TEST(SentinelStaleMaster, AThawedMasterTakesWritesForTenSecondsAndLosesThem) {
+TEST(SentinelStaleMaster, ResumedMasterAcceptsWritesForTenSecondsAndLosesThem) {
   for (std::uint64_t seed = 1; seed <= 4; ++seed) {
     SentinelFixture fixture({.seed = seed});
     fixture.run_to(seconds(20));
@@ -50,14 +50,14 @@ TEST(SentinelStaleMaster, AMasterRestartedAfterTheFailoverTakesWritesForTenSecon
   fixture.server("n1").restart(Persistence::none);
   EXPECT_TRUE(fixture.server("n1").is_master());
   const Duration time = accepts_writes_for(fixture, "n1", seconds(13));
-  // Until its sentinels have connected again, and the ten seconds after that.
+  // The sentinels first reconnect, then need ten seconds to demote the old master.
   EXPECT_GE(time, seconds(10));
   EXPECT_LE(time, milliseconds(11'300));
   EXPECT_FALSE(fixture.server("n1").is_master());
 }
 
-// Negative control: without sentinels it stays a master for ever.
-TEST(SentinelStaleMaster, NobodyCorrectsItWithoutSentinels) {
+// This is the negative control for the previous test.
+TEST(SentinelStaleMaster, OldMasterIsNeverDemotedWithoutSentinels) {
   SentinelFixture fixture;
   fixture.run_to(seconds(20));
   fixture.server("n1").crash(CrashKind::kill);
@@ -68,8 +68,8 @@ TEST(SentinelStaleMaster, NobodyCorrectsItWithoutSentinels) {
   EXPECT_TRUE(fixture.server("n1").is_master());
 }
 
-// FID-T9, without min-replicas: two masters take writes at once.
-TEST(SentinelStaleMaster, APartitionedMasterTakesWritesAllTheTimeAndTwelveSecondsMore) {
+// Without min-replicas-to-write, both masters accept writes at the same time.
+TEST(SentinelStaleMaster, PartitionedMasterAcceptsWritesUntilWellAfterHeal) {
   SentinelFixture fixture;
   fixture.run_to(seconds(20));
   const Duration begin = fixture.now();
@@ -90,8 +90,7 @@ TEST(SentinelStaleMaster, APartitionedMasterTakesWritesAllTheTimeAndTwelveSecond
   EXPECT_FALSE(fixture.server("n1").is_master());
 }
 
-// FID-T12.
-TEST(SentinelTilt, BeginsWithAJumpOrAStopAndLastsThirtySeconds) {
+TEST(SentinelTilt, StartsAfterClockJumpOrPauseAndLastsThirtySeconds) {
   enum class Cause { forward, back, stop };
   for (const Cause cause : {Cause::forward, Cause::back, Cause::stop}) {
     SentinelFixture fixture;
@@ -122,7 +121,7 @@ TEST(SentinelTilt, DoesNotBeginWithASmallJump) {
   EXPECT_FALSE(fixture.saw("+tilt"));
 }
 
-TEST(SentinelTilt, OfOneOfThreeDelaysNothingAndItAdoptsTheOthersConfiguration) {
+TEST(SentinelTilt, OneTiltedSentinelDoesNotDelayFailover) {
   SentinelFixture fixture;
   fixture.run_to(seconds(20));
   fixture.server("s1").step_wall(seconds(5));
@@ -136,8 +135,8 @@ TEST(SentinelTilt, OfOneOfThreeDelaysNothingAndItAdoptsTheOthersConfiguration) {
   EXPECT_FALSE(fixture.saw("+sdown", "s1"));
 }
 
-// FID-T13: the replicas' links are down for longer than any of them may.
-TEST(SentinelTilt, OfAllLeavesTheClusterWithoutAMaster) {
+// When TILT ends, every replica has been disconnected for too long to be promoted.
+TEST(SentinelTilt, AllSentinelsTiltedPreventsFailover) {
   SentinelFixture fixture({.failover_timeout = seconds(10)});
   fixture.run_to(seconds(20));
   fixture.each_sentinel([&](const auto& each) { fixture.server(each).step_wall(seconds(5)); });
@@ -152,7 +151,6 @@ TEST(SentinelTilt, OfAllLeavesTheClusterWithoutAMaster) {
   EXPECT_FALSE(has_new_master(fixture));
 }
 
-// FID-T16.
 TEST(SentinelStaleMaster, ClientPauseOfAReplicaMakesItLookDownUntilItEnds) {
   for (std::uint64_t seed = 1; seed <= 3; ++seed) {
     SentinelFixture fixture({.seed = seed});
@@ -161,7 +159,7 @@ TEST(SentinelStaleMaster, ClientPauseOfAReplicaMakesItLookDownUntilItEnds) {
     EXPECT_EQ(fixture.call("n2", Command{"CLIENT", "PAUSE", "6000", "WRITE"}), "+OK");
     fixture.run_for(seconds(10));
     ASSERT_TRUE(fixture.saw("+sdown"));
-    // Its PINGs queue behind the next hello.
+    // The pause blocks the next hello PUBLISH, and the PINGs queue behind it.
     EXPECT_GE(fixture.first("+sdown") - begin, milliseconds(1000));
     EXPECT_LE(fixture.first("+sdown") - begin, milliseconds(4200));
     EXPECT_GE(fixture.first("-sdown") - begin, seconds(6));
@@ -179,7 +177,7 @@ TEST(SentinelStaleMaster, ClientPauseOfTheMasterLeadsToAFailover) {
   ASSERT_TRUE(fixture.run_until([&] { return has_new_master(fixture); }, milliseconds(4500)));
   fixture.run_to(begin + milliseconds(4010));
   EXPECT_TRUE(fixture.server("n1").is_master());
-  EXPECT_TRUE(fixture.server("n1").holds("k", "1"));  // held, then run on a zombie
+  EXPECT_TRUE(fixture.server("n1").holds("k", "1"));  // The stale master ran the postponed write.
 }
 
 TEST(Sentinels, FindEachOtherAndTheReplicasByThemselves) {
@@ -194,7 +192,7 @@ TEST(Sentinels, FindEachOtherAndTheReplicasByThemselves) {
   EXPECT_TRUE(has_new_master(fixture));
 }
 
-TEST(Sentinels, RememberAfterARestartWhoIsMaster) {
+TEST(Sentinels, RememberMasterAfterRestart) {
   SentinelFixture fixture;
   fixture.run_to(seconds(20));
   fixture.server("n1").crash(CrashKind::kill);
@@ -208,7 +206,7 @@ TEST(Sentinels, RememberAfterARestartWhoIsMaster) {
   EXPECT_EQ(fixture.call("s1", Command{"SENTINEL", "CKQUORUM", "mymaster"}).substr(0, 5), "+OK 3");
 }
 
-TEST(Sentinels, AnswerTheirClients) {
+TEST(Sentinels, ReplyToClientCommands) {
   SentinelFixture fixture;
   fixture.run_to(seconds(3));
   const auto call = [&](Command command) { return fixture.call("s1", std::move(command)); };
@@ -233,7 +231,7 @@ TEST(Sentinels, AnswerTheirClients) {
             std::string::npos);
   EXPECT_NE(call(Command{"SENTINEL", "REPLICAS", "mymaster"}).find("name n2:6379"),
             std::string::npos);
-  // A server is no sentinel.
+  // A regular server has no SENTINEL command.
   EXPECT_EQ(fixture.call("n1", Command{"SENTINEL", "MASTERS"}).substr(0, 31),
             "-ERR unknown command 'SENTINEL'");
 }
