@@ -1,12 +1,18 @@
-// The scenario files of a folder, for `list` and `run FOLDER`.
+// Finds scenario files by folder or by name.
 #pragma once
 
+#include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 namespace holdfast::scenario {
 
-// The *.json files right in `folder`, sorted by bytes; none when there is no such folder.
+// Returns the paths of all *.json files in `folder` and its subfolders, sorted. The result is empty
+// if the folder does not exist.
 std::vector<std::string> catalogue_files(const std::string& folder);
+
+// Returns the path of the scenario `name` ("gc-pause") in `folder` or one of its subfolders.
+std::optional<std::string> find_in_catalogue(const std::string& folder, std::string_view name);
 
 }  // namespace holdfast::scenario

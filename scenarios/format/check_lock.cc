@@ -139,7 +139,7 @@ class LockCheck {
     }
     // What is left goes to the lock core's own check, so that the two never differ.
     if (errors_.empty() && !lock_.nodes.empty()) {
-      const std::string reason = invalid_reason("key", options, lock_.nodes.size());
+      const std::string reason = validate_options("key", options, lock_.nodes.size());
       // It begins with the option's name.
       if (!reason.empty()) errors_.add(at(reason.substr(0, reason.find(' '))), reason);
     }

@@ -22,7 +22,7 @@ std::string ordinal(std::uint64_t n) {
 }
 
 std::string on_words(const FaultSpec& fault) {
-  const Trigger::OnPoint& on = *fault.when.on;
+  const Trigger::OnFailpoint& on = *fault.when.on;
   const std::string who = on.client == fault.target ? "it" : on.client;
   std::string words = fmt::format("when {} passes {}", who, point_words().word(on.point));
   if (on.nth > 1) words += fmt::format(" ({} time)", ordinal(on.nth));
@@ -34,8 +34,8 @@ std::string on_words(const FaultSpec& fault) {
 
 std::string when_words(const FaultSpec& fault) {
   const Trigger& when = fault.when;
-  if (when.sometimes_ppm) {
-    const double percent = static_cast<double>(*when.sometimes_ppm) / 1e4;
+  if (when.probability_ppm) {
+    const double percent = static_cast<double>(*when.probability_ppm) / 1e4;
     const Duration from = when.at.value_or(Duration::zero());
     return fmt::format("in {:.4g} % of the runs, between {} and {}", percent, plain_words(from),
                        plain_words(from + when.within));

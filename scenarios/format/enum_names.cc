@@ -1,5 +1,7 @@
 #include "scenarios/format/enum_names.h"
 
+#include "reports/check/registry.h"
+
 namespace holdfast::scenario {
 
 const Spelling<Persistence>& persistence_words() {
@@ -19,18 +21,19 @@ const Spelling<RedisVersion>& version_words() {
   return words;
 }
 
-const Spelling<Point>& point_words() {
-  static const Spelling<Point> words{
-      {"acquire_sent", Point::acquire_sent}, {"quorum_counted", Point::quorum_counted},
-      {"acquired", Point::acquired},         {"before_write", Point::before_write},
-      {"before_read", Point::before_read},   {"before_renew", Point::before_renew},
-      {"renewed", Point::renewed},           {"before_release", Point::before_release},
-      {"released", Point::released},         {"protocol_step", Point::protocol_step}};
+const Spelling<Failpoint>& point_words() {
+  static const Spelling<Failpoint> words{
+      {"acquire_sent", Failpoint::acquire_sent}, {"quorum_counted", Failpoint::quorum_counted},
+      {"acquired", Failpoint::acquired},         {"before_write", Failpoint::before_write},
+      {"before_read", Failpoint::before_read},   {"before_renew", Failpoint::before_renew},
+      {"renewed", Failpoint::renewed},           {"before_release", Failpoint::before_release},
+      {"released", Failpoint::released},         {"protocol_step", Failpoint::protocol_step}};
   return words;
 }
 
-const Spelling<Lane>& lane_words() {
-  static const Spelling<Lane> words{{"caller", Lane::caller}, {"watchdog", Lane::watchdog}};
+const Spelling<ThreadRole>& lane_words() {
+  static const Spelling<ThreadRole> words{{"caller", ThreadRole::caller},
+                                          {"watchdog", ThreadRole::watchdog}};
   return words;
 }
 
@@ -113,19 +116,18 @@ const Spelling<ReleaseOutcome>& release_outcome_words() {
   return words;
 }
 
-const std::vector<std::string>& invariant_words() {
-  static const std::vector<std::string> words{
-      "mutual-exclusion",  "lease-exclusion", "quorum-backed", "stale-write",
-      "non-owner-write",   "zombie-renewal",  "leak",          "progress",
-      "loss-notification", "validity",        "bounded-calls", "token-order",
-      "truthful-outcome",  "lost-update",     "oversold",      "sum",
-      "runs-once"};
-  return words;
+std::vector<std::string> invariant_words() {
+  std::vector<std::string> names(check::kInvariants);
+  for (const auto& row : check::kRegistry) names[static_cast<std::size_t>(row.id)] = row.name;
+  return names;
 }
 
-const std::vector<std::string>& workload_invariant_words() {
-  static const std::vector<std::string> words{"lost-update", "oversold", "sum", "runs-once"};
-  return words;
+std::vector<std::string> workload_invariant_words() {
+  std::vector<std::string> names;
+  for (const auto& row : check::kRegistry) {
+    if (row.needs(check::kDeclaration)) names.emplace_back(row.name);
+  }
+  return names;
 }
 
 }  // namespace holdfast::scenario

@@ -42,8 +42,8 @@ class Spelling {
 
 const Spelling<Persistence>& persistence_words();
 const Spelling<RedisVersion>& version_words();
-const Spelling<Point>& point_words();
-const Spelling<Lane>& lane_words();
+const Spelling<Failpoint>& point_words();
+const Spelling<ThreadRole>& lane_words();
 const Spelling<LockSpec::Algorithm>& algorithm_words();
 const Spelling<Wake>& wake_words();
 const Spelling<Believes>& believes_words();
@@ -58,7 +58,7 @@ const Spelling<ReleaseOutcome>& release_outcome_words();
 
 // The invariants that `expect` and `violates` can name, and those of them that a guarded resource
 // declares.
-const std::vector<std::string>& invariant_words();
-const std::vector<std::string>& workload_invariant_words();
+std::vector<std::string> invariant_words();
+std::vector<std::string> workload_invariant_words();
 
 }  // namespace holdfast::scenario

@@ -67,7 +67,8 @@ const ObjectKeys lock{"lock",
                        "cleanup_budget"},
                       {}};
 const ObjectKeys client{"client", "a client", {"abort_on_loss", "clock", "steps"}, {"steps"}};
-const ObjectKeys kill{"kill", "a kill", {"name", "set", "mutant", "violates"}, {"name"}};
+const ObjectKeys negative_control{
+    "kill", "a kill", {"name", "set", "mutant", "violates"}, {"name"}};
 
 const ObjectKeys protocol{"protocol",
                           "a protocol file",
@@ -129,7 +130,7 @@ std::vector<DefinedKeys> all_object_keys() {
   using namespace keys;
   std::vector<DefinedKeys> all;
   for (const ObjectKeys* object : {&scenario, &server, &cluster, &clock, &network, &latency,
-                                   &guarded, &lock, &client, &kill, &on_point}) {
+                                   &guarded, &lock, &client, &negative_control, &on_point}) {
     all.push_back({false, object});
   }
   for (const Kind& kind : steps) all.push_back({false, &kind.object});

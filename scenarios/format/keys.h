@@ -18,7 +18,7 @@ struct ObjectKeys {
 namespace keys {
 
 extern const ObjectKeys scenario, server, cluster, clock, network, latency, guarded, lock, client,
-    kill;
+    negative_control;
 extern const ObjectKeys protocol, command, script;
 
 // Steps and faults: one list for each kind, named by the key that says which kind it is.

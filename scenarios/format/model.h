@@ -186,16 +186,16 @@ struct ClientSpec {
 // When a fault strikes: at a time, or on a client's passing of a point; then `after` later.
 struct Trigger {
   std::optional<Duration> at = {};
-  struct OnPoint {
+  struct OnFailpoint {
     std::string client;
-    Point point = Point::acquired;
+    Failpoint point = Failpoint::acquired;
     std::uint64_t nth = 1;
-    friend bool operator==(const OnPoint&, const OnPoint&) = default;
+    friend bool operator==(const OnFailpoint&, const OnFailpoint&) = default;
   };
-  std::optional<OnPoint> on = {};
+  std::optional<OnFailpoint> on = {};
   Duration after{};
   // Strikes in a run with this probability (per million), at a time uniform in [at, at + within).
-  std::optional<std::uint32_t> sometimes_ppm = {};
+  std::optional<std::uint32_t> probability_ppm = {};
   Duration within{};
   friend bool operator==(const Trigger&, const Trigger&) = default;
 };
@@ -224,7 +224,7 @@ struct FaultSpec {
   std::string target = {};                      // client or server; link: the client, or the master
   std::string peer = {};                        // link: the server; replication link: the replica;
                                                 // error: only this client gets it (empty: all)
-  std::optional<Lane> lane = {};                // pause of a client: one lane alone
+  std::optional<ThreadRole> lane = {};          // pause of a client: one lane alone
   bool power_loss = false;                      // crash of a server
   std::optional<Persistence> persistence = {};  // restart; absent: as before
   std::optional<Duration> restart_after = {};   // crash: and back after this
@@ -259,7 +259,7 @@ enum class Expectation : std::uint8_t {
 
 // A broken form of this scenario, which must fail: this file with `set` changed (JSON pointer ->
 // JSON text; empty: the file as it is), or run on a mutant of the lock core.
-struct Kill {
+struct NegativeControl {
   std::string name;
   std::string mutant = {};
   std::map<std::string, std::string> set = {};
@@ -269,7 +269,7 @@ struct Kill {
 
 struct Scenario {
   std::string name;
-  std::string shows;
+  std::string description;
   std::vector<std::string> source;
   bool sim = true, live = false;
   std::vector<ServerSpec> servers;
@@ -284,7 +284,7 @@ struct Scenario {
   std::vector<FaultSpec> faults;
   std::vector<Require> requires_facts;
   Duration until = std::chrono::seconds(120);
-  std::vector<Kill> kills;
+  std::vector<NegativeControl> negative_controls;
   std::map<std::string, Expectation> expect;  // by invariant name; the others must hold
   double min_checked = 0.9;                   // least share of runs judged, for "met"
   std::optional<double> live_scale = {};      // default --scale of live runs

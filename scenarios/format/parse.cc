@@ -46,7 +46,7 @@ void read_head(Fields& fields, Scenario& scenario) {
   fields.read("holdfast", version, 1, 1);
   fields.read("$schema", schema);
   fields.read("name", scenario.name);
-  fields.read("description", scenario.shows);
+  fields.read("description", scenario.description);
   fields.read("source", scenario.source);
   fields.read("until", scenario.until, Least::above_zero);
   fields.read("min_checked", scenario.min_checked, 0, 1);

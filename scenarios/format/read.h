@@ -22,7 +22,7 @@ void read_lock(const Value& lock, const std::string& folder, Scenario& scenario,
 void read_clients(const Value& clients, bool abort_on_loss, Scenario& scenario, Errors& errors);
 void read_faults(const Value& faults, Scenario& scenario, Errors& errors);
 void read_requires(const Value& facts, Scenario& scenario, Errors& errors);
-void read_kills(const Value& kills, Scenario& scenario, Errors& errors);
+void read_kills(const Value& negative_controls, Scenario& scenario, Errors& errors);
 void read_expect(const Value& expect, Scenario& scenario, Errors& errors);
 
 // The object of a protocol file, or of "protocol" in a scenario file.

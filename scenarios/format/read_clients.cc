@@ -176,7 +176,7 @@ class StepReader {
     } else if (ttl > lock.options.ttl) {
       fields.error("ttl", fmt::format("\"ttl\" {} of a step is longer than the lock's, {}",
                                       short_form(ttl), short_form(lock.options.ttl)));
-    } else if (std::string reason = invalid_reason("key", options, lock.nodes.size());
+    } else if (std::string reason = validate_options("key", options, lock.nodes.size());
                !reason.empty()) {
       fields.error("ttl", std::move(reason));
     }

@@ -25,22 +25,22 @@ bool check_invariant(const std::string& name, const Scenario& scenario, const Or
   return false;
 }
 
-Kill read_kill(const Value& value, const Scenario& scenario, Errors& errors) {
-  Kill kill;
-  kill.origin = value.origin;
+NegativeControl read_kill(const Value& value, const Scenario& scenario, Errors& errors) {
+  NegativeControl control;
+  control.origin = value.origin;
   if (value.type == Value::Type::string) {  // the short form: a mutant of that name
-    kill.name = value.text;
-    kill.mutant = value.text;
-    if (kill.name.empty()) errors.add(value.origin, "a kill must not be empty");
-    return kill;
+    control.name = value.text;
+    control.mutant = value.text;
+    if (control.name.empty()) errors.add(value.origin, "a kill must not be empty");
+    return control;
   }
-  Fields fields(value, keys::kill, errors);
-  fields.read("name", kill.name);
-  fields.read("mutant", kill.mutant);
-  fields.read("violates", kill.violates);
+  Fields fields(value, keys::negative_control, errors);
+  fields.read("name", control.name);
+  fields.read("mutant", control.mutant);
+  fields.read("violates", control.violates);
   const Value* violates = fields.find("violates");
-  for (std::size_t i = 0; violates != nullptr && i < kill.violates.size(); ++i) {
-    check_invariant(kill.violates[i], scenario, violates->items[i].origin, errors);
+  for (std::size_t i = 0; violates != nullptr && i < control.violates.size(); ++i) {
+    check_invariant(control.violates[i], scenario, violates->items[i].origin, errors);
   }
   if (const Value* set = fields.find("set")) {
     if (set->type != Value::Type::object) {
@@ -53,10 +53,10 @@ Kill read_kill(const Value& value, const Scenario& scenario, Errors& errors) {
                                               "\"/lock/watchdog\"",
                                               change.key));
       }
-      kill.set[change.key] = to_json(change.value);
+      control.set[change.key] = to_json(change.value);
     }
   }
-  return kill;
+  return control;
 }
 
 }  // namespace
@@ -73,14 +73,15 @@ void read_requires(const Value& facts, Scenario& scenario, Errors& errors) {
   }
 }
 
-void read_kills(const Value& kills, Scenario& scenario, Errors& errors) {
-  if (kills.type != Value::Type::array) {
-    errors.add(kills.origin,
-               fmt::format("\"negative_controls\" must be an array, not {}", describe(kills)));
+void read_kills(const Value& negative_controls, Scenario& scenario, Errors& errors) {
+  if (negative_controls.type != Value::Type::array) {
+    errors.add(
+        negative_controls.origin,
+        fmt::format("\"negative_controls\" must be an array, not {}", describe(negative_controls)));
     return;
   }
-  for (const Value& value : kills.items)
-    scenario.kills.push_back(read_kill(value, scenario, errors));
+  for (const Value& value : negative_controls.items)
+    scenario.negative_controls.push_back(read_kill(value, scenario, errors));
 }
 
 void read_expect(const Value& expect, Scenario& scenario, Errors& errors) {

@@ -15,22 +15,22 @@ constexpr std::int64_t kMostPasses = 1'000'000;
 constexpr double kPerMillion = 1e6;
 
 // Why a client of this scenario can never pass `point`; empty when it can.
-std::string never_passed(Point point, const Scenario& scenario) {
+std::string never_passed(Failpoint point, const Scenario& scenario) {
   const bool protocol = scenario.lock.algorithm == LockSpec::Algorithm::protocol;
   switch (point) {
-    case Point::protocol_step:
+    case Failpoint::protocol_step:
       return protocol ? "" : "only a lock given as a protocol passes it";
-    case Point::before_renew:
-    case Point::renewed:
+    case Failpoint::before_renew:
+    case Failpoint::renewed:
       return scenario.lock.options.watchdog ? "" : "there is no watchdog that renews";
     default:
       return "";
   }
 }
 
-Trigger::OnPoint read_on(const Value& value, const Scenario& scenario, Errors& errors) {
+Trigger::OnFailpoint read_on(const Value& value, const Scenario& scenario, Errors& errors) {
   Fields fields(value, keys::on_point, errors);
-  Trigger::OnPoint on;
+  Trigger::OnFailpoint on;
   fields.read("client", on.client);
   if (!on.client.empty()) {
     check_known(on.client, client_names(scenario), "client", fields.origin("client"), errors);
@@ -57,7 +57,7 @@ Trigger::OnPoint read_on(const Value& value, const Scenario& scenario, Errors& e
 void read_sometimes(Fields& fault, Trigger& trigger) {
   double probability = 0;
   fault.read("probability", probability, 0, 1);
-  trigger.sometimes_ppm = static_cast<std::uint32_t>(std::lround(probability * kPerMillion));
+  trigger.probability_ppm = static_cast<std::uint32_t>(std::lround(probability * kPerMillion));
   if (!fault.has("within")) {
     fault.error("probability",
                 "\"probability\" needs \"within\", the time in which the fault may strike");

@@ -48,9 +48,10 @@ std::optional<std::string> check_pattern(const FactPattern& pattern, const Scena
 
 // -- matching
 
-bool has_outcome(const FactPattern& pattern, std::int64_t outcome) {
-  return pattern.outcomes.empty() || std::find(pattern.outcomes.begin(), pattern.outcomes.end(),
-                                               outcome) != pattern.outcomes.end();
+bool has_outcome(const FactPattern& pattern, auto outcome) {
+  return pattern.outcomes.empty() ||
+         std::find(pattern.outcomes.begin(), pattern.outcomes.end(),
+                   static_cast<std::int64_t>(outcome)) != pattern.outcomes.end();
 }
 
 // `pattern`, with its name looked up in one history's tables.
@@ -62,29 +63,28 @@ class Matcher {
         node_(history.nodes.find(pattern.who)) {}
 
   bool matches(const Event& event) const {
-    constexpr unsigned kWrite = 1;
-    constexpr unsigned kAccepted = 2;
     switch (pattern_.event) {
       case FactEvent::acquired:
-        return by_actor(event, Kind::acquire_returned) && event.a == 0;
+        return by_actor(event, Kind::acquire_returned) && event.acquired();
       case FactEvent::failed:
-        return by_actor(event, Kind::acquire_returned) && event.a != 0 &&
-               has_outcome(pattern_, event.a);
+        return by_actor(event, Kind::acquire_returned) && !event.acquired() &&
+               has_outcome(pattern_, event.acquire_outcome());
       case FactEvent::renewed:
         return by_actor(event, Kind::renewed);
       case FactEvent::lost:
         return by_actor(event, Kind::loss_notified) &&
-               event.a != static_cast<std::int64_t>(LossReason::released);
+               event.loss_reason() != history::LossReason::released;
       case FactEvent::released:
-        return by_actor(event, Kind::release_returned) && has_outcome(pattern_, event.a);
+        return by_actor(event, Kind::release_returned) &&
+               has_outcome(pattern_, event.release_outcome());
       case FactEvent::left:
         return by_actor(event, Kind::section_left);
       case FactEvent::wrote:
-        return accessed(event) && event.flag == (kWrite | kAccepted);
+        return accessed(event) && event.is_accepted_write();
       case FactEvent::read:
-        return accessed(event) && event.flag == kAccepted;
+        return accessed(event) && event.is_accepted() && !event.is_write();
       case FactEvent::was_refused:
-        return accessed(event) && (event.flag & kAccepted) == 0;
+        return accessed(event) && !event.is_accepted();
       case FactEvent::executed:
         return at_node(event, Kind::command_executed);
       case FactEvent::deleted:
@@ -99,7 +99,7 @@ class Matcher {
         return by_actor(event, Kind::process_crashed) || at_node(event, Kind::node_crashed);
       case FactEvent::restarted:
         return (by_actor(event, Kind::process_started) || at_node(event, Kind::node_started)) &&
-               event.b > 1;
+               event.incarnation() > 1;
     }
     return false;
   }
@@ -145,13 +145,13 @@ class StateTracker {
         if (state_ == Fact::State::crashed) in_state_ = false;
         return;
       case Kind::process_paused:
-        if (state_ == Fact::State::paused) paused_lanes_.push_back(event.a);
+        if (state_ == Fact::State::paused) paused_lanes_.push_back(event.pause_scope());
         return;
       case Kind::process_resumed:
-        std::erase(paused_lanes_, event.a);
+        std::erase(paused_lanes_, event.pause_scope());
         return;
       case Kind::acquire_returned:
-        if (event.a == 0 && (state_ == Fact::State::inside || state_ == Fact::State::holding)) {
+        if (event.acquired() && (state_ == Fact::State::inside || state_ == Fact::State::holding)) {
           grants_.push_back(event.grant);
         }
         return;
@@ -159,7 +159,7 @@ class StateTracker {
         if (state_ == Fact::State::inside) std::erase(grants_, event.grant);
         return;
       case Kind::held_returned:
-        if (state_ == Fact::State::holding && event.a == 0) std::erase(grants_, event.grant);
+        if (state_ == Fact::State::holding && !event.held()) std::erase(grants_, event.grant);
         return;
       case Kind::release_called:
       case Kind::loss_notified:
@@ -183,7 +183,7 @@ class StateTracker {
   std::uint32_t actor_;
   std::uint32_t node_;
   bool in_state_ = false;
-  std::vector<std::int64_t> paused_lanes_;  // a client's, its whole process among them
+  std::vector<history::PauseScope> paused_lanes_;  // a client's, its whole process among them
   std::vector<history::GrantId> grants_;  // a client's that are inside or held: it may have several
 };
 
