@@ -297,7 +297,7 @@ TEST(AcquireAll, ATryThatIsNotAnsweredIsCleanedUpAndDoesNotBlockTheNext) {
   plan.start = 1s;
   Outcome outcome;
   play_together(lab, kA, plan, outcome);
-  lab.at(900ms, [&lab] { lab.world.cut(kA, 1, Direction::to_client, CutMode::hold); });
+  lab.at(900ms, [&lab] { lab.world.partition(kA, 1, Direction::to_client, CutMode::hold); });
   lab.at(2s, [&lab] { lab.world.heal(kA, 1); });
   lab.run();
   EXPECT_EQ(outcome.result.outcome, AcquireOutcome::acquired) << outcome.result.text;
@@ -396,7 +396,7 @@ TEST(ReentrantLock, ARetriedReleaseAnswersTheSame) {
     std::vector<ReleaseOutcome> said;
     lab.world.process(kA).start([&](Env& env) { return retry_release(env, lab, said); });
     if (!answered) {
-      lab.at(1s, [&lab] { lab.world.cut(kA, 1, Direction::to_client, CutMode::hold); });
+      lab.at(1s, [&lab] { lab.world.partition(kA, 1, Direction::to_client, CutMode::hold); });
     }
     lab.run();
     const auto outcome = answered ? ReleaseOutcome::released : ReleaseOutcome::unknown;

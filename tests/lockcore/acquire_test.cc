@@ -190,7 +190,7 @@ TEST(Acquire, InvalidOptionsSendNothing) {
 
 TEST(Acquire, APauseBeforeT2ThatEatsTheLeaseIsTooLate) {
   LockLab lab(1);
-  lab.pause_at(kA, Point::quorum_counted, 1, 15s);
+  lab.pause_at(kA, Failpoint::quorum_counted, 1, 15s);
   lab.play(lab.a, plan_of(lease_of(10s)));
   lab.run();
   EXPECT_EQ(lab.a.use().outcome(), AcquireOutcome::too_late);
@@ -200,7 +200,7 @@ TEST(Acquire, APauseBeforeT2ThatEatsTheLeaseIsTooLate) {
 
 TEST(Acquire, APauseBeforeT2ThatLeavesEnoughIsNot) {
   LockLab lab(1);
-  lab.pause_at(kA, Point::quorum_counted, 1, 9s);
+  lab.pause_at(kA, Failpoint::quorum_counted, 1, 9s);
   lab.play(lab.a, plan_of(lease_of(10s), 0s, 100ms));
   lab.run();
   ASSERT_TRUE(lab.a.use().ok());
@@ -235,10 +235,10 @@ TEST(Acquire, AConnectionThatDiedAfterTheSetIsFollowedByANewOneWithTheRelease) {
 TEST(Acquire, ALateReleaseOfTheFirstAttemptDoesNotFreeTheSecond) {
   for (std::uint64_t seed = 0; seed < 20; ++seed) {
     LockLab lab(1, 0, seed);
-    lab.on_point(kA, Point::released, 1, [&] {  // of a first use, which opened the connection
+    lab.on_point(kA, Failpoint::released, 1, [&] {  // of a first use, which opened the connection
       lab.world.delay(kA, 1, Direction::to_server, 600ms);
       lab.at(lab.now() + 500ms, [&] { lab.world.delay(kA, 1, Direction::to_server, 0ms); });
-      return AtPoint::go_on;
+      return FailpointAction::proceed;
     });
     LockOptions options = lease_of(10s);
     options.wait = 20s;
@@ -258,7 +258,7 @@ TEST(Acquire, ALateReleaseOfTheFirstAttemptDoesNotFreeTheSecond) {
 
 TEST(Acquire, ARefusalSaysWhatTheNodeSaid) {
   LockLab lab(1);
-  lab.world.server(1).answer_error(0, "LOADING Redis is loading the dataset in memory", false);
+  lab.world.server(1).inject_error(0, "LOADING Redis is loading the dataset in memory", false);
   lab.play(lab.a, plan_of(lease_of(10s)));
   lab.run(5s);
   EXPECT_EQ(lab.a.use().outcome(), AcquireOutcome::refused);
@@ -267,7 +267,7 @@ TEST(Acquire, ARefusalSaysWhatTheNodeSaid) {
 
 TEST(Acquire, ANodeThatIsNotThereIsUnreachableWithinTheNodeDeadline) {
   LockLab lab(1);
-  lab.world.cut(kA, 1, Direction::both, CutMode::refuse);
+  lab.world.partition(kA, 1, Direction::both, CutMode::refuse);
   lab.play(lab.a, plan_of(lease_of(10s)));
   lab.run(5s);
   EXPECT_EQ(lab.a.use().outcome(), AcquireOutcome::unreachable);

@@ -96,7 +96,7 @@ TEST(Extend, NeedsAQuorumAndWaitsForItNoLongerThanANodeDeadline) {
   Extender plan({2s, 4s, 6s});
   start(lab, plan);
   const auto cut = [&](history::NodeId node) {
-    lab.world.cut(kA, node, Direction::both, CutMode::hold);
+    lab.world.partition(kA, node, Direction::both, CutMode::hold);
   };
   lab.at(1s, [&] { cut(kN1), cut(kN2); });  // two of five hang: three confirm
   lab.at(3s, [&] { cut(kN3); });            // and now too few
@@ -112,7 +112,7 @@ TEST(Extend, ReturnsWhenTheLeaseEndsBeforeTheAnswer) {
   LockLab lab(1);
   Extender plan({8800ms});
   start(lab, plan);
-  lab.at(8s, [&] { lab.world.cut(kA, kN1, Direction::both, CutMode::hold); });
+  lab.at(8s, [&] { lab.world.partition(kA, kN1, Direction::both, CutMode::hold); });
   lab.run();
   EXPECT_EQ(plan.extended, (std::vector<bool>{false}));
   EXPECT_LT(plan.returned_at.at(0), 8950ms);
@@ -139,7 +139,7 @@ TEST(Extend, ARoundThatWasUnderWayDoesNotAnswerForIt) {
   plan.options.watchdog = true;
   start(lab, plan);
   // The watchdog's renewal of 3.0 s was executed, its reply hangs; extend() sends another one.
-  lab.at(2900ms, [&] { lab.world.cut(kA, kN1, Direction::to_client, CutMode::hold); });
+  lab.at(2900ms, [&] { lab.world.partition(kA, kN1, Direction::to_client, CutMode::hold); });
   lab.at(3150ms, [&] { lab.world.heal(kA, kN1); });
   lab.run(3500ms);
   EXPECT_EQ(plan.extended, (std::vector<bool>{true}));

@@ -18,7 +18,8 @@ struct TellsNobody final : Observer {
 Task<void> hear_an_old_yes_last(Env& env, std::vector<Endpoint> endpoints,
                                 std::vector<bool>& counts) {
   TellsNobody observer;
-  const auto nodes = std::make_shared<LockNodes>(LockNodes{env, &observer, std::move(endpoints)});
+  const auto nodes =
+      std::make_shared<ClientContext>(ClientContext{env, &observer, std::move(endpoints)});
   LockOptions options;
   options.ttl = 9s;
   const auto hold = std::make_shared<Hold>(nodes, "k", options);

@@ -33,13 +33,13 @@ class CountingEnv final : public Env {
   WallInstant wall_now() override { return world_.wall_now(); }
   void arm(Timer& timer, Instant until) override { world_.arm(timer, until); }
   void disarm(Timer& timer) noexcept override { world_.disarm(timer); }
-  void spawn(Task<void> task, Lane lane) override { world_.spawn(std::move(task), lane); }
+  void spawn(Task<void> task, ThreadRole thread) override { world_.spawn(std::move(task), thread); }
   void random(std::span<std::byte> out) override { world_.random(out); }
   std::shared_ptr<RedisClient> connect(const Endpoint& endpoint, Role role) override {
     if (role == Role::exclusive) ++exclusive;
     return world_.connect(endpoint, role);
   }
-  bool pass(Point point) override { return world_.pass(point); }
+  bool hit_failpoint(Failpoint point) override { return world_.hit_failpoint(point); }
 
   int exclusive = 0;
 
@@ -100,10 +100,10 @@ TEST(LinkPool, OneThatOwesAReplyIsNotUsedAgain) {
   // The node stops while it has the release; the next acquire finds a connection of its own.
   LockLab lab(1, 1);
   int opened = 0;
-  lab.on_point(kA, Point::before_release, 1, [&lab] {
+  lab.on_point(kA, Failpoint::before_release, 1, [&lab] {
     lab.world.delay(kA, 1, Direction::to_client, 3s);
     lab.at(lab.now() + 600ms, [&lab] { lab.world.delay(kA, 1, Direction::to_client, 0s); });
-    return AtPoint::go_on;
+    return FailpointAction::proceed;
   });
   lab.world.process(kA).start([&](Env& env) {
     return [](Env& world, LockLab& its, int& count) -> Task<void> {
@@ -162,7 +162,7 @@ class Pool : public testing::Test {
     WallInstant wall_now() override { return {}; }
     void arm(Timer&, Instant) override {}
     void disarm(Timer&) noexcept override {}
-    void spawn(Task<void>, Lane) override {}
+    void spawn(Task<void>, ThreadRole) override {}
     void random(std::span<std::byte>) override {}
     std::shared_ptr<RedisClient> connect(const Endpoint&, Role) override {
       clients.push_back(std::make_shared<ManualClient>());

@@ -17,15 +17,15 @@
 #include <holdfast/lock.h>
 
 #include "lockcore/src/redis/scripts.h"
-#include "sim/redis/nobody_watches.h"
+#include "sim/redis/server_observer.h"
 #include "sim/world.h"
 
 namespace holdfast::test {
 
 using namespace std::chrono_literals;
-using sim::AtPoint;
-using sim::CutMode;
 using sim::Direction;
+using sim::FailpointAction;
+using sim::PartitionMode;
 using Kind = LockEvent::Kind;
 
 inline constexpr history::ActorId kA = 1, kB = 2, kC = 3;
@@ -120,7 +120,7 @@ class Client final : public Observer {
   history::ActorId actor_;
 };
 
-class LockLab : sim::NobodyWatches, sim::ProcessHooks {
+class LockLab : sim::ServerObserver, sim::ProcessHooks {
  public:
   // Lock nodes n1.. (the first `replicas_of_n1` further nodes replicate n1 and take no part),
   // behind them `sentinels` s1.. that look after n1, by which clients find it.
@@ -132,7 +132,7 @@ class LockLab : sim::NobodyWatches, sim::ProcessHooks {
     for (std::size_t i = 0; i < plan.nodes.size(); ++i) {
       plan.nodes[i].server.name = "n" + std::to_string(i + 1);
       plan.nodes[i].server.node = static_cast<history::NodeId>(i + 1);
-      plan.nodes[i].server.up_before = 1h;
+      plan.nodes[i].server.initial_uptime = 1h;
       if (i >= lock_nodes) plan.nodes[i].replica_of = 1;
       if (i < lock_nodes) endpoints_[i].name = plan.nodes[i].server.name;
     }
@@ -156,15 +156,15 @@ class LockLab : sim::NobodyWatches, sim::ProcessHooks {
     schedule(sim::SimTime(time), std::move(action));
   }
   // What happens at the nth passing of a point: an answer for the process, and more if wanted.
-  void on_point(history::ActorId actor, Point point, std::uint64_t nth,
-                std::function<AtPoint()> reaction) {
+  void on_point(history::ActorId actor, Failpoint point, std::uint64_t nth,
+                std::function<FailpointAction()> reaction) {
     reactions_.push_back({actor, point, nth, std::move(reaction)});
   }
-  void pause_at(history::ActorId actor, Point point, std::uint64_t nth, Duration length) {
+  void pause_at(history::ActorId actor, Failpoint point, std::uint64_t nth, Duration length) {
     on_point(actor, point, nth, [this, actor, length] {
       schedule(world.kernel().now() + length,
                [this, actor] { world.process(actor).resume(std::nullopt); });
-      return AtPoint::pause;
+      return FailpointAction::pause;
     });
   }
   void run(Duration until = 120s) { world.kernel().run(sim::SimTime(until), ~std::uint64_t{0}); }
@@ -202,9 +202,9 @@ class LockLab : sim::NobodyWatches, sim::ProcessHooks {
  private:
   struct Reaction {
     history::ActorId actor;
-    Point point;
+    Failpoint point;
     std::uint64_t nth;
-    std::function<AtPoint()> react;
+    std::function<FailpointAction()> react;
   };
 
   void add_sentinels(sim::WorldPlan& plan, std::size_t count) {
@@ -222,13 +222,13 @@ class LockLab : sim::NobodyWatches, sim::ProcessHooks {
       sim::NodePlan& node = plan.nodes.emplace_back();
       node.server.name = "s" + std::to_string(i);
       node.server.node = static_cast<history::NodeId>(first + i - 1);
-      node.server.up_before = 1h;
+      node.server.initial_uptime = 1h;
       node.server.port = 6379;
       node.server.sentinel.id = id(i);
       node.server.sentinel.monitors = {monitor};
       for (std::size_t other = 1; other <= count; ++other) {
         if (other == i) continue;
-        auto& fellows = node.server.sentinel.monitors[0].fellows;
+        auto& fellows = node.server.sentinel.monitors[0].known_sentinels;
         fellows.push_back({{"s" + std::to_string(other), 6379}, id(other)});
       }
       endpoints_[0].sentinels.push_back({.name = node.server.name, .is_sentinel = true});
@@ -247,16 +247,17 @@ class LockLab : sim::NobodyWatches, sim::ProcessHooks {
     world.kernel().at(time, {run_action, actions_.back().get(), 0, 1000});
   }
 
-  AtPoint at_point(history::ActorId actor, Point point, std::uint64_t nth) override {
+  FailpointAction at_failpoint(history::ActorId actor, Failpoint point,
+                               std::uint64_t nth) override {
     for (auto& reaction : reactions_) {
       if (reaction.actor == actor && reaction.point == point && reaction.nth == nth) {
         return reaction.react();
       }
     }
-    return AtPoint::go_on;
+    return FailpointAction::proceed;
   }
-  void paused(history::ActorId, std::optional<Lane>) override {}
-  void resumed(history::ActorId, std::optional<Lane>) override {}
+  void paused(history::ActorId, std::optional<ThreadRole>) override {}
+  void resumed(history::ActorId, std::optional<ThreadRole>) override {}
   void crashed(history::ActorId) override {}
 
   std::uint16_t watch(history::NodeId, std::string_view key) override {

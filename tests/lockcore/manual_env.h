@@ -33,7 +33,7 @@ class ManualClient final : public RedisClient {
   std::uint64_t generation() const noexcept override { return 1; }
   void close() noexcept override { closed = true; }
   void listen(PushListener* its_listener) noexcept override { listener = its_listener; }
-  void tell(Command command) override { told.push_back(std::move(command)); }
+  void send_pubsub(Command command) override { told.push_back(std::move(command)); }
 
   // Answers the oldest exchange that has no answer yet.
   void answer(std::vector<CallResult> results);
@@ -57,9 +57,9 @@ class ManualEnv final : public Env {
   Instant now() override { return now_; }
   WallInstant wall_now() override { return WallInstant(now_.time_since_epoch()); }
   void arm(Timer& timer, Instant until) override {
-    if (!timer.own_lane) timer.lane = lane_;
+    if (!timer.thread_is_fixed) timer.thread = thread_;
     timer.armed = true;
-    timer.world[0] = ++armed_;
+    timer.impl_data[0] = ++armed_;
     timers_.emplace(std::pair(std::max(until, now_), armed_), &timer);
   }
   void disarm(Timer& timer) noexcept override {
@@ -72,12 +72,12 @@ class ManualEnv final : public Env {
       }
     }
   }
-  void spawn(Task<void> task, Lane lane) override { scope_.spawn(std::move(task), lane); }
+  void spawn(Task<void> task, ThreadRole thread) override { scope_.spawn(std::move(task), thread); }
   void random(std::span<std::byte> out) override {
     for (auto& byte : out) byte = static_cast<std::byte>(next_random_++);
   }
   std::shared_ptr<RedisClient> connect(const Endpoint&, Role) override { return nullptr; }
-  bool pass(Point point) override {
+  bool hit_failpoint(Failpoint point) override {
     passed.push_back(point);
     return true;
   }
@@ -90,7 +90,7 @@ class ManualEnv final : public Env {
       now_ = first->first.first;
       timers_.erase(first);
       timer.armed = false;
-      lane_ = timer.lane;
+      thread_ = timer.thread;
       resume(timer.waiting);
     }
     now_ = until;
@@ -98,18 +98,18 @@ class ManualEnv final : public Env {
   // Runs what is due at this instant.
   void settle() { run_until(now_); }
   // All that is not time: the next arm() is in this lane.
-  void run_in(Lane lane) { lane_ = lane; }
-  Lane lane() const { return lane_; }
+  void run_in(ThreadRole thread) { thread_ = thread; }
+  ThreadRole thread() const { return thread_; }
   std::size_t pending_timers() const { return timers_.size(); }
   Scope& scope() { return scope_; }
 
-  std::vector<Point> passed;
+  std::vector<Failpoint> passed;
 
  private:
   Instant now_ = Instant();
   std::uint64_t armed_ = 0;
   std::uint8_t next_random_ = 0;
-  Lane lane_ = Lane::caller;
+  ThreadRole thread_ = ThreadRole::caller;
   std::map<std::pair<Instant, std::uint64_t>, Timer*> timers_;
   Scope scope_{*this};
 };
@@ -137,7 +137,7 @@ template <class T>
 class Running {
  public:
   Running(Env& env, Task<T> task) : state_(std::make_shared<std::optional<T>>()) {
-    env.spawn(keep(state_, std::move(task)), Lane::caller);
+    env.spawn(keep(state_, std::move(task)), ThreadRole::caller);
   }
   bool done() const { return state_->has_value(); }
   T& value() { return **state_; }

@@ -94,8 +94,8 @@ TEST(Metrics, AnUncontendedUseIsOneOfEach) {
   EXPECT_EQ(by(seen.releases, ReleaseOutcome::released), 1U);
   EXPECT_EQ(seen.wait.sum, (use.acquired_at - use.called_at).count());
   EXPECT_NEAR(static_cast<double>(seen.hold.sum), 7000 * kMs, kMs);
-  EXPECT_NEAR(static_cast<double>(seen.hold_of_lease.sum), 777, 1);  // 7 s of 9 s
-  EXPECT_EQ(seen.renewals, 2U);                                      // at 3 s and at 6 s
+  EXPECT_NEAR(static_cast<double>(seen.hold_ttl_ratio.sum), 777, 1);  // 7 s of 9 s
+  EXPECT_EQ(seen.renewals, 2U);                                       // at 3 s and at 6 s
   EXPECT_NEAR(static_cast<double>(seen.age_at_renewal.sum), 333 + 666, 3);
   EXPECT_EQ(seen.failed_renewals, 0U);
   ASSERT_EQ(seen.nodes.size(), 1U);
@@ -126,8 +126,8 @@ TEST(Metrics, WaitersAndFailuresAreToldApart) {
   EXPECT_EQ(seen.acquired(), 2U);
   EXPECT_EQ(seen.failed(), 3U);
   EXPECT_EQ(by(seen.acquires, AcquireOutcome::taken), 3U);
-  EXPECT_EQ(seen.wait_in_vain.count(), 3U);
-  EXPECT_NEAR(seen.wait_in_vain.mean(), 1500 * kMs, 10 * kMs);
+  EXPECT_EQ(seen.failed_wait.count(), 3U);
+  EXPECT_NEAR(seen.failed_wait.mean(), 1500 * kMs, 10 * kMs);
   EXPECT_EQ(seen.wait.count(), 2U);
   EXPECT_EQ(seen.attempts, lab.b.count(Kind::attempt_sent));
   EXPECT_GT(seen.attempts, 30U);
@@ -145,8 +145,8 @@ TEST(Metrics, LossesFailedRenewalsAndSilentNodesAreCountedByReasonAndNode) {
   plan.work = 20s;
   lab.play(lab.a, plan);
   lab.at(1s, [&] {
-    lab.world.cut(kA, kN2, Direction::both, CutMode::hold);
-    lab.world.cut(kA, kN3, Direction::both, CutMode::refuse);
+    lab.world.partition(kA, kN2, Direction::both, CutMode::hold);
+    lab.world.partition(kA, kN3, Direction::both, CutMode::refuse);
   });
   lab.run();
   const MetricsSnapshot seen = metrics.snapshot();
@@ -160,7 +160,7 @@ TEST(Metrics, LossesFailedRenewalsAndSilentNodesAreCountedByReasonAndNode) {
   EXPECT_GE(seen.nodes[2].unknown, seen.failed_renewals);
   EXPECT_EQ(seen.nodes[1].yes, 1U);
   // The owner went on for all of its 20 s.
-  EXPECT_NEAR(static_cast<double>(seen.hold_of_lease.sum), 2222, 1);
+  EXPECT_NEAR(static_cast<double>(seen.hold_ttl_ratio.sum), 2222, 1);
   EXPECT_EQ(by(seen.releases, ReleaseOutcome::released), 0U);
 }
 
@@ -201,14 +201,14 @@ void look(LockLab& lab, Metrics& a, Metrics& b, Duration now, Alerts& alerts) {
     const MetricsSnapshot of_a = a.snapshot();
     const MetricsSnapshot of_b = b.snapshot();
     const double calls = static_cast<double>(of_b.acquired() + of_b.failed());
-    if (!alerts.long_hold && of_a.hold_of_lease.quantile(0.99) > 800) alerts.long_hold = now;
+    if (!alerts.long_hold && of_a.hold_ttl_ratio.quantile(0.99) > 800) alerts.long_hold = now;
     if (!alerts.many_fail && calls >= 5 && static_cast<double>(of_b.failed()) > 0.5 * calls) {
       alerts.many_fail = now;
     }
   });
 }
 
-// As scenarios/catalogue/work-grows.json, with fewer uses: A holds for 2, 4, 6, 8, 9
+// As scenarios/catalogue/renewal/work-grows.json, with fewer uses: A holds for 2, 4, 6, 8, 9
 // and 14 s of a lease of 10 s, B tries.
 TEST(Metrics, HoldTimeAndFailuresMoveBeforeTwoAreInside) {
   LockLab lab(1);
@@ -248,7 +248,7 @@ TEST(Metrics, HoldTimeAndFailuresMoveBeforeTwoAreInside) {
   EXPECT_GT(*alerts.long_hold, 20s);  // not from the start
   EXPECT_LT(*alerts.long_hold, *two_inside - 10s);
   EXPECT_LT(*alerts.many_fail, *two_inside - 10s);
-  EXPECT_GE(of_a.snapshot().hold_of_lease.largest, 1400);
+  EXPECT_GE(of_a.snapshot().hold_ttl_ratio.largest, 1400);
 }
 
 LockEvent an_event(Kind kind, Duration elapsed) {

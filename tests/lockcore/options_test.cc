@@ -23,8 +23,8 @@ struct Refused {
 };
 
 TEST(Options, TheDefaultsAreValidForOneInstanceAndForSeveral) {
-  EXPECT_EQ(invalid_reason("jobs/42", {}, 1), "");
-  EXPECT_EQ(invalid_reason("jobs/42", {}, 5), "");
+  EXPECT_EQ(validate_options("jobs/42", {}, 1), "");
+  EXPECT_EQ(validate_options("jobs/42", {}, 5), "");
 }
 
 TEST(Options, WhatCannotWorkIsRefusedWithItsReason) {
@@ -59,21 +59,21 @@ TEST(Options, WhatCannotWorkIsRefusedWithItsReason) {
   for (const auto& refused : table) {
     LockOptions options;
     refused.spoil(options);
-    EXPECT_NE(invalid_reason("jobs/42", options, refused.nodes).find(refused.says),
+    EXPECT_NE(validate_options("jobs/42", options, refused.nodes).find(refused.says),
               std::string::npos)
-        << refused.name << ": " << invalid_reason("jobs/42", options, refused.nodes);
+        << refused.name << ": " << validate_options("jobs/42", options, refused.nodes);
   }
-  EXPECT_NE(invalid_reason("", {}, 1), "");
-  EXPECT_EQ(invalid_reason(std::string(kLongestKey, 'k'), {}, 1), "");
-  EXPECT_NE(invalid_reason(std::string(kLongestKey + 1, 'k'), {}, 1), "");
+  EXPECT_NE(validate_options("", {}, 1), "");
+  EXPECT_EQ(validate_options(std::string(kMaxKeyBytes, 'k'), {}, 1), "");
+  EXPECT_NE(validate_options(std::string(kMaxKeyBytes + 1, 'k'), {}, 1), "");
 }
 
 TEST(Options, TheBoundsThemselvesAreValid) {
   LockOptions options;
   options.ttl = milliseconds(10);
-  EXPECT_EQ(invalid_reason("k", options, 1), "");
+  EXPECT_EQ(validate_options("k", options, 1), "");
   options.ttl = days(365);
-  EXPECT_EQ(invalid_reason("k", options, 1), "");
+  EXPECT_EQ(validate_options("k", options, 1), "");
 }
 
 TEST(Terms, TheNodeDeadlineIsATwentiethOfTheTtlWithinBounds) {

@@ -34,12 +34,12 @@ TEST(QuorumFencing, TokensGrowWhicheverMajoritiesGrant) {
   for (std::uint64_t seed = 0; seed < 60; ++seed) {
     LockLab lab(5, 0, seed);
     for (history::NodeId node : {kN4, kN5}) {
-      lab.world.cut(kA, node, Direction::both, CutMode::refuse);
+      lab.world.partition(kA, node, Direction::both, CutMode::refuse);
     }
     for (history::NodeId node : {kN1, kN2}) {
-      lab.world.cut(kB, node, Direction::both, CutMode::refuse);
+      lab.world.partition(kB, node, Direction::both, CutMode::refuse);
     }
-    lab.world.cut(kC, 3, Direction::both, CutMode::refuse);
+    lab.world.partition(kC, 3, Direction::both, CutMode::refuse);
     for (Client* client : {&lab.a, &lab.b, &lab.c}) lab.play(*client, quorum_plan(4));
     lab.run();
     const auto grants = grants_in_order(lab);

@@ -33,11 +33,11 @@ Task<Vote<int>> child(Env& env, Plan plan, int number, std::vector<int>& ended) 
 class Quorum : public testing::Test {
  protected:
   Running<Tally<int>> ask(const std::vector<Plan>& plans, std::size_t need, int deadline_ms,
-                          std::optional<Point> point = {}) {
+                          std::optional<Failpoint> point = {}) {
     Children<int> children;
     int number = 0;
     for (auto plan : plans) children.push_back(child(env_, plan, number++, ended_));
-    return {env_, quorum(env_, Lane::caller, std::move(children), need,
+    return {env_, quorum(env_, ThreadRole::caller, std::move(children), need,
                          at(milliseconds(deadline_ms)), point)};
   }
   // When it had returned, in ms; -1: not within 1 s.
@@ -102,10 +102,10 @@ TEST_F(Quorum, OfOneIsThatOne) {
 }
 
 TEST_F(Quorum, PassesItsPointOnceAllChildrenWait) {
-  auto running = ask({{1, true}, {2, true}}, 2, 100, Point::acquire_sent);
+  auto running = ask({{1, true}, {2, true}}, 2, 100, Failpoint::acquire_sent);
   EXPECT_TRUE(env_.passed.empty());
   env_.settle();
-  EXPECT_EQ(env_.passed, std::vector<Point>{Point::acquire_sent});
+  EXPECT_EQ(env_.passed, std::vector<Failpoint>{Failpoint::acquire_sent});
   EXPECT_EQ(env_.pending_timers(), 3u);  // both children sleep, and the deadline
   EXPECT_EQ(returned_at(running), 2);
 }
@@ -138,7 +138,7 @@ TEST_F(Quorum, AgreesWithCountingByHandForAllVotesOfUpToFourChildren) {
           ++(vote ? yes : no);
           if (expected < 0 && (yes >= need || size - no < need)) expected = ms;
         }
-        Running<Tally<int>> running(env, quorum(env, Lane::caller, std::move(children), need,
+        Running<Tally<int>> running(env, quorum(env, ThreadRole::caller, std::move(children), need,
                                                 at(milliseconds(50)), std::nullopt));
         env.run_until(at(milliseconds(expected) - Duration(1)));
         ASSERT_FALSE(running.done());

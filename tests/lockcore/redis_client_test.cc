@@ -5,7 +5,7 @@
 namespace holdfast {
 namespace {
 
-Known known(std::string_view error) { return classify(Reply::error(error)).known; }
+ExecutionStatus known(std::string_view error) { return classify(Reply::error(error)).status; }
 
 TEST(Classify, WhatIsNoErrorIsAnAnswer) {
   EXPECT_TRUE(classify(Reply::status("OK")).answered());
@@ -33,7 +33,7 @@ TEST(Classify, RefusalsBeforeDispatchWereNotExecuted) {
            "ERR unknown command 'NOSUCH', with args beginning with: ",
            "WRONGTYPE Operation against a key holding the wrong kind of value",
        }) {
-    EXPECT_EQ(known(text), Known::not_executed) << text;
+    EXPECT_EQ(known(text), ExecutionStatus::not_executed) << text;
   }
 }
 
@@ -49,8 +49,8 @@ TEST(Classify, AnErrorInsideAScriptMayHaveBeenExecutedBecauseScriptsDoNotRollBac
            "ERR The user executing the script can't run this command or subcommand",
            "WRONGTYPE Operation against a key holding the wrong kind of value",
        }) {
-    EXPECT_EQ(known(text + kInScript), Known::maybe_executed) << text;
-    EXPECT_EQ(known(kBySixTwo + text), Known::maybe_executed) << text;
+    EXPECT_EQ(known(text + kInScript), ExecutionStatus::maybe_executed) << text;
+    EXPECT_EQ(known(kBySixTwo + text), ExecutionStatus::maybe_executed) << text;
   }
 }
 
@@ -61,18 +61,18 @@ TEST(Classify, ARefusalToWriteMeetsAScriptsFirstWriteSoNothingWasExecuted) {
            "MISCONF Redis is configured to save RDB snapshots, but ...",
            "NOREPLICAS Not enough good replicas to write.",
        }) {
-    EXPECT_EQ(known(text + kInScript), Known::not_executed) << text;
+    EXPECT_EQ(known(text + kInScript), ExecutionStatus::not_executed) << text;
     const CallResult hidden = classify(Reply::error(kBySixTwo + "@user_script: 2: -" + text));
-    EXPECT_EQ(hidden.known, Known::not_executed) << text;
+    EXPECT_EQ(hidden.status, ExecutionStatus::not_executed) << text;
     EXPECT_EQ(hidden.reply.text, text);
   }
 }
 
 TEST(Classify, AnErrorThatIsNotOnTheListMayHaveBeenExecuted) {
   EXPECT_EQ(known("UNBLOCKED force unblock from blocking operation, instance state changed"),
-            Known::maybe_executed);
-  EXPECT_EQ(known("BUSYGROUP Consumer Group name already exists"), Known::maybe_executed);
-  EXPECT_EQ(known(""), Known::maybe_executed);
+            ExecutionStatus::maybe_executed);
+  EXPECT_EQ(known("BUSYGROUP Consumer Group name already exists"), ExecutionStatus::maybe_executed);
+  EXPECT_EQ(known(""), ExecutionStatus::maybe_executed);
 }
 
 TEST(Command, KeepsItsArgumentsInOrderWhateverTheyHold) {

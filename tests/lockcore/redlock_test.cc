@@ -29,7 +29,7 @@ TEST(Redlock, AllNodesAreAskedAndTheLockIsOnAllOfThem) {
 
 TEST(Redlock, ADeadAndAFrozenNodeDelayNeitherAcquireNorRelease) {
   LockLab lab(5);
-  lab.world.cut(kA, 4, Direction::both, CutMode::refuse);
+  lab.world.partition(kA, 4, Direction::both, CutMode::refuse);
   lab.world.server(5).pause();
   lab.play(lab.a, plan_of(false, 2s));
   lab.at(20s, [&] { lab.world.server(5).resume(); });
@@ -178,7 +178,7 @@ TEST(Redlock, ANodeThatIsKnownToHaveLostTheKeyCountsNoLonger) {
   LockLab lab(5);
   // n4 and n5 never answer: unknown. n1 loses the key: two confirmed nodes are no quorum, although
   // only one node has said that it is not ours.
-  for (history::NodeId node : {kN4, kN5}) lab.world.cut(kA, node, Direction::both, CutMode::hold);
+  for (history::NodeId node : {kN4, kN5}) lab.world.partition(kA, node, Direction::both, CutMode::hold);
   lab.play(lab.a, plan_of(true, 30s));
   lab.at(2s, [&] { lab.world.server(1).flush(); });
   lab.run(20s);

@@ -45,8 +45,8 @@ class Refusals : public testing::TestWithParam<std::tuple<int, bool>> {
     lab_.at(until, [this] { answer(""); });
   }
   void answer(const char* text) {
-    lab_.world.server(1).answer_error(0, text, false);
-    if (quorum()) lab_.world.server(2).answer_error(0, text, false);
+    lab_.world.server(1).inject_error(0, text, false);
+    if (quorum()) lab_.world.server(2).inject_error(0, text, false);
   }
 
   LockLab lab_;
@@ -125,7 +125,7 @@ TEST_P(Refusals, AReleaseIsDoneOnceTheRefusalIsOver) {
 TEST(Refusal, OfAMinorityDoesNotMatter) {
   for (const Refusal& refusal : kRefusals) {
     LockLab lab(3);
-    lab.world.server(1).answer_error(0, refusal.text, false);
+    lab.world.server(1).inject_error(0, refusal.text, false);
     UsePlan plan;
     plan.options.ttl = 9s;
     plan.options.request_timeout = 250ms;
@@ -175,7 +175,7 @@ TEST(Refusal, OfAScriptsWriteCountsLikeThatOfACommand) {
     plan.options.fencing = true;
     plan.work = 5s;
     lab.play(lab.a, plan);
-    lab.at(1s, [&] { lab.world.server(1).answer_error(0, text, true); });
+    lab.at(1s, [&] { lab.world.server(1).inject_error(0, text, true); });
     plan.start = 10s;
     lab.play(lab.b, plan);
     lab.run(20s);

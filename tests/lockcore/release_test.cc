@@ -48,7 +48,7 @@ TEST(Release, BehindAWaitIsExecutedThoughTheLinkHeldItForLongerThanTheLease) {
   plan.times = 2;
   plan.pause = 1s;  // the second time the connection is there already
   lab.play(lab.a, plan);
-  lab.at(500ms, [&lab] { lab.world.cut(kA, 1, Direction::both, CutMode::hold); });
+  lab.at(500ms, [&lab] { lab.world.partition(kA, 1, Direction::both, CutMode::hold); });
   lab.at(10s, [&lab] { lab.world.heal(kA, 1); });
   lab.run(10500ms);
   EXPECT_EQ(lab.a.use(1).outcome(), AcquireOutcome::unreachable);
@@ -70,7 +70,7 @@ TEST(Release, NeverTouchesTheKeyOfAnotherOwner) {
 
 TEST(Release, APauseBeforeAnythingIsSentChangesTheAnswerNotTheRival) {
   LockLab lab(1);
-  lab.pause_at(kA, Point::before_release, 1, 10s);
+  lab.pause_at(kA, Failpoint::before_release, 1, 10s);
   lab.play(lab.a, plan_of(5s));
   UsePlan rival = plan_of(20s);
   rival.start = 11s;
@@ -86,7 +86,7 @@ TEST(Release, APauseBeforeAnythingIsSentChangesTheAnswerNotTheRival) {
 TEST(Release, WithoutAnAnswerTheOutcomeIsUnknownAfterTheNodeDeadline) {
   LockLab lab(1);
   lab.play(lab.a, plan_of(2s));
-  lab.at(1s, [&] { lab.world.cut(kA, kN1, Direction::both, CutMode::hold); });
+  lab.at(1s, [&] { lab.world.partition(kA, kN1, Direction::both, CutMode::hold); });
   lab.run();
   EXPECT_EQ(lab.a.use().released, ReleaseOutcome::unknown);
   EXPECT_EQ(lab.a.use().released_at - lab.a.use().release_called_at, 250ms);
@@ -107,7 +107,7 @@ TEST(Release, IsNotFollowedByTheAcquireOfANodeThatDidNotKnowTheScript) {
   lab.at(1s, [&] {
     lab.world.server(kN2).flush();
     lab.world.server(kN3).flush();
-    lab.world.cut(kA, kN1, Direction::to_client, CutMode::hold);
+    lab.world.partition(kA, kN1, Direction::to_client, CutMode::hold);
   });
   lab.at(1600ms, [&] { lab.world.heal(kA, kN1); });
   lab.run(3s);
@@ -120,7 +120,7 @@ TEST(Release, IsNotFollowedByTheAcquireOfANodeThatDidNotKnowTheScript) {
 TEST(Release, IsExecutedLaterWhenItsConnectionComesBack) {
   LockLab lab(1);
   lab.play(lab.a, plan_of(2s));
-  lab.at(1s, [&] { lab.world.cut(kA, kN1, Direction::both, CutMode::hold); });
+  lab.at(1s, [&] { lab.world.partition(kA, kN1, Direction::both, CutMode::hold); });
   lab.at(4s, [&] { lab.world.heal(kA, kN1); });
   lab.run(5s);
   EXPECT_EQ(lab.executed_count("release", kA), 1u);

@@ -37,14 +37,14 @@ std::vector<history::NodeId> nodes_with_key(LockLab& lab) {
 // later: the command that sets the key again (the scripts are known by then, with fencing also that
 // one).
 void hold_up_the_repair_of_n1(LockLab& lab, Duration length = 2s) {
-  lab.on_point(kA, Point::before_renew, 2, [&lab, length] {
+  lab.on_point(kA, Failpoint::before_renew, 2, [&lab, length] {
     for (history::NodeId node : {kN1, kN2, kN3}) {
       lab.world.delay(kA, node, Direction::to_client, 20ms);
     }
     lab.at(lab.now() + 10ms,
            [&lab, length] { lab.world.delay(kA, 1, Direction::to_server, length); });
     lab.at(lab.now() + 100ms, [&lab] { lab.world.delay(kA, 1, Direction::to_server, 0s); });
-    return AtPoint::go_on;
+    return FailpointAction::proceed;
   });
 }
 

@@ -102,7 +102,7 @@ TEST(Replicas, T2IsReadAfterTheConfirmation) {
 TEST(Replicas, AReleaseThatIsLateBehindAWaitIsStillExecuted) {
   LockLab lab(1, 1);
   lab.play(lab.a, plan_of(6200ms, 1));
-  lab.at(5900ms, [&] { lab.world.cut(kA, kN1, Direction::to_server, CutMode::hold); });
+  lab.at(5900ms, [&] { lab.world.partition(kA, kN1, Direction::to_server, CutMode::hold); });
   lab.at(9s, [&] { lab.world.heal(kA, kN1); });
   lab.run(11s);
   EXPECT_EQ(lab.a.use().released, ReleaseOutcome::unknown);

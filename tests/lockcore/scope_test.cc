@@ -18,16 +18,16 @@ Task<void> note(std::vector<int>& notes, int number) {
 }
 
 Task<void> spawn_and_note(Env& env, std::vector<int>& notes) {
-  env.spawn(note(notes, 2), Lane::caller);
+  env.spawn(note(notes, 2), ThreadRole::caller);
   notes.push_back(1);
   co_return;
 }
 
-Task<void> note_lane(ManualEnv& env, std::vector<Lane>& lanes) {
-  lanes.push_back(env.lane());
+Task<void> note_lane(ManualEnv& env, std::vector<ThreadRole>& threads) {
+  threads.push_back(env.thread());
   const Instant until = env.now() + milliseconds(1);
   co_await Sleep(env, until);
-  lanes.push_back(env.lane());
+  threads.push_back(env.thread());
 }
 
 Task<void> sleep_for_ever(Env& env, std::shared_ptr<int> held) {
@@ -41,7 +41,7 @@ Task<void> sleep_for_ever(Env& env, std::shared_ptr<int> held) {
 TEST(Scope, StartsARootAsAnEventOfItsOwn) {
   ManualEnv env;
   std::vector<int> notes;
-  env.spawn(spawn_and_note(env, notes), Lane::caller);
+  env.spawn(spawn_and_note(env, notes), ThreadRole::caller);
   EXPECT_TRUE(notes.empty());
   env.settle();
   EXPECT_EQ(notes, (std::vector<int>{1, 2}));
@@ -50,7 +50,7 @@ TEST(Scope, StartsARootAsAnEventOfItsOwn) {
 TEST(Scope, FreesARootThatHasReturned) {
   ManualEnv env;
   std::vector<int> notes;
-  for (int number = 0; number < 3; ++number) env.spawn(note(notes, number), Lane::caller);
+  for (int number = 0; number < 3; ++number) env.spawn(note(notes, number), ThreadRole::caller);
   EXPECT_EQ(env.scope().size(), 3u);
   env.settle();
   EXPECT_EQ(env.scope().size(), 0u);
@@ -59,19 +59,19 @@ TEST(Scope, FreesARootThatHasReturned) {
 
 TEST(Scope, RunsARootInItsLaneWhoeverSpawnedIt) {
   ManualEnv env;
-  std::vector<Lane> lanes;
-  env.run_in(Lane::caller);
-  env.spawn(note_lane(env, lanes), Lane::watchdog);
+  std::vector<ThreadRole> threads;
+  env.run_in(ThreadRole::caller);
+  env.spawn(note_lane(env, threads), ThreadRole::watchdog);
   env.run_until(test::at(milliseconds(2)));
-  EXPECT_EQ(lanes, (std::vector<Lane>{Lane::watchdog, Lane::watchdog}));
+  EXPECT_EQ(threads, (std::vector<ThreadRole>{ThreadRole::watchdog, ThreadRole::watchdog}));
 }
 
 TEST(Scope, ClearDestroysStartedAndUnstartedRoots) {
   ManualEnv env;
   auto held = std::make_shared<int>(0);
-  env.spawn(sleep_for_ever(env, held), Lane::caller);
+  env.spawn(sleep_for_ever(env, held), ThreadRole::caller);
   env.run_until(test::at(milliseconds(3)));
-  env.spawn(sleep_for_ever(env, held), Lane::watchdog);
+  env.spawn(sleep_for_ever(env, held), ThreadRole::watchdog);
   EXPECT_EQ(held.use_count(), 3);
   env.scope().clear();
   EXPECT_EQ(held.use_count(), 1);
@@ -83,11 +83,11 @@ TEST(Scope, ClearDestroysStartedAndUnstartedRoots) {
 
 TEST(Scope, IsUsableAgainAfterClear) {
   ManualEnv env;
-  env.spawn(sleep_for_ever(env, std::make_shared<int>(0)), Lane::caller);
+  env.spawn(sleep_for_ever(env, std::make_shared<int>(0)), ThreadRole::caller);
   env.settle();
   env.scope().clear();
   std::vector<int> notes;
-  env.spawn(note(notes, 7), Lane::caller);
+  env.spawn(note(notes, 7), ThreadRole::caller);
   env.settle();
   EXPECT_EQ(notes, std::vector<int>{7});
 }

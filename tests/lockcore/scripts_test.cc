@@ -82,7 +82,7 @@ TEST_F(Eval, DoesNotFallBackBehindItsOwnRelease) {
   auto running = start({}, cancelled);
   client_.answer(no_script_);
   ASSERT_TRUE(running.done());
-  EXPECT_EQ(running.value().result.known, Known::not_executed);
+  EXPECT_EQ(running.value().result.status, ExecutionStatus::not_executed);
   EXPECT_EQ(client_.sent.size(), 1u);
 }
 

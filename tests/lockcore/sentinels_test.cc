@@ -57,7 +57,7 @@ class BySentinels : public testing::Test {
   }
   void cut_sentinels(history::ActorId client) {
     for (const history::NodeId sentinel : {kS1, kS2, kS3}) {
-      lab_.world.cut(client, sentinel, Direction::both, CutMode::hold);
+      lab_.world.partition(client, sentinel, Direction::both, CutMode::hold);
     }
   }
 
@@ -159,7 +159,7 @@ TEST_F(BySentinels, AThawedMasterIsLeftBeforeTheNextCall) {
     if (deaf) {  // A's subscriptions are dropped before anything is said; its questions get through
       lab.at(2s, [&lab] {
         for (const history::NodeId sentinel : {kS1, kS2, kS3}) {
-          lab.world.cut(kA, sentinel, Direction::both, CutMode::hold);
+          lab.world.partition(kA, sentinel, Direction::both, CutMode::hold);
         }
       });
       lab.at(7500ms, [&lab] {
@@ -201,7 +201,7 @@ TEST_F(BySentinels, AHintMovesAnIdleConnection) {
     if (deaf) {
       lab.at(2s, [&lab] {
         for (const history::NodeId sentinel : {kS1, kS2, kS3}) {
-          lab.world.cut(kA, sentinel, Direction::both, CutMode::hold);
+          lab.world.partition(kA, sentinel, Direction::both, CutMode::hold);
         }
       });
     }
@@ -214,7 +214,7 @@ TEST_F(BySentinels, AHintMovesAnIdleConnection) {
 TEST_F(BySentinels, AThreadThatWaitedForTheMasterIsStillItself) {
   std::uint64_t generation = 0;
   lab_.world.process(kA).start([&](Env& env) { return idle(env, lab_.endpoints(), generation); });
-  lab_.at(2s, [this] { lab_.world.process(kA).pause(Lane::caller); });
+  lab_.at(2s, [this] { lab_.world.process(kA).pause(ThreadRole::caller); });
   lab_.run(60s);
   EXPECT_EQ(generation, 0u);
 }
@@ -291,7 +291,7 @@ TEST_F(InDoubtBySentinels, AReleaseDoesNotOvertakeItsAcquire) {
   lab.play(lab.a, plan);
   lab.at(8s, [&lab] {
     for (history::NodeId sentinel = 6; sentinel <= 8; ++sentinel) {
-      lab.world.cut(kA, sentinel, Direction::both, CutMode::hold);
+      lab.world.partition(kA, sentinel, Direction::both, CutMode::hold);
     }
   });
   lab.at(8300ms, [&lab] { lab.world.server(kN1).pause(); });

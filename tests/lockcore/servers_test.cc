@@ -17,10 +17,13 @@ TEST(Servers, AreNamedTwiceByOneAddressOrByOneNameWithoutAny) {
   const Endpoint n1{"n1"}, n2{"n2"};
   const Endpoint here{"a", "10.0.0.1", 6379}, again{"b", "10.0.0.1", 6379};
   const Endpoint beside{"a", "10.0.0.1", 6380}, socket{"a", {}, 0, "/tmp/a"};
-  EXPECT_EQ(named_twice({n1, n2, here, beside, socket}), "");
-  EXPECT_TRUE(named_twice({n1, n2, n1}).starts_with("nodes 'n1' and 'n1' are the same"));
-  EXPECT_TRUE(named_twice({n1, here, again}).starts_with("nodes 'a' and 'b' are the same"));
-  EXPECT_TRUE(named_twice({socket, n1, socket}).starts_with("nodes 'a' and 'a' are the same"));
+  EXPECT_EQ(find_duplicate_endpoint({n1, n2, here, beside, socket}), "");
+  EXPECT_TRUE(
+      find_duplicate_endpoint({n1, n2, n1}).starts_with("nodes 'n1' and 'n1' are the same"));
+  EXPECT_TRUE(
+      find_duplicate_endpoint({n1, here, again}).starts_with("nodes 'a' and 'b' are the same"));
+  EXPECT_TRUE(
+      find_duplicate_endpoint({socket, n1, socket}).starts_with("nodes 'a' and 'a' are the same"));
 }
 
 TEST(ReadInfo, FindsItsThreeFields) {
@@ -124,8 +127,8 @@ class Identify : public testing::Test {
   NobodyObserves observer_;
   std::shared_ptr<ManualClient> client_ = std::make_shared<ManualClient>();
   std::shared_ptr<Link> link_ = std::make_shared<Link>(client_);
-  std::shared_ptr<LockNodes> nodes_ =
-      std::make_shared<LockNodes>(LockNodes{env_, &observer_, std::vector<Endpoint>{{"n1"}}});
+  std::shared_ptr<ClientContext> nodes_ = std::make_shared<ClientContext>(
+      ClientContext{env_, &observer_, std::vector<Endpoint>{{"n1"}}});
 };
 
 TEST_F(Identify, AsksOnceAConnectionInOneRoundTrip) {

@@ -18,21 +18,21 @@ struct Woken {
   std::string who;
   bool notified;
   Instant when;
-  Lane lane;
+  ThreadRole thread;
 };
 
 Task<void> wait(ManualEnv& env, Signal& signal, std::string who, Instant until,
                 std::vector<Woken>& woken) {
   const bool notified = co_await Wait(signal, until);
-  woken.push_back({who, notified, env.now(), env.lane()});
+  woken.push_back({who, notified, env.now(), env.thread()});
 }
 
 TEST(Signal, WakesAllWaitersAtTheInstantOfNotify) {
   ManualEnv env;
   Signal signal(env);
   std::vector<Woken> woken;
-  env.spawn(wait(env, signal, "a", at(milliseconds(100)), woken), Lane::caller);
-  env.spawn(wait(env, signal, "b", at(milliseconds(100)), woken), Lane::caller);
+  env.spawn(wait(env, signal, "a", at(milliseconds(100)), woken), ThreadRole::caller);
+  env.spawn(wait(env, signal, "b", at(milliseconds(100)), woken), ThreadRole::caller);
   env.run_until(at(milliseconds(10)));
   signal.notify();
   EXPECT_TRUE(woken.empty());  // never from inside
@@ -49,7 +49,7 @@ TEST(Signal, LetsAWaiterGoAtItsDeadline) {
   ManualEnv env;
   Signal signal(env);
   std::vector<Woken> woken;
-  env.spawn(wait(env, signal, "a", at(milliseconds(5)), woken), Lane::caller);
+  env.spawn(wait(env, signal, "a", at(milliseconds(5)), woken), ThreadRole::caller);
   env.run_until(at(milliseconds(20)));
   ASSERT_EQ(woken.size(), 1u);
   EXPECT_FALSE(woken[0].notified);
@@ -62,13 +62,13 @@ TEST(Signal, WakesAWaiterInItsOwnLane) {
   ManualEnv env;
   Signal signal(env);
   std::vector<Woken> woken;
-  env.spawn(wait(env, signal, "a", at(milliseconds(100)), woken), Lane::watchdog);
+  env.spawn(wait(env, signal, "a", at(milliseconds(100)), woken), ThreadRole::watchdog);
   env.settle();
-  env.run_in(Lane::caller);
+  env.run_in(ThreadRole::caller);
   signal.notify();
   env.settle();
   ASSERT_EQ(woken.size(), 1u);
-  EXPECT_EQ(woken[0].lane, Lane::watchdog);
+  EXPECT_EQ(woken[0].thread, ThreadRole::watchdog);
 }
 
 TEST(Signal, ForgetsAWaiterThatIsDestroyed) {
@@ -76,7 +76,7 @@ TEST(Signal, ForgetsAWaiterThatIsDestroyed) {
   Signal signal(env);
   std::vector<Woken> woken;
   for (const char* who : {"a", "b", "c"}) {
-    env.spawn(wait(env, signal, who, at(milliseconds(100)), woken), Lane::caller);
+    env.spawn(wait(env, signal, who, at(milliseconds(100)), woken), ThreadRole::caller);
   }
   env.settle();
   env.scope().clear();
@@ -90,7 +90,7 @@ TEST(Signal, ForgetsAWaiterThatIsDestroyedAfterNotify) {
   ManualEnv env;
   Signal signal(env);
   std::vector<Woken> woken;
-  env.spawn(wait(env, signal, "a", at(milliseconds(100)), woken), Lane::caller);
+  env.spawn(wait(env, signal, "a", at(milliseconds(100)), woken), ThreadRole::caller);
   env.settle();
   signal.notify();
   env.scope().clear();

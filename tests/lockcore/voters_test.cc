@@ -26,7 +26,7 @@ void restart_empty(LockLab& lab, history::NodeId node) {
 // A holds n1-n3 of five. n3 restarts empty at 2 s. B comes at 3 s and can have n3, n4 and n5.
 void amnesia(LockLab& lab, UsePlan of_b, Duration restart = 2s) {
   for (history::NodeId node : {kN4, kN5}) {
-    lab.world.cut(kA, node, Direction::both, CutMode::refuse);
+    lab.world.partition(kA, node, Direction::both, CutMode::refuse);
   }
   UsePlan of_a = voter_plan(true, 0s, 100s);
   lab.play(lab.a, of_a);
@@ -153,7 +153,7 @@ TEST(Voters, ARestartThatAnotherLockMeetsIsLookedAtAtOnce) {
   // client's next lock at 4.0 s meets n3 anew, and the first one is renewed at once.
   LockLab lab(5);
   for (history::NodeId node : {kN4, kN5}) {
-    lab.world.cut(kA, node, Direction::both, CutMode::refuse);
+    lab.world.partition(kA, node, Direction::both, CutMode::refuse);
   }
   UsePlan plan = voter_plan(true, 0s, 20s);
   lab.at(3500ms, [&lab] { restart_empty(lab, kN3); });

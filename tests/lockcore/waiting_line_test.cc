@@ -44,7 +44,7 @@ class Crowd {
     co_await Sleep(env, first);
     LockClient locks(env, crowd.lab_.endpoints(), crowd.lab_.a);
     for (std::size_t i = 0; i < crowd.waiters.size(); ++i) {
-      env.spawn(wait(env, crowd, locks, i), Lane::caller);
+      env.spawn(wait(env, crowd, locks, i), ThreadRole::caller);
       const Instant next = env.now() + 10ms;
       co_await Sleep(env, next);
     }

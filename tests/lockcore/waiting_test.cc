@@ -82,10 +82,10 @@ TEST(Waiting, ItTriesAgainAfterItHasSubscribed) {
   LockLab lab(1);
   lab.play(lab.a, holder(900ms));
   lab.play(lab.b, waiter(500ms));
-  lab.on_point(kB, Point::acquire_sent, 1, [&lab] {
+  lab.on_point(kB, Failpoint::acquire_sent, 1, [&lab] {
     lab.world.delay(kB, kN1, Direction::to_server, 300ms);
     lab.at(1050ms, [&lab] { lab.world.delay(kB, kN1, Direction::to_server, 0s); });
-    return AtPoint::go_on;
+    return FailpointAction::proceed;
   });
   lab.run();
   EXPECT_LT(lab.a.use().released_at, 1s);
@@ -106,7 +106,7 @@ TEST(Waiting, WhatWasMissedMeanwhileIsLookedFor) {
   LockLab lab(1);
   lab.play(lab.a, holder(2s));
   lab.play(lab.b, waiter(500ms));
-  lab.at(1900ms, [&lab] { lab.world.cut(kB, kN1, Direction::both, CutMode::refuse); });
+  lab.at(1900ms, [&lab] { lab.world.partition(kB, kN1, Direction::both, CutMode::refuse); });
   lab.at(3s, [&lab] { lab.world.heal(kB, kN1); });
   lab.run();
   EXPECT_GT(lab.b.use().acquired_at, 3s);
@@ -219,7 +219,7 @@ TEST(Waiting, WhoStandsStillMeanwhileCostsOthersLittle) {
   again_and_again.times = 10'000;
   lab.play(lab.a, again_and_again);
   lab.play(lab.b, waiter(500ms, Wake::publish, 200ms));
-  lab.pause_at(kB, Point::acquire_sent, 2, 9500ms);  // it has just subscribed
+  lab.pause_at(kB, Failpoint::acquire_sent, 2, 9500ms);  // it has just subscribed
   lab.run(10s);
   EXPECT_TRUE(lab.b.uses.at(0).acquired == std::nullopt);
   EXPECT_GT(lab.a.uses.size(), 1300u);  // with a pause of 20 ms after each use: 400

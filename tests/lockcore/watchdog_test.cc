@@ -69,7 +69,7 @@ TEST(Watchdog, EachMoveOfTheLeaseIsToldAlsoInARoundThatFails) {
   LockLab lab(3);
   lab.play(lab.a, plan_for(true, 8s));
   const auto refuse = [&](history::NodeId node) {
-    lab.world.cut(kA, node, Direction::both, CutMode::refuse);
+    lab.world.partition(kA, node, Direction::both, CutMode::refuse);
   };
   lab.at(2s, [&] {
     refuse(kN2);
@@ -114,7 +114,7 @@ TEST(Watchdog, ALossThatComesEarlierWithinARoundIsToldThen) {
   plan.options.request_timeout = 4s;  // the round of 6 s waits for answers until 10 s
   lab.play(lab.a, plan);
   const auto silence = [&](history::NodeId node) {
-    lab.world.cut(kA, node, Direction::both, CutMode::hold);
+    lab.world.partition(kA, node, Direction::both, CutMode::hold);
   };
   lab.at(2s, [&] { silence(kN3); });  // it has confirmed until 9 s, n1 and n2 will until 12 s
   lab.at(5s, [&] {
@@ -174,7 +174,7 @@ TEST(Watchdog, WhileItAloneIsPausedTheOwnerLearnsOfTheLossByItself) {
   UsePlan plan = plan_for(true, 30s);
   plan.abort_on_loss = true;
   lab.play(lab.a, plan);
-  lab.at(1s, [&] { lab.world.process(kA).pause(Lane::watchdog); });
+  lab.at(1s, [&] { lab.world.process(kA).pause(ThreadRole::watchdog); });
   lab.run(20s);
   ASSERT_TRUE(lab.a.use().left_at.has_value());
   EXPECT_LT(*lab.a.use().left_at, 9s);
@@ -184,8 +184,8 @@ TEST(Watchdog, WhileItAloneIsPausedTheOwnerLearnsOfTheLossByItself) {
 TEST(Watchdog, KeepsTheLockWhileTheWorkerAloneIsPaused) {
   LockLab lab(1);
   lab.play(lab.a, plan_for(true, 5s));
-  lab.at(1s, [&] { lab.world.process(kA).pause(Lane::caller); });
-  lab.at(31s, [&] { lab.world.process(kA).resume(Lane::caller); });
+  lab.at(1s, [&] { lab.world.process(kA).pause(ThreadRole::caller); });
+  lab.at(31s, [&] { lab.world.process(kA).resume(ThreadRole::caller); });
   lab.run();
   EXPECT_EQ(lab.a.count(Kind::renewed), 10u);
   EXPECT_EQ(lab.a.use().released, ReleaseOutcome::released);
@@ -194,7 +194,7 @@ TEST(Watchdog, KeepsTheLockWhileTheWorkerAloneIsPaused) {
 TEST(Watchdog, RetriesWhatMayPassWhileValidityLasts) {
   LockLab lab(1);
   lab.play(lab.a, plan_for(true, 20s));
-  lab.at(2s, [&] { lab.world.cut(kA, kN1, Direction::both, CutMode::refuse); });
+  lab.at(2s, [&] { lab.world.partition(kA, kN1, Direction::both, CutMode::refuse); });
   lab.at(6s, [&] { lab.world.heal(kA, kN1); });
   lab.run();
   EXPECT_GE(lab.a.count(Kind::renewal_failed), 2u);
@@ -208,7 +208,7 @@ TEST(Watchdog, TellsTheLossInTimeAlsoWhileARenewalHangs) {
   plan.abort_on_loss = true;
   plan.options.request_timeout = 4s;  // the last renewal hangs across the end of the lease
   lab.play(lab.a, plan);
-  lab.at(2s, [&] { lab.world.cut(kA, kN1, Direction::both, CutMode::hold); });
+  lab.at(2s, [&] { lab.world.partition(kA, kN1, Direction::both, CutMode::hold); });
   lab.run(20s);
   const auto acquired = lab.a.all(Kind::acquired).at(0);
   ASSERT_EQ(lab.a.count(Kind::lost), 1u);
@@ -222,7 +222,7 @@ TEST(Watchdog, ALateConfirmationMovesValidUntilWhileThePromiseLasts) {
   plan.check_held = true;
   lab.play(lab.a, plan);
   // The replies to the renewals from 6 s on come at 10 s.
-  lab.at(5500ms, [&] { lab.world.cut(kA, kN1, Direction::to_client, CutMode::hold); });
+  lab.at(5500ms, [&] { lab.world.partition(kA, kN1, Direction::to_client, CutMode::hold); });
   lab.at(10s, [&] { lab.world.heal(kA, kN1); });
   lab.run();
   EXPECT_EQ(lab.a.count(Kind::lost), 0u);
@@ -235,7 +235,7 @@ TEST(Watchdog, AConfirmationAfterTheEndIsAnsweredByARelease) {
   UsePlan plan = plan_for(true, 100s);
   plan.check_held = true;
   lab.play(lab.a, plan);
-  lab.at(5500ms, [&] { lab.world.cut(kA, kN1, Direction::to_client, CutMode::hold); });
+  lab.at(5500ms, [&] { lab.world.partition(kA, kN1, Direction::to_client, CutMode::hold); });
   lab.at(13s, [&] { lab.world.heal(kA, kN1); });
   lab.run(14s);
   EXPECT_EQ(lab.a.all(Kind::lost).at(0).loss, LossReason::expired);
@@ -362,14 +362,14 @@ TEST(Watchdog, RenewalsForANodeThatIsBackGoOneAfterTheOther) {
 }
 
 TEST(Crash, NothingIsSentByADyingProcessWhereverItStands) {
-  for (Point point :
-       {Point::acquire_sent, Point::quorum_counted, Point::acquired, Point::before_renew,
-        Point::renewed, Point::before_release, Point::released}) {
+  for (Failpoint point : {Failpoint::acquire_sent, Failpoint::quorum_counted, Failpoint::acquired,
+                          Failpoint::before_renew, Failpoint::renewed, Failpoint::before_release,
+                          Failpoint::released}) {
     LockLab lab(5);
     Duration died{-1};
     lab.on_point(kA, point, 1, [&] {
       died = lab.now();
-      return AtPoint::crash;
+      return FailpointAction::crash;
     });
     UsePlan plan = plan_for(true, 7s);
     plan.warm = true;
@@ -379,14 +379,14 @@ TEST(Crash, NothingIsSentByADyingProcessWhereverItStands) {
     ASSERT_GE(died, 0s) << static_cast<int>(point);
     for (const auto& one : lab.executed) EXPECT_LT(one.when, died + 20ms) << one.verb;
     EXPECT_TRUE(lab.a.uses.empty() || !lab.a.use().released) << static_cast<int>(point);
-    if (point == Point::acquire_sent) {
+    if (point == Failpoint::acquire_sent) {
       EXPECT_EQ(lab.executed_count("SET", kA), 5u);  // they had been handed over
     }
-    if (point == Point::before_release) {
+    if (point == Failpoint::before_release) {
       EXPECT_EQ(lab.executed_count("release", kA), 0u);
       EXPECT_EQ(lab.a.count(Kind::release_called), 1u);
     }
-    if (point == Point::acquired) {
+    if (point == Failpoint::acquired) {
       EXPECT_EQ(lab.a.count(Kind::acquired), 0u);
     }
   }
@@ -394,7 +394,7 @@ TEST(Crash, NothingIsSentByADyingProcessWhereverItStands) {
 
 TEST(Pause, AtAcquiredTheWatchdogAlreadyRunsAndTheLossIsToldAfterTheSuccess) {
   LockLab lab(1);
-  lab.pause_at(kA, Point::acquired, 1, 15s);
+  lab.pause_at(kA, Failpoint::acquired, 1, 15s);
   lab.play(lab.a, plan_for(true, 1s));
   lab.run();
   ASSERT_TRUE(lab.a.use().ok());
@@ -402,11 +402,11 @@ TEST(Pause, AtAcquiredTheWatchdogAlreadyRunsAndTheLossIsToldAfterTheSuccess) {
   EXPECT_EQ(lab.a.use().released, ReleaseOutcome::already_expired);
 
   LockLab other(1);
-  other.on_point(kA, Point::acquired, 1, [&] {
-    other.world.process(kA).pause(Lane::caller);
-    return AtPoint::go_on;
+  other.on_point(kA, Failpoint::acquired, 1, [&] {
+    other.world.process(kA).pause(ThreadRole::caller);
+    return FailpointAction::proceed;
   });
-  other.at(20s, [&] { other.world.process(kA).resume(Lane::caller); });
+  other.at(20s, [&] { other.world.process(kA).resume(ThreadRole::caller); });
   other.play(other.a, plan_for(true, 1s));
   other.run();
   EXPECT_EQ(other.a.use().released, ReleaseOutcome::released);

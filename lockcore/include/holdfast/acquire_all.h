@@ -20,7 +20,7 @@ namespace holdfast {
 class LeaseSet {
  public:
   LeaseSet(Env& env, std::vector<std::shared_ptr<Lease>> members)
-      : env_(env), env_life_(env.life()), members_(std::move(members)) {}
+      : env_(env), env_lifetime_(env.lifetime()), members_(std::move(members)) {}
 
   // As of Lease, of all of them: held while every one is, valid until the first ends.
   bool held();
@@ -35,7 +35,7 @@ class LeaseSet {
 
  private:
   Env& env_;
-  std::weak_ptr<const void> env_life_;  // it may outlive it, as a Lease
+  std::weak_ptr<const void> env_lifetime_;  // it may outlive it, as a Lease
   std::vector<std::shared_ptr<Lease>> members_;
 };
 
@@ -58,6 +58,6 @@ struct AcquireAllResult {
 // `listener`, if any.
 Task<AcquireAllResult> acquire_all(LockClient& client, std::vector<std::string> keys,
                                    LockOptions options, std::stop_token stop,
-                                   TryListener* listener = nullptr);
+                                   AttemptListener* listener = nullptr);
 
 }  // namespace holdfast

@@ -40,7 +40,7 @@ enum class Role : std::uint8_t {
 };
 
 // Named points at which a scenario may stop or kill the client. In production they do nothing.
-enum class Point : std::uint8_t {
+enum class Failpoint : std::uint8_t {
   acquire_sent,    // the SETs of an attempt were handed to the connections
   quorum_counted,  // enough nodes said yes; the second clock reading (t2) has not been taken
   acquired,        // acquire is about to return success to its caller
@@ -54,7 +54,7 @@ enum class Point : std::uint8_t {
 };
 
 // Which of a process's two threads a coroutine belongs to. Scenarios can pause one of them alone.
-enum class Lane : std::uint8_t {
+enum class ThreadRole : std::uint8_t {
   caller,
   watchdog,
   either,  // what one of them does for both: it goes on while one does
@@ -64,10 +64,10 @@ enum class Lane : std::uint8_t {
 // frame, so that arming allocates nothing. Its owner disarms it before it dies.
 struct Timer {
   std::coroutine_handle<> waiting;
-  std::uint64_t world[2] = {0, 0};  // for the Env that armed it
-  Lane lane = Lane::caller;         // set by the Env when armed: the lane that runs then
-  bool own_lane = false;            // `lane` was set by the armer: arm() leaves it as it is
-  bool armed = false;               // cleared by the Env before it resumes `waiting`
+  std::uint64_t impl_data[2] = {0, 0};     // for the Env that armed it
+  ThreadRole thread = ThreadRole::caller;  // set by the Env when armed: the lane that runs then
+  bool thread_is_fixed = false;  // `thread` was set by the armer: arm() leaves it as it is
+  bool armed = false;            // cleared by the Env before it resumes `waiting`
 };
 
 class Env {
@@ -90,7 +90,7 @@ class Env {
 
   // Runs `task` in the client's scope: it outlives the call that spawned it, not the client. It
   // starts as an event of its own, after the running coroutine has suspended. Scope does it.
-  virtual void spawn(Task<void> task, Lane lane) = 0;
+  virtual void spawn(Task<void> task, ThreadRole thread) = 0;
 
   // Fills `out` from a source that no other process can predict (getrandom in production).
   virtual void random(std::span<std::byte> out) = 0;
@@ -100,16 +100,16 @@ class Env {
   virtual std::shared_ptr<RedisClient> connect(const Endpoint& endpoint, Role role) = 0;
 
   // Announces a named point. False: the caller suspends here until it is resumed (see Checkpoint).
-  virtual bool pass(Point point) {
+  virtual bool hit_failpoint(Failpoint point) {
     static_cast<void>(point);
     return true;
   }
 
   // Expires when this ends: for what may outlive it.
-  std::weak_ptr<const void> life() const noexcept { return life_; }
+  std::weak_ptr<const void> lifetime() const noexcept { return lifetime_; }
 
  private:
-  const std::shared_ptr<const void> life_ = std::make_shared<char>();
+  const std::shared_ptr<const void> lifetime_ = std::make_shared<char>();
 };
 
 // co_await Sleep(env, until): goes on at `until` of the process's monotonic clock.
@@ -134,16 +134,16 @@ class Sleep {
   Timer timer_;
 };
 
-// co_await Checkpoint(env, Point::acquired): a place where a scenario may stop the client.
-class Checkpoint {
+// co_await HitFailpoint(env, Point::acquired): a place where a scenario may stop the client.
+class HitFailpoint {
  public:
-  Checkpoint(Env& env, Point point) noexcept : env_(env), point_(point) {}
-  Checkpoint(const Checkpoint&) = delete;
-  Checkpoint& operator=(const Checkpoint&) = delete;
-  ~Checkpoint() {
+  HitFailpoint(Env& env, Failpoint point) noexcept : env_(env), point_(point) {}
+  HitFailpoint(const HitFailpoint&) = delete;
+  HitFailpoint& operator=(const HitFailpoint&) = delete;
+  ~HitFailpoint() {
     if (timer_.armed) env_.disarm(timer_);
   }
-  bool await_ready() { return env_.pass(point_); }
+  bool await_ready() { return env_.hit_failpoint(point_); }
   void await_suspend(std::coroutine_handle<> coroutine) {
     timer_.waiting = coroutine;
     env_.arm(timer_, env_.now());
@@ -152,7 +152,7 @@ class Checkpoint {
 
  private:
   Env& env_;
-  Point point_;
+  Failpoint point_;
   Timer timer_;
 };
 

@@ -40,15 +40,15 @@ struct HistogramSnapshot {
 // Of values from 0 on.
 class Histogram {
  public:
-  static constexpr std::size_t kMostBounds = 24;
-  // `bounds` grow, are kMostBounds at most, and outlive it.
+  static constexpr std::size_t kMaxBounds = 24;
+  // `bounds` grow, are kMaxBounds at most, and outlive it.
   explicit Histogram(std::span<const std::int64_t> bounds) noexcept : bounds_(bounds) {}
   void record(std::int64_t value) noexcept;
   HistogramSnapshot snapshot() const;
 
  private:
   const std::span<const std::int64_t> bounds_;
-  std::array<Counter, kMostBounds + 1> counts_;
+  std::array<Counter, kMaxBounds + 1> counts_;
   std::atomic<std::int64_t> sum_ = 0;
   std::atomic<std::int64_t> largest_ = 0;
 };

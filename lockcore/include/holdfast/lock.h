@@ -92,10 +92,10 @@ struct LockOptions {
 };
 
 // Of a lock's key, in bytes; Redis itself would take 512 MB, for a mistake.
-inline constexpr std::size_t kLongestKey = 65'535;
+inline constexpr std::size_t kMaxKeyBytes = 65'535;
 
 // What is wrong with `options`, `key` and `nodes` endpoints together; empty when nothing is.
-std::string invalid_reason(std::string_view key, const LockOptions& options, std::size_t nodes);
+std::string validate_options(std::string_view key, const LockOptions& options, std::size_t nodes);
 
 class Lease {
  public:
@@ -141,17 +141,17 @@ struct AcquireResult {
 };
 
 // Hears of the tries of one acquire.
-class TryListener {
+class AttemptListener {
  public:
   // One was in vain; `text` is for people: what the nodes said. Returns whether there may be
   // another. Called on the loop; must not block, throw or call the lock core.
-  virtual bool on_failed_try(AcquireOutcome outcome, std::string text) = 0;
+  virtual bool on_failed_attempt(AcquireOutcome outcome, std::string text) = 0;
 
  protected:
-  ~TryListener() = default;
+  ~AttemptListener() = default;
 };
 
-struct LockNodes;
+struct ClientContext;
 
 // One per process and set of nodes; shared by all its coroutines. With a node that is named twice
 // each acquire is `invalid`. `env` and `observer` outlive it.
@@ -170,14 +170,14 @@ class LockClient {
   // however many nodes hang; the call by options.wait and one try. `listener`, if any, outlives the
   // call.
   Task<AcquireResult> acquire(std::string key, LockOptions options, std::stop_token stop,
-                              TryListener* listener = nullptr);
+                              AttemptListener* listener = nullptr);
 
   const std::vector<Endpoint>& nodes() const;
   // For the other ways to acquire (acquire_all.h).
-  const std::shared_ptr<LockNodes>& shared() const noexcept { return shared_; }
+  const std::shared_ptr<ClientContext>& shared() const noexcept { return shared_; }
 
  private:
-  std::shared_ptr<LockNodes> shared_;
+  std::shared_ptr<ClientContext> shared_;
 };
 
 }  // namespace holdfast

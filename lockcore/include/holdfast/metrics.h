@@ -3,7 +3,7 @@
 //   holdfast::Metrics metrics({"10.0.0.1:6379"});
 //   holdfast::Client client({.nodes = {"10.0.0.1:6379"}, .observer = &metrics,
 //                            .load_every = std::chrono::seconds(15)});
-//   ... metrics.snapshot().hold_of_lease.quantile(0.99) ...
+//   ... metrics.snapshot().hold_ttl_ratio.quantile(0.99) ...
 //
 // An event costs a few nanoseconds and no allocation. Nothing is kept by key: the number of
 // keys has no bound. lockcore/include/holdfast/metrics_collector.h puts it before Prometheus.
@@ -26,7 +26,7 @@ inline constexpr std::size_t kAcquireOutcomes = 8;
 inline constexpr std::size_t kReleaseOutcomes = 4;
 inline constexpr std::size_t kLossReasons = 5;
 
-struct NodeFigures {
+struct NodeMetrics {
   std::string name = {};
   // Nanoseconds from handing a command over to its answer, late ones included; with
   // LockOptions::replicas until those have confirmed. Of acquires and renewals.
@@ -45,12 +45,12 @@ struct NodeFigures {
 struct MetricsSnapshot {
   // Nanoseconds from the call of acquire to its return, with the lock and without.
   HistogramSnapshot wait = {};
-  HistogramSnapshot wait_in_vain = {};
+  HistogramSnapshot failed_wait = {};
   // Nanoseconds from acquired to the call of release, past a loss; leases that are let go without a
   // release are not in it. And the same in thousandths of the lease's ttl: what comes near 1000
   // depends on the watchdog alone, or, without one, is about to outlive its lease.
   HistogramSnapshot hold = {};
-  HistogramSnapshot hold_of_lease = {};
+  HistogramSnapshot hold_ttl_ratio = {};
   // How long the lock had been held at each renewal, in thousandths of its ttl: shows those that
   // are not given back, as when their owner hangs and its watchdog does not.
   HistogramSnapshot age_at_renewal = {};
@@ -60,7 +60,7 @@ struct MetricsSnapshot {
   std::array<std::uint64_t, kLossReasons> losses = {};        // by LossReason
   std::uint64_t renewals = 0;         // confirmed, by the watchdog or extend()
   std::uint64_t failed_renewals = 0;  // not confirmed in time; the lease went on
-  std::vector<NodeFigures> nodes = {};
+  std::vector<NodeMetrics> nodes = {};
 
   std::uint64_t acquired() const noexcept {
     return acquires[static_cast<std::size_t>(AcquireOutcome::acquired)];
@@ -93,9 +93,9 @@ class Metrics final : public Observer {
   const std::vector<std::string> names_;
   const std::unique_ptr<Node[]> nodes_;
   Histogram wait_;
-  Histogram wait_in_vain_;
+  Histogram failed_wait_;
   Histogram hold_;
-  Histogram hold_of_lease_;
+  Histogram hold_ttl_ratio_;
   Histogram age_at_renewal_;
   Counter attempts_;
   std::array<Counter, kAcquireOutcomes> acquires_;

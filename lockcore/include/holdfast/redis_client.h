@@ -140,17 +140,17 @@ struct Reply {
 
 // What is known about a command after a call. Unknown is a value of its own: a timed-out SET is
 // neither "held" nor "free".
-enum class Known : std::uint8_t {
+enum class ExecutionStatus : std::uint8_t {
   answered,        // `reply` is what the node said; it is not an error
   not_executed,    // refused before dispatch: reply.text is the error (LOADING, READONLY, ...)
   maybe_executed,  // timed out, connection lost, or an error inside a script (no rollback there)
 };
 
 struct CallResult {
-  Known known = Known::maybe_executed;
+  ExecutionStatus status = ExecutionStatus::maybe_executed;
   Reply reply = {};  // for the other two an error reply whose text says why
 
-  bool answered() const noexcept { return known == Known::answered; }
+  bool answered() const noexcept { return status == ExecutionStatus::answered; }
 };
 
 // Sorts an answer into Known: an error reply is not_executed when its code is on the fixed list
@@ -161,16 +161,16 @@ CallResult classify(Reply reply);
 
 // Whether the text of a call that was not executed is a refusal of the node's (those begin with a
 // code in capitals) or a world's own reason why nothing got there (those do not).
-bool said_by_redis(std::string_view text);
+bool is_redis_error(std::string_view text);
 
 // Whether a refusal lasts until somebody changes a configuration: NOAUTH, WRONGPASS, NOPERM, or a
 // password for a server that has none. All others may pass, and are tried again.
-bool refused_for_good(std::string_view text);
+bool is_permanent_error(std::string_view text);
 
 // Whether the result is one that a master gives rarely and a server that is none any more often:
 // READONLY, MASTERDOWN, LOADING, UNBLOCKED, NOREPLICAS, or no answer. What never got there says
 // nothing of the server.
-bool is_suspicious(const CallResult& result);
+bool suggests_failover(const CallResult& result);
 
 // Told of a reply that came after its call had been abandoned at the deadline. `tag` is the
 // caller's. Not called when the connection died: then nothing more is known.
@@ -185,14 +185,14 @@ struct LateReply {
 };
 
 class RedisClient;
-enum class Lane : std::uint8_t;  // env.h
+enum class ThreadRole : std::uint8_t;  // env.h
 
 // What becomes of a call while it is doubtful whether this is still the node that was meant, and
-// the question stays open (see RedisClient::doubt()).
-enum class InDoubt : std::uint8_t {
+// the question stays open (see RedisClient::rediscover_master()).
+enum class DuringDiscovery : std::uint8_t {
   wait,  // it is not sent: what the wrong node gives may be another's
-  go,    // it is sent there all the same, rather than not at all: it gives nobody anything new
-  go_in_turn,  // the same, but not ahead of what was submitted before and may still be sent
+  send,  // it is sent there all the same, rather than not at all: it gives nobody anything new
+  send_in_order,  // the same, but not ahead of what was submitted before and may still be sent
 };
 
 // One or more commands sent together (nothing interleaves on the connection) and the coroutine that
@@ -203,13 +203,13 @@ struct Exchange {
   Instant deadline;
   LateReply late;  // told of each reply that comes after the deadline, in order
   std::coroutine_handle<> waiting = nullptr;
-  std::uint64_t world = 0;  // for the client that took it
-  bool pending = false;     // cleared by the client before it resumes `waiting`
-  InDoubt in_doubt = InDoubt::wait;
+  std::uint64_t impl_data = 0;  // for the client that took it
+  bool pending = false;         // cleared by the client before it resumes `waiting`
+  DuringDiscovery during_discovery = DuringDiscovery::wait;
   // For a client that hands it on: to whom, and in which lane `waiting` goes on when that is not
   // the lane that runs in submit().
-  std::shared_ptr<RedisClient> taken_by = nullptr;
-  std::optional<Lane> lane = {};
+  std::shared_ptr<RedisClient> forwarded_to = nullptr;
+  std::optional<ThreadRole> thread = {};
 };
 
 // Told of a subscriber connection: what the node says there, and when the connection comes and goes
@@ -247,33 +247,33 @@ class RedisClient {
   virtual std::uint64_t generation() const noexcept = 0;
   // It has answered nothing since a call was given up at its deadline, nor been connected anew: the
   // node may hang, or be gone.
-  virtual bool is_silent() const noexcept { return false; }
+  virtual bool is_unresponsive() const noexcept { return false; }
   // Closes the connection; what is unsent is not sent.
   virtual void close() noexcept = 0;
   // An answer, or that none came, suggests that this is not the node that was meant (see
-  // is_suspicious()). Who finds its node by asking others asks them again; all others know no
+  // suggests_failover()). Who finds its node by asking others asks them again; all others know no
   // better.
-  virtual void doubt() {}
+  virtual void rediscover_master() {}
 
   // -- Role::subscriber: nothing is submitted there
   // Whom to tell from now on; null: nobody. The listener outlives this or takes itself off.
   virtual void listen(PushListener* listener) noexcept = 0;
   // Sends SUBSCRIBE or UNSUBSCRIBE of one channel, not twice of the same before the other, when the
   // connection is up; else drops it and sees to it that there will be one. The answer is pushed.
-  virtual void tell(Command command) = 0;
+  virtual void send_pubsub(Command command) = 0;
 };
 
-// co_await Call(client, command, deadline[, late[, in_doubt]]) -> CallResult
+// co_await Call(client, command, deadline[, late[, during_discovery]]) -> CallResult
 class Call {
  public:
   Call(RedisClient& client, Command command, Instant deadline, LateReply late,
-       InDoubt in_doubt = InDoubt::wait)
+       DuringDiscovery during_discovery = DuringDiscovery::wait)
       : client_(client), command_(std::move(command)) {
     exchange_.commands = {&command_, 1};
     exchange_.results = {&result_, 1};
     exchange_.deadline = deadline;
     exchange_.late = std::move(late);
-    exchange_.in_doubt = in_doubt;
+    exchange_.during_discovery = during_discovery;
   }
   Call(RedisClient& client, Command command, Instant deadline)
       : Call(client, std::move(command), deadline, LateReply()) {}
@@ -296,13 +296,14 @@ class Call {
   Exchange exchange_;
 };
 
-// co_await Pipeline(client, commands, deadline, late[, in_doubt]) -> std::vector<CallResult>
+// co_await Pipeline(client, commands, deadline, late[, during_discovery]) ->
+// std::vector<CallResult>
 class Pipeline {
  public:
   Pipeline(RedisClient& client, std::vector<Command> commands, Instant deadline, LateReply late,
-           InDoubt in_doubt = InDoubt::wait)
+           DuringDiscovery during_discovery = DuringDiscovery::wait)
       : client_(client), commands_(std::move(commands)), results_(commands_.size()) {
-    exchange_.in_doubt = in_doubt;
+    exchange_.during_discovery = during_discovery;
     exchange_.commands = commands_;
     exchange_.results = results_;
     exchange_.deadline = deadline;

@@ -26,13 +26,13 @@ class Scope {
   Scope& operator=(const Scope&) = delete;
   ~Scope() { clear(); }
 
-  // The start is armed with `lane` as the timer's own (Timer::own_lane), for now.
-  void spawn(Task<void> task, Lane lane) {
+  // The start is armed with `thread` as the timer's own (Timer::thread_is_fixed), for now.
+  void spawn(Task<void> task, ThreadRole thread) {
     Promise& root = run(std::move(task)).promise();
     root.enter(*this);
     root.start.waiting = std::coroutine_handle<Promise>::from_promise(root);
-    root.start.lane = lane;
-    root.start.own_lane = true;
+    root.start.thread = thread;
+    root.start.thread_is_fixed = true;
     env_.arm(root.start, env_.now());
   }
 

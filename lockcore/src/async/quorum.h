@@ -68,19 +68,19 @@ Task<void> cast_vote(std::shared_ptr<Poll<T>> poll, std::size_t index, Task<Vote
 
 }  // namespace detail
 
-// Spawns `children` in the client's scope, in `lane`, and returns at the `need`-th yes, as soon as
-// so many can no longer be reached, or at `deadline`, whichever comes first. A child that was
+// Spawns `children` in the client's scope, in `thread`, and returns at the `need`-th yes, as soon
+// as so many can no longer be reached, or at `deadline`, whichever comes first. A child that was
 // started is never destroyed: open ones go on in the scope, and what they learn later they tell
 // whomever they share a state with. Children bound themselves by deadlines of their own.
 //
 // `sent`, when given, is passed once every child has run to its first suspension, that is, when the
 // command of each is with its connection.
 template <class T>
-Task<Tally<T>> quorum(Env& env, Lane lane, Children<T> children, std::size_t need, Instant deadline,
-                      std::optional<Point> sent) {
+Task<Tally<T>> quorum(Env& env, ThreadRole thread, Children<T> children, std::size_t need,
+                      Instant deadline, std::optional<Failpoint> sent) {
   auto poll = detail::make_pooled<detail::Poll<T>>(env, children.size(), need);
   for (std::size_t index = 0; index < children.size(); ++index) {
-    env.spawn(detail::cast_vote(poll, index, std::move(children[index])), lane);
+    env.spawn(detail::cast_vote(poll, index, std::move(children[index])), thread);
   }
   if (sent) {
     // Starts are events of this instant; the bound only keeps the timer's arithmetic small.
@@ -88,7 +88,7 @@ Task<Tally<T>> quorum(Env& env, Lane lane, Children<T> children, std::size_t nee
     while (poll->started < children.size()) {
       co_await Wait(poll->changed, always);
     }
-    co_await Checkpoint(env, *sent);
+    co_await HitFailpoint(env, *sent);
   }
   bool in_time = true;
   while (in_time && !poll->decided()) {

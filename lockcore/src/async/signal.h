@@ -77,7 +77,7 @@ inline void Signal::notify() {
     waiter.leave();
     waiter.notified_ = true;
     env_.disarm(waiter.timer_);
-    waiter.timer_.own_lane = true;  // not the lane of whoever notifies
+    waiter.timer_.thread_is_fixed = true;  // not the lane of whoever notifies
     env_.arm(waiter.timer_, now);
   }
 }

@@ -47,7 +47,7 @@ Task<Attempt> attempt(std::shared_ptr<Hold> hold) {
 
   // 2. All nodes in parallel, until a quorum said yes.
   auto round = detail::make_pooled<Round>(hold, Round::Kind::attempt, t1);
-  const std::optional<Point> sent_point = Point::acquire_sent;
+  const std::optional<Failpoint> sent_point = Failpoint::acquire_sent;
   result.tally = co_await Round::ask_all(round, round->deadline(), sent_point);
   const bool clean = acquiring::left_nothing(result.tally);
 
@@ -65,7 +65,7 @@ Task<Attempt> attempt(std::shared_ptr<Hold> hold) {
   // 4. Is what they confirmed still long enough, now that the last was counted?
   if (result.tally.reached()) {
     hold->tell(LockEvent::Kind::quorum_counted);
-    co_await Checkpoint(env, Point::quorum_counted);
+    co_await HitFailpoint(env, Failpoint::quorum_counted);
     const Instant t2 = env.now();
     const Instant valid_until = hold->confirmed_until();
     acquiring::tell_checked(*hold, t2, valid_until);
@@ -89,14 +89,15 @@ Task<Attempt> attempt(std::shared_ptr<Hold> hold) {
 }
 
 // Tries until acquired, out of time, or stopped.
-Task<AcquireResult> acquire_on(std::shared_ptr<LockNodes> client, std::string key,
-                               LockOptions options, std::stop_token stop, TryListener* listener) {
+Task<AcquireResult> acquire_on(std::shared_ptr<ClientContext> client, std::string key,
+                               LockOptions options, std::stop_token stop,
+                               AttemptListener* listener) {
   Env& env = client->env;
   const Instant called = env.now();
   const std::uint64_t acquisition = ++client->acquisitions;
   acquiring::tell_called(*client, acquisition, key, called);
   AcquireResult result;
-  result.text = invalid_reason(key, options, client->endpoints.size());
+  result.text = validate_options(key, options, client->endpoints.size());
   if (result.text.empty()) result.text = client->mistake;
   if (!result.text.empty()) {
     co_return acquiring::fail(*client, acquisition, called, key, std::move(result));
@@ -148,7 +149,7 @@ Task<AcquireResult> acquire_on(std::shared_ptr<LockNodes> client, std::string ke
 }  // namespace
 
 LockClient::LockClient(Env& env, std::vector<Endpoint> nodes, Observer& observer)
-    : shared_(std::make_shared<LockNodes>(LockNodes{env, &observer, std::move(nodes)})) {}
+    : shared_(std::make_shared<ClientContext>(ClientContext{env, &observer, std::move(nodes)})) {}
 
 LockClient::~LockClient() {
   struct Nobody final : Observer {
@@ -163,7 +164,7 @@ LockClient::~LockClient() {
 const std::vector<Endpoint>& LockClient::nodes() const { return shared_->endpoints; }
 
 Task<AcquireResult> LockClient::acquire(std::string key, LockOptions options, std::stop_token stop,
-                                        TryListener* listener) {
+                                        AttemptListener* listener) {
   return acquire_on(shared_, std::move(key), options, std::move(stop), listener);
 }
 

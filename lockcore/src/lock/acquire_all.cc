@@ -21,16 +21,17 @@ Task<Vote<ReleaseOutcome>> release_one(std::shared_ptr<Lease> lease) {
   co_return vote;
 }
 
-Task<ReleaseOutcome> release_members(Env& env, std::weak_ptr<const void> env_life,
+Task<ReleaseOutcome> release_members(Env& env, std::weak_ptr<const void> env_lifetime,
                                      std::vector<std::shared_ptr<Lease>> members) {
-  if (env_life.expired()) co_return ReleaseOutcome::unknown;
+  if (env_lifetime.expired()) co_return ReleaseOutcome::unknown;
   Children<ReleaseOutcome> children;
   children.reserve(members.size());
   for (const auto& lease : members) children.push_back(release_one(lease));
   const std::size_t all = members.size();
   const Instant always = env.now() + std::chrono::days(366);  // each is bounded by itself
-  const std::optional<Point> no_point;
-  const auto tally = co_await quorum(env, Lane::caller, std::move(children), all, always, no_point);
+  const std::optional<Failpoint> no_point;
+  const auto tally =
+      co_await quorum(env, ThreadRole::caller, std::move(children), all, always, no_point);
   auto worst = ReleaseOutcome::released;
   for (const auto& vote : tally.votes) {
     worst = std::max(worst, vote ? vote->value : ReleaseOutcome::unknown);
@@ -51,7 +52,7 @@ Instant LeaseSet::valid_until() const {
   return first;
 }
 
-Task<ReleaseOutcome> LeaseSet::release() { return release_members(env_, env_life_, members_); }
+Task<ReleaseOutcome> LeaseSet::release() { return release_members(env_, env_lifetime_, members_); }
 
 namespace {
 
@@ -61,29 +62,31 @@ Task<Vote<bool>> extend_one(std::shared_ptr<Lease> lease) {
   co_return vote;
 }
 
-Task<bool> extend_members(Env& env, std::weak_ptr<const void> env_life,
+Task<bool> extend_members(Env& env, std::weak_ptr<const void> env_lifetime,
                           std::vector<std::shared_ptr<Lease>> members) {
-  if (env_life.expired()) co_return false;
+  if (env_lifetime.expired()) co_return false;
   Children<bool> children;
   children.reserve(members.size());
   for (const auto& lease : members) children.push_back(extend_one(lease));
   const std::size_t all = members.size();
   const Instant always = env.now() + std::chrono::days(366);  // each is bounded by itself
-  const std::optional<Point> no_point;
-  const auto tally = co_await quorum(env, Lane::caller, std::move(children), all, always, no_point);
+  const std::optional<Failpoint> no_point;
+  const auto tally =
+      co_await quorum(env, ThreadRole::caller, std::move(children), all, always, no_point);
   co_return tally.yes == all;
 }
 
 }  // namespace
 
-Task<bool> LeaseSet::extend() { return extend_members(env_, env_life_, members_); }
+Task<bool> LeaseSet::extend() { return extend_members(env_, env_lifetime_, members_); }
 
 namespace {
 
 // One after the other. The first is asked for with `options` as they are, which says whether they
 // can work.
 Task<Together> acquire_in_turn(LockClient& client, std::vector<std::string> keys,
-                               LockOptions options, std::stop_token stop, TryListener* listener) {
+                               LockOptions options, std::stop_token stop,
+                               AttemptListener* listener) {
   Env& env = client.shared()->env;
   const Instant called = env.now();
   const Duration wait = options.wait;
@@ -111,7 +114,7 @@ namespace {
 // max_hold does not run.
 LockOptions for_each(const LockOptions& options, const std::string& key, std::size_t nodes) {
   LockOptions each = options;
-  if (!invalid_reason(key, options, nodes).empty()) return each;  // acquire says so
+  if (!validate_options(key, options, nodes).empty()) return each;  // acquire says so
   each.min_hold = Duration::zero();
   each.max_hold.reset();
   return each;
@@ -129,7 +132,7 @@ struct AllAsked {
   bool came_too_late = false;  // all were there, and the first had ended, or nearly
 };
 Task<AllAsked> ask_for_all(LockClient& client, std::vector<std::string> keys, LockOptions options,
-                           std::stop_token stop, TryListener* listener) {
+                           std::stop_token stop, AttemptListener* listener) {
   Env& env = client.shared()->env;
   AllAsked round;
   AcquireAllResult& all = round.all;
@@ -156,7 +159,7 @@ Task<AllAsked> ask_for_all(LockClient& client, std::vector<std::string> keys, Lo
     all.text = "the first lease had ended, or nearly, when the last was there";
   }
   if (!taken.leases.empty()) {
-    co_await release_members(env, env.life(), std::move(taken.leases));
+    co_await release_members(env, env.lifetime(), std::move(taken.leases));
   }
   co_return round;
 }
@@ -165,7 +168,7 @@ Task<AllAsked> ask_for_all(LockClient& client, std::vector<std::string> keys, Lo
 
 Task<AcquireAllResult> acquire_all(LockClient& client, std::vector<std::string> keys,
                                    LockOptions options, std::stop_token stop,
-                                   TryListener* listener) {
+                                   AttemptListener* listener) {
   Env& env = client.shared()->env;
   std::sort(keys.begin(), keys.end());
   keys.erase(std::unique(keys.begin(), keys.end()), keys.end());

@@ -43,8 +43,8 @@ Answer read(const Holds& holds, Written written) {
   const int wanted = holds[0]->options.replicas;
   if (!result.answered()) {
     answer.node.text = std::move(reply.text);
-    if (result.known == Known::not_executed) {
-      answer.node.kind = said_by_redis(answer.node.text) ? Says::refused : Says::unreached;
+    if (result.status == ExecutionStatus::not_executed) {
+      answer.node.kind = is_redis_error(answer.node.text) ? Says::refused : Says::unreached;
     }
   } else if (reply.type == Reply::Type::array && reply.elements.size() == holds.size()) {
     answer.node.kind = Says::yes;
@@ -87,7 +87,7 @@ Task<Vote<Answer>> ask(Holds holds, Instant deadline) {
   if (!by_source) {
     Command by_sha = build(holds, "EVALSHA", kAcquireAllScript.sha1);
     written = co_await write(client, std::move(by_sha), replication, deadline, nobody);
-    by_source = unknown_script(written.result);
+    by_source = is_noscript(written.result);
   }
   if (by_source) {
     Command command = build(holds, "EVAL", kAcquireAllScript.source);
@@ -143,8 +143,9 @@ Task<Try> try_all(Holds holds) {
   Children<Answer> children;  // 2
   const Instant deadline = t1 + holds[0]->terms.request_timeout;
   children.push_back(ask(holds, deadline));
-  const std::optional<Point> sent_point = Point::acquire_sent;
-  auto tally = co_await quorum(env, Lane::caller, std::move(children), 1, deadline, sent_point);
+  const std::optional<Failpoint> sent_point = Failpoint::acquire_sent;
+  auto tally =
+      co_await quorum(env, ThreadRole::caller, std::move(children), 1, deadline, sent_point);
   result.attempt.tally = as_tally(tally);
   const bool clean = acquiring::left_nothing(result.attempt.tally);
 
@@ -154,7 +155,7 @@ Task<Try> try_all(Holds holds) {
       hold->confirm(0, 0, t1, env.now());
       hold->tell(LockEvent::Kind::quorum_counted);
     }
-    co_await Checkpoint(env, Point::quorum_counted);
+    co_await HitFailpoint(env, Failpoint::quorum_counted);
     const Instant t2 = env.now();
     if (check_validity(holds, t2)) {
       for (const auto& hold : holds) {
@@ -175,7 +176,7 @@ Task<Try> try_all(Holds holds) {
   co_return result;
 }
 
-Holds begin(const std::shared_ptr<LockNodes>& client, const std::vector<std::string>& keys,
+Holds begin(const std::shared_ptr<ClientContext>& client, const std::vector<std::string>& keys,
             const LockOptions& options, Instant called) {
   Holds holds;
   for (const std::string& key : keys) {
@@ -189,7 +190,7 @@ Holds begin(const std::shared_ptr<LockNodes>& client, const std::vector<std::str
 }
 
 // Invalid options.
-void refuse(LockNodes& client, const std::vector<std::string>& keys, Instant called,
+void refuse(ClientContext& client, const std::vector<std::string>& keys, Instant called,
             const std::string& text) {
   for (const std::string& key : keys) {
     const std::uint64_t acquisition = ++client.acquisitions;
@@ -250,13 +251,14 @@ bool can_take_together(const LockOptions& options, std::size_t nodes) {
   return nodes == 1 && options.durable_nodes.value_or(true);
 }
 
-Task<Together> acquire_together(std::shared_ptr<LockNodes> client, std::vector<std::string> keys,
-                                LockOptions options, std::stop_token stop, TryListener* listener) {
+Task<Together> acquire_together(std::shared_ptr<ClientContext> client,
+                                std::vector<std::string> keys, LockOptions options,
+                                std::stop_token stop, AttemptListener* listener) {
   Env& env = client->env;
   Together together;
   const Instant called = env.now();
   for (const std::string& key : keys) {
-    if (together.text.empty()) together.text = invalid_reason(key, options, 1);
+    if (together.text.empty()) together.text = validate_options(key, options, 1);
   }
   if (!together.text.empty()) {
     refuse(*client, keys, called, together.text);

@@ -22,7 +22,8 @@ bool can_take_together(const LockOptions& options, std::size_t nodes);
 
 // `keys` differ. As LockClient::acquire, for all of them; may have acquired leases of which some
 // have ended meanwhile.
-Task<Together> acquire_together(std::shared_ptr<LockNodes> client, std::vector<std::string> keys,
-                                LockOptions options, std::stop_token stop, TryListener* listener);
+Task<Together> acquire_together(std::shared_ptr<ClientContext> client,
+                                std::vector<std::string> keys, LockOptions options,
+                                std::stop_token stop, AttemptListener* listener);
 
 }  // namespace holdfast

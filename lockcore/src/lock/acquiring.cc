@@ -35,7 +35,7 @@ std::string_view said(const std::optional<Vote<NodeAnswer>>& vote) {
 
 // By an error that a script met: it may have written before.
 bool refused_midway(const NodeAnswer& answer) {
-  return answer.kind == Says::unknown && said_by_redis(answer.text);
+  return answer.kind == Says::unknown && is_redis_error(answer.text);
 }
 
 // The key, or its fencing counter, is something else than a lock's.
@@ -71,7 +71,7 @@ bool is_hopeless(const Tally<NodeAnswer>& tally) {
   for (const auto& vote : tally.votes) {
     if (!vote) continue;
     const NodeAnswer& answer = vote->value;
-    const bool refused = answer.kind == Says::refused && refused_for_good(answer.text);
+    const bool refused = answer.kind == Says::refused && is_permanent_error(answer.text);
     if (refused || (refused_midway(answer) && finds_no_lock(answer.text))) ++for_good;
   }
   return for_good > tally.votes.size() - tally.need;
@@ -115,12 +115,13 @@ std::string describe(const Attempt& last, const std::vector<Endpoint>& endpoints
   return text;
 }
 
-bool may_go_on(TryListener* listener, const Attempt& last, const LockNodes& client) {
+bool may_go_on(AttemptListener* listener, const Attempt& last, const ClientContext& client) {
   if (listener == nullptr) return true;
-  return listener->on_failed_try(last.outcome, describe(last, client.endpoints));
+  return listener->on_failed_attempt(last.outcome, describe(last, client.endpoints));
 }
 
-void tell_called(LockNodes& client, std::uint64_t acquisition, std::string_view key, Instant at) {
+void tell_called(ClientContext& client, std::uint64_t acquisition, std::string_view key,
+                 Instant at) {
   client.observer->on_event(LockEvent{
       .kind = LockEvent::Kind::acquire_called, .acquisition = acquisition, .at = at, .key = key});
 }
@@ -138,7 +139,7 @@ void tell_checked(const Hold& hold, Instant t2, Instant valid_until) {
   hold.observer().on_event(checked);
 }
 
-AcquireResult fail(LockNodes& client, std::uint64_t acquisition, Instant called,
+AcquireResult fail(ClientContext& client, std::uint64_t acquisition, Instant called,
                    const std::string& key, AcquireResult result) {
   const Instant now = client.env.now();
   client.observer->on_event(LockEvent{.kind = LockEvent::Kind::acquire_failed,
@@ -188,7 +189,7 @@ namespace {
 
 // pause() until `end`. Whether others have had the lock meanwhile is what a transaction says that
 // watches its key: it is given up when the key was set, be it gone again.
-Task<void> pause_and_look(std::shared_ptr<LockNodes> client, std::string key, Instant end,
+Task<void> pause_and_look(std::shared_ptr<ClientContext> client, std::string key, Instant end,
                           std::stop_token stop) {
   Env& env = client->env;
   const std::size_t node = client->ceded.offer(key).node;
@@ -210,7 +211,7 @@ Task<void> pause_and_look(std::shared_ptr<LockNodes> client, std::string key, In
 
 }  // namespace
 
-Task<void> let_others_first(std::shared_ptr<LockNodes> client, std::string key, Instant give_up,
+Task<void> let_others_first(std::shared_ptr<ClientContext> client, std::string key, Instant give_up,
                             std::stop_token stop) {
   Env& env = client->env;
   const Instant until = client->ceded.until(key);
@@ -227,8 +228,8 @@ Task<AcquireResult> hand_over(std::shared_ptr<Hold> hold, const Attempt& won) {
   hold->fencing_token = won.fencing_token;
   hold->arm();
   hold->begin_use(hold->options, hold->acquired_at);
-  hold->env().spawn(watch(hold), Lane::watchdog);
-  co_await Checkpoint(hold->env(), Point::acquired);
+  hold->env().spawn(watch(hold), ThreadRole::watchdog);
+  co_await HitFailpoint(hold->env(), Failpoint::acquired);
 
   LockEvent acquired = hold->event(LockEvent::Kind::acquired, hold->env().now());
   acquired.token = hold->token.text();

@@ -57,12 +57,13 @@ bool left_nothing(const Tally<NodeAnswer>& tally);
 std::string describe(const Attempt& last, const std::vector<Endpoint>& endpoints);
 
 // Tells `listener`, if any, of a try that was in vain. False: it wants no other.
-bool may_go_on(TryListener* listener, const Attempt& last, const LockNodes& client);
+bool may_go_on(AttemptListener* listener, const Attempt& last, const ClientContext& client);
 
-void tell_called(LockNodes& client, std::uint64_t acquisition, std::string_view key, Instant at);
+void tell_called(ClientContext& client, std::uint64_t acquisition, std::string_view key,
+                 Instant at);
 void tell_sent(const Hold& hold, Instant t1);
 void tell_checked(const Hold& hold, Instant t2, Instant valid_until);
-AcquireResult fail(LockNodes& client, std::uint64_t acquisition, Instant called,
+AcquireResult fail(ClientContext& client, std::uint64_t acquisition, Instant called,
                    const std::string& key, AcquireResult result);
 
 // The end of the pause before the next try, `give_up` at the latest.
@@ -72,7 +73,7 @@ Task<void> pause(Env& env, Instant until, std::stop_token stop);
 
 // When this client has just left the lock to others who wait: until they have had their turn,
 // `give_up` at the latest, or soon after `stop` was requested.
-Task<void> let_others_first(std::shared_ptr<LockNodes> client, std::string key, Instant give_up,
+Task<void> let_others_first(std::shared_ptr<ClientContext> client, std::string key, Instant give_up,
                             std::stop_token stop);
 
 // The promise begins; the watchdog runs from here on, even while the caller stands still before it

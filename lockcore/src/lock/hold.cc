@@ -5,7 +5,7 @@
 
 namespace holdfast {
 
-const std::shared_ptr<Link>& shared_link(LockNodes& nodes, std::size_t node) {
+const std::shared_ptr<Link>& shared_link(ClientContext& nodes, std::size_t node) {
   nodes.shared.resize(nodes.endpoints.size());
   auto& shared = nodes.shared[node];
   if (!shared) shared = std::make_shared<Link>(nodes.connector.connect(node, Role::commands));
@@ -16,11 +16,12 @@ namespace {
 
 // A lock that WAITs has a connection of its own, so that nobody queues behind the WAIT. All others
 // share one a node, and so does it at a node that hangs, or each try would leave one more behind.
-bool needs_own_link(const LockNodes& client, const LockOptions& options) {
+bool needs_own_link(const ClientContext& client, const LockOptions& options) {
   return options.replicas > 0 && client.pools[0].owing < LinkPool::kMostOwing;
 }
 
-std::shared_ptr<Link> connection(LockNodes& client, std::size_t node, bool own, const Hold* with) {
+std::shared_ptr<Link> connection(ClientContext& client, std::size_t node, bool own,
+                                 const Hold* with) {
   if (!own) return shared_link(client, node);
   auto link = with ? with->nodes[node] : client.pools[node].take(client.connector, node);
   ++link->acquisitions;
@@ -29,7 +30,7 @@ std::shared_ptr<Link> connection(LockNodes& client, std::size_t node, bool own, 
 
 }  // namespace
 
-Hold::Hold(std::shared_ptr<LockNodes> lock_client, std::string lock_key,
+Hold::Hold(std::shared_ptr<ClientContext> lock_client, std::string lock_key,
            const LockOptions& lock_options, const Hold* with)
     : client(std::move(lock_client)),
       terms(lock_options, client->endpoints.size()),
@@ -114,7 +115,7 @@ void Hold::disarm(LossReason reason) noexcept {
 void Hold::let_go() {
   if (!std::exchange(armed_, false)) return;
   dropped_ = true;
-  if (!client->env_life.expired()) changed.notify();
+  if (!client->env_lifetime.expired()) changed.notify();
 }
 
 void Hold::end_watch() noexcept {

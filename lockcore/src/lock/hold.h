@@ -34,11 +34,11 @@ class Hold;
 struct WaitingLine;
 
 // What all acquisitions of one LockClient share.
-struct LockNodes {
+struct ClientContext {
   Env& env;
   Observer* observer;  // nobody any more when the client has ended
   std::vector<Endpoint> endpoints;
-  std::string mistake = named_twice(endpoints);  // no lock is given then
+  std::string mistake = find_duplicate_endpoint(endpoints);  // no lock is given then
   Connector connector = Connector(env, endpoints);
   std::vector<std::shared_ptr<Link>> shared = {};             // Role::commands, once connected
   std::vector<std::shared_ptr<Subscriber>> subscribers = {};  // Role::subscriber, once needed
@@ -53,11 +53,11 @@ struct LockNodes {
   std::vector<Hold*> armed = {};  // whose servers are watched
   std::uint64_t acquisitions = 0;
   Instant out_of_turn{};  // when the last renewal was or will be that a node's return has caused
-  std::weak_ptr<const void> env_life = env.life();  // a Lease may outlive it
+  std::weak_ptr<const void> env_lifetime = env.lifetime();  // a Lease may outlive it
 };
 
 // The connection to `node` that all share but locks that WAIT.
-const std::shared_ptr<Link>& shared_link(LockNodes& nodes, std::size_t node);
+const std::shared_ptr<Link>& shared_link(ClientContext& nodes, std::size_t node);
 
 // One ordered state machine: acquiring, armed, then lost, released or dropped, for good. The
 // watchdog may send only while it is armed.
@@ -65,7 +65,7 @@ class Hold {
  public:
   // `with`, if any: the first of several that are acquired by one script; a connection for locks
   // that WAIT is then shared, see leave_shared_connection().
-  Hold(std::shared_ptr<LockNodes> client, std::string key, const LockOptions& options,
+  Hold(std::shared_ptr<ClientContext> client, std::string key, const LockOptions& options,
        const Hold* with = nullptr);
   Hold(const Hold&) = delete;
   Hold& operator=(const Hold&) = delete;
@@ -164,7 +164,7 @@ class Hold {
   void release_begins() noexcept { ++releases_running_; }
   void release_ends();
 
-  const std::shared_ptr<LockNodes> client;
+  const std::shared_ptr<ClientContext> client;
   const Terms terms;
   const LockOptions options;
   const std::string key;
@@ -215,7 +215,7 @@ class Hold {
   Instant valid_until_ = Validity::kNever;
   std::optional<LossReason> loss_ = {};
   std::shared_ptr<Link> shared_before_ = nullptr;  // what leave_shared_connection() has left
-  std::size_t armed_at_ = 0;                       // in LockNodes::armed
+  std::size_t armed_at_ = 0;                       // in ClientContext::armed
   int releases_running_ = 0;
   bool armed_ = false;
   bool was_armed_ = false;

@@ -24,7 +24,7 @@ bool is_text(const CallResult& result) {
 }
 
 // On the connection `asked_on`, whatever was learnt on it before.
-Task<bool> ask(const std::shared_ptr<LockNodes>& nodes, std::size_t node, Link& link,
+Task<bool> ask(const std::shared_ptr<ClientContext>& nodes, std::size_t node, Link& link,
                std::uint64_t asked_on, Instant deadline) {
   RedisClient& client = *link.client;
   const Instant asked_at = nodes->env.now();
@@ -33,7 +33,7 @@ Task<bool> ask(const std::shared_ptr<LockNodes>& nodes, std::size_t node, Link& 
     Command question = {"ROLE"};
     const CallResult role = co_await Call(client, std::move(question), deadline);
     if (client.generation() != asked_on) co_return false;
-    if (says_master(role)) {
+    if (is_master_reply(role)) {
       link.identified_at = asked_at;
       co_return true;
     }
@@ -72,8 +72,8 @@ Task<bool> ask(const std::shared_ptr<LockNodes>& nodes, std::size_t node, Link& 
 
 }  // namespace
 
-Task<bool> identify(std::shared_ptr<LockNodes> nodes, std::size_t node, std::shared_ptr<Link> link,
-                    Instant deadline) {
+Task<bool> identify(std::shared_ptr<ClientContext> nodes, std::size_t node,
+                    std::shared_ptr<Link> link, Instant deadline) {
   const auto present = [&link] { return std::max<std::uint64_t>(link->client->generation(), 1); };
   while (link->asked == present()) {
     const bool answered = co_await Wait(*nodes->identified, deadline);

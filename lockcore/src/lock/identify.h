@@ -16,7 +16,7 @@ namespace holdfast {
 // when it was asked lately, else by INFO until `deadline`, once for all who ask. A server that may
 // not or will not answer INFO is known as one that refuses. When another server than before is
 // found, the locks that were confirmed by the earlier one are told.
-Task<bool> identify(std::shared_ptr<LockNodes> nodes, std::size_t node, std::shared_ptr<Link> link,
-                    Instant deadline);
+Task<bool> identify(std::shared_ptr<ClientContext> nodes, std::size_t node,
+                    std::shared_ptr<Link> link, Instant deadline);
 
 }  // namespace holdfast

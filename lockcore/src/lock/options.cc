@@ -87,9 +87,9 @@ std::string invalid_validity(const LockOptions& options) {
 
 }  // namespace
 
-std::string invalid_reason(std::string_view key, const LockOptions& options, std::size_t nodes) {
+std::string validate_options(std::string_view key, const LockOptions& options, std::size_t nodes) {
   if (key.empty()) return "the lock's key is empty";
-  if (key.size() > kLongestKey) return "the lock's key is longer than 65535 bytes";
+  if (key.size() > kMaxKeyBytes) return "the lock's key is longer than 65535 bytes";
   if (nodes == 0) return "a lock needs at least one node";
   if (nodes > kMaxNodes) return "a lock has at most 16 nodes";
   if (options.ttl < kShortestTtl || options.ttl > kLongestTtl) {

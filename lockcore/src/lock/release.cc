@@ -63,11 +63,11 @@ Task<CallResult> send_release(std::shared_ptr<Hold> hold, std::size_t node, Scri
   }
   if (attended == Attended::yes && link->has_run(seen)) {
     written = co_await eval(client, call, no_wait, until, std::move(late), kUntilTheDeadline,
-                            InDoubt::go_in_turn);
+                            DuringDiscovery::send_in_order);
   } else {
     Command by_source = as_eval(call);
     written = co_await write(client, std::move(by_source), no_wait, until, std::move(late),
-                             InDoubt::go_in_turn);
+                             DuringDiscovery::send_in_order);
   }
   if (written.complete) link->end(turn);
   if (written.result.answered()) seen = client.generation();
@@ -124,7 +124,7 @@ Task<Deletion> delete_on_node(std::shared_ptr<Hold> hold, std::size_t node, std:
     if (answered) break;
     hold->not_released_because =
         hold->client->endpoints[node].name + ": " + std::move(result.reply.text);
-    if (result.known == Known::maybe_executed) first_try = false;
+    if (result.status == ExecutionStatus::maybe_executed) first_try = false;
     const Instant again = env.now() + pause;
     if (again >= until) break;
     co_await Sleep(env, again);
@@ -142,11 +142,11 @@ Task<void> delete_unattended(std::shared_ptr<Hold> hold, std::size_t node, std::
                           Attended::no);
 }
 
-void spawn_deletion(const std::shared_ptr<Hold>& hold, std::size_t node, Lane lane) {
+void spawn_deletion(const std::shared_ptr<Hold>& hold, std::size_t node, ThreadRole thread) {
   Env& env = hold->env();
   const Instant until = env.now() + hold->terms.cleanup_budget;
   hold->release_begins();
-  env.spawn(delete_unattended(hold, node, hold->token_at(node), until), lane);
+  env.spawn(delete_unattended(hold, node, hold->token_at(node), until), thread);
 }
 
 // What release() counts: the deletions while the promise lasts, any definite answer after it.
@@ -206,14 +206,14 @@ void clean_up(const std::shared_ptr<Hold>& hold) {
   tell_release_sent(*hold, hold->env().now(), true);
   for (std::size_t node = 0; node < hold->size(); ++node) {
     if (hold->passed_over[node]) continue;
-    spawn_deletion(hold, node, Lane::caller);
+    spawn_deletion(hold, node, ThreadRole::caller);
   }
 }
 
 void release_again(const std::shared_ptr<Hold>& hold, std::size_t node) {
   if (hold->release_called || hold->dropped()) return;
   tell_release_sent(*hold, hold->env().now(), true);
-  spawn_deletion(hold, node, Lane::watchdog);
+  spawn_deletion(hold, node, ThreadRole::watchdog);
 }
 
 namespace {
@@ -241,13 +241,13 @@ Task<Tally<Deletion>> delete_on_all(const std::shared_ptr<Hold>& hold) {
     hold->release_begins();
     children.push_back(vote_on_node(hold, node, until, over));
   }
-  return quorum(env, Lane::caller, std::move(children), terms.quorum, deadline, std::nullopt);
+  return quorum(env, ThreadRole::caller, std::move(children), terms.quorum, deadline, std::nullopt);
 }
 
 }  // namespace
 
 Task<ReleaseOutcome> release(std::shared_ptr<Hold> hold) {
-  if (hold->client->env_life.expired()) co_return ReleaseOutcome::unknown;
+  if (hold->client->env_lifetime.expired()) co_return ReleaseOutcome::unknown;
   if (hold->release_called) {
     co_return co_await same_release(hold);
   }
@@ -260,7 +260,7 @@ Task<ReleaseOutcome> release(std::shared_ptr<Hold> hold) {
   hold->lost.request_stop();
   hold->changed.notify();
 
-  co_await Checkpoint(env, Point::before_release);
+  co_await HitFailpoint(env, Failpoint::before_release);
   // What is lost is not there to be kept from others.
   if (lasted && env.now() < hold->kept_until) {
     co_await Sleep(env, hold->kept_until);
@@ -270,7 +270,7 @@ Task<ReleaseOutcome> release(std::shared_ptr<Hold> hold) {
   hold->retire();
   const bool over = is_over(*hold, env.now());
   const Verdict verdict = decide(tally, hold->terms.quorum, lasted, over);
-  co_await Checkpoint(env, Point::released);
+  co_await HitFailpoint(env, Failpoint::released);
 
   hold->released = verdict.outcome;
   LockEvent released = hold->event(LockEvent::Kind::released, env.now());

@@ -47,10 +47,10 @@ Task<std::optional<Duration>> time_left(std::shared_ptr<Hold> hold, Instant unti
   for (std::size_t node = 0; node < hold->size(); ++node) {
     children.push_back(ask_ttl(hold, node, deadline));
   }
-  const std::optional<Point> no_point;
+  const std::optional<Failpoint> no_point;
   const std::size_t need = hold->terms.quorum;
   const auto tally =
-      co_await quorum(env, Lane::caller, std::move(children), need, deadline, no_point);
+      co_await quorum(env, ThreadRole::caller, std::move(children), need, deadline, no_point);
   if (!tally.reached()) co_return std::nullopt;
   Duration longest{};
   for (const auto& vote : tally.votes) {
@@ -70,7 +70,7 @@ Duration random_part(Env& env, Duration whole) {
 }  // namespace
 
 ReleaseWatch::ReleaseWatch(const Hold& hold) : quorum_(hold.terms.quorum), changed_(hold.env()) {
-  LockNodes& client = *hold.client;
+  ClientContext& client = *hold.client;
   client.subscribers.resize(client.endpoints.size());
   for (std::size_t node = 0; node < client.endpoints.size(); ++node) {
     auto& subscriber = client.subscribers[node];

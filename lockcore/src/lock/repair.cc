@@ -67,7 +67,7 @@ void repair(const std::shared_ptr<Hold>& hold, std::size_t node, std::uint64_t r
   sent.node = static_cast<std::uint32_t>(node);
   hold->observer().on_event(sent);
   hold->env().spawn(set_again(detail::make_pooled<Resetting>(hold, node, round, token)),
-                    Lane::watchdog);
+                    ThreadRole::watchdog);
 }
 
 }  // namespace holdfast

@@ -20,15 +20,15 @@ Task<void> tell_the_end(std::shared_ptr<Hold> hold) {
   hold->check();
 }
 
-Task<void> ask_along(std::shared_ptr<LockNodes> nodes, std::size_t node, std::shared_ptr<Link> link,
-                     Instant deadline) {
+Task<void> ask_along(std::shared_ptr<ClientContext> nodes, std::size_t node,
+                     std::shared_ptr<Link> link, Instant deadline) {
   co_await identify(std::move(nodes), node, std::move(link), deadline);
 }
 
 // Whether the node knows a renewal's script, by its answer.
 void note_script(Link& link, const CallResult& result) {
   if (result.answered()) link.extend_seen = link.client->generation();
-  if (unknown_script(result)) link.extend_seen = 0;
+  if (is_noscript(result)) link.extend_seen = 0;
 }
 
 }  // namespace
@@ -62,24 +62,25 @@ ScriptCall Round::script_call(std::string_view renewed) const {
 }
 
 Task<Tally<NodeAnswer>> Round::ask_all(const std::shared_ptr<Round>& round, Instant until,
-                                       std::optional<Point> point) {
+                                       std::optional<Failpoint> point) {
   Hold& hold = *round->hold_;
   Children<NodeAnswer> children;
   children.reserve(hold.size());
   if (round->kind_ == Kind::attempt) round->pass_over_hanging();
-  const Lane lane = round->kind_ == Kind::renewal ? Lane::watchdog : Lane::caller;
+  const ThreadRole thread =
+      round->kind_ == Kind::renewal ? ThreadRole::watchdog : ThreadRole::caller;
   // The question goes with the command: it costs no round trip, and on a new connection it may be
   // answered as late as that.
   for (std::size_t node = 0; node < hold.size(); ++node) {
     if (round->asks_along(node)) {
       const std::shared_ptr<Link>& link = hold.nodes[node];
       const Duration more = link->is_identified() ? Duration::zero() : hold.terms.cleanup_budget;
-      hold.env().spawn(ask_along(hold.client, node, link, round->deadline() + more), lane);
+      hold.env().spawn(ask_along(hold.client, node, link, round->deadline() + more), thread);
     }
     children.push_back(ask(round, node));
   }
   const std::size_t need = hold.terms.quorum;
-  return quorum(hold.env(), lane, std::move(children), need, until, point);
+  return quorum(hold.env(), thread, std::move(children), need, until, point);
 }
 
 // Who waits is mostly refused again, and a single node's no needs no vote: of a server that was
@@ -100,7 +101,7 @@ void Round::pass_over_hanging() const {
   std::bitset<kMaxNodes> hanging;
   for (std::size_t node = 0; node < hold_->size(); ++node) {
     Link& link = *hold_->nodes[node];
-    if (!link.client->is_silent()) continue;
+    if (!link.client->is_unresponsive()) continue;
     hanging[node] = sent_ < link.asked_in_silence + now_and_then;
     if (!hanging[node]) link.asked_in_silence = sent_;
   }
@@ -165,11 +166,12 @@ Task<Written> Round::send(std::size_t node, std::string_view renewed) {
   }
   const ScriptCall call = script_call(renewed);
   const bool renews = kind_ == Kind::renewal;
-  const InDoubt in_doubt = renews ? InDoubt::go : InDoubt::wait;
+  const DuringDiscovery during_discovery = renews ? DuringDiscovery::send : DuringDiscovery::wait;
   if (renews && !hold_->nodes[node]->has_run(hold_->nodes[node]->extend_seen)) {
-    return write(client, as_eval(call), replication_, deadline(), std::move(late), in_doubt);
+    return write(client, as_eval(call), replication_, deadline(), std::move(late),
+                 during_discovery);
   }
-  return eval(client, call, replication_, deadline(), std::move(late), *this, in_doubt);
+  return eval(client, call, replication_, deadline(), std::move(late), *this, during_discovery);
 }
 
 // What an answer counts for, by who gave it. It is asked for again when the connection was lost in
@@ -221,7 +223,7 @@ Objection Round::objection(std::size_t node) const {
 }
 
 std::string Round::describe(std::size_t node, Objection objection) const {
-  const LockNodes& client = *hold_->client;
+  const ClientContext& client = *hold_->client;
   const std::string& first = client.endpoints[client.servers.first_seen_at(node)].name;
   return client.servers.describe(node, objection, client.oldest_lease, hold_->env().now(), first);
 }
@@ -234,7 +236,7 @@ void Round::on_late(std::uint32_t tag, const CallResult& result) {
   const NodeAnswer answer = read(std::move(written));
   tell_answered(tag, answer, now - sent_, now);
   if (may_vote(tag)) return settle(tag, answer, hold_->env().now());
-  hold_->env().spawn(examine_late(shared_from_this(), tag, answer), Lane::watchdog);
+  hold_->env().spawn(examine_late(shared_from_this(), tag, answer), ThreadRole::watchdog);
 }
 
 NodeAnswer Round::read(Written written) const {
@@ -242,10 +244,10 @@ NodeAnswer Round::read(Written written) const {
   NodeAnswer answer;
   answer.acknowledged = written.acknowledged;
   Reply& reply = written.result.reply;
-  if (written.result.known != Known::answered) {
+  if (written.result.status != ExecutionStatus::answered) {
     answer.text = std::move(reply.text);
-    if (written.result.known == Known::not_executed) {
-      answer.kind = said_by_redis(answer.text) ? Says::refused : Says::unreached;
+    if (written.result.status == ExecutionStatus::not_executed) {
+      answer.kind = is_redis_error(answer.text) ? Says::refused : Says::unreached;
     }
     return answer;
   }
@@ -287,7 +289,7 @@ void Round::settle(std::size_t node, const NodeAnswer& answer, Instant now) {
   }
   hold_->tell_moved(before, node, now);
   if (hold_->armed() && hold_->valid_until() < before) {
-    hold_->env().spawn(tell_the_end(hold_), Lane::watchdog);
+    hold_->env().spawn(tell_the_end(hold_), ThreadRole::watchdog);
   }
   if (kind_ == Kind::renewal && absent_.any()) repair_absent();
 }

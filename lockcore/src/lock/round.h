@@ -58,7 +58,7 @@ class Round final : public LateListener, public Sender, public std::enable_share
   // One command to every node; returns as quorum() does, at `until` at the latest. `point`: see
   // quorum().
   static Task<Tally<NodeAnswer>> ask_all(const std::shared_ptr<Round>& round, Instant until,
-                                         std::optional<Point> point);
+                                         std::optional<Failpoint> point);
 
   Hold& hold() const noexcept { return *hold_; }
   Instant sent() const noexcept { return sent_; }

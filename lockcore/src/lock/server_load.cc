@@ -11,14 +11,14 @@ namespace holdfast {
 
 namespace {
 
-void tell(LockNodes& nodes, std::size_t node, const Reply& answer) {
+void tell(ClientContext& nodes, std::size_t node, const Reply& answer) {
   const auto user = info_seconds(answer.text, "used_cpu_user");
   const auto system = info_seconds(answer.text, "used_cpu_sys");
   if (!user || !system) return;
   nodes.observer->on_node_load({static_cast<std::uint32_t>(node), *user, *system});
 }
 
-Task<void> watch_node(std::shared_ptr<LockNodes> nodes, std::size_t node, Duration every) {
+Task<void> watch_node(std::shared_ptr<ClientContext> nodes, std::size_t node, Duration every) {
   Env& env = nodes->env;
   while (!nodes->left) {
     const Instant next = env.now() + every;
@@ -39,10 +39,10 @@ Task<void> watch_node(std::shared_ptr<LockNodes> nodes, std::size_t node, Durati
 }  // namespace
 
 void watch_load(LockClient& client, Duration every) {
-  const std::shared_ptr<LockNodes>& nodes = client.shared();
+  const std::shared_ptr<ClientContext>& nodes = client.shared();
   every = std::clamp<Duration>(every, std::chrono::seconds(1), std::chrono::days(365));
   for (std::size_t node = 0; node < nodes->endpoints.size(); ++node) {
-    nodes->env.spawn(watch_node(nodes, node, every), Lane::watchdog);
+    nodes->env.spawn(watch_node(nodes, node, every), ThreadRole::watchdog);
   }
 }
 

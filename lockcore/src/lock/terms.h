@@ -13,7 +13,7 @@
 namespace holdfast {
 
 struct Terms {
-  // `options` are valid (see invalid_reason).
+  // `options` are valid (see validate_options).
   Terms(const LockOptions& options, std::size_t node_count);
 
   std::size_t quorum;        // nodes / 2 + 1; 1 for a single instance

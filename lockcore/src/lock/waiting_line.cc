@@ -23,7 +23,7 @@ LockOptions of_a_try(LockOptions options) {
   return options;
 }
 
-std::shared_ptr<WaitingLine> find_line(const LockNodes& client, const std::string& key,
+std::shared_ptr<WaitingLine> find_line(const ClientContext& client, const std::string& key,
                                        const LockOptions& options) {
   const auto [first, last] = client.lines.equal_range(key);
   const auto found = std::find_if(
@@ -33,14 +33,15 @@ std::shared_ptr<WaitingLine> find_line(const LockNodes& client, const std::strin
 
 }  // namespace
 
-bool PlaceInLine::is_needed(const LockNodes& client, const std::string& key, LockOptions options) {
+bool PlaceInLine::is_needed(const ClientContext& client, const std::string& key,
+                            LockOptions options) {
   if (client.lines.empty()) return false;
   const auto line = find_line(client, key, of_a_try(options));
   return line != nullptr && line->releases != nullptr;
 }
 
-PlaceInLine::PlaceInLine(std::shared_ptr<LockNodes> client, std::string key, LockOptions options,
-                         TryListener* listener)
+PlaceInLine::PlaceInLine(std::shared_ptr<ClientContext> client, std::string key,
+                         LockOptions options, AttemptListener* listener)
     : client_(std::move(client)),
       key_(std::move(key)),
       listener_(listener),

@@ -33,8 +33,8 @@ class PlaceInLine {
  public:
   // At the end of the line for `key`. `listener`, if any, hears when the first's tries cannot tell
   // that somebody has the lock, and when they can again.
-  PlaceInLine(std::shared_ptr<LockNodes> client, std::string key, LockOptions options,
-              TryListener* listener);
+  PlaceInLine(std::shared_ptr<ClientContext> client, std::string key, LockOptions options,
+              AttemptListener* listener);
   PlaceInLine(const PlaceInLine&) = delete;
   PlaceInLine& operator=(const PlaceInLine&) = delete;
   // It is the next one's turn. Sends nothing: a dying process must not.
@@ -44,7 +44,7 @@ class PlaceInLine {
 
   // Whether others wait so for `key` and hear when it is released: no try of one's own comes
   // sooner.
-  static bool is_needed(const LockNodes& client, const std::string& key, LockOptions options);
+  static bool is_needed(const ClientContext& client, const std::string& key, LockOptions options);
 
   WaitingLine& line() const noexcept { return *line_; }
   bool is_first() const noexcept { return line_->places.front() == this; }
@@ -60,9 +60,9 @@ class PlaceInLine {
   void step_out();
   void hear(const acquiring::Attempt& last);
 
-  const std::shared_ptr<LockNodes> client_;
+  const std::shared_ptr<ClientContext> client_;
   const std::string key_;
-  TryListener* const listener_;
+  AttemptListener* const listener_;
   Signal changed_;
   std::shared_ptr<WaitingLine> line_;  // null: left
   std::list<PlaceInLine*>::iterator here_;

@@ -33,7 +33,7 @@ void tell_renewed(const Hold& hold, Instant t2) {
 // it no longer than until the promise ends, because that must be told in time.
 Task<bool> renew(std::shared_ptr<Hold> hold, Instant give_up) {
   Env& env = hold->env();
-  co_await Checkpoint(env, Point::before_renew);
+  co_await HitFailpoint(env, Failpoint::before_renew);
   const Instant sent = env.now();
   if (!hold->check(sent)) co_return false;
   hold->leave_shared_connection();
@@ -45,7 +45,7 @@ Task<bool> renew(std::shared_ptr<Hold> hold, Instant give_up) {
   ++hold->rounds;
   auto round = detail::make_pooled<Round>(hold, Round::Kind::renewal, sent);
   const Instant until = std::min({round->deadline(), hold->valid_until(), give_up});
-  const std::optional<Point> no_point;
+  const std::optional<Failpoint> no_point;
   const Tally<NodeAnswer> tally = co_await Round::ask_all(round, until, no_point);
 
   const Instant t2 = env.now();
@@ -60,7 +60,7 @@ Task<bool> renew(std::shared_ptr<Hold> hold, Instant give_up) {
   }
   hold->last_sent = sent;
   tell_renewed(*hold, t2);
-  co_await Checkpoint(env, Point::renewed);
+  co_await HitFailpoint(env, Failpoint::renewed);
   co_return true;
 }
 
@@ -84,7 +84,7 @@ struct Watched {
 
 // When to renew because a node is there again. Thousands of locks one after the other: all at once
 // they would be late, fail, and try again all at once.
-Instant next_out_of_turn(LockNodes& client, Instant now) {
+Instant next_out_of_turn(ClientContext& client, Instant now) {
   constexpr Duration kApart = std::chrono::microseconds(100);
   client.out_of_turn = std::max(now, client.out_of_turn + kApart);
   return client.out_of_turn;

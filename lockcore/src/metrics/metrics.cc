@@ -23,8 +23,8 @@ constexpr std::array<std::int64_t, 22> kTimes = {
 constexpr std::array<std::int64_t, 14> kShares = {10,  50,  100,  200,  333,  500,  667,
                                                   800, 900, 1000, 1500, 2000, 5000, 10'000};
 
-static_assert(kTimes.size() <= Histogram::kMostBounds);
-static_assert(kShares.size() <= Histogram::kMostBounds);
+static_assert(kTimes.size() <= Histogram::kMaxBounds);
+static_assert(kShares.size() <= Histogram::kMaxBounds);
 static_assert(static_cast<std::size_t>(AcquireOutcome::invalid) + 1 == kAcquireOutcomes);
 static_assert(static_cast<std::size_t>(ReleaseOutcome::unknown) + 1 == kReleaseOutcomes);
 static_assert(static_cast<std::size_t>(LossReason::released) + 1 == kLossReasons);
@@ -68,9 +68,9 @@ Metrics::Metrics(std::vector<std::string> nodes)
     : names_(std::move(nodes)),
       nodes_(std::make_unique<Node[]>(names_.size())),
       wait_(kTimes),
-      wait_in_vain_(kTimes),
+      failed_wait_(kTimes),
       hold_(kTimes),
-      hold_of_lease_(kShares),
+      hold_ttl_ratio_(kShares),
       age_at_renewal_(kShares) {}
 
 Metrics::~Metrics() = default;
@@ -95,7 +95,7 @@ void Metrics::on_use(const LockEvent& event) noexcept {
       return wait_.record(event.elapsed.count());
     case Kind::acquire_failed:
       count(acquires_, event.acquire_outcome);
-      return wait_in_vain_.record(event.elapsed.count());
+      return failed_wait_.record(event.elapsed.count());
     case Kind::renewed:
       renewals_.add();
       return age_at_renewal_.record(thousandths(event.elapsed, event.lease));
@@ -105,7 +105,7 @@ void Metrics::on_use(const LockEvent& event) noexcept {
       return count(losses_, event.loss_reason);
     case Kind::release_called:
       hold_.record(event.elapsed.count());
-      return hold_of_lease_.record(thousandths(event.elapsed, event.lease));
+      return hold_ttl_ratio_.record(thousandths(event.elapsed, event.lease));
     case Kind::released:
       return count(releases_, event.release_outcome);
     default:
@@ -133,9 +133,9 @@ void Metrics::on_node_load(const NodeLoad& load) {
 MetricsSnapshot Metrics::snapshot() const {
   MetricsSnapshot now;
   now.wait = wait_.snapshot();
-  now.wait_in_vain = wait_in_vain_.snapshot();
+  now.failed_wait = failed_wait_.snapshot();
   now.hold = hold_.snapshot();
-  now.hold_of_lease = hold_of_lease_.snapshot();
+  now.hold_ttl_ratio = hold_ttl_ratio_.snapshot();
   now.age_at_renewal = age_at_renewal_.snapshot();
   now.attempts = attempts_.value();
   now.acquires = read(acquires_);
@@ -145,7 +145,7 @@ MetricsSnapshot Metrics::snapshot() const {
   now.failed_renewals = failed_renewals_.value();
   for (std::size_t i = 0; i < names_.size(); ++i) {
     const Node& node = nodes_[i];
-    NodeFigures& figures = now.nodes.emplace_back();
+    NodeMetrics& figures = now.nodes.emplace_back();
     figures.name = names_[i];
     figures.round_trip = node.round_trip.snapshot();
     figures.yes = node.yes.value();

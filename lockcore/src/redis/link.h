@@ -39,11 +39,12 @@ class Link {
   bool idle() const noexcept { return ended_ == begun_; }
 
   const std::shared_ptr<RedisClient> client;
-  int acquisitions = 0;     // that it carries, when it is exclusive
-  std::uint64_t asked = 0;  // on which connection who its server is; LockNodes::identified: the end
-  Instant identified_at{};  // when it was asked
-  std::uint64_t life = 0;   // Servers::life() of the server that it named then
-  Instant asked_in_silence{};  // last, while the client is_silent()
+  int acquisitions = 0;  // that it carries, when it is exclusive
+  std::uint64_t asked =
+      0;  // on which connection who its server is; ClientContext::identified: the end
+  Instant identified_at{};     // when it was asked
+  std::uint64_t life = 0;      // Servers::life() of the server that it named then
+  Instant asked_in_silence{};  // last, while the client is_unresponsive()
   Duration round_trip{};       // the last one that ended in time
   // RedisClient::generation() of the connection on which
   std::uint64_t identified = 0;               // the server said who it is (see identify.h)

@@ -21,8 +21,8 @@ const std::string kNobodyYet = "no sentinel has answered yet";
 
 // Of a call that waits in vain. A server that refuses for good speaks for itself.
 std::string not_sent(const std::string& why_not) {
-  return refused_for_good(why_not) ? why_not
-                                   : "no master was found before the deadline: " + why_not;
+  return is_permanent_error(why_not) ? why_not
+                                     : "no master was found before the deadline: " + why_not;
 }
 
 bool same_address(const Endpoint& one, const Endpoint& other) {
@@ -76,24 +76,24 @@ MasterConnection::MasterConnection(Env& env, std::shared_ptr<Sentinels> sentinel
 MasterConnection::~MasterConnection() { sentinels_->leave(*this); }
 
 void MasterConnection::submit(Exchange& exchange) {
-  exchange.taken_by = nullptr;
+  exchange.forwarded_to = nullptr;
   exchange.pending = true;
   const Instant now = env_.now();
   if (closed_) return wait(exchange, now, "connection closed");
   if (exchange.deadline <= now) return wait(exchange, now, "not sent: the deadline had passed");
   const bool knows = is_up() && !doubted_;
   if (knows && !searching_ && now - named_at_ < kNamedFor) {
-    exchange.taken_by = line_->client;
+    exchange.forwarded_to = line_->client;
     return line_->client->submit(exchange);
   }
   const Duration left = exchange.deadline - now;
   wait(exchange, exchange.deadline - left / 20, not_sent(why_not_));  // in time to be heard
   // A look that this call begins ends at its half anyway. While nothing speaks for another master,
   // a Sentinel that hangs does not keep back a release, whose caller may be about to end.
-  if (exchange.in_doubt != InDoubt::wait || (knows && searching_)) {
-    const bool releases = knows && exchange.in_doubt == InDoubt::go_in_turn;
+  if (exchange.during_discovery != DuringDiscovery::wait || (knows && searching_)) {
+    const bool releases = knows && exchange.during_discovery == DuringDiscovery::send_in_order;
     const Duration unsure = releases ? std::min(kSoon, left / 2) : left / 2;
-    env_.spawn(go_unsure(shared_from_this(), waited_, now + unsure), Lane::either);
+    env_.spawn(go_unsure(shared_from_this(), waited_, now + unsure), ThreadRole::either);
   }
   search(knows ? std::min(kPatience, left / 2) : kPatience, knows);
 }
@@ -104,7 +104,7 @@ void MasterConnection::wait(Exchange& exchange, Instant until, const std::string
   entry.exchange = &exchange;
   entry.number = ++waited_;
   for (CallResult& result : exchange.results) {
-    result = {Known::not_executed, Reply::error(text)};
+    result = {ExecutionStatus::not_executed, Reply::error(text)};
   }
   entry.deadline.waiting = exchange.waiting;
   env_.arm(entry.deadline, until);
@@ -118,25 +118,25 @@ void MasterConnection::explain(std::string why_not) {
       result.reply.text = text;
     }
   }
-  if (refused_for_good(why_not_)) end_waiting();
+  if (is_permanent_error(why_not_)) end_waiting();
 }
 
 // Their coroutines go on now, with the text that they have.
 void MasterConnection::end_waiting() noexcept {
   const Instant now = env_.now();
   for (Waiting& entry : waiting_) {
-    const Lane lane = entry.deadline.lane;
+    const ThreadRole thread = entry.deadline.thread;
     env_.disarm(entry.deadline);
-    entry.deadline.lane = lane;
-    entry.deadline.own_lane = true;
+    entry.deadline.thread = thread;
+    entry.deadline.thread_is_fixed = true;
     env_.arm(entry.deadline, now);
   }
 }
 
 // Also by a call that waited here until its deadline: it has gone on with `pending` set.
 void MasterConnection::abandon(Exchange& exchange) noexcept {
-  if (const auto taken_by = std::exchange(exchange.taken_by, nullptr)) {
-    return taken_by->abandon(exchange);
+  if (const auto forwarded_to = std::exchange(exchange.forwarded_to, nullptr)) {
+    return forwarded_to->abandon(exchange);
   }
   exchange.pending = false;
   const auto entry = std::find_if(waiting_.begin(), waiting_.end(),
@@ -155,10 +155,11 @@ Task<void> MasterConnection::go_unsure(std::shared_ptr<MasterConnection> self, s
     const auto entry = std::find_if(self->waiting_.begin(), self->waiting_.end(),
                                     [&](const Waiting& one) { return one.number == number; });
     if (entry == self->waiting_.end() || self->closed_ || !self->is_up()) co_return;
-    const InDoubt in_doubt = entry->exchange->in_doubt;
-    if (in_doubt == InDoubt::wait && self->doubted_) co_return;
+    const DuringDiscovery during_discovery = entry->exchange->during_discovery;
+    if (during_discovery == DuringDiscovery::wait && self->doubted_) co_return;
     const Exchange* earlier = nullptr;
-    if (in_doubt == InDoubt::go_in_turn) earlier = self->overtaken(entry, self->env_.now());
+    if (during_discovery == DuringDiscovery::send_in_order)
+      earlier = self->overtaken(entry, self->env_.now());
     if (earlier == nullptr) co_return self->send(entry);
     at = earlier->deadline;
   }
@@ -169,7 +170,8 @@ const Exchange* MasterConnection::overtaken(std::list<Waiting>::const_iterator e
                                             Instant now) const {
   for (auto earlier = waiting_.begin(); earlier != entry; ++earlier) {
     const Exchange& exchange = *earlier->exchange;
-    if (exchange.in_doubt == InDoubt::wait && exchange.deadline > now) return &exchange;
+    if (exchange.during_discovery == DuringDiscovery::wait && exchange.deadline > now)
+      return &exchange;
   }
   return nullptr;
 }
@@ -177,8 +179,8 @@ const Exchange* MasterConnection::overtaken(std::list<Waiting>::const_iterator e
 void MasterConnection::send(std::list<Waiting>::iterator entry) {
   Exchange& exchange = *entry->exchange;
   env_.disarm(entry->deadline);
-  exchange.lane = entry->deadline.lane;
-  exchange.taken_by = line_->client;
+  exchange.thread = entry->deadline.thread;
+  exchange.forwarded_to = line_->client;
   waiting_.erase(entry);
   line_->client->submit(exchange);
 }
@@ -198,14 +200,14 @@ void MasterConnection::close() noexcept {
 
 // -- who is the master
 
-void MasterConnection::doubt() {
+void MasterConnection::rediscover_master() {
   ++doubts_;
   doubted_ = true;
   search(kPatience, false);
 }
 
 void MasterConnection::hinted() {
-  if (is_up() || searching_) doubt();
+  if (is_up() || searching_) rediscover_master();
 }
 
 void MasterConnection::tell_disconnected() {
@@ -217,7 +219,7 @@ void MasterConnection::line_lost() {
   tell_disconnected();
   if (!listens_) return;
   const Instant again = std::max(env_.now(), adopted_at_ + kLongestPause);
-  env_.spawn(listen_again(shared_from_this(), again), Lane::either);
+  env_.spawn(listen_again(shared_from_this(), again), ThreadRole::either);
 }
 
 Task<void> MasterConnection::listen_again(std::shared_ptr<MasterConnection> self, Instant at) {
@@ -234,7 +236,7 @@ void MasterConnection::drop_line() {
 
 void MasterConnection::search(Duration patience, bool polls) {
   if (closed_ || std::exchange(searching_, true)) return;
-  env_.spawn(run_search(shared_from_this(), patience, polls), Lane::either);
+  env_.spawn(run_search(shared_from_this(), patience, polls), ThreadRole::either);
 }
 
 // `polls`: nothing speaks for another master. One Sentinel is asked then; that it does not answer
@@ -278,7 +280,7 @@ Task<void> MasterConnection::run_search(std::shared_ptr<MasterConnection> self, 
     }
   }
   self->searching_ = false;
-  if (refused_for_good(self->why_not_)) self->why_not_ = kNobodyYet;  // it may be old by then
+  if (is_permanent_error(self->why_not_)) self->why_not_ = kNobodyYet;  // it may be old by then
   self->send_waiting();
   if (!self->waiting_.empty()) self->search(kPatience, false);  // it was lost at once
 }
@@ -290,7 +292,7 @@ Task<void> MasterConnection::question_line(std::shared_ptr<MasterConnection> sel
   const Instant until = self->env_.now() + patience;
   Command question = {"ROLE"};
   const CallResult role = co_await Call(*client, std::move(question), until);
-  const bool denies = role.answered() && !says_master(role);
+  const bool denies = role.answered() && !is_master_reply(role);
   if (denies && self->is_up() && self->line_->client == client) self->drop_line();
 }
 
@@ -305,12 +307,12 @@ Task<void> MasterConnection::move(std::shared_ptr<MasterConnection> self, Endpoi
   const CallResult role = co_await Call(*line->client, std::move(question), until);
   if (self->closed_) co_return;
   const std::string where = written(line->endpoint) + ", which sentinels name, ";
-  if (says_master(role) && line->up && !line->over) {
+  if (is_master_reply(role) && line->up && !line->over) {
     self->adopt(std::move(line));
     if (is_another) self->sentinels_->hint(*self);
   } else if (role.answered()) {
     self->explain(where + "does not say that it is a master");
-  } else if (refused_for_good(role.reply.text)) {
+  } else if (is_permanent_error(role.reply.text)) {
     self->explain(role.reply.text + " (said by " + written(line->endpoint) + ")");
   } else {
     self->explain(where + "does not answer: " + role.reply.text);
@@ -328,11 +330,11 @@ void MasterConnection::adopt(std::unique_ptr<Line> line) {
   if (listener_ != nullptr) listener_->connected();
 }
 
-void MasterConnection::tell(Command command) {
+void MasterConnection::send_pubsub(Command command) {
   if (closed_) return;
   const bool fresh = env_.now() - named_at_ < kNamedFor;
   listens_ = true;
-  if (is_up()) line_->client->tell(std::move(command));
+  if (is_up()) line_->client->send_pubsub(std::move(command));
   if (!is_up() || !fresh) search(kPatience, is_up());
 }
 

@@ -2,8 +2,8 @@
 //
 // Before each new connection the Sentinels are asked, and on it ROLE: what does not say "master" is
 // not used. They are asked again when the connection is lost, when an answer makes doubtful that
-// this is the master (doubt()), when they publish that it is another one, and before a call when
-// the last answer is kNamedFor old: a hint that is lost costs no more than that.
+// this is the master (rediscover_master()), when they publish that it is another one, and before a
+// call when the last answer is kNamedFor old: a hint that is lost costs no more than that.
 //
 // What no client can see: a master that was frozen, cut off or started again goes on saying
 // "master" and taking writes until a Sentinel tells it otherwise, about ten seconds long (FID-T7 to
@@ -41,15 +41,15 @@ class MasterConnection final : public RedisClient,
   // While it is not known who is the master, calls wait; those that do until their deadline, or
   // until all Sentinels or the master refuse for good, are not executed, and the text says why. For
   // a mere look whether it is still the same they wait half of their time at most, and so do in
-  // doubt those that go all the same (InDoubt): then they are sent where the connection leads, if
-  // there is one. What takes a lock waits for the end of the doubt.
+  // doubt those that go all the same (DuringDiscovery): then they are sent where the connection
+  // leads, if there is one. What takes a lock waits for the end of the doubt.
   void submit(Exchange& exchange) override;
   void abandon(Exchange& exchange) noexcept override;
   std::uint64_t generation() const noexcept override { return generation_; }
   void close() noexcept override;
-  void doubt() override;
+  void rediscover_master() override;
   void listen(PushListener* listener) noexcept override { listener_ = listener; }
-  void tell(Command command) override;
+  void send_pubsub(Command command) override;
 
   // -- for the Sentinels
   void hinted() override;

@@ -47,29 +47,30 @@ bool among(const std::array<std::string_view, kSize>& codes, std::string_view co
 
 }  // namespace
 
-bool said_by_redis(std::string_view text) {
+bool is_redis_error(std::string_view text) {
   return text.size() > 1 && text[0] >= 'A' && text[0] <= 'Z' && text[1] >= 'A' && text[1] <= 'Z';
 }
 
-bool refused_for_good(std::string_view text) {
+bool is_permanent_error(std::string_view text) {
   return among(kForGood, text.substr(0, text.find(' '))) || text.starts_with(kNoPasswordThere);
 }
 
-bool is_suspicious(const CallResult& result) {
+bool suggests_failover(const CallResult& result) {
   if (result.answered()) return false;
   const std::string_view text = result.reply.text;
-  if (!said_by_redis(text)) return result.known == Known::maybe_executed;
+  if (!is_redis_error(text)) return result.status == ExecutionStatus::maybe_executed;
   return among(kOfNoMaster, text.substr(0, text.find(' ')));
 }
 
 CallResult classify(Reply reply) {
-  if (!reply.is_error()) return {Known::answered, std::move(reply)};
+  if (!reply.is_error()) return {ExecutionStatus::answered, std::move(reply)};
   const bool in_script = from_running_script(reply.text);
   uncover_code(reply.text);
   const std::string_view code = std::string_view(reply.text).substr(0, reply.text.find(' '));
   const bool refused =
       among(kNeverExecuted, code) || (among(kNotExecutedOutsideScripts, code) && !in_script);
-  return {refused ? Known::not_executed : Known::maybe_executed, std::move(reply)};
+  return {refused ? ExecutionStatus::not_executed : ExecutionStatus::maybe_executed,
+          std::move(reply)};
 }
 
 }  // namespace holdfast

@@ -114,29 +114,31 @@ Command build(std::string_view verb, std::string_view script, const ScriptCall& 
 
 // By the node, be it with an error.
 bool replied(const CallResult& result) {
-  return result.answered() || said_by_redis(result.reply.text);
+  return result.answered() || is_redis_error(result.reply.text);
 }
 
 bool never_got_there(const CallResult& result) {
-  return result.known == Known::not_executed && !replied(result);
+  return result.status == ExecutionStatus::not_executed && !replied(result);
 }
 
 }  // namespace
 
-bool unknown_script(const CallResult& result) {
-  return result.known == Known::not_executed && result.reply.text.starts_with("NOSCRIPT");
+bool is_noscript(const CallResult& result) {
+  return result.status == ExecutionStatus::not_executed &&
+         result.reply.text.starts_with("NOSCRIPT");
 }
 
 Command as_evalsha(const ScriptCall& call) { return build("EVALSHA", call.script->sha1, call); }
 Command as_eval(const ScriptCall& call) { return build("EVAL", call.script->source, call); }
 
 Task<Written> write(RedisClient& client, Command command, Replication replication, Instant deadline,
-                    LateReply late, InDoubt in_doubt) {
+                    LateReply late, DuringDiscovery during_discovery) {
   Written written;
   if (replication.replicas == 0) {
-    written.result = co_await Call(client, std::move(command), deadline, std::move(late), in_doubt);
+    written.result =
+        co_await Call(client, std::move(command), deadline, std::move(late), during_discovery);
     written.complete = replied(written.result);
-    if (is_suspicious(written.result)) client.doubt();
+    if (suggests_failover(written.result)) client.rediscover_master();
     co_return written;
   }
   std::vector<Command> commands;
@@ -144,7 +146,7 @@ Task<Written> write(RedisClient& client, Command command, Replication replicatio
   commands.push_back(std::move(command));
   commands.emplace_back().add("WAIT").add(replication.replicas).add(replication.timeout_ms);
   auto results =
-      co_await Pipeline(client, std::move(commands), deadline, std::move(late), in_doubt);
+      co_await Pipeline(client, std::move(commands), deadline, std::move(late), during_discovery);
   written.result = std::move(results[0]);
   written.complete = replied(results[1]);
   const Reply& acknowledged = results[1].reply;
@@ -154,20 +156,20 @@ Task<Written> write(RedisClient& client, Command command, Replication replicatio
   }
   const bool alone =
       written.acknowledged < replication.replicas && !never_got_there(written.result);
-  if (alone || is_suspicious(written.result)) client.doubt();
+  if (alone || suggests_failover(written.result)) client.rediscover_master();
   co_return written;
 }
 
 Task<Written> eval(RedisClient& client, ScriptCall call, Replication replication, Instant deadline,
-                   LateReply late, const Sender& sender, InDoubt in_doubt) {
+                   LateReply late, const Sender& sender, DuringDiscovery during_discovery) {
   Command by_sha = as_evalsha(call);
   LateReply late_again = late;
-  Written written =
-      co_await write(client, std::move(by_sha), replication, deadline, std::move(late), in_doubt);
-  if (unknown_script(written.result) && sender.may_send()) {
+  Written written = co_await write(client, std::move(by_sha), replication, deadline,
+                                   std::move(late), during_discovery);
+  if (is_noscript(written.result) && sender.may_send()) {
     Command by_source = as_eval(call);
     written = co_await write(client, std::move(by_source), replication, deadline,
-                             std::move(late_again), in_doubt);
+                             std::move(late_again), during_discovery);
   }
   co_return written;
 }

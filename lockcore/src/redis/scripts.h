@@ -83,10 +83,10 @@ struct Written {
 // Sends one write, and WAIT right behind it on the same connection when `replication` asks for it:
 // WAIT counts for its own connection's last write only (FID-W1).
 Task<Written> write(RedisClient& client, Command command, Replication replication, Instant deadline,
-                    LateReply late, InDoubt in_doubt = InDoubt::wait);
+                    LateReply late, DuringDiscovery during_discovery = DuringDiscovery::wait);
 
 // The node has not got it: its source must be sent.
-bool unknown_script(const CallResult& result);
+bool is_noscript(const CallResult& result);
 
 // Who sends a script: asked again before each sending. What has been given up meanwhile (its
 // release is queued already) must not be sent behind its own release.
@@ -105,6 +105,7 @@ inline constexpr UntilTheDeadline kUntilTheDeadline;
 // write() of a script by its SHA-1; when the node does not know it, by its source, within the same
 // deadline and if `sender`, which outlives the call, still may.
 Task<Written> eval(RedisClient& client, ScriptCall call, Replication replication, Instant deadline,
-                   LateReply late, const Sender& sender, InDoubt in_doubt = InDoubt::wait);
+                   LateReply late, const Sender& sender,
+                   DuringDiscovery during_discovery = DuringDiscovery::wait);
 
 }  // namespace holdfast

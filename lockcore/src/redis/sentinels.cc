@@ -77,7 +77,7 @@ Task<Sentinels::Answer> Sentinels::ask(std::shared_ptr<Sentinels> sentinels, Dur
       co_return its;
     }
     if (its.master && (!older.master || its.epoch > older.epoch)) older = its;
-    if (const std::string& said = results[0].reply.text; refused_for_good(said)) {
+    if (const std::string& said = results[0].reply.text; is_permanent_error(said)) {
       ++refusing;
       refusal = said + " (said by " + sentinel->endpoint.name + ")";
     }
@@ -139,7 +139,7 @@ void Sentinels::heard_switch(const Sentinel& sentinel, std::string_view text) {
   for (Follower* const follower : followers_) follower->hinted();
 }
 
-void Sentinels::Sentinel::connected() { hints->tell({"SUBSCRIBE", kSwitch}); }
+void Sentinels::Sentinel::connected() { hints->send_pubsub({"SUBSCRIBE", kSwitch}); }
 
 void Sentinels::Sentinel::pushed(const Reply& message) {
   if (message.elements.size() < 3 || message.elements[1].text != kSwitch) return;

@@ -37,7 +37,8 @@ class Sentinels {
     std::optional<Endpoint> master = {};
     std::uint64_t epoch = 0;
     bool outdated = false;  // `epoch` is an earlier one than was heard of before
-    // For people: what each of them said; a refusal (refused_for_good()) when that is all of them.
+    // For people: what each of them said; a refusal (is_permanent_error()) when that is all of
+    // them.
     std::string why_not = {};
   };
 

@@ -28,7 +28,7 @@ bool same_server(const Endpoint& one, const Endpoint& other) {
   });
 }
 
-std::string named_twice(const std::vector<Endpoint>& nodes) {
+std::string find_duplicate_endpoint(const std::vector<Endpoint>& nodes) {
   for (auto node = nodes.begin(); node != nodes.end(); ++node) {
     const auto first = std::find_if(
         nodes.begin(), node, [&](const Endpoint& other) { return same_server(other, *node); });
@@ -53,50 +53,50 @@ std::optional<ServerInfo> read_info(std::string_view server, std::string_view re
   return ServerInfo{std::string(*run_id), *role == "master", std::chrono::seconds(seconds)};
 }
 
-bool says_master(const CallResult& role) {
+bool is_master_reply(const CallResult& role) {
   return role.answered() && !role.reply.elements.empty() && role.reply.elements[0].text == "master";
 }
 
 bool Servers::learn(std::size_t node, ServerInfo info, Instant now) {
-  Known& known = known_[node];
-  const bool changed = known.run_id != info.run_id;
-  known.run_id = std::move(info.run_id);
+  Server& server = servers_[node];
+  const bool changed = server.run_id != info.run_id;
+  server.run_id = std::move(info.run_id);
   if (changed) {
-    ++known.life;
-    known.seen = ++changes_;
+    ++server.life;
+    server.seen = ++changes_;
     find_first();
     // It said so at `now` at the latest. What it says later may be by a clock that was set.
-    known.up_since = now - (info.uptime - std::chrono::seconds(1));
+    server.up_since = now - (info.uptime - std::chrono::seconds(1));
   }
-  known.refusal.clear();
-  known.master = info.master;
+  server.refusal.clear();
+  server.master = info.master;
   return changed;
 }
 
 void Servers::find_first() {
-  for (std::size_t node = 0; node < known_.size(); ++node) {
+  for (std::size_t node = 0; node < servers_.size(); ++node) {
     std::size_t first = node;
-    for (std::size_t other = 0; other < known_.size(); ++other) {
-      const bool same = known_[other].run_id == known_[node].run_id;
-      if (same && known_[other].seen < known_[first].seen) first = other;
+    for (std::size_t other = 0; other < servers_.size(); ++other) {
+      const bool same = servers_[other].run_id == servers_[node].run_id;
+      if (same && servers_[other].seen < servers_[first].seen) first = other;
     }
-    known_[node].first_seen_at = first;
+    servers_[node].first_seen_at = first;
   }
 }
 
 void Servers::refuse(std::size_t node, std::string text) {
-  known_[node].master = true;  // as far as anybody knows
-  known_[node].refusal = text.empty() ? std::string("no reason given") : std::move(text);
+  servers_[node].master = true;  // as far as anybody knows
+  servers_[node].refusal = text.empty() ? std::string("no reason given") : std::move(text);
 }
 
 Objection Servers::objection(std::size_t node, std::optional<Duration> oldest_lease,
                              Instant now) const {
-  const Known& known = known_[node];
-  if (known.life > 0 && known.first_seen_at != node) return Objection::same_server;
-  if (!known.master) return Objection::not_a_master;
+  const Server& server = servers_[node];
+  if (server.life > 0 && server.first_seen_at != node) return Objection::same_server;
+  if (!server.master) return Objection::not_a_master;
   if (!oldest_lease) return Objection::none;
-  if (!known.refusal.empty()) return Objection::unidentified;
-  if (known.life > 0 && now - known.up_since < *oldest_lease) return Objection::young;
+  if (!server.refusal.empty()) return Objection::unidentified;
+  if (server.life > 0 && now - server.up_since < *oldest_lease) return Objection::young;
   return Objection::none;
 }
 
@@ -108,11 +108,11 @@ std::string Servers::describe(std::size_t node, Objection objection, Duration ol
     case Objection::not_a_master:
       return "is not a master";
     case Objection::young:
-      return "is up for " + in_seconds(std::max(now - known_[node].up_since, Duration::zero())) +
+      return "is up for " + in_seconds(std::max(now - servers_[node].up_since, Duration::zero())) +
              ", and leases of " + in_seconds(oldest_lease) +
              " from before its start may last (durable_nodes is false)";
     case Objection::unidentified:
-      return "does not say since when it is up (durable_nodes is false): " + known_[node].refusal;
+      return "does not say since when it is up (durable_nodes is false): " + servers_[node].refusal;
     default:
       return {};
   }

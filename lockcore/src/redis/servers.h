@@ -17,7 +17,7 @@ namespace holdfast {
 // Two ways to reach one server, or one master that some Sentinel looks after.
 bool same_server(const Endpoint& one, const Endpoint& other);
 // Which of `nodes` are the same, for people; empty when all differ.
-std::string named_twice(const std::vector<Endpoint>& nodes);
+std::string find_duplicate_endpoint(const std::vector<Endpoint>& nodes);
 
 // What a server says of itself.
 struct ServerInfo {
@@ -31,7 +31,7 @@ struct ServerInfo {
 std::optional<ServerInfo> read_info(std::string_view server, std::string_view replication);
 
 // Whether that is the answer of a master to ROLE.
-bool says_master(const CallResult& role);
+bool is_master_reply(const CallResult& role);
 
 // Why a server's answers do not count.
 enum class Objection : std::uint8_t {
@@ -45,7 +45,7 @@ enum class Objection : std::uint8_t {
 // A pure value: knows no clock and no network.
 class Servers {
  public:
-  explicit Servers(std::size_t endpoints) : known_(endpoints) {}
+  explicit Servers(std::size_t endpoints) : servers_(endpoints) {}
 
   // The server behind `node` has said this by `now`. True when another one, or none, was known
   // there before.
@@ -62,20 +62,20 @@ class Servers {
   // The server that was found behind `node` in that life is there as far as is known, a master, and
   // says who it is.
   bool is_master(std::size_t node, std::uint64_t life) const {
-    const Known& known = known_[node];
-    return life != 0 && known.life == life && known.master && known.refusal.empty();
+    const Server& server = servers_[node];
+    return life != 0 && server.life == life && server.master && server.refusal.empty();
   }
   // The endpoint at which the server behind `node` was seen first, of those where it is now.
-  std::size_t first_seen_at(std::size_t node) const { return known_[node].first_seen_at; }
+  std::size_t first_seen_at(std::size_t node) const { return servers_[node].first_seen_at; }
   // Why the server behind `node` does not say who it is; empty when it does.
-  const std::string& refusal(std::size_t node) const { return known_[node].refusal; }
+  const std::string& refusal(std::size_t node) const { return servers_[node].refusal; }
   // Grows whenever another server than before is found behind `node`; 0: none was yet.
-  std::uint64_t life(std::size_t node) const { return known_[node].life; }
+  std::uint64_t life(std::size_t node) const { return servers_[node].life; }
 
  private:
   void find_first();
 
-  struct Known {
+  struct Server {
     std::string run_id = {};
     std::string refusal = {};
     Instant up_since{};
@@ -84,7 +84,7 @@ class Servers {
     std::size_t first_seen_at = 0;
     bool master = true;
   };
-  std::vector<Known> known_;
+  std::vector<Server> servers_;
   std::uint64_t changes_ = 0;
 };
 

@@ -24,7 +24,7 @@ Subscriber::Subscriber(std::shared_ptr<RedisClient> connection)
 }
 
 void Subscriber::say(std::string_view verb, std::string_view channel) {
-  connection_->tell({verb, channel});
+  connection_->send_pubsub({verb, channel});
 }
 
 void Subscriber::join(Subscription& waiter) {
