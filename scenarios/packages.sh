@@ -1,9 +1,11 @@
-# Sourced by the run scripts: installs Debian packages that are missing, and says which.
-# redis-tools carries the server binary too (as redis-check-rdb, which becomes the server when it is
-# started under the name redis-server), so that no Redis service is enabled or left running.
-program_packages="g++ cmake ninja-build pkg-config libhiredis-dev libboost-program-options-dev
-  nlohmann-json3-dev libuv1-dev liblua5.1-0-dev libfmt-dev redis-tools"
+# Shell functions shared by the run scripts.
 
+# The Debian packages needed to build and run the program. The redis-server package is avoided because
+# it enables a service. redis-tools contains the same binary under the name redis-check-rdb.
+program_packages="g++ cmake ninja-build pkg-config libhiredis-dev libboost-program-options-dev
+  nlohmann-json3-dev libuv1-dev liblua5.1-0-dev libmd-dev libfmt-dev redis-tools"
+
+# Installs those of the given packages that are missing. Returns 3 on failure.
 install_missing() {
   local missing=()
   local package
@@ -30,7 +32,7 @@ install_missing() {
   rm -f "$log"
 }
 
-# cmake's output only when it fails.
+# Runs a command and prints its output only if it fails.
 quietly() {
   local log
   log=$(mktemp)

@@ -137,6 +137,7 @@ void World::reset(const WorldPlan& plan, std::uint64_t seed) {
 }
 
 Kernel& World::kernel() { return impl_->kernel; }
+Network& World::network() { return impl_->network; }
 RedisServer& World::server(history::NodeId node) { return impl_->nodes[node - 1U]->server; }
 Process& World::process(history::ActorId actor) { return impl_->process(actor); }
 

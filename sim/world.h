@@ -16,6 +16,8 @@
 
 namespace holdfast::sim {
 
+class Network;
+
 struct NodePlan {
   ServerOptions server;  // `server.node` must be the 1-based position in WorldPlan::nodes.
   history::NodeId replica_of = 0;
@@ -47,6 +49,7 @@ class World {
   void reset(const WorldPlan& plan, std::uint64_t seed);
 
   Kernel& kernel();
+  Network& network();
   RedisServer& server(history::NodeId node);
   Process& process(history::ActorId actor);
 

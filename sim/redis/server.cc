@@ -62,7 +62,7 @@ void RedisServer::replicate_from(RedisServer& master) {
   instance_->replication().follow(master.instance_->replication());
 }
 void RedisServer::promote() { instance_->replication().promote(); }
-bool RedisServer::is_master() const { return instance_->data().master(); }
+bool RedisServer::is_master() const { return instance_->data().is_master(); }
 RedisServer* RedisServer::master() const {
   redis::Replication* master = instance_->replication().master();
   return master == nullptr ? nullptr : &master->server().facade();
@@ -113,14 +113,14 @@ bool RedisServer::is_held_by(std::string_view holder, int database, std::string_
 }
 std::size_t RedisServer::keys() const { return instance_->keys(); }
 bool RedisServer::has(int database, std::string_view key) const {
-  return instance_->running() && instance_->data().find_living(database, key) != nullptr;
+  return instance_->running() && instance_->data().find_unexpired(database, key) != nullptr;
 }
 Duration RedisServer::time_left(int database, std::string_view key) const {
   const redis::Dataset& data = instance_->data();
-  const redis::Entry* const entry = data.find_living(database, key);
+  const redis::Entry* const entry = data.find_unexpired(database, key);
   if (entry == nullptr || entry->deadline_ms == redis::kNoDeadline) return {};
-  return std::chrono::milliseconds(entry->deadline_ms - data.fresh_ms());
+  return std::chrono::milliseconds(entry->deadline_ms - data.wall_ms());
 }
-std::size_t RedisServer::unexpired_keys() const { return instance_->data().living(); }
+std::size_t RedisServer::unexpired_keys() const { return instance_->data().count_unexpired(); }
 
 }  // namespace holdfast::sim

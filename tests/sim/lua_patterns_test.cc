@@ -1,5 +1,4 @@
-// The counter of a pattern search's steps against Lua's own matcher, and what a search without end
-// does to a server.
+// Compares PatternSearch with Lua's matcher, and tests how an endless search affects a server.
 #include "sim/core/random.h"
 #include "sim/redis/scripting/pattern_search.h"
 #include "tests/sim/redis_fixture.h"
@@ -10,22 +9,22 @@ using redis::PatternSearch;
 
 class LuaPatterns : public RedisFixture {
  protected:
-  // Subject and pattern are ARGV[1] and ARGV[2].
-  std::string with(std::string_view body, std::string_view subject, std::string_view pattern) {
+  // Runs a script with the subject in ARGV[1] and the pattern in ARGV[2].
+  std::string eval_with(std::string_view body, std::string_view subject, std::string_view pattern) {
     return call(Command{"EVAL", body, "0", subject, pattern});
   }
 
-  static std::string drawn(Random& random, const std::vector<std::string_view>& pieces,
-                           std::uint64_t most) {
+  static std::string random_text(Random& random, const std::vector<std::string_view>& pieces,
+                                 std::uint64_t max_pieces) {
     std::string text;
-    for (std::uint64_t i = random.below(most + 1); i > 0; --i) {
+    for (std::uint64_t i = random.below(max_pieces + 1); i > 0; --i) {
       text += pieces[random.below(pieces.size())];
     }
     return text;
   }
 
-  // As string.find and string.gsub answer.
-  static std::string counted(std::string_view subject, std::string_view pattern) {
+  // Returns the results of string.find and string.gsub as PatternSearch computes them.
+  static std::string model_result(std::string_view subject, std::string_view pattern) {
     PatternSearch search(subject, pattern, true, [] {});
     const std::size_t begin = search.find(0);
     if (begin == PatternSearch::kNotFound) return "[:0 :0 :0]";
@@ -36,7 +35,7 @@ class LuaPatterns : public RedisFixture {
   }
 };
 
-TEST_F(LuaPatterns, AreFoundWhereLuaFindsThem) {
+TEST_F(LuaPatterns, CostModelFindsTheSameMatchesAsLua) {
   constexpr std::string_view kBody =
       "local b, e = string.find(ARGV[1], ARGV[2]) local _, n = string.gsub(ARGV[1], ARGV[2], '') "
       "return {b or 0, e or 0, n}";
@@ -47,37 +46,37 @@ TEST_F(LuaPatterns, AreFoundWhereLuaFindsThem) {
       "^", "$", "]", "%",  "[", "%f", "[%a-]", "[%]-b]", "a*", "b-",   ".-",   "(.-)"};
   Random random(1, Purpose::service);
   int matched = 0;
-  int wrong = 0;
+  int invalid = 0;
   for (int i = 0; i < 100'000; ++i) {
-    const std::string subject = drawn(random, letters, 12);
-    const std::string pattern = drawn(random, parts, 6);
-    const std::string theirs = with(kBody, subject, pattern);
-    if (theirs[0] == '-') {
-      ++wrong;
+    const std::string subject = random_text(random, letters, 12);
+    const std::string pattern = random_text(random, parts, 6);
+    const std::string lua_result = eval_with(kBody, subject, pattern);
+    if (lua_result[0] == '-') {
+      ++invalid;
       continue;
     }
-    matched += theirs == "[:0 :0 :0]" ? 0 : 1;
-    ASSERT_EQ(counted(subject, pattern), theirs) << "'" << subject << "' and '" << pattern << "'";
+    matched += lua_result == "[:0 :0 :0]" ? 0 : 1;
+    ASSERT_EQ(model_result(subject, pattern), lua_result)
+        << "'" << subject << "' and '" << pattern << "'";
   }
   EXPECT_GT(matched, 20'000);
-  EXPECT_GT(wrong, 10'000);
+  EXPECT_GT(invalid, 10'000);
 }
 
-// Lua's own search begins anew at each letter: this is a matter of seconds, and of days for longer
-// ones.
-TEST_F(LuaPatterns, LongTextsAreFoundInOnePass) {
-  EXPECT_EQ(with("local s = string.rep('a', 100000) "
-                 "return {string.find(s, string.rep('a', 50000)..'b', 1, true) or 0, "
-                 "string.find(s..'b'..s, string.rep('a', 50000)..'b')}",
-                 "", ""),
+// Lua's quadratic search would take seconds on this input.
+TEST_F(LuaPatterns, PlainFindTakesLinearTime) {
+  EXPECT_EQ(eval_with("local s = string.rep('a', 100000) "
+                      "return {string.find(s, string.rep('a', 50000)..'b', 1, true) or 0, "
+                      "string.find(s..'b'..s, string.rep('a', 50000)..'b')}",
+                      "", ""),
             "[:0 :50001 :100001]");
-  EXPECT_EQ(with("return {string.find(ARGV[1], ARGV[2], -70)}", std::string(100, 'x'),
-                 std::string(65, 'x')),
+  EXPECT_EQ(eval_with("return {string.find(ARGV[1], ARGV[2], -70)}", std::string(100, 'x'),
+                      std::string(65, 'x')),
             "[:31 :95]");
 }
 
-// A real server is busy with it for ever.
-TEST_F(LuaPatterns, ThatAreNeverFoundAreAScriptWithoutEnd) {
+// These patterns would keep real Redis busy indefinitely.
+TEST_F(LuaPatterns, CatastrophicBacktrackingMakesTheServerBusy) {
   const SessionId other = node(1).open_session(kActor);
   constexpr std::string_view kNever[] = {
       "return string.find(string.rep('a', 100000), '.-.-.-.-.-b')",
@@ -94,23 +93,23 @@ TEST_F(LuaPatterns, ThatAreNeverFoundAreAScriptWithoutEnd) {
     at(begin + seconds(61));
     EXPECT_EQ(host.replies.back().text.substr(0, 18), "-ERR Script killed") << body;
   }
-  // By a name that the server does not see beforehand it cannot let others go on.
-  EXPECT_EQ(with("return string['fi' .. 'nd'](string.rep('a', 100000), ARGV[2])", "", "a-a-a-a-b")
-                .substr(0, 39),
-            "-ERR user_script:1: pattern too complex");
+  // A script that hides the function's name cannot be suspended, so it gets an error instead.
+  EXPECT_EQ(
+      eval_with("return string['fi' .. 'nd'](string.rep('a', 100000), ARGV[2])", "", "a-a-a-a-b")
+          .substr(0, 39),
+      "-ERR user_script:1: pattern too complex");
 }
 
-// Milliseconds, as a real server needs them.
-TEST_F(LuaPatterns, OfWorkOnLongTextsEnd) {
+TEST_F(LuaPatterns, TypicalPatternsOnAMegabyteTakeMilliseconds) {
   const auto megabyte = [](std::string_view piece) {
     std::string text;
     while (text.size() < 1'000'000) text += piece;
     return text;
   };
-  const auto lasts = [this](std::string_view body, const std::string& subject) {
+  const auto run_time = [this](std::string_view body, const std::string& subject) {
     const SimTime begin = kernel.now();
     host.replies.clear();
-    with(body, subject, "");
+    eval_with(body, subject, "");
     at(begin.time_since_epoch() + seconds(2));
     if (host.replies.size() != 1) return Duration(-1);
     EXPECT_EQ(host.replies[0].text, ":1") << body;
@@ -129,7 +128,7 @@ TEST_F(LuaPatterns, OfWorkOnLongTextsEnd) {
       "local s, n = string.gsub(ARGV[1], '%s+', ' ') return n > 1e4 and 1",
   };
   for (const std::string_view body : bodies) {
-    const Duration time = lasts(body, words);
+    const Duration time = run_time(body, words);
     EXPECT_GE(time, Duration(0)) << body;
     EXPECT_LE(time, milliseconds(200)) << body;
   }

@@ -1,4 +1,4 @@
-// The kernel's bound on events that no test reaches.
+// An unlimited event budget for Kernel::run().
 #pragma once
 
 #include <cstdint>

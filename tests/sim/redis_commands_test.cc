@@ -1,11 +1,11 @@
-// Commands beside time: counters, hashes, lists, connection, errors (FIDELITY section 7).
+// Tests basic commands, error replies and the order of execution on one simulated server.
 #include "tests/sim/redis_fixture.h"
 
 namespace holdfast::sim {
 
 class RedisCommands : public RedisFixture {};
 
-TEST_F(RedisCommands, CountersRefuseTextAndOverflow) {
+TEST_F(RedisCommands, CountersRejectNonIntegersAndOverflow) {
   EXPECT_EQ(run("INCR", "n"), ":1");
   EXPECT_EQ(run("INCRBY", "n", "41"), ":42");
   EXPECT_EQ(run("DECRBY", "n", "2"), ":40");
@@ -17,7 +17,7 @@ TEST_F(RedisCommands, CountersRefuseTextAndOverflow) {
   EXPECT_EQ(run("INCR", "n"), "-ERR value is not an integer or out of range");
 }
 
-TEST_F(RedisCommands, HashesCountAndVanishWhenEmpty) {
+TEST_F(RedisCommands, HashFieldsIncrementAndEmptyHashesAreDeleted) {
   EXPECT_EQ(run("HSET", "h", "a", "1", "b", "2"), ":2");
   EXPECT_EQ(run("HSET", "h", "a", "3"), ":0");
   EXPECT_EQ(run("HGETALL", "h"), "[a 3 b 2]");
@@ -44,7 +44,7 @@ TEST_F(RedisCommands, ListsPushAndPopAtBothEnds) {
   EXPECT_EQ(run("LPOP", "l"), "nil");
 }
 
-TEST_F(RedisCommands, KeysAreListedInTheirOrderByPattern) {
+TEST_F(RedisCommands, KeysListsMatchesInInsertionOrder) {
   for (int i = 0; i < 40; ++i) run("SET", "k" + std::to_string(i), "v");
   run("DEL", "k3");
   EXPECT_EQ(run("KEYS", "k[2-4]"), "[k2 k4]");
@@ -56,7 +56,7 @@ TEST_F(RedisCommands, KeysAreListedInTheirOrderByPattern) {
   EXPECT_EQ(run("DBSIZE"), ":0");
 }
 
-TEST_F(RedisCommands, ManyKeysComeAndGo) {
+TEST_F(RedisCommands, ThousandsOfKeysCanBeSetAndDeletedRepeatedly) {
   for (int round = 0; round < 3; ++round) {
     for (int i = 0; i < 2000; ++i) run("SET", "k" + std::to_string(i), std::to_string(i));
     for (int i = 0; i < 2000; ++i) {
@@ -67,7 +67,7 @@ TEST_F(RedisCommands, ManyKeysComeAndGo) {
   }
 }
 
-TEST_F(RedisCommands, Section7ErrorsOfTheConnection) {
+TEST_F(RedisCommands, ConnectionCommandsAndErrorsMatchRedis) {
   EXPECT_EQ(run("GET"), "-ERR wrong number of arguments for 'get' command");
   EXPECT_EQ(run("NOSUCH", "a", "b c"),
             "-ERR unknown command 'NOSUCH', with args beginning with: 'a' 'b c' ");
@@ -82,7 +82,7 @@ TEST_F(RedisCommands, Section7ErrorsOfTheConnection) {
   EXPECT_EQ(run("TIME"), "[1700000000 0]");
 }
 
-TEST_F(RedisCommands, TheOrderOfChecksIsExistsArityInjectedReadonly) {
+TEST_F(RedisCommands, NameAndArityErrorsPrecedeInjectedErrors) {
   node(1).inject_error(0, "LOADING Redis is loading the dataset in memory", false);
   EXPECT_EQ(run("NOSUCH").rfind("-ERR unknown command", 0), 0u);
   EXPECT_EQ(run("GET"), "-ERR wrong number of arguments for 'get' command");
@@ -91,7 +91,7 @@ TEST_F(RedisCommands, TheOrderOfChecksIsExistsArityInjectedReadonly) {
   EXPECT_EQ(run("GET", "k"), "nil");
 }
 
-TEST_F(RedisCommands, AnInjectedErrorOfWritesMeetsScriptsAtTheirWrite) {
+TEST_F(RedisCommands, InjectedWriteErrorFailsAScriptAtItsFirstWrite) {
   const SessionId other = node(1).open_session(9);
   node(1).inject_error(9, "OOM command not allowed when used memory > 'maxmemory'.", true);
   EXPECT_EQ(run("SET", "k", "v"), "+OK");
@@ -103,7 +103,7 @@ TEST_F(RedisCommands, AnInjectedErrorOfWritesMeetsScriptsAtTheirWrite) {
   EXPECT_EQ(run("GET", "k"), "v");
 }
 
-TEST_F(RedisCommands, WithoutMemoryWhatGrowsIsRefusedAndTheRestGoesOn) {
+TEST_F(RedisCommands, OutOfMemoryRejectsOnlyDenyOomCommands) {
   const std::string refusal = "-OOM command not allowed when used memory > 'maxmemory'.";
   EXPECT_EQ(run("SET", "k", "v"), "+OK");
   EXPECT_EQ(run("CONFIG", "SET", "maxmemory-policy", "allkeys-lru"), "+OK");
@@ -116,7 +116,7 @@ TEST_F(RedisCommands, WithoutMemoryWhatGrowsIsRefusedAndTheRestGoesOn) {
   EXPECT_EQ(run("SET", "l", "v"), "+OK");
 }
 
-TEST_F(RedisCommands, X1WhatHasArrivedIsExecutedThoughItsClientIsGone) {
+TEST_F(RedisCommands, ReceivedCommandRunsAfterItsClientDisconnects) {
   node(1).pause();
   const SessionId gone = node(1).open_session(5);
   node(1).receive(gone, Command{"SET", "lock", "a"});
@@ -128,7 +128,7 @@ TEST_F(RedisCommands, X1WhatHasArrivedIsExecutedThoughItsClientIsGone) {
   EXPECT_EQ(observer.take(), Lines{"100 n1 set a by=5 until=-1"});
 }
 
-TEST_F(RedisCommands, X4ArrivalsOfAllSessionsRunInTheirOrder) {
+TEST_F(RedisCommands, CommandsOfAllClientsRunInArrivalOrder) {
   const SessionId other = node(1).open_session(5);
   node(1).pause();
   node(1).receive(sessions[1], Command{"SET", "k", "first", "NX"});
@@ -141,7 +141,7 @@ TEST_F(RedisCommands, X4ArrivalsOfAllSessionsRunInTheirOrder) {
   EXPECT_EQ(host.replies[2].text, "first");
 }
 
-TEST_F(RedisCommands, TheUptimeCountsTheSecondsThatTheWallClockHasBegun) {
+TEST_F(RedisCommands, UptimeCountsWallClockSecondBoundaries) {
   at_ms(900);
   node(1).restart(Persistence::none);
   sessions[1] = node(1).open_session(1);
@@ -152,7 +152,7 @@ TEST_F(RedisCommands, TheUptimeCountsTheSecondsThatTheWallClockHasBegun) {
   EXPECT_NE(run("INFO", "server").find("uptime_in_seconds:1"), std::string::npos);
 }
 
-TEST_F(RedisCommands, InfoAndRoleShowWhatAClientNeeds) {
+TEST_F(RedisCommands, InfoAndRoleReportIdentityAndReplicationState) {
   at_ms(12'345);
   const std::string info = run("INFO");
   EXPECT_NE(info.find("run_id:" + node(1).run_id()), std::string::npos);
@@ -164,7 +164,7 @@ TEST_F(RedisCommands, InfoAndRoleShowWhatAClientNeeds) {
   EXPECT_EQ(run("ROLE"), "[master :0 []]");
 }
 
-TEST_F(RedisCommands, AResetServerIsAsFresh) {
+TEST_F(RedisCommands, ResetClearsKeysTimersAndSessions) {
   run("SET", "lock", "a", "PX", "100");
   eval("return 7");
   kernel.reset(1);

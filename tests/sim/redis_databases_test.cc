@@ -1,11 +1,11 @@
-// The numbered databases. Expected answers are those of redis-server 7.0.15.
+// Tests the numbered databases. The expected replies come from Redis 7.0.15.
 #include "tests/sim/redis_fixture.h"
 
 namespace holdfast::sim {
 
 class RedisDatabases : public RedisFixture {};
 
-TEST_F(RedisDatabases, EachHasItsOwnKeys) {
+TEST_F(RedisDatabases, EachDatabaseHasItsOwnKeys) {
   EXPECT_EQ(run("set", "k", "zero"), "+OK");
   EXPECT_EQ(run("select", "3"), "+OK");
   EXPECT_EQ(run("get", "k"), "nil");
@@ -28,7 +28,7 @@ TEST_F(RedisDatabases, EachHasItsOwnKeys) {
   EXPECT_EQ(run("flushall", "now"), "-ERR syntax error");
 }
 
-TEST_F(RedisDatabases, TheStreamSaysWhichDatabaseItIsAbout) {
+TEST_F(RedisDatabases, WritesReplicateToTheSelectedDatabase) {
   RedisServer& replica = add(2, Persistence::none);
   run("SELECT", "5");
   run("SET", "early", "v");
@@ -52,7 +52,7 @@ TEST_F(RedisDatabases, TheStreamSaysWhichDatabaseItIsAbout) {
   EXPECT_EQ(at_replica("0", "k"), "nil");
 }
 
-TEST_F(RedisDatabases, SelectInsideAScriptEndsWithIt) {
+TEST_F(RedisDatabases, SelectInAScriptDoesNotAffectTheClient) {
   run("SELECT", "5");
   EXPECT_EQ(eval("redis.call('select', '7') return redis.call('set', 'k', 'v')"), "+OK");
   EXPECT_EQ(run("EXISTS", "k"), ":0");
@@ -68,7 +68,7 @@ TEST_F(RedisDatabases, AnotherSessionBeginsInDatabaseZero) {
   EXPECT_EQ(run("GET", "k"), "five");
 }
 
-TEST_F(RedisDatabases, TheAppendOnlyFileBringsAllBack) {
+TEST_F(RedisDatabases, AofRestoresAllDatabases) {
   servers.clear();
   kernel.reset(1);
   add(1, Persistence::aof_always);
@@ -76,7 +76,7 @@ TEST_F(RedisDatabases, TheAppendOnlyFileBringsAllBack) {
   run("SET", "k", "five");
   run("SELECT", "6");
   run("SET", "k", "six");
-  for (int starts = 0; starts < 2; ++starts) {  // from the file, then from its rewritten base
+  for (int starts = 0; starts < 2; ++starts) {  // The second restart loads the rewritten AOF.
     node(1).crash(CrashKind::kill);
     node(1).restart(Persistence::aof_always);
     sessions[1] = node(1).open_session(kActor);
@@ -88,7 +88,7 @@ TEST_F(RedisDatabases, TheAppendOnlyFileBringsAllBack) {
   }
 }
 
-TEST_F(RedisDatabases, KeysExpireInAllOfThem) {
+TEST_F(RedisDatabases, ActiveExpiryCoversAllDatabases) {
   add(2, Persistence::none).replicate_from(node(1));
   at_ms(3);
   run("SELECT", "5");
@@ -96,11 +96,11 @@ TEST_F(RedisDatabases, KeysExpireInAllOfThem) {
   run("SELECT", "0");
   at_ms(900);
   EXPECT_EQ(node(2).keys(), 1u);
-  at_ms(1200);  // removed by the active cycle, told to the replica
+  at_ms(1200);  // By now active expiry has deleted the key and replicated the DEL.
   EXPECT_EQ(node(2).keys(), 0u);
 }
 
-TEST_F(RedisDatabases, WhatLeavesDatabaseZeroIsGoneForItsWatcher) {
+TEST_F(RedisDatabases, ObserverSeesOnlyDatabaseZeroByDefault) {
   run("SET", "lock", "a", "PX", "1000");
   EXPECT_EQ(observer.take(), Lines{"0 n1 set a by=3 until=1001"});
   run("SELECT", "2");

@@ -1,11 +1,11 @@
-// DEBUG DIGEST, DIGEST-VALUE and RELOAD. The digests are those of redis-server 7.0.15.
+// Tests DEBUG DIGEST, DIGEST-VALUE and RELOAD. The expected digests come from Redis 7.0.15.
 #include "tests/sim/redis_fixture.h"
 
 namespace holdfast::sim {
 
 class RedisDigest : public RedisFixture {};
 
-TEST_F(RedisDigest, IsThatOfARealServer) {
+TEST_F(RedisDigest, MatchesRealRedis) {
   EXPECT_EQ(run("debug", "digest"), "+0000000000000000000000000000000000000000");
   run("set", "s", "1");
   run("rpush", "l", "a", "b");
@@ -25,7 +25,7 @@ TEST_F(RedisDigest, IsThatOfARealServer) {
   EXPECT_EQ(run("debug", "digest"), "+ca0bae8e268e82dc8e7003307158f48a4300f24f");
 }
 
-TEST_F(RedisDigest, KnowsOrderOnlyWhereThereIsOne) {
+TEST_F(RedisDigest, DependsOnOrderOnlyForLists) {
   const auto digest_after = [this](std::initializer_list<Command> commands) {
     run("flushall");
     for (const Command& command : commands) call(command);
@@ -43,7 +43,7 @@ TEST_F(RedisDigest, KnowsOrderOnlyWhereThereIsOne) {
             digest_after({{"set", "k", "v", "ex", "100"}}));
 }
 
-TEST_F(RedisDigest, ReloadGoesThroughTheDisk) {
+TEST_F(RedisDigest, ReloadPreservesValuesAndTtls) {
   run("set", "lock", "a", "px", "1000");
   run("set", "k", "v");
   run("debug", "set-active-expire", "0");
@@ -53,7 +53,7 @@ TEST_F(RedisDigest, ReloadGoesThroughTheDisk) {
   EXPECT_EQ(run("pttl", "lock"), ":1000");
 }
 
-TEST_F(RedisDigest, ReloadLeavesOutWhatIsDeadAndTouchesWhatIsWatched) {
+TEST_F(RedisDigest, ReloadDropsExpiredKeysAndAbortsWatchers) {
   run("set", "lock", "a", "px", "1000");
   run("set", "k", "v");
   run("debug", "set-active-expire", "0");
@@ -67,7 +67,7 @@ TEST_F(RedisDigest, ReloadLeavesOutWhatIsDeadAndTouchesWhatIsWatched) {
   EXPECT_EQ(run("exec"), "nil*");
 }
 
-TEST_F(RedisDigest, ReloadWithoutAFileLosesTheData) {
+TEST_F(RedisDigest, ReloadKeepsTheDataIfTheSaveFails) {
   node(1).fail_saves(true);
   run("set", "k", "v");
   EXPECT_EQ(run("debug", "reload"), "-ERR");

@@ -1,5 +1,4 @@
-// What data commands send to replicas and the append-only file, as redis-server 7.0.15 wrote it
-// into its own file (FID-R2).
+// Tests what commands propagate. The expected commands come from the AOF of Redis 7.0.15.
 #include "tests/sim/redis_fixture.h"
 
 namespace holdfast::sim {
@@ -9,9 +8,9 @@ class RedisEffects : public RedisFixture {
   RedisEffects() {
     add(2, Persistence::none).replicate_from(node(1));
     at_ms(3);
-    run("SET", "first", "v");  // the stream's SELECT is out
+    run("SET", "first", "v");  // The first write also propagates a SELECT.
   }
-  // Bytes of the effects on the wire.
+  // Returns the RESP-encoded size of the commands, in bytes.
   static std::int64_t size_of(const std::vector<Command>& effects) {
     std::string wire;
     for (const Command& effect : effects) {
@@ -22,62 +21,63 @@ class RedisEffects : public RedisFixture {
     }
     return static_cast<std::int64_t>(wire.size());
   }
-  void sent(Command command, const std::vector<Command>& effects) {
+  void expect_propagated(Command command, const std::vector<Command>& effects) {
     const std::string name(command[0]);
     const std::int64_t before = node(1).offset();
     call(std::move(command));
     EXPECT_EQ(node(1).offset() - before, size_of(effects)) << name;
   }
-  // n2 answers as n1 does, once it has heard of everything.
-  void same_on_both(const Command& question) {
+  // Waits for replication, then expects the same reply from the master and the replica.
+  void expect_same_on_replica(const Command& query) {
     at(kernel.now().time_since_epoch() + milliseconds(2));
-    EXPECT_EQ(on(2, question), call(question)) << question[0];
+    EXPECT_EQ(on(2, query), call(query)) << query[0];
   }
 };
 
-TEST_F(RedisEffects, WhatIsDrawnTravelsAsItsRemoval) {
+TEST_F(RedisEffects, SpopPropagatesAsSremOrDel) {
   run("SADD", "s", "1", "2", "3", "4");
-  sent({"SPOP", "s"}, {{"SREM", "s", "1"}});
-  sent({"SPOP", "s", "2"}, {{"MULTI"}, {"SREM", "s", "4"}, {"SREM", "s", "2"}, {"EXEC"}});
-  same_on_both({"SMEMBERS", "s"});
-  sent({"SPOP", "s", "5"}, {{"DEL", "s"}});
-  sent({"SPOP", "s", "1"}, {});
-  same_on_both({"EXISTS", "s"});
+  expect_propagated({"SPOP", "s"}, {{"SREM", "s", "1"}});
+  expect_propagated({"SPOP", "s", "2"},
+                    {{"MULTI"}, {"SREM", "s", "4"}, {"SREM", "s", "2"}, {"EXEC"}});
+  expect_same_on_replica({"SMEMBERS", "s"});
+  expect_propagated({"SPOP", "s", "5"}, {{"DEL", "s"}});
+  expect_propagated({"SPOP", "s", "1"}, {});
+  expect_same_on_replica({"EXISTS", "s"});
 }
 
-TEST_F(RedisEffects, SumsOfFractionsTravelAsTheirResult) {
-  sent({"INCRBYFLOAT", "f", "0.5"}, {{"SET", "f", "0.5", "KEEPTTL"}});
-  sent({"HINCRBYFLOAT", "h", "f", "0.5"}, {{"HSET", "h", "f", "0.5"}});
-  same_on_both({"GET", "f"});
-  same_on_both({"HGETALL", "h"});
+TEST_F(RedisEffects, FloatIncrementsPropagateTheirResult) {
+  expect_propagated({"INCRBYFLOAT", "f", "0.5"}, {{"SET", "f", "0.5", "KEEPTTL"}});
+  expect_propagated({"HINCRBYFLOAT", "h", "f", "0.5"}, {{"HSET", "h", "f", "0.5"}});
+  expect_same_on_replica({"GET", "f"});
+  expect_same_on_replica({"HGETALL", "h"});
 }
 
-TEST_F(RedisEffects, ListsTravelAsTheyAreChanged) {
+TEST_F(RedisEffects, ListChangesPropagateVerbatim) {
   run("RPUSH", "l", "1", "2", "3", "4");
-  sent({"LPOP", "l", "2"}, {{"LPOP", "l", "2"}});
-  sent({"LTRIM", "l", "0", "-1"}, {});
-  sent({"LTRIM", "l", "0", "0"}, {{"LTRIM", "l", "0", "0"}});
-  sent({"LREM", "l", "0", "none"}, {});
-  sent({"LMOVE", "l", "m", "LEFT", "RIGHT"}, {{"LMOVE", "l", "m", "LEFT", "RIGHT"}});
-  same_on_both({"LRANGE", "m", "0", "-1"});
+  expect_propagated({"LPOP", "l", "2"}, {{"LPOP", "l", "2"}});
+  expect_propagated({"LTRIM", "l", "0", "-1"}, {});
+  expect_propagated({"LTRIM", "l", "0", "0"}, {{"LTRIM", "l", "0", "0"}});
+  expect_propagated({"LREM", "l", "0", "none"}, {});
+  expect_propagated({"LMOVE", "l", "m", "LEFT", "RIGHT"}, {{"LMOVE", "l", "m", "LEFT", "RIGHT"}});
+  expect_same_on_replica({"LRANGE", "m", "0", "-1"});
 }
 
-TEST_F(RedisEffects, WhatChangesNothingIsNotSent) {
+TEST_F(RedisEffects, CommandsWithoutEffectAreNotPropagated) {
   run("ZADD", "z", "1", "a");
-  sent({"ZADD", "z", "1", "a"}, {});
-  sent({"SETRANGE", "first", "0", ""}, {});
-  sent({"ZINTERSTORE", "none", "1", "other"}, {});
-  sent({"SADD", "first", "a"}, {});
-  sent({"APPEND", "first", ""}, {{"APPEND", "first", ""}});
+  expect_propagated({"ZADD", "z", "1", "a"}, {});
+  expect_propagated({"SETRANGE", "first", "0", ""}, {});
+  expect_propagated({"ZINTERSTORE", "none", "1", "other"}, {});
+  expect_propagated({"SADD", "first", "a"}, {});
+  expect_propagated({"APPEND", "first", ""}, {{"APPEND", "first", ""}});
   run("HSET", "h", "f", "1");
-  sent({"HSET", "h", "f", "1"}, {{"HSET", "h", "f", "1"}});
+  expect_propagated({"HSET", "h", "f", "1"}, {{"HSET", "h", "f", "1"}});
 }
 
-TEST_F(RedisEffects, KeysThatMoveTravelAsSaid) {
+TEST_F(RedisEffects, RenamePropagatesVerbatim) {
   run("SET", "a", "v", "EX", "1000");
-  sent({"RENAME", "a", "b"}, {{"RENAME", "a", "b"}});
-  same_on_both({"TTL", "b"});
-  same_on_both({"GET", "b"});
+  expect_propagated({"RENAME", "a", "b"}, {{"RENAME", "a", "b"}});
+  expect_same_on_replica({"TTL", "b"});
+  expect_same_on_replica({"GET", "b"});
 }
 
 }  // namespace holdfast::sim

@@ -1,11 +1,11 @@
-// FIDELITY section 1, row by row, on one simulated server.
+// Tests key expiry with exact simulated times. Conformance cases E1 to E20 cover real Redis.
 #include "tests/sim/redis_fixture.h"
 
 namespace holdfast::sim {
 
 class RedisExpiry : public RedisFixture {};
 
-TEST_F(RedisExpiry, E1AKeyIsDeadOnlyWhenTheClockIsBeyondItsDeadline) {
+TEST_F(RedisExpiry, KeyExpiresOnlyAfterItsDeadlineMillisecond) {
   EXPECT_EQ(run("SET", "k", "v", "PX", "100"), "+OK");
   at_ms(100);
   EXPECT_EQ(run("PTTL", "k"), ":0");
@@ -16,29 +16,29 @@ TEST_F(RedisExpiry, E1AKeyIsDeadOnlyWhenTheClockIsBeyondItsDeadline) {
   EXPECT_EQ(run("GET", "k"), "nil");
 }
 
-TEST_F(RedisExpiry, E2TheTtlCountsFromTheFlooredMillisecondOfExecution) {
+TEST_F(RedisExpiry, TtlCountsFromTheFlooredMillisecondOfExecution) {
   at(microseconds(10'900));
   run("SET", "k", "v", "PX", "100");
   at(milliseconds(111) - Duration(1));
   EXPECT_EQ(run("GET", "k"), "v");
-  at_ms(111);  // alive for 100.1 ms only: within (n, n + 1]
+  at_ms(111);  // The key lived 100.1 ms: a TTL of n ms lasts between n and n + 1 ms.
   EXPECT_EQ(run("GET", "k"), "nil");
 }
 
-TEST_F(RedisExpiry, E4NoKeyDiesInTheMiddleOfAScript) {
+TEST_F(RedisExpiry, NoKeyExpiresDuringAScript) {
   run("SET", "k", "v", "PX", "100");
   at_ms(100);
   EXPECT_EQ(eval("local a = redis.call('get', 'k') local b = redis.call('get', 'k') return {a, b}"),
             "[v v]");
 }
 
-TEST_F(RedisExpiry, E5AScriptReadsTheClockOfItsInstant) {
+TEST_F(RedisExpiry, ScriptReadsTheCurrentTime) {
   at_ms(1234);
   EXPECT_EQ(eval("redis.call('set', 'k', 'v', 'px', 50) return redis.call('pttl', 'k')"), ":50");
   EXPECT_EQ(eval("return redis.call('time')"), "[1700000001 234000]");
 }
 
-TEST_F(RedisExpiry, E6AScriptMayProlongAKeyThatIsAboutToDie) {
+TEST_F(RedisExpiry, ScriptCanExtendAKeyInItsLastMillisecond) {
   run("SET", "lock", "v", "PX", "100");
   at(milliseconds(101) - Duration(1));
   EXPECT_EQ(eval("return redis.call('pexpire', 'lock', 50)"), ":1");
@@ -46,7 +46,7 @@ TEST_F(RedisExpiry, E6AScriptMayProlongAKeyThatIsAboutToDie) {
   EXPECT_EQ(run("GET", "lock"), "v");
 }
 
-TEST_F(RedisExpiry, E7AndE9ADeadKeyIsCountedUntilItIsAccessedOrSwept) {
+TEST_F(RedisExpiry, DbsizeCountsAnExpiredKeyUntilItIsDeleted) {
   run("SET", "k", "v", "PX", "10");
   at_ms(50);
   EXPECT_EQ(run("DBSIZE"), ":1");
@@ -55,44 +55,44 @@ TEST_F(RedisExpiry, E7AndE9ADeadKeyIsCountedUntilItIsAccessedOrSwept) {
   EXPECT_EQ(run("DBSIZE"), ":0");
 }
 
-TEST_F(RedisExpiry, E8TheActiveCycleRemovesItWithinATenthOfASecond) {
+TEST_F(RedisExpiry, ActiveExpiryDeletesAKeyWithinOneCycle) {
   run("SET", "k", "v", "PX", "10");
   at(milliseconds(100) - Duration(1));
   EXPECT_EQ(node(1).keys(), 1u);
   at_ms(100);
   EXPECT_EQ(node(1).keys(), 0u);
-  EXPECT_EQ(kernel.events(), 2u);  // this test's own: nobody had to be woken for it
+  EXPECT_EQ(kernel.events(), 2u);  // Both events belong to the test; expiry needed none.
 }
 
-TEST_F(RedisExpiry, E10ADeadKeyIsAbsentForEveryCommand) {
-  const auto dead = [this] {
+TEST_F(RedisExpiry, WritesTreatAnExpiredKeyAsMissing) {
+  const auto set_expired_key = [this] {
     run("DEL", "k");
     run("SET", "k", "v", "PXAT", "1");
   };
-  dead();
+  set_expired_key();
   EXPECT_EQ(run("SET", "k", "w", "NX"), "+OK");
-  dead();
+  set_expired_key();
   EXPECT_EQ(run("SETNX", "k", "w"), ":1");
-  dead();
+  set_expired_key();
   EXPECT_EQ(run("SET", "k", "w", "XX"), "nil");
-  dead();
+  set_expired_key();
   EXPECT_EQ(run("PEXPIRE", "k", "1000"), ":0");
-  dead();
+  set_expired_key();
   EXPECT_EQ(run("PERSIST", "k"), ":0");
-  dead();
+  set_expired_key();
   EXPECT_EQ(run("DEL", "k"), ":0");
-  dead();
+  set_expired_key();
   EXPECT_EQ(run("SET", "k", "w", "KEEPTTL"), "+OK");
   EXPECT_EQ(run("PTTL", "k"), ":-1");
-  dead();
+  set_expired_key();
   EXPECT_EQ(run("INCR", "k"), ":1");
   EXPECT_EQ(run("PTTL", "k"), ":-1");
-  dead();
+  set_expired_key();
   EXPECT_EQ(run("HINCRBY", "k", "f", "1"), ":1");
   EXPECT_EQ(run("PTTL", "k"), ":-1");
 }
 
-TEST_F(RedisExpiry, E11WhichCommandsDropTheTtl) {
+TEST_F(RedisExpiry, OnlyPlainSetAndGetsetClearTheTtl) {
   run("SET", "k", "1", "PX", "1000");
   EXPECT_EQ(run("INCR", "k"), ":2");
   EXPECT_EQ(run("PTTL", "k"), ":1000");
@@ -113,7 +113,7 @@ TEST_F(RedisExpiry, E11WhichCommandsDropTheTtl) {
   EXPECT_EQ(run("PTTL", "h"), ":1000");
 }
 
-TEST_F(RedisExpiry, E12TtlIsRoundedToNearestSecond) {
+TEST_F(RedisExpiry, TtlIsRoundedToTheNearestSecond) {
   EXPECT_EQ(run("PTTL", "k"), ":-2");
   EXPECT_EQ(run("PEXPIRETIME", "k"), ":-2");
   run("SET", "k", "v");
@@ -130,7 +130,7 @@ TEST_F(RedisExpiry, E12TtlIsRoundedToNearestSecond) {
   EXPECT_EQ(run("EXPIRETIME", "k"), ":1700000002");
 }
 
-TEST_F(RedisExpiry, E13WhichOptionsOfSetExcludeEachOther) {
+TEST_F(RedisExpiry, SetRejectsConflictingOptions) {
   EXPECT_EQ(run("SET", "k", "v", "NX", "XX"), "-ERR syntax error");
   EXPECT_EQ(run("SET", "k", "v", "EX", "1", "PX", "1"), "-ERR syntax error");
   EXPECT_EQ(run("SET", "k", "v", "KEEPTTL", "PXAT", "1"), "-ERR syntax error");
@@ -143,7 +143,7 @@ TEST_F(RedisExpiry, E13WhichOptionsOfSetExcludeEachOther) {
   EXPECT_EQ(run("EXISTS", "new"), ":0");
 }
 
-TEST_F(RedisExpiry, E14NilMeansAcquiredForSetNxGet) {
+TEST_F(RedisExpiry, SetNxGetRepliesNilOnSuccess) {
   EXPECT_EQ(run("SET", "k", "v", "NX", "GET"), "nil");
   EXPECT_EQ(run("GET", "k"), "v");
   run("HSET", "h", "f", "v");
@@ -152,7 +152,7 @@ TEST_F(RedisExpiry, E14NilMeansAcquiredForSetNxGet) {
   EXPECT_EQ(run("TYPE", "h"), "+hash");
 }
 
-TEST_F(RedisExpiry, E15APastDeadlineStoresADeadKeyOrDeletes) {
+TEST_F(RedisExpiry, PastDeadlineStoresAnExpiredKeyOrDeletes) {
   EXPECT_EQ(run("SET", "k", "v", "PXAT", "1000"), "+OK");
   EXPECT_EQ(node(1).keys(), 1u);
   EXPECT_EQ(run("GET", "k"), "nil");
@@ -167,7 +167,7 @@ TEST_F(RedisExpiry, E15APastDeadlineStoresADeadKeyOrDeletes) {
   EXPECT_EQ(run("EXISTS", "k"), ":0");
 }
 
-TEST_F(RedisExpiry, E16InvalidTimesHaveTheirErrors) {
+TEST_F(RedisExpiry, InvalidExpireTimesAreRejected) {
   const std::string invalid = "-ERR invalid expire time in 'set' command";
   for (const char* time : {"0", "-1", "9223372036854775807"}) {
     EXPECT_EQ(run("SET", "k", "v", "PX", time), invalid) << time;
@@ -187,7 +187,7 @@ TEST_F(RedisExpiry, E16InvalidTimesHaveTheirErrors) {
             "-ERR invalid expire time in 'expire' command");
 }
 
-TEST_F(RedisExpiry, E17ConditionsOfPexpire) {
+TEST_F(RedisExpiry, PexpireHonorsNxXxGtAndLt) {
   run("SET", "k", "v");
   EXPECT_EQ(run("PEXPIRE", "k", "1000", "XX"), ":0");
   EXPECT_EQ(run("PEXPIRE", "k", "1000", "GT"), ":0");
@@ -203,7 +203,7 @@ TEST_F(RedisExpiry, E17ConditionsOfPexpire) {
   EXPECT_EQ(run("PEXPIRE", "k", "1", "FOO"), "-ERR Unsupported option FOO");
 }
 
-TEST_F(RedisExpiry, E18GetdelAndGetex) {
+TEST_F(RedisExpiry, GetdelDeletesAndGetexChangesTheTtl) {
   EXPECT_EQ(run("GETDEL", "k"), "nil");
   run("SET", "k", "v");
   EXPECT_EQ(run("GETDEL", "k"), "v");
@@ -220,7 +220,7 @@ TEST_F(RedisExpiry, E18GetdelAndGetex) {
   EXPECT_EQ(run("EXISTS", "k"), ":0");
 }
 
-TEST_F(RedisExpiry, E19ABackwardStepProlongsAndAForwardStepKills) {
+TEST_F(RedisExpiry, ClockJumpsExtendOrShortenTtls) {
   run("SET", "lock", "v", "PX", "3000");
   node(1).step_wall(seconds(-5));
   EXPECT_EQ(run("PTTL", "lock"), ":8000");
@@ -228,7 +228,7 @@ TEST_F(RedisExpiry, E19ABackwardStepProlongsAndAForwardStepKills) {
   EXPECT_EQ(run("GET", "lock"), "nil");
 }
 
-TEST_F(RedisExpiry, E19ADeadKeyRevivesWhileNobodyHasRemovedIt) {
+TEST_F(RedisExpiry, BackwardJumpRevivesAnExpiredKeyBeforeItsDeletion) {
   run("SET", "lock", "v", "PX", "10");
   at_ms(50);
   observer.take();
@@ -237,7 +237,7 @@ TEST_F(RedisExpiry, E19ADeadKeyRevivesWhileNobodyHasRemovedIt) {
   EXPECT_EQ(run("GET", "lock"), "v");
 }
 
-TEST_F(RedisExpiry, E19ASweptKeyDoesNotRevive) {
+TEST_F(RedisExpiry, BackwardJumpDoesNotReviveADeletedKey) {
   run("SET", "lock", "v", "PX", "10");
   at_ms(150);
   observer.take();
@@ -246,7 +246,7 @@ TEST_F(RedisExpiry, E19ASweptKeyDoesNotRevive) {
   EXPECT_EQ(run("GET", "lock"), "nil");
 }
 
-TEST_F(RedisExpiry, E20TheRateOfTheClockStretchesLives) {
+TEST_F(RedisExpiry, ClockDriftScalesTtls) {
   run("SET", "lock", "v", "PX", "2000");
   node(1).set_wall_rate(250'000);
   observer.take();
@@ -259,7 +259,7 @@ TEST_F(RedisExpiry, E20TheRateOfTheClockStretchesLives) {
   EXPECT_EQ(observer.take(), Lines{"5501.250000 n1 expired v by=0"});
 }
 
-TEST_F(RedisExpiry, AFrozenClockKeepsKeysAlive) {
+TEST_F(RedisExpiry, FrozenClockPreventsExpiry) {
   run("SET", "lock", "v", "PX", "100");
   node(1).freeze_wall(true);
   observer.take();

@@ -1,11 +1,11 @@
-// Hashes beside what locks use. Expected answers are those of redis-server 7.0.15.
+// Tests hash commands. The expected replies come from Redis 7.0.15.
 #include "tests/sim/redis_fixture.h"
 
 namespace holdfast::sim {
 
 class RedisHashes : public RedisFixture {};
 
-TEST_F(RedisHashes, FieldsComeAndGo) {
+TEST_F(RedisHashes, SetsAndReadsFields) {
   EXPECT_EQ(run("hmset", "h", "a", "1", "b", "2"), "+OK");
   EXPECT_EQ(run("hmset", "h", "a"), "-ERR wrong number of arguments for 'hmset' command");
   EXPECT_EQ(run("hmset", "h", "a", "1", "b"), "-ERR wrong number of arguments for 'hmset' command");
@@ -26,7 +26,7 @@ TEST_F(RedisHashes, FieldsComeAndGo) {
             "-WRONGTYPE Operation against a key holding the wrong kind of value");
 }
 
-TEST_F(RedisHashes, FractionsAreCountedInFields) {
+TEST_F(RedisHashes, HincrbyfloatAddsAndValidatesFloats) {
   EXPECT_EQ(run("hincrbyfloat", "h", "f", "10.5"), "10.5");
   EXPECT_EQ(run("hincrbyfloat", "h", "f", "0.1"), "10.6");
   EXPECT_EQ(run("hset", "h", "t", "text"), ":1");
@@ -36,7 +36,7 @@ TEST_F(RedisHashes, FractionsAreCountedInFields) {
   EXPECT_EQ(run("hgetall", "h"), "[f 10.6 t text]");
 }
 
-TEST_F(RedisHashes, ScansShowSmallHashesWhole) {
+TEST_F(RedisHashes, HscanReturnsASmallHashInOneStep) {
   EXPECT_EQ(run("hset", "h", "a", "1", "b", "2", "c", "3"), ":3");
   EXPECT_EQ(run("hscan", "h", "0"), "[0 [a 1 b 2 c 3]]");
   EXPECT_EQ(run("hscan", "h", "5", "count", "1"), "[0 [a 1 b 2 c 3]]");

@@ -1,4 +1,4 @@
-// Commands on keys of any type. Expected answers are those of redis-server 7.0.15.
+// Tests commands on keys of any type. The expected replies come from Redis 7.0.15.
 #include <map>
 #include <string>
 
@@ -8,7 +8,7 @@ namespace holdfast::sim {
 
 class RedisKeys : public RedisFixture {};
 
-TEST_F(RedisKeys, RenamingTakesValueAndTtlAlong) {
+TEST_F(RedisKeys, RenameMovesTheValueAndTtl) {
   EXPECT_EQ(run("set", "a", "1", "ex", "100"), "+OK");
   EXPECT_EQ(run("set", "b", "2"), "+OK");
   EXPECT_EQ(run("rename", "a", "b"), "+OK");
@@ -26,7 +26,7 @@ TEST_F(RedisKeys, RenamingTakesValueAndTtlAlong) {
   EXPECT_EQ(run("ttl", "c"), ":-1");
 }
 
-TEST_F(RedisKeys, TypesHaveNames) {
+TEST_F(RedisKeys, TypeReportsEachValueType) {
   run("set", "s", "1");
   run("rpush", "l", "1");
   run("hset", "h", "a", "1");
@@ -57,8 +57,7 @@ TEST_F(RedisKeys, ASmallKeyspaceIsScannedInOneStep) {
   EXPECT_EQ(run("keys", "*"), "[]");
 }
 
-// What is there from the first step to the last is shown exactly once, whatever comes and goes.
-TEST_F(RedisKeys, AScanShowsWhatIsThereAllTheTimeOnce) {
+TEST_F(RedisKeys, ScanReturnsStableKeysOnceDespiteConcurrentChanges) {
   for (int i = 0; i < 500; ++i) run("SET", "stays:" + std::to_string(i), "v");
   std::map<std::string, int> seen;
   std::string cursor = "0";
@@ -103,7 +102,7 @@ TEST_F(RedisKeys, LargeCollectionsAreScannedInSteps) {
   }
 }
 
-TEST_F(RedisKeys, APatternMayHaveAThousandStars) {
+TEST_F(RedisKeys, GlobPatternsAreLimitedToAThousandStars) {
   const std::string name(1001, 'a');
   run("SET", name, "v");
   std::string pattern;

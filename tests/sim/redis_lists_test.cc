@@ -1,11 +1,11 @@
-// Lists. Expected answers are those of redis-server 7.0.15.
+// Tests list commands. The expected replies come from Redis 7.0.15.
 #include "tests/sim/redis_fixture.h"
 
 namespace holdfast::sim {
 
 class RedisLists : public RedisFixture {};
 
-TEST_F(RedisLists, OnlyExistingListsGrowByPushx) {
+TEST_F(RedisLists, PushxRequiresAnExistingList) {
   EXPECT_EQ(run("lpushx", "l", "a"), ":0");
   EXPECT_EQ(run("rpushx", "l", "a"), ":0");
   EXPECT_EQ(run("rpush", "l", "a"), ":1");
@@ -41,7 +41,7 @@ TEST_F(RedisLists, ItemsAreSetInsertedTrimmedAndRemoved) {
   EXPECT_EQ(run("lrem", "l", "x", "a"), "-ERR value is not an integer or out of range");
 }
 
-TEST_F(RedisLists, PopsTakeManyAndSayWhatIsMissing) {
+TEST_F(RedisLists, PopHandlesCountsAndMissingKeys) {
   EXPECT_EQ(run("lpop", "l"), "nil");
   EXPECT_EQ(run("lpop", "l", "2"), "nil*");
   EXPECT_EQ(run("rpush", "l", "a", "b", "c"), ":3");
@@ -75,7 +75,7 @@ TEST_F(RedisLists, ItemsMoveFromListToList) {
   EXPECT_EQ(run("rpoplpush", "none", "s"), "nil");
 }
 
-TEST_F(RedisLists, ItemsAreFoundByRankAndCount) {
+TEST_F(RedisLists, LposHonorsRankCountAndMaxlen) {
   EXPECT_EQ(run("rpush", "l", "a", "b", "c", "1", "2", "3", "c", "c"), ":8");
   EXPECT_EQ(run("lpos", "l", "c"), ":2");
   EXPECT_EQ(run("lpos", "l", "c", "rank", "2"), ":6");

@@ -1,11 +1,11 @@
-// MULTI, EXEC, WATCH (FIDELITY X8, X9): what a real 7.0.15 answers.
+// Tests MULTI, EXEC and WATCH. The expected replies come from Redis 7.0.15.
 #include "tests/sim/redis_clients.h"
 
 namespace holdfast::sim {
 
 class RedisMulti : public RedisClients {
  public:
-  // WATCH k, something happens, MULTI, PING, EXEC.
+  // Watches k, lets another client run `by_other`, and returns the reply to a transaction.
   std::string exec_after(const std::vector<Command>& by_other) {
     run("WATCH", "k");
     for (const Command& command : by_other) on(1, other, command);
@@ -28,7 +28,7 @@ TEST_F(RedisMulti, QueuedCommandsRunTogetherAndErrorsDoNotStopTheRest) {
   EXPECT_EQ(by(other, "GET", "a"), "2");
 }
 
-TEST_F(RedisMulti, ARefusedCommandSpoilsTheTransaction) {
+TEST_F(RedisMulti, QueueingErrorAbortsTheTransaction) {
   for (const Command& bad :
        {Command{"NOSUCH"}, Command{"GET"}, Command{"CLIENT", "NOPE"}, Command{"SHUTDOWN"}}) {
     run("MULTI");
@@ -44,7 +44,7 @@ TEST_F(RedisMulti, ARefusedCommandSpoilsTheTransaction) {
   EXPECT_EQ(run("EXEC"), "-ERR EXEC without MULTI");
 }
 
-TEST_F(RedisMulti, MultiAndWatchAreNotNested) {
+TEST_F(RedisMulti, MultiAndWatchAreRejectedInsideMulti) {
   EXPECT_EQ(run("DISCARD"), "-ERR DISCARD without MULTI");
   run("MULTI");
   EXPECT_EQ(run("MULTI"), "-ERR MULTI calls can not be nested");
@@ -54,16 +54,16 @@ TEST_F(RedisMulti, MultiAndWatchAreNotNested) {
   EXPECT_EQ(run("EXEC"), "[]");
 }
 
-TEST_F(RedisMulti, AWatchedKeyThatWasWrittenAborts) {
+TEST_F(RedisMulti, WriteToAWatchedKeyAbortsExec) {
   EXPECT_EQ(exec_after({}), "[+PONG]");
   EXPECT_EQ(exec_after({{"SET", "unrelated", "v"}}), "[+PONG]");
   EXPECT_EQ(exec_after({{"SET", "k", "v"}}), "nil*");
-  EXPECT_EQ(exec_after({{"SET", "k", "v"}}), "nil*");  // the same value
+  EXPECT_EQ(exec_after({{"SET", "k", "v"}}), "nil*");  // Writing the same value also aborts.
   EXPECT_EQ(exec_after({{"PEXPIRE", "k", "90000"}}), "nil*");
   EXPECT_EQ(exec_after({{"SET", "k", "w", "NX"}}), "[+PONG]");
   EXPECT_EQ(exec_after({{"DEL", "k"}}), "nil*");
   EXPECT_EQ(exec_after({{"SET", "k", "v"}, {"DEL", "k"}}), "nil*");
-  EXPECT_EQ(exec_after({{"FLUSHALL"}}), "[+PONG]");  // there was nothing
+  EXPECT_EQ(exec_after({{"FLUSHALL"}}), "[+PONG]");  // The key did not exist.
   run("WATCH", "k");
   run("SET", "k", "own");
   run("MULTI");
@@ -75,33 +75,33 @@ TEST_F(RedisMulti, AWatchedKeyThatWasWrittenAborts) {
   EXPECT_EQ(run("EXEC"), "[]");
 }
 
-TEST_F(RedisMulti, AWatchedKeyOfAnotherDatabaseIsAnother) {
+TEST_F(RedisMulti, WatchIgnoresTheSameKeyInAnotherDatabase) {
   EXPECT_EQ(exec_after({{"SELECT", "1"}, {"SET", "k", "v"}}), "[+PONG]");
 }
 
-TEST_F(RedisMulti, AWatchedKeyThatExpiredAborts) {
+TEST_F(RedisMulti, ExpiryOfAWatchedKeyAbortsExec) {
   run("SET", "k", "v", "PX", "50");
   run("DEBUG", "SET-ACTIVE-EXPIRE", "0");
   run("WATCH", "k");
   at_ms(51);
   run("MULTI");
-  EXPECT_EQ(run("EXEC"), "nil*");  // not removed yet
+  EXPECT_EQ(run("EXEC"), "nil*");  // The key has expired but is not deleted yet.
   run("SET", "k", "v", "PX", "50");
   run("DEBUG", "SET-ACTIVE-EXPIRE", "1");
   run("WATCH", "k");
   at_ms(500);
   run("MULTI");
-  EXPECT_EQ(run("EXEC"), "nil*");  // removed
+  EXPECT_EQ(run("EXEC"), "nil*");  // Active expiry has deleted the key.
 }
 
-TEST_F(RedisMulti, AKeyThatWasDeadWhenWatchedMayGo) {
+TEST_F(RedisMulti, DeletingAKeyThatExpiredBeforeWatchDoesNotAbort) {
   run("SET", "k", "v", "PXAT", "1");
   EXPECT_EQ(exec_after({{"GET", "k"}}), "[+PONG]");
   run("SET", "k", "v", "PXAT", "1");
   EXPECT_EQ(exec_after({{"SET", "k", "again"}}), "nil*");
 }
 
-TEST_F(RedisMulti, ATransactionIsOneUnitOfTheStream) {
+TEST_F(RedisMulti, TransactionReplicatesWritesAndMessages) {
   add(2, Persistence::none);
   node(2).replicate_from(node(1));
   at_ms(2000);
@@ -117,7 +117,7 @@ TEST_F(RedisMulti, ATransactionIsOneUnitOfTheStream) {
   EXPECT_EQ(pushed(reader), Lines{"[message c m]"});
 }
 
-TEST_F(RedisMulti, WhoLeavesInsideMultiHasDoneNothing) {
+TEST_F(RedisMulti, DisconnectDiscardsQueuedCommands) {
   by(other, "MULTI");
   by(other, "SET", "a", "1");
   node(1).close_session(other);

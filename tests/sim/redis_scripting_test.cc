@@ -1,4 +1,4 @@
-// FIDELITY section 6, row by row, on one simulated server.
+// Tests Lua scripting on one simulated server. Conformance cases L1 to L12 cover real Redis.
 #include "sim/redis/scripting/sha1.h"
 #include "tests/sim/redis_fixture.h"
 
@@ -21,7 +21,7 @@ TEST(Sha1, KnownDigests) {
   EXPECT_EQ(redis::sha1_hex(std::string(1000, 'a')), "291e9a6c66994949b57ba5e650361e98fc36b1ba");
 }
 
-TEST_F(RedisScripting, L1AFailingScriptKeepsWhatItDid) {
+TEST_F(RedisScripting, FailedScriptIsNotRolledBack) {
   run("HSET", "h", "f", "v");
   const std::string body =
       "redis.call('set','a','1') redis.call('incr','h') redis.call('set','b','1')";
@@ -30,7 +30,7 @@ TEST_F(RedisScripting, L1AFailingScriptKeepsWhatItDid) {
   EXPECT_EQ(run("GET", "b"), "nil");
 }
 
-TEST_F(RedisScripting, L2AnUnknownHashIsNoScript) {
+TEST_F(RedisScripting, EvalshaOfAnUncachedScriptRepliesNoscript) {
   const std::string none = "-NOSCRIPT No matching script. Please use EVAL.";
   const std::string sha = redis::sha1_hex("return 7");
   EXPECT_EQ(run("EVALSHA", sha, "0"), none);
@@ -51,7 +51,7 @@ TEST_F(RedisScripting, L2AnUnknownHashIsNoScript) {
   EXPECT_EQ(run("EVALSHA", sha, "0"), none);
 }
 
-TEST_F(RedisScripting, L3AnErrorCarriesTheScriptAndTheLine) {
+TEST_F(RedisScripting, ScriptErrorIncludesShaAndLine) {
   run("RPUSH", "l", "x");
   expect_error("\n\nreturn redis.call('get', 'l')",
                "WRONGTYPE Operation against a key holding the wrong kind of value", 3);
@@ -61,7 +61,7 @@ TEST_F(RedisScripting, L3AnErrorCarriesTheScriptAndTheLine) {
   EXPECT_EQ(run("EVAL", "return 1"), "-ERR wrong number of arguments for 'eval' command");
 }
 
-TEST_F(RedisScripting, L4TextsOfErrors) {
+TEST_F(RedisScripting, InvalidScriptsAndCallsGetSpecificErrors) {
   expect_error("redis.call('nosuch')", "ERR Unknown Redis command called from script");
   expect_error("redis.call('get')", "ERR Wrong number of args calling Redis command from script");
   expect_error("redis.call('get', {})",
@@ -87,7 +87,7 @@ TEST_F(RedisScripting, L4TextsOfErrors) {
             "-ERR Write commands are not allowed from read-only scripts." + suffix(writing));
 }
 
-TEST_F(RedisScripting, L5PcallAndTheMakersOfReplies) {
+TEST_F(RedisScripting, PcallErrorReplyAndStatusReplyReturnTables) {
   run("RPUSH", "l", "x");
   EXPECT_EQ(eval("local r = redis.pcall('nosuch') return r.err"),
             "ERR Unknown Redis command called from script");
@@ -99,7 +99,7 @@ TEST_F(RedisScripting, L5PcallAndTheMakersOfReplies) {
   EXPECT_EQ(eval("return {err='X y'}"), "-X y");
 }
 
-TEST_F(RedisScripting, L6RepliesAsLuaSeesThem) {
+TEST_F(RedisScripting, Resp2RepliesConvertToLuaValues) {
   EXPECT_EQ(eval("return type(redis.call('get', 'none'))"), "boolean");
   EXPECT_EQ(eval("return tostring(redis.call('get', 'none') == nil)"), "false");
   EXPECT_EQ(eval("if redis.call('get', 'none') then return 1 else return 2 end"), ":2");
@@ -108,7 +108,7 @@ TEST_F(RedisScripting, L6RepliesAsLuaSeesThem) {
   EXPECT_EQ(eval("return redis.call('set', 'k', 'v')"), "+OK");
 }
 
-TEST_F(RedisScripting, L7LuaValuesAsRepliesShowThem) {
+TEST_F(RedisScripting, LuaValuesConvertToReplies) {
   EXPECT_EQ(eval("return 1.9"), ":1");
   EXPECT_EQ(eval("return -1.9"), ":-1");
   EXPECT_EQ(eval("return true"), ":1");
@@ -122,7 +122,7 @@ TEST_F(RedisScripting, L7LuaValuesAsRepliesShowThem) {
   EXPECT_EQ(eval("return 1e20"), ":-9223372036854775808");
 }
 
-TEST_F(RedisScripting, L8NumbersAsArgumentsKeep17Digits) {
+TEST_F(RedisScripting, NumberArgumentsKeep17Digits) {
   EXPECT_EQ(eval("redis.call('set', 'k', 0.1) return redis.call('get', 'k')"),
             "0.10000000000000001");
   EXPECT_EQ(eval("redis.call('set', 'k', 9007199254740992) return redis.call('get', 'k')"),
@@ -132,7 +132,7 @@ TEST_F(RedisScripting, L8NumbersAsArgumentsKeep17Digits) {
   EXPECT_EQ(eval("return tostring(9007199254740992)"), "9.007199254741e+15");
 }
 
-TEST_F(RedisScripting, L9WhatAScriptFindsInItsWorld) {
+TEST_F(RedisScripting, SandboxExposesOnlyPermittedGlobals) {
   for (const char* absent : {"os", "io", "debug", "require", "print", "dofile", "loadfile"}) {
     const std::string body = std::string("return ") + absent;
     expect_error(body, std::string("ERR user_script:1: Script attempted to access nonexistent "
@@ -151,12 +151,12 @@ TEST_F(RedisScripting, L9WhatAScriptFindsInItsWorld) {
   expect_error("redis.call = nil", "ERR user_script:1: Attempt to modify a readonly table");
 }
 
-TEST_F(RedisScripting, L9EachFreshServerDrawsTheSameNumbers) {
+TEST_F(RedisScripting, MathRandomRepeatsItsSequenceAfterARestart) {
   const std::string body =
       "return {math.random(1000000), math.random(1000000), math.random(1000000)}";
   const std::string first = eval(body);
   EXPECT_EQ(first, "[:396465 :840486 :353337]");
-  EXPECT_NE(eval(body), first);  // and goes on from there
+  EXPECT_NE(eval(body), first);  // The second call continues the sequence.
   ServerOptions options;
   options.node = 1;
   node(1).reset(options, Clock());
@@ -164,12 +164,12 @@ TEST_F(RedisScripting, L9EachFreshServerDrawsTheSameNumbers) {
   EXPECT_EQ(eval(body), first);
 }
 
-TEST_F(RedisScripting, TablesAreNumberedNotShownByAddress) {
+TEST_F(RedisScripting, TostringPrintsIdsInsteadOfAddresses) {
   EXPECT_EQ(eval("local t = {} return {tostring(t), tostring({}), tostring(t)}"),
             "[table: 0x00000001 table: 0x00000002 table: 0x00000001]");
 }
 
-TEST_F(RedisScripting, L10WhatMayBeCalled) {
+TEST_F(RedisScripting, ScriptsCannotCallNoscriptCommands) {
   EXPECT_EQ(eval("return redis.call('publish', 'c', 'm')"), ":0");
   EXPECT_EQ(eval("return redis.call('set', 'k', 'v', 'nx', 'px', 5)"), "+OK");
   for (const char* name : {"eval", "script', 'exists", "client', 'id", "role", "exec", "auth"}) {
@@ -181,7 +181,7 @@ TEST_F(RedisScripting, L10WhatMayBeCalled) {
   }
 }
 
-TEST_F(RedisScripting, L11UndeclaredKeysWork) {
+TEST_F(RedisScripting, ScriptsCanAccessUndeclaredKeys) {
   EXPECT_EQ(eval("redis.call('set', 'undeclared', 1) return redis.call('get', 'undeclared')"), "1");
 }
 
@@ -189,10 +189,10 @@ constexpr const char* kBusy =
     "-BUSY Redis is busy running a script. You can only call SCRIPT KILL or SHUTDOWN NOSAVE.";
 constexpr const char* kEndless = "while true do pcall(function() while true do end end) end";
 
-TEST_F(RedisScripting, L12AnEndlessScriptKeepsAllWaitingUntilItIsBusyAndIsKilled) {
+TEST_F(RedisScripting, EndlessScriptCausesBusyErrorsUntilItIsKilled) {
   const SessionId other = node(1).open_session(kActor);
   EXPECT_EQ(eval(kEndless), "none");
-  EXPECT_EQ(call(Command{"PING"}), "none");  // behind it on its own connection
+  EXPECT_EQ(call(Command{"PING"}), "none");  // This is queued behind the script.
   EXPECT_EQ(on(1, other, Command{"SET", "k", "v"}), "none");
   at_ms(4999);
   EXPECT_TRUE(host.replies.empty());
@@ -217,7 +217,7 @@ TEST_F(RedisScripting, L12AnEndlessScriptKeepsAllWaitingUntilItIsBusyAndIsKilled
   EXPECT_EQ(on(1, other, Command{"SCRIPT", "KILL"}), "-NOTBUSY No scripts in execution right now.");
 }
 
-TEST_F(RedisScripting, L12AScriptThatHasWrittenIsNotKilledAndEndsByItsClock) {
+TEST_F(RedisScripting, ScriptThatHasWrittenCannotBeKilled) {
   const std::string body =
       "redis.call('rpush', 'l', 1)\n"
       "local t = redis.call('time')\n"
@@ -242,7 +242,7 @@ TEST_F(RedisScripting, L12AScriptThatHasWrittenIsNotKilledAndEndsByItsClock) {
   EXPECT_EQ(host.replies[1].text, "[l 1]");
 }
 
-TEST_F(RedisScripting, L12AServerMayStopOrDieInTheMiddleOfAScript) {
+TEST_F(RedisScripting, ServerCanBePausedOrShutDownDuringAScript) {
   eval(kEndless);
   at_ms(50);
   node(1).pause();
@@ -259,13 +259,14 @@ TEST_F(RedisScripting, L12AServerMayStopOrDieInTheMiddleOfAScript) {
   node(1).restart(Persistence::none);
   sessions[1] = node(1).open_session(kActor);
   EXPECT_EQ(eval("return 1"), ":1");
-  EXPECT_EQ(eval("for i = 1, 1000 do redis.call('ping') end return 2"), "none");  // takes 1 ms
+  // This script takes 1 ms.
+  EXPECT_EQ(eval("for i = 1, 1000 do redis.call('ping') end return 2"), "none");
   at_ms(7001);
   EXPECT_EQ(host.replies.back().text, ":2");
-  EXPECT_EQ(eval(kEndless), "none");  // and the world ends
+  EXPECT_EQ(eval(kEndless), "none");  // The server is destroyed while this script runs.
 }
 
-TEST_F(RedisScripting, NoScriptEndsTheProcess) {
+TEST_F(RedisScripting, HostileScriptsDoNotCrashTheSimulator) {
   expect_error("return unpack({},-2147483648,2147483647)",
                "ERR user_script:1: too many results to unpack");
   EXPECT_EQ(eval("return {unpack({1, 2, 3}, 2)}"), "[:2 :3]");
@@ -274,7 +275,7 @@ TEST_F(RedisScripting, NoScriptEndsTheProcess) {
   EXPECT_EQ(eval("return {('a=1'):match('(%w+)=(%w+)')}"), "[a 1]");
 }
 
-TEST_F(RedisScripting, MemoryThatAScriptHasExhaustedIsThereForTheNext) {
+TEST_F(RedisScripting, MemoryIsReclaimedAfterAScriptExhaustsIt) {
   const std::string sha = redis::sha1_hex("return #ARGV[1]");
   EXPECT_EQ(run("SCRIPT", "LOAD", "return #ARGV[1]"), sha);
   const std::string library = "#!lua name=l\nredis.register_function('f', function() return 7 end)";
@@ -282,7 +283,7 @@ TEST_F(RedisScripting, MemoryThatAScriptHasExhaustedIsThereForTheNext) {
   const std::string greedy =
       "local t = {} while true do t[#t + 1] = {1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12} end";
   for (int round = 0; round < 2; ++round) {
-    EXPECT_EQ(eval(greedy), "none");  // takes its time
+    EXPECT_EQ(eval(greedy), "none");  // The reply comes later.
     at(seconds(5 * round + 4));
     EXPECT_EQ(host.replies.back().text,
               "-ERR Error running script " + redis::sha1_hex(greedy) + ", not enough memory");
@@ -292,16 +293,16 @@ TEST_F(RedisScripting, MemoryThatAScriptHasExhaustedIsThereForTheNext) {
   EXPECT_EQ(run("EVALSHA", sha, "0", std::string(300'000'000, 'x')), ":300000000");
 }
 
-TEST_F(RedisScripting, ABulkScriptIsNotTakenForAnEndlessOne) {
+TEST_F(RedisScripting, LongFiniteScriptIsNotTreatedAsEndless) {
   eval("for i = 1, 250000 do redis.call('set', 'k' .. (i % 100), i) end");
   at(seconds(1));
   EXPECT_EQ(run("GET", "k0"), "250000");
 }
 
-TEST_F(RedisScripting, WhatIsCutShortTakesNothingWithIt) {
+TEST_F(RedisScripting, MemoryExhaustionAndStackOverflowLeaveDataIntact) {
   run("SET", "k", "v");
   EXPECT_EQ(eval("for i = 1, 900 do redis.call('incr', 'n') end return redis.call('get', 'k')"),
-            "v");  // and no time
+            "v");  // The script is short enough to take no simulated time.
   EXPECT_EQ(eval("local s = 'x' while true do s = s .. s end"),
             "-ERR Error running script " +
                 redis::sha1_hex("local s = 'x' while true do s = s .. s end") +
@@ -311,13 +312,13 @@ TEST_F(RedisScripting, WhatIsCutShortTakesNothingWithIt) {
   EXPECT_EQ(run("GET", "k"), "v");
 }
 
-TEST_F(RedisScripting, KeysAndArgumentsArriveInTheirTables) {
+TEST_F(RedisScripting, KeysAndArgvHoldTheArguments) {
   EXPECT_EQ(run("EVAL", "return {KEYS[1], KEYS[2], ARGV[1], #KEYS, #ARGV}", "2", "a", "b", "c"),
             "[a b c :2 :1]");
   EXPECT_EQ(eval("return {#KEYS, #ARGV}"), "[:0 :0]");
 }
 
-TEST_F(RedisScripting, TheWatcherIsToldOfAScriptOnceAndOfItsChanges) {
+TEST_F(RedisScripting, ObserverSeesAScriptsChangesAndOneCommand) {
   const std::string release =
       "if redis.call('get',KEYS[1]) == ARGV[1] then return redis.call('del',KEYS[1]) "
       "else return 0 end";

@@ -1,11 +1,11 @@
-// Sets. Expected answers are those of redis-server 7.0.15.
+// Tests set commands. The expected replies come from Redis 7.0.15.
 #include "tests/sim/redis_fixture.h"
 
 namespace holdfast::sim {
 
 class RedisSets : public RedisFixture {};
 
-TEST_F(RedisSets, MembersComeAndGo) {
+TEST_F(RedisSets, AddsAndRemovesMembers) {
   EXPECT_EQ(run("sadd", "s", "3", "1", "2", "1"), ":3");
   EXPECT_EQ(run("sadd", "s", "1"), ":0");
   EXPECT_EQ(run("smembers", "s"), "[1 2 3]");
@@ -27,7 +27,7 @@ TEST_F(RedisSets, MembersComeAndGo) {
             "-WRONGTYPE Operation against a key holding the wrong kind of value");
 }
 
-TEST_F(RedisSets, IntegersAreKeptInOrderUntilSomethingElseComes) {
+TEST_F(RedisSets, IntsetMembersAreSorted) {
   run("sadd", "s", "10", "9", "-5", "100");
   EXPECT_EQ(run("smembers", "s"), "[-5 9 10 100]");
   EXPECT_EQ(run("sscan", "s", "0"), "[0 [-5 9 10 100]]");
@@ -35,7 +35,7 @@ TEST_F(RedisSets, IntegersAreKeptInOrderUntilSomethingElseComes) {
   EXPECT_EQ(run("scard", "s"), ":5");
 }
 
-TEST_F(RedisSets, PoppingAndDrawing) {
+TEST_F(RedisSets, SpopRemovesMembersAndValidatesItsCount) {
   EXPECT_EQ(run("sadd", "s", "1"), ":1");
   EXPECT_EQ(run("spop", "s"), "1");
   EXPECT_EQ(run("exists", "s"), ":0");

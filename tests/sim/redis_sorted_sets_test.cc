@@ -1,4 +1,4 @@
-// Sorted sets. Expected answers are those of redis-server 7.0.15.
+// Tests sorted set commands. The expected replies come from Redis 7.0.15.
 #include "tests/sim/redis_fixture.h"
 
 namespace holdfast::sim {
@@ -22,7 +22,7 @@ TEST_F(RedisSortedSets, ScoresAreShownWithSeventeenDigits) {
   EXPECT_EQ(run("zadd", "z", " 1", "x"), "-ERR value is not a valid float");
 }
 
-TEST_F(RedisSortedSets, OptionsOfZadd) {
+TEST_F(RedisSortedSets, ZaddHonorsAndValidatesItsOptions) {
   EXPECT_EQ(run("zadd", "z", "1", "a", "2", "b"), ":2");
   EXPECT_EQ(run("zadd", "z", "nx", "5", "a", "3", "c"), ":1");
   EXPECT_EQ(run("zadd", "z", "xx", "5", "a", "9", "d"), ":0");
@@ -30,7 +30,7 @@ TEST_F(RedisSortedSets, OptionsOfZadd) {
   EXPECT_EQ(run("zadd", "z", "gt", "1", "a"), ":0");
   EXPECT_EQ(run("zadd", "z", "lt", "ch", "1", "a"), ":1");
   EXPECT_EQ(run("zadd", "z", "gt", "ch", "7", "a"), ":1");
-  EXPECT_EQ(run("zadd", "z", "gt", "incr", "0", "a"), "nil");  // not greater
+  EXPECT_EQ(run("zadd", "z", "gt", "incr", "0", "a"), "nil");  // The new score is not greater.
   EXPECT_EQ(run("zadd", "z", "incr", "1", "a"), "8");
   EXPECT_EQ(run("zadd", "z", "nx", "incr", "1", "a"), "nil");
   EXPECT_EQ(run("zadd", "z", "xx", "incr", "1", "none"), "nil");
@@ -53,7 +53,7 @@ TEST_F(RedisSortedSets, OptionsOfZadd) {
             "-WRONGTYPE Operation against a key holding the wrong kind of value");
 }
 
-TEST_F(RedisSortedSets, RangesByRankScoreAndName) {
+TEST_F(RedisSortedSets, SelectsRangesByRankAndScore) {
   EXPECT_EQ(run("zadd", "z", "1", "a", "2", "b", "2", "bb", "3", "c", "4", "d"), ":5");
   EXPECT_EQ(run("zrange", "z", "0", "1"), "[a b]");
   EXPECT_EQ(run("zrange", "z", "-2", "-1", "rev"), "[b a]");
@@ -75,7 +75,7 @@ TEST_F(RedisSortedSets, RangesByRankScoreAndName) {
   EXPECT_EQ(run("zcount", "none", "1", "2"), ":0");
 }
 
-TEST_F(RedisSortedSets, RanksAndRemovals) {
+TEST_F(RedisSortedSets, RanksRemovesAndPopsMembers) {
   EXPECT_EQ(run("zadd", "z", "1", "a", "2", "b", "3", "c", "4", "d", "5", "e"), ":5");
   EXPECT_EQ(run("zrank", "z", "c"), ":2");
   EXPECT_EQ(run("zrevrank", "z", "c"), ":2");

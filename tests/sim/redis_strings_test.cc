@@ -1,11 +1,11 @@
-// Strings: parts, several at once, fractions. Expected answers are those of redis-server 7.0.15.
+// Tests string commands. The expected replies come from Redis 7.0.15.
 #include "tests/sim/redis_fixture.h"
 
 namespace holdfast::sim {
 
 class RedisStrings : public RedisFixture {};
 
-TEST_F(RedisStrings, PartsAreReadAndWrittenByPosition) {
+TEST_F(RedisStrings, ReadsAndWritesSubstrings) {
   EXPECT_EQ(run("setrange", "k", "5", "abc"), ":8");
   EXPECT_EQ(run("GET", "k"), std::string("\0\0\0\0\0abc", 8));
   EXPECT_EQ(run("set", "k", "Hello World"), "+OK");
@@ -35,7 +35,7 @@ TEST_F(RedisStrings, PartsAreReadAndWrittenByPosition) {
             "-WRONGTYPE Operation against a key holding the wrong kind of value");
 }
 
-TEST_F(RedisStrings, SeveralAreSetAtOnceOrNone) {
+TEST_F(RedisStrings, MsetAndMsetnxSetAllKeysOrNone) {
   EXPECT_EQ(run("mset", "a", "1", "b", "2", "a", "3"), "+OK");
   EXPECT_EQ(run("mget", "a", "b", "none"), "[3 2 nil]");
   EXPECT_EQ(run("msetnx", "c", "1", "a", "9"), ":0");
@@ -51,7 +51,7 @@ TEST_F(RedisStrings, SeveralAreSetAtOnceOrNone) {
   EXPECT_EQ(run("ttl", "a"), ":-1");
 }
 
-TEST_F(RedisStrings, FractionsAreCountedWithoutExponent) {
+TEST_F(RedisStrings, IncrbyfloatRepliesWithoutAnExponent) {
   EXPECT_EQ(run("incrbyfloat", "f", "10.5"), "10.5");
   EXPECT_EQ(run("incrbyfloat", "f", "0.1"), "10.6");
   EXPECT_EQ(run("incrbyfloat", "f", "-5.0e3"), "-4989.39999999999999991");

@@ -1,4 +1,4 @@
-// What is different between the versions of Redis that a server can be (FIDELITY 10).
+// Tests the differences between the simulated Redis and Valkey versions.
 #include "tests/sim/redis_fixture.h"
 
 namespace holdfast::sim {
@@ -6,7 +6,7 @@ namespace {
 
 class RedisVersions : public RedisFixture {
  public:
-  void become(RedisVersion version) {
+  void use_version(RedisVersion version) {
     ServerOptions options;
     options.name = "n1";
     options.node = 1;
@@ -19,19 +19,19 @@ class RedisVersions : public RedisFixture {
 constexpr auto kOk = "+OK";
 constexpr auto kSyntaxError = "-ERR syntax error";
 
-TEST_F(RedisVersions, SayWhoTheyAre) {
-  become(RedisVersion::redis_7_2);
+TEST_F(RedisVersions, InfoAndHelloReportTheVersion) {
+  use_version(RedisVersion::redis_7_2);
   EXPECT_NE(run("INFO", "server").find("redis_version:7.2.6\r\n"), std::string::npos);
   EXPECT_EQ(run("HELLO").find("[server redis version 7.2.6 "), 0U);
-  become(RedisVersion::valkey_8);
+  use_version(RedisVersion::valkey_8);
   const std::string info = run("INFO", "server");
   EXPECT_NE(info.find("redis_version:7.2.4\r\n"), std::string::npos);
   EXPECT_NE(info.find("valkey_version:8.1.1\r\n"), std::string::npos);
   EXPECT_EQ(run("HELLO").find("[server valkey version 8.1.1 "), 0U);
 }
 
-TEST_F(RedisVersions, SevenNilKnowsWhatSixTwoDoesNot) {
-  become(RedisVersion::redis_6_2);
+TEST_F(RedisVersions, NewerCommandsAndOptionsAreRejectedByOlderVersions) {
+  use_version(RedisVersion::redis_6_2);
   run("SET", "k", "v");
   EXPECT_EQ(run("EVAL_RO", "return 1", "0"),
             "-ERR unknown command `EVAL_RO`, with args beginning with: `return 1`, `0`, ");
@@ -42,7 +42,7 @@ TEST_F(RedisVersions, SevenNilKnowsWhatSixTwoDoesNot) {
   EXPECT_EQ(
       run("CLIENT", "NO-EVICT", "on"),
       "-ERR Unknown subcommand or wrong number of arguments for 'NO-EVICT'. Try CLIENT HELP.");
-  become(RedisVersion::redis_7_0);
+  use_version(RedisVersion::redis_7_0);
   run("SET", "k", "v");
   EXPECT_EQ(run("EVAL_RO", "return 1", "0"), ":1");
   EXPECT_EQ(run("PEXPIRE", "k", "1000", "NX"), ":1");
@@ -50,57 +50,55 @@ TEST_F(RedisVersions, SevenNilKnowsWhatSixTwoDoesNot) {
   EXPECT_EQ(run("CLIENT", "NO-EVICT", "on"), kOk);
   EXPECT_EQ(run("CLIENT", "SETINFO", "lib-name", "x"),
             "-ERR unknown subcommand 'SETINFO'. Try CLIENT HELP.");
-  become(RedisVersion::redis_7_2);
+  use_version(RedisVersion::redis_7_2);
   EXPECT_EQ(run("CLIENT", "SETINFO", "lib-name", "x"), kOk);
   EXPECT_EQ(run("CLIENT", "SETINFO", "lib-name", "x y"),
             "-ERR lib-name cannot contain spaces, newlines or special characters.");
   EXPECT_NE(run("CLIENT", "INFO").find(" resp=2 lib-name=x lib-ver="), std::string::npos);
 }
 
-TEST_F(RedisVersions, ScriptsMeetTheSameCommands) {
-  become(RedisVersion::redis_6_2);
+TEST_F(RedisVersions, ScriptsCanCallOnlyTheCommandsOfTheirVersion) {
+  use_version(RedisVersion::redis_6_2);
   EXPECT_TRUE(eval("return redis.call('expiretime','k')").find("Unknown Redis command") !=
               std::string::npos);
-  become(RedisVersion::redis_7_0);
+  use_version(RedisVersion::redis_7_0);
   EXPECT_EQ(eval("return redis.call('expiretime','k')"), ":-2");
 }
 
-TEST_F(RedisVersions, CommandCountsWhatThereIs) {
-  become(RedisVersion::redis_7_0);
+TEST_F(RedisVersions, CommandListsOnlyTheCommandsOfTheVersion) {
+  use_version(RedisVersion::redis_7_0);
   const std::string count = run("COMMAND", "COUNT");
   EXPECT_EQ(run("COMMAND", "INFO", "delex"), "[nil]");
-  become(RedisVersion::redis_8_4);
+  use_version(RedisVersion::redis_8_4);
   EXPECT_NE(run("COMMAND", "COUNT"), count);
   EXPECT_NE(run("COMMAND", "INFO", "delex"), "[nil]");
 }
 
-// FID-E5: 7.0 reads the clock anew in a script that takes time, later versions do not.
-TEST_F(RedisVersions, TimeStandsStillInScriptsSinceSevenTwo) {
+TEST_F(RedisVersions, TimeIsFrozenInScriptsSinceRedis72) {
   constexpr auto kSlow =
       "redis.call('set','k','v','px','1000') local before = redis.call('time')[2] "
       "for i = 1, 5000000 do end "
-      "return {before == redis.call('time')[2] and 'stands' or 'goes', redis.call('pttl','k')}";
+      "return {before == redis.call('time')[2] and 'frozen' or 'running', redis.call('pttl','k')}";
   for (const auto& [version, seen] :
-       {std::pair{RedisVersion::redis_7_0, "goes"}, std::pair{RedisVersion::redis_7_2, "stands"},
-        std::pair{RedisVersion::valkey_8, "stands"}}) {
-    become(version);
+       {std::pair{RedisVersion::redis_7_0, "running"}, std::pair{RedisVersion::redis_7_2, "frozen"},
+        std::pair{RedisVersion::valkey_8, "frozen"}}) {
+    use_version(version);
     call(Command{"EVAL", kSlow, "0"});
     const Duration begun = kernel.now().time_since_epoch();
     at(begun + seconds(10));
     ASSERT_FALSE(host.replies.empty());
-    const std::string answer = host.replies.back().text;
-    EXPECT_EQ(answer.find(std::string("[") + seen), 0U) << answer;
-    EXPECT_EQ(answer.ends_with(" :1000]"), std::string_view(seen) == "stands") << answer;
+    const std::string reply = host.replies.back().text;
+    EXPECT_EQ(reply.find(std::string("[") + seen), 0U) << reply;
+    EXPECT_EQ(reply.ends_with(" :1000]"), std::string_view(seen) == "frozen") << reply;
   }
 }
 
-// FID-E15.
 TEST_F(RedisVersions, ADeadlineInThePastDeletesAtOnceInValkey) {
-  become(RedisVersion::redis_7_0);
+  use_version(RedisVersion::redis_7_0);
   run("SET", "lock", "a");
   EXPECT_EQ(run("SET", "lock", "b", "PXAT", "1"), kOk);
   EXPECT_EQ(run("DBSIZE"), ":1");
-  become(RedisVersion::valkey_8);
+  use_version(RedisVersion::valkey_8);
   run("SET", "lock", "a");
   observer.take();
   EXPECT_EQ(run("SET", "lock", "b", "PXAT", "1"), kOk);
@@ -112,12 +110,12 @@ TEST_F(RedisVersions, ADeadlineInThePastDeletesAtOnceInValkey) {
   EXPECT_EQ(run("GET", "lock"), "nil");
 }
 
-TEST_F(RedisVersions, SetIfeqTakesALockOverOnlyFromItsHolder) {
-  become(RedisVersion::redis_7_2);
+TEST_F(RedisVersions, SetIfeqWritesOnlyIfTheValueMatches) {
+  use_version(RedisVersion::redis_7_2);
   EXPECT_EQ(run("SET", "lock", "b", "IFEQ", "a"), kSyntaxError);
   for (const RedisVersion version : {RedisVersion::redis_8_4, RedisVersion::valkey_8}) {
-    become(version);
-    EXPECT_EQ(run("SET", "lock", "b", "IFEQ", "a"), "nil");  // there is none
+    use_version(version);
+    EXPECT_EQ(run("SET", "lock", "b", "IFEQ", "a"), "nil");  // The key does not exist.
     run("SET", "lock", "a");
     EXPECT_EQ(run("SET", "lock", "b", "IFEQ", "x", "PX", "1000"), "nil");
     EXPECT_EQ(run("PTTL", "lock"), ":-1");
@@ -129,17 +127,17 @@ TEST_F(RedisVersions, SetIfeqTakesALockOverOnlyFromItsHolder) {
     run("RPUSH", "l", "1");
     EXPECT_TRUE(run("SET", "l", "d", "IFEQ", "1").starts_with("-WRONGTYPE"));
   }
-  become(RedisVersion::valkey_8);
+  use_version(RedisVersion::valkey_8);
   EXPECT_EQ(run("SET", "lock", "b", "IFNE", "a"), kSyntaxError);
-  become(RedisVersion::redis_8_4);
+  use_version(RedisVersion::redis_8_4);
   EXPECT_EQ(run("SET", "lock", "b", "IFNE", "a"), kOk);
   EXPECT_EQ(run("SET", "lock", "c", "IFNE", "b"), "nil");
 }
 
 TEST_F(RedisVersions, CompareAndDeleteWithoutAScript) {
-  become(RedisVersion::valkey_8);
+  use_version(RedisVersion::valkey_8);
   EXPECT_TRUE(run("DELIFEQ", "lock", "a").starts_with("-ERR unknown command"));
-  become(RedisVersion::valkey_9);
+  use_version(RedisVersion::valkey_9);
   run("SET", "lock", "a");
   run("RPUSH", "l", "1");
   EXPECT_EQ(run("DELIFEQ", "lock", "b"), ":0");
@@ -148,7 +146,7 @@ TEST_F(RedisVersions, CompareAndDeleteWithoutAScript) {
   EXPECT_EQ(run("DELIFEQ", "lock", "a"), ":1");
   EXPECT_EQ(run("GET", "lock"), "nil");
   EXPECT_TRUE(run("DELEX", "lock").starts_with("-ERR unknown command"));
-  become(RedisVersion::redis_8_4);
+  use_version(RedisVersion::redis_8_4);
   run("SET", "lock", "a");
   run("RPUSH", "l", "1");
   EXPECT_EQ(run("DELEX", "lock", "IFEQ", "b"), ":0");
@@ -162,40 +160,39 @@ TEST_F(RedisVersions, CompareAndDeleteWithoutAScript) {
   EXPECT_EQ(run("DBSIZE"), ":0");
 }
 
-// FID-L2, L3: what scripts and their callers are told.
-TEST_F(RedisVersions, ScriptsAreToldOfErrorsInTheWordsOfTheVersion) {
-  struct Told {
+TEST_F(RedisVersions, ScriptErrorTextsDependOnTheVersion) {
+  struct ErrorTexts {
     RedisVersion version;
-    std::string no_script, unknown, arity, barred, nothing;
+    std::string no_script, unknown, arity, not_allowed, no_argument;
   };
   const std::string seven = "-NOSCRIPT No matching script. Please use EVAL.";
-  for (const Told& told :
-       {Told{RedisVersion::redis_6_2, seven,
-             "-@user_script: 1: Unknown Redis command called from Lua script",
-             "-@user_script: 1: Wrong number of args calling Redis command From Lua script",
-             "-@user_script: 1: This Redis command is not allowed from scripts",
-             "-@user_script: 1: Please specify at least one argument for redis.call()"},
-        Told{RedisVersion::redis_8_4, seven, "-ERR Unknown Redis command called from script",
-             "-ERR Wrong number of args calling Redis command from script",
-             "-ERR This Redis command is not allowed from script",
-             "-ERR Please specify at least one argument for this redis lib call"},
-        Told{RedisVersion::valkey_9, "-NOSCRIPT No matching script.",
-             "-ERR Unknown command called from script",
-             "-ERR Wrong number of args calling command from script",
-             "-ERR This Valkey command is not allowed from script",
-             "-ERR Please specify at least one argument for this call"}}) {
-    become(told.version);
-    EXPECT_EQ(run("EVALSHA", std::string(40, 'a'), "0"), told.no_script);
-    EXPECT_EQ(run("EVALSHA", "short", "0"), told.no_script);
-    EXPECT_EQ(eval("return redis.pcall('nosuch')"), told.unknown);
-    EXPECT_EQ(eval("return redis.pcall('get')"), told.arity);
-    EXPECT_EQ(eval("return redis.pcall('multi')"), told.barred);
-    EXPECT_EQ(eval("return redis.pcall()"), told.nothing);
+  for (const ErrorTexts& expected :
+       {ErrorTexts{RedisVersion::redis_6_2, seven,
+                   "-@user_script: 1: Unknown Redis command called from Lua script",
+                   "-@user_script: 1: Wrong number of args calling Redis command From Lua script",
+                   "-@user_script: 1: This Redis command is not allowed from scripts",
+                   "-@user_script: 1: Please specify at least one argument for redis.call()"},
+        ErrorTexts{RedisVersion::redis_8_4, seven, "-ERR Unknown Redis command called from script",
+                   "-ERR Wrong number of args calling Redis command from script",
+                   "-ERR This Redis command is not allowed from script",
+                   "-ERR Please specify at least one argument for this redis lib call"},
+        ErrorTexts{RedisVersion::valkey_9, "-NOSCRIPT No matching script.",
+                   "-ERR Unknown command called from script",
+                   "-ERR Wrong number of args calling command from script",
+                   "-ERR This Valkey command is not allowed from script",
+                   "-ERR Please specify at least one argument for this call"}}) {
+    use_version(expected.version);
+    EXPECT_EQ(run("EVALSHA", std::string(40, 'a'), "0"), expected.no_script);
+    EXPECT_EQ(run("EVALSHA", "short", "0"), expected.no_script);
+    EXPECT_EQ(eval("return redis.pcall('nosuch')"), expected.unknown);
+    EXPECT_EQ(eval("return redis.pcall('get')"), expected.arity);
+    EXPECT_EQ(eval("return redis.pcall('multi')"), expected.not_allowed);
+    EXPECT_EQ(eval("return redis.pcall()"), expected.no_argument);
   }
 }
 
-TEST_F(RedisVersions, SixTwoSaysTwiceWhereAScriptFailed) {
-  become(RedisVersion::redis_6_2);
+TEST_F(RedisVersions, Redis62RepeatsTheLocationInScriptErrors) {
+  use_version(RedisVersion::redis_6_2);
   const auto failed = [this](const std::string& script, const std::string& how) {
     const std::string sha = run("SCRIPT", "LOAD", script);
     EXPECT_EQ(eval(script), "-ERR Error running script (call to f_" + sha + "): " + how);
@@ -220,9 +217,9 @@ TEST_F(RedisVersions, SixTwoSaysTwiceWhereAScriptFailed) {
             "WRONGTYPE Operation against a key holding the wrong kind of value");
 }
 
-TEST_F(RedisVersions, SixTwoPutsADashBeforeTheRefusalsOfAReplica) {
+TEST_F(RedisVersions, Redis62PrefixesReadonlyScriptErrorsWithADash) {
   add(2, Persistence::none);
-  become(RedisVersion::redis_6_2);
+  use_version(RedisVersion::redis_6_2);
   node(1).replicate_from(node(2));
   const std::string sha = run("SCRIPT", "LOAD", "return redis.call('set', 'k', 'v')");
   EXPECT_EQ(run("EVALSHA", sha, "0"),
@@ -235,43 +232,42 @@ TEST_F(RedisVersions, ScriptsCanAskForTheVersion) {
   constexpr auto kAsk =
       "return {tostring(redis.REDIS_VERSION), tostring(redis.REDIS_VERSION_NUM), "
       "tostring(redis.VALKEY_VERSION), tostring(redis.SERVER_NAME)}";
-  become(RedisVersion::redis_6_2);
+  use_version(RedisVersion::redis_6_2);
   EXPECT_EQ(eval(kAsk), "[nil nil nil nil]");
-  become(RedisVersion::redis_7_0);
+  use_version(RedisVersion::redis_7_0);
   EXPECT_EQ(eval(kAsk), "[7.0.15 458767 nil nil]");
-  become(RedisVersion::redis_8_4);
+  use_version(RedisVersion::redis_8_4);
   EXPECT_EQ(eval(kAsk), "[8.4.0 525312 nil nil]");
   EXPECT_EQ(eval("return server").find("-ERR user_script:1: Script attempted to access"), 0U);
-  become(RedisVersion::valkey_8);
+  use_version(RedisVersion::valkey_8);
   EXPECT_EQ(eval(kAsk), "[7.2.4 459268 8.1.1 valkey]");
   EXPECT_EQ(eval("return {server.VALKEY_VERSION_NUM, server.call('ping')}"), "[:524545 +PONG]");
 }
 
-// FID-L2.
-TEST_F(RedisVersions, LaterVersionsForgetScriptsThatEvalAloneHasLoaded) {
+TEST_F(RedisVersions, NewerVersionsEvictScriptsLoadedOnlyByEval) {
   const auto body = [](int number) { return "return " + std::to_string(number); };
   const auto exists = [this](const std::string& sha) { return run("SCRIPT", "EXISTS", sha); };
   for (const RedisVersion version :
        {RedisVersion::redis_7_0, RedisVersion::redis_8_4, RedisVersion::valkey_8}) {
-    become(version);
+    use_version(version);
     const std::string loaded = run("SCRIPT", "LOAD", "return 'loaded'");
     std::vector<std::string> shas;
     for (int i = 0; i < 500; ++i) {
       eval(body(i));
       shas.push_back(run("EVAL", "return redis.sha1hex(ARGV[1])", "0", body(i)));
     }
-    // The script that hashes is one of them: the first is gone already where there is a limit.
-    const bool forgets = version != RedisVersion::redis_7_0;
-    EXPECT_EQ(exists(shas[0]), forgets ? "[:0]" : "[:1]");
+    // The sha1hex script is cached too, so a limit of 500 has already evicted the first script.
+    const bool evicts = version != RedisVersion::redis_7_0;
+    EXPECT_EQ(exists(shas[0]), evicts ? "[:0]" : "[:1]");
     EXPECT_EQ(exists(shas[1]), "[:1]");
-    EXPECT_EQ(run("EVALSHA", shas[1], "0"), ":1");  // used again: now 2 is the oldest
+    EXPECT_EQ(run("EVALSHA", shas[1], "0"), ":1");  // Script 2 is now the least recently used.
     EXPECT_EQ(run("SCRIPT", "LOAD", body(3)), shas[3]);
     for (int i = 500; i < 502; ++i) eval(body(i));
     EXPECT_EQ(exists(shas[1]), "[:1]");
-    EXPECT_EQ(exists(shas[2]), forgets ? "[:0]" : "[:1]");
-    EXPECT_EQ(exists(shas[3]), "[:1]");  // SCRIPT LOAD has asked for it
+    EXPECT_EQ(exists(shas[2]), evicts ? "[:0]" : "[:1]");
+    EXPECT_EQ(exists(shas[3]), "[:1]");  // SCRIPT LOAD protects it from eviction.
     EXPECT_EQ(exists(loaded), "[:1]");
-    EXPECT_EQ(run("EVALSHA", shas[2], "0").find("-NOSCRIPT") == 0, forgets);
+    EXPECT_EQ(run("EVALSHA", shas[2], "0").find("-NOSCRIPT") == 0, evicts);
   }
 }
 

@@ -47,7 +47,7 @@ void BlockedClients::add(SessionId id, const CommandSpec& spec, const Command& c
   arm(waiter);
   waiters_.push_back(std::move(waiter));
   session.blocked = true;
-  server_.interest().review();
+  server_.key_notifier().update_subscriptions();
 }
 
 void BlockedClients::arm(Waiter& waiter) {
@@ -82,7 +82,7 @@ void BlockedClients::forget(SessionId session) {
   if (it == waiters_.end()) return;
   server_.kernel().cancel(it->timeout);
   waiters_.erase(it);
-  server_.interest().review();
+  server_.key_notifier().update_subscriptions();
 }
 
 bool BlockedClients::end(SessionId session, Reply reply) {
@@ -99,7 +99,7 @@ void BlockedClients::disconnect_all() {
     server_.kernel().cancel(waiter.timeout);
     server_.force_unblocked(waiter.session);
   }
-  server_.interest().review();
+  server_.key_notifier().update_subscriptions();
 }
 
 void BlockedClients::mark_ready(KeyView key, ValueType type) {
@@ -129,7 +129,8 @@ void BlockedClients::serve_key(const KeyName& key) {
   while (true) {
     const Entry* entry = server_.data().databases()[key.database].find(key.name);
     if (entry == nullptr) return;
-    if (server_.data().is_over(*entry)) return server_.expire_if_needed(key.database, key.name);
+    if (server_.data().is_expired_now(*entry))
+      return server_.expire_if_needed(key.database, key.name);
     const auto it = std::find_if(waiters_.begin(), waiters_.end(), [&](const Waiter& waiter) {
       return waiter.type == entry->value.type && waits_for(waiter.keys, key);
     });
@@ -142,7 +143,7 @@ void BlockedClients::serve_key(const KeyName& key) {
     server_.serve_blocked_client(waiter.session, *waiter.spec,
                                  waiter.retry(waiter.command, key.name));
     served_ = nullptr;
-    server_.interest().review();
+    server_.key_notifier().update_subscriptions();
   }
 }
 

@@ -10,9 +10,9 @@
 
 #include "sim/core/kernel.h"
 #include "sim/redis/clients/wall_timeout.h"
-#include "sim/redis/keys/key_listener.h"
-#include "sim/redis/keys/key_map.h"
 #include "sim/redis/server.h"
+#include "sim/redis/store/key_listener.h"
+#include "sim/redis/store/key_map.h"
 
 namespace holdfast::sim::redis {
 

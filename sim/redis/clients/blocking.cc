@@ -25,7 +25,7 @@ bool read_timeout(Execution& run, std::string_view text, std::int64_t& timeout_m
 }
 
 void block_for_keys(Execution& run, const BlockedClients::BlockRequest& request) {
-  if (cannot_block(run)) return run.no_array();
+  if (cannot_block(run)) return run.null_array();
   run.deferred = true;
   run.server.blocked_clients().add(run.session, run.spec, run.command, request);
 }

@@ -50,7 +50,7 @@ std::int64_t kill(Execution& run, const Filter& filter) {
 }
 
 bool read_type(Execution& run, std::string_view text, Filter& filter) {
-  filter.type = lowered(text);
+  filter.type = to_lower(text);
   if (filter.type == "slave") filter.type = "replica";
   for (const std::string_view known : {"normal", "pubsub", "master", "replica"}) {
     if (filter.type == known) return true;
@@ -60,25 +60,26 @@ bool read_type(Execution& run, std::string_view text, Filter& filter) {
 }
 
 bool read_option(Execution& run, std::string_view name, std::string_view value, Filter& filter) {
-  if (same_word(name, "id")) {
+  if (equals_lowercase(name, "id")) {
     const auto number = parse_integer(value);
     if (!number || *number < 1) {
       run.error("ERR client-id should be greater than 0");
       return false;
     }
     filter.id = number;
-  } else if (same_word(name, "type")) {
+  } else if (equals_lowercase(name, "type")) {
     return read_type(run, value, filter);
-  } else if (same_word(name, "addr")) {
+  } else if (equals_lowercase(name, "addr")) {
     filter.address = value;
-  } else if (same_word(name, "laddr")) {
+  } else if (equals_lowercase(name, "laddr")) {
     filter.own_address = value;
-  } else if (same_word(name, "user")) {
+  } else if (equals_lowercase(name, "user")) {
     if (value == "default") return true;
     run.error("ERR No such user '" + std::string(value) + "'");
     return false;
-  } else if (same_word(name, "skipme") && (same_word(value, "yes") || same_word(value, "no"))) {
-    filter.skip_me = same_word(value, "yes");
+  } else if (equals_lowercase(name, "skipme") &&
+             (equals_lowercase(value, "yes") || equals_lowercase(value, "no"))) {
+    filter.skip_me = equals_lowercase(value, "yes");
   } else {
     run.syntax_error();
     return false;
@@ -101,7 +102,7 @@ void client_kill(Execution& run) {
 }
 
 constexpr CommandSpec kClientKillCommands[] = {
-    {"client|kill", -3, kAdmin | kNotInScript | kLoading | kStale, 0, 0, 0, client_kill},
+    {"client|kill", -3, kAdmin | kNoScript | kLoading | kStale, 0, 0, 0, client_kill},
 };
 
 }  // namespace

@@ -21,7 +21,7 @@ void ClientPause::begin(Kind kind, std::int64_t for_ms) {
   const Duration until = timeout_deadline(server_.data().wall_now(), std::min(for_ms, kMaxMs));
   until_ = kind_ == Kind::none ? until : std::max(until_, until);
   kind_ = std::max(kind_, kind);
-  server_.data().hold_removals(true);
+  server_.data().pause_expiry(true);
   server_.update_slow_path();
   arm();
 }
@@ -47,7 +47,7 @@ void ClientPause::end() {
   if (kind_ == Kind::none) return;
   kind_ = Kind::none;
   server_.kernel().cancel(timer_);
-  server_.data().hold_removals(false);
+  server_.data().pause_expiry(false);
   server_.update_slow_path();
   for (const SessionId session : std::exchange(held_, {})) server_.release(session);
   server_.replication().arm_inbox();

@@ -27,10 +27,10 @@ void add_escaped(std::string& line, char ch) {
 
 // Returns true if the argument is a credential, which MONITOR redacts.
 bool is_secret(const Command& command, std::size_t index) {
-  if (index > 0 && same_word(command[0], "auth")) return true;
-  if (!same_word(command[0], "hello")) return false;
-  return (index > 1 && same_word(command[index - 1], "auth")) ||
-         (index > 2 && same_word(command[index - 2], "auth"));
+  if (index > 0 && equals_lowercase(command[0], "auth")) return true;
+  if (!equals_lowercase(command[0], "hello")) return false;
+  return (index > 1 && equals_lowercase(command[index - 1], "auth")) ||
+         (index > 2 && equals_lowercase(command[index - 2], "auth"));
 }
 
 std::string seconds_with_micros(Duration time) {

@@ -102,7 +102,7 @@ void Tracking::enforce_key_limit(SessionId writer) {
   }
 }
 
-void Tracking::emptying(SessionId writer) {
+void Tracking::before_flush(SessionId writer) {
   readers_.clear();
   server_.sessions().each([&](const Session& session) {
     if (session.is(kTracking)) notify_or_defer(session.id, writer, Reply());

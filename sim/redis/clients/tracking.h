@@ -7,8 +7,8 @@
 #include <string_view>
 #include <vector>
 
-#include "sim/redis/keys/key_listener.h"
 #include "sim/redis/server.h"
+#include "sim/redis/store/key_listener.h"
 
 namespace holdfast::sim::redis {
 
@@ -54,7 +54,7 @@ class Tracking {
 
   // Invalidates a key. `writer` is the current session or 0; it is notified after its reply.
   void key_modified(const Entry& entry, SessionId writer);
-  void emptying(SessionId writer);
+  void before_flush(SessionId writer);
   // Invalidates random keys until the table fits tracking-table-max-keys.
   void enforce_key_limit(SessionId writer);
   void send_deferred();    // Sends the writer's own invalidations, after its reply.

@@ -21,7 +21,7 @@ void Watches::add(SessionId id, KeyView key) {
   std::vector<WatchedKey>& watched = session.ensure_extras().watched;
   if (find(watched, key) != nullptr) return;
   const Entry* entry = server_.data().databases()[key.database].find(key.name);
-  const bool dead = entry != nullptr && entry->present() && server_.data().dead(*entry);
+  const bool dead = entry != nullptr && entry->present() && server_.data().is_expired(*entry);
   watched.push_back({{key.database, std::string(key.name)}, dead});
   auto it = sessions_.find(key);
   if (it == sessions_.end())
@@ -48,7 +48,8 @@ bool Watches::has_expired(SessionId id) const {
                      [&](const WatchedKey& watched) {
                        if (watched.was_expired) return false;
                        const Entry* entry = all[watched.key.database].find(watched.key.name);
-                       return entry != nullptr && entry->present() && server_.data().dead(*entry);
+                       return entry != nullptr && entry->present() &&
+                              server_.data().is_expired(*entry);
                      });
 }
 
@@ -81,7 +82,7 @@ void Watches::key_modified(const Entry& entry) {
   });
 }
 
-void Watches::emptying(int database) {
+void Watches::before_flush(int database) {
   std::vector<KeyName> keys;
   for (const auto& [key, watching] : sessions_) {
     const bool concerned = database == kAllDatabases || key.database == database;

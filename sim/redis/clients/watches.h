@@ -4,9 +4,9 @@
 #include <string_view>
 #include <vector>
 
-#include "sim/redis/keys/key_listener.h"
-#include "sim/redis/keys/key_map.h"
 #include "sim/redis/server.h"
+#include "sim/redis/store/key_listener.h"
+#include "sim/redis/store/key_map.h"
 
 namespace holdfast::sim::redis {
 
@@ -29,7 +29,7 @@ class Watches {
   bool has_expired(SessionId session) const;  // Returns true if a key has expired since WATCH.
 
   void key_modified(const Entry& entry);
-  void emptying(int database);
+  void before_flush(int database);
 
  private:
   template <class Changed>

@@ -80,7 +80,7 @@ void Cluster::catch_up() {
   if (tick_is_due_) tick();
 }
 
-std::int64_t Cluster::now_ms() const { return server_.data().fresh_ms(); }
+std::int64_t Cluster::now_ms() const { return server_.data().wall_ms(); }
 
 std::int64_t Cluster::timeout_ms() const {
   return server_.config().number(Setting::cluster_node_timeout);

@@ -41,7 +41,7 @@ constexpr std::string_view kBadSlot = "ERR Invalid or out of range slot";
 
 template <class Visitor>
 void each_key_of(Execution& run, Slot slot, Visitor visit) {
-  run.data.catch_up();
+  run.data.run_due_expiry_cycles();
   run.data.databases()[0].each([&](const Entry& entry) {
     if (slot_of(entry.name) == slot) visit(entry);
   });
@@ -154,10 +154,13 @@ void setslot(Execution& run, Cluster& cluster) {
   if (!map.own().is_master()) return run.error("ERR You can use SETSLOT only with masters.");
   Slot slot = 0;
   if (!read_slot(run, 2, slot, kBadSlot)) return;
-  if (run.size() == 5 && same_word(run[3], "migrating")) return start_migrating(run, cluster, slot);
-  if (run.size() == 5 && same_word(run[3], "importing")) return start_importing(run, cluster, slot);
-  if (run.size() == 5 && same_word(run[3], "node")) return assign_to_node(run, cluster, slot);
-  if (run.size() != 4 || !same_word(run[3], "stable")) {
+  if (run.size() == 5 && equals_lowercase(run[3], "migrating"))
+    return start_migrating(run, cluster, slot);
+  if (run.size() == 5 && equals_lowercase(run[3], "importing"))
+    return start_importing(run, cluster, slot);
+  if (run.size() == 5 && equals_lowercase(run[3], "node"))
+    return assign_to_node(run, cluster, slot);
+  if (run.size() != 4 || !equals_lowercase(run[3], "stable")) {
     return run.error("ERR Invalid CLUSTER SETSLOT action or number of arguments. Try CLUSTER HELP");
   }
   map.migrate(slot, kNoMember);
@@ -194,9 +197,9 @@ void replicate(Execution& run, Cluster& cluster) {
 
 void failover(Execution& run, Cluster& cluster) {
   Cluster::Failover how = Cluster::Failover::lossless;
-  if (run.size() == 3 && same_word(run[2], "force")) {
+  if (run.size() == 3 && equals_lowercase(run[2], "force")) {
     how = Cluster::Failover::force;
-  } else if (run.size() == 3 && same_word(run[2], "takeover")) {
+  } else if (run.size() == 3 && equals_lowercase(run[2], "takeover")) {
     how = Cluster::Failover::takeover;
   } else if (run.size() != 2) {
     return run.syntax_error();
@@ -227,7 +230,7 @@ void meet(Execution& run, Cluster& cluster) {
 }
 
 void reset(Execution& run, Cluster& cluster) {
-  if (run.size() == 3 && !same_word(run[2], "soft") && !same_word(run[2], "hard")) {
+  if (run.size() == 3 && !equals_lowercase(run[2], "soft") && !equals_lowercase(run[2], "hard")) {
     return run.syntax_error();
   }
   if (run.size() > 3) return run.wrong_arity();
@@ -290,7 +293,7 @@ constexpr CommandSpec kClusterCommands[] = {
     {"cluster|meet", -4, kClusterAdminFlags, 0, 0, 0, on_node<meet>},
     {"cluster|replicate", 3, kClusterAdminFlags, 0, 0, 0, on_node<replicate>},
     {"cluster|failover", -2, kClusterAdminFlags, 0, 0, 0, on_node<failover>},
-    {"cluster|reset", -2, kClusterAdminFlags | kNotInScript, 0, 0, 0, on_node<reset>},
+    {"cluster|reset", -2, kClusterAdminFlags | kNoScript, 0, 0, 0, on_node<reset>},
 };
 
 }  // namespace

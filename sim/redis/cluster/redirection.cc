@@ -14,7 +14,7 @@ struct Cluster::RouteRequest {
   const CommandSpec& spec;
   const Command& command;
 
-  bool is_exec() const { return (spec.flags & kRunsQueue) != 0; }
+  bool is_exec() const { return (spec.flags & kExec) != 0; }
   template <class Visitor>
   void each_command(Visitor visit) const {
     if (!is_exec()) return visit(spec, command);
@@ -56,7 +56,7 @@ struct Keys {
 bool is_present(Dataset& data, std::string_view key) {
   const Entry* entry = data.databases()[0].find(key);
   if (entry == nullptr || !entry->present()) return false;
-  return entry->deadline_ms == kNoDeadline || data.fresh_ms() <= entry->deadline_ms;
+  return entry->deadline_ms == kNoDeadline || data.wall_ms() <= entry->deadline_ms;
 }
 
 }  // namespace
@@ -74,7 +74,7 @@ Cluster::Route Cluster::route(const RouteRequest& request, MemberId& where, Slot
   request.each_command([&](const CommandSpec& spec, const Command& command) {
     keys.writes = keys.writes || (spec.flags & kWrites) != 0;
     keys.channels = keys.channels || uses_shard_channels(spec);
-    each_key(spec, command, [&](std::string_view key) {
+    for_each_key(spec, command, [&](std::string_view key) {
       const Slot key_slot = slot_of(key);
       if (keys.named++ == 0) {
         keys.slot = key_slot;
@@ -136,7 +136,8 @@ std::string Cluster::redirection(const Session& session, const CommandSpec& spec
 // Returns true if a "#!lua" script without allow-cross-slot-keys accesses a second slot.
 bool Cluster::script_crosses_slots(Slot slot) {
   const std::uint32_t flags = server_.scripts().flags();
-  if (slot == kNoSlot || (flags & kSaysFlags) == 0 || (flags & kAllowsCrossSlot) != 0) return false;
+  if (slot == kNoSlot || (flags & kHasShebang) == 0 || (flags & kAllowsCrossSlot) != 0)
+    return false;
   const std::uint32_t command = server_.data().command();
   if (std::exchange(script_command_, command) != command) script_slot_ = slot;
   return slot != script_slot_;

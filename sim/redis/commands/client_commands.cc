@@ -1,4 +1,4 @@
-// CLIENT: names, lists, pauses, replies.
+// The CLIENT subcommands, except KILL and those for tracking.
 #include <string>
 
 #include "sim/redis/clients/client_description.h"
@@ -14,7 +14,7 @@ namespace {
 void id(Execution& run) { run.number(run.session); }
 
 void setname(Execution& run) {
-  if (!run.client_name(run[2])) return;
+  if (!run.check_client_name(run[2])) return;
   run.client().name = run[2];
   run.ok();
 }
@@ -23,16 +23,19 @@ void getname(Execution& run) {
   if (!run.client().name.empty()) run.bulk(run.client().name);
 }
 
-void show(Execution& run, const std::string& lines) {
+void reply_verbatim(Execution& run, const std::string& lines) {
   run.bulk(lines);
   run.reply.type = Reply::Type::verbatim;
 }
 
-void info(Execution& run) { show(run, describe_client(run.server, run.session) + "\n"); }
+void client_info(Execution& run) {
+  reply_verbatim(run, describe_client(run.server, run.session) + "\n");
+}
 
 bool is_client_type(std::string_view text) {
-  return same_word(text, "normal") || same_word(text, "master") || same_word(text, "slave") ||
-         same_word(text, "replica") || same_word(text, "pubsub");
+  return equals_lowercase(text, "normal") || equals_lowercase(text, "master") ||
+         equals_lowercase(text, "slave") || equals_lowercase(text, "replica") ||
+         equals_lowercase(text, "pubsub");
 }
 
 void list_by_id(Execution& run) {
@@ -47,32 +50,32 @@ void list_by_id(Execution& run) {
     if (!run.server.sessions().is_open(session)) continue;
     lines += describe_client(run.server, session) + "\n";
   }
-  show(run, lines);
+  reply_verbatim(run, lines);
 }
 
-void list(Execution& run) {
+void client_list(Execution& run) {
   std::string_view type;
-  if (run.size() == 4 && same_word(run[2], "type")) {
+  if (run.size() == 4 && equals_lowercase(run[2], "type")) {
     type = run[3];
     if (!is_client_type(type)) {
       return run.error("ERR Unknown client type '" + std::string(type) + "'");
     }
-  } else if (run.size() > 3 && same_word(run[2], "id")) {
+  } else if (run.size() > 3 && equals_lowercase(run[2], "id")) {
     return list_by_id(run);
   } else if (run.size() != 2) {
     return run.syntax_error();
   }
-  if (same_word(type, "slave")) type = "replica";
+  if (equals_lowercase(type, "slave")) type = "replica";
   std::string lines;
   for (const LinkDescription& link : describe_links(run.server)) {
-    if (!type.empty() && !same_word(type, link.type)) continue;
+    if (!type.empty() && !equals_lowercase(type, link.type)) continue;
     lines += link.line(run.server.kernel().now()) + "\n";
   }
   run.server.sessions().each([&](const Session& session) {
-    if (!type.empty() && !same_word(type, client_type(session))) return;
+    if (!type.empty() && !equals_lowercase(type, client_type(session))) return;
     lines += describe_client(run.server, session.id) + "\n";
   });
-  show(run, lines);
+  reply_verbatim(run, lines);
 }
 
 void pause(Execution& run) {
@@ -80,8 +83,8 @@ void pause(Execution& run) {
     return run.error(
         "ERR unknown subcommand or wrong number of arguments for 'PAUSE'. Try CLIENT HELP.");
   }
-  const bool writes = run.size() == 4 && same_word(run[3], "write");
-  if (run.size() == 4 && !writes && !same_word(run[3], "all")) {
+  const bool writes = run.size() == 4 && equals_lowercase(run[3], "write");
+  if (run.size() == 4 && !writes && !equals_lowercase(run[3], "all")) {
     return run.error("ERR CLIENT PAUSE mode must be WRITE or ALL");
   }
   const auto time = parse_integer(run[2]);
@@ -99,31 +102,30 @@ void unpause(Execution& run) {
 
 void reply(Execution& run) {
   Session& session = run.client();
-  if (same_word(run[2], "on")) {
+  if (equals_lowercase(run[2], "on")) {
     session.modes &= ~(kNoReplies | kSkipNextReply);
     return run.ok();
   }
-  const bool off = same_word(run[2], "off");
-  if (!off && !same_word(run[2], "skip")) return run.syntax_error();
+  const bool off = equals_lowercase(run[2], "off");
+  if (!off && !equals_lowercase(run[2], "skip")) return run.syntax_error();
   session.modes |= off ? kNoReplies : kSkipNextReply;
-  run.deferred = true;  // no answer
+  run.deferred = true;  // OFF and SKIP get no reply.
 }
 
 void no_evict(Execution& run) {
-  const bool on = same_word(run[2], "on");
-  if (!on && !same_word(run[2], "off")) return run.syntax_error();
+  const bool on = equals_lowercase(run[2], "on");
+  if (!on && !equals_lowercase(run[2], "off")) return run.syntax_error();
   on ? run.client().modes |= kNoEvict : run.client().modes &= ~kNoEvict;
   run.ok();
 }
 
-// Libraries say who they are.
 void setinfo(Execution& run) {
-  const bool name = same_word(run[2], "lib-name");
-  if (!name && !same_word(run[2], "lib-ver")) {
+  const bool name = equals_lowercase(run[2], "lib-name");
+  if (!name && !equals_lowercase(run[2], "lib-ver")) {
     return run.error("ERR Unrecognized option '" + std::string(run[2]) + "'");
   }
-  for (const char letter : run[3]) {
-    if (letter >= '!' && letter <= '~') continue;
+  for (const char byte : run[3]) {
+    if (byte >= '!' && byte <= '~') continue;
     return run.error(std::string("ERR ").append(name ? "lib-name" : "lib-ver") +
                      " cannot contain spaces, newlines or special characters.");
   }
@@ -132,9 +134,10 @@ void setinfo(Execution& run) {
   run.ok();
 }
 
-// Reads do not count as uses then; no eviction here goes by them.
+// Accepts CLIENT NO-TOUCH but ignores the setting.
 void no_touch(Execution& run) {
-  if (!same_word(run[2], "on") && !same_word(run[2], "off")) return run.syntax_error();
+  if (!equals_lowercase(run[2], "on") && !equals_lowercase(run[2], "off"))
+    return run.syntax_error();
   run.ok();
 }
 
@@ -142,28 +145,28 @@ void unblock(Execution& run) {
   bool error = false;
   if (run.size() > 4) return run.wrong_arity();
   if (run.size() == 4) {
-    error = same_word(run[3], "error");
-    if (!error && !same_word(run[3], "timeout")) {
+    error = equals_lowercase(run[3], "error");
+    if (!error && !equals_lowercase(run[3], "timeout")) {
       return run.error("ERR CLIENT UNBLOCK reason should be TIMEOUT or ERROR");
     }
   }
   std::int64_t number = 0;
   if (!run.integer(2, number)) return;
-  const Reply answer =
+  const Reply result =
       error ? Reply::error("UNBLOCKED client unblocked via CLIENT UNBLOCK") : Reply();
-  const bool ended = run.server.end_wait(to_session_id(number), answer);
+  const bool ended = run.server.end_wait(to_session_id(number), result);
   run.number(ended ? 1 : 0);
 }
 
-constexpr std::uint32_t kClientFlags = kNotInScript | kLoading | kStale;
+constexpr std::uint32_t kClientFlags = kNoScript | kLoading | kStale;
 constexpr std::uint32_t kClientAdminFlags = kClientFlags | kAdmin;
 constexpr CommandSpec kClientCommands[] = {
     {"client", -2, kContainer, 0, 0, 0, nullptr},
     {"client|id", 2, kClientFlags, 0, 0, 0, id},
     {"client|setname", 3, kClientFlags, 0, 0, 0, setname},
     {"client|getname", 2, kClientFlags, 0, 0, 0, getname},
-    {"client|info", 2, kClientFlags, 0, 0, 0, info},
-    {"client|list", -2, kClientAdminFlags, 0, 0, 0, list},
+    {"client|info", 2, kClientFlags, 0, 0, 0, client_info},
+    {"client|list", -2, kClientAdminFlags, 0, 0, 0, client_list},
     {"client|pause", -3, kClientAdminFlags, 0, 0, 0, pause},
     {"client|unpause", 2, kClientAdminFlags, 0, 0, 0, unpause},
     {"client|reply", 3, kClientFlags, 0, 0, 0, reply},

@@ -1,4 +1,4 @@
-// A command as the server's table knows it, and one execution of it.
+// The command table, and the context in which a command handler runs.
 #pragma once
 
 #include <algorithm>
@@ -10,8 +10,8 @@
 
 #include <holdfast/redis_client.h>
 
-#include "sim/redis/keys/dataset.h"
 #include "sim/redis/server.h"
+#include "sim/redis/store/dataset.h"
 #include "sim/redis/text/integer_text.h"
 #include "sim/redis/version.h"
 
@@ -23,65 +23,60 @@ struct Session;
 
 enum CommandFlags : std::uint32_t {
   kNoFlags = 0,
-  kWrites = 1,            // refused on a replica; replicated when it changed something
-  kNotInScript = 1 << 1,  // FID-L10 ("noscript")
-  kScript = 1 << 2,       // EVAL and its kin
-  kReads = 1 << 3,        // "readonly": looks at keys and changes nothing
-  kGrows = 1 << 4,        // "denyoom": refused when maxmemory is reached
+  kWrites = 1,         // Rejected on a read-only replica. Propagated if it changes data.
+  kNoScript = 1 << 1,  // Scripts may not call the command.
+  kScript = 1 << 2,    // Runs a script: EVAL, EVALSHA, FCALL and their _RO variants.
+  kReads = 1 << 3,     // Reads keys without changing them ("readonly").
+  kDenyOom = 1 << 4,   // Rejected when maxmemory is reached.
   kFast = 1 << 5,
-  kStale = 1 << 6,       // served by a replica that has lost its master
-  kLoading = 1 << 7,     // served while the data set is loaded
-  kNoAuth = 1 << 8,      // served before AUTH
-  kNoMulti = 1 << 9,     // refused inside MULTI
-  kAllowBusy = 1 << 10,  // served while a script is BUSY
+  kStale = 1 << 6,       // Allowed on a replica whose master link is down.
+  kLoading = 1 << 7,     // Allowed while the dataset is loading.
+  kNoAuth = 1 << 8,      // Allowed before AUTH.
+  kNoMulti = 1 << 9,     // Rejected inside MULTI.
+  kAllowBusy = 1 << 10,  // Allowed while a script makes the server BUSY.
   kPubSub = 1 << 11,
   kBlocking = 1 << 12,
   kAdmin = 1 << 13,
-  kReplicates =
-      1 << 14,           // may replicate without writing: EVAL, PUBLISH; held by CLIENT PAUSE WRITE
-  kProtected = 1 << 15,  // DEBUG: off unless configured
+  // May propagate without being a write (EVAL, PUBLISH). CLIENT PAUSE WRITE delays it.
+  kMayReplicate = 1 << 14,
+  kProtected = 1 << 15,  // Disabled unless the configuration enables it (DEBUG).
   kSkipsMonitor = 1 << 16,
-  kContainer = 1 << 17,     // only its subcommands ("client|id") can run
-  kNotQueued = 1 << 18,     // runs at once inside MULTI
-  kRunsQueue = 1 << 19,     // EXEC
-  kInSubscriber = 1 << 20,  // allowed to a RESP2 client that has subscribed (FID-X10)
-  kSince70 = 1 << 21,       // commands of later versions than 6.2
+  kContainer = 1 << 17,        // Has subcommands, which are named like "client|id".
+  kNotQueued = 1 << 18,        // Runs immediately inside MULTI.
+  kExec = 1 << 19,             // Marks EXEC itself.
+  kAllowSubscribed = 1 << 20,  // Allowed for a RESP2 client in subscriber mode.
+  kSince70 = 1 << 21,          // This and the next three flags give the minimum version.
   kSince72 = 1 << 22,
   kSince84 = 1 << 23,
   kValkey9 = 1 << 24,
-  kCountsKeysFirst = 1 << 25,   // its first argument says how many keys follow it
-  kCountsKeysSecond = 1 << 26,  // its second one does
-  kStoresAnywhere = 1 << 27,    // SORT: behind the last STORE is one more
+  kNumKeys = 1 << 25,  // Argument 2 is the number of keys that follow it.
 };
 
 struct CommandSpec {
-  std::string_view name;  // lower case
-  int arity;              // with the name; negative: at least that many
-  std::uint32_t flags;    // CommandFlags
-  int first_key;          // 0: none
-  int last_key;           // negative: counted from the end
+  std::string_view name;  // In lower case.
+  int arity;              // Argument count, including the name. -N means at least N.
+  std::uint32_t flags;    // A combination of CommandFlags.
+  int first_key;          // Index of the first key, or 0 if no key has a fixed position.
+  int last_key;           // Index of the last key. A negative index counts from the end.
   int key_step;
   void (*run)(Execution& execution);
 };
 
-// Tables of the commands of one kind.
+// Each function returns one group of commands. Add a command only if a lock library needs it, and
+// name that library in a comment.
 std::span<const CommandSpec> string_commands();
-std::span<const CommandSpec> string_part_commands();
-std::span<const CommandSpec> compare_commands();
+std::span<const CommandSpec> string_extra_commands();
+std::span<const CommandSpec> conditional_delete_commands();
 std::span<const CommandSpec> database_commands();
 std::span<const CommandSpec> key_commands();
-std::span<const CommandSpec> key_move_commands();
-std::span<const CommandSpec> object_commands();
 std::span<const CommandSpec> ttl_commands();
 std::span<const CommandSpec> hash_commands();
 std::span<const CommandSpec> list_commands();
 std::span<const CommandSpec> list_move_commands();
 std::span<const CommandSpec> set_commands();
-std::span<const CommandSpec> set_algebra_commands();
 std::span<const CommandSpec> sorted_set_commands();
 std::span<const CommandSpec> sorted_set_range_commands();
-std::span<const CommandSpec> sorted_set_algebra_commands();
-std::span<const CommandSpec> multi_pop_commands();
+std::span<const CommandSpec> zinterstore_commands();
 std::span<const CommandSpec> blocking_commands();
 std::span<const CommandSpec> connection_commands();
 std::span<const CommandSpec> client_commands();
@@ -92,92 +87,75 @@ std::span<const CommandSpec> pubsub_commands();
 std::span<const CommandSpec> config_commands();
 std::span<const CommandSpec> command_commands();
 std::span<const CommandSpec> info_commands();
-std::span<const CommandSpec> help_commands();
 std::span<const CommandSpec> sync_commands();
 std::span<const CommandSpec> debug_commands();
 std::span<const CommandSpec> cluster_commands();
 std::span<const CommandSpec> persistence_commands();
-std::span<const CommandSpec> absent_commands();
-std::span<const CommandSpec> diagnosis_commands();
 std::span<const CommandSpec> server_commands();
 std::span<const CommandSpec> replication_commands();
 std::span<const CommandSpec> script_commands();
 std::span<const CommandSpec> function_commands();
-std::span<const CommandSpec> bit_commands();
-std::span<const CommandSpec> bitfield_commands();
-std::span<const CommandSpec> lcs_commands();
-std::span<const CommandSpec> sort_commands();
 std::span<const CommandSpec> dump_commands();
 
-// Null when there is no such command. Any letter case.
+// Looks up a command by name, ignoring case. Returns null if it is unknown.
 const CommandSpec* find_command(std::string_view name);
-// That of a whole command: of its subcommand, or null, when it has some.
+// Looks up a request's command or, for a container, its subcommand. Returns null if it is unknown.
 const CommandSpec* find_command(const Command& command);
-std::span<const CommandSpec* const> all_commands();  // without subcommands, by name
-// Those of a container, without its name, in the order of its table.
-std::vector<const CommandSpec*> subcommands_of(std::string_view container);
-void list_subcommands(Execution& run);  // answers HELP of a container
-// The category that says what it is about: "@string", "@scripting", ...
-std::string_view group_of(const CommandSpec& spec);
-// As Redis shows a client's word in an error: up to a NUL.
-inline std::string_view shown_word(std::string_view word,
-                                   std::size_t room = std::string_view::npos) {
-  return word.substr(0, std::min(room, word.find('\0')));
+std::span<const CommandSpec* const> all_commands();  // Includes subcommands. Sorted by name.
+// Cuts an argument at its first NUL or at `max_length`, as Redis does in error messages.
+inline std::string_view truncate_argument(std::string_view word,
+                                          std::size_t max_length = std::string_view::npos) {
+  return word.substr(0, std::min(max_length, word.find('\0')));
 }
-// What a client is told of a command that this version has not; `container`: of which it would be
-// one.
+// Returns the error for an unknown command, or for an unknown subcommand of `container`.
 std::string unknown_command(const Command& command, const CommandSpec* container,
                             const VersionTraits& version);
-// The same of a sentinel's commands.
+// These two functions do the same for the command table of a Sentinel.
 const CommandSpec* find_sentinel_command(const Command& command);
 std::string unknown_sentinel_command(const Command& command, const VersionTraits& version);
 
-inline bool fits_arity(const CommandSpec& spec, std::size_t size) {
+// Returns the error for an option or subcommand that Redis has but the simulator does not.
+inline std::string not_simulated(std::string_view feature) {
+  return "ERR the simulated Redis does not support " + std::string(feature);
+}
+
+inline bool has_valid_arity(const CommandSpec& spec, std::size_t size) {
   const auto count = static_cast<std::int64_t>(size);
   return spec.arity >= 0 ? count == spec.arity : count >= -spec.arity;
 }
 
-inline bool names_keys(const CommandSpec& spec) {
-  return spec.first_key != 0 || (spec.flags & (kCountsKeysFirst | kCountsKeysSecond)) != 0;
+inline bool has_keys(const CommandSpec& spec) {
+  return spec.first_key != 0 || (spec.flags & kNumKeys) != 0;
 }
 
-// Where SORT says into which key its result goes; 0: nowhere.
-std::size_t store_place(const Command& sort);
-
-// Calls use(key) for each key that the command names: those at fixed places, then those that it
-// counts, then where it stores.
-template <class Use>
-void each_key(const CommandSpec& spec, const Command& command, Use use) {
+// Calls visit(key) for the keys at fixed positions, then for the keys that follow `numkeys`.
+template <class Visitor>
+void for_each_key(const CommandSpec& spec, const Command& command, Visitor visit) {
   const auto size = static_cast<std::int64_t>(command.size());
   const auto use_all = [&](std::int64_t first, std::int64_t last, int step) {
-    for (; first <= last; first += step) use(command[static_cast<std::size_t>(first)]);
+    for (; first <= last; first += step) visit(command[static_cast<std::size_t>(first)]);
   };
   if (spec.first_key != 0) {
     const std::int64_t last = spec.last_key < 0 ? size + spec.last_key : spec.last_key;
     use_all(spec.first_key, last, std::max(spec.key_step, 1));
   }
-  if ((spec.flags & (kCountsKeysFirst | kCountsKeysSecond | kStoresAnywhere)) == 0) return;
-  if ((spec.flags & kStoresAnywhere) != 0) {
-    if (const std::size_t place = store_place(command); place != 0) use(command[place]);
-    return;
-  }
-  const std::int64_t counter = (spec.flags & kCountsKeysFirst) != 0 ? 1 : 2;
-  const auto count = parse_integer(command[static_cast<std::size_t>(counter)]);
-  if (!count || *count < 0 || *count > size - counter - 1) return;
-  use_all(counter + 1, counter + *count, 1);
+  if ((spec.flags & kNumKeys) == 0) return;
+  const auto count = parse_integer(command[2]);
+  if (count && *count >= 0 && *count <= size - 3) use_all(3, 2 + *count, 1);
 }
 
-// One run of one command: by a client, inside a script, from the master's stream or from disk.
+// The context of one command, which may come from a client, a script, the master or the AOF.
+// Argument parsers that take an Execution set an error reply and return false on failure.
 struct Execution {
   Instance& server;
   Dataset& data;
   const CommandSpec& spec;
   const Command& command;
-  Reply& reply;  // empty (nil) at the start
+  Reply& reply;  // Initially nil.
   SessionId session = 0;
   bool in_script = false;
-  bool deferred = false;        // the reply comes later (WAIT), or never (CLIENT REPLY)
-  bool in_transaction = false;  // EXEC runs it: it must not wait
+  bool deferred = false;        // The reply is sent later (WAIT) or never (CLIENT REPLY).
+  bool in_transaction = false;  // The command runs inside EXEC and must not block.
 
   std::size_t size() const { return command.size(); }
   std::string_view operator[](std::size_t index) const { return command[index]; }
@@ -187,40 +165,42 @@ struct Execution {
   void number(std::int64_t value);
   void bulk(std::string_view text);
   void array() { reply.type = Reply::Type::array; }
-  void no_array() { reply.type = Reply::Type::null_array; }
+  void null_array() { reply.type = Reply::Type::null_array; }
   void set() { reply.type = Reply::Type::set; }
   void map() { reply.type = Reply::Type::map; }
   void real(double value);
   void real_element(double value);
-  bool resp3() const;  // the client has asked for it
+  bool resp3() const;  // Returns true if the calling client or script uses RESP3.
   void element(std::string_view text) { reply.elements.push_back(Reply::bulk(text)); }
-  void error(std::string_view text);  // with its code
+  void error(std::string_view text);  // `text` starts with the error code.
   void syntax_error() { error("ERR syntax error"); }
   void not_an_integer() { error("ERR value is not an integer or out of range"); }
   void wrong_arity();
   void invalid_expire();
 
-  // The argument as a strict integer; otherwise answers with the error and false.
+  // Parses argument `index` as an integer. On failure, sets an error reply and returns false.
   bool integer(std::size_t index, std::int64_t& value);
-  // Also within the bounds; the message, when there is one, answers both kinds of error.
+  // Like integer(), but requires low <= value <= high. A non-empty `message` replaces the errors.
   bool integer_between(std::size_t index, std::int64_t low, std::int64_t high, std::int64_t& value,
                        std::string_view message);
   bool integer32(std::size_t index, std::int64_t& value, std::string_view message = {});
-  // The live key when it has this type or is absent (null); false after a WRONGTYPE answer.
+  // Sets `entry` to the key, or to null if the key is missing or expired. Replies WRONGTYPE and
+  // returns false if the key has another type.
   bool find(std::string_view key, ValueType type, Entry*& entry);
-  bool read(std::string_view key, ValueType type, Entry*& entry);  // to show it: Dataset::read()
+  // Like find(), but counts a keyspace hit or miss.
+  bool read(std::string_view key, ValueType type, Entry*& entry);
 
-  Session& client();  // of a command that scripts cannot call
-  // Whether it may be a connection's name; false after an error answer.
-  bool client_name(std::string_view name);
+  Session& client();  // Requires a client session, so only kNoScript commands may rely on it.
+  // Sets an error reply and returns false if `name` is not a valid client name.
+  bool check_client_name(std::string_view name);
 
-  bool fits(const Entry* entry, ValueType type);
+  bool check_type(const Entry* entry, ValueType type);
 
-  // Data changed: so many keys or elements, as save points count them. What is propagated is the
-  // command itself ...
-  void changed_as_said(std::int64_t changes = 1);
-  // ... or what is put into this; null when nobody repeats it.
-  Command* changed_as(std::int64_t changes = 1);
+  // Adds `changes` to the dirty counter and propagates the command to replicas and the AOF.
+  void propagate_verbatim(std::int64_t changes = 1);
+  // Adds `changes` to the dirty counter and returns an empty command, which the caller fills with
+  // what to propagate. Returns null if there is no replica or AOF.
+  Command* propagate_as(std::int64_t changes = 1);
 };
 
 }  // namespace holdfast::sim::redis

@@ -1,4 +1,4 @@
-// Commands about the connection as such: who is it, which protocol does it speak, is it there.
+// Connection commands: PING, ECHO, QUIT, RESET, AUTH, HELLO, ACL, WAIT and WAITAOF.
 #include <limits>
 #include <optional>
 #include <string>
@@ -15,7 +15,7 @@ namespace {
 constexpr std::string_view kWrongPassword =
     "WRONGPASS invalid username-password pair or user is disabled.";
 
-// A RESP2 subscriber gets it in the form of a message.
+// Replies in the format of a pub/sub message if the client is a RESP2 subscriber.
 void ping(Execution& run) {
   if (run.size() > 2) return run.wrong_arity();
   const std::string_view text = run.size() == 2 ? run[1] : std::string_view();
@@ -38,11 +38,11 @@ void reset(Execution& run) {
   run.status("RESET");
 }
 
-// There is one user, "default".
-bool fits(Execution& run, std::string_view user, std::string_view password) {
-  const std::string& wanted = run.server.config().text(Setting::requirepass);
-  const bool right = user == "default" && (wanted.empty() || password == wanted);
-  if (!right) {
+// Authenticates the client as "default", the only user. Replies WRONGPASS on failure.
+bool authenticate(Execution& run, std::string_view user, std::string_view password) {
+  const std::string& required = run.server.config().text(Setting::requirepass);
+  const bool valid = user == "default" && (required.empty() || password == required);
+  if (!valid) {
     run.error(kWrongPassword);
     return false;
   }
@@ -58,12 +58,12 @@ void auth(Execution& run) {
         "sure your configuration is correct?");
   }
   const bool named = run.size() == 3;
-  if (fits(run, named ? run[1] : "default", run[named ? 2 : 1])) run.ok();
+  if (authenticate(run, named ? run[1] : "default", run[named ? 2 : 1])) run.ok();
 }
 
 struct HelloOptions {
-  std::int64_t protocol = 0;  // 0: as before
-  std::size_t user = 0;       // index of the argument; the password follows. 0: not given
+  std::int64_t protocol = 0;  // 0 keeps the current protocol.
+  std::size_t user = 0;       // Index of the user name argument, or 0. The password follows it.
   std::size_t name = 0;
 };
 
@@ -81,12 +81,12 @@ bool read_hello(Execution& run, HelloOptions& options) {
   options.protocol = *protocol;
   for (std::size_t i = 2; i < run.size(); ++i) {
     const std::size_t more = run.size() - 1 - i;
-    if (same_word(run[i], "auth") && more >= 2) {
+    if (equals_lowercase(run[i], "auth") && more >= 2) {
       options.user = i + 1;
       i += 2;
-    } else if (same_word(run[i], "setname") && more >= 1) {
+    } else if (equals_lowercase(run[i], "setname") && more >= 1) {
       options.name = ++i;
-      if (!run.client_name(run[i])) return false;
+      if (!run.check_client_name(run[i])) return false;
     } else {
       run.error("ERR Syntax error in HELLO option '" + std::string(run[i]) + "'");
       return false;
@@ -112,7 +112,7 @@ void describe_server(Execution& run) {
   run.element(sentinel ? "sentinel" : run.server.cluster() != nullptr ? "cluster" : "standalone");
   if (!sentinel) {
     run.element("role");
-    run.element(run.data.master() ? "master" : "replica");
+    run.element(run.data.is_master() ? "master" : "replica");
   }
   run.element("modules");
   run.reply.elements.push_back(Reply::array({}));
@@ -121,7 +121,7 @@ void describe_server(Execution& run) {
 void hello(Execution& run) {
   HelloOptions options;
   if (!read_hello(run, options)) return;
-  if (options.user != 0 && !fits(run, run[options.user], run[options.user + 1])) return;
+  if (options.user != 0 && !authenticate(run, run[options.user], run[options.user + 1])) return;
   Session& session = run.client();
   if (session.is(kNotAuthenticated) && !run.server.config().text(Setting::requirepass).empty()) {
     return run.error(
@@ -141,21 +141,21 @@ void users(Execution& run) {
   run.element("default");
 }
 
-void block_for_keys(Execution& run, const AckWaiters::Condition& condition,
-                    std::int64_t timeout_ms) {
-  AckWaiters& waiting = run.server.ack_waiters();
-  if (run.in_transaction || waiting.is_met(condition)) {
-    run.reply = waiting.make_reply(condition);
+void wait_for_acks(Execution& run, const AckWaiters::Condition& condition,
+                   std::int64_t timeout_ms) {
+  AckWaiters& waiters = run.server.ack_waiters();
+  if (run.in_transaction || waiters.is_met(condition)) {
+    run.reply = waiters.make_reply(condition);
     return;
   }
   run.deferred = true;
-  waiting.add(run.session, condition, timeout_ms);
+  waiters.add(run.session, condition, timeout_ms);
 }
 
 bool read_timeout(Execution& run, std::size_t index, std::int64_t& timeout_ms) {
-  constexpr std::int64_t kGreatest = std::numeric_limits<std::int64_t>::max();
-  constexpr std::int64_t kLeast = std::numeric_limits<std::int64_t>::min();
-  if (!run.integer_between(index, kLeast, kGreatest, timeout_ms,
+  constexpr std::int64_t kMax = std::numeric_limits<std::int64_t>::max();
+  constexpr std::int64_t kMin = std::numeric_limits<std::int64_t>::min();
+  if (!run.integer_between(index, kMin, kMax, timeout_ms,
                            "ERR timeout is not an integer or out of range")) {
     return false;
   }
@@ -163,9 +163,9 @@ bool read_timeout(Execution& run, std::size_t index, std::int64_t& timeout_ms) {
   return timeout_ms >= 0;
 }
 
-// FID-W1 to W6.
+// Implements WAIT numreplicas timeout (conformance cases W1 to W6).
 void wait(Execution& run) {
-  if (!run.data.master()) {
+  if (!run.data.is_master()) {
     return run.error(
         "ERR WAIT cannot be used with replica instances. Please also note that since Redis 4.0 if "
         "a replica is configured to be writable (which is not the default) writes to replicas are "
@@ -174,59 +174,58 @@ void wait(Execution& run) {
   std::int64_t need = 0;
   std::int64_t timeout_ms = 0;
   if (!run.integer(1, need) || !read_timeout(run, 2, timeout_ms)) return;
-  block_for_keys(run, {.replicas = need, .offset = run.client().replicated_up_to}, timeout_ms);
+  wait_for_acks(run, {.replicas = need, .offset = run.client().replicated_up_to}, timeout_ms);
 }
 
-// FID-W7: WAITAOF numlocal numreplicas timeout, from 7.2.
+// Implements WAITAOF numlocal numreplicas timeout, which Redis 7.2 added.
 void waitaof(Execution& run) {
-  constexpr std::int64_t kGreatest = std::numeric_limits<std::int64_t>::max();
-  std::int64_t own = 0;
+  constexpr std::int64_t kMax = std::numeric_limits<std::int64_t>::max();
+  std::int64_t local = 0;
   std::int64_t replicas = 0;
   std::int64_t timeout_ms = 0;
   if (parse_integer(run[1])) {
-    if (!run.integer_between(1, 0, 1, own,
+    if (!run.integer_between(1, 0, 1, local,
                              "ERR value is out of range, value must between 0 and 1")) {
       return;
     }
-  } else if (!run.integer(1, own)) {
+  } else if (!run.integer(1, local)) {
     return;
   }
-  if (!run.integer_between(2, 0, kGreatest, replicas,
-                           "ERR value is out of range, must be positive") ||
+  if (!run.integer_between(2, 0, kMax, replicas, "ERR value is out of range, must be positive") ||
       !read_timeout(run, 3, timeout_ms)) {
     return;
   }
-  if (!run.data.master()) {
+  if (!run.data.is_master()) {
     return run.error(
         "ERR WAITAOF cannot be used with replica instances. Please also note that writes to "
         "replicas are just local and are not propagated.");
   }
-  if (own == 1 && run.server.disk().known_synced_offset() < 0) {
+  if (local == 1 && run.server.disk().known_synced_offset() < 0) {
     return run.error(kWaitaofWithoutAof);
   }
-  block_for_keys(run,
-                 {.replicas = replicas,
-                  .offset = run.client().replicated_up_to,
-                  .fsynced = true,
-                  .local_fsync = own == 1,
-                  .position = run.client().appended_up_to},
-                 timeout_ms);
+  wait_for_acks(run,
+                {.replicas = replicas,
+                 .offset = run.client().replicated_up_to,
+                 .fsynced = true,
+                 .local_fsync = local == 1,
+                 .position = run.client().appended_up_to},
+                timeout_ms);
 }
 
 constexpr std::uint32_t kAnyState = kLoading | kStale;
-constexpr std::uint32_t kBeforeAuth = kNotInScript | kAnyState | kFast | kNoAuth | kAllowBusy;
+constexpr std::uint32_t kBeforeAuth = kNoScript | kAnyState | kFast | kNoAuth | kAllowBusy;
 constexpr CommandSpec kConnectionCommands[] = {
-    {"ping", -1, kFast | kInSubscriber, 0, 0, 0, ping},
+    {"ping", -1, kFast | kAllowSubscribed, 0, 0, 0, ping},
     {"echo", 2, kAnyState | kFast, 0, 0, 0, echo},
-    {"quit", -1, kBeforeAuth | kNotQueued | kInSubscriber, 0, 0, 0, quit},
-    {"reset", 1, kBeforeAuth | kNotQueued | kInSubscriber, 0, 0, 0, reset},
+    {"quit", -1, kBeforeAuth | kNotQueued | kAllowSubscribed, 0, 0, 0, quit},
+    {"reset", 1, kBeforeAuth | kNotQueued | kAllowSubscribed, 0, 0, 0, reset},
     {"auth", -2, kBeforeAuth, 0, 0, 0, auth},
     {"hello", -1, kBeforeAuth, 0, 0, 0, hello},
     {"acl", -2, kContainer, 0, 0, 0, nullptr},
-    {"acl|whoami", 2, kNotInScript | kAnyState, 0, 0, 0, whoami},
-    {"acl|users", 2, kNotInScript | kAnyState | kAdmin, 0, 0, 0, users},
-    {"wait", 3, kNotInScript, 0, 0, 0, wait},
-    {"waitaof", 4, kNotInScript | kSince72, 0, 0, 0, waitaof},
+    {"acl|whoami", 2, kNoScript | kAnyState, 0, 0, 0, whoami},
+    {"acl|users", 2, kNoScript | kAnyState | kAdmin, 0, 0, 0, users},
+    {"wait", 3, kNoScript, 0, 0, 0, wait},
+    {"waitaof", 4, kNoScript | kSince72, 0, 0, 0, waitaof},
 };
 
 }  // namespace

@@ -1,4 +1,4 @@
-// The numbered databases: choosing, counting, emptying, exchanging them.
+// SELECT, DBSIZE, FLUSHDB and FLUSHALL.
 #include "sim/redis/commands/command.h"
 #include "sim/redis/server/instance.h"
 #include "sim/redis/text/letter_case.h"
@@ -7,7 +7,7 @@ namespace holdfast::sim::redis {
 
 namespace {
 
-// In a script, or from a stream, there is no session: the choice holds for what runs there.
+// A SELECT in a script or in the replication stream affects only that script or stream.
 void select(Execution& run) {
   std::int64_t number = 0;
   if (!run.integer32(1, number)) return;
@@ -21,49 +21,32 @@ void select(Execution& run) {
 }
 
 void dbsize(Execution& run) {
-  run.data.catch_up();
+  run.data.run_due_expiry_cycles();
   run.number(static_cast<std::int64_t>(run.data.keys().present()));
 }
 
 void flush(Execution& run, int database) {
   const bool mode_given = run.size() == 2;
-  if (mode_given && !same_word(run[1], "async") && !same_word(run[1], "sync")) {
+  if (mode_given && !equals_lowercase(run[1], "async") && !equals_lowercase(run[1], "sync")) {
     return run.syntax_error();
   }
   if (run.size() > 2) return run.syntax_error();
-  run.data.catch_up();
+  run.data.run_due_expiry_cycles();
   const Databases& all = run.data.databases();
   const std::size_t keys = database == kAllDatabases ? all.present() : all[database].present();
   run.data.drop_all(database, history::DropCause::flush);
-  run.changed_as_said(static_cast<std::int64_t>(keys));
+  run.propagate_verbatim(static_cast<std::int64_t>(keys));
   if (database == kAllDatabases) run.server.disk().emptied();
   run.ok();
 }
 void flushall(Execution& run) { flush(run, kAllDatabases); }
 void flushdb(Execution& run) { flush(run, run.data.selected()); }
 
-void swapdb(Execution& run) {
-  if (run.server.cluster() != nullptr) {
-    return run.error("ERR SWAPDB is not allowed in cluster mode");
-  }
-  std::int64_t one = 0;
-  std::int64_t other = 0;
-  if (!run.integer32(1, one, "ERR invalid first DB index")) return;
-  if (!run.integer32(2, other, "ERR invalid second DB index")) return;
-  if (!Databases::has(one) || !Databases::has(other)) {
-    return run.error("ERR DB index is out of range");
-  }
-  run.data.swap(static_cast<int>(one), static_cast<int>(other));
-  run.changed_as_said();
-  run.ok();
-}
-
 constexpr CommandSpec kDatabaseCommands[] = {
     {"select", 2, kLoading | kStale | kFast, 0, 0, 0, select},
     {"dbsize", 1, kReads | kFast, 0, 0, 0, dbsize},
     {"flushall", -1, kWrites, 0, 0, 0, flushall},
     {"flushdb", -1, kWrites, 0, 0, 0, flushdb},
-    {"swapdb", 3, kWrites | kFast, 0, 0, 0, swapdb},
 };
 
 }  // namespace

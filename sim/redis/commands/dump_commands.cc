@@ -1,4 +1,5 @@
-// DUMP and RESTORE: a value as text that travels.
+// DUMP and RESTORE, which move keys during slot migration.
+#include <algorithm>
 #include <limits>
 #include <string>
 #include <utility>
@@ -18,22 +19,10 @@ void dump(Execution& run) {
   if (entry != nullptr) run.bulk(dump_value(entry->value));
 }
 
-// Sums and products go round at 64 bits, as those of a real server do: a TTL that ends beyond them
-// has ended long ago.
+// Adds with 64-bit wraparound, like Redis. A TTL that overflows gives a deadline in the past.
 std::int64_t wrapped_sum(std::int64_t left, std::int64_t right) {
   return static_cast<std::int64_t>(static_cast<std::uint64_t>(left) +
                                    static_cast<std::uint64_t>(right));
-}
-
-// The last use is kept as a second in 24 bits: the idle time that it stands for after IDLETIME.
-std::int64_t kept_idle_seconds(std::int64_t asked, std::int64_t now_ms) {
-  constexpr std::int64_t kMost = 0xffffff;
-  const std::int64_t clock = now_ms / 1000 & kMost;
-  const auto idle_ms = static_cast<std::int64_t>(static_cast<std::uint64_t>(asked) * 1000);
-  std::int64_t used = clock - idle_ms / 1000;
-  if (used < 0) used += kMost;
-  used &= kMost;
-  return clock >= used ? clock - used : clock + kMost - used;
 }
 
 struct RestoreOptions {
@@ -43,19 +32,19 @@ struct RestoreOptions {
 };
 
 bool read_restore_options(Execution& run, RestoreOptions& options) {
-  constexpr std::int64_t kMost = std::numeric_limits<std::int64_t>::max();
-  std::int64_t frequency = 0;  // nobody counts them here
+  constexpr std::int64_t kMax = std::numeric_limits<std::int64_t>::max();
+  std::int64_t frequency = 0;  // Validated but ignored: LFU counters are not simulated.
   for (std::size_t i = 4; i < run.size(); ++i) {
     const bool more = i + 1 < run.size();
-    if (same_word(run[i], "replace")) {
+    if (equals_lowercase(run[i], "replace")) {
       options.replace = true;
-    } else if (same_word(run[i], "absttl")) {
+    } else if (equals_lowercase(run[i], "absttl")) {
       options.absolute = true;
-    } else if (same_word(run[i], "idletime") && more) {
-      if (!run.integer_between(++i, 0, kMost, options.idle_seconds,
+    } else if (equals_lowercase(run[i], "idletime") && more) {
+      if (!run.integer_between(++i, 0, kMax, options.idle_seconds,
                                "ERR Invalid IDLETIME value, must be >= 0"))
         return false;
-    } else if (same_word(run[i], "freq") && more) {
+    } else if (equals_lowercase(run[i], "freq") && more) {
       if (!run.integer_between(++i, 0, 255, frequency,
                                "ERR Invalid FREQ value, must be >= 0 and <= 255")) {
         return false;
@@ -68,7 +57,7 @@ bool read_restore_options(Execution& run, RestoreOptions& options) {
   return true;
 }
 
-// RESTORE key ttl payload [REPLACE] [ABSTTL]: travels with the absolute time.
+// Implements RESTORE. A relative TTL is propagated as an absolute deadline.
 void restore(Execution& run) {
   RestoreOptions options;
   if (!read_restore_options(run, options)) return;
@@ -92,15 +81,16 @@ void restore(Execution& run) {
   if (deadline != kNoDeadline && deadline <= run.data.now_ms() && !run.data.replaying()) {
     if (old == nullptr) return;
     run.data.remove(*old);
-    run.data.touched(*old, EventClass::generic, "del");
-    if (Command* effect = run.changed_as()) effect->add("DEL").add(run[1]);
+    run.data.signal_modified(*old, EventClass::generic, "del");
+    if (Command* effect = run.propagate_as()) effect->add("DEL").add(run[1]);
     return;
   }
-  Entry& entry = run.data.place(run[1], std::move(value), deadline);
-  entry.used_ms -= kept_idle_seconds(options.idle_seconds, run.data.now_ms()) * 1000;
-  run.data.touched(entry, EventClass::generic, "restore");
-  if (!relative) return run.changed_as_said();
-  Command* const effect = run.changed_as();
+  Entry& entry = run.data.set_value(run[1], std::move(value), deadline);
+  constexpr std::int64_t kMaxIdleSeconds = 0xffffff;  // The LRU clock of Redis has 24 bits.
+  entry.last_access_ms -= std::min(options.idle_seconds, kMaxIdleSeconds) * 1000;
+  run.data.signal_modified(entry, EventClass::generic, "restore");
+  if (!relative) return run.propagate_verbatim();
+  Command* const effect = run.propagate_as();
   if (effect == nullptr) return;
   effect->add(run[0]).add(run[1]).add(IntegerText(deadline).view()).add(run[3]);
   for (std::size_t i = 4; i < run.size(); ++i) effect->add(run[i]);
@@ -109,7 +99,7 @@ void restore(Execution& run) {
 
 constexpr CommandSpec kDumpCommands[] = {
     {"dump", 2, kReads, 1, 1, 1, dump},
-    {"restore", -4, kWrites | kGrows, 1, 1, 1, restore},
+    {"restore", -4, kWrites | kDenyOom, 1, 1, 1, restore},
 };
 
 }  // namespace

@@ -1,4 +1,4 @@
-// What every command's handler uses: answers, arguments, typed look-ups, effects.
+// Helpers for command handlers: replies, argument parsing, key lookup and propagation.
 #include <limits>
 #include <utility>
 
@@ -6,7 +6,6 @@
 #include "sim/redis/server/instance.h"
 #include "sim/redis/text/float_text.h"
 #include "sim/redis/text/integer_text.h"
-#include "sim/redis/text/letter_case.h"
 
 namespace holdfast::sim::redis {
 
@@ -88,15 +87,15 @@ bool Execution::integer32(std::size_t index, std::int64_t& value, std::string_vi
 
 bool Execution::find(std::string_view key, ValueType type, Entry*& entry) {
   entry = data.find(key);
-  return fits(entry, type);
+  return check_type(entry, type);
 }
 
 bool Execution::read(std::string_view key, ValueType type, Entry*& entry) {
   entry = data.read(key);
-  return fits(entry, type);
+  return check_type(entry, type);
 }
 
-bool Execution::fits(const Entry* entry, ValueType type) {
+bool Execution::check_type(const Entry* entry, ValueType type) {
   if (entry == nullptr || entry->value.type == type) return true;
   error("WRONGTYPE Operation against a key holding the wrong kind of value");
   return false;
@@ -104,24 +103,22 @@ bool Execution::fits(const Entry* entry, ValueType type) {
 
 Session& Execution::client() { return server.sessions()[session]; }
 
-bool Execution::client_name(std::string_view name) {
-  for (const char letter : name) {
-    if (letter >= '!' && letter <= '~') continue;
+bool Execution::check_client_name(std::string_view name) {
+  for (const char byte : name) {
+    if (byte >= '!' && byte <= '~') continue;
     error("ERR Client names cannot contain spaces, newlines or special characters.");
     return false;
   }
   return true;
 }
 
-void Execution::changed_as_said(std::int64_t changes) {
-  if (Command* effect = changed_as(changes)) *effect = command;
+void Execution::propagate_verbatim(std::int64_t changes) {
+  if (Command* effect = propagate_as(changes)) *effect = command;
 }
 
-Command* Execution::changed_as(std::int64_t changes) {
-  // Redis does not count what goes from a list to a client that waited for it, but for BLMPOP.
-  const bool is_counted =
-      !server.blocked_clients().is_serving_list() || same_word(command[0], "blmpop");
-  if (is_counted) server.disk().changed(changes);
+Command* Execution::propagate_as(std::int64_t changes) {
+  // Redis does not count a list pop that serves a blocked client as a change.
+  if (!server.blocked_clients().is_serving_list()) server.disk().changed(changes);
   Propagation& propagation = server.propagation();
   return propagation.wanted() ? &propagation.add() : nullptr;
 }

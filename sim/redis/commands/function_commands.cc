@@ -1,11 +1,11 @@
-// FUNCTION and FCALL: scripts that are loaded under a name.
+// Redis Functions: FUNCTION, FCALL and FCALL_RO.
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "sim/redis/commands/command.h"
 #include "sim/redis/scripting/functions.h"
-#include "sim/redis/scripting/scripting_flags.h"
+#include "sim/redis/scripting/shebang.h"
 #include "sim/redis/server/instance.h"
 #include "sim/redis/text/glob.h"
 #include "sim/redis/text/integer_text.h"
@@ -31,20 +31,20 @@ void fcall(Execution& run) { fcall_generic(run, false); }
 void fcall_ro(Execution& run) { fcall_generic(run, true); }
 
 void load(Execution& run) {
-  const bool replace = run.size() == 4 && same_word(run[2], "replace");
+  const bool replace = run.size() == 4 && equals_lowercase(run[2], "replace");
   if (run.size() > 3 && !replace) {
     return run.error("ERR Unknown option given: " + std::string(run[2]));
   }
   std::string name;
   const std::string error = run.server.scripts().load_library(run[run.size() - 1], replace, name);
   if (!error.empty()) return run.error(error);
-  run.changed_as_said();
+  run.propagate_verbatim();
   run.bulk(name);
 }
 
 void remove(Execution& run) {
   if (!run.server.scripts().erase_library(run[2])) return run.error("ERR Library not found");
-  run.changed_as_said();
+  run.propagate_verbatim();
   run.ok();
 }
 
@@ -53,12 +53,13 @@ void flush(Execution& run) {
     return run.error("ERR unknown subcommand or wrong number of arguments for '" +
                      std::string(run[1]) + "'. Try FUNCTION HELP.");
   }
-  const bool mode = run.size() == 3 && (same_word(run[2], "async") || same_word(run[2], "sync"));
+  const bool mode =
+      run.size() == 3 && (equals_lowercase(run[2], "async") || equals_lowercase(run[2], "sync"));
   if (run.size() > 2 && !mode) {
     return run.error("ERR FUNCTION FLUSH only supports SYNC|ASYNC option");
   }
-  run.server.scripts().forget_libraries();
-  run.changed_as_said();
+  run.server.scripts().clear_libraries();
+  run.propagate_verbatim();
   run.ok();
 }
 
@@ -79,48 +80,49 @@ Reply describe(const Script& function) {
                  Reply::bulk("flags"), std::move(flags)});
 }
 
-// LIST [LIBRARYNAME pattern] [WITHCODE]. The pattern is one in any letter case.
-void list(Execution& run) {
+// Implements FUNCTION LIST [LIBRARYNAME pattern] [WITHCODE]. The pattern ignores case.
+void function_list(Execution& run) {
   std::string pattern;
   bool with_code = false;
   for (std::size_t i = 2; i < run.size(); ++i) {
-    if (!with_code && same_word(run[i], "withcode")) {
+    if (!with_code && equals_lowercase(run[i], "withcode")) {
       with_code = true;
-    } else if (pattern.empty() && same_word(run[i], "libraryname")) {
+    } else if (pattern.empty() && equals_lowercase(run[i], "libraryname")) {
       if (++i == run.size()) return run.error("ERR library name argument was not given");
-      pattern = uppered(run[i]);
+      pattern = to_upper(run[i]);
     } else {
       return run.error("ERR Unknown argument " + std::string(run[i]));
     }
   }
   run.array();
   for (const auto& [name, library] : run.server.scripts().functions().all()) {
-    if (!pattern.empty() && !matches_glob(pattern, uppered(name))) continue;
+    if (!pattern.empty() && !matches_glob(pattern, to_upper(name))) continue;
     Reply functions = Reply::array({});
     for (const auto& [function, script] : library.functions) {
       functions.elements.push_back(describe(script));
     }
-    Reply shown = map_of({Reply::bulk("library_name"), Reply::bulk(name), Reply::bulk("engine"),
-                          Reply::bulk("LUA"), Reply::bulk("functions"), std::move(functions)});
+    Reply description =
+        map_of({Reply::bulk("library_name"), Reply::bulk(name), Reply::bulk("engine"),
+                Reply::bulk("LUA"), Reply::bulk("functions"), std::move(functions)});
     if (with_code) {
-      shown.elements.push_back(Reply::bulk("library_code"));
-      shown.elements.push_back(Reply::bulk(library.code));
+      description.elements.push_back(Reply::bulk("library_code"));
+      description.elements.push_back(Reply::bulk(library.code));
     }
-    run.reply.elements.push_back(std::move(shown));
+    run.reply.elements.push_back(std::move(description));
   }
 }
 
-// The function that goes on while others are BUSY.
+// Describes the running function for FUNCTION STATS.
 Reply describe_running(const Execution& run) {
   const ScriptEngine& scripts = run.server.scripts();
   Reply command = Reply::array({});
   for (std::size_t i = 0; i < scripts.running_command().size(); ++i) {
     command.elements.push_back(Reply::bulk(scripts.running_command()[i]));
   }
-  const Duration so_far = run.server.kernel().now() - run.server.script_start_time();
+  const Duration elapsed = run.server.kernel().now() - run.server.script_start_time();
   return map_of({Reply::bulk("name"), Reply::bulk(scripts.running().sha), Reply::bulk("command"),
                  std::move(command), Reply::bulk("duration_ms"),
-                 Reply::number(so_far / std::chrono::milliseconds(1))});
+                 Reply::number(elapsed / std::chrono::milliseconds(1))});
 }
 
 void stats(Execution& run) {
@@ -137,18 +139,18 @@ void stats(Execution& run) {
                       Reply::bulk("engines"), map_of({Reply::bulk("LUA"), std::move(lua)})});
 }
 
-constexpr std::uint32_t kCalls =
-    kScript | kCountsKeysSecond | kNotInScript | kStale | kSkipsMonitor | kSince70;
-constexpr std::uint32_t kChanges = kWrites | kNotInScript | kSince70;
+constexpr std::uint32_t kFcallFlags =
+    kScript | kNumKeys | kNoScript | kStale | kSkipsMonitor | kSince70;
+constexpr std::uint32_t kLibraryWriteFlags = kWrites | kNoScript | kSince70;
 constexpr CommandSpec kFunctionCommands[] = {
-    {"fcall", -3, kCalls | kReplicates, 0, 0, 0, fcall},
-    {"fcall_ro", -3, kCalls | kReads, 0, 0, 0, fcall_ro},
+    {"fcall", -3, kFcallFlags | kMayReplicate, 0, 0, 0, fcall},
+    {"fcall_ro", -3, kFcallFlags | kReads, 0, 0, 0, fcall_ro},
     {"function", -2, kContainer | kSince70, 0, 0, 0, nullptr},
-    {"function|load", -3, kChanges | kGrows, 0, 0, 0, load},
-    {"function|delete", 3, kChanges, 0, 0, 0, remove},
-    {"function|flush", -2, kChanges, 0, 0, 0, flush},
-    {"function|stats", 2, kNotInScript | kAllowBusy | kSince70, 0, 0, 0, stats},
-    {"function|list", -2, kNotInScript | kSince70, 0, 0, 0, list},
+    {"function|load", -3, kLibraryWriteFlags | kDenyOom, 0, 0, 0, load},
+    {"function|delete", 3, kLibraryWriteFlags, 0, 0, 0, remove},
+    {"function|flush", -2, kLibraryWriteFlags, 0, 0, 0, flush},
+    {"function|stats", 2, kNoScript | kAllowBusy | kSince70, 0, 0, 0, stats},
+    {"function|list", -2, kNoScript | kSince70, 0, 0, 0, function_list},
 };
 
 }  // namespace

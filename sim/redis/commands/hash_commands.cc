@@ -1,24 +1,22 @@
-// Hashes: what re-entrant and read-write locks keep.
+// Hash commands, which reentrant and read-write locks use.
 #include <cmath>
 
 #include "sim/redis/commands/command.h"
-#include "sim/redis/commands/random_count.h"
-#include "sim/redis/keys/scan.h"
+#include "sim/redis/commands/scan.h"
 #include "sim/redis/text/float_text.h"
 #include "sim/redis/text/integer_text.h"
-#include "sim/redis/text/letter_case.h"
 
 namespace holdfast::sim::redis {
 
 namespace {
 
-// True when the field is new.
+// Returns true if the field is new.
 bool set_field(Execution& run, Entry& hash, std::string_view name, std::string_view value) {
   const EncodingLimits& limits = run.data.limits();
   const bool is_new = hash.value.fields.set(name, value);
   if (name.size() > limits.hash_value || value.size() > limits.hash_value ||
       hash.value.fields.size() > limits.hash_entries) {
-    hash.value.form = Value::Form::large;
+    hash.value.large = true;
   }
   return is_new;
 }
@@ -27,7 +25,7 @@ const std::string* field_of(const Entry* entry, std::string_view name) {
   return entry == nullptr ? nullptr : entry->value.fields.find(name);
 }
 
-// Sets the fields; how many are new, or -1 after an error answer.
+// Sets the fields and returns how many are new. Returns -1 after an error reply.
 std::int64_t set_fields(Execution& run) {
   Entry* entry = nullptr;
   if (run.size() % 2 != 0) {
@@ -35,13 +33,13 @@ std::int64_t set_fields(Execution& run) {
     return -1;
   }
   if (!run.find(run[1], ValueType::hash, entry)) return -1;
-  Entry& hash = run.data.open(run[1], ValueType::hash);
+  Entry& hash = run.data.find_or_create(run[1], ValueType::hash);
   std::int64_t added = 0;
   for (std::size_t i = 2; i + 1 < run.size(); i += 2) {
     added += set_field(run, hash, run[i], run[i + 1]) ? 1 : 0;
   }
-  run.data.changed(hash, EventClass::hash, "hset");
-  run.changed_as_said(static_cast<std::int64_t>(run.size() / 2) - 1);
+  run.data.collection_modified(hash, EventClass::hash, "hset");
+  run.propagate_verbatim(static_cast<std::int64_t>(run.size() / 2) - 1);
   return added;
 }
 void hset(Execution& run) {
@@ -55,10 +53,10 @@ void hsetnx(Execution& run) {
   Entry* entry = nullptr;
   if (!run.find(run[1], ValueType::hash, entry)) return;
   if (field_of(entry, run[2]) != nullptr) return run.number(0);
-  Entry& hash = run.data.open(run[1], ValueType::hash);
+  Entry& hash = run.data.find_or_create(run[1], ValueType::hash);
   set_field(run, hash, run[2], run[3]);
-  run.data.changed(hash, EventClass::hash, "hset");
-  run.changed_as_said();
+  run.data.collection_modified(hash, EventClass::hash, "hset");
+  run.propagate_verbatim();
   run.number(1);
 }
 
@@ -86,8 +84,8 @@ void hdel(Execution& run) {
     removed += entry->value.fields.erase(run[i]) ? 1 : 0;
   }
   if (removed > 0) {
-    run.data.changed(*entry, EventClass::hash, "hdel");
-    run.changed_as_said(removed);
+    run.data.collection_modified(*entry, EventClass::hash, "hdel");
+    run.propagate_verbatim(removed);
   }
   run.number(removed);
 }
@@ -140,10 +138,10 @@ void hincrby(Execution& run) {
   if (__builtin_add_overflow(value, by, &value)) {
     return run.error("ERR increment or decrement would overflow");
   }
-  Entry& hash = run.data.open(run[1], ValueType::hash);
+  Entry& hash = run.data.find_or_create(run[1], ValueType::hash);
   set_field(run, hash, run[2], IntegerText(value).view());
-  run.data.changed(hash, EventClass::hash, "hincrby");
-  run.changed_as_said();
+  run.data.collection_modified(hash, EventClass::hash, "hincrby");
+  run.propagate_verbatim();
   run.number(value);
 }
 
@@ -160,11 +158,11 @@ void hincrbyfloat(Execution& run) {
     value += *parsed;
   }
   if (!std::isfinite(value)) return run.error("ERR increment would produce NaN or Infinity");
-  const std::string text = plain_text(value);
-  Entry& hash = run.data.open(run[1], ValueType::hash);
+  const std::string text = format_long_double(value);
+  Entry& hash = run.data.find_or_create(run[1], ValueType::hash);
   set_field(run, hash, run[2], text);
-  run.data.changed(hash, EventClass::hash, "hincrbyfloat");
-  if (Command* effect = run.changed_as()) effect->add("HSET").add(run[1]).add(run[2]).add(text);
+  run.data.collection_modified(hash, EventClass::hash, "hincrbyfloat");
+  if (Command* effect = run.propagate_as()) effect->add("HSET").add(run[1]).add(run[2]).add(text);
   run.bulk(text);
 }
 
@@ -174,65 +172,25 @@ void hscan(Execution& run) {
   if (!read_cursor(run, 2, options.cursor)) return;
   if (!run.read(run[1], ValueType::hash, entry)) return;
   if (entry != nullptr && !read_scan_options(run, 3, false, options)) return;
-  Reply& found = answer_scan(run);
+  Reply& found = begin_scan_reply(run);
   if (entry == nullptr) return;
   const FieldTable& fields = entry->value.fields;
-  const auto show = [&found](const FieldTable::Member& field) {
+  const auto emit = [&found](const FieldTable::Member& field) {
     found.elements.push_back(Reply::bulk(field.name));
     found.elements.push_back(Reply::bulk(field.value));
   };
-  if (entry->value.form == Value::Form::large) {
-    return set_next_cursor(run, walk_members(fields, options, show));
+  if (entry->value.large) {
+    return set_next_cursor(run, scan_members(fields, options, emit));
   }
   for (std::size_t at = 0; const FieldTable::Member* field = fields.next(at);) {
-    if (options.takes(field->name)) show(*field);
+    if (options.matches(field->name)) emit(*field);
   }
-}
-
-// HRANDFIELD key count: `count` different fields, or -count that may repeat.
-void random_fields(Execution& run, const FieldTable& fields, std::int64_t count, bool values) {
-  const auto show = [&run, values](const FieldTable::Member& field) {
-    if (values && run.resp3()) {
-      run.reply.elements.push_back(
-          Reply::array({Reply::bulk(field.name), Reply::bulk(field.value)}));
-      return;
-    }
-    run.element(field.name);
-    if (values) run.element(field.value);
-  };
-  run.array();
-  Random& random = run.data.random();
-  if (count < 0) {
-    for (; count < 0; ++count) show(fields.pick(random));
-    return;
-  }
-  for (const std::size_t place : fields.pick_places(random, static_cast<std::size_t>(count))) {
-    show(fields[place]);
-  }
-}
-
-void hrandfield(Execution& run) {
-  std::int64_t count = 1;
-  if (run.size() >= 3 && !run.integer_between(2, -INT64_MAX, INT64_MAX, count, {})) return;
-  const bool values = run.size() == 4;
-  if (run.size() > 4 || (values && !same_word(run[3], "withvalues"))) return run.syntax_error();
-  constexpr std::int64_t kMost = INT64_MAX / 2;
-  if (values && (count < -kMost || count > kMost)) return run.error("ERR value is out of range");
-  Entry* entry = nullptr;
-  if (!run.read(run[1], ValueType::hash, entry)) return;
-  if (run.size() == 2) {
-    if (entry != nullptr) run.bulk(entry->value.fields.pick(run.data.random()).name);
-    return;
-  }
-  run.array();
-  if (entry == nullptr || repeats_too_often(run, count)) return;
-  if (count != 0) random_fields(run, entry->value.fields, count, values);
 }
 
 constexpr CommandSpec kHashCommands[] = {
-    {"hset", -4, kWrites | kGrows | kFast, 1, 1, 1, hset},
-    {"hmset", -4, kWrites | kGrows | kFast, 1, 1, 1, hmset},
-    {"hsetnx", 4, kWrites | kGrows | kFast, 1, 1, 1, hsetnx},
+    {"hset", -4, kWrites | kDenyOom | kFast, 1, 1, 1, hset},
+    {"hmset", -4, kWrites | kDenyOom | kFast, 1, 1, 1, hmset},
+    {"hsetnx", 4, kWrites | kDenyOom | kFast, 1, 1, 1, hsetnx},
     {"hget", 3, kReads | kFast, 1, 1, 1, hget},
     {"hmget", -3, kReads | kFast, 1, 1, 1, hmget},
     {"hdel", -3, kWrites | kFast, 1, 1, 1, hdel},
@@ -242,10 +200,9 @@ constexpr CommandSpec kHashCommands[] = {
     {"hgetall", 2, kReads, 1, 1, 1, hgetall},
     {"hkeys", 2, kReads, 1, 1, 1, hkeys},
     {"hvals", 2, kReads, 1, 1, 1, hvals},
-    {"hincrby", 4, kWrites | kGrows | kFast, 1, 1, 1, hincrby},
-    {"hincrbyfloat", 4, kWrites | kGrows | kFast, 1, 1, 1, hincrbyfloat},
+    {"hincrby", 4, kWrites | kDenyOom | kFast, 1, 1, 1, hincrby},
+    {"hincrbyfloat", 4, kWrites | kDenyOom | kFast, 1, 1, 1, hincrbyfloat},
     {"hscan", -3, kReads, 1, 1, 1, hscan},
-    {"hrandfield", -2, kReads, 1, 1, 1, hrandfield},
 };
 
 }  // namespace

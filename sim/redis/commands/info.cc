@@ -1,9 +1,7 @@
-// INFO: the sections and fields that clients and operators read. What a simulated server has not
-// (processors, buffers, forks) is left out.
+// INFO. Fields that have no meaning in a simulation, such as fork times, are omitted.
 #include <algorithm>
 #include <array>
 #include <charconv>
-#include <cstdio>
 #include <string>
 #include <utility>
 
@@ -78,29 +76,6 @@ void clients_section(Execution& run, InfoText& info) {
   info.line("tracking_clients", static_cast<std::int64_t>(run.server.tracking().sessions()));
 }
 
-// "2.48M"
-std::string human(std::int64_t bytes) {
-  constexpr std::int64_t kStep = 1024;
-  if (bytes < kStep) return std::to_string(bytes) + "B";
-  auto size = static_cast<double>(bytes) / kStep;
-  std::size_t unit = 0;
-  for (; size >= kStep && unit < 3; ++unit) size /= kStep;
-  std::array<char, 32> text;
-  std::snprintf(text.data(), text.size(), "%.2f%c", size, "KMGT"[unit]);
-  return text.data();
-}
-
-// For exporters and dashboards. Simulated sentinels, which read INFO all the time, need none of it.
-void memory_for_people(Execution& run, InfoText& info) {
-  const std::int64_t used = run.server.memory().used();
-  info.line("used_memory_human", human(used));
-  info.line("used_memory_peak_human", human(used));
-  info.line("used_memory_rss", used);
-  info.line("used_memory_rss_human", human(used));
-  info.line("mem_fragmentation_ratio", "1.00");
-  info.line("maxmemory_human", human(run.server.config().number(Setting::maxmemory)));
-}
-
 void backlog_lines(Execution& run, InfoText& info) {
   const Replication& replication = run.server.replication();
   const bool active = !replication.replid().empty();
@@ -115,16 +90,15 @@ void memory_section(Execution& run, InfoText& info) {
   info.section("Memory");
   info.line("used_memory", run.server.memory().used());
   info.line("used_memory_peak", run.server.memory().used());
-  constexpr std::int64_t kScriptState = 32'768;  // of a real server that has run a few
+  constexpr std::int64_t kScriptState = 32'768;  // A typical value for real Redis.
   info.line("used_memory_lua", kScriptState);
   info.line("used_memory_vm_eval", kScriptState);
-  info.line("number_of_cached_scripts", run.server.scripts().cached());
+  info.line("number_of_cached_scripts", run.server.scripts().cached_count());
   const FunctionLibraries& functions = run.server.scripts().functions();
   info.line("number_of_functions", static_cast<std::int64_t>(functions.functions()));
   info.line("number_of_libraries", static_cast<std::int64_t>(functions.all().size()));
   info.line("maxmemory", run.server.config().text(Setting::maxmemory));
   info.line("maxmemory_policy", run.server.config().text(Setting::maxmemory_policy));
-  if (run.server.statistics().on()) memory_for_people(run, info);
   info.line("mem_not_counted_for_evict", std::int64_t{0});
   info.line("lazyfree_pending_objects", std::int64_t{0});
 }
@@ -132,11 +106,11 @@ void memory_section(Execution& run, InfoText& info) {
 void persistence_section(Execution& run, InfoText& info) {
   info.section("Persistence");
   Disk& disk = run.server.disk();
-  const bool poll_background_save = disk.poll_background_save();
+  const bool saving = disk.poll_background_save();
   info.line("loading", std::int64_t{run.server.loading() ? 1 : 0});
   info.line("async_loading", std::int64_t{0});
   info.line("rdb_changes_since_last_save", disk.changes());
-  info.line("rdb_bgsave_in_progress", std::int64_t{poll_background_save ? 1 : 0});
+  info.line("rdb_bgsave_in_progress", std::int64_t{saving ? 1 : 0});
   info.line("rdb_last_save_time", disk.last_save_second());
   info.line("rdb_last_bgsave_status", disk.last_save_failed() ? "err" : "ok");
   const bool aof = run.server.config().text(Setting::appendonly) == "yes";
@@ -147,34 +121,12 @@ void persistence_section(Execution& run, InfoText& info) {
   info.line("aof_last_write_status", "ok");
 }
 
-std::string kilobytes(double bytes) {
-  std::array<char, 32> text;
-  std::snprintf(text.data(), text.size(), "%.2f", bytes / 1024);
-  return text.data();
-}
-
-void traffic_lines(Execution& run, InfoText& info) {
-  CommandStatistics& statistics = run.server.statistics();
-  const SimTime now = run.server.kernel().now();
-  info.line("total_commands_processed", statistics.runs());
-  info.line("instantaneous_ops_per_sec",
-            static_cast<std::int64_t>(statistics.run_rate().a_second(now)));
-  info.line("total_net_input_bytes", statistics.received().bytes);
-  info.line("total_net_output_bytes", statistics.sent().bytes);
-  info.line("instantaneous_input_kbps", kilobytes(statistics.received().rate.a_second(now)));
-  info.line("instantaneous_output_kbps", kilobytes(statistics.sent().rate.a_second(now)));
-  info.line("rejected_connections", statistics.rejections());
-  info.line("latest_fork_usec", std::int64_t{0});  // there are none
-}
-
 void stats_section(Execution& run, InfoText& info) {
-  const auto listened = [&run](ChannelKind kind) {
+  const auto subscribed = [&run](ChannelKind kind) {
     return static_cast<std::int64_t>(run.server.pubsub().listeners(kind).size());
   };
   info.section("Stats");
   info.line("total_connections_received", run.server.sessions().received());
-  const CommandStatistics& statistics = run.server.statistics();
-  if (statistics.on()) traffic_lines(run, info);
   const Replication::Syncs& syncs = run.server.replication().syncs();
   info.line("sync_full", syncs.full);
   info.line("sync_partial_ok", syncs.partial);
@@ -183,42 +135,23 @@ void stats_section(Execution& run, InfoText& info) {
   info.line("evicted_keys", run.server.memory().evicted());
   info.line("keyspace_hits", run.data.lookups().hits);
   info.line("keyspace_misses", run.data.lookups().misses);
-  info.line("pubsub_channels", listened(ChannelKind::channel));
-  info.line("pubsub_patterns", listened(ChannelKind::pattern));
-  info.line("pubsubshard_channels", listened(ChannelKind::shard));
+  info.line("pubsub_channels", subscribed(ChannelKind::channel));
+  info.line("pubsub_patterns", subscribed(ChannelKind::pattern));
+  info.line("pubsubshard_channels", subscribed(ChannelKind::shard));
   info.line("migrate_cached_sockets", std::int64_t{0});
   const Tracking& tracking = run.server.tracking();
   info.line("tracking_total_keys", static_cast<std::int64_t>(tracking.keys()));
   info.line("tracking_total_items", static_cast<std::int64_t>(tracking.items()));
   info.line("tracking_total_prefixes", static_cast<std::int64_t>(tracking.prefixes()));
-  if (statistics.on()) info.line("total_error_replies", statistics.all_errors());
 }
 
-// Simulated servers use none.
-void processor_section(Execution&, InfoText& info) {
+// The lock library reads these fields. A simulated server uses no CPU time.
+void cpu_section(Execution&, InfoText& info) {
   info.section("CPU");
   for (const std::string_view name :
        {"used_cpu_sys", "used_cpu_user", "used_cpu_sys_children", "used_cpu_user_children",
         "used_cpu_sys_main_thread", "used_cpu_user_main_thread"}) {
     info.line(name, "0.000000");
-  }
-}
-
-// Commands take no time here.
-void commands_section(Execution& run, InfoText& info) {
-  info.section("Commandstats");
-  for (const auto& [name, counts] : run.server.statistics().commands()) {
-    info.line("cmdstat_" + std::string(name),
-              "calls=" + std::to_string(counts.calls) +
-                  ",usec=0,usec_per_call=0.00,rejected_calls=" + std::to_string(counts.refused) +
-                  ",failed_calls=" + std::to_string(counts.failed));
-  }
-}
-
-void errors_section(Execution& run, InfoText& info) {
-  info.section("Errorstats");
-  for (const auto& [code, count] : run.server.statistics().errors()) {
-    info.line("errorstat_" + code, "count=" + std::to_string(count));
   }
 }
 
@@ -232,7 +165,7 @@ void cluster_section(Execution& run, InfoText& info) {
 void replication_section(Execution& run, InfoText& info) {
   Replication& replication = run.server.replication();
   info.section("Replication");
-  info.line("role", run.data.master() ? "master" : "slave");
+  info.line("role", run.data.is_master() ? "master" : "slave");
   if (Replication* master = replication.master()) {
     const NodeAddress address = master->server().options().address();
     info.line("master_host", address.host);
@@ -278,12 +211,12 @@ void replication_section(Execution& run, InfoText& info) {
             replication.replid2().empty() ? std::string(40, '0') : replication.replid2());
   info.line("master_repl_offset", replication.offset());
   info.line("second_repl_offset", replication.second_offset());
-  if (run.server.statistics().on()) backlog_lines(run, info);
+  if (run.server.options().in_real_time) backlog_lines(run, info);
 }
 
 void keyspace_section(Execution& run, InfoText& info) {
   info.section("Keyspace");
-  run.data.catch_up();
+  run.data.run_due_expiry_cycles();
   const Databases& all = run.data.databases();
   for (int i = 0; i < all.in_use(); ++i) {
     std::int64_t keys = 0;
@@ -298,43 +231,34 @@ void keyspace_section(Execution& run, InfoText& info) {
   }
 }
 
-enum class Shown : std::uint8_t { by_default, with_all };
 struct Section {
   std::string_view name;
   void (*write)(Execution& run, InfoText& info);
-  Shown shown = Shown::by_default;
-  bool of_statistics = false;  // of a server that counts
 };
 constexpr Section kSections[] = {
-    {"server", server_section},
-    {"clients", clients_section},
-    {"memory", memory_section},
-    {"persistence", persistence_section},
-    {"stats", stats_section},
-    {"replication", replication_section},
-    {"cpu", processor_section},
-    {"modules", modules_section},
-    {"commandstats", commands_section, Shown::with_all, true},
-    {"errorstats", errors_section, Shown::by_default, true},
-    {"cluster", cluster_section},
-    {"keyspace", keyspace_section},
+    {"server", server_section},   {"clients", clients_section},
+    {"memory", memory_section},   {"persistence", persistence_section},
+    {"stats", stats_section},     {"replication", replication_section},
+    {"cpu", cpu_section},         {"modules", modules_section},
+    {"cluster", cluster_section}, {"keyspace", keyspace_section},
 };
 
-bool names(const Execution& run, std::string_view word) {
+bool requests_section(const Execution& run, std::string_view word) {
   for (std::size_t i = 1; i < run.size(); ++i) {
-    if (same_word(run[i], word)) return true;
+    if (equals_lowercase(run[i], word)) return true;
   }
   return false;
 }
 
 void info(Execution& run) {
-  const bool all = names(run, "all") || names(run, "everything");
-  const bool usual = run.size() == 1 || names(run, "default");
+  if (requests_section(run, "commandstats") || requests_section(run, "errorstats")) {
+    return run.error(not_simulated("INFO commandstats or errorstats"));
+  }
+  const bool all = run.size() == 1 || requests_section(run, "default") ||
+                   requests_section(run, "all") || requests_section(run, "everything");
   InfoText text;
   for (const Section& section : kSections) {
-    if (section.of_statistics && !run.server.statistics().on()) continue;
-    const bool is_usual = usual && section.shown == Shown::by_default;
-    if (all || is_usual || names(run, section.name)) section.write(run, text);
+    if (all || requests_section(run, section.name)) section.write(run, text);
   }
   run.reply.type = Reply::Type::verbatim;
   run.reply.text = text.take();

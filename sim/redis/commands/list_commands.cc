@@ -1,4 +1,4 @@
-// Lists: the guarded resource's record of accesses, queues.
+// List commands, which wait queues and the access log of the guarded resource use.
 #include <algorithm>
 #include <limits>
 
@@ -14,10 +14,10 @@ void push(Execution& run, End end, bool only_existing) {
   Entry* entry = nullptr;
   if (!run.find(run[1], ValueType::list, entry)) return;
   if (entry == nullptr && only_existing) return run.number(0);
-  Entry& list = run.data.open(run[1], ValueType::list);
+  Entry& list = run.data.find_or_create(run[1], ValueType::list);
   for (std::size_t i = 2; i < run.size(); ++i) push_item(run, list, end, run[i]);
-  run.data.touched(list, EventClass::list, push_event(end));
-  run.changed_as_said(static_cast<std::int64_t>(run.size()) - 2);
+  run.data.signal_modified(list, EventClass::list, push_event(end));
+  run.propagate_verbatim(static_cast<std::int64_t>(run.size()) - 2);
   run.number(list_length(&list));
 }
 void rpush(Execution& run) { push(run, End::tail, false); }
@@ -30,14 +30,14 @@ void pop(Execution& run, End end) {
   const bool counted = run.size() == 3;
   if (run.size() > 3) return run.wrong_arity();
   if (counted) {
-    constexpr std::int64_t kMost = std::numeric_limits<std::int64_t>::max();
-    if (!run.integer_between(2, 0, kMost, count, "ERR value is out of range, must be positive")) {
+    constexpr std::int64_t kMax = std::numeric_limits<std::int64_t>::max();
+    if (!run.integer_between(2, 0, kMax, count, "ERR value is out of range, must be positive")) {
       return;
     }
   }
   Entry* entry = nullptr;
   if (!run.find(run[1], ValueType::list, entry)) return;
-  if (entry == nullptr) return counted ? run.no_array() : void();
+  if (entry == nullptr) return counted ? run.null_array() : void();
   count = std::min(count, list_length(entry));
   if (counted) run.array();
   for (std::int64_t i = 0; i < count; ++i) {
@@ -46,8 +46,8 @@ void pop(Execution& run, End end) {
     drop_end(*entry, end);
   }
   if (count == 0) return;
-  run.data.changed(*entry, EventClass::list, pop_event(end));
-  run.changed_as_said(count);
+  run.data.collection_modified(*entry, EventClass::list, pop_event(end));
+  run.propagate_verbatim(count);
 }
 void rpop(Execution& run) { pop(run, End::tail); }
 void lpop(Execution& run) { pop(run, End::head); }
@@ -57,8 +57,8 @@ void llen(Execution& run) {
   if (run.read(run[1], ValueType::list, entry)) run.number(list_length(entry));
 }
 
-// The index counts from the end when it is negative; false when there is nothing there.
-bool at_index(const Entry* entry, std::int64_t& index) {
+// Converts a negative index, which counts from the end. Returns false if it is out of range.
+bool resolve_index(const Entry* entry, std::int64_t& index) {
   if (index < 0) index += list_length(entry);
   return index >= 0 && index < list_length(entry);
 }
@@ -68,7 +68,7 @@ void lindex(Execution& run) {
   std::int64_t index = 0;
   if (!run.read(run[1], ValueType::list, entry) || entry == nullptr) return;
   if (!run.integer(2, index)) return;
-  if (at_index(entry, index)) run.bulk(entry->value.list[static_cast<std::size_t>(index)]);
+  if (resolve_index(entry, index)) run.bulk(entry->value.list[static_cast<std::size_t>(index)]);
 }
 
 void lset(Execution& run) {
@@ -77,16 +77,16 @@ void lset(Execution& run) {
   if (!run.find(run[1], ValueType::list, entry)) return;
   if (entry == nullptr) return run.error("ERR no such key");
   if (!run.integer(2, index)) return;
-  if (!at_index(entry, index)) return run.error("ERR index out of range");
+  if (!resolve_index(entry, index)) return run.error("ERR index out of range");
   entry->value.list.set(static_cast<std::size_t>(index), run[3]);
-  run.data.changed(*entry, EventClass::list, "lset");
-  run.changed_as_said();
+  run.data.collection_modified(*entry, EventClass::list, "lset");
+  run.propagate_verbatim();
   run.ok();
 }
 
 void linsert(Execution& run) {
-  const bool before = same_word(run[2], "before");
-  if (!before && !same_word(run[2], "after")) return run.syntax_error();
+  const bool before = equals_lowercase(run[2], "before");
+  if (!before && !equals_lowercase(run[2], "after")) return run.syntax_error();
   Entry* entry = nullptr;
   if (!run.find(run[1], ValueType::list, entry)) return;
   if (entry == nullptr) return run.number(0);
@@ -95,12 +95,12 @@ void linsert(Execution& run) {
   while (at < list.size() && list[at] != run[3]) ++at;
   if (at == list.size()) return run.number(-1);
   list.insert(before ? at : at + 1, run[4]);
-  run.data.changed(*entry, EventClass::list, "linsert");
-  run.changed_as_said();
+  run.data.collection_modified(*entry, EventClass::list, "linsert");
+  run.propagate_verbatim();
   run.number(list_length(entry));
 }
 
-// Makes first and last indexes of `count` items; empty when first > last.
+// Clamps an index range to a list of `count` items. The range is empty if first > last.
 void clamp(std::int64_t count, std::int64_t& first, std::int64_t& last) {
   if (first < 0) first = std::max<std::int64_t>(first + count, 0);
   if (last < 0) last += count;
@@ -133,8 +133,8 @@ void ltrim(Execution& run) {
   const std::int64_t kept = first > last ? 0 : last - first + 1;
   entry->value.list.keep(kept == 0 ? 0 : static_cast<std::size_t>(first),
                          static_cast<std::size_t>(kept));
-  run.data.changed(*entry, EventClass::list, "ltrim");
-  if (kept < before) run.changed_as_said(before - kept);
+  run.data.collection_modified(*entry, EventClass::list, "ltrim");
+  if (kept < before) run.propagate_verbatim(before - kept);
 }
 
 void lrem(Execution& run) {
@@ -145,11 +145,11 @@ void lrem(Execution& run) {
   if (entry == nullptr) return run.number(0);
   StringList& list = entry->value.list;
   const bool backwards = wanted < 0;
-  const std::uint64_t most = wanted == 0 ? ~std::uint64_t{0}
-                             : backwards ? 0 - static_cast<std::uint64_t>(wanted)
-                                         : static_cast<std::uint64_t>(wanted);
+  const std::uint64_t limit = wanted == 0 ? ~std::uint64_t{0}
+                              : backwards ? 0 - static_cast<std::uint64_t>(wanted)
+                                          : static_cast<std::uint64_t>(wanted);
   std::uint64_t removed = 0;
-  for (std::size_t i = backwards ? list.size() : 0; removed < most;) {
+  for (std::size_t i = backwards ? list.size() : 0; removed < limit;) {
     if (backwards ? i == 0 : i == list.size()) break;
     const std::size_t at = backwards ? --i : i;
     if (list[at] == run[3]) {
@@ -160,23 +160,23 @@ void lrem(Execution& run) {
     }
   }
   if (removed > 0) {
-    run.data.changed(*entry, EventClass::list, "lrem");
-    run.changed_as_said(static_cast<std::int64_t>(removed));
+    run.data.collection_modified(*entry, EventClass::list, "lrem");
+    run.propagate_verbatim(static_cast<std::int64_t>(removed));
   }
   run.number(static_cast<std::int64_t>(removed));
 }
 
 constexpr CommandSpec kListCommands[] = {
-    {"rpush", -3, kWrites | kGrows | kFast, 1, 1, 1, rpush},
-    {"lpush", -3, kWrites | kGrows | kFast, 1, 1, 1, lpush},
-    {"rpushx", -3, kWrites | kGrows | kFast, 1, 1, 1, rpushx},
-    {"lpushx", -3, kWrites | kGrows | kFast, 1, 1, 1, lpushx},
+    {"rpush", -3, kWrites | kDenyOom | kFast, 1, 1, 1, rpush},
+    {"lpush", -3, kWrites | kDenyOom | kFast, 1, 1, 1, lpush},
+    {"rpushx", -3, kWrites | kDenyOom | kFast, 1, 1, 1, rpushx},
+    {"lpushx", -3, kWrites | kDenyOom | kFast, 1, 1, 1, lpushx},
     {"rpop", -2, kWrites | kFast, 1, 1, 1, rpop},
     {"lpop", -2, kWrites | kFast, 1, 1, 1, lpop},
     {"llen", 2, kReads | kFast, 1, 1, 1, llen},
     {"lindex", 3, kReads, 1, 1, 1, lindex},
-    {"lset", 4, kWrites | kGrows, 1, 1, 1, lset},
-    {"linsert", 5, kWrites | kGrows, 1, 1, 1, linsert},
+    {"lset", 4, kWrites | kDenyOom, 1, 1, 1, lset},
+    {"linsert", 5, kWrites | kDenyOom, 1, 1, 1, linsert},
     {"lrange", 4, kReads, 1, 1, 1, lrange},
     {"ltrim", 4, kWrites, 1, 1, 1, ltrim},
     {"lrem", 4, kWrites, 1, 1, 1, lrem},

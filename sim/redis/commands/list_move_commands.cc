@@ -1,4 +1,4 @@
-// Lists: moving items from one to another, looking for items.
+// LMOVE, RPOPLPUSH and LPOS.
 #include <algorithm>
 #include <cstdlib>
 #include <limits>
@@ -18,11 +18,11 @@ void move_item(Execution& run, End from, End to) {
   if (!run.find(run[2], ValueType::list, target)) return;
   run.bulk(end_item(*source, from));
   drop_end(*source, from);
-  Entry& grown = run.data.open(run[2], ValueType::list);
-  push_item(run, grown, to, run.reply.text);
-  run.data.touched(grown, EventClass::list, push_event(to));
-  run.data.changed(*source, EventClass::list, pop_event(from));
-  run.changed_as_said();
+  Entry& destination = run.data.find_or_create(run[2], ValueType::list);
+  push_item(run, destination, to, run.reply.text);
+  run.data.signal_modified(destination, EventClass::list, push_event(to));
+  run.data.collection_modified(*source, EventClass::list, pop_event(from));
+  run.propagate_verbatim();
 }
 
 void lmove(Execution& run) {
@@ -32,31 +32,31 @@ void lmove(Execution& run) {
 }
 void rpoplpush(Execution& run) { move_item(run, End::tail, End::head); }
 
-struct Search {
-  std::int64_t rank = 1;     // the how-manieth match; negative: from the end
-  std::int64_t count = -1;   // -1: one, not in an array; 0: all
-  std::int64_t compare = 0;  // so many items at most; 0: all
+struct LposOptions {
+  std::int64_t rank = 1;        // Which match to start at. A negative rank searches from the tail.
+  std::int64_t count = -1;      // Number of matches: 0 for all, -1 for a single integer reply.
+  std::int64_t max_length = 0;  // Maximum number of items to compare, or 0 for all.
 };
 
-bool read_search(Execution& run, Search& search) {
-  constexpr std::int64_t kMost = std::numeric_limits<std::int64_t>::max();
+bool read_lpos_options(Execution& run, LposOptions& options) {
+  constexpr std::int64_t kMax = std::numeric_limits<std::int64_t>::max();
   for (std::size_t i = 3; i < run.size(); i += 2) {
     const bool has_value = i + 1 < run.size();
-    if (has_value && same_word(run[i], "rank")) {
-      if (!run.integer(i + 1, search.rank)) return false;
-      if (search.rank != 0) continue;
+    if (has_value && equals_lowercase(run[i], "rank")) {
+      if (!run.integer(i + 1, options.rank)) return false;
+      if (options.rank != 0) continue;
       run.error(
           "ERR RANK can't be zero: use 1 to start from the first match, 2 from the second ... or "
           "use negative to start from the end of the list");
       return false;
     }
-    if (has_value && same_word(run[i], "count")) {
-      if (run.integer_between(i + 1, 0, kMost, search.count, "ERR COUNT can't be negative"))
+    if (has_value && equals_lowercase(run[i], "count")) {
+      if (run.integer_between(i + 1, 0, kMax, options.count, "ERR COUNT can't be negative"))
         continue;
       return false;
     }
-    if (has_value && same_word(run[i], "maxlen")) {
-      if (run.integer_between(i + 1, 0, kMost, search.compare, "ERR MAXLEN can't be negative"))
+    if (has_value && equals_lowercase(run[i], "maxlen")) {
+      if (run.integer_between(i + 1, 0, kMax, options.max_length, "ERR MAXLEN can't be negative"))
         continue;
       return false;
     }
@@ -67,32 +67,32 @@ bool read_search(Execution& run, Search& search) {
 }
 
 void lpos(Execution& run) {
-  Search search;
+  LposOptions options;
   Entry* entry = nullptr;
-  if (!read_search(run, search)) return;
+  if (!read_lpos_options(run, options)) return;
   if (!run.read(run[1], ValueType::list, entry)) return;
-  const bool one = search.count == -1;
+  const bool one = options.count == -1;
   if (!one) run.array();
   const std::int64_t length = list_length(entry);
-  // The smallest integer has no opposite: Redis skips nothing then.
-  const bool smallest = search.rank == std::numeric_limits<std::int64_t>::min();
-  std::int64_t skip = smallest ? 0 : std::abs(search.rank) - 1;
-  const std::int64_t looks =
-      search.compare == 0 ? length : std::min<std::int64_t>(length, search.compare);
+  // INT64_MIN cannot be negated. Redis skips no matches in that case.
+  const bool smallest = options.rank == std::numeric_limits<std::int64_t>::min();
+  std::int64_t skip = smallest ? 0 : std::abs(options.rank) - 1;
+  const std::int64_t limit =
+      options.max_length == 0 ? length : std::min<std::int64_t>(length, options.max_length);
   std::int64_t found = 0;
-  for (std::int64_t i = 0; i < looks; ++i) {
-    const std::int64_t at = search.rank < 0 ? length - 1 - i : i;
+  for (std::int64_t i = 0; i < limit; ++i) {
+    const std::int64_t at = options.rank < 0 ? length - 1 - i : i;
     if (entry->value.list[static_cast<std::size_t>(at)] != run[2]) continue;
     if (skip-- > 0) continue;
     if (one) return run.number(at);
     run.reply.elements.push_back(Reply::number(at));
-    if (++found == search.count) return;
+    if (++found == options.count) return;
   }
 }
 
 constexpr CommandSpec kListMoveCommands[] = {
-    {"lmove", 5, kWrites | kGrows, 1, 2, 1, lmove},
-    {"rpoplpush", 3, kWrites | kGrows, 1, 2, 1, rpoplpush},
+    {"lmove", 5, kWrites | kDenyOom, 1, 2, 1, lmove},
+    {"rpoplpush", 3, kWrites | kDenyOom, 1, 2, 1, rpoplpush},
     {"lpos", -3, kReads, 1, 1, 1, lpos},
 };
 

@@ -7,19 +7,19 @@ namespace holdfast::sim::redis {
 
 namespace {
 
-constexpr std::string_view kSavesBehind = "ERR Background save already in progress";
+constexpr std::string_view kSaveInProgress = "ERR Background save already in progress";
 
 void save(Execution& run) {
-  if (run.server.disk().poll_background_save()) return run.error(kSavesBehind);
+  if (run.server.disk().poll_background_save()) return run.error(kSaveInProgress);
   if (!run.server.disk().save()) return run.error("ERR");
   run.server.update_slow_path();
   run.ok();
 }
 
 void bgsave(Execution& run) {
-  const bool schedule = run.size() == 2 && same_word(run[1], "schedule");
+  const bool schedule = run.size() == 2 && equals_lowercase(run[1], "schedule");
   if (run.size() > 1 && !schedule) return run.syntax_error();
-  if (run.server.disk().poll_background_save()) return run.error(kSavesBehind);
+  if (run.server.disk().poll_background_save()) return run.error(kSaveInProgress);
   run.server.disk().background_save();
   run.status("Background saving started");
 }
@@ -27,13 +27,13 @@ void bgsave(Execution& run) {
 void lastsave(Execution& run) { run.number(run.server.disk().last_save_second()); }
 
 void bgrewriteaof(Execution& run) {
-  const bool waits = run.in_transaction || run.server.disk().poll_background_save();
+  const bool scheduled = run.in_transaction || run.server.disk().poll_background_save();
   run.server.disk().rewrite();
-  run.status(waits ? "Background append only file rewriting scheduled"
-                   : "Background append only file rewriting started");
+  run.status(scheduled ? "Background append only file rewriting scheduled"
+                       : "Background append only file rewriting started");
 }
 
-// Nothing answers a shutdown that succeeds: the connection is closed.
+// A successful SHUTDOWN sends no reply; it closes the connection.
 void shutdown(Execution& run) {
   Shutdown::Plan plan;
   bool abort = false;
@@ -43,22 +43,23 @@ void shutdown(Execution& run) {
     plan.saves = choice;
   };
   for (std::size_t i = 1; i < run.size(); ++i) {
-    if (same_word(run[i], "nosave")) {
+    if (equals_lowercase(run[i], "nosave")) {
       saves(Shutdown::Saves::no);
-    } else if (same_word(run[i], "save")) {
+    } else if (equals_lowercase(run[i], "save")) {
       saves(Shutdown::Saves::yes);
-    } else if (same_word(run[i], "now")) {
+    } else if (equals_lowercase(run[i], "now")) {
       plan.now = true;
-    } else if (same_word(run[i], "force")) {
+    } else if (equals_lowercase(run[i], "force")) {
       plan.force = true;
-    } else if (same_word(run[i], "abort")) {
+    } else if (equals_lowercase(run[i], "abort")) {
       abort = true;
     } else {
       return run.syntax_error();
     }
   }
-  const bool says_more = plan.saves != Shutdown::Saves::when_configured || plan.now || plan.force;
-  if (illegal || (abort && says_more)) return run.syntax_error();
+  const bool has_other_options =
+      plan.saves != Shutdown::Saves::when_configured || plan.now || plan.force;
+  if (illegal || (abort && has_other_options)) return run.syntax_error();
   if (abort) {
     return run.server.shutdown().abort() ? run.ok() : run.error("ERR No shutdown in progress.");
   }
@@ -69,12 +70,12 @@ void shutdown(Execution& run) {
   if (!run.deferred) run.error("ERR Errors trying to SHUTDOWN. Check logs.");
 }
 
-constexpr std::uint32_t kShutdownFlags = kAdmin | kNotInScript | kLoading | kStale;
+constexpr std::uint32_t kShutdownFlags = kAdmin | kNoScript | kLoading | kStale;
 constexpr CommandSpec kPersistenceCommands[] = {
-    {"save", 1, kAdmin | kNotInScript | kNoMulti, 0, 0, 0, save},
-    {"bgsave", -1, kAdmin | kNotInScript, 0, 0, 0, bgsave},
+    {"save", 1, kAdmin | kNoScript | kNoMulti, 0, 0, 0, save},
+    {"bgsave", -1, kAdmin | kNoScript, 0, 0, 0, bgsave},
     {"lastsave", 1, kLoading | kStale | kFast, 0, 0, 0, lastsave},
-    {"bgrewriteaof", 1, kAdmin | kNotInScript, 0, 0, 0, bgrewriteaof},
+    {"bgrewriteaof", 1, kAdmin | kNoScript, 0, 0, 0, bgrewriteaof},
     {"shutdown", -1, kShutdownFlags | kNoMulti | kAllowBusy, 0, 0, 0, shutdown},
 };
 

@@ -1,4 +1,4 @@
-// SUBSCRIBE and its relatives, PUBLISH, PUBSUB.
+// The pub/sub commands, including sharded pub/sub.
 #include <string>
 #include <utility>
 
@@ -11,22 +11,22 @@ namespace holdfast::sim::redis {
 
 namespace {
 
-// The last confirmation is the answer, those before it go beside it. EXEC gets them all, as the
-// elements of one push, and finds places for them.
+// Sends one confirmation per channel: the last as the command's reply, the earlier ones as pushes.
+// Inside a transaction they are collected in one push, which EXEC unpacks.
 class Confirmations {
  public:
   Confirmations(Execution& run, std::string_view verb, ChannelKind kind)
       : run_(run), verb_(verb), kind_(kind) {}
   void add(Reply name) {
     const std::int64_t count = run_.server.pubsub().count(run_.session, kind_);
-    Reply said = make_push({Reply::bulk(verb_), std::move(name), Reply::number(count)});
+    Reply confirmation = make_push({Reply::bulk(verb_), std::move(name), Reply::number(count)});
     if (run_.in_transaction) {
       run_.reply.type = Reply::Type::push;
-      run_.reply.elements.push_back(std::move(said));
+      run_.reply.elements.push_back(std::move(confirmation));
       return;
     }
     if (!run_.reply.elements.empty()) run_.server.push(run_.session, std::move(run_.reply));
-    run_.reply = std::move(said);
+    run_.reply = std::move(confirmation);
   }
 
  private:
@@ -67,8 +67,8 @@ void unsubscribe(Execution& run) { unsubscribe_from(run, ChannelKind::channel); 
 void punsubscribe(Execution& run) { unsubscribe_from(run, ChannelKind::pattern); }
 void sunsubscribe(Execution& run) { unsubscribe_from(run, ChannelKind::shard); }
 
-// It travels with the stream (FID-R2, R17), or over a cluster's bus.
-void tell_others(Execution& run, bool to_shard) {
+// Forwards a message through the replication stream or, in a cluster, over the cluster bus.
+void propagate_message(Execution& run, bool to_shard) {
   Cluster* const cluster = run.server.cluster();
   if (cluster == nullptr) return run.server.propagation().publish(run.command);
   cluster->publish(run[1], run[2], to_shard);
@@ -76,23 +76,23 @@ void tell_others(Execution& run, bool to_shard) {
 
 void publish(Execution& run) {
   const std::int64_t receivers = run.server.pubsub().publish(run[1], run[2]);
-  tell_others(run, false);
+  propagate_message(run, false);
   run.number(receivers);
 }
 
 void spublish(Execution& run) {
   const std::int64_t receivers = run.server.pubsub().publish_to_shard(run[1], run[2]);
-  tell_others(run, true);
+  propagate_message(run, true);
   run.number(receivers);
 }
 
-void wrong_use(Execution& run, std::string_view subcommand) {
+void subcommand_syntax_error(Execution& run, std::string_view subcommand) {
   run.error("ERR unknown subcommand or wrong number of arguments for '" +
-            std::string(shown_word(subcommand, 128)) + "'. Try PUBSUB HELP.");
+            std::string(truncate_argument(subcommand, 128)) + "'. Try PUBSUB HELP.");
 }
 
 void list_channels(Execution& run, ChannelKind kind) {
-  if (run.size() > 3) return wrong_use(run, run[1]);
+  if (run.size() > 3) return subcommand_syntax_error(run, run[1]);
   run.array();
   for (const auto& [name, sessions] : run.server.pubsub().listeners(kind)) {
     if (run.size() == 2 || matches_glob(run[2], name)) run.element(name);
@@ -119,24 +119,25 @@ void numpat(Execution& run) {
   run.number(static_cast<std::int64_t>(patterns.size()));
 }
 
-constexpr std::uint32_t kListens = kInSubscriber | kPubSub | kNotInScript | kLoading | kStale;
-constexpr std::uint32_t kTells = kPubSub | kLoading | kStale | kFast | kReplicates;
-constexpr std::uint32_t kAsks = kPubSub | kLoading | kStale;
+constexpr std::uint32_t kSubscribeFlags =
+    kAllowSubscribed | kPubSub | kNoScript | kLoading | kStale;
+constexpr std::uint32_t kPublishFlags = kPubSub | kLoading | kStale | kFast | kMayReplicate;
+constexpr std::uint32_t kPubsubQueryFlags = kPubSub | kLoading | kStale;
 constexpr CommandSpec kPubsubCommands[] = {
-    {"subscribe", -2, kListens, 0, 0, 0, subscribe},
-    {"unsubscribe", -1, kListens, 0, 0, 0, unsubscribe},
-    {"psubscribe", -2, kListens, 0, 0, 0, psubscribe},
-    {"punsubscribe", -1, kListens, 0, 0, 0, punsubscribe},
-    {"ssubscribe", -2, kListens | kSince70, 1, -1, 1, ssubscribe},
-    {"sunsubscribe", -1, kListens | kSince70, 1, -1, 1, sunsubscribe},
-    {"publish", 3, kTells, 0, 0, 0, publish},
-    {"spublish", 3, kTells | kSince70, 1, 1, 1, spublish},
+    {"subscribe", -2, kSubscribeFlags, 0, 0, 0, subscribe},
+    {"unsubscribe", -1, kSubscribeFlags, 0, 0, 0, unsubscribe},
+    {"psubscribe", -2, kSubscribeFlags, 0, 0, 0, psubscribe},
+    {"punsubscribe", -1, kSubscribeFlags, 0, 0, 0, punsubscribe},
+    {"ssubscribe", -2, kSubscribeFlags | kSince70, 1, -1, 1, ssubscribe},
+    {"sunsubscribe", -1, kSubscribeFlags | kSince70, 1, -1, 1, sunsubscribe},
+    {"publish", 3, kPublishFlags, 0, 0, 0, publish},
+    {"spublish", 3, kPublishFlags | kSince70, 1, 1, 1, spublish},
     {"pubsub", -2, kContainer, 0, 0, 0, nullptr},
-    {"pubsub|channels", -2, kAsks, 0, 0, 0, channels},
-    {"pubsub|numsub", -2, kAsks, 0, 0, 0, numsub},
-    {"pubsub|numpat", 2, kAsks, 0, 0, 0, numpat},
-    {"pubsub|shardchannels", -2, kAsks | kSince70, 0, 0, 0, shardchannels},
-    {"pubsub|shardnumsub", -2, kAsks | kSince70, 0, 0, 0, shardnumsub},
+    {"pubsub|channels", -2, kPubsubQueryFlags, 0, 0, 0, channels},
+    {"pubsub|numsub", -2, kPubsubQueryFlags, 0, 0, 0, numsub},
+    {"pubsub|numpat", 2, kPubsubQueryFlags, 0, 0, 0, numpat},
+    {"pubsub|shardchannels", -2, kPubsubQueryFlags | kSince70, 0, 0, 0, shardchannels},
+    {"pubsub|shardnumsub", -2, kPubsubQueryFlags | kSince70, 0, 0, 0, shardnumsub},
 };
 
 }  // namespace

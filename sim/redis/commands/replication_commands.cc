@@ -1,4 +1,4 @@
-// REPLICAOF, its older name, and FAILOVER.
+// REPLICAOF, SLAVEOF and FAILOVER.
 #include <optional>
 #include <string>
 
@@ -12,19 +12,19 @@ namespace holdfast::sim::redis {
 namespace {
 
 void become_master(Execution& run) {
-  if (!run.data.master()) {
+  if (!run.data.is_master()) {
     run.server.replication().promote();
     run.server.observer().role_changed(run.server.options().node, 0);
   }
   run.ok();
 }
 
-// FID-R6 to R9, R13. A master is one of the servers of this world.
+// Implements REPLICAOF. An address outside the simulation is accepted but never connects.
 void replicaof(Execution& run) {
   if (run.server.cluster() != nullptr) {
     return run.error("ERR REPLICAOF not allowed in cluster mode.");
   }
-  if (same_word(run[1], "no") && same_word(run[2], "one")) return become_master(run);
+  if (equals_lowercase(run[1], "no") && equals_lowercase(run[2], "one")) return become_master(run);
   if (run.server.manual_failover().on()) {
     return run.error("ERR REPLICAOF not allowed while failing over.");
   }
@@ -44,33 +44,33 @@ void replicaof(Execution& run) {
   run.ok();
 }
 
-struct FailoverWords {
+struct FailoverOptions {
   std::optional<NodeAddress> to = {};
   std::optional<std::int64_t> timeout_ms = {};
   bool abort = false;
   bool force = false;
 };
 
-bool read_failover(Execution& run, FailoverWords& words) {
+bool read_failover(Execution& run, FailoverOptions& options) {
   for (std::size_t i = 1; i < run.size(); ++i) {
     const std::size_t more = run.size() - 1 - i;
-    if (same_word(run[i], "abort") && run.size() == 2) {
-      words.abort = true;
-    } else if (same_word(run[i], "timeout") && more >= 1 && !words.timeout_ms) {
+    if (equals_lowercase(run[i], "abort") && run.size() == 2) {
+      options.abort = true;
+    } else if (equals_lowercase(run[i], "timeout") && more >= 1 && !options.timeout_ms) {
       std::int64_t timeout = 0;
       if (!run.integer(++i, timeout)) return false;
       if (timeout <= 0) {
         run.error("ERR FAILOVER timeout must be greater than 0");
         return false;
       }
-      words.timeout_ms = timeout;
-    } else if (same_word(run[i], "to") && more >= 2 && !words.to) {
+      options.timeout_ms = timeout;
+    } else if (equals_lowercase(run[i], "to") && more >= 2 && !options.to) {
       std::int64_t port = 0;
       if (!run.integer32(i + 2, port)) return false;
-      words.to = NodeAddress{std::string(run[i + 1]), static_cast<std::uint16_t>(port)};
+      options.to = NodeAddress{std::string(run[i + 1]), static_cast<std::uint16_t>(port)};
       i += 2;
-    } else if (same_word(run[i], "force") && !words.force) {
-      words.force = true;
+    } else if (equals_lowercase(run[i], "force") && !options.force) {
+      options.force = true;
     } else {
       run.syntax_error();
       return false;
@@ -79,7 +79,7 @@ bool read_failover(Execution& run, FailoverWords& words) {
   return true;
 }
 
-// The replica that is to be master; null after an error answer.
+// Returns the replica to promote, or null after an error reply.
 const RedisServer* failover_target(Execution& run, const NodeAddress& address) {
   for (const Replication::ReplicaState& state : run.server.replication().replicas()) {
     if (state.replica->server().options().address() != address) continue;
@@ -97,32 +97,33 @@ void failover(Execution& run) {
         "ERR FAILOVER not allowed in cluster mode. Use CLUSTER FAILOVER command instead.");
   }
   ManualFailover& manual = run.server.manual_failover();
-  FailoverWords words;
-  if (!read_failover(run, words)) return;
-  if (words.abort) {
+  FailoverOptions options;
+  if (!read_failover(run, options)) return;
+  if (options.abort) {
     if (!manual.on()) return run.error("ERR No failover in progress.");
     manual.abort();
     return run.ok();
   }
   if (manual.on()) return run.error("ERR FAILOVER already in progress.");
-  if (!run.data.master()) return run.error("ERR FAILOVER is not valid when server is a replica.");
+  if (!run.data.is_master())
+    return run.error("ERR FAILOVER is not valid when server is a replica.");
   if (run.server.replication().replicas().empty()) {
     return run.error("ERR FAILOVER requires connected replicas.");
   }
-  if (words.force && (!words.timeout_ms || !words.to)) {
+  if (options.force && (!options.timeout_ms || !options.to)) {
     return run.error(
         "ERR FAILOVER with force option requires both a timeout and target HOST and IP.");
   }
   const RedisServer* target = nullptr;
-  if (words.to) {
-    target = failover_target(run, *words.to);
+  if (options.to) {
+    target = failover_target(run, *options.to);
     if (target == nullptr) return;
   }
-  manual.begin({target, words.timeout_ms, words.force});
+  manual.begin({target, options.timeout_ms, options.force});
   run.ok();
 }
 
-constexpr std::uint32_t kRoleFlags = kAdmin | kNotInScript | kStale;
+constexpr std::uint32_t kRoleFlags = kAdmin | kNoScript | kStale;
 constexpr CommandSpec kReplicationCommands[] = {
     {"replicaof", 3, kRoleFlags, 0, 0, 0, replicaof},
     {"slaveof", 3, kRoleFlags, 0, 0, 0, replicaof},

@@ -1,4 +1,4 @@
-// EVAL, EVALSHA and SCRIPT (FID-L2 to L4).
+// EVAL, EVALSHA and SCRIPT (conformance cases L2 to L4).
 #include "sim/redis/commands/command.h"
 #include "sim/redis/server/instance.h"
 #include "sim/redis/text/letter_case.h"
@@ -7,7 +7,7 @@ namespace holdfast::sim::redis {
 
 namespace {
 
-// How many of the arguments are keys; false after an error answer.
+// Parses `numkeys`. Returns false after an error reply.
 bool count_keys(Execution& run, std::int64_t& keys) {
   if (!run.integer(2, keys)) return false;
   if (keys > static_cast<std::int64_t>(run.size()) - 3) {
@@ -24,9 +24,9 @@ bool count_keys(Execution& run, std::int64_t& keys) {
 void eval_generic(Execution& run, bool read_only) {
   std::int64_t keys = 0;
   if (!count_keys(run, keys)) return;
-  std::string problem;
-  Script* script = run.server.scripts().load(run[1], ScriptEngine::LoadedBy::eval, problem);
-  if (script == nullptr) return run.error(problem);
+  std::string error;
+  Script* script = run.server.scripts().load(run[1], ScriptEngine::LoadedBy::eval, error);
+  if (script == nullptr) return run.error(error);
   run.server.scripts().run(*script, run.command, static_cast<std::size_t>(keys), read_only,
                            run.reply);
 }
@@ -47,10 +47,10 @@ void evalsha(Execution& run) { evalsha_generic(run, false); }
 void evalsha_ro(Execution& run) { evalsha_generic(run, true); }
 
 void script_load(Execution& run) {
-  std::string problem;
+  std::string error;
   const Script* script =
-      run.server.scripts().load(run[2], ScriptEngine::LoadedBy::script_load, problem);
-  if (script == nullptr) return run.error(problem);
+      run.server.scripts().load(run[2], ScriptEngine::LoadedBy::script_load, error);
+  if (script == nullptr) return run.error(error);
   run.bulk(script->sha);
 }
 
@@ -63,7 +63,8 @@ void script_exists(Execution& run) {
 }
 
 void script_flush(Execution& run) {
-  const bool mode = run.size() == 3 && (same_word(run[2], "async") || same_word(run[2], "sync"));
+  const bool mode =
+      run.size() == 3 && (equals_lowercase(run[2], "async") || equals_lowercase(run[2], "sync"));
   if (run.size() > 2 && !mode) {
     return run.error("ERR SCRIPT FLUSH only support SYNC|ASYNC option");
   }
@@ -71,7 +72,7 @@ void script_flush(Execution& run) {
   run.ok();
 }
 
-void not_killed(Execution& run) {
+void reply_kill_error(Execution& run) {
   if (!run.server.in_slow_script()) {
     return run.error("NOTBUSY No scripts in execution right now.");
   }
@@ -81,37 +82,34 @@ void not_killed(Execution& run) {
       "NOSAVE command.");
 }
 
-// A script is not ended by FUNCTION KILL, nor a function by SCRIPT KILL.
+// SCRIPT KILL only stops EVAL scripts, and FUNCTION KILL only stops functions.
 void kill(Execution& run, bool function) {
   ScriptEngine& scripts = run.server.scripts();
-  const bool harmless = run.server.in_slow_script() && !scripts.has_written();
-  if (harmless && scripts.running().is_function != function) {
+  const bool killable = run.server.in_slow_script() && !scripts.has_written();
+  if (killable && scripts.running().is_function != function) {
     return run.error(scripts.busy_error());
   }
   const bool killed = run.server.in_slow_script() && run.server.kill_script();
-  killed ? run.ok() : not_killed(run);
+  killed ? run.ok() : reply_kill_error(run);
 }
 void script_kill(Execution& run) { kill(run, false); }
 void function_kill(Execution& run) { kill(run, true); }
 
 constexpr CommandSpec kScriptCommands[] = {
-    {"eval", -3, kScript | kCountsKeysSecond | kNotInScript | kStale | kReplicates | kSkipsMonitor,
-     0, 0, 0, eval},
-    {"evalsha", -3,
-     kScript | kCountsKeysSecond | kNotInScript | kStale | kReplicates | kSkipsMonitor, 0, 0, 0,
-     evalsha},
-    {"eval_ro", -3,
-     kScript | kCountsKeysSecond | kNotInScript | kStale | kReads | kSkipsMonitor | kSince70, 0, 0,
-     0, eval_ro},
-    {"evalsha_ro", -3,
-     kScript | kCountsKeysSecond | kNotInScript | kStale | kReads | kSkipsMonitor | kSince70, 0, 0,
-     0, evalsha_ro},
+    {"eval", -3, kScript | kNumKeys | kNoScript | kStale | kMayReplicate | kSkipsMonitor, 0, 0, 0,
+     eval},
+    {"evalsha", -3, kScript | kNumKeys | kNoScript | kStale | kMayReplicate | kSkipsMonitor, 0, 0,
+     0, evalsha},
+    {"eval_ro", -3, kScript | kNumKeys | kNoScript | kStale | kReads | kSkipsMonitor | kSince70, 0,
+     0, 0, eval_ro},
+    {"evalsha_ro", -3, kScript | kNumKeys | kNoScript | kStale | kReads | kSkipsMonitor | kSince70,
+     0, 0, 0, evalsha_ro},
     {"script", -2, kContainer, 0, 0, 0, nullptr},
-    {"script|load", 3, kNotInScript | kStale, 0, 0, 0, script_load},
-    {"script|exists", -3, kNotInScript, 0, 0, 0, script_exists},
-    {"script|flush", -2, kNotInScript, 0, 0, 0, script_flush},
-    {"script|kill", 2, kNotInScript | kAllowBusy, 0, 0, 0, script_kill},
-    {"function|kill", 2, kNotInScript | kAllowBusy, 0, 0, 0, function_kill},
+    {"script|load", 3, kNoScript | kStale, 0, 0, 0, script_load},
+    {"script|exists", -3, kNoScript, 0, 0, 0, script_exists},
+    {"script|flush", -2, kNoScript, 0, 0, 0, script_flush},
+    {"script|kill", 2, kNoScript | kAllowBusy, 0, 0, 0, script_kill},
+    {"function|kill", 2, kNoScript | kAllowBusy, 0, 0, 0, function_kill},
 };
 
 }  // namespace

@@ -1,4 +1,4 @@
-// ROLE and TIME.
+// TIME, ROLE, MONITOR and MEMORY USAGE.
 #include <string>
 
 #include "sim/redis/commands/command.h"
@@ -42,10 +42,30 @@ void role(Execution& run) {
   run.reply.elements.push_back(Reply::array(std::move(replicas)));
 }
 
+void memory_usage(Execution& run) {
+  const Entry* entry = run.data.find(run[2]);
+  if (entry != nullptr) run.number(size_of(*entry));
+}
+
+void monitor(Execution& run) {
+  if (run.in_transaction) {
+    return run.error("ERR MONITOR isn't allowed for DENY BLOCKING client");
+  }
+  Session& session = run.client();
+  run.deferred = session.is(kMonitors);  // A repeated MONITOR gets no reply.
+  if (run.deferred) return;
+  session.modes |= kMonitors;
+  run.server.monitors().add(run.session);
+  run.ok();
+}
+
 constexpr std::uint32_t kServerFlags = kLoading | kStale | kFast;
 constexpr CommandSpec kServerCommands[] = {
     {"time", 1, kServerFlags, 0, 0, 0, time},
-    {"role", 1, kServerFlags | kNotInScript, 0, 0, 0, role},
+    {"role", 1, kServerFlags | kNoScript, 0, 0, 0, role},
+    {"monitor", 1, kAdmin | kLoading | kStale | kNoScript, 0, 0, 0, monitor},
+    {"memory", -2, kContainer, 0, 0, 0, nullptr},
+    {"memory|usage", -3, kReads, 2, 2, 1, memory_usage},
 };
 
 }  // namespace

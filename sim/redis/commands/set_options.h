@@ -1,4 +1,4 @@
-// The options of SET and GETEX, which share a parser in Redis (FID-E13, E16, E18).
+// The option parser that SET and GETEX share (conformance cases E13, E16 and E18).
 #pragma once
 
 #include <cstdint>
@@ -24,19 +24,20 @@ struct SetOptions {
   };
   std::string_view value = {};
   std::uint16_t flags = 0;
-  std::size_t ttl_from = 0;       // index of the argument that holds the time; 0: none
-  std::size_t compared_from = 0;  // of the value that IFEQ or IFNE compares with
+  std::size_t ttl_index = 0;         // Index of the expire time argument, or 0.
+  std::size_t comparison_index = 0;  // Index of the IFEQ or IFNE value, or 0.
 
   bool is(std::uint16_t flag) const { return (flags & flag) != 0; }
   bool absolute() const { return is(kExat | kPxat); }
 };
 
-enum class OptionsOf : std::uint8_t { set, getex };
+enum class SetCommandKind : std::uint8_t { set, getex };
 
-// Reads the arguments from index `first` on; false: syntax error.
-bool parse_options(const Execution& run, std::size_t first, OptionsOf command, SetOptions& options);
+// Parses the arguments starting at `first`. Returns false on a syntax error, without replying.
+bool parse_options(const Execution& run, std::size_t first, SetCommandKind command,
+                   SetOptions& options);
 
-// The absolute deadline that the options ask for; false after an error answer.
+// Computes the deadline in Unix milliseconds. Returns false after an error reply.
 bool expire_time(Execution& run, const SetOptions& options, std::int64_t& deadline_ms);
 
 }  // namespace holdfast::sim::redis

@@ -1,4 +1,4 @@
-// Sorted sets: members and scores.
+// Sorted set commands, except for range queries. Fair locks and semaphores use them.
 #include <algorithm>
 #include <cmath>
 #include <limits>
@@ -6,9 +6,8 @@
 #include <vector>
 
 #include "sim/redis/commands/command.h"
-#include "sim/redis/commands/random_count.h"
-#include "sim/redis/keys/scan.h"
-#include "sim/redis/keys/sorted_set_scores.h"
+#include "sim/redis/commands/scan.h"
+#include "sim/redis/commands/sorted_set_helpers.h"
 #include "sim/redis/text/float_text.h"
 #include "sim/redis/text/letter_case.h"
 
@@ -18,24 +17,24 @@ namespace {
 
 struct AddOptions {
   bool nx = false, xx = false, gt = false, lt = false, ch = false, incr = false;
-  std::size_t first = 2;  // of the pairs
+  std::size_t first = 2;  // Index of the first score argument.
 };
 
 AddOptions read_add_options(const Execution& run) {
   using Flag = bool AddOptions::*;
   AddOptions options;
-  struct OptionWord {
+  struct OptionName {
     std::string_view name;
     Flag option;
   };
-  constexpr OptionWord kOptionWords[] = {{"nx", &AddOptions::nx}, {"xx", &AddOptions::xx},
+  constexpr OptionName kOptionNames[] = {{"nx", &AddOptions::nx}, {"xx", &AddOptions::xx},
                                          {"gt", &AddOptions::gt}, {"lt", &AddOptions::lt},
                                          {"ch", &AddOptions::ch}, {"incr", &AddOptions::incr}};
   for (; options.first < run.size(); ++options.first) {
-    const auto* const word =
-        std::find_if(std::begin(kOptionWords), std::end(kOptionWords),
-                     [&](const OptionWord& w) { return same_word(run[options.first], w.name); });
-    if (word == std::end(kOptionWords)) break;
+    const auto* const word = std::find_if(
+        std::begin(kOptionNames), std::end(kOptionNames),
+        [&](const OptionName& w) { return equals_lowercase(run[options.first], w.name); });
+    if (word == std::end(kOptionNames)) break;
     options.*(word->option) = true;
   }
   return options;
@@ -57,19 +56,19 @@ bool check_add_options(Execution& run, const AddOptions& options) {
   return false;
 }
 
-struct Added {
+struct AddResult {
   std::int64_t added = 0;
   std::int64_t updated = 0;
-  bool refused = false;  // by NX, XX, GT or LT
+  bool skipped = false;  // NX, XX, GT or LT prevented the last update.
   bool not_a_number = false;
-  double score = 0;  // of the last one
+  double score = 0;  // The resulting score of the last member.
 };
 
 void add_one(Execution& run, Value& value, const AddOptions& options, double score,
-             std::string_view name, Added& result) {
+             std::string_view name, AddResult& result) {
   const double* old = value.sorted.score(name);
-  result.refused = old == nullptr ? options.xx : options.nx;
-  if (result.refused) return;
+  result.skipped = old == nullptr ? options.xx : options.nx;
+  if (result.skipped) return;
   if (old != nullptr && options.incr) score += *old;
   result.not_a_number = std::isnan(score);
   if (result.not_a_number) return;
@@ -79,8 +78,8 @@ void add_one(Execution& run, Value& value, const AddOptions& options, double sco
     ++result.added;
     return;
   }
-  result.refused = (options.gt && score <= *old) || (options.lt && score >= *old);
-  if (result.refused || score == *old) return;
+  result.skipped = (options.gt && score <= *old) || (options.lt && score >= *old);
+  if (result.skipped || score == *old) return;
   set_score(value, name, score, run.data.limits());
   ++result.updated;
 }
@@ -95,20 +94,20 @@ void add(Execution& run, const AddOptions& options) {
   Entry* entry = nullptr;
   if (!run.find(run[1], ValueType::sorted_set, entry)) return;
   if (entry == nullptr && options.xx) return options.incr ? void() : run.number(0);
-  Entry& set = run.data.open(run[1], ValueType::sorted_set);
-  Added result;
+  Entry& set = run.data.find_or_create(run[1], ValueType::sorted_set);
+  AddResult result;
   for (std::size_t i = 0; i < scores.size(); ++i) {
     add_one(run, set.value, options, scores[i], run[options.first + 2 * i + 1], result);
     if (result.not_a_number) return run.error("ERR resulting score is not a number (NaN)");
   }
   if (options.incr) {
-    if (!result.refused) run.real(result.score);
+    if (!result.skipped) run.real(result.score);
   } else {
     run.number(result.added + (options.ch ? result.updated : 0));
   }
   if (result.added + result.updated == 0) return;
-  run.data.changed(set, EventClass::sorted_set, options.incr ? "zincr" : "zadd");
-  run.changed_as_said(result.added + result.updated);
+  run.data.collection_modified(set, EventClass::sorted_set, options.incr ? "zincr" : "zadd");
+  run.propagate_verbatim(result.added + result.updated);
 }
 
 void zadd(Execution& run) {
@@ -130,8 +129,8 @@ void zrem(Execution& run) {
     removed += entry->value.sorted.erase(run[i]) ? 1 : 0;
   }
   if (removed > 0) {
-    run.data.changed(*entry, EventClass::sorted_set, "zrem");
-    run.changed_as_said(removed);
+    run.data.collection_modified(*entry, EventClass::sorted_set, "zrem");
+    run.propagate_verbatim(removed);
   }
   run.number(removed);
 }
@@ -162,7 +161,7 @@ void zmscore(Execution& run) {
   }
 }
 
-void show_rank(Execution& run, bool reverse) {
+void reply_rank(Execution& run, bool reverse) {
   Entry* entry = nullptr;
   if (!run.read(run[1], ValueType::sorted_set, entry) || entry == nullptr) return;
   const SortedSet& set = entry->value.sorted;
@@ -170,8 +169,8 @@ void show_rank(Execution& run, bool reverse) {
   if (rank == SortedSet::kNone) return;
   run.number(static_cast<std::int64_t>(reverse ? set.size() - 1 - rank : rank));
 }
-void zrank(Execution& run) { show_rank(run, false); }
-void zrevrank(Execution& run) { show_rank(run, true); }
+void zrank(Execution& run) { reply_rank(run, false); }
+void zrevrank(Execution& run) { reply_rank(run, true); }
 
 void pop(Execution& run, bool highest) {
   if (run.size() > 3) return run.syntax_error();
@@ -187,39 +186,13 @@ void pop(Execution& run, bool highest) {
   if (entry == nullptr || count == 0) return;
   count = std::min(count, static_cast<std::int64_t>(entry->value.sorted.size()));
   pop_members(run, *entry, highest, static_cast<std::size_t>(count),
-              [&](const SortedSet::Member& member) { show_member(run, member, true, counted); });
-  run.changed_as_said(count);
+              [&](const SortedSet::Member& member) { reply_member(run, member, true, counted); });
+  run.propagate_verbatim(count);
 }
 void zpopmin(Execution& run) { pop(run, false); }
 void zpopmax(Execution& run) { pop(run, true); }
 
-// ZRANDMEMBER key count: as SRANDMEMBER.
-void zrandmember(Execution& run) {
-  constexpr std::int64_t kMost = std::numeric_limits<std::int64_t>::max();
-  std::int64_t count = 0;
-  if (run.size() >= 3 && !run.integer_between(2, -kMost, kMost, count, {})) return;
-  const bool scores = run.size() == 4;
-  if (run.size() > 4 || (scores && !same_word(run[3], "withscores"))) return run.syntax_error();
-  if (scores && (count < -kMost / 2 || count > kMost / 2)) {
-    return run.error("ERR value is out of range");
-  }
-  Entry* entry = nullptr;
-  if (!run.read(run[1], ValueType::sorted_set, entry)) return;
-  Random& random = run.data.random();
-  if (run.size() == 2) {
-    if (entry != nullptr) run.bulk(entry->value.sorted.members().pick(random).name);
-    return;
-  }
-  run.array();
-  if (entry == nullptr || repeats_too_often(run, count)) return;
-  const MemberTable<double>& members = entry->value.sorted.members();
-  for (; count < 0; ++count) show_member(run, members.pick(random), scores, true);
-  for (const std::size_t place : members.pick_places(random, static_cast<std::size_t>(count))) {
-    show_member(run, members[place], scores, true);
-  }
-}
-
-// The compact form shows the integers that it keeps.
+// Formats a score as a listpack stores it: whole numbers become integers.
 std::string compact_score_text(double score) {
   constexpr double kLimit = 4611686018427387904.0;  // 2^62
   const bool whole = score > -kLimit && score < kLimit && score == std::trunc(score);
@@ -233,24 +206,24 @@ void zscan(Execution& run) {
   if (!read_cursor(run, 2, options.cursor)) return;
   if (!run.read(run[1], ValueType::sorted_set, entry)) return;
   if (entry != nullptr && !read_scan_options(run, 3, false, options)) return;
-  Reply& found = answer_scan(run);
+  Reply& found = begin_scan_reply(run);
   if (entry == nullptr) return;
   const SortedSet& set = entry->value.sorted;
-  const bool large = entry->value.form == Value::Form::large;
-  const auto show = [&found, large](const SortedSet::Member& member) {
+  const bool large = entry->value.large;
+  const auto emit = [&found, large](const SortedSet::Member& member) {
     found.elements.push_back(Reply::bulk(member.name));
     found.elements.push_back(Reply::bulk(large ? std::string(ScoreText(member.value).view())
                                                : compact_score_text(member.value)));
   };
-  if (large) return set_next_cursor(run, walk_members(set.members(), options, show));
+  if (large) return set_next_cursor(run, scan_members(set.members(), options, emit));
   for (std::size_t rank = 0; rank < set.size(); ++rank) {
-    if (options.takes(set[rank].name)) show(set[rank]);
+    if (options.matches(set[rank].name)) emit(set[rank]);
   }
 }
 
 constexpr CommandSpec kSortedSetCommands[] = {
-    {"zadd", -4, kWrites | kGrows | kFast, 1, 1, 1, zadd},
-    {"zincrby", 4, kWrites | kGrows | kFast, 1, 1, 1, zincrby},
+    {"zadd", -4, kWrites | kDenyOom | kFast, 1, 1, 1, zadd},
+    {"zincrby", 4, kWrites | kDenyOom | kFast, 1, 1, 1, zincrby},
     {"zrem", -3, kWrites | kFast, 1, 1, 1, zrem},
     {"zcard", 2, kReads | kFast, 1, 1, 1, zcard},
     {"zscore", 3, kReads | kFast, 1, 1, 1, zscore},
@@ -259,7 +232,6 @@ constexpr CommandSpec kSortedSetCommands[] = {
     {"zrevrank", 3, kReads | kFast, 1, 1, 1, zrevrank},
     {"zpopmin", -2, kWrites | kFast, 1, 1, 1, zpopmin},
     {"zpopmax", -2, kWrites | kFast, 1, 1, 1, zpopmax},
-    {"zrandmember", -2, kReads, 1, 1, 1, zrandmember},
     {"zscan", -3, kReads, 1, 1, 1, zscan},
 };
 

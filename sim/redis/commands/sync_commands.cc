@@ -1,4 +1,5 @@
-// SYNC, PSYNC, REPLCONF: what a replica says to its master. Servers of one world do not need them.
+// SYNC, PSYNC and REPLCONF, for real replicas that connect over TCP. Simulated replicas do not send
+// these commands.
 #include <string>
 
 #include "sim/redis/commands/command.h"
@@ -12,14 +13,14 @@ namespace {
 void begin_stream(Execution& run, bool with_id) {
   Session& client = run.client();
   if (client.is(kExternalReplica)) {
-    run.deferred = true;  // nothing is said
+    run.deferred = true;  // A repeated SYNC gets no reply.
     return;
   }
-  if (!run.data.master()) {
+  if (!run.data.is_master()) {
     return run.error("NOMASTERLINK Can't SYNC while not connected with my master");
   }
   if (!run.server.replication().add_external_replica(run.session, with_id)) {
-    return run.error("ERR the stream is for clients on sockets");
+    return run.error("ERR SYNC and PSYNC need a TCP connection; connect through 'holdfast serve'");
   }
   client.modes |= kExternalReplica;
   run.deferred = true;
@@ -27,7 +28,7 @@ void begin_stream(Execution& run, bool with_id) {
 
 void sync(Execution& run) { begin_stream(run, false); }
 
-// No history is continued: each gets the data anew.
+// Always performs a full resync.
 void psync(Execution& run) { begin_stream(run, true); }
 
 constexpr std::string_view kOptions[] = {"listening-port", "ip-address", "capa", "rdb-only",
@@ -37,12 +38,13 @@ void replconf(Execution& run) {
   if (run.size() % 2 == 0) return run.syntax_error();
   for (std::size_t i = 1; i < run.size(); i += 2) {
     bool is_known = false;
-    for (const std::string_view option : kOptions) is_known = is_known || same_word(run[i], option);
+    for (const std::string_view option : kOptions)
+      is_known = is_known || equals_lowercase(run[i], option);
     std::int64_t port = 0;
-    if (same_word(run[i], "listening-port") && !run.integer(i + 1, port)) return;
+    if (equals_lowercase(run[i], "listening-port") && !run.integer(i + 1, port)) return;
     if (is_known) continue;
-    const bool is_ack = same_word(run[i], "ack");
-    if (is_ack || same_word(run[i], "getack")) {  // neither is answered
+    const bool is_ack = equals_lowercase(run[i], "ack");
+    if (is_ack || equals_lowercase(run[i], "getack")) {  // Neither gets a reply.
       std::int64_t offset = 0;
       if (is_ack && run.integer(i + 1, offset)) {
         run.server.replication().handle_external_ack(run.session, offset);
@@ -56,11 +58,11 @@ void replconf(Execution& run) {
   run.ok();
 }
 
-constexpr std::uint32_t kSyncFlags = kAdmin | kNoMulti | kNotInScript;
+constexpr std::uint32_t kSyncFlags = kAdmin | kNoMulti | kNoScript;
 constexpr CommandSpec kSyncCommands[] = {
     {"sync", 1, kSyncFlags, 0, 0, 0, sync},
     {"psync", -3, kSyncFlags, 0, 0, 0, psync},
-    {"replconf", -1, kAdmin | kNotInScript | kLoading | kStale | kAllowBusy, 0, 0, 0, replconf},
+    {"replconf", -1, kAdmin | kNoScript | kLoading | kStale | kAllowBusy, 0, 0, 0, replconf},
 };
 
 }  // namespace

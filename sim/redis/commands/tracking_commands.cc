@@ -1,4 +1,4 @@
-// CLIENT TRACKING, CACHING, TRACKINGINFO, GETREDIR (FID-X11).
+// CLIENT TRACKING, CACHING, TRACKINGINFO and GETREDIR. The rueidislock library uses tracking.
 #include <string>
 
 #include "sim/redis/commands/command.h"
@@ -29,17 +29,17 @@ bool read_redirect(Execution& run, std::size_t at, TrackingOptions& options) {
 bool read_options(Execution& run, TrackingOptions& options) {
   for (std::size_t i = 3; i < run.size(); ++i) {
     const bool more = i + 1 < run.size();
-    if (same_word(run[i], "redirect") && more) {
+    if (equals_lowercase(run[i], "redirect") && more) {
       if (!read_redirect(run, ++i, options)) return false;
-    } else if (same_word(run[i], "bcast")) {
+    } else if (equals_lowercase(run[i], "bcast")) {
       options.broadcast = true;
-    } else if (same_word(run[i], "optin")) {
+    } else if (equals_lowercase(run[i], "optin")) {
       options.opt_in = true;
-    } else if (same_word(run[i], "optout")) {
+    } else if (equals_lowercase(run[i], "optout")) {
       options.opt_out = true;
-    } else if (same_word(run[i], "noloop")) {
+    } else if (equals_lowercase(run[i], "noloop")) {
       options.no_loop = true;
-    } else if (same_word(run[i], "prefix") && more) {
+    } else if (equals_lowercase(run[i], "prefix") && more) {
       options.prefixes.emplace_back(run[++i]);
     } else {
       run.syntax_error();
@@ -53,7 +53,7 @@ bool overlap(std::string_view one, std::string_view other) {
   return one.starts_with(other) || other.starts_with(one);
 }
 
-// Empty: they may be used.
+// Returns an error if two prefixes overlap, or an empty string.
 std::string prefix_collision(const TrackingOptions& now, const TrackingOptions& options) {
   const auto error = [](std::string_view prefix, std::string_view how, std::string_view other) {
     return "ERR Prefix '" + std::string(prefix) + "' overlaps with " + std::string(how) +
@@ -99,16 +99,16 @@ std::string conflict(const Session& session, const TrackingOptions& options) {
 void tracking(Execution& run) {
   TrackingOptions options;
   if (!read_options(run, options)) return;
-  if (same_word(run[2], "off")) {
+  if (equals_lowercase(run[2], "off")) {
     run.server.tracking().disable(run.session);
-  } else if (same_word(run[2], "on")) {
+  } else if (equals_lowercase(run[2], "on")) {
     const std::string error = conflict(run.client(), options);
     if (!error.empty()) return run.error(error);
     run.server.tracking().enable(run.session, options);
   } else {
     return run.syntax_error();
   }
-  run.server.interest().review();
+  run.server.key_notifier().update_subscriptions();
   run.ok();
 }
 
@@ -120,8 +120,8 @@ void caching(Execution& run) {
         "OPTOUT mode enabled");
   }
   TrackingOptions& options = session.extras->tracking;
-  const bool yes = same_word(run[2], "yes");
-  if (!yes && !same_word(run[2], "no")) return run.syntax_error();
+  const bool yes = equals_lowercase(run[2], "yes");
+  if (!yes && !equals_lowercase(run[2], "no")) return run.syntax_error();
   if (yes && !options.opt_in) {
     return run.error(
         "ERR CLIENT CACHING YES is only valid when tracking is enabled in OPTIN mode.");
@@ -169,7 +169,7 @@ void getredir(Execution& run) {
   run.number(on ? std::int64_t{run.client().extras->tracking.redirect} : -1);
 }
 
-constexpr std::uint32_t kFlags = kNotInScript | kLoading | kStale;
+constexpr std::uint32_t kFlags = kNoScript | kLoading | kStale;
 constexpr CommandSpec kTrackingCommands[] = {
     {"client|tracking", -3, kFlags, 0, 0, 0, tracking},
     {"client|caching", 3, kFlags, 0, 0, 0, caching},

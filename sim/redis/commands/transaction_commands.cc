@@ -1,4 +1,4 @@
-// MULTI, EXEC, DISCARD, WATCH, UNWATCH (FID-X8, X9).
+// MULTI, EXEC, DISCARD, WATCH and UNWATCH (conformance cases X8 and X9).
 #include <iterator>
 #include <utility>
 
@@ -12,7 +12,7 @@ void discard_transaction(Instance& server, SessionId id) {
   if (session.extras) session.extras->queue.clear();
   session.modes &= ~(kInMulti | kDirtyExec | kDirtyCas);
   server.watches().forget(id);
-  server.interest().review();
+  server.key_notifier().update_subscriptions();
 }
 
 namespace {
@@ -30,45 +30,47 @@ void discard(Execution& run) {
   run.ok();
 }
 
-// An answer of several confirmations takes as many places in the array.
-void add_answer(Reply answer, std::vector<Reply>& answers) {
-  if (answer.type != Reply::Type::push) return answers.push_back(std::move(answer));
-  std::move(answer.elements.begin(), answer.elements.end(), std::back_inserter(answers));
+// Appends a reply to the EXEC array. Each SUBSCRIBE confirmation becomes an element of its own.
+void append_reply(Reply reply, std::vector<Reply>& replies) {
+  if (reply.type != Reply::Type::push) return replies.push_back(std::move(reply));
+  std::move(reply.elements.begin(), reply.elements.end(), std::back_inserter(replies));
 }
 
-// The array has a place for each command; what does not find one follows it.
-void send_rest(Execution& run, std::size_t places) {
-  std::vector<Reply>& answers = run.reply.elements;
-  if (answers.size() <= places) return;
-  std::vector<Reply> rest(std::move_iterator(answers.begin() + static_cast<std::ptrdiff_t>(places)),
-                          std::move_iterator(answers.end()));
-  answers.resize(places);
+// Cuts the EXEC array to one element per command and sends the surplus after it, like Redis.
+void send_surplus_replies(Execution& run, std::size_t commands) {
+  std::vector<Reply>& replies = run.reply.elements;
+  if (replies.size() <= commands) return;
+  std::vector<Reply> rest(
+      std::move_iterator(replies.begin() + static_cast<std::ptrdiff_t>(commands)),
+      std::move_iterator(replies.end()));
+  replies.resize(commands);
   for (Reply& next : rest) {
     run.server.push(run.session, std::move(run.reply));
     run.reply = std::move(next);
   }
 }
 
-// Also when the server dies in the middle of a script.
-class AmongAnswers {
+// Collects the client's pushes in the EXEC reply while in scope. The destructor also runs if the
+// server crashes during a script.
+class PushRedirection {
  public:
-  explicit AmongAnswers(Execution& run) : server_(run.server) {
+  explicit PushRedirection(Execution& run) : server_(run.server) {
     server_.redirect_pushes_to(&run.reply.elements);
   }
-  ~AmongAnswers() { server_.redirect_pushes_to(nullptr); }
-  AmongAnswers(const AmongAnswers&) = delete;
-  AmongAnswers& operator=(const AmongAnswers&) = delete;
+  ~PushRedirection() { server_.redirect_pushes_to(nullptr); }
+  PushRedirection(const PushRedirection&) = delete;
+  PushRedirection& operator=(const PushRedirection&) = delete;
 
  private:
   Instance& server_;
 };
 
 void run_all(Execution& run, const std::vector<QueuedCommand>& queue) {
-  const AmongAnswers among(run);
+  const PushRedirection redirection(run);
   for (const QueuedCommand& queued : queue) {
-    Reply answer;
-    run.server.run_queued(run.session, *queued.spec, queued.command, answer);
-    add_answer(std::move(answer), run.reply.elements);
+    Reply reply;
+    run.server.run_queued(run.session, *queued.spec, queued.command, reply);
+    append_reply(std::move(reply), run.reply.elements);
   }
 }
 
@@ -84,36 +86,36 @@ void exec(Execution& run) {
     run.reply.type = Reply::Type::null_array;
     return discard_transaction(run.server, run.session);
   }
-  // A queued command may change the session (RESET is not queued; CLIENT KILL of itself is).
+  // Move the queue out of the session, which a queued command such as CLIENT KILL may change.
   const std::vector<QueuedCommand> queue = std::exchange(session.ensure_extras().queue, {});
   discard_transaction(run.server, run.session);
   run.array();
   run_all(run, queue);
-  send_rest(run, queue.size());
+  send_surplus_replies(run, queue.size());
 }
 
 void watch(Execution& run) {
   Session& session = run.client();
   if ((session.modes & kInMulti) != 0) return run.error("ERR WATCH inside MULTI is not allowed");
   run.ok();
-  if ((session.modes & kDirtyCas) != 0) return;  // the transaction fails anyway
+  if ((session.modes & kDirtyCas) != 0) return;  // EXEC will fail anyway.
   for (std::size_t i = 1; i < run.size(); ++i) {
     run.server.watches().add(run.session, {session.database, run[i]});
   }
-  run.server.interest().review();
+  run.server.key_notifier().update_subscriptions();
 }
 
 void unwatch(Execution& run) {
   run.server.watches().forget(run.session);
-  run.server.interest().review();
+  run.server.key_notifier().update_subscriptions();
   run.client().modes &= ~kDirtyCas;
   run.ok();
 }
 
-constexpr std::uint32_t kTransactionFlags = kNotInScript | kLoading | kStale;
+constexpr std::uint32_t kTransactionFlags = kNoScript | kLoading | kStale;
 constexpr CommandSpec kTransactionCommands[] = {
     {"multi", 1, kNotQueued | kTransactionFlags | kFast | kAllowBusy, 0, 0, 0, multi},
-    {"exec", 1, kNotQueued | kRunsQueue | kTransactionFlags, 0, 0, 0, exec},
+    {"exec", 1, kNotQueued | kExec | kTransactionFlags, 0, 0, 0, exec},
     {"discard", 1, kNotQueued | kTransactionFlags | kFast | kAllowBusy, 0, 0, 0, discard},
     {"watch", -2, kNotQueued | kTransactionFlags | kFast | kAllowBusy, 1, -1, 1, watch},
     {"unwatch", 1, kTransactionFlags | kFast | kAllowBusy, 0, 0, 0, unwatch},

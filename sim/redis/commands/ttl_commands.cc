@@ -1,4 +1,4 @@
-// Setting, showing and removing times to live.
+// Commands that set, read and remove a key's TTL.
 #include <limits>
 
 #include "sim/redis/commands/command.h"
@@ -15,12 +15,12 @@ enum class Unit : std::uint8_t { seconds, milliseconds };
 struct ExpireOptions {
   bool nx = false, xx = false, gt = false, lt = false;
 
-  // FID-E17: without a TTL the present one counts as infinite.
-  bool allow(std::int64_t present, std::int64_t wanted) const {
-    if (nx && present != kNoDeadline) return false;
-    if (xx && present == kNoDeadline) return false;
-    if (gt && (present == kNoDeadline || wanted <= present)) return false;
-    return !(lt && present != kNoDeadline && wanted >= present);
+  // Evaluates NX, XX, GT and LT. For GT and LT, a key without a TTL has an infinite TTL.
+  bool allow(std::int64_t current, std::int64_t requested) const {
+    if (nx && current != kNoDeadline) return false;
+    if (xx && current == kNoDeadline) return false;
+    if (gt && (current == kNoDeadline || requested <= current)) return false;
+    return !(lt && current != kNoDeadline && requested >= current);
   }
 };
 
@@ -30,16 +30,16 @@ bool parse_expire_options(Execution& run, ExpireOptions& options) {
     return false;
   }
   for (std::size_t i = 3; i < run.size(); ++i) {
-    if (same_word(run[i], "nx")) {
+    if (equals_lowercase(run[i], "nx")) {
       options.nx = true;
-    } else if (same_word(run[i], "xx")) {
+    } else if (equals_lowercase(run[i], "xx")) {
       options.xx = true;
-    } else if (same_word(run[i], "gt")) {
+    } else if (equals_lowercase(run[i], "gt")) {
       options.gt = true;
-    } else if (same_word(run[i], "lt")) {
+    } else if (equals_lowercase(run[i], "lt")) {
       options.lt = true;
     } else {
-      run.error("ERR Unsupported option " + std::string(shown_word(run[i])));
+      run.error("ERR Unsupported option " + std::string(truncate_argument(run[i])));
       return false;
     }
   }
@@ -73,7 +73,7 @@ bool absolute_time(Execution& run, std::int64_t base, Unit unit, std::int64_t& w
 }
 
 void propagate_deadline(Execution& run, std::int64_t when) {
-  Command* effect = run.changed_as();
+  Command* effect = run.propagate_as();
   if (effect == nullptr) return;
   effect->add("PEXPIREAT").add(run[1]).add(IntegerText(when).view());
   for (std::size_t i = 3; i < run.size(); ++i) effect->add(run[i]);
@@ -86,14 +86,14 @@ void expire_generic(Execution& run, std::int64_t base, Unit unit) {
   if (!absolute_time(run, base, unit, when)) return;
   Entry* entry = run.data.find(run[1]);
   if (entry == nullptr || !options.allow(entry->deadline_ms, when)) return run.number(0);
-  // FID-E15: in the past it deletes at once; a replica leaves that to its master.
-  if (run.data.master() && !run.data.replaying() && when <= run.data.command_ms()) {
+  // A master deletes the key if the deadline has passed. A replica waits for the master's DEL.
+  if (run.data.is_master() && !run.data.replaying() && when <= run.data.command_ms()) {
     run.data.remove(*entry);
-    run.data.touched(*entry, EventClass::generic, "del");
-    if (Command* effect = run.changed_as()) effect->add("DEL").add(run[1]);
+    run.data.signal_modified(*entry, EventClass::generic, "del");
+    if (Command* effect = run.propagate_as()) effect->add("DEL").add(run[1]);
   } else {
     run.data.set_deadline(*entry, when);
-    run.data.touched(*entry, EventClass::generic, "expire");
+    run.data.signal_modified(*entry, EventClass::generic, "expire");
     propagate_deadline(run, when);
   }
   run.number(1);
@@ -103,27 +103,27 @@ void pexpire(Execution& run) { expire_generic(run, run.data.command_ms(), Unit::
 void expireat(Execution& run) { expire_generic(run, 0, Unit::seconds); }
 void pexpireat(Execution& run) { expire_generic(run, 0, Unit::milliseconds); }
 
-// FID-E12: seconds are rounded to nearest.
-void show(Execution& run, Unit unit, bool absolute) {
-  const Entry* entry = run.data.peek(run[1]);
+// Rounds to the nearest second if `unit` is seconds (conformance case E12).
+void ttl_generic(Execution& run, Unit unit, bool absolute) {
+  const Entry* entry = run.data.read_no_touch(run[1]);
   if (entry == nullptr) return run.number(-2);
   if (entry->deadline_ms == kNoDeadline) return run.number(-1);
-  std::int64_t shown = entry->deadline_ms;
-  if (!absolute) shown -= run.data.command_ms();
-  if (shown < 0) shown = 0;
-  run.number(unit == Unit::milliseconds ? shown : (shown + 500) / 1000);
+  std::int64_t time_ms = entry->deadline_ms;
+  if (!absolute) time_ms -= run.data.command_ms();
+  if (time_ms < 0) time_ms = 0;
+  run.number(unit == Unit::milliseconds ? time_ms : (time_ms + 500) / 1000);
 }
-void ttl(Execution& run) { show(run, Unit::seconds, false); }
-void pttl(Execution& run) { show(run, Unit::milliseconds, false); }
-void expiretime(Execution& run) { show(run, Unit::seconds, true); }
-void pexpiretime(Execution& run) { show(run, Unit::milliseconds, true); }
+void ttl(Execution& run) { ttl_generic(run, Unit::seconds, false); }
+void pttl(Execution& run) { ttl_generic(run, Unit::milliseconds, false); }
+void expiretime(Execution& run) { ttl_generic(run, Unit::seconds, true); }
+void pexpiretime(Execution& run) { ttl_generic(run, Unit::milliseconds, true); }
 
 void persist(Execution& run) {
   Entry* entry = run.data.find(run[1]);
   if (entry == nullptr || entry->deadline_ms == kNoDeadline) return run.number(0);
   run.data.set_deadline(*entry, kNoDeadline);
-  run.data.touched(*entry, EventClass::generic, "persist");
-  run.changed_as_said();
+  run.data.signal_modified(*entry, EventClass::generic, "persist");
+  run.propagate_verbatim();
   run.number(1);
 }
 

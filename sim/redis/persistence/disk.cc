@@ -211,7 +211,7 @@ void Disk::set_fsync_time(Duration time) {
 // Requests exactly timed expiry cycles if their deletions would stall the server on a slow disk.
 void Disk::watch_cycles(Persistence mode, Duration fsync_time) {
   const bool waits = mode == Persistence::aof_always && fsync_time > Duration::zero();
-  server_.data().watch_removals(RemovalWitness::slow_disk, waits);
+  server_.data().set_expiry_consumer(ExpiryConsumer::slow_disk, waits);
 }
 
 void Disk::expiry_cycle_finished() { server_.wait_for_disk(); }
@@ -317,7 +317,7 @@ std::int64_t Disk::last_save_second() {
 
 void Disk::reload() {
   server_.data().reload(rdb_.keys);
-  server_.scripts().forget_libraries();
+  server_.scripts().clear_libraries();
   server_.scripts().add_libraries(rdb_.libraries);
 }
 
@@ -371,7 +371,7 @@ bool Disk::restart(Persistence mode) {
   } else if (rdb_exists_) {
     server_.load(rdb_);
     // A master skips expired keys in an RDB.
-    if (server_.data().master()) server_.data().forget_dead();
+    if (server_.data().is_master()) server_.data().discard_expired();
   }
   if (aof_enabled()) start_aof();
   server_.propagation().set_aof(aof_enabled() ? this : nullptr);

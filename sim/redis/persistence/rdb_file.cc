@@ -8,7 +8,7 @@
 #include <string_view>
 #include <utility>
 
-#include "sim/redis/keys/set_members.h"
+#include "sim/redis/store/set_members.h"
 
 namespace holdfast::sim::redis {
 

@@ -6,7 +6,7 @@
 #include <string_view>
 #include <vector>
 
-#include "sim/redis/keys/databases.h"
+#include "sim/redis/store/databases.h"
 
 namespace holdfast::sim::redis {
 

@@ -4,7 +4,7 @@
 #include <string>
 #include <vector>
 
-#include "sim/redis/keys/databases.h"
+#include "sim/redis/store/databases.h"
 
 namespace holdfast::sim::redis {
 

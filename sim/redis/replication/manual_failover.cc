@@ -15,7 +15,7 @@ void ManualFailover::reset() {
 void ManualFailover::begin(const Plan& plan) {
   on_ = true;
   plan_ = plan;
-  end_ms_ = server_.data().fresh_ms() + plan.timeout_ms.value_or(0);
+  end_ms_ = server_.data().wall_ms() + plan.timeout_ms.value_or(0);
   server_.client_pause().begin(ClientPause::Kind::writes, std::numeric_limits<std::int64_t>::max());
   schedule_check();
 }
@@ -39,7 +39,7 @@ void ManualFailover::on_check(void* self, std::uint64_t generation) {
 
 void ManualFailover::check() {
   if (RedisServer* const to = ready()) return swap_roles(*to);
-  const bool late = plan_.timeout_ms && server_.data().fresh_ms() >= end_ms_;
+  const bool late = plan_.timeout_ms && server_.data().wall_ms() >= end_ms_;
   if (!late) return schedule_check();
   RedisServer* const target =
       plan_.force ? server_.host().find_server(plan_.target->options().address()) : nullptr;

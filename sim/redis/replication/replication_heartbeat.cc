@@ -73,7 +73,7 @@ bool Replication::refuses_writes() {
   const Configuration& config = server_.config();
   const std::int64_t wanted = config.number(Setting::min_replicas_to_write);
   const bool on = wanted > 0 && config.number(Setting::min_replicas_max_lag) > 0;
-  const bool too_few = on && server_.data().master() && good() < wanted;
+  const bool too_few = on && server_.data().is_master() && good() < wanted;
   report_too_few_replicas(too_few);
   return too_few;
 }

@@ -87,8 +87,8 @@ Message& Replication::message_to(ReplicaState& state, Message::Kind kind) {
 
 void Replication::start_feeding() {
   create_backlog();
-  if (server_.data().master()) server_.propagation().set_replicas(this);
-  server_.data().watch_removals(RemovalWitness::replicas, true);
+  if (server_.data().is_master()) server_.propagation().set_replicas(this);
+  server_.data().set_expiry_consumer(ExpiryConsumer::replicas, true);
   arm_ping();
 }
 
@@ -179,7 +179,7 @@ void Replication::remove_replica(Replication& replica) {
   std::erase_if(replicas_, [&](const ReplicaState& state) { return state.replica == &replica; });
   std::erase(pending_syncs_, &replica);
   if (replicas_.empty() && external_replicas_.empty()) {
-    server_.data().watch_removals(RemovalWitness::replicas, false);
+    server_.data().set_expiry_consumer(ExpiryConsumer::replicas, false);
   }
   recount();
 }
@@ -189,7 +189,7 @@ void Replication::disconnect_replicas() {
   disconnect_external_replicas();
   std::vector<ReplicaState> replicas;
   replicas.swap(replicas_);
-  server_.data().watch_removals(RemovalWitness::replicas, false);
+  server_.data().set_expiry_consumer(ExpiryConsumer::replicas, false);
   recount();
   for (const ReplicaState& state : replicas) {
     state.replica->lose_link(false);
@@ -257,7 +257,7 @@ void Replication::handle_ack(Replication& replica, std::int64_t offset, std::int
 // Sends the client an RDB snapshot immediately and subscribes it to the replication stream.
 bool Replication::add_external_replica(SessionId session, bool with_id) {
   start_feeding();
-  server_.data().catch_up();
+  server_.data().run_due_expiry_cycles();
   const std::string file = rdb_file(server_.data().databases(), server_.scripts().libraries());
   std::string wire;
   if (with_id) {
@@ -290,7 +290,7 @@ void Replication::remove_external_replica(SessionId session) {
   std::erase_if(external_replicas_,
                 [session](const ExternalReplica& external) { return external.session == session; });
   if (replicas_.empty() && external_replicas_.empty()) {
-    server_.data().watch_removals(RemovalWitness::replicas, false);
+    server_.data().set_expiry_consumer(ExpiryConsumer::replicas, false);
   }
 }
 

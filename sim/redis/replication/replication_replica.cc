@@ -181,7 +181,7 @@ bool Replication::is_postponed(const Message& message) {
   const auto* const end = message.commands.data() + message.count;
   return std::any_of(message.commands.data(), end, [](const Command& command) {
     const CommandSpec* spec = find_command(command);
-    return spec != nullptr && (spec->flags & (kWrites | kReplicates)) != 0;
+    return spec != nullptr && (spec->flags & (kWrites | kMayReplicate)) != 0;
   });
 }
 
@@ -237,7 +237,7 @@ void Replication::adopt(const std::string& replid) {
 // Applies a full resync, which discards any data that the master does not have.
 void Replication::load(Message& message) {
   server_.data().replace(message.data->keys, history::DropCause::resync);
-  server_.scripts().forget_libraries();
+  server_.scripts().clear_libraries();
   server_.scripts().add_libraries(message.data->libraries);
   stream_database_ = message.database;
   backlog_.restart(message.offset);

@@ -6,8 +6,8 @@
 #include <utility>
 
 #include "sim/redis/scripting/lua_conversion.h"
-#include "sim/redis/scripting/lua_library.h"
-#include "sim/redis/scripting/scripting_flags.h"
+#include "sim/redis/scripting/lua_sandbox.h"
+#include "sim/redis/scripting/shebang.h"
 #include "sim/redis/text/letter_case.h"
 #include "sim/redis/text/split_words.h"
 
@@ -22,15 +22,15 @@ bool is_name(std::string_view text) {
   });
 }
 
-// The first line: "#!lua name=mylib". Empty when it is well-formed.
-std::string read_library_head(std::string_view line, std::string& name) {
+// Parses a line such as "#!lua name=mylib". Returns an error, or an empty string.
+std::string parse_library_shebang(std::string_view line, std::string& name) {
   Command words;
   if (!line.starts_with("#!")) return "ERR Missing library metadata";
   if (!split_words(line, words)) return "ERR Invalid library metadata";
   bool is_named = false;
   const std::string_view engine = words[0].substr(2);
   for (std::size_t i = 1; i < words.size(); ++i) {
-    if (!same_word(words[i].substr(0, 5), "name=")) {
+    if (!equals_lowercase(words[i].substr(0, 5), "name=")) {
       return "ERR Invalid metadata value given: " + std::string(words[i]);
     }
     if (is_named) return "ERR Invalid metadata value, name argument was given multiple times";
@@ -42,41 +42,41 @@ std::string read_library_head(std::string_view line, std::string& name) {
     return "ERR Library names can only contain letters, numbers, or underscores(_) and must be at "
            "least one character long";
   }
-  if (!same_word(engine, "lua")) return "ERR Engine '" + std::string(engine) + "' not found";
+  if (!equals_lowercase(engine, "lua")) return "ERR Engine '" + std::string(engine) + "' not found";
   return {};
 }
 
-// What is registered: by position (name, callback) or by name, in a table.
+// The arguments of redis.register_function.
 struct Registration {
   std::string name;
   std::optional<std::string> description = {};
-  std::uint32_t flags = kSaysFlags;
+  std::uint32_t flags = kHasShebang;
 };
 
-// The words of the table at the stack's top; false when one is no flag.
+// Parses the table of flag names on top of the stack. Returns false if a name is unknown.
 bool read_flags(lua_State* lua, std::uint32_t& flags) {
   if (!lua_istable(lua, -1)) return false;
   for (int i = 1;; ++i) {
     lua_rawgeti(lua, -1, i);
     const char* word = lua_type(lua, -1) == LUA_TSTRING ? lua_tostring(lua, -1) : nullptr;
-    const bool over = lua_isnil(lua, -1);
+    const bool finished = lua_isnil(lua, -1);
     lua_pop(lua, 1);
-    if (over) return true;
+    if (finished) return true;
     const std::uint32_t flag = word == nullptr ? 0 : script_flag(word);
     if (flag == 0) return false;
     flags |= flag;
   }
 }
 
-// All of it, NUL bytes too.
-std::string text_at(lua_State* lua, int index) {
+// Returns the string at `index`, including embedded NUL bytes.
+std::string string_at(lua_State* lua, int index) {
   std::size_t size = 0;
   const char* const text = lua_tolstring(lua, index, &size);
   return {text, size};
 }
 
-// Empty, or why it is refused.
-std::string_view read_named(lua_State* lua, Registration& wanted) {
+// Parses named arguments and pushes the callback. Returns an error, or an empty string.
+std::string_view read_named(lua_State* lua, Registration& registration) {
   int callback = 0;
   lua_pushnil(lua);
   while (lua_next(lua, 1) != 0) {
@@ -86,7 +86,7 @@ std::string_view read_named(lua_State* lua, Registration& wanted) {
       if (lua_isstring(lua, -1) == 0) {
         return "function_name argument given to redis.register_function must be a string";
       }
-      wanted.name = text_at(lua, -1);
+      registration.name = string_at(lua, -1);
     } else if (field == "callback") {
       if (!lua_isfunction(lua, -1)) {
         return "callback argument given to redis.register_function must be a function";
@@ -98,31 +98,31 @@ std::string_view read_named(lua_State* lua, Registration& wanted) {
         return "flags argument to redis.register_function must be a table representing function "
                "flags";
       }
-      if (!read_flags(lua, wanted.flags)) return "unknown flag given";
+      if (!read_flags(lua, registration.flags)) return "unknown flag given";
     } else if (field == "description") {
       if (lua_isstring(lua, -1) == 0) {
         return "description argument given to redis.register_function must be a string";
       }
       std::size_t size = 0;
       const char* const text = lua_tolstring(lua, -1, &size);
-      wanted.description.emplace(text, size);
+      registration.description.emplace(text, size);
     } else {
       return "unknown argument given to redis.register_function";
     }
     lua_pop(lua, 1);
   }
-  if (wanted.name.empty()) return "redis.register_function must get a function name argument";
+  if (registration.name.empty()) return "redis.register_function must get a function name argument";
   if (callback == 0) return "redis.register_function must get a callback argument";
   lua_rawgeti(lua, LUA_REGISTRYINDEX, callback);
   luaL_unref(lua, LUA_REGISTRYINDEX, callback);
   return {};
 }
 
-std::string_view read_registration(lua_State* lua, Registration& wanted) {
+std::string_view read_registration(lua_State* lua, Registration& registration) {
   const int count = lua_gettop(lua);
   if (count < 1 || count > 2) return "wrong number of arguments to redis.register_function";
   if (count == 1) {
-    if (lua_istable(lua, 1)) return read_named(lua, wanted);
+    if (lua_istable(lua, 1)) return read_named(lua, registration);
     return "calling redis.register_function with a single argument is only applicable to Lua table "
            "(representing named arguments).";
   }
@@ -132,7 +132,7 @@ std::string_view read_registration(lua_State* lua, Registration& wanted) {
   if (!lua_isfunction(lua, 2)) {
     return "second argument to redis.register_function must be a function";
   }
-  wanted.name = text_at(lua, 1);
+  registration.name = string_at(lua, 1);
   return {};
 }
 
@@ -146,7 +146,7 @@ std::string failure(lua_State* lua) {
   std::string text = "ERR Error registering functions: ";
   if (lua_istable(lua, -1)) lua_getfield(lua, -1, "err");
   if (const char* message = lua_tostring(lua, -1)) text += message;
-  lua_settop(lua, kBottom);
+  lua_settop(lua, kStackBase);
   return text;
 }
 
@@ -161,7 +161,7 @@ std::size_t FunctionLibraries::functions() const {
 Script* FunctionLibraries::find(std::string_view function) {
   for (auto& [library_name, library] : libraries_) {
     for (auto& [name, script] : library.functions) {
-      if (same_name(name, function)) return &script;
+      if (equals_ignore_case(name, function)) return &script;
     }
   }
   return nullptr;
@@ -183,38 +183,39 @@ int FunctionLibraries::register_function(lua_State* lua) {
   if (loading_ == nullptr) {
     return raise_error(lua, "redis.register_function can only be called on FUNCTION LOAD command");
   }
-  Registration wanted;
-  if (const std::string_view why = read_registration(lua, wanted); !why.empty()) {
-    return raise_error(lua, why);
+  Registration registration;
+  if (const std::string_view reason = read_registration(lua, registration); !reason.empty()) {
+    return raise_error(lua, reason);
   }
-  if (!is_name(wanted.name)) {
+  if (!is_name(registration.name)) {
     return raise_error(lua,
                        "Library names can only contain letters, numbers, or underscores(_) and "
                        "must be at least one character long");
   }
-  if (loading_->functions.contains(wanted.name)) {
+  if (loading_->functions.contains(registration.name)) {
     return raise_error(lua, "Function already exists in the library");
   }
   Script function;
-  function.sha = wanted.name;
-  function.description = std::move(wanted.description);
+  function.sha = registration.name;
+  function.description = std::move(registration.description);
   function.function = luaL_ref(lua, LUA_REGISTRYINDEX);
-  function.flags = wanted.flags;
-  function.may_last = true;
+  function.flags = registration.flags;
+  function.may_run_long = true;
   function.is_function = true;
-  loading_->functions.emplace(wanted.name, std::move(function));
+  loading_->functions.emplace(registration.name, std::move(function));
   return 0;
 }
 
-std::string FunctionLibraries::take(lua_State* lua, FunctionLibrary library, bool replace,
-                                    const std::string& name) {
+std::string FunctionLibraries::install(lua_State* lua, FunctionLibrary library, bool replace,
+                                       const std::string& name) {
   std::string error;
   if (library.functions.empty()) error = "ERR No functions registered";
   for (const auto& [function, script] : library.functions) {
-    for (const auto& [other, there] : libraries_) {
+    for (const auto& [other, existing] : libraries_) {
       if (replace && other == name) continue;
-      for (const auto& [taken, its] : there.functions) {
-        if (same_name(taken, function)) error = "ERR Function " + function + " already exists";
+      for (const auto& [existing_name, existing_script] : existing.functions) {
+        if (equals_ignore_case(existing_name, function))
+          error = "ERR Function " + function + " already exists";
       }
     }
   }
@@ -233,7 +234,7 @@ std::string FunctionLibraries::load(lua_State* lua, std::string_view code, bool 
   if (end == std::string_view::npos || code.find('\0') < end) {
     return code.starts_with("#!") ? "ERR Invalid library metadata" : "ERR Missing library metadata";
   }
-  if (std::string error = read_library_head(code.substr(0, end), name); !error.empty()) {
+  if (std::string error = parse_library_shebang(code.substr(0, end), name); !error.empty()) {
     return error;
   }
   if (!replace && libraries_.contains(name)) return "ERR Library '" + name + "' already exists";
@@ -241,17 +242,17 @@ std::string FunctionLibraries::load(lua_State* lua, std::string_view code, bool 
   if (luaL_loadbuffer(lua, body.data(), body.size(), "@user_function") != 0) {
     std::string text = "ERR Error compiling function: ";
     text += lua_tostring(lua, -1);
-    lua_settop(lua, kBottom);
+    lua_settop(lua, kStackBase);
     return text;
   }
   FunctionLibrary library;
   library.code = code;
   loading_ = &library;
-  show_globals(lua, Globals::of_loading);
-  const int status = call_bounded(lua, 0, 0);
-  show_globals(lua, Globals::all);
+  select_globals(lua, Globals::library_load);
+  const int status = call_with_memory_limit(lua, 0, 0);
+  select_globals(lua, Globals::all);
   loading_ = nullptr;
-  if (status == 0) return take(lua, std::move(library), replace, name);
+  if (status == 0) return install(lua, std::move(library), replace, name);
   release(lua, library);
   return failure(lua);
 }

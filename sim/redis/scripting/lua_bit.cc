@@ -1,19 +1,19 @@
-// The `bit` table of scripts: operations on 32-bit numbers, as LuaBitOp defines them.
+// The Lua `bit` library: 32-bit operations compatible with LuaBitOp.
 #include <algorithm>
 #include <bit>
 #include <cstdint>
 
-#include "sim/redis/scripting/lua_library.h"
+#include "sim/redis/scripting/lua_sandbox.h"
 
 namespace holdfast::sim::redis {
 
 namespace {
 
-// Rounded to the nearest, modulo 2^32: the low bits of the sum, in which the ones stand there. (So
-// does LuaBitOp, whose answers for what is too large are those of this sum, too.)
+// Rounds a number to an integer modulo 2^32. Adding the bias moves the integer into the low bits of
+// the mantissa. LuaBitOp does the same, so the results also match for very large numbers.
 std::uint32_t bits_at(lua_State* lua, int index) {
-  constexpr lua_Number kOnesAtTheEnd = 6755399441055744.0;  // 2^52 + 2^51
-  const lua_Number sum = luaL_checknumber(lua, index) + kOnesAtTheEnd;
+  constexpr lua_Number kRoundingBias = 6755399441055744.0;  // 2^52 + 2^51
+  const lua_Number sum = luaL_checknumber(lua, index) + kRoundingBias;
   return static_cast<std::uint32_t>(std::bit_cast<std::uint64_t>(sum));
 }
 
@@ -25,7 +25,7 @@ int push_bits(lua_State* lua, std::uint32_t bits) {
 template <class Operation>
 int fold(lua_State* lua, Operation operation) {
   std::uint32_t bits = bits_at(lua, 1);
-  // From the last one on: of several that are none, LuaBitOp names that.
+  // Iterate backwards like LuaBitOp, so that an error names the last invalid argument.
   for (int i = lua_gettop(lua); i > 1; --i) bits = operation(bits, bits_at(lua, i));
   return push_bits(lua, bits);
 }
@@ -64,13 +64,15 @@ int bit_bswap(lua_State* lua) {
                    (bits << 24) | ((bits & 0xff00U) << 8) | ((bits >> 8) & 0xff00U) | (bits >> 24));
 }
 
-// Negative digit counts ask for capitals.
+// A negative digit count selects upper case.
 int bit_tohex(lua_State* lua) {
   std::uint32_t bits = bits_at(lua, 1);
-  // In 64 bits: the smallest 32-bit number has no counterpart (CVE-2024-31449).
-  const std::int64_t asked = lua_gettop(lua) < 2 ? 8 : static_cast<std::int32_t>(bits_at(lua, 2));
-  const char* digits = asked < 0 ? "0123456789ABCDEF" : "0123456789abcdef";
-  const auto count = static_cast<int>(std::min<std::int64_t>(asked < 0 ? -asked : asked, 8));
+  // Use 64 bits, because negating INT32_MIN would overflow (CVE-2024-31449).
+  const std::int64_t requested =
+      lua_gettop(lua) < 2 ? 8 : static_cast<std::int32_t>(bits_at(lua, 2));
+  const char* digits = requested < 0 ? "0123456789ABCDEF" : "0123456789abcdef";
+  const auto count =
+      static_cast<int>(std::min<std::int64_t>(requested < 0 ? -requested : requested, 8));
   char text[8];
   for (int i = count; --i >= 0; bits >>= 4) text[i] = digits[bits & 15];
   lua_pushlstring(lua, text, static_cast<std::size_t>(count));

@@ -5,8 +5,8 @@
 #include <cstdlib>
 #include <limits>
 
-#include "sim/redis/scripting/lua_library.h"
-#include "sim/redis/scripting/scripting.h"
+#include "sim/redis/scripting/lua_sandbox.h"
+#include "sim/redis/scripting/script_engine.h"
 #include "sim/redis/server/instance.h"
 #include "sim/redis/text/integer_text.h"
 
@@ -14,11 +14,11 @@ namespace holdfast::sim::redis {
 
 namespace {
 
-bool errors_are_placed(lua_State* lua) {
+bool prefixes_error_location(lua_State* lua) {
   return engine_of(lua).server().version().script_texts->prefix_location;
 }
 
-constexpr int kDeepest = 64;
+constexpr int kMaxReplyDepth = 64;
 
 std::string_view text_at(lua_State* lua, int index) {
   std::size_t length = 0;
@@ -26,7 +26,7 @@ std::string_view text_at(lua_State* lua, int index) {
   return {text, length};
 }
 
-// FID-L7: truncated toward zero; what does not fit is the smallest integer, as on x86-64.
+// Truncates toward zero. A number out of range becomes INT64_MIN, as on x86-64.
 std::int64_t truncated(lua_Number number) {
   constexpr lua_Number kLimit = 9223372036854775808.0;
   if (!(number > -kLimit && number < kLimit)) return std::numeric_limits<std::int64_t>::min();
@@ -38,7 +38,7 @@ void take_text(lua_State* lua, Reply::Type type, Reply& reply) {
   reply.text.assign(text_at(lua, -1));
 }
 
-// Of what a line of the protocol holds.
+// Like take_text(), but replaces CR and LF, which a single-line RESP reply cannot contain.
 void take_line(lua_State* lua, Reply::Type type, Reply& reply) {
   take_text(lua, type, reply);
   for (char& letter : reply.text) {
@@ -48,19 +48,16 @@ void take_line(lua_State* lua, Reply::Type type, Reply& reply) {
 
 void make_reply_at(lua_State* lua, Reply& reply, int depth);
 
-// Tables with such a field are no arrays; the first of them that is there, and is of this Lua type,
-// says what the table is. Each gets the field's value at the stack's top.
+// A field such as `err` or `map` that selects the reply type of a Lua table. The first field that
+// is present with the right Lua type wins. `take` finds the field's value on top of the stack.
 struct ReplyField {
   const char* name;
   int type;
-  bool (*take)(lua_State* lua, Reply& reply, int depth);  // false: it is not that after all
+  bool (*take)(lua_State* lua, Reply& reply, int depth);  // Returns false for a malformed value.
 };
 
 bool take_error(lua_State* lua, Reply& reply, int) {
   take_line(lua, Reply::Type::error, reply);
-  lua_getfield(lua, -2, kCountedMark);
-  if (lua_toboolean(lua, -1) != 0) engine_of(lua).server().statistics().counted_already();
-  lua_pop(lua, 1);
   return true;
 }
 
@@ -135,7 +132,7 @@ void make_array(lua_State* lua, Reply& reply, int depth) {
 }
 
 void make_table_reply(lua_State* lua, Reply& reply, int depth) {
-  if (depth == kDeepest || lua_checkstack(lua, 8) == 0) {
+  if (depth == kMaxReplyDepth || lua_checkstack(lua, 8) == 0) {
     reply = Reply::error("ERR reached lua stack limit");
     return;
   }
@@ -172,11 +169,11 @@ void make_reply_at(lua_State* lua, Reply& reply, int depth) {
       make_table_reply(lua, reply, depth);
       break;
     default:
-      break;  // nil, functions: null
+      break;  // All other types become a nil reply.
   }
 }
 
-// {name = the value at the top}
+// Replaces the value on top of the stack with the table {name = value}.
 void wrap_reply(lua_State* lua, const char* name) {
   lua_createtable(lua, 0, 1);
   lua_insert(lua, -2);
@@ -184,9 +181,9 @@ void wrap_reply(lua_State* lua, const char* name) {
 }
 
 void push_elements(lua_State* lua, const Reply& reply) {
-  // Redis makes no room beforehand, which shows in `#` of a table with nils (RESP3 has them).
-  const std::size_t room = engine_of(lua).resp3() ? 0 : reply.elements.size();
-  lua_createtable(lua, static_cast<int>(room), 0);
+  // Redis does not preallocate the table. That changes `#` if the table has nils, as in RESP3.
+  const std::size_t capacity = engine_of(lua).resp3() ? 0 : reply.elements.size();
+  lua_createtable(lua, static_cast<int>(capacity), 0);
   for (std::size_t i = 0; i < reply.elements.size(); ++i) {
     push_reply(lua, reply.elements[i]);
     lua_rawseti(lua, -2, static_cast<int>(i + 1));
@@ -249,7 +246,7 @@ void push_reply(lua_State* lua, const Reply& reply) {
     case Reply::Type::push:
       push_elements(lua, reply);
       break;
-    // After redis.setresp(3) alone.
+    // The remaining types occur only after redis.setresp(3).
     case Reply::Type::boolean:
       lua_pushboolean(lua, static_cast<int>(reply.integer));
       break;
@@ -283,7 +280,7 @@ bool add_argument(lua_State* lua, int index, Command& command) {
   }
   if (type != LUA_TNUMBER) return false;
   const lua_Number number = lua_tonumber(lua, index);
-  constexpr lua_Number kPlain = 1e17;  // up to here %.17g writes whole numbers as digits
+  constexpr lua_Number kPlain = 1e17;  // Below this, %.17g prints integers without an exponent.
   if (number > -kPlain && number < kPlain && number == std::trunc(number) &&
       !(number == 0 && std::signbit(number))) {
     command.add(IntegerText(static_cast<std::int64_t>(number)).view());
@@ -295,13 +292,14 @@ bool add_argument(lua_State* lua, int index, Command& command) {
   return true;
 }
 
-void push_error(lua_State* lua, std::string_view text, bool coded) {
+void push_error(lua_State* lua, std::string_view text, bool has_code) {
   lua_createtable(lua, 0, 3);
-  lua_Debug place{};
-  if (!coded && !errors_are_placed(lua)) {
+  lua_Debug position{};
+  if (!has_code && !prefixes_error_location(lua)) {
     lua_pushliteral(lua, "ERR ");
-  } else if (!coded && lua_getstack(lua, 1, &place) != 0 && lua_getinfo(lua, "Sl", &place) != 0) {
-    lua_pushfstring(lua, "%s: %d: ", place.source, place.currentline);
+  } else if (!has_code && lua_getstack(lua, 1, &position) != 0 &&
+             lua_getinfo(lua, "Sl", &position) != 0) {
+    lua_pushfstring(lua, "%s: %d: ", position.source, position.currentline);
   } else {
     lua_pushliteral(lua, "");
   }
@@ -311,12 +309,12 @@ void push_error(lua_State* lua, std::string_view text, bool coded) {
 }
 
 int raise_pushed_error(lua_State* lua) {
-  if (errors_are_placed(lua)) lua_getfield(lua, -1, "err");
+  if (prefixes_error_location(lua)) lua_getfield(lua, -1, "err");
   return lua_error(lua);
 }
 
 int raise_error(lua_State* lua, std::string_view text) {
-  push_error(lua, text, errors_are_placed(lua));
+  push_error(lua, text, prefixes_error_location(lua));
   return raise_pushed_error(lua);
 }
 

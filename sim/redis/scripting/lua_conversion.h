@@ -1,4 +1,4 @@
-// Between replies and Lua values (FID-L6, L7, L8).
+// Conversions between Redis replies and Lua values (conformance cases L6 to L8).
 #pragma once
 
 #include <lua.hpp>
@@ -8,23 +8,19 @@
 
 namespace holdfast::sim::redis {
 
-// The field of an error table that says that INFO errorstats knows of it.
-inline constexpr const char* kCountedMark = "ignore_error_stats_update";
-
-// Pushes what redis.call returns for a reply. An error becomes a table with the field err.
+// Pushes the Lua value for a reply. An error becomes a table with an `err` field.
 void push_reply(lua_State* lua, const Reply& reply);
 
-// Makes the reply that Redis sends for the value at the stack's top.
+// Converts the value on top of the stack to a reply.
 void make_reply(lua_State* lua, Reply& reply);
 
-// Adds the value at `index` as a command's argument; false when it is neither string nor number.
+// Appends the value at `index` to the command. Returns false unless it is a string or number.
 bool add_argument(lua_State* lua, int index, Command& command);
 
-// Pushes {err = text}: with the code that the text begins with when `coded`, else with ERR (6.2:
-// with the place in the script).
-void push_error(lua_State* lua, std::string_view text, bool coded);
-// Raises it: as such a table, or (6.2) as the text alone. Does not return.
+// Pushes {err = text}. Unless `has_code`, prefixes "ERR" or, in Redis 6.2, the script location.
+void push_error(lua_State* lua, std::string_view text, bool has_code);
+// Raises an error table or, in Redis 6.2, a plain string. Does not return.
 int raise_error(lua_State* lua, std::string_view text);
-int raise_pushed_error(lua_State* lua);  // that at the stack's top
+int raise_pushed_error(lua_State* lua);  // Raises the error on top of the stack.
 
 }  // namespace holdfast::sim::redis

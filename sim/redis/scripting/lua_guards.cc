@@ -1,4 +1,4 @@
-// Lua 5.1's own libraries trust their callers: some arguments would end the process.
+// Wrappers for Lua 5.1 library functions that a script could use to crash or hang the simulator.
 #include <algorithm>
 #include <bit>
 #include <cstdint>
@@ -6,16 +6,16 @@
 #include <limits>
 #include <string_view>
 
-#include "sim/redis/scripting/lua_library.h"
+#include "sim/redis/scripting/lua_sandbox.h"
 #include "sim/redis/scripting/pattern_search.h"
-#include "sim/redis/scripting/scripting.h"
+#include "sim/redis/scripting/script_engine.h"
 #include "sim/redis/scripting/slow_script.h"
 
 namespace holdfast::sim::redis {
 
 namespace {
 
-// unpack(list, first, last), whose count of results may be more than an int holds.
+// Implements unpack(list, first, last) without overflowing the result count.
 int unpack_list(lua_State* lua) {
   luaL_checktype(lua, 1, LUA_TTABLE);
   const std::int64_t first = luaL_optint(lua, 2, 1);
@@ -31,28 +31,28 @@ int unpack_list(lua_State* lua) {
   return static_cast<int>(count);
 }
 
-// Where find and match begin: their third argument, negative from the end.
-std::size_t first_place(lua_State* lua, std::string_view subject) {
+// Returns the zero-based start offset given by the third argument of string.find or string.match.
+std::size_t start_position(lua_State* lua, std::string_view subject) {
   const auto size = static_cast<std::int64_t>(subject.size());
-  std::int64_t place = luaL_optint(lua, 3, 1);
-  if (place < 0) place += size + 1;
-  return static_cast<std::size_t>(std::clamp<std::int64_t>(place - 1, 0, size));
+  std::int64_t position = luaL_optint(lua, 3, 1);
+  if (position < 0) position += size + 1;
+  return static_cast<std::size_t>(std::clamp<std::int64_t>(position - 1, 0, size));
 }
 
-std::size_t most_replacements(lua_State* lua, std::string_view subject) {
+std::size_t max_replacements(lua_State* lua, std::string_view subject) {
   const auto all = static_cast<int>(subject.size() + 1);
   return static_cast<std::size_t>(std::max(0, luaL_optint(lua, 4, all)));
 }
 
 enum class Search : std::uint8_t { find, match, gmatch, gsub };
 
-// A real server serves nobody while it searches; here the others go on meanwhile. What needs longer
-// than a script that is taken for endless never ends; the rest Lua's own matcher does in a moment.
-void search_slowly(lua_State* lua, std::string_view subject, std::string_view pattern,
-                   Search what) {
+// Advances simulated time by the cost of a pattern search, so that other nodes keep running. A
+// search longer than kEndlessSteps is treated as endless and lasts until the script is killed.
+void charge_search_time(lua_State* lua, std::string_view subject, std::string_view pattern,
+                        Search what) {
   ScriptEngine& engine = engine_of(lua);
-  // It has found the function without naming it: its server cannot let others go on.
-  if (!engine.running().may_last) luaL_error(lua, "pattern too complex");
+  // The script hid the function's name from may_loop(), so it cannot be suspended.
+  if (!engine.running().may_run_long) luaL_error(lua, "pattern too complex");
   std::uint64_t steps = 0;
   const auto on_steps = [&] {
     do {
@@ -61,33 +61,33 @@ void search_slowly(lua_State* lua, std::string_view subject, std::string_view pa
   };
   PatternSearch search(subject, pattern, what != Search::gmatch, on_steps);
   if (what == Search::gmatch || what == Search::gsub) {
-    search.find_all(what == Search::gsub ? most_replacements(lua, subject) : subject.size() + 1);
+    search.find_all(what == Search::gsub ? max_replacements(lua, subject) : subject.size() + 1);
   } else {
-    search.find(first_place(lua, subject));
+    search.find(start_position(lua, subject));
   }
 }
 
-// string.find of what stands for itself, in one pass. Lua's own begins anew at each letter.
+// Implements a plain string.find in linear time. Lua's version is quadratic.
 int find_text(lua_State* lua, std::string_view subject, std::string_view text) {
-  constexpr std::int64_t kLettersOfAnInstruction = 8;
+  constexpr std::int64_t kBytesPerInstruction = 8;
   engine_of(lua).count_work(
-      lua, static_cast<std::int64_t>(subject.size() + text.size()) / kLettersOfAnInstruction);
-  const std::string_view rest = subject.substr(first_place(lua, subject));
+      lua, static_cast<std::int64_t>(subject.size() + text.size()) / kBytesPerInstruction);
+  const std::string_view rest = subject.substr(start_position(lua, subject));
   const void* const found = memmem(rest.data(), rest.size(), text.data(), text.size());
   if (found == nullptr) {
     lua_pushnil(lua);
     return 1;
   }
-  const std::ptrdiff_t place = static_cast<const char*>(found) - subject.data();
-  lua_pushinteger(lua, place + 1);
-  lua_pushinteger(lua, place + static_cast<std::ptrdiff_t>(text.size()));
+  const std::ptrdiff_t position = static_cast<const char*>(found) - subject.data();
+  lua_pushinteger(lua, position + 1);
+  lua_pushinteger(lua, position + static_cast<std::ptrdiff_t>(text.size()));
   return 2;
 }
 
-// The matcher calls itself for each repetition that a pattern asks for.
+// Wraps find, match, gmatch and gsub. Limits repetitions, because Lua's matcher recurses on each.
 int match_pattern(lua_State* lua) {
-  constexpr std::ptrdiff_t kMostRepetitions = 10'000;
-  constexpr double kAtOnce = 1'000'000;  // steps: some milliseconds
+  constexpr std::ptrdiff_t kMaxRepetitions = 10'000;
+  constexpr double kMaxUnchargedSteps = 1'000'000;  // This takes a few milliseconds.
   std::size_t subject_length = 0;
   std::size_t length = 0;
   const char* const subject = lua_tolstring(lua, 1, &subject_length);
@@ -96,28 +96,29 @@ int match_pattern(lua_State* lua) {
   const auto repeats = [](char letter) {
     return letter == '*' || letter == '+' || letter == '-' || letter == '?';
   };
-  if (length > kMostRepetitions &&
-      std::count_if(pattern.begin(), pattern.end(), repeats) > kMostRepetitions) {
+  if (length > kMaxRepetitions &&
+      std::count_if(pattern.begin(), pattern.end(), repeats) > kMaxRepetitions) {
     return luaL_error(lua, "pattern too complex");
   }
   const auto what = static_cast<Search>(lua_tointeger(lua, lua_upvalueindex(2)));
-  constexpr std::size_t kLongest = 100'000;
-  constexpr std::size_t kLong = 64;
+  constexpr std::size_t kMaxPatternLength = 100'000;
+  constexpr std::size_t kLongNeedle = 64;
   const bool is_plain =
       what == Search::find &&
       (lua_toboolean(lua, 4) != 0 || pattern.find_first_of("^$*+?.([%-") == pattern.npos);
-  if (is_plain && subject != nullptr && length > kLong) {
+  if (is_plain && subject != nullptr && length > kLongNeedle) {
     return find_text(lua, {subject, subject_length}, pattern);
   }
-  if (length > kLongest) return luaL_error(lua, "pattern too complex");
+  if (length > kMaxPatternLength) return luaL_error(lua, "pattern too complex");
   if (subject != nullptr && text != nullptr && !is_plain &&
-      PatternSearch::may_exceed({subject, subject_length}, pattern, kAtOnce)) {
-    search_slowly(lua, {subject, subject_length}, pattern, what);
+      PatternSearch::may_exceed({subject, subject_length}, pattern, kMaxUnchargedSteps)) {
+    charge_search_time(lua, {subject, subject_length}, pattern, what);
   }
-  return lua_tocfunction(lua, lua_upvalueindex(1))(lua);  // in this frame, whose name errors tell
+  // Call the original directly, so that its errors name the right function.
+  return lua_tocfunction(lua, lua_upvalueindex(1))(lua);
 }
 
-// Lua's own goes round as often when there is nothing to repeat.
+// Wraps string.rep, which would loop up to 2^31 times even for an empty string.
 int repeat_text(lua_State* lua) {
   std::size_t length = 0;
   luaL_checklstring(lua, 1, &length);
@@ -127,17 +128,17 @@ int repeat_text(lua_State* lua) {
   return 1;
 }
 
-// upper, lower, reverse: the result is often there already, so that no memory tells of the work.
-int go_through_text(lua_State* lua) {
-  constexpr std::int64_t kLettersOfAnInstruction = 8;
+// Charges time for upper, lower and reverse, which allocate nothing if the result is interned.
+int charged_string_function(lua_State* lua) {
+  constexpr std::int64_t kBytesPerInstruction = 8;
   std::size_t length = 0;
   luaL_checklstring(lua, 1, &length);
-  engine_of(lua).count_work(lua, static_cast<std::int64_t>(length) / kLettersOfAnInstruction);
+  engine_of(lua).count_work(lua, static_cast<std::int64_t>(length) / kBytesPerInstruction);
   return lua_tocfunction(lua, lua_upvalueindex(1))(lua);
 }
 
-// Functions of `table` that go through all of it: insert and remove when they are told a place.
-int go_through_table(lua_State* lua) {
+// Charges time for table.sort, table.concat, and insert or remove at a given position.
+int charged_table_function(lua_State* lua) {
   const bool sorts = lua_toboolean(lua, lua_upvalueindex(2)) != 0;
   const bool is_long =
       lua_istable(lua, 1) && lua_gettop(lua) > lua_tointeger(lua, lua_upvalueindex(3));
@@ -150,20 +151,20 @@ int go_through_table(lua_State* lua) {
   return lua_tocfunction(lua, lua_upvalueindex(1))(lua);
 }
 
-// Lua calls it where the error is raised. When the script is being ended that is inside the hook,
-// where no other is called: a handler that goes round would do so for ever.
-int handle_error(lua_State* lua) {
-  if (engine_of(lua).is_ending()) return 1;
+// Calls the xpcall handler unless the script is being aborted. The abort is raised inside the count
+// hook, where hooks are disabled, so nothing could stop a handler that loops.
+int guarded_error_handler(lua_State* lua) {
+  if (engine_of(lua).is_aborting()) return 1;
   lua_pushvalue(lua, lua_upvalueindex(1));
   lua_insert(lua, 1);
   lua_call(lua, 1, 1);
   return 1;
 }
 
-int call_with_handler(lua_State* lua) {  // xpcall(function, handler)
+int call_with_handler(lua_State* lua) {  // Implements xpcall(function, handler).
   luaL_checkany(lua, 2);
   lua_settop(lua, 2);
-  lua_pushcclosure(lua, handle_error, 1);
+  lua_pushcclosure(lua, guarded_error_handler, 1);
   lua_insert(lua, 1);
   const int status = lua_pcall(lua, 0, LUA_MULTRET, 1);
   lua_pushboolean(lua, status == 0 ? 1 : 0);
@@ -173,18 +174,18 @@ int call_with_handler(lua_State* lua) {  // xpcall(function, handler)
 
 }  // namespace
 
-void count_written(lua_State* lua, std::size_t bytes) {
-  constexpr std::size_t kMost = std::size_t{256} << 20;
-  constexpr int kInstructionsOfAValue = 10;
-  engine_of(lua).count_work(lua, kInstructionsOfAValue);
-  if (bytes > kMost) luaL_error(lua, "not enough memory");
+void charge_encoded_value(lua_State* lua, std::size_t bytes) {
+  constexpr std::size_t kMax = std::size_t{256} << 20;
+  constexpr int kInstructionsPerValue = 10;
+  engine_of(lua).count_work(lua, kInstructionsPerValue);
+  if (bytes > kMax) luaL_error(lua, "not enough memory");
 }
 
 void guard_functions(lua_State* lua) {
   lua_register(lua, "unpack", unpack_list);
   lua_register(lua, "xpcall", call_with_handler);
   lua_getglobal(lua, "string");
-  constexpr const char* kSearches[] = {"find", "match", "gmatch", "gsub"};  // as in Search
+  constexpr const char* kSearches[] = {"find", "match", "gmatch", "gsub"};  // In enum Search order.
   for (int i = 0; i < 4; ++i) {
     lua_getfield(lua, -1, kSearches[i]);
     lua_pushinteger(lua, i);
@@ -197,18 +198,18 @@ void guard_functions(lua_State* lua) {
     lua_setfield(lua, -2, name);
   };
   guard("rep", repeat_text);
-  for (const char* const name : {"upper", "lower", "reverse"}) guard(name, go_through_text);
+  for (const char* const name : {"upper", "lower", "reverse"}) guard(name, charged_string_function);
   lua_getglobal(lua, "table");
   struct TableFunction {
     const char* name;
-    int arguments;  // with more of them it goes through all
+    int arguments;  // A call with more arguments than this traverses the whole table.
   };
   for (const auto& [name, arguments] :
        {TableFunction{"insert", 2}, {"remove", 1}, {"concat", 0}, {"sort", 0}}) {
     lua_getfield(lua, -1, name);
     lua_pushboolean(lua, std::string_view(name) == "sort" ? 1 : 0);
     lua_pushinteger(lua, arguments);
-    lua_pushcclosure(lua, go_through_table, 3);
+    lua_pushcclosure(lua, charged_table_function, 3);
     lua_setfield(lua, -2, name);
   }
   lua_pop(lua, 2);

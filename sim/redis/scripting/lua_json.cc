@@ -1,18 +1,18 @@
-// The `cjson` table of scripts: encode, decode and their settings. Written for it rather than taken
-// from a library: scripts see lua-cjson's own texts of errors, its order of keys, its numbers.
+// The Lua `cjson` library. It matches the errors, key order and number format of lua-cjson. Unlike
+// lua-cjson, it charges its output to the script's time and memory limits.
 #include "sim/redis/scripting/lua_json.h"
 
 #include <cstdio>
 #include <new>
 
-#include "sim/redis/scripting/lua_library.h"
-#include "sim/redis/scripting/scripting.h"
+#include "sim/redis/scripting/lua_sandbox.h"
+#include "sim/redis/scripting/script_engine.h"
 
 namespace holdfast::sim::redis {
 
 namespace {
 
-// Those of the table that the running function belongs to.
+// Returns the settings of the cjson instance that the running function belongs to.
 JsonSettings& json_settings(lua_State* lua) {
   auto& settings = *static_cast<JsonSettings*>(lua_touserdata(lua, lua_upvalueindex(1)));
   const std::uint64_t now = engine_of(lua).generation();
@@ -39,26 +39,27 @@ int json_decode(lua_State* lua) {
   return 1;
 }
 
-// -- settings: each takes new values, or nil to keep them, and answers what they are
-JsonSettings& open_json(lua_State* lua, int arguments) {
+// Checks the argument count of a settings function. Each such function takes new values, or nil for
+// no change, and returns the current values.
+JsonSettings& settings_for_call(lua_State* lua, int arguments) {
   luaL_argcheck(lua, lua_gettop(lua) <= arguments, arguments + 1, "found too many arguments");
   lua_settop(lua, arguments);
   return json_settings(lua);
 }
 
-int json_integer(lua_State* lua, int argument, int& setting, int least, int most) {
+int json_integer(lua_State* lua, int argument, int& setting, int minimum, int limit) {
   if (!lua_isnil(lua, argument)) {
     const auto value = static_cast<int>(luaL_checkinteger(lua, argument));
     char message[64];
-    std::snprintf(message, sizeof message, "expected integer between %d and %d", least, most);
-    luaL_argcheck(lua, least <= value && value <= most, 1, message);
+    std::snprintf(message, sizeof message, "expected integer between %d and %d", minimum, limit);
+    luaL_argcheck(lua, minimum <= value && value <= limit, 1, message);
     setting = value;
   }
   lua_pushinteger(lua, setting);
   return 1;
 }
 
-// One of the words, of which the first two are false and true.
+// Updates an enumerated setting. The first two `words` are equivalent to false and true.
 int json_choice(lua_State* lua, int argument, int& setting, const char* const words[]) {
   if (lua_isboolean(lua, argument)) {
     setting = lua_toboolean(lua, argument);
@@ -69,37 +70,37 @@ int json_choice(lua_State* lua, int argument, int& setting, const char* const wo
   return 1;
 }
 
-constexpr int kJsonMost = 2'147'483'647;
+constexpr int kJsonMaxSetting = 2'147'483'647;
 constexpr const char* kJsonOffOn[] = {"off", "on", nullptr};
 constexpr const char* kJsonOffOnNull[] = {"off", "on", "null", nullptr};
 
 int encode_sparse_array(lua_State* lua) {
-  JsonSettings& settings = open_json(lua, 3);
+  JsonSettings& settings = settings_for_call(lua, 3);
   json_choice(lua, 1, settings.sparse_convert, kJsonOffOn);
-  json_integer(lua, 2, settings.sparse_ratio, 0, kJsonMost);
-  json_integer(lua, 3, settings.sparse_safe, 0, kJsonMost);
+  json_integer(lua, 2, settings.sparse_ratio, 0, kJsonMaxSetting);
+  json_integer(lua, 3, settings.sparse_safe, 0, kJsonMaxSetting);
   return 3;
 }
 int encode_max_depth(lua_State* lua) {
-  return json_integer(lua, 1, open_json(lua, 1).encode_max_depth, 1, kJsonMost);
+  return json_integer(lua, 1, settings_for_call(lua, 1).encode_max_depth, 1, kJsonMaxSetting);
 }
 int decode_max_depth(lua_State* lua) {
-  return json_integer(lua, 1, open_json(lua, 1).decode_max_depth, 1, kJsonMost);
+  return json_integer(lua, 1, settings_for_call(lua, 1).decode_max_depth, 1, kJsonMaxSetting);
 }
 int encode_number_precision(lua_State* lua) {
-  return json_integer(lua, 1, open_json(lua, 1).precision, 1, 14);
+  return json_integer(lua, 1, settings_for_call(lua, 1).precision, 1, 14);
 }
 int encode_keep_buffer(lua_State* lua) {
-  return json_choice(lua, 1, open_json(lua, 1).keep_buffer, kJsonOffOn);
+  return json_choice(lua, 1, settings_for_call(lua, 1).keep_buffer, kJsonOffOn);
 }
 int encode_invalid_numbers(lua_State* lua) {
-  return json_choice(lua, 1, open_json(lua, 1).encode_invalid, kJsonOffOnNull);
+  return json_choice(lua, 1, settings_for_call(lua, 1).encode_invalid, kJsonOffOnNull);
 }
 int decode_invalid_numbers(lua_State* lua) {
-  return json_choice(lua, 1, open_json(lua, 1).decode_invalid, kJsonOffOn);
+  return json_choice(lua, 1, settings_for_call(lua, 1).decode_invalid, kJsonOffOn);
 }
 
-// Another such table with settings of its own.
+// Implements cjson.new(), which returns an instance with its own settings.
 int new_json(lua_State* lua) {
   push_json_library(lua);
   return 1;

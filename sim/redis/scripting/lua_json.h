@@ -1,5 +1,4 @@
-// The two directions of the `cjson` table, as lua-cjson 2.1 inside Redis has them. Errors are
-// Lua's.
+// JSON encoding and decoding compatible with lua-cjson 2.1. Failures raise Lua errors.
 #pragma once
 
 #include <cstdint>
@@ -10,22 +9,22 @@
 namespace holdfast::sim::redis {
 
 struct JsonSettings {
-  enum Invalid : int { refused, written, as_null };  // numbers that JSON has not
-  int sparse_convert = 0;                            // sparse arrays become objects, not errors
-  int sparse_ratio = 2;                              // 0: no array is sparse
+  enum Invalid : int { rejected, allowed, as_null };  // How to treat NaN, infinity and hex numbers.
+  int sparse_convert = 0;                             // Encodes sparse arrays as objects if set.
+  int sparse_ratio = 2;                               // 0 disables the check for sparse arrays.
   int sparse_safe = 10;
   int encode_max_depth = 1000;
   int decode_max_depth = 1000;
   int precision = 14;
-  int keep_buffer = 1;  // remembered, no more
-  int encode_invalid = refused;
-  int decode_invalid = written;
-  std::uint64_t generation = 0;  // of the engine that they were made in
+  int keep_buffer = 1;  // Stored, but has no effect.
+  int encode_invalid = rejected;
+  int decode_invalid = allowed;
+  std::uint64_t generation = 0;  // The settings are reset when ScriptEngine::generation() changes.
 };
 
-// Appends the value at the top of the stack.
+// Encodes the value on top of the stack and appends it to `text`.
 void write_json(lua_State* lua, const JsonSettings& settings, std::string& text);
-// Pushes what the text, which a NUL follows, says.
+// Decodes `text`, which must be followed by a NUL byte, and pushes the value.
 void read_json(lua_State* lua, const JsonSettings& settings, std::string_view text);
 
 }  // namespace holdfast::sim::redis

@@ -1,5 +1,4 @@
-// JSON as Lua values. As lua-cjson, it reads on to the first NUL, takes numbers as strtod does, and
-// names what it found where it expected something else.
+// The JSON decoder. Like lua-cjson, it stops at the first NUL and parses numbers with strtod.
 #include <strings.h>
 
 #include <cstdlib>
@@ -23,7 +22,7 @@ enum class JsonToken : std::uint8_t {
   colon,
   comma,
   end,
-  wrong
+  invalid
 };
 constexpr const char* kJsonTokenNames[] = {"T_OBJ_BEGIN", "T_OBJ_END", "T_ARR_BEGIN", "T_ARR_END",
                                            "T_STRING",    "T_NUMBER",  "T_BOOLEAN",   "T_NULL",
@@ -34,7 +33,7 @@ class JsonReader {
   JsonReader(lua_State* lua, const JsonSettings& settings, std::string_view text)
       : lua_(lua), settings_(settings), begin_(text.data()), at_(text.data()) {}
 
-  void whole() {
+  void parse_document() {
     next();
     value();
     next();
@@ -44,18 +43,18 @@ class JsonReader {
  private:
   void expected(const char* what) {
     const char* found =
-        token_ == JsonToken::wrong ? wrong_ : kJsonTokenNames[static_cast<int>(token_)];
+        token_ == JsonToken::invalid ? error_ : kJsonTokenNames[static_cast<int>(token_)];
     luaL_error(lua_, "Expected %s but found %s at character %d", what, found,
-               static_cast<int>(place_ - begin_) + 1);
+               static_cast<int>(token_start_ - begin_) + 1);
   }
 
-  void wrong(const char* what) {
-    token_ = JsonToken::wrong;
-    wrong_ = what;
-    place_ = at_;
+  void invalid(const char* what) {
+    token_ = JsonToken::invalid;
+    error_ = what;
+    token_start_ = at_;
   }
 
-  // -- values: each begins at its first token and ends at its last
+  // Pushes the value that starts at the current token, and stops at its last token.
   void value() {
     switch (token_) {
       case JsonToken::string:
@@ -123,10 +122,10 @@ class JsonReader {
     --depth_;
   }
 
-  // -- tokens
+  // Reads the next token.
   void next() {
     while (*at_ == ' ' || *at_ == '\t' || *at_ == '\n' || *at_ == '\r') ++at_;
-    place_ = at_;
+    token_start_ = at_;
     constexpr std::string_view kSigns = "{}[]:,";
     constexpr JsonToken kTokens[] = {JsonToken::object_begins, JsonToken::object_ends,
                                      JsonToken::array_begins,  JsonToken::array_ends,
@@ -155,18 +154,18 @@ class JsonReader {
 
   void number() {
     const bool plain = *at_ == '-' || (*at_ >= '0' && *at_ <= '9');
-    const bool allowed = settings_.decode_invalid != JsonSettings::refused;
-    if (!plain && !(allowed && unknown_to_json())) return wrong("invalid token");
-    if (!allowed && unknown_to_json()) return wrong("invalid number");
+    const bool allowed = settings_.decode_invalid != JsonSettings::rejected;
+    if (!plain && !(allowed && is_nonstandard_number())) return invalid("invalid token");
+    if (!allowed && is_nonstandard_number()) return invalid("invalid number");
     char* end = nullptr;
     number_ = std::strtod(at_, &end);
-    if (end == at_) return wrong("invalid number");
+    if (end == at_) return invalid("invalid number");
     token_ = JsonToken::number;
     at_ = end;
   }
 
-  // A number for strtod that is none in JSON: +1, 01, 0x1, inf, nan.
-  bool unknown_to_json() const {
+  // Returns true for a number that strtod accepts but JSON does not: +1, 01, 0x1, inf or nan.
+  bool is_nonstandard_number() const {
     if (*at_ == '+') return true;
     const char* digits = *at_ == '-' ? at_ + 1 : at_;
     if (*digits == '0') {
@@ -178,7 +177,7 @@ class JsonReader {
   void string() {
     text_.clear();
     for (++at_; *at_ != '"'; ++at_) {
-      if (*at_ == '\0') return wrong("unexpected end of string");
+      if (*at_ == '\0') return invalid("unexpected end of string");
       if (*at_ != '\\') {
         text_ += *at_;
       } else if (!escape()) {
@@ -189,18 +188,18 @@ class JsonReader {
     token_ = JsonToken::string;
   }
 
-  // At a backslash; ends at the last character that belongs to it.
+  // Decodes the escape sequence at the cursor, and stops at its last character.
   bool escape() {
     constexpr std::string_view kEscaped = "\"\\/bfnrt";
     constexpr std::string_view kPlain = "\"\\/\b\f\n\r\t";
-    const std::size_t place = at_[1] == '\0' ? std::string_view::npos : kEscaped.find(at_[1]);
-    if (place != std::string_view::npos) {
-      text_ += kPlain[place];
+    const std::size_t position = at_[1] == '\0' ? std::string_view::npos : kEscaped.find(at_[1]);
+    if (position != std::string_view::npos) {
+      text_ += kPlain[position];
       ++at_;
       return true;
     }
     if (at_[1] == 'u' && unicode()) return true;
-    wrong(at_[1] == 'u' ? "invalid unicode escape code" : "invalid escape code");
+    invalid(at_[1] == 'u' ? "invalid unicode escape code" : "invalid escape code");
     return false;
   }
 
@@ -226,9 +225,9 @@ class JsonReader {
       constexpr std::string_view kDigits = "0123456789abcdef";
       const char digit =
           digits[i] >= 'A' && digits[i] <= 'F' ? static_cast<char>(digits[i] + 32) : digits[i];
-      const std::size_t place = digit == '\0' ? std::string_view::npos : kDigits.find(digit);
-      if (place == std::string_view::npos) return -1;
-      value = value * 16 + static_cast<long>(place);
+      const std::size_t position = digit == '\0' ? std::string_view::npos : kDigits.find(digit);
+      if (position == std::string_view::npos) return -1;
+      value = value * 16 + static_cast<long>(position);
     }
     return value;
   }
@@ -248,9 +247,9 @@ class JsonReader {
   const JsonSettings& settings_;
   const char* begin_;
   const char* at_;
-  const char* place_ = nullptr;  // of the token
+  const char* token_start_ = nullptr;
   JsonToken token_ = JsonToken::end;
-  const char* wrong_ = "";
+  const char* error_ = "";
   std::string text_;
   lua_Number number_ = 0;
   int depth_ = 0;
@@ -262,7 +261,7 @@ void read_json(lua_State* lua, const JsonSettings& settings, std::string_view te
   if (text.size() >= 2 && (text[0] == '\0' || text[1] == '\0')) {
     luaL_error(lua, "JSON parser does not support UTF-16 or UTF-32");
   }
-  JsonReader(lua, settings, text).whole();
+  JsonReader(lua, settings, text).parse_document();
 }
 
 }  // namespace holdfast::sim::redis

@@ -1,10 +1,10 @@
-// Lua values as JSON.
+// The JSON encoder.
 #include <array>
 #include <cmath>
 #include <cstdio>
 
 #include "sim/redis/scripting/lua_json.h"
-#include "sim/redis/scripting/lua_library.h"
+#include "sim/redis/scripting/lua_sandbox.h"
 
 namespace holdfast::sim::redis {
 
@@ -15,9 +15,9 @@ class JsonWriter {
   JsonWriter(lua_State* lua, const JsonSettings& settings, std::string& text)
       : lua_(lua), settings_(settings), text_(text) {}
 
-  // The value at the top.
+  // Encodes the value on top of the stack.
   void value(int depth) {
-    count_written(lua_, text_.size());
+    charge_encoded_value(lua_, text_.size());
     switch (lua_type(lua_, -1)) {
       case LUA_TSTRING:
         return string(-1);
@@ -32,17 +32,17 @@ class JsonWriter {
         text_ += "null";
         return;
       case LUA_TLIGHTUSERDATA:
-        if (lua_touserdata(lua_, -1) != nullptr) return refuse(-1, "type not supported");
+        if (lua_touserdata(lua_, -1) != nullptr) return raise_invalid(-1, "type not supported");
         text_ += "null";
         return;
       default:
-        return refuse(-1, "type not supported");
+        return raise_invalid(-1, "type not supported");
     }
   }
 
  private:
-  void refuse(int index, const char* why) {
-    luaL_error(lua_, "Cannot serialise %s: %s", luaL_typename(lua_, index), why);
+  void raise_invalid(int index, const char* reason) {
+    luaL_error(lua_, "Cannot serialise %s: %s", luaL_typename(lua_, index), reason);
   }
 
   void string(int index) {
@@ -56,10 +56,10 @@ class JsonWriter {
   void character(char letter) {
     constexpr std::string_view kPlain = "\"\\/\b\f\n\r\t";
     constexpr std::string_view kEscaped = "\"\\/bfnrt";
-    const std::size_t place = kPlain.find(letter);
-    if (place != std::string_view::npos) {
+    const std::size_t position = kPlain.find(letter);
+    if (position != std::string_view::npos) {
       text_ += '\\';
-      text_ += kEscaped[place];
+      text_ += kEscaped[position];
     } else if (const auto byte = static_cast<unsigned char>(letter); byte < 32 || byte == 127) {
       std::array<char, 8> code{};
       std::snprintf(code.data(), code.size(), "\\u%04x", byte);
@@ -71,15 +71,15 @@ class JsonWriter {
 
   void number(int index) {
     const lua_Number value = lua_tonumber(lua_, index);
-    if (!std::isfinite(value) && settings_.encode_invalid != JsonSettings::written) {
-      if (settings_.encode_invalid == JsonSettings::refused) {
-        return refuse(index, "must not be NaN or Inf");
+    if (!std::isfinite(value) && settings_.encode_invalid != JsonSettings::allowed) {
+      if (settings_.encode_invalid == JsonSettings::rejected) {
+        return raise_invalid(index, "must not be NaN or Inf");
       }
       text_ += "null";
       return;
     }
     if (std::isnan(value)) {
-      text_ += "nan";  // its sign is the machine's
+      text_ += "nan";  // printf would add a platform-dependent sign.
       return;
     }
     std::array<char, 64> digits{};
@@ -95,7 +95,7 @@ class JsonWriter {
     length > 0 ? array(length, depth) : object(depth);
   }
 
-  // The greatest index when all keys are indices; -1 for an object, 0 for an empty table.
+  // Returns the highest index of an array, 0 for an empty table, or -1 for an object.
   int array_length() {
     lua_Number greatest = 0;
     int count = 0;
@@ -111,7 +111,7 @@ class JsonWriter {
     const bool sparse = settings_.sparse_ratio > 0 &&
                         greatest > lua_Number{1} * count * settings_.sparse_ratio &&
                         greatest > settings_.sparse_safe;
-    if (sparse && settings_.sparse_convert == 0) refuse(-1, "excessively sparse array");
+    if (sparse && settings_.sparse_convert == 0) raise_invalid(-1, "excessively sparse array");
     return sparse || greatest > 2'147'483'647 ? -1 : static_cast<int>(greatest);
   }
 
@@ -138,7 +138,7 @@ class JsonWriter {
     text_ += '}';
   }
 
-  // That below the top.
+  // Encodes the table key at stack index -2.
   void key() {
     switch (lua_type(lua_, -2)) {
       case LUA_TNUMBER:
@@ -151,7 +151,7 @@ class JsonWriter {
         text_ += ':';
         return;
       default:
-        return refuse(-2, "table key must be a number or string");
+        return raise_invalid(-2, "table key must be a number or string");
     }
   }
 

@@ -1,9 +1,9 @@
-// The `cmsgpack` table of scripts, as lua-cmsgpack 0.4 has it.
+// The Lua `cmsgpack` library, compatible with lua-cmsgpack 0.4.
 #include "sim/redis/scripting/lua_msgpack.h"
 
 #include <limits>
 
-#include "sim/redis/scripting/lua_library.h"
+#include "sim/redis/scripting/lua_sandbox.h"
 
 namespace holdfast::sim::redis {
 
@@ -23,13 +23,13 @@ int pack_messages(lua_State* lua) {
   return 1;
 }
 
-// Up to `limit` values from `offset` on; before them where the rest begins, -1 when there is none.
-// All of them, and nothing before them, when both are 0.
+// Pushes the next offset (-1 at the end), followed by up to `limit` values decoded from `offset`.
+// If both arguments are 0, pushes all values and no offset.
 int unpack_messages_from(lua_State* lua, lua_Integer limit, lua_Integer offset) {
   std::size_t length = 0;
   const char* data = luaL_checklstring(lua, 1, &length);
   lua_settop(lua, 1);
-  if (offset < 0 || limit < 0) {  // the library's own slip: it shows the length as the limit
+  if (offset < 0 || limit < 0) {  // lua-cmsgpack prints the length instead of the limit.
     return luaL_error(lua, "Invalid request to unpack with offset of %d and limit of %d.",
                       static_cast<int>(offset), static_cast<int>(length));
   }

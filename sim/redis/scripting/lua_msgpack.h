@@ -1,4 +1,4 @@
-// The two directions of the `cmsgpack` table. Errors are Lua's.
+// MessagePack encoding and decoding for `cmsgpack`. Failures raise Lua errors.
 #pragma once
 
 #include <lua.hpp>
@@ -7,9 +7,9 @@
 
 namespace holdfast::sim::redis {
 
-// Appends the value at the top of the stack.
+// Encodes the value on top of the stack and appends it to `bytes`.
 void write_msgpack(lua_State* lua, std::string& bytes);
-// Takes the first value from the bytes and pushes it.
+// Consumes one value from the front of `bytes` and pushes it.
 void read_msgpack(lua_State* lua, std::string_view& bytes);
 
 }  // namespace holdfast::sim::redis

@@ -1,4 +1,4 @@
-// MessagePack as Lua values.
+// The MessagePack decoder.
 #include <bit>
 #include <cstdint>
 
@@ -8,9 +8,9 @@ namespace holdfast::sim::redis {
 
 namespace {
 
-class MessageReader {
+class MsgpackReader {
  public:
-  MessageReader(lua_State* lua, std::string_view& bytes) : lua_(lua), bytes_(bytes) {}
+  MsgpackReader(lua_State* lua, std::string_view& bytes) : lua_(lua), bytes_(bytes) {}
 
   void value() {
     const auto tag = static_cast<unsigned>(number(1));
@@ -51,7 +51,7 @@ class MessageReader {
       case 0xcc:
       case 0xcd:
       case 0xce:
-      case 0xcf:  // those of 64 bits wrap
+      case 0xcf:  // Values above INT64_MAX wrap around.
         return push(static_cast<std::int64_t>(number(std::size_t{1} << (tag - 0xcc))));
       case 0xd0:
         return push(static_cast<std::int8_t>(number(1)));
@@ -109,7 +109,7 @@ class MessageReader {
 
 void read_msgpack(lua_State* lua, std::string_view& bytes) {
   luaL_checkstack(lua, 1, "in function mp_decode_to_lua_type");
-  MessageReader(lua, bytes).value();
+  MsgpackReader(lua, bytes).value();
 }
 
 }  // namespace holdfast::sim::redis

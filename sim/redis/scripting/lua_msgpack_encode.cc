@@ -1,32 +1,32 @@
-// Lua values as MessagePack.
+// The MessagePack encoder.
 #include <algorithm>
 #include <bit>
 #include <cmath>
 #include <cstdint>
 
-#include "sim/redis/scripting/lua_library.h"
 #include "sim/redis/scripting/lua_msgpack.h"
+#include "sim/redis/scripting/lua_sandbox.h"
 
 namespace holdfast::sim::redis {
 
 namespace {
 
-constexpr int kDeepestMessage = 16;  // a table below it is nil
+constexpr int kMaxMsgpackDepth = 16;  // Tables nested more deeply are encoded as nil.
 
-// A header whose tag says how wide the number behind it is.
-struct MessageWidth {
-  std::uint64_t most;
+// A type tag, with the size and the maximum of the number that follows it.
+struct MsgpackWidth {
+  std::uint64_t limit;
   unsigned char tag;
   int bytes;
 };
 
-class MessageWriter {
+class MsgpackWriter {
  public:
-  MessageWriter(lua_State* lua, std::string& bytes) : lua_(lua), bytes_(bytes) {}
+  MsgpackWriter(lua_State* lua, std::string& bytes) : lua_(lua), bytes_(bytes) {}
 
-  // The value at the top.
+  // Encodes the value on top of the stack.
   void value(int depth) {
-    count_written(lua_, bytes_.size());
+    charge_encoded_value(lua_, bytes_.size());
     switch (lua_type(lua_, -1)) {
       case LUA_TSTRING:
         return text();
@@ -35,7 +35,7 @@ class MessageWriter {
       case LUA_TNUMBER:
         return number(lua_tonumber(lua_, -1));
       case LUA_TTABLE:
-        if (depth == kDeepestMessage) return byte(0xc0);
+        if (depth == kMaxMsgpackDepth) return byte(0xc0);
         luaL_checkstack(lua_, 4, "in function mp_encode_lua_type");
         is_array() ? array(depth) : map(depth);
         return;
@@ -49,9 +49,9 @@ class MessageWriter {
   void big_endian(std::uint64_t value, int bytes) {
     for (int i = bytes; --i >= 0;) byte(static_cast<int>(value >> (8 * i) & 0xff));
   }
-  void tagged(std::uint64_t value, std::initializer_list<MessageWidth> widths) {
-    for (const MessageWidth& width : widths) {
-      if (value > width.most) continue;
+  void tagged(std::uint64_t value, std::initializer_list<MsgpackWidth> widths) {
+    for (const MsgpackWidth& width : widths) {
+      if (value > width.limit) continue;
       byte(width.tag);
       return big_endian(value, width.bytes);
     }
@@ -96,7 +96,7 @@ class MessageWriter {
     big_endian(bits, bytes);
   }
 
-  // Its keys are 1 to their number.
+  // Returns true if the table's keys are exactly 1 to n.
   bool is_array() {
     lua_Number greatest = 0;
     int count = 0;
@@ -146,6 +146,6 @@ class MessageWriter {
 
 }  // namespace
 
-void write_msgpack(lua_State* lua, std::string& bytes) { MessageWriter(lua, bytes).value(0); }
+void write_msgpack(lua_State* lua, std::string& bytes) { MsgpackWriter(lua, bytes).value(0); }
 
 }  // namespace holdfast::sim::redis

@@ -1,14 +1,14 @@
-// The `redis` table of scripts.
+// The Lua `redis` library.
 #include <algorithm>
 #include <span>
 #include <string>
 #include <string_view>
 
-#include "sim/redis/commands/command_work.h"
+#include "sim/redis/scripting/command_cost.h"
 #include "sim/redis/scripting/functions.h"
 #include "sim/redis/scripting/lua_conversion.h"
-#include "sim/redis/scripting/lua_library.h"
-#include "sim/redis/scripting/scripting.h"
+#include "sim/redis/scripting/lua_sandbox.h"
+#include "sim/redis/scripting/script_engine.h"
 #include "sim/redis/scripting/sha1.h"
 #include "sim/redis/server/instance.h"
 
@@ -20,7 +20,7 @@ const ScriptErrorTexts& texts_of(lua_State* lua) {
   return *engine_of(lua).server().version().script_texts;
 }
 
-// The arguments as a command; false with an error pushed when they are none.
+// Builds a command from the Lua arguments. Pushes an error and returns false if they are invalid.
 bool take_command(lua_State* lua, Command& command) {
   const int count = lua_gettop(lua);
   if (count == 0) {
@@ -36,33 +36,33 @@ bool take_command(lua_State* lua, Command& command) {
   return true;
 }
 
-// Why a command did not run, with its code.
-void push_refusal(lua_State* lua, std::string_view text) {
+// Pushes the error for a command that was rejected before it ran. `text` includes the error code.
+void push_rejection(lua_State* lua, std::string_view text) {
   if (!texts_of(lua).prefix_location) return push_error(lua, text, true);
   const bool plain = text.starts_with("ERR ");
   push_error(lua, plain ? std::string(text.substr(4)) : "-" + std::string(text), false);
 }
 
-// Runs the command of the arguments and pushes its reply; an error is pushed as a table.
-// Returns whether it is an error.
+// Runs the command given by the Lua arguments and pushes its reply. Returns true for an error.
 bool run_command(lua_State* lua) {
   ScriptEngine& engine = engine_of(lua);
-  engine.count_instructions(lua, kInstructionsOfACall);
+  engine.count_instructions(lua, kInstructionsPerCall);
   Command& command = engine.call_buffer();
   if (!take_command(lua, command)) return true;
-  lua_settop(lua, 0);  // there may be so many that the reply finds no room beside them
+  lua_settop(lua, 0);  // Drop the arguments, which may fill the whole stack.
   Reply& reply = engine.call_reply();
   reply.type = Reply::Type::nil;
   reply.text.clear();
   reply.elements.clear();
   const std::int64_t work =
-      engine.running().may_last ? work_of(command, engine.server().data()) : 0;
+      engine.running().may_run_long ? cost_of(command, engine.server().data()) : 0;
   const bool ran = engine.server().call_from_script(command, engine.read_only(), reply);
-  if (work > 0) engine.count_call(work + work_of(reply));
-  ran ? push_reply(lua, reply) : push_refusal(lua, reply.text);
+  if (work > 0) engine.count_call(work + cost_of(reply));
+  ran ? push_reply(lua, reply) : push_rejection(lua, reply.text);
   if (!reply.is_error()) return false;
+  // Redis adds this field to the error table, and scripts can see it.
   lua_pushboolean(lua, 1);
-  lua_setfield(lua, -2, kCountedMark);
+  lua_setfield(lua, -2, "ignore_error_stats_update");
   return true;
 }
 
@@ -85,7 +85,7 @@ int redis_sha1hex(lua_State* lua) {
   return 1;
 }
 
-// FID-L5: one word gets ERR in front, since 7.0.
+// Implements redis.error_reply. Since Redis 7.0, a one-word message gets the prefix "ERR".
 int redis_error_reply(lua_State* lua) {
   if (lua_gettop(lua) != 1 || lua_type(lua, 1) != LUA_TSTRING) {
     push_error(lua, "wrong number or type of arguments", false);
@@ -113,16 +113,17 @@ int redis_status_reply(lua_State* lua) {
   return 1;
 }
 
-int does_nothing(lua_State*) { return 0; }
+int no_op(lua_State*) { return 0; }
 
-// "redis.log() requires ...": the function's name and what is wrong.
-int refuse_call(lua_State* lua, std::string_view function, std::string_view text) {
+// Raises an error such as "redis.log() requires two arguments or more."
+int raise_usage_error(lua_State* lua, std::string_view function, std::string_view text) {
   return raise_error(lua, std::string(texts_of(lua).api).append(function).append(text));
 }
 
 int redis_log(lua_State* lua) {
   constexpr lua_Number kWarning = 3;
-  if (lua_gettop(lua) < 2) return refuse_call(lua, ".log()", " requires two arguments or more.");
+  if (lua_gettop(lua) < 2)
+    return raise_usage_error(lua, ".log()", " requires two arguments or more.");
   if (lua_isnumber(lua, 1) == 0) {
     return raise_error(lua, "First argument must be a number (log level).");
   }
@@ -134,21 +135,21 @@ int redis_log(lua_State* lua) {
   return 0;
 }
 
-// How the script sees replies from now on, and how its own booleans are sent.
+// Selects the protocol for the replies of redis.call and for booleans that the script returns.
 int redis_setresp(lua_State* lua) {
-  if (lua_gettop(lua) != 1) return refuse_call(lua, ".setresp()", " requires one argument.");
+  if (lua_gettop(lua) != 1) return raise_usage_error(lua, ".setresp()", " requires one argument.");
   const auto version = lua_tointeger(lua, 1);
   if (version != 2 && version != 3) return raise_error(lua, "RESP version must be 2 or 3.");
   engine_of(lua).set_resp3(version == 3);
   return 0;
 }
 
-// Who repeats what the script changes from now on.
+// Selects whether the script's later writes go to the AOF, the replicas, both or neither.
 int redis_set_repl(lua_State* lua) {
   if (lua_gettop(lua) != 1) {
     const bool valkey = engine_of(lua).server().version().is_valkey();
-    return refuse_call(lua, ".set_repl()",
-                       valkey ? " requires one argument." : " requires two arguments.");
+    return raise_usage_error(lua, ".set_repl()",
+                             valkey ? " requires one argument." : " requires two arguments.");
   }
   const auto targets = lua_tointeger(lua, 1);
   if ((targets & ~lua_Integer{kToAll}) != 0) {
@@ -159,7 +160,7 @@ int redis_set_repl(lua_State* lua) {
   return 0;
 }
 
-// There is one user, who may do everything.
+// Allows every known command, because the only user has all permissions.
 int redis_acl_check_cmd(lua_State* lua) {
   Command& command = engine_of(lua).call_buffer();
   if (!take_command(lua, command)) return raise_pushed_error(lua);
@@ -175,12 +176,12 @@ int redis_register_function(lua_State* lua) {
   return engine_of(lua).functions().register_function(lua);
 }
 
-int answers_false(lua_State* lua) {
+int return_false(lua_State* lua) {
   lua_pushboolean(lua, 0);
   return 1;
 }
 
-int answers_true(lua_State* lua) {
+int return_true(lua_State* lua) {
   lua_pushboolean(lua, 1);
   return 1;
 }
@@ -192,10 +193,10 @@ constexpr luaL_Reg kRedisFunctions[] = {{"call", redis_call},
                                         {"status_reply", redis_status_reply},
                                         {"log", redis_log},
                                         {"setresp", redis_setresp},
-                                        {"breakpoint", answers_false},
-                                        {"debug", does_nothing},
+                                        {"breakpoint", return_false},
+                                        {"debug", no_op},
                                         {"set_repl", redis_set_repl},
-                                        {"replicate_commands", answers_true},
+                                        {"replicate_commands", return_true},
                                         {"acl_check_cmd", redis_acl_check_cmd}};
 
 struct Constant {
@@ -221,7 +222,7 @@ void set_constants(lua_State* lua, std::span<const Constant> constants) {
   }
 }
 
-// "7.0.15" as 0x0007000f.
+// Converts a version such as "7.0.15" to 0x0007000f.
 int version_number(std::string_view text) {
   int number = 0;
   int part = 0;
@@ -243,7 +244,7 @@ void set_version(lua_State* lua, const std::string& name, std::string_view versi
   lua_setfield(lua, -2, name.c_str());
 }
 
-// 6.2 tells nobody who it is.
+// Sets the version constants, which Redis 6.2 does not have.
 void set_versions(lua_State* lua, const VersionTraits& version) {
   if ((version.missing_commands & kSince70) != 0) return;
   set_version(lua, "REDIS_VERSION", version.redis_version);

@@ -1,5 +1,5 @@
-// The `struct` table of scripts: numbers and texts as the bytes that a format names, and back.
-// As Roberto Ierusalimschy's library inside Redis.
+// The Lua `struct` library for binary data, compatible with the one by Roberto Ierusalimschy that
+// Redis bundles.
 #include <algorithm>
 #include <bit>
 #include <cctype>
@@ -10,22 +10,21 @@
 #include <string>
 #include <string_view>
 
-#include "sim/redis/scripting/lua_library.h"
+#include "sim/redis/scripting/lua_sandbox.h"
 
 namespace holdfast::sim::redis {
 
 namespace {
 
-constexpr int kLargestStructInteger = 32;  // bytes
+constexpr int kLargestStructInteger = 32;  // In bytes.
 constexpr int kStructAlignment = 8;
 
-// One option of a format, with the state that the options before it have set.
+// Iterates over the options of a format string, tracking byte order and alignment.
 class StructFormat {
  public:
   StructFormat(lua_State* lua, const char* text) : lua_(lua), at_(text) {}
 
-  // The next one; false at the end. Its size and the bytes before it, at this position, that its
-  // alignment asks for.
+  // Reads the next option and computes its size and padding. Returns false at the end.
   bool next(std::size_t position) {
     if (*at_ == '\0') return false;
     option_ = *at_++;
@@ -43,7 +42,7 @@ class StructFormat {
     return option_ != '\0' && std::strchr("bBhHlLTiI", option_) != nullptr;
   }
 
-  // What is no value: byte order, alignment, a space.
+  // Applies an option that has no value: byte order, alignment or a space.
   void control() {
     if (option_ == '<' || option_ == '>') {
       little_ = option_ == '<';
@@ -109,7 +108,7 @@ class StructFormat {
   int alignment_ = 1;
 };
 
-// As x86-64 converts: what does not fit is the smallest integer, and nothing above 64 bits.
+// Converts like x86-64: NaN and numbers below -2^63 give 2^63, and numbers from 2^64 up give 0.
 std::uint64_t struct_bits(lua_Number number) {
   constexpr lua_Number kHalf = 9223372036854775808.0;
   constexpr std::uint64_t kTop = std::uint64_t{1} << 63;
@@ -127,7 +126,7 @@ void add_struct_bytes(std::string& text, std::uint64_t bits, std::size_t size, b
   if (!little) std::reverse(text.begin() + static_cast<std::ptrdiff_t>(begin), text.end());
 }
 
-// The lowest 64 bits.
+// Decodes an integer and returns its low 64 bits.
 std::uint64_t take_struct_bytes(std::string_view bytes, bool little) {
   std::uint64_t bits = 0;
   for (std::size_t i = 0; i < bytes.size(); ++i) {
@@ -158,7 +157,7 @@ int struct_pack(lua_State* lua) {
   StructFormat format(lua, luaL_checkstring(lua, 1));
   int argument = 2;
   std::string text;
-  lua_pushnil(lua);  // what stands for a missing argument
+  lua_pushnil(lua);  // Makes a missing argument read as nil.
   while (format.next(text.size())) {
     text.append(format.padding(), '\0');
     const bool little = format.little();
@@ -219,7 +218,7 @@ class StructReader {
     return data_.substr(at_, size);
   }
 
-  // As long as the number before it says, which is no result therefore.
+  // Reads a "c0" string. Its length is the previous result, which is consumed.
   std::string_view counted() {
     if (results_ == 0 || lua_isnumber(lua_, -1) == 0) {
       luaL_error(lua_, "format 'c0' needs a previous size");
@@ -260,10 +259,10 @@ int struct_unpack(lua_State* lua) {
   const char* data = luaL_checklstring(lua, 2, &length);
   const auto position = static_cast<std::size_t>(luaL_optinteger(lua, 3, 1));
   luaL_argcheck(lua, position > 0, 3, "offset must be 1 or greater");
-  // Values that were not asked for would lie between the results.
+  // Drop extra arguments, so that only results follow the data on the stack.
   lua_settop(lua, 2);
   StructReader unpacker(lua, {data, length}, position - 1);
-  // Also what takes no byte must lie within the data.
+  // Even an option of size zero must lie within the data.
   while (format.next(unpacker.position())) unpacker.take(format);
   lua_pushinteger(lua, static_cast<lua_Integer>(unpacker.position() + 1));
   return unpacker.results() + 1;

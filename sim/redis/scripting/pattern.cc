@@ -8,48 +8,49 @@ namespace holdfast::sim::redis {
 
 namespace {
 
-using Letters = std::bitset<256>;
-using Kind = PatternPart::Kind;
+using CharSet = std::bitset<256>;
+using PartKind = PatternPart::Kind;
 
-std::size_t byte_of(char letter) { return static_cast<unsigned char>(letter); }
+std::size_t byte_of(char character) { return static_cast<unsigned char>(character); }
 
-// %a, %d ...; a letter that is no class is itself.
-Letters class_letters(char name) {
-  struct LetterClass {
+// Returns the characters of a class such as %a or %d. Any other escaped character matches itself.
+CharSet parse_class(char name) {
+  struct CharClass {
     char name;
-    int (*has)(int letter);
+    int (*has)(int character);
   };
-  constexpr LetterClass kClasses[] = {
+  constexpr CharClass kClasses[] = {
       {'a', std::isalpha},  {'c', std::iscntrl},
       {'d', std::isdigit},  {'l', std::islower},
       {'p', std::ispunct},  {'s', std::isspace},
       {'u', std::isupper},  {'w', std::isalnum},
-      {'x', std::isxdigit}, {'z', [](int letter) { return letter == 0 ? 1 : 0; }}};
+      {'x', std::isxdigit}, {'z', [](int character) { return character == 0 ? 1 : 0; }}};
   const int byte = static_cast<unsigned char>(name);
-  Letters letters;
-  for (const LetterClass& one : kClasses) {
+  CharSet characters;
+  for (const CharClass& one : kClasses) {
     if (one.name != std::tolower(byte)) continue;
-    for (int i = 0; i < 256; ++i) letters[static_cast<std::size_t>(i)] = one.has(i) != 0;
-    return std::isupper(byte) != 0 ? ~letters : letters;
+    for (int i = 0; i < 256; ++i) characters[static_cast<std::size_t>(i)] = one.has(i) != 0;
+    return std::isupper(byte) != 0 ? ~characters : characters;
   }
-  return letters.set(byte_of(name));
+  return characters.set(byte_of(name));
 }
 
-// What stands between [ and ].
-Letters set_letters(std::string_view set) {
+// Parses the text between [ and ].
+CharSet parse_set(std::string_view set) {
   const bool inverted = set.starts_with('^');
-  Letters letters;
+  CharSet characters;
   for (std::size_t i = inverted ? 1 : 0; i < set.size(); ++i) {
     if (set[i] == '%' && i + 1 < set.size()) {
-      letters |= class_letters(set[++i]);
+      characters |= parse_class(set[++i]);
     } else if (i + 2 < set.size() && set[i + 1] == '-') {
-      for (std::size_t one = byte_of(set[i]); one <= byte_of(set[i + 2]); ++one) letters.set(one);
+      for (std::size_t one = byte_of(set[i]); one <= byte_of(set[i + 2]); ++one)
+        characters.set(one);
       i += 2;
     } else {
-      letters.set(byte_of(set[i]));
+      characters.set(byte_of(set[i]));
     }
   }
-  return inverted ? ~letters : letters;
+  return inverted ? ~characters : characters;
 }
 
 class PatternReader {
@@ -59,21 +60,22 @@ class PatternReader {
   bool at_end() const { return text_.empty(); }
 
   PatternPart next() {
-    if (text_ == "$") return take(1), PatternPart{Kind::last};
+    if (text_ == "$") return take(1), PatternPart{PartKind::end_anchor};
     if (text_.front() == '(') return opened();
     if (text_.front() == ')') return closed();
     const char name = text_.front() == '%' && text_.size() > 1 ? text_[1] : '\0';
     if (name == 'b') return balanced();
     if (name == 'f') {
       take(2);
-      PatternPart part = text_.starts_with('[') ? one_letter() : PatternPart{Kind::wrong};
-      if (part.kind == Kind::letter) part.kind = Kind::frontier;
+      PatternPart part =
+          text_.starts_with('[') ? single_character() : PatternPart{PartKind::invalid};
+      if (part.kind == PartKind::character) part.kind = PartKind::frontier;
       return part;
     }
-    if (name >= '0' && name <= '9') return again();
-    PatternPart part = one_letter();
+    if (name >= '0' && name <= '9') return back_reference();
+    PatternPart part = single_character();
     const bool repeats = !text_.empty() && std::string_view("*+-?").find(text_[0]) < 4;
-    if (part.kind == Kind::letter && repeats) part.repeat = take(1).front();
+    if (part.kind == PartKind::character && repeats) part.repeat = take(1).front();
     return part;
   }
 
@@ -86,57 +88,58 @@ class PatternReader {
 
   PatternPart opened() {
     take(1);
-    if (captures_ == kMostCaptures) return {Kind::wrong};
-    const bool is_place = text_.starts_with(')');
-    if (is_place) take(1);
-    open_[captures_] = !is_place;
-    return {.kind = is_place ? Kind::open_place : Kind::open, .number = captures_++};
+    if (captures_ == kMaxCaptures) return {PartKind::invalid};
+    const bool is_position = text_.starts_with(')');
+    if (is_position) take(1);
+    open_[captures_] = !is_position;
+    return {.kind = is_position ? PartKind::position_capture : PartKind::open,
+            .number = captures_++};
   }
 
-  PatternPart closed() {  // the one that was opened last and is still open
+  PatternPart closed() {  // Closes the innermost open capture.
     take(1);
     for (std::size_t i = captures_; i-- > 0;) {
-      if (std::exchange(open_[i], false)) return {.kind = Kind::close, .number = i};
+      if (std::exchange(open_[i], false)) return {.kind = PartKind::close, .number = i};
     }
-    return {Kind::wrong};
+    return {PartKind::invalid};
   }
 
-  PatternPart again() {
-    const std::size_t number = byte_of(take(2)[1]) - std::size_t{'1'};  // of %0: far too great
-    if (number >= captures_ || open_[number]) return {Kind::wrong};
-    return {.kind = Kind::again, .number = number};
+  PatternPart back_reference() {
+    const std::size_t number = byte_of(take(2)[1]) - std::size_t{'1'};  // %0 wraps and is rejected.
+    if (number >= captures_ || open_[number]) return {PartKind::invalid};
+    return {.kind = PartKind::back_reference, .number = number};
   }
 
   PatternPart balanced() {
     const std::string_view all = take(4);
-    if (all.size() < 4) return {Kind::wrong};
-    return {.kind = Kind::balanced, .from = all[2], .to = all[3]};
+    if (all.size() < 4) return {PartKind::invalid};
+    return {.kind = PartKind::balanced, .from = all[2], .to = all[3]};
   }
 
-  PatternPart one_letter() {
+  PatternPart single_character() {
     const char first = take(1).front();
-    if (first == '.') return {.letters = Letters().set()};
+    if (first == '.') return {.characters = CharSet().set()};
     if (first == '[') return set();
-    if (first != '%') return {.letters = Letters().set(byte_of(first))};
-    if (text_.empty()) return {Kind::wrong};
-    return {.letters = class_letters(take(1).front())};
+    if (first != '%') return {.characters = CharSet().set(byte_of(first))};
+    if (text_.empty()) return {PartKind::invalid};
+    return {.characters = parse_class(take(1).front())};
   }
 
-  // Its first letter may be a ']'.
+  // Parses a set. A ']' in the first position is a literal.
   PatternPart set() {
     std::size_t end = text_.starts_with('^') ? 1 : 0;
     do {
-      if (end >= text_.size()) return {Kind::wrong};
+      if (end >= text_.size()) return {PartKind::invalid};
       end += text_[end] == '%' && end + 1 < text_.size() ? 2 : 1;
     } while (end >= text_.size() || text_[end] != ']');
-    const Letters letters = set_letters(take(end));
+    const CharSet characters = parse_set(take(end));
     take(1);
-    return {.letters = letters};
+    return {.characters = characters};
   }
 
   std::string_view text_;
   std::size_t captures_ = 0;
-  std::array<bool, kMostCaptures> open_ = {};
+  std::array<bool, kMaxCaptures> open_ = {};
 };
 
 }  // namespace
@@ -146,7 +149,7 @@ std::vector<PatternPart> read_pattern(std::string_view pattern) {
   PatternReader reader(pattern);
   while (!reader.at_end()) {
     parts.push_back(reader.next());
-    if (parts.back().kind == Kind::wrong) break;
+    if (parts.back().kind == PartKind::invalid) break;
   }
   return parts;
 }

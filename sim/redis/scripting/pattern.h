@@ -1,5 +1,4 @@
-// A pattern of Lua 5.1 taken apart. No alternatives: its parts follow each other, so that it is
-// known beforehand which capture a ')' closes.
+// A parser for Lua 5.1 patterns. Patterns have no alternation, so the result is a flat sequence.
 #pragma once
 
 #include <bitset>
@@ -12,29 +11,29 @@ namespace holdfast::sim::redis {
 
 struct PatternPart {
   enum class Kind : std::uint8_t {
-    letter,      // one of `letters`, repeated as `repeat` says
-    open,        // capture number `number` begins
-    open_place,  // it is a position
+    character,         // Matches one of `characters`, with the quantifier `repeat`.
+    open,              // Opens capture `number`.
+    position_capture,  // ()
     close,
-    again,     // what capture `number` has
-    balanced,  // %bxy
-    frontier,  // %f[set]
-    last,      // $ at the end
-    wrong      // Lua raises an error here
+    back_reference,  // %1 to %9
+    balanced,        // %bxy
+    frontier,        // %f[set]
+    end_anchor,      // $
+    invalid          // Lua raises an error when it reaches this part.
   };
-  Kind kind = Kind::letter;
-  char repeat = 0;  // * + - ? or 0
-  char from = 0;    // of %b
+  Kind kind = Kind::character;
+  char repeat = 0;  // The quantifier (*, +, - or ?), or 0 for none.
+  char from = 0;    // `from` and `to` are the delimiters of %b.
   char to = 0;
   std::size_t number = 0;
-  std::bitset<256> letters = {};
+  std::bitset<256> characters = {};
 
-  bool has(char letter) const { return letters[static_cast<unsigned char>(letter)]; }
+  bool has(char character) const { return characters[static_cast<unsigned char>(character)]; }
 };
 
-inline constexpr std::size_t kMostCaptures = 32;
+inline constexpr std::size_t kMaxCaptures = 32;
 
-// Without its leading '^', where that is an anchor. Up to its end, or to what is wrong in it.
+// Parses up to the end or the first invalid part. The caller must remove a leading '^' anchor.
 std::vector<PatternPart> read_pattern(std::string_view pattern);
 
 }  // namespace holdfast::sim::redis

@@ -1,6 +1,6 @@
-// PatternSearch: how long Lua 5.1 needs to find a pattern. Its own matcher backtracks in C, where
-// nobody can stop it: string.find(string.rep('a', 100000), '.-.-.-.-.-b') never ends. This one goes
-// the same way and tells of its steps; what it finds is there to be compared.
+// Measures how long Lua 5.1 takes to match a pattern. Lua's matcher cannot be interrupted, and
+// string.find(string.rep('a', 100000), '.-.-.-.-.-b') effectively never returns. This matcher
+// backtracks in the same way but reports its progress. Only tests use its match results.
 #pragma once
 
 #include <array>
@@ -16,22 +16,23 @@ namespace holdfast::sim::redis {
 class PatternSearch {
  public:
   static constexpr std::size_t kNotFound = static_cast<std::size_t>(-1);
-  static constexpr int kStepsAtOnce = 100'000;
+  static constexpr int kStepsPerCallback = 100'000;
 
-  // `on_steps` is called after each kStepsAtOnce comparisons; it may throw to end the search. The
-  // subject must outlive the object. Without `anchors` a leading '^' is a letter, as in gmatch.
+  // Calls `on_steps` every kStepsPerCallback comparisons; it may throw to stop the search.
+  // `subject` must outlive this object. Unless `anchors` is set, a leading '^' is a literal, as in
+  // gmatch.
   PatternSearch(std::string_view subject, std::string_view pattern, bool anchors,
                 std::function<void()> on_steps);
 
-  // Whether it could need more steps at all, by the lengths and the count of repetitions.
+  // Returns true if a cheap upper bound on the cost of the search exceeds `steps`.
   static bool may_exceed(std::string_view subject, std::string_view pattern, double steps);
 
-  // The begin of the first match from there on, or kNotFound; end() is behind it.
+  // Returns the start of the first match at or after `from`, or kNotFound. Sets end().
   std::size_t find(std::size_t from);
   std::size_t end() const { return end_; }
-  // As gsub does it: so many matches, one behind the other. Their count.
-  std::size_t find_all(std::size_t most);
-  // The pattern is wrong at a place that was reached: Lua says how.
+  // Counts up to `limit` non-overlapping matches, like gsub.
+  std::size_t find_all(std::size_t limit);
+  // Returns true if the search reached an invalid part of the pattern.
   bool failed() const { return failed_; }
 
  private:
@@ -41,11 +42,11 @@ class PatternSearch {
   };
 
   bool matches(std::size_t at, std::size_t part);
-  bool repeats(std::size_t at, std::size_t part);
-  bool passes(const PatternPart& part, std::size_t& at);  // what is there once
-  bool balances(const PatternPart& part, std::size_t& at);
+  bool match_repeated(std::size_t at, std::size_t part);
+  bool match_once(const PatternPart& part, std::size_t& at);
+  bool match_balanced(const PatternPart& part, std::size_t& at);
   void step() {
-    if (++steps_ < kStepsAtOnce) return;
+    if (++steps_ < kStepsPerCallback) return;
     steps_ = 0;
     on_steps_();
   }
@@ -57,7 +58,7 @@ class PatternSearch {
   bool failed_ = false;
   int steps_ = 0;
   std::size_t end_ = 0;
-  std::array<Capture, kMostCaptures> captures_ = {};
+  std::array<Capture, kMaxCaptures> captures_ = {};
 };
 
 }  // namespace holdfast::sim::redis

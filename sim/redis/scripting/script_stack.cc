@@ -1,5 +1,5 @@
-// Two contexts and the way between them. Sanitizers have to be told, or they take the other stack
-// for a wild pointer.
+// Switches stacks with ucontext and annotates each switch for the sanitizers. Debian's build of
+// Boost.Context lacks these annotations, so exceptions on its fibers cause false ASan errors.
 #include "sim/redis/scripting/script_stack.h"
 
 #include <sys/mman.h>
@@ -8,6 +8,8 @@
 #include <cstddef>
 #include <cstdint>
 #include <new>
+
+#include <holdfast/detail/assert.h>
 
 #if defined(__has_feature)
 #if __has_feature(address_sanitizer)
@@ -32,8 +34,8 @@ namespace holdfast::sim::redis {
 
 namespace {
 
-// As a program's first thread has it. What is not touched takes no memory; below it lies a page
-// that nobody may touch.
+// The stack has the usual size of a main thread's stack, with a guard region below it. Untouched
+// pages use no memory.
 constexpr std::size_t kStackSize = 8 << 20;
 constexpr std::size_t kStackGuard = 1 << 16;
 
@@ -54,8 +56,8 @@ class StackMemory {
   void* begin_;
 };
 
-// One of the two sides, as the sanitizers know it.
-struct StackSide {
+// An execution context and its sanitizer state.
+struct Fiber {
   ucontext_t context{};
 #ifdef HOLDFAST_ASAN_STACKS
   void* fake_stack = nullptr;
@@ -67,7 +69,7 @@ struct StackSide {
 #endif
 };
 
-void leave_stack(StackSide& from, StackSide& to) {
+void leave_stack(Fiber& from, Fiber& to) {
 #ifdef HOLDFAST_ASAN_STACKS
   __sanitizer_start_switch_fiber(&from.fake_stack, to.bottom, to.size);
 #endif
@@ -77,8 +79,8 @@ void leave_stack(StackSide& from, StackSide& to) {
   ::swapcontext(&from.context, &to.context);
 }
 
-// `self` has been come back to, or is there for the first time, from `other`.
-void arrive_at_stack([[maybe_unused]] StackSide& self, [[maybe_unused]] StackSide& other) {
+// Completes a switch from `other` to `self`.
+void arrive_at_stack([[maybe_unused]] Fiber& self, [[maybe_unused]] Fiber& other) {
 #ifdef HOLDFAST_ASAN_STACKS
   __sanitizer_finish_switch_fiber(self.fake_stack, &other.bottom, &other.size);
 #endif
@@ -88,21 +90,21 @@ void arrive_at_stack([[maybe_unused]] StackSide& self, [[maybe_unused]] StackSid
 
 struct ScriptStack::Contexts {
   StackMemory memory;
-  StackSide caller;
-  StackSide worker;
+  Fiber caller;
+  Fiber worker;
   Work work = nullptr;
   void* argument = nullptr;
-  bool at_work = false;
-  bool over = true;
+  bool running = false;
+  bool finished = true;
 
   Contexts() {
     ::getcontext(&worker.context);
     worker.context.uc_stack.ss_sp = memory.stack();
     worker.context.uc_stack.ss_size = kStackSize;
     worker.context.uc_link = nullptr;
-    // A context's arguments are ints: the pointer travels in two halves.
+    // makecontext only passes int arguments, so split the pointer in two.
     const auto self = reinterpret_cast<std::uintptr_t>(this);
-    ::makecontext(&worker.context, reinterpret_cast<void (*)()>(&Contexts::run_for_ever), 2,
+    ::makecontext(&worker.context, reinterpret_cast<void (*)()>(&Contexts::worker_main), 2,
                   static_cast<unsigned>(self >> 32), static_cast<unsigned>(self));
 #ifdef HOLDFAST_ASAN_STACKS
     worker.bottom = memory.stack();
@@ -120,13 +122,13 @@ struct ScriptStack::Contexts {
   Contexts(const Contexts&) = delete;
   Contexts& operator=(const Contexts&) = delete;
 
-  static void run_for_ever(unsigned high, unsigned low) {
-    // NOLINTNEXTLINE(performance-no-int-to-ptr): makecontext hands on numbers
+  static void worker_main(unsigned high, unsigned low) {
+    // NOLINTNEXTLINE(performance-no-int-to-ptr): makecontext only passes integers.
     auto& self = *reinterpret_cast<Contexts*>((std::uintptr_t{high} << 32) | low);
     arrive_at_stack(self.worker, self.caller);
     while (true) {
       self.work(self.argument);
-      self.over = true;
+      self.finished = true;
       self.to_caller();
     }
   }
@@ -138,11 +140,11 @@ struct ScriptStack::Contexts {
 #ifdef HOLDFAST_TSAN_STACKS
     caller.fiber = __tsan_get_current_fiber();
 #endif
-    at_work = true;
+    running = true;
     leave_stack(caller, worker);
     arrive_at_stack(caller, worker);
-    at_work = false;
-    return over;
+    running = false;
+    return finished;
   }
 };
 
@@ -151,14 +153,21 @@ ScriptStack::~ScriptStack() = default;
 
 bool ScriptStack::start(Work work, void* argument) {
   if (!contexts_) contexts_ = std::make_unique<Contexts>();
+  HOLDFAST_CHECK(contexts_->finished);
   contexts_->work = work;
   contexts_->argument = argument;
-  contexts_->over = false;
+  contexts_->finished = false;
   return contexts_->to_worker();
 }
 
-bool ScriptStack::resume() { return contexts_->to_worker(); }
-void ScriptStack::suspend() { contexts_->to_caller(); }
-bool ScriptStack::at_work() const { return contexts_ && contexts_->at_work; }
+bool ScriptStack::resume() {
+  HOLDFAST_CHECK(contexts_ && !contexts_->finished);
+  return contexts_->to_worker();
+}
+void ScriptStack::suspend() {
+  HOLDFAST_CHECK(is_running());
+  contexts_->to_caller();
+}
+bool ScriptStack::is_running() const { return contexts_ && contexts_->running; }
 
 }  // namespace holdfast::sim::redis

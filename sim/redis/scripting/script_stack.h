@@ -1,5 +1,5 @@
-// ScriptStack: a stack of its own for work that may stop half-way and go on later, when virtual
-// time has passed. Not a thread: whoever starts or resumes the work waits until it stops again.
+// A fiber on which a script can be suspended while simulated time passes. It runs on the caller's
+// thread: start() and resume() return when the work finishes or suspends.
 #pragma once
 
 #include <memory>
@@ -11,19 +11,19 @@ class ScriptStack {
   using Work = void (*)(void* argument);
 
   ScriptStack();
-  ~ScriptStack();  // nothing may be under way
+  ~ScriptStack();  // The work must have finished.
   ScriptStack(const ScriptStack&) = delete;
   ScriptStack& operator=(const ScriptStack&) = delete;
 
-  // Runs the work until it is over (true) or suspends itself (false). No exception leaves it.
+  // Runs `work`, which must not throw. Returns true if it finished, or false if it suspended.
   bool start(Work work, void* argument);
   bool resume();
-  void suspend();        // to be called by the work; returns when somebody resumes it
-  bool at_work() const;  // its work is what runs now
+  void suspend();           // Called by the work. Returns when resume() is called.
+  bool is_running() const;  // Returns true if called from within the work.
 
  private:
   struct Contexts;
-  std::unique_ptr<Contexts> contexts_;  // made when it is first used
+  std::unique_ptr<Contexts> contexts_;  // Created on first use.
 };
 
 }  // namespace holdfast::sim::redis

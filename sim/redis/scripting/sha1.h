@@ -1,4 +1,4 @@
-// SHA-1, the name by which Redis knows a script. Not for security.
+// SHA-1 from libmd, for script ids and DEBUG DIGEST. Do not use it for security.
 #pragma once
 
 #include <array>
@@ -11,8 +11,8 @@ namespace holdfast::sim::redis {
 using Sha1Digest = std::array<std::uint8_t, 20>;
 Sha1Digest sha1(std::string_view bytes);
 
-// 40 lower-case hexadecimal digits.
+// Returns 40 lower-case hexadecimal digits.
 std::string hex_of(const Sha1Digest& digest);
-std::string sha1_hex(std::string_view bytes);  // as SCRIPT LOAD answers
+std::string sha1_hex(std::string_view bytes);
 
 }  // namespace holdfast::sim::redis

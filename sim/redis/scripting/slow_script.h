@@ -1,9 +1,9 @@
-// SlowScript: a script that has not come to its end at once (FID-L12). Virtual time goes by while
-// it runs; it waits half-way on a stack of its own, and the server serves nobody, or says BUSY.
+// The state of a script that takes simulated time. The script is suspended between steps. Meanwhile
+// other clients wait or get a BUSY error (conformance case L12).
 //
-// How much: each step of kScriptStep instructions takes a millisecond, which is what a real server
-// needs. What has taken more than kEndlessSteps of them is taken for a script that never ends: each
-// further step takes an eighth of the time it has run for, so that hours of it cost little.
+// A step of kScriptStep instructions takes 1 ms, about as long as in real Redis. After
+// kEndlessSteps steps the script is assumed to be endless. Each further step then takes an eighth
+// of the elapsed time, so that hours are cheap to simulate.
 #pragma once
 
 #include <cstdint>
@@ -14,26 +14,26 @@
 
 namespace holdfast::sim::redis {
 
-inline constexpr int kScriptStep = 100'000;       // instructions of Lua
-inline constexpr int kInstructionsOfACall = 100;  // what a redis.call takes
+inline constexpr int kScriptStep = 100'000;       // In Lua instructions.
+inline constexpr int kInstructionsPerCall = 100;  // The fixed cost of a redis.call.
 inline constexpr std::uint64_t kEndlessSteps = 1'000;
 
 struct SlowScript {
   ScriptStack stack = {};
-  // The command that runs it, EVAL or EXEC.
+  // These fields describe the EVAL, FCALL or EXEC that runs the script.
   SessionId session = 0;
   const CommandSpec* spec = nullptr;
   Command command = {};
-  Reply answer = {};
+  Reply reply = {};
   bool deferred = false;
-  // It waits for its next step.
+  // The script is waiting for its next step.
   bool suspended = false;
-  bool busy = false;     // for longer than busy-reply-threshold: others are told
-  bool overdue = false;  // the server was stopped when its step was over
-  bool sleeps = false;   // by DEBUG SLEEP: others wait, and are told nothing
+  bool busy = false;      // The script has run longer than busy-reply-threshold.
+  bool overdue = false;   // A step ended while the server was paused.
+  bool sleeping = false;  // In DEBUG SLEEP, during which clients wait without getting BUSY.
   bool abandoned = false;
-  SimTime begun{};
-  SimTime due{};  // the end of its step
+  SimTime start_time{};
+  SimTime due{};  // When the current step ends.
   EventId timer = {};
 };
 

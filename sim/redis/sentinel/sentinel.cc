@@ -34,7 +34,7 @@ Monitored::Monitored(Sentinel& sentinel, MasterSet& of, MonitoredKind what, Node
 MasterSet::MasterSet(Sentinel& sentinel, const MonitorOptions& monitor, WallMs now)
     : options(monitor), master(sentinel, *this, MonitoredKind::master, monitor.master, now) {}
 
-WallMs Sentinel::now() const { return server_.data().fresh_ms(); }
+WallMs Sentinel::now() const { return server_.data().wall_ms(); }
 
 void Sentinel::reset(const SentinelOptions& options) {
   ++generation_;

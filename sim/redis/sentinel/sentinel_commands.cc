@@ -53,7 +53,7 @@ void sentinel_sentinels(Execution& run) {
 
 void sentinel_master_address(Execution& run) {
   const MasterSet* const set = run.server.sentinel()->find(run[2]);
-  if (set == nullptr) return run.no_array();
+  if (set == nullptr) return run.null_array();
   run.array();
   run.element(set->current().host);
   run.element(IntegerText(set->current().port).view());
@@ -210,7 +210,7 @@ struct OptionChange {
   std::string_view name() const { return run[at]; }
   std::string_view value(std::size_t number = 1) const { return run[at + number]; }
   bool is(std::string_view word, std::size_t values = 1) const {
-    return same_word(name(), word) && run.size() - at > values;
+    return equals_lowercase(name(), word) && run.size() - at > values;
   }
   bool refuse(std::string_view value) const {
     run.error("ERR Invalid argument '" + std::string(value) + "' for SENTINEL SET '" +
@@ -225,8 +225,8 @@ bool rename_command(OptionChange& change) {
   const std::string_view to = change.value(2);
   if (from.empty() || to.empty()) return change.refuse("");
   auto& renamed = change.set.options.renamed;
-  std::erase_if(renamed, [from](const auto& one) { return same_word(from, one.from); });
-  if (!same_name(from, to)) renamed.push_back({lowered(from), std::string(to)});
+  std::erase_if(renamed, [from](const auto& one) { return equals_lowercase(from, one.from); });
+  if (!equals_ignore_case(from, to)) renamed.push_back({to_lower(from), std::string(to)});
   return true;
 }
 
@@ -310,7 +310,7 @@ void set_master_options(Execution& run) {
   run.ok();
 }
 
-constexpr std::uint32_t kSentinelFlags = kAdmin | kNotInScript;
+constexpr std::uint32_t kSentinelFlags = kAdmin | kNoScript;
 constexpr CommandSpec kSentinelOwn[] = {
     {"sentinel", -2, kContainer, 0, 0, 0, nullptr},
     {"sentinel|masters", 2, kSentinelFlags, 0, 0, 0, sentinel_masters},
@@ -340,13 +340,13 @@ constexpr std::string_view kSentinelShared[] = {
 const CommandSpec* find_sentinel_own(std::string_view name) {
   const auto* const it =
       std::find_if(std::begin(kSentinelOwn), std::end(kSentinelOwn),
-                   [name](const auto& spec) { return same_word(name, spec.name); });
+                   [name](const auto& spec) { return equals_lowercase(name, spec.name); });
   return it == std::end(kSentinelOwn) ? nullptr : it;
 }
 
 bool is_sentinel_shared(std::string_view name) {
   return std::any_of(std::begin(kSentinelShared), std::end(kSentinelShared),
-                     [name](std::string_view shared) { return same_word(name, shared); });
+                     [name](std::string_view shared) { return equals_lowercase(name, shared); });
 }
 
 }  // namespace

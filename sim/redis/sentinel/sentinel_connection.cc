@@ -17,7 +17,7 @@ namespace {
 
 void apply_rename(Command& command, const std::vector<RenamedCommand>& renamed) {
   const auto it = std::find_if(renamed.begin(), renamed.end(), [&command](const auto& one) {
-    return same_word(command[0], one.from);
+    return equals_lowercase(command[0], one.from);
   });
   if (it == renamed.end()) return;
   Command other{it->to};

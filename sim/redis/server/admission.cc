@@ -25,8 +25,8 @@ struct AdmissionRequest {
 std::uint32_t flags_with_queue(Instance& server, const Session& session, const CommandSpec& spec,
                                const Command& command) {
   std::uint32_t flags = server.scripts().command_flags(spec.flags, command);
-  if ((flags & kRunsQueue) == 0 || !session.is(kInMulti) || !session.extras) return flags;
-  constexpr std::uint32_t kOfAny = kWrites | kGrows | kReplicates;
+  if ((flags & kExec) == 0 || !session.is(kInMulti) || !session.extras) return flags;
+  constexpr std::uint32_t kOfAny = kWrites | kDenyOom | kMayReplicate;
   constexpr std::uint32_t kOfAll = kStale | kLoading;
   for (const QueuedCommand& queued : session.extras->queue) {
     const std::uint32_t own = server.scripts().command_flags(queued.spec->flags, queued.command);
@@ -73,7 +73,7 @@ std::string cluster_redirect(const AdmissionRequest& request) {
 std::string out_of_memory(const AdmissionRequest& request) {
   Memory& memory = request.server.memory();
   memory.evict_if_needed();
-  const bool grows = request.is(kGrows) || (request.in_multi() && !request.is(kNotQueued));
+  const bool grows = request.is(kDenyOom) || (request.in_multi() && !request.is(kNotQueued));
   if (!memory.is_full()) return {};
   return grows ? "OOM command not allowed when used memory > 'maxmemory'." : "";
 }
@@ -94,7 +94,7 @@ std::string read_only(const AdmissionRequest& request) {
 }
 
 std::string only_pubsub(const AdmissionRequest& request) {
-  if (!request.session.is(kSubscribed) || request.session.resp3 || request.is(kInSubscriber))
+  if (!request.session.is(kSubscribed) || request.session.resp3 || request.is(kAllowSubscribed))
     return {};
   return "ERR Can't execute '" + std::string(request.spec.name) +
          "': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in this "
@@ -117,7 +117,7 @@ std::string busy_script(const AdmissionRequest& request) {
 }
 
 std::string only_monitors(const AdmissionRequest& request) {
-  if (!request.session.is(kMonitors) || !request.is(kWrites | kReads | kReplicates)) return {};
+  if (!request.session.is(kMonitors) || !request.is(kWrites | kReads | kMayReplicate)) return {};
   return "ERR Replica can't interact with the keyspace";
 }
 
@@ -128,7 +128,7 @@ constexpr std::array<Check, 14> kAdmissionChecks = {
     master_down,       still_loading,     busy_script,      only_monitors};
 
 bool is_held(ClientPause::Kind pause, std::uint32_t flags) {
-  if (pause == ClientPause::Kind::writes) return (flags & (kWrites | kReplicates)) != 0;
+  if (pause == ClientPause::Kind::writes) return (flags & (kWrites | kMayReplicate)) != 0;
   return pause == ClientPause::Kind::all;
 }
 
@@ -148,7 +148,7 @@ std::string Instance::rejection(const Session& session, const CommandSpec& spec,
 // Builds the error reply. A rejection inside MULTI makes EXEC fail; a rejected EXEC discards MULTI.
 Reply Instance::reject(SessionId id, const CommandSpec* spec, std::string_view error) {
   Session& session = sessions_[id];
-  if (spec == nullptr || (spec->flags & kRunsQueue) == 0) {
+  if (spec == nullptr || (spec->flags & kExec) == 0) {
     if (session.is(kInMulti)) session.modes |= kDirtyExec;
     return Reply::error(error);
   }
@@ -197,12 +197,12 @@ std::string_view Instance::script_write_rejection(const CommandSpec& spec) {
   if (is_read_only()) return "READONLY You can't write against a read only replica.";
   if (const std::string_view error = disk_error(); !error.empty()) return error;
   if (lacks_replicas()) return "NOREPLICAS Not enough good replicas to write.";
-  const bool full = (spec.flags & kGrows) != 0 && scripts_.refuses_growth();
+  const bool full = (spec.flags & kDenyOom) != 0 && scripts_.denies_oom();
   return full ? "OOM command not allowed when used memory > 'maxmemory'." : std::string_view();
 }
 
 std::string_view Instance::disk_error() {
-  if (!disk_.saves_may_fail() || !disk_.has_save_points() || !data_.master()) return {};
+  if (!disk_.saves_may_fail() || !disk_.has_save_points() || !data_.is_master()) return {};
   if (config_.text(Setting::stop_writes_on_bgsave_error) == "no" || !disk_.last_save_failed()) {
     return {};
   }
@@ -214,7 +214,7 @@ std::string_view Instance::disk_error() {
 }
 
 bool Instance::is_read_only() const {
-  return !data_.master() && config_.text(Setting::replica_read_only) == "yes";
+  return !data_.is_master() && config_.text(Setting::replica_read_only) == "yes";
 }
 
 const ClientLimits& Instance::client_limits(SessionId session) {
@@ -223,7 +223,7 @@ const ClientLimits& Instance::client_limits(SessionId session) {
 }
 
 bool Instance::is_stale() {
-  return !data_.master() && !replication_.connected() &&
+  return !data_.is_master() && !replication_.connected() &&
          config_.text(Setting::replica_serve_stale_data) != "yes";
 }
 

@@ -5,8 +5,8 @@
 #include <limits>
 #include <utility>
 
+#include "sim/redis/clients/keyspace_events.h"
 #include "sim/redis/cluster/layout.h"
-#include "sim/redis/keys/keyspace_events.h"
 #include "sim/redis/text/integer_text.h"
 #include "sim/redis/text/letter_case.h"
 
@@ -44,7 +44,7 @@ std::string change_output_limits(std::string_view value, std::string& text) {
   const auto kept = split_words(text, " ");
   std::vector<std::string> changed(kept.begin(), kept.end());
   for (std::size_t i = 0; i < given.size(); i += kFieldsPerClass) {
-    const std::string name = lowered(given[i]) == "replica" ? "slave" : lowered(given[i]);
+    const std::string name = to_lower(given[i]) == "replica" ? "slave" : to_lower(given[i]);
     const auto of_class = std::find(changed.begin(), changed.end(), name);
     if (of_class == changed.end() || !std::isalpha(static_cast<unsigned char>(name[0]))) {
       return "Invalid client class specified in buffer limit configuration.";
@@ -79,7 +79,7 @@ std::string validate_value(const Parameter& parameter, std::string_view value, s
     case Kind::fixed:
       return "can't set immutable config";
     case Kind::yes_no:
-      text = lowered(value);
+      text = to_lower(value);
       return text == "yes" || text == "no" ? "" : "argument must be 'yes' or 'no'";
     case Kind::bytes_or_percent:
       if (value.ends_with("%")) {
@@ -106,7 +106,7 @@ std::string validate_value(const Parameter& parameter, std::string_view value, s
       return {};
     }
     case Kind::one_of: {
-      text = lowered(value);
+      text = to_lower(value);
       const auto choices = split_words(parameter.choices, ", ");
       if (std::find(choices.begin(), choices.end(), text) != choices.end()) return {};
       return "argument(s) must be one of the following: " + std::string(parameter.choices);
@@ -148,7 +148,7 @@ std::optional<std::int64_t> parse_bytes(std::string_view text) {
   const std::size_t digits = std::min(text.find_first_not_of("0123456789"), text.size());
   const auto number = parse_integer(text.substr(0, digits));
   if (!number) return std::nullopt;
-  const std::string unit = lowered(text.substr(digits));
+  const std::string unit = to_lower(text.substr(digits));
   struct Unit {
     std::string_view name;
     std::int64_t bytes;
@@ -197,11 +197,11 @@ void Configuration::reset(const ServerOptions& options) {
 
 std::optional<std::size_t> Configuration::find(std::string_view name) {
   for (const ParameterAlias& alias : parameter_aliases()) {
-    if (same_word(name, alias.name)) return find(alias.means);
+    if (equals_lowercase(name, alias.name)) return find(alias.means);
   }
   const auto all = parameters();
   for (std::size_t row = 0; row < all.size(); ++row) {
-    if (same_word(name, all[row].name)) return row;
+    if (equals_lowercase(name, all[row].name)) return row;
   }
   return std::nullopt;
 }

@@ -23,14 +23,14 @@ bool barred_from_scripts(std::string_view name) {
         "psubscribe", "ssubscribe", "unsubscribe", "punsubscribe", "blpop",     "config",
         "auth",       "hello",      "debug",       "function",     "replicaof", "slaveof",
         "monitor",    "shutdown",   "save",        "bgsave",       "acl",       "failover"}) {
-    if (same_word(name, barred)) return true;
+    if (equals_lowercase(name, barred)) return true;
   }
   return false;
 }
 
 // Detects an HTTP request, which Redis treats as a cross-protocol scripting attack.
 bool is_http_request(std::string_view name) {
-  return same_word(name, "post") || same_word(name, "host:");
+  return equals_lowercase(name, "post") || equals_lowercase(name, "host:");
 }
 
 // Hashes a reply for the run's fingerprint.
@@ -96,7 +96,7 @@ void Instance::reset_connection(SessionId id) {
   monitors_.forget(id);
   tracking_.disable(id);
   pubsub_.forget(id);
-  interest_.review();
+  key_notifier_.update_subscriptions();
   session.extras.reset();
   session.modes = config_.text(Setting::requirepass).empty() ? 0U : kNotAuthenticated;
   session.resp3 = false;
@@ -124,7 +124,7 @@ void Instance::dispatch(SessionId id, const Command& command) {
   Reply result;
   if (spec == nullptr && cluster_ && cluster_->handle_bus_request(id, command)) return;
   if (spec == nullptr && is_http_request(command[0])) return disconnect(id);
-  if (spec == nullptr || !fits_arity(*spec, command.size())) {
+  if (spec == nullptr || !has_valid_arity(*spec, command.size())) {
     const std::string error = spec == nullptr ? unknown_command_error(command) : wrong_arity(*spec);
     return finish(id, reject(id, spec, error));
   }
@@ -134,7 +134,7 @@ void Instance::dispatch(SessionId id, const Command& command) {
     if (admission == Admission::held) return;
     if (admission == Admission::replied) return finish(id, std::move(result));
   }
-  if ((spec->flags & (kScript | kRunsQueue)) != 0 && may_last(id, *spec, command)) {
+  if ((spec->flags & (kScript | kExec)) != 0 && may_run_long(id, *spec, command)) {
     return run_suspendable(id, *spec, command);
   }
   const bool deferred = !execute(id, *spec, command, result);
@@ -213,7 +213,7 @@ bool Instance::execute(SessionId id, const CommandSpec& spec, const Command& com
   Execution execution{*this, data_, spec, command, result, id};
   if (!interrupts_script()) observer_.command_begins(options_.node, command);
   run(execution);
-  if (slow_.stack.at_work()) flush_withheld_replies();
+  if (slow_.stack.is_running()) flush_withheld_replies();
   // Like Redis, do not wrap the expiry deletions of SCAN in MULTI/EXEC.
   propagation_.flush(spec.name != "scan");
   running_session_ = 0;
@@ -236,7 +236,7 @@ void Instance::run(Execution& execution) {
 
 void Instance::run_queued(SessionId id, const CommandSpec& spec, const Command& command,
                           Reply& result) {
-  data_.begin_queued();
+  data_.begin_queued_command();
   data_.select(sessions_[id].database);
   Execution execution{*this, data_, spec, command, result, id};
   execution.in_transaction = true;
@@ -264,12 +264,12 @@ void Instance::track_read_keys(const Execution& execution) {
     return;
   }
   if (!std::exchange(script_reads_, false) && !reads) return;
-  each_key(execution.spec, execution.command,
-           [this, id](std::string_view key) { tracking_.remember(id, key); });
+  for_each_key(execution.spec, execution.command,
+               [this, id](std::string_view key) { tracking_.remember(id, key); });
 }
 
 void Instance::capture_observed_key(std::string_view key) {
-  Entry& entry = data_.name(key);
+  Entry& entry = data_.intern(key);
   if (entry.watch == 0) return;
   for (std::size_t i = 0; i < observed_key_count_; ++i) {
     if (observed_keys_[i].entry == &entry) return;
@@ -279,15 +279,15 @@ void Instance::capture_observed_key(std::string_view key) {
   observed.entry = &entry;
   observed.value.clear();
   observed.deadline = -1;
-  if (!entry.present() || data_.dead(entry)) return;
+  if (!entry.present() || data_.is_expired(entry)) return;
   observed.value.assign(entry.value.text);
   observed.deadline = data_.describe(entry, {}).deadline;
 }
 
 void Instance::capture_observed_keys(const CommandSpec& spec, const Command& command) {
   observed_key_count_ = 0;
-  if (!names_keys(spec)) return;
-  each_key(spec, command, [this](std::string_view key) { capture_observed_key(key); });
+  if (!has_keys(spec)) return;
+  for_each_key(spec, command, [this](std::string_view key) { capture_observed_key(key); });
 }
 
 void Instance::notify_observed_keys(const Command& command) {
@@ -320,10 +320,9 @@ bool Instance::call_from_script(const Command& command, bool read_only, Reply& r
   if (spec == nullptr) {
     return fail_by(barred_from_scripts(command[0]) ? texts.not_allowed : texts.unknown_command);
   }
-  if (!fits_arity(*spec, command.size())) return fail_by(texts.wrong_arity);
-  if ((spec->flags & kNotInScript) != 0 && !scripts_unrestricted_)
-    return fail_by(texts.not_allowed);
-  if (read_only && (spec->flags & (kWrites | kReplicates)) != 0) {
+  if (!has_valid_arity(*spec, command.size())) return fail_by(texts.wrong_arity);
+  if ((spec->flags & kNoScript) != 0 && !scripts_unrestricted_) return fail_by(texts.not_allowed);
+  if (read_only && (spec->flags & (kWrites | kMayReplicate)) != 0) {
     return fail("ERR Write commands are not allowed from read-only scripts.");
   }
   if (slow_path_) {

@@ -13,22 +13,21 @@
 #include "sim/redis/clients/client_limits.h"
 #include "sim/redis/clients/client_pause.h"
 #include "sim/redis/clients/idle_clients.h"
+#include "sim/redis/clients/key_notifier.h"
+#include "sim/redis/clients/keyspace_events.h"
 #include "sim/redis/clients/monitors.h"
 #include "sim/redis/clients/pubsub.h"
 #include "sim/redis/clients/sessions.h"
 #include "sim/redis/clients/tracking.h"
 #include "sim/redis/clients/watches.h"
 #include "sim/redis/commands/command.h"
-#include "sim/redis/keys/dataset.h"
-#include "sim/redis/keys/key_interest.h"
-#include "sim/redis/keys/keyspace_events.h"
 #include "sim/redis/persistence/disk.h"
 #include "sim/redis/persistence/snapshot.h"
 #include "sim/redis/replication/ack_waiters.h"
 #include "sim/redis/replication/manual_failover.h"
 #include "sim/redis/replication/propagation.h"
 #include "sim/redis/replication/replication.h"
-#include "sim/redis/scripting/scripting.h"
+#include "sim/redis/scripting/script_engine.h"
 #include "sim/redis/scripting/slow_script.h"
 #include "sim/redis/server.h"
 #include "sim/redis/server/configuration.h"
@@ -36,6 +35,7 @@
 #include "sim/redis/server/memory.h"
 #include "sim/redis/server/shutdown.h"
 #include "sim/redis/server/timer.h"
+#include "sim/redis/store/dataset.h"
 
 namespace holdfast::sim::redis {
 
@@ -69,7 +69,7 @@ class Instance {
   Watches& watches() { return watches_; }
   Tracking& tracking() { return tracking_; }
   BlockedClients& blocked_clients() { return blocked_clients_; }
-  KeyInterest& interest() { return interest_; }
+  KeyNotifier& key_notifier() { return key_notifier_; }
   ClientPause& client_pause() { return pause_; }
   Memory& memory() { return memory_; }
   Monitors& monitors() { return monitors_; }
@@ -133,11 +133,11 @@ class Instance {
   // Returns true if a command would get a reply now, even if only a BUSY error.
   bool accepts_commands() const { return !busy() || (busy_with_script() && !paused_); }
   // Returns true while a script is suspended, but not during a DEBUG SLEEP inside EXEC.
-  bool in_slow_script() const { return slow_.suspended && scripts_.runs(); }
-  SimTime script_start_time() const { return slow_.begun; }
+  bool in_slow_script() const { return slow_.suspended && scripts_.is_running(); }
+  SimTime script_start_time() const { return slow_.start_time; }
   bool busy_with_script() const { return in_slow_script() && slow_.busy; }
   // Returns true if the current command runs while another client's script or EXEC is suspended.
-  bool interrupts_script() const { return slow_.suspended && !slow_.stack.at_work(); }
+  bool interrupts_script() const { return slow_.suspended && !slow_.stack.is_running(); }
   void pause();
   void resume();
   void crash(CrashKind kind);
@@ -232,7 +232,7 @@ class Instance {
   void resume_active_expiry();  // Does nothing while the server is still busy.
   static void on_loaded(void* self, std::uint64_t generation);
   // -- Long-running scripts, implemented in sim/redis/scripting
-  bool may_last(SessionId session, const CommandSpec& spec, const Command& command);
+  bool may_run_long(SessionId session, const CommandSpec& spec, const Command& command);
   void run_suspendable(SessionId session, const CommandSpec& spec, const Command& command);
   static void suspendable_main(void* self);
   void suspend_for(Duration time);
@@ -267,7 +267,7 @@ class Instance {
   Watches watches_;
   Tracking tracking_;
   BlockedClients blocked_clients_;
-  KeyInterest interest_;
+  KeyNotifier key_notifier_;
   Monitors monitors_;
   ClientPause pause_;
   Memory memory_;

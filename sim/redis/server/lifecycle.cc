@@ -26,7 +26,7 @@ Instance::Instance(Kernel& kernel, ServerHost& host, ServerObserver& observer, R
       watches_(*this),
       tracking_(*this),
       blocked_clients_(*this),
-      interest_(*this),
+      key_notifier_(*this),
       monitors_(*this),
       pause_(*this),
       memory_(*this),
@@ -111,7 +111,7 @@ void Instance::apply_configuration() {
                     size(Setting::hash_max_listpack_value), size(Setting::set_max_intset_entries),
                     size(Setting::zset_max_listpack_entries),
                     size(Setting::zset_max_listpack_value)};
-  interest_.review();
+  key_notifier_.update_subscriptions();
   disk_.configure();
   replication_.configure();
   idle_.schedule_check();
@@ -132,16 +132,16 @@ void Instance::replicate_from_unreachable(const NodeAddress& address) {
 }
 
 void Instance::update_slow_path() {
-  slow_path_ = !config_.text(Setting::requirepass).empty() || !data_.master() ||
+  slow_path_ = !config_.text(Setting::requirepass).empty() || !data_.is_master() ||
                injected_errors_.any() || memory_.limited() || memory_.exhausted() ||
                config_.number(Setting::min_replicas_to_write) > 0 ||
-               pause_.kind() != ClientPause::Kind::none || interest_.on() || loading_ ||
+               pause_.kind() != ClientPause::Kind::none || key_notifier_.is_active() || loading_ ||
                disk_.saves_may_fail() || cluster_ != nullptr || busy_with_script();
 }
 
 void Instance::pause() {
   if (!running_ || paused_) return;
-  data_.stop_sweeping();
+  data_.stop_expiry_cycles();
   replication_.before_pause();
   paused_ = true;
 }
@@ -175,7 +175,7 @@ void Instance::wait_for_disk() {
 }
 
 void Instance::stall(Duration duration) {
-  data_.stop_sweeping();
+  data_.stop_expiry_cycles();
   stalled_ = true;
   kernel_.after(duration, {&Instance::on_stall_over, this, generation_, kFsyncDone});
 }
@@ -192,7 +192,7 @@ void Instance::on_stall_over(void* self, std::uint64_t generation) {
 }
 
 void Instance::resume_active_expiry() {
-  if (!paused_ && !stalled_ && !slow_.suspended) data_.start_sweeping();
+  if (!paused_ && !stalled_ && !slow_.suspended) data_.start_expiry_cycles();
 }
 
 // Sends the buffered replies and serves blocked clients after an fsync stall or DEBUG SLEEP.
@@ -272,7 +272,7 @@ void Instance::clock_changed() {
 void Instance::expire_if_needed(int database, std::string_view key) {
   data_.begin(0);
   data_.select(database);
-  data_.look(key);
+  data_.find_no_touch(key);
   propagation_.flush(true);
 }
 
@@ -285,7 +285,7 @@ void Instance::evict(std::string_view key, int database) {
   if (entry == nullptr) return propagation_.flush(true);
   if (propagation_.wanted()) propagation_.add().add("DEL").add(key);
   data_.drop(*entry, history::DropCause::evict);
-  data_.touched(*entry, EventClass::evicted, "evicted");
+  data_.signal_modified(*entry, EventClass::evicted, "evicted");
   propagation_.flush(true);
 }
 
@@ -303,7 +303,7 @@ void Instance::flush() {
 
 std::size_t Instance::keys() {
   Propagation::PendingEffects changes = propagation_.suspend();  // A script may be running.
-  data_.catch_up();
+  data_.run_due_expiry_cycles();
   propagation_.flush(false);
   propagation_.resume(std::move(changes));
   return data_.databases().present();
@@ -358,7 +358,7 @@ void Instance::crash(CrashKind kind) {
   stalled_ = sleeping_ = loading_ = false;
   ++generation_;
   propagation_.reset();
-  data_.stop_sweeping();
+  data_.stop_expiry_cycles();
   data_.lose_all(history::DropCause::restart);
   ack_waiters_.reset();
   replication_.crash();
@@ -373,7 +373,7 @@ void Instance::reset_statistics() {
   sessions_.reset_received();
   replication_.reset_syncs();
   memory_.reset_evicted();
-  data_.forget_counts();
+  data_.reset_statistics();
 }
 
 void Instance::restart(Persistence mode) {
@@ -390,8 +390,8 @@ void Instance::restart(Persistence mode) {
   running_ = disk_.restart(mode);
   data_.set_silent(false);
   if (!running_) return;
-  data_.announce();
-  data_.start_sweeping();
+  data_.report_loaded_keys();
+  data_.start_expiry_cycles();
   begin_loading(loading_time(data_.databases()));
   apply_configuration();
   if (cluster_) cluster_->restart();

@@ -69,9 +69,10 @@ const Entry* Memory::victim() {
   server_.data().databases().each([&](const Entry& entry) {
     if (!any && entry.deadline_ms == kNoDeadline) return;
     ++seen;
-    const bool better = best == nullptr || (random    ? server_.data().random().below(seen) == 0
-                                            : nearest ? entry.deadline_ms < best->deadline_ms
-                                                      : entry.used_ms < best->used_ms);
+    const bool better =
+        best == nullptr || (random    ? server_.data().random().below(seen) == 0
+                            : nearest ? entry.deadline_ms < best->deadline_ms
+                                      : entry.last_access_ms < best->last_access_ms);
     if (better) best = &entry;
   });
   return best;

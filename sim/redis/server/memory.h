@@ -4,9 +4,9 @@
 #include <cstdint>
 
 #include "sim/core/sim_time.h"
-#include "sim/redis/keys/databases.h"
-#include "sim/redis/keys/key_listener.h"
-#include "sim/redis/keys/key_map.h"
+#include "sim/redis/store/databases.h"
+#include "sim/redis/store/key_listener.h"
+#include "sim/redis/store/key_map.h"
 
 namespace holdfast::sim::redis {
 

@@ -48,7 +48,7 @@ ScoreText::ScoreText(double score) {
   size_ = static_cast<std::size_t>(size);
 }
 
-std::string plain_text(long double value) {
+std::string format_long_double(long double value) {
   if (std::isinf(value)) return value > 0 ? "inf" : "-inf";
   const int size = std::snprintf(nullptr, 0, "%.17Lf", value);
   std::string text(static_cast<std::size_t>(size) + 1, '\0');

@@ -1,5 +1,5 @@
-// Floating-point numbers as Redis reads and writes them: scores are doubles, INCRBYFLOAT counts
-// with long doubles.
+// Parses and formats floating-point numbers like Redis. Scores are doubles, and INCRBYFLOAT uses
+// long doubles.
 #pragma once
 
 #include <array>
@@ -9,14 +9,14 @@
 
 namespace holdfast::sim::redis {
 
-// The whole text is a number ("inf" and hexadecimal included), not NaN and in range.
+// Parses all of `text`, accepting "inf" and hexadecimal. Returns nullopt for NaN or out of range.
 std::optional<double> parse_double(std::string_view text);
-// As the bound of a range of scores: blanks may stand before it, what is out of range is infinite
-// or zero, and no text at all is zero.
+// Parses a score range bound, leniently: it allows leading spaces, overflow and underflow, and
+// treats an empty string as 0.
 std::optional<double> parse_score_bound(std::string_view text);
 std::optional<long double> parse_long_double(std::string_view text);
 
-// A score as answers show it: 17 significant digits at most, "inf", "-inf".
+// Formats a score with up to 17 significant digits, or as "inf" or "-inf".
 class ScoreText {
  public:
   explicit ScoreText(double score);
@@ -29,7 +29,7 @@ class ScoreText {
   std::size_t size_ = 0;
 };
 
-// For people: never an exponent, 17 decimals at most, no zeros at the end.
-std::string plain_text(long double value);
+// Formats a number with up to 17 decimals, without an exponent or trailing zeros.
+std::string format_long_double(long double value);
 
 }  // namespace holdfast::sim::redis

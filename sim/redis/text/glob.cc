@@ -6,22 +6,22 @@ namespace holdfast::sim::redis {
 
 namespace {
 
-// Consumes one [..] set from the pattern's front and says whether `letter` is in it.
-bool in_set(std::string_view& pattern, char letter) {
+// Consumes a [...] set from the pattern. Returns true if it contains `character`.
+bool in_set(std::string_view& pattern, char character) {
   pattern.remove_prefix(1);
   const bool negated = !pattern.empty() && pattern.front() == '^';
   if (negated) pattern.remove_prefix(1);
   bool found = false;
   while (!pattern.empty() && pattern.front() != ']') {
     if (pattern.front() == '\\' && pattern.size() > 1) {
-      found = found || pattern[1] == letter;
+      found = found || pattern[1] == character;
       pattern.remove_prefix(2);
     } else if (pattern.size() > 2 && pattern[1] == '-') {
       const auto [first, last] = std::minmax(pattern[0], pattern[2]);
-      found = found || (letter >= first && letter <= last);
+      found = found || (character >= first && character <= last);
       pattern.remove_prefix(3);
     } else {
-      found = found || pattern.front() == letter;
+      found = found || pattern.front() == character;
       pattern.remove_prefix(1);
     }
   }
@@ -29,14 +29,14 @@ bool in_set(std::string_view& pattern, char letter) {
   return found != negated;
 }
 
-// Consumes one element that stands for one letter.
-bool one_letter(std::string_view& pattern, char letter) {
-  if (pattern.front() == '[') return in_set(pattern, letter);
+// Consumes a literal, a '?' or a set from the pattern. Returns true if it matches `character`.
+bool match_character(std::string_view& pattern, char character) {
+  if (pattern.front() == '[') return in_set(pattern, character);
   if (pattern.front() == '\\' && pattern.size() > 1)
     pattern.remove_prefix(1);
   else if (pattern.front() == '?')
-    letter = '?';
-  const bool same = pattern.front() == letter;
+    character = '?';
+  const bool same = pattern.front() == character;
   pattern.remove_prefix(1);
   return same;
 }
@@ -44,7 +44,7 @@ bool one_letter(std::string_view& pattern, char letter) {
 }  // namespace
 
 bool matches_glob(std::string_view pattern, std::string_view text) {
-  constexpr int kMostStars = 1'000;  // Redis calls itself for each, and gives up
+  constexpr int kMaxStars = 1'000;  // The recursion limit of the matcher in Redis.
   std::string_view after_star;
   std::string_view star_text;
   int stars = 0;
@@ -52,17 +52,17 @@ bool matches_glob(std::string_view pattern, std::string_view text) {
     if (!pattern.empty() && pattern.front() == '*') {
       while (!pattern.empty() && pattern.front() == '*') pattern.remove_prefix(1);
       if (pattern.empty()) return true;
-      if (++stars > kMostStars) return false;
+      if (++stars > kMaxStars) return false;
       after_star = pattern;
       star_text = text;
       continue;
     }
-    if (!pattern.empty() && one_letter(pattern, text.front())) {
+    if (!pattern.empty() && match_character(pattern, text.front())) {
       text.remove_prefix(1);
       continue;
     }
     if (stars == 0) return false;
-    star_text.remove_prefix(1);  // the star takes one letter more
+    star_text.remove_prefix(1);  // Backtrack: the last star consumes one more character.
     text = star_text;
     pattern = after_star;
   }

@@ -1,4 +1,4 @@
-// Glob patterns as KEYS understands them: * ? [abc] [^a] [a-z] and backslash.
+// Matches the glob patterns of KEYS: *, ?, [abc], [^a], [a-z] and backslash escapes.
 #pragma once
 
 #include <string_view>

@@ -1,5 +1,4 @@
-// Integers as Redis reads and writes them in arguments and values: strict, so that "+5", " 5", "05"
-// and "1.5" are not integers (FID-E16).
+// Parses and formats integers like Redis. Parsing is strict: it rejects "+5", " 5", "05" and "1.5".
 #pragma once
 
 #include <array>
@@ -15,14 +14,14 @@ inline std::optional<std::int64_t> parse_integer(std::string_view text) {
   const bool negative = text.front() == '-';
   const std::string_view digits = negative ? text.substr(1) : text;
   if (digits.empty() || digits.front() < '0' || digits.front() > '9') return std::nullopt;
-  if (digits.front() == '0' && text.size() > 1) return std::nullopt;  // also "-0"
+  if (digits.front() == '0' && text.size() > 1) return std::nullopt;  // This also rejects "-0".
   std::int64_t value = 0;
   const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
   if (error != std::errc() || end != text.data() + text.size()) return std::nullopt;
   return value;
 }
 
-// The decimal text of a number, without allocation. Valid as long as the object lives.
+// Formats an integer without allocating. The view is valid for the lifetime of this object.
 class IntegerText {
  public:
   explicit IntegerText(std::int64_t value) {

@@ -1,4 +1,4 @@
-// Letter case as Redis compares it: ASCII only, no locale.
+// ASCII case conversion and comparison, independent of the locale.
 #pragma once
 
 #include <algorithm>
@@ -7,35 +7,35 @@
 
 namespace holdfast::sim::redis {
 
-inline char lower(char letter) {
-  return letter >= 'A' && letter <= 'Z' ? static_cast<char>(letter - 'A' + 'a') : letter;
+inline char lower(char character) {
+  return character >= 'A' && character <= 'Z' ? static_cast<char>(character - 'A' + 'a')
+                                              : character;
 }
 
-// True when `text` is `lowered` in any letter case; `lowered` has no capitals.
-inline bool same_word(std::string_view text, std::string_view lowered) {
-  if (text.size() != lowered.size()) return false;
+// Compares two strings, ignoring the case of `text`. The second must already be in lower case.
+inline bool equals_lowercase(std::string_view text, std::string_view lowercase) {
+  if (text.size() != lowercase.size()) return false;
   for (std::size_t i = 0; i < text.size(); ++i) {
-    if (text[i] != lowered[i] && lower(text[i]) != lowered[i]) return false;
+    if (text[i] != lowercase[i] && lower(text[i]) != lowercase[i]) return false;
   }
   return true;
 }
 
-// True when both are one word, each in any letter case.
-inline bool same_name(std::string_view left, std::string_view right) {
+inline bool equals_ignore_case(std::string_view left, std::string_view right) {
   return std::equal(left.begin(), left.end(), right.begin(), right.end(),
                     [](char one, char other) { return lower(one) == lower(other); });
 }
 
-inline std::string lowered(std::string_view text) {
+inline std::string to_lower(std::string_view text) {
   std::string result(text);
-  for (char& letter : result) letter = lower(letter);
+  for (char& character : result) character = lower(character);
   return result;
 }
 
-inline std::string uppered(std::string_view text) {
+inline std::string to_upper(std::string_view text) {
   std::string result(text);
-  for (char& letter : result) {
-    if (letter >= 'a' && letter <= 'z') letter = static_cast<char>(letter - 'a' + 'A');
+  for (char& character : result) {
+    if (character >= 'a' && character <= 'z') character = static_cast<char>(character - 'a' + 'A');
   }
   return result;
 }

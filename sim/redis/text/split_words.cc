@@ -5,30 +5,32 @@
 namespace holdfast::sim::redis {
 namespace {
 
-bool is_white_space(char letter) { return letter == ' ' || (letter >= '\t' && letter <= '\r'); }
+bool is_white_space(char character) {
+  return character == ' ' || (character >= '\t' && character <= '\r');
+}
 
-int hex_value(char letter) {
-  if (letter >= '0' && letter <= '9') return letter - '0';
-  if (letter >= 'a' && letter <= 'f') return letter - 'a' + 10;
-  if (letter >= 'A' && letter <= 'F') return letter - 'A' + 10;
+int hex_value(char character) {
+  if (character >= '0' && character <= '9') return character - '0';
+  if (character >= 'a' && character <= 'f') return character - 'a' + 10;
+  if (character >= 'A' && character <= 'F') return character - 'A' + 10;
   return -1;
 }
 
-// One word of an inline request, from `at` on.
+// Reads one argument that starts at offset `at`, and advances `at`.
 class QuotedWord {
  public:
   QuotedWord(std::string_view line, std::size_t& at) : line_(line), at_(at) {}
 
   bool read(std::string& word) {
     for (; at_ < line_.size() && !is_white_space(line_[at_]); ++at_) {
-      const char letter = line_[at_];
-      if (letter != '"' && letter != '\'') {
-        word.push_back(letter);
+      const char character = line_[at_];
+      if (character != '"' && character != '\'') {
+        word.push_back(character);
         continue;
       }
       ++at_;
-      if (!(letter == '"' ? double_quoted(word) : single_quoted(word))) return false;
-      // A closing quote ends the word: white space or nothing follows.
+      if (!(character == '"' ? double_quoted(word) : single_quoted(word))) return false;
+      // A closing quote must be followed by whitespace or the end of the line.
       return at_ == line_.size() || is_white_space(line_[at_]);
     }
     return true;
@@ -47,10 +49,10 @@ class QuotedWord {
     }
     return false;
   }
-  // The byte that the escape at the position means; the position is left on its last letter.
+  // Decodes the escape sequence at the cursor, and stops at its last character.
   char escaped() {
-    const char letter = line_[at_];
-    if (letter == 'x' && at_ + 2 < line_.size()) {
+    const char character = line_[at_];
+    if (character == 'x' && at_ + 2 < line_.size()) {
       const int high = hex_value(line_[at_ + 1]);
       const int low = hex_value(line_[at_ + 2]);
       if (high >= 0 && low >= 0) {
@@ -60,8 +62,8 @@ class QuotedWord {
     }
     constexpr std::string_view kLetters = "nrtba";
     constexpr std::string_view kMeanings = "\n\r\t\b\a";
-    const std::size_t known = kLetters.find(letter);
-    return known == std::string_view::npos ? letter : kMeanings[known];
+    const std::size_t known = kLetters.find(character);
+    return known == std::string_view::npos ? character : kMeanings[known];
   }
   bool single_quoted(std::string& word) {
     for (; at_ < line_.size(); ++at_) {

@@ -1,4 +1,4 @@
-// A line in words, as Redis splits inline requests, and the first lines of scripts.
+// Splits inline commands and shebang lines into arguments, like sdssplitargs in Redis.
 #pragma once
 
 #include <string_view>
@@ -7,7 +7,7 @@
 
 namespace holdfast::sim::redis {
 
-// At white space, with "..." (and its escapes) and '...'. False: unbalanced quotes.
+// Splits at whitespace, honoring quotes and escapes. Returns false if quotes are unbalanced.
 bool split_words(std::string_view line, Command& words);
 
 }  // namespace holdfast::sim::redis

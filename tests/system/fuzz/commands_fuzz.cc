@@ -1,5 +1,5 @@
-// libFuzzer: whole sequences of commands against the simulated server, from three connections, with
-// time going on between them: nothing crashes it, and each command that can be answered at once is.
+// A libFuzzer target that checks that no command sequence crashes the simulated server. It uses
+// three connections and advances time between requests.
 #include <algorithm>
 #include <cstdlib>
 #include <string>
@@ -8,13 +8,13 @@
 #include "scenarios/serve/reply_writer.h"
 #include "scenarios/serve/request_parser.h"
 #include "sim/core/kernel.h"
-#include "sim/redis/nobody_watches.h"
 #include "sim/redis/server.h"
+#include "sim/redis/server_observer.h"
 
 namespace holdfast::sim {
 namespace {
 
-class Clients final : public ServerHost, public NobodyWatches {
+class Clients final : public ServerHost, public ServerObserver {
  public:
   void send_reply(SessionId, Reply reply) override { write(reply); }
   void send_push(SessionId, Reply message) override { write(message); }
@@ -29,8 +29,9 @@ class Clients final : public ServerHost, public NobodyWatches {
   std::string bytes_;
 };
 
-// Each request is preceded by a byte: whose it is, and how long after the one before.
-void play(std::string_view bytes) {
+// Runs NUL-separated requests. The first byte of each selects its connection and the delay after
+// it.
+void run_commands(std::string_view bytes) {
   Kernel kernel;
   Clients clients;
   RedisServer server(kernel, clients, clients);
@@ -43,17 +44,17 @@ void play(std::string_view bytes) {
   for (SessionId& session : sessions) session = server.open_session(1);
   serve::RequestParser parser;
   while (bytes.size() > 1) {
-    const auto how = static_cast<unsigned char>(bytes[0]);
+    const auto selector = static_cast<unsigned char>(bytes[0]);
     const std::size_t end = std::min(bytes.find('\0', 1), bytes.size());
     parser.append(bytes.substr(1, end - 1));
     parser.append("\n");
     bytes.remove_prefix(std::min(end + 1, bytes.size()));
     Command command;
     while (parser.next(command) == serve::RequestParser::Result::command) {
-      server.receive(sessions[how % 3U], std::move(command));
+      server.receive(sessions[selector % 3U], std::move(command));
     }
     if (!parser.error().empty() || !server.running()) return;
-    kernel.advance(kernel.now() + std::chrono::milliseconds(how / 3U * 7));
+    kernel.advance(kernel.now() + std::chrono::milliseconds(selector / 3U * 7));
   }
 }
 
@@ -61,6 +62,6 @@ void play(std::string_view bytes) {
 }  // namespace holdfast::sim
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
-  holdfast::sim::play({reinterpret_cast<const char*>(data), size});
+  holdfast::sim::run_commands({reinterpret_cast<const char*>(data), size});
   return 0;
 }

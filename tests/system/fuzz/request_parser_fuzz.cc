@@ -1,9 +1,10 @@
-// libFuzzer: bytes of a client into the request parser. In pieces of any size they are the same
-// requests, and the same error, as in one.
-#include <cstdlib>
+// A libFuzzer target for the request parser. Splitting the input into chunks must not change the
+// parsed commands or the error.
 #include <string>
 #include <string_view>
 #include <vector>
+
+#include <holdfast/detail/assert.h>
 
 #include "scenarios/serve/request_parser.h"
 
@@ -42,9 +43,9 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   if (size < 2) return 0;
   const std::string_view bytes(reinterpret_cast<const char*>(data) + 1, size - 1);
   const auto whole = parse(bytes, bytes.size());
-  if (!(parse(bytes, 1 + data[0] % 16U) == whole)) std::abort();
+  HOLDFAST_CHECK(parse(bytes, 1 + data[0] % 16U) == whole);
   for (const auto& command : whole.commands) {
-    if (command.size() == 0) std::abort();
+    HOLDFAST_CHECK(!command.empty());
   }
   return 0;
 }

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
-# tests/system/fuzz/run.sh [SECONDS]: builds the fuzzers and runs each for so long (120 s) from the corpus
-# that is kept here. What it finds on the way stays in build/fuzz/; an input that fails is written
-# there and named, and the exit code is not 0.
+# Usage: tests/system/fuzz/run.sh [SECONDS]
+# Builds the libFuzzer targets and runs each for SECONDS (default 120), starting from corpus/.
+# New and failing inputs are saved in build/fuzz/found/. Exits non-zero if an input fails.
 set -euo pipefail
 cd "$(dirname "$0")/../../.."
 source scenarios/packages.sh

@@ -1,0 +1,61 @@
+#include "sim/redis/commands/sorted_set_range.h"
+
+#include <algorithm>
+#include <optional>
+
+#include "sim/redis/text/float_text.h"
+
+namespace holdfast::sim::redis {
+
+namespace {
+
+std::optional<ScoreBound> read_score(std::string_view text) {
+  ScoreBound bound;
+  bound.exclusive = text.starts_with('(');
+  if (bound.exclusive) text.remove_prefix(1);
+  const auto score = parse_score_bound(text);
+  if (!score) return std::nullopt;
+  bound.score = *score;
+  return bound;
+}
+
+// Returns true if `score` lies before the start of the range or, if `upper`, before its end.
+bool below(const ScoreBound& bound, double score, bool upper) {
+  return bound.exclusive == upper ? score < bound.score : score <= bound.score;
+}
+
+RankRange by_rank(std::int64_t first, std::int64_t last, std::size_t size, bool reverse) {
+  const auto count = static_cast<std::int64_t>(size);
+  if (first < 0) first = std::max<std::int64_t>(first + count, 0);
+  if (last < 0) last += count;
+  last = std::min(last, count - 1);
+  if (first > last) return {};
+  const std::int64_t lowest = reverse ? count - 1 - last : first;
+  return {static_cast<std::size_t>(lowest), static_cast<std::size_t>(last - first + 1)};
+}
+
+}  // namespace
+
+bool RangeQuery::read(Execution& run, std::size_t low, std::size_t high) {
+  const std::size_t at[2] = {low, high};
+  if (by == RangeBy::rank) return run.integer(low, ranks[0]) && run.integer(high, ranks[1]);
+  for (std::size_t i = 0; i < 2; ++i) {
+    const auto bound = read_score(run[at[i]]);
+    if (!bound) return run.error("ERR min or max is not a float"), false;
+    scores[i] = *bound;
+  }
+  return true;
+}
+
+RankRange RangeQuery::select(const SortedSet& set, bool reverse, std::size_t skipped) const {
+  using Member = SortedSet::Member;
+  if (by == RangeBy::rank) return by_rank(ranks[0], ranks[1], set.size(), reverse);
+  const std::size_t first =
+      set.count_before([&](const Member& each) { return below(scores[0], each.value, false); });
+  const std::size_t end =
+      set.count_before([&](const Member& each) { return below(scores[1], each.value, true); });
+  if (end <= first || end - first <= skipped) return {};
+  return {reverse ? first : first + skipped, end - first - skipped};
+}
+
+}  // namespace holdfast::sim::redis

@@ -1,0 +1,352 @@
+#include "sim/redis/scripting/script_engine.h"
+
+#include <algorithm>
+#include <lua.hpp>
+
+#include "sim/redis/scripting/functions.h"
+#include "sim/redis/scripting/lua_conversion.h"
+#include "sim/redis/scripting/lua_memory.h"
+#include "sim/redis/scripting/lua_sandbox.h"
+#include "sim/redis/scripting/sha1.h"
+#include "sim/redis/scripting/shebang.h"
+#include "sim/redis/server/instance.h"
+#include "sim/redis/text/letter_case.h"
+
+namespace holdfast::sim::redis {
+
+namespace {
+
+// Collect garbage when memory reaches 400% of the live size. Scripts create little garbage, so
+// marking the library tables dominates the cost of a collection.
+constexpr int kGarbagePause = 400;
+
+// A state that uses more than this after a script is recreated, because LuaMemory never returns
+// small blocks to the system.
+constexpr std::size_t kMaxRetainedMemory = std::size_t{64} << 20;
+
+constexpr std::size_t kBytesPerStep = 1 << 20;
+
+void count_hook(lua_State* lua, lua_Debug*) { engine_of(lua).on_hook(lua); }
+
+// Returns true if the source mentions a loop, a function or an expensive library call.
+bool may_loop(std::string_view body) {
+  constexpr std::string_view kWords[] = {"while", "for",  "repeat", "function", "load",
+                                         "match", "find", "gsub",   "sort"};
+  return std::any_of(std::begin(kWords), std::end(kWords), [body](std::string_view word) {
+    return body.find(word) != std::string_view::npos;
+  });
+}
+
+}  // namespace
+
+ScriptEngine::ScriptEngine(Instance& server)
+    : server_(server), functions_(std::make_unique<FunctionLibraries>()) {}
+
+ScriptEngine::~ScriptEngine() { close_state(); }
+
+void ScriptEngine::close_state() {
+  for (const auto& script : scripts_) script->function = 0;
+  functions_->forget();
+  if (lua_ != nullptr) lua_close(lua_);
+  lua_ = nullptr;
+}
+
+void ScriptEngine::recreate_state() {
+  const std::vector<std::string> codes = libraries();
+  close_state();
+  open_state();
+  std::string name;
+  for (const std::string& code : codes) load_library(code, true, name);
+}
+
+// Cleans up after the script's result has been converted.
+void ScriptEngine::finish_script() {
+  lua_settop(lua_, kStackBase);
+  if (memory_->used() > kMaxRetainedMemory) recreate_state();
+}
+
+const ScriptErrorTexts& ScriptEngine::texts() const { return *server_.version().script_texts; }
+
+void ScriptEngine::open_state() {
+  memory_ = std::make_unique<LuaMemory>(*this);
+  lua_ = lua_newstate(&LuaMemory::allocate, memory_.get());
+  open_sandbox(lua_);
+  lua_gc(lua_, LUA_GCSETPAUSE, kGarbagePause);
+}
+
+void ScriptEngine::reset() {
+  if (version_ != &server_.version()) {
+    close_state();
+    scripts_.clear();
+  }
+  version_ = &server_.version();
+  invalidate_cache();
+  clear_libraries();
+  last_object_id_ = 0;
+  random_state_ = 0x1234abcd330e;  // The initial state in Redis's rand.c.
+}
+
+std::int64_t ScriptEngine::cached_count() const {
+  return std::count_if(scripts_.begin(), scripts_.end(), [this](const auto& script) {
+    return script->cache_generation == generation_;
+  });
+}
+
+void ScriptEngine::invalidate_cache() { ++generation_; }
+
+void ScriptEngine::flush() {
+  invalidate_cache();
+  scripts_.clear();
+  if (lua_ != nullptr) recreate_state();
+}
+
+std::string ScriptEngine::load_library(std::string_view code, bool replace, std::string& name) {
+  if (lua_ == nullptr) open_state();
+  Script library;
+  library.may_run_long = true;
+  begin(library, false);
+  clear_arguments();
+  std::string error = functions_->load(lua_, code, replace, name);
+  running_ = nullptr;
+  return error;
+}
+
+bool ScriptEngine::erase_library(std::string_view name) { return functions_->erase(lua_, name); }
+void ScriptEngine::clear_libraries() { functions_->clear(lua_); }
+
+std::vector<std::string> ScriptEngine::libraries() const {
+  std::vector<std::string> codes;
+  for (const auto& [name, library] : functions_->all()) codes.push_back(library.code);
+  return codes;
+}
+
+void ScriptEngine::add_libraries(const std::vector<std::string>& codes) {
+  for (const std::string& code : codes) {
+    std::string name;
+    load_library(code, true, name);
+  }
+}
+
+void ScriptEngine::count_instructions(lua_State* lua, int count) {
+  instructions_ += count;
+  if (instructions_ >= kScriptStep && abort_reason_ == AbortReason::none) {
+    const auto steps = static_cast<std::uint64_t>(instructions_ / kScriptStep);
+    instructions_ %= kScriptStep;
+    server_.advance_script_time(steps_ += steps, steps);
+  }
+  constexpr std::uint64_t kLoadTimeoutMs = 500;  // The limit of FUNCTION LOAD in Redis.
+  if (functions_->loading() && steps_ > kLoadTimeoutMs) abort_reason_ = AbortReason::killed;
+  if (abort_reason_ == AbortReason::none) return;
+  for (lua_State* const state : {lua, lua_}) {  // Raise again if a pcall catches the error.
+    lua_sethook(state, count_hook, LUA_MASKCOUNT, 1);
+  }
+  raise_error(lua, functions_->loading() ? "FUNCTION LOAD timeout"
+                                         : "Script killed by user with SCRIPT KILL...");
+}
+
+void ScriptEngine::count_work(lua_State* lua, std::int64_t instructions) {
+  for (; instructions > 0; instructions -= kScriptStep) {
+    count_instructions(lua, static_cast<int>(std::min<std::int64_t>(instructions, kScriptStep)));
+  }
+}
+
+void LuaMemory::note_large(std::size_t size) { engine_.count_bytes(size); }
+
+// Runs inside the allocator, where lua_sethook is safe to call but raising an error is not.
+void ScriptEngine::count_bytes(std::size_t bytes) {
+  if (running_ == nullptr || !running_->may_run_long || !server_.options().in_real_time) return;
+  bytes_ += bytes;
+  if (bytes_ < kBytesPerStep) return;
+  lua_sethook(lua_, count_hook, LUA_MASKCOUNT, 1);
+}
+
+void ScriptEngine::on_hook(lua_State* lua) {
+  const std::size_t steps = bytes_ / kBytesPerStep;
+  bytes_ %= kBytesPerStep;
+  if (steps > 0) lua_sethook(lua_, count_hook, LUA_MASKCOUNT, kScriptStep);
+  count_work(lua, static_cast<std::int64_t>(std::max<std::size_t>(steps, 1)) * kScriptStep);
+}
+
+bool ScriptEngine::may_run_long(const Command& command) {
+  const std::string_view word = command[1];
+  if (equals_lowercase(command[0].substr(0, 5), "fcall")) return functions_->find(word) != nullptr;
+  const bool by_sha = equals_lowercase(command[0].substr(0, 7), "evalsha");
+  if (const Script* script = by_sha ? find_known(word) : find_body(word))
+    return script->may_run_long;
+  return !by_sha && may_loop(word);
+}
+
+Script* ScriptEngine::find_body(std::string_view body) {
+  for (const auto& script : scripts_) {
+    if (script->body == body) return script.get();
+  }
+  return nullptr;
+}
+
+Script* ScriptEngine::find_known(std::string_view sha) {
+  for (const auto& script : scripts_) {  // A linear search suffices for a few scripts.
+    if (sha == script->sha || equals_lowercase(sha, script->sha)) return script.get();
+  }
+  return nullptr;
+}
+
+Script* ScriptEngine::find(std::string_view sha) {
+  Script* script = find_known(sha);
+  return script != nullptr && script->cache_generation == generation_ ? script : nullptr;
+}
+
+void ScriptEngine::evict_oldest_script() {
+  const std::size_t limit = server_.version().eval_cache_limit;
+  const auto counts = [this](const auto& script) {
+    return script->evictable && script->cache_generation == generation_;
+  };
+  const auto count = std::count_if(scripts_.begin(), scripts_.end(), counts);
+  if (limit == 0 || static_cast<std::size_t>(count) < limit) return;
+  const auto oldest =
+      std::min_element(scripts_.begin(), scripts_.end(), [&](const auto& left, const auto& right) {
+        return counts(left) != counts(right) ? counts(left) : left->used < right->used;
+      });
+  luaL_unref(lua_, LUA_REGISTRYINDEX, (*oldest)->function);
+  scripts_.erase(oldest);
+}
+
+// Returns false on a syntax error, and leaves the message on top of the stack.
+bool ScriptEngine::compile(Script& script) {
+  const std::string_view code =
+      std::string_view(script.body).substr(parse_shebang(script.body).length);
+  if (luaL_loadbuffer(lua_, code.data(), code.size(), "@user_script") != 0) return false;
+  script.function = luaL_ref(lua_, LUA_REGISTRYINDEX);
+  return true;
+}
+
+Script* ScriptEngine::load(std::string_view body, LoadedBy by, std::string& error) {
+  Script* script = find_body(body);
+  if (script == nullptr) {
+    if (lua_ == nullptr) open_state();
+    const Shebang shebang = parse_shebang(body);
+    if (!shebang.error.empty()) {
+      error = shebang.error;
+      return nullptr;
+    }
+    auto made = std::make_unique<Script>(
+        Script{sha1_hex(body), std::string(body), 0, shebang.flags, may_loop(body)});
+    if (!compile(*made)) {
+      error = "ERR Error compiling script (new function): ";
+      error += lua_tostring(lua_, -1);
+      lua_settop(lua_, kStackBase);
+      return nullptr;
+    }
+    scripts_.push_back(std::move(made));
+    script = scripts_.back().get();
+  }
+  const bool by_eval = by == LoadedBy::eval;
+  if (script->cache_generation != generation_) {
+    if (by_eval) evict_oldest_script();
+    script->evictable = by_eval;
+    script->cache_generation = generation_;
+    script->used = ++uses_;
+  }
+  script->evictable = script->evictable && by_eval;
+  return script;
+}
+
+void ScriptEngine::push_list(const Command& command, std::size_t first, std::size_t end) {
+  lua_createtable(lua_, static_cast<int>(end - first), 0);
+  for (std::size_t i = first; i < end; ++i) {
+    const std::string_view argument = command[i];
+    lua_pushlstring(lua_, argument.data(), argument.size());
+    lua_rawseti(lua_, -2, static_cast<int>(i - first + 1));
+  }
+}
+
+// Removes the previous script's KEYS and ARGV, which functions must not see.
+void ScriptEngine::clear_arguments() {
+  for (const int name : {kKeysName, kArgvName}) {
+    lua_pushvalue(lua_, name);
+    lua_pushnil(lua_);
+    lua_rawset(lua_, kGlobals);
+  }
+}
+
+// Returns the Lua status, and leaves the result or error on top of the stack.
+int ScriptEngine::call(const Script& script, const Command& command, std::size_t keys) {
+  if (script.is_function) {
+    clear_arguments();
+    lua_rawgeti(lua_, LUA_REGISTRYINDEX, script.function);
+    push_list(command, 3, 3 + keys);
+    push_list(command, 3 + keys, command.size());
+    return call_with_memory_limit(lua_, 2, 1);
+  }
+  lua_pushvalue(lua_, kKeysName);
+  push_list(command, 3, 3 + keys);
+  lua_rawset(lua_, kGlobals);
+  lua_pushvalue(lua_, kArgvName);
+  push_list(command, 3 + keys, command.size());
+  lua_rawset(lua_, kGlobals);
+  lua_rawgeti(lua_, LUA_REGISTRYINDEX, script.function);
+  return call_with_memory_limit(lua_, 0, 1);
+}
+
+void ScriptEngine::run(Script& script, const Command& command, std::size_t keys, bool read_only,
+                       Reply& reply) {
+  script.used = ++uses_;
+  if (const std::string_view error = admission_error(script.flags, read_only); !error.empty()) {
+    reply = Reply::error(error);
+    return;
+  }
+  begin(script, read_only);
+  running_command_ = &command;
+  if (script.function == 0) compile(script);
+  const int status = call(script, command, keys);
+  running_ = nullptr;
+  if (abort_reason_ == AbortReason::abandoned) {
+    lua_settop(lua_, kStackBase);
+    throw ScriptAbandoned();
+  }
+  if (status == 0) {
+    make_reply(lua_, reply);
+  } else {
+    make_error_reply(script, reply);
+  }
+  server_.propagation().set_targets(kToAll);
+  finish_script();
+}
+
+void ScriptEngine::begin(const Script& script, bool read_only) {
+  Memory& memory = server_.memory();
+  const bool may_grow = (script.flags & (kNoWrites | kAllowsOom)) != 0;
+  running_ = &script;
+  flags_ = script.flags;
+  read_only_ = read_only || (script.flags & kNoWrites) != 0;
+  denies_oom_ = !may_grow && memory.is_full();
+  resp3_ = false;
+  has_written_ = false;
+  instructions_ = 0;
+  steps_ = 0;
+  bytes_ = 0;
+  abort_reason_ = AbortReason::none;
+  lua_sethook(lua_, count_hook, script.may_run_long ? LUA_MASKCOUNT : 0, kScriptStep);
+}
+
+void ScriptEngine::make_error_reply(const Script& script, Reply& reply) {
+  std::string text = "ERR unknown error";
+  if (lua_istable(lua_, -1)) {
+    lua_getfield(lua_, -1, "err");
+    if (const char* message = lua_tostring(lua_, -1)) text = message;
+    lua_getfield(lua_, -2, "source");
+    lua_getfield(lua_, -3, "line");
+    const char* source = lua_tostring(lua_, -2);
+    const char* line = lua_tostring(lua_, -1);
+    if (source != nullptr && line != nullptr) {
+      text.append(" script: ").append(script.sha).append(", on ").append(source);
+      text.append(":").append(line).append(".");
+    }
+  } else if (const char* message = lua_tostring(lua_, -1)) {
+    text = texts().prefix_location ? "ERR Error running script (call to f_" + script.sha + "): "
+                                   : "ERR Error running script " + script.sha + ", ";
+    text += message;
+  }
+  reply = Reply::error(text);
+}
+
+}  // namespace holdfast::sim::redis

@@ -1,0 +1,365 @@
+#include "sim/redis/store/dataset.h"
+
+#include <algorithm>
+#include <utility>
+
+#include <holdfast/detail/assert.h>
+
+namespace holdfast::sim::redis {
+
+namespace {
+// Returns the value that the observer sees, which is empty for collections.
+std::string_view text_of(const Entry& entry) { return entry.value.text; }
+
+// Returns the field name of a hash with exactly one field, or an empty string.
+std::string_view only_field(const Value& value) {
+  if (value.type != ValueType::hash || value.fields.size() != 1) return {};
+  std::size_t at = 0;
+  return value.fields.next(at)->name;
+}
+
+// Releases a large, mostly unused buffer. Small buffers are kept for reuse.
+void shrink_if_oversized(std::string& text) {
+  constexpr std::size_t kMaxRetainedBytes = 1 << 20;
+  if (text.capacity() > kMaxRetainedBytes && text.capacity() / 2 > text.size())
+    text.shrink_to_fit();
+}
+}  // namespace
+
+void Dataset::reset(history::NodeId node, Clock wall, int hz) {
+  databases_.clear();
+  selected_ = 0;
+  keys_ = &databases_[0];
+  listener_ = nullptr;
+  limits_ = EncodingLimits();
+  random_ = Random(node, Purpose::service);
+  wall_ = wall;
+  node_ = node;
+  actor_ = 0;
+  command_ = commands_ = 0;
+  suspended_ = false;
+  ++run_;
+  master_ = true;
+  replaying_ = false;
+  silent_ = false;
+  cycles_running_ = true;
+  expiry_paused_ = false;
+  active_expiry_ = true;
+  recheck_observed_ = observer_.may_watch_later();
+  expiry_consumers_ = 0;
+  expired_ = 0;
+  lookups_ = {};
+  cycle_ = Duration(std::chrono::seconds(1)) / hz;
+  cycles_from_ = kernel_.now();
+  last_cycle_ = kernel_.now();
+  expiry_cursor_ = 0;
+  expiry_timer_.forget();
+  cycle_timer_.forget();
+  now_ms_ = wall_ms();
+}
+
+Dataset::SuspendedCommand Dataset::suspend_command() {
+  HOLDFAST_CHECK(!suspended_);
+  suspended_ = true;
+  return {actor_, command_, start_time_, now_ms_, selected_};
+}
+
+void Dataset::resume_command(const SuspendedCommand& suspended) {
+  suspended_ = false;
+  actor_ = suspended.actor;
+  command_ = suspended.command;
+  start_time_ = suspended.start_time;
+  now_ms_ = suspended.now_ms;
+  select(suspended.database);
+}
+
+ServerObserver::Key Dataset::describe(const Entry& entry, std::string_view value) const {
+  ServerObserver::Key key{node_, entry.watch, value,          actor_,
+                          -1,    entry.name,  entry.database, only_field(entry.value)};
+  if (entry.present() && entry.deadline_ms != kNoDeadline) {
+    const auto end = expiry_time(entry.deadline_ms);
+    key.deadline = end ? end->time_since_epoch().count() : -2;
+  }
+  return key;
+}
+
+Entry& Dataset::intern(std::string_view key) {
+  bool is_new = false;
+  Entry& entry = keys_->intern(key, is_new);
+  if (is_new || (recheck_observed_ && entry.watch == 0 && !entry.present())) {
+    entry.watch = observer_.watch_in(node_, selected_, key);
+  }
+  return entry;
+}
+
+Entry* Dataset::find_no_touch(std::string_view key) {
+  Entry* entry = keys_->find(key);
+  if (entry == nullptr || !entry->present()) return nullptr;
+  if (replaying_ || !is_expired(*entry)) return entry;
+  report_expired(*entry);
+  if (master_ && !expiry_paused_) delete_expired(*entry);
+  return nullptr;
+}
+
+bool Dataset::holds(std::string_view key, std::string_view text) const {
+  const Entry* entry = databases_[0].find(key);
+  if (entry == nullptr || entry->value.type != ValueType::string) return false;
+  if (entry->deadline_ms != kNoDeadline && wall_ms() > entry->deadline_ms) return false;
+  return entry->value.text == text;
+}
+
+const Entry* Dataset::find_unexpired(int database, std::string_view key) const {
+  const Entry* const entry = databases_[database].find(key);
+  return entry == nullptr || !entry->present() || is_expired_now(*entry) ? nullptr : entry;
+}
+
+bool Dataset::is_held_by(std::string_view holder, int database, std::string_view key) const {
+  const Entry* const entry = find_unexpired(database, key);
+  if (entry == nullptr) return false;
+  const bool is_text = entry->value.type == ValueType::string;
+  return is_text ? entry->value.text == holder : only_field(entry->value) == holder;
+}
+
+std::size_t Dataset::count_unexpired() const {
+  std::size_t count = 0;
+  databases_.each(
+      [&](const Entry& entry) { count += entry.present() && !is_expired_now(entry) ? 1 : 0; });
+  return count;
+}
+
+void Dataset::report_expired(Entry& entry) {
+  if (!is_observed(entry) || entry.expiry_reported) return;
+  entry.expiry_reported = true;
+  ServerObserver::Key key = describe(entry, text_of(entry));
+  key.actor = 0;
+  observer_.key_expired(key);
+}
+
+void Dataset::erase(Entry& entry) {
+  entry.value.clear();
+  shrink_if_oversized(entry.value.text);
+  entry.deadline_ms = kNoDeadline;
+  entry.expiry_reported = false;
+}
+
+void Dataset::delete_expired(Entry& entry) {
+  ++expired_;
+  if (propagation_.wanted()) propagation_.add_in(entry.database).add("DEL").add(entry.name);
+  erase(entry);
+  notify_event(entry, EventClass::expired, "expired");
+  if (listener_ != nullptr) listener_->key_modified(entry);
+}
+
+// Returns the entry to overwrite. Saves an observed key's unexpired string in previous_value_.
+Entry& Dataset::prepare_overwrite(std::string_view key) {
+  Entry& entry = intern(key);
+  previous_value_.clear();
+  if (!entry.present()) notify_event(entry, EventClass::added, "new");
+  if (is_observed(entry) && entry.present() && !is_expired(entry))
+    previous_value_.swap(entry.value.text);
+  entry.expiry_reported = false;
+  entry.last_access_ms = now_ms_;
+  entry.changed_by = command_;
+  return entry;
+}
+
+void Dataset::finish_overwrite(Entry& entry) {
+  if (is_observed(entry)) observer_.key_set(describe(entry, text_of(entry)), previous_value_);
+  schedule_expiry(entry);
+}
+
+Entry& Dataset::set_string(std::string_view key, std::string_view text, std::int64_t deadline_ms) {
+  Entry& entry = prepare_overwrite(key);
+  if (entry.value.type != ValueType::string) entry.value.clear();
+  entry.value.type = ValueType::string;
+  entry.value.text.assign(text);
+  shrink_if_oversized(entry.value.text);
+  entry.deadline_ms = deadline_ms;
+  finish_overwrite(entry);
+  return entry;
+}
+
+Entry& Dataset::set_value(std::string_view key, Value value, std::int64_t deadline_ms) {
+  Entry& entry = prepare_overwrite(key);
+  entry.value = std::move(value);
+  entry.deadline_ms = deadline_ms;
+  finish_overwrite(entry);
+  return entry;
+}
+
+bool Dataset::store(std::string_view key, Value value, EventClass kind, std::string_view event) {
+  if (value.elements() > 0) {
+    const Entry* old = find(key);
+    Entry& stored = set_value(key, std::move(value), kNoDeadline);
+    if (old == nullptr) {
+      signal_modified(stored, kind, event);
+    } else if (listener_ != nullptr) {
+      listener_->key_replaced(stored);
+      this->notify_event(stored, kind, event);
+    }
+    return true;
+  }
+  Entry* old = keys_->find(key);  // An expired key is deleted too.
+  if (old == nullptr || !old->present()) return false;
+  remove(*old);
+  signal_modified(*old, EventClass::generic, "del");
+  return true;
+}
+
+void Dataset::update_string(Entry& entry, std::string_view text) {
+  previous_value_.clear();
+  if (is_observed(entry) && !is_expired(entry)) previous_value_.swap(entry.value.text);
+  entry.value.text.assign(text);
+  shrink_if_oversized(entry.value.text);
+  entry.changed_by = command_;
+  if (is_observed(entry)) observer_.key_set(describe(entry, text_of(entry)), previous_value_);
+  schedule_expiry(entry);
+}
+
+void Dataset::set_deadline(Entry& entry, std::int64_t deadline_ms) {
+  const bool was_expired = entry.expiry_reported;
+  entry.deadline_ms = deadline_ms;
+  entry.changed_by = command_;
+  entry.expiry_reported = false;
+  if (is_observed(entry)) {
+    const ServerObserver::Key key = describe(entry, text_of(entry));
+    if (was_expired && !is_expired(entry)) observer_.key_revived(key);
+    observer_.key_ttl_changed(key);
+  }
+  schedule_expiry(entry);
+}
+
+void Dataset::remove(Entry& entry) {
+  entry.changed_by = command_;
+  if (is_observed(entry) && !entry.expiry_reported) {
+    if (is_expired(entry)) {
+      report_expired(entry);
+    } else {
+      observer_.key_deleted(describe(entry, text_of(entry)));
+    }
+  }
+  erase(entry);
+}
+
+void Dataset::drop(Entry& entry, history::DropCause cause) {
+  entry.changed_by = command_;
+  if (is_observed(entry) && !entry.expiry_reported) {
+    if (is_expired(entry)) {
+      report_expired(entry);
+    } else {
+      observer_.key_dropped(describe(entry, text_of(entry)), cause);
+    }
+  }
+  erase(entry);
+}
+
+void Dataset::drop_all(int database, history::DropCause cause) {
+  if (listener_ != nullptr) listener_->before_flush(database);
+  databases_.each([&](Entry& entry) {
+    if (database == kAllDatabases || entry.database == database) drop(entry, cause);
+  });
+}
+
+Entry& Dataset::find_or_create(std::string_view key, ValueType type) {
+  Entry& entry = intern(key);
+  if (!entry.present()) {
+    notify_event(entry, EventClass::added, "new");
+    entry.last_access_ms = now_ms_;
+    entry.value.type = type;
+    entry.deadline_ms = kNoDeadline;
+    entry.expiry_reported = false;
+  }
+  return entry;
+}
+
+void Dataset::collection_modified(Entry& entry, EventClass kind, std::string_view event) {
+  signal_modified(entry, kind, event);
+  if (entry.value.elements() == 0) {
+    remove(entry);
+    this->notify_event(entry, EventClass::generic, "del");
+  } else if (is_observed(entry)) {
+    observer_.key_set(describe(entry, text_of(entry)), {});
+  }
+}
+
+void Dataset::list_appended(Entry& entry, std::string_view element) {
+  entry.changed_by = command_;
+  if (is_observed(entry)) observer_.list_appended(describe(entry, text_of(entry)), element);
+}
+
+void Dataset::lose_all(history::DropCause cause) {
+  begin(0);
+  listener_ = nullptr;
+  drop_all(kAllDatabases, cause);
+  databases_.clear();
+  expiry_timer_.stop(kernel_);
+  cycle_timer_.stop(kernel_);
+}
+
+void Dataset::load(const Databases& all) {
+  all.each([this](const Entry& loaded) {
+    select(loaded.database);
+    Entry& entry = intern(loaded.name);
+    entry.value.copy_from(loaded.value);
+    entry.deadline_ms = loaded.deadline_ms;
+    entry.expiry_reported = false;
+  });
+  select(0);
+}
+
+void Dataset::discard_expired() {
+  begin(0);
+  databases_.each([this](Entry& entry) {
+    if (is_expired(entry)) erase(entry);
+  });
+}
+
+void Dataset::report_loaded_keys() {
+  begin(0);
+  databases_.each([this](Entry& entry) {
+    if (is_expired(entry)) {
+      entry.expiry_reported = true;  // The key expired before the load, so there is no report.
+    } else if (is_observed(entry)) {
+      observer_.key_set(describe(entry, text_of(entry)), {});
+    }
+    schedule_expiry(entry);
+  });
+}
+
+void Dataset::replace(const Databases& all, history::DropCause cause) {
+  begin(0);
+  if (listener_ != nullptr) listener_->before_flush(kAllDatabases);
+  databases_.each([&](Entry& old) {
+    const Entry* fresh = all[old.database].find(old.name);
+    const bool stays = fresh != nullptr && fresh->present() && fresh->value.equals(old.value);
+    if (!stays) drop(old, cause);
+  });
+  all.each([this](const Entry& fresh) {
+    select(fresh.database);
+    Entry& entry = intern(fresh.name);
+    if (entry.present()) {
+      if (entry.deadline_ms != fresh.deadline_ms) set_deadline(entry, fresh.deadline_ms);
+      return;
+    }
+    entry.value.copy_from(fresh.value);
+    entry.deadline_ms = fresh.deadline_ms;
+    entry.expiry_reported = is_expired(entry);
+    if (is_observed(entry) && !entry.expiry_reported)
+      observer_.key_set(describe(entry, text_of(entry)), {});
+    schedule_expiry(entry);
+  });
+}
+
+void Dataset::reload(const Databases& all) {
+  const int selected = selected_;
+  replace(all, history::DropCause::restart);
+  select(selected);
+  if (!master_) return;
+  databases_.each([this](Entry& entry) {
+    if (!is_expired(entry)) return;
+    report_expired(entry);
+    erase(entry);
+  });
+}
+
+}  // namespace holdfast::sim::redis

@@ -1,0 +1,46 @@
+#include "sim/redis/store/value.h"
+
+#include <array>
+
+namespace holdfast::sim::redis {
+
+std::string_view type_name(ValueType type) {
+  constexpr std::array<std::string_view, 6> kNames = {"none", "string", "hash",
+                                                      "list", "set",    "zset"};
+  return kNames[static_cast<std::size_t>(type)];
+}
+
+std::size_t Value::elements() const {
+  switch (type) {
+    case ValueType::hash:
+      return fields.size();
+    case ValueType::list:
+      return list.size();
+    case ValueType::set:
+      return set.size();
+    case ValueType::sorted_set:
+      return sorted.size();
+    default:
+      return 0;
+  }
+}
+
+void Value::copy_from(const Value& other) {
+  type = other.type;
+  large = other.large;
+  text.assign(other.text);
+  list.copy_from(other.list);
+  fields.copy_from(other.fields);
+  set.copy_from(other.set);
+  sorted.copy_from(other.sorted);
+}
+
+bool Value::equals(const Value& other) const {
+  if (type != other.type || text != other.text || list.size() != other.list.size()) return false;
+  for (std::size_t i = 0; i < list.size(); ++i) {
+    if (list[i] != other.list[i]) return false;
+  }
+  return fields.equals(other.fields) && set.equals(other.set) && sorted.equals(other.sorted);
+}
+
+}  // namespace holdfast::sim::redis

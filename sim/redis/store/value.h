@@ -1,0 +1,55 @@
+// A Redis value of any type. clear() keeps the allocated memory, because the simulator runs
+// thousands of seeds per second on the same few keys.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+#include "sim/redis/store/member_table.h"
+#include "sim/redis/store/sorted_set.h"
+#include "sim/redis/store/string_list.h"
+
+namespace holdfast::sim::redis {
+
+enum class ValueType : std::uint8_t { none, string, hash, list, set, sorted_set };
+std::string_view type_name(ValueType type);  // Returns the name that TYPE replies with.
+
+using FieldTable = MemberTable<std::string>;
+using StringSet = MemberTable<bool>;  // The mapped value is unused.
+
+struct Value {
+  ValueType type = ValueType::none;
+  // True once a collection has outgrown its listpack or intset encoding. This affects the order of
+  // members and whether a scan returns everything in one step.
+  bool large = false;
+  std::string text = {};
+  StringList list = {};
+  FieldTable fields = {};
+  StringSet set = {};
+  SortedSet sorted = {};
+
+  void clear() {
+    type = ValueType::none;
+    large = false;
+    text.clear();
+    list.clear();
+    fields.clear();
+    set.clear();
+    sorted.clear();
+  }
+  std::size_t elements() const;  // Returns the size of a collection, or 0 for a string.
+  void copy_from(const Value& other);
+  bool equals(const Value& other) const;
+};
+
+// The configured limits of the listpack and intset encodings.
+struct EncodingLimits {
+  std::size_t hash_entries = 512;
+  std::size_t hash_value = 64;
+  std::size_t set_integers = 512;
+  std::size_t sorted_set_entries = 128;
+  std::size_t sorted_set_value = 64;
+};
+
+}  // namespace holdfast::sim::redis

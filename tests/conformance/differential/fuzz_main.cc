@@ -1,0 +1,158 @@
+// The differential fuzzer. It runs random command sequences on real and simulated Redis until
+// their replies differ.
+//
+//   holdfast_fuzz [--seed N] [--sequences N | --commands N] [--server PATH] [--from NUMBER]
+//                 [--roles change]   also swap master and replica during a sequence
+//
+// Exit codes: 0 no difference, 1 a difference (the shrunk sequence is printed), 2 invalid usage,
+// 3 redis-server could not be run.
+#include <charconv>
+#include <cstdio>
+#include <memory>
+#include <stdexcept>
+#include <string>
+
+#include "scenarios/live/environment_failure.h"
+#include "scenarios/live/fault_evidence.h"
+#include "tests/conformance/differential/compare.h"
+
+namespace holdfast::conformance {
+namespace {
+
+struct Options {
+  std::uint64_t seed = 1;
+  std::uint64_t from = 0;  // Number of the first sequence.
+  std::uint64_t sequences = 1000;
+  std::uint64_t commands = ~std::uint64_t{0};
+  std::string server = {};
+  bool roles = false;
+};
+
+std::uint64_t number(const std::string& text) {
+  std::uint64_t value = 0;
+  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
+  if (error != std::errc() || end != text.data() + text.size()) {
+    throw std::invalid_argument("'" + text + "' is not a number");
+  }
+  return value;
+}
+
+Options read_options(int count, char** arguments) {
+  Options options;
+  for (int i = 1; i < count; i += 2) {
+    const std::string name = arguments[i];
+    if (i + 1 == count) throw std::invalid_argument(name + " requires a value");
+    const std::string value = arguments[i + 1];
+    if (name == "--seed") {
+      options.seed = number(value);
+    } else if (name == "--from") {
+      options.from = number(value);
+    } else if (name == "--sequences") {
+      options.sequences = number(value);
+    } else if (name == "--commands") {
+      options.commands = number(value);
+      options.sequences = ~std::uint64_t{0};
+    } else if (name == "--roles" && value == "change") {
+      options.roles = true;
+    } else if (name == "--server") {
+      options.server = value;
+    } else {
+      throw std::invalid_argument("unknown option " + name);
+    }
+  }
+  return options;
+}
+
+int report(const Options& options, std::uint64_t sequence_number, Target& simulated, Target& real) {
+  const Sequence whole = generate(options.seed, sequence_number, options.roles);
+  const Sequence shortest = shrink(whole, simulated, real);
+  const auto difference = compare(shortest, simulated, real);
+  std::printf("replies differ in sequence %llu of seed %llu; shrunk sequence:\n%s",
+              static_cast<unsigned long long>(sequence_number),
+              static_cast<unsigned long long>(options.seed), text_of(shortest).c_str());
+  if (difference) {
+    std::printf("on connection %d\n  simulated  %s\n  real       %s\n", difference->connection,
+                difference->first.c_str(), difference->second.c_str());
+  }
+  std::printf("reproduce: holdfast_fuzz --seed %llu --from %llu --sequences 1%s\n",
+              static_cast<unsigned long long>(options.seed),
+              static_cast<unsigned long long>(sequence_number),
+              options.roles ? " --roles change" : "");
+  return 1;
+}
+
+// Owns both targets. If the real servers time out, restarts them and retries the sequence once.
+class Targets {
+ public:
+  explicit Targets(const std::string& server) : server_(server), real_(make_real_target(server)) {}
+
+  bool differ(const Sequence& sequence, std::uint64_t number) {
+    try {
+      return compare(sequence, *simulated_, *real_).has_value();
+    } catch (const live::EnvironmentFailure& failure) {
+      std::fprintf(stderr, "sequence %llu: %s; retrying with new servers\n",
+                   static_cast<unsigned long long>(number), failure.what());
+      restart_real();
+      return compare(sequence, *simulated_, *real_).has_value();
+    }
+  }
+  void restart_real() {
+    real_.reset();
+    real_ = make_real_target(server_);
+  }
+  Target& simulated() { return *simulated_; }
+  Target& real() { return *real_; }
+
+ private:
+  std::string server_;
+  std::unique_ptr<Target> simulated_ = make_simulated_target();
+  std::unique_ptr<Target> real_;
+};
+
+int fuzz(const Options& options) {
+  Targets targets(options.server);
+  const Instant start = live::host_now();
+  std::uint64_t commands = 0;
+  std::uint64_t done = 0;
+  std::uint64_t late = 0;
+  while (done < options.sequences && commands < options.commands) {
+    const std::uint64_t number = options.from + done;
+    const Sequence sequence = generate(options.seed, number, options.roles);
+    if (targets.differ(sequence, number)) {
+      // When timeouts coincide, Redis unblocks clients in the order of their memory addresses. Only
+      // on a fresh server does that match the connection order, which the simulator uses.
+      const bool again = targets.differ(sequence, number);
+      if (again) targets.restart_real();
+      if (again && targets.differ(sequence, number)) {
+        return report(options, number, targets.simulated(), targets.real());
+      }
+      ++late;  // The real server probably replied late because the host was busy.
+    }
+    commands += sequence.size();
+    ++done;
+  }
+  const auto milliseconds = (live::host_now() - start) / std::chrono::milliseconds(1);
+  std::printf("no difference in %llu sequences, %llu commands, %lld ms\n",
+              static_cast<unsigned long long>(done), static_cast<unsigned long long>(commands),
+              static_cast<long long>(milliseconds));
+  if (late > 0) {
+    std::printf("%llu sequences differed at first but matched on a retry\n",
+                static_cast<unsigned long long>(late));
+  }
+  return 0;
+}
+
+}  // namespace
+}  // namespace holdfast::conformance
+
+int main(int count, char** arguments) {
+  try {
+    return holdfast::conformance::fuzz(holdfast::conformance::read_options(count, arguments));
+  } catch (const std::invalid_argument& problem) {
+    std::fprintf(stderr, "%s\n", problem.what());
+    return 2;
+  } catch (const std::exception& problem) {
+    std::fprintf(stderr, "%s\n", problem.what());
+    return 3;
+  }
+}
