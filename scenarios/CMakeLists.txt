@@ -2,22 +2,28 @@ find_package(Boost 1.74 REQUIRED COMPONENTS program_options)
 find_package(nlohmann_json 3.10 REQUIRED)
 find_package(fmt REQUIRED)
 
-# The format: model, parser, `requires`.
+# The scenario model and its parser.
 file(GLOB format_sources CONFIGURE_DEPENDS format/*.cc)
 holdfast_library(holdfast_format ${format_sources})
-target_link_libraries(holdfast_format PUBLIC holdfast_lockcore holdfast_history
+target_link_libraries(holdfast_format PUBLIC holdfast_lockcore holdfast_check
   PRIVATE nlohmann_json::nlohmann_json fmt::fmt)
 target_compile_definitions(holdfast_format PRIVATE HOLDFAST_PROTOCOLS="${CMAKE_CURRENT_SOURCE_DIR}/protocols")
 
-# What a scenario's clients do, in either world, and the runner of simulated worlds.
+# The fault scheduler and the simulator's injector.
+file(GLOB faults_sources CONFIGURE_DEPENDS faults/*.cc)
+holdfast_library(holdfast_faults ${faults_sources})
+target_link_libraries(holdfast_faults PUBLIC holdfast_format holdfast_history holdfast_sim)
+
+# The client workload, which simulated and live runs share, and the runner for simulations.
 file(GLOB workload_sources CONFIGURE_DEPENDS workload/*.cc)
 holdfast_library(holdfast_workload ${workload_sources})
 target_link_libraries(holdfast_workload PUBLIC holdfast_format holdfast_lockcore holdfast_history)
 file(GLOB runner_sources CONFIGURE_DEPENDS runner/*.cc)
 holdfast_library(holdfast_runner ${runner_sources})
-target_link_libraries(holdfast_runner PUBLIC holdfast_workload holdfast_sim holdfast_reports PRIVATE fmt::fmt)
+target_link_libraries(holdfast_runner PUBLIC holdfast_workload holdfast_faults holdfast_reports
+  PRIVATE fmt::fmt)
 
-# The live lab: real redis-servers.
+# Live runs against real redis-server processes.
 file(GLOB_RECURSE live_sources CONFIGURE_DEPENDS live/*.cc)
 holdfast_library(holdfast_live ${live_sources})
 find_package(Hiredis REQUIRED)
@@ -25,7 +31,7 @@ find_package(PkgConfig REQUIRED)
 pkg_check_modules(LIBUV REQUIRED IMPORTED_TARGET libuv)
 target_link_libraries(holdfast_live PUBLIC holdfast_runner holdfast_hiredis holdfast_reports
   PRIVATE Hiredis::Hiredis PkgConfig::LIBUV nlohmann_json::nlohmann_json fmt::fmt)
-# Preloaded into its processes: bent clocks; slow disks and connections that go by the lab's links.
+# LD_PRELOAD libraries that skew clocks, slow down disks and route connections through the proxy.
 foreach(shim clock host)
   add_library(holdfast_${shim}_shim MODULE live/shim/${shim}_shim.c)
   target_compile_options(holdfast_${shim}_shim PRIVATE -Wall -Wextra -Werror -O2 -fno-sanitize=all)
@@ -35,11 +41,11 @@ foreach(shim clock host)
   add_dependencies(holdfast_live holdfast_${shim}_shim)
 endforeach()
 
-# The simulated cluster on TCP ports.
+# `holdfast serve`: simulated servers on real TCP ports.
 file(GLOB serve_sources CONFIGURE_DEPENDS serve/*.cc)
 holdfast_library(holdfast_serve ${serve_sources})
 add_library(holdfast::serve ALIAS holdfast_serve)
-target_link_libraries(holdfast_serve PUBLIC holdfast_format holdfast_sim holdfast_hiredis
+target_link_libraries(holdfast_serve PUBLIC holdfast_faults holdfast_hiredis
   PkgConfig::LIBUV PRIVATE holdfast_runner nlohmann_json::nlohmann_json fmt::fmt)
 
 file(GLOB cli_sources CONFIGURE_DEPENDS cli/*.cc)

@@ -1,37 +1,39 @@
-// holdfast fault 'clock n1 +10s': strikes a fault at a cluster that `holdfast serve` serves.
+// `holdfast fault` injects a fault into a running `holdfast serve`.
 #include <charconv>
 #include <chrono>
 #include <cstdio>
 
 #include "scenarios/cli/command_line.h"
-#include "scenarios/live/command_connection.h"
+#include "scenarios/live/backends/redis/command_connection.h"
 #include "scenarios/serve/control_file.h"
-#include "scenarios/serve/fault_words.h"
+#include "scenarios/serve/fault_command_handler.h"
 #include "sim/redis/text/split_words.h"
 
 namespace holdfast::cli {
 namespace {
 
-constexpr auto kPatience = std::chrono::seconds(10);
+constexpr auto kReplyTimeout = std::chrono::seconds(10);
 
 int print_fault_help() {
   std::printf(
-      "usage: holdfast fault [--control PORT] 'WORDS'\n"
-      "Strikes a fault at the cluster that `holdfast serve` serves on this machine.\n\n%s\n"
+      "usage: holdfast fault [--control PORT] 'FAULT'\n"
+      "Injects a fault into a `holdfast serve` process on this machine.\n\n%s\n"
       "example: holdfast fault 'clock n1 +10s'\n",
-      serve::fault_help().c_str());
+      serve::FaultCommandHandler::help().c_str());
   return kOk;
 }
 
-// The control port, or 0 after an error that has been printed.
+// Returns the control port of the only running `holdfast serve`. Otherwise prints an error and
+// returns 0.
 std::uint16_t find_port() {
-  const auto served = serve::served_now();
+  const auto served = serve::running_services();
   if (served.size() == 1) return served.front().control_port;
   if (served.empty()) {
-    bad_input("fault: no `holdfast serve` of this user runs here; else say --control PORT");
+    bad_input(
+        "fault: no `holdfast serve` is running for this user; start one or pass --control PORT");
     return 0;
   }
-  bad_input("fault: several clusters are served; say which one:");
+  bad_input("fault: several `holdfast serve` processes are running; choose one:");
   for (const auto& one : served) {
     std::fprintf(stderr, "  --control %u  %s (process %d)\n", one.control_port,
                  one.scenario.c_str(), one.process);
@@ -39,13 +41,13 @@ std::uint16_t find_port() {
   return 0;
 }
 
-int ask(std::uint16_t port, const Command& words) {
+int send_fault(std::uint16_t port, const Command& words) {
   live::CommandConnection connection("127.0.0.1", port);
-  const auto reply = connection.try_ask(words, kPatience);
+  const auto reply = connection.try_call(words, kReplyTimeout);
   if (!reply) {
     std::fprintf(stderr, "holdfast: fault: control port %u: %s\n", port,
-                 connection.problem().c_str());
-    return kWorldFailed;
+                 connection.last_error().c_str());
+    return kEnvironmentFailure;
   }
   if (reply->is_error()) {
     const bool code = reply->text.starts_with("ERR ");
@@ -69,7 +71,7 @@ int fault_command(const Arguments& arguments) {
     }
     words.erase(words.begin(), words.begin() + 2);
   }
-  if (words.empty()) return bad_input("fault: which fault? holdfast fault --help lists them");
+  if (words.empty()) return bad_input("fault: no fault given; see holdfast fault --help");
   if (words[0] == "--help" || words[0] == "-h") return print_fault_help();
   Command command;
   if (words.size() > 1) {
@@ -77,11 +79,11 @@ int fault_command(const Arguments& arguments) {
   } else if (!sim::redis::split_words(words[0], command)) {
     return bad_input("fault: unbalanced quotes in: " + words[0]);
   }
-  if (command.empty()) return bad_input("fault: which fault? holdfast fault --help lists them");
-  // The words are the same whoever serves.
+  if (command.empty()) return bad_input("fault: no fault given; see holdfast fault --help");
+  // Help does not need a running server.
   if (command.size() == 1 && command[0] == "help") return print_fault_help();
   if (port == 0) port = find_port();
-  return port == 0 ? kBadInput : ask(port, command);
+  return port == 0 ? kBadInput : send_fault(port, command);
 }
 
 }  // namespace holdfast::cli

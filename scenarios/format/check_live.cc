@@ -3,31 +3,12 @@
 
 #include <algorithm>
 
+#include "scenarios/format/fault_kinds.h"
 #include "scenarios/format/read.h"
 #include "scenarios/format/scale.h"
 
 namespace holdfast::scenario {
 namespace {
-
-bool is_client(const Scenario& scenario, const std::string& name) {
-  return std::any_of(scenario.clients.begin(), scenario.clients.end(),
-                     [&](const ClientSpec& client) { return client.name == name; });
-}
-
-// Why no live run can inject this fault; empty when it can.
-std::string only_simulated(const Scenario& scenario, const FaultSpec& fault) {
-  if (fault.power_loss) return "a power loss can only be simulated";
-  if (fault.kind == FaultSpec::Kind::slow_fsync) return "a slow fsync can only be simulated";
-  if (fault.lane) return "the pause of one lane alone can only be simulated";
-  if (fault.kind == FaultSpec::Kind::error) return "an error answer can only be simulated";
-  if (fault.kind == FaultSpec::Kind::promote && !scenario.sentinels.empty()) {
-    return "beside sentinels, a promotion by hand can only be simulated";
-  }
-  if (fault.kind == FaultSpec::Kind::clock && is_client(scenario, fault.target)) {
-    return "a client's clock can be bent in mid-run only when simulated";
-  }
-  return "";
-}
 
 void check_chains(const Scenario& scenario, Errors& errors) {
   for (const ServerSpec& server : scenario.servers) {
@@ -70,7 +51,7 @@ void check_live(const Value& document, const Scenario& scenario, Errors& errors)
                "is meant)");
   }
   for (const FaultSpec& fault : scenario.faults) {
-    const std::string why = only_simulated(scenario, fault);
+    const std::string why = live_limitation(scenario, fault);
     if (!why.empty()) {
       errors.add(fault.origin, why + "; take \"live\" out of \"worlds\"");
     }

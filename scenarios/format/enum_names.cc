@@ -76,16 +76,16 @@ const Spelling<Step::OnFailure>& on_failure_words() {
   return words;
 }
 
-const Spelling<FaultSpec::Cut>& cut_words() {
-  static const Spelling<FaultSpec::Cut> words{{"hold", FaultSpec::Cut::hold},
-                                              {"refuse", FaultSpec::Cut::refuse}};
+const Spelling<PartitionMode>& cut_words() {
+  static const Spelling<PartitionMode> words{{"hold", PartitionMode::hold},
+                                             {"refuse", PartitionMode::refuse}};
   return words;
 }
 
-const Spelling<FaultSpec::Direction>& direction_words() {
-  static const Spelling<FaultSpec::Direction> words{{"both", FaultSpec::Direction::both},
-                                                    {"to_server", FaultSpec::Direction::to_server},
-                                                    {"to_client", FaultSpec::Direction::to_client}};
+const Spelling<Direction>& direction_words() {
+  static const Spelling<Direction> words{{"both", Direction::both},
+                                         {"to_server", Direction::to_server},
+                                         {"to_client", Direction::to_client}};
   return words;
 }
 

@@ -1,23 +1,9 @@
 #include "scenarios/format/keys.h"
 
-#include <initializer_list>
+#include "scenarios/format/fault_kinds.h"
 
 namespace holdfast::scenario {
 namespace keys {
-namespace {
-
-// A fault's own keys and, behind them, those that every fault has; `lasts`: it can end by itself.
-ObjectKeys fault(std::string_view name, std::string_view what,
-                 std::initializer_list<std::string_view> own, bool lasts) {
-  ObjectKeys keys{name, what, own, {own.begin()[0]}};
-  for (std::string_view key : {"at", "on", "after", "probability", "within"}) {
-    keys.keys.push_back(key);
-  }
-  if (lasts) keys.keys.push_back("for");
-  return keys;
-}
-
-}  // namespace
 
 const ObjectKeys scenario{
     "scenario",
@@ -99,28 +85,6 @@ const std::vector<Kind> steps{
     {"repeat", {"step_repeat", "a repeat step", {"repeat", "steps"}, {"repeat", "steps"}}},
 };
 
-const std::vector<Kind> faults{
-    {"pause", fault("fault_pause", "a pause fault", {"pause", "thread"}, true)},
-    {"crash", fault("fault_crash", "a crash fault",
-                    {"crash", "power_loss", "restart_after", "persistence"}, false)},
-    {"restart",
-     fault("fault_restart", "a restart fault", {"restart", "persistence", "replica_of"}, false)},
-    {"clock",
-     fault("fault_clock", "a clock fault", {"clock", "step", "slew", "rate_ppm", "freeze"}, true)},
-    {"partition",
-     fault("fault_partition", "a cut fault", {"partition", "direction", "mode"}, true)},
-    {"reset", fault("fault_reset", "a reset fault", {"reset"}, false)},
-    {"delay", fault("fault_delay", "a delay fault", {"delay", "by", "direction"}, true)},
-    {"drop_reply",
-     fault("fault_drop_reply", "a drop_reply fault", {"drop_reply", "count", "reset"}, false)},
-    {"promote",
-     fault("fault_promote", "a promote fault", {"promote", "old_master_returns_after"}, false)},
-    {"evict", fault("fault_evict", "an evict fault", {"evict", "key"}, false)},
-    {"flush", fault("fault_flush", "a flush fault", {"flush"}, false)},
-    {"error",
-     fault("fault_error", "an error fault", {"error", "text", "writes_only", "client"}, true)},
-    {"slow_fsync", fault("fault_slow_fsync", "a slow_fsync fault", {"slow_fsync", "by"}, true)},
-};
 const ObjectKeys on_point{
     "on_point", "the \"on\" of a fault", {"client", "point", "nth"}, {"client", "point"}};
 
@@ -134,7 +98,7 @@ std::vector<DefinedKeys> all_object_keys() {
     all.push_back({false, object});
   }
   for (const Kind& kind : steps) all.push_back({false, &kind.object});
-  for (const Kind& kind : faults) all.push_back({false, &kind.object});
+  for (const FaultKind& kind : fault_kinds()) all.push_back({false, &kind.object});
   for (const ObjectKeys* object : {&protocol, &command, &script}) all.push_back({true, object});
   return all;
 }

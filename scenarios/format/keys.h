@@ -21,12 +21,12 @@ extern const ObjectKeys scenario, server, cluster, clock, network, latency, guar
     negative_control;
 extern const ObjectKeys protocol, command, script;
 
-// Steps and faults: one list for each kind, named by the key that says which kind it is.
+// Steps: one list for each kind, named by the key that says which kind it is.
 struct Kind {
   std::string_view word;
   ObjectKeys object;
 };
-extern const std::vector<Kind> steps, faults;
+extern const std::vector<Kind> steps;
 extern const ObjectKeys on_point;
 
 }  // namespace keys

@@ -7,6 +7,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <variant>
 #include <vector>
 
 #include <holdfast/env.h>
@@ -183,66 +184,107 @@ struct ClientSpec {
   Origin origin = {};
 };
 
-// When a fault strikes: at a time, or on a client's passing of a point; then `after` later.
+// Says when a fault is injected. Exactly one of `at` and `on` is set in a scenario's faults.
 struct Trigger {
-  std::optional<Duration> at = {};
   struct OnFailpoint {
     std::string client;
     Failpoint point = Failpoint::acquired;
-    std::uint64_t nth = 1;
+    std::uint64_t nth = 1;  // Which hit of the failpoint, counted from 1.
     friend bool operator==(const OnFailpoint&, const OnFailpoint&) = default;
   };
+  std::optional<Duration> at = {};  // Time since the start of the run.
   std::optional<OnFailpoint> on = {};
-  Duration after{};
-  // Strikes in a run with this probability (per million), at a time uniform in [at, at + within).
+  Duration after{};  // Delay between the failpoint and the fault.
+  // If set, the fault fires with this probability, at a uniformly random time in [at, at + within).
   std::optional<std::uint32_t> probability_ppm = {};
   Duration within{};
   friend bool operator==(const Trigger&, const Trigger&) = default;
 };
 
-struct FaultSpec {
-  enum class Kind : std::uint8_t {
-    pause,
-    crash,
-    restart,
-    clock,
-    partition,
-    reset,
-    delay,
-    drop_reply,
-    promote,
-    evict,
-    flush,
-    error,
-    slow_fsync,
-  };
-  enum class Cut : std::uint8_t { hold, refuse };
-  enum class Direction : std::uint8_t { both, to_server, to_client };
-  Kind kind = Kind::pause;
-  Trigger when;
-  std::optional<Duration> duration = {};        // "for": ends by itself; absent: lasts
-  std::string target = {};                      // client or server; link: the client, or the master
-  std::string peer = {};                        // link: the server; replication link: the replica;
-                                                // error: only this client gets it (empty: all)
-  std::optional<ThreadRole> lane = {};          // pause of a client: one lane alone
-  bool power_loss = false;                      // crash of a server
-  std::optional<Persistence> persistence = {};  // restart; absent: as before
-  std::optional<Duration> restart_after = {};   // crash: and back after this
-  std::string replica_of = {};                  // restart: comes back as replica of
-  std::optional<Duration> step = {};            // clock
-  std::optional<std::int64_t> rate_ppm = {};    // clock
-  bool slews = false;                           // clock: at that rate beside whatever else it has
-  bool freeze = false;                          // clock
-  Cut mode = Cut::hold;
+enum class PartitionMode : std::uint8_t { hold, refuse };
+enum class Direction : std::uint8_t { both, to_server, to_client };
+
+// The fault kinds. scenarios/docs/faults.md describes them and explains how to add one.
+struct Pause {
+  std::optional<ThreadRole> thread = {};  // Pauses only this thread of a client.
+};
+struct Crash {
+  bool power_loss = false;  // Also loses the writes that were not fsynced.
+  std::optional<Duration> restart_after = {};
+  std::optional<Persistence> persistence = {};  // Overrides the server's setting at the restart.
+};
+struct Restart {
+  std::optional<Persistence> persistence = {};  // Overrides the server's setting.
+  std::string replica_of = {};
+};
+struct ClockChange {
+  // A drift replaces the clock's rate error, whereas a slew adds to it.
+  enum class Mode : std::uint8_t { step, drift, slew, freeze };
+  Mode mode = Mode::step;
+  Duration step{};
+  std::int64_t rate_ppm = 0;
+};
+struct Partition {
+  PartitionMode mode = PartitionMode::hold;
   Direction direction = Direction::both;
-  Duration by{};                 // delay, slow_fsync
-  std::uint32_t count = 1;       // drop_reply
-  bool then_reset = false;       // drop_reply: and the connection is reset
-  std::string key = {};          // evict
-  std::string text = {};         // error: what the server answers
-  bool writes_only = false;      // error
-  std::string describe() const;  // "pause A for 15 s when it passes before_write (2nd time)"
+};
+struct Reset {};
+struct Delay {
+  Duration by{};
+  Direction direction = Direction::both;
+};
+struct DropReply {
+  std::uint32_t count = 1;
+  bool then_reset = false;
+};
+struct Promote {
+  std::optional<Duration> old_master_returns_after = {};  // The parser adds a Restart for this.
+};
+struct Evict {
+  std::string key = {};
+};
+struct Flush {};
+struct ErrorReply {
+  std::string text = {};
+  bool writes_only = false;
+};
+struct SlowFsync {
+  Duration by{};
+};
+using Fault = std::variant<Pause, Crash, Restart, ClockChange, Partition, Reset, Delay, DropReply,
+                           Promote, Evict, Flush, ErrorReply, SlowFsync>;
+
+// A fault with its target and timing.
+struct FaultSpec {
+  Fault effect = {};
+  // The affected process. For a link, `target` is the client, Sentinel or master, and `peer` is the
+  // other end. For ErrorReply, `peer` is the affected client, or empty for all.
+  // `holdfast fault` has two more links: an empty `target` means all clients of `peer`, and
+  // `target == peer` means that replica's link to any master.
+  std::string target = {}, peer = {};
+  Trigger when = {};
+  std::optional<Duration> duration = {};  // If absent, the fault lasts until the run ends.
   Origin origin = {};
+
+  template <class... Kinds>
+  bool is() const {
+    return (std::holds_alternative<Kinds>(effect) || ...);
+  }
+  template <class Kind>
+  const Kind* as() const {
+    return std::get_if<Kind>(&effect);
+  }
+  bool same_kind(const FaultSpec& other) const { return effect.index() == other.effect.index(); }
+  bool has_ends(std::string_view a, std::string_view b) const {
+    return (target == a && peer == b) || (target == b && peer == a);
+  }
+  std::optional<Duration> restart_after() const;  // Is empty unless this is a crash.
+  bool freezes_clock() const;
+  // Returns true if the client pauses or kills its own process at the failpoint, so that none of
+  // its code runs between the failpoint and the fault.
+  bool is_self_injected() const;
+  // Returns text such as "pause A for 15 s when it hits before_write (2nd time)".
+  std::string describe() const;
 };
 
 // An observable fact without which a run proves nothing, in a small fixed grammar (see requires.h).
@@ -295,6 +337,8 @@ struct Scenario {
 
 // One of `servers`, or by "guarded" the guarded resources' own; null: there is none of that name.
 const ServerSpec* find_server(const Scenario& scenario, std::string_view name);
+bool is_client(const Scenario& scenario, std::string_view name);
+bool is_sentinel(const Scenario& scenario, std::string_view name);
 // The master at the head of the chain that `server` of `servers` is in when the scenario begins.
 const std::string& first_master(const Scenario& scenario, const std::string& server);
 // Whether any client, server or sentinel ever asks that server anything.

@@ -77,7 +77,7 @@ void allow_for_steps_and_faults(Scenario& scenario) {
   Duration all{};
   for (const ClientSpec& client : scenario.clients) all += length(client.steps);
   for (const FaultSpec& fault : scenario.faults) {
-    const Duration lasts = fault.duration.value_or(fault.restart_after.value_or(Duration{}));
+    const Duration lasts = fault.duration.value_or(fault.restart_after().value_or(Duration{}));
     all += std::min(lasts, kLongestDefault);
   }
   scenario.until = std::max(scenario.until, all);

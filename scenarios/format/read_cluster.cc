@@ -42,16 +42,6 @@ void check_cluster(const Scenario& scenario, Errors& errors) {
                "in a cluster the master of its slot alone has a lock's key: \"nodes\" must name "
                "one node, by which clients enter");
   }
-  for (const FaultSpec& fault : scenario.faults) {
-    if (fault.kind == FaultSpec::Kind::promote) {
-      errors.add(fault.origin,
-                 "the nodes of a cluster choose their masters themselves; let the old one crash, "
-                 "pause or be cut off");
-    } else if (!fault.replica_of.empty()) {
-      errors.add(fault.origin,
-                 "the nodes of a cluster know whom they follow; take \"replica_of\" out");
-    }
-  }
 }
 
 }  // namespace holdfast::scenario

@@ -73,6 +73,14 @@ const ServerSpec* find_server(const Scenario& scenario, std::string_view name) {
   return is_theirs ? &scenario.guarded_server : nullptr;
 }
 
+bool is_client(const Scenario& scenario, std::string_view name) {
+  return std::ranges::count(scenario.clients, name, &ClientSpec::name) > 0;
+}
+
+bool is_sentinel(const Scenario& scenario, std::string_view name) {
+  return std::ranges::count(scenario.sentinels, name) > 0;
+}
+
 const std::string& first_master(const Scenario& scenario, const std::string& server) {
   const ServerSpec* const spec = find_server(scenario, server);
   const bool follows = spec != nullptr && !spec->replica_of.empty();
@@ -91,8 +99,10 @@ bool is_used(const Scenario& scenario, const std::string& server) {
   };
   return std::any_of(scenario.servers.begin(), scenario.servers.end(),
                      [&](const auto& one) { return replicates(one.name, one.replica_of); }) ||
-         std::any_of(scenario.faults.begin(), scenario.faults.end(),
-                     [&](const auto& one) { return replicates(one.target, one.replica_of); });
+         std::any_of(scenario.faults.begin(), scenario.faults.end(), [&](const FaultSpec& fault) {
+           const auto* restart = fault.as<Restart>();
+           return restart != nullptr && replicates(fault.target, restart->replica_of);
+         });
 }
 
 }  // namespace holdfast::scenario

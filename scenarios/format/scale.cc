@@ -6,6 +6,7 @@
 #include <cmath>
 
 #include "scenarios/format/duration.h"
+#include "scenarios/format/fault_kinds.h"
 
 namespace holdfast::scenario {
 namespace {
@@ -58,9 +59,8 @@ void scale_fault(FaultSpec& fault, double scale) {
   scale_if_long(fault.when.after, scale);
   scale_in_place(fault.when.within, scale);
   scale_in_place(fault.duration, scale);
-  if (fault.restart_after) scale_if_long(*fault.restart_after, scale);
-  scale_in_place(fault.step, scale);
-  scale_in_place(fault.by, scale);
+  if (fault.restart_after()) scale_if_long(*std::get<Crash>(fault.effect).restart_after, scale);
+  if (Duration* amount = magnitude(fault.effect)) scale_in_place(*amount, scale);
 }
 
 // The shortest window that is forced and long enough to be shrunk.
@@ -69,7 +69,7 @@ class ShortestWindow {
   explicit ShortestWindow(const Scenario& scenario) {
     for (const FaultSpec& fault : scenario.faults) {
       take(fault.duration.value_or(Duration::zero()), fault.origin);
-      take(fault.restart_after.value_or(Duration::zero()), fault.origin);
+      take(fault.restart_after().value_or(Duration::zero()), fault.origin);
     }
     for (const ServerSpec& server : scenario.servers) {
       if (!server.monitor.sentinels.empty()) take(server.monitor.down_after, server.origin);

@@ -156,10 +156,11 @@ void warn_of_forgetful_nodes(const Scenario& scenario, std::vector<ParseError>& 
   for (const FaultSpec& fault : scenario.faults) {
     const auto server = std::find_if(scenario.servers.begin(), scenario.servers.end(),
                                      [&](const auto& one) { return one.name == fault.target; });
-    const bool back_soon = fault.kind == FaultSpec::Kind::crash && fault.restart_after &&
-                           *fault.restart_after < lock.options.ttl;
+    const bool back_soon = fault.restart_after() && *fault.restart_after() < lock.options.ttl;
     if (!back_soon || server == scenario.servers.end()) continue;
-    if (fault.persistence.value_or(server->persistence) != Persistence::none) continue;
+    if (std::get<Crash>(fault.effect).persistence.value_or(server->persistence) !=
+        Persistence::none)
+      continue;
     warnings.push_back(
         warning(fault.origin,
                 fmt::format("{} comes back without its keys, and \"durable_nodes\" lets it vote "

@@ -4,11 +4,13 @@
 
 #include <algorithm>
 #include <chrono>
+#include <map>
 #include <memory>
 #include <optional>
 #include <vector>
 
-#include "reports/explain/words.h"
+#include "reports/explain/text.h"
+#include "scenarios/faults/fault_scheduler.h"
 #include "scenarios/format/requires.h"
 #include "scenarios/format/scale.h"
 #include "scenarios/live/backends/redis/existing_servers.h"
@@ -18,8 +20,8 @@
 #include "scenarios/live/client/client_process.h"
 #include "scenarios/live/environment_failure.h"
 #include "scenarios/live/host_stall.h"
-#include "scenarios/live/live_faults.h"
 #include "scenarios/live/live_history.h"
+#include "scenarios/live/live_injector.h"
 #include "scenarios/live/process/stall_detector.h"
 #include "scenarios/runner/expected_milestones.h"
 #include "scenarios/runner/history_setup.h"
@@ -43,7 +45,7 @@ constexpr Duration kSlack = 250ms;
 // The runner checks its child processes at least this often.
 constexpr Duration kProcessPollInterval = 20ms;
 
-class LiveRun {
+class LiveRun final : faults::FaultHost {
  public:
   LiveRun(const Scenario& original, const Scenario& scenario, const LiveOptions& options,
           history::History& history, const ExistingServers* existing,
@@ -60,11 +62,11 @@ class LiveRun {
         record_(history, start_),
         roles_(scenario, cluster_, record_, history),
         replicas_(scenario, cluster_, record_, history),
-        faults_(scenario, cluster_, record_, history,
-                {[this](const std::string& name) { return running(name); },
-                 [this](const std::string& name) { start_client(name, host_now()); },
-                 [this](const std::string& name) { return is_over(name); },
-                 [this](const std::string& server) { roles_.restarted(server); }}) {}
+        injector_(scenario, cluster_,
+                  {[this](const std::string& name) -> auto& { return latest_incarnation(name); },
+                   [this](const std::string& name) { start_client(name, host_now()); },
+                   [this](const std::string& server) { roles_.restarted(server); }}),
+        scheduler_(scenario, history, injector_, *this) {}
 
   void run() {
     for (const auto& node : history_.setup.nodes) {
@@ -77,12 +79,12 @@ class LiveRun {
     for (const Event& skew : runner::clocks_at_start(scenario_, history_)) {
       record_.add(start_, skew);  // Initial clock skew is recorded at time zero.
     }
-    faults_.begin(start_, options_.seed);
-    const bool struck_at_once = faults_.next() == start_;
-    const Instant first = struck_at_once ? start_ + kAfterFirstFaults : start_;
+    scheduler_.start(start_, options_.seed);
+    const bool fault_at_start = timers_.contains(start_);
+    const Instant first = fault_at_start ? start_ + kAfterFirstFaults : start_;
     for (const auto& client : scenario_.clients) start_client(client.name, first);
     const history::RunEnd how = loop();
-    faults_.look_for_proofs();
+    injector_.poll();
     stall_ = host_.longest_stall();
     clients_.clear();
     cluster_.stop_sentinels();
@@ -96,17 +98,28 @@ class LiveRun {
   Duration stall() const { return stall_; }
 
  private:
-  ClientProcess* running(const std::string& name) {
-    for (auto& client : clients_) {
-      if (client->name() == name && client->process().running()) return client.get();
-    }
-    return nullptr;
+  // -- faults::FaultHost
+  Instant now() override { return host_now(); }
+  void set_timer(Instant at, sim::Action action) override { timers_.emplace(at, action); }
+  void record(const Event& event, Instant at, std::string_view note) override {
+    note.empty() ? record_.add(at, event) : record_.add(at, event, std::string(note));
+  }
+  bool has_finished(history::ActorId client) override {
+    return latest_incarnation(history_.actors[client]).over();
   }
 
-  bool is_over(const std::string& name) {
+  void run_timers(Instant until) {
+    while (!timers_.empty() && timers_.begin()->first <= until) {
+      const sim::Action action = timers_.extract(timers_.begin()).mapped();
+      action.run(action.self, action.argument);
+    }
+  }
+
+  ClientProcess& latest_incarnation(const std::string& name) {
     const auto last = std::find_if(clients_.rbegin(), clients_.rend(),
                                    [&](const auto& client) { return client->name() == name; });
-    return last != clients_.rend() && (*last)->over();
+    HOLDFAST_CHECK(last != clients_.rend());
+    return **last;
   }
 
   void start_client(const std::string& name, Instant start) {
@@ -131,7 +144,8 @@ class LiveRun {
   history::RunEnd loop() {
     const Instant until = start_ + scenario_.until;
     while (!interrupted_) {
-      faults_.run_due(host_now());
+      injector_.poll();
+      run_timers(host_now());
       roles_.poll();
       if (existing_ == nullptr) replicas_.poll();
       wait_for_events(until);
@@ -140,7 +154,7 @@ class LiveRun {
       for (auto& client : clients_) {
         if (const auto how = client->unexpected_exit()) throw ProcessDied(*how);
       }
-      if (all_done() && faults_.over()) return history::RunEnd::clients_done;
+      if (all_done() && timers_.empty()) return history::RunEnd::clients_done;
       if (host_now() >= until) return history::RunEnd::time_limit;
     }
     throw EnvironmentFailure("interrupted");
@@ -151,10 +165,9 @@ class LiveRun {
     for (const auto& client : clients_) {
       if (client->events() >= 0) descriptors.push_back({client->events(), POLLIN, 0});
     }
-    const Instant now = host_now();
-    const Instant wake =
-        std::min({until, now + kProcessPollInterval, faults_.next().value_or(until)});
-    const auto left = std::chrono::ceil<std::chrono::milliseconds>(wake - now).count();
+    const Instant next_timer = timers_.empty() ? until : timers_.begin()->first;
+    const Instant wake = std::min({until, now() + kProcessPollInterval, next_timer});
+    const auto left = std::chrono::ceil<std::chrono::milliseconds>(wake - now()).count();
     poll(descriptors.data(), descriptors.size(), static_cast<int>(std::max<std::int64_t>(left, 0)));
   }
 
@@ -163,11 +176,16 @@ class LiveRun {
     for (std::size_t i = 0; i < clients_.size(); ++i) {
       ClientProcess& client = *clients_[i];
       for (const ClientLine& line : client.lines()) {
-        record_.add(client.actor(), line);
-        if (line.kind != Kind::failpoint_hit) continue;
+        if (line.kind != Kind::failpoint_hit) {
+          record_.add(client.actor(), line);
+          continue;
+        }
         const Instant at{Duration(line.at)};
-        faults_.on_point(client, static_cast<Failpoint>(line.event().failpoint()),
-                         line.event().hit_count(), at);
+        const auto point = static_cast<Failpoint>(line.event().failpoint());
+        const auto triggered =
+            scheduler_.on_failpoint(client.actor(), point, line.event().hit_count(), at);
+        run_timers(at);  // The client waits until its faults are in place.
+        if (triggered.other_faults) client.acknowledge();
       }
     }
   }
@@ -197,7 +215,9 @@ class LiveRun {
   RoleWatcher roles_;
   MinReplicasWatcher replicas_;
   std::vector<std::unique_ptr<ClientProcess>> clients_;
-  LiveFaults faults_;
+  std::multimap<Instant, sim::Action> timers_;
+  LiveInjector injector_;
+  faults::FaultScheduler scheduler_;
 };
 
 void note_failure(LiveResult& result, const EnvironmentFailure& failure) {

@@ -7,7 +7,8 @@
 #include <vector>
 
 #include "reports/explain/explain.h"
-#include "reports/explain/words.h"
+#include "reports/explain/text.h"
+#include "scenarios/format/enum_names.h"
 #include "scenarios/runner/verdict_text.h"
 
 namespace holdfast::runner {
@@ -20,17 +21,6 @@ using scenario::Expectation;
 using scenario::Scenario;
 
 namespace {
-
-std::string_view expectation_name(Expectation expectation) {
-  switch (expectation) {
-    case Expectation::violated:
-      return "violated";
-    case Expectation::can_be_violated:
-      return "can-be-violated";
-    default:
-      return "holds";
-  }
-}
 
 bool met(Expectation expectation, const RunStatistics::Count& count,
          const RunStatistics& statistics) {
@@ -128,7 +118,7 @@ InvariantCount count_of(const Scenario& scenario, Invariant invariant, const Bat
   const auto expected = found == scenario.expect.end() ? Expectation::holds : found->second;
   InvariantCount count;
   count.invariant = invariant;
-  count.expected = expectation_name(expected);
+  count.expected = scenario::expectation_words().word(expected);
   count.held = counted.held;
   count.violated = counted.violated;
   count.not_checked = counted.not_checked;
@@ -168,7 +158,7 @@ void evaluate_expectations(const Scenario& scenario, const BatchResult& batch,
     fail(why);
   }
   for (std::size_t i = 0; i < scenario.faults.size(); ++i) {
-    const bool is_random = scenario.faults[i].when.sometimes_ppm.has_value();
+    const bool is_random = scenario.faults[i].when.probability_ppm.has_value();
     if (!is_random || statistics.checked == 0 || statistics.runs_violated > 0) continue;
     if (statistics.random_faults.contains(i)) continue;
     fail(fmt::format("fault {} ({}) took effect in no run", i + 1, scenario.faults[i].describe()));
@@ -186,7 +176,7 @@ void evaluate_expectations(const Scenario& scenario, const BatchResult& batch,
 
 std::vector<report::KindCount> kinds_of(const RunStatistics& statistics) {
   std::vector<report::KindCount> kinds;
-  for (const check::Blame blame : report::kBlamesByBadness) {
+  for (const check::Blame blame : report::kBlamesBySeverity) {
     const RunStatistics::BlameCount& kind = statistics.kinds[static_cast<std::size_t>(blame)];
     if (kind.runs > 0) kinds.push_back({blame, kind.runs, *kind.first_seed});
   }
@@ -205,14 +195,14 @@ ScenarioResult conclude(const Scenario& scenario, const std::string& world,
   const RunStatistics& statistics = batch.statistics;
   ScenarioResult result;
   result.name = scenario.name;
-  result.shows = scenario.shows;
+  result.description = scenario.description;
   result.file = scenario.file;
   result.source = scenario.source;
   result.text = scenario.text;
   result.world = world;
   result.first_seed = first_seed;
   result.runs = statistics.runs;
-  result.judged = statistics.checked;
+  result.checked = statistics.checked;
   result.vacuous = statistics.vacuous;
   result.out_of_budget = statistics.out_of_budget;
   result.environment_failures = statistics.environment_failures;

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "scenarios/runner/cluster_plan.h"
+#include "scenarios/runner/topology.h"
 #include "scenarios/workload/guarded_resource.h"
 #include "scenarios/workload/observer_bridge.h"
 
@@ -96,10 +96,6 @@ history::LockSetup lock_setup(const Scenario& scenario, const std::string& key,
   return lock;
 }
 
-history::Workload workload(const scenario::GuardedSpec& guarded, history::ResourceId resource) {
-  return {resource, guarded.start, {guarded.checked_by.begin(), guarded.checked_by.end()}};
-}
-
 // Returns true if latency alone cannot cause a timeout. Connecting and running an uncached script
 // takes at most eight one-way delays, and only the simulator has a known maximum delay.
 bool has_low_latency(const Scenario& scenario, const std::string& world) {
@@ -114,9 +110,7 @@ void describe_nodes(const Scenario& scenario, History& history) {
   for (const auto& server : scenario.servers) {
     history.setup.nodes.push_back(
         {static_cast<history::NodeId>(history.nodes.find(server.name)),
-         static_cast<history::NodeId>(
-             server.replica_of.empty() ? 0 : history.nodes.find(server.replica_of)),
-         false});
+         static_cast<history::NodeId>(history.nodes.find(server.replica_of)), false});
   }
   history.setup.nodes.push_back(
       {static_cast<history::NodeId>(history.nodes.intern(workload::kGuardedServer)), 0, true});
@@ -125,12 +119,6 @@ void describe_nodes(const Scenario& scenario, History& history) {
 }
 
 }  // namespace
-
-std::vector<std::string> lock_keys(const Scenario& scenario) {
-  std::vector<std::string> keys;
-  for (const auto& client : scenario.clients) collect_keys(client.steps, keys);
-  return keys;
-}
 
 std::vector<history::Event> clocks_at_start(const Scenario& scenario, const History& names) {
   std::vector<history::Event> events;
@@ -176,12 +164,15 @@ void init_history(const Scenario& scenario, const std::string& world, History& h
   setup.world = world;
   setup.until = scenario.until.count();
   describe_nodes(scenario, history);
-  const auto keys = lock_keys(scenario);
+  std::vector<std::string> keys;
+  for (const auto& client : scenario.clients) collect_keys(client.steps, keys);
   for (const auto& key : keys) history.resources.intern(key);
   for (const auto& guarded : scenario.guarded) {
     const auto resource = static_cast<history::ResourceId>(history.resources.intern(guarded.name));
     setup.guarded.push_back(resource);
-    if (!guarded.checked_by.empty()) setup.workloads.push_back(workload(guarded, resource));
+    const auto& names = guarded.checked_by;
+    if (names.empty()) continue;
+    setup.workloads.push_back({resource, guarded.start, {names.begin(), names.end()}});
   }
   for (const auto& key : keys) setup.locks.push_back(lock_setup(scenario, key, history));
   for (const auto& client : scenario.clients) join_locks(client.steps, history);
@@ -191,7 +182,7 @@ void init_history(const Scenario& scenario, const std::string& world, History& h
   setup.low_latency = has_low_latency(scenario, world);
   setup.fault_count = static_cast<std::uint32_t>(scenario.faults.size());
   for (const auto& fault : scenario.faults) {
-    setup.fault_unconditional.push_back(!fault.when.sometimes_ppm);
+    setup.fault_unconditional.push_back(!fault.when.probability_ppm);
     history.fault_text.push_back(fault.describe());
   }
 }

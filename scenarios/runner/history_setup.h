@@ -22,9 +22,6 @@ void init_history(const scenario::Scenario& scenario, const std::string& world,
 std::vector<history::Event> clocks_at_start(const scenario::Scenario& scenario,
                                             const history::History& names);
 
-// Returns the distinct lock keys that the clients use, in file order.
-std::vector<std::string> lock_keys(const scenario::Scenario& scenario);
-
 // Returns the endpoints of the lock's nodes, including their Sentinels.
 std::vector<Endpoint> addresses(const scenario::Scenario& scenario);
 

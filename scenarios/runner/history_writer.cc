@@ -104,10 +104,7 @@ void HistoryWriter::list_appended(const Key& key, std::string_view element) {
 
 void HistoryWriter::command_executed(const Key& key, const Command& command, bool changed) {
   if (is_log(key.watch)) return;
-  Event event;
-  event.kind = Kind::command_executed;
-  event.actor = key.actor;
-  event.node = key.node;
+  Event event{.kind = Kind::command_executed, .actor = key.actor, .node = key.node};
   event.resource = resource_of(key.watch);
   event.set_changed_key(changed);
   // Identify the grant by looking for a known token among the command's arguments.

@@ -72,12 +72,12 @@ InjectedFaults injected_faults(const Scenario& scenario, const history::History&
     const FaultSpec& fault = scenario.faults[index];
     const auto group = std::find_if(groups.begin(), groups.end(), [&](const auto& one) {
       const FaultSpec& first = scenario.faults[one.front()];
-      if (first.kind == fault.kind && first.when == fault.when) return true;
+      if (first.same_kind(fault) && first.when == fault.when) return true;
       // Group a restart with the preceding crash. On its own it would kill a running server.
-      return fault.kind == FaultSpec::Kind::restart &&
+      return fault.is<scenario::Restart>() &&
              std::any_of(one.begin(), one.end(), [&](std::size_t earlier) {
                const FaultSpec& crash = scenario.faults[earlier];
-               return crash.kind == FaultSpec::Kind::crash && crash.target == fault.target;
+               return crash.is<scenario::Crash>() && crash.target == fault.target;
              });
     });
     if (group == groups.end()) {
@@ -95,12 +95,11 @@ bool precedes_promotion(const Scenario& scenario, const std::vector<std::size_t>
                         const std::vector<std::size_t>& redundant) {
   for (std::size_t i = 0; i < scenario.faults.size(); ++i) {
     const FaultSpec& promotion = scenario.faults[i];
-    if (promotion.kind != FaultSpec::Kind::promote || contains(redundant, i)) continue;
+    if (!promotion.is<scenario::Promote>() || contains(redundant, i)) continue;
     const std::string& master = first_master(scenario, promotion.target);
     if (std::any_of(group.begin(), group.end(), [&](std::size_t index) {
           const FaultSpec& fault = scenario.faults[index];
-          const bool stops =
-              fault.kind == FaultSpec::Kind::crash || fault.kind == FaultSpec::Kind::pause;
+          const bool stops = fault.is<scenario::Crash>() || fault.is<scenario::Pause>();
           return stops && fault.target == master;
         })) {
       return true;
@@ -115,7 +114,7 @@ std::vector<std::uint32_t> redundant_faults(const Scenario& scenario,
                                             const report::ViolationRun& run,
                                             check::Invariant invariant) {
   if (run.check_result[invariant].witnesses.empty()) return {};
-  const Witness& violation = report::telling(run.check_result, invariant);
+  const Witness& violation = report::primary_witness(run.check_result, invariant);
   constexpr history::Nanos kMaxRetryInterval = 1'000'000'000;
   history::Nanos poll = kMaxRetryInterval;
   for (const auto& lock : run.history.setup.locks) poll = std::min(poll, lock.poll);

@@ -18,11 +18,8 @@ std::vector<history::NodeId> dead_masters(const history::History& history) {
     if (event.kind == history::Kind::node_promoted) return {};
     if (event.kind == history::Kind::node_started) std::erase(dead, event.node);
     if (event.kind != history::Kind::node_crashed) continue;
-    const auto& nodes = history.setup.nodes;
-    const bool followed = std::any_of(nodes.begin(), nodes.end(), [&event](const auto& node) {
-      return node.replica_of == event.node;
-    });
-    if (followed) dead.push_back(event.node);
+    const auto is_replica = [&](const auto& node) { return node.replica_of == event.node; };
+    if (std::ranges::any_of(history.setup.nodes, is_replica)) dead.push_back(event.node);
   }
   return dead;
 }
@@ -35,25 +32,14 @@ std::vector<history::NodeId> promoted_with_lock(const history::History& history)
   std::set<std::pair<history::NodeId, history::ResourceId>> held;
   std::vector<history::NodeId> promoted;
   for (const history::Event& event : history.events) {
-    switch (event.kind) {
-      case history::Kind::key_set:
-      case history::Kind::key_revived:
-        held.emplace(event.node, event.resource);
-        break;
-      case history::Kind::key_deleted:
-      case history::Kind::key_expired:
-      case history::Kind::key_dropped:
-        held.erase({event.node, event.resource});
-        break;
-      case history::Kind::node_promoted:
-        if (std::any_of(setup.locks.begin(), setup.locks.end(), [&](const auto& lock) {
-              return held.contains({event.node, lock.resource});
-            })) {
-          promoted.push_back(event.node);
-        }
-        break;
-      default:
-        break;
+    using enum history::Kind;
+    if (event.is(key_set, key_revived)) held.emplace(event.node, event.resource);
+    if (event.is(key_deleted, key_expired, key_dropped)) held.erase({event.node, event.resource});
+    const auto has_key = [&](const auto& lock) {
+      return held.contains({event.node, lock.resource});
+    };
+    if (event.is(node_promoted) && std::ranges::any_of(setup.locks, has_key)) {
+      promoted.push_back(event.node);
     }
   }
   return promoted;

@@ -6,12 +6,12 @@
 #include <variant>
 #include <vector>
 
+#include "scenarios/faults/fault_scheduler.h"
+#include "scenarios/faults/sim_injector.h"
 #include "scenarios/format/requires.h"
-#include "scenarios/runner/cluster_plan.h"
-#include "scenarios/runner/fault_schedule.h"
 #include "scenarios/runner/history_setup.h"
 #include "scenarios/runner/history_writer.h"
-#include "scenarios/runner/sentinel_plan.h"
+#include "scenarios/runner/topology.h"
 #include "scenarios/workload/client_program.h"
 #include "scenarios/workload/guarded_resource.h"
 #include "scenarios/workload/observer_bridge.h"
@@ -47,8 +47,7 @@ sim::WorldPlan world_plan(const Scenario& scenario, const history::History& name
     node.server.min_replicas_to_write = spec.min_replicas_to_write;
     node.server.min_replicas_max_lag = spec.min_replicas_max_lag;
     if (spec.version) node.server.version = static_cast<sim::RedisVersion>(*spec.version);
-    node.replica_of = static_cast<history::NodeId>(
-        spec.replica_of.empty() ? 0 : names.nodes.find(spec.replica_of));
+    node.replica_of = static_cast<history::NodeId>(names.nodes.find(spec.replica_of));
     node.wall_offset = spec.clock_offset;
     node.wall_ppm = spec.clock_ppm;
     plan.nodes.push_back(std::move(node));
@@ -69,13 +68,14 @@ sim::WorldPlan world_plan(const Scenario& scenario, const history::History& name
 
 }  // namespace
 
-struct SimRun::Impl final : sim::ProcessHooks, FaultLog {
+struct SimRun::Impl final : sim::ProcessHooks, faults::FaultHost {
   explicit Impl(const Scenario& one)
       : scenario(one),
         writer((init_history(one, "sim", history), history)),
         plan(world_plan(one, history)),
         world(writer, *this),
-        faults(one, history, world, *this),
+        injector(one, history, world),
+        scheduler(one, history, injector, *this),
         endpoints(addresses(one)) {
     for (std::size_t i = 0; i < one.clients.size(); ++i) {
       clients.push_back(std::make_unique<Client>(*this, i));
@@ -129,12 +129,10 @@ struct SimRun::Impl final : sim::ProcessHooks, FaultLog {
     static void reached(void* self, std::uint64_t tag) {
       auto& client = *static_cast<Client*>(self);
       const Watch watch = std::exchange(client.watches[tag], Watch{});
-      Event event;
-      event.kind = Kind::valid_until_reached;
-      event.actor = client.actor;
-      event.grant = watch.grant;
-      event.resource = watch.resource;
-      client.run.writer.write(event);
+      client.run.writer.write({.kind = Kind::valid_until_reached,
+                               .actor = client.actor,
+                               .resource = watch.resource,
+                               .grant = watch.grant});
     }
     void finish() {
       if (!done) run.close();
@@ -178,18 +176,22 @@ struct SimRun::Impl final : sim::ProcessHooks, FaultLog {
   // -- sim::ProcessHooks
   sim::FailpointAction at_failpoint(history::ActorId actor, Failpoint point,
                                     std::uint64_t nth) override {
-    return faults.at_failpoint(actor, point, nth);
+    const faults::Triggered triggered = scheduler.on_failpoint(actor, point, nth, now());
+    if (triggered.crashes_client) return sim::FailpointAction::crash;
+    return triggered.pauses_client ? sim::FailpointAction::pause : sim::FailpointAction::proceed;
   }
-  static history::PauseScope pause_scope(std::optional<ThreadRole> lane) {
-    if (!lane) return history::PauseScope::process;
-    return *lane == ThreadRole::caller ? history::PauseScope::caller
-                                       : history::PauseScope::watchdog;
+  static history::PauseScope pause_scope(std::optional<ThreadRole> thread) {
+    if (!thread) return history::PauseScope::process;
+    return *thread == ThreadRole::caller ? history::PauseScope::caller
+                                         : history::PauseScope::watchdog;
   }
-  void paused(history::ActorId actor, std::optional<ThreadRole> lane) override {
-    record(Event{.kind = Kind::process_paused, .actor = actor}.set_pause_scope(pause_scope(lane)));
+  void paused(history::ActorId actor, std::optional<ThreadRole> thread) override {
+    record(
+        Event{.kind = Kind::process_paused, .actor = actor}.set_pause_scope(pause_scope(thread)));
   }
-  void resumed(history::ActorId actor, std::optional<ThreadRole> lane) override {
-    record(Event{.kind = Kind::process_resumed, .actor = actor}.set_pause_scope(pause_scope(lane)));
+  void resumed(history::ActorId actor, std::optional<ThreadRole> thread) override {
+    record(
+        Event{.kind = Kind::process_resumed, .actor = actor}.set_pause_scope(pause_scope(thread)));
   }
   void crashed(history::ActorId actor) override {
     record({.kind = Kind::process_crashed, .actor = actor});
@@ -198,11 +200,17 @@ struct SimRun::Impl final : sim::ProcessHooks, FaultLog {
     client.finish();
   }
 
-  // -- FaultLog
-  void record(Event event) override { writer.write(event); }
-  void fault_opened() override { ++open; }
-  void fault_closed() override { close(); }
-  bool is_over(history::ActorId actor) const override { return clients[actor - 1U]->over; }
+  void record(const Event& event) { writer.write(event); }
+
+  // -- faults::FaultHost
+  Instant now() override { return Instant(world.kernel().now().time_since_epoch()); }
+  void set_timer(Instant at, sim::Action action) override {
+    world.kernel().after(at - now(), action);
+  }
+  void record(const Event& event, Instant, std::string_view) override { record(event); }
+  void fault_scheduled() override { ++open; }
+  void fault_completed() override { close(); }
+  bool has_finished(history::ActorId actor) override { return clients[actor - 1U]->over; }
 
   // Marks a client or fault as finished. After the last one, the run continues briefly so that
   // cleanup and delayed packets can complete.
@@ -227,14 +235,15 @@ struct SimRun::Impl final : sim::ProcessHooks, FaultLog {
       record(Event{.kind = Kind::node_started, .node = node.node}.set_incarnation(1));
     }
     for (const Event& skew : clocks_at_start(scenario, history)) record(skew);
-    faults.begin(seed, without);
+    injector.reset();
+    scheduler.start(now(), seed, without);
     for (auto& client : clients) client->begin();
     const sim::SimTime until(scenario.until);
     const auto end = world.kernel().run(until, kEventBudget);
     auto reason = history::RunEnd::clients_done;
     if (end == sim::Kernel::End::until) reason = history::RunEnd::time_limit;
     if (end == sim::Kernel::End::out_of_budget) reason = history::RunEnd::out_of_budget;
-    faults.finish();
+    scheduler.finish();
     record(Event{.kind = Kind::run_ended}.set_run_end(reason));
     history.fingerprint = world.kernel().fingerprint();
     history.kernel_events = world.kernel().events();
@@ -253,7 +262,8 @@ struct SimRun::Impl final : sim::ProcessHooks, FaultLog {
   HistoryWriter writer;
   sim::WorldPlan plan;
   sim::World world;
-  FaultSchedule faults;
+  faults::SimInjector injector;
+  faults::FaultScheduler scheduler;
   std::vector<Endpoint> endpoints;
   std::vector<std::unique_ptr<Client>> clients;
   std::vector<scenario::Fact> facts;  // The scenario's `requires`, already validated by the parser.

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "reports/explain/explain.h"
-#include "reports/explain/words.h"
+#include "reports/explain/text.h"
 
 namespace holdfast::runner {
 
@@ -24,7 +24,7 @@ std::string kinds_text(const std::vector<report::KindCount>& kinds) {
   std::string text;
   for (const auto& kind : kinds) {
     text += fmt::format("{}{} {} (seed {})", text.empty() ? "" : ", ",
-                        report::blame_word(kind.blame), grouped(kind.runs), kind.first_seed);
+                        report::blame_label(kind.blame), grouped(kind.runs), kind.first_seed);
   }
   return kinds.size() > 1 ? ": " + text : "";
 }
@@ -70,7 +70,7 @@ std::string counted_text(const std::map<std::string, std::uint64_t>& counts, std
 std::string random_faults_text(const Scenario& scenario, const RunStatistics& statistics) {
   std::string text;
   for (std::size_t i = 0; i < scenario.faults.size(); ++i) {
-    if (!scenario.faults[i].when.sometimes_ppm) continue;
+    if (!scenario.faults[i].when.probability_ppm) continue;
     const auto found = statistics.random_faults.find(i);
     text += fmt::format("; F{} took effect in {} of {} runs", i + 1,
                         grouped(found == statistics.random_faults.end() ? 0 : found->second),
@@ -112,12 +112,12 @@ std::string verdict_text(const Scenario& scenario, const ScenarioResult& result,
   }
   return fmt::format(
       "no violation in {} run{}, {} checked, {} contended grant{}{}{}{}{}{}", grouped(result.runs),
-      result.runs == 1 ? "" : "s", grouped(result.judged), grouped(result.contended_grants),
+      result.runs == 1 ? "" : "s", grouped(result.checked), grouped(result.contended_grants),
       result.contended_grants == 1 ? "" : "s", random_faults_text(scenario, statistics),
       unserved_text(statistics),
       counted_text(statistics.timed_out,
                    "was still in its critical section when \"until\" ended the run", statistics),
-      counted_text(statistics.down_without_failover, "died and no replica was promoted",
+      counted_text(statistics.down_without_failover, "crashed and no replica was promoted",
                    statistics),
       counted_text(statistics.promoted_with_key, "had the lock when it was promoted", statistics));
 }

@@ -74,8 +74,9 @@ std::vector<report::ViolationRun> witness_runs(
     report::ViolationRun run = record(example.seed);
     run.explanation = report::explain(run.history, run.check_result, example.focus);
     if (redundant) {
-      run.needless = redundant(run, run.explanation.invariant);
-      run.explanation = report::explain(run.history, run.check_result, example.focus, run.needless);
+      run.redundant_faults = redundant(run, run.explanation.invariant);
+      run.explanation =
+          report::explain(run.history, run.check_result, example.focus, run.redundant_faults);
     }
     runs.push_back(std::move(run));
   }

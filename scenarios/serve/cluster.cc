@@ -2,10 +2,9 @@
 
 #include <utility>
 
-#include "scenarios/runner/cluster_plan.h"
-#include "scenarios/runner/sentinel_plan.h"
-#include "sim/core/fabric.h"
+#include "scenarios/runner/topology.h"
 #include "sim/core/latency_table.h"
+#include "sim/core/network.h"
 #include "sim/core/random.h"
 
 namespace holdfast::serve {
@@ -33,12 +32,12 @@ struct Cluster::State {
   Duration wall_epoch;
   std::size_t servers = 0;  // of the nodes; the others are sentinels
   sim::Kernel kernel;
-  sim::Fabric fabric{kernel};  // of the nodes' own connections
+  sim::Network node_network{kernel};  // of the nodes' own connections
   std::vector<std::unique_ptr<Node>> nodes;
 };
 
 struct Cluster::Node final : sim::ServerHost {
-  Node(State& owner, const scenario::ServerSpec& one, NodeId n, sim::ServerWatcher& watcher,
+  Node(State& owner, const scenario::ServerSpec& one, NodeId n, sim::ServerObserver& watcher,
        std::uint64_t seed)
       : state(owner),
         spec(one),
@@ -47,41 +46,43 @@ struct Cluster::Node final : sim::ServerHost {
         server(owner.kernel, *this, watcher) {}
 
   void send_reply(SessionId session, Reply reply) override {
-    if (state.fabric.knows(number, session)) {
-      state.fabric.reply(number, session, std::move(reply));
+    if (state.node_network.has_session(number, session)) {
+      state.node_network.reply(number, session, std::move(reply));
     } else {
       state.network.send_reply(number, session, std::move(reply));
     }
   }
   void send_push(SessionId session, Reply message) override {
-    if (state.fabric.knows(number, session)) {
-      state.fabric.push(number, session, std::move(message));
+    if (state.node_network.has_session(number, session)) {
+      state.node_network.push(number, session, std::move(message));
     } else {
       state.network.send_push(number, session, std::move(message));
     }
   }
   bool send_bytes(SessionId session, std::string_view bytes) override {
-    if (state.fabric.knows(number, session)) return false;
+    if (state.node_network.has_session(number, session)) return false;
     state.network.send_bytes(number, session, bytes);
     return true;
   }
   void close_session(SessionId session) override {
-    if (state.fabric.knows(number, session)) {
-      state.fabric.closed_by_server(number, session);
+    if (state.node_network.has_session(number, session)) {
+      state.node_network.closed_by_server(number, session);
     } else {
       state.network.close_session(number, session);
     }
   }
   std::string client_address(SessionId session) const override {
-    if (state.fabric.knows(number, session)) return ServerHost::client_address(session);
+    if (state.node_network.has_session(number, session)) return ServerHost::client_address(session);
     return state.network.client_address(number, session);
   }
-  Input input_of(SessionId session) const override {
-    return state.fabric.knows(number, session) ? Input() : state.network.input_of(number, session);
+  QueryBuffer query_buffer_of(SessionId session) const override {
+    return state.node_network.has_session(number, session)
+               ? QueryBuffer()
+               : state.network.query_buffer_of(number, session);
   }
   Duration replication_delay(NodeId, NodeId) override { return state.latency.draw(replication); }
   sim::RedisServer* find_server(const sim::NodeAddress& address) override;
-  sim::Fabric* fabric() override { return &state.fabric; }
+  sim::Network* network() override { return &state.node_network; }
 
   State& state;
   scenario::ServerSpec spec;
@@ -100,7 +101,7 @@ sim::RedisServer* Cluster::Node::find_server(const sim::NodeAddress& address) {
 }
 
 Cluster::Cluster(const scenario::Scenario& scenario, const std::vector<std::uint16_t>& ports,
-                 ClientNetwork& network, sim::ServerWatcher& watcher, std::uint64_t seed,
+                 ClientNetwork& network, sim::ServerObserver& watcher, std::uint64_t seed,
                  Duration wall_epoch)
     : state_(std::make_unique<State>(network, scenario.latency, wall_epoch)) {
   state_->kernel.reset(seed);
@@ -116,7 +117,7 @@ Cluster::Cluster(const scenario::Scenario& scenario, const std::vector<std::uint
     if (scenario.cluster || number > scenario.servers.size())
       callers.push_back(sim::node_actor(number));
   }
-  state_->fabric.reset(callers, servers, state_->latency, seed);
+  state_->node_network.reset(callers, {servers.begin(), servers.end()}, state_->latency, seed);
   const runner::AddressOf address = [&](const std::string& name) {
     return sim::NodeAddress{kHost, ports[find(name) - 1U]};
   };
@@ -134,7 +135,6 @@ Cluster::Cluster(const scenario::Scenario& scenario, const std::vector<std::uint
     options.min_replicas_to_write = spec.min_replicas_to_write;
     options.min_replicas_max_lag = spec.min_replicas_max_lag;
     if (spec.version) options.version = static_cast<sim::RedisVersion>(*spec.version);
-    options.counts_commands = true;
     options.in_real_time = true;
     if (node->number > scenario.servers.size()) {
       options.sentinel = runner::sentinel_options(scenario, spec.name, address);
@@ -165,55 +165,11 @@ bool Cluster::is_sentinel(NodeId node) const { return node > state_->servers; }
 
 const std::string& Cluster::name(NodeId node) const { return state_->nodes[node - 1U]->spec.name; }
 sim::RedisServer& Cluster::server(NodeId node) { return state_->nodes[node - 1U]->server; }
-sim::Persistence Cluster::persistence(NodeId node) const {
-  return static_cast<sim::Persistence>(state_->nodes[node - 1U]->spec.persistence);
-}
+sim::Network& Cluster::node_network() { return state_->node_network; }
 
 NodeId Cluster::root(NodeId node) const {
   while (state_->nodes[node - 1U]->master != 0) node = state_->nodes[node - 1U]->master;
   return node;
-}
-
-void Cluster::disturb(NodeId sentinel, NodeId other, const scenario::FaultSpec& fault, bool begins,
-                      sim::LinkCut still) {
-  using Kind = scenario::FaultSpec::Kind;
-  std::vector<std::pair<NodeId, NodeId>> ways{{sentinel, other}};
-  if (is_sentinel(other)) ways.emplace_back(other, sentinel);
-  const bool hold = fault.mode == scenario::FaultSpec::Cut::hold;
-  const auto direction = static_cast<sim::Direction>(fault.direction);
-  for (const auto& [from, to] : ways) {
-    const history::ActorId caller = sim::node_actor(from);
-    if (fault.kind == Kind::reset) {
-      state_->fabric.reset_connections(caller, to);
-    } else if (fault.kind == Kind::delay) {
-      state_->fabric.delay(caller, to, direction, begins ? fault.by : Duration::zero());
-    } else if (fault.kind == Kind::drop_reply) {
-      state_->fabric.lose_replies(caller, to, begins ? fault.count : 0, fault.then_reset, {}, {});
-    } else if (begins) {
-      state_->fabric.cut(caller, to, direction, hold ? sim::CutMode::hold : sim::CutMode::refuse);
-    } else {
-      state_->fabric.heal(caller, to, still);
-    }
-  }
-}
-
-void Cluster::cut(NodeId one, NodeId other, sim::CutMode mode) {
-  for (const auto& [from, to] : {std::pair(one, other), std::pair(other, one)}) {
-    state_->fabric.cut(sim::node_actor(from), to, sim::Direction::both, mode);
-    sim::RedisServer& replica = server(from);
-    if (replica.master() != &server(to)) continue;
-    mode == sim::CutMode::hold ? replica.hold_link(true) : replica.cut_stream(true);
-  }
-}
-
-void Cluster::heal(NodeId one, NodeId other, sim::LinkCut still) {
-  for (const auto& [from, to] : {std::pair(one, other), std::pair(other, one)}) {
-    state_->fabric.heal(sim::node_actor(from), to, still);
-    sim::RedisServer& replica = server(from);
-    if (still.any() && replica.master() != &server(to)) continue;
-    replica.hold_link(still.holds());
-    replica.cut_stream(still.refuses);
-  }
 }
 
 NodeId Cluster::number(const sim::RedisServer& server) const {

@@ -29,7 +29,7 @@ class ClientNetwork {
   virtual void send_bytes(NodeId node, SessionId session, std::string_view bytes) = 0;
   virtual void close_session(NodeId node, SessionId session) = 0;
   virtual std::string client_address(NodeId node, SessionId session) = 0;  // "127.0.0.1:40312"
-  virtual sim::ServerHost::Input input_of(NodeId node, SessionId session) = 0;
+  virtual sim::ServerHost::QueryBuffer query_buffer_of(NodeId node, SessionId session) = 0;
 };
 
 // The names of the nodes, in the order of their numbers.
@@ -40,7 +40,7 @@ class Cluster {
   // `ports`: where clients reach each node. `wall_epoch`: what an undisturbed wall clock reads at
   // true time zero.
   Cluster(const scenario::Scenario& scenario, const std::vector<std::uint16_t>& ports,
-          ClientNetwork& network, sim::ServerWatcher& watcher, std::uint64_t seed,
+          ClientNetwork& network, sim::ServerObserver& watcher, std::uint64_t seed,
           Duration wall_epoch);
   ~Cluster();
   Cluster(const Cluster&) = delete;
@@ -54,18 +54,10 @@ class Cluster {
   bool is_sentinel(NodeId node) const;
   const std::string& name(NodeId node) const;
   sim::RedisServer& server(NodeId node);
-  sim::Persistence persistence(NodeId node) const;  // as the file says
+  sim::Network& node_network();  // Carries Sentinel and cluster bus connections.
   // The master of the file at the top of this node's chain: the address that its clients know.
   NodeId root(NodeId node) const;
   NodeId number(const sim::RedisServer& server) const;
-  // Nothing passes between two nodes of a Redis Cluster, in either direction.
-  void cut(NodeId one, NodeId other, sim::CutMode mode);
-  void heal(NodeId one, NodeId other, sim::LinkCut still);  // what still is cut stays cut
-  // Cuts, delays, resets or drops replies on a sentinel's link with another node, as the fault
-  // says; or ends that, but for what still is cut. The link is opened by `sentinel`, by both when
-  // `other` is one, too.
-  void disturb(NodeId sentinel, NodeId other, const scenario::FaultSpec& fault, bool begins,
-               sim::LinkCut still);
 
  private:
   struct Node;

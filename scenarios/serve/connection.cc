@@ -6,13 +6,13 @@
 #include <array>
 #include <utility>
 
-#include "scenarios/serve/front.h"
 #include "scenarios/serve/reply_writer.h"
+#include "scenarios/serve/tcp_frontend.h"
 
 namespace holdfast::serve {
 namespace {
 
-constexpr std::size_t kKeptCapacity = std::size_t{64} << 10;
+constexpr std::size_t kMaxIdleOutputCapacity = std::size_t{64} << 10;
 
 // What is read is used before anything else is read: one buffer for all.
 void lend_buffer(uv_handle_t*, std::size_t, uv_buf_t* buffer) {
@@ -22,12 +22,12 @@ void lend_buffer(uv_handle_t*, std::size_t, uv_buf_t* buffer) {
 
 }  // namespace
 
-Connection::Connection(Front& front, Address& address, std::uint64_t number)
-    : front_(front),
+Connection::Connection(TcpFrontend& frontend, Listener& address, std::uint64_t number)
+    : frontend_(frontend),
       address_(address),
       number_(number),
-      early_(front.kernel(), {&Connection::on_request_due, this}),
-      late_(front.kernel(), {&Connection::on_reply_due, this}) {
+      early_(frontend.kernel(), {&Connection::on_request_due, this}),
+      late_(frontend.kernel(), {&Connection::on_reply_due, this}) {
   socket_.data = this;
   write_.data = this;
 }
@@ -57,7 +57,7 @@ std::string Connection::peer() const {
 void Connection::on_read(uv_stream_t* stream, ssize_t count, const uv_buf_t* buffer) {
   auto& connection = *static_cast<Connection*>(stream->data);
   if (count == 0) return;  // nothing there after all
-  connection.front_.catch_up();
+  connection.frontend_.catch_up();
   if (connection.state_ != State::open) return;
   if (count == UV_EOF) return connection.client_ended();
   if (count < 0) return connection.close();
@@ -65,7 +65,6 @@ void Connection::on_read(uv_stream_t* stream, ssize_t count, const uv_buf_t* buf
 }
 
 void Connection::received(std::string_view bytes) {
-  front_.count_traffic(*this, bytes.size(), 0);
   if (address_.to_server.delay > Duration::zero() || !early_.empty()) {
     return early_.push(std::string(bytes), address_.to_server.delay);
   }
@@ -90,16 +89,16 @@ void Connection::client_ended() {
 }
 
 bool Connection::may_run() const {
-  return state_ == State::open && unsent() <= kBackPressure && front_.executes(*this) &&
-         !front_.keeps_enough(*this);
+  return state_ == State::open && unsent() <= kBackPressure && frontend_.executes(*this) &&
+         !frontend_.keeps_enough(*this);
 }
 
 void Connection::run_requests() {
   Command command;
   while (may_run()) {
-    switch (parser_.next(command, front_.limits(*this))) {
+    switch (parser_.next(command, frontend_.limits(*this))) {
       case RequestParser::Result::command:
-        front_.execute(*this, command);
+        frontend_.execute(*this, command);
         break;
       case RequestParser::Result::need_more:
         return update_reading();
@@ -117,7 +116,7 @@ void Connection::run_requests() {
 // and that it has gone, are learned of then. (A real server reads on, and closes the connection
 // when it has client-query-buffer-limit, 1 GB, of them.)
 void Connection::update_reading() {
-  if (state_ == State::open && front_.keeps_enough(*this)) front_.resume_later(*this);
+  if (state_ == State::open && frontend_.keeps_enough(*this)) frontend_.resume_later(*this);
   const bool wanted = may_run() && !client_ended_ && !address_.to_server.held;
   if (wanted == reading_) return;
   reading_ = wanted;
@@ -148,16 +147,16 @@ void Connection::push(const Reply& message) {
   reply(message);
   // Closed at the flush: the server is in the middle of telling all who listen.
   overfull_ = leaves_too_much_unread();
-  if (overfull_) front_.flush_later(*this);
+  if (overfull_) frontend_.flush_later(*this);
 }
 
-const sim::UnreadLimit& Connection::unread_limit() const {
-  const sim::ClientLimits& limits = front_.limits(*this);
-  return listens_ ? limits.unread_messages : limits.unread;
+const sim::OutputBufferLimit& Connection::unread_limit() const {
+  const sim::ClientLimits& limits = frontend_.limits(*this);
+  return listens_ ? limits.pubsub_output : limits.normal_output;
 }
 
 bool Connection::leaves_too_much_unread() const {
-  const std::int64_t most = unread_limit().most;
+  const std::int64_t most = unread_limit().hard;
   return most > 0 && unsent() > static_cast<std::size_t>(most);
 }
 
@@ -165,25 +164,25 @@ bool Connection::leaves_too_much_unread() const {
 void Connection::watch_unread() {
   const bool is_at_rest = unsent() == 0 && !unread_for_long_;
   if (is_at_rest || state_ == State::closing) return;
-  const sim::UnreadLimit& limit = unread_limit();
+  const sim::OutputBufferLimit& limit = unread_limit();
   const bool is_much = limit.soft > 0 && unsent() > static_cast<std::size_t>(limit.soft);
   if (!is_much) {
-    front_.kernel().cancel(unread_for_long_);
+    frontend_.kernel().cancel(unread_for_long_);
   } else if (!unread_for_long_) {
-    const auto now = std::chrono::floor<std::chrono::seconds>(front_.kernel().now());
-    unread_for_long_ = front_.kernel().at(now + std::chrono::seconds(limit.seconds + 1),
-                                          {&Connection::on_unread_for_long, this});
+    const auto now = std::chrono::floor<std::chrono::seconds>(frontend_.kernel().now());
+    unread_for_long_ = frontend_.kernel().at(now + std::chrono::seconds(limit.seconds + 1),
+                                             {&Connection::on_unread_for_long, this});
   }
 }
 
 void Connection::on_unread_for_long(void* self, std::uint64_t) {
   auto& connection = *static_cast<Connection*>(self);
-  Front& front = connection.front_;
+  TcpFrontend& frontend = connection.frontend_;
   connection.unread_for_long_ = {};
-  if (!front.cluster().server(connection.address_.node).paused()) return connection.close();
+  if (!frontend.cluster().server(connection.address_.node).paused()) return connection.close();
   connection.unread_for_long_ =
-      front.kernel().after(std::chrono::seconds(1),
-                           {&Connection::on_unread_for_long, self});  // it looks when it goes on
+      frontend.kernel().after(std::chrono::seconds(1),
+                              {&Connection::on_unread_for_long, self});  // it looks when it goes on
 }
 
 void Connection::send(std::string_view bytes) {
@@ -193,7 +192,7 @@ void Connection::send(std::string_view bytes) {
 
 void Connection::send_off() {
   const Duration delay = address_.to_client.delay;
-  if (delay == Duration::zero() && late_.empty()) return front_.flush_later(*this);
+  if (delay == Duration::zero() && late_.empty()) return frontend_.flush_later(*this);
   late_.push(std::exchange(out_, {}), delay);
 }
 
@@ -232,7 +231,7 @@ void Connection::write_ready() {
       if (uv_write(&write_, stream(), &buffer, 1, &Connection::on_written) < 0) return close();
     }
     ready_.clear();
-    if (ready_.capacity() > kKeptCapacity) ready_ = std::string();
+    if (ready_.capacity() > kMaxIdleOutputCapacity) ready_ = std::string();
   }
   if (state_ == State::finishing && unsent() == 0) return close();
   if (state_ == State::open && !reading_) run_requests();  // there is room again
@@ -241,11 +240,10 @@ void Connection::write_ready() {
 void Connection::report_delivery() { reported_.push_back(gone_ + unsent()); }
 
 void Connection::gone(std::size_t bytes) {
-  front_.count_traffic(*this, 0, bytes);
   gone_ += bytes;
   while (!reported_.empty() && reported_.front() <= gone_) {
     reported_.pop_front();
-    front_.delivered(*this);
+    frontend_.delivered(*this);
   }
 }
 
@@ -255,7 +253,7 @@ void Connection::on_written(uv_write_t* write, int status) {
   connection.writing_ = std::string();
   if (connection.state_ == State::closing) return;
   if (status < 0) return connection.close();
-  connection.front_.catch_up();
+  connection.frontend_.catch_up();
   connection.write_ready();
   connection.watch_unread();
 }
@@ -266,18 +264,18 @@ void Connection::close_when_sent() {
   if (state_ != State::open) return;
   state_ = State::finishing;
   update_reading();
-  front_.leaves(*this);
-  front_.flush_later(*this);
+  frontend_.leaves(*this);
+  frontend_.flush_later(*this);
 }
 
 void Connection::end(bool with_reset) {
   if (state_ == State::closing) return;
-  if (state_ == State::open) front_.leaves(*this);
+  if (state_ == State::open) frontend_.leaves(*this);
   state_ = State::closing;
-  front_.kernel().cancel(unread_for_long_);
+  frontend_.kernel().cancel(unread_for_long_);
   const auto closed = [](uv_handle_t* handle) {
     auto& connection = *static_cast<Connection*>(handle->data);
-    connection.front_.closed(connection);
+    connection.frontend_.closed(connection);
   };
   if (with_reset && accepted_ && uv_tcp_close_reset(&socket_, closed) == 0) return;
   uv_close(reinterpret_cast<uv_handle_t*>(&socket_), closed);

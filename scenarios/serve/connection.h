@@ -1,5 +1,5 @@
 // Connection: one TCP connection of a client to a served node: bytes in, requests, replies, bytes
-// out. It belongs to the front, which tells it what faults do to its address.
+// out. It belongs to the frontend, which tells it what faults do to its address.
 #pragma once
 
 #include <uv.h>
@@ -11,22 +11,22 @@
 
 #include <holdfast/redis_client.h>
 
-#include "scenarios/serve/address.h"
 #include "scenarios/serve/delay_line.h"
+#include "scenarios/serve/listener.h"
 #include "scenarios/serve/request_parser.h"
 #include "sim/redis/server.h"
 
 namespace holdfast::serve {
 
-class Front;
+class TcpFrontend;
 
 class Connection {
  public:
   // No more requests are read while so much of the answers has not been taken by the client.
   static constexpr std::size_t kBackPressure = std::size_t{1} << 30;
 
-  Connection(Front& front, Address& address, std::uint64_t number);
-  ~Connection() = default;  // by the front, when the socket has closed
+  Connection(TcpFrontend& frontend, Listener& address, std::uint64_t number);
+  ~Connection() = default;  // by the frontend, when the socket has closed
   Connection(const Connection&) = delete;
   Connection& operator=(const Connection&) = delete;
 
@@ -35,10 +35,10 @@ class Connection {
   void start();  // reads from now on
 
   std::uint64_t number() const { return number_; }  // of the whole run, from 1
-  Address& address() const { return address_; }
+  Listener& address() const { return address_; }
   std::string peer() const;  // "127.0.0.1:40312"
   bool open() const { return state_ == State::open; }
-  sim::ServerHost::Input input() const { return {parser_.unread(), parser_.room()}; }
+  sim::ServerHost::QueryBuffer input() const { return {parser_.unread(), parser_.room()}; }
 
   void reply(const Reply& reply);
   // Beside the answers: nothing but its size can stop it.
@@ -78,7 +78,7 @@ class Connection {
   void run_requests();
   bool may_run() const;
   void update_reading();
-  const sim::UnreadLimit& unread_limit() const;
+  const sim::OutputBufferLimit& unread_limit() const;
   bool leaves_too_much_unread() const;
   void watch_unread();  // for the soft limit
   static void on_unread_for_long(void* self, std::uint64_t);
@@ -90,8 +90,8 @@ class Connection {
   void gone(std::size_t bytes);  // so many more are with the client
   void end(bool with_reset);
 
-  Front& front_;
-  Address& address_;
+  TcpFrontend& frontend_;
+  Listener& address_;
   std::uint64_t number_;
   uv_tcp_t socket_{};
   uv_write_t write_{};

@@ -43,13 +43,13 @@ ControlFile::~ControlFile() {
   if (!path_.empty()) fs::remove(path_, error);
 }
 
-std::vector<Served> served_now() {
-  std::vector<Served> found;
+std::vector<RunningService> running_services() {
+  std::vector<RunningService> found;
   std::error_code error;
   for (const auto& entry : fs::directory_iterator(runtime_folder(), error)) {
     const std::string name = entry.path().filename();
     if (!name.starts_with(kPrefix)) continue;
-    Served served;
+    RunningService served;
     served.process = std::atoi(name.c_str() + kPrefix.size());
     if (served.process <= 0 || (kill(served.process, 0) != 0 && errno == ESRCH)) {
       fs::remove(entry.path(), error);
@@ -59,7 +59,7 @@ std::vector<Served> served_now() {
     if (file >> served.control_port >> served.scenario) found.push_back(served);
   }
   std::sort(found.begin(), found.end(),
-            [](const Served& a, const Served& b) { return a.process < b.process; });
+            [](const RunningService& a, const RunningService& b) { return a.process < b.process; });
   return found;
 }
 

@@ -9,7 +9,7 @@
 
 namespace holdfast::serve {
 
-struct Served {
+struct RunningService {
   std::uint16_t control_port = 0;
   int process = 0;
   std::string scenario;
@@ -28,6 +28,6 @@ class ControlFile {
 };
 
 // Those that run; files of dead ones are removed.
-std::vector<Served> served_now();
+std::vector<RunningService> running_services();
 
 }  // namespace holdfast::serve

@@ -7,7 +7,7 @@
 
 #include <holdfast/redis_client.h>
 
-#include "scenarios/serve/address.h"
+#include "scenarios/serve/listener.h"
 
 namespace holdfast::serve {
 
@@ -29,7 +29,7 @@ class ControlPort {
   uv_loop_t& loop_;
   Answer answer_;
   std::set<Caller*> callers_;
-  Address address_;
+  Listener address_;
 };
 
 }  // namespace holdfast::serve

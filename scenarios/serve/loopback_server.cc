@@ -57,8 +57,8 @@ struct LoopbackServer::State {
   void serve(std::promise<void>& started) {
     try {
       service = std::make_unique<Service>(core, scenario, ServiceOptions(), [](const auto&) {});
-      for (NodeId node = 1; node <= service->front().cluster().size(); ++node) {
-        ports[service->front().cluster().name(node)] = service->front().address(node).port();
+      for (NodeId node = 1; node <= service->frontend().cluster().size(); ++node) {
+        ports[service->frontend().cluster().name(node)] = service->frontend().address(node).port();
       }
       started.set_value();
     } catch (...) {

@@ -11,7 +11,7 @@ namespace holdfast::serve {
 namespace {
 
 constexpr std::size_t kNotFound = std::string_view::npos;
-constexpr std::size_t kKeptCapacity = std::size_t{16} << 10;  // of a connection that is quiet
+constexpr std::size_t kMaxIdleInputCapacity = std::size_t{16} << 10;  // of a connection that is quiet
 // Of a client that must authenticate first.
 constexpr std::int64_t kMostWordsOfAStranger = 10;
 constexpr std::int64_t kLongestOfAStranger = 16'384;
@@ -42,14 +42,14 @@ RequestParser::Result RequestParser::stop(Step step, const sim::ClientLimits& li
   if (step == Step::malformed) return Result::malformed;
   forget_what_was_read();
   const std::size_t unrun = buffer_.size() + taken_;
-  if (unrun > static_cast<std::size_t>(limits.most_unrun)) return Result::too_much;
+  if (unrun > static_cast<std::size_t>(limits.max_query_buffer)) return Result::too_much;
   return Result::need_more;
 }
 
 void RequestParser::forget_what_was_read() {
   if (position_ == buffer_.size()) {
     buffer_.clear();
-    if (buffer_.capacity() > kKeptCapacity) buffer_ = std::string();
+    if (buffer_.capacity() > kMaxIdleInputCapacity) buffer_ = std::string();
   } else {
     buffer_.erase(0, position_);
   }
@@ -104,7 +104,7 @@ RequestParser::Step RequestParser::read_count(const sim::ClientLimits& limits) {
   std::int64_t count = 0;
   const Step step = read_number(kCount, count);
   if (step != Step::done || count <= 0) return step;
-  if (limits.stranger && count > kMostWordsOfAStranger) {
+  if (limits.unauthenticated && count > kMostWordsOfAStranger) {
     return malformed("unauthenticated multibulk length");
   }
   open_ = count;
@@ -114,11 +114,11 @@ RequestParser::Step RequestParser::read_count(const sim::ClientLimits& limits) {
 
 RequestParser::Step RequestParser::read_bulk(const sim::ClientLimits& limits) {
   if (bulk_length_ < 0) {
-    const Number length{'$', 0, limits.longest_argument, "too big bulk count string",
+    const Number length{'$', 0, limits.max_bulk_length, "too big bulk count string",
                         "invalid bulk length"};
     const Step step = read_number(length, bulk_length_);
     if (step != Step::done) return step;
-    if (limits.stranger && bulk_length_ > kLongestOfAStranger) {
+    if (limits.unauthenticated && bulk_length_ > kLongestOfAStranger) {
       return malformed("unauthenticated bulk length");
     }
     constexpr std::int64_t kMost = std::numeric_limits<std::int64_t>::max() - 2;

@@ -21,7 +21,7 @@ class RequestParser {
     command,    // one has been taken; there may be more
     need_more,  // bytes
     malformed,  // error() says why; Redis answers so and closes
-    too_much,   // one request beyond most_unrun; Redis closes without a word
+    too_much,   // one request beyond max_query_buffer; Redis closes without a word
   };
 
   void append(std::string_view bytes) { buffer_.append(bytes); }

@@ -1,52 +1,41 @@
-// TrafficRecord: everything that clients said and were told, and what happened to the nodes, as
-// JSON lines. `at`, `kind`, `node`, `a` and `b` are those of history files
-// (reports/read/history_json.h); the kinds "command", "reply", "opened", "left", "fault" and
-// "possible_overlap" are of these files alone.
-//
-//   {"at":12000345,"kind":"command","node":"n1","client":3,"command":["SET","jobs/42","a1","NX"]}
-//   {"at":12000345,"kind":"reply","node":"n1","client":3,"reply":"OK","told":true}
+// Writes every command, reply and node event to a file as JSON lines. Node events use the fields
+// of history files (reports/read/history_json.h). scenarios/docs/serve.md lists the other kinds.
 #pragma once
 
 #include <fstream>
+#include <nlohmann/json_fwd.hpp>
 #include <string>
 #include <string_view>
 
-#include "scenarios/serve/claims.h"
-#include "scenarios/serve/front.h"
+#include "scenarios/serve/overlap_detector.h"
+#include "scenarios/serve/tcp_frontend.h"
 
 namespace holdfast::serve {
 
-class TrafficRecord final : public TrafficWatcher {
+class TrafficRecord final : public TrafficObserver {
  public:
-  // Creates DIR and DIR/traffic.jsonl. Throws std::system_error when it cannot.
-  TrafficRecord(const std::string& folder, const scenario::Scenario& scenario);
-  void attach(Front& front) { front_ = &front; }
+  // Creates `folder` and traffic.jsonl in it. Throws std::system_error on failure.
+  TrafficRecord(const std::string& folder, const scenario::Scenario& scenario, Cluster& cluster);
 
   void opened(const Connection& client, NodeId node) override;
   void commanded(const Connection& client, NodeId node, const Command& command) override;
-  void answered(const Connection& client, NodeId node, const Reply& reply, Told told) override;
+  void answered(const Connection& client, NodeId node, const Reply& reply,
+                Delivery delivery) override;
   void told_late(const Connection& client, NodeId node) override;
   void left(const Connection& client, NodeId node) override;
 
-  void happened(history::Kind kind, NodeId node, std::int64_t a, std::int64_t b);
-  void fault(const std::string& words);
-  void overlap(const PossibleOverlap& overlap);
-  bool is_whole();  // so far: all of it is written, the disk was not full, ...
+  void add_event(const history::Event& event);
+  void add_fault(const std::string& text);
+  void add_overlap(const PossibleOverlap& overlap);
+  bool flush() { return file_.flush().good(); }  // Returns false if any write has failed.
   const std::string& path() const { return path_; }
 
  private:
-  // Begins a line: time, kind, node (0: none).
-  void begin(std::string_view kind, NodeId node);
-  void field(std::string_view name, std::int64_t value);
-  void text(std::string_view name, std::string_view value);
-  void value(const Reply& reply);
-  void quoted(std::string_view bytes);
-  void end();
+  void write(std::string_view kind, NodeId node, const nlohmann::ordered_json& fields);
 
   std::string path_;
   std::ofstream file_;
-  Front* front_ = nullptr;
-  std::string line_;
+  Cluster& cluster_;
 };
 
 }  // namespace holdfast::serve

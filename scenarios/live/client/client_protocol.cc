@@ -26,8 +26,9 @@ bool read_number(std::string_view& rest, Number& number) {
 
 std::string to_line(const ClientLine& line) {
   std::string text = std::to_string(line.at);
-  for (const std::int64_t number : {static_cast<std::int64_t>(line.kind),
-                                    static_cast<std::int64_t>(line.grant), line.a, line.b}) {
+  for (const std::int64_t number :
+       {static_cast<std::int64_t>(line.kind), static_cast<std::int64_t>(line.grant), line.raw_a,
+        line.raw_b}) {
     text += '\t';
     text += std::to_string(number);
   }
@@ -38,8 +39,8 @@ std::optional<ClientLine> parse_client_line(std::string_view line) {
   ClientLine parsed;
   unsigned kind = 0;
   const bool numbers = read_number(line, parsed.at) && read_number(line, kind) &&
-                       read_number(line, parsed.grant) && read_number(line, parsed.a) &&
-                       read_number(line, parsed.b);
+                       read_number(line, parsed.grant) && read_number(line, parsed.raw_a) &&
+                       read_number(line, parsed.raw_b);
   if (!numbers || kind > static_cast<unsigned>(history::Kind::run_ended)) return std::nullopt;
   parsed.kind = static_cast<history::Kind>(kind);
   parsed.resource = next_field(line);

@@ -17,13 +17,15 @@ struct ClientLine {
   std::int64_t at = 0;
   history::Kind kind = history::Kind::none;
   history::GrantId grant = 0;
-  std::int64_t a = 0;
-  std::int64_t b = 0;
+  std::int64_t raw_a = 0;
+  std::int64_t raw_b = 0;
   std::string resource = {};
   std::string token = {};
 
   // Decodes the event, except for its time, actor, resource and token.
-  history::Event event() const { return {.kind = kind, .grant = grant, .a = a, .b = b}; }
+  history::Event event() const {
+    return {.kind = kind, .grant = grant, .raw_a = raw_a, .raw_b = raw_b};
+  }
 };
 
 // A valid_until_reached line from a client asks the runner to record that event at validity_end().

@@ -86,8 +86,8 @@ class LineRecorder final : public workload::Recorder {
     line.at = loop_.now().time_since_epoch().count();
     line.kind = event.kind;
     line.grant = event.grant;
-    line.a = event.a;
-    line.b = event.b;
+    line.raw_a = event.raw_a;
+    line.raw_b = event.raw_b;
     line.resource = resource;
     if (resource.starts_with(key_prefix_)) line.resource.erase(0, key_prefix_.size());
     line.token = token;
@@ -136,9 +136,8 @@ class FailpointHandler {
       const auto& on = fault.when.on;
       if (!on || on->client != client_ || on->point != point || on->nth != nth) continue;
       triggers_fault = true;
-      const bool own = fault.target == client_ && fault.when.after == Duration::zero();
-      if (own && fault.kind == FaultSpec::Kind::pause) signal_to_self = SIGSTOP;
-      if (own && fault.kind == FaultSpec::Kind::crash) signal_to_self = SIGKILL;
+      if (!fault.is_self_injected()) continue;
+      signal_to_self = fault.is<scenario::Crash>() ? SIGKILL : SIGSTOP;
     }
     if (!triggers_fault) return true;
     history::Event hit{.kind = Kind::failpoint_hit};

@@ -55,19 +55,19 @@ class Link final : public ProxyLink {
   const std::string& name() const override { return name_; }
   std::uint16_t port() const override { return port_; }
 
-  Proof hold(Direction direction) override {
+  FaultEvidence hold(Direction direction) override {
     return change("holds", [this, direction] {
       for (auto* flow : flows(direction)) flow->held = true;
     });
   }
-  Proof release(Direction direction) override {
+  FaultEvidence release(Direction direction) override {
     return change("released", [this, direction] {
       for (auto* flow : flows(direction)) flow->held = false;
       for (ProxyPipe* pipe : std::set(state_.pipes)) pipe->pump();
     });
   }
-  Proof refuse() override {
-    Proof proof = change("refuses", [this] {
+  FaultEvidence refuse() override {
+    FaultEvidence evidence = change("refuses", [this] {
       refusing_ = true;
       update_listener();
       reset_all();
@@ -79,20 +79,20 @@ class Link final : public ProxyLink {
         throw EnvironmentFailure("link " + name_ +
                                  " still accepts connections after being partitioned");
     }
-    proof.seen += ", connect: Connection refused";
-    proof.proved = host_now();
-    return proof;
+    evidence.observation += ", connect: Connection refused";
+    evidence.verified = host_now();
+    return evidence;
   }
-  Proof accept() override {
+  FaultEvidence accept() override {
     return change("accepts", [this] {
       refusing_ = false;
       probe_target();
     });
   }
-  Proof reset() override {
+  FaultEvidence reset() override {
     return change("reset", [this] { reset_all(); });
   }
-  Proof delay(Direction direction, Duration extra) override {
+  FaultEvidence delay(Direction direction, Duration extra) override {
     return change("delays", [this, direction, extra] {
       for (auto* flow : flows(direction)) flow->delay = extra;
     });
@@ -103,7 +103,7 @@ class Link final : public ProxyLink {
       state_.then_reset = then_reset;
     });
   }
-  Proof retarget(std::uint16_t port) override {
+  FaultEvidence retarget(std::uint16_t port) override {
     return change("forwards to port " + std::to_string(port), [this, port] {
       state_.target = SocketAddress::loopback(port);
       reset_all();
@@ -161,18 +161,18 @@ class Link final : public ProxyLink {
     return result;
   }
 
-  Proof change(const std::string& what, const std::function<void()>& action) {
-    Proof proof;
-    proof.begun = host_now();
+  FaultEvidence change(const std::string& what, const std::function<void()>& action) {
+    FaultEvidence evidence;
+    evidence.begun = host_now();
     const std::uint64_t resets = counters().resets;
     on_thread(action);
     const LinkCounters now = counters();
-    proof.proved = host_now();
-    proof.seen = "link " + name_ + " " + what + ", " + std::to_string(now.resets - resets) +
-                 " connections reset, " +
-                 std::to_string(now.to_server.queued_bytes + now.to_client.queued_bytes) +
-                 " bytes queued";
-    return proof;
+    evidence.verified = host_now();
+    evidence.observation = "link " + name_ + " " + what + ", " +
+                           std::to_string(now.resets - resets) + " connections reset, " +
+                           std::to_string(now.to_server.queued_bytes + now.to_client.queued_bytes) +
+                           " bytes queued";
+    return evidence;
   }
 
   void reset_all() {

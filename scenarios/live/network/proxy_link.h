@@ -7,7 +7,7 @@
 #include <string>
 
 #include "scenarios/format/model.h"
-#include "scenarios/live/proof.h"
+#include "scenarios/live/fault_evidence.h"
 
 namespace holdfast::live {
 
@@ -17,7 +17,7 @@ enum class Traffic : std::uint8_t {
 };
 
 // to_server is the direction from the side that connected (a client or replica) to the target.
-using Direction = scenario::FaultSpec::Direction;
+using scenario::Direction;
 
 struct LinkCounters {
   struct Flow {
@@ -44,22 +44,22 @@ class ProxyLink {
 
   // Buffers all data and connection closes until release(), then delivers them in order. New
   // connections are still accepted. This models a partition that silently drops packets.
-  virtual Proof hold(Direction direction) = 0;
-  virtual Proof release(Direction direction) = 0;
+  virtual FaultEvidence hold(Direction direction) = 0;
+  virtual FaultEvidence release(Direction direction) = 0;
   // Resets open connections and refuses new ones until accept(). Verified with a test connection.
-  virtual Proof refuse() = 0;
-  virtual Proof accept() = 0;
+  virtual FaultEvidence refuse() = 0;
+  virtual FaultEvidence accept() = 0;
   // Resets open connections (RST). Commands that reached the server run, but their replies are
   // lost.
-  virtual Proof reset() = 0;
+  virtual FaultEvidence reset() = 0;
   // Delays every later message by `extra`, preserving order. Zero removes the delay.
-  virtual Proof delay(Direction direction, Duration extra) = 0;
+  virtual FaultEvidence delay(Direction direction, Duration extra) = 0;
   // Drops the next `count` replies, then resets the connection if `then_reset` is set. TCP cannot
   // skip bytes, so without a reset all later replies on that connection are dropped too. Its
   // requests still reach the server.
   virtual void drop_replies(std::uint32_t count, bool then_reset) = 0;
   // Resets open connections and forwards new ones to `port`.
-  virtual Proof retarget(std::uint16_t port) = 0;
+  virtual FaultEvidence retarget(std::uint16_t port) = 0;
 
   virtual LinkCounters counters() const = 0;
   // Returns the source ports of the link's upstream connections. MONITOR shows them as client

@@ -201,7 +201,7 @@ void ChildProcess::send(int signal) {
                     " exited unexpectedly: " + exit_description());
 }
 
-Proof ChildProcess::stop() {
+FaultEvidence ChildProcess::stop() {
   const Instant begun = host_now();
   send(SIGSTOP);
   if (!wait_for_stop(kSignalTimeout)) {
@@ -210,7 +210,7 @@ Proof ChildProcess::stop() {
   return {begun, host_now(), "state T of pid " + std::to_string(pid_)};
 }
 
-Proof ChildProcess::cont() {
+FaultEvidence ChildProcess::cont() {
   const Instant begun = host_now();
   send(SIGCONT);
   if (!wait_until(kSignalTimeout, [this] { return every_thread_is(false); })) {
@@ -219,7 +219,7 @@ Proof ChildProcess::cont() {
   return {begun, host_now(), "pid " + std::to_string(pid_) + " runs"};
 }
 
-Proof ChildProcess::kill_hard() {
+FaultEvidence ChildProcess::kill_hard() {
   const Instant begun = host_now();
   if (running()) kill(pid_, SIGKILL);
   if (!wait_for_exit(kSignalTimeout)) {

@@ -12,7 +12,7 @@
 
 #include <holdfast/time.h>
 
-#include "scenarios/live/proof.h"
+#include "scenarios/live/fault_evidence.h"
 
 namespace holdfast::live {
 
@@ -45,15 +45,15 @@ class ChildProcess {
   bool wait_for_exit(Duration timeout);
 
   // Sends SIGSTOP and waits until every thread has stopped.
-  Proof stop();
+  FaultEvidence stop();
   // Returns true if every thread of the process is stopped.
   bool stopped() const;
   // Waits for a child that sends SIGSTOP to itself. Returns false on timeout.
   bool wait_for_stop(Duration timeout) const;
   // Sends SIGCONT and waits until every thread has resumed.
-  Proof cont();
+  FaultEvidence cont();
   // Sends SIGKILL, unless the process has already exited, and waits for the exit.
-  Proof kill_hard();
+  FaultEvidence kill_hard();
 
  private:
   bool every_thread_is(bool want_stopped) const;

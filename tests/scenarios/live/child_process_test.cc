@@ -46,9 +46,9 @@ TEST(ChildProcess, ReportsMissingProgram) {
 TEST(ChildProcess, StopAndContChangeTheProcessState) {
   ChildProcess child(shell("while :; do :; done"));
   EXPECT_FALSE(child.stopped());
-  const Proof stopped = child.stop();
+  const FaultEvidence stopped = child.stop();
   EXPECT_TRUE(child.stopped());
-  EXPECT_LE(stopped.begun, stopped.proved);
+  EXPECT_LE(stopped.begun, stopped.verified);
   child.cont();
   EXPECT_FALSE(child.stopped());
 }

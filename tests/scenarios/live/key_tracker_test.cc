@@ -174,7 +174,7 @@ TEST_F(KeyTrackerTest, KeyMissingAfterRestartIsDropped) {
   live.finish(Instant(3s), history::RunEnd::clients_done);
   const auto& last = history_.events[history_.events.size() - 2];
   EXPECT_EQ(last.kind, Kind::key_dropped);
-  EXPECT_EQ(last.a, static_cast<std::int64_t>(history::DropCause::restart));
+  EXPECT_EQ(last.drop_cause(), history::DropCause::restart);
 }
 
 }  // namespace

@@ -13,8 +13,8 @@ ClientLine line(Kind kind, Duration at, std::int64_t a = 0, std::int64_t b = 0) 
   one.at = (100s + at).count();
   one.kind = kind;
   one.grant = 7;
-  one.a = a;
-  one.b = b;
+  one.raw_a = a;
+  one.raw_b = b;
   return one;
 }
 ClientLine watch(Duration at, Duration until) {
@@ -88,8 +88,8 @@ TEST(ClientProtocol, EventLineRoundTrips) {
   ASSERT_TRUE(back);
   EXPECT_EQ(back->at, one.at);
   EXPECT_EQ(back->kind, one.kind);
-  EXPECT_EQ(back->a, one.a);
-  EXPECT_EQ(back->b, one.b);
+  EXPECT_EQ(back->raw_a, one.raw_a);
+  EXPECT_EQ(back->raw_b, one.raw_b);
   EXPECT_EQ(back->resource, one.resource);
   EXPECT_EQ(back->token, one.token);
 }

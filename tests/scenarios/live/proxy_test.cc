@@ -94,8 +94,9 @@ TEST(Proxy, HoldAlsoDelaysConnectionClose) {
 TEST(Proxy, RefuseResetsOpenConnectionsAndRejectsNewOnes) {
   LinkedServer fixture;
   ASSERT_TRUE(fixture.call({"PING"}));
-  const Proof proof = fixture.link.refuse();
-  EXPECT_NE(proof.seen.find("1 connections reset"), std::string::npos) << proof.seen;
+  const FaultEvidence evidence = fixture.link.refuse();
+  EXPECT_NE(evidence.observation.find("1 connections reset"), std::string::npos)
+      << evidence.observation;
   EXPECT_EQ(fixture.call({"PING"}), std::nullopt);
   EXPECT_EQ(fixture.client.last_error(), "Connection reset by peer");
   EXPECT_EQ(fixture.call({"PING"}), std::nullopt);

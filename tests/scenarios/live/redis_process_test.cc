@@ -183,8 +183,8 @@ TEST(RedisProcess, PromotesReplicaAndDemotesOldMaster) {
   EXPECT_EQ(replica->call({"DEL", "lock"}).text,
             "READONLY You can't write against a read only replica.");
 
-  const Proof promoted = replica->promote();
-  EXPECT_EQ(promoted.seen.substr(0, 19), "ROLE reports master");
+  const FaultEvidence promoted = replica->promote();
+  EXPECT_EQ(promoted.observation.substr(0, 19), "ROLE reports master");
   EXPECT_TRUE(replica->call({"DEL", "lock"}).is_integer(1));
   master->follow({"127.0.0.1", replica->port()});
   replica->wait_for_replicas(1, 10s);

@@ -60,16 +60,15 @@ class RoleWatcherTest : public testing::Test {
     roles_->restarted(server);
   }
   std::vector<std::string> role_changes() {
-    record_->finish(host_now(), 1);
+    record_->finish(host_now(), history::RunEnd::clients_done);
     std::vector<std::string> changes;
     for (const Event& event : names_.events) {
       const std::string node = names_.nodes[event.node];
-      const auto other = static_cast<std::uint32_t>(event.a);
       if (event.kind == Kind::node_promoted) changes.push_back(node + " promoted");
       if (event.kind == Kind::node_demoted)
-        changes.push_back(node + " follows " + names_.nodes[other]);
+        changes.push_back(node + " follows " + names_.nodes[event.master()]);
       if (event.kind == Kind::master_changed)
-        changes.push_back(names_.nodes[other] + " is " + node);
+        changes.push_back(names_.nodes[event.address()] + " is " + node);
     }
     return changes;
   }

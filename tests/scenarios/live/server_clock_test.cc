@@ -37,8 +37,8 @@ TEST(ServerClock, ForwardJumpExpiresLock) {
   SkewedServer skewed;
   skewed.take_lock("3000");
   EXPECT_GT(skewed.pttl(), 0);
-  const Proof proof = skewed.clock.step(10s, *skewed.redis);
-  EXPECT_NE(proof.seen.find("ahead of the host's"), std::string::npos);
+  const FaultEvidence evidence = skewed.clock.step(10s, *skewed.redis);
+  EXPECT_NE(evidence.observation.find("ahead of the host's"), std::string::npos);
   EXPECT_TRUE(skewed.redis->call({"GET", "lock"}).is_nil());
 }
 

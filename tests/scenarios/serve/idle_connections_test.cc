@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "scenarios/serve/front.h"
+#include "scenarios/serve/tcp_frontend.h"
 #include "tests/scenarios/cli/started_program.h"
 #include "tests/scenarios/serve/serve_fixture.h"
 

@@ -1,4 +1,4 @@
-// The example of sim/README.md of a unit test, as it stands there.
+// Compiles and runs the example in sim/README.md.
 // -- example
 #include <gtest/gtest.h>
 
@@ -6,8 +6,8 @@
 
 using namespace std::chrono_literals;
 
-TEST(Sessions, AreForgottenAfterHalfAnHour) {
-  holdfast::sim::FakeRedis redis;  // no process, no socket, and a clock that stands still
+TEST(Sessions, ExpireAfterHalfAnHour) {
+  holdfast::sim::FakeRedis redis;
   redis.call({"SET", "session:7", "ada", "PX", "1800000"});
   redis.advance(29min);
   EXPECT_EQ(redis.call({"GET", "session:7"}).text, "ada");
@@ -15,10 +15,10 @@ TEST(Sessions, AreForgottenAfterHalfAnHour) {
   EXPECT_TRUE(redis.call({"GET", "session:7"}).is_nil());
 }
 
-TEST(Sessions, AreLostWithTheServersClock) {
+TEST(Sessions, ExpireWhenTheServerClockJumps) {
   holdfast::sim::FakeRedis redis;
   redis.call({"SET", "session:7", "ada", "PX", "1800000"});
-  redis.server().step_wall(31min);  // also pause(), crash(), restart(), answer_error() ...
+  redis.server().step_wall(31min);  // Other faults: pause(), crash(), inject_error(), ...
   EXPECT_TRUE(redis.call({"GET", "session:7"}).is_nil());
 }
 // -- example

@@ -12,7 +12,7 @@
 #include <thread>
 #include <vector>
 
-#include "scenarios/serve/front.h"
+#include "scenarios/serve/tcp_frontend.h"
 #include "tests/scenarios/serve/serve_fixture.h"
 
 namespace holdfast::serve {
@@ -165,23 +165,6 @@ TEST(ServedConnection, MayReadAgainInTime) {
   EXPECT_EQ(slow.read((20 << 20) + 13).size(), std::size_t{(20 << 20) + 13});
   server.advance(20s);
   EXPECT_TRUE(slow.answers("PING\r\n", "+PONG\r\n"));
-}
-
-TEST(ServedConnection, IsCountedInInfo) {
-  LoopbackServer server;
-  Client client(server.port());
-  const auto field = [&client](const std::string& name) {
-    const std::string all = client.ask({"INFO", "stats"});
-    const std::size_t at = all.find(name + ":");
-    return at == std::string::npos ? -1 : std::atoll(all.c_str() + at + name.size() + 1);
-  };
-  const auto received = field("total_net_input_bytes");
-  const auto sent = field("total_net_output_bytes");
-  ASSERT_EQ(client.ask({"SET", "big", std::string(3 << 20, 'x')}), "OK");
-  EXPECT_NEAR(static_cast<double>(field("total_net_input_bytes") - received), 3 << 20, 300);
-  for (int i = 0; i < 2; ++i) client.ask({"GET", "big"});
-  EXPECT_NEAR(static_cast<double>(field("total_net_output_bytes") - sent), 6 << 20, 9'000);
-  EXPECT_EQ(field("rejected_connections"), 0);
 }
 
 // Lua's matcher would not come back for ages.

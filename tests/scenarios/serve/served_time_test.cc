@@ -43,7 +43,8 @@ TEST(ServedTime, InAScriptTimeStandsStill) {
 TEST(ServedTime, AScriptThatGoesThroughAllKeysLeavesTimeForOthers) {
   LoopbackServer server(test::kMasterAndReplica);
   Client client(server.port());
-  ASSERT_EQ(client.ask({"DEBUG", "POPULATE", "1000"}), "OK");
+  ASSERT_EQ(client.ask({"EVAL", "for i = 1, 1000 do redis.call('set', i, i) end return 1", "0"}),
+            ":1");
   ASSERT_EQ(client.ask({"CONFIG", "SET", "busy-reply-threshold", "300"}), "OK");
   test::TcpClient script(server.port());
   const auto began = std::chrono::steady_clock::now();

@@ -9,7 +9,7 @@
 #include <utility>
 
 #include "scenarios/live/environment_failure.h"
-#include "scenarios/live/proof.h"
+#include "scenarios/live/fault_evidence.h"
 #include "scenarios/workload/guarded_resource.h"
 
 namespace holdfast::live {
@@ -30,26 +30,9 @@ std::string new_prefix() {
   return fmt::format("{{holdfast:{}-{:08x}}}:", getpid(), random);
 }
 
-bool is_client(const Scenario& scenario, const std::string& name) {
-  return std::any_of(scenario.clients.begin(), scenario.clients.end(),
-                     [&](const auto& one) { return one.name == name; });
-}
-
 // Returns why `fault` cannot be injected with --redis, or an empty string if it can.
 std::string unsupported_reason(const Scenario& scenario, const FaultSpec& fault) {
-  switch (fault.kind) {
-    case FaultSpec::Kind::pause:
-    case FaultSpec::Kind::crash:
-    case FaultSpec::Kind::restart:
-    case FaultSpec::Kind::partition:
-    case FaultSpec::Kind::reset:
-    case FaultSpec::Kind::delay:
-    case FaultSpec::Kind::drop_reply:
-      if (is_client(scenario, fault.target)) return {};
-      break;
-    default:
-      break;
-  }
+  if (is_client(scenario, fault.target) && !fault.is<scenario::ClockChange>()) return {};
   return "this fault targets a server; with --redis, faults can target only clients and their "
          "links";
 }

@@ -15,7 +15,7 @@
 #include <utility>
 
 #include "scenarios/live/environment_failure.h"
-#include "scenarios/live/proof.h"
+#include "scenarios/live/fault_evidence.h"
 
 namespace holdfast::live {
 namespace {

@@ -151,18 +151,19 @@ void RedisProcess::fail(const std::string& what) const {
                            std::to_string(options_.port) + ") " + what + last_log_errors());
 }
 
-Proof RedisProcess::stop() { return child_->stop(); }
+FaultEvidence RedisProcess::stop() { return child_->stop(); }
 
-Proof RedisProcess::cont() { return child_->cont(); }
+FaultEvidence RedisProcess::cont() { return child_->cont(); }
 
-Proof RedisProcess::kill_hard() {
+FaultEvidence RedisProcess::kill_hard() {
   if (const auto why = unexpected_exit()) throw EnvironmentFailure(*why);
   killed_ = true;
   commands_->disconnect();
   return child_->kill_hard();
 }
 
-Proof RedisProcess::restart(Persistence persistence, std::optional<MasterAddress> replica_of) {
+FaultEvidence RedisProcess::restart(Persistence persistence,
+                                    std::optional<MasterAddress> replica_of) {
   const Instant begun = host_now();
   options_.persistence = persistence;
   options_.replica_of = std::move(replica_of);
@@ -186,14 +187,14 @@ void RedisProcess::expect_role(const std::string& role, const std::string& after
   }
 }
 
-Proof RedisProcess::promote() {
+FaultEvidence RedisProcess::promote() {
   const Instant begun = host_now();
   call({"REPLICAOF", "NO", "ONE"});
   expect_role("master", "REPLICAOF NO ONE");
   return {begun, host_now(), "ROLE reports master, offset " + std::to_string(replication_offset())};
 }
 
-Proof RedisProcess::follow(const MasterAddress& master) {
+FaultEvidence RedisProcess::follow(const MasterAddress& master) {
   const Instant begun = host_now();
   call({"REPLICAOF", master.host, std::to_string(master.port)});
   expect_role("slave", "REPLICAOF");

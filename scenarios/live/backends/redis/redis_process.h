@@ -17,8 +17,8 @@
 #include "scenarios/format/model.h"
 #include "scenarios/live/backends/redis/command_connection.h"
 #include "scenarios/live/backends/redis/server_binary.h"
+#include "scenarios/live/fault_evidence.h"
 #include "scenarios/live/process/child_process.h"
-#include "scenarios/live/proof.h"
 
 namespace holdfast::live {
 
@@ -54,17 +54,17 @@ class RedisProcess {
   pid_t pid() const noexcept { return child_->pid(); }
 
   // Pause and resume the server with SIGSTOP and SIGCONT.
-  Proof stop();
-  Proof cont();
+  FaultEvidence stop();
+  FaultEvidence cont();
   // Sends SIGKILL and waits for the exit. Writes that were not persisted are lost.
-  Proof kill_hard();
+  FaultEvidence kill_hard();
   // Restarts the server on the same port. It loads the files that `persistence` uses. With
   // Persistence::none, the data files are deleted first.
-  Proof restart(scenario::Persistence persistence, std::optional<MasterAddress> replica_of);
+  FaultEvidence restart(scenario::Persistence persistence, std::optional<MasterAddress> replica_of);
   // Sends REPLICAOF NO ONE and verifies the result with ROLE.
-  Proof promote();
+  FaultEvidence promote();
   // Sends REPLICAOF and verifies the result with ROLE. Does not wait for synchronization.
-  Proof follow(const MasterAddress& master);
+  FaultEvidence follow(const MasterAddress& master);
 
   // Uses WAIT until `count` replicas have acknowledged all writes so far. master_link_status is not
   // enough: it is "up" as much as a second before the command stream starts.

@@ -32,9 +32,10 @@ bool monitors(const std::string& sentinel, const ServerSpec& master) {
 }
 
 bool has_clock_fault(const Scenario& scenario, const std::string& sentinel) {
-  return std::any_of(scenario.faults.begin(), scenario.faults.end(), [&](const auto& fault) {
-    return fault.kind == scenario::FaultSpec::Kind::clock && fault.target == sentinel;
-  });
+  return std::any_of(scenario.faults.begin(), scenario.faults.end(),
+                     [&](const scenario::FaultSpec& fault) {
+                       return fault.is<scenario::ClockChange>() && fault.target == sentinel;
+                     });
 }
 
 std::string field(const Reply& all, std::string_view name) {

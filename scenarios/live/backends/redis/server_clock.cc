@@ -67,23 +67,23 @@ void ServerClock::adjust(Duration by, std::int64_t ppm) {
   publish(*page_, {wall, monotonic, ppm});
 }
 
-Proof ServerClock::step(Duration by, RedisProcess& server) {
+FaultEvidence ServerClock::step(Duration by, RedisProcess& server) {
   const Instant begun = host_now();
   adjust(by, page_->rate_ppm);
-  Proof proof = verify(server);
-  proof.begun = begun;
-  return proof;
+  FaultEvidence evidence = verify(server);
+  evidence.begun = begun;
+  return evidence;
 }
 
-Proof ServerClock::set_rate(std::int64_t ppm, RedisProcess& server) {
+FaultEvidence ServerClock::set_rate(std::int64_t ppm, RedisProcess& server) {
   const Instant begun = host_now();
   adjust(Duration::zero(), ppm);
-  Proof proof = verify(server);
-  proof.begun = begun;
-  return proof;
+  FaultEvidence evidence = verify(server);
+  evidence.begun = begun;
+  return evidence;
 }
 
-Proof ServerClock::verify(RedisProcess& server) const {
+FaultEvidence ServerClock::verify(RedisProcess& server) const {
   const Instant begun = host_now();
   const std::int64_t earliest = now().time_since_epoch().count();
   const std::int64_t reported = server_time_ns(server);

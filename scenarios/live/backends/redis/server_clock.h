@@ -14,7 +14,7 @@
 #include <holdfast/time.h>
 
 #include "scenarios/live/backends/redis/redis_process.h"
-#include "scenarios/live/proof.h"
+#include "scenarios/live/fault_evidence.h"
 
 struct holdfast_clock_page;
 
@@ -35,14 +35,14 @@ class ServerClock {
   std::vector<std::pair<std::string, std::string>> environment() const;
 
   // Makes the clock jump by `by`, which may be negative.
-  Proof step(Duration by, RedisProcess& server);
+  FaultEvidence step(Duration by, RedisProcess& server);
   // Makes the clock run (1 + ppm / 10^6) times as fast as the host's. A rate of -10^6 freezes it.
-  Proof set_rate(std::int64_t ppm, RedisProcess& server);
+  FaultEvidence set_rate(std::int64_t ppm, RedisProcess& server);
   // Steps the clock and sets its rate without verification, for example before the server starts.
   void adjust(Duration by, std::int64_t ppm);
 
   // Reads the server's time and throws EnvironmentFailure if it differs from now().
-  Proof verify(RedisProcess& server) const;
+  FaultEvidence verify(RedisProcess& server) const;
 
   WallInstant now() const;
   // Returns how far this clock is ahead of the host's wall clock.

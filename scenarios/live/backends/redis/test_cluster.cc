@@ -30,7 +30,7 @@ Duration wall_minus_host() {
 bool has_clock_skew(const scenario::Scenario& scenario, const ServerSpec& spec) {
   if (spec.clock_offset != Duration::zero() || spec.clock_ppm != 0) return true;
   return std::any_of(scenario.faults.begin(), scenario.faults.end(), [&](const FaultSpec& fault) {
-    return fault.kind == FaultSpec::Kind::clock && fault.target == spec.name;
+    return fault.is<scenario::ClockChange>() && fault.target == spec.name;
   });
 }
 
@@ -243,13 +243,13 @@ bool TestCluster::is_open(const Link& link) const {
          std::find(blocked_.begin(), blocked_.end(), pair) == blocked_.end();
 }
 
-Proof TestCluster::refuse(const std::string& client, const std::string& address) {
+FaultEvidence TestCluster::refuse(const std::string& client, const std::string& address) {
   Link& one = find_link(client, address);
   one.refused = true;
   return one.link->refuse();
 }
 
-Proof TestCluster::accept(const std::string& client, const std::string& address) {
+FaultEvidence TestCluster::accept(const std::string& client, const std::string& address) {
   Link& one = find_link(client, address);
   one.refused = false;
   if (is_open(one)) return one.link->accept();
@@ -308,7 +308,7 @@ bool TestCluster::is_address(const std::string& name) const {
                      [&](const Link& one) { return one.address == name; });
 }
 
-Proof TestCluster::block(const std::string& client, const std::string& server) {
+FaultEvidence TestCluster::block(const std::string& client, const std::string& server) {
   const Instant begun = host_now();
   blocked_.emplace_back(client, server);
   for (auto& one : links_) {

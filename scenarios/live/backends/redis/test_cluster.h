@@ -55,8 +55,8 @@ class TestCluster {
   const std::filesystem::path& folder() const { return folder_.path(); }
 
   // Resets the client's connections to `address` and refuses new ones until accept() is called.
-  Proof refuse(const std::string& client, const std::string& address);
-  Proof accept(const std::string& client, const std::string& address);
+  FaultEvidence refuse(const std::string& client, const std::string& address);
+  FaultEvidence accept(const std::string& client, const std::string& address);
   // Refuse and allow all client connections to `server`. A restarting server stays closed until
   // MONITOR is attached again, so that no command goes unobserved.
   void close_to_clients(const std::string& server);
@@ -64,7 +64,7 @@ class TestCluster {
   // Returns the name of the server's master according to ROLE, or an empty string for a master.
   std::string master_of(const std::string& server);
   // Prevents `client` from reaching the replica `server`, even after the replica is promoted.
-  Proof block(const std::string& client, const std::string& server);
+  FaultEvidence block(const std::string& client, const std::string& server);
   bool is_address(const std::string& name) const;
   // Points `address` at the promoted `replica`, as a DNS or proxy update does after a failover.
   void redirect(const std::string& address, const std::string& replica);

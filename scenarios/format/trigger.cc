@@ -1,0 +1,94 @@
+#include "scenarios/format/trigger.h"
+
+#include <fmt/format.h>
+
+#include <cmath>
+
+#include "scenarios/format/duration.h"
+#include "scenarios/format/read.h"
+
+namespace holdfast::scenario {
+namespace {
+
+constexpr std::int64_t kMaxFailpointHits = 1'000'000;
+
+Trigger::OnFailpoint read_on(const Value& value, const Scenario& scenario, Errors& errors) {
+  Fields fields(value, keys::on_point, errors);
+  Trigger::OnFailpoint on;
+  fields.read("client", on.client);
+  if (!on.client.empty()) {
+    check_known(on.client, client_names(scenario), "client", fields.origin("client"), errors);
+  }
+  std::int64_t nth = 1;
+  fields.read("nth", nth, 1, kMaxFailpointHits);
+  on.nth = static_cast<std::uint64_t>(nth);
+  std::string name;
+  fields.read("point", name);
+  if (name.empty()) return on;
+  check_known(name, point_words().words(), "failpoint", fields.origin("point"), errors);
+  on.point = point_words().find(name).value_or(on.point);
+  if (on.point == Failpoint::protocol_step &&
+      scenario.lock.algorithm != LockSpec::Algorithm::protocol) {
+    fields.error("point", "failpoint \"protocol_step\" requires a lock with a \"protocol\"");
+  }
+  const bool renews = on.point == Failpoint::before_renew || on.point == Failpoint::renewed;
+  if (renews && !scenario.lock.options.watchdog) {
+    fields.error("point", fmt::format("failpoint \"{}\" requires a lock with a watchdog", name));
+  }
+  return on;
+}
+
+std::string_view ordinal_suffix(std::uint64_t n) {
+  const std::uint64_t last = n % 100 / 10 == 1 ? 0 : n % 10;
+  return last == 1 ? "st" : last == 2 ? "nd" : last == 3 ? "rd" : "th";
+}
+
+}  // namespace
+
+Trigger read_trigger(Fields& fault, const Scenario& scenario) {
+  Trigger trigger;
+  fault.read("at", trigger.at, Least::zero);
+  if (trigger.at && *trigger.at >= scenario.until) {
+    fault.error("at",
+                fmt::format("\"at\" ({}) must be before the run ends ({}); increase \"until\"",
+                            short_form(*trigger.at), short_form(scenario.until)));
+  }
+  fault.read("after", trigger.after, Least::zero);
+  fault.read("within", trigger.within, Least::above_zero);
+  if (fault.has("on")) trigger.on = read_on(*fault.find("on"), scenario, fault.errors());
+  if (fault.has("probability")) {
+    double probability = 0;
+    fault.read("probability", probability, 0, 1);
+    trigger.probability_ppm = static_cast<std::uint32_t>(std::lround(probability * 1e6));
+    trigger.at = trigger.at.value_or(Duration::zero());
+  }
+  if (trigger.at && trigger.on) {
+    fault.error("on", "\"on\" cannot be combined with \"at\" or \"probability\"; use one trigger");
+  } else if (!trigger.at && !trigger.on) {
+    fault.error("at", "the fault has no trigger; add \"at\", \"on\" or \"probability\"");
+  }
+  const auto needs = [&](std::string_view key, std::string_view other) {
+    if (!fault.has(key) || fault.has(other)) return;
+    fault.error(key, fmt::format("\"{}\" requires the key \"{}\"", key, other));
+  };
+  needs("after", "on");
+  needs("probability", "within");
+  needs("within", "probability");
+  return trigger;
+}
+
+std::string describe_trigger(const Trigger& when, std::string_view subject) {
+  const Duration at = when.at.value_or(Duration::zero());
+  if (when.probability_ppm) {
+    return fmt::format("in {:.4g} % of the runs, between {} and {}", *when.probability_ppm / 1e4,
+                       plain_words(at), plain_words(at + when.within));
+  }
+  if (!when.on) return "at " + plain_words(at);
+  const auto& [client, point, nth] = *when.on;
+  return fmt::format("{} {} hits {}{}",
+                     when.after > Duration::zero() ? plain_words(when.after) + " after" : "when",
+                     client == subject ? "it" : client, point_words().word(point),
+                     nth > 1 ? fmt::format(" ({}{} time)", nth, ordinal_suffix(nth)) : "");
+}
+
+}  // namespace holdfast::scenario

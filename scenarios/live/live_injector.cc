@@ -1,0 +1,257 @@
+#include "scenarios/live/live_injector.h"
+
+#include <chrono>
+#include <optional>
+#include <variant>
+
+#include "scenarios/faults/fault_recorder.h"
+#include "scenarios/format/fault_kinds.h"
+#include "scenarios/live/environment_failure.h"
+
+namespace holdfast::live {
+
+using faults::Injection;
+using faults::LinkType;
+using faults::Outcome;
+using faults::ResolvedFault;
+using namespace std::chrono_literals;
+
+// Has an inject() and a heal() overload for every fault kind.
+struct LiveInjector::Mechanism {
+  LiveInjector& injector;
+  const ResolvedFault& fault;
+  TestCluster& cluster = injector.cluster_;
+  const faults::ActiveFaults& active = injector.active();
+  faults::FaultRecorder& recorder = injector.recorder();
+  bool on_client = fault.target_client != 0;
+
+  RedisProcess& server() { return cluster.server(fault.target); }
+  ClientProcess& client() { return injector.hooks_.client(fault.target); }
+  Injection began(const FaultEvidence& evidence, Instant at) {
+    recorder.began(fault, {.at = at});
+    return {Outcome::verified, evidence.observation};
+  }
+  Injection began(const FaultEvidence& evidence) { return began(evidence, evidence.verified); }
+
+  // Returns the proxies that carry the link. Two Sentinels each connect to the other.
+  std::vector<ProxyLink*> proxies() {
+    if (on_client) {
+      if (cluster.is_address(fault.peer)) return {&cluster.link(fault.target, fault.peer)};
+      throw EnvironmentFailure(
+          "a live link from a client to a replica supports only a permanent partition with "
+          "\"mode\": \"refuse\", not: " +
+          fault.describe());
+    }
+    if (cluster.sentinels() == nullptr) return {&cluster.replication_link(fault.peer)};
+    if (fault.link == LinkType::replication)
+      return {&cluster.link_between(fault.peer, fault.target)};
+    std::vector<ProxyLink*> links{&cluster.link_between(fault.target, fault.peer)};
+    if (cluster.is_sentinel(fault.peer))
+      links.push_back(&cluster.link_between(fault.peer, fault.target));
+    return links;
+  }
+
+  Injection inject(const scenario::OneOf<scenario::ErrorReply, scenario::SlowFsync> auto&) {
+    HOLDFAST_UNREACHABLE();  // supports() rejects these kinds.
+  }
+  void heal(
+      const scenario::OneOf<scenario::Crash, scenario::Restart, scenario::Reset,
+                            scenario::DropReply, scenario::Promote, scenario::Evict,
+                            scenario::Flush, scenario::ErrorReply, scenario::SlowFsync> auto&) {}
+
+  Injection inject(const scenario::Pause&) {
+    if (on_client) return began(client().process().stop());
+    const FaultEvidence evidence = server().stop();
+    return began(evidence, evidence.begun);
+  }
+  void heal(const scenario::Pause&) {
+    if (!injector.is_running(fault)) return;
+    recorder.ended(fault);  // Record first, so that the process's next event comes later.
+    on_client ? client().process().cont() : server().cont();
+  }
+
+  Injection inject(const scenario::Crash&) {
+    if (on_client) client().expect_kill();
+    const FaultEvidence evidence =
+        on_client ? client().process().kill_hard() : server().kill_hard();
+    if (!on_client && !cluster.is_sentinel(fault.target)) cluster.stop_monitor(fault.target);
+    return began(evidence, evidence.begun);
+  }
+
+  Injection inject(const scenario::Restart& restart) {
+    if (on_client) {
+      injector.hooks_.restart_client(fault.target);
+      return {};
+    }
+    const scenario::ServerSpec* const spec = find_server(injector.scenario_, fault.target);
+    if (spec == nullptr) return began(server().restart(scenario::Persistence::none, std::nullopt));
+    std::optional<MasterAddress> master;
+    if (!restart.replica_of.empty()) {
+      // The new replica connects directly, so it would bypass a partition.
+      if (active.partition({.target = fault.target, .peer = restart.replica_of}).any()) {
+        throw EnvironmentFailure("a live run cannot restart " + fault.target + " as a replica of " +
+                                 restart.replica_of +
+                                 " while they are partitioned; end the partition first");
+      }
+      master = MasterAddress{"127.0.0.1", cluster.port(restart.replica_of)};
+    }
+    cluster.close_to_clients(fault.target);
+    const FaultEvidence evidence =
+        server().restart(restart.persistence.value_or(spec->persistence), master);
+    Injection result = began(evidence);
+    if (master) {
+      cluster.server(restart.replica_of).wait_for_replicas(1, 10s);
+      recorder.demoted(fault.target_node, restart.replica_of, {.at = evidence.verified});
+    }
+    cluster.snapshot_keys(fault.target,
+                          master ? history::DropCause::resync : history::DropCause::restart);
+    cluster.start_monitor(fault.target);
+    if (cluster.sentinels() == nullptr) {
+      cluster.open_to_clients(fault.target);
+    } else {
+      injector.hooks_.server_restarted(fault.target);
+    }
+    return result;
+  }
+
+  void update_clock(scenario::ClockChange::Mode mode, Duration step) {
+    if (mode == scenario::ClockChange::Mode::step) return cluster.step_clock(fault.target, step);
+    cluster.set_clock_rate(fault.target, active.effective_drift_ppm(fault));
+  }
+  Injection inject(const scenario::ClockChange& clock) {
+    recorder.began(fault);
+    update_clock(clock.mode, clock.step);
+    return {Outcome::verified, "the server's TIME reply confirmed the change"};
+  }
+  void heal(const scenario::ClockChange& clock) {
+    recorder.ended(fault);
+    update_clock(clock.mode, -clock.step);
+  }
+
+  Injection inject(const scenario::Partition& partition) {
+    const bool holds = partition.mode == scenario::PartitionMode::hold;
+    if (on_client && !holds) {
+      return began(cluster.is_address(fault.peer) ? cluster.refuse(fault.target, fault.peer)
+                                                  : cluster.block(fault.target, fault.peer));
+    }
+    FaultEvidence evidence;
+    for (ProxyLink* link : proxies()) {
+      evidence = holds ? link->hold(partition.direction) : link->refuse();
+    }
+    return began(evidence);
+  }
+  void heal(const scenario::Partition&) {
+    const sim::LinkPartition remaining = active.partition(fault);
+    recorder.ended(fault);
+    for (ProxyLink* link : proxies()) {
+      if (!remaining.holds_to_server) link->release(Direction::to_server);
+      if (!remaining.holds_to_client) link->release(Direction::to_client);
+      if (!remaining.refuses) on_client ? cluster.accept(fault.target, fault.peer) : link->accept();
+    }
+  }
+
+  Injection inject(const scenario::Reset&) {
+    Injection result{Outcome::unverified};
+    for (ProxyLink* link : proxies()) {
+      if (link->counters().open > 0) result = began(link->reset());
+    }
+    return result;
+  }
+
+  FaultEvidence update_delay() {
+    FaultEvidence evidence;
+    for (ProxyLink* link : proxies()) {
+      link->delay(Direction::to_server, active.delay(fault, Direction::to_server));
+      evidence = link->delay(Direction::to_client, active.delay(fault, Direction::to_client));
+    }
+    return evidence;
+  }
+  Injection inject(const scenario::Delay&) {
+    recorder.began(fault);
+    return {Outcome::verified, update_delay().observation};
+  }
+  void heal(const scenario::Delay&) { update_delay(); }
+
+  Injection inject(const scenario::DropReply& drop) {
+    const std::vector<ProxyLink*> links = proxies();
+    injector.pending_drops_.push_back({&fault, links.front(), links.front()->counters().dropped});
+    recorder.began(fault);
+    for (ProxyLink* link : links) link->drop_replies(drop.count, drop.then_reset);
+    return {Outcome::unverified};
+  }
+
+  Injection inject(const scenario::Promote&) {
+    const std::string& address = first_master(injector.scenario_, fault.target);
+    Injection result = began(server().promote());
+    cluster.redirect(address, fault.target);
+    recorder.redirected(address, fault.target_node);
+    return result;
+  }
+
+  Injection delete_keys(const Command& command) {
+    Reply reply = server().call(command);
+    if (reply.text.starts_with("READONLY")) {
+      server().call({"CONFIG", "SET", "replica-read-only", "no"});
+      reply = server().call(command);
+      server().call({"CONFIG", "SET", "replica-read-only", "yes"});
+    }
+    if (reply.is_error() || reply.is_integer(0)) return {Outcome::no_effect, "no key was deleted"};
+    return {Outcome::verified, "the server executed " + std::string(command[0])};
+  }
+  Injection inject(const scenario::Evict& evict) { return delete_keys({"DEL", evict.key}); }
+  Injection inject(const scenario::Flush&) {
+    if (server().call({"DBSIZE"}).is_integer(0)) return {Outcome::unverified};
+    return delete_keys({"FLUSHALL"});
+  }
+};
+
+faults::Support LiveInjector::supports(const scenario::FaultSpec& fault) const {
+  if (fault.target.empty()) return {"a link fault must name its client in a live run"};
+  return {live_limitation(scenario_, fault)};
+}
+
+Injection LiveInjector::inject(const ResolvedFault& fault) {
+  Mechanism mechanism{*this, fault};
+  Injection result =
+      std::visit([&](const auto& kind) { return mechanism.inject(kind); }, fault.effect);
+  const bool unused = fault.target_client == 0 && !is_used(scenario_, fault.target);
+  if (unused && result.outcome == Outcome::verified) result.outcome = Outcome::unverified;
+  return result;
+}
+
+void LiveInjector::heal(const ResolvedFault& fault) {
+  Mechanism mechanism{*this, fault};
+  std::visit([&](const auto& kind) { mechanism.heal(kind); }, fault.effect);
+}
+
+bool LiveInjector::is_running(const ResolvedFault& fault) {
+  if (fault.target_client == 0) return cluster_.server(fault.target).running();
+  return hooks_.client(fault.target).process().running();
+}
+
+void LiveInjector::await_self_injection(const ResolvedFault& fault, Instant at) {
+  ClientProcess& client = hooks_.client(fault.target);
+  ChildProcess& process = client.process();
+  const bool crashes = fault.is<scenario::Crash>();
+  if (crashes) client.expect_kill();
+  if (crashes ? !process.wait_for_exit(2s) : !process.wait_for_stop(2s)) {
+    throw EnvironmentFailure("client " + fault.target + " still runs 2 s after its failpoint");
+  }
+  recorder().began(fault, {.at = crashes ? at : host_now()});
+  recorder().verified(fault.number,
+                      crashes ? process.exit_description() : "every thread is stopped");
+}
+
+void LiveInjector::poll() {
+  for (auto drop = pending_drops_.begin(); drop != pending_drops_.end();) {
+    const LinkCounters link = drop->link->counters();
+    if (link.dropped > drop->dropped_before && !std::exchange(drop->verified, true)) {
+      recorder().verified(drop->fault->number, "the proxy dropped a reply");
+    }
+    const bool ended = drop->verified && link.to_drop == 0 && link.muted == 0;
+    if (ended) recorder().ended(*drop->fault);
+    drop = ended ? pending_drops_.erase(drop) : drop + 1;
+  }
+}
+
+}  // namespace holdfast::live

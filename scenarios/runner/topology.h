@@ -1,0 +1,38 @@
+// Configures a scenario's Sentinels and Redis Cluster. All nodes know each other when a run starts.
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "reports/history/history.h"
+#include "scenarios/format/model.h"
+#include "sim/redis/cluster/layout.h"
+#include "sim/world.h"
+
+namespace holdfast::runner {
+
+// Maps the name of a server or Sentinel to its network address.
+using AddressOf = std::function<sim::NodeAddress(const std::string& name)>;
+
+// Returns the address in the simulated network, where a node's name is its host name.
+sim::NodeAddress address_by_name(const std::string& name);
+
+// Returns the equivalent of one Sentinel's sentinel.conf.
+sim::redis::SentinelOptions sentinel_options(const scenario::Scenario& scenario,
+                                             const std::string& sentinel, const AddressOf& address);
+
+// Returns a simulated node for each Sentinel.
+std::vector<sim::NodePlan> sentinel_plans(const scenario::Scenario& scenario,
+                                          const history::History& names);
+
+// Returns null if the scenario has no cluster. Nodes are numbered from 1 in file order.
+std::shared_ptr<const sim::redis::ClusterLayout> cluster_layout(const scenario::Scenario& scenario,
+                                                                const AddressOf& address);
+
+// Returns the master that initially owns the key's hash slot.
+const scenario::ServerSpec& server_of(const scenario::Scenario& scenario, std::string_view key);
+
+}  // namespace holdfast::runner

@@ -1,0 +1,16 @@
+// counted: a number and its noun, in the singular for one.
+#pragma once
+
+#include <fmt/format.h>
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+namespace holdfast::serve {
+
+inline std::string pluralize(std::uint64_t number, std::string_view noun) {
+  return fmt::format("{} {}{}", number, noun, number == 1 ? "" : "s");
+}
+
+}  // namespace holdfast::serve
