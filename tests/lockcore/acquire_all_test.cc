@@ -1,10 +1,10 @@
-// Several locks at once, and one lock several times.
+// Tests acquire_all() and ReentrantLock.
 #include <gtest/gtest.h>
 
 #include <holdfast/acquire_all.h>
 #include <holdfast/reentrant_lock.h>
 
-#include "tests/lockcore/lock_lab.h"
+#include "tests/lockcore/lock_fixture.h"
 
 namespace holdfast::test {
 namespace {
@@ -30,7 +30,7 @@ LockOptions all_options(Duration wait) {
   return options;
 }
 
-struct Together {
+struct MultiKeyPlan {
   std::vector<std::string> keys;
   LockOptions options = all_options(60s);
   Duration start = 0s;
@@ -44,13 +44,13 @@ struct Outcome {
   Attempts seen = {};
 };
 
-Task<void> take_together(Env& env, LockLab& lab, Together plan, Outcome& outcome) {
-  LockClient locks(env, lab.endpoints(), outcome.seen);
+Task<void> use_keys(Env& env, LockFixture& fixture, MultiKeyPlan plan, Outcome& outcome) {
+  LockClient locks(env, fixture.endpoints(), outcome.seen);
   const Instant start = env.now() + plan.start;
   co_await Sleep(env, start);
   const std::stop_token never;
   outcome.result = co_await acquire_all(locks, plan.keys, plan.options, never);
-  outcome.acquired_at = lab.now();
+  outcome.acquired_at = fixture.now();
   if (outcome.result.leases) {
     const Instant end = env.now() + plan.work;
     co_await Sleep(env, end);
@@ -62,23 +62,23 @@ Task<void> take_together(Env& env, LockLab& lab, Together plan, Outcome& outcome
   co_await Sleep(env, later);
 }
 
-void play_together(LockLab& lab, history::ActorId actor, Together plan, Outcome& outcome) {
-  lab.world.process(actor).start([&lab, plan = std::move(plan), &outcome](Env& env) {
-    return take_together(env, lab, plan, outcome);
+void start_keys(LockFixture& fixture, history::ActorId actor, MultiKeyPlan plan, Outcome& outcome) {
+  fixture.world.process(actor).start([&fixture, plan = std::move(plan), &outcome](Env& env) {
+    return use_keys(env, fixture, plan, outcome);
   });
 }
 
-// Another owner's key, gone after `ttl`.
-void occupy_key(LockLab& lab, history::NodeId node, const std::string& key, Duration ttl) {
+// Sets `key` to another owner's token for `ttl`.
+void occupy_key(LockFixture& fixture, history::NodeId node, const std::string& key, Duration ttl) {
   Command set = {"SET", key, "other:1", "PX", std::to_string(ttl / 1ms)};
-  lab.world.server(node).receive(lab.world.server(node).open_session(9), std::move(set));
+  fixture.world.server(node).receive(fixture.world.server(node).open_session(9), std::move(set));
 }
 
-TEST(AcquireAll, TakesThemByTheBytesOfTheirKeysAndEachOnce) {
-  LockLab lab(3);
+TEST(AcquireAll, SortsAndDeduplicatesKeys) {
+  LockFixture fixture(3);
   Outcome outcome;
-  play_together(lab, kA, {{"b", "a", "\xff", "b", "B"}}, outcome);
-  lab.run();
+  start_keys(fixture, kA, {{"b", "a", "\xff", "b", "B"}}, outcome);
+  fixture.run();
   EXPECT_EQ(outcome.seen.keys, (std::vector<std::string>{"B", "a", "b", "\xff"}));
   EXPECT_EQ(outcome.result.outcome, AcquireOutcome::acquired);
   EXPECT_TRUE(outcome.held_at_the_end);
@@ -86,12 +86,12 @@ TEST(AcquireAll, TakesThemByTheBytesOfTheirKeysAndEachOnce) {
   EXPECT_EQ(outcome.seen.releases, 4);
 }
 
-Task<void> take_again_and_again(Env& env, LockLab& lab) {
+Task<void> reacquire_repeatedly(Env& env, LockFixture& fixture) {
   Attempts seen;
-  LockClient locks(env, lab.endpoints(), seen);
+  LockClient locks(env, fixture.endpoints(), seen);
   const std::vector<std::string> keys = {kLock, "jobs/43"};
   const std::stop_token never;
-  while (lab.now() < 20s) {
+  while (fixture.now() < 20s) {
     const AcquireAllResult all = co_await acquire_all(locks, keys, all_options(60s), never);
     const Instant end = env.now() + 50ms;
     co_await Sleep(env, end);
@@ -99,65 +99,66 @@ Task<void> take_again_and_again(Env& env, LockLab& lab) {
   }
 }
 
-TEST(AcquireAll, WhoTakesThemAgainAndAgainLetsOthersFirst) {
-  LockLab lab(1);
-  lab.world.process(kA).start([&lab](Env& env) { return take_again_and_again(env, lab); });
+TEST(AcquireAll, YieldsToWaitersBeforeReacquiring) {
+  LockFixture fixture(1);
+  fixture.world.process(kA).start(
+      [&fixture](Env& env) { return reacquire_repeatedly(env, fixture); });
   UsePlan waiter;
   waiter.start = 500ms;
   waiter.options = all_options(60s);
-  lab.play(lab.b, waiter);
-  lab.run();
-  EXPECT_LT(lab.b.use().acquired_at, 500ms + 60ms);
+  fixture.start_client(fixture.b, waiter);
+  fixture.run();
+  EXPECT_LT(fixture.b.use().acquired_at, 500ms + 60ms);
 }
 
-TEST(AcquireAll, NeedsAKey) {
-  LockLab lab(1);
+TEST(AcquireAll, RejectsEmptyKeyList) {
+  LockFixture fixture(1);
   Outcome outcome;
-  play_together(lab, kA, {{}}, outcome);
-  lab.run();
+  start_keys(fixture, kA, {{}}, outcome);
+  fixture.run();
   EXPECT_EQ(outcome.result.outcome, AcquireOutcome::invalid);
 }
 
-TEST(AcquireAll, AWaitThatCannotBeIsRefusedHoweverTheyAreTaken) {
+TEST(AcquireAll, RejectsOutOfRangeWait) {
   for (const std::size_t nodes : {1U, 3U}) {
     for (const Duration wait : {Duration(-1), Duration::min(), Duration::max()}) {
-      LockLab lab(nodes);
+      LockFixture fixture(nodes);
       Outcome outcome;
-      play_together(lab, kA, {{"a", "b"}, all_options(wait)}, outcome);
-      lab.run();
+      start_keys(fixture, kA, {{"a", "b"}, all_options(wait)}, outcome);
+      fixture.run();
       EXPECT_EQ(outcome.result.outcome, AcquireOutcome::invalid);
       const std::string& text = outcome.result.text;
-      EXPECT_TRUE(text.ends_with("wait must be 0 to 365 days")) << text;
+      EXPECT_TRUE(text.find("wait must be 0 to 365 days, not ") != text.npos) << text;
       EXPECT_TRUE(outcome.seen.keys.empty());
       EXPECT_GT(outcome.seen.failures, 0);
     }
   }
 }
 
-TEST(AcquireAll, NoneIsKeptWhenOneCannotBeHad) {
-  LockLab lab(3);
-  for (history::NodeId node : {kN1, kN2, kN3}) occupy_key(lab, node, "c", 100s);
+TEST(AcquireAll, ReleasesEarlierKeysOnFailure) {
+  LockFixture fixture(3);
+  for (history::NodeId node : {kN1, kN2, kN3}) occupy_key(fixture, node, "c", 100s);
   Outcome first;
-  Together in_vain = {{"a", "b", "c"}, all_options(1s)};
-  in_vain.options.min_hold = 8s;  // of what is held
-  play_together(lab, kA, in_vain, first);
+  MultiKeyPlan failing = {{"a", "b", "c"}, all_options(1s)};
+  failing.options.min_hold = 8s;  // Must not delay the rollback.
+  start_keys(fixture, kA, failing, first);
   Outcome second;
-  Together after = {{"a", "b"}, all_options(0s)};
+  MultiKeyPlan after = {{"a", "b"}, all_options(0s)};
   after.start = 3s;
-  play_together(lab, kB, after, second);
-  lab.run();
+  start_keys(fixture, kB, after, second);
+  fixture.run();
   EXPECT_EQ(first.result.outcome, AcquireOutcome::taken);
   EXPECT_EQ(first.result.text.substr(0, 3), "c: ");
   EXPECT_EQ(second.result.outcome, AcquireOutcome::acquired) << second.result.text;
 }
 
-TEST(AcquireAll, TwoInOppositeOrdersDoNotWaitForEachOther) {
+TEST(AcquireAll, OppositeKeyOrdersDoNotDeadlock) {
   for (std::uint64_t seed = 0; seed < 30; ++seed) {
-    LockLab lab(3, 0, seed);
+    LockFixture fixture(3, 0, seed);
     Outcome a, b;
-    play_together(lab, kA, {{"x", "y"}}, a);
-    play_together(lab, kB, {{"y", "x"}}, b);
-    lab.run();
+    start_keys(fixture, kA, {{"x", "y"}}, a);
+    start_keys(fixture, kB, {{"y", "x"}}, b);
+    fixture.run();
     EXPECT_EQ(a.result.outcome, AcquireOutcome::acquired);
     EXPECT_EQ(b.result.outcome, AcquireOutcome::acquired);
     EXPECT_LT(std::max(a.acquired_at, b.acquired_at), 10s);
@@ -166,43 +167,42 @@ TEST(AcquireAll, TwoInOppositeOrdersDoNotWaitForEachOther) {
   }
 }
 
-TEST(AcquireAll, EarlyOnesAreRenewedWhileLaterOnesAreWaitedFor) {
-  LockLab lab(3);
-  for (history::NodeId node : {kN1, kN2, kN3}) occupy_key(lab, node, "y", 25s);
+TEST(AcquireAll, RenewsEarlierKeysWhileWaiting) {
+  LockFixture fixture(3);
+  for (history::NodeId node : {kN1, kN2, kN3}) occupy_key(fixture, node, "y", 25s);
   Outcome outcome;
-  play_together(lab, kA, {{"x", "y"}}, outcome);
-  lab.run();
+  start_keys(fixture, kA, {{"x", "y"}}, outcome);
+  fixture.run();
   EXPECT_EQ(outcome.result.outcome, AcquireOutcome::acquired) << outcome.result.text;
   EXPECT_GT(outcome.acquired_at, 25s);
   EXPECT_GE(outcome.seen.renewals, 7);
   EXPECT_TRUE(outcome.held_at_the_end);
 }
 
-// Not from the first key on: all of them would be given up as soon as they are there.
-TEST(AcquireAll, MaxHoldCountsFromWhenAllAreThere) {
-  LockLab lab(3);
-  for (history::NodeId node : {kN1, kN2, kN3}) occupy_key(lab, node, "y", 10s);
+TEST(AcquireAll, MaxHoldStartsAfterLastKey) {
+  LockFixture fixture(3);
+  for (history::NodeId node : {kN1, kN2, kN3}) occupy_key(fixture, node, "y", 10s);
   for (const Duration work : {4s, 6s}) {
     Outcome outcome;
-    Together plan = {{"x", "y"}};
+    MultiKeyPlan plan = {{"x", "y"}};
     plan.options.max_hold = 5s;
     plan.work = work;
     plan.start = work == 4s ? 0s : 30s;
-    play_together(lab, work == 4s ? kA : kB, plan, outcome);
-    lab.run(work == 4s ? 30s : 60s);
+    start_keys(fixture, work == 4s ? kA : kB, plan, outcome);
+    fixture.run(work == 4s ? 30s : 60s);
     EXPECT_EQ(outcome.result.outcome, AcquireOutcome::acquired) << outcome.result.text;
     EXPECT_EQ(outcome.held_at_the_end, work == 4s);
   }
 }
 
-TEST(AcquireAll, WhenTheFirstHasEndedBeforeTheLastIsThereAllAreAskedForAgain) {
-  LockLab lab(3);
-  for (history::NodeId node : {kN1, kN2, kN3}) occupy_key(lab, node, "y", 25s);
-  Together plan = {{"x", "y"}};
+TEST(AcquireAll, StartsOverIfFirstLeaseExpires) {
+  LockFixture fixture(3);
+  for (history::NodeId node : {kN1, kN2, kN3}) occupy_key(fixture, node, "y", 25s);
+  MultiKeyPlan plan = {{"x", "y"}};
   plan.options.watchdog = false;
   Outcome outcome;
-  play_together(lab, kA, plan, outcome);
-  lab.run();
+  start_keys(fixture, kA, plan, outcome);
+  fixture.run();
   EXPECT_EQ(outcome.result.outcome, AcquireOutcome::acquired) << outcome.result.text;
   EXPECT_GT(outcome.acquired_at, 25s);
   EXPECT_LT(outcome.acquired_at, 26s);
@@ -210,30 +210,30 @@ TEST(AcquireAll, WhenTheFirstHasEndedBeforeTheLastIsThereAllAreAskedForAgain) {
   EXPECT_EQ(outcome.released, ReleaseOutcome::released);
 }
 
-Task<void> extend_together(Env& env, LockLab& lab, std::vector<std::string> keys, Outcome& outcome,
-                           Duration& took) {
-  LockClient locks(env, lab.endpoints(), outcome.seen);
+Task<void> extend_keys(Env& env, LockFixture& fixture, std::vector<std::string> keys,
+                       Outcome& outcome, Duration& took) {
+  LockClient locks(env, fixture.endpoints(), outcome.seen);
   const LockOptions options = all_options(0s);
   const std::stop_token never;
   outcome.result = co_await acquire_all(locks, std::move(keys), options, never);
   const Instant later = env.now() + 1s;
   co_await Sleep(env, later);
-  const Duration begun = lab.now();
+  const Duration begun = fixture.now();
   outcome.held_at_the_end = co_await outcome.result.leases->extend();
-  took = lab.now() - begun;
+  took = fixture.now() - begun;
 }
 
-TEST(AcquireAll, ExtendsAllAtTheSameTimeWithinTheirDeadlines) {
+TEST(AcquireAll, ExtendsAllKeysConcurrently) {
   for (const bool hangs : {false, true}) {
-    LockLab lab(1);
+    LockFixture fixture(1);
     std::vector<std::string> keys;
     for (int i = 0; i < 40; ++i) keys.push_back("k" + std::to_string(i));
     Outcome outcome;
     Duration took{};
-    lab.world.process(kA).start(
-        [&](Env& env) { return extend_together(env, lab, keys, outcome, took); });
-    if (hangs) lab.at(900ms, [&lab] { lab.world.server(kN1).pause(); });
-    lab.run(5s);
+    fixture.world.process(kA).start(
+        [&](Env& env) { return extend_keys(env, fixture, keys, outcome, took); });
+    if (hangs) fixture.at(900ms, [&fixture] { fixture.world.server(kN1).pause(); });
+    fixture.run(5s);
     ASSERT_TRUE(outcome.result.text.empty()) << outcome.result.text;
     EXPECT_EQ(outcome.held_at_the_end, !hangs);
     EXPECT_GT(took, 0s);
@@ -241,78 +241,80 @@ TEST(AcquireAll, ExtendsAllAtTheSameTimeWithinTheirDeadlines) {
   }
 }
 
-TEST(AcquireAll, TheWholeIsValidUntilItsFirstLeaseEndsAndReleasesAsItsWorst) {
-  LockLab lab(1);
-  Together plan = {{"x", "y"}};
+TEST(AcquireAll, ReleaseReturnsWorstOutcome) {
+  LockFixture fixture(1);
+  MultiKeyPlan plan = {{"x", "y"}};
   plan.options.watchdog = false;
   plan.work = 3s;
   Outcome outcome;
-  play_together(lab, kA, plan, outcome);
-  lab.at(1s, [&lab] {
+  start_keys(fixture, kA, plan, outcome);
+  fixture.at(1s, [&fixture] {
     Command del = {"SET", "y", "thief:1"};
-    lab.world.server(1).receive(lab.world.server(1).open_session(9), std::move(del));
+    fixture.world.server(1).receive(fixture.world.server(1).open_session(9), std::move(del));
   });
-  lab.run();
-  EXPECT_TRUE(outcome.held_at_the_end);  // nobody has told it
+  fixture.run();
+  EXPECT_TRUE(outcome.held_at_the_end);  // Without renewals, the theft goes unnoticed.
   EXPECT_EQ(outcome.released, ReleaseOutcome::not_owner);
 }
 
-TEST(AcquireAll, ASingleInstanceIsAskedOnceForAllOfThem) {
-  LockLab lab(1);
-  occupy_key(lab, 1, "y", 5s);
-  Together plan = {{"x", kLock, "y"}};
+TEST(AcquireAll, IsAtomicOnSingleInstance) {
+  LockFixture fixture(1);
+  occupy_key(fixture, 1, "y", 5s);
+  MultiKeyPlan plan = {{"x", kLock, "y"}};
   plan.options.fencing = true;
   Outcome outcome;
-  play_together(lab, kA, plan, outcome);
-  lab.run(3s);
-  EXPECT_EQ(outcome.seen.renewals, 0);  // none is held while "y" is waited for
-  lab.run();
+  start_keys(fixture, kA, plan, outcome);
+  fixture.run(3s);
+  EXPECT_EQ(outcome.seen.renewals, 0);  // No key is held while waiting for "y".
+  fixture.run();
   EXPECT_EQ(outcome.result.outcome, AcquireOutcome::acquired) << outcome.result.text;
   EXPECT_GT(outcome.acquired_at, 5s);
   EXPECT_TRUE(outcome.held_at_the_end);
   EXPECT_EQ(outcome.released, ReleaseOutcome::released);
-  EXPECT_EQ(outcome.seen.releases, 3);  // nothing was left by the tries that failed
+  EXPECT_EQ(outcome.seen.releases, 3);  // The failed attempts needed no cleanup.
 }
 
 TEST(AcquireAll, AReleaseOnASingleInstanceWakesTheWaiter) {
-  LockLab lab(1);
+  LockFixture fixture(1);
   Outcome owner, other_owner, waiter;
-  play_together(lab, kA, {{"x"}}, owner);
-  Together longer = {{"y"}};
+  start_keys(fixture, kA, {{"x"}}, owner);
+  MultiKeyPlan longer = {{"y"}};
   longer.work = 3s;
-  play_together(lab, kB, longer, other_owner);
-  Together plan = {{"x", "y", "z"}};
+  start_keys(fixture, kB, longer, other_owner);
+  MultiKeyPlan plan = {{"x", "y", "z"}};
   plan.start = 500ms;
   plan.options.retry = 30s;
-  play_together(lab, kC, plan, waiter);
-  lab.run();
+  start_keys(fixture, kC, plan, waiter);
+  fixture.run();
   EXPECT_EQ(waiter.result.outcome, AcquireOutcome::acquired) << waiter.result.text;
   EXPECT_GT(waiter.acquired_at, 3s);
   EXPECT_LT(waiter.acquired_at, 3500ms);
 }
 
-TEST(AcquireAll, ATryThatIsNotAnsweredIsCleanedUpAndDoesNotBlockTheNext) {
-  LockLab lab(1);
-  Together plan = {{"x", "y"}};
+TEST(AcquireAll, TimedOutAttemptDoesNotBlockRetry) {
+  LockFixture fixture(1);
+  MultiKeyPlan plan = {{"x", "y"}};
   plan.start = 1s;
   Outcome outcome;
-  play_together(lab, kA, plan, outcome);
-  lab.at(900ms, [&lab] { lab.world.partition(kA, 1, Direction::to_client, CutMode::hold); });
-  lab.at(2s, [&lab] { lab.world.heal(kA, 1); });
-  lab.run();
+  start_keys(fixture, kA, plan, outcome);
+  fixture.at(900ms, [&fixture] {
+    fixture.world.partition(kA, 1, Direction::to_client, PartitionMode::hold);
+  });
+  fixture.at(2s, [&fixture] { fixture.world.heal(kA, 1); });
+  fixture.run();
   EXPECT_EQ(outcome.result.outcome, AcquireOutcome::acquired) << outcome.result.text;
   EXPECT_LT(outcome.acquired_at, 3s);
   EXPECT_EQ(outcome.released, ReleaseOutcome::released);
 }
 
-TEST(AcquireAll, RivalsForOverlappingSetsOnOneInstanceGetThemInTurn) {
+TEST(AcquireAll, OverlappingKeySetsExcludeEachOther) {
   for (std::uint64_t seed = 0; seed < 30; ++seed) {
-    LockLab lab(1, 0, seed);
+    LockFixture fixture(1, 0, seed);
     Outcome a, b, c;
-    play_together(lab, kA, {{"x", "y"}}, a);
-    play_together(lab, kB, {{"y", "z"}}, b);
-    play_together(lab, kC, {{"z", "x"}}, c);
-    lab.run();
+    start_keys(fixture, kA, {{"x", "y"}}, a);
+    start_keys(fixture, kB, {{"y", "z"}}, b);
+    start_keys(fixture, kC, {{"z", "x"}}, c);
+    fixture.run();
     for (const Outcome* one : {&a, &b, &c}) {
       EXPECT_EQ(one->result.outcome, AcquireOutcome::acquired);
       EXPECT_EQ(one->released, ReleaseOutcome::released);
@@ -327,8 +329,8 @@ TEST(AcquireAll, RivalsForOverlappingSetsOnOneInstanceGetThemInTurn) {
   }
 }
 
-Task<void> take_twice(Env& env, LockLab& lab, Attempts& seen, bool lose, bool& done) {
-  LockClient locks(env, lab.endpoints(), seen);
+Task<void> take_twice(Env& env, LockFixture& fixture, Attempts& seen, bool lose, bool& done) {
+  LockClient locks(env, fixture.endpoints(), seen);
   const std::string key = kLock;
   ReentrantLock lock(locks, key, all_options(0s));
   ReentrantLock other(locks, key, all_options(0s));
@@ -341,7 +343,7 @@ Task<void> take_twice(Env& env, LockLab& lab, Attempts& seen, bool lose, bool& d
   EXPECT_EQ(rival.outcome, AcquireOutcome::taken);
   EXPECT_EQ(other.depth(), 0);
   if (lose) {
-    lab.world.server(1).flush();
+    fixture.world.server(1).flush();
     const Instant later = env.now() + 10s;
     co_await Sleep(env, later);
     const AcquireResult inner = co_await lock.acquire(never);
@@ -363,20 +365,21 @@ Task<void> take_twice(Env& env, LockLab& lab, Attempts& seen, bool lose, bool& d
   done = true;
 }
 
-TEST(ReentrantLock, CountsInTheHandleAndReleasesOnce) {
-  LockLab lab(1);
+TEST(ReentrantLock, OnlyOutermostCallsReachRedis) {
+  LockFixture fixture(1);
   Attempts seen;
   bool done = false;
-  lab.world.process(kA).start([&](Env& env) { return take_twice(env, lab, seen, false, done); });
-  lab.run();
+  fixture.world.process(kA).start(
+      [&](Env& env) { return take_twice(env, fixture, seen, false, done); });
+  fixture.run();
   EXPECT_TRUE(done);
-  EXPECT_EQ(seen.keys.size(), 3u);  // outer, rival, and the rival's second
-  EXPECT_EQ(lab.executed_count("release", kA), 1u);
+  EXPECT_EQ(seen.keys.size(), 3u);  // One attempt by `lock` and two by `other`.
+  EXPECT_EQ(fixture.executed_count("release", kA), 1u);
 }
 
-Task<void> retry_release(Env& env, LockLab& lab, std::vector<ReleaseOutcome>& said) {
+Task<void> retry_release(Env& env, LockFixture& fixture, std::vector<ReleaseOutcome>& outcomes) {
   Attempts seen;
-  LockClient locks(env, lab.endpoints(), seen);
+  LockClient locks(env, fixture.endpoints(), seen);
   const std::string key = kLock;
   ReentrantLock lock(locks, key, all_options(0s));
   const std::stop_token never;
@@ -386,27 +389,30 @@ Task<void> retry_release(Env& env, LockLab& lab, std::vector<ReleaseOutcome>& sa
   co_await Sleep(env, later);
   for (int time = 0; time < 2; ++time) {
     const ReleaseOutcome outcome = co_await lock.release();
-    said.push_back(outcome);
+    outcomes.push_back(outcome);
   }
 }
 
-TEST(ReentrantLock, ARetriedReleaseAnswersTheSame) {
+TEST(ReentrantLock, RepeatedReleaseReturnsSameOutcome) {
   for (const bool answered : {true, false}) {
-    LockLab lab(1);
-    std::vector<ReleaseOutcome> said;
-    lab.world.process(kA).start([&](Env& env) { return retry_release(env, lab, said); });
+    LockFixture fixture(1);
+    std::vector<ReleaseOutcome> outcomes;
+    fixture.world.process(kA).start(
+        [&](Env& env) { return retry_release(env, fixture, outcomes); });
     if (!answered) {
-      lab.at(1s, [&lab] { lab.world.partition(kA, 1, Direction::to_client, CutMode::hold); });
+      fixture.at(1s, [&fixture] {
+        fixture.world.partition(kA, 1, Direction::to_client, PartitionMode::hold);
+      });
     }
-    lab.run();
+    fixture.run();
     const auto outcome = answered ? ReleaseOutcome::released : ReleaseOutcome::unknown;
-    EXPECT_EQ(said, std::vector(2, outcome));
+    EXPECT_EQ(outcomes, std::vector(2, outcome));
   }
 }
 
-Task<void> lose_inside(Env& env, LockLab& lab, std::vector<ReleaseOutcome>& said) {
+Task<void> lose_inside(Env& env, LockFixture& fixture, std::vector<ReleaseOutcome>& outcomes) {
   Attempts seen;
-  LockClient locks(env, lab.endpoints(), seen);
+  LockClient locks(env, fixture.endpoints(), seen);
   const std::string key = kLock;
   ReentrantLock lock(locks, key, all_options(0s));
   const std::stop_token never;
@@ -415,32 +421,33 @@ Task<void> lose_inside(Env& env, LockLab& lab, std::vector<ReleaseOutcome>& said
     EXPECT_EQ(result.outcome, AcquireOutcome::acquired);
   }
   const ReleaseOutcome before = co_await lock.release();
-  said.push_back(before);
-  lab.world.server(1).flush();
+  outcomes.push_back(before);
+  fixture.world.server(1).flush();
   const Instant later = env.now() + 10s;
   co_await Sleep(env, later);
   for (int time = 0; time < 2; ++time) {
     const ReleaseOutcome after = co_await lock.release();
-    said.push_back(after);
+    outcomes.push_back(after);
   }
 }
 
-TEST(ReentrantLock, AnInnerReleaseTellsThatTheLeaseHasEnded) {
-  LockLab lab(1);
-  std::vector<ReleaseOutcome> said;
-  lab.world.process(kA).start([&](Env& env) { return lose_inside(env, lab, said); });
-  lab.run();
-  EXPECT_EQ(said, (std::vector{ReleaseOutcome::released, ReleaseOutcome::already_expired,
-                               ReleaseOutcome::already_expired}));
-  EXPECT_EQ(lab.executed_count("release", kA), 1u);
+TEST(ReentrantLock, NestedReleaseReportsEndedLease) {
+  LockFixture fixture(1);
+  std::vector<ReleaseOutcome> outcomes;
+  fixture.world.process(kA).start([&](Env& env) { return lose_inside(env, fixture, outcomes); });
+  fixture.run();
+  EXPECT_EQ(outcomes, (std::vector{ReleaseOutcome::released, ReleaseOutcome::already_expired,
+                                   ReleaseOutcome::already_expired}));
+  EXPECT_EQ(fixture.executed_count("release", kA), 1u);
 }
 
-TEST(ReentrantLock, AnInnerSectionDoesNotBeginOnALostLease) {
-  LockLab lab(1);
+TEST(ReentrantLock, NestedAcquireFailsAfterLoss) {
+  LockFixture fixture(1);
   Attempts seen;
   bool done = false;
-  lab.world.process(kA).start([&](Env& env) { return take_twice(env, lab, seen, true, done); });
-  lab.run();
+  fixture.world.process(kA).start(
+      [&](Env& env) { return take_twice(env, fixture, seen, true, done); });
+  fixture.run();
   EXPECT_TRUE(done);
 }
 

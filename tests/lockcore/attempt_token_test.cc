@@ -7,7 +7,7 @@
 namespace holdfast {
 namespace {
 
-TEST(AttemptToken, Is128RandomBitsInHexAndTheAttempt) {
+TEST(AttemptToken, IsHexIdAndAttemptNumber) {
   test::ManualEnv env;
   const AttemptToken token(env);
   EXPECT_EQ(token.text(), "000102030405060708090a0b0c0d0e0f:1");

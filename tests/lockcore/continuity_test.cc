@@ -1,4 +1,3 @@
-// Which nodes have held the key without a gap.
 #include "lockcore/src/lock/continuity.h"
 
 #include <gtest/gtest.h>
@@ -12,56 +11,56 @@ void confirm(Continuity& held, std::initializer_list<std::size_t> nodes, std::ui
   for (const std::size_t node : nodes) held.confirm(node, round, round);
 }
 
-TEST(Continuity, ARoundIsProvenByAQuorumThatHadConfirmedBefore) {
+TEST(Continuity, ProofNeedsQuorumWithEarlierConfirmation) {
   Continuity held(5, 3);
   confirm(held, {0, 1, 2}, 0);
   EXPECT_FALSE(held.proven_in(0));
   EXPECT_FALSE(held.proven_in(1));
-  confirm(held, {0, 1, 3}, 1);  // node 3 for the first time
+  confirm(held, {0, 1, 3}, 1);  // Node 3 confirms for the first time.
   EXPECT_FALSE(held.proven_in(1));
   confirm(held, {2}, 1);
   EXPECT_TRUE(held.proven_in(1));
   EXPECT_FALSE(held.proven_in(2));
 }
 
-TEST(Continuity, ANodeThatLostTheKeyIsNoWitness) {
+TEST(Continuity, NodeThatLostKeyProvesNothing) {
   Continuity held(3, 2);
   confirm(held, {0, 1, 2}, 0);
   confirm(held, {0, 1}, 1);
-  held.gone(1, 1);
+  held.mark_absent(1, 1);
   EXPECT_FALSE(held.proven_in(1));
   confirm(held, {2}, 1);
   EXPECT_TRUE(held.proven_in(1));
 }
 
-TEST(Continuity, ARepairedNodeCountsOnceAQuorumHasOutlastedItsGap) {
+TEST(Continuity, RepairedNodeCountsOnceQuorumSpansGap) {
   Continuity held(3, 2);
   confirm(held, {0, 1, 2}, 0);
   confirm(held, {1, 2}, 1);
-  held.gone(0, 1);
-  held.repaired(0, 1);
-  held.set_again(0, 1, 1);
+  held.mark_absent(0, 1);
+  held.begin_repair(0, 1);
+  held.confirm_repair(0, 1, 1);
   EXPECT_TRUE(held.pending(0));
   confirm(held, {0, 1}, 2);
-  EXPECT_FALSE(held.counts(0));  // node 2 may have been free meanwhile
+  EXPECT_FALSE(held.counts(0));  // Node 2 may have lost the key in the meantime.
   confirm(held, {2}, 2);
   EXPECT_TRUE(held.counts(0));
 }
 
-TEST(Continuity, NotByTheWordOfOtherRepairedNodes) {
+TEST(Continuity, RepairedNodesCannotVouchForEachOther) {
   Continuity held(5, 3);
   confirm(held, {0, 1, 2, 3, 4}, 0);
   confirm(held, {2, 3, 4}, 1);
   for (const std::size_t node : {0U, 1U}) {
-    held.gone(node, 1);
-    held.repaired(node, 1);
-    held.set_again(node, 1, 1);
+    held.mark_absent(node, 1);
+    held.begin_repair(node, 1);
+    held.confirm_repair(node, 1, 1);
   }
   confirm(held, {0, 1, 2, 3}, 2);
   EXPECT_TRUE(held.pending(0));
   EXPECT_TRUE(held.pending(1));
   EXPECT_FALSE(held.proven_in(2));
-  // Even rounds later only a node that held it all the time closes the gap.
+  // Even in later rounds, only a node that never lost the key completes the proof.
   confirm(held, {0, 1, 2, 3}, 3);
   EXPECT_FALSE(held.counts(0));
   confirm(held, {4}, 4);
@@ -69,13 +68,13 @@ TEST(Continuity, NotByTheWordOfOtherRepairedNodes) {
   EXPECT_TRUE(held.counts(1));
 }
 
-TEST(Continuity, AnAnswerFromBeforeTheRepairProvesNothing) {
+TEST(Continuity, IgnoresConfirmationFromBeforeRepair) {
   Continuity held(3, 2);
   confirm(held, {0, 1, 2}, 0);
   confirm(held, {1, 2}, 1);
-  held.gone(0, 1);
-  held.repaired(0, 1);
-  held.set_again(0, 1, 1);
+  held.mark_absent(0, 1);
+  held.begin_repair(0, 1);
+  held.confirm_repair(0, 1, 1);
   confirm(held, {0}, 1);
   confirm(held, {1, 2}, 2);
   EXPECT_FALSE(held.counts(0));
@@ -83,15 +82,15 @@ TEST(Continuity, AnAnswerFromBeforeTheRepairProvesNothing) {
   EXPECT_TRUE(held.counts(0));
 }
 
-TEST(Continuity, ADenialOfARepairedNodeDoesNotMakeItsNextYesCount) {
+TEST(Continuity, RepairedNodeStaysPendingAfterDenial) {
   Continuity held(3, 2);
   confirm(held, {0, 1, 2}, 0);
   confirm(held, {1, 2}, 1);
-  held.gone(0, 1);
-  held.repaired(0, 1);
-  held.set_again(0, 1, 1);
-  held.gone(0, 2);  // read after the repair was sent: by a command from before it, or truly
-  confirm(held, {0, 1, 2}, 3);  // 0 not before 3
+  held.mark_absent(0, 1);
+  held.begin_repair(0, 1);
+  held.confirm_repair(0, 1, 1);
+  held.mark_absent(0, 2);       // This reply arrives after the repair was sent.
+  confirm(held, {0, 1, 2}, 3);  // The key is first seen on node 0 in round 3.
   EXPECT_FALSE(held.counts(0));
   confirm(held, {0, 1}, 4);
   EXPECT_FALSE(held.counts(0));
@@ -99,16 +98,15 @@ TEST(Continuity, ADenialOfARepairedNodeDoesNotMakeItsNextYesCount) {
   EXPECT_TRUE(held.counts(0));
 }
 
-// Its key comes later than the others have confirmed the next round: what became of them in between
-// only a round tells that is sent when the key is there.
-TEST(Continuity, WitnessesFromBeforeTheRepairArrivedProveNothing) {
+// The repair executes after the other nodes confirmed the next round, so that round proves nothing.
+TEST(Continuity, ProofNeedsRoundSentAfterRepairArrived) {
   Continuity held(3, 2);
   confirm(held, {0, 1, 2}, 0);
   confirm(held, {1, 2}, 1);
-  held.gone(0, 1);
-  held.repaired(0, 1);
+  held.mark_absent(0, 1);
+  held.begin_repair(0, 1);
   confirm(held, {1, 2}, 2);
-  held.confirm(0, 2, 3);  // read when round 3 was sent
+  held.confirm(0, 2, 3);  // The reply to round 2 arrives after round 3 was sent.
   EXPECT_FALSE(held.counts(0));
   confirm(held, {0, 1, 2}, 3);
   EXPECT_FALSE(held.counts(0));
@@ -118,16 +116,16 @@ TEST(Continuity, WitnessesFromBeforeTheRepairArrivedProveNothing) {
   EXPECT_TRUE(held.counts(0));
 }
 
-TEST(Continuity, OnlyTheAnswerOfTheLastRepairSaysThatTheKeyIsThere) {
+TEST(Continuity, IgnoresReplyToSupersededRepair) {
   Continuity held(3, 2);
   confirm(held, {0, 1, 2}, 0);
   confirm(held, {1, 2}, 1);
-  held.gone(0, 1);
-  held.repaired(0, 1);
+  held.mark_absent(0, 1);
+  held.begin_repair(0, 1);
   confirm(held, {1, 2}, 2);
-  held.gone(0, 2);
-  held.repaired(0, 2);
-  held.set_again(0, 1, 2);
+  held.mark_absent(0, 2);
+  held.begin_repair(0, 2);
+  held.confirm_repair(0, 1, 2);
   confirm(held, {1, 2}, 3);
   held.confirm(0, 3, 3);
   EXPECT_FALSE(held.counts(0));
@@ -135,16 +133,16 @@ TEST(Continuity, OnlyTheAnswerOfTheLastRepairSaysThatTheKeyIsThere) {
   EXPECT_TRUE(held.counts(0));
 }
 
-TEST(Continuity, ARepairedNodeThatCountsIsAWitnessFromThenOn) {
+TEST(Continuity, RepairedNodeContributesToLaterProofs) {
   Continuity held(3, 2);
   confirm(held, {0, 1, 2}, 0);
   confirm(held, {1, 2}, 1);
-  held.gone(0, 1);
-  held.repaired(0, 1);
-  held.set_again(0, 1, 1);
+  held.mark_absent(0, 1);
+  held.begin_repair(0, 1);
+  held.confirm_repair(0, 1, 1);
   confirm(held, {1, 2, 0}, 2);
-  held.gone(1, 2);
-  EXPECT_FALSE(held.proven_in(2));  // 0 counts since round 2, not since 1
+  held.mark_absent(1, 2);
+  EXPECT_FALSE(held.proven_in(2));  // Node 0 counts only from round 2.
   confirm(held, {0, 2}, 3);
   EXPECT_TRUE(held.proven_in(3));
 }

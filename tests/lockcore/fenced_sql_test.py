@@ -1,4 +1,4 @@
-"""The SQL of lockcore/README.md (the argument), word for word, in SQLite."""
+"""Runs the SQL fencing example in SQLite. The argument is the path of lockcore/README.md."""
 
 import re
 import sqlite3
@@ -10,14 +10,14 @@ sql = re.sub("--.*", "", re.search("```sql\n(.*?)```", readme, re.DOTALL).group(
 create, register, select, write = [one.strip() for one in sql.split(";")][:4]
 
 
-class AFencedTable(unittest.TestCase):
+class FencedTableTest(unittest.TestCase):
     def setUp(self):
         self.database = sqlite3.connect(":memory:", isolation_level=None)
         self.database.execute(create)
         self.database.execute("INSERT INTO stock VALUES ('lamp', 50, 0)")
 
     def read(self, token):
-        """What is left; None: refused."""
+        """Returns the amount in stock, or None if the token is stale."""
         values = {"article": "lamp", "token": token}
         self.database.execute("BEGIN")
         found = self.database.execute(register, values).rowcount

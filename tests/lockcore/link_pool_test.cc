@@ -1,31 +1,31 @@
-// The connections of locks that WAIT.
+// Tests the pool of exclusive connections for locks that use WAIT.
 #include "lockcore/src/redis/link_pool.h"
 
 #include <gtest/gtest.h>
 
-#include "tests/lockcore/lock_lab.h"
+#include "tests/lockcore/lock_fixture.h"
 #include "tests/lockcore/manual_env.h"
 
 namespace holdfast::test {
 namespace {
 
-TEST(Link, OwesNothingWhenItsLatestCallHasAllItsReplies) {
+TEST(Link, IsIdleOnceLatestCallCompletes) {
   Link link(std::make_shared<ManualClient>());
-  EXPECT_TRUE(link.idle());
-  const auto first = link.begin();
-  const auto second = link.begin();
-  link.end(first);
-  EXPECT_FALSE(link.idle());
-  link.end(second);
-  EXPECT_TRUE(link.idle());
-  link.begin();  // given up
-  const auto fourth = link.begin();
-  EXPECT_FALSE(link.idle());
-  link.end(fourth);  // its reply came behind all others
-  EXPECT_TRUE(link.idle());
+  EXPECT_TRUE(link.is_idle());
+  const auto first = link.begin_call();
+  const auto second = link.begin_call();
+  link.end_call(first);
+  EXPECT_FALSE(link.is_idle());
+  link.end_call(second);
+  EXPECT_TRUE(link.is_idle());
+  link.begin_call();  // This call times out.
+  const auto fourth = link.begin_call();
+  EXPECT_FALSE(link.is_idle());
+  link.end_call(fourth);  // Replies are ordered, so this also ends the third call.
+  EXPECT_TRUE(link.is_idle());
 }
 
-// Forwards to the world's Env and counts the connections that are opened.
+// Wraps an Env and counts the exclusive connections opened.
 class CountingEnv final : public Env {
  public:
   explicit CountingEnv(Env& world) : world_(world) {}
@@ -56,9 +56,9 @@ LockOptions waiting_options() {
   return options;
 }
 
-Task<void> lock_in_turn(Env& env, LockLab& lab, int times, Duration pause, int& opened) {
+Task<void> lock_in_turn(Env& env, LockFixture& fixture, int times, Duration pause, int& opened) {
   CountingEnv counting(env);
-  LockClient locks(counting, lab.endpoints(), lab.a);
+  LockClient locks(counting, fixture.endpoints(), fixture.a);
   for (int time = 0; time < times; ++time) {
     const std::string key = kLock;
     const LockOptions options = waiting_options();
@@ -72,43 +72,46 @@ Task<void> lock_in_turn(Env& env, LockLab& lab, int times, Duration pause, int& 
     const Instant next = env.now() + pause;
     co_await Sleep(env, next);
   }
-  // The client's scope may still hold coroutines that use `counting`.
+  // Keep `counting` alive, because background tasks may still use it.
   const Instant end = env.now() + 1h;
   co_await Sleep(env, end);
 }
 
-TEST(LinkPool, LocksThatFollowEachOtherShareAConnection) {
-  LockLab lab(1, 1);
+TEST(LinkPool, ConsecutiveLocksReuseConnection) {
+  LockFixture fixture(1, 1);
   int opened = 0;
-  lab.world.process(kA).start([&](Env& env) { return lock_in_turn(env, lab, 5, 100ms, opened); });
-  lab.run();
-  EXPECT_EQ(lab.a.count(Kind::acquired), 5u);
+  fixture.world.process(kA).start(
+      [&](Env& env) { return lock_in_turn(env, fixture, 5, 100ms, opened); });
+  fixture.run();
+  EXPECT_EQ(fixture.a.count(Kind::acquired), 5u);
   EXPECT_EQ(opened, 1);
 }
 
-TEST(LinkPool, AnAcquireThatFailedGivesItsConnectionBackToo) {
-  LockLab lab(1, 1);
-  lab.occupy(1);
+TEST(LinkPool, FailedAcquireReturnsConnection) {
+  LockFixture fixture(1, 1);
+  fixture.occupy(1);
   int opened = 0;
-  lab.world.process(kA).start([&](Env& env) { return lock_in_turn(env, lab, 5, 100ms, opened); });
-  lab.run();
-  EXPECT_EQ(lab.a.count(Kind::acquire_failed), 5u);
+  fixture.world.process(kA).start(
+      [&](Env& env) { return lock_in_turn(env, fixture, 5, 100ms, opened); });
+  fixture.run();
+  EXPECT_EQ(fixture.a.count(Kind::acquire_failed), 5u);
   EXPECT_EQ(opened, 1);
 }
 
-TEST(LinkPool, OneThatOwesAReplyIsNotUsedAgain) {
-  // The node stops while it has the release; the next acquire finds a connection of its own.
-  LockLab lab(1, 1);
+TEST(LinkPool, DoesNotReuseConnectionWithPendingReply) {
+  // Delay the reply to the release, so that the next acquire needs a new connection.
+  LockFixture fixture(1, 1);
   int opened = 0;
-  lab.on_point(kA, Failpoint::before_release, 1, [&lab] {
-    lab.world.delay(kA, 1, Direction::to_client, 3s);
-    lab.at(lab.now() + 600ms, [&lab] { lab.world.delay(kA, 1, Direction::to_client, 0s); });
+  fixture.on_failpoint(kA, Failpoint::before_release, 1, [&fixture] {
+    fixture.world.delay(kA, 1, Direction::to_client, 3s);
+    fixture.at(fixture.now() + 600ms,
+               [&fixture] { fixture.world.delay(kA, 1, Direction::to_client, 0s); });
     return FailpointAction::proceed;
   });
-  lab.world.process(kA).start([&](Env& env) {
-    return [](Env& world, LockLab& its, int& count) -> Task<void> {
+  fixture.world.process(kA).start([&](Env& env) {
+    return [](Env& world, LockFixture& setup, int& count) -> Task<void> {
       CountingEnv counting(world);
-      LockClient locks(counting, its.endpoints(), its.a);
+      LockClient locks(counting, setup.endpoints(), setup.a);
       const std::string key = kLock;
       const LockOptions options = waiting_options();
       const std::stop_token never;
@@ -122,19 +125,19 @@ TEST(LinkPool, OneThatOwesAReplyIsNotUsedAgain) {
       count = counting.exclusive;
       const Instant end = world.now() + 1h;
       co_await Sleep(world, end);
-    }(env, lab, opened);
+    }(env, fixture, opened);
   });
-  lab.run();
+  fixture.run();
   EXPECT_EQ(opened, 2);
 }
 
-TEST(LinkPool, TwoAtATimeHaveOneEach) {
-  LockLab lab(1, 1);
+TEST(LinkPool, ConcurrentLocksUseSeparateConnections) {
+  LockFixture fixture(1, 1);
   int opened = 0;
-  lab.world.process(kA).start([&](Env& env) {
-    return [](Env& world, LockLab& its, int& count) -> Task<void> {
+  fixture.world.process(kA).start([&](Env& env) {
+    return [](Env& world, LockFixture& setup, int& count) -> Task<void> {
       CountingEnv counting(world);
-      LockClient locks(counting, its.endpoints(), its.a);
+      LockClient locks(counting, setup.endpoints(), setup.a);
       const LockOptions options = waiting_options();
       const std::stop_token never;
       for (int round = 0; round < 3; ++round) {
@@ -147,15 +150,15 @@ TEST(LinkPool, TwoAtATimeHaveOneEach) {
       count = counting.exclusive;
       const Instant end = world.now() + 1h;
       co_await Sleep(world, end);
-    }(env, lab, opened);
+    }(env, fixture, opened);
   });
-  lab.run();
+  fixture.run();
   EXPECT_EQ(opened, 2);
 }
 
 class Pool : public testing::Test {
  protected:
-  // ManualEnv has no connections.
+  // An Env that creates ManualClients, which ManualEnv cannot do.
   class Connecting final : public Env {
    public:
     Instant now() override { return time; }
@@ -180,36 +183,36 @@ class Pool : public testing::Test {
     while (links.size() < count) links.push_back(pool_.take(connector_, 0));
     return links;
   }
-  void give(std::vector<std::shared_ptr<Link>> links) {
-    for (auto& link : links) pool_.give(env_, std::move(link));
+  void put(std::vector<std::shared_ptr<Link>> links) {
+    for (auto& link : links) pool_.put(env_, std::move(link));
   }
   Connecting env_;
   Connector connector_{env_, {{"n1"}}};
   LinkPool pool_;
 };
 
-TEST_F(Pool, KeepsAFewAndClosesTheRest) {
-  give(take(LinkPool::kMostIdle + 3));
+TEST_F(Pool, ClosesConnectionsAboveIdleLimit) {
+  put(take(LinkPool::kMaxIdle + 3));
   EXPECT_EQ(env_.closed(), 3u);
-  take(LinkPool::kMostIdle);
-  EXPECT_EQ(env_.clients.size(), LinkPool::kMostIdle + 3);
+  take(LinkPool::kMaxIdle);
+  EXPECT_EQ(env_.clients.size(), LinkPool::kMaxIdle + 3);
 }
 
-TEST_F(Pool, ClosesWhatNobodyHasNeededForAWhile) {
-  give(take(4));
-  // One at a time is needed from now on: it is always the same one.
+TEST_F(Pool, ClosesConnectionsAfterIdleTimeout) {
+  put(take(4));
+  // Use one connection at a time. The pool should return the same one every time.
   for (int second = 0; second < 61; ++second) {
     env_.time += 1s;
-    give(take(1));
+    put(take(1));
   }
   EXPECT_EQ(env_.closed(), 3u);
   EXPECT_EQ(env_.clients.size(), 4u);
 }
 
-TEST_F(Pool, ClosesWhatOwesSomething) {
+TEST_F(Pool, ClosesConnectionWithPendingReply) {
   auto links = take(1);
-  links[0]->begin();
-  give(links);
+  links[0]->begin_call();
+  put(links);
   EXPECT_EQ(env_.closed(), 1u);
 }
 

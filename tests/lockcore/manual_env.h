@@ -1,6 +1,4 @@
-// ManualEnv: the smallest Env there is, for tests of the lock core's own parts: virtual time that
-// the test moves, timers in (time, order of arming), and connections whose answers the test gives.
-// The lock's algorithms are tested in the simulated world, not here.
+// A minimal Env and RedisClient for unit tests. The test advances time and supplies the replies.
 #pragma once
 
 #include <algorithm>
@@ -25,22 +23,22 @@ using std::chrono::seconds;
 
 inline Instant at(Duration since_start) { return Instant(since_start); }
 
-// A connection that keeps what was submitted until the test answers it.
+// A connection that queues calls until the test answers them.
 class ManualClient final : public RedisClient {
  public:
   void submit(Exchange& exchange) override;
   void abandon(Exchange& exchange) noexcept override;
   std::uint64_t generation() const noexcept override { return 1; }
   void close() noexcept override { closed = true; }
-  void listen(PushListener* its_listener) noexcept override { listener = its_listener; }
-  void send_pubsub(Command command) override { told.push_back(std::move(command)); }
+  void listen(PushListener* new_listener) noexcept override { listener = new_listener; }
+  void send_pubsub(Command command) override { pubsub_sent.push_back(std::move(command)); }
 
-  // Answers the oldest exchange that has no answer yet.
+  // Completes the oldest pending call.
   void answer(std::vector<CallResult> results);
   void answer(Reply reply) { answer({classify(std::move(reply))}); }
 
-  std::vector<Command> sent;  // every command ever submitted
-  std::vector<Command> told;
+  std::vector<Command> sent;  // All submitted commands.
+  std::vector<Command> pubsub_sent;
   PushListener* listener = nullptr;
   std::size_t abandoned = 0;
   bool closed = false;
@@ -78,11 +76,11 @@ class ManualEnv final : public Env {
   }
   std::shared_ptr<RedisClient> connect(const Endpoint&, Role) override { return nullptr; }
   bool hit_failpoint(Failpoint point) override {
-    passed.push_back(point);
+    failpoints.push_back(point);
     return true;
   }
 
-  // Runs all that is due up to `until`, which is then the time.
+  // Advances the clock to `until` and fires the timers that become due.
   void run_until(Instant until) {
     while (!timers_.empty() && timers_.begin()->first.first <= until) {
       const auto first = timers_.begin();
@@ -95,15 +93,15 @@ class ManualEnv final : public Env {
     }
     now_ = until;
   }
-  // Runs what is due at this instant.
+  // Fires the timers that are already due.
   void settle() { run_until(now_); }
-  // All that is not time: the next arm() is in this lane.
+  // Sets the current thread, which the next arm() inherits.
   void run_in(ThreadRole thread) { thread_ = thread; }
   ThreadRole thread() const { return thread_; }
   std::size_t pending_timers() const { return timers_.size(); }
   Scope& scope() { return scope_; }
 
-  std::vector<Failpoint> passed;
+  std::vector<Failpoint> failpoints;
 
  private:
   Instant now_ = Instant();
@@ -132,7 +130,7 @@ inline void ManualClient::answer(std::vector<CallResult> results) {
   resume(exchange.waiting);
 }
 
-// Runs `task` to its end and keeps what it returned.
+// Spawns a task and stores its result.
 template <class T>
 class Running {
  public:

@@ -1,4 +1,4 @@
-// What Metrics counts, against what the lab itself has seen of the same run.
+// Compares Metrics with what the fixture recorded in the same run.
 #include <gtest/gtest.h>
 
 #include <atomic>
@@ -9,9 +9,9 @@
 
 #include <holdfast/metrics.h>
 
-#include "tests/lockcore/lock_lab.h"
+#include "tests/lockcore/lock_fixture.h"
 
-// A sanitizer has allocation functions of its own, which see more than these.
+// Do not replace operator new under sanitizers, which need their own.
 #if defined(__SANITIZE_ADDRESS__) || defined(__SANITIZE_THREAD__)
 #define HOLDFAST_SANITIZED
 #elif defined(__has_feature)
@@ -62,7 +62,7 @@ TEST(Histogram, CountsUpToAndIncludingEachBound) {
   EXPECT_DOUBLE_EQ(read.mean(), 212.0 / 7);
 }
 
-TEST(Histogram, AQuantileLiesWithinItsBoundsAndNotAboveTheLargestValue) {
+TEST(Histogram, QuantileInterpolatesAndNeverExceedsMaximum) {
   static constexpr std::array<std::int64_t, 3> kBounds = {100, 200, 400};
   Histogram histogram(kBounds);
   EXPECT_EQ(histogram.snapshot().quantile(0.99), 0);
@@ -71,110 +71,110 @@ TEST(Histogram, AQuantileLiesWithinItsBoundsAndNotAboveTheLargestValue) {
   histogram.record(150);
   EXPECT_NEAR(histogram.snapshot().quantile(0.5), 50, 1);
   EXPECT_NEAR(histogram.snapshot().quantile(1), 150, 1e-9);
-  histogram.record(900);  // beyond all bounds
+  histogram.record(900);  // Goes into the overflow bucket.
   EXPECT_NEAR(histogram.snapshot().quantile(0.99), 150, 51);
   EXPECT_NEAR(histogram.snapshot().quantile(1), 900, 1e-9);
 }
 
-TEST(Metrics, AnUncontendedUseIsOneOfEach) {
-  LockLab lab(1);
+TEST(Metrics, CountsUncontendedAcquireAndRelease) {
+  LockFixture fixture(1);
   Metrics metrics({"n1"});
-  lab.a.also_told = &metrics;
+  fixture.a.forward_to = &metrics;
   UsePlan plan;
   plan.options.ttl = 9s;
   plan.work = 7s;
   plan.warm = true;
-  lab.play(lab.a, plan);
-  lab.run();
+  fixture.start_client(fixture.a, plan);
+  fixture.run();
   const MetricsSnapshot seen = metrics.snapshot();
-  const Use& use = lab.a.use();
+  const Use& use = fixture.a.use();
   EXPECT_EQ(seen.acquired(), 1U);
   EXPECT_EQ(seen.failed(), 0U);
   EXPECT_EQ(seen.attempts, 1U);
   EXPECT_EQ(by(seen.releases, ReleaseOutcome::released), 1U);
   EXPECT_EQ(seen.wait.sum, (use.acquired_at - use.called_at).count());
   EXPECT_NEAR(static_cast<double>(seen.hold.sum), 7000 * kMs, kMs);
-  EXPECT_NEAR(static_cast<double>(seen.hold_ttl_ratio.sum), 777, 1);  // 7 s of 9 s
-  EXPECT_EQ(seen.renewals, 2U);                                       // at 3 s and at 6 s
+  // Held for 7 s with a ttl of 9 s.
+  EXPECT_NEAR(static_cast<double>(seen.hold_ttl_ratio.sum), 777, 1);
+  EXPECT_EQ(seen.renewals, 2U);  // At 3 s and 6 s.
   EXPECT_NEAR(static_cast<double>(seen.age_at_renewal.sum), 333 + 666, 3);
   EXPECT_EQ(seen.failed_renewals, 0U);
   ASSERT_EQ(seen.nodes.size(), 1U);
-  EXPECT_EQ(seen.nodes[0].yes, 3U);  // with the acquire
+  EXPECT_EQ(seen.nodes[0].yes, 3U);  // One acquire and two renewals.
   EXPECT_EQ(seen.nodes[0].no + seen.nodes[0].unknown, 0U);
   EXPECT_EQ(seen.nodes[0].round_trip.count(), 3U);
-  EXPECT_GT(seen.nodes[0].round_trip.mean(), 0.1 * kMs);  // the lab's network
+  EXPECT_GT(seen.nodes[0].round_trip.mean(), 0.1 * kMs);  // The simulated network latency.
   EXPECT_LE(seen.nodes[0].round_trip.largest, seen.wait.largest + 5'000'000);
 }
 
-TEST(Metrics, WaitersAndFailuresAreToldApart) {
-  LockLab lab(1);
+TEST(Metrics, SeparatesSuccessfulAndFailedWaits) {
+  LockFixture fixture(1);
   Metrics metrics({"n1"});
-  lab.b.also_told = &metrics;
-  lab.occupy(kN1);
-  lab.at(5s, [&] { lab.world.server(kN1).flush(); });
+  fixture.b.forward_to = &metrics;
+  fixture.occupy(kN1);
+  fixture.at(5s, [&] { fixture.world.server(kN1).flush(); });
   UsePlan plan;
   plan.options.wait = 1500ms;
   plan.options.retry = 100ms;
   plan.work = 10ms;
   plan.times = 5;
-  lab.play(lab.b, plan);
-  lab.run();
+  fixture.start_client(fixture.b, plan);
+  fixture.run();
   const MetricsSnapshot seen = metrics.snapshot();
   std::uint64_t won = 0;
-  for (const Use& use : lab.b.uses) won += use.ok() ? 1 : 0;
-  EXPECT_EQ(won, 2U);  // three waits of 1.5 s are in vain
+  for (const Use& use : fixture.b.uses) won += use.ok() ? 1 : 0;
+  EXPECT_EQ(won, 2U);  // The first three calls time out.
   EXPECT_EQ(seen.acquired(), 2U);
   EXPECT_EQ(seen.failed(), 3U);
   EXPECT_EQ(by(seen.acquires, AcquireOutcome::taken), 3U);
   EXPECT_EQ(seen.failed_wait.count(), 3U);
   EXPECT_NEAR(seen.failed_wait.mean(), 1500 * kMs, 10 * kMs);
   EXPECT_EQ(seen.wait.count(), 2U);
-  EXPECT_EQ(seen.attempts, lab.b.count(Kind::attempt_sent));
+  EXPECT_EQ(seen.attempts, fixture.b.count(Kind::attempt_sent));
   EXPECT_GT(seen.attempts, 30U);
   EXPECT_EQ(seen.nodes[0].no, seen.attempts - 2);
 }
 
-TEST(Metrics, LossesFailedRenewalsAndSilentNodesAreCountedByReasonAndNode) {
-  LockLab lab(3);
+TEST(Metrics, CountsLossesFailedRenewalsAndTimeouts) {
+  LockFixture fixture(3);
   Metrics metrics({"n1", "n2", "n3"});
-  lab.a.also_told = &metrics;
+  fixture.a.forward_to = &metrics;
   UsePlan plan;
   plan.options.ttl = 9s;
   plan.options.durable_nodes = true;
   plan.options.request_timeout = 250ms;
   plan.work = 20s;
-  lab.play(lab.a, plan);
-  lab.at(1s, [&] {
-    lab.world.partition(kA, kN2, Direction::both, CutMode::hold);
-    lab.world.partition(kA, kN3, Direction::both, CutMode::refuse);
+  fixture.start_client(fixture.a, plan);
+  fixture.at(1s, [&] {
+    fixture.world.partition(kA, kN2, Direction::both, PartitionMode::hold);
+    fixture.world.partition(kA, kN3, Direction::both, PartitionMode::refuse);
   });
-  lab.run();
+  fixture.run();
   const MetricsSnapshot seen = metrics.snapshot();
   EXPECT_EQ(by(seen.losses, LossReason::expired), 1U);
-  EXPECT_EQ(lab.a.count(Kind::lost), 1U);
+  EXPECT_EQ(fixture.a.count(Kind::lost), 1U);
   EXPECT_GE(seen.failed_renewals, 3U);
-  EXPECT_EQ(seen.failed_renewals, lab.a.count(Kind::renewal_failed));
+  EXPECT_EQ(seen.failed_renewals, fixture.a.count(Kind::renewal_failed));
   EXPECT_EQ(seen.renewals, 0U);
   EXPECT_EQ(seen.nodes[0].unknown, 0U);
   EXPECT_GE(seen.nodes[1].unknown, seen.failed_renewals);
   EXPECT_GE(seen.nodes[2].unknown, seen.failed_renewals);
   EXPECT_EQ(seen.nodes[1].yes, 1U);
-  // The owner went on for all of its 20 s.
+  // The hold time covers all 20 s of work, despite the loss.
   EXPECT_NEAR(static_cast<double>(seen.hold_ttl_ratio.sum), 2222, 1);
   EXPECT_EQ(by(seen.releases, ReleaseOutcome::released), 0U);
 }
 
-// The first command on a connection is followed by the question who the server is.
-TEST(Metrics, TheRoundTripIsTheCommandsAlone) {
-  LockLab lab(1);
+TEST(Metrics, RoundTripExcludesServerIdentification) {
+  LockFixture fixture(1);
   Metrics metrics({"n1"});
-  lab.a.also_told = &metrics;
+  fixture.a.forward_to = &metrics;
   UsePlan plan;
   plan.options.watchdog = false;
   plan.options.durable_nodes = false;
   plan.warm = true;
-  lab.play(lab.a, plan);
-  lab.run();
+  fixture.start_client(fixture.a, plan);
+  fixture.run();
   const MetricsSnapshot seen = metrics.snapshot();
   ASSERT_EQ(seen.acquired(), 1U);
   EXPECT_EQ(seen.nodes[0].round_trip.count(), 1U);
@@ -182,7 +182,7 @@ TEST(Metrics, TheRoundTripIsTheCommandsAlone) {
   EXPECT_LT(seen.nodes[0].round_trip.largest, seen.wait.largest - 50'000);
 }
 
-TEST(Metrics, NodesThatNobodyNamedAreNotCountedByNode) {
+TEST(Metrics, IgnoresUnlabeledNodes) {
   Metrics metrics({"n1"});
   metrics.on_event(
       {.kind = Kind::node_answered, .acquisition = 1, .at = {}, .key = "k", .node = 1});
@@ -191,13 +191,13 @@ TEST(Metrics, NodesThatNobodyNamedAreNotCountedByNode) {
   EXPECT_EQ(metrics.snapshot().nodes[0].no, 0U);
 }
 
-// What an operator's rules would say, each second, of two clients whose metrics are read.
+// The times at which two typical alert rules first fire.
 struct Alerts {
   std::optional<Duration> long_hold, many_fail;
 };
 
-void look(LockLab& lab, Metrics& a, Metrics& b, Duration now, Alerts& alerts) {
-  lab.at(now, [&, now] {
+void evaluate_alerts(LockFixture& fixture, Metrics& a, Metrics& b, Duration now, Alerts& alerts) {
+  fixture.at(now, [&, now] {
     const MetricsSnapshot of_a = a.snapshot();
     const MetricsSnapshot of_b = b.snapshot();
     const double calls = static_cast<double>(of_b.acquired() + of_b.failed());
@@ -208,13 +208,12 @@ void look(LockLab& lab, Metrics& a, Metrics& b, Duration now, Alerts& alerts) {
   });
 }
 
-// As scenarios/catalogue/renewal/work-grows.json, with fewer uses: A holds for 2, 4, 6, 8, 9
-// and 14 s of a lease of 10 s, B tries.
-TEST(Metrics, HoldTimeAndFailuresMoveBeforeTwoAreInside) {
-  LockLab lab(1);
+// A shorter version of the scenario work-grows. A's hold time grows past its ttl while B contends.
+TEST(Metrics, AlertsFireBeforeCriticalSectionsOverlap) {
+  LockFixture fixture(1);
   Metrics of_a({"n1"}), of_b({"n1"});
-  lab.a.also_told = &of_a;
-  lab.b.also_told = &of_b;
+  fixture.a.forward_to = &of_a;
+  fixture.b.forward_to = &of_b;
   UsePlan growing;
   growing.options.ttl = 10s;
   growing.options.watchdog = false;
@@ -222,7 +221,7 @@ TEST(Metrics, HoldTimeAndFailuresMoveBeforeTwoAreInside) {
   growing.works = {2s, 4s, 6s, 8s, 9s, 14s};
   growing.pause = 1s;
   growing.times = 6;
-  lab.play(lab.a, growing);
+  fixture.start_client(fixture.a, growing);
   UsePlan trying;
   trying.options.ttl = 10s;
   trying.options.wait = 500ms;
@@ -230,24 +229,24 @@ TEST(Metrics, HoldTimeAndFailuresMoveBeforeTwoAreInside) {
   trying.work = 100ms;
   trying.pause = 1s;
   trying.times = 40;
-  lab.play(lab.b, trying);
+  fixture.start_client(fixture.b, trying);
   Alerts alerts;
-  for (Duration now = 1s; now < 60s; now += 1s) look(lab, of_a, of_b, now, alerts);
-  lab.run();
+  for (Duration now = 1s; now < 60s; now += 1s) evaluate_alerts(fixture, of_a, of_b, now, alerts);
+  fixture.run();
 
-  std::optional<Duration> two_inside;
-  const Use& last = lab.a.use(5);
-  for (const Use& use : lab.b.uses) {
-    if (!use.ok() || two_inside) continue;
+  std::optional<Duration> overlap;
+  const Use& last = fixture.a.use(5);
+  for (const Use& use : fixture.b.uses) {
+    if (!use.ok() || overlap) continue;
     if (use.acquired_at > last.acquired_at && use.acquired_at < last.release_called_at) {
-      two_inside = use.acquired_at;
+      overlap = use.acquired_at;
     }
   }
-  ASSERT_TRUE(two_inside);
+  ASSERT_TRUE(overlap);
   ASSERT_TRUE(alerts.long_hold && alerts.many_fail);
-  EXPECT_GT(*alerts.long_hold, 20s);  // not from the start
-  EXPECT_LT(*alerts.long_hold, *two_inside - 10s);
-  EXPECT_LT(*alerts.many_fail, *two_inside - 10s);
+  EXPECT_GT(*alerts.long_hold, 20s);  // No false alarm while hold times are short.
+  EXPECT_LT(*alerts.long_hold, *overlap - 10s);
+  EXPECT_LT(*alerts.many_fail, *overlap - 10s);
   EXPECT_GE(of_a.snapshot().hold_ttl_ratio.largest, 1400);
 }
 
@@ -259,7 +258,7 @@ LockEvent an_event(Kind kind, Duration elapsed) {
   return event;
 }
 
-void tell_all(Metrics& metrics, Duration elapsed) {
+void emit_all(Metrics& metrics, Duration elapsed) {
   for (int kind = 0; kind <= static_cast<int>(Kind::released); ++kind) {
     metrics.on_event(an_event(static_cast<Kind>(kind), elapsed));
   }
@@ -270,15 +269,15 @@ void tell_all(Metrics& metrics, Duration elapsed) {
 TEST(Metrics, AnEventAllocatesNothing) {
   Metrics metrics({"n1"});
   const std::size_t before = allocations;
-  for (int i = 0; i < 1000; ++i) tell_all(metrics, std::chrono::milliseconds(i));
+  for (int i = 0; i < 1000; ++i) emit_all(metrics, std::chrono::milliseconds(i));
   EXPECT_EQ(allocations, before);
   const MetricsSnapshot seen = metrics.snapshot();
-  EXPECT_GT(allocations, before);  // reading does: the count counts
+  EXPECT_GT(allocations, before);  // snapshot() allocates, which shows that the counter works.
   EXPECT_EQ(seen.hold.count(), 1000U);
 }
 #endif
 
-TEST(Metrics, AnyThreadReadsWhileAnotherWrites) {
+TEST(Metrics, SnapshotIsSafeDuringUpdates) {
   Metrics metrics({"n1"});
   std::atomic<bool> done = false;
   std::uint64_t last = 0;
@@ -289,7 +288,7 @@ TEST(Metrics, AnyThreadReadsWhileAnotherWrites) {
       last = seen.wait.count();
     }
   });
-  for (int i = 0; i < 20'000; ++i) tell_all(metrics, std::chrono::microseconds(i));
+  for (int i = 0; i < 20'000; ++i) emit_all(metrics, std::chrono::microseconds(i));
   done = true;
   reader.join();
   EXPECT_EQ(metrics.snapshot().wait.count(), 20'000U);

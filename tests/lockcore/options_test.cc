@@ -5,7 +5,7 @@
 
 #include <holdfast/lock.h>
 
-#include "lockcore/src/lock/terms.h"
+#include "lockcore/src/lock/resolved_options.h"
 
 namespace holdfast {
 namespace {
@@ -17,9 +17,9 @@ using std::chrono::seconds;
 
 struct Refused {
   std::string name;
-  std::function<void(LockOptions&)> spoil;
+  std::function<void(LockOptions&)> modify;
   std::size_t nodes;
-  std::string says;
+  std::string expected;
 };
 
 TEST(Options, TheDefaultsAreValidForOneInstanceAndForSeveral) {
@@ -27,7 +27,7 @@ TEST(Options, TheDefaultsAreValidForOneInstanceAndForSeveral) {
   EXPECT_EQ(validate_options("jobs/42", {}, 5), "");
 }
 
-TEST(Options, WhatCannotWorkIsRefusedWithItsReason) {
+TEST(Options, ErrorNamesInvalidOption) {
   const std::vector<Refused> table = {
       {"no nodes", [](LockOptions&) {}, 0, "node"},
       {"too many nodes", [](LockOptions&) {}, 17, "16"},
@@ -35,17 +35,17 @@ TEST(Options, WhatCannotWorkIsRefusedWithItsReason) {
       {"negative ttl", [](LockOptions& o) { o.ttl = -seconds(10); }, 1, "ttl"},
       {"short ttl", [](LockOptions& o) { o.ttl = microseconds(9'999); }, 1, "ttl"},
       {"long ttl", [](LockOptions& o) { o.ttl = days(365) + seconds(1); }, 1, "ttl"},
-      {"longest ttl there is", [](LockOptions& o) { o.ttl = Duration::max(); }, 1, "ttl"},
+      {"maximum duration", [](LockOptions& o) { o.ttl = Duration::max(); }, 1, "ttl"},
       {"wait", [](LockOptions& o) { o.wait = Duration::max(); }, 1, "wait"},
       {"negative wait", [](LockOptions& o) { o.wait = -seconds(1); }, 1, "wait"},
       {"no retry", [](LockOptions& o) { o.retry = Duration::zero(); }, 1, "retry"},
       {"jitter", [](LockOptions& o) { o.retry_jitter = 1.5; }, 1, "retry_jitter"},
-      {"node deadline 0", [](LockOptions& o) { o.request_timeout = Duration(); }, 1,
+      {"request timeout 0", [](LockOptions& o) { o.request_timeout = Duration(); }, 1,
        "request_timeout"},
-      {"node deadline ttl", [](LockOptions& o) { o.request_timeout = o.ttl; }, 1,
+      {"request timeout ttl", [](LockOptions& o) { o.request_timeout = o.ttl; }, 1,
        "request_timeout"},
       {"drift rate", [](LockOptions& o) { o.drift_ppm = 1'000'000; }, 1, "drift_ppm"},
-      {"drift eats the ttl", [](LockOptions& o) { o.drift_ppm = 400'000; }, 1, "drift"},
+      {"drift exceeds ttl", [](LockOptions& o) { o.drift_ppm = 400'000; }, 1, "drift"},
       {"min validity", [](LockOptions& o) { o.min_validity = o.ttl; }, 1, "min_validity"},
       {"negative min validity", [](LockOptions& o) { o.min_validity = -seconds(1); }, 1, "min_val"},
       {"replicas of a quorum", [](LockOptions& o) { o.replicas = 1; }, 3, "replicas"},
@@ -58,8 +58,8 @@ TEST(Options, WhatCannotWorkIsRefusedWithItsReason) {
   };
   for (const auto& refused : table) {
     LockOptions options;
-    refused.spoil(options);
-    EXPECT_NE(validate_options("jobs/42", options, refused.nodes).find(refused.says),
+    refused.modify(options);
+    EXPECT_NE(validate_options("jobs/42", options, refused.nodes).find(refused.expected),
               std::string::npos)
         << refused.name << ": " << validate_options("jobs/42", options, refused.nodes);
   }
@@ -68,7 +68,7 @@ TEST(Options, WhatCannotWorkIsRefusedWithItsReason) {
   EXPECT_NE(validate_options(std::string(kMaxKeyBytes + 1, 'k'), {}, 1), "");
 }
 
-TEST(Options, TheBoundsThemselvesAreValid) {
+TEST(Options, BoundsAreInclusive) {
   LockOptions options;
   options.ttl = milliseconds(10);
   EXPECT_EQ(validate_options("k", options, 1), "");
@@ -76,53 +76,53 @@ TEST(Options, TheBoundsThemselvesAreValid) {
   EXPECT_EQ(validate_options("k", options, 1), "");
 }
 
-TEST(Terms, TheNodeDeadlineIsATwentiethOfTheTtlWithinBounds) {
+TEST(ResolvedOptions, DefaultRequestTimeoutIsClampedFractionOfTtl) {
   LockOptions options;
   options.ttl = milliseconds(10);
-  EXPECT_EQ(Terms(options, 1).request_timeout, milliseconds(5));
+  EXPECT_EQ(ResolvedOptions(options, 1).request_timeout, milliseconds(5));
   options.ttl = seconds(2);
-  EXPECT_EQ(Terms(options, 1).request_timeout, milliseconds(100));
+  EXPECT_EQ(ResolvedOptions(options, 1).request_timeout, milliseconds(100));
   options.ttl = seconds(30);
-  EXPECT_EQ(Terms(options, 1).request_timeout, milliseconds(250));
+  EXPECT_EQ(ResolvedOptions(options, 1).request_timeout, milliseconds(250));
   options.request_timeout = seconds(1);
-  EXPECT_EQ(Terms(options, 1).request_timeout, seconds(1));
+  EXPECT_EQ(ResolvedOptions(options, 1).request_timeout, seconds(1));
 }
 
-TEST(Terms, DriftIsOnePercentAndTwoMillisecondsAndTwiceThatMustBeLeft) {
+TEST(ResolvedOptions, ComputesDefaultDriftAndMinValidity) {
   LockOptions options;
   options.ttl = seconds(10);
-  const Terms terms(options, 1);
-  EXPECT_EQ(terms.drift, milliseconds(102));
-  EXPECT_EQ(terms.min_validity, milliseconds(204));
+  const ResolvedOptions resolved(options, 1);
+  EXPECT_EQ(resolved.drift, milliseconds(102));
+  EXPECT_EQ(resolved.min_validity, milliseconds(204));
 }
 
-TEST(Terms, TheTtlIsWhatTheNodesCountWholeMilliseconds) {
+TEST(ResolvedOptions, RoundsTtlDownToMilliseconds) {
   LockOptions options;
   options.ttl = microseconds(10'999);
-  const Terms terms(options, 1);
-  EXPECT_EQ(terms.ttl, milliseconds(10));
-  EXPECT_EQ(terms.ttl_ms, "10");
+  const ResolvedOptions resolved(options, 1);
+  EXPECT_EQ(resolved.ttl, milliseconds(10));
+  EXPECT_EQ(resolved.ttl_ms, "10");
 }
 
-TEST(Terms, AQuorumIsTheMajority) {
-  EXPECT_EQ(Terms({}, 1).quorum, 1u);
-  EXPECT_EQ(Terms({}, 2).quorum, 2u);
-  EXPECT_EQ(Terms({}, 3).quorum, 2u);
-  EXPECT_EQ(Terms({}, 4).quorum, 3u);
-  EXPECT_EQ(Terms({}, 5).quorum, 3u);
+TEST(ResolvedOptions, AQuorumIsTheMajority) {
+  EXPECT_EQ(ResolvedOptions({}, 1).quorum, 1u);
+  EXPECT_EQ(ResolvedOptions({}, 2).quorum, 2u);
+  EXPECT_EQ(ResolvedOptions({}, 3).quorum, 2u);
+  EXPECT_EQ(ResolvedOptions({}, 4).quorum, 3u);
+  EXPECT_EQ(ResolvedOptions({}, 5).quorum, 3u);
 }
 
-TEST(Terms, RenewalsWaitForReplicasUnlessToldNotTo) {
+TEST(ResolvedOptions, ConfirmRenewalsControlsWait) {
   LockOptions options;
   options.replicas = 2;
-  EXPECT_EQ(Terms(options, 1).on_acquire.replicas, 2);
-  EXPECT_EQ(Terms(options, 1).on_renewal.replicas, 2);
+  EXPECT_EQ(ResolvedOptions(options, 1).on_acquire.replicas, 2);
+  EXPECT_EQ(ResolvedOptions(options, 1).on_renewal.replicas, 2);
   options.confirm_renewals = false;
-  EXPECT_EQ(Terms(options, 1).on_acquire.replicas, 2);
-  EXPECT_EQ(Terms(options, 1).on_renewal.replicas, 0);
+  EXPECT_EQ(ResolvedOptions(options, 1).on_acquire.replicas, 2);
+  EXPECT_EQ(ResolvedOptions(options, 1).on_renewal.replicas, 0);
 }
 
-TEST(BackOff, IsJitteredAroundTheRetryPause) {
+TEST(BackOff, StaysWithinJitterRange) {
   const Duration retry = milliseconds(200);
   EXPECT_EQ(jittered(retry, 0.5, 0), milliseconds(100));
   Duration shortest = retry;

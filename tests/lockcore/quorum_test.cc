@@ -19,7 +19,7 @@ struct Plan {
   bool yes;
 };
 
-// Answers after a while; notes that it has run to its end.
+// Votes after a delay and appends `number` to `ended`.
 Task<Vote<int>> child(Env& env, Plan plan, int number, std::vector<int>& ended) {
   const Instant until = env.now() + milliseconds(plan.after_ms);
   co_await Sleep(env, until);
@@ -40,7 +40,7 @@ class Quorum : public testing::Test {
     return {env_, quorum(env_, ThreadRole::caller, std::move(children), need,
                          at(milliseconds(deadline_ms)), point)};
   }
-  // When it had returned, in ms; -1: not within 1 s.
+  // Returns when the task finished in milliseconds, or -1 if it takes over a second.
   int returned_at(Running<Tally<int>>& running) {
     for (int ms = 0; ms <= 1000; ++ms) {
       env_.run_until(at(milliseconds(ms)));
@@ -52,7 +52,7 @@ class Quorum : public testing::Test {
   std::vector<int> ended_;
 };
 
-TEST_F(Quorum, ReturnsAtTheNeededYesAndLeavesTheOthersOpen) {
+TEST_F(Quorum, ReturnsAsSoonAsQuorumIsReached) {
   auto running = ask({{1, true}, {9, true}, {3, true}, {50, true}, {4, true}}, 3, 100);
   EXPECT_EQ(returned_at(running), 4);
   const auto& tally = running.value();
@@ -70,7 +70,7 @@ TEST_F(Quorum, ReturnsAsSoonAsItIsImpossible) {
   EXPECT_TRUE(running.value().impossible());
 }
 
-TEST_F(Quorum, ReturnsAtTheDeadlineWithWhatIsKnown) {
+TEST_F(Quorum, ReturnsPartialTallyAtDeadline) {
   auto running = ask({{1, true}, {2, false}, {200, true}, {200, true}, {200, true}}, 3, 100);
   EXPECT_EQ(returned_at(running), 100);
   EXPECT_FALSE(running.value().reached());
@@ -95,22 +95,22 @@ TEST_F(Quorum, TheTallyDoesNotChangeAfterItWasReturned) {
   EXPECT_FALSE(running.value().votes[2].has_value());
 }
 
-TEST_F(Quorum, OfOneIsThatOne) {
+TEST_F(Quorum, WorksWithOneChild) {
   auto yes = ask({{7, true}}, 1, 100);
   EXPECT_EQ(returned_at(yes), 7);
   EXPECT_TRUE(yes.value().reached());
 }
 
-TEST_F(Quorum, PassesItsPointOnceAllChildrenWait) {
+TEST_F(Quorum, HitsFailpointAfterAllChildrenStart) {
   auto running = ask({{1, true}, {2, true}}, 2, 100, Failpoint::acquire_sent);
-  EXPECT_TRUE(env_.passed.empty());
+  EXPECT_TRUE(env_.failpoints.empty());
   env_.settle();
-  EXPECT_EQ(env_.passed, std::vector<Failpoint>{Failpoint::acquire_sent});
-  EXPECT_EQ(env_.pending_timers(), 3u);  // both children sleep, and the deadline
+  EXPECT_EQ(env_.failpoints, std::vector<Failpoint>{Failpoint::acquire_sent});
+  EXPECT_EQ(env_.pending_timers(), 3u);  // One timer per child, plus the deadline.
   EXPECT_EQ(returned_at(running), 2);
 }
 
-TEST_F(Quorum, CrashingDestroysChildrenAndWaiterAlike) {
+TEST_F(Quorum, CrashDestroysChildrenAndCaller) {
   auto running = ask({{1, true}, {20, true}, {30, true}}, 3, 100);
   env_.run_until(at(milliseconds(10)));
   env_.scope().clear();
@@ -120,8 +120,7 @@ TEST_F(Quorum, CrashingDestroysChildrenAndWaiterAlike) {
   EXPECT_EQ(env_.pending_timers(), 0u);
 }
 
-// Exhaustively over small rounds: the result is that of counting the votes in order of time.
-TEST_F(Quorum, AgreesWithCountingByHandForAllVotesOfUpToFourChildren) {
+TEST_F(Quorum, MatchesReferenceForUpToFourChildren) {
   for (std::size_t size = 1; size <= 4; ++size) {
     for (std::size_t need = 1; need <= size; ++need) {
       for (unsigned votes = 0; votes < (1u << size); ++votes) {

@@ -5,9 +5,9 @@
 namespace holdfast {
 namespace {
 
-ExecutionStatus known(std::string_view error) { return classify(Reply::error(error)).status; }
+ExecutionStatus status_of(std::string_view error) { return classify(Reply::error(error)).status; }
 
-TEST(Classify, WhatIsNoErrorIsAnAnswer) {
+TEST(Classify, NonErrorIsAnswered) {
   EXPECT_TRUE(classify(Reply::status("OK")).answered());
   EXPECT_TRUE(classify(Reply()).answered());
   EXPECT_TRUE(classify(Reply::number(0)).answered());
@@ -33,49 +33,50 @@ TEST(Classify, RefusalsBeforeDispatchWereNotExecuted) {
            "ERR unknown command 'NOSUCH', with args beginning with: ",
            "WRONGTYPE Operation against a key holding the wrong kind of value",
        }) {
-    EXPECT_EQ(known(text), ExecutionStatus::not_executed) << text;
+    EXPECT_EQ(status_of(text), ExecutionStatus::not_executed) << text;
   }
 }
 
 constexpr const char* kInScript =
     " script: 362ef267c1435f9f9e03ab1b78d088b2c34ee861, on @user_script:2.";
-const std::string kBySixTwo =
+const std::string kRedis62Prefix =
     "ERR Error running script (call to f_362ef267c1435f9f9e03ab1b78d088b2c34ee861): "
     "@user_script:2: ";
 
-TEST(Classify, AnErrorInsideAScriptMayHaveBeenExecutedBecauseScriptsDoNotRollBack) {
+TEST(Classify, ScriptErrorIsMaybeExecuted) {
   for (const std::string text : {
            "ERR value is not an integer or out of range",
            "ERR The user executing the script can't run this command or subcommand",
            "WRONGTYPE Operation against a key holding the wrong kind of value",
        }) {
-    EXPECT_EQ(known(text + kInScript), ExecutionStatus::maybe_executed) << text;
-    EXPECT_EQ(known(kBySixTwo + text), ExecutionStatus::maybe_executed) << text;
+    EXPECT_EQ(status_of(text + kInScript), ExecutionStatus::maybe_executed) << text;
+    EXPECT_EQ(status_of(kRedis62Prefix + text), ExecutionStatus::maybe_executed) << text;
   }
 }
 
-TEST(Classify, ARefusalToWriteMeetsAScriptsFirstWriteSoNothingWasExecuted) {
+TEST(Classify, RejectedFirstWriteInScriptIsNotExecuted) {
   for (const std::string text : {
            "READONLY You can't write against a read only replica.",
            "OOM command not allowed when used memory > 'maxmemory'.",
            "MISCONF Redis is configured to save RDB snapshots, but ...",
            "NOREPLICAS Not enough good replicas to write.",
        }) {
-    EXPECT_EQ(known(text + kInScript), ExecutionStatus::not_executed) << text;
-    const CallResult hidden = classify(Reply::error(kBySixTwo + "@user_script: 2: -" + text));
+    EXPECT_EQ(status_of(text + kInScript), ExecutionStatus::not_executed) << text;
+    const CallResult hidden = classify(Reply::error(kRedis62Prefix + "@user_script: 2: -" + text));
     EXPECT_EQ(hidden.status, ExecutionStatus::not_executed) << text;
     EXPECT_EQ(hidden.reply.text, text);
   }
 }
 
-TEST(Classify, AnErrorThatIsNotOnTheListMayHaveBeenExecuted) {
-  EXPECT_EQ(known("UNBLOCKED force unblock from blocking operation, instance state changed"),
+TEST(Classify, UnknownErrorIsMaybeExecuted) {
+  EXPECT_EQ(status_of("UNBLOCKED force unblock from blocking operation, instance state changed"),
             ExecutionStatus::maybe_executed);
-  EXPECT_EQ(known("BUSYGROUP Consumer Group name already exists"), ExecutionStatus::maybe_executed);
-  EXPECT_EQ(known(""), ExecutionStatus::maybe_executed);
+  EXPECT_EQ(status_of("BUSYGROUP Consumer Group name already exists"),
+            ExecutionStatus::maybe_executed);
+  EXPECT_EQ(status_of(""), ExecutionStatus::maybe_executed);
 }
 
-TEST(Command, KeepsItsArgumentsInOrderWhateverTheyHold) {
+TEST(Command, IsBinarySafe) {
   Command command = {"SET", "", std::string_view("a\0b", 3)};
   command.add(-42);
   ASSERT_EQ(command.size(), 4u);
@@ -85,7 +86,7 @@ TEST(Command, KeepsItsArgumentsInOrderWhateverTheyHold) {
   EXPECT_EQ(command[3], "-42");
 }
 
-TEST(Command, HoldsMoreArgumentsThanFitInPlace) {
+TEST(Command, GrowsBeyondInlineCapacity) {
   Command command;
   for (int number = 0; number < 40; ++number) command.add(number);
   ASSERT_EQ(command.size(), 40u);
@@ -104,12 +105,12 @@ TEST(Command, IsEmptyAfterItWasMovedAway) {
   Command command = {"GET", "k"};
   const Command taken = std::move(command);
   EXPECT_EQ(taken, Command({"GET", "k"}));
-  EXPECT_TRUE(command.empty());  // NOLINT(bugprone-use-after-move): that is what is tested
+  EXPECT_TRUE(command.empty());  // NOLINT(bugprone-use-after-move): intentional.
   command = taken;
   EXPECT_EQ(command[1], "k");
 }
 
-TEST(Command, DiffersWhenTheBoundsOfItsArgumentsDo) {
+TEST(Command, EqualityRespectsArgumentBoundaries) {
   EXPECT_NE(Command({"GET", "ab", "c"}), Command({"GET", "a", "bc"}));
   EXPECT_NE(Command({"GET", "a"}), Command({"GET", "a", ""}));
 }

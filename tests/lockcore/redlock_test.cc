@@ -1,7 +1,7 @@
-// A quorum of independent nodes.
+// Tests locks on several independent nodes.
 #include <gtest/gtest.h>
 
-#include "tests/lockcore/lock_lab.h"
+#include "tests/lockcore/lock_fixture.h"
 
 namespace holdfast::test {
 namespace {
@@ -16,211 +16,213 @@ UsePlan plan_of(bool watchdog, Duration work, Duration ttl = 10s) {
   return plan;
 }
 
-TEST(Redlock, AllNodesAreAskedAndTheLockIsOnAllOfThem) {
-  LockLab lab(5);
-  lab.play(lab.a, plan_of(false, 2s));
-  lab.run(1s);
-  ASSERT_TRUE(lab.a.use().ok());
-  EXPECT_EQ(lab.nodes_holding(lab.a.all(Kind::acquired).at(0).token), 5u);
-  lab.run();
-  EXPECT_EQ(lab.a.use().released, ReleaseOutcome::released);
-  EXPECT_EQ(lab.executed_count("release", kA), 5u);
+TEST(Redlock, SetsKeyOnAllNodes) {
+  LockFixture fixture(5);
+  fixture.start_client(fixture.a, plan_of(false, 2s));
+  fixture.run(1s);
+  ASSERT_TRUE(fixture.a.use().ok());
+  EXPECT_EQ(fixture.nodes_holding(fixture.a.all(Kind::acquired).at(0).token), 5u);
+  fixture.run();
+  EXPECT_EQ(fixture.a.use().released, ReleaseOutcome::released);
+  EXPECT_EQ(fixture.executed_count("release", kA), 5u);
 }
 
-TEST(Redlock, ADeadAndAFrozenNodeDelayNeitherAcquireNorRelease) {
-  LockLab lab(5);
-  lab.world.partition(kA, 4, Direction::both, CutMode::refuse);
-  lab.world.server(5).pause();
-  lab.play(lab.a, plan_of(false, 2s));
-  lab.at(20s, [&] { lab.world.server(5).resume(); });
-  lab.run(19s);
-  ASSERT_TRUE(lab.a.use().ok());
-  EXPECT_LT(lab.a.use().acquired_at, 50ms);
-  EXPECT_EQ(lab.a.use().released, ReleaseOutcome::released);
-  EXPECT_LT(lab.a.use().released_at - lab.a.use().release_called_at, 50ms);
-  // After the thaw the frozen node executes the SET and, behind it, the release.
-  lab.run(21s);
+TEST(Redlock, FailedMinorityCausesNoDelay) {
+  LockFixture fixture(5);
+  fixture.world.partition(kA, 4, Direction::both, PartitionMode::refuse);
+  fixture.world.server(5).pause();
+  fixture.start_client(fixture.a, plan_of(false, 2s));
+  fixture.at(20s, [&] { fixture.world.server(5).resume(); });
+  fixture.run(19s);
+  ASSERT_TRUE(fixture.a.use().ok());
+  EXPECT_LT(fixture.a.use().acquired_at, 50ms);
+  EXPECT_EQ(fixture.a.use().released, ReleaseOutcome::released);
+  EXPECT_LT(fixture.a.use().released_at - fixture.a.use().release_called_at, 50ms);
+  // Once resumed, n5 executes the SET and then the release.
+  fixture.run(21s);
   std::vector<std::string> on_5;
-  for (const auto& one : lab.executed) {
+  for (const auto& one : fixture.executed) {
     if (one.node == 5) on_5.push_back(one.verb);
   }
   EXPECT_EQ(on_5, (std::vector<std::string>{"SET", "release"}));
-  EXPECT_EQ(lab.nodes_holding(lab.a.all(Kind::acquired).at(0).token), 0u);
+  EXPECT_EQ(fixture.nodes_holding(fixture.a.all(Kind::acquired).at(0).token), 0u);
 }
 
-TEST(Redlock, ANodeThatHangsIsAskedNowAndThenUntilItAnswers) {
-  LockLab lab(5);
-  lab.world.server(5).pause();
+TEST(Redlock, ProbesUnresponsiveNodePeriodically) {
+  LockFixture fixture(5);
+  fixture.world.server(5).pause();
   UsePlan plan = plan_of(false, 10ms);
   plan.times = 1000;
-  lab.play(lab.a, plan);
-  lab.at(5s, [&] { lab.world.server(5).resume(); });
-  lab.run(60s);
-  std::size_t before = 0;  // the thaw all but the first node deadline's
+  fixture.start_client(fixture.a, plan);
+  fixture.at(5s, [&] { fixture.world.server(5).resume(); });
+  fixture.run(60s);
+  std::size_t before = 0;  // SETs sent to n5 while it was paused.
   std::size_t sets = 0;
   std::size_t releases = 0;
-  for (const auto& one : lab.executed) {
+  for (const auto& one : fixture.executed) {
     if (one.node != 5) continue;
     if (one.verb == "release") ++releases;
     if (one.verb != "SET") continue;
     ++sets;
     if (one.when < 5s + 1ms) ++before;
   }
-  const std::size_t usual = lab.executed_count("SET", kA) / 5;
+  const std::size_t usual = fixture.executed_count("SET", kA) / 5;
   EXPECT_GT(usual, 900u);
-  EXPECT_GT(before, 20u + 5s / 1s - 3u);  // it is not forgotten
+  EXPECT_GT(before, 20u + 5s / 1s - 3u);  // About 20 until the first timeout, then one per second.
   EXPECT_LT(before, 20u + 5s / 1s + 6u);
   EXPECT_EQ(sets, releases);
-  EXPECT_GT(sets, before + 400u);  // and is one of five again
-  for (const Use& use : lab.a.uses) EXPECT_EQ(use.released, ReleaseOutcome::released);
+  EXPECT_GT(sets, before + 400u);  // After it resumes, n5 receives every attempt.
+  for (const Use& use : fixture.a.uses) EXPECT_EQ(use.released, ReleaseOutcome::released);
 }
 
-TEST(Redlock, HangingNodesAreAskedWhenTheOthersAreNoQuorum) {
-  LockLab lab(3);
+TEST(Redlock, UsesUnresponsiveNodesIfNeededForQuorum) {
+  LockFixture fixture(3);
   UsePlan plan = plan_of(false, 10ms);
   plan.times = 2;
-  plan.pause = 1ms;  // the release of the first try comes before the second
-  lab.world.server(2).pause();
-  lab.world.server(3).pause();
-  lab.at(400ms, [&] { lab.world.server(3).resume(); });
-  lab.play(lab.a, plan);
-  lab.run(10s);
-  EXPECT_EQ(lab.a.use(0).outcome(), AcquireOutcome::unreachable);
-  EXPECT_TRUE(lab.a.use(1).ok()) << lab.a.use(1).acquired->text;
+  plan.pause = 1ms;  // Lets the cleanup run before the second attempt.
+  fixture.world.server(2).pause();
+  fixture.world.server(3).pause();
+  fixture.at(400ms, [&] { fixture.world.server(3).resume(); });
+  fixture.start_client(fixture.a, plan);
+  fixture.run(10s);
+  EXPECT_EQ(fixture.a.use(0).outcome(), AcquireOutcome::unreachable);
+  EXPECT_TRUE(fixture.a.use(1).ok()) << fixture.a.use(1).acquired->text;
 }
 
-TEST(Redlock, AFailureReleasesAllNodesAlsoThoseThatHaveNotAnswered) {
-  LockLab lab(5);
-  for (history::NodeId node : {kN1, kN2, kN3}) lab.occupy(node);
-  lab.world.server(5).pause();
-  lab.play(lab.a, plan_of(false, 2s));
-  lab.at(1s, [&] { lab.world.server(5).resume(); });
-  lab.run(3s);
-  EXPECT_EQ(lab.a.use().outcome(), AcquireOutcome::taken);
-  EXPECT_LT(lab.a.use().acquired_at, 50ms);
-  const std::string token = lab.a.all(Kind::attempt_sent).at(0).token;
-  EXPECT_EQ(lab.executed_count("release", kA), 5u);
-  EXPECT_EQ(lab.nodes_holding(token), 0u);
+TEST(Redlock, CleanupIncludesNodesThatDidNotReply) {
+  LockFixture fixture(5);
+  for (history::NodeId node : {kN1, kN2, kN3}) fixture.occupy(node);
+  fixture.world.server(5).pause();
+  fixture.start_client(fixture.a, plan_of(false, 2s));
+  fixture.at(1s, [&] { fixture.world.server(5).resume(); });
+  fixture.run(3s);
+  EXPECT_EQ(fixture.a.use().outcome(), AcquireOutcome::taken);
+  EXPECT_LT(fixture.a.use().acquired_at, 50ms);
+  const std::string token = fixture.a.all(Kind::attempt_sent).at(0).token;
+  EXPECT_EQ(fixture.executed_count("release", kA), 5u);
+  EXPECT_EQ(fixture.nodes_holding(token), 0u);
 }
 
-TEST(Redlock, TwoOfFiveIsUnreachableWhenTheOthersHang) {
-  LockLab lab(5);
-  for (history::NodeId node : {kN3, kN4, kN5}) lab.world.server(node).pause();
-  lab.play(lab.a, plan_of(false, 2s));
-  lab.run(3s);
-  EXPECT_EQ(lab.a.use().outcome(), AcquireOutcome::unreachable);
-  EXPECT_EQ(lab.a.use().acquired_at, 250ms);
-  EXPECT_EQ(lab.nodes_holding(lab.a.all(Kind::attempt_sent).at(0).token), 0u);
+TEST(Redlock, PausedMajorityIsUnreachable) {
+  LockFixture fixture(5);
+  for (history::NodeId node : {kN3, kN4, kN5}) fixture.world.server(node).pause();
+  fixture.start_client(fixture.a, plan_of(false, 2s));
+  fixture.run(3s);
+  EXPECT_EQ(fixture.a.use().outcome(), AcquireOutcome::unreachable);
+  EXPECT_EQ(fixture.a.use().acquired_at, 250ms);
+  EXPECT_EQ(fixture.nodes_holding(fixture.a.all(Kind::attempt_sent).at(0).token), 0u);
 }
 
-TEST(Redlock, OneOfTwoRivalsAtMostWinsAndALoserComesInLater) {
+TEST(Redlock, ContendersAcquireInTurnDespiteSplitVotes) {
   std::size_t split = 0;
   for (std::uint64_t seed = 0; seed < 50; ++seed) {
-    LockLab lab(4, 0, seed);
+    LockFixture fixture(4, 0, seed);
     UsePlan plan = plan_of(false, 2s);
     plan.options.wait = 60s;
     plan.options.retry = 200ms;
-    lab.play(lab.a, plan);
-    lab.play(lab.b, plan);
-    lab.run();
-    ASSERT_TRUE(lab.a.use().ok());
-    ASSERT_TRUE(lab.b.use().ok());
-    const Use& first =
-        lab.a.use().acquired_at < lab.b.use().acquired_at ? lab.a.use() : lab.b.use();
-    const Use& second = &first == &lab.a.use() ? lab.b.use() : lab.a.use();
+    fixture.start_client(fixture.a, plan);
+    fixture.start_client(fixture.b, plan);
+    fixture.run();
+    ASSERT_TRUE(fixture.a.use().ok());
+    ASSERT_TRUE(fixture.b.use().ok());
+    const Use& first = fixture.a.use().acquired_at < fixture.b.use().acquired_at ? fixture.a.use()
+                                                                                 : fixture.b.use();
+    const Use& second = &first == &fixture.a.use() ? fixture.b.use() : fixture.a.use();
     EXPECT_GE(second.acquired_at, first.release_called_at);
-    const auto tries = lab.a.count(Kind::attempt_sent) + lab.b.count(Kind::attempt_sent);
+    const auto tries = fixture.a.count(Kind::attempt_sent) + fixture.b.count(Kind::attempt_sent);
     if (first.acquired_at > 100ms && tries > 3) ++split;
   }
-  EXPECT_GT(split, 0u);  // split votes did occur
+  EXPECT_GT(split, 0u);  // Some seeds must produce a split vote.
 }
 
-// A holds exactly n1-n3 in time; n4 and n5 say yes after its acquire has returned.
-LockLab& late_yes(LockLab& lab, bool late_nodes_answer) {
+// A acquires through n1-n3, and n1 later loses its data. n4 and n5 either grant late or are taken.
+LockFixture& late_yes(LockFixture& fixture, bool late_nodes_answer) {
   for (history::NodeId node : {kN4, kN5}) {
     if (late_nodes_answer) {
-      lab.at(900ms, [&lab, node] { lab.world.delay(kA, node, Direction::to_client, 400ms); });
-      lab.at(1500ms, [&lab, node] { lab.world.delay(kA, node, Direction::to_client, 0s); });
+      fixture.at(900ms,
+                 [&fixture, node] { fixture.world.delay(kA, node, Direction::to_client, 400ms); });
+      fixture.at(1500ms,
+                 [&fixture, node] { fixture.world.delay(kA, node, Direction::to_client, 0s); });
     } else {
-      lab.occupy(node);
+      fixture.occupy(node);
     }
   }
   UsePlan plan = plan_of(true, 30s);
   plan.warm = true;
   plan.start = 1s;
-  lab.play(lab.a, plan);
-  lab.at(2s, [&lab] {
-    lab.world.server(1).crash(sim::CrashKind::kill);
-    lab.world.server(1).restart(sim::Persistence::none);
+  fixture.start_client(fixture.a, plan);
+  fixture.at(2s, [&fixture] {
+    fixture.world.server(1).crash(sim::CrashKind::kill);
+    fixture.world.server(1).restart(sim::Persistence::none);
   });
-  lab.run(20s);
-  return lab;
+  fixture.run(20s);
+  return fixture;
 }
 
-TEST(Redlock, ALateYesAfterSuccessCounts) {
-  LockLab lab(5);
-  late_yes(lab, true);
-  ASSERT_TRUE(lab.a.use().ok());
-  EXPECT_LT(lab.a.use().acquired_at, 1050ms);
-  EXPECT_EQ(lab.a.count(Kind::lost), 0u);
-  EXPECT_GE(lab.a.count(Kind::renewed), 4u);
+TEST(Redlock, LateGrantCountsTowardQuorum) {
+  LockFixture fixture(5);
+  late_yes(fixture, true);
+  ASSERT_TRUE(fixture.a.use().ok());
+  EXPECT_LT(fixture.a.use().acquired_at, 1050ms);
+  EXPECT_EQ(fixture.a.count(Kind::lost), 0u);
+  EXPECT_GE(fixture.a.count(Kind::renewed), 4u);
 }
 
-TEST(Redlock, WithoutItTheLossOfOneOfThreeIsTheLossOfTheLock) {
-  LockLab lab(5);
-  late_yes(lab, false);
-  ASSERT_TRUE(lab.a.use().ok());
-  ASSERT_EQ(lab.a.count(Kind::lost), 1u);
-  EXPECT_EQ(lab.a.all(Kind::lost)[0].loss, LossReason::quorum_lost);
+TEST(Redlock, BareQuorumIsLostWithOneNode) {
+  LockFixture fixture(5);
+  late_yes(fixture, false);
+  ASSERT_TRUE(fixture.a.use().ok());
+  ASSERT_EQ(fixture.a.count(Kind::lost), 1u);
+  EXPECT_EQ(fixture.a.all(Kind::lost)[0].loss, LossReason::quorum_lost);
 }
 
-TEST(Redlock, ANodeThatIsKnownToHaveLostTheKeyCountsNoLonger) {
-  LockLab lab(5);
-  // n4 and n5 never answer: unknown. n1 loses the key: two confirmed nodes are no quorum, although
-  // only one node has said that it is not ours.
-  for (history::NodeId node : {kN4, kN5}) lab.world.partition(kA, node, Direction::both, CutMode::hold);
-  lab.play(lab.a, plan_of(true, 30s));
-  lab.at(2s, [&] { lab.world.server(1).flush(); });
-  lab.run(20s);
-  ASSERT_EQ(lab.a.count(Kind::lost), 1u);
-  EXPECT_EQ(lab.a.all(Kind::lost)[0].loss, LossReason::quorum_lost);
-  EXPECT_LT(lab.a.all(Kind::lost)[0].when, 3500ms);
+TEST(Redlock, MissingKeyRevokesEarlierConfirmation) {
+  LockFixture fixture(5);
+  // n4 and n5 never reply. When n1 loses the key, only two confirmations remain.
+  for (history::NodeId node : {kN4, kN5})
+    fixture.world.partition(kA, node, Direction::both, PartitionMode::hold);
+  fixture.start_client(fixture.a, plan_of(true, 30s));
+  fixture.at(2s, [&] { fixture.world.server(1).flush(); });
+  fixture.run(20s);
+  ASSERT_EQ(fixture.a.count(Kind::lost), 1u);
+  EXPECT_EQ(fixture.a.all(Kind::lost)[0].loss, LossReason::quorum_lost);
+  EXPECT_LT(fixture.a.all(Kind::lost)[0].when, 3500ms);
 }
 
-TEST(Redlock, SurvivesTheLossOfTheSpareNodes) {
-  LockLab lab(5);
-  lab.play(lab.a, plan_of(true, 30s));
+TEST(Redlock, SurvivesKeyLossOnMinority) {
+  LockFixture fixture(5);
+  fixture.start_client(fixture.a, plan_of(true, 30s));
   for (history::NodeId node : {kN1, kN2})
-    lab.at(2s, [&lab, node] { lab.world.server(node).flush(); });
-  lab.run(20s);
-  EXPECT_EQ(lab.a.count(Kind::lost), 0u);
-  EXPECT_GE(lab.a.count(Kind::renewed), 5u);
+    fixture.at(2s, [&fixture, node] { fixture.world.server(node).flush(); });
+  fixture.run(20s);
+  EXPECT_EQ(fixture.a.count(Kind::lost), 0u);
+  EXPECT_GE(fixture.a.count(Kind::renewed), 5u);
 }
 
 TEST(Redlock, IsStolenWhenAnotherTokenIsOnTooManyNodes) {
-  LockLab lab(5);
-  lab.play(lab.a, plan_of(true, 30s));
-  lab.at(2s, [&] {
-    for (history::NodeId node : {kN1, kN2, kN3}) lab.set_key(node, "thief:1");
+  LockFixture fixture(5);
+  fixture.start_client(fixture.a, plan_of(true, 30s));
+  fixture.at(2s, [&] {
+    for (history::NodeId node : {kN1, kN2, kN3}) fixture.set_key(node, "thief:1");
   });
-  lab.run(20s);
-  ASSERT_EQ(lab.a.count(Kind::lost), 1u);
-  EXPECT_EQ(lab.a.all(Kind::lost)[0].loss, LossReason::stolen);
+  fixture.run(20s);
+  ASSERT_EQ(fixture.a.count(Kind::lost), 1u);
+  EXPECT_EQ(fixture.a.all(Kind::lost)[0].loss, LossReason::stolen);
 }
 
 TEST(Redlock, AnEvenNumberNeedsMoreThanHalf) {
-  LockLab lab(4);
-  lab.occupy(1);
-  lab.play(lab.a, plan_of(false, 1s));
-  lab.run(500ms);
-  EXPECT_TRUE(lab.a.use().ok());
-  lab.run();
-  EXPECT_EQ(lab.a.use().released, ReleaseOutcome::released);
+  LockFixture fixture(4);
+  fixture.occupy(1);
+  fixture.start_client(fixture.a, plan_of(false, 1s));
+  fixture.run(500ms);
+  EXPECT_TRUE(fixture.a.use().ok());
+  fixture.run();
+  EXPECT_EQ(fixture.a.use().released, ReleaseOutcome::released);
 
-  LockLab other(4);
+  LockFixture other(4);
   other.occupy(1);
   other.occupy(2);
-  other.play(other.a, plan_of(false, 1s));
+  other.start_client(other.a, plan_of(false, 1s));
   other.run();
   EXPECT_EQ(other.a.use().outcome(), AcquireOutcome::taken);
 }

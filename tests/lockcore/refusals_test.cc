@@ -1,17 +1,16 @@
-// What nodes refuse (READONLY, LOADING, OOM, ...): tried again later or given up with the text, and
-// never taken for a success.
+// Tests error replies (READONLY, LOADING, OOM, ...), which must never count as success.
 #include <gtest/gtest.h>
 
 #include <tuple>
 
-#include "tests/lockcore/lock_lab.h"
+#include "tests/lockcore/lock_fixture.h"
 
 namespace holdfast::test {
 namespace {
 
 struct Refusal {
   const char* text;
-  bool for_good;
+  bool permanent;
 };
 constexpr Refusal kRefusals[] = {
     {"READONLY You can't write against a read only replica.", false},
@@ -28,10 +27,10 @@ constexpr Refusal kRefusals[] = {
     {"NOPERM this user has no permissions to run the 'eval' command", true},
 };
 
-// A single instance, or three nodes of which two refuse.
+// Injects each error on a single instance, and on two of three Redlock nodes.
 class Refusals : public testing::TestWithParam<std::tuple<int, bool>> {
  protected:
-  Refusals() : lab_(quorum() ? 3 : 1) {
+  Refusals() : fixture_(quorum() ? 3 : 1) {
     plan_.options.ttl = 9s;
     plan_.options.request_timeout = 250ms;
     plan_.options.retry = 100ms;
@@ -41,106 +40,106 @@ class Refusals : public testing::TestWithParam<std::tuple<int, bool>> {
   static const Refusal& refusal() { return kRefusals[std::get<0>(GetParam())]; }
 
   void refuse_from(Duration from, Duration until) {
-    lab_.at(from, [this] { answer(refusal().text); });
-    lab_.at(until, [this] { answer(""); });
+    fixture_.at(from, [this] { answer(refusal().text); });
+    fixture_.at(until, [this] { answer(""); });
   }
   void answer(const char* text) {
-    lab_.world.server(1).inject_error(0, text, false);
-    if (quorum()) lab_.world.server(2).inject_error(0, text, false);
+    fixture_.world.server(1).inject_error(0, text, false);
+    if (quorum()) fixture_.world.server(2).inject_error(0, text, false);
   }
 
-  LockLab lab_;
+  LockFixture fixture_;
   UsePlan plan_;
 };
 
-TEST_P(Refusals, AnAcquireThatDoesNotWaitEndsWithTheText) {
+TEST_P(Refusals, SingleAttemptReportsError) {
   refuse_from(0s, 60s);
   plan_.start = 1s;
-  lab_.play(lab_.a, plan_);
-  lab_.run(10s);
-  EXPECT_EQ(lab_.a.use().outcome(), AcquireOutcome::refused);
-  EXPECT_LT(lab_.a.use().acquired_at, 1050ms);
-  EXPECT_NE(lab_.a.use().acquired->text.find(refusal().text), std::string::npos)
-      << lab_.a.use().acquired->text;
-  EXPECT_EQ(lab_.nodes_holding(lab_.a.all(Kind::attempt_sent).at(0).token), 0u);
+  fixture_.start_client(fixture_.a, plan_);
+  fixture_.run(10s);
+  EXPECT_EQ(fixture_.a.use().outcome(), AcquireOutcome::refused);
+  EXPECT_LT(fixture_.a.use().acquired_at, 1050ms);
+  EXPECT_NE(fixture_.a.use().acquired->text.find(refusal().text), std::string::npos)
+      << fixture_.a.use().acquired->text;
+  EXPECT_EQ(fixture_.nodes_holding(fixture_.a.all(Kind::attempt_sent).at(0).token), 0u);
 }
 
-TEST_P(Refusals, AnAcquireThatWaitsTriesAgainIfThatCanHelp) {
+TEST_P(Refusals, RetriesOnlyTransientErrors) {
   refuse_from(0s, 3s);
   plan_.start = 1s;
   plan_.options.wait = 10s;
-  lab_.play(lab_.a, plan_);
-  lab_.run(20s);
-  if (refusal().for_good) {
-    EXPECT_EQ(lab_.a.use().outcome(), AcquireOutcome::refused);
-    EXPECT_LT(lab_.a.use().acquired_at, 1050ms);
-    EXPECT_EQ(lab_.a.count(Kind::attempt_sent), 1u);
+  fixture_.start_client(fixture_.a, plan_);
+  fixture_.run(20s);
+  if (refusal().permanent) {
+    EXPECT_EQ(fixture_.a.use().outcome(), AcquireOutcome::refused);
+    EXPECT_LT(fixture_.a.use().acquired_at, 1050ms);
+    EXPECT_EQ(fixture_.a.count(Kind::attempt_sent), 1u);
   } else {
-    ASSERT_TRUE(lab_.a.use().ok()) << lab_.a.use().acquired->text;
-    EXPECT_GT(lab_.a.use().acquired_at, 3s);
-    EXPECT_LT(lab_.a.use().acquired_at, 3400ms);
+    ASSERT_TRUE(fixture_.a.use().ok()) << fixture_.a.use().acquired->text;
+    EXPECT_GT(fixture_.a.use().acquired_at, 3s);
+    EXPECT_LT(fixture_.a.use().acquired_at, 3400ms);
   }
 }
 
-TEST_P(Refusals, ARenewalThatIsRefusedProlongsNothingAndIsTriedAgain) {
-  refuse_from(2s, 5s);  // renewals: 3.0, then every 0.9 s
+TEST_P(Refusals, RejectedRenewalIsRetried) {
+  refuse_from(2s, 5s);  // The first renewal is at 3 s, with retries every 0.9 s.
   plan_.work = 8s;
-  lab_.play(lab_.a, plan_);
-  lab_.run(20s);
-  EXPECT_EQ(lab_.a.count(Kind::lost), 0u);
-  for (const auto& renewed : lab_.a.all(Kind::renewed)) EXPECT_GT(renewed.when, 5s);
-  EXPECT_GE(lab_.a.count(Kind::renewal_failed), 2u);
-  EXPECT_EQ(lab_.a.use().released, ReleaseOutcome::released);
+  fixture_.start_client(fixture_.a, plan_);
+  fixture_.run(20s);
+  EXPECT_EQ(fixture_.a.count(Kind::lost), 0u);
+  for (const auto& renewed : fixture_.a.all(Kind::renewed)) EXPECT_GT(renewed.when, 5s);
+  EXPECT_GE(fixture_.a.count(Kind::renewal_failed), 2u);
+  EXPECT_EQ(fixture_.a.use().released, ReleaseOutcome::released);
 }
 
 TEST_P(Refusals, ALockThatCannotBeRenewedIsLostWhenItsLeaseEnds) {
   refuse_from(2s, 60s);
   plan_.work = 20s;
   plan_.check_held = true;
-  lab_.play(lab_.a, plan_);
-  lab_.run(15s);
-  ASSERT_EQ(lab_.a.count(Kind::lost), 1u);
-  EXPECT_EQ(lab_.a.all(Kind::lost)[0].loss, LossReason::expired);
-  EXPECT_EQ(lab_.a.count(Kind::renewed), 0u);
-  for (const auto& [when, held] : lab_.a.use().held) EXPECT_EQ(held, when < 8908ms) << when.count();
+  fixture_.start_client(fixture_.a, plan_);
+  fixture_.run(15s);
+  ASSERT_EQ(fixture_.a.count(Kind::lost), 1u);
+  EXPECT_EQ(fixture_.a.all(Kind::lost)[0].loss, LossReason::expired);
+  EXPECT_EQ(fixture_.a.count(Kind::renewed), 0u);
+  for (const auto& [when, held] : fixture_.a.use().held)
+    EXPECT_EQ(held, when < 8908ms) << when.count();
 }
 
-TEST_P(Refusals, AReleaseThatIsRefusedIsUnknownAndTriedAgainMeanwhile) {
+TEST_P(Refusals, RejectedReleaseIsUnknown) {
   refuse_from(500ms, 60s);
-  lab_.play(lab_.a, plan_);
-  lab_.run(5s);
-  EXPECT_EQ(lab_.a.use().released, ReleaseOutcome::unknown);
-  EXPECT_LE(lab_.a.use().released_at - lab_.a.use().release_called_at, 250ms);
+  fixture_.start_client(fixture_.a, plan_);
+  fixture_.run(5s);
+  EXPECT_EQ(fixture_.a.use().released, ReleaseOutcome::unknown);
+  EXPECT_LE(fixture_.a.use().released_at - fixture_.a.use().release_called_at, 250ms);
 }
 
-TEST_P(Refusals, AReleaseIsDoneOnceTheRefusalIsOver) {
+TEST_P(Refusals, ReleaseSucceedsOnceErrorClears) {
   refuse_from(500ms, 1100ms);
-  lab_.play(lab_.a, plan_);
-  lab_.run(5s);
-  EXPECT_EQ(lab_.a.use().released, ReleaseOutcome::released);
-  EXPECT_GT(lab_.a.use().released_at, 1100ms);
-  EXPECT_EQ(lab_.nodes_holding(lab_.a.all(Kind::acquired).at(0).token), 0u);
+  fixture_.start_client(fixture_.a, plan_);
+  fixture_.run(5s);
+  EXPECT_EQ(fixture_.a.use().released, ReleaseOutcome::released);
+  EXPECT_GT(fixture_.a.use().released_at, 1100ms);
+  EXPECT_EQ(fixture_.nodes_holding(fixture_.a.all(Kind::acquired).at(0).token), 0u);
 }
 
-TEST(Refusal, OfAMinorityDoesNotMatter) {
+TEST(Refusal, MinorityErrorsAreTolerated) {
   for (const Refusal& refusal : kRefusals) {
-    LockLab lab(3);
-    lab.world.server(1).inject_error(0, refusal.text, false);
+    LockFixture fixture(3);
+    fixture.world.server(1).inject_error(0, refusal.text, false);
     UsePlan plan;
     plan.options.ttl = 9s;
     plan.options.request_timeout = 250ms;
     plan.work = 20s;
-    lab.play(lab.a, plan);
-    lab.run(30s);
-    ASSERT_TRUE(lab.a.use().ok()) << refusal.text;
-    EXPECT_LT(lab.a.use().acquired_at, 50ms);
-    EXPECT_EQ(lab.a.count(Kind::lost), 0u);
-    EXPECT_EQ(lab.a.use().released, ReleaseOutcome::released);
+    fixture.start_client(fixture.a, plan);
+    fixture.run(30s);
+    ASSERT_TRUE(fixture.a.use().ok()) << refusal.text;
+    EXPECT_LT(fixture.a.use().acquired_at, 50ms);
+    EXPECT_EQ(fixture.a.count(Kind::lost), 0u);
+    EXPECT_EQ(fixture.a.use().released, ReleaseOutcome::released);
   }
 }
 
-// It stays there until somebody removes it.
-TEST(Refusal, WhatIsNoLockEndsTheWaitWithTheText) {
+TEST(Refusal, WrongKeyTypeIsPermanentFailure) {
   struct Obstacle {
     Command command;
     const char* text;
@@ -152,38 +151,39 @@ TEST(Refusal, WhatIsNoLockEndsTheWaitWithTheText) {
       {{"SET", "{jobs/42}:fence", "x"}, "ERR value is not an integer", true},
   };
   for (const Obstacle& obstacle : obstacles) {
-    LockLab lab(1);
-    lab.world.server(1).receive(lab.world.server(1).open_session(9), Command(obstacle.command));
+    LockFixture fixture(1);
+    fixture.world.server(1).receive(fixture.world.server(1).open_session(9),
+                                    Command(obstacle.command));
     UsePlan plan;
     plan.options.wait = 60s;
     plan.options.fencing = obstacle.fencing;
-    lab.play(lab.a, plan);
-    lab.run();
-    EXPECT_EQ(lab.a.use().outcome(), AcquireOutcome::refused) << obstacle.text;
-    EXPECT_LT(lab.a.use().acquired_at, 1s);
-    const std::string& text = lab.a.use().acquired->text;
+    fixture.start_client(fixture.a, plan);
+    fixture.run();
+    EXPECT_EQ(fixture.a.use().outcome(), AcquireOutcome::refused) << obstacle.text;
+    EXPECT_LT(fixture.a.use().acquired_at, 1s);
+    const std::string& text = fixture.a.use().acquired->text;
     EXPECT_NE(text.find(obstacle.text), std::string::npos) << text;
   }
 }
 
-TEST(Refusal, OfAScriptsWriteCountsLikeThatOfACommand) {
+TEST(Refusal, RejectedScriptWriteCountsAsRefusal) {
   for (const char* text : {"OOM command not allowed when used memory > 'maxmemory'.",
                            "NOREPLICAS Not enough good replicas to write."}) {
-    LockLab lab(1);
+    LockFixture fixture(1);
     UsePlan plan;
     plan.options.ttl = 9s;
     plan.options.fencing = true;
     plan.work = 5s;
-    lab.play(lab.a, plan);
-    lab.at(1s, [&] { lab.world.server(1).inject_error(0, text, true); });
+    fixture.start_client(fixture.a, plan);
+    fixture.at(1s, [&] { fixture.world.server(1).inject_error(0, text, true); });
     plan.start = 10s;
-    lab.play(lab.b, plan);
-    lab.run(20s);
-    ASSERT_TRUE(lab.a.use().ok());
-    EXPECT_GT(lab.a.count(Kind::renewal_failed), 0u);
-    EXPECT_EQ(lab.a.count(Kind::node_unknown), 0u) << text;
-    EXPECT_EQ(lab.b.use().outcome(), AcquireOutcome::refused) << text;
-    EXPECT_EQ(lab.b.count(Kind::release_sent), 0u) << "there is nothing to clean up";
+    fixture.start_client(fixture.b, plan);
+    fixture.run(20s);
+    ASSERT_TRUE(fixture.a.use().ok());
+    EXPECT_GT(fixture.a.count(Kind::renewal_failed), 0u);
+    EXPECT_EQ(fixture.a.count(Kind::node_unknown), 0u) << text;
+    EXPECT_EQ(fixture.b.use().outcome(), AcquireOutcome::refused) << text;
+    EXPECT_EQ(fixture.b.count(Kind::release_sent), 0u) << "there is nothing to clean up";
   }
 }
 

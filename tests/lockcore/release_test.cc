@@ -1,7 +1,7 @@
-// Releasing.
+// Tests Lease::release().
 #include <gtest/gtest.h>
 
-#include "tests/lockcore/lock_lab.h"
+#include "tests/lockcore/lock_fixture.h"
 
 namespace holdfast::test {
 namespace {
@@ -15,164 +15,166 @@ UsePlan plan_of(Duration work) {
   return plan;
 }
 
-TEST(Release, DeletesTheKeyAndSaysReleased) {
-  LockLab lab(1);
-  lab.play(lab.a, plan_of(2s));
-  lab.run();
-  EXPECT_EQ(lab.a.use().released, ReleaseOutcome::released);
-  EXPECT_TRUE(lab.executed.back().changed);
-  EXPECT_EQ(lab.a.count(Kind::lost), 0u);  // being released is no loss
+TEST(Release, DeletesKey) {
+  LockFixture fixture(1);
+  fixture.start_client(fixture.a, plan_of(2s));
+  fixture.run();
+  EXPECT_EQ(fixture.a.use().released, ReleaseOutcome::released);
+  EXPECT_TRUE(fixture.executed.back().changed);
+  EXPECT_EQ(fixture.a.count(Kind::lost), 0u);  // A release does not emit a loss.
 }
 
-TEST(Release, OfAnExpiredLeaseSaysSo) {
-  LockLab lab(1);
-  lab.play(lab.a, plan_of(12s));
-  lab.run();
-  EXPECT_EQ(lab.a.use().released, ReleaseOutcome::already_expired);
+TEST(Release, ReportsExpiredLease) {
+  LockFixture fixture(1);
+  fixture.start_client(fixture.a, plan_of(12s));
+  fixture.run();
+  EXPECT_EQ(fixture.a.use().released, ReleaseOutcome::already_expired);
 }
 
-TEST(Release, BetweenTheEndOfTheLeaseAndTheEndOfTheKeyDeletesItButClaimsNothing) {
-  LockLab lab(1);
-  lab.play(lab.a, plan_of(9950ms));  // the lease ended at 9.898 s, the key lives until 10 s
-  lab.run();
-  EXPECT_EQ(lab.a.use().released, ReleaseOutcome::already_expired);
-  EXPECT_TRUE(lab.executed.back().changed);
+TEST(Release, DeletesKeyButReportsExpiryWithinDriftAllowance) {
+  LockFixture fixture(1);
+  fixture.start_client(fixture.a,
+                       plan_of(9950ms));  // The lease ends at 9.898 s and the key expires at 10 s.
+  fixture.run();
+  EXPECT_EQ(fixture.a.use().released, ReleaseOutcome::already_expired);
+  EXPECT_TRUE(fixture.executed.back().changed);
 }
 
-// A node that sees the connection closed drops what waits there behind a WAIT.
-TEST(Release, BehindAWaitIsExecutedThoughTheLinkHeldItForLongerThanTheLease) {
-  LockLab lab(1, 1);
+// If the client closed the connection, Redis would discard the release queued behind WAIT.
+TEST(Release, CleanupBehindWaitSurvivesLongPartition) {
+  LockFixture fixture(1, 1);
   UsePlan plan = plan_of(100ms);
   plan.options.ttl = 2s;
   plan.options.replicas = 1;
   plan.times = 2;
-  plan.pause = 1s;  // the second time the connection is there already
-  lab.play(lab.a, plan);
-  lab.at(500ms, [&lab] { lab.world.partition(kA, 1, Direction::both, CutMode::hold); });
-  lab.at(10s, [&lab] { lab.world.heal(kA, 1); });
-  lab.run(10500ms);
-  EXPECT_EQ(lab.a.use(1).outcome(), AcquireOutcome::unreachable);
-  EXPECT_EQ(lab.executed.back().verb, "release");
-  EXPECT_TRUE(lab.executed.back().changed);
-  EXPECT_GE(lab.executed.back().when, 10s);
+  plan.pause = 1s;  // The second acquire reuses the connection.
+  fixture.start_client(fixture.a, plan);
+  fixture.at(500ms,
+             [&fixture] { fixture.world.partition(kA, 1, Direction::both, PartitionMode::hold); });
+  fixture.at(10s, [&fixture] { fixture.world.heal(kA, 1); });
+  fixture.run(10500ms);
+  EXPECT_EQ(fixture.a.use(1).outcome(), AcquireOutcome::unreachable);
+  EXPECT_EQ(fixture.executed.back().verb, "release");
+  EXPECT_TRUE(fixture.executed.back().changed);
+  EXPECT_GE(fixture.executed.back().when, 10s);
 }
 
 TEST(Release, NeverTouchesTheKeyOfAnotherOwner) {
-  LockLab lab(1);
-  lab.play(lab.a, plan_of(15s));
+  LockFixture fixture(1);
+  fixture.start_client(fixture.a, plan_of(15s));
   UsePlan rival = plan_of(20s);
   rival.start = 11s;
-  lab.play(lab.b, rival);
-  lab.run(20s);
-  EXPECT_EQ(lab.a.use().released, ReleaseOutcome::not_owner);
-  EXPECT_EQ(lab.nodes_holding(lab.b.all(Kind::acquired).at(0).token), 1u);
+  fixture.start_client(fixture.b, rival);
+  fixture.run(20s);
+  EXPECT_EQ(fixture.a.use().released, ReleaseOutcome::not_owner);
+  EXPECT_EQ(fixture.nodes_holding(fixture.b.all(Kind::acquired).at(0).token), 1u);
 }
 
-TEST(Release, APauseBeforeAnythingIsSentChangesTheAnswerNotTheRival) {
-  LockLab lab(1);
-  lab.pause_at(kA, Failpoint::before_release, 1, 10s);
-  lab.play(lab.a, plan_of(5s));
+TEST(Release, PauseBeforeSendingReturnsNotOwner) {
+  LockFixture fixture(1);
+  fixture.pause_at(kA, Failpoint::before_release, 1, 10s);
+  fixture.start_client(fixture.a, plan_of(5s));
   UsePlan rival = plan_of(20s);
   rival.start = 11s;
-  lab.play(lab.b, rival);
-  lab.run(40s);
-  EXPECT_EQ(lab.a.use().released, ReleaseOutcome::not_owner);
-  const auto called = lab.a.all(Kind::release_called).at(0);
-  const auto sent = lab.a.all(Kind::release_sent).at(0);
+  fixture.start_client(fixture.b, rival);
+  fixture.run(40s);
+  EXPECT_EQ(fixture.a.use().released, ReleaseOutcome::not_owner);
+  const auto called = fixture.a.all(Kind::release_called).at(0);
+  const auto sent = fixture.a.all(Kind::release_sent).at(0);
   EXPECT_GE(sent.when - called.when, 10s);
-  EXPECT_EQ(lab.b.use().outcome(), AcquireOutcome::acquired);
+  EXPECT_EQ(fixture.b.use().outcome(), AcquireOutcome::acquired);
 }
 
-TEST(Release, WithoutAnAnswerTheOutcomeIsUnknownAfterTheNodeDeadline) {
-  LockLab lab(1);
-  lab.play(lab.a, plan_of(2s));
-  lab.at(1s, [&] { lab.world.partition(kA, kN1, Direction::both, CutMode::hold); });
-  lab.run();
-  EXPECT_EQ(lab.a.use().released, ReleaseOutcome::unknown);
-  EXPECT_EQ(lab.a.use().released_at - lab.a.use().release_called_at, 250ms);
+TEST(Release, TimeoutReturnsUnknown) {
+  LockFixture fixture(1);
+  fixture.start_client(fixture.a, plan_of(2s));
+  fixture.at(1s, [&] { fixture.world.partition(kA, kN1, Direction::both, PartitionMode::hold); });
+  fixture.run();
+  EXPECT_EQ(fixture.a.use().released, ReleaseOutcome::unknown);
+  EXPECT_EQ(fixture.a.use().released_at - fixture.a.use().release_called_at, 250ms);
 }
 
-// The second try goes by script. n1 answers that it does not know it only after the release.
-TEST(Release, IsNotFollowedByTheAcquireOfANodeThatDidNotKnowTheScript) {
-  LockLab lab(3);
+// The second attempt uses EVALSHA. The NOSCRIPT reply from n1 arrives after the release.
+TEST(Release, AcquireIsNotResentAfterRelease) {
+  LockFixture fixture(3);
   UsePlan plan = plan_of(60ms);
   plan.start = 500ms;
   plan.options.wait = 10s;
   plan.options.retry = 1s;
   plan.options.retry_jitter = 0.0;
   plan.warm = true;
-  lab.occupy(kN2);
-  lab.occupy(kN3);
-  lab.play(lab.a, plan);
-  lab.at(1s, [&] {
-    lab.world.server(kN2).flush();
-    lab.world.server(kN3).flush();
-    lab.world.partition(kA, kN1, Direction::to_client, CutMode::hold);
+  fixture.occupy(kN2);
+  fixture.occupy(kN3);
+  fixture.start_client(fixture.a, plan);
+  fixture.at(1s, [&] {
+    fixture.world.server(kN2).flush();
+    fixture.world.server(kN3).flush();
+    fixture.world.partition(kA, kN1, Direction::to_client, PartitionMode::hold);
   });
-  lab.at(1600ms, [&] { lab.world.heal(kA, kN1); });
-  lab.run(3s);
-  ASSERT_TRUE(lab.a.use().ok());
-  EXPECT_EQ(lab.a.use().released, ReleaseOutcome::released);
-  EXPECT_LT(lab.a.use().released_at, 1600ms);
-  EXPECT_EQ(lab.nodes_holding(lab.a.all(Kind::acquired).at(0).token), 0u);
+  fixture.at(1600ms, [&] { fixture.world.heal(kA, kN1); });
+  fixture.run(3s);
+  ASSERT_TRUE(fixture.a.use().ok());
+  EXPECT_EQ(fixture.a.use().released, ReleaseOutcome::released);
+  EXPECT_LT(fixture.a.use().released_at, 1600ms);
+  EXPECT_EQ(fixture.nodes_holding(fixture.a.all(Kind::acquired).at(0).token), 0u);
 }
 
 TEST(Release, IsExecutedLaterWhenItsConnectionComesBack) {
-  LockLab lab(1);
-  lab.play(lab.a, plan_of(2s));
-  lab.at(1s, [&] { lab.world.partition(kA, kN1, Direction::both, CutMode::hold); });
-  lab.at(4s, [&] { lab.world.heal(kA, kN1); });
-  lab.run(5s);
-  EXPECT_EQ(lab.executed_count("release", kA), 1u);
-  EXPECT_EQ(lab.nodes_holding(lab.a.all(Kind::acquired).at(0).token), 0u);
+  LockFixture fixture(1);
+  fixture.start_client(fixture.a, plan_of(2s));
+  fixture.at(1s, [&] { fixture.world.partition(kA, kN1, Direction::both, PartitionMode::hold); });
+  fixture.at(4s, [&] { fixture.world.heal(kA, kN1); });
+  fixture.run(5s);
+  EXPECT_EQ(fixture.executed_count("release", kA), 1u);
+  EXPECT_EQ(fixture.nodes_holding(fixture.a.all(Kind::acquired).at(0).token), 0u);
 }
 
-TEST(Release, AZeroOnARetryIsUnknownBecauseTheFirstTryMayHaveDeletedTheKey) {
-  LockLab lab(1);
-  lab.play(lab.a, plan_of(2s));
-  lab.at(1s, [&] { lab.world.drop_replies(kA, kN1, 1, true); });
-  lab.run();
-  // The lost reply is that to EVALSHA or, where the script was unknown, to its first sending.
-  EXPECT_GE(lab.executed_count("release", kA), 1u);
-  EXPECT_NE(lab.a.use().released, ReleaseOutcome::not_owner);
-  EXPECT_NE(lab.a.use().released, ReleaseOutcome::already_expired);
+TEST(Release, MissingKeyOnRetryIsAmbiguous) {
+  LockFixture fixture(1);
+  fixture.start_client(fixture.a, plan_of(2s));
+  fixture.at(1s, [&] { fixture.world.drop_replies(kA, kN1, 1, true); });
+  fixture.run();
+  // The request whose reply was lost may already have deleted the key.
+  EXPECT_GE(fixture.executed_count("release", kA), 1u);
+  EXPECT_NE(fixture.a.use().released, ReleaseOutcome::not_owner);
+  EXPECT_NE(fixture.a.use().released, ReleaseOutcome::already_expired);
 }
 
-// The first try, whose answer is lost, frees the lock at 2 s, and the second, at 2.125 s, finds the
-// next owner.
-TEST(Release, ARivalsKeyOnARetryIsUnknownToo) {
-  LockLab lab(1);
-  lab.play(lab.a, plan_of(2s));
-  lab.at(1s, [&] { lab.world.drop_replies(kA, kN1, 1, true); });
-  lab.at(2050ms, [&] { lab.occupy(kN1); });
-  lab.run();
-  EXPECT_EQ(lab.executed_count("release", kA), 2u);
-  EXPECT_EQ(lab.a.use().released, ReleaseOutcome::unknown);
-  EXPECT_LT(lab.a.use().released_at, 2200ms);  // by the second answer, not by the deadline
-  EXPECT_TRUE(lab.holds(kN1, "somebody-else:1"));
+// The first request deletes the key at 2 s, but its reply is lost. The retry at 2.125 s finds the
+// next owner's key.
+TEST(Release, ForeignKeyOnRetryIsUnknown) {
+  LockFixture fixture(1);
+  fixture.start_client(fixture.a, plan_of(2s));
+  fixture.at(1s, [&] { fixture.world.drop_replies(kA, kN1, 1, true); });
+  fixture.at(2050ms, [&] { fixture.occupy(kN1); });
+  fixture.run();
+  EXPECT_EQ(fixture.executed_count("release", kA), 2u);
+  EXPECT_EQ(fixture.a.use().released, ReleaseOutcome::unknown);
+  EXPECT_LT(fixture.a.use().released_at, 2200ms);  // Returned on the reply, before the timeout.
+  EXPECT_TRUE(fixture.holds(kN1, "other-owner:1"));
 }
 
-TEST(Release, AZeroAtTheFirstTryOfALivingLeaseIsNoClaimEither) {
-  LockLab lab(1);
-  lab.play(lab.a, plan_of(2s));
-  lab.at(1s, [&] { lab.world.server(kN1).flush(); });
-  lab.run();
-  EXPECT_EQ(lab.a.use().released, ReleaseOutcome::unknown);
+TEST(Release, MissingKeyDuringValidLeaseIsUnknown) {
+  LockFixture fixture(1);
+  fixture.start_client(fixture.a, plan_of(2s));
+  fixture.at(1s, [&] { fixture.world.server(kN1).flush(); });
+  fixture.run();
+  EXPECT_EQ(fixture.a.use().released, ReleaseOutcome::unknown);
 }
 
 TEST(Release, WaitsForMinHold) {
-  LockLab lab(1);
+  LockFixture fixture(1);
   UsePlan plan = plan_of(1s);
   plan.options.min_hold = 4s;
-  lab.play(lab.a, plan);
-  lab.run();
-  EXPECT_EQ(lab.a.use().released, ReleaseOutcome::released);
-  EXPECT_GE(lab.a.use().released_at, lab.a.use().acquired_at + 4s);
-  EXPECT_LT(lab.a.use().release_called_at, 1100ms);
+  fixture.start_client(fixture.a, plan);
+  fixture.run();
+  EXPECT_EQ(fixture.a.use().released, ReleaseOutcome::released);
+  EXPECT_GE(fixture.a.use().released_at, fixture.a.use().acquired_at + 4s);
+  EXPECT_LT(fixture.a.use().release_called_at, 1100ms);
 }
 
-Task<void> release_twice(Env& env, LockLab& lab, std::vector<ReleaseOutcome>& outcomes) {
-  LockClient locks(env, lab.endpoints(), lab.a);
+Task<void> release_twice(Env& env, LockFixture& fixture, std::vector<ReleaseOutcome>& outcomes) {
+  LockClient locks(env, fixture.endpoints(), fixture.a);
   const std::string key = kLock;
   const LockOptions options;
   const std::stop_token never;
@@ -187,23 +189,23 @@ Task<void> release_twice(Env& env, LockLab& lab, std::vector<ReleaseOutcome>& ou
 }
 
 TEST(Release, IsIdempotent) {
-  LockLab lab(1);
+  LockFixture fixture(1);
   std::vector<ReleaseOutcome> outcomes;
-  lab.world.process(kA).start([&](Env& env) { return release_twice(env, lab, outcomes); });
-  lab.run();
+  fixture.world.process(kA).start([&](Env& env) { return release_twice(env, fixture, outcomes); });
+  fixture.run();
   EXPECT_EQ(outcomes,
             (std::vector<ReleaseOutcome>{ReleaseOutcome::released, ReleaseOutcome::released}));
-  EXPECT_EQ(lab.executed_count("release", kA), 1u);
+  EXPECT_EQ(fixture.executed_count("release", kA), 1u);
 }
 
-TEST(Release, LettingTheLeaseGoSendsNothingAndEndsTheRenewals) {
-  LockLab lab(1);
+TEST(Release, DestroyingLeaseSendsNothingAndStopsRenewals) {
+  LockFixture fixture(1);
   UsePlan plan = plan_of(1s);
   plan.options.watchdog = true;
-  plan.release = false;  // the lease dies with the step
-  lab.play(lab.a, plan);
-  lab.run();
-  EXPECT_EQ(lab.executed.size(), 1u);
+  plan.release = false;  // Destroy the Lease instead.
+  fixture.start_client(fixture.a, plan);
+  fixture.run();
+  EXPECT_EQ(fixture.executed.size(), 1u);
 }
 
 }  // namespace

@@ -1,7 +1,7 @@
-// WAIT for replicas.
+// Tests LockOptions::replicas (WAIT).
 #include <gtest/gtest.h>
 
-#include "tests/lockcore/lock_lab.h"
+#include "tests/lockcore/lock_fixture.h"
 
 namespace holdfast::test {
 namespace {
@@ -15,100 +15,101 @@ UsePlan plan_of(Duration work, int replicas) {
   return plan;
 }
 
-TEST(Replicas, AnAcquireThatTheReplicaConfirmedSucceedsAndIsThere) {
-  LockLab lab(1, 1);
-  lab.play(lab.a, plan_of(20s, 1));
-  lab.run(1s);
-  ASSERT_TRUE(lab.a.use().ok());
-  EXPECT_TRUE(lab.holds(kN2, lab.a.all(Kind::acquired)[0].token));
-  lab.run();
-  EXPECT_EQ(lab.a.use().released, ReleaseOutcome::released);
-  EXPECT_EQ(lab.a.count(Kind::lost), 0u);
-  EXPECT_GE(lab.a.count(Kind::renewed), 6u);
+TEST(Replicas, AcquiredKeyIsOnReplica) {
+  LockFixture fixture(1, 1);
+  fixture.start_client(fixture.a, plan_of(20s, 1));
+  fixture.run(1s);
+  ASSERT_TRUE(fixture.a.use().ok());
+  EXPECT_TRUE(fixture.holds(kN2, fixture.a.all(Kind::acquired)[0].token));
+  fixture.run();
+  EXPECT_EQ(fixture.a.use().released, ReleaseOutcome::released);
+  EXPECT_EQ(fixture.a.count(Kind::lost), 0u);
+  EXPECT_GE(fixture.a.count(Kind::renewed), 6u);
 }
 
-TEST(Replicas, WithoutTheirAnswerTheAcquireFailsAndLeavesNothing) {
-  LockLab lab(1, 1);
-  lab.world.server(kN2).hold_stream(true);
-  lab.play(lab.a, plan_of(20s, 1));
-  lab.run(3s);
-  EXPECT_EQ(lab.a.use().outcome(), AcquireOutcome::no_replica_ack);
-  EXPECT_EQ(lab.a.use().acquired->replicas_acknowledged, 0);
-  EXPECT_LE(lab.a.use().acquired_at, 500ms);
-  EXPECT_EQ(lab.nodes_holding(lab.a.all(Kind::attempt_sent)[0].token), 0u);
-  EXPECT_EQ(lab.a.count(Kind::quorum_counted), 0u);
+TEST(Replicas, MissingAckFailsAndCleansUp) {
+  LockFixture fixture(1, 1);
+  fixture.world.server(kN2).hold_stream(true);
+  fixture.start_client(fixture.a, plan_of(20s, 1));
+  fixture.run(3s);
+  EXPECT_EQ(fixture.a.use().outcome(), AcquireOutcome::no_replica_ack);
+  EXPECT_EQ(fixture.a.use().acquired->replicas_acknowledged, 0);
+  EXPECT_LE(fixture.a.use().acquired_at, 500ms);
+  EXPECT_EQ(fixture.nodes_holding(fixture.a.all(Kind::attempt_sent)[0].token), 0u);
+  EXPECT_EQ(fixture.a.count(Kind::quorum_counted), 0u);
 }
 
-TEST(Replicas, FewerThanAskedForAreNotEnoughAndAreCounted) {
-  LockLab lab(1, 2);
-  lab.world.server(3).hold_stream(true);
-  lab.play(lab.a, plan_of(20s, 2));
-  lab.run(3s);
-  EXPECT_EQ(lab.a.use().outcome(), AcquireOutcome::no_replica_ack);
-  EXPECT_EQ(lab.a.use().acquired->replicas_acknowledged, 1);
-  EXPECT_EQ(lab.a.use().acquired->text, "n1: 1 of 2 replicas confirmed");
+TEST(Replicas, TooFewAcksFailAndAreReported) {
+  LockFixture fixture(1, 2);
+  fixture.world.server(3).hold_stream(true);
+  fixture.start_client(fixture.a, plan_of(20s, 2));
+  fixture.run(3s);
+  EXPECT_EQ(fixture.a.use().outcome(), AcquireOutcome::no_replica_ack);
+  EXPECT_EQ(fixture.a.use().acquired->replicas_acknowledged, 1);
+  EXPECT_EQ(fixture.a.use().acquired->text, "n1: 1 of 2 replicas confirmed");
 
-  LockLab enough(1, 2);
+  LockFixture enough(1, 2);
   enough.world.server(3).hold_stream(true);
-  enough.play(enough.a, plan_of(1s, 1));
+  enough.start_client(enough.a, plan_of(1s, 1));
   enough.run(3s);
   EXPECT_TRUE(enough.a.use().ok());
 }
 
-TEST(Replicas, AnUnconfirmedRenewalDoesNotMoveTheLease) {
-  LockLab lab(1, 1);
+TEST(Replicas, UnacknowledgedRenewalDoesNotExtendLease) {
+  LockFixture fixture(1, 1);
   UsePlan plan = plan_of(20s, 1);
   plan.abort_on_loss = true;
-  lab.play(lab.a, plan);
-  lab.at(1s, [&] { lab.world.server(kN2).hold_stream(true); });
-  lab.run();
-  const auto acquired = lab.a.all(Kind::acquired).at(0);
-  const auto lost = lab.a.all(Kind::lost).at(0);
+  fixture.start_client(fixture.a, plan);
+  fixture.at(1s, [&] { fixture.world.server(kN2).hold_stream(true); });
+  fixture.run();
+  const auto acquired = fixture.a.all(Kind::acquired).at(0);
+  const auto lost = fixture.a.all(Kind::lost).at(0);
   EXPECT_EQ(lost.loss, LossReason::expired);
   EXPECT_EQ(lost.when, acquired.when + acquired.left);
-  EXPECT_GE(lab.executed_count("extend", kA), 2u);  // the master did prolong the key
-  EXPECT_EQ(lab.a.count(Kind::renewed), 0u);
-  EXPECT_GE(lab.a.count(Kind::renewal_failed), 1u);
+  EXPECT_GE(fixture.executed_count("extend", kA), 2u);  // The master did extend the key.
+  EXPECT_EQ(fixture.a.count(Kind::renewed), 0u);
+  EXPECT_GE(fixture.a.count(Kind::renewal_failed), 1u);
 }
 
-TEST(Replicas, RenewalsThatNeedNoConfirmationDo) {
-  LockLab lab(1, 1);
+TEST(Replicas, RenewalNeedsNoAckWithoutConfirmRenewals) {
+  LockFixture fixture(1, 1);
   UsePlan plan = plan_of(20s, 1);
   plan.options.confirm_renewals = false;
-  lab.play(lab.a, plan);
-  lab.at(1s, [&] { lab.world.server(kN2).hold_stream(true); });
-  lab.run();
-  EXPECT_EQ(lab.a.count(Kind::lost), 0u);
-  EXPECT_GE(lab.a.count(Kind::renewed), 6u);
+  fixture.start_client(fixture.a, plan);
+  fixture.at(1s, [&] { fixture.world.server(kN2).hold_stream(true); });
+  fixture.run();
+  EXPECT_EQ(fixture.a.count(Kind::lost), 0u);
+  EXPECT_GE(fixture.a.count(Kind::renewed), 6u);
 }
 
-TEST(Replicas, T2IsReadAfterTheConfirmation) {
-  LockLab lab(1, 1);
-  lab.world.server(kN2).hold_stream(true);
-  lab.at(200ms, [&] { lab.world.server(kN2).hold_stream(false); });
+TEST(Replicas, ValidityIsCheckedAfterWait) {
+  LockFixture fixture(1, 1);
+  fixture.world.server(kN2).hold_stream(true);
+  fixture.at(200ms, [&] { fixture.world.server(kN2).hold_stream(false); });
   UsePlan plan = plan_of(1s, 1);
   plan.options.request_timeout = 1s;
-  lab.play(lab.a, plan);
-  lab.run();
-  ASSERT_TRUE(lab.a.use().ok());
-  EXPECT_GE(lab.a.all(Kind::validity_checked).at(0).when, 200ms);
-  const auto sent = lab.a.all(Kind::attempt_sent).at(0);
-  const auto checked = lab.a.all(Kind::validity_checked).at(0);
-  EXPECT_EQ(checked.when + checked.left, sent.when + 9s - 92ms);  // still from the sending
+  fixture.start_client(fixture.a, plan);
+  fixture.run();
+  ASSERT_TRUE(fixture.a.use().ok());
+  EXPECT_GE(fixture.a.all(Kind::validity_checked).at(0).when, 200ms);
+  const auto sent = fixture.a.all(Kind::attempt_sent).at(0);
+  const auto checked = fixture.a.all(Kind::validity_checked).at(0);
+  // Validity is still measured from the send time.
+  EXPECT_EQ(checked.when + checked.left, sent.when + 9s - 92ms);
 }
 
-// On a lock's own connection the release queues behind a renewal's WAIT. Closing it by then would
-// make the node drop the release.
+// The release queues behind a renewal's WAIT. Closing the connection would make Redis discard it.
 TEST(Replicas, AReleaseThatIsLateBehindAWaitIsStillExecuted) {
-  LockLab lab(1, 1);
-  lab.play(lab.a, plan_of(6200ms, 1));
-  lab.at(5900ms, [&] { lab.world.partition(kA, kN1, Direction::to_server, CutMode::hold); });
-  lab.at(9s, [&] { lab.world.heal(kA, kN1); });
-  lab.run(11s);
-  EXPECT_EQ(lab.a.use().released, ReleaseOutcome::unknown);
-  EXPECT_LE(lab.a.use().released_at, 6750ms);
-  EXPECT_EQ(lab.executed_count("extend", kA), 2u);
-  EXPECT_EQ(lab.nodes_holding(lab.a.all(Kind::acquired)[0].token), 0u);
+  LockFixture fixture(1, 1);
+  fixture.start_client(fixture.a, plan_of(6200ms, 1));
+  fixture.at(5900ms,
+             [&] { fixture.world.partition(kA, kN1, Direction::to_server, PartitionMode::hold); });
+  fixture.at(9s, [&] { fixture.world.heal(kA, kN1); });
+  fixture.run(11s);
+  EXPECT_EQ(fixture.a.use().released, ReleaseOutcome::unknown);
+  EXPECT_LE(fixture.a.use().released_at, 6750ms);
+  EXPECT_EQ(fixture.executed_count("extend", kA), 2u);
+  EXPECT_EQ(fixture.nodes_holding(fixture.a.all(Kind::acquired)[0].token), 0u);
 }
 
 Task<void> count_clients(Env& env, Endpoint node, std::vector<Duration> times,
@@ -127,35 +128,35 @@ Task<void> count_clients(Env& env, Endpoint node, std::vector<Duration> times,
   }
 }
 
-// Each try at a node that hangs leaves a release behind, on a connection of its own.
-TEST(Replicas, TriesAtANodeThatHangsDoNotOpenConnectionsWithoutEnd) {
-  LockLab lab(1, 1);
+// Each failed acquire keeps a connection open for its unanswered release.
+TEST(Replicas, ConnectionsToPausedNodeAreBounded) {
+  LockFixture fixture(1, 1);
   UsePlan plan = plan_of(0s, 1);
   plan.options.ttl = 600s;
   plan.options.request_timeout = 50ms;
   plan.options.retry = 1ms;
   plan.times = 500;
-  lab.play(lab.a, plan);
-  lab.at(1ms, [&] { lab.world.server(kN1).pause(); });
-  lab.at(40s, [&] { lab.world.server(kN1).resume(); });
+  fixture.start_client(fixture.a, plan);
+  fixture.at(1ms, [&] { fixture.world.server(kN1).pause(); });
+  fixture.at(40s, [&] { fixture.world.server(kN1).resume(); });
   std::vector<int> counts;
   const std::vector<Duration> when = {40s + 1ms, 45s};
-  const Endpoint node = lab.endpoints()[0];
-  lab.world.process(kB).start([&](Env& env) { return count_clients(env, node, when, counts); });
-  lab.run(50s);
+  const Endpoint node = fixture.endpoints()[0];
+  fixture.world.process(kB).start([&](Env& env) { return count_clients(env, node, when, counts); });
+  fixture.run(50s);
   ASSERT_EQ(counts.size(), 2u);
   EXPECT_GT(counts[0], 20);
   EXPECT_LT(counts[0], 80);
-  EXPECT_LT(counts[1], 20);  // long before the keys would have ended
+  EXPECT_LT(counts[1], 20);  // The connections close soon after the node resumes.
 }
 
 TEST(Replicas, AShortCleanupBudgetDoesNotKeepTheOwnerFromReleasing) {
-  LockLab lab(1, 1);
+  LockFixture fixture(1, 1);
   UsePlan plan = plan_of(1s, 0);
   plan.options.cleanup_budget = 1us;
-  lab.play(lab.a, plan);
-  lab.run();
-  EXPECT_EQ(lab.a.use().released, ReleaseOutcome::released);
+  fixture.start_client(fixture.a, plan);
+  fixture.run();
+  EXPECT_EQ(fixture.a.use().released, ReleaseOutcome::released);
 }
 
 }  // namespace

@@ -23,7 +23,7 @@ Task<void> spawn_and_note(Env& env, std::vector<int>& notes) {
   co_return;
 }
 
-Task<void> note_lane(ManualEnv& env, std::vector<ThreadRole>& threads) {
+Task<void> note_thread(ManualEnv& env, std::vector<ThreadRole>& threads) {
   threads.push_back(env.thread());
   const Instant until = env.now() + milliseconds(1);
   co_await Sleep(env, until);
@@ -38,7 +38,7 @@ Task<void> sleep_for_ever(Env& env, std::shared_ptr<int> held) {
   }
 }
 
-TEST(Scope, StartsARootAsAnEventOfItsOwn) {
+TEST(Scope, StartsTaskAfterSpawnerSuspends) {
   ManualEnv env;
   std::vector<int> notes;
   env.spawn(spawn_and_note(env, notes), ThreadRole::caller);
@@ -57,11 +57,11 @@ TEST(Scope, FreesARootThatHasReturned) {
   EXPECT_EQ(notes, (std::vector<int>{0, 1, 2}));
 }
 
-TEST(Scope, RunsARootInItsLaneWhoeverSpawnedIt) {
+TEST(Scope, RunsTaskOnRequestedThread) {
   ManualEnv env;
   std::vector<ThreadRole> threads;
   env.run_in(ThreadRole::caller);
-  env.spawn(note_lane(env, threads), ThreadRole::watchdog);
+  env.spawn(note_thread(env, threads), ThreadRole::watchdog);
   env.run_until(test::at(milliseconds(2)));
   EXPECT_EQ(threads, (std::vector<ThreadRole>{ThreadRole::watchdog, ThreadRole::watchdog}));
 }

@@ -1,9 +1,9 @@
 #include "lockcore/src/redis/scripts.h"
 
 #include <gtest/gtest.h>
+#include <sha1.h>
 
 #include "tests/lockcore/manual_env.h"
-#include "tests/lockcore/sha1.h"
 
 namespace holdfast {
 namespace {
@@ -12,20 +12,19 @@ using test::ManualClient;
 using test::ManualEnv;
 using test::Running;
 
-TEST(Sha1, AgreesWithTheExamplesOfItsStandard) {
-  EXPECT_EQ(test::sha1_hex("abc"), "a9993e364706816aba3e25717850c26c9cd0d89d");
-  EXPECT_EQ(test::sha1_hex("abcdbcdecdefdefgefghfghighijhijkijkljklmklmnlmnomnopnopq"),
-            "84983e441c3bd26ebaae4aa1f95129e5e54670f1");
+std::string script_digest(std::string_view source) {
+  char hex[SHA1_DIGEST_STRING_LENGTH];
+  return SHA1Data(reinterpret_cast<const std::uint8_t*>(source.data()), source.size(), hex);
 }
 
 TEST(Scripts, CarryTheSha1OfTheirSource) {
   for (const Script* script : {&kAcquireScript, &kExtendScript, &kReleaseScript,
-                               &kPublishingReleaseScript, &kRaiseScript, &kAcquireAllScript}) {
-    EXPECT_EQ(script->sha1, test::sha1_hex(script->source)) << script->source;
+                               &kPublishingReleaseScript, &kRaiseFenceScript, &kAcquireAllScript}) {
+    EXPECT_EQ(script->sha1, script_digest(script->source)) << script->source;
   }
 }
 
-TEST(Scripts, AreSentWithTheKeysAndArgumentsThatThereAre) {
+TEST(Scripts, OmitEmptyKeysAndArguments) {
   const ScriptCall call = {&kReleaseScript, {"k"}, {"token"}};
   EXPECT_EQ(as_evalsha(call), Command({"EVALSHA", kReleaseScript.sha1, "1", "k", "token"}));
   EXPECT_EQ(as_eval(call), Command({"EVAL", kReleaseScript.source, "1", "k", "token"}));
@@ -43,9 +42,10 @@ TEST(FenceKey, StaysInTheHashSlotOfItsLock) {
 
 class Eval : public testing::Test {
  protected:
-  Running<Written> start(Replication replication, const Sender& sender) {
-    Running<Written> running(env_, eval(client_, call_, replication,
-                                        test::at(std::chrono::seconds(1)), LateReply(), sender));
+  Running<WriteResult> start(Replication replication, const ResendGuard& sender) {
+    Running<WriteResult> running(
+        env_,
+        eval(client_, call_, replication, test::at(std::chrono::seconds(1)), LateReply(), sender));
     env_.settle();
     return running;
   }
@@ -55,8 +55,8 @@ class Eval : public testing::Test {
   const Reply no_script_ = Reply::error("NOSCRIPT No matching script. Please use EVAL.");
 };
 
-TEST_F(Eval, SendsTheSha1AndNothingElseWhenTheNodeKnowsIt) {
-  auto running = start({}, kUntilTheDeadline);
+TEST_F(Eval, SendsOnlyEvalshaForCachedScript) {
+  auto running = start({}, kAlwaysResend);
   client_.answer(Reply::number(1));
   ASSERT_TRUE(running.done());
   EXPECT_TRUE(running.value().result.reply.is_integer(1));
@@ -64,8 +64,8 @@ TEST_F(Eval, SendsTheSha1AndNothingElseWhenTheNodeKnowsIt) {
   EXPECT_EQ(client_.sent[0], as_evalsha(call_));
 }
 
-TEST_F(Eval, FallsBackToTheSourceWhenTheNodeDoesNotKnowIt) {
-  auto running = start({}, kUntilTheDeadline);
+TEST_F(Eval, FallsBackToEvalOnNoscript) {
+  auto running = start({}, kAlwaysResend);
   client_.answer(no_script_);
   ASSERT_FALSE(running.done());
   ASSERT_EQ(client_.sent.size(), 2u);
@@ -75,8 +75,8 @@ TEST_F(Eval, FallsBackToTheSourceWhenTheNodeDoesNotKnowIt) {
   EXPECT_TRUE(running.value().result.reply.is_integer(1));
 }
 
-TEST_F(Eval, DoesNotFallBackBehindItsOwnRelease) {
-  struct Cancelled final : Sender {
+TEST_F(Eval, DoesNotResendAbandonedCall) {
+  struct Cancelled final : ResendGuard {
     bool may_send() const override { return false; }
   } cancelled;
   auto running = start({}, cancelled);
@@ -87,17 +87,17 @@ TEST_F(Eval, DoesNotFallBackBehindItsOwnRelease) {
 }
 
 TEST_F(Eval, DoesNotFallBackOnAnyOtherError) {
-  auto running = start({}, kUntilTheDeadline);
+  auto running = start({}, kAlwaysResend);
   client_.answer(Reply::error("LOADING Redis is loading the dataset in memory"));
   ASSERT_TRUE(running.done());
   EXPECT_EQ(client_.sent.size(), 1u);
 }
 
-TEST_F(Eval, SendsWaitRightBehindTheWriteAndCountsItsAnswer) {
+TEST_F(Eval, PipelinesWaitAndReturnsAckCount) {
   Replication replication;
   replication.replicas = 2;
   replication.timeout_ms = 125;
-  auto running = start(replication, kUntilTheDeadline);
+  auto running = start(replication, kAlwaysResend);
   ASSERT_EQ(client_.sent.size(), 2u);
   EXPECT_EQ(client_.sent[1], Command({"WAIT", "2", "125"}));
   client_.answer({classify(Reply::number(1)), classify(Reply::number(2))});
@@ -108,7 +108,7 @@ TEST_F(Eval, SendsWaitRightBehindTheWriteAndCountsItsAnswer) {
 TEST_F(Eval, CountsNoAcknowledgementWhenWaitFailed) {
   Replication replication;
   replication.replicas = 1;
-  auto running = start(replication, kUntilTheDeadline);
+  auto running = start(replication, kAlwaysResend);
   client_.answer({classify(Reply::number(1)),
                   classify(Reply::error("ERR WAIT cannot be used with replica instances."))});
   ASSERT_TRUE(running.done());

@@ -15,16 +15,16 @@ using test::ManualEnv;
 using test::milliseconds;
 
 struct Woken {
-  std::string who;
+  std::string name;
   bool notified;
   Instant when;
   ThreadRole thread;
 };
 
-Task<void> wait(ManualEnv& env, Signal& signal, std::string who, Instant until,
+Task<void> wait(ManualEnv& env, Signal& signal, std::string name, Instant until,
                 std::vector<Woken>& woken) {
   const bool notified = co_await Wait(signal, until);
-  woken.push_back({who, notified, env.now(), env.thread()});
+  woken.push_back({name, notified, env.now(), env.thread()});
 }
 
 TEST(Signal, WakesAllWaitersAtTheInstantOfNotify) {
@@ -35,7 +35,7 @@ TEST(Signal, WakesAllWaitersAtTheInstantOfNotify) {
   env.spawn(wait(env, signal, "b", at(milliseconds(100)), woken), ThreadRole::caller);
   env.run_until(at(milliseconds(10)));
   signal.notify();
-  EXPECT_TRUE(woken.empty());  // never from inside
+  EXPECT_TRUE(woken.empty());  // notify() does not resume waiters synchronously.
   env.settle();
   ASSERT_EQ(woken.size(), 2u);
   for (const auto& one : woken) {
@@ -45,7 +45,7 @@ TEST(Signal, WakesAllWaitersAtTheInstantOfNotify) {
   EXPECT_EQ(env.pending_timers(), 0u);
 }
 
-TEST(Signal, LetsAWaiterGoAtItsDeadline) {
+TEST(Signal, WaitTimesOutAtDeadline) {
   ManualEnv env;
   Signal signal(env);
   std::vector<Woken> woken;
@@ -54,11 +54,11 @@ TEST(Signal, LetsAWaiterGoAtItsDeadline) {
   ASSERT_EQ(woken.size(), 1u);
   EXPECT_FALSE(woken[0].notified);
   EXPECT_EQ(woken[0].when, at(milliseconds(5)));
-  signal.notify();  // nobody is there any more
+  signal.notify();  // No waiters remain.
   EXPECT_EQ(env.pending_timers(), 0u);
 }
 
-TEST(Signal, WakesAWaiterInItsOwnLane) {
+TEST(Signal, WaiterResumesOnItsOwnThread) {
   ManualEnv env;
   Signal signal(env);
   std::vector<Woken> woken;
@@ -75,8 +75,8 @@ TEST(Signal, ForgetsAWaiterThatIsDestroyed) {
   ManualEnv env;
   Signal signal(env);
   std::vector<Woken> woken;
-  for (const char* who : {"a", "b", "c"}) {
-    env.spawn(wait(env, signal, who, at(milliseconds(100)), woken), ThreadRole::caller);
+  for (const char* name : {"a", "b", "c"}) {
+    env.spawn(wait(env, signal, name, at(milliseconds(100)), woken), ThreadRole::caller);
   }
   env.settle();
   env.scope().clear();

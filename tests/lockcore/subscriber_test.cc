@@ -1,4 +1,4 @@
-// A node's subscriptions, on a connection that the test plays.
+// Tests Subscriber with a manually driven connection.
 #include "lockcore/src/redis/subscriber.h"
 
 #include <gtest/gtest.h>
@@ -15,7 +15,7 @@ class Subscriptions : public testing::Test {
     const Reply message = Reply::array({Reply::bulk(kind), Reply::bulk(channel), Reply::bulk("")});
     connection_->listener->pushed(message);
   }
-  std::vector<Command> told() { return std::exchange(connection_->told, {}); }
+  std::vector<Command> pubsub_sent() { return std::exchange(connection_->pubsub_sent, {}); }
 
   ManualEnv env_;
   Signal changed_{env_};
@@ -23,64 +23,64 @@ class Subscriptions : public testing::Test {
   std::shared_ptr<Subscriber> node_ = std::make_shared<Subscriber>(connection_);
 };
 
-using Told = std::vector<Command>;
+using Commands = std::vector<Command>;
 
-TEST_F(Subscriptions, OfOneChannelShareOneOfTheNodes) {
+TEST_F(Subscriptions, ShareOneSubscribePerChannel) {
   Subscription first = listen("c");
   Subscription second = listen("c");
   Subscription other = listen("d");
-  EXPECT_EQ(told(), (Told{{"SUBSCRIBE", "c"}, {"SUBSCRIBE", "d"}}));
+  EXPECT_EQ(pubsub_sent(), (Commands{{"SUBSCRIBE", "c"}, {"SUBSCRIBE", "d"}}));
   first.end();
   first.end();
-  EXPECT_EQ(told(), Told{});
+  EXPECT_EQ(pubsub_sent(), Commands{});
   second.end();
-  EXPECT_EQ(told(), (Told{{"UNSUBSCRIBE", "c"}}));
+  EXPECT_EQ(pubsub_sent(), (Commands{{"UNSUBSCRIBE", "c"}}));
 }
 
-TEST_F(Subscriptions, HearMessagesOfTheirChannel) {
+TEST_F(Subscriptions, ReceiveOnlyTheirOwnChannel) {
   Subscription one = listen("c");
   Subscription other = listen("d");
   push("message", "c");
-  EXPECT_TRUE(one.heard());
-  EXPECT_FALSE(other.heard());
-  one.forget();
+  EXPECT_TRUE(one.notified());
+  EXPECT_FALSE(other.notified());
+  one.clear();
   push("unsubscribe", "c");
-  push("message", "nobody's");
+  push("message", "unused");
   connection_->listener->pushed(Reply::error("NOPERM no"));
-  EXPECT_FALSE(one.heard());
+  EXPECT_FALSE(one.notified());
 }
 
-TEST_F(Subscriptions, HearThatTheyBegin) {
+TEST_F(Subscriptions, AreNotifiedByConfirmation) {
   Subscription one = listen("c");
-  EXPECT_FALSE(one.heard());
+  EXPECT_FALSE(one.notified());
   push("subscribe", "c");
-  EXPECT_TRUE(one.heard());
+  EXPECT_TRUE(one.notified());
   Subscription late = listen("c");
-  EXPECT_TRUE(late.heard());
+  EXPECT_TRUE(late.notified());
 }
 
-TEST_F(Subscriptions, BeginAnewOnEachConnection) {
+TEST_F(Subscriptions, ResubscribeAfterReconnect) {
   Subscription one = listen("c");
   push("subscribe", "c");
-  told();
-  one.forget();
+  pubsub_sent();
+  one.clear();
   EXPECT_TRUE(connection_->listener->disconnected());
   Subscription late = listen("c");
-  EXPECT_FALSE(late.heard());
+  EXPECT_FALSE(late.notified());
   connection_->listener->connected();
-  EXPECT_EQ(told(), (Told{{"SUBSCRIBE", "c"}}));
-  EXPECT_FALSE(one.heard());
+  EXPECT_EQ(pubsub_sent(), (Commands{{"SUBSCRIBE", "c"}}));
+  EXPECT_FALSE(one.notified());
   push("subscribe", "c");
-  EXPECT_TRUE(one.heard());
-  EXPECT_TRUE(late.heard());
+  EXPECT_TRUE(one.notified());
+  EXPECT_TRUE(late.notified());
 }
 
-TEST_F(Subscriptions, NeedNoConnectionWhenThereAreNone) {
+TEST_F(Subscriptions, DoNotReconnectWhenUnused) {
   {
     const Subscription dropped = listen("c");
-    told();
+    pubsub_sent();
   }
-  EXPECT_EQ(told(), Told{});  // a dying process sends nothing
+  EXPECT_EQ(pubsub_sent(), Commands{});  // The destructor must not send anything.
   EXPECT_FALSE(connection_->listener->disconnected());
 }
 

@@ -13,12 +13,12 @@ using test::ManualEnv;
 using test::milliseconds;
 using test::Running;
 
-// Counts its own lives.
-struct Guest {
-  explicit Guest(int& alive) : alive_(&alive) { ++*alive_; }
-  Guest(const Guest& other) : alive_(other.alive_) { ++*alive_; }
-  Guest& operator=(const Guest&) = delete;
-  ~Guest() { --*alive_; }
+// Counts its live instances.
+struct InstanceCounter {
+  explicit InstanceCounter(int& alive) : alive_(&alive) { ++*alive_; }
+  InstanceCounter(const InstanceCounter& other) : alive_(other.alive_) { ++*alive_; }
+  InstanceCounter& operator=(const InstanceCounter&) = delete;
+  ~InstanceCounter() { --*alive_; }
   int* alive_;
 };
 
@@ -39,14 +39,14 @@ Task<int> deep(int depth) {
   co_return below + 1;
 }
 
-Task<int> sleeper(Env& env, Guest guest) {
+Task<int> sleeper(Env& env, InstanceCounter counter) {
   const Instant until = env.now() + milliseconds(5);
   co_await Sleep(env, until);
-  co_return *guest.alive_;
+  co_return *counter.alive_;
 }
 
-Task<int> parent(Env& env, Guest guest) {
-  const int alive = co_await sleeper(env, guest);
+Task<int> parent(Env& env, InstanceCounter counter) {
+  const int alive = co_await sleeper(env, counter);
   co_return alive;
 }
 
@@ -54,7 +54,7 @@ TEST(Task, IsLazy) {
   int alive = 0;
   {
     ManualEnv env;
-    const Task<int> task = sleeper(env, Guest(alive));
+    const Task<int> task = sleeper(env, InstanceCounter(alive));
     EXPECT_EQ(alive, 1);
     EXPECT_EQ(env.pending_timers(), 0u);
   }
@@ -68,7 +68,7 @@ TEST(Task, ReturnsTheValueOfItsChild) {
   EXPECT_EQ(running.value(), 5050);
 }
 
-TEST(Task, UsesNoStackForDepthOrLength) {
+TEST(Task, DoesNotOverflowStack) {
   ManualEnv env;
   Running<int> long_one(env, sum_to(50'000));
   Running<int> deep_one(env, deep(5'000));
@@ -80,7 +80,7 @@ TEST(Task, UsesNoStackForDepthOrLength) {
 TEST(Task, FreesItsFrameWhenItIsDone) {
   int alive = 0;
   ManualEnv env;
-  Running<int> running(env, parent(env, Guest(alive)));
+  Running<int> running(env, parent(env, InstanceCounter(alive)));
   env.run_until(test::at(milliseconds(4)));
   EXPECT_GT(alive, 0);
   EXPECT_FALSE(running.done());
@@ -90,10 +90,10 @@ TEST(Task, FreesItsFrameWhenItIsDone) {
   EXPECT_EQ(env.scope().size(), 0u);
 }
 
-TEST(Task, DestroyingASuspendedOneRunsDestructorsAndNothingElse) {
+TEST(Task, DestructionRunsOnlyDestructors) {
   int alive = 0;
   ManualEnv env;
-  Running<int> running(env, parent(env, Guest(alive)));
+  Running<int> running(env, parent(env, InstanceCounter(alive)));
   env.settle();
   EXPECT_EQ(env.pending_timers(), 1u);
   env.scope().clear();
@@ -108,7 +108,7 @@ Task<CallResult> ping(RedisClient& client) {
   co_return co_await Call(client, std::move(command), Instant());
 }
 
-TEST(Task, DestroyingOneThatWaitsForAReplyAbandonsTheCall) {
+TEST(Task, DestructionAbandonsPendingCall) {
   ManualEnv env;
   test::ManualClient client;
   Running<CallResult> running(env, ping(client));
@@ -122,8 +122,8 @@ TEST(Task, DestroyingOneThatWaitsForAReplyAbandonsTheCall) {
 TEST(Task, MovesWithoutRunning) {
   int alive = 0;
   ManualEnv env;
-  Task<int> one = parent(env, Guest(alive));
-  Task<int> other = parent(env, Guest(alive));
+  Task<int> one = parent(env, InstanceCounter(alive));
+  Task<int> other = parent(env, InstanceCounter(alive));
   EXPECT_EQ(alive, 2);
   one = std::move(other);
   EXPECT_EQ(alive, 1);

@@ -10,7 +10,7 @@ namespace {
 
 Instant at(int value) { return Instant(Duration(value)); }
 
-TEST(Validity, IsNeverBeforeAQuorumHasConfirmed) {
+TEST(Validity, RequiresQuorumOfConfirmations) {
   Validity validity(5, 3);
   EXPECT_EQ(validity.valid_until(), Validity::kNever);
   validity.confirm(0, at(10));
@@ -20,7 +20,7 @@ TEST(Validity, IsNeverBeforeAQuorumHasConfirmed) {
   EXPECT_EQ(validity.valid_until(), at(10));
 }
 
-TEST(Validity, IsTheOnlyConfirmationOfASingleInstance) {
+TEST(Validity, FollowsSingleInstance) {
   Validity validity(1, 1);
   validity.confirm(0, at(10));
   EXPECT_EQ(validity.valid_until(), at(10));
@@ -56,8 +56,8 @@ TEST(Validity, ForgetsWhatANodeNoLongerHolds) {
   EXPECT_EQ(validity.valid_until(), Validity::kNever);
 }
 
-// Small space, exhaustively: the quorum-th largest by definition, counting.
-TEST(Validity, AtLeastAQuorumReachesItAndFewerReachAnythingLater) {
+// Checks all combinations of four values on up to five nodes.
+TEST(Validity, IsLatestTimeConfirmedByQuorum) {
   for (std::size_t nodes = 1; nodes <= 5; ++nodes) {
     const std::size_t quorum = nodes / 2 + 1;
     int combinations = 1;

@@ -1,7 +1,7 @@
-// Who may vote, as locks meet it.
+// Tests how restarted, duplicate and replica nodes affect a quorum.
 #include <gtest/gtest.h>
 
-#include "tests/lockcore/lock_lab.h"
+#include "tests/lockcore/lock_fixture.h"
 
 namespace holdfast::test {
 namespace {
@@ -12,154 +12,154 @@ UsePlan voter_plan(bool watchdog, Duration start, Duration work) {
   plan.options.watchdog = watchdog;
   plan.options.request_timeout = 250ms;
   plan.options.retry = 100ms;
-  plan.options.wake = Wake::poll;  // nobody is told of A's release before it is occupied
+  plan.options.wake = Wake::poll;  // Keeps release notifications out of the timing.
   plan.start = start;
   plan.work = work;
   return plan;
 }
 
-void restart_empty(LockLab& lab, history::NodeId node) {
-  lab.world.server(node).crash(sim::CrashKind::kill);
-  lab.world.server(node).restart(sim::Persistence::none);
+void restart_empty(LockFixture& fixture, history::NodeId node) {
+  fixture.world.server(node).crash(sim::CrashKind::kill);
+  fixture.world.server(node).restart(sim::Persistence::none);
 }
 
-// A holds n1-n3 of five. n3 restarts empty at 2 s. B comes at 3 s and can have n3, n4 and n5.
-void amnesia(LockLab& lab, UsePlan of_b, Duration restart = 2s) {
+// A holds n1-n3 of five nodes, and n3 restarts without data. B can then set n3, n4 and n5.
+void restart_under_lease(LockFixture& fixture, UsePlan of_b, Duration restart = 2s) {
   for (history::NodeId node : {kN4, kN5}) {
-    lab.world.partition(kA, node, Direction::both, CutMode::refuse);
+    fixture.world.partition(kA, node, Direction::both, PartitionMode::refuse);
   }
   UsePlan of_a = voter_plan(true, 0s, 100s);
-  lab.play(lab.a, of_a);
-  lab.at(restart, [&lab] { restart_empty(lab, kN3); });
-  // n1 and n2 stay out of B's reach when A notices and gives them back: B needs n3's vote.
-  lab.at(2999ms, [&lab] {
-    lab.occupy(1);
-    lab.occupy(2);
+  fixture.start_client(fixture.a, of_a);
+  fixture.at(restart, [&fixture] { restart_empty(fixture, kN3); });
+  // Keep n1 and n2 taken even if A releases them, so that B needs the vote of n3.
+  fixture.at(2999ms, [&fixture] {
+    fixture.occupy(1);
+    fixture.occupy(2);
   });
-  lab.play(lab.b, of_b);
+  fixture.start_client(fixture.b, of_b);
 }
 
-TEST(Voters, AYoungNodeHasNoVote) {
-  LockLab lab(5);
-  amnesia(lab, voter_plan(false, 3s, 1s));
-  lab.run(5s);
-  ASSERT_TRUE(lab.b.use().acquired);
-  EXPECT_NE(lab.b.use().outcome(), AcquireOutcome::acquired);
-  EXPECT_NE(lab.b.use().acquired->text.find("n3: is up for "), std::string::npos)
-      << lab.b.use().acquired->text;
+TEST(Voters, RestartedNodeCannotVote) {
+  LockFixture fixture(5);
+  restart_under_lease(fixture, voter_plan(false, 3s, 1s));
+  fixture.run(5s);
+  ASSERT_TRUE(fixture.b.use().acquired);
+  EXPECT_NE(fixture.b.use().outcome(), AcquireOutcome::acquired);
+  EXPECT_NE(fixture.b.use().acquired->text.find("n3: has been up for "), std::string::npos)
+      << fixture.b.use().acquired->text;
 }
 
-TEST(Voters, ItHasOneWhenNoLeaseFromBeforeItsStartCanLast) {
-  LockLab lab(5);
+TEST(Voters, RestartedNodeVotesAfterLongestLease) {
+  LockFixture fixture(5);
   UsePlan plan = voter_plan(false, 3s, 1s);
   plan.options.wait = 60s;
-  amnesia(lab, plan);
-  lab.run(60s);
-  ASSERT_TRUE(lab.b.use().ok());
-  EXPECT_GT(lab.b.use().acquired_at, 12s);
-  EXPECT_LT(lab.b.use().acquired_at, 13500ms);  // the uptime is in whole seconds
-  // A has found out by its renewals that it had two nodes left.
-  ASSERT_EQ(lab.a.count(Kind::lost), 1u);
-  EXPECT_LT(lab.a.all(Kind::lost)[0].when, 3500ms);
+  restart_under_lease(fixture, plan);
+  fixture.run(60s);
+  ASSERT_TRUE(fixture.b.use().ok());
+  EXPECT_GT(fixture.b.use().acquired_at, 12s);
+  EXPECT_LT(fixture.b.use().acquired_at, 13500ms);  // Uptime has a resolution of one second.
+  // A's renewal detects that it has lost the quorum.
+  ASSERT_EQ(fixture.a.count(Kind::lost), 1u);
+  EXPECT_LT(fixture.a.all(Kind::lost)[0].when, 3500ms);
 }
 
-// Redis counts the seconds that its clock has begun: 100 ms after this start it says that it is up
-// for one. A lease that was given just before would not be over when it says ten.
-TEST(Voters, OneThatStartsAtTheEndOfASecondIsNoOlderForThat) {
-  LockLab lab(5);
+// Redis subtracts whole-second timestamps, so 100 ms after this restart it reports 1 s of uptime.
+TEST(Voters, AllowsForUptimeRounding) {
+  LockFixture fixture(5);
   UsePlan plan = voter_plan(false, 3s, 1s);
   plan.options.wait = 60s;
-  amnesia(lab, plan, 2900ms);
-  lab.run(60s);
-  ASSERT_TRUE(lab.b.use().ok());
-  EXPECT_GT(lab.b.use().acquired_at, 12900ms);
+  restart_under_lease(fixture, plan, 2900ms);
+  fixture.run(60s);
+  ASSERT_TRUE(fixture.b.use().ok());
+  EXPECT_GT(fixture.b.use().acquired_at, 12900ms);
 }
 
-TEST(Voters, LongerLeasesOfOthersAreWaitedForWhenNamed) {
-  LockLab lab(5);
+TEST(Voters, LongestTtlExtendsExclusion) {
+  LockFixture fixture(5);
   UsePlan plan = voter_plan(false, 3s, 1s);
   plan.options.wait = 60s;
   plan.options.longest_ttl = 20s;
-  amnesia(lab, plan);
-  lab.run(60s);
-  ASSERT_TRUE(lab.b.use().ok());
-  EXPECT_GT(lab.b.use().acquired_at, 22s);
+  restart_under_lease(fixture, plan);
+  fixture.run(60s);
+  ASSERT_TRUE(fixture.b.use().ok());
+  EXPECT_GT(fixture.b.use().acquired_at, 22s);
 }
 
 TEST(Voters, DurableNodesCountAtOnce) {
-  LockLab lab(5);
+  LockFixture fixture(5);
   UsePlan plan = voter_plan(false, 3s, 1s);
   plan.options.durable_nodes = true;
-  amnesia(lab, plan);
-  lab.run(5s);
-  EXPECT_TRUE(lab.b.use().ok());  // and it is wrong to call these nodes durable
+  restart_under_lease(fixture, plan);
+  fixture.run(5s);
+  EXPECT_TRUE(fixture.b.use().ok());  // Unsafe here, because the nodes are not really durable.
 }
 
-TEST(Voters, ASingleInstanceIsAskedForItsAgeOnlyWhenWanted) {
+TEST(Voters, SingleInstanceUptimeCheckIsOptIn) {
   for (const bool wanted : {false, true}) {
-    LockLab lab(1);
-    lab.at(1s, [&lab] { restart_empty(lab, kN1); });
+    LockFixture fixture(1);
+    fixture.at(1s, [&fixture] { restart_empty(fixture, kN1); });
     UsePlan plan = voter_plan(false, 2s, 1s);
     if (wanted) plan.options.durable_nodes = false;
-    lab.play(lab.a, plan);
-    lab.run(5s);
-    ASSERT_TRUE(lab.a.use().acquired);
-    EXPECT_EQ(lab.a.use().outcome(), wanted ? AcquireOutcome::refused : AcquireOutcome::acquired);
+    fixture.start_client(fixture.a, plan);
+    fixture.run(5s);
+    ASSERT_TRUE(fixture.a.use().acquired);
+    EXPECT_EQ(fixture.a.use().outcome(),
+              wanted ? AcquireOutcome::refused : AcquireOutcome::acquired);
   }
 }
 
 TEST(Voters, AServerBehindTwoEndpointsHasOneVote) {
-  // n2's address leads to n1: two servers are left, and n3 is occupied: one vote.
+  // n2's address leads to n1, and n3 is taken, so only one vote is available.
   for (const bool renewal : {false, true}) {
-    LockLab lab(3);
-    const auto same = [&lab] { lab.world.redirect(kN2, kN1); };
+    LockFixture fixture(3);
+    const auto same = [&fixture] { fixture.world.redirect(kN2, kN1); };
     if (!renewal) {
       same();
-      lab.occupy(3);
+      fixture.occupy(3);
     }
     UsePlan plan = voter_plan(true, 1s, 20s);
     plan.options.durable_nodes = true;
-    lab.play(lab.a, plan);
+    fixture.start_client(fixture.a, plan);
     if (renewal) {
-      // n1, n2 and n3 hold it; then n3 loses it and n2's address leads to n1.
-      lab.at(2s, [&] {
+      // After A has acquired all three nodes, pause n3 and point n2's address at n1.
+      fixture.at(2s, [&] {
         same();
-        lab.world.server(3).pause();
+        fixture.world.server(3).pause();
       });
     }
-    lab.run(30s);
+    fixture.run(30s);
     if (renewal) {
-      ASSERT_TRUE(lab.a.use().ok());
-      EXPECT_EQ(lab.a.count(Kind::lost), 1u);
+      ASSERT_TRUE(fixture.a.use().ok());
+      EXPECT_EQ(fixture.a.count(Kind::lost), 1u);
     } else {
-      EXPECT_EQ(lab.a.use().outcome(), AcquireOutcome::refused);
-      const std::string& text = lab.a.use().acquired->text;
+      EXPECT_EQ(fixture.a.use().outcome(), AcquireOutcome::refused);
+      const std::string& text = fixture.a.use().acquired->text;
       EXPECT_NE(text.find("is the same server as n"), std::string::npos) << text;
     }
   }
 }
 
 TEST(Voters, AReplicaHasNoVote) {
-  LockLab lab(3, 1);
-  lab.world.redirect(kN3, kN4);  // n1's replica
-  lab.occupy(2);
-  lab.play(lab.a, voter_plan(false, 1s, 1s));
-  lab.run(5s);
-  EXPECT_EQ(lab.a.use().outcome(), AcquireOutcome::refused) << lab.a.use().acquired->text;
+  LockFixture fixture(3, 1);
+  fixture.world.redirect(kN3, kN4);  // n4 is a replica of n1.
+  fixture.occupy(2);
+  fixture.start_client(fixture.a, voter_plan(false, 1s, 1s));
+  fixture.run(5s);
+  EXPECT_EQ(fixture.a.use().outcome(), AcquireOutcome::refused) << fixture.a.use().acquired->text;
 }
 
-TEST(Voters, ARestartThatAnotherLockMeetsIsLookedAtAtOnce) {
-  // A holds n1-n3 with its renewals at 3.33 s, 6.67 s ... n3 restarts empty right after one. The
-  // client's next lock at 4.0 s meets n3 anew, and the first one is renewed at once.
-  LockLab lab(5);
+TEST(Voters, RestartSeenByAnotherLockTriggersRenewal) {
+  // n3 restarts just after A's renewal at 3.33 s. A second acquire sees the new run_id at 4 s, long
+  // before the next scheduled renewal.
+  LockFixture fixture(5);
   for (history::NodeId node : {kN4, kN5}) {
-    lab.world.partition(kA, node, Direction::both, CutMode::refuse);
+    fixture.world.partition(kA, node, Direction::both, PartitionMode::refuse);
   }
   UsePlan plan = voter_plan(true, 0s, 20s);
-  lab.at(3500ms, [&lab] { restart_empty(lab, kN3); });
-  lab.world.process(kA).start([&](Env& env) {
-    return [](Env& world, LockLab& its, UsePlan with) -> Task<void> {
-      LockClient locks(world, its.endpoints(), its.a);
+  fixture.at(3500ms, [&fixture] { restart_empty(fixture, kN3); });
+  fixture.world.process(kA).start([&](Env& env) {
+    return [](Env& world, LockFixture& setup, UsePlan with) -> Task<void> {
+      LockClient locks(world, setup.endpoints(), setup.a);
       const std::string key = kLock;
       AcquireResult held = co_await locks.acquire(key, with.options, with.stop);
       const Instant then = world.now() + 4s;
@@ -169,23 +169,23 @@ TEST(Voters, ARestartThatAnotherLockMeetsIsLookedAtAtOnce) {
       EXPECT_NE(second.outcome, AcquireOutcome::acquired) << second.text;
       const Instant end = world.now() + 10s;
       co_await Sleep(world, end);
-    }(env, lab, plan);
+    }(env, fixture, plan);
   });
-  lab.run(20s);
-  ASSERT_EQ(lab.a.count(Kind::lost), 1u);
-  EXPECT_EQ(lab.a.all(Kind::lost)[0].loss, LossReason::quorum_lost);
-  EXPECT_LT(lab.a.all(Kind::lost)[0].when, 4100ms);
+  fixture.run(20s);
+  ASSERT_EQ(fixture.a.count(Kind::lost), 1u);
+  EXPECT_EQ(fixture.a.all(Kind::lost)[0].loss, LossReason::quorum_lost);
+  EXPECT_LT(fixture.a.all(Kind::lost)[0].when, 4100ms);
 }
 
-TEST(Voters, WithoutRenewalsTheConfirmationIsTakenBack) {
-  LockLab lab(5);
+TEST(Voters, RestartRevokesVotesWithoutWatchdog) {
+  LockFixture fixture(5);
   UsePlan plan = voter_plan(false, 0s, 20s);
   for (history::NodeId node : {kN3, kN4, kN5}) {
-    lab.at(3500ms, [&lab, node] { restart_empty(lab, node); });
+    fixture.at(3500ms, [&fixture, node] { restart_empty(fixture, node); });
   }
-  lab.world.process(kA).start([&](Env& env) {
-    return [](Env& world, LockLab& its, UsePlan with) -> Task<void> {
-      LockClient locks(world, its.endpoints(), its.a);
+  fixture.world.process(kA).start([&](Env& env) {
+    return [](Env& world, LockFixture& setup, UsePlan with) -> Task<void> {
+      LockClient locks(world, setup.endpoints(), setup.a);
       const std::string key = kLock;
       AcquireResult held = co_await locks.acquire(key, with.options, with.stop);
       EXPECT_TRUE(held.lease->held());
@@ -197,11 +197,11 @@ TEST(Voters, WithoutRenewalsTheConfirmationIsTakenBack) {
       const Instant soon = world.now() + 10ms;
       co_await Sleep(world, soon);
       EXPECT_FALSE(held.lease->held());
-    }(env, lab, plan);
+    }(env, fixture, plan);
   });
-  lab.run(20s);
-  ASSERT_EQ(lab.a.count(Kind::lost), 1u);
-  EXPECT_EQ(lab.a.all(Kind::lost)[0].loss, LossReason::quorum_lost);
+  fixture.run(20s);
+  ASSERT_EQ(fixture.a.count(Kind::lost), 1u);
+  EXPECT_EQ(fixture.a.all(Kind::lost)[0].loss, LossReason::quorum_lost);
 }
 
 }  // namespace

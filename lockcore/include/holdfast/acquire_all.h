@@ -1,8 +1,8 @@
-// acquire_all(): several locks at once, all or none.
+// Acquires several locks, either all of them or none.
 //
-//   std::vector<std::string> keys = {"stock/7", "stock/3"};  // not in the call: see lock.h
+//   std::vector<std::string> keys = {"stock/7", "stock/3"};  // Named for GCC 12; see lock.h.
 //   AcquireAllResult result = co_await acquire_all(client, keys, options, std::stop_token());
-//   if (!result.leases) co_return;  // result.text says why
+//   if (!result.leases) co_return;  // result.text has the reason.
 //   work();
 //   ReleaseOutcome outcome = co_await result.leases->release();
 #pragma once
@@ -16,46 +16,46 @@
 
 namespace holdfast {
 
-// The leases that one acquire_all() has got.
+// The leases returned by one acquire_all() call.
 class LeaseSet {
  public:
   LeaseSet(Env& env, std::vector<std::shared_ptr<Lease>> members)
       : env_(env), env_lifetime_(env.lifetime()), members_(std::move(members)) {}
 
-  // As of Lease, of all of them: held while every one is, valid until the first ends.
+  // The set is held while every member is held, and is valid until the first member expires.
   bool held();
   Instant valid_until() const;
-  // By the order of their keys.
+  // Returns the leases sorted by key.
   const std::vector<std::shared_ptr<Lease>>& members() const noexcept { return members_; }
-  // Releases all at the same time. What is worst of the members' outcomes: unknown, not_owner,
-  // already_expired, released. Returns within what one release may take.
+  // Releases all members concurrently and returns the worst outcome. From worst to best, the order
+  // is unknown, not_owner, already_expired, released.
   Task<ReleaseOutcome> release();
-  // Lease::extend() of all at the same time: true when each was extended.
+  // Extends all members concurrently. Returns true if every member was extended.
   Task<bool> extend();
 
  private:
   Env& env_;
-  std::weak_ptr<const void> env_lifetime_;  // it may outlive it, as a Lease
+  std::weak_ptr<const void> env_lifetime_;  // A LeaseSet may outlive its Env.
   std::vector<std::shared_ptr<Lease>> members_;
 };
 
 struct AcquireAllResult {
   AcquireOutcome outcome = AcquireOutcome::invalid;
-  std::shared_ptr<LeaseSet> leases = nullptr;  // set exactly when outcome is acquired
-  std::string text = {};                       // which key failed, and why
-  std::string failed_key = {};                 // that key; empty when all did, or none alone
+  std::shared_ptr<LeaseSet> leases = nullptr;  // Null unless the outcome is `acquired`.
+  std::string text = {};                       // Human-readable reason for a failure.
+  std::string failed_key = {};                 // Empty unless one specific key caused the failure.
 };
 
-// A single instance is asked for all of them by one script, and its replicas confirm all at once
-// (LockOptions::replicas). Else they are taken one after the other in the order of their keys'
-// bytes, so that two callers cannot wait for each other. A key that is named twice is taken once.
-// options.wait is for all together.
-// While a later one is waited for, the watchdogs of the earlier ones renew them (not with
-// options.watchdog = false: then they may end meanwhile). When one fails, those that were taken are
-// released before this returns; when at the end one was lost or too little validity is left, they
-// are, too, and all are asked for again while options.wait lasts (then: too_late). Bounded by
-// options.wait, one try for each key, and one release. `client` outlives it, and so does
-// `listener`, if any.
+// Acquires all `keys`, ignoring duplicates. options.wait applies to the whole call, which takes at
+// most options.wait, one attempt per key and one release. `client` and `listener` must outlive the
+// call.
+//
+// On a single instance with durable_nodes (the default), one script sets all keys atomically.
+//
+// Otherwise the keys are acquired one by one in byte order, which prevents deadlock. If one fails,
+// the earlier ones are released. If an earlier lease is lost or nearly expired by the time the last
+// one is acquired, all are released and the call starts over. The outcome is too_late if
+// options.wait leaves no time for that.
 Task<AcquireAllResult> acquire_all(LockClient& client, std::vector<std::string> keys,
                                    LockOptions options, std::stop_token stop,
                                    AttemptListener* listener = nullptr);

@@ -1,6 +1,5 @@
-// Env: the world as one client process sees it. The lock core touches time, randomness, timers and
-// connections through it and through nothing else; the simulator and the real event loop are its
-// two implementations.
+// Env is the lock library's only access to clocks, timers, randomness and connections. The
+// simulator and the real event loop both implement it, so both run the same lock code.
 #pragma once
 
 #include <coroutine>
@@ -18,56 +17,54 @@ namespace holdfast {
 
 class RedisClient;
 
-// Where a Redis node is reached. The simulator and the scenario runner use `name` alone (the
-// address that clients are told); the hiredis world resolves it to host and port.
+// The address of a Redis node. The simulator uses only `name`.
 struct Endpoint {
-  std::string name;       // shown in reports and errors; unique within one client
-  std::string host = {};  // numeric address or host name; empty for a unix socket
+  std::string name;       // Appears in reports and errors. Must be unique within a client.
+  std::string host = {};  // IP address or host name. Empty for a Unix socket.
   std::uint16_t port = 0;
   std::string unix_path = {};
-  // Of a master that Sentinels look after, which know it by `name`: where they are reached. Then
-  // they are asked where it is (see master_connection.h), and no address stands above.
+  // If not empty, the address is discovered by asking these Sentinels for the master `name`.
   std::vector<Endpoint> sentinels = {};
-  bool is_sentinel = false;  // it has a login of its own
-  bool tls = false;          // reached by TLS; a master that Sentinels look after: wherever it is
+  bool is_sentinel = false;  // Selects the Sentinel credentials.
+  bool tls = false;          // With `sentinels`, applies to the discovered master.
 };
 
-// Connections of different roles to one node never queue behind each other.
+// The purpose of a connection. Different roles use different connections to a node.
 enum class Role : std::uint8_t {
-  commands,    // one shared by all: plain acquires, renewals, releases, pipelined
-  exclusive,   // a fresh one for each connect(): script + WAIT travel alone on it
-  subscriber,  // a fresh one for each connect(), in pub/sub mode: see RedisClient::listen()
+  commands,    // Shared and pipelined. Carries ordinary acquires, renewals and releases.
+  exclusive,   // New for each connect(), so that a blocking WAIT delays no other lock.
+  subscriber,  // New for each connect(), in pub/sub mode. See RedisClient::listen().
 };
 
-// Named points at which a scenario may stop or kill the client. In production they do nothing.
+// Places in the code where a scenario can pause or crash the client. No effect in production.
 enum class Failpoint : std::uint8_t {
-  acquire_sent,    // the SETs of an attempt were handed to the connections
-  quorum_counted,  // enough nodes said yes; the second clock reading (t2) has not been taken
-  acquired,        // acquire is about to return success to its caller
-  before_write,    // the workload is about to send a write to the guarded resource
+  acquire_sent,    // The commands of an attempt have been submitted to the connections.
+  quorum_counted,  // A quorum granted the lock. The remaining validity is not checked yet.
+  acquired,        // acquire() is about to return a lease.
+  before_write,    // The workload is about to write to the protected resource.
   before_read,
-  before_renew,    // the watchdog is about to send a renewal
-  renewed,         // a renewal was confirmed
-  before_release,  // release was called, nothing was sent
-  released,        // release is about to return
-  protocol_step,   // between two steps of a lock protocol given as data
+  before_renew,    // The watchdog is about to send a renewal.
+  renewed,         // A quorum has confirmed a renewal.
+  before_release,  // release() was called but has not sent anything.
+  released,        // release() is about to return.
+  protocol_step,   // Between two steps of a lock defined by a protocol file.
 };
 
-// Which of a process's two threads a coroutine belongs to. Scenarios can pause one of them alone.
+// The logical thread that a coroutine runs on. A scenario can pause each thread separately.
 enum class ThreadRole : std::uint8_t {
   caller,
   watchdog,
-  either,  // what one of them does for both: it goes on while one does
+  either,  // Shared work, which continues as long as either thread is running.
 };
 
-// A suspended coroutine and the instant at which it goes on. Intrusive: it lives in the awaiter's
-// frame, so that arming allocates nothing. Its owner disarms it before it dies.
+// Resumes a suspended coroutine at a given time. A Timer lives in the coroutine's frame, so arming
+// it does not allocate. It must be disarmed before it is destroyed.
 struct Timer {
   std::coroutine_handle<> waiting;
-  std::uint64_t impl_data[2] = {0, 0};     // for the Env that armed it
-  ThreadRole thread = ThreadRole::caller;  // set by the Env when armed: the lane that runs then
-  bool thread_is_fixed = false;  // `thread` was set by the armer: arm() leaves it as it is
-  bool armed = false;            // cleared by the Env before it resumes `waiting`
+  std::uint64_t impl_data[2] = {0, 0};     // Reserved for the Env implementation.
+  ThreadRole thread = ThreadRole::caller;  // The thread on which `waiting` resumes.
+  bool thread_is_fixed = false;            // If false, arm() sets `thread` to the current thread.
+  bool armed = false;                      // The Env clears this before it resumes `waiting`.
 };
 
 class Env {
@@ -77,42 +74,42 @@ class Env {
   Env& operator=(const Env&) = delete;
   virtual ~Env() = default;
 
-  // A fresh reading of the process's monotonic clock, suspend included.
+  // Reads the monotonic clock, which includes the time that the host was suspended.
   virtual Instant now() = 0;
-  // The wall clock. Nothing in the lock core calls it; broken locks under test do.
+  // Reads the wall clock. Only deliberately broken locks under test use it.
   virtual WallInstant wall_now() = 0;
 
-  // Resumes `timer.waiting` at `at` or as soon after as the process runs; at once (but never from
-  // inside this call) when `at` has passed. An armed timer is not armed again.
+  // Schedules `timer.waiting` to resume at `at`, or as soon as possible afterwards. Never resumes
+  // it from inside this call. The timer must not be armed already.
   virtual void arm(Timer& timer, Instant at) = 0;
-  // Forgets an armed timer; harmless on one that is not armed.
+  // Cancels a timer. Does nothing if the timer is not armed.
   virtual void disarm(Timer& timer) noexcept = 0;
 
-  // Runs `task` in the client's scope: it outlives the call that spawned it, not the client. It
-  // starts as an event of its own, after the running coroutine has suspended. Scope does it.
+  // Runs `task` in the background until it returns or the Env is destroyed. The task starts after
+  // the current coroutine suspends. Implementations forward to Scope::spawn().
   virtual void spawn(Task<void> task, ThreadRole thread) = 0;
 
-  // Fills `out` from a source that no other process can predict (getrandom in production).
+  // Fills `out` with bytes that other processes cannot predict (getrandom in production).
   virtual void random(std::span<std::byte> out) = 0;
 
-  // The connection of that role, opened in the background if need be; never null. Calls made while
-  // it is down wait for it until their deadline. Reconnects by itself, see generation().
+  // Returns a connection for `role`, never null. It connects and reconnects in the background.
+  // Calls made while it is down wait until their deadline.
   virtual std::shared_ptr<RedisClient> connect(const Endpoint& endpoint, Role role) = 0;
 
-  // Announces a named point. False: the caller suspends here until it is resumed (see Checkpoint).
+  // Reports that the caller reached `point`. Returns false if the caller must suspend there.
   virtual bool hit_failpoint(Failpoint point) {
     static_cast<void>(point);
     return true;
   }
 
-  // Expires when this ends: for what may outlive it.
+  // Returns a pointer that expires when this Env is destroyed.
   std::weak_ptr<const void> lifetime() const noexcept { return lifetime_; }
 
  private:
   const std::shared_ptr<const void> lifetime_ = std::make_shared<char>();
 };
 
-// co_await Sleep(env, until): goes on at `until` of the process's monotonic clock.
+// `co_await Sleep(env, until)` suspends until the monotonic clock reaches `until`.
 class Sleep {
  public:
   Sleep(Env& env, Instant until) noexcept : env_(env), until_(until) {}
@@ -134,7 +131,7 @@ class Sleep {
   Timer timer_;
 };
 
-// co_await HitFailpoint(env, Point::acquired): a place where a scenario may stop the client.
+// `co_await HitFailpoint(env, point)` gives a scenario the chance to pause or crash the client.
 class HitFailpoint {
  public:
   HitFailpoint(Env& env, Failpoint point) noexcept : env_(env), point_(point) {}

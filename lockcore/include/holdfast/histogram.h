@@ -1,5 +1,5 @@
-// Counter and Histogram: figures that one thread at a time adds to, without waiting or allocating,
-// while any thread reads them.
+// Counters and histograms for one writer at a time and any number of concurrent readers. Updates
+// neither block nor allocate.
 #pragma once
 
 #include <array>
@@ -11,7 +11,7 @@
 
 namespace holdfast {
 
-// Writers take turns: what one has added is seen by the next (as by a mutex that changes hands).
+// Writers on different threads must be synchronized externally, for example by a mutex.
 class Counter {
  public:
   void add(std::uint64_t more = 1) noexcept { set(value() + more); }
@@ -22,8 +22,8 @@ class Counter {
   std::atomic<std::uint64_t> value_ = 0;
 };
 
-// A histogram as it was read: counts[i] values up to bounds[i] and above bounds[i - 1]; the last
-// count, for which there is no bound, has all that are larger.
+// A copy of a histogram. counts[i] is the number of values in (bounds[i - 1], bounds[i]]. One extra
+// bucket at the end counts the values above the last bound.
 struct HistogramSnapshot {
   std::span<const std::int64_t> bounds = {};
   std::vector<std::uint64_t> counts = {};
@@ -31,17 +31,17 @@ struct HistogramSnapshot {
   std::int64_t largest = 0;
 
   std::uint64_t count() const noexcept;
-  // 0 when there are no values.
+  // Returns 0 if the histogram is empty.
   double mean() const noexcept;
-  // Of q in (0, 1]: q of the values are not above it, as if they lay evenly within their bounds.
+  // Estimates the q-quantile, for q in (0, 1], by linear interpolation within a bucket.
   double quantile(double q) const noexcept;
 };
 
-// Of values from 0 on.
+// A histogram of non-negative values.
 class Histogram {
  public:
   static constexpr std::size_t kMaxBounds = 24;
-  // `bounds` grow, are kMaxBounds at most, and outlive it.
+  // `bounds` must be ascending, have at most kMaxBounds elements, and outlive the histogram.
   explicit Histogram(std::span<const std::int64_t> bounds) noexcept : bounds_(bounds) {}
   void record(std::int64_t value) noexcept;
   HistogramSnapshot snapshot() const;

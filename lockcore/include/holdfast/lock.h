@@ -1,14 +1,14 @@
-// The lock: one Redis instance (with or without replicas), or N independent instances (Redlock).
+// The coroutine API for a lock on one Redis instance or on several independent ones (Redlock).
 //
 //   LockClient client(env, {{"n1"}}, observer);
 //   AcquireResult result = co_await client.acquire("jobs/42", options, std::stop_token());
-//   if (!result.lease) co_return;  // result.text says why
+//   if (!result.lease) co_return;  // result.text has the reason.
 //   work();
 //   ReleaseOutcome outcome = co_await result.lease->release();
 //
-// An exception that leaves a Task ends the process: catch it inside. g++ 12 miscompiles some uses
-// of co_await, mostly without a word: name the arguments of such a call (no filled braces and no
-// lambda in it), and keep co_await itself out of ?: and of braces.
+// An exception that escapes from a Task terminates the process. GCC 12 silently miscompiles some
+// uses of co_await. Pass named variables instead of braced lists or lambdas to an awaited call, and
+// do not put co_await inside ?: or a braced list.
 #pragma once
 
 #include <cstddef>
@@ -30,132 +30,123 @@ namespace holdfast {
 
 // How a waiting acquire learns that the lock is free.
 enum class Wake : std::uint8_t {
-  // It tries again after `retry`. No bound for its wait: a client that takes the lock again at once
-  // after each release leaves it free for a round trip, and few tries meet that.
+  // Retry every `retry` interval. A client that reacquires immediately after each release can
+  // starve a polling waiter.
   poll,
-  // The same, and at once when it hears of a release: those of locks with this option are published
-  // by the release script on the lock's own channel (see release_channel() in scripts.h), to which
-  // a waiter subscribes that found the lock held by another. It tries again after it has
-  // subscribed, when its connection came back, and when the keys' TTL has run out, so that a
-  // message that is lost costs no more than the pause between tries. One release makes every waiter
-  // try once, at a moment drawn from the hundredth part of `retry` (up to a second of that): make
-  // `retry` longer for a crowd.
-  // A client that has released it to waiters lets them try first: its own next acquire begins with
-  // a pause, up to the tenth part of it after the release; one try alone pauses for half a node
-  // deadline at most (none does when one of its own waiters has had the lock since). So a single
-  // waiter is the next owner, and each of n clients that wait is it with a probability of 1/n. Of
-  // one client's waiters with the same options the first tries for all: they have the lock in the
-  // order of their calls.
+  // Also retry when a release is published on the lock's channel, after subscribing or
+  // reconnecting, and when the key expires. A lost message costs at most one `retry` interval.
+  // Woken waiters spread their attempts over retry/100 (at most 10 ms).
+  //
+  // A client that released a lock with waiters does not reacquire it for retry/10 (at most 100 ms),
+  // so each of n waiting clients wins with probability 1/n. An acquire without `wait` is delayed by
+  // at most request_timeout/2. Waiters that share a client and options are served in FIFO order.
   publish,
 };
 
 struct LockOptions {
-  Duration ttl = std::chrono::seconds(30);  // lease; [10 ms, 365 days]
-  bool watchdog = true;  // renew every ttl/3, and after a reconnection, until released or lost
-  Duration wait = Duration::zero();  // keep trying for this long; 0: one try
-  // A wait ends earlier when for so long no try could tell that somebody has the lock: too few
-  // nodes answer, or they refuse. Default: it does not.
+  Duration ttl = std::chrono::seconds(30);  // Lease length, from 10 ms to 365 days.
+  bool watchdog = true;                     // Renew the lease every ttl/3 and after each reconnect.
+  Duration wait = Duration::zero();         // How long to keep retrying. Zero means one attempt.
+  // Stop waiting early once attempts have failed for this long for any reason other than `taken`,
+  // such as timeouts or error replies. By default there is no limit.
   std::optional<Duration> unavailable_timeout = {};
-  Duration retry = std::chrono::milliseconds(200);  // mean pause between tries; from 1 ms on
-  double retry_jitter = 0.5;  // each pause is retry * [1 - jitter, 1 + jitter]
-  Wake wake = Wake::publish;  // what ends a pause early; releases are published by it, too
-  std::optional<Duration> request_timeout =
-      {};                           // one node's answer; default clamp(ttl/20, 5 ms, 250 ms)
-  std::int64_t drift_ppm = 10'000;  // clock-rate error covered, of ttl
+  Duration retry = std::chrono::milliseconds(200);  // Mean retry interval, at least 1 ms.
+  double retry_jitter = 0.5;  // Each interval is random within retry * (1 +/- retry_jitter).
+  Wake wake = Wake::publish;  // Also determines whether this lock's releases are published.
+  // How long to wait for one node's reply. Defaults to ttl/20, clamped to [5 ms, 250 ms].
+  std::optional<Duration> request_timeout = {};
+  // The clock drift allowance, ttl * drift_ppm / 1e6 + drift_fixed, is subtracted from each lease.
+  std::int64_t drift_ppm = 10'000;
   Duration drift_fixed = std::chrono::milliseconds(2);
-  std::optional<Duration> min_validity = {};  // least validity left at success; default 2 * drift
-  // Acknowledgements to WAIT for; single instance only. Such a lock has a connection of its own for
-  // as long as it is held: a thousand of them, a thousand connections.
+  // An attempt fails unless more validity than this remains. Default: twice the drift allowance.
+  std::optional<Duration> min_validity = {};
+  // Number of replicas that must acknowledge the lock (WAIT). Single instance only. If positive,
+  // each held lock uses a connection of its own.
   int replicas = 0;
-  bool confirm_renewals = true;  // WAIT after renewals too
-  bool fencing = false;          // take a fencing token, see Lease::fencing_token()
-  // While the lock is held on a majority without a gap, renewals set the key again on nodes that
-  // lost it (a restart, a flush, an eviction), under a new attempt token. Default: true for several
-  // nodes; a single instance, with replicas or not, has none to spare.
+  bool confirm_renewals = true;  // Also WAIT after each renewal.
+  bool fencing = false;          // Generate a fencing token. See Lease::fencing_token().
+  // Restore the key on nodes that lost it, provided that a quorum has held it continuously.
+  // Requires several nodes, and defaults to true for them.
   std::optional<bool> repair = {};
-  // Whether nodes keep their keys when they restart. False: a node that has been up for less than
-  // longest_ttl does not count in acquire, so that a lease which it has forgotten is over before it
-  // votes again ("delayed restart"), nor does one that hides its age (INFO denied). Default: false
-  // for several nodes, true for a single instance, which would refuse every lock after its start.
+  // Whether the nodes keep their keys across restarts. If false, a node cannot grant a lock until
+  // it has been up for longest_ttl (Redlock's "delayed restart"), and it must allow INFO. Defaults
+  // to true for a single instance and to false for several nodes.
   std::optional<bool> durable_nodes = {};
-  // The longest ttl of all locks on these nodes, also of other processes; default: the longest that
-  // this client has used. Tell it when others use longer ones: else a node that has forgotten such
-  // a lease votes before it is over, and two may hold the lock.
+  // The longest ttl that any process uses on these nodes. Defaults to the longest that this client
+  // has used. If it is too short, a restarted node can grant a lock that is still held.
   std::optional<Duration> longest_ttl = {};
-  std::optional<Duration> max_hold = {};  // the watchdog gives the lock up after this
-  Duration min_hold = Duration::zero();   // release waits until this long after acquire
-  // Of releases that nobody waits for (after a failure; the rest after a release has returned);
-  // default 2 node deadlines. A node that does not answer may still execute what it was sent later.
+  std::optional<Duration> max_hold = {};  // Stop renewing and report a loss after this long.
+  Duration min_hold = Duration::zero();   // Delay a release until the lock was held this long.
+  // How long releases are retried in the background, after a failed attempt or after release() has
+  // returned. Defaults to twice request_timeout.
   std::optional<Duration> cleanup_budget = {};
 
   friend bool operator==(const LockOptions&, const LockOptions&) = default;
 };
 
-// Of a lock's key, in bytes; Redis itself would take 512 MB, for a mistake.
+// Redis accepts keys of up to 512 MB, but a lock name longer than this is probably a bug.
 inline constexpr std::size_t kMaxKeyBytes = 65'535;
 
-// What is wrong with `options`, `key` and `nodes` endpoints together; empty when nothing is.
+// Checks `key` and `options` for a lock on `nodes` nodes. Returns an error message, or "" if valid.
 std::string validate_options(std::string_view key, const LockOptions& options, std::size_t nodes);
 
 class Lease {
  public:
   virtual ~Lease() = default;
-  // True while the lease is certain by the local clock: a local deadline test, no I/O. Never true
-  // again after it was false.
+  // Returns true while the lease is valid by the local clock. Performs no I/O. Once it has returned
+  // false, it never returns true again.
   virtual bool held() = 0;
-  virtual Instant valid_until() const = 0;  // final once reached
-  // Grows from grant to grant of the key, whoever holds it; no two grants share one. 0 when not
-  // asked for. The resource must refuse lower tokens than it has seen, from the first access on.
-  // Counted on the nodes in a key without TTL beside the lock's: the order holds while no node
-  // loses that key (a restart without data, a flush, an eviction, a failover before it was copied).
+  virtual Instant valid_until() const = 0;  // Renewals move this, until it has passed.
+  // Returns a number that increases with every grant of this key, or 0 without
+  // LockOptions::fencing. The protected resource must reject reads and writes whose token is lower
+  // than one it has seen. The counter is a Redis key without a TTL. If a node loses that key
+  // (restart, flush, eviction, failover), tokens can repeat or decrease.
   virtual std::int64_t fencing_token() const = 0;
   virtual const std::string& key() const = 0;
-  // The attempt token that the keys hold, but for those that were repaired.
+  // Returns the value stored in the lock key. Repaired nodes store a later attempt number.
   virtual const std::string& token() const = 0;
-  virtual std::uint64_t acquisition() const = 0;  // as in LockEvent
-  // Set at the loss (reason below), also by release() (LossReason::released, which is no event).
+  virtual std::uint64_t acquisition() const = 0;  // Matches LockEvent::acquisition.
+  // Returns a token that is stopped when the lease is lost or released. loss() gives the reason.
   virtual std::stop_token lost() const = 0;
   virtual std::optional<LossReason> loss() const = 0;
-  // co_await lease->lost_or(until): true when the lease was lost before `until`.
+  // Waits until the lease ends (returns true) or until `until` (returns false).
   virtual Task<bool> lost_or(Instant until) = 0;
-  // One renewal at once, with a whole TTL, also without LockOptions::watchdog. True when a quorum
-  // confirmed it, so that valid_until() has moved; false when too few did in time (the lease lasts
-  // until valid_until() all the same) or when it is over. Sent behind a renewal that is under way:
-  // returns within two node deadlines, and not after valid_until().
+  // Renews the lease for a full ttl, even without LockOptions::watchdog. Returns true if a quorum
+  // confirmed in time. A timeout does not shorten the lease. Returns within twice request_timeout,
+  // and no later than valid_until().
   virtual Task<bool> extend() = 0;
-  // Stops the watchdog, deletes the keys that hold our token. Idempotent. Returns within what is
-  // left of min_hold (nothing when the lock is lost) and one node deadline. Letting the Lease go
-  // without it sends nothing: renewals end, the TTL frees the keys.
+  // Stops the watchdog and deletes the key wherever it holds this lease's token. Idempotent. Takes
+  // at most the rest of min_hold plus request_timeout. Destroying a Lease without calling this
+  // sends nothing: renewals stop and the key expires.
   virtual Task<ReleaseOutcome> release() = 0;
 };
 
 struct AcquireResult {
   AcquireOutcome outcome = AcquireOutcome::invalid;
-  std::shared_ptr<Lease> lease = nullptr;  // set exactly when outcome is acquired
-  std::string text = {};                   // for people: what the nodes said
-  int replicas_acknowledged = 0;           // with no_replica_ack: how many did
-  // Acquired: so many nodes counted although nobody may read who they are (INFO denied, and
-  // durable_nodes): one server behind two endpoints, or a replica, is not noticed among them. The
-  // text names them.
+  std::shared_ptr<Lease> lease = nullptr;  // Null unless the outcome is `acquired`.
+  std::string text = {};                   // Human-readable summary of the node replies.
+  int replicas_acknowledged = 0;           // Set if the outcome is no_replica_ack.
+  // Number of granting nodes that deny INFO; `text` lists them. The client cannot detect replicas
+  // or duplicate servers among these. They can vote only with durable_nodes.
   int unidentified_nodes = 0;
 };
 
-// Hears of the tries of one acquire.
+// Observes the attempts of one acquire call.
 class AttemptListener {
  public:
-  // One was in vain; `text` is for people: what the nodes said. Returns whether there may be
-  // another. Called on the loop; must not block, throw or call the lock core.
+  // Called on the event loop after each failed attempt. `text` summarizes the node replies. Return
+  // false to stop retrying. Must not block, throw or call the lock library.
   virtual bool on_failed_attempt(AcquireOutcome outcome, std::string text) = 0;
 
  protected:
   ~AttemptListener() = default;
 };
 
-struct ClientContext;
+class ClientContext;
 
-// One per process and set of nodes; shared by all its coroutines. With a node that is named twice
-// each acquire is `invalid`. `env` and `observer` outlive it.
-// Its leases and what else is under way go on without it, and `observer` is told nothing any more.
+// Acquires locks on one set of nodes. Share one instance among all coroutines of a process. If a
+// node is listed twice, every acquire fails as `invalid`. `env` and `observer` must outlive the
+// client. Leases and running calls survive its destruction, but no longer emit events.
 class LockClient {
  public:
   LockClient(Env& env, std::vector<Endpoint> nodes, Observer& observer);
@@ -163,21 +154,21 @@ class LockClient {
   LockClient(const LockClient&) = delete;
   LockClient& operator=(const LockClient&) = delete;
 
-  // Tries until acquired, until options.wait has passed (with a last try then) or
-  // options.unavailable_timeout, until too many nodes refuse for good (NOAUTH, WRONGPASS, NOPERM:
-  // outcome refused), or until `stop` is requested, which is looked at before each try and every 20
-  // ms between them. One try is bounded by the node deadline (two with fencing over several nodes),
-  // however many nodes hang; the call by options.wait and one try. `listener`, if any, outlives the
-  // call.
+  // Retries until the lock is acquired or one of the following happens:
+  // - options.wait elapses. One final attempt is made at that time.
+  // - options.unavailable_timeout elapses.
+  // - Permanent errors (NOAUTH, WRONGPASS, NOPERM) make a quorum impossible.
+  // - `stop` is requested. It is checked before each attempt and every 20 ms in between.
+  // An attempt takes at most request_timeout, or twice that with fencing on several nodes.
+  // `listener` must outlive the call.
   Task<AcquireResult> acquire(std::string key, LockOptions options, std::stop_token stop,
                               AttemptListener* listener = nullptr);
 
   const std::vector<Endpoint>& nodes() const;
-  // For the other ways to acquire (acquire_all.h).
-  const std::shared_ptr<ClientContext>& shared() const noexcept { return shared_; }
 
  private:
-  std::shared_ptr<ClientContext> shared_;
+  friend class ClientContext;
+  std::shared_ptr<ClientContext> context_;
 };
 
 }  // namespace holdfast

@@ -1,12 +1,11 @@
-// Metrics: an Observer that counts what there is to watch about locks in production.
+// An Observer that aggregates lock events into counters and histograms.
 //
 //   holdfast::Metrics metrics({"10.0.0.1:6379"});
-//   holdfast::Client client({.nodes = {"10.0.0.1:6379"}, .observer = &metrics,
-//                            .load_every = std::chrono::seconds(15)});
-//   ... metrics.snapshot().hold_ttl_ratio.quantile(0.99) ...
+//   holdfast::Client client({.nodes = {"10.0.0.1:6379"}, .observer = &metrics});
+//   double p99 = metrics.snapshot().hold_ttl_ratio.quantile(0.99);
 //
-// An event costs a few nanoseconds and no allocation. Nothing is kept by key: the number of
-// keys has no bound. lockcore/include/holdfast/metrics_collector.h puts it before Prometheus.
+// Recording an event takes a few nanoseconds and does not allocate. There are no per-key metrics,
+// because the number of keys is unbounded. For Prometheus, see <holdfast/metrics_collector.h>.
 #pragma once
 
 #include <array>
@@ -21,58 +20,54 @@
 
 namespace holdfast {
 
-// Counts by the value of an enumeration.
+// The number of enumerators in AcquireOutcome, ReleaseOutcome and LossReason.
 inline constexpr std::size_t kAcquireOutcomes = 8;
 inline constexpr std::size_t kReleaseOutcomes = 4;
 inline constexpr std::size_t kLossReasons = 5;
 
 struct NodeMetrics {
   std::string name = {};
-  // Nanoseconds from handing a command over to its answer, late ones included; with
-  // LockOptions::replicas until those have confirmed. Of acquires and renewals.
+  // Latency of acquire and renewal commands in nanoseconds, including WAIT and late replies.
   HistogramSnapshot round_trip = {};
-  std::uint64_t yes = 0;      // answers: set or extended
-  std::uint64_t no = 0;       // held by another, gone, refused, or it may not vote
-  std::uint64_t unknown = 0;  // no answer in time, no connection, an error in a script
-  std::uint64_t repairs = 0;  // the key was set there again
-  // Of the server's process since its start, as it said last; and how often it has said so: while
-  // that stands still, so does the rest.
+  std::uint64_t yes = 0;  // The node set or extended the key.
+  std::uint64_t no = 0;   // The key was taken or missing, or the node refused or was ineligible.
+  std::uint64_t unknown = 0;  // Timeouts, connection failures and script errors.
+  std::uint64_t repairs = 0;  // Attempts to restore a key that the node had lost.
+  // The server's total CPU time, from its latest INFO cpu reply.
   Duration cpu_user = {};
   Duration cpu_system = {};
-  std::uint64_t loads = 0;
+  std::uint64_t loads = 0;  // Number of INFO cpu replies.
 };
 
 struct MetricsSnapshot {
-  // Nanoseconds from the call of acquire to its return, with the lock and without.
+  // Duration of successful and of failed acquire calls, in nanoseconds.
   HistogramSnapshot wait = {};
   HistogramSnapshot failed_wait = {};
-  // Nanoseconds from acquired to the call of release, past a loss; leases that are let go without a
-  // release are not in it. And the same in thousandths of the lease's ttl: what comes near 1000
-  // depends on the watchdog alone, or, without one, is about to outlive its lease.
+  // Time from acquiring to calling release(), even if the lease was lost in between. `hold` is in
+  // nanoseconds and `hold_ttl_ratio` in thousandths of the ttl. Above 1000, safety depends on
+  // renewals.
   HistogramSnapshot hold = {};
   HistogramSnapshot hold_ttl_ratio = {};
-  // How long the lock had been held at each renewal, in thousandths of its ttl: shows those that
-  // are not given back, as when their owner hangs and its watchdog does not.
+  // Age of the lease at each renewal, in thousandths of the ttl. Reveals owners that never release.
   HistogramSnapshot age_at_renewal = {};
-  std::uint64_t attempts = 0;  // tries to acquire; several for a call that waits
-  std::array<std::uint64_t, kAcquireOutcomes> acquires = {};  // by AcquireOutcome
-  std::array<std::uint64_t, kReleaseOutcomes> releases = {};  // by ReleaseOutcome
-  std::array<std::uint64_t, kLossReasons> losses = {};        // by LossReason
-  std::uint64_t renewals = 0;         // confirmed, by the watchdog or extend()
-  std::uint64_t failed_renewals = 0;  // not confirmed in time; the lease went on
+  std::uint64_t attempts = 0;  // One acquire call can make several attempts.
+  std::array<std::uint64_t, kAcquireOutcomes> acquires = {};  // Indexed by AcquireOutcome.
+  std::array<std::uint64_t, kReleaseOutcomes> releases = {};  // Indexed by ReleaseOutcome.
+  std::array<std::uint64_t, kLossReasons> losses = {};        // Indexed by LossReason.
+  std::uint64_t renewals = 0;         // Confirmed renewals, including extend() calls.
+  std::uint64_t failed_renewals = 0;  // Unconfirmed renewals that did not end the lease.
   std::vector<NodeMetrics> nodes = {};
 
   std::uint64_t acquired() const noexcept {
     return acquires[static_cast<std::size_t>(AcquireOutcome::acquired)];
   }
-  std::uint64_t failed() const noexcept;  // acquires with any other outcome
+  std::uint64_t failed() const noexcept;  // Returns the number of failed acquire calls.
 };
 
-// One for each client, whose events it is told by one thread at a time; any thread reads it.
+// Use one instance per client. Events must not be delivered concurrently.
 class Metrics final : public Observer {
  public:
-  // `nodes`: what to call the client's nodes, in their order. Others' events are not counted by
-  // node.
+  // `nodes` holds a label for each of the client's nodes, in the same order.
   explicit Metrics(std::vector<std::string> nodes);
   ~Metrics() override;
   Metrics(const Metrics&) = delete;
@@ -81,14 +76,14 @@ class Metrics final : public Observer {
   void on_event(const LockEvent& event) override;
   void on_node_load(const NodeLoad& load) override;
 
-  // Each figure as it is now; what is told meanwhile may be in one and not yet in another.
+  // Returns the current values. Thread-safe, but not atomic across metrics.
   MetricsSnapshot snapshot() const;
 
  private:
   struct Node;
 
-  void on_use(const LockEvent& event) noexcept;
-  void on_node(const LockEvent& event) noexcept;
+  void on_lock_event(const LockEvent& event) noexcept;
+  void on_node_event(const LockEvent& event) noexcept;
 
   const std::vector<std::string> names_;
   const std::unique_ptr<Node[]> nodes_;

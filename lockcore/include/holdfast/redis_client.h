@@ -1,4 +1,4 @@
-// RedisClient: one ordered connection to one Redis node, as the lock core sees it.
+// The lock library's interface to one pipelined Redis connection.
 #pragma once
 
 #include <array>
@@ -18,7 +18,7 @@
 
 namespace holdfast {
 
-// A Redis command: its arguments in one flat buffer. A usual one costs one allocation.
+// A Redis command. The arguments share one buffer, so a typical command allocates once.
 class Command {
  public:
   Command() = default;
@@ -82,7 +82,7 @@ class Command {
   }
 
  private:
-  static constexpr std::size_t kInPlace = 12;  // arguments whose ends need no allocation
+  static constexpr std::size_t kInPlace = 12;  // Number of argument offsets stored inline.
   std::uint32_t end_of(std::size_t index) const noexcept {
     return index < kInPlace ? ends_[index] : more_ends_[index - kInPlace];
   }
@@ -94,8 +94,7 @@ class Command {
 };
 
 struct Reply {
-  // Beyond array: RESP2's second null ("*-1"), and what RESP3 adds: a client that has not asked for
-  // RESP3 meets none of it.
+  // null_array is RESP2's "*-1". The types after it occur only in RESP3.
   enum class Type : std::uint8_t {
     nil,
     status,
@@ -104,20 +103,19 @@ struct Reply {
     bulk,
     array,
     null_array,
-    null,  // "_"
-    map,   // elements: key, value, key, value ...
+    null,
+    map,  // `elements` alternates between keys and values.
     set,
-    push,  // not the answer to a command
+    push,
     real,
     boolean,
-    verbatim,  // plain text ("txt")
+    verbatim,  // Always has the format "txt".
     big_number,
   };
   Type type = Type::nil;
-  std::int64_t integer = 0;          // integer; boolean: 0 or 1
-  std::string text = {};             // status, error (with its code, without '-'), bulk, verbatim;
-                                     // real, big number: as they are written
-  std::vector<Reply> elements = {};  // array, map, set, push
+  std::int64_t integer = 0;          // For integer and boolean (0 or 1).
+  std::string text = {};             // For strings, real, big_number and error (without the '-').
+  std::vector<Reply> elements = {};  // For array, map, set and push.
 
   static Reply status(std::string_view text) { return {Type::status, 0, std::string(text), {}}; }
   static Reply error(std::string_view text) { return {Type::error, 0, std::string(text), {}}; }
@@ -138,42 +136,37 @@ struct Reply {
   friend bool operator==(const Reply&, const Reply&) = default;
 };
 
-// What is known about a command after a call. Unknown is a value of its own: a timed-out SET is
-// neither "held" nor "free".
+// Whether the server executed a command. After a timeout, the client cannot know.
 enum class ExecutionStatus : std::uint8_t {
-  answered,        // `reply` is what the node said; it is not an error
-  not_executed,    // refused before dispatch: reply.text is the error (LOADING, READONLY, ...)
-  maybe_executed,  // timed out, connection lost, or an error inside a script (no rollback there)
+  answered,        // The server sent a reply that is not an error.
+  not_executed,    // Never sent, or rejected before execution (LOADING, READONLY, ...).
+  maybe_executed,  // Timeout, lost connection, or an error partway through a script.
 };
 
 struct CallResult {
   ExecutionStatus status = ExecutionStatus::maybe_executed;
-  Reply reply = {};  // for the other two an error reply whose text says why
+  Reply reply = {};  // Unless the status is `answered`, this is an error that gives the reason.
 
   bool answered() const noexcept { return status == ExecutionStatus::answered; }
 };
 
-// Sorts an answer into Known: an error reply is not_executed when its code is on the fixed list
-// (NOSCRIPT, LOADING, READONLY, BUSY, MOVED, ASK, NOAUTH, WRONGPASS, CLUSTERDOWN, MASTERDOWN, OOM,
-// MISCONF, NOREPLICAS, and unless a running script met them ERR, WRONGTYPE, NOPERM), else
-// maybe_executed. The text begins with the code, also where Redis 6.2 hides it.
+// Derives the ExecutionStatus from a reply. An error is not_executed only if Redis is known to
+// raise it before any write. Unwraps Redis 6.2 script errors so that the error code comes first.
 CallResult classify(Reply reply);
 
-// Whether the text of a call that was not executed is a refusal of the node's (those begin with a
-// code in capitals) or a world's own reason why nothing got there (those do not).
+// Returns true if `text` starts with an upper-case Redis error code. Client-side errors do not.
 bool is_redis_error(std::string_view text);
 
-// Whether a refusal lasts until somebody changes a configuration: NOAUTH, WRONGPASS, NOPERM, or a
-// password for a server that has none. All others may pass, and are tried again.
+// Returns true for errors that only a configuration change can fix: NOAUTH, WRONGPASS, NOPERM, and
+// AUTH sent to a server without a password.
 bool is_permanent_error(std::string_view text);
 
-// Whether the result is one that a master gives rarely and a server that is none any more often:
-// READONLY, MASTERDOWN, LOADING, UNBLOCKED, NOREPLICAS, or no answer. What never got there says
-// nothing of the server.
+// Returns true if `result` suggests that the server is no longer the master: READONLY, MASTERDOWN,
+// LOADING, UNBLOCKED, NOREPLICAS, or no reply to a command that was sent.
 bool suggests_failover(const CallResult& result);
 
-// Told of a reply that came after its call had been abandoned at the deadline. `tag` is the
-// caller's. Not called when the connection died: then nothing more is known.
+// Receives replies that arrive after their call timed out. `tag` is LateReply::tag. The listener is
+// not called if the connection is lost first.
 class LateListener {
  public:
   virtual ~LateListener() = default;
@@ -185,44 +178,42 @@ struct LateReply {
 };
 
 class RedisClient;
-enum class ThreadRole : std::uint8_t;  // env.h
+enum class ThreadRole : std::uint8_t;  // Defined in env.h.
 
-// What becomes of a call while it is doubtful whether this is still the node that was meant, and
-// the question stays open (see RedisClient::rediscover_master()).
+// What to do with a call while a slow Sentinel lookup leaves the current master in question.
 enum class DuringDiscovery : std::uint8_t {
-  wait,  // it is not sent: what the wrong node gives may be another's
-  send,  // it is sent there all the same, rather than not at all: it gives nobody anything new
-  send_in_order,  // the same, but not ahead of what was submitted before and may still be sent
+  wait,           // Hold it back. For acquires, which are unsafe on a former master.
+  send,           // Send it to the last known master before it times out. For renewals.
+  send_in_order,  // Like `send`, but never overtake a held-back call. For releases.
 };
 
-// One or more commands sent together (nothing interleaves on the connection) and the coroutine that
-// waits for their replies. Awaited through Call and Pipeline below.
+// Commands that are sent back to back, and the coroutine waiting for their replies. Use it through
+// Call or Pipeline.
 struct Exchange {
-  std::span<Command> commands;    // the client may move them away in submit()
-  std::span<CallResult> results;  // as many as commands; filled before `waiting` is resumed
+  std::span<Command> commands;    // submit() may move from these.
+  std::span<CallResult> results;  // One per command. Filled before `waiting` resumes.
   Instant deadline;
-  LateReply late;  // told of each reply that comes after the deadline, in order
+  LateReply late;  // Receives the replies that miss the deadline, in order.
   std::coroutine_handle<> waiting = nullptr;
-  std::uint64_t impl_data = 0;  // for the client that took it
-  bool pending = false;         // cleared by the client before it resumes `waiting`
+  std::uint64_t impl_data = 0;  // Reserved for the RedisClient implementation.
+  bool pending = false;         // The client clears this before it resumes `waiting`.
   DuringDiscovery during_discovery = DuringDiscovery::wait;
-  // For a client that hands it on: to whom, and in which lane `waiting` goes on when that is not
-  // the lane that runs in submit().
+  // Set by a RedisClient that delegates to another: the delegate, and the thread on which to resume
+  // `waiting` (by default, the thread that calls submit()).
   std::shared_ptr<RedisClient> forwarded_to = nullptr;
   std::optional<ThreadRole> thread = {};
 };
 
-// Told of a subscriber connection: what the node says there, and when the connection comes and goes
-// (it may go inside tell()).
+// Receives the messages and state changes of a pub/sub connection.
 class PushListener {
  public:
-  // A connection is up; nothing is subscribed on it.
+  // Called when a connection is established. It has no subscriptions yet.
   virtual void connected() = 0;
-  // It is lost, or could not be made: nothing is heard any more. Whether another is wanted without
-  // a further tell().
+  // Called when the connection is lost or cannot be established, possibly from inside
+  // send_pubsub(). Return true to reconnect.
   virtual bool disconnected() = 0;
-  // A message or the confirmation of a (un)subscription; its elements are the kind ("message",
-  // "subscribe", ...), the channel, and the text or the number of channels.
+  // Called for each message and subscription confirmation. The elements are the kind ("message",
+  // "subscribe", ...), the channel, and the payload or subscription count.
   virtual void pushed(const Reply& message) = 0;
 
  protected:
@@ -236,34 +227,29 @@ class RedisClient {
   RedisClient& operator=(const RedisClient&) = delete;
   virtual ~RedisClient() = default;
 
-  // Sends the exchange's commands in order behind everything submitted before. Resumes
-  // exchange.waiting (as an event of its own) when all replies are in, when the connection is lost,
-  // or at the deadline, whichever comes first. At the deadline the call is abandoned, not the
-  // connection: the replies stay owed, are consumed by position and go to `late`.
+  // Sends the commands after all earlier ones. Resumes exchange.waiting from the event loop when
+  // all replies have arrived, the connection is lost, or the deadline passes. A timeout leaves the
+  // connection open, and the outstanding replies go to exchange.late.
   virtual void submit(Exchange& exchange) = 0;
-  // The waiting coroutine is being destroyed: forget it. What was sent stays sent.
+  // Detaches an exchange whose coroutine is being destroyed. Sent commands may still execute.
   virtual void abandon(Exchange& exchange) noexcept = 0;
-  // Grows with each reconnect; 0 before the first connection is up.
+  // Returns a number that increases with each connection established. It is 0 before the first.
   virtual std::uint64_t generation() const noexcept = 0;
-  // It has answered nothing since a call was given up at its deadline, nor been connected anew: the
-  // node may hang, or be gone.
+  // Returns true if a call has timed out, and there has been no reply or reconnect since.
   virtual bool is_unresponsive() const noexcept { return false; }
-  // Closes the connection; what is unsent is not sent.
+  // Closes the connection and discards unsent commands.
   virtual void close() noexcept = 0;
-  // An answer, or that none came, suggests that this is not the node that was meant (see
-  // suggests_failover()). Who finds its node by asking others asks them again; all others know no
-  // better.
+  // Asks the Sentinels for the master again. Does nothing on a connection to a fixed address.
   virtual void rediscover_master() {}
 
-  // -- Role::subscriber: nothing is submitted there
-  // Whom to tell from now on; null: nobody. The listener outlives this or takes itself off.
+  // Sets the pub/sub listener, or removes it if null. Remove a listener before destroying it.
   virtual void listen(PushListener* listener) noexcept = 0;
-  // Sends SUBSCRIBE or UNSUBSCRIBE of one channel, not twice of the same before the other, when the
-  // connection is up; else drops it and sees to it that there will be one. The answer is pushed.
+  // Sends SUBSCRIBE or UNSUBSCRIBE for one channel on a Role::subscriber connection. The two must
+  // alternate for each channel. If the connection is down, drops the command and connects.
   virtual void send_pubsub(Command command) = 0;
 };
 
-// co_await Call(client, command, deadline[, late[, during_discovery]]) -> CallResult
+// `co_await Call(...)` sends one command and returns its CallResult.
 class Call {
  public:
   Call(RedisClient& client, Command command, Instant deadline, LateReply late,
@@ -296,8 +282,7 @@ class Call {
   Exchange exchange_;
 };
 
-// co_await Pipeline(client, commands, deadline, late[, during_discovery]) ->
-// std::vector<CallResult>
+// `co_await Pipeline(...)` sends several commands and returns a CallResult for each.
 class Pipeline {
  public:
   Pipeline(RedisClient& client, std::vector<Command> commands, Instant deadline, LateReply late,

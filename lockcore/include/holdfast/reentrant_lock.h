@@ -1,4 +1,4 @@
-// ReentrantLock: a lock that its owner may take again while it holds it, counted in the handle.
+// A lock that its owner can acquire again while holding it.
 #pragma once
 
 #include <memory>
@@ -10,9 +10,8 @@
 
 namespace holdfast {
 
-// One for each owner (a task, a request), which calls it from one coroutine at a time; two handles
-// of one key are two owners. The count is here and not at the nodes: a command that is sent twice
-// cannot count twice. `client` outlives it.
+// Each instance is a separate owner and must be used by one coroutine at a time. The depth is
+// counted locally, so a retried command cannot count twice. `client` must outlive the lock.
 class ReentrantLock {
  public:
   ReentrantLock(LockClient& client, std::string key, const LockOptions& options)
@@ -20,13 +19,12 @@ class ReentrantLock {
   ReentrantLock(const ReentrantLock&) = delete;
   ReentrantLock& operator=(const ReentrantLock&) = delete;
 
-  // The first one acquires, the inner ones send nothing and get the same lease. too_late when the
-  // lease has ended meanwhile: an inner section must not begin, and the outer one is to be left.
+  // Acquires the lock. A nested call sends nothing and returns the same lease. If that lease has
+  // ended, it returns too_late, and the caller should leave the outer critical section too.
   Task<AcquireResult> acquire(std::stop_token stop);
-  // The one that matches the first acquire releases and returns what became of it; the inner ones
-  // send nothing and return `released`, or `already_expired` when the lease has ended meanwhile.
-  // One more, a retry say, sends nothing and returns the same as the one that released. `not_owner`
-  // when nothing was held, or not since a failed acquire.
+  // Undoes one acquire(). Only the outermost call releases the lock, and repeating it returns the
+  // same outcome. A nested call returns `released`, or `already_expired` if the lease has ended.
+  // Returns `not_owner` if the last outermost acquire() failed or there was none.
   Task<ReleaseOutcome> release();
 
   int depth() const noexcept { return depth_; }
@@ -35,7 +33,7 @@ class ReentrantLock {
   LockClient& client_;
   const std::string key_;
   const LockOptions options_;
-  std::shared_ptr<Lease> lease_ = nullptr;  // stays when it is released
+  std::shared_ptr<Lease> lease_ = nullptr;  // Kept after release, so that release() is idempotent.
   int depth_ = 0;
 };
 

@@ -1,11 +1,8 @@
-// Scope: owns the root coroutines of one client process. Implementers of Env keep one and forward
-// Env::spawn to it; nothing else should need it.
+// Scope owns the spawned (root) coroutines of one client process. Only Env implementations need it.
 //
-// A spawned task starts as an event of its own, through Env::arm, never inside the coroutine that
-// spawned it. A root that has returned frees itself. Destroying the Scope (or clear()) destroys
-// every frame that is left: the simulator's model of a dying process. Only destructors run then:
-// awaiters deregister from the Env and its connections, which must both still be there; nothing is
-// sent. Never destroy a Scope from inside one of its own coroutines.
+// A root frees itself when it returns. Destroying the Scope destroys all remaining frames, which is
+// how the simulator crashes a process. The Env and its connections must still exist at that point,
+// because awaiters deregister from them. Never destroy a Scope from one of its coroutines.
 #pragma once
 
 #include <coroutine>
@@ -26,7 +23,7 @@ class Scope {
   Scope& operator=(const Scope&) = delete;
   ~Scope() { clear(); }
 
-  // The start is armed with `thread` as the timer's own (Timer::thread_is_fixed), for now.
+  // Schedules `task` to start on `thread` after the current coroutine suspends.
   void spawn(Task<void> task, ThreadRole thread) {
     Promise& root = run(std::move(task)).promise();
     root.enter(*this);
@@ -36,14 +33,14 @@ class Scope {
     env_.arm(root.start, env_.now());
   }
 
-  // Destroys the frames of all roots, the youngest first.
+  // Destroys all root coroutines, newest first.
   void clear() noexcept {
     while (newest_ != nullptr) {
       std::coroutine_handle<Promise>::from_promise(*newest_).destroy();
     }
   }
 
-  // Roots that have not returned yet.
+  // Returns the number of unfinished root coroutines.
   std::size_t size() const noexcept { return size_; }
 
  private:
@@ -66,16 +63,16 @@ class Scope {
       if (start.armed) scope->env_.disarm(start);
       leave();
     }
-    static void* operator new(std::size_t bytes) { return detail::FramePool::take(bytes); }
+    static void* operator new(std::size_t bytes) { return detail::FramePool::allocate(bytes); }
     static void operator delete(void* frame, std::size_t bytes) noexcept {
-      detail::FramePool::give(frame, bytes);
+      detail::FramePool::deallocate(frame, bytes);
     }
 
     Root get_return_object() noexcept {
       return {std::coroutine_handle<Promise>::from_promise(*this)};
     }
     std::suspend_always initial_suspend() const noexcept { return {}; }
-    std::suspend_never final_suspend() const noexcept { return {}; }  // frees the frame
+    std::suspend_never final_suspend() const noexcept { return {}; }  // Frees the frame.
     void return_void() const noexcept {}
     void unhandled_exception() const noexcept { std::terminate(); }
 

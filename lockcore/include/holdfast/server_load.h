@@ -1,4 +1,4 @@
-// watch_load(): what the nodes' processors have to do, asked for again and again.
+// Polls the CPU usage of the lock nodes.
 #pragma once
 
 #include <holdfast/lock.h>
@@ -6,10 +6,8 @@
 
 namespace holdfast {
 
-// Asks each node now, and then once in `every` (at least a second), for INFO cpu, on the connection
-// that the client's locks share, and tells Observer::on_node_load() what it answers within `every`.
-// Nothing is told of a node that does not answer or may not (NOPERM), which harms nothing. Ends
-// with the client.
+// Sends INFO cpu to each node now and then at the interval `every` (at least one second), until the
+// client is destroyed. Passes the replies to Observer::on_node_load() and ignores failures.
 void watch_load(LockClient& client, Duration every);
 
 }  // namespace holdfast

@@ -1,12 +1,10 @@
-// Task<T>: the lazy, move-only coroutine of which every lock algorithm is made.
+// Task<T> is the lazy, move-only coroutine type of the lock library.
 //
-// Resumption goes through a one-slot trampoline instead of symmetric transfer, which overflows the
-// stack on g++ 12 below -O2 and under the sanitizers (GCC PR 100897). The rules for co_await that
-// keep g++ 12 from miscompiling (for users: lock.h) are kept more strictly here, by the tidy test:
-// it stands alone, without braces or brackets.
+// Tasks resume through a trampoline, because symmetric transfer overflows the stack on GCC 12 below
+// -O2 and under sanitizers (GCC PR 100897). lock.h lists other GCC 12 restrictions.
 //
-// Destroying a Task destroys the frames it is suspended in, and nothing runs but destructors: this
-// is how the simulator models the death of a process. No destructor may therefore send anything.
+// Destroying a suspended Task runs only the destructors in its frames. The simulator crashes a
+// process this way, so destructors must never send commands.
 #pragma once
 
 #include <coroutine>
@@ -22,8 +20,7 @@ namespace holdfast {
 
 namespace detail {
 
-// The coroutine to resume as soon as the running one has suspended. One slot is enough: a coroutine
-// suspends into at most one other (its child, or its awaiting parent).
+// The coroutine to resume when the current one suspends: its child or its awaiting parent.
 inline constinit thread_local std::coroutine_handle<> resume_next;
 
 struct FinalAwaiter {
@@ -38,14 +35,14 @@ struct FinalAwaiter {
 struct PromiseBase {
   std::coroutine_handle<> continuation;
 
-  static void* operator new(std::size_t bytes) { return FramePool::take(bytes); }
+  static void* operator new(std::size_t bytes) { return FramePool::allocate(bytes); }
   static void operator delete(void* frame, std::size_t bytes) noexcept {
-    FramePool::give(frame, bytes);
+    FramePool::deallocate(frame, bytes);
   }
 
   std::suspend_always initial_suspend() const noexcept { return {}; }
   FinalAwaiter final_suspend() const noexcept { return {}; }
-  // Expected outcomes are values; what would be thrown here is a programmer error.
+  // Expected failures are return values, so an exception is a programming error.
   void unhandled_exception() const noexcept { std::terminate(); }
 };
 
@@ -74,8 +71,8 @@ struct Promise<void> : PromiseBase {
 
 }  // namespace detail
 
-// Runs `coroutine` and whatever it suspends into until all of them wait for the world. Called by
-// event loops only, never from inside a coroutine: a completion is an event of its own.
+// Runs `coroutine` and the tasks that it transfers to, until one waits for a timer or for I/O. Only
+// event loops may call this. Never call it from a coroutine.
 inline void resume(std::coroutine_handle<> coroutine) {
   while (coroutine) {
     coroutine.resume();
@@ -101,7 +98,7 @@ class [[nodiscard]] Task {
   Task& operator=(const Task&) = delete;
   ~Task() { destroy(); }
 
-  // Starts the task; the awaiting coroutine goes on when it has returned. A task is awaited once.
+  // Starts the task and resumes the awaiting coroutine when it returns. Await a task only once.
   class Awaiter {
    public:
     explicit Awaiter(std::coroutine_handle<promise_type> frame) noexcept : frame_(frame) {}

@@ -1,5 +1,5 @@
-// The two kinds of time that a lock client can see. Neither clock has a now(): a reading comes only
-// from Env, so that the simulated world can bend it.
+// Clock types. They have no now(): time comes from Env, so that the simulator can inject clock
+// faults.
 #pragma once
 
 #include <chrono>
@@ -9,8 +9,8 @@ namespace holdfast {
 
 using Duration = std::chrono::nanoseconds;
 
-// Monotonic and counting suspend (CLOCK_BOOTTIME on Linux). Every deadline and every elapsed time
-// of the lock core is measured on it: a step of the wall clock must not move a lease.
+// A monotonic clock that keeps running during suspend (CLOCK_BOOTTIME on Linux). All deadlines use
+// it, so a wall clock jump cannot affect a lease.
 struct MonotonicClock {
   using duration = Duration;
   using rep = duration::rep;
@@ -20,7 +20,7 @@ struct MonotonicClock {
 };
 using Instant = MonotonicClock::time_point;
 
-// Wall time since the Unix epoch. Using it for a lease is itself a fault that scenarios inject.
+// Time since the Unix epoch. Timing a lease with it is a bug that some scenarios demonstrate.
 struct WallClock {
   using duration = Duration;
   using rep = duration::rep;

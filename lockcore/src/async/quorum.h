@@ -1,5 +1,4 @@
-// quorum(): the one combinator of the lock core. Asks all nodes in parallel and waits for enough
-// of them.
+// Runs one task per node in parallel and waits for a quorum of them.
 #pragma once
 
 #include <cstddef>
@@ -16,7 +15,7 @@
 
 namespace holdfast {
 
-// What one child says in the end.
+// The result of one child task.
 template <class T>
 struct Vote {
   bool yes = false;
@@ -26,8 +25,7 @@ struct Vote {
 template <class T>
 using Children = std::vector<Task<Vote<T>>, detail::PoolAllocator<Task<Vote<T>>>>;
 
-// What is known when quorum() returns. A vote that is not there is *still open*: unknown, neither
-// yes nor no.
+// The votes cast by the time quorum() returns. A child that is still running has an empty vote.
 template <class T>
 struct Tally {
   std::vector<std::optional<Vote<T>>, detail::PoolAllocator<std::optional<Vote<T>>>> votes;
@@ -58,7 +56,7 @@ struct Poll {
 template <class T>
 Task<void> cast_vote(std::shared_ptr<Poll<T>> poll, std::size_t index, Task<Vote<T>> child) {
   ++poll->started;
-  // The waiter goes on in an event of its own: after this child has run to its first suspension.
+  // quorum() wakes up only after this child has run to its first suspension.
   if (poll->started == poll->tally.votes.size()) poll->changed.notify();
   Vote<T> vote = co_await std::move(child);
   ++(vote.yes ? poll->tally.yes : poll->tally.no);
@@ -68,13 +66,11 @@ Task<void> cast_vote(std::shared_ptr<Poll<T>> poll, std::size_t index, Task<Vote
 
 }  // namespace detail
 
-// Spawns `children` in the client's scope, in `thread`, and returns at the `need`-th yes, as soon
-// as so many can no longer be reached, or at `deadline`, whichever comes first. A child that was
-// started is never destroyed: open ones go on in the scope, and what they learn later they tell
-// whomever they share a state with. Children bound themselves by deadlines of their own.
+// Spawns `children` on `thread`. Returns once `need` of them have voted yes, that has become
+// impossible, or `deadline` has passed. Unfinished children keep running in the background, so they
+// need their own timeouts.
 //
-// `sent`, when given, is passed once every child has run to its first suspension, that is, when the
-// command of each is with its connection.
+// The failpoint `sent`, if given, is hit once every child has submitted its command.
 template <class T>
 Task<Tally<T>> quorum(Env& env, ThreadRole thread, Children<T> children, std::size_t need,
                       Instant deadline, std::optional<Failpoint> sent) {
@@ -83,10 +79,10 @@ Task<Tally<T>> quorum(Env& env, ThreadRole thread, Children<T> children, std::si
     env.spawn(detail::cast_vote(poll, index, std::move(children[index])), thread);
   }
   if (sent) {
-    // Starts are events of this instant; the bound only keeps the timer's arithmetic small.
-    const Instant always = deadline + std::chrono::hours(24);
+    // The children start immediately. Instant::max() would overflow the timer arithmetic.
+    const Instant far_future = deadline + std::chrono::hours(24);
     while (poll->started < children.size()) {
-      co_await Wait(poll->changed, always);
+      co_await Wait(poll->changed, far_future);
     }
     co_await HitFailpoint(env, *sent);
   }

@@ -1,5 +1,4 @@
-// Signal: wakes the coroutines that wait on it, like a condition variable for one event loop.
-// Waiters look at their condition again when they go on.
+// A condition variable for coroutines on one event loop. Waiters must recheck their condition.
 #pragma once
 
 #include <coroutine>
@@ -16,18 +15,17 @@ class Signal {
   Signal(const Signal&) = delete;
   Signal& operator=(const Signal&) = delete;
 
-  // Every present waiter goes on, each as an event of its own at this instant and in its own lane.
-  // Never resumes from inside this call.
+  // Schedules every current waiter to resume. None of them runs inside this call.
   void notify();
 
  private:
   friend class Wait;
   Env& env_;
-  Wait* waiters_ = nullptr;  // newest first
+  Wait* waiters_ = nullptr;  // Linked list, newest first.
 };
 
-// co_await Wait(signal, until) -> bool: true when notified, false when `until` passed before.
-// The signal outlives it.
+// `co_await Wait(signal, until)` returns true if notified and false on timeout. The signal must
+// outlive the wait.
 class Wait {
  public:
   Wait(Signal& signal, Instant until) noexcept : signal_(signal), until_(until) {}
@@ -77,7 +75,7 @@ inline void Signal::notify() {
     waiter.leave();
     waiter.notified_ = true;
     env_.disarm(waiter.timer_);
-    waiter.timer_.thread_is_fixed = true;  // not the lane of whoever notifies
+    waiter.timer_.thread_is_fixed = true;  // Resume on the waiter's thread.
     env_.arm(waiter.timer_, now);
   }
 }

@@ -8,7 +8,7 @@
 #include "lockcore/src/lock/acquiring.h"
 #include "lockcore/src/lock/release.h"
 #include "lockcore/src/lock/round.h"
-#include "lockcore/src/lock/waiting_line.h"
+#include "lockcore/src/lock/wait_queue.h"
 
 namespace holdfast {
 
@@ -16,7 +16,7 @@ namespace {
 
 using acquiring::Attempt;
 
-std::int64_t highest_counter(const Tally<NodeAnswer>& tally) {
+std::int64_t highest_counter(const Tally<NodeReply>& tally) {
   std::int64_t highest = 0;
   for (const auto& vote : tally.votes) {
     if (vote && vote->yes) highest = std::max(highest, vote->value.number);
@@ -28,50 +28,50 @@ std::int64_t highest_counter(const Tally<NodeAnswer>& tally) {
 // on one of them at least; without this, two grants over different majorities can share a number.
 // A yes is a node whose counter is now this number: on one with a higher counter, perhaps from a
 // grant that the counted nodes know nothing of, ours would come before it.
-Task<Tally<NodeAnswer>> write_back(const std::shared_ptr<Round>& round, std::int64_t number) {
-  LockEvent event = round->hold().event(LockEvent::Kind::fence_sent, round->sent());
+Task<Tally<NodeReply>> write_back(const std::shared_ptr<Round>& round, std::int64_t number) {
+  LockEvent event = round->lease().event(LockEvent::Kind::fence_sent, round->sent());
   event.fencing_token = number;
-  round->hold().observer().on_event(event);
-  return Round::ask_all(round, round->deadline(), std::nullopt);
+  round->lease().emit(event);
+  return Round::broadcast(round, round->deadline(), std::nullopt);
 }
 
 // One try: at most the node deadline, however many nodes hang; one more for the write-back.
-Task<Attempt> attempt(std::shared_ptr<Hold> hold) {
-  Env& env = hold->env();
+Task<Attempt> attempt(std::shared_ptr<LeaseState> lease) {
+  Env& env = lease->env();
   Attempt result;
-  hold->begin_attempt();
+  lease->begin_attempt();
 
   // 1. The time before anything is sent.
   const Instant t1 = env.now();
-  acquiring::tell_sent(*hold, t1);
+  acquiring::tell_sent(*lease, t1);
 
   // 2. All nodes in parallel, until a quorum said yes.
-  auto round = detail::make_pooled<Round>(hold, Round::Kind::attempt, t1);
+  auto round = detail::make_pooled<Round>(lease, Round::Kind::attempt, t1);
   const std::optional<Failpoint> sent_point = Failpoint::acquire_sent;
-  result.tally = co_await Round::ask_all(round, round->deadline(), sent_point);
-  const bool clean = acquiring::left_nothing(result.tally);
+  result.tally = co_await Round::broadcast(round, round->deadline(), sent_point);
+  const bool clean = acquiring::wrote_nothing(result.tally);
 
   // 3. The fencing token: a single instance counts alone, several agree on the highest counter.
   std::shared_ptr<Round> fence;
-  if (result.tally.reached() && !hold->counter_key.empty()) {
+  if (result.tally.reached() && !lease->counter_key.empty()) {
     result.fencing_token = highest_counter(result.tally);
-    if (hold->size() > 1) {
+    if (lease->node_count() > 1) {
       const Instant sent = env.now();
-      fence = detail::make_pooled<Round>(hold, Round::Kind::write_back, sent, result.fencing_token);
+      fence =
+          detail::make_pooled<Round>(lease, Round::Kind::write_back, sent, result.fencing_token);
       result.tally = co_await write_back(fence, result.fencing_token);
     }
   }
 
   // 4. Is what they confirmed still long enough, now that the last was counted?
   if (result.tally.reached()) {
-    hold->tell(LockEvent::Kind::quorum_counted);
+    lease->emit(lease->event(LockEvent::Kind::quorum_counted, env.now()));
     co_await HitFailpoint(env, Failpoint::quorum_counted);
     const Instant t2 = env.now();
-    const Instant valid_until = hold->confirmed_until();
-    acquiring::tell_checked(*hold, t2, valid_until);
-    if (valid_until - t2 > hold->terms.min_validity) {
-      hold->last_sent = t1;
-      hold->acquired_at = t2;
+    const Instant valid_until = lease->votes().valid_until();
+    acquiring::tell_checked(*lease, t2, valid_until);
+    if (valid_until - t2 > lease->resolved.min_validity) {
+      lease->mark_acquired(t1, t2);
       result.outcome = AcquireOutcome::acquired;
       co_return result;
     }
@@ -83,8 +83,8 @@ Task<Attempt> attempt(std::shared_ptr<Hold> hold) {
   // 5. No: release all nodes, whatever they answered. The token is burnt.
   round->close();
   if (fence) fence->close();
-  if (!clean) clean_up(hold);
-  hold->token.next_attempt();
+  if (!clean) clean_up(lease);
+  lease->tokens().next_attempt();
   co_return result;
 }
 
@@ -92,27 +92,26 @@ Task<Attempt> attempt(std::shared_ptr<Hold> hold) {
 Task<AcquireResult> acquire_on(std::shared_ptr<ClientContext> client, std::string key,
                                LockOptions options, std::stop_token stop,
                                AttemptListener* listener) {
-  Env& env = client->env;
+  Env& env = client->env();
   const Instant called = env.now();
-  const std::uint64_t acquisition = ++client->acquisitions;
+  const std::uint64_t acquisition = client->next_acquisition_id();
   acquiring::tell_called(*client, acquisition, key, called);
   AcquireResult result;
-  result.text = validate_options(key, options, client->endpoints.size());
-  if (result.text.empty()) result.text = client->mistake;
+  result.text = validate_options(key, options, client->endpoints().size());
+  if (result.text.empty()) result.text = client->config_error();
   if (!result.text.empty()) {
     co_return acquiring::fail(*client, acquisition, called, key, std::move(result));
   }
 
-  auto hold = detail::make_pooled<Hold>(client, key, options);
-  hold->called_at = called;
-  std::optional<PlaceInLine> place;  // once it has to wait
+  auto lease = detail::make_pooled<LeaseState>(client, key, options, acquisition);
+  std::optional<Waiter> place;  // once it has to wait
   Attempt last;
-  acquiring::Patience patience(options, called);
-  if (options.wait > Duration::zero() && PlaceInLine::is_needed(*client, key, options)) {
+  acquiring::RetryPolicy patience(options, called);
+  if (options.wait > Duration::zero() && Waiter::is_needed(*client, key, options)) {
     place.emplace(client, key, options, listener);
-  } else if (called < client->ceded.until(key)) {
+  } else if (called < client->fairness().until(key)) {
     // One try alone would be there before those whom the release has woken, each time.
-    const Instant give_up = std::max(patience.ends(), called + hold->terms.request_timeout / 2);
+    const Instant give_up = std::max(patience.ends(), called + lease->resolved.request_timeout / 2);
     co_await acquiring::let_others_first(client, key, give_up, stop);
   }
   for (;;) {
@@ -123,23 +122,23 @@ Task<AcquireResult> acquire_on(std::shared_ptr<ClientContext> client, std::strin
     }
     if (stop.stop_requested()) last.outcome = AcquireOutcome::cancelled;
     if (!its_turn) break;
-    last = co_await attempt(hold);
+    last = co_await attempt(lease);
     if (last.outcome == AcquireOutcome::acquired) {
       if (place) place->leave();
-      co_return co_await acquiring::hand_over(hold, last);
+      co_return co_await acquiring::hand_over(lease, last, called);
     }
-    hold->waits = last.outcome == AcquireOutcome::taken;
+    lease->set_contended(last.outcome == AcquireOutcome::taken);
     if (!acquiring::may_go_on(listener, last, *client)) break;
     if (!patience.outlasts(last, env.now())) break;
     if (!place) place.emplace(client, key, options, listener);
     if (place->is_first()) {
-      co_await place->pause(hold, last, patience, stop);
+      co_await place->pause(lease, last, patience, stop);
     }
   }
   if (place) place->leave();
-  hold->retire();
+  lease->connections().retire();
   result.outcome = last.outcome;
-  result.text = acquiring::describe(last, client->endpoints);
+  result.text = acquiring::describe(last, client->endpoints());
   if (last.outcome == AcquireOutcome::no_replica_ack && last.tally.votes[0]) {
     result.replicas_acknowledged = last.tally.votes[0]->value.acknowledged;
   }
@@ -149,23 +148,15 @@ Task<AcquireResult> acquire_on(std::shared_ptr<ClientContext> client, std::strin
 }  // namespace
 
 LockClient::LockClient(Env& env, std::vector<Endpoint> nodes, Observer& observer)
-    : shared_(std::make_shared<ClientContext>(ClientContext{env, &observer, std::move(nodes)})) {}
+    : context_(std::make_shared<ClientContext>(env, std::move(nodes), observer)) {}
 
-LockClient::~LockClient() {
-  struct Nobody final : Observer {
-    void on_event(const LockEvent&) override {}
-  };
-  static Nobody nobody;
-  shared_->observer = &nobody;
-  shared_->left = true;
-  shared_->end->notify();
-}
+LockClient::~LockClient() { context_->close(); }
 
-const std::vector<Endpoint>& LockClient::nodes() const { return shared_->endpoints; }
+const std::vector<Endpoint>& LockClient::nodes() const { return context_->endpoints(); }
 
 Task<AcquireResult> LockClient::acquire(std::string key, LockOptions options, std::stop_token stop,
                                         AttemptListener* listener) {
-  return acquire_on(shared_, std::move(key), options, std::move(stop), listener);
+  return acquire_on(context_, std::move(key), options, std::move(stop), listener);
 }
 
 }  // namespace holdfast

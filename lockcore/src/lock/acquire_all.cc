@@ -6,9 +6,9 @@
 #include "lockcore/src/async/quorum.h"
 #include "lockcore/src/lock/acquire_together.h"
 #include "lockcore/src/lock/acquiring.h"
-#include "lockcore/src/lock/hold.h"
-#include "lockcore/src/lock/lease.h"
-#include "lockcore/src/lock/terms.h"
+#include "lockcore/src/lock/lease_handle.h"
+#include "lockcore/src/lock/lease_state.h"
+#include "lockcore/src/lock/resolved_options.h"
 
 namespace holdfast {
 
@@ -28,10 +28,10 @@ Task<ReleaseOutcome> release_members(Env& env, std::weak_ptr<const void> env_lif
   children.reserve(members.size());
   for (const auto& lease : members) children.push_back(release_one(lease));
   const std::size_t all = members.size();
-  const Instant always = env.now() + std::chrono::days(366);  // each is bounded by itself
-  const std::optional<Failpoint> no_point;
+  const Instant far_future = env.now() + std::chrono::days(366);  // each is bounded by itself
+  const std::optional<Failpoint> no_failpoint;
   const auto tally =
-      co_await quorum(env, ThreadRole::caller, std::move(children), all, always, no_point);
+      co_await quorum(env, ThreadRole::caller, std::move(children), all, far_future, no_failpoint);
   auto worst = ReleaseOutcome::released;
   for (const auto& vote : tally.votes) {
     worst = std::max(worst, vote ? vote->value : ReleaseOutcome::unknown);
@@ -69,10 +69,10 @@ Task<bool> extend_members(Env& env, std::weak_ptr<const void> env_lifetime,
   children.reserve(members.size());
   for (const auto& lease : members) children.push_back(extend_one(lease));
   const std::size_t all = members.size();
-  const Instant always = env.now() + std::chrono::days(366);  // each is bounded by itself
-  const std::optional<Failpoint> no_point;
+  const Instant far_future = env.now() + std::chrono::days(366);  // each is bounded by itself
+  const std::optional<Failpoint> no_failpoint;
   const auto tally =
-      co_await quorum(env, ThreadRole::caller, std::move(children), all, always, no_point);
+      co_await quorum(env, ThreadRole::caller, std::move(children), all, far_future, no_failpoint);
   co_return tally.yes == all;
 }
 
@@ -87,7 +87,7 @@ namespace {
 Task<Together> acquire_in_turn(LockClient& client, std::vector<std::string> keys,
                                LockOptions options, std::stop_token stop,
                                AttemptListener* listener) {
-  Env& env = client.shared()->env;
+  Env& env = ClientContext::of(client)->env();
   const Instant called = env.now();
   const Duration wait = options.wait;
   Together all;
@@ -120,9 +120,9 @@ LockOptions for_each(const LockOptions& options, const std::string& key, std::si
   return each;
 }
 
-void begin_use(const LeaseSet& leases, const LockOptions& bounds, Instant now) {
+void start_hold_limits(const LeaseSet& leases, const LockOptions& bounds, Instant now) {
   for (const auto& lease : leases.members()) {
-    static_cast<LeaseHandle&>(*lease).begin_use(bounds, now);
+    static_cast<LeaseHandle&>(*lease).start_hold_limits(bounds, now);
   }
 }
 
@@ -133,13 +133,13 @@ struct AllAsked {
 };
 Task<AllAsked> ask_for_all(LockClient& client, std::vector<std::string> keys, LockOptions options,
                            std::stop_token stop, AttemptListener* listener) {
-  Env& env = client.shared()->env;
+  Env& env = ClientContext::of(client)->env();
   AllAsked round;
   AcquireAllResult& all = round.all;
   Together taken;
   if (can_take_together(options, client.nodes().size())) {
-    taken = co_await acquire_together(client.shared(), std::move(keys), options, std::move(stop),
-                                      listener);
+    taken = co_await acquire_together(ClientContext::of(client), std::move(keys), options,
+                                      std::move(stop), listener);
   } else {
     taken = co_await acquire_in_turn(client, std::move(keys), options, std::move(stop), listener);
   }
@@ -148,7 +148,7 @@ Task<AllAsked> ask_for_all(LockClient& client, std::vector<std::string> keys, Lo
   all.failed_key = std::move(taken.failed_key);
   if (all.outcome == AcquireOutcome::acquired) {
     auto leases = std::make_shared<LeaseSet>(env, taken.leases);
-    const Duration needed = Terms(options, client.nodes().size()).min_validity;
+    const Duration needed = ResolvedOptions(options, client.nodes().size()).min_validity;
     const bool held = leases->held();
     if (held && leases->valid_until() - env.now() > needed) {
       all.leases = std::move(leases);
@@ -169,7 +169,7 @@ Task<AllAsked> ask_for_all(LockClient& client, std::vector<std::string> keys, Lo
 Task<AcquireAllResult> acquire_all(LockClient& client, std::vector<std::string> keys,
                                    LockOptions options, std::stop_token stop,
                                    AttemptListener* listener) {
-  Env& env = client.shared()->env;
+  Env& env = ClientContext::of(client)->env();
   std::sort(keys.begin(), keys.end());
   keys.erase(std::unique(keys.begin(), keys.end()), keys.end());
   if (keys.empty()) {
@@ -182,7 +182,7 @@ Task<AcquireAllResult> acquire_all(LockClient& client, std::vector<std::string> 
   LockOptions each = for_each(options, keys.front(), client.nodes().size());
   for (;;) {
     AllAsked round = co_await ask_for_all(client, keys, each, stop, listener);
-    if (round.all.leases) begin_use(*round.all.leases, options, env.now());
+    if (round.all.leases) start_hold_limits(*round.all.leases, options, env.now());
     // Whoever waited so long for a later lock that the first was over begins anew.
     const bool again = round.came_too_late && env.now() - called < wait && !stop.stop_requested();
     if (!again) co_return std::move(round.all);

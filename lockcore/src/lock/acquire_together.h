@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "lockcore/src/lock/hold.h"
+#include "lockcore/src/lock/lease_state.h"
 
 namespace holdfast {
 

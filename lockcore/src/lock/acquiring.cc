@@ -4,14 +4,12 @@
 #include <span>
 #include <utility>
 
-#include "lockcore/src/lock/lease.h"
+#include "lockcore/src/lock/lease_handle.h"
 #include "lockcore/src/lock/watchdog.h"
 
 namespace holdfast::acquiring {
 
 namespace {
-
-using Says = NodeAnswer::Kind;
 
 std::uint64_t random_number(Env& env) {
   std::uint64_t number = 0;
@@ -19,14 +17,14 @@ std::uint64_t random_number(Env& env) {
   return number;
 }
 
-std::string_view said(const std::optional<Vote<NodeAnswer>>& vote) {
+std::string_view said(const std::optional<Vote<NodeReply>>& vote) {
   if (!vote) return "no answer yet";
   switch (vote->value.kind) {
-    case Says::yes:
+    case ReplyKind::yes:
       return "yes";
-    case Says::foreign:
+    case ReplyKind::foreign:
       return "held by another owner";
-    case Says::absent:
+    case ReplyKind::absent:
       return "absent";
     default:
       return vote->value.text.empty() ? std::string_view("unknown") : vote->value.text;
@@ -34,8 +32,8 @@ std::string_view said(const std::optional<Vote<NodeAnswer>>& vote) {
 }
 
 // By an error that a script met: it may have written before.
-bool refused_midway(const NodeAnswer& answer) {
-  return answer.kind == Says::unknown && is_redis_error(answer.text);
+bool refused_midway(const NodeReply& answer) {
+  return answer.kind == ReplyKind::unknown && is_redis_error(answer.text);
 }
 
 // The key, or its fencing counter, is something else than a lock's.
@@ -45,16 +43,17 @@ bool finds_no_lock(std::string_view text) {
 
 }  // namespace
 
-AcquireOutcome failure(const Tally<NodeAnswer>& tally) {
+AcquireOutcome failure(const Tally<NodeReply>& tally) {
   std::size_t foreign = 0;
   std::size_t refused = 0;
   std::size_t unacknowledged = 0;
   for (const auto& vote : tally.votes) {
     if (!vote) continue;
-    if (vote->value.kind == Says::foreign) ++foreign;
-    const bool no = vote->value.kind == Says::refused || vote->value.kind == Says::no_vote;
+    if (vote->value.kind == ReplyKind::foreign) ++foreign;
+    const bool no =
+        vote->value.kind == ReplyKind::refused || vote->value.kind == ReplyKind::ineligible;
     if (no || refused_midway(vote->value)) ++refused;
-    if (vote->value.kind == Says::unacknowledged) ++unacknowledged;
+    if (vote->value.kind == ReplyKind::unacknowledged) ++unacknowledged;
   }
   const std::size_t spare = tally.votes.size() - tally.need;
   if (unacknowledged > spare) return AcquireOutcome::no_replica_ack;
@@ -66,12 +65,12 @@ AcquireOutcome failure(const Tally<NodeAnswer>& tally) {
 namespace {
 
 // So many nodes refuse for good that no later try can win.
-bool is_hopeless(const Tally<NodeAnswer>& tally) {
+bool is_hopeless(const Tally<NodeReply>& tally) {
   std::size_t for_good = 0;
   for (const auto& vote : tally.votes) {
     if (!vote) continue;
-    const NodeAnswer& answer = vote->value;
-    const bool refused = answer.kind == Says::refused && is_permanent_error(answer.text);
+    const NodeReply& answer = vote->value;
+    const bool refused = answer.kind == ReplyKind::refused && is_permanent_error(answer.text);
     if (refused || (refused_midway(answer) && finds_no_lock(answer.text))) ++for_good;
   }
   return for_good > tally.votes.size() - tally.need;
@@ -79,7 +78,7 @@ bool is_hopeless(const Tally<NodeAnswer>& tally) {
 
 }  // namespace
 
-bool Patience::outlasts(const Attempt& last, Instant now) {
+bool RetryPolicy::outlasts(const Attempt& last, Instant now) {
   if (last.outcome == AcquireOutcome::taken) {
     silence_.began.reset();
   } else if (!silence_.began) {
@@ -90,18 +89,18 @@ bool Patience::outlasts(const Attempt& last, Instant now) {
   return now < ends_ && !is_hopeless(last.tally);
 }
 
-bool Patience::is_over(const Silence& theirs, Instant now) const noexcept {
+bool RetryPolicy::is_over(const OutageWindow& theirs, Instant now) const noexcept {
   return now >= may_be_over(theirs) && theirs.lasted_until > std::max(*theirs.began, called_);
 }
 
-Instant Patience::may_be_over(const Silence& theirs) const noexcept {
+Instant RetryPolicy::may_be_over(const OutageWindow& theirs) const noexcept {
   if (!bears_ || !theirs.began) return Instant::max();
   return std::max(*theirs.began, called_) + *bears_;
 }
 
-bool left_nothing(const Tally<NodeAnswer>& tally) {
+bool wrote_nothing(const Tally<NodeReply>& tally) {
   return std::all_of(tally.votes.begin(), tally.votes.end(),
-                     [](const auto& vote) { return vote && vote->value.left_nothing(); });
+                     [](const auto& vote) { return vote && vote->value.wrote_nothing(); });
 }
 
 std::string describe(const Attempt& last, const std::vector<Endpoint>& endpoints) {
@@ -115,40 +114,40 @@ std::string describe(const Attempt& last, const std::vector<Endpoint>& endpoints
   return text;
 }
 
-bool may_go_on(AttemptListener* listener, const Attempt& last, const ClientContext& client) {
+bool may_go_on(AttemptListener* listener, const Attempt& last, const ClientContext& context) {
   if (listener == nullptr) return true;
-  return listener->on_failed_attempt(last.outcome, describe(last, client.endpoints));
+  return listener->on_failed_attempt(last.outcome, describe(last, context.endpoints()));
 }
 
-void tell_called(ClientContext& client, std::uint64_t acquisition, std::string_view key,
+void tell_called(ClientContext& context, std::uint64_t acquisition, std::string_view key,
                  Instant at) {
-  client.observer->on_event(LockEvent{
+  context.observer().on_event(LockEvent{
       .kind = LockEvent::Kind::acquire_called, .acquisition = acquisition, .at = at, .key = key});
 }
 
-void tell_sent(const Hold& hold, Instant t1) {
-  LockEvent sent = hold.event(LockEvent::Kind::attempt_sent, t1);
-  sent.token = hold.token.text();
-  hold.observer().on_event(sent);
+void tell_sent(const LeaseState& lease, Instant t1) {
+  LockEvent sent = lease.event(LockEvent::Kind::attempt_sent, t1);
+  sent.token = lease.token().text();
+  lease.emit(sent);
 }
 
-void tell_checked(const Hold& hold, Instant t2, Instant valid_until) {
-  LockEvent checked = hold.event(LockEvent::Kind::validity_checked, t2);
-  checked.token = hold.token.text();
+void tell_checked(const LeaseState& lease, Instant t2, Instant valid_until) {
+  LockEvent checked = lease.event(LockEvent::Kind::validity_checked, t2);
+  checked.token = lease.token().text();
   checked.valid_until = valid_until;
-  hold.observer().on_event(checked);
+  lease.emit(checked);
 }
 
-AcquireResult fail(ClientContext& client, std::uint64_t acquisition, Instant called,
+AcquireResult fail(ClientContext& context, std::uint64_t acquisition, Instant called,
                    const std::string& key, AcquireResult result) {
-  const Instant now = client.env.now();
-  client.observer->on_event(LockEvent{.kind = LockEvent::Kind::acquire_failed,
-                                      .acquisition = acquisition,
-                                      .at = now,
-                                      .key = key,
-                                      .elapsed = now - called,
-                                      .acquire_outcome = result.outcome,
-                                      .text = result.text});
+  const Instant now = context.env().now();
+  context.observer().on_event(LockEvent{.kind = LockEvent::Kind::acquire_failed,
+                                        .acquisition = acquisition,
+                                        .at = now,
+                                        .key = key,
+                                        .elapsed = now - called,
+                                        .acquire_outcome = result.outcome,
+                                        .text = result.text});
   return result;
 }
 
@@ -158,11 +157,10 @@ Instant next_try(Env& env, const LockOptions& options, Instant give_up) {
 }
 
 Task<void> pause(Env& env, Instant until, std::stop_token stop) {
-  constexpr Duration kLook = std::chrono::milliseconds(20);
   for (;;) {
     const Instant now = env.now();
     if (now >= until || stop.stop_requested()) co_return;
-    const Instant wake = stop.stop_possible() ? std::min(until, now + kLook) : until;
+    const Instant wake = stop.stop_possible() ? std::min(until, now + kStopPollInterval) : until;
     co_await Sleep(env, wake);
   }
 }
@@ -176,10 +174,11 @@ Task<CallResult> ask_second(std::shared_ptr<Link> link, Command first, Command s
   commands.reserve(2);
   commands.push_back(std::move(first));
   commands.push_back(std::move(second));
-  LateReply nobody;
-  const std::uint64_t turn = link->begin();
-  auto answers = co_await Pipeline(*link->client, std::move(commands), deadline, std::move(nobody));
-  if (answers[1].answered()) link->end(turn);
+  LateReply ignore_late;
+  const std::uint64_t turn = link->begin_call();
+  auto answers =
+      co_await Pipeline(*link->client, std::move(commands), deadline, std::move(ignore_late));
+  if (answers[1].answered()) link->end_call(turn);
   co_return std::move(answers[1]);
 }
 
@@ -189,11 +188,11 @@ namespace {
 
 // pause() until `end`. Whether others have had the lock meanwhile is what a transaction says that
 // watches its key: it is given up when the key was set, be it gone again.
-Task<void> pause_and_look(std::shared_ptr<ClientContext> client, std::string key, Instant end,
+Task<void> pause_and_look(std::shared_ptr<ClientContext> context, std::string key, Instant end,
                           std::stop_token stop) {
-  Env& env = client->env;
-  const std::size_t node = client->ceded.offer(key).node;
-  const std::shared_ptr<Link> link = client->pools[node].take(client->connector, node);
+  Env& env = context->env();
+  const std::size_t node = context->fairness().offer(key).node;
+  const std::shared_ptr<Link> link = context->take_link(node);
   Command watch = {"WATCH", key};
   Command exists = {"EXISTS", key};
   const CallResult there = co_await ask_second(link, std::move(watch), std::move(exists), end);
@@ -205,50 +204,49 @@ Task<void> pause_and_look(std::shared_ptr<ClientContext> client, std::string key
   const CallResult done = co_await ask_second(link, std::move(begin), std::move(commit), soon);
   const bool untouched = there.reply.is_integer(0) && done.reply.type == Reply::Type::array;
   const bool known = there.answered() && done.answered() && now >= end;
-  if (known) client->ceded.settle(key, untouched);
-  client->pools[node].give(env, link);
+  if (known) context->fairness().settle(key, untouched);
+  context->pool(node).put(env, link);
 }
 
 }  // namespace
 
-Task<void> let_others_first(std::shared_ptr<ClientContext> client, std::string key, Instant give_up,
-                            std::stop_token stop) {
-  Env& env = client->env;
-  const Instant until = client->ceded.until(key);
+Task<void> let_others_first(std::shared_ptr<ClientContext> context, std::string key,
+                            Instant give_up, std::stop_token stop) {
+  Env& env = context->env();
+  const Instant until = context->fairness().until(key);
   if (env.now() >= until) co_return;
   // One at a time looks, on one connection: many may pause.
-  if (give_up < until || std::exchange(client->ceded.looked_at, true)) {
+  if (give_up < until || std::exchange(context->fairness().looked_at, true)) {
     co_return co_await pause(env, std::min(until, give_up), std::move(stop));
   }
-  co_await pause_and_look(client, std::move(key), until, std::move(stop));
-  client->ceded.looked_at = false;
+  co_await pause_and_look(context, std::move(key), until, std::move(stop));
+  context->fairness().looked_at = false;
 }
 
-Task<AcquireResult> hand_over(std::shared_ptr<Hold> hold, const Attempt& won) {
-  hold->fencing_token = won.fencing_token;
-  hold->arm();
-  hold->begin_use(hold->options, hold->acquired_at);
-  hold->env().spawn(watch(hold), ThreadRole::watchdog);
-  co_await HitFailpoint(hold->env(), Failpoint::acquired);
+Task<AcquireResult> hand_over(std::shared_ptr<LeaseState> lease, const Attempt& won,
+                              Instant called) {
+  lease->activate(won.fencing_token);
+  lease->env().spawn(run_watchdog(lease), ThreadRole::watchdog);
+  co_await HitFailpoint(lease->env(), Failpoint::acquired);
 
-  LockEvent acquired = hold->event(LockEvent::Kind::acquired, hold->env().now());
-  acquired.token = hold->token.text();
-  acquired.elapsed = acquired.at - hold->called_at;
-  acquired.lease = hold->terms.ttl;
-  acquired.valid_until = hold->valid_until();
-  acquired.fencing_token = hold->fencing_token;
-  hold->observer().on_event(acquired);
-  hold->announce();
+  LockEvent acquired = lease->event(LockEvent::Kind::acquired, lease->env().now());
+  acquired.token = lease->token().text();
+  acquired.elapsed = acquired.at - called;
+  acquired.lease = lease->resolved.ttl;
+  acquired.valid_until = lease->valid_until();
+  acquired.fencing_token = lease->fencing_token();
+  lease->emit(acquired);
+  lease->enable_loss_notification();
   AcquireResult result;
   result.outcome = AcquireOutcome::acquired;
   for (std::size_t node = 0; node < won.tally.votes.size(); ++node) {
     const auto& vote = won.tally.votes[node];
-    const std::string& refusal = hold->client->servers.refusal(node);
+    const std::string& refusal = lease->context->servers().info_error(node);
     if (!vote || !vote->yes || refusal.empty()) continue;
     if (++result.unidentified_nodes > 1) result.text += "; ";
-    result.text += hold->client->endpoints[node].name + " does not say who it is: " + refusal;
+    result.text += lease->context->endpoints()[node].name + " does not say who it is: " + refusal;
   }
-  result.lease = detail::make_pooled<LeaseHandle>(hold);
+  result.lease = detail::make_pooled<LeaseHandle>(lease);
   co_return result;
 }
 

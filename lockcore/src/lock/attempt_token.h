@@ -1,19 +1,22 @@
-// AttemptToken: what a lock key holds: "id:attempt".
+// The value stored in a lock key: "id:attempt".
 #pragma once
 
 #include <array>
-#include <cstddef>
+#include <bitset>
 #include <cstdint>
+#include <map>
 #include <string>
 #include <string_view>
 
 #include <holdfast/env.h>
 
+#include "lockcore/src/lock/validity.h"
+
 namespace holdfast {
 
-// The id is 128 random bits as 32 hex digits, one an acquisition; the attempt counts from 1. A
-// token for which a release has been sent is burnt: the next try carries the next attempt, so that
-// a late release cannot free it, and may still take over what an earlier try has set.
+// The id is 128 random bits in hex and identifies one acquisition. The attempt number starts at 1
+// and increases with each retry, so that a delayed release of one attempt cannot delete the key of
+// the next. The shared id lets a retry overwrite a key that an earlier attempt left behind.
 class AttemptToken {
  public:
   static constexpr std::size_t kIdDigits = 32;
@@ -32,14 +35,14 @@ class AttemptToken {
   }
 
   const std::string& text() const noexcept { return text_; }
-  // "id:", the beginning that all attempts share.
+  // Returns "id:", the prefix that all attempts share.
   std::string_view id_prefix() const noexcept {
     return std::string_view(text_).substr(0, kIdDigits + 1);
   }
   std::uint32_t attempt() const noexcept { return attempt_; }
 
-  void next_attempt() {
-    ++attempt_;
+  void next_attempt(std::uint32_t step = 1) {
+    attempt_ += step;
     text_.resize(kIdDigits + 1);
     text_ += std::to_string(attempt_);
   }
@@ -47,6 +50,44 @@ class AttemptToken {
  private:
   std::string text_;
   std::uint32_t attempt_ = 1;
+};
+
+// Tracks which token was sent to each node. Renewals and releases must use that token.
+class NodeTokens {
+ public:
+  explicit NodeTokens(Env& env) : current_(env) {}
+
+  const AttemptToken& current() const noexcept { return current_; }
+  const std::string& at(std::size_t node) const noexcept {
+    const auto found = repaired_.find(node);
+    return found == repaired_.end() ? current_.text() : found->second.text();
+  }
+  void next_attempt() { current_.next_attempt(); }
+
+  // A skipped node was left out of the current attempt, so it needs no release.
+  bool is_skipped(std::size_t node) const noexcept { return skipped_nodes_[node]; }
+  void set_skipped(std::bitset<kMaxNodes> nodes) noexcept { skipped_nodes_ = nodes; }
+
+  // Returns an unused token for restoring the key on `node`.
+  AttemptToken next_repair(std::size_t node) {
+    skipped_nodes_.reset(node);
+    AttemptToken token = current_;
+    token.next_attempt(++repairs_);
+    return token;
+  }
+  // Records that `token` is being sent to `node`. Returns false if a newer one was already sent.
+  bool try_assign(std::size_t node, const AttemptToken& token) {
+    AttemptToken& assigned = repaired_.try_emplace(node, token).first->second;
+    if (assigned.attempt() > token.attempt()) return false;
+    assigned = token;
+    return true;
+  }
+
+ private:
+  AttemptToken current_;
+  std::map<std::size_t, AttemptToken> repaired_;
+  std::bitset<kMaxNodes> skipped_nodes_;
+  std::uint32_t repairs_ = 0;
 };
 
 }  // namespace holdfast

@@ -9,12 +9,12 @@ namespace holdfast {
 
 namespace {
 
-// No right to ask, the command has another name there, or a proxy does not know it (Envoy's says so
-// in small letters). Other errors pass.
-bool refuses(const CallResult& result) {
-  constexpr std::array kRefusals = {"NOPERM", "ERR", "unsupported command"};
+// Returns true if the command is denied by an ACL, renamed, or unsupported by a proxy such as
+// Envoy.
+bool is_denied(const CallResult& result) {
+  constexpr std::array kPrefixes = {"NOPERM", "ERR", "unsupported command"};
   return result.reply.is_error() &&
-         std::any_of(kRefusals.begin(), kRefusals.end(),
+         std::any_of(kPrefixes.begin(), kPrefixes.end(),
                      [&](const char* start) { return result.reply.text.starts_with(start); });
 }
 
@@ -23,69 +23,73 @@ bool is_text(const CallResult& result) {
          (result.reply.type == Reply::Type::bulk || result.reply.type == Reply::Type::verbatim);
 }
 
-// On the connection `asked_on`, whatever was learnt on it before.
-Task<bool> ask(const std::shared_ptr<ClientContext>& nodes, std::size_t node, Link& link,
-               std::uint64_t asked_on, Instant deadline) {
+// Queries the server. Fails if the connection's generation is no longer `generation` afterwards.
+Task<bool> query_identity(const std::shared_ptr<ClientContext>& context, std::size_t node,
+                          Link& link, std::uint64_t generation, Instant deadline) {
   RedisClient& client = *link.client;
-  const Instant asked_at = nodes->env.now();
-  // Behind one connection only the role changes. All else is asked when it did.
-  if (link.is_identified() && nodes->servers.is_master(node, link.life)) {
-    Command question = {"ROLE"};
-    const CallResult role = co_await Call(client, std::move(question), deadline);
-    if (client.generation() != asked_on) co_return false;
+  const Instant sent = context->env().now();
+  // Only the role can change without a reconnect, so ROLE is enough for a known master.
+  if (link.is_identified() && context->servers().is_master(node, link.incarnation)) {
+    Command query = {"ROLE"};
+    const CallResult role = co_await Call(client, std::move(query), deadline);
+    if (client.generation() != generation) co_return false;
     if (is_master_reply(role)) {
-      link.identified_at = asked_at;
+      link.identified_at = sent;
       co_return true;
     }
-    if (!role.answered() && !refuses(role)) co_return false;
+    if (!role.answered() && !is_denied(role)) co_return false;
   }
 
-  std::vector<Command> questions;
-  questions.reserve(2);
-  questions.emplace_back().add("INFO").add("server");
-  questions.emplace_back().add("INFO").add("replication");
-  LateReply nobody;
-  const auto answers = co_await Pipeline(client, std::move(questions), deadline, std::move(nobody));
-  // On a connection that was replaced meanwhile nobody knows whose answer this is.
-  if (client.generation() != asked_on) co_return false;
-  if (refuses(answers[0]) || refuses(answers[1])) {
-    nodes->servers.refuse(node,
-                          refuses(answers[0]) ? answers[0].reply.text : answers[1].reply.text);
-    link.identified = asked_on;
-    link.identified_at = Instant::max();  // it will say no more on this connection
+  std::vector<Command> queries;
+  queries.reserve(2);
+  queries.emplace_back().add("INFO").add("server");
+  queries.emplace_back().add("INFO").add("replication");
+  LateReply ignore_late;
+  const auto replies =
+      co_await Pipeline(client, std::move(queries), deadline, std::move(ignore_late));
+  // After a reconnect, the replies may describe a different server.
+  if (client.generation() != generation) co_return false;
+  if (is_denied(replies[0]) || is_denied(replies[1])) {
+    context->servers().mark_unidentified(
+        node, is_denied(replies[0]) ? replies[0].reply.text : replies[1].reply.text);
+    link.identified = generation;
+    link.identified_at = Instant::max();  // Do not ask again on this connection.
     co_return true;
   }
-  if (!is_text(answers[0]) || !is_text(answers[1])) co_return false;
-  auto info = read_info(answers[0].reply.text, answers[1].reply.text);
-  link.identified = asked_on;
-  link.identified_at = asked_at;
+  if (!is_text(replies[0]) || !is_text(replies[1])) co_return false;
+  auto info = parse_server_info(replies[0].reply.text, replies[1].reply.text);
+  link.identified = generation;
+  link.identified_at = sent;
   if (!info) {
-    nodes->servers.refuse(node, "INFO lacks run_id, uptime_in_seconds or role");
+    context->servers().mark_unidentified(node, "INFO lacks run_id, uptime_in_seconds or role");
     co_return true;
   }
-  if (nodes->servers.learn(node, std::move(*info), nodes->env.now())) {
-    for (Hold* hold : nodes->armed) hold->changed.notify();
+  if (context->servers().update(node, std::move(*info), context->env().now())) {
+    context->notify_leases();
   }
-  link.life = nodes->servers.life(node);
+  link.incarnation = context->servers().incarnation(node);
   co_return true;
 }
 
 }  // namespace
 
-Task<bool> identify(std::shared_ptr<ClientContext> nodes, std::size_t node,
+Task<bool> identify(std::shared_ptr<ClientContext> context, std::size_t node,
                     std::shared_ptr<Link> link, Instant deadline) {
-  const auto present = [&link] { return std::max<std::uint64_t>(link->client->generation(), 1); };
-  while (link->asked == present()) {
-    const bool answered = co_await Wait(*nodes->identified, deadline);
+  // A link that is still connecting will have generation 1.
+  const auto current_generation = [&link] {
+    return std::max<std::uint64_t>(link->client->generation(), 1);
+  };
+  while (link->identifying == current_generation()) {
+    const bool answered = co_await Wait(context->identify_done(), deadline);
     if (!answered) co_return false;
   }
-  if (link->is_identified(nodes->env.now())) co_return true;
-  const std::uint64_t asked_on = present();  // or not yet
-  link->asked = asked_on;
-  const bool known = co_await ask(nodes, node, *link, asked_on, deadline);
-  if (link->asked == asked_on) link->asked = 0;
-  nodes->identified->notify();
-  co_return known;
+  if (link->is_identified(context->env().now())) co_return true;
+  const std::uint64_t generation = current_generation();
+  link->identifying = generation;
+  const bool identified = co_await query_identity(context, node, *link, generation, deadline);
+  if (link->identifying == generation) link->identifying = 0;
+  context->identify_done().notify();
+  co_return identified;
 }
 
 }  // namespace holdfast

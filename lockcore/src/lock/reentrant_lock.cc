@@ -12,7 +12,7 @@ Task<AcquireResult> ReentrantLock::acquire(std::stop_token stop) {
   }
   if (!lease_->held()) {
     result.outcome = AcquireOutcome::too_late;
-    result.text = "the lease of the outer section has ended";
+    result.text = "cannot re-enter the lock: the lease of the outer critical section has ended";
     co_return result;
   }
   ++depth_;

@@ -11,179 +11,180 @@ namespace holdfast {
 
 namespace {
 
-// Whether waiters are told. Not by the releases behind failed tries: over several nodes the
-// waiters' own would wake one another.
+// Cleanup releases are not published. Otherwise waiters would wake each other with every failure.
 enum class Publish : std::uint8_t { no, yes };
-// Whether somebody still waits for the answer who could send the source after a NOSCRIPT.
-enum class Attended : std::uint8_t { no, yes };
+// Whether a caller waits for the release, as opposed to background cleanup.
+enum class Awaited : std::uint8_t { no, yes };
 
 enum class Deletion : std::uint8_t {
-  unknown,  // no definite answer, or absent at a retry: perhaps our own first try deleted it
+  unknown,  // No reply, or an ambiguous one: an earlier request may have deleted the key.
   deleted,
   absent,
   foreign,
 };
 
-Deletion read(const CallResult& result, bool first_try) {
+Deletion parse_deletion(const CallResult& result, bool first_request) {
   if (result.answered() && result.reply.integer > 0) return Deletion::deleted;
-  if (!result.answered() || !first_try) return Deletion::unknown;
+  if (!result.answered() || !first_request) return Deletion::unknown;
   if (result.reply.is_integer(0)) return Deletion::absent;
   if (result.reply.is_integer(-1)) return Deletion::foreign;
   return Deletion::unknown;
 }
 
-// The answer to a release that nobody waits for any more: nothing earlier is owed then either.
+// Marks the call as complete when the reply to a timed-out release arrives.
 class LateRelease final : public LateListener {
  public:
   LateRelease(std::shared_ptr<Link> link, std::uint64_t call)
       : link_(std::move(link)), call_(call) {}
-  void on_late(std::uint32_t /*tag*/, const CallResult& /*result*/) override { link_->end(call_); }
+  void on_late(std::uint32_t /*tag*/, const CallResult& /*result*/) override {
+    link_->end_call(call_);
+  }
 
  private:
   const std::shared_ptr<Link> link_;
   const std::uint64_t call_;
 };
 
-// By its source, unless this very connection has seen the script work and somebody attends: a
-// release waits behind commands that may be answered long after anybody listens, or until the node
-// is there again without its scripts, and then nobody would answer NOSCRIPT with the source. The
-// bytes are few.
-Task<CallResult> send_release(std::shared_ptr<Hold> hold, std::size_t node, ScriptCall call,
-                              Instant until, Attended attended) {
-  const std::shared_ptr<Link> link = hold->release_link(node);  // the lock may leave it meanwhile
+// Sends one release request. Uses EVALSHA only for an awaited release whose script has already run
+// on this connection. A release may execute long after its timeout, when it is too late to recover
+// from NOSCRIPT.
+Task<CallResult> send_release(std::shared_ptr<LeaseState> lease, std::size_t node, ScriptCall call,
+                              Instant until, Awaited awaited) {
+  // Copy the pointer, because the lease may switch to another connection during the call.
+  const std::shared_ptr<Link> link = lease->connections().release_link(node);
   RedisClient& client = *link->client;
   const bool publishes = call.script == &kPublishingReleaseScript;
   std::uint64_t& seen = publishes ? link->publishing_release_seen : link->release_seen;
   const Replication no_wait;
-  Written written;
-  const std::uint64_t turn = link->begin();
+  WriteResult written;
+  const std::uint64_t call_id = link->begin_call();
   LateReply late;
-  if (hold->options.replicas > 0) {
-    late.listener = std::make_shared<LateRelease>(link, turn);
+  if (lease->options.replicas > 0) {
+    late.listener = std::make_shared<LateRelease>(link, call_id);
   }
-  if (attended == Attended::yes && link->has_run(seen)) {
-    written = co_await eval(client, call, no_wait, until, std::move(late), kUntilTheDeadline,
+  if (awaited == Awaited::yes && link->has_run(seen)) {
+    written = co_await eval(client, call, no_wait, until, std::move(late), kAlwaysResend,
                             DuringDiscovery::send_in_order);
   } else {
     Command by_source = as_eval(call);
     written = co_await write(client, std::move(by_source), no_wait, until, std::move(late),
                              DuringDiscovery::send_in_order);
   }
-  if (written.complete) link->end(turn);
+  if (written.complete) link->end_call(call_id);
   if (written.result.answered()) seen = client.generation();
   co_return std::move(written.result);
 }
 
-// What is under way behind a WAIT is dropped by the node when it sees its connection closed: that
-// stays open until the release is answered, for as long as a connection bears silence.
-Task<void> stay_connected(std::shared_ptr<Hold> hold, std::size_t node,
-                          std::shared_ptr<const Link> link) {
-  constexpr Duration kSilence = std::chrono::seconds(60);
+// Keeps the connection open until the release gets its reply, for up to a minute. Redis discards
+// commands queued behind a WAIT when their connection closes.
+Task<void> drain_connection(std::shared_ptr<LeaseState> lease, std::size_t node,
+                            std::shared_ptr<const Link> link) {
+  constexpr Duration kDrainTimeout = std::chrono::seconds(60);
   const std::uint64_t connection = link->client->generation();
-  const Instant longest = hold->env().now() + kSilence;
-  LinkPool& pool = hold->client->pools[node];
-  ++pool.owing;
-  while (!link->idle() && link->client->generation() == connection && hold->env().now() < longest) {
-    const Instant look = hold->env().now() + hold->terms.request_timeout;
-    co_await Sleep(hold->env(), look);
+  const Instant deadline = lease->env().now() + kDrainTimeout;
+  LinkPool& pool = lease->context->pool(node);
+  ++pool.draining;
+  while (!link->is_idle() && link->client->generation() == connection &&
+         lease->env().now() < deadline) {
+    const Instant next_check = lease->env().now() + lease->resolved.request_timeout;
+    co_await Sleep(lease->env(), next_check);
   }
-  --pool.owing;
+  --pool.draining;
 }
 
-// Others wait: they choose their moments in the hundredth part of `retry`, a second at most, and
-// need a round trip.
-void cede(const Hold& hold, std::size_t node, std::int64_t listeners) {
-  const Instant now = hold.env().now();
-  const Duration turn = std::min<Duration>(hold.options.retry, std::chrono::seconds(1)) / 10;
-  hold.client->ceded.add(hold.key, {now, now + turn, node, listeners});
+// Delays this client's next acquire of the key. The delay is ten times the window over which woken
+// waiters spread their attempts, which leaves time for their round trip.
+void begin_handoff(const LeaseState& lease, std::size_t node, std::int64_t subscribers) {
+  const Instant now = lease.env().now();
+  const Duration delay = std::min<Duration>(lease.options.retry, std::chrono::seconds(1)) / 10;
+  lease.context->fairness().add(lease.key, {now, now + delay, node, subscribers});
 }
 
-// release_begins() was called for it. Compare-and-delete on one node until a definite answer or
-// `until`. The call waits that long by itself; it ends earlier only when the connection died (the
-// next try uses a new one) or the node refused.
-Task<Deletion> delete_on_node(std::shared_ptr<Hold> hold, std::size_t node, std::string token,
-                              Instant until, Publish publish, Attended attended) {
-  Env& env = hold->env();
-  ScriptCall call = {&kReleaseScript, {hold->key}, {token}};
+// Runs compare-and-delete on one node, and retries after errors until `until`. The caller must have
+// called LeaseConnections::begin_release().
+Task<Deletion> delete_on_node(std::shared_ptr<LeaseState> lease, std::size_t node,
+                              std::string token, Instant until, Publish publish, Awaited awaited) {
+  Env& env = lease->env();
+  ScriptCall call = {&kReleaseScript, {lease->key}, {token}};
   if (publish == Publish::yes) {
-    call = {&kPublishingReleaseScript, {hold->key}, {token, hold->channel}};
+    call = {&kPublishingReleaseScript, {lease->key}, {token, lease->channel}};
   }
-  const Duration pause = hold->terms.request_timeout / 2;
+  const Duration pause = lease->resolved.request_timeout / 2;
   Deletion deletion = Deletion::unknown;
   bool answered = false;
-  bool first_try = true;
+  bool first_request = true;
   std::shared_ptr<const Link> link;
-  // The process may have stood still since `until` was chosen: one try has its time.
-  until = std::max(until, env.now() + hold->terms.request_timeout);
+  // Allow one full request even if the process was paused after `until` was computed.
+  until = std::max(until, env.now() + lease->resolved.request_timeout);
   for (;;) {
-    link = hold->release_link(node);
-    CallResult result = co_await send_release(hold, node, call, until, attended);
-    deletion = read(result, first_try);
+    link = lease->connections().release_link(node);
+    CallResult result = co_await send_release(lease, node, call, until, awaited);
+    deletion = parse_deletion(result, first_request);
     answered = result.answered();
-    if (result.reply.integer > 1) cede(*hold, node, result.reply.integer - 1);
+    if (result.reply.integer > 1) begin_handoff(*lease, node, result.reply.integer - 1);
     if (answered) break;
-    hold->not_released_because =
-        hold->client->endpoints[node].name + ": " + std::move(result.reply.text);
-    if (result.status == ExecutionStatus::maybe_executed) first_try = false;
+    lease->set_release_error(lease->context->endpoints()[node].name + ": " + result.reply.text);
+    if (result.status == ExecutionStatus::maybe_executed) first_request = false;
     const Instant again = env.now() + pause;
     if (again >= until) break;
     co_await Sleep(env, again);
   }
-  if (!answered && hold->options.replicas > 0) {
-    co_await stay_connected(hold, node, std::move(link));
+  if (!answered && lease->options.replicas > 0) {
+    co_await drain_connection(lease, node, std::move(link));
   }
-  hold->release_ends();
+  lease->connections().end_release();
   co_return deletion;
 }
 
-Task<void> delete_unattended(std::shared_ptr<Hold> hold, std::size_t node, std::string token,
-                             Instant until) {
-  co_await delete_on_node(std::move(hold), node, std::move(token), until, Publish::no,
-                          Attended::no);
+Task<void> delete_in_background(std::shared_ptr<LeaseState> lease, std::size_t node,
+                                std::string token, Instant until) {
+  co_await delete_on_node(std::move(lease), node, std::move(token), until, Publish::no,
+                          Awaited::no);
 }
 
-void spawn_deletion(const std::shared_ptr<Hold>& hold, std::size_t node, ThreadRole thread) {
-  Env& env = hold->env();
-  const Instant until = env.now() + hold->terms.cleanup_budget;
-  hold->release_begins();
-  env.spawn(delete_unattended(hold, node, hold->token_at(node), until), thread);
+void spawn_deletion(const std::shared_ptr<LeaseState>& lease, std::size_t node, ThreadRole thread) {
+  Env& env = lease->env();
+  const Instant until = env.now() + lease->resolved.cleanup_budget;
+  lease->connections().begin_release();
+  env.spawn(delete_in_background(lease, node, lease->tokens().at(node), until), thread);
 }
 
-// What release() counts: the deletions while the promise lasts, any definite answer after it.
-Task<Vote<Deletion>> vote_on_node(std::shared_ptr<Hold> hold, std::size_t node, Instant until,
-                                  bool any_definite) {
+// Votes yes if the node deleted the key. With `any_definite`, any unambiguous reply is a yes.
+Task<Vote<Deletion>> vote_on_node(std::shared_ptr<LeaseState> lease, std::size_t node,
+                                  Instant until, bool any_definite) {
   Vote<Deletion> vote;
-  if (hold->passed_over[node]) {
-    hold->release_ends();
+  if (lease->tokens().is_skipped(node)) {
+    lease->connections().end_release();
     co_return vote;
   }
-  std::string token = hold->token_at(node);
-  const Publish publish = hold->channel.empty() ? Publish::no : Publish::yes;
-  vote.value = co_await delete_on_node(std::move(hold), node, std::move(token), until, publish,
-                                       Attended::yes);
+  std::string token = lease->tokens().at(node);
+  const Publish publish = lease->channel.empty() ? Publish::no : Publish::yes;
+  vote.value = co_await delete_on_node(std::move(lease), node, std::move(token), until, publish,
+                                       Awaited::yes);
   vote.yes = vote.value == Deletion::deleted || (any_definite && vote.value != Deletion::unknown);
   co_return vote;
 }
 
-void tell_release_sent(const Hold& hold, Instant now, bool cleanup) {
-  LockEvent sent = hold.event(LockEvent::Kind::release_sent, now);
-  sent.token = hold.token.text();
+void emit_release_sent(const LeaseState& lease, Instant now, bool cleanup) {
+  LockEvent sent = lease.event(LockEvent::Kind::release_sent, now);
+  sent.token = lease.token().text();
   sent.cleanup = cleanup;
-  hold.observer().on_event(sent);
+  lease.emit(sent);
 }
 
-// The promise ended by more than the call of release().
-bool is_over(const Hold& hold, Instant now) {
-  return now >= hold.valid_until() || hold.loss() != LossReason::released;
+// Returns true if the lease has expired or was lost, as opposed to only being released.
+bool is_expired_or_lost(const LeaseState& lease, Instant now) {
+  return now >= lease.valid_until() || lease.loss() != LossReason::released;
 }
 
-struct Verdict {
+struct ReleaseResult {
   ReleaseOutcome outcome = ReleaseOutcome::unknown;
-  std::string_view text = "no quorum of definite answers";
+  std::string_view text = "too few nodes confirmed the release";
 };
 
-// `lasted`: the promise held when release was called; `over`: it is over now.
-Verdict decide(const Tally<Deletion>& tally, std::size_t quorum, bool lasted, bool over) {
+// `was_valid` describes the lease when release() was called. `expired` describes it now.
+ReleaseResult decide(const Tally<Deletion>& tally, std::size_t quorum, bool was_valid,
+                     bool expired) {
   std::size_t deleted = 0;
   std::size_t absent = 0;
   std::size_t foreign = 0;
@@ -193,95 +194,83 @@ Verdict decide(const Tally<Deletion>& tally, std::size_t quorum, bool lasted, bo
     if (vote->value == Deletion::absent) ++absent;
     if (vote->value == Deletion::foreign) ++foreign;
   }
-  if (lasted && deleted >= quorum) return {ReleaseOutcome::released, {}};
+  if (was_valid && deleted >= quorum) return {ReleaseOutcome::released, {}};
   if (foreign >= quorum) return {ReleaseOutcome::not_owner, "another owner held the lock"};
   if (deleted + absent + foreign < quorum) return {};
-  if (over) return {ReleaseOutcome::already_expired, "the lease had ended before"};
-  return {ReleaseOutcome::unknown, "the key was gone before the lease had ended"};
+  if (expired) return {ReleaseOutcome::already_expired, "the lease had already ended"};
+  return {ReleaseOutcome::unknown, "the key disappeared while the lease was still valid"};
 }
 
 }  // namespace
 
-void clean_up(const std::shared_ptr<Hold>& hold) {
-  tell_release_sent(*hold, hold->env().now(), true);
-  for (std::size_t node = 0; node < hold->size(); ++node) {
-    if (hold->passed_over[node]) continue;
-    spawn_deletion(hold, node, ThreadRole::caller);
+void clean_up(const std::shared_ptr<LeaseState>& lease) {
+  emit_release_sent(*lease, lease->env().now(), true);
+  for (std::size_t node = 0; node < lease->node_count(); ++node) {
+    if (lease->tokens().is_skipped(node)) continue;
+    spawn_deletion(lease, node, ThreadRole::caller);
   }
 }
 
-void release_again(const std::shared_ptr<Hold>& hold, std::size_t node) {
-  if (hold->release_called || hold->dropped()) return;
-  tell_release_sent(*hold, hold->env().now(), true);
-  spawn_deletion(hold, node, ThreadRole::watchdog);
+void release_late_key(const std::shared_ptr<LeaseState>& lease, std::size_t node) {
+  if (lease->release_called() || lease->is_abandoned()) return;
+  emit_release_sent(*lease, lease->env().now(), true);
+  spawn_deletion(lease, node, ThreadRole::watchdog);
 }
 
 namespace {
 
-// A second release() waits for the first.
-Task<ReleaseOutcome> same_release(std::shared_ptr<Hold> hold) {
-  while (!hold->released) {
-    const Instant always = hold->env().now() + std::chrono::hours(24);
-    co_await Wait(hold->changed, always);
+// Waits for an earlier release() call and returns its outcome.
+Task<ReleaseOutcome> await_first_release(std::shared_ptr<LeaseState> lease) {
+  while (!lease->release_outcome()) {
+    const Instant far_future = lease->env().now() + std::chrono::hours(24);
+    co_await Wait(lease->changed(), far_future);
   }
-  co_return *hold->released;
+  co_return *lease->release_outcome();
 }
 
-Task<Tally<Deletion>> delete_on_all(const std::shared_ptr<Hold>& hold) {
-  Env& env = hold->env();
-  const Terms& terms = hold->terms;
+Task<Tally<Deletion>> delete_on_all(const std::shared_ptr<LeaseState>& lease) {
+  Env& env = lease->env();
+  const ResolvedOptions& resolved = lease->resolved;
   const Instant now = env.now();
-  const Instant deadline = now + terms.request_timeout;
-  const Instant until = std::max(deadline, now + terms.cleanup_budget);
-  const bool over = is_over(*hold, now);
-  tell_release_sent(*hold, now, false);
+  const Instant deadline = now + resolved.request_timeout;
+  const Instant until = std::max(deadline, now + resolved.cleanup_budget);
+  const bool expired = is_expired_or_lost(*lease, now);
+  emit_release_sent(*lease, now, false);
   Children<Deletion> children;
-  children.reserve(hold->size());
-  for (std::size_t node = 0; node < hold->size(); ++node) {
-    hold->release_begins();
-    children.push_back(vote_on_node(hold, node, until, over));
+  children.reserve(lease->node_count());
+  for (std::size_t node = 0; node < lease->node_count(); ++node) {
+    lease->connections().begin_release();
+    children.push_back(vote_on_node(lease, node, until, expired));
   }
-  return quorum(env, ThreadRole::caller, std::move(children), terms.quorum, deadline, std::nullopt);
+  return quorum(env, ThreadRole::caller, std::move(children), resolved.quorum, deadline,
+                std::nullopt);
 }
 
 }  // namespace
 
-Task<ReleaseOutcome> release(std::shared_ptr<Hold> hold) {
-  if (hold->client->env_lifetime.expired()) co_return ReleaseOutcome::unknown;
-  if (hold->release_called) {
-    co_return co_await same_release(hold);
+Task<ReleaseOutcome> release(std::shared_ptr<LeaseState> lease) {
+  if (!lease->context->is_env_alive()) co_return ReleaseOutcome::unknown;
+  if (lease->release_called()) {
+    co_return co_await await_first_release(lease);
   }
-  Env& env = hold->env();
-  const bool lasted = hold->check(env.now());  // tells a loss that nobody has noticed yet
-  hold->observer().on_event(hold->use_event(LockEvent::Kind::release_called));
-  hold->release_called = true;
-  hold->not_released_because.clear();  // of failed tries
-  hold->disarm(LossReason::released);
-  hold->lost.request_stop();
-  hold->changed.notify();
+  Env& env = lease->env();
+  const bool was_valid = lease->check_valid(env.now());  // Also reports an unnoticed expiry.
+  lease->begin_release();
 
   co_await HitFailpoint(env, Failpoint::before_release);
-  // What is lost is not there to be kept from others.
-  if (lasted && env.now() < hold->kept_until) {
-    co_await Sleep(env, hold->kept_until);
+  // min_hold does not apply to a lease that is already lost.
+  if (was_valid && env.now() < lease->min_hold_until()) {
+    co_await Sleep(env, lease->min_hold_until());
   }
 
-  Tally<Deletion> tally = co_await delete_on_all(hold);
-  hold->retire();
-  const bool over = is_over(*hold, env.now());
-  const Verdict verdict = decide(tally, hold->terms.quorum, lasted, over);
+  Tally<Deletion> tally = co_await delete_on_all(lease);
+  lease->connections().retire();
+  const bool expired = is_expired_or_lost(*lease, env.now());
+  const ReleaseResult result = decide(tally, lease->resolved.quorum, was_valid, expired);
   co_await HitFailpoint(env, Failpoint::released);
 
-  hold->released = verdict.outcome;
-  LockEvent released = hold->event(LockEvent::Kind::released, env.now());
-  released.token = hold->token.text();
-  released.release_outcome = verdict.outcome;
-  released.text = verdict.text;
-  const bool explained = verdict.outcome == ReleaseOutcome::unknown;
-  if (explained && !hold->not_released_because.empty()) released.text = hold->not_released_because;
-  hold->observer().on_event(released);
-  hold->changed.notify();
-  co_return verdict.outcome;
+  lease->finish_release(result.outcome, result.text);
+  co_return result.outcome;
 }
 
 }  // namespace holdfast

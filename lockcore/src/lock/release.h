@@ -1,4 +1,4 @@
-// Releasing: the owner's release, and the releases behind failed attempts and late confirmations.
+// Deletes lock keys, either for the owner or as background cleanup.
 #pragma once
 
 #include <cstddef>
@@ -6,21 +6,20 @@
 
 #include <holdfast/task.h>
 
-#include "lockcore/src/lock/hold.h"
+#include "lockcore/src/lock/lease_state.h"
 
 namespace holdfast {
 
-// Lease::release().
-Task<ReleaseOutcome> release(std::shared_ptr<Hold> hold);
+// Implements Lease::release().
+Task<ReleaseOutcome> release(std::shared_ptr<LeaseState> lease);
 
-// After a failed attempt: deletes its token on ALL nodes, each on the connection that carried the
-// command, so that it executes after it. In the client's scope, bounded by cleanup_budget; nobody
-// waits for it. The token is burnt by that.
-void clean_up(const std::shared_ptr<Hold>& hold);
+// Deletes the key of a failed attempt in the background, on every node that the attempt was sent
+// to. Each release uses the attempt's connection, so it executes after the attempt. The token must
+// not be reused.
+void clean_up(const std::shared_ptr<LeaseState>& lease);
 
-// One node confirmed a promise that is over already: it must not keep the key for a whole TTL.
-// Nothing when release() was called: that release is queued behind the confirmed command; nor when
-// the Lease was let go: its key is left to the TTL.
-void release_again(const std::shared_ptr<Hold>& hold, std::size_t node);
+// Deletes a key that `node` set or extended after the lease was lost. Does nothing if release() has
+// already queued a deletion, or if the Lease was destroyed without a release.
+void release_late_key(const std::shared_ptr<LeaseState>& lease, std::size_t node);
 
 }  // namespace holdfast

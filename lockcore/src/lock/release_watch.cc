@@ -12,19 +12,18 @@ namespace holdfast {
 
 namespace {
 
-constexpr std::int64_t kForEverMs = 1'000'000'000'000;     // far beyond any pause
-constexpr Duration kLook = std::chrono::milliseconds(20);  // at the stop flag
+constexpr std::int64_t kMaxTtlMs = 1'000'000'000'000;  // Prevents Duration overflow.
 
-// By the node's clock: yes, for so long the key is there, or it will not run out by itself.
-Task<Vote<Duration>> ask_ttl(std::shared_ptr<Hold> hold, std::size_t node, Instant until) {
-  const std::shared_ptr<Link> link = hold->nodes[node];
-  Command question = {"PTTL", hold->key};
-  LateReply nobody;
+// Votes yes with the key's remaining TTL, or zero if it is missing. Votes no if it never expires.
+Task<Vote<Duration>> query_ttl(std::shared_ptr<LeaseState> lease, std::size_t node, Instant until) {
+  const std::shared_ptr<Link> link = lease->link(node);
+  Command query = {"PTTL", lease->key};
+  LateReply ignore_late;
   const Replication no_wait;
-  const std::uint64_t turn = link->begin();
-  const Written written =
-      co_await write(*link->client, std::move(question), no_wait, until, std::move(nobody));
-  if (written.complete) link->end(turn);
+  const std::uint64_t call_id = link->begin_call();
+  const WriteResult written =
+      co_await write(*link->client, std::move(query), no_wait, until, std::move(ignore_late));
+  if (written.complete) link->end_call(call_id);
   constexpr std::int64_t kAbsent = -2;
   Vote<Duration> vote;
   const Reply& reply = written.result.reply;
@@ -32,25 +31,25 @@ Task<Vote<Duration>> ask_ttl(std::shared_ptr<Hold> hold, std::size_t node, Insta
   if (reply.integer == kAbsent) {
     vote.yes = true;
   } else if (reply.integer >= 0) {
-    vote.yes = true;  // it is there for up to a millisecond more than it says (FID-E1)
-    vote.value = std::chrono::milliseconds(std::min(reply.integer, kForEverMs) + 1);
+    vote.yes = true;  // A key can live up to 1 ms longer than PTTL reports.
+    vote.value = std::chrono::milliseconds(std::min(reply.integer, kMaxTtlMs) + 1);
   }
   co_return vote;
 }
 
-// For how long the keys of a quorum will be there, as far as the nodes say; zero: there are none.
-Task<std::optional<Duration>> time_left(std::shared_ptr<Hold> hold, Instant until) {
-  Env& env = hold->env();
-  const Instant deadline = std::min(until, env.now() + hold->terms.request_timeout);
+// Returns the time until the key has expired on a quorum, or nullopt if that is unknown.
+Task<std::optional<Duration>> time_left(std::shared_ptr<LeaseState> lease, Instant until) {
+  Env& env = lease->env();
+  const Instant deadline = std::min(until, env.now() + lease->resolved.request_timeout);
   Children<Duration> children;
-  children.reserve(hold->size());
-  for (std::size_t node = 0; node < hold->size(); ++node) {
-    children.push_back(ask_ttl(hold, node, deadline));
+  children.reserve(lease->node_count());
+  for (std::size_t node = 0; node < lease->node_count(); ++node) {
+    children.push_back(query_ttl(lease, node, deadline));
   }
-  const std::optional<Failpoint> no_point;
-  const std::size_t need = hold->terms.quorum;
+  const std::optional<Failpoint> no_failpoint;
+  const std::size_t need = lease->resolved.quorum;
   const auto tally =
-      co_await quorum(env, ThreadRole::caller, std::move(children), need, deadline, no_point);
+      co_await quorum(env, ThreadRole::caller, std::move(children), need, deadline, no_failpoint);
   if (!tally.reached()) co_return std::nullopt;
   Duration longest{};
   for (const auto& vote : tally.votes) {
@@ -59,7 +58,6 @@ Task<std::optional<Duration>> time_left(std::shared_ptr<Hold> hold, Instant unti
   co_return longest;
 }
 
-// Of the moments at which all who wait for one release try.
 Duration random_part(Env& env, Duration whole) {
   std::uint64_t number = 0;
   env.random(std::as_writable_bytes(std::span(&number, 1)));
@@ -69,51 +67,49 @@ Duration random_part(Env& env, Duration whole) {
 
 }  // namespace
 
-ReleaseWatch::ReleaseWatch(const Hold& hold) : quorum_(hold.terms.quorum), changed_(hold.env()) {
-  ClientContext& client = *hold.client;
-  client.subscribers.resize(client.endpoints.size());
-  for (std::size_t node = 0; node < client.endpoints.size(); ++node) {
-    auto& subscriber = client.subscribers[node];
-    if (subscriber == nullptr) {
-      subscriber = std::make_shared<Subscriber>(client.connector.connect(node, Role::subscriber));
-    }
-    nodes_.push_back(std::make_unique<Subscription>(subscriber, hold.channel, changed_));
+ReleaseWatch::ReleaseWatch(const LeaseState& lease)
+    : quorum_(lease.resolved.quorum), changed_(lease.env()) {
+  for (std::size_t node = 0; node < lease.node_count(); ++node) {
+    const auto& subscriber = lease.context->subscriber(node);
+    nodes_.push_back(std::make_unique<Subscription>(subscriber, lease.channel, changed_));
   }
 }
 
-void ReleaseWatch::forget() noexcept {
-  for (const auto& node : nodes_) node->forget();
+void ReleaseWatch::clear() noexcept {
+  for (const auto& node : nodes_) node->clear();
 }
 
 void ReleaseWatch::end() {
   for (const auto& node : nodes_) node->end();
 }
 
-bool ReleaseWatch::heard() const noexcept {
-  const auto count =
-      std::count_if(nodes_.begin(), nodes_.end(), [](const auto& node) { return node->heard(); });
+bool ReleaseWatch::notified() const noexcept {
+  const auto count = std::count_if(nodes_.begin(), nodes_.end(),
+                                   [](const auto& node) { return node->notified(); });
   return static_cast<std::size_t>(count) >= quorum_;
 }
 
-Task<void> ReleaseWatch::next(std::shared_ptr<Hold> hold, Instant until, std::stop_token stop) {
-  Env& env = hold->env();
-  const std::optional<Duration> left = co_await time_left(hold, until);
-  const bool ended_before = std::exchange(ran_out_, false);
-  const bool tells = left && (*left > Duration::zero() || !ended_before);
-  const Instant end = tells ? std::min(until, env.now() + *left) : until;
+Task<void> ReleaseWatch::wait(std::shared_ptr<LeaseState> lease, Instant until,
+                              std::stop_token stop) {
+  Env& env = lease->env();
+  const std::optional<Duration> left = co_await time_left(lease, until);
+  const bool expired_before = std::exchange(key_expired_, false);
+  const bool use_ttl = left && (*left > Duration::zero() || !expired_before);
+  const Instant end = use_ttl ? std::min(until, env.now() + *left) : until;
   for (;;) {
     const Instant now = env.now();
-    if (heard() || stop.stop_requested()) break;
+    if (notified() || stop.stop_requested()) break;
     if (now >= end) {
-      ran_out_ = end < until;
+      key_expired_ = end < until;
       break;
     }
-    const Instant wake = stop.stop_possible() ? std::min(end, now + kLook) : end;
+    const Instant wake = stop.stop_possible() ? std::min(end, now + kStopPollInterval) : end;
     co_await Wait(changed_, wake);
   }
   const Instant now = env.now();
   if (now >= until) co_return;
-  const Duration spread = std::min<Duration>(hold->options.retry, std::chrono::seconds(1)) / 100;
+  // Add a random delay, so that the woken waiters do not all retry at once.
+  const Duration spread = std::min<Duration>(lease->options.retry, std::chrono::seconds(1)) / 100;
   const Instant chosen = std::min(until, now + random_part(env, spread));
   co_await acquiring::pause(env, chosen, std::move(stop));
 }

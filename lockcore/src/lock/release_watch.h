@@ -1,5 +1,4 @@
-// ReleaseWatch: how acquisitions wait for the release of a lock that another holds: they sleep
-// until it may be free, and no longer than they would without.
+// Ends a waiter's retry interval early when the lock is released or expires.
 #pragma once
 
 #include <cstddef>
@@ -11,36 +10,35 @@
 #include <holdfast/time.h>
 
 #include "lockcore/src/async/signal.h"
-#include "lockcore/src/lock/hold.h"
+#include "lockcore/src/lock/lease_state.h"
 #include "lockcore/src/redis/subscriber.h"
 
 namespace holdfast {
 
 class ReleaseWatch {
  public:
-  // Subscribes to the channel of that lock on all nodes.
-  explicit ReleaseWatch(const Hold& hold);
+  // Subscribes to the lock's release channel on all nodes.
+  explicit ReleaseWatch(const LeaseState& lease);
   ReleaseWatch(const ReleaseWatch&) = delete;
   ReleaseWatch& operator=(const ReleaseWatch&) = delete;
   ~ReleaseWatch() = default;
 
-  // A try is about to be sent: it will see what was heard until now.
-  void forget() noexcept;
-  // Until it is time for the next try of `hold`, which is of the same lock: when a quorum of nodes
-  // was heard since forget(), when their keys have run out, at `until`, or soon after `stop` was
-  // requested. That there is no key ends a pause only when the one before was not ended by that:
-  // nodes may be free and give nothing.
-  Task<void> next(std::shared_ptr<Hold> hold, Instant until, std::stop_token stop);
-  // Unsubscribes.
+  // Discards earlier notifications. Call this just before an attempt.
+  void clear() noexcept;
+  // Waits until a quorum of nodes has sent a notification since clear(), the key has expired on a
+  // quorum, `until` has passed, or `stop` is requested. A missing key never ends two consecutive
+  // waits, because nodes that are free but ineligible would cause a busy loop.
+  Task<void> wait(std::shared_ptr<LeaseState> lease, Instant until, std::stop_token stop);
+  // Unsubscribes on all nodes.
   void end();
 
  private:
-  bool heard() const noexcept;
+  bool notified() const noexcept;
 
   const std::size_t quorum_;
   Signal changed_;
   std::vector<std::unique_ptr<Subscription>> nodes_;
-  bool ran_out_ = false;  // what ended the last pause
+  bool key_expired_ = false;  // The previous wait ended because the key expired or was missing.
 };
 
 }  // namespace holdfast

@@ -10,64 +10,67 @@ namespace holdfast {
 
 namespace {
 
-// The command and what becomes of its answer, in time or late.
-class Resetting final : public LateListener {
+// One repair command. Handles the reply even if it arrives after the timeout.
+class RepairRequest final : public LateListener {
  public:
-  Resetting(std::shared_ptr<Hold> hold, std::size_t node, std::uint64_t round, AttemptToken token)
-      : hold_(std::move(hold)), node_(node), round_(round), token_(std::move(token)) {}
+  RepairRequest(std::shared_ptr<LeaseState> lease, std::size_t node, std::uint64_t round,
+                AttemptToken token)
+      : lease_(std::move(lease)), node_(node), round_(round), token_(std::move(token)) {}
 
   ScriptCall call() const {
     return {&kAcquireScript,
-            {hold_->key},
-            {token_.text(), hold_->token.id_prefix(), hold_->terms.ttl_ms}};
+            {lease_->key},
+            {token_.text(), lease_->token().id_prefix(), lease_->resolved.ttl_ms}};
   }
-  bool may_send() const { return !hold_->over() && hold_->send_repair(node_, token_); }
-  void on_late(std::uint32_t, const CallResult& result) override { settle(result); }
+  bool try_begin() const {
+    return !lease_->has_ended() && lease_->tokens().try_assign(node_, token_);
+  }
+  void on_late(std::uint32_t, const CallResult& result) override { apply(result); }
 
-  void settle(const CallResult& result) {
+  void apply(const CallResult& result) {
     if (!result.answered()) return;
-    if (result.reply.is_integer(0)) hold_->not_mine(node_, true, round_, hold_->env().now());
+    if (result.reply.is_integer(0)) lease_->deny(node_, true, round_, lease_->env().now());
     if (!result.reply.is_integer(1)) return;
-    hold_->end_repair(node_, round_);
-    // Too late: it must not keep the key for a whole TTL.
-    if (hold_->over()) release_again(hold_, node_);
+    lease_->confirm_repair(node_, round_);
+    // If the lease ended meanwhile, the restored key would block other clients for a full TTL.
+    if (lease_->has_ended()) release_late_key(lease_, node_);
   }
 
-  Hold& hold() const noexcept { return *hold_; }
+  LeaseState& lease() const noexcept { return *lease_; }
   std::size_t node() const noexcept { return node_; }
 
  private:
-  const std::shared_ptr<Hold> hold_;
+  const std::shared_ptr<LeaseState> lease_;
   const std::size_t node_;
   const std::uint64_t round_;
   const AttemptToken token_;
 };
 
-Task<void> set_again(std::shared_ptr<Resetting> resetting) {
-  if (!resetting->may_send()) co_return;
-  Hold& hold = resetting->hold();
-  RedisClient& client = *hold.nodes[resetting->node()]->client;
-  const Instant deadline = hold.env().now() + hold.terms.request_timeout;
+Task<void> send_repair(std::shared_ptr<RepairRequest> request) {
+  if (!request->try_begin()) co_return;
+  LeaseState& lease = request->lease();
+  RedisClient& client = *lease.link(request->node())->client;
+  const Instant deadline = lease.env().now() + lease.resolved.request_timeout;
   const Replication no_wait;
   LateReply late;
-  late.listener = resetting;
-  // By its source: who lost his keys has lost his scripts, too.
-  Command by_source = as_eval(resetting->call());
-  const Written written =
+  late.listener = request;
+  // Use EVAL, because a node that lost its keys has probably lost its script cache too.
+  Command by_source = as_eval(request->call());
+  const WriteResult written =
       co_await write(client, std::move(by_source), no_wait, deadline, std::move(late));
-  resetting->settle(written.result);
+  request->apply(written.result);
 }
 
 }  // namespace
 
-void repair(const std::shared_ptr<Hold>& hold, std::size_t node, std::uint64_t round) {
-  const AttemptToken token = hold->begin_repair(node, round);
-  LockEvent sent = hold->event(LockEvent::Kind::repair_sent, hold->env().now());
+void repair(const std::shared_ptr<LeaseState>& lease, std::size_t node, std::uint64_t round) {
+  const AttemptToken token = lease->begin_repair(node, round);
+  LockEvent sent = lease->event(LockEvent::Kind::repair_sent, lease->env().now());
   sent.token = token.text();
   sent.node = static_cast<std::uint32_t>(node);
-  hold->observer().on_event(sent);
-  hold->env().spawn(set_again(detail::make_pooled<Resetting>(hold, node, round, token)),
-                    ThreadRole::watchdog);
+  lease->emit(sent);
+  lease->env().spawn(send_repair(detail::make_pooled<RepairRequest>(lease, node, round, token)),
+                     ThreadRole::watchdog);
 }
 
 }  // namespace holdfast

@@ -1,16 +1,16 @@
-// Repair: setting the key again on a node that has lost it while the lock is held.
+// Restores the key of a held lock on a node that has lost it.
 #pragma once
 
 #include <cstddef>
 #include <cstdint>
 #include <memory>
 
-#include "lockcore/src/lock/hold.h"
+#include "lockcore/src/lock/lease_state.h"
 
 namespace holdfast {
 
-// `node` has answered renewal `round` that the key is absent, and Hold::may_repair(round). In the
-// client's scope; nobody waits for it. The node does not count before Continuity says so.
-void repair(const std::shared_ptr<Hold>& hold, std::size_t node, std::uint64_t round);
+// Restores the key in the background after `node` reported it missing in renewal `round`. Requires
+// LeaseState::may_repair(round). Continuity decides when the node votes again.
+void repair(const std::shared_ptr<LeaseState>& lease, std::size_t node, std::uint64_t round);
 
 }  // namespace holdfast

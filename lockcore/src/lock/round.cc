@@ -10,23 +10,23 @@ namespace holdfast {
 
 namespace {
 
-// The promise ends earlier now than the watchdog may already be waiting until.
-Task<void> tell_the_end(std::shared_ptr<Hold> hold) {
-  const Instant end = hold->valid_until();
-  bool early = true;
-  while (early && hold->armed()) {
-    early = co_await Wait(hold->changed, end);
+// Reports the expiry of a shortened lease on time. The watchdog may be sleeping past it.
+Task<void> report_expiry(std::shared_ptr<LeaseState> lease) {
+  const Instant end = lease->valid_until();
+  bool woken = true;
+  while (woken && lease->is_active()) {
+    woken = co_await Wait(lease->changed(), end);
   }
-  hold->check();
+  lease->check_valid();
 }
 
-Task<void> ask_along(std::shared_ptr<ClientContext> nodes, std::size_t node,
-                     std::shared_ptr<Link> link, Instant deadline) {
+Task<void> identify_in_background(std::shared_ptr<ClientContext> nodes, std::size_t node,
+                                  std::shared_ptr<Link> link, Instant deadline) {
   co_await identify(std::move(nodes), node, std::move(link), deadline);
 }
 
-// Whether the node knows a renewal's script, by its answer.
-void note_script(Link& link, const CallResult& result) {
+// Records whether the node has the renewal script cached.
+void update_script_cache(Link& link, const CallResult& result) {
   if (result.answered()) link.extend_seen = link.client->generation();
   if (is_noscript(result)) link.extend_seen = 0;
 }
@@ -37,285 +37,289 @@ std::string too_few_confirmed(int acknowledged, int wanted) {
   return std::to_string(acknowledged) + " of " + std::to_string(wanted) + " replicas confirmed";
 }
 
-Round::Round(std::shared_ptr<Hold> hold, Kind kind, Instant sent, std::int64_t number)
-    : hold_(std::move(hold)),
+Round::Round(std::shared_ptr<LeaseState> lease, Kind kind, Instant sent, std::int64_t number)
+    : lease_(std::move(lease)),
       kind_(kind),
-      plain_set_(kind == Kind::attempt && hold_->token.attempt() == 1 &&
-                 hold_->counter_key.empty()),
-      replication_(kind == Kind::attempt ? hold_->terms.on_acquire : hold_->terms.on_renewal),
+      plain_set_(kind == Kind::attempt && lease_->token().attempt() == 1 &&
+                 lease_->counter_key.empty()),
+      replication_(kind == Kind::attempt ? lease_->resolved.on_acquire
+                                         : lease_->resolved.on_renewal),
       sent_(sent),
-      token_(hold_->token.text()),
-      round_(hold_->rounds),
+      token_(lease_->token().text()),
+      round_(lease_->votes().round()),
       number_(number),
       number_text_(kind == Kind::write_back ? std::to_string(number) : std::string()) {}
 
 ScriptCall Round::script_call(std::string_view renewed) const {
   if (kind_ == Kind::renewal) {
-    return {&kExtendScript, {hold_->key}, {renewed, hold_->terms.ttl_ms}};
+    return {&kExtendScript, {lease_->key}, {renewed, lease_->resolved.ttl_ms}};
   }
   if (kind_ == Kind::write_back) {
-    return {&kRaiseScript, {hold_->key, hold_->counter_key}, {token_, number_text_}};
+    return {&kRaiseFenceScript, {lease_->key, lease_->counter_key}, {token_, number_text_}};
   }
   const auto id_prefix = std::string_view(token_).substr(0, AttemptToken::kIdDigits + 1);
-  return {
-      &kAcquireScript, {hold_->key, hold_->counter_key}, {token_, id_prefix, hold_->terms.ttl_ms}};
+  return {&kAcquireScript,
+          {lease_->key, lease_->counter_key},
+          {token_, id_prefix, lease_->resolved.ttl_ms}};
 }
 
-Task<Tally<NodeAnswer>> Round::ask_all(const std::shared_ptr<Round>& round, Instant until,
-                                       std::optional<Failpoint> point) {
-  Hold& hold = *round->hold_;
-  Children<NodeAnswer> children;
-  children.reserve(hold.size());
-  if (round->kind_ == Kind::attempt) round->pass_over_hanging();
+Task<Tally<NodeReply>> Round::broadcast(const std::shared_ptr<Round>& round, Instant until,
+                                        std::optional<Failpoint> point) {
+  LeaseState& lease = *round->lease_;
+  Children<NodeReply> children;
+  children.reserve(lease.node_count());
+  if (round->kind_ == Kind::attempt) round->skip_unresponsive_nodes();
   const ThreadRole thread =
       round->kind_ == Kind::renewal ? ThreadRole::watchdog : ThreadRole::caller;
-  // The question goes with the command: it costs no round trip, and on a new connection it may be
-  // answered as late as that.
-  for (std::size_t node = 0; node < hold.size(); ++node) {
-    if (round->asks_along(node)) {
-      const std::shared_ptr<Link>& link = hold.nodes[node];
-      const Duration more = link->is_identified() ? Duration::zero() : hold.terms.cleanup_budget;
-      hold.env().spawn(ask_along(hold.client, node, link, round->deadline() + more), thread);
+  // Pipeline the identification with the command to save a round trip. A new connection gets a
+  // longer timeout, so that a late reply to the command can still be counted.
+  for (std::size_t node = 0; node < lease.node_count(); ++node) {
+    if (round->should_identify(node)) {
+      const std::shared_ptr<Link>& link = lease.link(node);
+      const Duration grace =
+          link->is_identified() ? Duration::zero() : lease.resolved.cleanup_budget;
+      lease.env().spawn(
+          identify_in_background(lease.context, node, link, round->deadline() + grace), thread);
     }
-    children.push_back(ask(round, node));
+    children.push_back(request_vote(round, node));
   }
-  const std::size_t need = hold.terms.quorum;
-  return quorum(hold.env(), thread, std::move(children), need, until, point);
+  const std::size_t need = lease.resolved.quorum;
+  return quorum(lease.env(), thread, std::move(children), need, until, point);
 }
 
-// Who waits is mostly refused again, and a single node's no needs no vote: of a server that was
-// known a moment ago he asks when it has given him the lock, if there will be time for that.
-bool Round::asks_along(std::size_t node) const {
-  if (is_known(node)) return false;
-  const Link& link = *hold_->nodes[node];
-  const bool is_near = link.round_trip < hold_->terms.request_timeout / 4;
-  return !(hold_->waits && hold_->size() == 1 && link.is_identified() && is_near);
+// Returns true if the server should be identified together with the command. A retry on a single
+// contended instance will probably fail, so on a fast link the check is put off until it succeeds.
+bool Round::should_identify(std::size_t node) const {
+  if (is_identified(node)) return false;
+  const Link& link = *lease_->link(node);
+  const bool is_fast = link.round_trip < lease_->resolved.request_timeout / 4;
+  return !(lease_->is_contended() && lease_->node_count() == 1 && link.is_identified() && is_fast);
 }
 
-// What is given to a node that hangs or is gone costs a command, a release and their deadlines each
-// time, and wins nothing; where votes are split, nobody gets a quorum until then. A try now and
-// then asks it all the same, and so do all when the others are no quorum. A renewal will bring it
-// the key once it answers.
-void Round::pass_over_hanging() const {
-  const Duration now_and_then = 4 * hold_->terms.request_timeout;
-  std::bitset<kMaxNodes> hanging;
-  for (std::size_t node = 0; node < hold_->size(); ++node) {
-    Link& link = *hold_->nodes[node];
+// Excludes unresponsive nodes from this attempt, if the others can form a quorum. Otherwise every
+// split vote would block all clients for a full timeout. Skipped nodes are probed periodically, and
+// a repair gives them the key once they respond.
+void Round::skip_unresponsive_nodes() const {
+  const Duration probe_interval = 4 * lease_->resolved.request_timeout;
+  std::bitset<kMaxNodes> skipped;
+  for (std::size_t node = 0; node < lease_->node_count(); ++node) {
+    Link& link = *lease_->link(node);
     if (!link.client->is_unresponsive()) continue;
-    hanging[node] = sent_ < link.asked_in_silence + now_and_then;
-    if (!hanging[node]) link.asked_in_silence = sent_;
+    skipped[node] = sent_ < link.last_probe + probe_interval;
+    if (!skipped[node]) link.last_probe = sent_;
   }
-  if (hold_->size() - hanging.count() >= hold_->terms.quorum) hold_->passed_over = hanging;
+  if (lease_->node_count() - skipped.count() < lease_->resolved.quorum) skipped.reset();
+  lease_->tokens().set_skipped(skipped);
 }
 
-Task<Vote<NodeAnswer>> Round::ask(std::shared_ptr<Round> round, std::size_t node) {
-  Vote<NodeAnswer> vote;
-  if (!round->may_send()) co_return vote;  // cancelled before it was sent
-  if (round->kind_ != Kind::renewal && round->hold_->passed_over[node]) {
-    vote.value.kind = NodeAnswer::Kind::unreached;
-    vote.value.text = "not asked: it has not answered lately";
+Task<Vote<NodeReply>> Round::request_vote(std::shared_ptr<Round> round, std::size_t node) {
+  Vote<NodeReply> vote;
+  if (!round->may_send()) co_return vote;
+  if (round->kind_ != Kind::renewal && round->lease_->tokens().is_skipped(node)) {
+    vote.value.kind = ReplyKind::not_sent;
+    vote.value.text = "skipped because recent requests timed out";
     co_return vote;
   }
-  if (round->is_known(node)) {
-    const Objection objection = round->objection(node);
-    if (objection != Objection::none) {
-      // What may change without a new connection is asked for again by the next try.
+  if (round->is_identified(node)) {
+    const IneligibleReason reason = round->ineligible_reason(node);
+    if (reason != IneligibleReason::none) {
+      // ACLs and roles can change without a reconnect, so the next attempt checks them again.
       const bool may_change =
-          objection == Objection::unidentified || objection == Objection::not_a_master;
-      if (may_change) round->hold_->nodes[node]->identified = 0;
-      vote.value.kind = NodeAnswer::Kind::refused;
-      vote.value.text = round->describe(node, objection);
+          reason == IneligibleReason::unidentified || reason == IneligibleReason::not_a_master;
+      if (may_change) round->lease_->link(node)->identified = 0;
+      vote.value.kind = ReplyKind::refused;
+      vote.value.text = round->describe(node, reason);
       co_return vote;
     }
   }
-  Hold& hold = *round->hold_;
-  Link& link = *hold.nodes[node];
-  const Instant sent = hold.env().now();
-  const std::uint64_t turn = link.begin();
+  LeaseState& lease = *round->lease_;
+  Link& link = *lease.link(node);
+  const Instant sent = lease.env().now();
+  const std::uint64_t call_id = link.begin_call();
   const bool renews = round->kind_ == Kind::renewal;
-  const std::string renewed = renews ? hold.token_at(node) : std::string();
-  Written written = co_await round->send(node, renewed);
+  const std::string renewed = renews ? lease.tokens().at(node) : std::string();
+  WriteResult written = co_await round->send(node, renewed);
   const bool written_in_time = written.complete;
-  if (written_in_time) link.end(turn);
-  if (renews) note_script(link, written.result);
-  vote.value = round->read(std::move(written));
-  Instant now = hold.env().now();
+  if (written_in_time) link.end_call(call_id);
+  if (renews) update_script_cache(link, written.result);
+  vote.value = round->parse(std::move(written));
+  Instant now = lease.env().now();
   const Duration round_trip = now - sent;
   if (written_in_time) link.round_trip = round_trip;
   if (!round->may_vote(node)) {
-    vote.value = co_await examine(round, node, std::move(vote.value), round->deadline());
-    now = hold.env().now();
+    vote.value = co_await verify_voter(round, node, std::move(vote.value), round->deadline());
+    now = lease.env().now();
   }
-  round->tell_answered(node, vote.value, round_trip, now);
-  round->settle(node, vote.value, hold.env().now());  // an observer may take its time
-  vote.yes = vote.value.kind == NodeAnswer::Kind::yes && (!renews || hold.counts(node));
+  round->emit_reply(node, vote.value, round_trip, now);
+  round->apply(node, vote.value, lease.env().now());  // The observer may have been slow.
+  vote.yes = vote.value.kind == ReplyKind::yes && (!renews || lease.votes().counts(node));
   co_return vote;
 }
 
-Task<Written> Round::send(std::size_t node, std::string_view renewed) {
-  RedisClient& client = *hold_->nodes[node]->client;
-  // A renewal that WAITs is not confirmed by a late write alone: unknown it stays.
+Task<WriteResult> Round::send(std::size_t node, std::string_view renewed) {
+  RedisClient& client = *lease_->link(node)->client;
+  // Ignore late replies when WAIT is used, because the write alone does not confirm the lease.
   LateReply late;
   if (replication_.replicas == 0) {
     late.listener = shared_from_this();
     late.tag = static_cast<std::uint32_t>(node);
   }
   if (plain_set_) {
-    Command set = {"SET", hold_->key, token_, "NX", "PX", hold_->terms.ttl_ms};
+    Command set = {"SET", lease_->key, token_, "NX", "PX", lease_->resolved.ttl_ms};
     return write(client, std::move(set), replication_, deadline(), std::move(late));
   }
   const ScriptCall call = script_call(renewed);
   const bool renews = kind_ == Kind::renewal;
   const DuringDiscovery during_discovery = renews ? DuringDiscovery::send : DuringDiscovery::wait;
-  if (renews && !hold_->nodes[node]->has_run(hold_->nodes[node]->extend_seen)) {
+  if (renews && !lease_->link(node)->has_run(lease_->link(node)->extend_seen)) {
     return write(client, as_eval(call), replication_, deadline(), std::move(late),
                  during_discovery);
   }
   return eval(client, call, replication_, deadline(), std::move(late), *this, during_discovery);
 }
 
-// What an answer counts for, by who gave it. It is asked for again when the connection was lost in
-// between; a node that may not vote does no harm with the key.
-Task<NodeAnswer> Round::examine(std::shared_ptr<Round> round, std::size_t node, NodeAnswer answer,
-                                Instant until) {
-  using Says = NodeAnswer::Kind;
-  Hold& hold = *round->hold_;
-  const bool yes = answer.kind == Says::yes;
-  const bool no = answer.kind == Says::foreign || answer.kind == Says::absent;
-  if (!yes && !(no && hold.size() > 1)) co_return answer;  // a single node's no needs no vote
-  const std::shared_ptr<Link>& connection = hold.nodes[node];
-  const bool known = co_await identify(hold.client, node, connection, until);
-  const Objection objection = known ? round->objection(node) : Objection::none;
-  if (!known && (yes || round->kind_ == Round::Kind::renewal)) {
-    answer.kind = Says::unknown;
-    answer.text = "it did not say in time which server it is";
-  } else if (objection == Objection::same_server || objection == Objection::not_a_master ||
-             (yes && objection != Objection::none)) {
-    answer.kind = Says::no_vote;
-    answer.text = round->describe(node, objection);
+// Identifies the server that sent `answer`, and discards the vote if that server is ineligible.
+Task<NodeReply> Round::verify_voter(std::shared_ptr<Round> round, std::size_t node,
+                                    NodeReply answer, Instant until) {
+  LeaseState& lease = *round->lease_;
+  const bool yes = answer.kind == ReplyKind::yes;
+  const bool no = answer.kind == ReplyKind::foreign || answer.kind == ReplyKind::absent;
+  // A single instance's rejection is final, so there is no need to identify the server.
+  if (!yes && !(no && lease.node_count() > 1)) co_return answer;
+  const std::shared_ptr<Link>& connection = lease.link(node);
+  const bool identified = co_await identify(lease.context, node, connection, until);
+  const IneligibleReason reason =
+      identified ? round->ineligible_reason(node) : IneligibleReason::none;
+  if (!identified && (yes || round->kind_ == Round::Kind::renewal)) {
+    answer.kind = ReplyKind::unknown;
+    answer.text = "timed out reading the server's identity (INFO or ROLE)";
+  } else if (reason == IneligibleReason::same_server || reason == IneligibleReason::not_a_master ||
+             (yes && reason != IneligibleReason::none)) {
+    answer.kind = ReplyKind::ineligible;
+    answer.text = round->describe(node, reason);
   }
   co_return answer;
 }
 
-Task<void> Round::examine_late(std::shared_ptr<Round> round, std::size_t node, NodeAnswer answer) {
-  Hold& hold = *round->hold_;
-  const Instant until = hold.env().now() + hold.terms.request_timeout;
-  answer = co_await examine(round, node, std::move(answer), until);
-  round->settle(node, answer, hold.env().now());
+Task<void> Round::verify_late_reply(std::shared_ptr<Round> round, std::size_t node,
+                                    NodeReply answer) {
+  LeaseState& lease = *round->lease_;
+  const Instant until = lease.env().now() + lease.resolved.request_timeout;
+  answer = co_await verify_voter(round, node, std::move(answer), until);
+  round->apply(node, answer, lease.env().now());
 }
 
-// The connection's server has said who it is. Who gives a lock must have said so lately when he was
-// asked for it; a renewal gives nobody anything new, and must not fail for want of another answer.
-bool Round::is_known(std::size_t node) const {
-  const Link& link = *hold_->nodes[node];
+// An acquire needs a recent identification. A renewal accepts any from the current connection, so
+// that a slow INFO reply cannot make it fail.
+bool Round::is_identified(std::size_t node) const {
+  const Link& link = *lease_->link(node);
   return kind_ == Kind::renewal ? link.is_identified() : link.is_identified(sent_);
 }
 
-// It is known, and nothing speaks against it.
 bool Round::may_vote(std::size_t node) const {
-  return is_known(node) && objection(node) == Objection::none;
+  return is_identified(node) && ineligible_reason(node) == IneligibleReason::none;
 }
 
-Objection Round::objection(std::size_t node) const {
-  std::optional<Duration> oldest;
-  if (kind_ != Kind::renewal && !hold_->terms.durable_nodes) oldest = hold_->client->oldest_lease;
-  return hold_->client->servers.objection(node, oldest, hold_->env().now());
+IneligibleReason Round::ineligible_reason(std::size_t node) const {
+  std::optional<Duration> min_uptime;
+  if (kind_ != Kind::renewal && !lease_->resolved.durable_nodes)
+    min_uptime = lease_->context->longest_lease();
+  return lease_->context->servers().ineligible_reason(node, min_uptime, lease_->env().now());
 }
 
-std::string Round::describe(std::size_t node, Objection objection) const {
-  const ClientContext& client = *hold_->client;
-  const std::string& first = client.endpoints[client.servers.first_seen_at(node)].name;
-  return client.servers.describe(node, objection, client.oldest_lease, hold_->env().now(), first);
+std::string Round::describe(std::size_t node, IneligibleReason reason) const {
+  ClientContext& client = *lease_->context;
+  const std::string& first = client.endpoints()[client.servers().first_seen_at(node)].name;
+  return client.servers().describe(node, reason, client.longest_lease(), lease_->env().now(),
+                                   first);
 }
 
 void Round::on_late(std::uint32_t tag, const CallResult& result) {
-  const Instant now = hold_->env().now();
-  if (kind_ == Kind::renewal) note_script(*hold_->nodes[tag], result);
-  Written written;
+  const Instant now = lease_->env().now();
+  if (kind_ == Kind::renewal) update_script_cache(*lease_->link(tag), result);
+  WriteResult written;
   written.result = result;
-  const NodeAnswer answer = read(std::move(written));
-  tell_answered(tag, answer, now - sent_, now);
-  if (may_vote(tag)) return settle(tag, answer, hold_->env().now());
-  hold_->env().spawn(examine_late(shared_from_this(), tag, answer), ThreadRole::watchdog);
+  const NodeReply answer = parse(std::move(written));
+  emit_reply(tag, answer, now - sent_, now);
+  if (may_vote(tag)) return apply(tag, answer, lease_->env().now());
+  lease_->env().spawn(verify_late_reply(shared_from_this(), tag, answer), ThreadRole::watchdog);
 }
 
-NodeAnswer Round::read(Written written) const {
-  using Says = NodeAnswer::Kind;
-  NodeAnswer answer;
+NodeReply Round::parse(WriteResult written) const {
+  NodeReply answer;
   answer.acknowledged = written.acknowledged;
   Reply& reply = written.result.reply;
   if (written.result.status != ExecutionStatus::answered) {
     answer.text = std::move(reply.text);
     if (written.result.status == ExecutionStatus::not_executed) {
-      answer.kind = is_redis_error(answer.text) ? Says::refused : Says::unreached;
+      answer.kind = is_redis_error(answer.text) ? ReplyKind::refused : ReplyKind::not_sent;
     }
     return answer;
   }
   const bool number = reply.type == Reply::Type::integer;
   if (reply.is_ok() || (number && reply.integer > 0)) {
     const bool enough = written.acknowledged >= replication_.replicas;
-    answer.kind = enough ? Says::yes : Says::unacknowledged;
+    answer.kind = enough ? ReplyKind::yes : ReplyKind::unacknowledged;
     if (!enough) {
       answer.text = too_few_confirmed(written.acknowledged, replication_.replicas);
     }
     answer.number = reply.integer;
     if (kind_ == Kind::write_back && reply.integer != number_) {
-      answer.kind = Says::unknown;
-      answer.text = "its fencing counter is higher";
+      answer.kind = ReplyKind::unknown;
+      answer.text = "the node's fencing counter is higher than the chosen token";
     }
   } else if (reply.is_nil() || (number && (reply.integer < 0 || kind_ == Round::Kind::attempt))) {
-    answer.kind = Says::foreign;
+    answer.kind = ReplyKind::foreign;
   } else if (number) {
-    answer.kind = Says::absent;
+    answer.kind = ReplyKind::absent;
   }
   return answer;
 }
 
-void Round::settle(std::size_t node, const NodeAnswer& answer, Instant now) {
+void Round::apply(std::size_t node, const NodeReply& answer, Instant now) {
   if (!open_) return;
-  const Instant before = hold_->valid_until();
+  const Instant before = lease_->valid_until();
   switch (answer.kind) {
-    case NodeAnswer::Kind::yes:
-      if (kind_ == Kind::write_back) return;  // it prolonged nothing
-      if (!hold_->confirm(node, round_, sent_, now)) release_again(hold_, node);
+    case ReplyKind::yes:
+      if (kind_ == Kind::write_back) return;  // A write-back does not extend the TTL.
+      if (!lease_->confirm(node, round_, sent_, now)) release_late_key(lease_, node);
       break;
-    case NodeAnswer::Kind::foreign:
-    case NodeAnswer::Kind::absent:
-      hold_->not_mine(node, answer.kind == NodeAnswer::Kind::foreign, round_, now);
-      absent_[node] = answer.kind == NodeAnswer::Kind::absent;
+    case ReplyKind::foreign:
+    case ReplyKind::absent:
+      lease_->deny(node, answer.kind == ReplyKind::foreign, round_, now);
+      absent_[node] = answer.kind == ReplyKind::absent;
       break;
     default:
-      return;  // an unknown answer changes nothing
+      return;  // The reply proves nothing about the key.
   }
-  hold_->tell_moved(before, node, now);
-  if (hold_->armed() && hold_->valid_until() < before) {
-    hold_->env().spawn(tell_the_end(hold_), ThreadRole::watchdog);
+  lease_->emit_if_validity_moved(before, node, now);
+  if (lease_->is_active() && lease_->valid_until() < before) {
+    lease_->env().spawn(report_expiry(lease_), ThreadRole::watchdog);
   }
   if (kind_ == Kind::renewal && absent_.any()) repair_absent();
 }
 
-// Each answer may be the one that proves that nobody else can have had the lock meanwhile.
+// Runs after each reply, because any reply may complete the quorum that makes a repair safe.
 void Round::repair_absent() {
-  if (!hold_->may_repair(round_)) return;
-  for (std::size_t node = 0; node < hold_->size(); ++node) {
-    if (absent_[node]) repair(hold_, node, round_);
+  if (!lease_->may_repair(round_)) return;
+  for (std::size_t node = 0; node < lease_->node_count(); ++node) {
+    if (absent_[node]) repair(lease_, node, round_);
   }
   absent_.reset();
 }
 
-void Round::tell_answered(std::size_t node, const NodeAnswer& answer, Duration round_trip,
-                          Instant now) {
-  const bool unknown =
-      answer.kind == NodeAnswer::Kind::unknown || answer.kind == NodeAnswer::Kind::unreached;
+void Round::emit_reply(std::size_t node, const NodeReply& answer, Duration round_trip,
+                       Instant now) {
+  const bool unknown = answer.kind == ReplyKind::unknown || answer.kind == ReplyKind::not_sent;
   LockEvent answered =
-      hold_->event(unknown ? LockEvent::Kind::node_unknown : LockEvent::Kind::node_answered, now);
+      lease_->event(unknown ? LockEvent::Kind::node_unknown : LockEvent::Kind::node_answered, now);
   answered.token = token_;
   answered.node = static_cast<std::uint32_t>(node);
-  answered.yes = answer.kind == NodeAnswer::Kind::yes;
+  answered.yes = answer.kind == ReplyKind::yes;
   answered.renewal = kind_ == Round::Kind::renewal;
   answered.round_trip = round_trip;
   answered.text = answer.text;
-  hold_->observer().on_event(answered);
+  lease_->emit(answered);
 }
 
 }  // namespace holdfast

@@ -9,131 +9,124 @@ namespace holdfast {
 
 namespace {
 
-std::string_view why_not(const Tally<NodeAnswer>& tally) {
+std::string_view failure_reason(const Tally<NodeReply>& tally) {
   for (const auto& vote : tally.votes) {
     if (vote && !vote->yes && !vote->value.text.empty()) return vote->value.text;
   }
   return "too few nodes confirmed in time";
 }
 
-void tell_renewed(const Hold& hold, Instant t2) {
-  LockEvent checked = hold.event(LockEvent::Kind::validity_checked, t2);
-  checked.token = hold.token.text();
+void emit_renewed(const LeaseState& lease, Instant t2) {
+  LockEvent checked = lease.event(LockEvent::Kind::validity_checked, t2);
+  checked.token = lease.token().text();
   checked.renewal = true;
-  checked.valid_until = hold.valid_until();
-  hold.observer().on_event(checked);
-  LockEvent renewed = hold.use_event(LockEvent::Kind::renewed);
+  checked.valid_until = lease.valid_until();
+  lease.emit(checked);
+  LockEvent renewed = lease.held_event(LockEvent::Kind::renewed);
   renewed.token = checked.token;
   renewed.renewal = true;
   renewed.valid_until = checked.valid_until;
-  hold.observer().on_event(renewed);
+  lease.emit(renewed);
 }
 
-// One round. A node's confirmation counts as it arrives; a quorum of them is a renewal. Waits for
-// it no longer than until the promise ends, because that must be told in time.
-Task<bool> renew(std::shared_ptr<Hold> hold, Instant give_up) {
-  Env& env = hold->env();
+// Runs one renewal round and returns true if a quorum confirmed it. Stops waiting when the lease
+// expires, so that the loss is reported on time.
+Task<bool> renew(std::shared_ptr<LeaseState> lease, Instant give_up) {
+  Env& env = lease->env();
   co_await HitFailpoint(env, Failpoint::before_renew);
   const Instant sent = env.now();
-  if (!hold->check(sent)) co_return false;
-  hold->leave_shared_connection();
+  if (!lease->check_valid(sent)) co_return false;
+  lease->connections().make_exclusive();
 
-  LockEvent event = hold->event(LockEvent::Kind::renewal_sent, sent);
-  event.token = hold->token.text();
+  LockEvent event = lease->event(LockEvent::Kind::renewal_sent, sent);
+  event.token = lease->token().text();
   event.renewal = true;
-  hold->observer().on_event(event);
-  ++hold->rounds;
-  auto round = detail::make_pooled<Round>(hold, Round::Kind::renewal, sent);
-  const Instant until = std::min({round->deadline(), hold->valid_until(), give_up});
-  const std::optional<Failpoint> no_point;
-  const Tally<NodeAnswer> tally = co_await Round::ask_all(round, until, no_point);
+  lease->emit(event);
+  lease->begin_renewal();
+  auto round = detail::make_pooled<Round>(lease, Round::Kind::renewal, sent);
+  const Instant until = std::min({round->deadline(), lease->valid_until(), give_up});
+  const std::optional<Failpoint> no_failpoint;
+  const Tally<NodeReply> tally = co_await Round::broadcast(round, until, no_failpoint);
 
   const Instant t2 = env.now();
-  if (!hold->check(t2)) co_return false;  // over meanwhile: lost or released
+  if (!lease->check_valid(t2)) co_return false;  // The lease was lost or released meanwhile.
   if (!tally.reached()) {
-    LockEvent failed = hold->event(LockEvent::Kind::renewal_failed, t2);
-    failed.token = hold->token.text();
+    LockEvent failed = lease->event(LockEvent::Kind::renewal_failed, t2);
+    failed.token = lease->token().text();
     failed.renewal = true;
-    failed.text = why_not(tally);
-    hold->observer().on_event(failed);
+    failed.text = failure_reason(tally);
+    lease->emit(failed);
     co_return false;
   }
-  hold->last_sent = sent;
-  tell_renewed(*hold, t2);
+  lease->mark_renewed(sent);
+  emit_renewed(*lease, t2);
   co_await HitFailpoint(env, Failpoint::renewed);
   co_return true;
 }
 
-// A round answers those who asked before it began.
-void answer_extend(Hold& hold, std::uint64_t asked, bool renewed) {
-  hold.extends_answered = asked;
-  hold.extended = renewed;
-  hold.changed.notify();
-}
-
-// In the watchdog's frame from the time that this is made.
-struct Watched {
-  std::shared_ptr<Hold> hold;
-  explicit Watched(std::shared_ptr<Hold> of) noexcept : hold(std::move(of)) {}
-  Watched(Watched&&) noexcept = default;
-  ~Watched() {
-    if (hold) hold->end_watch();
+// Ends the lease when the watchdog's frame is destroyed. It is passed as a parameter so that this
+// also works if the coroutine never started.
+struct WatchdogGuard {
+  std::shared_ptr<LeaseState> lease;
+  explicit WatchdogGuard(std::shared_ptr<LeaseState> state) noexcept : lease(std::move(state)) {}
+  WatchdogGuard(WatchdogGuard&&) noexcept = default;
+  ~WatchdogGuard() {
+    if (lease) lease->on_watchdog_exit();
   }
-  Watched& operator=(Watched&&) = delete;
+  WatchdogGuard& operator=(WatchdogGuard&&) = delete;
 };
 
-// When to renew because a node is there again. Thousands of locks one after the other: all at once
-// they would be late, fail, and try again all at once.
-Instant next_out_of_turn(ClientContext& client, Instant now) {
-  constexpr Duration kApart = std::chrono::microseconds(100);
-  client.out_of_turn = std::max(now, client.out_of_turn + kApart);
-  return client.out_of_turn;
-}
-
-Task<void> watch_over(Watched watched) {
-  const std::shared_ptr<Hold> hold = watched.hold;
-  Env& env = hold->env();
-  const Terms& terms = hold->terms;
-  const bool renews = hold->options.watchdog;
-  Instant next = hold->last_sent + terms.renew_every;
-  bool hurries = false;  // `next` is out of turn
-  while (hold->check()) {
+Task<void> watchdog_loop(WatchdogGuard guard) {
+  const std::shared_ptr<LeaseState> lease = guard.lease;
+  Env& env = lease->env();
+  const ResolvedOptions& resolved = lease->resolved;
+  const bool renews = lease->options.watchdog;
+  Instant next = lease->next_renewal();
+  bool expedited = false;  // `next` was moved up because of a reconnect or restart.
+  while (lease->check_valid()) {
     const Instant now = env.now();
-    const Instant give_up = hold->given_up_at;
-    if (renews && !hurries && (hold->reconnected() || hold->doubtful())) {
-      hurries = true;
-      next = std::min(next, next_out_of_turn(*hold->client, now));
+    const Instant give_up = lease->max_hold_until();
+    if (renews && !expedited && (lease->consume_reconnects() || lease->server_changed())) {
+      expedited = true;
+      next = std::min(next, lease->context->reserve_renewal_slot(now));
     }
-    const std::uint64_t asked = hold->extends_asked;
-    const bool wanted = asked != hold->extends_answered;
+    // A renewal serves only the extend() calls that were made before it started.
+    const std::uint64_t ticket = lease->extends().requested;
+    const bool requested = ticket != lease->extends().completed;
     if (now >= give_up) {
-      hold->lose(LossReason::max_hold);
-    } else if (wanted || (renews && now >= next)) {
-      const bool renewed = co_await renew(hold, give_up);
-      hold->settle_doubts(env.now());
-      next = renewed ? hold->last_sent + terms.renew_every : now + terms.renew_again;
-      hurries = false;
-      if (wanted) answer_extend(*hold, asked, renewed);
-    } else if (!renews && hold->doubtful()) {
-      hold->settle_doubts(now);
+      lease->lose(LossReason::max_hold);
+    } else if (requested || (renews && now >= next)) {
+      const bool renewed = co_await renew(lease, give_up);
+      lease->revoke_stale_votes(env.now());
+      next = renewed ? lease->next_renewal() : now + resolved.renew_retry;
+      expedited = false;
+      if (requested) {
+        lease->extends().completed = ticket;
+        lease->extends().succeeded = renewed;
+        lease->changed().notify();
+      }
+    } else if (!renews && lease->server_changed()) {
+      lease->revoke_stale_votes(now);
     } else {
-      Instant wake = std::min(hold->valid_until(), give_up);
-      if (renews) wake = std::min({wake, next, now + terms.look_every});
-      co_await Wait(hold->changed, wake);
+      Instant wake = std::min(lease->valid_until(), give_up);
+      if (renews) wake = std::min({wake, next, now + resolved.poll_interval});
+      co_await Wait(lease->changed(), wake);
     }
   }
 }
 
 }  // namespace
 
-Task<void> watch(std::shared_ptr<Hold> hold) { return watch_over(Watched(std::move(hold))); }
+Task<void> run_watchdog(std::shared_ptr<LeaseState> lease) {
+  return watchdog_loop(WatchdogGuard(std::move(lease)));
+}
 
-Task<bool> extend_now(std::shared_ptr<Hold> hold) {
-  const std::uint64_t ticket = ++hold->extends_asked;
-  hold->changed.notify();
-  while (hold->check()) {
-    if (hold->extends_answered >= ticket) co_return hold->extended;
-    co_await Wait(hold->changed, hold->valid_until());
+Task<bool> extend_now(std::shared_ptr<LeaseState> lease) {
+  const std::uint64_t ticket = ++lease->extends().requested;
+  lease->changed().notify();
+  while (lease->check_valid()) {
+    if (lease->extends().completed >= ticket) co_return lease->extends().succeeded;
+    co_await Wait(lease->changed(), lease->valid_until());
   }
   co_return false;
 }

@@ -1,20 +1,19 @@
-// The watchdog of one lease.
+// The background task that renews a lease and reports its loss.
 #pragma once
 
 #include <memory>
 
 #include <holdfast/task.h>
 
-#include "lockcore/src/lock/hold.h"
+#include "lockcore/src/lock/lease_state.h"
 
 namespace holdfast {
 
-// Runs in Lane::watchdog as long as the promise lasts: renews at ttl/3 (with
-// LockOptions::watchdog), gives up at max_hold, and tells the loss at valid_until, also when
-// nothing is renewed. Sends nothing once release was called or the lock was lost.
-Task<void> watch(std::shared_ptr<Hold> hold);
+// Runs until the lease ends. Renews it every ttl/3 if LockOptions::watchdog is set. Always serves
+// extend() calls, enforces max_hold and reports the expiry.
+Task<void> run_watchdog(std::shared_ptr<LeaseState> lease);
 
-// Lease::extend(): has the watchdog send a renewal at once, and waits for what comes of it.
-Task<bool> extend_now(std::shared_ptr<Hold> hold);
+// Implements Lease::extend(): asks the watchdog for a renewal and waits for the result.
+Task<bool> extend_now(std::shared_ptr<LeaseState> lease);
 
 }  // namespace holdfast

@@ -12,19 +12,19 @@ constexpr std::int64_t kMicro = 1'000;
 constexpr std::int64_t kMilli = 1'000 * kMicro;
 constexpr std::int64_t kSecond = 1'000 * kMilli;
 
-// From a round trip on one host to a scheduled task.
+// Bucket bounds in nanoseconds, from a local round trip to an hour-long job.
 constexpr std::array<std::int64_t, 22> kTimes = {
     50 * kMicro,  100 * kMicro,  200 * kMicro,  500 * kMicro,  1 * kMilli,   2 * kMilli,
     5 * kMilli,   10 * kMilli,   20 * kMilli,   50 * kMilli,   100 * kMilli, 200 * kMilli,
     500 * kMilli, 1 * kSecond,   2 * kSecond,   5 * kSecond,   10 * kSecond, 20 * kSecond,
     60 * kSecond, 120 * kSecond, 300 * kSecond, 3600 * kSecond};
 
-// Thousandths of a lease. A watchdog renews from a third on.
-constexpr std::array<std::int64_t, 14> kShares = {10,  50,  100,  200,  333,  500,  667,
-                                                  800, 900, 1000, 1500, 2000, 5000, 10'000};
+// Bucket bounds in thousandths of the ttl. The first renewal happens at 333.
+constexpr std::array<std::int64_t, 14> kTtlRatios = {10,  50,  100,  200,  333,  500,  667,
+                                                     800, 900, 1000, 1500, 2000, 5000, 10'000};
 
 static_assert(kTimes.size() <= Histogram::kMaxBounds);
-static_assert(kShares.size() <= Histogram::kMaxBounds);
+static_assert(kTtlRatios.size() <= Histogram::kMaxBounds);
 static_assert(static_cast<std::size_t>(AcquireOutcome::invalid) + 1 == kAcquireOutcomes);
 static_assert(static_cast<std::size_t>(ReleaseOutcome::unknown) + 1 == kReleaseOutcomes);
 static_assert(static_cast<std::size_t>(LossReason::released) + 1 == kLossReasons);
@@ -53,7 +53,7 @@ struct Metrics::Node {
   Counter no;
   Counter unknown;
   Counter repairs;
-  Counter cpu_user;  // nanoseconds
+  Counter cpu_user;  // In nanoseconds.
   Counter cpu_system;
   Counter loads;
 };
@@ -70,8 +70,8 @@ Metrics::Metrics(std::vector<std::string> nodes)
       wait_(kTimes),
       failed_wait_(kTimes),
       hold_(kTimes),
-      hold_ttl_ratio_(kShares),
-      age_at_renewal_(kShares) {}
+      hold_ttl_ratio_(kTtlRatios),
+      age_at_renewal_(kTtlRatios) {}
 
 Metrics::~Metrics() = default;
 
@@ -80,13 +80,13 @@ void Metrics::on_event(const LockEvent& event) {
     case Kind::node_answered:
     case Kind::node_unknown:
     case Kind::repair_sent:
-      return on_node(event);
+      return on_node_event(event);
     default:
-      return on_use(event);
+      return on_lock_event(event);
   }
 }
 
-void Metrics::on_use(const LockEvent& event) noexcept {
+void Metrics::on_lock_event(const LockEvent& event) noexcept {
   switch (event.kind) {
     case Kind::attempt_sent:
       return attempts_.add();
@@ -113,7 +113,7 @@ void Metrics::on_use(const LockEvent& event) noexcept {
   }
 }
 
-void Metrics::on_node(const LockEvent& event) noexcept {
+void Metrics::on_node_event(const LockEvent& event) noexcept {
   if (event.node >= names_.size()) return;
   Node& node = nodes_[event.node];
   if (event.kind == Kind::repair_sent) return node.repairs.add();
@@ -145,16 +145,16 @@ MetricsSnapshot Metrics::snapshot() const {
   now.failed_renewals = failed_renewals_.value();
   for (std::size_t i = 0; i < names_.size(); ++i) {
     const Node& node = nodes_[i];
-    NodeMetrics& figures = now.nodes.emplace_back();
-    figures.name = names_[i];
-    figures.round_trip = node.round_trip.snapshot();
-    figures.yes = node.yes.value();
-    figures.no = node.no.value();
-    figures.unknown = node.unknown.value();
-    figures.repairs = node.repairs.value();
-    figures.cpu_user = Duration(node.cpu_user.value());
-    figures.cpu_system = Duration(node.cpu_system.value());
-    figures.loads = node.loads.value();
+    NodeMetrics& metrics = now.nodes.emplace_back();
+    metrics.name = names_[i];
+    metrics.round_trip = node.round_trip.snapshot();
+    metrics.yes = node.yes.value();
+    metrics.no = node.no.value();
+    metrics.unknown = node.unknown.value();
+    metrics.repairs = node.repairs.value();
+    metrics.cpu_user = Duration(node.cpu_user.value());
+    metrics.cpu_system = Duration(node.cpu_system.value());
+    metrics.loads = node.loads.value();
   }
   return now;
 }

@@ -1,4 +1,4 @@
-// Connector: opens the connections of one lock client to its nodes, wherever they are by now.
+// Opens connections to a client's nodes, either directly or through Sentinel.
 #pragma once
 
 #include <cstddef>
@@ -14,18 +14,18 @@ class Sentinels;
 
 class Connector {
  public:
-  // `env` outlives it.
+  // `env` must outlive the connector.
   Connector(Env& env, const std::vector<Endpoint>& endpoints);
 
   Env& env() const noexcept { return *env_; }
-  // As Env::connect(), to the endpoint of that index. Where Sentinels look after a master: to
-  // whoever is that by now, and each call opens a connection, whatever its role.
+  // Connects to `node` like Env::connect(). For a Sentinel endpoint, every call returns a new
+  // connection that follows the master across failovers.
   std::shared_ptr<RedisClient> connect(std::size_t node, Role role);
 
  private:
   struct Node {
     Endpoint endpoint;
-    std::shared_ptr<Sentinels> sentinels = nullptr;  // what this client knows by them
+    std::shared_ptr<Sentinels> sentinels = nullptr;  // Null for a fixed address.
   };
   Env* env_;
   std::vector<Node> nodes_;

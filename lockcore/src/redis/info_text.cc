@@ -22,12 +22,12 @@ std::optional<std::string_view> info_field(std::string_view text, std::string_vi
 std::optional<Duration> info_seconds(std::string_view text, std::string_view name) {
   const auto value = info_field(text, name);
   if (!value) return std::nullopt;
-  constexpr std::int64_t kLongest = 100LL * 365 * 24 * 3600;  // fits a Duration
+  constexpr std::int64_t kMaxSeconds = 100LL * 365 * 24 * 3600;  // Prevents Duration overflow.
   const char* const begin = value->data();
   const char* const end = begin + value->size();
   std::int64_t seconds = -1;
   auto [stop, error] = std::from_chars(begin, end, seconds);
-  if (error != std::errc() || seconds < 0 || seconds > kLongest) return std::nullopt;
+  if (error != std::errc() || seconds < 0 || seconds > kMaxSeconds) return std::nullopt;
   std::int64_t nanos = 0;
   if (stop != end && *stop == '.') {
     std::int64_t digit = std::nano::den / 10;

@@ -1,4 +1,4 @@
-// What Redis answers to INFO: lines of "name:value".
+// Parses the "name:value" lines of an INFO reply.
 #pragma once
 
 #include <optional>
@@ -8,10 +8,10 @@
 
 namespace holdfast {
 
-// The value of the line `name`; nothing when there is none.
+// Returns the value of the field `name`, or nullopt if it is missing.
 std::optional<std::string_view> info_field(std::string_view text, std::string_view name);
-// The same of a value in seconds ("12.345678"); nothing either when it is none, below 0, or longer
-// than a hundred years. Below a nanosecond nothing counts.
+// Parses a field in seconds ("12.345678"), truncated to nanoseconds. Returns nullopt if it is
+// missing, malformed, negative or above 100 years.
 std::optional<Duration> info_seconds(std::string_view text, std::string_view name);
 
 }  // namespace holdfast

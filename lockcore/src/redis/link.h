@@ -1,4 +1,4 @@
-// Link: one connection to a node, with what was learnt on it and is forgotten with it.
+// A connection to a node, plus cached facts about its server that a reconnect invalidates.
 #pragma once
 
 #include <algorithm>
@@ -13,44 +13,43 @@ namespace holdfast {
 
 class Link {
  public:
-  static constexpr Duration kTrusted = std::chrono::seconds(1);
+  static constexpr Duration kIdentityTtl = std::chrono::seconds(1);
 
-  explicit Link(std::shared_ptr<RedisClient> its_client) : client(std::move(its_client)) {}
+  explicit Link(std::shared_ptr<RedisClient> connection) : client(std::move(connection)) {}
 
-  // A call begins, and ends with all its replies in. Replies come in order: those of all earlier
-  // calls are in, too. A call that is given up does not end.
-  std::uint64_t begin() noexcept { return ++begun_; }
-  void end(std::uint64_t call) noexcept { ended_ = std::max(ended_, call); }
-  // The server behind the present connection has said who it is.
+  // Track outstanding replies. Call end_call() only if all replies of the call arrived. Replies are
+  // ordered, so this also ends all earlier calls, including those that timed out.
+  std::uint64_t begin_call() noexcept { return ++begun_; }
+  void end_call(std::uint64_t call) noexcept { ended_ = std::max(ended_, call); }
+  // Returns true if identify() has succeeded since the last reconnect.
   bool is_identified() const noexcept {
     return identified != 0 && identified == client->generation();
   }
-  // And lately: a master may become a replica without closing it.
+  // Also requires the result to be recent, because a master can be demoted without disconnecting.
   bool is_identified(Instant now) const noexcept {
-    return is_identified() && now - identified_at < kTrusted;
+    return is_identified() && now - identified_at < kIdentityTtl;
   }
-  // Whether this very connection has seen that script work (`script_seen` is one of those below):
-  // it may be sent by its SHA-1. Else a NOSCRIPT could come when nobody listens any more, each time
-  // anew.
+  // Returns true if a script has run since the last reconnect, so that EVALSHA should succeed.
+  // `script_seen` is one of the *_seen fields. Otherwise callers use EVAL, because on a slow link
+  // NOSCRIPT could arrive after the timeout every time.
   bool has_run(std::uint64_t script_seen) const noexcept {
     return script_seen != 0 && script_seen == client->generation();
   }
-  // Nothing is owed: whoever sends next waits for nobody else's command.
-  bool idle() const noexcept { return ended_ == begun_; }
+  // Returns true if no replies are outstanding.
+  bool is_idle() const noexcept { return ended_ == begun_; }
 
   const std::shared_ptr<RedisClient> client;
-  int acquisitions = 0;  // that it carries, when it is exclusive
-  std::uint64_t asked =
-      0;  // on which connection who its server is; ClientContext::identified: the end
-  Instant identified_at{};     // when it was asked
-  std::uint64_t life = 0;      // Servers::life() of the server that it named then
-  Instant asked_in_silence{};  // last, while the client is_unresponsive()
-  Duration round_trip{};       // the last one that ended in time
-  // RedisClient::generation() of the connection on which
-  std::uint64_t identified = 0;               // the server said who it is (see identify.h)
-  std::uint64_t extend_seen = 0;              // a renewal's script was seen to work
-  std::uint64_t release_seen = 0;             // the release script
-  std::uint64_t publishing_release_seen = 0;  // and the one that publishes
+  int users = 0;                  // Number of leases using this link, if it came from a LinkPool.
+  std::uint64_t identifying = 0;  // The connection generation with an identify() in flight, or 0.
+  Instant identified_at{};        // When the last successful identify() was sent.
+  std::uint64_t incarnation = 0;  // Servers::incarnation() at that time.
+  Instant last_probe{};   // When an attempt last included this node while it was unresponsive.
+  Duration round_trip{};  // Latency of the last call that did not time out.
+  // The RedisClient::generation() on which identify() and each script last succeeded, or 0.
+  std::uint64_t identified = 0;
+  std::uint64_t extend_seen = 0;
+  std::uint64_t release_seen = 0;
+  std::uint64_t publishing_release_seen = 0;
 
  private:
   std::uint64_t begun_ = 0;

@@ -1,6 +1,5 @@
-// LinkPool: a node's connections for locks that WAIT. Each carries one acquisition at a time (or
-// several that are one until their first renewal), so that nothing queues behind a WAIT, and serves
-// the next one when nothing is owed on it any more.
+// A pool of exclusive connections to one node. WAIT blocks its connection, so locks that use it
+// cannot share one.
 #pragma once
 
 #include <cstddef>
@@ -17,29 +16,28 @@ namespace holdfast {
 
 class LinkPool {
  public:
-  static constexpr std::size_t kMostIdle = 8;
-  static constexpr Duration kIdleFor = std::chrono::minutes(1);
-  static constexpr int kMostOwing = 64;
+  static constexpr std::size_t kMaxIdle = 8;
+  static constexpr Duration kIdleTimeout = std::chrono::minutes(1);
+  static constexpr int kMaxDraining = 64;
 
-  // An idle connection, the one used last, else a new one: as many as there are acquisitions at a
-  // time.
+  // Returns the most recently used idle connection, or opens a new one.
   std::shared_ptr<Link> take(Connector& connector, std::size_t node);
-  // Kept when it is idle and few others are, else closed. Connections that nobody has needed for
-  // kIdleFor are closed at the next take or give.
-  void give(Env& env, std::shared_ptr<Link> link);
+  // Returns `link` to the pool, or closes it if replies are outstanding or the pool is full. take()
+  // and put() also close connections that have been idle for kIdleTimeout.
+  void put(Env& env, std::shared_ptr<Link> link);
 
-  // Connections that are kept until the node has answered a release that nobody waits for any more.
-  // While there are kMostOwing of them the node hangs, and no more are to be taken.
-  int owing = 0;
+  // Number of connections kept open only for an unanswered release. At kMaxDraining, the node is
+  // assumed to hang and acquires stop taking connections from the pool.
+  int draining = 0;
 
  private:
   struct Idle {
     std::shared_ptr<Link> link;
     Instant since;
   };
-  void shrink(Instant now);
+  void close_expired(Instant now);
 
-  std::deque<Idle> idle_;  // the longest unused first
+  std::deque<Idle> idle_;  // Least recently used first.
 };
 
 }  // namespace holdfast

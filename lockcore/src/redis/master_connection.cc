@@ -9,67 +9,61 @@ namespace holdfast {
 
 namespace {
 
-// With one Sentinel or server, at first; longer ones when nobody has answered: the network may be
-// slow.
-constexpr Duration kPatience = std::chrono::milliseconds(200);
-constexpr Duration kLongestPatience = std::chrono::milliseconds(1600);
-constexpr Duration kSoon = std::chrono::milliseconds(20);  // a Sentinel's answer, mostly
-constexpr Duration kFirstPause = std::chrono::milliseconds(5);
-constexpr Duration kLongestPause = std::chrono::milliseconds(250);
+// Timeout for one discovery request. It doubles after each failure, in case the network is slow.
+constexpr Duration kInitialTimeout = std::chrono::milliseconds(200);
+constexpr Duration kMaxTimeout = std::chrono::milliseconds(1600);
+constexpr Duration kMaxReleaseDelay = std::chrono::milliseconds(20);
+constexpr Duration kInitialBackoff = std::chrono::milliseconds(5);
+constexpr Duration kMaxBackoff = std::chrono::milliseconds(250);
 
-const std::string kNobodyYet = "no sentinel has answered yet";
+const std::string kNoSentinelReply = "no Sentinel has replied yet";
 
-// Of a call that waits in vain. A server that refuses for good speaks for itself.
-std::string not_sent(const std::string& why_not) {
-  return is_permanent_error(why_not) ? why_not
-                                     : "no master was found before the deadline: " + why_not;
+// Returns the error for an unsent call. A permanent error is unchanged, so that callers detect it.
+std::string unsent_error(const std::string& error) {
+  return is_permanent_error(error) ? error : "no master was found before the deadline: " + error;
 }
 
 bool same_address(const Endpoint& one, const Endpoint& other) {
   return one.host == other.host && one.port == other.port;
 }
 
-std::string written(const Endpoint& endpoint) {
+std::string format_address(const Endpoint& endpoint) {
   return endpoint.host + ":" + std::to_string(endpoint.port);
 }
 
 }  // namespace
 
-// -- one connection
-
-MasterConnection::Line::Line(MasterConnection& its_owner, Endpoint its_endpoint)
-    : owner(its_owner),
-      endpoint(std::move(its_endpoint)),
+MasterConnection::Session::Session(MasterConnection& parent, Endpoint address)
+    : owner(parent),
+      endpoint(std::move(address)),
       client(owner.env_.connect(endpoint, Role::exclusive)) {
   client->listen(this);
 }
 
-MasterConnection::Line::~Line() {
+MasterConnection::Session::~Session() {
   client->listen(nullptr);
   client->close();
 }
 
-void MasterConnection::Line::connected() {
-  if (up) over = true;  // a second time
+void MasterConnection::Session::connected() {
+  if (up) ended = true;  // A reconnect ends the session.
   up = true;
 }
 
-bool MasterConnection::Line::disconnected() {
-  if (!up || over) return false;
-  over = true;
+bool MasterConnection::Session::disconnected() {
+  if (!up || ended) return false;
+  ended = true;
   client->close();
-  if (owner.line_.get() == this) owner.line_lost();
+  if (owner.session_.get() == this) owner.on_session_lost();
   return false;
 }
 
-void MasterConnection::Line::pushed(const Reply& message) {
-  if (owner.line_.get() == this && owner.listener_ != nullptr) owner.listener_->pushed(message);
+void MasterConnection::Session::pushed(const Reply& message) {
+  if (owner.session_.get() == this && owner.listener_ != nullptr) owner.listener_->pushed(message);
 }
 
-// -- calls
-
 MasterConnection::MasterConnection(Env& env, std::shared_ptr<Sentinels> sentinels)
-    : env_(env), sentinels_(std::move(sentinels)), why_not_(kNobodyYet) {
+    : env_(env), sentinels_(std::move(sentinels)), error_(kNoSentinelReply) {
   sentinels_->join(*this);
 }
 
@@ -79,30 +73,32 @@ void MasterConnection::submit(Exchange& exchange) {
   exchange.forwarded_to = nullptr;
   exchange.pending = true;
   const Instant now = env_.now();
-  if (closed_) return wait(exchange, now, "connection closed");
-  if (exchange.deadline <= now) return wait(exchange, now, "not sent: the deadline had passed");
-  const bool knows = is_up() && !doubted_;
-  if (knows && !searching_ && now - named_at_ < kNamedFor) {
-    exchange.forwarded_to = line_->client;
-    return line_->client->submit(exchange);
+  if (closed_) return enqueue(exchange, now, "connection closed");
+  if (exchange.deadline <= now) return enqueue(exchange, now, "not sent: the deadline had passed");
+  const bool trusted = is_up() && !failover_suspected_;
+  if (trusted && !discovering_ && now - refreshed_at_ < kAddressTtl) {
+    exchange.forwarded_to = session_->client;
+    return session_->client->submit(exchange);
   }
   const Duration left = exchange.deadline - now;
-  wait(exchange, exchange.deadline - left / 20, not_sent(why_not_));  // in time to be heard
-  // A look that this call begins ends at its half anyway. While nothing speaks for another master,
-  // a Sentinel that hangs does not keep back a release, whose caller may be about to end.
-  if (exchange.during_discovery != DuringDiscovery::wait || (knows && searching_)) {
-    const bool releases = knows && exchange.during_discovery == DuringDiscovery::send_in_order;
-    const Duration unsure = releases ? std::min(kSoon, left / 2) : left / 2;
-    env_.spawn(go_unsure(shared_from_this(), waited_, now + unsure), ThreadRole::either);
+  // Fail slightly before the deadline, so that the caller sees this error instead of a timeout.
+  enqueue(exchange, exchange.deadline - left / 20, unsent_error(error_));
+  // A refresh started by this call needs no fallback, because it times out at left / 2. A release
+  // falls back sooner unless a failover is suspected, because its process may be about to exit.
+  if (exchange.during_discovery != DuringDiscovery::wait || (trusted && discovering_)) {
+    const bool releases = trusted && exchange.during_discovery == DuringDiscovery::send_in_order;
+    const Duration delay = releases ? std::min(kMaxReleaseDelay, left / 2) : left / 2;
+    env_.spawn(send_to_last_master(shared_from_this(), last_call_number_, now + delay),
+               ThreadRole::either);
   }
-  search(knows ? std::min(kPatience, left / 2) : kPatience, knows);
+  start_discovery(trusted ? std::min(kInitialTimeout, left / 2) : kInitialTimeout, trusted);
 }
 
-// Its coroutine goes on at `until`, when it has been sent nowhere by then.
-void MasterConnection::wait(Exchange& exchange, Instant until, const std::string& text) {
-  Waiting& entry = waiting_.emplace_back();
+// Queues a call. It fails with the error `text` unless it is sent before `until`.
+void MasterConnection::enqueue(Exchange& exchange, Instant until, const std::string& text) {
+  QueuedCall& entry = queue_.emplace_back();
   entry.exchange = &exchange;
-  entry.number = ++waited_;
+  entry.number = ++last_call_number_;
   for (CallResult& result : exchange.results) {
     result = {ExecutionStatus::not_executed, Reply::error(text)};
   }
@@ -110,21 +106,21 @@ void MasterConnection::wait(Exchange& exchange, Instant until, const std::string
   env_.arm(entry.deadline, until);
 }
 
-void MasterConnection::explain(std::string why_not) {
-  why_not_ = std::move(why_not);
-  const std::string text = not_sent(why_not_);
-  for (const Waiting& entry : waiting_) {
+void MasterConnection::set_error(std::string error) {
+  error_ = std::move(error);
+  const std::string text = unsent_error(error_);
+  for (const QueuedCall& entry : queue_) {
     for (CallResult& result : entry.exchange->results) {
       result.reply.text = text;
     }
   }
-  if (is_permanent_error(why_not_)) end_waiting();
+  if (is_permanent_error(error_)) fail_queued();
 }
 
-// Their coroutines go on now, with the text that they have.
-void MasterConnection::end_waiting() noexcept {
+// Resumes all queued calls now, with the error that is already stored in their results.
+void MasterConnection::fail_queued() noexcept {
   const Instant now = env_.now();
-  for (Waiting& entry : waiting_) {
+  for (QueuedCall& entry : queue_) {
     const ThreadRole thread = entry.deadline.thread;
     env_.disarm(entry.deadline);
     entry.deadline.thread = thread;
@@ -133,42 +129,41 @@ void MasterConnection::end_waiting() noexcept {
   }
 }
 
-// Also by a call that waited here until its deadline: it has gone on with `pending` set.
+// Also runs for a call that timed out in the queue, because its `pending` flag is still set.
 void MasterConnection::abandon(Exchange& exchange) noexcept {
   if (const auto forwarded_to = std::exchange(exchange.forwarded_to, nullptr)) {
     return forwarded_to->abandon(exchange);
   }
   exchange.pending = false;
-  const auto entry = std::find_if(waiting_.begin(), waiting_.end(),
-                                  [&](const Waiting& one) { return one.exchange == &exchange; });
-  if (entry == waiting_.end()) return;
+  const auto entry = std::find_if(queue_.begin(), queue_.end(),
+                                  [&](const QueuedCall& one) { return one.exchange == &exchange; });
+  if (entry == queue_.end()) return;
   env_.disarm(entry->deadline);
-  waiting_.erase(entry);
+  queue_.erase(entry);
 }
 
-// The call has waited as long as it can for a search that has not ended, perhaps because no
-// Sentinel answers. The old master, if it is one, does no harm with it: it was trusted until now.
-Task<void> MasterConnection::go_unsure(std::shared_ptr<MasterConnection> self, std::uint64_t number,
-                                       Instant at) {
+// Sends the queued call `number` to the last known master if discovery is still running at `at`.
+Task<void> MasterConnection::send_to_last_master(std::shared_ptr<MasterConnection> self,
+                                                 std::uint64_t number, Instant at) {
   for (;;) {
     co_await Sleep(self->env_, at);
-    const auto entry = std::find_if(self->waiting_.begin(), self->waiting_.end(),
-                                    [&](const Waiting& one) { return one.number == number; });
-    if (entry == self->waiting_.end() || self->closed_ || !self->is_up()) co_return;
+    const auto entry = std::find_if(self->queue_.begin(), self->queue_.end(),
+                                    [&](const QueuedCall& one) { return one.number == number; });
+    if (entry == self->queue_.end() || self->closed_ || !self->is_up()) co_return;
     const DuringDiscovery during_discovery = entry->exchange->during_discovery;
-    if (during_discovery == DuringDiscovery::wait && self->doubted_) co_return;
+    if (during_discovery == DuringDiscovery::wait && self->failover_suspected_) co_return;
     const Exchange* earlier = nullptr;
     if (during_discovery == DuringDiscovery::send_in_order)
-      earlier = self->overtaken(entry, self->env_.now());
+      earlier = self->find_blocker(entry, self->env_.now());
     if (earlier == nullptr) co_return self->send(entry);
     at = earlier->deadline;
   }
 }
 
-// What waits, was submitted before that entry and may still be sent when the search ends.
-const Exchange* MasterConnection::overtaken(std::list<Waiting>::const_iterator entry,
-                                            Instant now) const {
-  for (auto earlier = waiting_.begin(); earlier != entry; ++earlier) {
+// Returns an unexpired call ahead of `entry` that must wait for discovery, or null.
+const Exchange* MasterConnection::find_blocker(std::list<QueuedCall>::const_iterator entry,
+                                               Instant now) const {
+  for (auto earlier = queue_.begin(); earlier != entry; ++earlier) {
     const Exchange& exchange = *earlier->exchange;
     if (exchange.during_discovery == DuringDiscovery::wait && exchange.deadline > now)
       return &exchange;
@@ -176,166 +171,169 @@ const Exchange* MasterConnection::overtaken(std::list<Waiting>::const_iterator e
   return nullptr;
 }
 
-void MasterConnection::send(std::list<Waiting>::iterator entry) {
+void MasterConnection::send(std::list<QueuedCall>::iterator entry) {
   Exchange& exchange = *entry->exchange;
   env_.disarm(entry->deadline);
   exchange.thread = entry->deadline.thread;
-  exchange.forwarded_to = line_->client;
-  waiting_.erase(entry);
-  line_->client->submit(exchange);
+  exchange.forwarded_to = session_->client;
+  queue_.erase(entry);
+  session_->client->submit(exchange);
 }
 
-void MasterConnection::send_waiting() {
-  while (!waiting_.empty() && is_up()) send(waiting_.begin());
+void MasterConnection::send_queued() {
+  while (!queue_.empty() && is_up()) send(queue_.begin());
 }
 
 void MasterConnection::close() noexcept {
   if (std::exchange(closed_, true)) return;
-  drop_line();
-  for (const Waiting& entry : waiting_) {
+  close_session();
+  for (const QueuedCall& entry : queue_) {
     for (CallResult& result : entry.exchange->results) result.reply.text = "connection closed";
   }
-  end_waiting();
+  fail_queued();
 }
-
-// -- who is the master
 
 void MasterConnection::rediscover_master() {
-  ++doubts_;
-  doubted_ = true;
-  search(kPatience, false);
+  ++suspicions_;
+  failover_suspected_ = true;
+  start_discovery(kInitialTimeout, false);
 }
 
-void MasterConnection::hinted() {
-  if (is_up() || searching_) rediscover_master();
+void MasterConnection::on_failover_hint() {
+  if (is_up() || discovering_) rediscover_master();
 }
 
-void MasterConnection::tell_disconnected() {
-  listens_ = listener_ != nullptr && listener_->disconnected();
+void MasterConnection::notify_disconnected() {
+  listener_active_ = listener_ != nullptr && listener_->disconnected();
 }
 
-// What is lost soon may be lost each time: a master closes where its user may not subscribe.
-void MasterConnection::line_lost() {
-  tell_disconnected();
-  if (!listens_) return;
-  const Instant again = std::max(env_.now(), adopted_at_ + kLongestPause);
-  env_.spawn(listen_again(shared_from_this(), again), ThreadRole::either);
+// Reconnects for the pub/sub listener. The delay prevents a busy loop if the connection closes
+// immediately each time, as it does when the user may not subscribe.
+void MasterConnection::on_session_lost() {
+  notify_disconnected();
+  if (!listener_active_) return;
+  const Instant again = std::max(env_.now(), connected_at_ + kMaxBackoff);
+  env_.spawn(reconnect_listener(shared_from_this(), again), ThreadRole::either);
 }
 
-Task<void> MasterConnection::listen_again(std::shared_ptr<MasterConnection> self, Instant at) {
+Task<void> MasterConnection::reconnect_listener(std::shared_ptr<MasterConnection> self,
+                                                Instant at) {
   co_await Sleep(self->env_, at);
-  if (self->listens_ && !self->is_up()) self->search(kPatience, false);
+  if (self->listener_active_ && !self->is_up()) self->start_discovery(kInitialTimeout, false);
 }
 
-void MasterConnection::drop_line() {
+void MasterConnection::close_session() {
   if (!is_up()) return;
-  line_->over = true;
-  line_->client->close();
-  tell_disconnected();
+  session_->ended = true;
+  session_->client->close();
+  notify_disconnected();
 }
 
-void MasterConnection::search(Duration patience, bool polls) {
-  if (closed_ || std::exchange(searching_, true)) return;
-  env_.spawn(run_search(shared_from_this(), patience, polls), ThreadRole::either);
+void MasterConnection::start_discovery(Duration timeout, bool routine) {
+  if (closed_ || std::exchange(discovering_, true)) return;
+  env_.spawn(discover(shared_from_this(), timeout, routine), ThreadRole::either);
 }
 
-// `polls`: nothing speaks for another master. One Sentinel is asked then; that it does not answer
-// holds nobody up.
-Task<void> MasterConnection::run_search(std::shared_ptr<MasterConnection> self, Duration patience,
-                                        bool polls) {
-  Duration pause = kFirstPause;
+// Looks for the master until it is found or no longer needed. If `routine` is set, no failover is
+// suspected, and the first pass asks only one Sentinel.
+Task<void> MasterConnection::discover(std::shared_ptr<MasterConnection> self, Duration timeout,
+                                      bool routine) {
+  Duration backoff = kInitialBackoff;
   while (!self->closed_) {
-    const std::uint64_t doubts = self->doubts_;
-    const Instant asked = self->env_.now();
-    const std::size_t most = polls ? 1 : self->sentinels_->count();
-    Sentinels::Answer answer = co_await Sentinels::ask(self->sentinels_, patience, most);
-    polls = false;
+    const std::uint64_t suspicions = self->suspicions_;
+    const Instant started = self->env_.now();
+    const std::size_t limit = routine ? 1 : self->sentinels_->count();
+    Sentinels::Result result = co_await Sentinels::find_master(self->sentinels_, timeout, limit);
+    routine = false;
     if (self->closed_) break;
-    if (answer.outdated && self->is_up()) {
-      co_await question_line(self, patience);
-      if (self->is_up()) answer.master.reset();
+    if (result.outdated && self->is_up()) {
+      co_await verify_role(self, timeout);
+      if (self->is_up()) result.master.reset();
     }
-    if (answer.master) {
-      self->sentinels_->follow(answer);
-      if (!self->leads_to(*answer.master)) {
-        co_await move(self, *answer.master, patience);
+    if (result.master) {
+      self->sentinels_->accept(result);
+      if (!self->is_connected_to(*result.master)) {
+        co_await switch_to(self, *result.master, timeout);
       }
-    } else if (!answer.why_not.empty()) {
-      self->explain(std::move(answer.why_not));
+    } else if (!result.error.empty()) {
+      self->set_error(std::move(result.error));
     }
     if (self->closed_) break;
-    const bool settled = doubts == self->doubts_;
+    const bool settled = suspicions == self->suspicions_;
     if (self->is_up() && settled) {
-      self->named_at_ = asked;
-      self->doubted_ = false;
+      self->refreshed_at_ = started;
+      self->failover_suspected_ = false;
       break;
     }
     if (!self->is_up()) {
-      self->tell_disconnected();
-      if (self->waiting_.empty() && !self->listens_) break;
-      const Instant again = self->env_.now() + pause;
+      self->notify_disconnected();
+      if (self->queue_.empty() && !self->listener_active_) break;
+      const Instant again = self->env_.now() + backoff;
       co_await Sleep(self->env_, again);
-      pause = std::min(2 * pause, kLongestPause);
-      patience = std::min(2 * patience, kLongestPatience);
+      backoff = std::min(2 * backoff, kMaxBackoff);
+      timeout = std::min(2 * timeout, kMaxTimeout);
     }
   }
-  self->searching_ = false;
-  if (is_permanent_error(self->why_not_)) self->why_not_ = kNobodyYet;  // it may be old by then
-  self->send_waiting();
-  if (!self->waiting_.empty()) self->search(kPatience, false);  // it was lost at once
+  self->discovering_ = false;
+  // Forget a permanent error, because the configuration may be fixed before the next call.
+  if (is_permanent_error(self->error_)) self->error_ = kNoSentinelReply;
+  self->send_queued();
+  // The new connection may have failed while the queued calls were being sent.
+  if (!self->queue_.empty()) self->start_discovery(kInitialTimeout, false);
 }
 
-// Old news speak for another master. They are followed only when the present one is none any more.
-Task<void> MasterConnection::question_line(std::shared_ptr<MasterConnection> self,
-                                           Duration patience) {
-  const std::shared_ptr<RedisClient> client = self->line_->client;
-  const Instant until = self->env_.now() + patience;
-  Command question = {"ROLE"};
-  const CallResult role = co_await Call(*client, std::move(question), until);
-  const bool denies = role.answered() && !is_master_reply(role);
-  if (denies && self->is_up() && self->line_->client == client) self->drop_line();
+// Closes the session if ROLE shows that its server is no longer a master. Only then is a Sentinel
+// reply with an outdated epoch followed.
+Task<void> MasterConnection::verify_role(std::shared_ptr<MasterConnection> self, Duration timeout) {
+  const std::shared_ptr<RedisClient> client = self->session_->client;
+  const Instant until = self->env_.now() + timeout;
+  Command query = {"ROLE"};
+  const CallResult role = co_await Call(*client, std::move(query), until);
+  const bool demoted = role.answered() && !is_master_reply(role);
+  if (demoted && self->is_up() && self->session_->client == client) self->close_session();
 }
 
-// Nothing more is sent to the one before, be the new one reached or not.
-Task<void> MasterConnection::move(std::shared_ptr<MasterConnection> self, Endpoint named,
-                                  Duration patience) {
-  const bool is_another = self->line_ != nullptr && !same_address(self->line_->endpoint, named);
-  self->drop_line();
-  auto line = std::make_unique<Line>(*self, std::move(named));
-  const Instant until = self->env_.now() + patience;
-  Command question = {"ROLE"};
-  const CallResult role = co_await Call(*line->client, std::move(question), until);
+// Connects to `target` and verifies its role. Closes the old session even if that fails.
+Task<void> MasterConnection::switch_to(std::shared_ptr<MasterConnection> self, Endpoint target,
+                                       Duration timeout) {
+  const bool address_changed =
+      self->session_ != nullptr && !same_address(self->session_->endpoint, target);
+  self->close_session();
+  auto session = std::make_unique<Session>(*self, std::move(target));
+  const Instant until = self->env_.now() + timeout;
+  Command query = {"ROLE"};
+  const CallResult role = co_await Call(*session->client, std::move(query), until);
   if (self->closed_) co_return;
-  const std::string where = written(line->endpoint) + ", which sentinels name, ";
-  if (is_master_reply(role) && line->up && !line->over) {
-    self->adopt(std::move(line));
-    if (is_another) self->sentinels_->hint(*self);
+  const std::string where = format_address(session->endpoint) + " (reported by Sentinel) ";
+  if (is_master_reply(role) && session->up && !session->ended) {
+    self->adopt(std::move(session));
+    if (address_changed) self->sentinels_->notify_followers(*self);
   } else if (role.answered()) {
-    self->explain(where + "does not say that it is a master");
+    self->set_error(where + "is not a master");
   } else if (is_permanent_error(role.reply.text)) {
-    self->explain(role.reply.text + " (said by " + written(line->endpoint) + ")");
+    self->set_error(role.reply.text + " (from " + format_address(session->endpoint) + ")");
   } else {
-    self->explain(where + "does not answer: " + role.reply.text);
+    self->set_error(where + "is unavailable: " + role.reply.text);
   }
 }
 
-bool MasterConnection::leads_to(const Endpoint& endpoint) const {
-  return is_up() && same_address(line_->endpoint, endpoint);
+bool MasterConnection::is_connected_to(const Endpoint& endpoint) const {
+  return is_up() && same_address(session_->endpoint, endpoint);
 }
 
-void MasterConnection::adopt(std::unique_ptr<Line> line) {
-  line_ = std::move(line);
-  adopted_at_ = env_.now();
+void MasterConnection::adopt(std::unique_ptr<Session> session) {
+  session_ = std::move(session);
+  connected_at_ = env_.now();
   ++generation_;
   if (listener_ != nullptr) listener_->connected();
 }
 
 void MasterConnection::send_pubsub(Command command) {
   if (closed_) return;
-  const bool fresh = env_.now() - named_at_ < kNamedFor;
-  listens_ = true;
-  if (is_up()) line_->client->send_pubsub(std::move(command));
-  if (!is_up() || !fresh) search(kPatience, is_up());
+  const bool fresh = env_.now() - refreshed_at_ < kAddressTtl;
+  listener_active_ = true;
+  if (is_up()) session_->client->send_pubsub(std::move(command));
+  if (!is_up() || !fresh) start_discovery(kInitialTimeout, is_up());
 }
 
 }  // namespace holdfast

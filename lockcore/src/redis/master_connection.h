@@ -1,15 +1,12 @@
-// MasterConnection: RedisClient to whoever is the master by now, as Sentinels say (FID-T4 to T9).
+// A RedisClient that discovers the master through Sentinel and follows it across failovers.
 //
-// Before each new connection the Sentinels are asked, and on it ROLE: what does not say "master" is
-// not used. They are asked again when the connection is lost, when an answer makes doubtful that
-// this is the master (rediscover_master()), when they publish that it is another one, and before a
-// call when the last answer is kNamedFor old: a hint that is lost costs no more than that.
+// Each new connection is verified with ROLE. Discovery runs again after a disconnect, on
+// rediscover_master(), on +switch-master, and before a call if the address is older than
+// kAddressTtl. If no Sentinel replies, the existing connection stays in use.
 //
-// What no client can see: a master that was frozen, cut off or started again goes on saying
-// "master" and taking writes until a Sentinel tells it otherwise, about ten seconds long (FID-T7 to
-// T9), and nobody may be there to say that it is replaced: when no Sentinel answers, the connection
-// that is there is used on. What such a master grants is lost. LockOptions::replicas makes it rare:
-// a master that no replica follows any more grants nothing then.
+// A former master that was paused, partitioned or restarted accepts writes for about ten seconds,
+// until Sentinel demotes it. Locks granted in that time are lost. LockOptions::replicas makes this
+// rare, because a former master usually has no replicas left to acknowledge them.
 #pragma once
 
 #include <cstddef>
@@ -31,18 +28,16 @@ class MasterConnection final : public RedisClient,
                                public Sentinels::Follower,
                                public std::enable_shared_from_this<MasterConnection> {
  public:
-  // No call is sent to a master that no Sentinel has named for so long, while one answers.
-  static constexpr Duration kNamedFor = std::chrono::seconds(1);
+  // How long the master's address is trusted without asking a Sentinel again.
+  static constexpr Duration kAddressTtl = std::chrono::seconds(1);
 
-  // `env` outlives it. Looks for the master when it is needed.
+  // Discovery starts with the first call. `env` must outlive the connection.
   MasterConnection(Env& env, std::shared_ptr<Sentinels> sentinels);
   ~MasterConnection() override;
 
-  // While it is not known who is the master, calls wait; those that do until their deadline, or
-  // until all Sentinels or the master refuse for good, are not executed, and the text says why. For
-  // a mere look whether it is still the same they wait half of their time at most, and so do in
-  // doubt those that go all the same (DuringDiscovery): then they are sent where the connection
-  // leads, if there is one. What takes a lock waits for the end of the doubt.
+  // Queues the call while discovery is running. It fails as not_executed at its deadline or on a
+  // permanent error. During a routine refresh, or if Exchange::during_discovery allows it, the call
+  // goes to the last known master after at most half of its timeout.
   void submit(Exchange& exchange) override;
   void abandon(Exchange& exchange) noexcept override;
   std::uint64_t generation() const noexcept override { return generation_; }
@@ -51,17 +46,15 @@ class MasterConnection final : public RedisClient,
   void listen(PushListener* listener) noexcept override { listener_ = listener; }
   void send_pubsub(Command command) override;
 
-  // -- for the Sentinels
-  void hinted() override;
+  void on_failover_hint() override;
 
  private:
-  // One connection, as long as it lasts: it is not made a second time, because another server may
-  // answer then.
-  struct Line final : PushListener {
-    Line(MasterConnection& its_owner, Endpoint its_endpoint);
-    Line(const Line&) = delete;
-    Line& operator=(const Line&) = delete;
-    ~Line();
+  // One connection to a master. It never reconnects, because the server's role may have changed.
+  struct Session final : PushListener {
+    Session(MasterConnection& parent, Endpoint address);
+    Session(const Session&) = delete;
+    Session& operator=(const Session&) = delete;
+    ~Session();
     void connected() override;
     bool disconnected() override;
     void pushed(const Reply& message) override;
@@ -70,50 +63,51 @@ class MasterConnection final : public RedisClient,
     const Endpoint endpoint;
     const std::shared_ptr<RedisClient> client;
     bool up = false;
-    bool over = false;
+    bool ended = false;
   };
-  struct Waiting {
+  struct QueuedCall {
     Exchange* exchange;
     std::uint64_t number;
     Timer deadline;
   };
 
-  bool is_up() const noexcept { return line_ != nullptr && !line_->over; }
-  void wait(Exchange& exchange, Instant until, const std::string& text);
-  void search(Duration patience, bool polls);
-  static Task<void> run_search(std::shared_ptr<MasterConnection> self, Duration patience,
-                               bool polls);
-  static Task<void> question_line(std::shared_ptr<MasterConnection> self, Duration patience);
-  static Task<void> move(std::shared_ptr<MasterConnection> self, Endpoint named, Duration patience);
-  bool leads_to(const Endpoint& endpoint) const;
-  void adopt(std::unique_ptr<Line> line);
-  void drop_line();
-  void line_lost();
-  static Task<void> listen_again(std::shared_ptr<MasterConnection> self, Instant at);
-  void tell_disconnected();
-  void explain(std::string why_not);
-  void end_waiting() noexcept;
-  static Task<void> go_unsure(std::shared_ptr<MasterConnection> self, std::uint64_t number,
-                              Instant at);
-  const Exchange* overtaken(std::list<Waiting>::const_iterator entry, Instant now) const;
-  void send(std::list<Waiting>::iterator entry);
-  void send_waiting();
+  bool is_up() const noexcept { return session_ != nullptr && !session_->ended; }
+  void enqueue(Exchange& exchange, Instant until, const std::string& text);
+  void start_discovery(Duration timeout, bool routine);
+  static Task<void> discover(std::shared_ptr<MasterConnection> self, Duration timeout,
+                             bool routine);
+  static Task<void> verify_role(std::shared_ptr<MasterConnection> self, Duration timeout);
+  static Task<void> switch_to(std::shared_ptr<MasterConnection> self, Endpoint target,
+                              Duration timeout);
+  bool is_connected_to(const Endpoint& endpoint) const;
+  void adopt(std::unique_ptr<Session> session);
+  void close_session();
+  void on_session_lost();
+  static Task<void> reconnect_listener(std::shared_ptr<MasterConnection> self, Instant at);
+  void notify_disconnected();
+  void set_error(std::string error);
+  void fail_queued() noexcept;
+  static Task<void> send_to_last_master(std::shared_ptr<MasterConnection> self,
+                                        std::uint64_t number, Instant at);
+  const Exchange* find_blocker(std::list<QueuedCall>::const_iterator entry, Instant now) const;
+  void send(std::list<QueuedCall>::iterator entry);
+  void send_queued();
 
   Env& env_;
   const std::shared_ptr<Sentinels> sentinels_;
-  std::unique_ptr<Line> line_;  // to the master; lines that are over stay until the next one
-  Instant adopted_at_{};        // when it was found to be the master
-  Instant named_at_{};          // when the question was sent that named it last
-  std::uint64_t doubts_ = 0;    // so many reasons to ask again, so far
-  bool doubted_ = false;
-  bool searching_ = false;
+  std::unique_ptr<Session> session_;  // A closed session is kept until it is replaced.
+  Instant connected_at_{};            // When ROLE confirmed the current session.
+  Instant refreshed_at_{};            // When the last completed discovery started.
+  std::uint64_t suspicions_ = 0;      // Number of rediscover_master() calls.
+  bool failover_suspected_ = false;
+  bool discovering_ = false;
   bool closed_ = false;
   std::uint64_t generation_ = 0;
-  std::list<Waiting> waiting_;  // until it is known who is the master, oldest first
-  std::uint64_t waited_ = 0;    // so many calls, so far
-  std::string why_not_;
+  std::list<QueuedCall> queue_;  // Calls waiting for discovery, oldest first.
+  std::uint64_t last_call_number_ = 0;
+  std::string error_;
   PushListener* listener_ = nullptr;
-  bool listens_ = false;  // the listener wants a connection
+  bool listener_active_ = false;  // The pub/sub listener needs a connection.
 };
 
 }  // namespace holdfast

@@ -41,7 +41,7 @@ return 1 + (tonumber(redis.pcall('PUBSUB', 'NUMSUB', ARGV[2])[2]) or 0)
 )lua",
                                          "ed6fe864807d415922a142fa09f064dba516e747"};
 
-const Script kRaiseScript = {R"lua(local held = redis.call('GET', KEYS[1])
+const Script kRaiseFenceScript = {R"lua(local held = redis.call('GET', KEYS[1])
 if held ~= ARGV[1] then return held and -1 or 0 end
 local fence = tonumber(redis.call('GET', KEYS[2]) or 0)
 local number = tonumber(ARGV[2])
@@ -49,7 +49,7 @@ if fence >= number then return fence end
 redis.call('SET', KEYS[2], ARGV[2])
 return number
 )lua",
-                             "959b9cd0f47b273c0e1ca597e571a9039b56f932"};
+                                  "959b9cd0f47b273c0e1ca597e571a9039b56f932"};
 
 const Script kAcquireAllScript = {R"lua(local count = (#ARGV - 1) / 2
 for i = 1, count do
@@ -73,7 +73,7 @@ return fences
 
 namespace {
 
-std::string beside(std::string_view key, std::string_view suffix) {
+std::string derived_name(std::string_view key, std::string_view suffix) {
   const std::size_t open = key.find('{');
   const std::size_t close = open == key.npos ? key.npos : key.find('}', open);
   const bool tagged = close != key.npos && close > open + 1;
@@ -85,8 +85,8 @@ std::string beside(std::string_view key, std::string_view suffix) {
 
 }  // namespace
 
-std::string fence_key(std::string_view key) { return beside(key, ":fence"); }
-std::string release_channel(std::string_view key) { return beside(key, ":released"); }
+std::string fence_key(std::string_view key) { return derived_name(key, ":fence"); }
+std::string release_channel(std::string_view key) { return derived_name(key, ":released"); }
 
 namespace {
 
@@ -112,12 +112,12 @@ Command build(std::string_view verb, std::string_view script, const ScriptCall& 
   return command;
 }
 
-// By the node, be it with an error.
+// Returns true if the server sent any reply, including an error.
 bool replied(const CallResult& result) {
   return result.answered() || is_redis_error(result.reply.text);
 }
 
-bool never_got_there(const CallResult& result) {
+bool was_never_sent(const CallResult& result) {
   return result.status == ExecutionStatus::not_executed && !replied(result);
 }
 
@@ -131,9 +131,9 @@ bool is_noscript(const CallResult& result) {
 Command as_evalsha(const ScriptCall& call) { return build("EVALSHA", call.script->sha1, call); }
 Command as_eval(const ScriptCall& call) { return build("EVAL", call.script->source, call); }
 
-Task<Written> write(RedisClient& client, Command command, Replication replication, Instant deadline,
-                    LateReply late, DuringDiscovery during_discovery) {
-  Written written;
+Task<WriteResult> write(RedisClient& client, Command command, Replication replication,
+                        Instant deadline, LateReply late, DuringDiscovery during_discovery) {
+  WriteResult written;
   if (replication.replicas == 0) {
     written.result =
         co_await Call(client, std::move(command), deadline, std::move(late), during_discovery);
@@ -154,19 +154,20 @@ Task<Written> write(RedisClient& client, Command command, Replication replicatio
     written.acknowledged =
         static_cast<int>(std::clamp<std::int64_t>(acknowledged.integer, 0, 1'000'000));
   }
-  const bool alone =
-      written.acknowledged < replication.replicas && !never_got_there(written.result);
-  if (alone || suggests_failover(written.result)) client.rediscover_master();
+  const bool under_replicated =
+      written.acknowledged < replication.replicas && !was_never_sent(written.result);
+  if (under_replicated || suggests_failover(written.result)) client.rediscover_master();
   co_return written;
 }
 
-Task<Written> eval(RedisClient& client, ScriptCall call, Replication replication, Instant deadline,
-                   LateReply late, const Sender& sender, DuringDiscovery during_discovery) {
+Task<WriteResult> eval(RedisClient& client, ScriptCall call, Replication replication,
+                       Instant deadline, LateReply late, const ResendGuard& guard,
+                       DuringDiscovery during_discovery) {
   Command by_sha = as_evalsha(call);
   LateReply late_again = late;
-  Written written = co_await write(client, std::move(by_sha), replication, deadline,
-                                   std::move(late), during_discovery);
-  if (is_noscript(written.result) && sender.may_send()) {
+  WriteResult written = co_await write(client, std::move(by_sha), replication, deadline,
+                                       std::move(late), during_discovery);
+  if (is_noscript(written.result) && guard.may_send()) {
     Command by_source = as_eval(call);
     written = co_await write(client, std::move(by_source), replication, deadline,
                              std::move(late_again), during_discovery);

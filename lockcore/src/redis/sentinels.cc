@@ -10,9 +10,9 @@ namespace {
 
 constexpr std::string_view kSwitch = "+switch-master";
 
-// All of `text` as a number.
+// Parses the whole of `text` as a number.
 template <class Number>
-std::optional<Number> number(const std::string& text) {
+std::optional<Number> parse_number(const std::string& text) {
   Number value = 0;
   const char* const end = text.data() + text.size();
   const auto [stop, error] = std::from_chars(text.data(), end, value);
@@ -20,11 +20,11 @@ std::optional<Number> number(const std::string& text) {
   return value;
 }
 
-// Of the names and values that a Sentinel tells of a master; nothing when it tells none.
+// Extracts config-epoch from a SENTINEL MASTER reply.
 std::optional<std::uint64_t> config_epoch(const Reply& fields) {
   for (std::size_t at = 0; at + 1 < fields.elements.size(); at += 2) {
     if (fields.elements[at].text != "config-epoch") continue;
-    return number<std::uint64_t>(fields.elements[at + 1].text);
+    return parse_number<std::uint64_t>(fields.elements[at + 1].text);
   }
   return std::nullopt;
 }
@@ -32,7 +32,7 @@ std::optional<std::uint64_t> config_epoch(const Reply& fields) {
 }  // namespace
 
 Sentinels::Sentinels(Env& env, const Endpoint& master)
-    : env_(env), master_(master.name), by_tls_(master.tls) {
+    : env_(env), master_(master.name), use_tls_(master.tls) {
   for (const Endpoint& endpoint : master.sentinels) {
     all_.push_back(std::make_unique<Sentinel>(*this, endpoint));
   }
@@ -40,84 +40,84 @@ Sentinels::Sentinels(Env& env, const Endpoint& master)
 
 Sentinels::~Sentinels() {
   for (const auto& sentinel : all_) {
-    if (sentinel->hints) sentinel->hints->listen(nullptr);
+    if (sentinel->pubsub) sentinel->pubsub->listen(nullptr);
   }
 }
 
 void Sentinels::open(Sentinel& sentinel) {
   if (sentinel.commands != nullptr) return;
   sentinel.commands = env_.connect(sentinel.endpoint, Role::commands);
-  sentinel.hints = env_.connect(sentinel.endpoint, Role::subscriber);
-  sentinel.hints->listen(&sentinel);
+  sentinel.pubsub = env_.connect(sentinel.endpoint, Role::subscriber);
+  sentinel.pubsub->listen(&sentinel);
 }
 
-Task<Sentinels::Answer> Sentinels::ask(std::shared_ptr<Sentinels> sentinels, Duration patience,
-                                       std::size_t most) {
-  std::vector<Sentinel*> turn;
+Task<Sentinels::Result> Sentinels::find_master(std::shared_ptr<Sentinels> sentinels,
+                                               Duration timeout, std::size_t limit) {
+  std::vector<Sentinel*> order;
   for (const auto& sentinel : sentinels->all_) {
     sentinels->open(*sentinel);
-    turn.push_back(sentinel.get());
+    order.push_back(sentinel.get());
   }
-  turn.resize(std::min(most, turn.size()));
-  Answer older;
-  std::string why_not;
-  std::size_t refusing = 0;  // for good
-  std::string refusal;
-  for (Sentinel* const sentinel : turn) {
-    std::vector<Command> questions;
-    questions.push_back({"SENTINEL", "GET-MASTER-ADDR-BY-NAME", sentinels->master_});
-    questions.push_back({"SENTINEL", "MASTER", sentinels->master_});
-    const Instant until = sentinels->env_.now() + patience;
-    LateReply nobody;
+  order.resize(std::min(limit, order.size()));
+  Result fallback;
+  std::string error;
+  std::size_t permanent_errors = 0;
+  std::string permanent_error;
+  for (Sentinel* const sentinel : order) {
+    std::vector<Command> queries;
+    queries.push_back({"SENTINEL", "GET-MASTER-ADDR-BY-NAME", sentinels->master_});
+    queries.push_back({"SENTINEL", "MASTER", sentinels->master_});
+    const Instant until = sentinels->env_.now() + timeout;
+    LateReply ignore_late;
     const auto results =
-        co_await Pipeline(*sentinel->commands, std::move(questions), until, std::move(nobody));
-    Answer its = sentinels->read(*sentinel, results);
-    if (its.master && !its.outdated) {
+        co_await Pipeline(*sentinel->commands, std::move(queries), until, std::move(ignore_late));
+    Result result = sentinels->parse(*sentinel, results);
+    if (result.master && !result.outdated) {
       sentinels->prefer(*sentinel);
-      co_return its;
+      co_return result;
     }
-    if (its.master && (!older.master || its.epoch > older.epoch)) older = its;
-    if (const std::string& said = results[0].reply.text; is_permanent_error(said)) {
-      ++refusing;
-      refusal = said + " (said by " + sentinel->endpoint.name + ")";
+    if (result.master && (!fallback.master || result.epoch > fallback.epoch)) fallback = result;
+    if (const std::string& text = results[0].reply.text; is_permanent_error(text)) {
+      ++permanent_errors;
+      permanent_error = text + " (from " + sentinel->endpoint.name + ")";
     }
-    if (!why_not.empty()) why_not += "; ";
-    why_not += its.why_not;
+    if (!error.empty()) error += "; ";
+    error += result.error;
   }
-  // Another is asked first the next time.
-  if (most == 1) {
+  // Start with a different Sentinel next time.
+  if (limit == 1) {
     std::rotate(sentinels->all_.begin(), sentinels->all_.begin() + 1, sentinels->all_.end());
   }
-  if (refusing == sentinels->all_.size()) {
-    older.why_not = std::move(refusal);
-  } else if (!older.master) {
-    older.why_not = "no sentinel names the master '" + sentinels->master_ + "': " + why_not;
+  if (permanent_errors == sentinels->all_.size()) {
+    fallback.error = std::move(permanent_error);
+  } else if (!fallback.master) {
+    fallback.error = "no Sentinel reported the master '" + sentinels->master_ + "': " + error;
   }
-  co_return older;
+  co_return fallback;
 }
 
-Sentinels::Answer Sentinels::read(const Sentinel& sentinel,
-                                  const std::vector<CallResult>& results) {
-  Answer answer;
+Sentinels::Result Sentinels::parse(const Sentinel& sentinel,
+                                   const std::vector<CallResult>& results) {
+  Result result;
   const Reply& address = results[0].reply;
-  const std::string& its_name = sentinel.endpoint.name;
+  const std::string& name = sentinel.endpoint.name;
   if (!results[0].answered()) {
-    answer.why_not = its_name + ": " + address.text;
+    result.error = name + ": " + address.text;
   } else if (address.is_nil()) {
-    answer.why_not = its_name + " knows no master of that name";
+    result.error = name + " does not monitor a master with that name";
   } else {
     const bool pair = address.elements.size() == 2;
-    const auto port = pair ? number<std::uint16_t>(address.elements[1].text) : std::nullopt;
+    const auto port = pair ? parse_number<std::uint16_t>(address.elements[1].text) : std::nullopt;
     if (!port || address.elements[0].text.empty()) {
-      answer.why_not = its_name + " answers what is no address";
+      result.error = name + " returned an invalid address";
     } else {
       const std::string& host = address.elements[0].text;
-      answer.master = Endpoint{.name = host, .host = host, .port = *port, .tls = by_tls_};
-      answer.epoch = config_epoch(results[1].reply).value_or(epoch_);
-      answer.outdated = answer.epoch < epoch_;
+      result.master = Endpoint{.name = host, .host = host, .port = *port, .tls = use_tls_};
+      result.epoch = config_epoch(results[1].reply).value_or(epoch_);
+      result.outdated = result.epoch < epoch_;
     }
   }
-  return answer;
+  return result;
 }
 
 void Sentinels::prefer(const Sentinel& sentinel) {
@@ -126,24 +126,25 @@ void Sentinels::prefer(const Sentinel& sentinel) {
   std::rotate(all_.begin(), it, it + 1);
 }
 
-void Sentinels::hint(const Follower& knows) {
+void Sentinels::notify_followers(const Follower& source) {
   for (Follower* const follower : followers_) {
-    if (follower != &knows) follower->hinted();
+    if (follower != &source) follower->on_failover_hint();
   }
 }
 
-// "<name> <old host> <old port> <new host> <new port>". Whoever says it is asked first.
-void Sentinels::heard_switch(const Sentinel& sentinel, std::string_view text) {
+// Handles "<name> <old host> <old port> <new host> <new port>". Its publisher is queried first.
+void Sentinels::on_switch_master(const Sentinel& sentinel, std::string_view text) {
   if (text.substr(0, text.find(' ')) != master_) return;
   prefer(sentinel);
-  for (Follower* const follower : followers_) follower->hinted();
+  for (Follower* const follower : followers_) follower->on_failover_hint();
 }
 
-void Sentinels::Sentinel::connected() { hints->send_pubsub({"SUBSCRIBE", kSwitch}); }
+void Sentinels::Sentinel::connected() { pubsub->send_pubsub({"SUBSCRIBE", kSwitch}); }
 
 void Sentinels::Sentinel::pushed(const Reply& message) {
   if (message.elements.size() < 3 || message.elements[1].text != kSwitch) return;
-  if (message.elements[0].text == "message") group.heard_switch(*this, message.elements[2].text);
+  if (message.elements[0].text == "message")
+    group.on_switch_master(*this, message.elements[2].text);
 }
 
 }  // namespace holdfast

@@ -1,10 +1,8 @@
-// Sentinels: those that look after one master, and what they say of it (FID-T4 to T6).
+// Queries the Sentinels that monitor one master.
 //
-// What a Sentinel answers is news that may be old: one that is cut off from the others, or comes
-// back, goes on naming an earlier master. Each answer bears the epoch of its configuration, which
-// grows with every failover: an answer of an earlier epoch than one heard before counts only when
-// nobody answers a later one (they may have been set up anew), and then it is marked.
-// What Sentinels publish (+switch-master) is a hint to ask, and is used for nothing else.
+// A partitioned or restarted Sentinel can report a former master. A reply with an outdated config
+// epoch is therefore used only if there is no better one, as after the Sentinels were reinstalled.
+// A +switch-master message only triggers a new query. The address in it is ignored.
 #pragma once
 
 #include <cstddef>
@@ -24,47 +22,44 @@ namespace holdfast {
 
 class Sentinels {
  public:
-  // Who wants to hear of hints. Nothing that it does then calls back into Sentinels at once.
   class Follower {
    public:
-    // Perhaps there is another master.
-    virtual void hinted() = 0;
+    // Called when the master may have changed. Must not call Sentinels synchronously.
+    virtual void on_failover_hint() = 0;
 
    protected:
     ~Follower() = default;
   };
-  struct Answer {
+  struct Result {
     std::optional<Endpoint> master = {};
     std::uint64_t epoch = 0;
-    bool outdated = false;  // `epoch` is an earlier one than was heard of before
-    // For people: what each of them said; a refusal (is_permanent_error()) when that is all of
-    // them.
-    std::string why_not = {};
+    bool outdated = false;  // `epoch` is lower than that of the last accepted reply.
+    // Lists each Sentinel's failure. If all failures are permanent errors, it is the last of them.
+    std::string error = {};
   };
 
-  // `env` outlives it. `master`: the name by which they know it, and they.
+  // `master` provides the master's name and the Sentinel addresses. `env` must outlive this object.
   Sentinels(Env& env, const Endpoint& master);
   ~Sentinels();
   Sentinels(const Sentinels&) = delete;
   Sentinels& operator=(const Sentinels&) = delete;
 
-  // Asks one after the other where the master is, each for at most `patience` and at most `most` of
-  // them, until one names it; begins with the one that answered last. Does not say that it is one.
-  static Task<Answer> ask(std::shared_ptr<Sentinels> sentinels, Duration patience,
-                          std::size_t most);
+  // Queries up to `limit` Sentinels in turn, each with `timeout`, until one reports an up-to-date
+  // address. The caller must verify the role of that server.
+  static Task<Result> find_master(std::shared_ptr<Sentinels> sentinels, Duration timeout,
+                                  std::size_t limit);
   std::size_t count() const noexcept { return all_.size(); }
-  // The answer is followed, outdated or not: later ones are measured by it.
-  void follow(const Answer& answer) noexcept { epoch_ = answer.epoch; }
+  // Makes the epoch of `result` the reference for later replies, even if it is outdated.
+  void accept(const Result& result) noexcept { epoch_ = result.epoch; }
 
   void join(Follower& follower) { followers_.push_back(&follower); }
   void leave(Follower& follower) noexcept { std::erase(followers_, &follower); }
-  // All but `knows` hear that there may be another master.
-  void hint(const Follower& knows);
+  // Notifies all followers except `source` that the master may have changed.
+  void notify_followers(const Follower& source);
 
  private:
   struct Sentinel final : PushListener {
-    Sentinel(Sentinels& its_group, Endpoint its_endpoint)
-        : group(its_group), endpoint(std::move(its_endpoint)) {}
+    Sentinel(Sentinels& parent, Endpoint address) : group(parent), endpoint(std::move(address)) {}
     void connected() override;
     bool disconnected() override { return !group.followers_.empty(); }
     void pushed(const Reply& message) override;
@@ -72,19 +67,19 @@ class Sentinels {
     Sentinels& group;
     const Endpoint endpoint;
     std::shared_ptr<RedisClient> commands = nullptr;
-    std::shared_ptr<RedisClient> hints = nullptr;
+    std::shared_ptr<RedisClient> pubsub = nullptr;
   };
   void open(Sentinel& sentinel);
   void prefer(const Sentinel& sentinel);
-  Answer read(const Sentinel& sentinel, const std::vector<CallResult>& results);
-  void heard_switch(const Sentinel& sentinel, std::string_view text);
+  Result parse(const Sentinel& sentinel, const std::vector<CallResult>& results);
+  void on_switch_master(const Sentinel& sentinel, std::string_view text);
 
   Env& env_;
   const std::string master_;
-  const bool by_tls_;                           // the masters are reached
-  std::vector<std::unique_ptr<Sentinel>> all_;  // those first that answered last
+  const bool use_tls_;                          // Whether connections to the master use TLS.
+  std::vector<std::unique_ptr<Sentinel>> all_;  // In query order: most recent responder first.
   std::vector<Follower*> followers_;
-  std::uint64_t epoch_ = 0;  // the latest heard of
+  std::uint64_t epoch_ = 0;  // The config epoch of the last accepted reply.
 };
 
 }  // namespace holdfast

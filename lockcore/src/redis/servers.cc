@@ -24,7 +24,7 @@ bool same_server(const Endpoint& one, const Endpoint& other) {
   if (one.sentinels.empty() && other.sentinels.empty()) return true;
   return std::any_of(one.sentinels.begin(), one.sentinels.end(), [&](const Endpoint& sentinel) {
     return std::any_of(other.sentinels.begin(), other.sentinels.end(),
-                       [&](const Endpoint& its) { return same_server(sentinel, its); });
+                       [&](const Endpoint& candidate) { return same_server(sentinel, candidate); });
   });
 }
 
@@ -34,12 +34,12 @@ std::string find_duplicate_endpoint(const std::vector<Endpoint>& nodes) {
         nodes.begin(), node, [&](const Endpoint& other) { return same_server(other, *node); });
     if (first == node) continue;
     return "nodes '" + first->name + "' and '" + node->name +
-           "' are the same: one server must not have two votes";
+           "' are the same server, which must not vote twice; remove one of them";
   }
   return {};
 }
 
-std::optional<ServerInfo> read_info(std::string_view server, std::string_view replication) {
+std::optional<ServerInfo> parse_server_info(std::string_view server, std::string_view replication) {
   const auto run_id = info_field(server, "run_id");
   const auto uptime = info_field(server, "uptime_in_seconds");
   const auto role = info_field(replication, "role");
@@ -48,8 +48,8 @@ std::optional<ServerInfo> read_info(std::string_view server, std::string_view re
   const std::string number(*uptime);
   const char* const end = number.data() + number.size();
   const auto [stop, error] = std::from_chars(number.data(), end, seconds);
-  constexpr std::int64_t kLongest = 100LL * 365 * 24 * 3600;  // fits a Duration
-  if (error != std::errc() || stop != end || seconds > kLongest) return std::nullopt;
+  constexpr std::int64_t kMaxSeconds = 100LL * 365 * 24 * 3600;  // Prevents Duration overflow.
+  if (error != std::errc() || stop != end || seconds > kMaxSeconds) return std::nullopt;
   return ServerInfo{std::string(*run_id), *role == "master", std::chrono::seconds(seconds)};
 }
 
@@ -57,23 +57,23 @@ bool is_master_reply(const CallResult& role) {
   return role.answered() && !role.reply.elements.empty() && role.reply.elements[0].text == "master";
 }
 
-bool Servers::learn(std::size_t node, ServerInfo info, Instant now) {
+bool Servers::update(std::size_t node, ServerInfo info, Instant now) {
   Server& server = servers_[node];
   const bool changed = server.run_id != info.run_id;
   server.run_id = std::move(info.run_id);
   if (changed) {
-    ++server.life;
+    ++server.incarnation;
     server.seen = ++changes_;
-    find_first();
-    // It said so at `now` at the latest. What it says later may be by a clock that was set.
+    find_duplicates();
+    // Use only the first uptime reported. A wall clock jump could distort later ones.
     server.up_since = now - (info.uptime - std::chrono::seconds(1));
   }
-  server.refusal.clear();
+  server.info_error.clear();
   server.master = info.master;
   return changed;
 }
 
-void Servers::find_first() {
+void Servers::find_duplicates() {
   for (std::size_t node = 0; node < servers_.size(); ++node) {
     std::size_t first = node;
     for (std::size_t other = 0; other < servers_.size(); ++other) {
@@ -84,35 +84,40 @@ void Servers::find_first() {
   }
 }
 
-void Servers::refuse(std::size_t node, std::string text) {
-  servers_[node].master = true;  // as far as anybody knows
-  servers_[node].refusal = text.empty() ? std::string("no reason given") : std::move(text);
+void Servers::mark_unidentified(std::size_t node, std::string text) {
+  servers_[node].master = true;  // Assumed, because the role cannot be read.
+  servers_[node].info_error = text.empty() ? std::string("no reason given") : std::move(text);
 }
 
-Objection Servers::objection(std::size_t node, std::optional<Duration> oldest_lease,
-                             Instant now) const {
+IneligibleReason Servers::ineligible_reason(std::size_t node, std::optional<Duration> longest_lease,
+                                            Instant now) const {
   const Server& server = servers_[node];
-  if (server.life > 0 && server.first_seen_at != node) return Objection::same_server;
-  if (!server.master) return Objection::not_a_master;
-  if (!oldest_lease) return Objection::none;
-  if (!server.refusal.empty()) return Objection::unidentified;
-  if (server.life > 0 && now - server.up_since < *oldest_lease) return Objection::young;
-  return Objection::none;
+  if (server.incarnation > 0 && server.first_seen_at != node) return IneligibleReason::same_server;
+  if (!server.master) return IneligibleReason::not_a_master;
+  if (!longest_lease) return IneligibleReason::none;
+  if (!server.info_error.empty()) return IneligibleReason::unidentified;
+  if (server.incarnation > 0 && now - server.up_since < *longest_lease)
+    return IneligibleReason::recently_started;
+  return IneligibleReason::none;
 }
 
-std::string Servers::describe(std::size_t node, Objection objection, Duration oldest_lease,
+std::string Servers::describe(std::size_t node, IneligibleReason reason, Duration longest_lease,
                               Instant now, std::string_view first_name) const {
-  switch (objection) {
-    case Objection::same_server:
+  switch (reason) {
+    case IneligibleReason::same_server:
       return std::string("is the same server as ").append(first_name);
-    case Objection::not_a_master:
+    case IneligibleReason::not_a_master:
       return "is not a master";
-    case Objection::young:
-      return "is up for " + in_seconds(std::max(now - servers_[node].up_since, Duration::zero())) +
-             ", and leases of " + in_seconds(oldest_lease) +
-             " from before its start may last (durable_nodes is false)";
-    case Objection::unidentified:
-      return "does not say since when it is up (durable_nodes is false): " + servers_[node].refusal;
+    case IneligibleReason::recently_started:
+      return "has been up for " +
+             in_seconds(std::max(now - servers_[node].up_since, Duration::zero())) +
+             ", and is excluded from the quorum for its first " + in_seconds(longest_lease) +
+             " because a restart may have erased valid leases. Wait, or set durable_nodes if the "
+             "server keeps every write across restarts";
+    case IneligibleReason::unidentified:
+      return "excluded from the quorum: cannot read its uptime. Allow INFO, or set durable_nodes "
+             "if the server keeps every write across restarts. INFO failed with: " +
+             servers_[node].info_error;
     default:
       return {};
   }

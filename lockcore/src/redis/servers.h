@@ -1,4 +1,4 @@
-// Servers: which server is behind each endpoint of a lock, and whether it may vote.
+// Tracks which server is behind each endpoint and whether it is eligible to vote in a quorum.
 #pragma once
 
 #include <cstddef>
@@ -14,73 +14,71 @@
 
 namespace holdfast {
 
-// Two ways to reach one server, or one master that some Sentinel looks after.
+// Returns true if both have the same address, or the same master name and a Sentinel in common.
 bool same_server(const Endpoint& one, const Endpoint& other);
-// Which of `nodes` are the same, for people; empty when all differ.
+// Returns an error message if two of `nodes` are the same server, and "" otherwise.
 std::string find_duplicate_endpoint(const std::vector<Endpoint>& nodes);
 
-// What a server says of itself.
 struct ServerInfo {
-  std::string run_id;  // another one after each start
+  std::string run_id;  // Changes with every restart.
   bool master = false;
-  // By the seconds that its wall clock has begun since its start: up to one more than it was up.
+  // Redis subtracts two whole-second timestamps, so this can be up to one second too high.
   Duration uptime{};
 };
 
-// From the answers to INFO server and INFO replication; nothing when a field is missing.
-std::optional<ServerInfo> read_info(std::string_view server, std::string_view replication);
+// Parses the replies to INFO server and INFO replication. Returns nullopt if a field is unusable.
+std::optional<ServerInfo> parse_server_info(std::string_view server, std::string_view replication);
 
-// Whether that is the answer of a master to ROLE.
+// Returns true if `role` is a ROLE reply from a master.
 bool is_master_reply(const CallResult& role);
 
-// Why a server's answers do not count.
-enum class Objection : std::uint8_t {
+// Why a server is excluded from the quorum.
+enum class IneligibleReason : std::uint8_t {
   none,
-  same_server,   // it answers behind an earlier endpoint too, and votes there
-  not_a_master,  // what it holds may be older than what its master holds
-  young,         // leases from before its start may last, of which it may know nothing
-  unidentified,  // it does not say who it is
+  same_server,       // The server already votes through another endpoint.
+  not_a_master,      // A replica's data may be stale.
+  recently_started,  // The restart may have erased leases that are still valid.
+  unidentified,      // INFO is unavailable, so the uptime is unknown.
 };
 
-// A pure value: knows no clock and no network.
 class Servers {
  public:
   explicit Servers(std::size_t endpoints) : servers_(endpoints) {}
 
-  // The server behind `node` has said this by `now`. True when another one, or none, was known
-  // there before.
-  bool learn(std::size_t node, ServerInfo info, Instant now);
-  // It refuses to say who it is.
-  void refuse(std::size_t node, std::string text);
+  // Records an INFO reply received at `now`. Returns true if the node's run_id is new.
+  bool update(std::size_t node, ServerInfo info, Instant now);
+  // Records that the node rejected INFO with the error `text`.
+  void mark_unidentified(std::size_t node, std::string text);
 
-  // Against a vote of the server behind `node`, as far as it is known, at `now`. `oldest_lease`: no
-  // lease of these nodes is older; nothing: neither age nor a refusal to say it matters.
-  Objection objection(std::size_t node, std::optional<Duration> oldest_lease, Instant now) const;
-  // The same for people.
-  std::string describe(std::size_t node, Objection objection, Duration oldest_lease, Instant now,
-                       std::string_view first_name) const;
-  // The server that was found behind `node` in that life is there as far as is known, a master, and
-  // says who it is.
-  bool is_master(std::size_t node, std::uint64_t life) const {
+  // Returns why `node` cannot vote at `now`, or `none`. The server must have been up for
+  // `longest_lease`. Pass nullopt to skip the uptime check.
+  IneligibleReason ineligible_reason(std::size_t node, std::optional<Duration> longest_lease,
+                                     Instant now) const;
+  // Formats `reason` for an error message. `first_name` is the name of first_seen_at(node).
+  std::string describe(std::size_t node, IneligibleReason reason, Duration longest_lease,
+                       Instant now, std::string_view first_name) const;
+  // Returns true if `node` was last identified as a master with this incarnation.
+  bool is_master(std::size_t node, std::uint64_t incarnation) const {
     const Server& server = servers_[node];
-    return life != 0 && server.life == life && server.master && server.refusal.empty();
+    return incarnation != 0 && server.incarnation == incarnation && server.master &&
+           server.info_error.empty();
   }
-  // The endpoint at which the server behind `node` was seen first, of those where it is now.
+  // Returns the endpoint through which the server behind `node` votes: the first to reach it.
   std::size_t first_seen_at(std::size_t node) const { return servers_[node].first_seen_at; }
-  // Why the server behind `node` does not say who it is; empty when it does.
-  const std::string& refusal(std::size_t node) const { return servers_[node].refusal; }
-  // Grows whenever another server than before is found behind `node`; 0: none was yet.
-  std::uint64_t life(std::size_t node) const { return servers_[node].life; }
+  // Returns the error with which the node rejected INFO, or "".
+  const std::string& info_error(std::size_t node) const { return servers_[node].info_error; }
+  // Returns a counter that increases with each new run_id at `node`. It is 0 before the first.
+  std::uint64_t incarnation(std::size_t node) const { return servers_[node].incarnation; }
 
  private:
-  void find_first();
+  void find_duplicates();
 
   struct Server {
     std::string run_id = {};
-    std::string refusal = {};
+    std::string info_error = {};
     Instant up_since{};
-    std::uint64_t life = 0;
-    std::uint64_t seen = 0;  // its turn among all changes
+    std::uint64_t incarnation = 0;
+    std::uint64_t seen = 0;  // The value of changes_ when this run_id appeared.
     std::size_t first_seen_at = 0;
     bool master = true;
   };

@@ -15,7 +15,7 @@ Subscription::~Subscription() {
 
 void Subscription::end() {
   const auto node = std::exchange(node_, nullptr);
-  if (node != nullptr && node->leave(*this)) node->say("UNSUBSCRIBE", channel_);
+  if (node != nullptr && node->leave(*this)) node->send("UNSUBSCRIBE", channel_);
 }
 
 Subscriber::Subscriber(std::shared_ptr<RedisClient> connection)
@@ -23,15 +23,16 @@ Subscriber::Subscriber(std::shared_ptr<RedisClient> connection)
   connection_->listen(this);
 }
 
-void Subscriber::say(std::string_view verb, std::string_view channel) {
+void Subscriber::send(std::string_view verb, std::string_view channel) {
   connection_->send_pubsub({verb, channel});
 }
 
 void Subscriber::join(Subscription& waiter) {
   Channel& channel = channels_[waiter.channel_];
   channel.waiters.push_back(&waiter);
-  waiter.heard_ = channel.confirmed;  // a release since its last try was told to others only
-  if (channel.waiters.size() == 1) say("SUBSCRIBE", waiter.channel_);
+  // On an active channel, the new waiter may have missed a release since its last attempt.
+  waiter.notified_ = channel.confirmed;
+  if (channel.waiters.size() == 1) send("SUBSCRIBE", waiter.channel_);
 }
 
 bool Subscriber::leave(Subscription& waiter) noexcept {
@@ -43,7 +44,7 @@ bool Subscriber::leave(Subscription& waiter) noexcept {
 }
 
 void Subscriber::connected() {
-  for (const auto& [name, channel] : channels_) say("SUBSCRIBE", name);
+  for (const auto& [name, channel] : channels_) send("SUBSCRIBE", name);
 }
 
 bool Subscriber::disconnected() {
@@ -51,17 +52,17 @@ bool Subscriber::disconnected() {
   return !channels_.empty();
 }
 
-// A confirmation says as much as a message: whatever was published before it was missed.
+// A confirmation also wakes the waiters, because they missed any release published before it.
 void Subscriber::pushed(const Reply& message) {
   if (message.elements.size() < 2) return;
   const std::string& kind = message.elements[0].text;
   const bool confirmation = kind == "subscribe";
   if (!confirmation && kind != "message") return;
   const auto channel = channels_.find(message.elements[1].text);
-  if (channel == channels_.end()) return;  // its last waiter has left
+  if (channel == channels_.end()) return;  // The last waiter has already left.
   if (confirmation) channel->second.confirmed = true;
   for (Subscription* waiter : channel->second.waiters) {
-    waiter->heard_ = true;
+    waiter->notified_ = true;
     waiter->changed_.notify();
   }
 }

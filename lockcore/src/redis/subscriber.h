@@ -1,5 +1,4 @@
-// Subscriber: what one LockClient listens to on one node: a connection in pub/sub mode, shared by
-// all its waiters there.
+// One pub/sub connection to a node, shared by all waiters of a LockClient.
 #pragma once
 
 #include <cstdint>
@@ -17,31 +16,29 @@ namespace holdfast {
 
 class Subscriber;
 
-// One waiter's interest in one channel of one node. Messages are lost without a word (FID-X10):
-// whoever listens looks at the key itself each time that it has heard something, and nothing that
-// it has not heard proves anything.
+// One waiter's subscription to a channel. Pub/sub can lose messages silently, so a notification is
+// only a hint to check the key.
 class Subscription {
  public:
-  // `changed`, which outlives it, is notified whenever something is heard.
+  // Notifies `changed` whenever notified() becomes true. `changed` must outlive the subscription.
   Subscription(std::shared_ptr<Subscriber> node, std::string channel, Signal& changed);
   Subscription(const Subscription&) = delete;
   Subscription& operator=(const Subscription&) = delete;
-  // Sends nothing: a dying process must not. See end().
+  // Sends nothing, because it also runs in a simulated crash. Call end() to unsubscribe.
   ~Subscription();
 
-  // Nobody listens here any more; the node is told when it was the channel's last.
+  // Ends the subscription. Sends UNSUBSCRIBE if it was the last one for the channel.
   void end();
-  // Since forget(): a message, or that the node sends them from now on, for the first time or again
-  // after the connection was lost. What came before that was missed.
-  bool heard() const noexcept { return heard_; }
-  void forget() noexcept { heard_ = false; }
+  // Returns true if a message or a SUBSCRIBE confirmation has arrived since clear().
+  bool notified() const noexcept { return notified_; }
+  void clear() noexcept { notified_ = false; }
 
  private:
   friend class Subscriber;
-  std::shared_ptr<Subscriber> node_;  // null: ended
+  std::shared_ptr<Subscriber> node_;  // Null after end().
   std::string channel_;
   Signal& changed_;
-  bool heard_ = false;
+  bool notified_ = false;
 };
 
 class Subscriber final : public PushListener {
@@ -59,14 +56,14 @@ class Subscriber final : public PushListener {
   friend class Subscription;
   struct Channel {
     std::vector<Subscription*> waiters = {};
-    bool confirmed = false;  // on the present connection
+    bool confirmed = false;  // SUBSCRIBE was confirmed on the current connection.
   };
   void join(Subscription& waiter);
-  bool leave(Subscription& waiter) noexcept;  // true: it was the channel's last
-  void say(std::string_view verb, std::string_view channel);
+  bool leave(Subscription& waiter) noexcept;  // Returns true if the channel is now unused.
+  void send(std::string_view verb, std::string_view channel);
 
   std::shared_ptr<RedisClient> connection_;
-  std::map<std::string, Channel, std::less<>> channels_;  // with a waiter each
+  std::map<std::string, Channel, std::less<>> channels_;  // Only channels that have waiters.
 };
 
 }  // namespace holdfast

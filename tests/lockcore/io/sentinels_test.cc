@@ -153,7 +153,7 @@ TEST(SentinelErrors, ReportsUnreachableSentinels) {
   EXPECT_FALSE(lock.try_lock());
   EXPECT_EQ(lock.last_outcome(), AcquireOutcome::unreachable);
   const std::string text = lock.last_text();
-  EXPECT_NE(text.find("no sentinel names the master 'mymaster': " + nowhere), std::string::npos)
+  EXPECT_NE(text.find("no Sentinel reported the master 'mymaster': " + nowhere), std::string::npos)
       << text;
   EXPECT_NE(text.find("refused"), std::string::npos) << text;
 }
@@ -165,7 +165,7 @@ TEST(SentinelErrors, ReportsUnknownMasterName) {
   Lock lock(client, kJob, lease_of_6s());
   EXPECT_FALSE(lock.try_lock());
   const std::string text = lock.last_text();
-  EXPECT_NE(text.find("knows no master of that name"), std::string::npos) << text;
+  EXPECT_NE(text.find("does not monitor a master with that name"), std::string::npos) << text;
 }
 
 TEST(SentinelAuth, UsesSentinelPassword) {

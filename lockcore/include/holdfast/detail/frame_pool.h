@@ -1,11 +1,8 @@
-// FramePool: memory for coroutine frames and for the small shared states beside them. A lock call
-// makes and frees a handful of them, always of the same few sizes: free lists by size class, one
-// set a thread, take a few nanoseconds where malloc takes ten times as many.
+// Allocates coroutine frames and small shared objects from thread-local free lists, one per size
+// class. This is about ten times faster than malloc.
 //
-// Blocks may be freed on another thread than they were taken on; they join the list of that thread,
-// which keeps no more than a quarter of a megabyte of each size: where one thread always takes and
-// another always frees, memory must not pile up.
-// Off under the address and thread sanitizers, which must see every block's own life.
+// A block may be freed on any thread. Each list is capped at 256 KiB, so that a thread that only
+// frees does not accumulate memory. Pooling is disabled under sanitizers.
 #pragma once
 
 #include <cstddef>
@@ -29,7 +26,7 @@ namespace holdfast::detail {
 
 class FramePool {
  public:
-  static void* take(std::size_t bytes) {
+  static void* allocate(std::size_t bytes) {
     const std::size_t index = size_class(bytes);
     if (index >= kClasses) return ::operator new(bytes);
 #if HOLDFAST_FRAME_POOL
@@ -40,19 +37,19 @@ class FramePool {
       --kept_[index];
       return block;
     }
-    static_cast<void>(&drain_);  // makes this thread give its lists back when it ends
+    static_cast<void>(&drain_);  // Registers the cleanup at thread exit.
 #endif
-    // The whole class also without the pool: a program under a sanitizer may link a library that
-    // is not, and its blocks come to rest in that one's lists.
+    // Round up even if pooling is disabled. A sanitized program may link an unsanitized library,
+    // which would put this block on a free list.
     return ::operator new((index + 1) * kGrain);
   }
 
-  static void give(void* memory, std::size_t bytes) noexcept {
+  static void deallocate(void* memory, std::size_t bytes) noexcept {
 #if HOLDFAST_FRAME_POOL
     const std::size_t index = size_class(bytes);
     if (index < kClasses && kept_[index] < kKeptBytes / ((index + 1) * kGrain)) {
       ++kept_[index];
-      // A thread that frees what others took gives its lists back, too, when it ends.
+      // A thread that only frees blocks also needs the cleanup at thread exit.
       if (free_[index] == nullptr) static_cast<void>(&drain_);
       free_[index] = ::new (memory) Block{free_[index]};
       return;
@@ -89,7 +86,7 @@ class FramePool {
   static inline thread_local Drain drain_;
 };
 
-// The pool as a standard allocator, for std::allocate_shared and vectors of a known small size.
+// Adapts FramePool to the standard allocator interface.
 template <class T>
 struct PoolAllocator {
   using value_type = T;
@@ -97,9 +94,9 @@ struct PoolAllocator {
   template <class U>
   PoolAllocator(const PoolAllocator<U>&) noexcept {}
 
-  T* allocate(std::size_t count) { return static_cast<T*>(FramePool::take(count * sizeof(T))); }
+  T* allocate(std::size_t count) { return static_cast<T*>(FramePool::allocate(count * sizeof(T))); }
   void deallocate(T* memory, std::size_t count) noexcept {
-    FramePool::give(memory, count * sizeof(T));
+    FramePool::deallocate(memory, count * sizeof(T));
   }
   friend bool operator==(PoolAllocator, PoolAllocator) noexcept { return true; }
 };

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# The tests of TLS, which Debian 12's hiredis has not got: they are built with Debian 13's, from its
-# source. The other tests of the real world run as well: nothing else shows that hiredis 1.x is right.
+# Runs the TLS tests. Debian 12's hiredis has no TLS, so this script builds Debian 13's from source.
+# It also runs the other I/O tests, to check the library against hiredis 1.x.
 set -euo pipefail
 cd "$(dirname "$0")/../../../.."
 source scenarios/packages.sh
@@ -11,7 +11,7 @@ hiredis=$PWD/build/hiredis-tls
 if [ ! -e "$hiredis/lib/libhiredis_ssl.a" ]; then
   rm -rf "$hiredis"
   mkdir -p "$hiredis/lists/partial"
-  # From where the machine has its own packages; what it has installed from stays as it is.
+  # Use the configured mirror with private package lists, so that the system's apt state is unchanged.
   mirror=$(apt-get indextargets --format '$(REPO_URI)' 'Created-By: Packages' 'Codename: bookworm' |
              sort -u | sed -n 1p)
   cat >"$hiredis/debian.sources" <<SOURCES
@@ -34,6 +34,5 @@ fi
 
 quietly cmake --preset release -B build/tls -DHOLDFAST_TESTS=ON -DHOLDFAST_TLS=ON \
   -DHIREDIS_INCLUDE_DIR="$hiredis/include" -DHIREDIS_LIBRARY="$hiredis/lib/libhiredis.a"
-quietly cmake --build build/tls --target holdfast_hiredis_tls_test holdfast_hiredis_test
-bash tests/support/run_ctest.sh ctest --test-dir build/tls -j "$(nproc)" --output-on-failure --no-tests=error \
-  --label-regex '^hiredis(/tls)?$' --repeat until-pass:3
+quietly cmake --build build/tls --target holdfast_tls_test holdfast_io_test
+bash tests/support/run_ctest.sh build/tls 'live|long' -R '^(io|tls):'

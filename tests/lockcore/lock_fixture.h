@@ -1,6 +1,5 @@
-// LockLab: the lock core in the simulated world: clients that take the lock, hold it and release it
-// by a plan, faults at given times or at points that a client passes, and everything recorded:
-// what the observers were told, what the servers executed, what the calls returned.
+// Runs the lock library in the simulator. Clients follow a UsePlan, and tests inject faults at
+// given times or failpoints. The fixture records events, executed commands and call results.
 #pragma once
 
 #include <gtest/gtest.h>
@@ -34,11 +33,11 @@ inline constexpr const char* kLock = "jobs/42";
 
 struct SeenEvent {
   Kind kind;
-  Duration when;  // true time
+  Duration when;  // Simulation time, not the client's clock.
   std::string token;
   std::size_t node;
   bool yes, renewal, cleanup;
-  Duration left;  // valid_until - at
+  Duration left;  // Remaining validity.
   std::int64_t fence;
   AcquireOutcome acquire;
   ReleaseOutcome release;
@@ -46,28 +45,28 @@ struct SeenEvent {
   std::string text;
 };
 
-// What one node executed of the lock's commands.
+// A lock command that a node executed.
 struct Executed {
   history::NodeId node;
   history::ActorId actor;
   Duration when;
-  std::string verb;  // SET, or acquire, extend, release for the scripts
+  std::string verb;  // "SET", or a script name: "acquire", "extend", "release" or "raise".
   std::string token;
   bool changed;
 };
 
-// What one client does.
+// A client's workload: acquire, work and release, repeated `times` times.
 struct UsePlan {
   Duration start = 0s;
   LockOptions options = {};
   Duration work = 1s;
-  std::vector<Duration> works = {};  // by use, instead
-  Duration pause = 0s;               // behind each use
-  bool abort_on_loss = false;        // leave when the lock is lost
-  bool check_held = false;           // ask held() every 100 ms of true work
+  std::vector<Duration> works = {};  // Overrides `work` for each iteration.
+  Duration pause = 0s;               // Delay after each iteration.
+  bool abort_on_loss = false;        // Stop working when the lease is lost.
+  bool check_held = false;           // Sample held() every 100 ms while working.
   bool release = true;
   int times = 1;
-  bool warm = false;  // opens the shared connections first
+  bool warm = false;  // Open the shared connections in advance.
   std::stop_token stop = {};
 };
 struct Use {
@@ -75,23 +74,23 @@ struct Use {
   Duration acquired_at{}, called_at{};
   std::optional<ReleaseOutcome> released;
   Duration release_called_at{}, released_at{};
-  std::optional<Duration> left_at;  // work ended early because of a loss
+  std::optional<Duration> left_at;  // When a loss interrupted the work.
   std::vector<std::pair<Duration, bool>> held;
   bool ok() const { return acquired && acquired->outcome == AcquireOutcome::acquired; }
   AcquireOutcome outcome() const { return acquired ? acquired->outcome : AcquireOutcome::invalid; }
 };
 
-class LockLab;
+class LockFixture;
 
 class Client final : public Observer {
  public:
-  Client(LockLab& lab, history::ActorId actor) : lab_(lab), actor_(actor) {}
+  Client(LockFixture& fixture, history::ActorId actor) : fixture_(fixture), actor_(actor) {}
   void on_event(const LockEvent& event) override;
   void on_node_load(const NodeLoad& load) override {
-    if (also_told != nullptr) also_told->on_node_load(load);
+    if (forward_to != nullptr) forward_to->on_node_load(load);
   }
 
-  Observer* also_told = nullptr;
+  Observer* forward_to = nullptr;
   std::vector<SeenEvent> events;
   std::vector<Use> uses;
 
@@ -103,8 +102,8 @@ class Client final : public Observer {
     return found;
   }
   std::size_t count(Kind kind) const { return all(kind).size(); }
-  // The kinds in the order in which they were told, without what the single nodes said.
-  std::vector<Kind> story() const {
+  // Returns the kinds of all events in order, except for per-node replies.
+  std::vector<Kind> event_kinds() const {
     std::vector<Kind> kinds;
     for (const auto& event : events) {
       if (event.kind == Kind::node_answered || event.kind == Kind::node_unknown) continue;
@@ -115,17 +114,17 @@ class Client final : public Observer {
   const Use& use(std::size_t index = 0) const { return uses.at(index); }
 
  private:
-  friend class LockLab;
-  LockLab& lab_;
+  friend class LockFixture;
+  LockFixture& fixture_;
   history::ActorId actor_;
 };
 
-class LockLab : sim::ServerObserver, sim::ProcessHooks {
+class LockFixture : sim::ServerObserver, sim::ProcessHooks {
  public:
-  // Lock nodes n1.. (the first `replicas_of_n1` further nodes replicate n1 and take no part),
-  // behind them `sentinels` s1.. that look after n1, by which clients find it.
-  explicit LockLab(std::size_t lock_nodes, std::size_t replicas_of_n1 = 0, std::uint64_t seed = 1,
-                   std::size_t sentinels = 0)
+  // Creates the lock nodes n1, n2, ..., then the replicas of n1, then the Sentinels s1, s2, ... If
+  // there are Sentinels, clients discover n1 through them.
+  explicit LockFixture(std::size_t lock_nodes, std::size_t replicas_of_n1 = 0,
+                       std::uint64_t seed = 1, std::size_t sentinels = 0)
       : endpoints_(lock_nodes) {
     sim::WorldPlan plan;
     plan.nodes.resize(lock_nodes + replicas_of_n1);
@@ -146,8 +145,8 @@ class LockLab : sim::ServerObserver, sim::ProcessHooks {
     world.reset(plan, seed);
   }
 
-  // `client` plays `plan` from the beginning of its process on.
-  void play(Client& client, UsePlan plan) {
+  // Starts the client's process with `plan`.
+  void start_client(Client& client, UsePlan plan) {
     world.process(client.actor_).start([this, &client, plan](Env& env) {
       return use_lock(env, *this, client, plan);
     });
@@ -155,13 +154,13 @@ class LockLab : sim::ServerObserver, sim::ProcessHooks {
   void at(Duration time, std::function<void()> action) {
     schedule(sim::SimTime(time), std::move(action));
   }
-  // What happens at the nth passing of a point: an answer for the process, and more if wanted.
-  void on_point(history::ActorId actor, Failpoint point, std::uint64_t nth,
-                std::function<FailpointAction()> reaction) {
+  // Runs `reaction` the nth time that `actor` hits `point`.
+  void on_failpoint(history::ActorId actor, Failpoint point, std::uint64_t nth,
+                    std::function<FailpointAction()> reaction) {
     reactions_.push_back({actor, point, nth, std::move(reaction)});
   }
   void pause_at(history::ActorId actor, Failpoint point, std::uint64_t nth, Duration length) {
-    on_point(actor, point, nth, [this, actor, length] {
+    on_failpoint(actor, point, nth, [this, actor, length] {
       schedule(world.kernel().now() + length,
                [this, actor] { world.process(actor).resume(std::nullopt); });
       return FailpointAction::pause;
@@ -170,8 +169,8 @@ class LockLab : sim::ServerObserver, sim::ProcessHooks {
   void run(Duration until = 120s) { world.kernel().run(sim::SimTime(until), ~std::uint64_t{0}); }
   Duration now() { return world.kernel().now().time_since_epoch(); }
 
-  // A node at which another owner holds the lock for as long as anybody looks.
-  void occupy(history::NodeId node) { set_key(node, "somebody-else:1"); }
+  // Sets the lock key on `node` to another owner's token, without a TTL.
+  void occupy(history::NodeId node) { set_key(node, "other-owner:1"); }
   void set_key(history::NodeId node, std::string value) {
     Command set = {"SET", kLock, value};
     world.server(node).receive(world.server(node).open_session(9), std::move(set));
@@ -228,15 +227,15 @@ class LockLab : sim::ServerObserver, sim::ProcessHooks {
       node.server.sentinel.monitors = {monitor};
       for (std::size_t other = 1; other <= count; ++other) {
         if (other == i) continue;
-        auto& fellows = node.server.sentinel.monitors[0].known_sentinels;
-        fellows.push_back({{"s" + std::to_string(other), 6379}, id(other)});
+        auto& peers = node.server.sentinel.monitors[0].known_sentinels;
+        peers.push_back({{"s" + std::to_string(other), 6379}, id(other)});
       }
       endpoints_[0].sentinels.push_back({.name = node.server.name, .is_sentinel = true});
     }
   }
 
-  static Task<void> use_lock(Env& env, LockLab& lab, Client& client, UsePlan plan);
-  static Task<void> work(Env& env, LockLab& lab, std::shared_ptr<Lease> lease, UsePlan plan,
+  static Task<void> use_lock(Env& env, LockFixture& fixture, Client& client, UsePlan plan);
+  static Task<void> work(Env& env, LockFixture& fixture, std::shared_ptr<Lease> lease, UsePlan plan,
                          Use& use);
 
   void schedule(sim::SimTime time, std::function<void()> action) {
@@ -272,25 +271,25 @@ class LockLab : sim::ServerObserver, sim::ProcessHooks {
 };
 
 inline void Client::on_event(const LockEvent& event) {
-  if (also_told != nullptr) also_told->on_event(event);
-  events.push_back({event.kind, lab_.now(), std::string(event.token), event.node, event.yes,
+  if (forward_to != nullptr) forward_to->on_event(event);
+  events.push_back({event.kind, fixture_.now(), std::string(event.token), event.node, event.yes,
                     event.renewal, event.cleanup, event.valid_until - event.at, event.fencing_token,
                     event.acquire_outcome, event.release_outcome, event.loss_reason,
                     std::string(event.text)});
 }
 
-inline Task<void> LockLab::work(Env& env, LockLab& lab, std::shared_ptr<Lease> lease, UsePlan plan,
-                                Use& use) {
+inline Task<void> LockFixture::work(Env& env, LockFixture& fixture, std::shared_ptr<Lease> lease,
+                                    UsePlan plan, Use& use) {
   const Instant end = env.now() + plan.work;
   if (plan.check_held) {
     while (env.now() < end) {
       const Instant next = std::min(end, env.now() + 100ms);
       co_await Sleep(env, next);
-      use.held.emplace_back(lab.now(), lease->held());
+      use.held.emplace_back(fixture.now(), lease->held());
     }
   } else if (plan.abort_on_loss) {
     const bool lost = co_await lease->lost_or(end);
-    if (lost) use.left_at = lab.now();
+    if (lost) use.left_at = fixture.now();
   } else {
     co_await Sleep(env, end);
   }
@@ -302,11 +301,12 @@ inline Task<void> rest(Env& env, Duration pause) {
   co_await Sleep(env, again);
 }
 
-inline Task<void> LockLab::use_lock(Env& env, LockLab& lab, Client& client, UsePlan plan) {
-  LockClient locks(env, lab.endpoints(), client);
+inline Task<void> LockFixture::use_lock(Env& env, LockFixture& fixture, Client& client,
+                                        UsePlan plan) {
+  LockClient locks(env, fixture.endpoints(), client);
   const Instant start = env.now() + plan.start;
   if (plan.warm) {
-    for (const auto& endpoint : lab.endpoints()) {
+    for (const auto& endpoint : fixture.endpoints()) {
       const auto connection = env.connect(endpoint, Role::commands);
       const Instant soon = env.now() + 1s;
       Command ping = {"PING"};
@@ -317,10 +317,10 @@ inline Task<void> LockLab::use_lock(Env& env, LockLab& lab, Client& client, UseP
   client.uses.reserve(static_cast<std::size_t>(plan.times));
   for (int time = 0; time < plan.times; ++time) {
     Use& use = client.uses.emplace_back();
-    use.called_at = lab.now();
+    use.called_at = fixture.now();
     const std::string key = kLock;
     AcquireResult result = co_await locks.acquire(key, plan.options, plan.stop);
-    use.acquired_at = lab.now();
+    use.acquired_at = fixture.now();
     std::shared_ptr<Lease> lease = result.lease;
     use.acquired = std::move(result);
     if (!lease) {
@@ -328,20 +328,20 @@ inline Task<void> LockLab::use_lock(Env& env, LockLab& lab, Client& client, UseP
       continue;
     }
     if (!plan.works.empty()) plan.work = plan.works[static_cast<std::size_t>(time)];
-    co_await work(env, lab, lease, plan, use);
+    co_await work(env, fixture, lease, plan, use);
     if (!plan.release) {
       use.acquired->lease = nullptr;
       lease = nullptr;
       continue;
     }
-    use.release_called_at = lab.now();
+    use.release_called_at = fixture.now();
     use.released = co_await lease->release();
-    use.released_at = lab.now();
+    use.released_at = fixture.now();
     co_await rest(env, plan.pause);
   }
 }
 
-inline void LockLab::command_executed(const Key& key, const Command& command, bool changed) {
+inline void LockFixture::command_executed(const Key& key, const Command& command, bool changed) {
   Executed one = {key.node, key.actor, now(), std::string(command[0]), {}, changed};
   if (one.verb == "SET") one.token = command[2];
   if (one.verb.starts_with("EVAL")) {
@@ -351,7 +351,7 @@ inline void LockLab::command_executed(const Key& key, const Command& command, bo
     const auto is = [&](const Script& known) {
       return script == known.sha1 || script == known.source;
     };
-    // An EVALSHA of a script that the node has not seen yet is refused, not executed.
+    // Skip an EVALSHA that fails with NOSCRIPT.
     auto& seen = scripts_seen_[key.node - 1U];
     const bool by_sha1 = one.verb == "EVALSHA";
     const std::string name(script.substr(0, 40));
@@ -359,9 +359,9 @@ inline void LockLab::command_executed(const Key& key, const Command& command, bo
     if (is(kAcquireScript)) one.verb = "acquire";
     if (is(kExtendScript)) one.verb = "extend";
     if (is(kReleaseScript) || is(kPublishingReleaseScript)) one.verb = "release";
-    if (is(kRaiseScript)) one.verb = "raise";
+    if (is(kRaiseFenceScript)) one.verb = "raise";
     for (const Script* known : {&kAcquireScript, &kExtendScript, &kReleaseScript,
-                                &kPublishingReleaseScript, &kRaiseScript}) {
+                                &kPublishingReleaseScript, &kRaiseFenceScript}) {
       if (script == known->source) seen.insert(std::string(known->sha1));
     }
   }

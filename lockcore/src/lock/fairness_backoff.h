@@ -11,7 +11,7 @@
 
 namespace holdfast {
 
-class Ceded {
+class FairnessBackoff {
  public:
   struct Offer {
     Instant made{}, until{};

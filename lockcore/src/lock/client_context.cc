@@ -1,0 +1,50 @@
+#include "lockcore/src/lock/client_context.h"
+
+#include <holdfast/detail/assert.h>
+
+namespace holdfast {
+
+void ClientContext::close() {
+  struct NullObserver final : Observer {
+    void on_event(const LockEvent&) override {}
+  };
+  static NullObserver null_observer;
+  observer_ = &null_observer;
+  closed_ = true;
+  closed_signal_.notify();
+}
+
+const std::shared_ptr<Link>& ClientContext::shared_link(std::size_t node) {
+  auto& link = shared_links_[node];
+  if (!link) link = std::make_shared<Link>(connector_.connect(node, Role::commands));
+  return link;
+}
+
+const std::shared_ptr<Subscriber>& ClientContext::subscriber(std::size_t node) {
+  auto& entry = subscribers_[node];
+  if (!entry) entry = std::make_shared<Subscriber>(connector_.connect(node, Role::subscriber));
+  return entry;
+}
+
+Instant ClientContext::reserve_renewal_slot(Instant now) {
+  last_renewal_slot_ = std::max(now, last_renewal_slot_ + std::chrono::microseconds(100));
+  return last_renewal_slot_;
+}
+
+void ClientContext::add_lease(LeaseEntry& entry) {
+  entry.index = leases_.size();
+  leases_.push_back(&entry);
+}
+
+void ClientContext::remove_lease(const LeaseEntry& entry) noexcept {
+  HOLDFAST_CHECK(leases_[entry.index] == &entry);
+  leases_.back()->index = entry.index;
+  leases_[entry.index] = leases_.back();
+  leases_.pop_back();
+}
+
+void ClientContext::notify_leases() {
+  for (LeaseEntry* entry : leases_) entry->changed.notify();
+}
+
+}  // namespace holdfast

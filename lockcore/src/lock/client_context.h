@@ -1,0 +1,94 @@
+// The state shared by all acquisitions of one LockClient. Leases and background tasks keep it alive
+// after the client is destroyed.
+#pragma once
+
+#include <algorithm>
+#include <map>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include <holdfast/lock.h>
+
+#include "lockcore/src/async/signal.h"
+#include "lockcore/src/lock/fairness_backoff.h"
+#include "lockcore/src/redis/link_pool.h"
+#include "lockcore/src/redis/servers.h"
+#include "lockcore/src/redis/subscriber.h"
+
+namespace holdfast {
+
+struct WaitQueue;
+
+class ClientContext {
+ public:
+  using WaitQueues = std::multimap<std::string, std::shared_ptr<WaitQueue>>;  // By lock key.
+  struct LeaseEntry {
+    Signal& changed;
+    std::size_t index = 0;  // Position in leases_, for removal in constant time.
+  };
+
+  ClientContext(Env& env, std::vector<Endpoint> endpoints, Observer& observer)
+      : env_(env), observer_(&observer), endpoints_(std::move(endpoints)) {}
+  static const std::shared_ptr<ClientContext>& of(const LockClient& client) {
+    return client.context_;
+  }
+
+  Env& env() const noexcept { return env_; }
+  bool is_env_alive() const noexcept { return !env_lifetime_.expired(); }
+  Observer& observer() const noexcept { return *observer_; }
+  const std::vector<Endpoint>& endpoints() const noexcept { return endpoints_; }
+  // Returns why the endpoints are unusable, or "" if they are valid.
+  const std::string& config_error() const noexcept { return config_error_; }
+
+  // Detaches the observer and notifies closed_signal(). Called when the LockClient is destroyed.
+  void close();
+  bool is_closed() const noexcept { return closed_; }
+  Signal& closed_signal() noexcept { return closed_signal_; }
+
+  // Connections are opened on first use. A link from take_link() goes back to pool(node).
+  const std::shared_ptr<Link>& shared_link(std::size_t node);
+  const std::shared_ptr<Subscriber>& subscriber(std::size_t node);
+  std::shared_ptr<Link> take_link(std::size_t node) { return pools_[node].take(connector_, node); }
+  LinkPool& pool(std::size_t node) noexcept { return pools_[node]; }
+
+  Servers& servers() noexcept { return servers_; }
+  Signal& identify_done() noexcept { return identify_done_; }
+  FairnessBackoff& fairness() noexcept { return fairness_; }
+  WaitQueues& wait_queues() noexcept { return wait_queues_; }
+
+  std::uint64_t next_acquisition_id() noexcept { return ++acquisitions_; }
+  Duration longest_lease() const noexcept { return longest_lease_; }
+  void record_lease_length(Duration length) { longest_lease_ = std::max(longest_lease_, length); }
+  // Returns when to send a renewal triggered by a reconnect. The slots are spaced apart, because
+  // thousands of simultaneous renewals would time out and then retry simultaneously again.
+  Instant reserve_renewal_slot(Instant now);
+
+  // Acquired leases register here so that they can be woken when a server restarts.
+  void add_lease(LeaseEntry& entry);
+  void remove_lease(const LeaseEntry& entry) noexcept;
+  void notify_leases();
+
+ private:
+  Env& env_;
+  const std::weak_ptr<const void> env_lifetime_ = env_.lifetime();
+  Observer* observer_;
+  const std::vector<Endpoint> endpoints_;
+  const std::string config_error_ = find_duplicate_endpoint(endpoints_);
+  Connector connector_{env_, endpoints_};
+  std::vector<std::shared_ptr<Link>> shared_links_{endpoints_.size()};
+  std::vector<std::shared_ptr<Subscriber>> subscribers_{endpoints_.size()};
+  std::vector<LinkPool> pools_ = std::vector<LinkPool>(endpoints_.size());
+  Servers servers_{endpoints_.size()};
+  Signal identify_done_{env_};
+  Signal closed_signal_{env_};
+  FairnessBackoff fairness_;
+  WaitQueues wait_queues_;
+  std::vector<LeaseEntry*> leases_;
+  Duration longest_lease_{};
+  Instant last_renewal_slot_{};
+  std::uint64_t acquisitions_ = 0;
+  bool closed_ = false;
+};
+
+}  // namespace holdfast

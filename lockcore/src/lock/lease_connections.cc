@@ -1,0 +1,53 @@
+#include "lockcore/src/lock/lease_connections.h"
+
+#include <algorithm>
+#include <utility>
+
+#include <holdfast/detail/assert.h>
+
+namespace holdfast {
+
+LeaseConnections::LeaseConnections(ClientContext& context, bool uses_wait,
+                                   const LeaseConnections* leader)
+    : context_(context),
+      nodes_(context.endpoints().size()),
+      uses_wait_(uses_wait),
+      // If the node hangs, use the shared connection. Otherwise each acquire would open another.
+      borrowed_(uses_wait && context.pool(0).draining < LinkPool::kMaxDraining) {
+  if (borrowed_) {
+    HOLDFAST_CHECK(size() == 1 && (!leader || leader->borrowed_));
+    nodes_[0].link = leader ? leader->link(0) : context.take_link(0);
+    ++link(0)->users;
+  } else {
+    for (std::size_t node = 0; node < size(); ++node) nodes_[node].link = context.shared_link(node);
+  }
+}
+
+void LeaseConnections::make_exclusive() {
+  if (previous_ && generation(0) != 0) previous_ = nullptr;
+  if (!uses_wait_ || (borrowed_ && link(0)->users == 1)) return;
+  if (std::exchange(borrowed_, true)) --link(0)->users;
+  previous_ = std::exchange(nodes_[0].link, context_.take_link(0));
+  ++link(0)->users;
+  // The first connect of the new link is not a reconnect.
+  nodes_[0].generation = std::max<std::uint64_t>(generation(0), 1);
+}
+
+bool LeaseConnections::consume_reconnect(std::size_t node) noexcept {
+  const std::uint64_t current = generation(node);
+  return current != 0 && std::exchange(nodes_[node].generation, current) != current;
+}
+
+void LeaseConnections::retire() {
+  retired_ = true;
+  if (running_releases_ > 0 || !std::exchange(borrowed_, false)) return;
+  if (--link(0)->users == 0) context_.pool(0).put(context_.env(), link(0));
+}
+
+void LeaseConnections::end_release() {
+  HOLDFAST_CHECK(running_releases_ > 0);
+  --running_releases_;
+  if (retired_) retire();
+}
+
+}  // namespace holdfast

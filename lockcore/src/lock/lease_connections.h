@@ -1,0 +1,54 @@
+// The connections that carry one lease's commands. A lease keeps to one connection per node, so
+// that its release executes after its acquire and its renewals.
+//
+// Most leases use the client's shared connections. A lease that uses WAIT (always on a single node)
+// borrows one from the pool, because WAIT blocks every command behind it.
+#pragma once
+
+#include <memory>
+#include <vector>
+
+#include "lockcore/src/lock/client_context.h"
+
+namespace holdfast {
+
+class LeaseConnections {
+ public:
+  // Leases that are acquired by one script start out on the connection of the first, `leader`.
+  LeaseConnections(ClientContext& context, bool uses_wait, const LeaseConnections* leader);
+
+  std::size_t size() const noexcept { return nodes_.size(); }
+  const std::shared_ptr<Link>& link(std::size_t node) const noexcept { return nodes_[node].link; }
+  // Like link(), but returns the previous connection while make_exclusive() is still connecting.
+  const std::shared_ptr<Link>& release_link(std::size_t node) const noexcept {
+    return previous_ && generation(0) == 0 ? previous_ : link(node);
+  }
+  // Moves a lease that uses WAIT to a connection of its own, if it is sharing one.
+  void make_exclusive();
+
+  void mark_confirmed(std::size_t node) noexcept { nodes_[node].generation = generation(node); }
+  // Returns true if `node` has reconnected since mark_confirmed() or the previous call.
+  bool consume_reconnect(std::size_t node) noexcept;
+
+  // Returns a borrowed connection to the pool once every begin_release() has had its end_release().
+  void retire();
+  void begin_release() noexcept { ++running_releases_; }
+  void end_release();
+
+ private:
+  struct Node {
+    std::shared_ptr<Link> link;
+    std::uint64_t generation = 0;
+  };
+  std::uint64_t generation(std::size_t node) const { return link(node)->client->generation(); }
+
+  ClientContext& context_;
+  std::vector<Node, detail::PoolAllocator<Node>> nodes_;
+  std::shared_ptr<Link> previous_;
+  int running_releases_ = 0;
+  const bool uses_wait_;
+  bool borrowed_;
+  bool retired_ = false;
+};
+
+}  // namespace holdfast

@@ -1,0 +1,39 @@
+// The values derived from LockOptions for a given number of nodes, with all defaults filled in.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <string>
+
+#include <holdfast/lock.h>
+#include <holdfast/time.h>
+
+#include "lockcore/src/redis/scripts.h"
+
+namespace holdfast {
+
+struct ResolvedOptions {
+  // `options` must have passed validate_options().
+  ResolvedOptions(const LockOptions& options, std::size_t node_count);
+
+  std::size_t quorum;
+  Duration ttl;        // Rounded down to whole milliseconds.
+  std::string ttl_ms;  // `ttl` as a command argument.
+  Duration drift;      // The clock drift allowance, subtracted from each lease.
+  Duration request_timeout;
+  Duration min_validity;
+  Duration cleanup_budget;
+  bool durable_nodes;
+  bool repair;
+  Duration longest_lease;   // longest_ttl plus its drift allowance.
+  Duration renew_interval;  // Delay after a successful renewal: ttl/3.
+  Duration renew_retry;     // Delay after a failed renewal: ttl/10.
+  Duration poll_interval;   // How often the watchdog checks for reconnects: ttl/30.
+  Replication on_acquire;
+  Replication on_renewal;
+};
+
+// Maps `random` to a delay between retry * (1 - jitter) and retry * (1 + jitter).
+Duration jittered(Duration retry, double jitter, std::uint64_t random);
+
+}  // namespace holdfast

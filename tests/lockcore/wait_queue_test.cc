@@ -1,0 +1,198 @@
+// Tests many waiters that share one client and one key.
+#include <gtest/gtest.h>
+
+#include <optional>
+#include <vector>
+
+#include "tests/lockcore/lock_fixture.h"
+
+namespace holdfast::test {
+namespace {
+
+constexpr int kWaiters = 20;
+
+LockOptions waits_for(Duration wait) {
+  LockOptions options;
+  options.ttl = 30s;
+  options.request_timeout = 250ms;
+  options.watchdog = false;
+  options.durable_nodes = true;
+  options.wait = wait;
+  return options;
+}
+
+struct WaiterResult {
+  std::optional<LockOptions> options = {};  // Overrides the group's options.
+  AcquireOutcome outcome = AcquireOutcome::invalid;
+  Duration ended{};
+  int place = 0;  // Position in the order of acquisition, from 1.
+};
+
+class WaiterGroup {
+ public:
+  WaiterGroup(LockFixture& fixture, LockOptions options) : fixture_(fixture), options_(options) {
+    fixture.world.process(kA).start([this](Env& env) { return begin(env, *this); });
+  }
+
+  std::vector<WaiterResult> waiters = std::vector<WaiterResult>(kWaiters);
+  std::stop_source stop;  // Cancels the first two waiters.
+
+ private:
+  // Starts the waiters 10 ms apart.
+  static Task<void> begin(Env& env, WaiterGroup& group) {
+    const Instant first = env.now() + 100ms;
+    co_await Sleep(env, first);
+    LockClient locks(env, group.fixture_.endpoints(), group.fixture_.a);
+    for (std::size_t i = 0; i < group.waiters.size(); ++i) {
+      env.spawn(wait(env, group, locks, i), ThreadRole::caller);
+      const Instant next = env.now() + 10ms;
+      co_await Sleep(env, next);
+    }
+    const Instant far_future = env.now() + 1h;
+    co_await Sleep(env, far_future);
+  }
+  static Task<void> wait(Env& env, WaiterGroup& group, LockClient& locks, std::size_t which) {
+    WaiterResult& waiter = group.waiters[which];
+    const std::stop_token stopped = which < 2 ? group.stop.get_token() : std::stop_token();
+    const std::string key = kLock;
+    const LockOptions options = waiter.options.value_or(group.options_);
+    AcquireResult result = co_await locks.acquire(key, options, stopped);
+    waiter.outcome = result.outcome;
+    waiter.ended = group.fixture_.now();
+    if (!result.lease) co_return;
+    waiter.place = ++group.served_;
+    const Instant done = env.now() + 5ms;
+    co_await Sleep(env, done);
+    co_await result.lease->release();
+  }
+
+  LockFixture& fixture_;
+  const LockOptions options_;
+  int served_ = 0;
+};
+
+UsePlan owner_plan(Duration work) {
+  UsePlan plan;
+  plan.options = waits_for(0s);
+  plan.work = work;
+  return plan;
+}
+
+TEST(WaitQueue, OnlyHeadRetries) {
+  LockFixture fixture(1);
+  fixture.start_client(fixture.b, owner_plan(10s));
+  WaiterGroup group(fixture, waits_for(5s));
+  fixture.run();
+  for (const WaiterResult& waiter : group.waiters) {
+    EXPECT_EQ(waiter.outcome, AcquireOutcome::taken);
+    EXPECT_GE(waiter.ended, 5100ms);
+    EXPECT_LT(waiter.ended, 5400ms);
+  }
+  // Expect one attempt per 200 ms, plus a final one per waiter. Without the queue there would be
+  // 500.
+  EXPECT_GT(fixture.a.count(Kind::attempt_sent), 15u);
+  EXPECT_LT(fixture.a.count(Kind::attempt_sent), 80u);
+}
+
+TEST(WaitQueue, GrantsInFifoOrder) {
+  for (const std::size_t nodes : {1u, 3u}) {
+    LockFixture fixture(nodes);
+    fixture.start_client(fixture.b, owner_plan(1s));
+    WaiterGroup group(fixture, waits_for(20s));
+    fixture.run();
+    int place = 0;
+    for (const WaiterResult& waiter : group.waiters) EXPECT_EQ(waiter.place, ++place) << nodes;
+    EXPECT_LT(group.waiters.back().ended, 3s) << nodes;
+  }
+}
+
+TEST(WaitQueue, AdvancesWhenHeadIsCancelled) {
+  LockFixture fixture(1);
+  fixture.start_client(fixture.b, owner_plan(1s));
+  WaiterGroup group(fixture, waits_for(20s));
+  fixture.at(500ms, [&group] { group.stop.request_stop(); });
+  fixture.run();
+  for (std::size_t i = 0; i < 2; ++i) {
+    EXPECT_EQ(group.waiters[i].outcome, AcquireOutcome::cancelled);
+    EXPECT_LT(group.waiters[i].ended, 600ms);
+  }
+  EXPECT_EQ(group.waiters[2].place, 1);
+  EXPECT_EQ(group.waiters.back().place, kWaiters - 2);
+}
+
+// A polling head may sleep through a release, so a new caller makes one attempt before it queues.
+TEST(WaitQueue, NewCallerMayOvertakePollingQueue) {
+  LockFixture fixture(1);
+  fixture.start_client(fixture.b, owner_plan(150ms));
+  LockOptions options = waits_for(60s);
+  options.wake = Wake::poll;
+  options.retry = 10s;
+  WaiterGroup group(fixture, options);
+  fixture.run();
+  EXPECT_GT(group.waiters.front().ended, 4s);
+  EXPECT_LT(group.waiters.back().ended, 1s);
+}
+
+TEST(WaitQueue, UnavailableTimeoutsRunConcurrently) {
+  LockFixture fixture(1);
+  LockOptions options = waits_for(60s);
+  options.unavailable_timeout = 2s;
+  fixture.world.server(kN1).crash(sim::CrashKind::kill);
+  WaiterGroup group(fixture, options);
+  fixture.run();
+  for (const WaiterResult& waiter : group.waiters) {
+    EXPECT_EQ(waiter.outcome, AcquireOutcome::unreachable);
+    EXPECT_GE(waiter.ended, 2s);
+    EXPECT_LT(waiter.ended, 3500ms);
+  }
+}
+
+// In a shared queue, a head that never gets its replica acknowledgement would block the others.
+TEST(WaitQueue, DifferentOptionsUseSeparateQueues) {
+  LockFixture fixture(1);
+  fixture.start_client(fixture.b, owner_plan(1s));
+  WaiterGroup group(fixture, waits_for(20s));
+  LockOptions of_the_first = waits_for(20s);
+  of_the_first.replicas = 1;  // The node has no replica.
+  group.waiters[0].options = of_the_first;
+  fixture.run();
+  EXPECT_EQ(group.waiters[0].outcome, AcquireOutcome::no_replica_ack);
+  for (std::size_t i = 1; i < group.waiters.size(); ++i) {
+    EXPECT_EQ(group.waiters[i].outcome, AcquireOutcome::acquired) << i;
+    EXPECT_LT(group.waiters[i].ended, 15s) << i;
+  }
+}
+
+// The release is not published, so the head keeps sleeping.
+TEST(WaitQueue, EachWaiterMakesFinalAttempt) {
+  LockFixture fixture(1);
+  UsePlan quiet = owner_plan(1s);
+  quiet.options.wake = Wake::poll;
+  fixture.start_client(fixture.b, quiet);
+  LockOptions options = waits_for(60s);
+  options.retry = 20s;
+  WaiterGroup group(fixture, options);
+  options.wait = 3s;
+  group.waiters.back().options = options;
+  fixture.run();
+  EXPECT_EQ(group.waiters.back().outcome, AcquireOutcome::acquired);
+  EXPECT_EQ(group.waiters.back().place, 1);
+}
+
+TEST(WaitQueue, HeadFailuresTriggerOtherWaitersUnavailableTimeout) {
+  LockFixture fixture(1);
+  fixture.start_client(fixture.b, owner_plan(1s));
+  LockOptions options = waits_for(60s);
+  WaiterGroup group(fixture, options);
+  options.unavailable_timeout = 2s;
+  group.waiters.back().options = options;
+  fixture.at(600ms, [&fixture] { fixture.world.server(kN1).pause(); });
+  fixture.at(20s, [&fixture] { fixture.world.server(kN1).resume(); });
+  fixture.run();
+  EXPECT_EQ(group.waiters.back().outcome, AcquireOutcome::unreachable);
+  EXPECT_LT(group.waiters.back().ended, 4s);
+  EXPECT_EQ(group.waiters.front().outcome, AcquireOutcome::acquired);
+}
+
+}  // namespace
+}  // namespace holdfast::test
