@@ -1,4 +1,4 @@
-// What cannot be run on real servers.
+// Rejects features that live runs do not support.
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -14,21 +14,22 @@ void check_chains(const Scenario& scenario, Errors& errors) {
   for (const ServerSpec& server : scenario.servers) {
     const ServerSpec* const master = find_server(scenario, server.replica_of);
     if (master == nullptr || master->replica_of.empty()) continue;
-    errors.add(server.origin, fmt::format("{} follows a replica, which can only be simulated; take "
-                                          "\"live\" out of \"worlds\"",
+    errors.add(server.origin, fmt::format("{} is a chained replica, which is not supported in live "
+                                          "mode; remove \"live\" from \"worlds\"",
                                           server.name));
   }
 }
 
-// Each of them is reached by all others over a link of its own.
+// Limits the number of processes, because each pair of them needs its own proxy link.
 void check_sentinels(const Scenario& scenario, Errors& errors) {
-  constexpr std::size_t kMostProcesses = 24;
+  constexpr std::size_t kMaxProcesses = 24;
   const std::size_t processes = scenario.servers.size() + scenario.sentinels.size();
-  if (scenario.sentinels.empty() || processes <= kMostProcesses) return;
+  if (scenario.sentinels.empty() || processes <= kMaxProcesses) return;
   for (const ServerSpec& server : scenario.servers) {
     if (server.monitor.sentinels.empty()) continue;
-    errors.add(server.origin, fmt::format("a live run has at most {} servers and sentinels, not {}",
-                                          kMostProcesses, processes));
+    errors.add(server.origin,
+               fmt::format("a live run supports at most {} servers and sentinels, not {}",
+                           kMaxProcesses, processes));
     return;
   }
 }
@@ -39,24 +40,23 @@ void check_live(const Value& document, const Scenario& scenario, Errors& errors)
   if (!scenario.live) return;
   if (scenario.cluster) {
     errors.add(scenario.cluster->origin,
-               "a cluster can only be simulated so far; take \"live\" out of \"worlds\"");
+               "Redis Cluster is not supported in live mode; remove \"live\" from \"worlds\"");
   }
   check_chains(scenario, errors);
   check_sentinels(scenario, errors);
   if (scenario.lock.algorithm == LockSpec::Algorithm::redlock &&
       !scenario.lock.options.durable_nodes) {
     errors.add(scenario.lock.origin,
-               "the servers of a live run have just been started, and redlock does not count them "
-               "before the longest ttl has passed; say \"durable_nodes\": true (or false, if that "
-               "is meant)");
+               "a live Redlock run must set \"durable_nodes\"; use true, or false if the freshly "
+               "started servers should not vote until the longest TTL has passed");
   }
   for (const FaultSpec& fault : scenario.faults) {
     const std::string why = live_limitation(scenario, fault);
     if (!why.empty()) {
-      errors.add(fault.origin, why + "; take \"live\" out of \"worlds\"");
+      errors.add(fault.origin, why + "; remove \"live\" from \"worlds\"");
     }
   }
-  if (const auto refused = refuse_scale(scenario, scenario.live_scale.value_or(1.0))) {
+  if (const auto refused = validate_scale(scenario, scenario.live_scale.value_or(1.0))) {
     const Value* scale = document.find("live_scale");
     errors.add(scale == nullptr ? refused->origin : scale->origin, refused->message);
   }

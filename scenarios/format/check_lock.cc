@@ -1,4 +1,4 @@
-// Options of the lock that contradict each other.
+// Validates combinations of lock options.
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -45,8 +45,8 @@ class LockCheck {
   void check_ttl() {
     const Duration ttl = lock_.options.ttl;
     if (ttl < kShortestTtl || ttl > kLongestTtl) {
-      errors_.add(at("ttl"),
-                  fmt::format("\"ttl\" must be from 10ms to 365 days, and is {}", short_form(ttl)));
+      errors_.add(at("ttl"), fmt::format("\"ttl\" must be from 10ms to 365 days, not {}",
+                                         duration_literal(ttl)));
     }
   }
 
@@ -55,19 +55,20 @@ class LockCheck {
     const bool quorum =
         lock_.algorithm == Algorithm::redlock || (lock_.protocol && lock_.protocol->quorum);
     if (count == 0) {
-      // By default it has all masters: without one something is wrong with the servers.
-      if (has("nodes") || errors_.empty()) errors_.add(at("nodes"), "the lock has no node");
+      // The default is all masters, so an earlier error in "servers" may be the real cause.
+      if (has("nodes") || errors_.empty())
+        errors_.add(at("nodes"), "the lock has no nodes; list at least one master in \"nodes\"");
     } else if (count == 1 && lock_.algorithm == Algorithm::redlock) {
       errors_.add(at("nodes"),
-                  "algorithm \"redlock\" over one node has no quorum; name three or "
-                  "five independent servers, or take algorithm \"single\"");
+                  "algorithm \"redlock\" needs more than one node; list three or five independent "
+                  "servers, or use algorithm \"single\"");
     } else if (count > 1 && !quorum) {
       const std::string what = lock_.algorithm == Algorithm::protocol
                                    ? "a protocol without \"quorum\""
                                    : "algorithm \"single\"";
       errors_.add(at("nodes"),
-                  fmt::format("{} takes one node, and \"nodes\" {} {}", what,
-                              has("nodes") ? "has" : "is by default all masters:", count));
+                  fmt::format("{} needs exactly one node, but \"nodes\" {} {}", what,
+                              has("nodes") ? "has" : "defaults to all masters and has", count));
     }
   }
 
@@ -77,23 +78,25 @@ class LockCheck {
           "max_hold", "min_hold", "durable_nodes", "longest_ttl", "wake", "reentrant",
           "unavailable_timeout", "cleanup_budget"}) {
       if (!has(key)) continue;
-      errors_.add(at(key),
-                  fmt::format("\"{}\" has no meaning for a lock given as a protocol", key));
+      errors_.add(
+          at(key),
+          fmt::format("\"{}\" is not supported with \"protocol\"; remove one of them", key));
     }
     if (lock_.options.repair.value_or(false)) {
-      errors_.add(at("repair"), "\"repair\" has no meaning for a lock given as a protocol");
+      errors_.add(at("repair"),
+                  "\"repair\" is not supported with \"protocol\"; remove one of them");
     }
     check_whole_seconds();
   }
 
-  // "$lease_s" of a lease of 1.5 s would be a different lease.
+  // Rejects a fractional TTL that "$lease_s" could not represent.
   void check_whole_seconds() {
     if (!lock_.protocol || !counts_in_seconds(*lock_.protocol)) return;
     if (lock_.options.ttl % std::chrono::seconds(1) != Duration::zero()) {
-      errors_.add(at("ttl"),
-                  fmt::format("protocol \"{}\" sends $lease_s, and a \"ttl\" of {} is not "
-                              "whole seconds",
-                              lock_.protocol->name, short_form(lock_.options.ttl)));
+      errors_.add(
+          at("ttl"),
+          fmt::format("protocol \"{}\" uses $lease_s, so \"ttl\" must be whole seconds, not {}",
+                      lock_.protocol->name, duration_literal(lock_.options.ttl)));
     }
   }
 
@@ -102,23 +105,26 @@ class LockCheck {
     if (lock_.algorithm == Algorithm::redlock) {
       for (const std::string_view key : {"replicas", "confirm_renewals"}) {
         if (!has(key) || (key == "replicas" && wanted == 0)) continue;
-        errors_.add(at(key), fmt::format("\"{}\" contradicts algorithm \"redlock\": its nodes are "
-                                         "independent",
-                                         key));
+        errors_.add(
+            at(key),
+            fmt::format(
+                "\"{}\" is not supported by algorithm \"redlock\"; remove it or use \"single\"",
+                key));
       }
       return;
     }
     if (has("confirm_renewals") && wanted == 0) {
-      errors_.add(at("confirm_renewals"),
-                  "\"confirm_renewals\" has no meaning without \"replicas\"");
+      errors_.add(at("confirm_renewals"), "\"confirm_renewals\" requires \"replicas\"");
     }
     if (wanted == 0 || lock_.nodes.size() != 1) return;
-    const auto there = std::count_if(
+    const auto available = std::count_if(
         scenario_.servers.begin(), scenario_.servers.end(),
         [this](const ServerSpec& server) { return server.replica_of == lock_.nodes.front(); });
-    if (wanted > there) {
-      errors_.add(at("replicas"), fmt::format("\"replicas\" waits for {}, and \"{}\" has {}",
-                                              wanted, lock_.nodes.front(), there));
+    if (wanted > available) {
+      errors_.add(
+          at("replicas"),
+          fmt::format("\"replicas\" is {}, but \"{}\" has only {}; lower it or add replicas",
+                      wanted, lock_.nodes.front(), available));
     }
   }
 
@@ -126,21 +132,21 @@ class LockCheck {
     if (lock_.options.watchdog) return;
     for (const std::string_view key : {"max_hold", "confirm_renewals"}) {
       if (!has(key)) continue;
-      errors_.add(at(key), fmt::format("\"{}\" has no meaning with \"watchdog\": false", key));
+      errors_.add(at(key), fmt::format("\"{}\" requires \"watchdog\": true", key));
     }
   }
 
   void check_holds() {
     const LockOptions& options = lock_.options;
     if (options.max_hold && *options.max_hold < options.min_hold) {
-      errors_.add(at("min_hold"),
-                  fmt::format("\"min_hold\" {} contradicts \"max_hold\" {}",
-                              short_form(options.min_hold), short_form(*options.max_hold)));
+      errors_.add(at("min_hold"), fmt::format("\"min_hold\" ({}) must not exceed \"max_hold\" ({})",
+                                              duration_literal(options.min_hold),
+                                              duration_literal(*options.max_hold)));
     }
-    // What is left goes to the lock core's own check, so that the two never differ.
+    // The lock library validates the rest, so that its rules are not duplicated here.
     if (errors_.empty() && !lock_.nodes.empty()) {
       const std::string reason = validate_options("key", options, lock_.nodes.size());
-      // It begins with the option's name.
+      // The message starts with the name of the offending option.
       if (!reason.empty()) errors_.add(at(reason.substr(0, reason.find(' '))), reason);
     }
   }
@@ -149,10 +155,9 @@ class LockCheck {
     if (lock_.options.fencing) return;
     for (const GuardedSpec& resource : scenario_.guarded) {
       if (!resource.fencing) continue;
-      errors_.add(resource.origin,
-                  fmt::format("\"{}\" compares fencing tokens, and the lock gives none; set "
-                              "\"fencing\": true in \"lock\"",
-                              resource.name));
+      errors_.add(resource.origin, fmt::format("\"{}\" checks fencing tokens, but the lock does "
+                                               "not issue them; set \"fencing\": true in \"lock\"",
+                                               resource.name));
     }
   }
 

@@ -14,8 +14,8 @@ using Json = nlohmann::json;
 
 constexpr std::size_t kMaxDepth = 32;
 
-// Builds the tree of values; the cursor walks the same text in step, so that each event of the
-// parser is given the place of its token.
+// Builds the Value tree from SAX events. The parser does not report positions, so a TextCursor
+// advances by one token for each event.
 class TreeBuilder final : public Json::json_sax_t {
  public:
   TreeBuilder(std::string_view text, const std::string& file, Errors& errors)
@@ -30,7 +30,7 @@ class TreeBuilder final : public Json::json_sax_t {
   }
   bool number_unsigned(number_unsigned_t value) override {
     if (value > static_cast<std::uint64_t>(std::numeric_limits<std::int64_t>::max())) {
-      errors_.add(cursor_.next_token(), "this number is too large");
+      errors_.add(cursor_.next_token(), "number does not fit in a signed 64-bit integer");
       return false;
     }
     return number_integer(static_cast<std::int64_t>(value));
@@ -63,35 +63,35 @@ class TreeBuilder final : public Json::json_sax_t {
 
   bool parse_error(std::size_t, const std::string&,
                    const nlohmann::detail::exception& error) override {
-    // "[json.exception.parse_error.101] parse error at line 1, column 2: syntax error ...": the
-    // part behind the place, which is ours to tell.
+    // Strip nlohmann's prefix ("... at line 1, column 2: "), because ParseError adds the position.
     std::string_view what = error.what();
     const auto place = what.find(", column ");
     if (place != std::string_view::npos) {
       const auto colon = what.find(": ", place);
       if (colon != std::string_view::npos) what.remove_prefix(colon + 2);
     }
-    errors_.add(cursor_.next_token(), fmt::format("not JSON: {}{}", what, likely_cause(what)));
+    errors_.add(cursor_.next_token(), fmt::format("invalid JSON: {}{}", what, likely_cause(what)));
     return false;
   }
 
   Value root;
 
  private:
-  // What people do wrong when the parser's words are these.
+  // Returns a hint for common syntax errors, or an empty string.
   static std::string_view likely_cause(std::string_view what) {
-    const auto says = [what](std::string_view words) {
+    const auto contains = [what](std::string_view words) {
       return what.find(words) != std::string_view::npos;
     };
-    if (says("control character U+000A")) return "; is a quotation mark missing on this line?";
-    if (says("unexpected '}'; expected string") || says("value - unexpected ']'")) {
-      return "; is there a comma too many before it?";
+    if (contains("control character U+000A")) return "; is a quotation mark missing on this line?";
+    if (contains("unexpected '}'; expected string") || contains("value - unexpected ']'")) {
+      return "; is there a trailing comma before it?";
     }
-    if (says("expected '}'") || says("expected ']'")) return "; is a comma missing before it?";
+    if (contains("expected '}'") || contains("expected ']'"))
+      return "; is a comma missing before it?";
     return "";
   }
 
-  // The place for the next value: the last key of an object, the end of an array, or the root.
+  // Returns the storage for the next value: an object member, an array element or the root.
   Value& slot() {
     if (open_.empty()) return root;
     Value& container = *open_.back();
@@ -126,8 +126,9 @@ class TreeBuilder final : public Json::json_sax_t {
 
   TextCursor cursor_;
   Errors& errors_;
-  std::vector<Value*> open_;  // from the root to the innermost container: none of them grows
-                              // while a container inside it is open
+  // The open containers, outermost first. The pointers stay valid because a container cannot grow
+  // while one of its children is open.
+  std::vector<Value*> open_;
   Value* latest_ = nullptr;
 };
 
@@ -208,7 +209,7 @@ std::string describe(const Value& value) {
     case Value::Type::real:
       return "the number " + to_json(value);
     case Value::Type::string:
-      return fmt::format("the text \"{}\"", value.text);
+      return fmt::format("the string \"{}\"", value.text);
     case Value::Type::array:
       return "an array";
     case Value::Type::object:

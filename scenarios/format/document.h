@@ -1,4 +1,4 @@
-// A JSON document whose every key and value knows where it stands in its file.
+// A JSON document that records the source position of every key and value.
 #pragma once
 
 #include <cstdint>
@@ -14,7 +14,7 @@ namespace holdfast::scenario {
 
 struct Member;
 
-// One JSON value. Numbers that are whole are `integer`, others `real`.
+// A JSON value. Only the member that corresponds to `type` is set.
 struct Value {
   enum class Type : std::uint8_t { null, boolean, integer, real, string, array, object };
   Type type = Type::null;
@@ -23,27 +23,27 @@ struct Value {
   double real = 0;
   std::string text = {};
   std::vector<Value> items = {};
-  std::vector<Member> members;  // in the order of the file
+  std::vector<Member> members;  // In file order.
   Origin origin = {};
 
-  const Value* find(std::string_view key) const;  // of an object; null when it is not there
+  const Value* find(std::string_view key) const;  // Returns the member `key` of an object, or null.
   Value* find(std::string_view key);
 };
 
 struct Member {
   std::string key;
-  Origin origin;  // of the key
+  Origin origin;  // The position of the key.
   Value value;
 };
 
-// Reads JSON with comments (// and /* */). Syntax errors, duplicate keys, numbers out of range and
-// nesting deeper than 32 are errors; the value is absent only after a syntax error.
+// Parses JSON with // and /* */ comments. Reports syntax errors, out-of-range numbers and nesting
+// deeper than 32 levels, and returns nullopt for them. A duplicate key is reported but not fatal.
 std::optional<Value> read_document(std::string_view text, const std::string& file, Errors& errors);
 
-// The value as JSON text on one line.
+// Serializes the value on one line.
 std::string to_json(const Value& value);
 
-// What a value is, for error messages: `the text "abc"`, `the number 10`, `an array`.
+// Describes a value for an error message, such as `the number 10` or `an array`.
 std::string describe(const Value& value);
 
 }  // namespace holdfast::scenario

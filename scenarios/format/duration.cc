@@ -26,7 +26,7 @@ const Unit* find_unit(std::string_view name) {
   return nullptr;
 }
 
-// The digits at the front of `text`, taken off it.
+// Removes the leading digits from `text` and returns them.
 std::string_view take_digits(std::string_view& text) {
   std::size_t count = 0;
   while (count < text.size() && is_digit(text[count])) ++count;
@@ -38,7 +38,7 @@ std::string_view take_digits(std::string_view& text) {
 std::string with_unit(Duration duration, std::string_view gap) {
   const std::int64_t nanos = duration.count();
   const std::int64_t size = nanos < 0 ? -nanos : nanos;
-  // Minutes and hours only for people who wrote them whole; seconds are what logs speak.
+  // Skip hours and minutes, because reports use seconds.
   constexpr std::size_t kFirst = 2;
   std::size_t chosen = kUnits.size() - 1;
   for (std::size_t i = kFirst; i < kUnits.size(); ++i) {
@@ -80,17 +80,17 @@ std::optional<Duration> parse_duration(std::string_view text) {
   std::int64_t nanos = 0;
   for (const char digit : whole) {
     nanos = nanos * 10 + (digit - '0');
-    if (nanos > kLongestDuration.count() / unit->nanos) return std::nullopt;
+    if (nanos > kMaxDuration.count() / unit->nanos) return std::nullopt;
   }
   nanos *= unit->nanos;
   std::int64_t place = unit->nanos;
   for (const char digit : decimals) {
-    // A digit below one nanosecond cannot be kept; a minute's third decimal is 60 ms and can.
+    // Reject digits that are finer than one nanosecond.
     if (place % 10 != 0) return std::nullopt;
     place /= 10;
     nanos += (digit - '0') * place;
   }
-  if (nanos > kLongestDuration.count()) return std::nullopt;
+  if (nanos > kMaxDuration.count()) return std::nullopt;
   return Duration(negative ? -nanos : nanos);
 }
 
@@ -104,16 +104,16 @@ bool is_too_long(std::string_view text) {
   }
   const Unit* unit = find_unit(text);
   if (unit == nullptr) return false;
-  const std::int64_t most = kLongestDuration.count() / unit->nanos;
+  const std::int64_t max = kMaxDuration.count() / unit->nanos;
   std::int64_t units = 0;
-  for (; !whole.empty() && units <= most; whole.remove_prefix(1)) {
+  for (; !whole.empty() && units <= max; whole.remove_prefix(1)) {
     units = units * 10 + (whole.front() - '0');
   }
-  return units >= most;
+  return units >= max;
 }
 
-std::string plain_words(Duration duration) { return with_unit(duration, " "); }
+std::string display_duration(Duration duration) { return with_unit(duration, " "); }
 
-std::string short_form(Duration duration) { return with_unit(duration, ""); }
+std::string duration_literal(Duration duration) { return with_unit(duration, ""); }
 
 }  // namespace holdfast::scenario

@@ -1,4 +1,4 @@
-// Durations as scenario files write them: a whole or decimal number and a unit without a space.
+// Parses and formats the durations in scenario files.
 #pragma once
 
 #include <optional>
@@ -9,24 +9,24 @@
 
 namespace holdfast::scenario {
 
-// No duration in a file is longer: sums of a few of them cannot overflow.
-inline constexpr Duration kLongestDuration = std::chrono::hours(366 * 24);
+// The upper limit for a duration in a file. It keeps sums of durations from overflowing.
+inline constexpr Duration kMaxDuration = std::chrono::hours(366 * 24);
 
-// "10s", "250ms", "200us", "1.5s", "2m", "1h", "7ns", with a sign in front "+11s", "-3s". Nothing
-// for anything else, for more digits than nanoseconds hold, or beyond kLongestDuration.
+// Parses a duration such as "250ms", "1.5s" or "-3s". The units are ns, us, ms, s, m and h. Returns
+// nullopt if the text is malformed, finer than 1 ns or longer than kMaxDuration.
 std::optional<Duration> parse_duration(std::string_view text);
 
-// Whether `text` is of a duration's form, and beyond kLongestDuration.
+// Returns true if `text`, which parse_duration() rejected, is well-formed but too long.
 bool is_too_long(std::string_view text);
 
-// What a duration must look like, for error messages.
-inline constexpr std::string_view kDurationForm =
+inline constexpr std::string_view kDurationSyntax =
     "a number and a unit without a space, as in 10s, 250ms, 200us, 1.5s or 2m";
 
-// "10 s", "1.5 s", "250 ms", "-3 s": exact, in the largest unit that needs at most three decimals.
-std::string plain_words(Duration duration);
+// Formats a duration for display ("1.5 s"), in the largest unit up to seconds that is exact with
+// three decimals.
+std::string display_duration(Duration duration);
 
-// The same without the space: parse_duration(short_form(d)) == d.
-std::string short_form(Duration duration);
+// Formats a duration as parse_duration() accepts it ("1.5s").
+std::string duration_literal(Duration duration);
 
 }  // namespace holdfast::scenario

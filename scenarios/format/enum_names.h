@@ -1,4 +1,4 @@
-// How files write the values of enumerations.
+// Maps enumerators to and from their names in scenario files.
 #pragma once
 
 #include <algorithm>
@@ -15,9 +15,9 @@
 namespace holdfast::scenario {
 
 template <typename Enum>
-class Spelling {
+class EnumNames {
  public:
-  Spelling(std::initializer_list<std::pair<std::string_view, Enum>> pairs) {
+  EnumNames(std::initializer_list<std::pair<std::string_view, Enum>> pairs) {
     for (const auto& [word, value] : pairs) {
       words_.emplace_back(word);
       values_.push_back(value);
@@ -40,25 +40,25 @@ class Spelling {
   std::vector<Enum> values_;
 };
 
-const Spelling<Persistence>& persistence_words();
-const Spelling<RedisVersion>& version_words();
-const Spelling<Failpoint>& point_words();
-const Spelling<ThreadRole>& lane_words();
-const Spelling<LockSpec::Algorithm>& algorithm_words();
-const Spelling<Wake>& wake_words();
-const Spelling<Believes>& believes_words();
-const Spelling<TokenKind>& token_words();
-const Spelling<ProtocolClock>& protocol_clock_words();
-const Spelling<Step::OnFailure>& on_failure_words();
-const Spelling<PartitionMode>& cut_words();
-const Spelling<Direction>& direction_words();
-const Spelling<Expectation>& expectation_words();
-const Spelling<AcquireOutcome>& acquire_outcome_words();
-const Spelling<ReleaseOutcome>& release_outcome_words();
+const EnumNames<Persistence>& persistence_names();
+const EnumNames<RedisVersion>& version_names();
+const EnumNames<Failpoint>& failpoint_names();
+const EnumNames<ThreadRole>& thread_role_names();
+const EnumNames<LockSpec::Algorithm>& algorithm_names();
+const EnumNames<Wake>& wake_names();
+const EnumNames<ValidityRule>& validity_rule_names();
+const EnumNames<TokenKind>& token_kind_names();
+const EnumNames<ProtocolClock>& protocol_clock_names();
+const EnumNames<Step::OnFailure>& on_failure_names();
+const EnumNames<PartitionMode>& partition_mode_names();
+const EnumNames<Direction>& direction_names();
+const EnumNames<Expectation>& expectation_names();
+const EnumNames<AcquireOutcome>& acquire_outcome_names();
+const EnumNames<ReleaseOutcome>& release_outcome_names();
 
-// The invariants that `expect` and `violates` can name, and those of them that a guarded resource
-// declares.
-std::vector<std::string> invariant_words();
-std::vector<std::string> workload_invariant_words();
+// Returns the invariant names that "expect" and "violates" accept.
+std::vector<std::string> invariant_names();
+// Returns the invariant names that "checked_by" accepts.
+std::vector<std::string> workload_invariant_names();
 
 }  // namespace holdfast::scenario

@@ -1,11 +1,11 @@
-// Errors of one reading, collected so that all of them can be told at once.
+// Collects parse errors so that they can all be reported at once.
 #pragma once
 
 #include <string>
 #include <utility>
 #include <vector>
 
-#include "scenarios/format/parse.h"
+#include "scenarios/format/model.h"
 
 namespace holdfast::scenario {
 
@@ -19,7 +19,7 @@ class Errors {
   }
   bool empty() const { return list_.empty(); }
   std::size_t size() const { return list_.size(); }
-  // In the order of the file's lines, each place and message once.
+  // Returns the errors sorted by position, without duplicates.
   std::vector<ParseError> sorted() const;
 
  private:

@@ -1,4 +1,4 @@
-// Fact: one sentence of `requires`, parsed. The grammar is in requires.h.
+// Parses one entry of "requires". The grammar is documented in scenarios/docs/format.md.
 #pragma once
 
 #include <cstdint>
@@ -31,11 +31,12 @@ enum class FactEvent : std::uint8_t {
   promoted,
 };
 
-// "A released already_expired or not_owner"
+// Selects events, as in "A released already_expired or not_owner".
 struct FactPattern {
-  std::string who;
+  std::string subject;
   FactEvent event = FactEvent::acquired;
-  std::vector<std::int64_t> outcomes = {};  // numbers as in the history; empty: any
+  // AcquireOutcome or ReleaseOutcome values. An empty list matches any outcome.
+  std::vector<std::int64_t> outcomes = {};
 };
 
 struct Fact {
@@ -45,17 +46,16 @@ struct Fact {
   bool never = false;
   std::uint64_t times = 1;
   Relation relation = Relation::none;
-  std::string other = {};                // during: whose state
-  State state = State::paused;           // during
-  std::optional<Duration> time = {};     // before, after a time
-  std::optional<FactPattern> mark = {};  // before, after an event
+  std::string other = {};                     // The NAME in "while NAME is STATE".
+  State state = State::paused;                // The STATE in "while NAME is STATE".
+  std::optional<Duration> time = {};          // Set for "before/after DURATION".
+  std::optional<FactPattern> reference = {};  // Set for "before/after NAME EVENT".
 };
 
-// Whether an event or state can be one of a client, of a server.
-bool of_client(FactEvent event);
-bool of_server(FactEvent event);
+bool is_client_event(FactEvent event);
+bool is_server_event(FactEvent event);
 
-// The fact, or what is wrong with its text. Names are taken as they come.
+// Returns the parsed fact or an error message. Does not check that the names exist.
 std::variant<Fact, std::string> parse_fact(std::string_view text);
 
 }  // namespace holdfast::scenario

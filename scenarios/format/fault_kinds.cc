@@ -12,7 +12,6 @@
 
 #include "scenarios/format/duration.h"
 #include "scenarios/format/read.h"
-#include "scenarios/format/read_clock.h"
 #include "scenarios/format/trigger.h"
 
 namespace holdfast::scenario {
@@ -103,7 +102,7 @@ struct FaultOptionReader {
     if (invalid && fields.has(key)) fields.error(key, fmt::format("\"{}\" {}", key, reason));
   }
   void read_persistence(std::optional<Persistence>& persistence, bool power_loss) {
-    fields.read("persistence", persistence, persistence_words());
+    fields.read("persistence", persistence, persistence_names());
     reject_if(on_other_process, "persistence", "applies only to Redis servers");
     const bool loses_data = power_loss || (persistence && persistence != Persistence::aof_always);
     for (const GuardedSpec& resource : scenario.guarded) {
@@ -117,14 +116,14 @@ struct FaultOptionReader {
   void operator()(OneOf<Reset, Flush> auto&) {}
 
   void operator()(Pause& pause) {
-    fields.read("thread", pause.thread, lane_words());
+    fields.read("thread", pause.thread, thread_role_names());
     reject_if(server != nullptr || is_sentinel(scenario, fault.target), "thread",
               "applies only to clients");
   }
 
   void operator()(Crash& crash) {
     fields.read("power_loss", crash.power_loss);
-    fields.read("restart_after", crash.restart_after, Least::zero);
+    fields.read("restart_after", crash.restart_after, LowerBound::zero);
     read_persistence(crash.persistence, crash.power_loss);
     reject_if(on_other_process, "power_loss", "applies only to Redis servers");
     reject_if(!crash.restart_after, "persistence", "applies to the restart; add \"restart_after\"");
@@ -147,8 +146,8 @@ struct FaultOptionReader {
     reject_if(on_guarded, "clock", "has no effect on the guarded resources' server");
     bool freeze = true;
     fields.read("freeze", freeze);
-    fields.read("step", clock.step, Least::any);
-    fields.read("rate_ppm", clock.rate_ppm, kLeastRatePpm, kMostRatePpm);
+    fields.read("step", clock.step, LowerBound::any);
+    fields.read("rate_ppm", clock.rate_ppm, kMinRatePpm, kMaxRatePpm);
     const bool has_rate = fields.has("rate_ppm") || fields.has("slew");
     if (int{fields.has("step")} + int{fields.has("freeze")} + int{has_rate} != 1) {
       return fields.errors().add(
@@ -165,10 +164,10 @@ struct FaultOptionReader {
   // Converts a slew to a rate that lasts until the clock has gained or lost the given amount.
   void read_slew(ClockChange& clock) {
     Duration amount{};
-    fields.read("slew", amount, Least::any);
+    fields.read("slew", amount, LowerBound::any);
     const std::int64_t rate = fields.has("rate_ppm") ? clock.rate_ppm : kDefaultSlewPpm;
     const bool bad_amount = amount == Duration::zero() || std::chrono::abs(amount) > kMaxSlew;
-    const bool bad_rate = rate <= 0 || rate > -kLeastRatePpm;
+    const bool bad_rate = rate <= 0 || rate > -kMinRatePpm;
     reject_if(true, "for", "cannot be combined with \"slew\", which ends by itself; remove it");
     reject_if(bad_amount, "slew", "must be nonzero and between -1h and 1h");
     reject_if(bad_rate, "rate_ppm", "must be 1 to 999999; the sign of \"slew\" sets the direction");
@@ -178,8 +177,8 @@ struct FaultOptionReader {
   }
 
   void operator()(Partition& partition) {
-    fields.read("mode", partition.mode, cut_words());
-    fields.read("direction", partition.direction, direction_words());
+    fields.read("mode", partition.mode, partition_mode_names());
+    fields.read("direction", partition.direction, direction_names());
     reject_if(partition.mode == PartitionMode::refuse && partition.direction != Direction::both,
               "direction", "requires \"mode\": \"hold\"; \"refuse\" blocks both directions");
     reject_if(server != nullptr, "direction", "is not supported between two servers; remove it");
@@ -187,8 +186,8 @@ struct FaultOptionReader {
 
   void operator()(Delay& delay) {
     require("by");
-    fields.read("by", delay.by, Least::above_zero);
-    fields.read("direction", delay.direction, direction_words());
+    fields.read("by", delay.by, LowerBound::above_zero);
+    fields.read("direction", delay.direction, direction_names());
   }
 
   void operator()(DropReply& drop) {
@@ -204,7 +203,7 @@ struct FaultOptionReader {
     reject_if(from_file && scenario.cluster, "promote",
               "is not supported in Redis Cluster, which elects its masters; crash, pause or "
               "partition the master instead");
-    fields.read("old_master_returns_after", promote.old_master_returns_after, Least::zero);
+    fields.read("old_master_returns_after", promote.old_master_returns_after, LowerBound::zero);
     reject_if(fields.has("probability"), "old_master_returns_after",
               "cannot be combined with \"probability\"; add a separate restart fault");
   }
@@ -227,7 +226,7 @@ struct FaultOptionReader {
 
   void operator()(SlowFsync& fsync) {
     require("by");
-    fields.read("by", fsync.by, Least::above_zero);
+    fields.read("by", fsync.by, LowerBound::above_zero);
   }
 };
 
@@ -243,18 +242,18 @@ struct FaultDescriber {
   }
   static std::string with(std::optional<Persistence> persistence) {
     if (persistence == Persistence::none) return " without persistence";
-    return persistence ? " with persistence " + persistence_words().word(*persistence) : "";
+    return persistence ? " with persistence " + persistence_names().word(*persistence) : "";
   }
 
   std::string operator()(const Pause& pause) const {
     if (!pause.thread) return "pause " + target;
-    return fmt::format("pause the {} of {}", lane_words().word(*pause.thread), target);
+    return fmt::format("pause the {} of {}", thread_role_names().word(*pause.thread), target);
   }
   std::string operator()(const Crash& crash) const {
     std::string text = (crash.power_loss ? "cut the power of " : "crash ") + target;
     if (!crash.restart_after) return text;
     return fmt::format("{} and restart it{} {} later,", text, with(crash.persistence),
-                       plain_words(*crash.restart_after));
+                       display_duration(*crash.restart_after));
   }
   std::string operator()(const Restart& restart) const {
     return fmt::format("restart {}{}{}{}", target, with(restart.persistence),
@@ -265,7 +264,7 @@ struct FaultDescriber {
     if (clock.mode == ClockChange::Mode::step) {
       return fmt::format("step the clock of {} {} by {}", target,
                          clock.step < Duration::zero() ? "back" : "forward",
-                         plain_words(std::chrono::abs(clock.step)));
+                         display_duration(std::chrono::abs(clock.step)));
     }
     if (clock.rate_ppm == 0) return fmt::format("let the clock of {} run at normal speed", target);
     return fmt::format("let the clock of {} run {:.4g} % {}", target,
@@ -280,7 +279,7 @@ struct FaultDescriber {
     return "reset the connections " + link(Direction::both);
   }
   std::string operator()(const Delay& delay) const {
-    return fmt::format("delay traffic {} by {}", link(delay.direction), plain_words(delay.by));
+    return fmt::format("delay traffic {} by {}", link(delay.direction), display_duration(delay.by));
   }
   std::string operator()(const DropReply& drop) const {
     return fmt::format("drop the next {} {} and {} the connection",
@@ -299,7 +298,7 @@ struct FaultDescriber {
                        peer, error.text);
   }
   std::string operator()(const SlowFsync& fsync) const {
-    return fmt::format("let each fsync of {} take {}", target, plain_words(fsync.by));
+    return fmt::format("let each fsync of {} take {}", target, display_duration(fsync.by));
   }
 };
 
@@ -315,7 +314,7 @@ const FaultKind& kind_of(const FaultSpec& fault) {
 
 void read_fault_options(FaultSpec& fault, Fields& fields, const Scenario& scenario,
                         FaultSource source) {
-  fields.read("for", fault.duration, Least::above_zero);
+  fields.read("for", fault.duration, LowerBound::above_zero);
   std::visit(FaultOptionReader{fault, fields, scenario, source == FaultSource::file}, fault.effect);
 }
 
@@ -365,8 +364,8 @@ std::string FaultSpec::describe() const {
     // The duration of a slew is computed, so round it: 240 s instead of 240000960.003 us.
     using Centiseconds = std::chrono::duration<std::int64_t, std::centi>;
     const bool rounded = is<ClockChange>() && *duration > std::chrono::seconds(1);
-    text +=
-        " for " + plain_words(rounded ? std::chrono::round<Centiseconds>(*duration) : *duration);
+    text += " for " +
+            display_duration(rounded ? std::chrono::round<Centiseconds>(*duration) : *duration);
   }
   return text + " " + describe_trigger(when, target);
 }

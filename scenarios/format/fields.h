@@ -1,4 +1,4 @@
-// Fields: reads the members of one JSON object; every mistake becomes a located error.
+// Reads typed members of a JSON object and reports errors with their positions.
 #pragma once
 
 #include <cstdint>
@@ -16,40 +16,41 @@
 
 namespace holdfast::scenario {
 
-// The least a number or duration may be.
-enum class Least : std::uint8_t { any, zero, above_zero };
+enum class LowerBound : std::uint8_t { any, zero, above_zero };
 
 class Fields {
  public:
-  // Complains when `value` is not an object, has unknown keys or lacks required ones.
+  // Reports an error if `value` is not an object, has unknown keys or lacks required keys.
   Fields(const Value& value, const ObjectKeys& keys, Errors& errors);
 
   bool is_object() const { return value_.type == Value::Type::object; }
   const Value& value() const { return value_; }
   const Value* find(std::string_view key) const { return value_.find(key); }
   bool has(std::string_view key) const { return find(key) != nullptr; }
-  // The value's place, or the object's when it is not there.
+  // Returns the position of the key's value, or of the object if the key is absent.
   const Origin& origin(std::string_view key) const;
 
-  // Each leaves `out` as it is when the key is not there, or when its value is wrong (an error).
+  // Reads the value of `key` into `out`, or reports an error if the value is invalid. Leaves `out`
+  // unchanged if the key is absent. Numeric bounds are inclusive.
   void read(std::string_view key, std::string& out);
   void read(std::string_view key, bool& out);
-  void read(std::string_view key, std::int64_t& out, std::int64_t least, std::int64_t most);
-  void read(std::string_view key, double& out, double least, double most);
-  void read(std::string_view key, Duration& out, Least least);
-  void read(std::string_view key, std::optional<Duration>& out, Least least);
+  void read(std::string_view key, std::int64_t& out, std::int64_t min, std::int64_t max);
+  void read(std::string_view key, double& out, double min, double max);
+  void read(std::string_view key, Duration& out, LowerBound min);
+  void read(std::string_view key, std::optional<Duration>& out, LowerBound min);
   void read(std::string_view key, std::vector<std::string>& out);
   template <typename Enum>
-  void read(std::string_view key, Enum& out, const Spelling<Enum>& spelling) {
+  void read(std::string_view key, Enum& out, const EnumNames<Enum>& enum_names) {
     const Value* value = find(key);
     if (value == nullptr) return;
-    if (const auto index = read_word(key, *value, spelling.words())) out = spelling.value(*index);
+    if (const auto index = read_enum(key, *value, enum_names.words()))
+      out = enum_names.value(*index);
   }
   template <typename Enum>
-  void read(std::string_view key, std::optional<Enum>& out, const Spelling<Enum>& spelling) {
+  void read(std::string_view key, std::optional<Enum>& out, const EnumNames<Enum>& enum_names) {
     if (!has(key)) return;
     Enum value = {};
-    read(key, value, spelling);
+    read(key, value, enum_names);
     out = value;
   }
 
@@ -59,18 +60,25 @@ class Fields {
   Errors& errors() { return errors_; }
 
  private:
-  std::optional<std::size_t> read_word(std::string_view key, const Value& value,
+  std::optional<std::size_t> read_enum(std::string_view key, const Value& value,
                                        const std::vector<std::string>& words);
 
   const Value& value_;
   Errors& errors_;
 };
 
-// The same for a value that stands alone. `what` names it in errors: `"ttl" must be ...`.
+// These functions convert a single value or report an error. `what` names the value in the message.
 std::optional<std::string> string_of(const Value& value, std::string_view what, Errors& errors);
-std::optional<Duration> duration_of(const Value& value, std::string_view what, Least least,
+std::optional<Duration> duration_of(const Value& value, std::string_view what, LowerBound min,
                                     Errors& errors);
-// An array of texts.
 std::vector<std::string> strings_of(const Value& value, std::string_view what, Errors& errors);
+
+// Checks that `object`, the section `what`, has at least `min` members and that their keys are
+// valid names. Returns false if it is not an object.
+bool check_named_members(const Value& object, std::string_view what, std::size_t min,
+                         Errors& errors);
+// Returns true if `name` is in `known`. Otherwise reports an unknown `kind`, such as "server".
+bool check_known(std::string_view name, const std::vector<std::string>& known,
+                 std::string_view kind, const Origin& origin, Errors& errors);
 
 }  // namespace holdfast::scenario

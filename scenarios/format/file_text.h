@@ -1,4 +1,4 @@
-// Files and folders of scenarios, as far as reading them goes.
+// File system helpers for the parser.
 #pragma once
 
 #include <optional>
@@ -8,12 +8,12 @@
 namespace holdfast::scenario {
 
 bool is_file(const std::string& path);
-// The whole file; nothing when it cannot be read.
+// Returns the file's contents, or nullopt if it cannot be read.
 std::optional<std::string> read_text_file(const std::string& path);
-// The paths of the *.json files right in `folder` (empty: the present one), sorted by bytes; none
-// when there is no such folder.
+// Returns the sorted paths of the *.json files directly in `folder` ("" is the current directory).
+// The result is empty if the folder does not exist.
 std::vector<std::string> json_files(const std::string& folder);
-std::string folder_of(const std::string& path);  // "a/b.json": "a/"; "b.json": ""
-std::string stem(const std::string& path);       // "a/b.json": "b"
+std::string folder_of(const std::string& path);  // Returns "a/" for "a/b.json", "" for "b.json".
+std::string stem(const std::string& path);       // Returns "b" for "a/b.json".
 
 }  // namespace holdfast::scenario

@@ -54,7 +54,7 @@ const ObjectKeys lock{"lock",
                       {}};
 const ObjectKeys client{"client", "a client", {"abort_on_loss", "clock", "steps"}, {"steps"}};
 const ObjectKeys negative_control{
-    "kill", "a kill", {"name", "set", "mutant", "violates"}, {"name"}};
+    "negative_control", "a negative control", {"name", "set", "mutant", "violates"}, {"name"}};
 
 const ObjectKeys protocol{"protocol",
                           "a protocol file",

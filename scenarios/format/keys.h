@@ -1,5 +1,4 @@
-// The keys of every object of a scenario or protocol file: one list, used by the parser, and by the
-// test that compares it with the JSON Schemas.
+// The allowed and required keys of each JSON object. A test compares them with the JSON Schemas.
 #pragma once
 
 #include <span>
@@ -9,8 +8,8 @@
 namespace holdfast::scenario {
 
 struct ObjectKeys {
-  std::string_view name;  // of the definition in the schema ("lock" is "#/$defs/lock")
-  std::string_view what;  // in error messages: "unknown key "x" in WHAT"
+  std::string_view name;  // The schema definition: "lock" means "#/$defs/lock".
+  std::string_view what;  // How error messages refer to the object.
   std::vector<std::string_view> keys;
   std::vector<std::string_view> required;
 };
@@ -21,7 +20,7 @@ extern const ObjectKeys scenario, server, cluster, clock, network, latency, guar
     negative_control;
 extern const ObjectKeys protocol, command, script;
 
-// Steps: one list for each kind, named by the key that says which kind it is.
+// A kind of step. `word` is the key that identifies it, such as "acquire".
 struct Kind {
   std::string_view word;
   ObjectKeys object;
@@ -31,7 +30,7 @@ extern const ObjectKeys on_point;
 
 }  // namespace keys
 
-// All of the above, each with the file kind whose schema defines it.
+// An object's keys, and whether it occurs in protocol files or in scenario files.
 struct DefinedKeys {
   bool protocol_file = false;
   const ObjectKeys* object = nullptr;

@@ -1,4 +1,4 @@
-// Scenario: what a scenario file says, checked and with every name resolved. Times are unscaled.
+// The validated contents of a scenario file. scenarios/docs/format.md documents the keys.
 #pragma once
 
 #include <chrono>
@@ -15,7 +15,7 @@
 
 namespace holdfast::scenario {
 
-// Where something stands in a file; lines and columns count from 1.
+// A position in a file. Lines and columns start at 1.
 struct Origin {
   std::string file = {};
   int line = 0;
@@ -25,12 +25,12 @@ struct Origin {
 struct ParseError {
   Origin origin;
   std::string message;
-  std::string text() const;  // "file:line:column: message"
+  std::string text() const;  // Returns "file:line:column: message".
 };
 
 enum class Persistence : std::uint8_t { none, rdb, aof_no, aof_everysec, aof_always };
 
-// Which Redis a server is; in a simulation, what is not said is 7.0.
+// The simulator defaults to Redis 7.0.
 enum class RedisVersion : std::uint8_t {
   redis_6_2,
   redis_7_0,
@@ -40,9 +40,9 @@ enum class RedisVersion : std::uint8_t {
   valkey_9,
 };
 
-// Sentinels look after a master, which they know by its server's name (FIDELITY 4).
+// The Sentinel configuration of one master. The server's name is also its Sentinel master name.
 struct MonitorSpec {
-  std::vector<std::string> sentinels = {};  // their names; none: nobody does
+  std::vector<std::string> sentinels = {};  // Empty if the master is not monitored.
   int quorum = 0;
   Duration down_after = std::chrono::seconds(30);
   Duration failover_timeout = std::chrono::minutes(3);
@@ -53,17 +53,16 @@ struct ServerSpec {
   std::string name;
   std::optional<RedisVersion> version = {};
   Persistence persistence = Persistence::none;
-  std::string replica_of = {};    // name of its master; empty: a master
-  Duration clock_offset{};        // of its wall clock, from the start
-  std::int64_t clock_ppm = 0;     // rate error of its wall clock, from the start
-  MonitorSpec monitor = {};       // of a master
-  int min_replicas_to_write = 0;  // while it is a master
+  std::string replica_of = {};  // Empty for a master.
+  Duration clock_offset{};      // The initial offset of the wall clock.
+  std::int64_t clock_ppm = 0;   // The initial rate error of the wall clock.
+  MonitorSpec monitor = {};
+  int min_replicas_to_write = 0;
   std::chrono::seconds min_replicas_max_lag{10};
   Origin origin = {};
 };
 
-// The servers are a Redis Cluster (FIDELITY 5): the hash slots are spread evenly over the masters,
-// in their order.
+// Redis Cluster settings. The hash slots are divided evenly among the masters, in file order.
 struct ClusterSpec {
   Duration node_timeout = std::chrono::seconds(15);
   Origin origin = {};
@@ -74,68 +73,64 @@ struct LatencySpec {
   Duration p99 = std::chrono::milliseconds(1);
 };
 
-// A guarded resource lives on a Redis server of its own ("guarded"), never on a lock node.
+// An integer that the lock protects. It is stored on a separate Redis server named "guarded".
 struct GuardedSpec {
   std::string name;
-  bool fencing = false;                      // refuses accesses with a lower token than it has seen
-  std::int64_t start = 0;                    // its value before the first write
-  std::vector<std::string> checked_by = {};  // of lost-update, oversold, sum, runs-once
-  bool fence_reads = true;  // false ("fencing": "writes"): reads carry no token and leave no mark
-  std::vector<std::string> guarded_by = {};  // lock keys, as guarding.h finds them
+  bool fencing = false;    // Rejects accesses whose token is below the highest seen.
+  std::int64_t start = 0;  // The initial value.
+  std::vector<std::string> checked_by = {};  // Application invariants, such as "oversold".
+  bool fence_reads = true;  // If false, reads neither check nor advance the fencing token.
+  std::vector<std::string> guarded_by = {};  // The lock keys that protect this resource.
   Origin origin = {};
 };
 
-// A lock protocol given as data. One step is one command; each waits for its answer or the node
-// deadline, and the client passes Point::protocol_step between two steps.
+// One command of a lock protocol. The client waits for the reply or the request timeout, and hits
+// Failpoint::protocol_step before the next command.
 struct ProtocolStep {
-  // The command. $key, $token, $lease_ms, $lease_s and $lease_end_ms are replaced. A step given as
-  // a script arrives here as EVAL script numkeys keys... args...
+  // The arguments, which may be variables such as $key. The parser turns a script step into EVAL.
   std::vector<std::string> send;
-  // The reply that lets the protocol go on, as text: "OK", "1", "nil", "$token". Absent: any answer
-  // that is not an error.
+  // The required reply, such as "OK", "1", "nil" or "$token". If unset, any non-error reply passes.
   std::optional<std::string> expect = {};
 };
-enum class Believes : std::uint8_t {
-  until_release,   // the client takes itself for the owner until it calls release
-  ttl_from_send,   // until `lease` after the first acquire step was sent (or the last renewal)
-  ttl_from_reply,  // until `lease` after the last acquire step was answered
+enum class ValidityRule : std::uint8_t {
+  until_release,   // The client assumes ownership until it calls release.
+  ttl_from_send,   // Ownership lasts one TTL from sending the first acquire or renew step.
+  ttl_from_reply,  // Ownership lasts one TTL from the reply to the last step.
 };
 enum class TokenKind : std::uint8_t {
-  random,    // a fresh one for each try
-  per_call,  // one for each acquire call, kept over all its tries
-  constant,  // "1", whoever asks
-  process,   // the client's name: the same for all its acquires
+  random,    // A new token for each attempt.
+  per_call,  // One token for all attempts of an acquire call.
+  constant,  // Always "1".
+  process,   // The client's name.
 };
 enum class ProtocolClock : std::uint8_t { monotonic, wall };
 struct Protocol {
   std::string name;
-  Duration lease{};  // as it counts in this scenario (LockOptions::ttl is the same)
-  Believes believes = Believes::until_release;
+  Duration lease{};  // Equal to LockOptions::ttl after parsing.
+  ValidityRule validity_rule = ValidityRule::until_release;
   TokenKind token = TokenKind::random;
-  bool quorum = false;      // every step on all nodes, a majority must say yes
-  bool sequential = false;  // quorum: node after node instead of all at once
-  // After the last acquire step: success only if less than `lease` has passed on `clock` since the
-  // first was sent.
+  bool quorum = false;      // Sends each step to all nodes and requires a majority.
+  bool sequential = false;  // Contacts the nodes one by one instead of in parallel.
+  // Fails an attempt that took `lease` or longer.
   bool check_elapsed = false;
-  ProtocolClock clock = ProtocolClock::monotonic;  // of check_elapsed and of the wait for the lock
-  // After a try that failed or stayed unanswered: the release steps run in the background, up to
-  // so many times, until they are answered. 0: no clean-up.
+  ProtocolClock clock = ProtocolClock::monotonic;  // Times check_elapsed and the acquire timeout.
+  // How often to try the release steps in the background after a failed attempt, until they get a
+  // reply. Zero disables the cleanup.
   int cleanup_tries = 0;
   std::vector<ProtocolStep> acquire, renew, release;
-  Duration every{};  // renewal period, 0: none
+  Duration every{};  // The renewal interval, or zero for no renewals.
   Origin origin = {};
 };
 
 struct LockSpec {
   enum class Algorithm : std::uint8_t { single, redlock, protocol };
   Algorithm algorithm = Algorithm::single;
-  std::vector<std::string> nodes;  // addresses
-  // ttl, watchdog, retry, request_timeout, replicas, fencing, ... Files that say no `wake` poll:
-  // what they show follows from `retry`.
+  std::vector<std::string> nodes;  // Server names.
+  // Unlike the library, scenarios poll by default, so that their timing follows from `retry`.
   LockOptions options = {.wake = Wake::poll};
   std::optional<Protocol> protocol = {};
-  bool reentrant = false;  // a client that has it may acquire it again (ReentrantLock)
-  std::vector<std::string> guards = {};  // guarded resources; empty: all of the file
+  bool reentrant = false;                // Clients use ReentrantLock.
+  std::vector<std::string> guards = {};  // The protected resources. Empty means all.
   Origin origin = {};
 };
 
@@ -154,32 +149,32 @@ struct Step {
     repeat
   };
   enum class OnFailure : std::uint8_t {
-    stop,  // the client's steps are over
-    skip,  // go on after the matching release
+    stop,  // Skips all remaining steps.
+    skip,  // Continues after the matching release.
   };
   Kind kind = Kind::work;
-  std::string target = {};             // lock key or guarded resource; of several keys: their set
-  std::vector<std::string> keys = {};  // acquire_all, release_all: as they stand in the file
-  Duration duration{};                 // work, sleep
-  std::optional<Duration> wait = {};   // acquire: else LockOptions::wait
-  std::optional<Duration> ttl = {};    // acquire: shorter than LockOptions::ttl, which is it else
-  std::optional<std::string> value = {};  // write: a number; default: a running one
-  // write: what this client last read of the resource (and the resource gave it), plus this; the
-  // step is skipped when that last read gave nothing.
+  // The lock key or resource name. For several keys, their sorted list, one per line.
+  std::string target = {};
+  std::vector<std::string> keys = {};     // The keys of acquire_all or release_all, in file order.
+  Duration duration{};                    // The length of a work or sleep step.
+  std::optional<Duration> wait = {};      // Overrides LockOptions::wait.
+  std::optional<Duration> ttl = {};       // Overrides LockOptions::ttl, and must not exceed it.
+  std::optional<std::string> value = {};  // The number to write. Default: a sequence number.
+  // Writes the value that the client last read, plus this. The step is skipped if that read failed.
   std::optional<std::int64_t> add = {};
-  std::optional<std::int64_t> if_above = {};  // write: only when the value last read is above this
+  std::optional<std::int64_t> if_above = {};  // Writes only if the value last read exceeds this.
   OnFailure on_failure = OnFailure::stop;
-  int times = 1;                 // repeat
-  std::vector<Step> steps = {};  // repeat
+  int times = 1;                 // Used by repeat steps.
+  std::vector<Step> steps = {};  // Used by repeat steps.
   Origin origin = {};
 };
 
 struct ClientSpec {
   std::string name;
-  // When the lease is lost: true leaves the section at once, false goes on as if nothing happened.
+  // If true, the client leaves its critical section as soon as its lease is lost.
   bool abort_on_loss = false;
   Duration wall_offset{};
-  std::int64_t clock_ppm = 0;  // rate error of all its clocks
+  std::int64_t clock_ppm = 0;  // The rate error of all the client's clocks.
   std::vector<Step> steps;
   Origin origin = {};
 };
@@ -287,25 +282,25 @@ struct FaultSpec {
   std::string describe() const;
 };
 
-// An observable fact without which a run proves nothing, in a small fixed grammar (see requires.h).
-struct Require {
+// A fact that must occur for a run to count. See requires.h.
+struct RequiredFact {
   std::string text;
   Origin origin = {};
 };
 
 enum class Expectation : std::uint8_t {
-  holds,            // in all judged runs
-  violated,         // in every judged run
-  can_be_violated,  // in at least one
+  holds,            // No checked run violates the invariant.
+  violated,         // Every checked run violates the invariant.
+  can_be_violated,  // At least one checked run violates the invariant.
 };
 
-// A broken form of this scenario, which must fail: this file with `set` changed (JSON pointer ->
-// JSON text; empty: the file as it is), or run on a mutant of the lock core.
+// A variant of the scenario that must violate an invariant. It applies the overrides in `set` (see
+// overrides.h), runs on a mutant of the lock library, or is the scenario as written.
 struct NegativeControl {
   std::string name;
   std::string mutant = {};
   std::map<std::string, std::string> set = {};
-  std::vector<std::string> violates = {};  // invariants that must then be violated
+  std::vector<std::string> violates = {};  // The invariants that must be violated.
   Origin origin = {};
 };
 
@@ -315,33 +310,37 @@ struct Scenario {
   std::vector<std::string> source;
   bool sim = true, live = false;
   std::vector<ServerSpec> servers;
-  std::vector<std::string> sentinels = {};  // all that servers name, each once
+  std::vector<std::string> sentinels = {};  // The names of all sentinels, without duplicates.
   std::optional<ClusterSpec> cluster = {};
   LatencySpec latency;
   std::vector<GuardedSpec> guarded;
-  ServerSpec guarded_server = {.name =
-                                   "guarded"};  // where they live; durable when a fault kills it
+  // Stores the guarded resources. It uses an AOF if any fault crashes or restarts it.
+  ServerSpec guarded_server = {.name = "guarded"};
   LockSpec lock;
   std::vector<ClientSpec> clients;
   std::vector<FaultSpec> faults;
-  std::vector<Require> requires_facts;
+  std::vector<RequiredFact> required_facts;
   Duration until = std::chrono::seconds(120);
   std::vector<NegativeControl> negative_controls;
-  std::map<std::string, Expectation> expect;  // by invariant name; the others must hold
-  double min_checked = 0.9;                   // least share of runs judged, for "met"
-  std::optional<double> live_scale = {};      // default --scale of live runs
+  std::map<std::string, Expectation> expect;  // Invariants that are not listed must hold.
+  double min_checked = 0.9;                   // The fraction of runs that must be checked.
+  std::optional<double> live_scale = {};      // The default --scale for live runs.
   std::string file = {};
-  std::string text = {};                  // the file as read, for reports
-  std::vector<ParseError> warnings = {};  // what may be run, but is hardly what was meant
+  std::string text = {};                  // The file's contents, for reports.
+  std::vector<ParseError> warnings = {};  // Valid but probably unintended constructs.
 };
 
-// One of `servers`, or by "guarded" the guarded resources' own; null: there is none of that name.
+// Returns the server with this name, which may be "guarded", or null.
 const ServerSpec* find_server(const Scenario& scenario, std::string_view name);
 bool is_client(const Scenario& scenario, std::string_view name);
 bool is_sentinel(const Scenario& scenario, std::string_view name);
-// The master at the head of the chain that `server` of `servers` is in when the scenario begins.
+// Returns the master at the head of `server`'s replication chain when the scenario starts.
 const std::string& first_master(const Scenario& scenario, const std::string& server);
-// Whether any client, server or sentinel ever asks that server anything.
+// Returns true if any client, server or sentinel can connect to `server`.
 bool is_used(const Scenario& scenario, const std::string& server);
+
+std::vector<std::string> server_names(const Scenario& scenario);
+std::vector<std::string> client_names(const Scenario& scenario);
+std::vector<std::string> guarded_names(const Scenario& scenario);
 
 }  // namespace holdfast::scenario

@@ -22,11 +22,11 @@ std::size_t edit_distance(std::string_view a, std::string_view b) {
 
 std::string nearest_name(std::string_view name, const std::vector<std::string>& known) {
   std::string nearest;
-  std::size_t least = std::max<std::size_t>(1, name.size() / 3) + 1;
+  std::size_t best_distance = std::max<std::size_t>(1, name.size() / 3) + 1;
   for (const std::string& candidate : known) {
     const std::size_t distance = edit_distance(name, candidate);
-    if (distance < least && distance < std::max(name.size(), candidate.size())) {
-      least = distance;
+    if (distance < best_distance && distance < std::max(name.size(), candidate.size())) {
+      best_distance = distance;
       nearest = candidate;
     }
   }
@@ -37,11 +37,11 @@ std::string suggestion(std::string_view name, const std::vector<std::string>& kn
   const std::string nearest = nearest_name(name, known);
   if (!nearest.empty()) return "; did you mean \"" + nearest + "\"?";
   if (known.empty()) return "";
-  std::vector<std::string> once;  // a file may give a name twice, which is another error
+  std::vector<std::string> once;  // An invalid file may define a name twice.
   for (const std::string& one : known) {
     if (std::find(once.begin(), once.end(), one) == once.end()) once.push_back(one);
   }
-  return "; known are: " + join(once);
+  return "; expected one of: " + join(once);
 }
 
 std::string join(const std::vector<std::string>& names) {

@@ -1,4 +1,4 @@
-// The known name that somebody probably meant.
+// Suggests corrections for misspelled names.
 #pragma once
 
 #include <string>
@@ -7,17 +7,17 @@
 
 namespace holdfast::scenario {
 
-// Changes, insertions, deletions and swaps of neighbours that turn `a` into `b`.
+// Counts the substitutions, insertions, deletions and adjacent swaps that turn `a` into `b`.
 std::size_t edit_distance(std::string_view a, std::string_view b);
 
-// The known name closest to `name`, or empty when none is close: a third of its letters may differ,
-// one at least, and never all of them.
+// Returns the known name closest to `name`, or an empty string if none is close. A close name needs
+// at most max(1, length / 3) edits and is not entirely different.
 std::string nearest_name(std::string_view name, const std::vector<std::string>& known);
 
-// "; did you mean \"ttl\"?", else "; known are: a, b, c" (in the order given, each once), else "".
+// Returns a suffix for an error message that suggests the nearest name or lists all known names.
 std::string suggestion(std::string_view name, const std::vector<std::string>& known);
 
-// "a, b, c"
+// Joins the names with ", ".
 std::string join(const std::vector<std::string>& names);
 
 }  // namespace holdfast::scenario

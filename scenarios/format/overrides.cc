@@ -10,7 +10,7 @@
 namespace holdfast::scenario {
 namespace {
 
-// "/lock/a~1b" -> {"lock", "a/b"}
+// Splits and unescapes a JSON pointer: "/lock/a~1b" becomes {"lock", "a/b"}.
 std::vector<std::string> split_pointer(std::string_view pointer) {
   std::vector<std::string> parts;
   std::size_t at = 0;
@@ -91,7 +91,7 @@ class Override {
     if (!check_object(parent, name)) return;
     if (removes) {
       if (parent.find(name) == nullptr) {
-        errors_.add(origin_, fmt::format("there is no \"{}\" to take away", name));
+        errors_.add(origin_, fmt::format("cannot remove \"{}\": the key does not exist", name));
       }
       std::erase_if(parent.members, [&](const Member& member) { return member.key == name; });
     } else if (Value* existing = parent.find(name)) {

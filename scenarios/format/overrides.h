@@ -1,4 +1,4 @@
-// Changes to a document before it is checked: --set, and the broken forms in "negative_controls".
+// Edits a document before validation, as the "set" of a negative control does.
 #pragma once
 
 #include <map>
@@ -9,9 +9,9 @@
 
 namespace holdfast::scenario {
 
-// `set`: JSON pointer (RFC 6901) -> JSON text, applied in the order of the pointers' bytes. Missing
-// objects on the way are made; "-" or the length appends to an array; `null` takes away what is
-// there. What changes stands in the file "set POINTER" from then on.
+// Applies `set`, which maps JSON pointers (RFC 6901) to JSON text, in key order. Creates missing
+// parent objects. An index of "-" or the array's length appends, and `null` removes a value. Errors
+// in a new value are reported with the file name "set POINTER".
 void apply_overrides(const std::map<std::string, std::string>& set, Value& document,
                      Errors& errors);
 

@@ -8,15 +8,15 @@
 #include "scenarios/format/errors.h"
 #include "scenarios/format/fields.h"
 #include "scenarios/format/file_text.h"
-#include "scenarios/format/guarding.h"
+#include "scenarios/format/guarding_keys.h"
 #include "scenarios/format/overrides.h"
 #include "scenarios/format/read.h"
 
 namespace holdfast::scenario {
 namespace {
 
-constexpr double kLeastScale = 0.001;
-constexpr double kMostScale = 1000;
+constexpr double kMinScale = 0.001;
+constexpr double kMaxScale = 1000;
 
 void read_worlds(Fields& fields, Scenario& scenario) {
   const Value* value = fields.find("worlds");
@@ -29,10 +29,10 @@ void read_worlds(Fields& fields, Scenario& scenario) {
     } else if (worlds[i] == "live" && !scenario.live) {
       scenario.live = true;
     } else {
-      fields.errors().add(value->items[i].origin,
-                          fmt::format("\"worlds\" may name \"sim\" and \"live\", each once, not "
-                                      "\"{}\"",
-                                      worlds[i]));
+      fields.errors().add(
+          value->items[i].origin,
+          fmt::format("unknown or duplicate world \"{}\"; expected \"sim\" or \"live\"",
+                      worlds[i]));
     }
   }
   if (value->type == Value::Type::array && value->items.empty()) {
@@ -48,11 +48,11 @@ void read_head(Fields& fields, Scenario& scenario) {
   fields.read("name", scenario.name);
   fields.read("description", scenario.description);
   fields.read("source", scenario.source);
-  fields.read("until", scenario.until, Least::above_zero);
+  fields.read("until", scenario.until, LowerBound::above_zero);
   fields.read("min_checked", scenario.min_checked, 0, 1);
   if (fields.has("live_scale")) {
     double scale = 1;
-    fields.read("live_scale", scale, kLeastScale, kMostScale);
+    fields.read("live_scale", scale, kMinScale, kMaxScale);
     scenario.live_scale = scale;
   }
   read_worlds(fields, scenario);
@@ -60,7 +60,7 @@ void read_head(Fields& fields, Scenario& scenario) {
 
 constexpr Duration kLongestDefault = std::chrono::hours(24);
 
-// How long the steps take when nobody waits; a day at most.
+// Returns the total work and sleep time of the steps, capped at one day.
 Duration length(const std::vector<Step>& steps) {
   Duration all{};
   for (const Step& step : steps) {
@@ -72,8 +72,8 @@ Duration length(const std::vector<Step>& steps) {
   return all;
 }
 
-// The default of "until": enough for the clients one after the other, and for what holds them up.
-void allow_for_steps_and_faults(Scenario& scenario) {
+// Raises the default "until" to the combined duration of all steps and faults.
+void extend_default_time_limit(Scenario& scenario) {
   Duration all{};
   for (const ClientSpec& client : scenario.clients) all += length(client.steps);
   for (const FaultSpec& fault : scenario.faults) {
@@ -94,11 +94,12 @@ void read_sections(Fields& fields, const std::string& folder, Scenario& scenario
   if (const Value* value = fields.find("clients")) {
     read_clients(*value, abort_on_loss, scenario, errors);
   }
-  if (!fields.has("until")) allow_for_steps_and_faults(scenario);
+  if (!fields.has("until")) extend_default_time_limit(scenario);
   if (const Value* value = fields.find("faults")) read_faults(*value, scenario, errors);
-  if (!fields.has("until")) allow_for_steps_and_faults(scenario);
+  if (!fields.has("until")) extend_default_time_limit(scenario);
   if (const Value* value = fields.find("requires")) read_requires(*value, scenario, errors);
-  if (const Value* value = fields.find("negative_controls")) read_kills(*value, scenario, errors);
+  if (const Value* value = fields.find("negative_controls"))
+    read_negative_controls(*value, scenario, errors);
   if (const Value* value = fields.find("expect")) read_expect(*value, scenario, errors);
 }
 
@@ -120,8 +121,8 @@ ParseResult parse_text(std::string_view text, const std::string& file,
   apply_overrides(set, *document, errors);
   if (document->type == Value::Type::object && document->find("holdfast-protocol") != nullptr) {
     errors.add(document->origin,
-               "this is a protocol file; a scenario names it as \"protocol\" in "
-               "its \"lock\"");
+               "this is a protocol file, not a scenario; to use it, set \"protocol\" in a "
+               "scenario's \"lock\"");
     return errors.sorted();
   }
   Scenario scenario;

@@ -1,6 +1,4 @@
-// Reading scenario files: JSON with // comments. Every error is located (file:line:column), says
-// what was expected and, for an unknown name, the nearest known one. What is allowed and hardly
-// meant is said in Scenario::warnings.
+// Parses and validates scenario files.
 #pragma once
 
 #include <map>
@@ -13,10 +11,10 @@
 
 namespace holdfast::scenario {
 
-// All errors that could be found in one reading; nothing is half-done.
+// A valid scenario, or all errors found, sorted by position.
 using ParseResult = std::variant<Scenario, std::vector<ParseError>>;
 
-// `set`: JSON pointer -> JSON text, applied to the document before it is checked.
+// Parses a scenario after applying the overrides in `set` (see overrides.h).
 ParseResult parse_file(const std::string& path, const std::map<std::string, std::string>& set = {});
 ParseResult parse_text(std::string_view text, const std::string& file,
                        const std::map<std::string, std::string>& set = {});

@@ -1,4 +1,4 @@
-// Clients and their steps.
+// Reads the clients and their steps.
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -9,21 +9,20 @@
 #include "scenarios/format/fields.h"
 #include "scenarios/format/nearest_name.h"
 #include "scenarios/format/read.h"
-#include "scenarios/format/read_clock.h"
 
 namespace holdfast::scenario {
 namespace {
 
-constexpr std::int64_t kMostRepeats = 1'000'000;
+constexpr std::int64_t kMaxRepeats = 1'000'000;
 
-std::vector<std::string> step_words() {
+std::vector<std::string> step_names() {
   std::vector<std::string> words;
   words.reserve(keys::steps.size());
   for (const keys::Kind& kind : keys::steps) words.emplace_back(kind.word);
   return words;
 }
 
-// Reads one client's steps in order, and knows which lock keys it has asked for so far.
+// Reads one client's steps, and checks each against the acquires and reads that precede it.
 class StepReader {
  public:
   StepReader(const Scenario& scenario, Errors& errors) : scenario_(scenario), errors_(errors) {}
@@ -48,17 +47,17 @@ class StepReader {
     Fields fields(value, kind->object, errors_);
     Step step;
     step.origin = value.origin;
-    static const Spelling<Step::Kind> kinds{{"acquire", Step::Kind::acquire},
-                                            {"release", Step::Kind::release},
-                                            {"acquire_all", Step::Kind::acquire_all},
-                                            {"release_all", Step::Kind::release_all},
-                                            {"extend", Step::Kind::extend},
-                                            {"write", Step::Kind::write},
-                                            {"read", Step::Kind::read},
-                                            {"work", Step::Kind::work},
-                                            {"sleep", Step::Kind::sleep},
-                                            {"check_held", Step::Kind::check_held},
-                                            {"repeat", Step::Kind::repeat}};
+    static const EnumNames<Step::Kind> kinds{{"acquire", Step::Kind::acquire},
+                                             {"release", Step::Kind::release},
+                                             {"acquire_all", Step::Kind::acquire_all},
+                                             {"release_all", Step::Kind::release_all},
+                                             {"extend", Step::Kind::extend},
+                                             {"write", Step::Kind::write},
+                                             {"read", Step::Kind::read},
+                                             {"work", Step::Kind::work},
+                                             {"sleep", Step::Kind::sleep},
+                                             {"check_held", Step::Kind::check_held},
+                                             {"repeat", Step::Kind::repeat}};
     step.kind = *kinds.find(kind->word);
     read_fields(step, fields, kind->word);
     return step;
@@ -73,9 +72,9 @@ class StepReader {
       if (value.find(kind.word) != nullptr) return &kind;
     }
     const std::string first = value.members.empty() ? "" : value.members.front().key;
-    const std::string nearest = nearest_name(first, step_words());
+    const std::string nearest = nearest_name(first, step_names());
     errors_.add(value.members.empty() ? value.origin : value.members.front().origin,
-                fmt::format("a step must be one of {}{}", join(step_words()),
+                fmt::format("a step must be one of {}{}", join(step_names()),
                             nearest.empty() ? "" : fmt::format("; did you mean \"{}\"?", nearest)));
     return nullptr;
   }
@@ -84,17 +83,17 @@ class StepReader {
     switch (step.kind) {
       case Step::Kind::acquire:
         fields.read(word, step.target);
-        fields.read("wait", step.wait, Least::zero);
-        fields.read("ttl", step.ttl, Least::above_zero);
+        fields.read("wait", step.wait, LowerBound::zero);
+        fields.read("ttl", step.ttl, LowerBound::above_zero);
         if (step.ttl) check_ttl(*step.ttl, fields);
-        fields.read("on_failure", step.on_failure, on_failure_words());
+        fields.read("on_failure", step.on_failure, on_failure_names());
         locks_.push_back(step.target);
         return;
       case Step::Kind::acquire_all:
         read_keys(step, fields, word);
-        fields.read("wait", step.wait, Least::zero);
-        fields.read("on_failure", step.on_failure, on_failure_words());
-        check_may_take_several(fields, word);
+        fields.read("wait", step.wait, LowerBound::zero);
+        fields.read("on_failure", step.on_failure, on_failure_names());
+        check_acquire_all_supported(fields, word);
         locks_.insert(locks_.end(), step.keys.begin(), step.keys.end());
         sets_.push_back(step.target);
         return;
@@ -102,8 +101,8 @@ class StepReader {
         read_keys(step, fields, word);
         if (std::find(sets_.begin(), sets_.end(), step.target) == sets_.end()) {
           fields.error(word,
-                       "release_all of keys that no acquire_all of this client has named "
-                       "before, together and alone");
+                       "\"release_all\" must list exactly the keys of an earlier \"acquire_all\" "
+                       "of this client");
         }
         return;
       case Step::Kind::extend:
@@ -112,7 +111,7 @@ class StepReader {
       case Step::Kind::release:
       case Step::Kind::check_held:
         fields.read(word, step.target);
-        check_asked_for(step.target, word, fields);
+        check_acquired(step.target, word, fields);
         return;
       case Step::Kind::write:
         read_value(step, fields);
@@ -127,11 +126,11 @@ class StepReader {
         return;
       case Step::Kind::work:
       case Step::Kind::sleep:
-        fields.read(word, step.duration, Least::zero);
+        fields.read(word, step.duration, LowerBound::zero);
         return;
       case Step::Kind::repeat: {
         std::int64_t times = 1;
-        fields.read(word, times, 1, kMostRepeats);
+        fields.read(word, times, 1, kMaxRepeats);
         step.times = static_cast<int>(times);
         if (const Value* inner = fields.find("steps")) step.steps = read(*inner);
         return;
@@ -139,7 +138,7 @@ class StepReader {
     }
   }
 
-  // The order of the keys makes no difference to which set they are.
+  // Reads a list of keys. The sorted list becomes step.target, so that order does not matter.
   void read_keys(Step& step, Fields& fields, std::string_view word) {
     fields.read(word, step.keys);
     std::vector<std::string> sorted = step.keys;
@@ -148,34 +147,36 @@ class StepReader {
     if (twice != sorted.end()) {
       fields.error(word, fmt::format("\"{}\" names \"{}\" twice", word, *twice));
     }
-    if (step.keys.empty()) fields.error(word, fmt::format("\"{}\" needs a key at least", word));
+    if (step.keys.empty()) fields.error(word, fmt::format("\"{}\" needs at least one key", word));
     for (const std::string& key : sorted) step.target += key + '\n';
   }
 
-  void check_may_take_several(Fields& fields, std::string_view word) {
+  void check_acquire_all_supported(Fields& fields, std::string_view word) {
     const LockSpec& lock = scenario_.lock;
     if (lock.protocol) {
-      fields.error(word, "\"acquire_all\" has no meaning for a lock given as a protocol");
+      fields.error(word, "\"acquire_all\" is not supported with \"protocol\"; remove one of them");
     } else if (lock.reentrant) {
-      fields.error(word, "\"acquire_all\" contradicts \"reentrant\": one handle is one lock's");
+      fields.error(
+          word, "\"acquire_all\" is not supported with \"reentrant\"; acquire the keys separately");
     } else if (scenario_.cluster) {
-      fields.error(word,
-                   "\"acquire_all\" has no place in a cluster: its keys may lie on several "
-                   "nodes");
+      fields.error(
+          word, "\"acquire_all\" is not supported with \"cluster\"; acquire the keys separately");
     }
   }
 
-  // The lock's own is the longest: what is judged by a lease, or by a default that follows from it,
-  // goes by that.
+  // Validates a step's TTL. The checker and the option defaults assume that no lease is longer than
+  // the lock's TTL.
   void check_ttl(Duration ttl, Fields& fields) {
     const LockSpec& lock = scenario_.lock;
     LockOptions options = lock.options;
     options.ttl = ttl;
     if (lock.protocol) {
-      fields.error("ttl", "\"ttl\" of a step has no meaning for a lock given as a protocol");
+      fields.error("ttl",
+                   "a per-step \"ttl\" is not supported with \"protocol\"; remove one of them");
     } else if (ttl > lock.options.ttl) {
-      fields.error("ttl", fmt::format("\"ttl\" {} of a step is longer than the lock's, {}",
-                                      short_form(ttl), short_form(lock.options.ttl)));
+      fields.error("ttl",
+                   fmt::format("the step's \"ttl\" ({}) must not exceed the lock's \"ttl\" ({})",
+                               duration_literal(ttl), duration_literal(lock.options.ttl)));
     } else if (std::string reason = validate_options("key", options, lock.nodes.size());
                !reason.empty()) {
       fields.error("ttl", std::move(reason));
@@ -185,22 +186,23 @@ class StepReader {
   void check_may_extend(Fields& fields, std::string_view word) {
     const auto& protocol = scenario_.lock.protocol;
     if (!protocol || !protocol->renew.empty()) return;
-    fields.error(word, fmt::format("the protocol \"{}\" has no \"renew\" to extend the lock by",
-                                   protocol->name));
+    fields.error(word,
+                 fmt::format("\"extend\" requires \"renew\" steps; add them to protocol \"{}\"",
+                             protocol->name));
   }
 
   void read_value(Step& step, Fields& fields) {
     const auto read = [&](std::string_view key) {
-      constexpr std::int64_t kMostValue = 1'000'000'000;
+      constexpr std::int64_t kMaxValue = 1'000'000'000;
       std::int64_t value = 0;
-      fields.read(key, value, -kMostValue, kMostValue);
+      fields.read(key, value, -kMaxValue, kMaxValue);
       return value;
     };
     if (fields.has("value")) step.value = std::to_string(read("value"));
     if (fields.has("add")) step.add = read("add");
     if (fields.has("if_above")) step.if_above = read("if_above");
     if (step.add && step.value)
-      fields.error("add", "a write has a \"value\" or an \"add\", not both");
+      fields.error("add", "a write step accepts \"value\" or \"add\", not both");
     std::string target;
     if (const Value* name = fields.find("write")) target = name->text;
     const bool reads = std::find(read_.begin(), read_.end(), target) != read_.end();
@@ -212,7 +214,7 @@ class StepReader {
     }
   }
 
-  void check_asked_for(const std::string& key, std::string_view word, Fields& fields) {
+  void check_acquired(const std::string& key, std::string_view word, Fields& fields) {
     if (key.empty() || std::find(locks_.begin(), locks_.end(), key) != locks_.end()) return;
     fields.error(word, fmt::format("{} of \"{}\", which this client has not acquired before{}",
                                    word, key, suggestion(key, locks_)));
@@ -221,8 +223,8 @@ class StepReader {
   const Scenario& scenario_;
   Errors& errors_;
   std::vector<std::string> locks_;
-  std::vector<std::string> sets_;  // that acquire_all has named
-  std::vector<std::string> read_;  // guarded resources that this client has read so far
+  std::vector<std::string> sets_;  // The targets of earlier acquire_all steps.
+  std::vector<std::string> read_;  // The resources of earlier read steps.
 };
 
 ClientSpec read_client(const Member& member, bool abort_on_loss, const Scenario& scenario,
@@ -258,8 +260,8 @@ void read_clients(const Value& clients, bool abort_on_loss, Scenario& scenario, 
     const bool sentinel =
         std::find(sentinels.begin(), sentinels.end(), member.key) != sentinels.end();
     if (sentinel || find_server(scenario, member.key) != nullptr) {
-      errors.add(member.origin, fmt::format("\"{}\" names a {} too; names must differ", member.key,
-                                            sentinel ? "sentinel" : "server"));
+      errors.add(member.origin, fmt::format("\"{}\" is already the name of a {}; rename the client",
+                                            member.key, sentinel ? "sentinel" : "server"));
     }
     scenario.clients.push_back(read_client(member, abort_on_loss, scenario, errors));
   }

@@ -1,4 +1,4 @@
-// The cluster that a scenario's servers are, and what cannot be in one.
+// Reads and validates the Redis Cluster settings.
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -9,7 +9,7 @@
 namespace holdfast::scenario {
 namespace {
 
-constexpr std::ptrdiff_t kFewestMasters = 3;  // as redis-cli --cluster create demands
+constexpr std::ptrdiff_t kMinMasters = 3;  // The same minimum as redis-cli --cluster create.
 constexpr Duration kShortestTimeout = std::chrono::milliseconds(100);
 
 }  // namespace
@@ -18,20 +18,21 @@ void read_cluster(const Value& cluster, Scenario& scenario, Errors& errors) {
   ClusterSpec& spec = scenario.cluster.emplace();
   spec.origin = cluster.origin;
   Fields fields(cluster, keys::cluster, errors);
-  fields.read("node_timeout", spec.node_timeout, Least::above_zero);
+  fields.read("node_timeout", spec.node_timeout, LowerBound::above_zero);
   if (spec.node_timeout > Duration::zero() && spec.node_timeout < kShortestTimeout) {
     fields.error("node_timeout", "\"node_timeout\" must be at least 100ms");
   }
   const auto masters =
       std::count_if(scenario.servers.begin(), scenario.servers.end(),
                     [](const ServerSpec& server) { return server.replica_of.empty(); });
-  if (masters < kFewestMasters) {
+  if (masters < kMinMasters) {
     errors.add(cluster.origin,
-               fmt::format("a cluster needs at least 3 masters, and has {}", masters));
+               fmt::format("a cluster needs at least 3 masters, but \"servers\" has {}", masters));
   }
   for (const ServerSpec& server : scenario.servers) {
     if (server.monitor.sentinels.empty()) continue;
-    errors.add(server.origin, "sentinels do not look after the masters of a cluster");
+    errors.add(server.origin,
+               "Sentinel cannot monitor a Redis Cluster; remove \"sentinels\" or \"cluster\"");
   }
 }
 
@@ -39,8 +40,8 @@ void check_cluster(const Scenario& scenario, Errors& errors) {
   if (!scenario.cluster) return;
   if (scenario.lock.nodes.size() != 1) {
     errors.add(scenario.lock.origin,
-               "in a cluster the master of its slot alone has a lock's key: \"nodes\" must name "
-               "one node, by which clients enter");
+               "with \"cluster\", \"nodes\" must list exactly one seed node; clients follow "
+               "redirects from there");
   }
 }
 

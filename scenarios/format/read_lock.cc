@@ -1,4 +1,4 @@
-// The lock: algorithm or protocol, its nodes and options.
+// Reads the lock's algorithm or protocol, nodes and options.
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -15,12 +15,12 @@ namespace {
 
 using Algorithm = LockSpec::Algorithm;
 
-constexpr std::int64_t kMostReplicas = 100;
-constexpr std::int64_t kMostDriftPpm = 999'999;
+constexpr std::int64_t kMaxReplicas = 100;
+constexpr std::int64_t kMaxDriftPpm = 999'999;
 
 bool is_scenario(const Value& document) { return document.find("holdfast") != nullptr; }
 
-// Names of the files in `place` that could have been meant: what is readable and no scenario.
+// Returns the names of the protocol files in a directory.
 std::set<std::string> protocols_in(const std::string& place) {
   std::set<std::string> names;
   for (const std::string& file : json_files(place)) {
@@ -32,28 +32,29 @@ std::set<std::string> protocols_in(const std::string& place) {
   return names;
 }
 
-std::string no_such_file(const std::string& name, const std::vector<std::string>& places) {
-  std::set<std::string> all;  // the last place is ours, and may be the one before, too
-  for (const std::string& place : places) all.merge(protocols_in(place));
+std::string no_such_file(const std::string& name, const std::vector<std::string>& locations) {
+  std::set<std::string> all;  // The search path may contain a directory twice.
+  for (const std::string& place : locations) all.merge(protocols_in(place));
   const std::vector<std::string> known(all.begin(), all.end());
   const std::string looked =
-      fmt::format("\"{}{}.json\" or \"{}{}.json\"", places[0], name, places[1], name);
+      fmt::format("\"{}{}.json\" or \"{}{}.json\"", locations[0], name, locations[1], name);
   const std::string nearest = nearest_name(name, known);
   return fmt::format("no protocol file {}; {}: {}", looked,
-                     nearest.empty() ? "there are" : "did you mean \"" + nearest + "\"? There are",
+                     nearest.empty() ? "available protocols"
+                                     : "did you mean \"" + nearest + "\"? Available protocols",
                      join(known));
 }
 
-// "setnx-expire" is setnx-expire.json beside the scenario file, or in the folder protocols/ beside
-// the scenario's folder, or one of those that we ship: a copied catalogue file goes on working. A
-// scenario of that name is passed over.
+// Reads an inline protocol, or loads NAME.json from the scenario's folder, ../protocols/ or the
+// bundled protocols, in that order. Skips a scenario file that has the same name.
 std::optional<Protocol> load_protocol(const Value& value, const std::string& folder,
                                       Errors& errors) {
   if (value.type == Value::Type::object) return read_protocol(value, errors);
   const auto name = string_of(value, "\"protocol\"", errors);
   if (!name) return std::nullopt;
-  const std::vector<std::string> places{folder, folder + "../protocols/", HOLDFAST_PROTOCOLS "/"};
-  for (const std::string& place : places) {
+  const std::vector<std::string> locations{folder, folder + "../protocols/",
+                                           HOLDFAST_PROTOCOLS "/"};
+  for (const std::string& place : locations) {
     const std::string path = place + *name + ".json";
     if (!is_file(path)) continue;
     const auto text = read_text_file(path);
@@ -61,28 +62,29 @@ std::optional<Protocol> load_protocol(const Value& value, const std::string& fol
       errors.add(value.origin, fmt::format("the protocol file \"{}\" cannot be read", path));
       return std::nullopt;
     }
-    Errors errors_there;
-    const auto document = read_document(*text, path, errors_there);
+    Errors file_errors;
+    const auto document = read_document(*text, path, file_errors);
     if (document && is_scenario(*document)) continue;
-    errors.add(errors_there);
+    errors.add(file_errors);
     return document ? std::optional(read_protocol(*document, errors)) : std::nullopt;
   }
-  errors.add(value.origin, no_such_file(*name, places));
+  errors.add(value.origin, no_such_file(*name, locations));
   return std::nullopt;
 }
 
 void read_algorithm(Fields& fields, const std::string& folder, LockSpec& lock) {
-  fields.read("algorithm", lock.algorithm, algorithm_words());
+  fields.read("algorithm", lock.algorithm, algorithm_names());
   const Value* protocol = fields.find("protocol");
   if (protocol == nullptr) {
     if (lock.algorithm == Algorithm::protocol) {
-      fields.error("algorithm",
-                   "\"algorithm\": \"protocol\" needs \"protocol\", which is not there");
+      fields.error(
+          "algorithm",
+          "\"algorithm\": \"protocol\" requires a \"protocol\" key with a protocol name or object");
     }
     return;
   }
   if (fields.has("algorithm") && lock.algorithm != Algorithm::protocol) {
-    fields.error("algorithm", "\"algorithm\" contradicts \"protocol\"; give one of them");
+    fields.error("algorithm", "\"algorithm\" conflicts with \"protocol\"; remove one of them");
   }
   lock.algorithm = Algorithm::protocol;
   lock.protocol = load_protocol(*protocol, folder, fields.errors());
@@ -104,11 +106,11 @@ void read_nodes(Fields& fields, Scenario& scenario) {
     if (server == nullptr) {
       check_known(names[i], server_names(scenario), "server", origin, fields.errors());
     } else if (!server->replica_of.empty()) {
-      fields.errors().add(origin,
-                          fmt::format("\"{}\" is a replica; clients lock at masters", names[i]));
+      fields.errors().add(
+          origin, fmt::format("\"{}\" is a replica; \"nodes\" must list masters", names[i]));
     } else if (std::find(lock.nodes.begin(), lock.nodes.end(), names[i]) != lock.nodes.end()) {
       fields.errors().add(
-          origin, fmt::format("\"{}\" is already among the nodes: it would vote twice", names[i]));
+          origin, fmt::format("\"{}\" appears twice in \"nodes\"; remove the duplicate", names[i]));
     }
     lock.nodes.push_back(names[i]);
   }
@@ -116,46 +118,47 @@ void read_nodes(Fields& fields, Scenario& scenario) {
 
 void read_options(Fields& fields, LockOptions& options) {
   std::int64_t replicas = 0;
-  fields.read("ttl", options.ttl, Least::above_zero);
+  fields.read("ttl", options.ttl, LowerBound::above_zero);
   fields.read("watchdog", options.watchdog);
   if (const Value* wait = fields.find("wait");
       wait != nullptr && wait->type == Value::Type::integer) {
     fields.error("wait",
-                 "\"wait\" is for how long an acquire tries, as in \"10s\"; how many replicas must "
-                 "confirm (WAIT) is \"replicas\"");
+                 "\"wait\" must be a duration such as \"10s\"; to WAIT for a number of replicas, "
+                 "use \"replicas\"");
   } else {
-    fields.read("wait", options.wait, Least::zero);
+    fields.read("wait", options.wait, LowerBound::zero);
   }
-  fields.read("retry", options.retry, Least::above_zero);
+  fields.read("retry", options.retry, LowerBound::above_zero);
   fields.read("retry_jitter", options.retry_jitter, 0, 1);
-  fields.read("wake", options.wake, wake_words());
-  fields.read("request_timeout", options.request_timeout, Least::above_zero);
-  fields.read("drift_ppm", options.drift_ppm, 0, kMostDriftPpm);
-  fields.read("drift_fixed", options.drift_fixed, Least::zero);
-  fields.read("min_validity", options.min_validity, Least::zero);
-  fields.read("replicas", replicas, 0, kMostReplicas);
+  fields.read("wake", options.wake, wake_names());
+  fields.read("request_timeout", options.request_timeout, LowerBound::above_zero);
+  fields.read("drift_ppm", options.drift_ppm, 0, kMaxDriftPpm);
+  fields.read("drift_fixed", options.drift_fixed, LowerBound::zero);
+  fields.read("min_validity", options.min_validity, LowerBound::zero);
+  fields.read("replicas", replicas, 0, kMaxReplicas);
   fields.read("confirm_renewals", options.confirm_renewals);
   fields.read("fencing", options.fencing);
-  fields.read("max_hold", options.max_hold, Least::above_zero);
-  fields.read("min_hold", options.min_hold, Least::zero);
-  fields.read("longest_ttl", options.longest_ttl, Least::above_zero);
-  fields.read("unavailable_timeout", options.unavailable_timeout, Least::zero);
-  fields.read("cleanup_budget", options.cleanup_budget, Least::above_zero);
+  fields.read("max_hold", options.max_hold, LowerBound::above_zero);
+  fields.read("min_hold", options.min_hold, LowerBound::zero);
+  fields.read("longest_ttl", options.longest_ttl, LowerBound::above_zero);
+  fields.read("unavailable_timeout", options.unavailable_timeout, LowerBound::zero);
+  fields.read("cleanup_budget", options.cleanup_budget, LowerBound::above_zero);
   options.replicas = static_cast<int>(replicas);
   if (fields.has("repair")) fields.read("repair", options.repair.emplace());
   if (fields.has("durable_nodes")) fields.read("durable_nodes", options.durable_nodes.emplace());
 }
 
-// The protocol's lease and the lock's ttl are one number; the watchdog of a protocol is its
-// "renew".
-void settle_protocol(Fields& fields, LockSpec& lock) {
+// Reconciles the protocol's "lease" and "renew" with the lock's "ttl" and "watchdog".
+void reconcile_protocol(Fields& fields, LockSpec& lock) {
   Protocol& protocol = *lock.protocol;
   LockOptions& options = lock.options;
   if (protocol.lease > Duration::zero()) {
     if (fields.has("ttl") && options.ttl != protocol.lease) {
-      fields.error("ttl",
-                   fmt::format("\"ttl\" {} contradicts the lease of {} of protocol \"{}\"",
-                               short_form(options.ttl), short_form(protocol.lease), protocol.name));
+      fields.error(
+          "ttl",
+          fmt::format(
+              "\"ttl\" ({}) differs from the \"lease\" ({}) of protocol \"{}\"; remove one of them",
+              duration_literal(options.ttl), duration_literal(protocol.lease), protocol.name));
     }
     options.ttl = protocol.lease;
   }
@@ -163,10 +166,10 @@ void settle_protocol(Fields& fields, LockSpec& lock) {
   const bool renews = !protocol.renew.empty();
   if (!fields.has("watchdog")) options.watchdog = renews;
   if (options.watchdog && !renews) {
-    fields.error("watchdog",
-                 fmt::format("\"watchdog\": true contradicts protocol \"{}\", which has no "
-                             "\"renew\"",
-                             protocol.name));
+    fields.error(
+        "watchdog",
+        fmt::format("\"watchdog\": true requires \"renew\" steps; add them to protocol \"{}\"",
+                    protocol.name));
   }
 }
 
@@ -191,7 +194,7 @@ void read_lock(const Value& value, const std::string& folder, Scenario& scenario
   read_nodes(fields, scenario);
   read_options(fields, lock.options);
   fields.read("reentrant", lock.reentrant);
-  if (lock.protocol) settle_protocol(fields, lock);
+  if (lock.protocol) reconcile_protocol(fields, lock);
   read_guards(fields, scenario);
   check_lock_options(value, scenario, errors);
 }

@@ -1,4 +1,4 @@
-// Lock protocols given as data.
+// Reads lock protocols. See scenarios/docs/protocols.md.
 #include <fmt/format.h>
 
 #include "scenarios/format/fields.h"
@@ -8,7 +8,7 @@
 namespace holdfast::scenario {
 namespace {
 
-constexpr std::int64_t kMostCleanupTries = 10;
+constexpr std::int64_t kMaxCleanupTries = 10;
 
 const std::vector<std::string>& variables() {
   static const std::vector<std::string> names{"$key", "$token", "$lease_ms", "$lease_s",
@@ -16,7 +16,7 @@ const std::vector<std::string>& variables() {
   return names;
 }
 
-// A $word must be a variable: a misspelt one would be sent to the server as it is.
+// Rejects unknown $variables, which would otherwise be sent to the server literally.
 void check_variables(const std::vector<std::string>& arguments, const Value& step, Errors& errors) {
   for (const std::string& argument : arguments) {
     if (!argument.starts_with('$')) continue;
@@ -67,7 +67,7 @@ std::optional<std::string> read_expected_reply(const Value& step, Errors& errors
       return "nil";
     default:
       errors.add(expect->origin,
-                 fmt::format("\"expect\" must be a text, a whole number or null, not {}",
+                 fmt::format("\"expect\" must be a string, an integer or null, not {}",
                              describe(*expect)));
       return std::nullopt;
   }
@@ -94,13 +94,13 @@ std::vector<ProtocolStep> read_steps(Fields& fields, std::string_view key, Error
 
 void check_protocol(Fields& fields, const Protocol& protocol) {
   if (protocol.sequential && !protocol.quorum) {
-    fields.error("sequential", "\"sequential\" has no meaning without \"quorum\": true");
+    fields.error("sequential", "\"sequential\" requires \"quorum\": true");
   }
   if (fields.has("renew") && !fields.has("every")) {
     fields.error("renew", "\"renew\" needs \"every\", the time between two renewals");
   }
   if (fields.has("every") && !fields.has("renew")) {
-    fields.error("every", "\"every\" has no meaning without \"renew\"");
+    fields.error("every", "\"every\" requires \"renew\"");
   }
 }
 
@@ -119,15 +119,15 @@ Protocol read_protocol(const Value& value, Errors& errors) {
   fields.read("description", text);
   fields.read("$schema", text);
   fields.read("source", texts);
-  fields.read("lease", protocol.lease, Least::above_zero);
-  fields.read("believes", protocol.believes, believes_words());
-  fields.read("token", protocol.token, token_words());
+  fields.read("lease", protocol.lease, LowerBound::above_zero);
+  fields.read("believes", protocol.validity_rule, validity_rule_names());
+  fields.read("token", protocol.token, token_kind_names());
   fields.read("quorum", protocol.quorum);
   fields.read("sequential", protocol.sequential);
   fields.read("check_elapsed", protocol.check_elapsed);
-  fields.read("clock", protocol.clock, protocol_clock_words());
-  fields.read("cleanup_tries", cleanup_tries, 0, kMostCleanupTries);
-  fields.read("every", protocol.every, Least::above_zero);
+  fields.read("clock", protocol.clock, protocol_clock_names());
+  fields.read("cleanup_tries", cleanup_tries, 0, kMaxCleanupTries);
+  fields.read("every", protocol.every, LowerBound::above_zero);
   protocol.cleanup_tries = static_cast<int>(cleanup_tries);
   protocol.acquire = read_steps(fields, "acquire", errors);
   protocol.renew = read_steps(fields, "renew", errors);

@@ -1,24 +1,95 @@
-// Servers, network and guarded resources.
+// Reads the servers, their sentinels, the network and the guarded resources.
 #include <fmt/format.h>
+
+#include <algorithm>
 
 #include "scenarios/format/fields.h"
 #include "scenarios/format/read.h"
-#include "scenarios/format/read_clock.h"
-#include "scenarios/format/read_sentinels.h"
 
 namespace holdfast::scenario {
 namespace {
 
-// The guarded resources' server in both worlds.
+// The name of the server that stores the guarded resources.
 constexpr std::string_view kReservedServer = "guarded";
 
-constexpr std::int64_t kMostMinReplicas = 99;
+constexpr std::int64_t kMaxMinReplicas = 99;
+constexpr std::int64_t kMaxSentinels = 99;
+constexpr std::int64_t kMaxParallelSyncs = 99;
+
+// Returns the sentinel names. A count N is shorthand for s1 to sN.
+std::vector<std::string> sentinels_of(Fields& fields) {
+  const Value& value = *fields.find("sentinels");
+  if (value.type == Value::Type::array) {
+    std::vector<std::string> names = strings_of(value, "\"sentinels\"", fields.errors());
+    if (value.items.empty()) fields.error("sentinels", "\"sentinels\" must not be empty");
+    for (std::size_t i = 1; i < names.size(); ++i) {
+      const auto end = names.begin() + static_cast<std::ptrdiff_t>(i);
+      if (std::find(names.begin(), end, names[i]) == end) continue;
+      fields.errors().add(
+          value.items[i].origin,
+          fmt::format("\"{}\" appears twice in \"sentinels\"; remove the duplicate", names[i]));
+    }
+    return names;
+  }
+  if (value.type != Value::Type::integer && value.type != Value::Type::real) {
+    fields.error(
+        "sentinels",
+        fmt::format("\"sentinels\" must be a count or an array of names, not {}", describe(value)));
+    return {};
+  }
+  std::int64_t count = 0;
+  fields.read("sentinels", count, 1, kMaxSentinels);
+  std::vector<std::string> names;
+  for (std::int64_t i = 1; i <= count; ++i) names.push_back(fmt::format("s{}", i));
+  return names;
+}
+
+void read_monitor(Fields& fields, ServerSpec& server) {
+  MonitorSpec& monitor = server.monitor;
+  if (!fields.has("sentinels")) {
+    for (const std::string_view key :
+         {"quorum", "down_after", "failover_timeout", "parallel_syncs"}) {
+      if (fields.has(key)) {
+        fields.error(key, fmt::format("\"{}\" requires \"sentinels\" on the same server", key));
+      }
+    }
+    return;
+  }
+  monitor.sentinels = sentinels_of(fields);
+  const auto count = static_cast<std::int64_t>(monitor.sentinels.size());
+  std::int64_t quorum = count / 2 + 1;
+  std::int64_t parallel = monitor.parallel_syncs;
+  fields.read("quorum", quorum, 1, std::max<std::int64_t>(count, 1));
+  fields.read("parallel_syncs", parallel, 1, kMaxParallelSyncs);
+  fields.read("down_after", monitor.down_after, LowerBound::above_zero);
+  fields.read("failover_timeout", monitor.failover_timeout, LowerBound::above_zero);
+  monitor.quorum = static_cast<int>(quorum);
+  monitor.parallel_syncs = static_cast<int>(parallel);
+  if (!server.replica_of.empty()) {
+    fields.error("sentinels", "a replica cannot have \"sentinels\"; move the key to its master");
+  }
+}
+
+// Fills scenario.sentinels with the distinct sentinel names of all servers.
+void collect_sentinels(const Value& servers, Scenario& scenario, Errors& errors) {
+  const std::vector<std::string> taken = server_names(scenario);
+  for (std::size_t i = 0; i < scenario.servers.size(); ++i) {
+    for (const std::string& name : scenario.servers[i].monitor.sentinels) {
+      auto& known = scenario.sentinels;
+      if (std::find(known.begin(), known.end(), name) != known.end()) continue;
+      known.push_back(name);
+      if (std::find(taken.begin(), taken.end(), name) == taken.end()) continue;
+      errors.add(servers.members[i].value.find("sentinels")->origin,
+                 fmt::format("\"{}\" is already the name of a server; rename the sentinel", name));
+    }
+  }
+}
 
 void read_min_replicas(Fields& fields, ServerSpec& server) {
   std::int64_t replicas = server.min_replicas_to_write;
   Duration lag = server.min_replicas_max_lag;
-  fields.read("min_replicas_to_write", replicas, 0, kMostMinReplicas);
-  fields.read("min_replicas_max_lag", lag, Least::above_zero);
+  fields.read("min_replicas_to_write", replicas, 0, kMaxMinReplicas);
+  fields.read("min_replicas_max_lag", lag, LowerBound::above_zero);
   server.min_replicas_to_write = static_cast<int>(replicas);
   server.min_replicas_max_lag = std::chrono::floor<std::chrono::seconds>(lag);
   if (server.min_replicas_max_lag != lag) {
@@ -26,7 +97,7 @@ void read_min_replicas(Fields& fields, ServerSpec& server) {
   }
   if (fields.has("min_replicas_max_lag") && !fields.has("min_replicas_to_write")) {
     fields.error("min_replicas_max_lag",
-                 "\"min_replicas_max_lag\" needs \"min_replicas_to_write\" beside it");
+                 "\"min_replicas_max_lag\" requires \"min_replicas_to_write\" on the same server");
   }
 }
 
@@ -35,8 +106,8 @@ ServerSpec read_server(const Member& member, Errors& errors) {
   server.name = member.key;
   server.origin = member.origin;
   Fields fields(member.value, keys::server, errors);
-  fields.read("version", server.version, version_words());
-  fields.read("persistence", server.persistence, persistence_words());
+  fields.read("version", server.version, version_names());
+  fields.read("persistence", server.persistence, persistence_names());
   fields.read("replica_of", server.replica_of);
   if (const Value* clock = fields.find("clock")) {
     read_clock(*clock, server.clock_offset, server.clock_ppm, errors);
@@ -44,7 +115,9 @@ ServerSpec read_server(const Member& member, Errors& errors) {
   read_monitor(fields, server);
   read_min_replicas(fields, server);
   if (member.key == kReservedServer) {
-    errors.add(member.origin, "the name \"guarded\" belongs to the guarded resources' own server");
+    errors.add(member.origin,
+               "the name \"guarded\" is reserved for the server that stores the guarded resources; "
+               "rename this server");
   }
   return server;
 }
@@ -60,7 +133,7 @@ void check_replica(const ServerSpec& server, const Value& value, const Scenario&
   for (std::size_t i = 0; above != nullptr && i < scenario.servers.size(); ++i) {
     if (above->name == server.name) {
       errors.add(written->origin, fmt::format("\"{}\" cannot be a replica of itself{}", server.name,
-                                              i == 0 ? "" : ", by way of others"));
+                                              i == 0 ? "" : " through a chain of replicas"));
       return;
     }
     above = find_server(scenario, above->replica_of);
@@ -71,8 +144,8 @@ void check_replica(const ServerSpec& server, const Value& value, const Scenario&
 
 void read_clock(const Value& value, Duration& offset, std::int64_t& rate_ppm, Errors& errors) {
   Fields fields(value, keys::clock, errors);
-  fields.read("offset", offset, Least::any);
-  fields.read("rate_ppm", rate_ppm, kLeastRatePpm, kMostRatePpm);
+  fields.read("offset", offset, LowerBound::any);
+  fields.read("rate_ppm", rate_ppm, kMinRatePpm, kMaxRatePpm);
 }
 
 void read_servers(const Value& servers, Scenario& scenario, Errors& errors) {
@@ -91,8 +164,8 @@ void read_network(const Value& network, Scenario& scenario, Errors& errors) {
   const Value* latency = fields.find("latency");
   if (latency == nullptr) return;
   Fields inner(*latency, keys::latency, errors);
-  inner.read("median", scenario.latency.median, Least::above_zero);
-  inner.read("p99", scenario.latency.p99, Least::above_zero);
+  inner.read("median", scenario.latency.median, LowerBound::above_zero);
+  inner.read("p99", scenario.latency.p99, LowerBound::above_zero);
   if (scenario.latency.p99 < scenario.latency.median) {
     errors.add(latency->origin, "\"p99\" must not be shorter than \"median\"");
   }
@@ -100,12 +173,12 @@ void read_network(const Value& network, Scenario& scenario, Errors& errors) {
 
 namespace {
 
-constexpr std::int64_t kMostValue = 1'000'000'000;
+constexpr std::int64_t kMaxValue = 1'000'000'000;
 
-void check_judged_by(const GuardedSpec& resource, Fields& fields) {
+void validate_checked_by(const GuardedSpec& resource, Fields& fields) {
   const Value* words = fields.find("checked_by");
   for (std::size_t i = 0; words != nullptr && i < resource.checked_by.size(); ++i) {
-    check_known(resource.checked_by[i], workload_invariant_words(), "invariant of a workload",
+    check_known(resource.checked_by[i], workload_invariant_names(), "application invariant",
                 words->items[i].origin, fields.errors());
   }
 }
@@ -130,9 +203,9 @@ void read_guarded(const Value& guarded, Scenario& scenario, Errors& errors) {
           fencing->origin,
           fmt::format("\"fencing\" must be true, false or \"writes\", not {}", describe(*fencing)));
     }
-    fields.read("start", resource.start, -kMostValue, kMostValue);
+    fields.read("start", resource.start, -kMaxValue, kMaxValue);
     fields.read("checked_by", resource.checked_by);
-    check_judged_by(resource, fields);
+    validate_checked_by(resource, fields);
     scenario.guarded.push_back(std::move(resource));
   }
 }

@@ -5,7 +5,6 @@
 #include <algorithm>
 
 #include "scenarios/format/nearest_name.h"
-#include "scenarios/format/read.h"
 
 namespace holdfast::scenario {
 namespace {
@@ -14,24 +13,24 @@ using history::Event;
 using history::History;
 using history::Kind;
 
-// -- checking
-
-std::optional<std::string> check_who(const std::string& who, bool client_can, bool server_can,
-                                     const Scenario& scenario, std::string_view what) {
+std::optional<std::string> check_subject(const std::string& subject, bool client_can,
+                                         bool server_can, const Scenario& scenario,
+                                         std::string_view what) {
   std::vector<std::string> known = client_names(scenario);
-  const bool is_client = std::find(known.begin(), known.end(), who) != known.end();
+  const bool is_client = std::find(known.begin(), known.end(), subject) != known.end();
   std::vector<std::string> servers = server_names(scenario);
   if (!scenario.guarded.empty()) servers.push_back(scenario.guarded_server.name);
-  const bool is_server = std::find(servers.begin(), servers.end(), who) != servers.end();
+  const bool is_server = std::find(servers.begin(), servers.end(), subject) != servers.end();
   known.insert(known.end(), servers.begin(), servers.end());
   if (!is_client && !is_server) {
-    return fmt::format("no client or server is named \"{}\"{}", who, suggestion(who, known));
+    return fmt::format("no client or server is named \"{}\"{}", subject,
+                       suggestion(subject, known));
   }
   if (is_client && !is_server && !client_can) {
-    return fmt::format("{} is of a server, and \"{}\" is a client", what, who);
+    return fmt::format("{} applies only to a server, but \"{}\" is a client", what, subject);
   }
   if (is_server && !is_client && !server_can) {
-    return fmt::format("{} is of a client, and \"{}\" is a server", what, who);
+    return fmt::format("{} applies only to a client, but \"{}\" is a server", what, subject);
   }
   return std::nullopt;
 }
@@ -42,11 +41,9 @@ std::string first_word(const std::string& text) {
 }
 
 std::optional<std::string> check_pattern(const FactPattern& pattern, const Scenario& scenario) {
-  return check_who(pattern.who, of_client(pattern.event), of_server(pattern.event), scenario,
-                   "this event");
+  return check_subject(pattern.subject, is_client_event(pattern.event),
+                       is_server_event(pattern.event), scenario, "this event");
 }
-
-// -- matching
 
 bool has_outcome(const FactPattern& pattern, auto outcome) {
   return pattern.outcomes.empty() ||
@@ -54,13 +51,13 @@ bool has_outcome(const FactPattern& pattern, auto outcome) {
                    static_cast<std::int64_t>(outcome)) != pattern.outcomes.end();
 }
 
-// `pattern`, with its name looked up in one history's tables.
+// Matches the events of one history against a pattern.
 class Matcher {
  public:
   Matcher(const FactPattern& pattern, const History& history)
       : pattern_(pattern),
-        actor_(history.actors.find(pattern.who)),
-        node_(history.nodes.find(pattern.who)) {}
+        actor_(history.actors.find(pattern.subject)),
+        node_(history.nodes.find(pattern.subject)) {}
 
   bool matches(const Event& event) const {
     switch (pattern_.event) {
@@ -118,7 +115,7 @@ class Matcher {
   std::uint32_t node_;
 };
 
-// Whether `who` is in a state, followed event by event.
+// Replays events to track the condition "while NAME is STATE".
 class StateTracker {
  public:
   StateTracker(const Fact& fact, const History& history)
@@ -126,7 +123,7 @@ class StateTracker {
         actor_(history.actors.find(fact.other)),
         node_(history.nodes.find(fact.other)) {}
 
-  bool in_state() const { return in_state_ || !paused_lanes_.empty() || !grants_.empty(); }
+  bool in_state() const { return in_state_ || !paused_scopes_.empty() || !grants_.empty(); }
 
   void follow(const Event& event) {
     if (actor_ != 0 && event.actor == actor_) follow_client(event);
@@ -138,17 +135,17 @@ class StateTracker {
     switch (event.kind) {
       case Kind::process_crashed:
         in_state_ = state_ == Fact::State::crashed;
-        paused_lanes_.clear();
+        paused_scopes_.clear();
         grants_.clear();
         return;
       case Kind::process_started:
         if (state_ == Fact::State::crashed) in_state_ = false;
         return;
       case Kind::process_paused:
-        if (state_ == Fact::State::paused) paused_lanes_.push_back(event.pause_scope());
+        if (state_ == Fact::State::paused) paused_scopes_.push_back(event.pause_scope());
         return;
       case Kind::process_resumed:
-        std::erase(paused_lanes_, event.pause_scope());
+        std::erase(paused_scopes_, event.pause_scope());
         return;
       case Kind::acquire_returned:
         if (event.acquired() && (state_ == Fact::State::inside || state_ == Fact::State::holding)) {
@@ -183,13 +180,13 @@ class StateTracker {
   std::uint32_t actor_;
   std::uint32_t node_;
   bool in_state_ = false;
-  std::vector<history::PauseScope> paused_lanes_;  // a client's, its whole process among them
-  std::vector<history::GrantId> grants_;  // a client's that are inside or held: it may have several
+  std::vector<history::PauseScope> paused_scopes_;
+  std::vector<history::GrantId> grants_;  // The client's grants that are in the tracked state.
 };
 
-// Where the events begin (or end) that "after" ("before") lets through: an index in the history, or
-// nothing when the mark never came.
-std::optional<std::size_t> find_mark(const Fact& fact, const History& history) {
+// Returns the history index that separates "before" from "after", or nullopt if the reference event
+// never occurred.
+std::optional<std::size_t> find_boundary(const Fact& fact, const History& history) {
   const std::vector<Event>& events = history.events;
   if (fact.time) {
     const auto scaled =
@@ -198,9 +195,9 @@ std::optional<std::size_t> find_mark(const Fact& fact, const History& history) {
                                     [&](const Event& event) { return event.at >= scaled; });
     return static_cast<std::size_t>(first - events.begin());
   }
-  const Matcher mark(*fact.mark, history);
+  const Matcher reference(*fact.reference, history);
   const auto first = std::find_if(events.begin(), events.end(),
-                                  [&](const Event& event) { return mark.matches(event); });
+                                  [&](const Event& event) { return reference.matches(event); });
   if (first == events.end()) return std::nullopt;
   return static_cast<std::size_t>(first - events.begin());
 }
@@ -219,8 +216,8 @@ std::uint64_t count_events(const Fact& fact, const History& history) {
   std::size_t begin = 0;
   std::size_t end = history.events.size();
   if (fact.relation != Fact::Relation::none) {
-    const std::size_t mark = find_mark(fact, history).value_or(end);
-    (fact.relation == Fact::Relation::before ? end : begin) = mark;
+    const std::size_t reference = find_boundary(fact, history).value_or(end);
+    (fact.relation == Fact::Relation::before ? end : begin) = reference;
   }
   for (std::size_t i = begin; i < end; ++i) {
     if (matcher.matches(history.events[i])) ++count;
@@ -230,33 +227,35 @@ std::uint64_t count_events(const Fact& fact, const History& history) {
 
 }  // namespace
 
-std::optional<std::string> check_require(const Require& require, const Scenario& scenario) {
+std::optional<std::string> validate_fact(const RequiredFact& require, const Scenario& scenario) {
   const auto parsed = parse_fact(require.text);
-  if (const auto* wrong = std::get_if<std::string>(&parsed)) {
-    // Who is said first, and is wrong first: "the client A acquired" has no event "client".
-    const std::string who = first_word(require.text);
-    const auto unknown = who.empty() ? std::nullopt : check_who(who, true, true, scenario, "");
-    return unknown ? *unknown : *wrong;
+  if (const auto* error = std::get_if<std::string>(&parsed)) {
+    // Report an unknown subject first. In "the client A acquired", the mistake is "the".
+    const std::string subject = first_word(require.text);
+    const auto unknown =
+        subject.empty() ? std::nullopt : check_subject(subject, true, true, scenario, "");
+    return unknown ? *unknown : *error;
   }
   const Fact& fact = std::get<Fact>(parsed);
-  if (auto wrong = check_pattern(fact.pattern, scenario)) return wrong;
-  if (fact.mark) return check_pattern(*fact.mark, scenario);
+  if (auto error = check_pattern(fact.pattern, scenario)) return error;
+  if (fact.reference) return check_pattern(*fact.reference, scenario);
   if (fact.relation == Fact::Relation::during) {
-    const bool of_both = fact.state == Fact::State::paused || fact.state == Fact::State::crashed;
-    return check_who(fact.other, true, of_both, scenario, "this state");
+    const bool applies_to_servers =
+        fact.state == Fact::State::paused || fact.state == Fact::State::crashed;
+    return check_subject(fact.other, true, applies_to_servers, scenario, "this state");
   }
   return std::nullopt;
 }
 
-bool occurred(const Require& require, const history::History& history) {
+bool occurred(const RequiredFact& require, const history::History& history) {
   const auto parsed = parse_fact(require.text);
   const auto* fact = std::get_if<Fact>(&parsed);
   return fact != nullptr && occurred(*fact, history);
 }
 
 bool occurred(const Fact& fact, const history::History& history) {
-  // "before" and "after" an event that never came say nothing, "never" included.
-  if (fact.mark && !find_mark(fact, history)) return false;
+  // If the reference event never occurred, even a "never" fact is unsatisfied.
+  if (fact.reference && !find_boundary(fact, history)) return false;
   const std::uint64_t count = count_events(fact, history);
   return fact.never ? count == 0 : count >= fact.times;
 }

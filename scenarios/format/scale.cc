@@ -14,7 +14,7 @@ namespace {
 constexpr Duration kShortestLiveLease = std::chrono::seconds(1);
 constexpr Duration kShortestWindow = std::chrono::milliseconds(100);
 
-// In whole microseconds: nothing real is finer, and decimal factors stay readable.
+// Multiplies and rounds to microseconds, which hides floating-point error.
 Duration times(Duration duration, double scale) {
   const double micros = static_cast<double>(duration.count()) * scale / 1000.0;
   return std::chrono::microseconds(std::llround(micros));
@@ -25,7 +25,7 @@ void scale_in_place(std::optional<Duration>& duration, double scale) {
   if (duration) *duration = times(*duration, scale);
 }
 
-// "Restarted 50 ms later" says "soon", and stays as it is.
+// Leaves short delays unchanged, because they only express the order of events.
 void scale_if_long(Duration& duration, double scale) {
   if (duration > kShortestWindow) scale_in_place(duration, scale);
 }
@@ -63,7 +63,7 @@ void scale_fault(FaultSpec& fault, double scale) {
   if (Duration* amount = magnitude(fault.effect)) scale_in_place(*amount, scale);
 }
 
-// The shortest window that is forced and long enough to be shrunk.
+// Finds the shortest step, fault or Sentinel timeout that is longer than kShortestWindow.
 class ShortestWindow {
  public:
   explicit ShortestWindow(const Scenario& scenario) {
@@ -92,13 +92,13 @@ class ShortestWindow {
     }
   }
 
-  Duration length_ = kLongestDuration;
+  Duration length_ = kMaxDuration;
   Origin origin_ = {};
 };
 
-// That steps have of their own.
+// Returns the shortest per-step TTL, or kMaxDuration if no step sets one.
 Duration shortest_ttl(const std::vector<Step>& steps) {
-  Duration shortest = kLongestDuration;
+  Duration shortest = kMaxDuration;
   for (const Step& step : steps) {
     shortest = std::min({shortest, step.ttl.value_or(shortest), shortest_ttl(step.steps)});
   }
@@ -133,10 +133,12 @@ Scenario scaled(const Scenario& scenario, double scale) {
   return result;
 }
 
-std::optional<ParseError> refuse_scale(const Scenario& scenario, double scale) {
+std::optional<ParseError> validate_scale(const Scenario& scenario, double scale) {
   const LockSpec& lock = scenario.lock;
   if (!lock.options.request_timeout) {
-    return ParseError{lock.origin, "a live run needs an explicit \"request_timeout\""};
+    return ParseError{
+        lock.origin,
+        "a live run needs an explicit \"request_timeout\" in \"lock\", such as \"250ms\""};
   }
   const Duration lease = times(lock.options.ttl, scale);
   Duration shortest = lock.options.ttl;
@@ -145,23 +147,26 @@ std::optional<ParseError> refuse_scale(const Scenario& scenario, double scale) {
   }
   if (times(shortest, scale) < kShortestLiveLease) {
     return ParseError{
-        lock.origin, fmt::format("at scale {} the lease of {} becomes {}, which is shorter than 1s",
-                                 scale, short_form(shortest), short_form(times(shortest, scale)))};
+        lock.origin,
+        fmt::format(
+            "at scale {} the lease of {} becomes {}, below the minimum of 1s; use a larger scale",
+            scale, duration_literal(shortest), duration_literal(times(shortest, scale)))};
   }
   if (lock.protocol && counts_in_seconds(*lock.protocol) &&
       lease % std::chrono::seconds(1) != Duration::zero()) {
-    return ParseError{
-        lock.origin,
-        fmt::format("at scale {} the lease becomes {}, and protocol \"{}\" counts in whole seconds",
-                    scale, short_form(lease), lock.protocol->name)};
+    return ParseError{lock.origin,
+                      fmt::format("at scale {} the lease becomes {}, but protocol "
+                                  "\"{}\" needs whole seconds; change the scale",
+                                  scale, duration_literal(lease), lock.protocol->name)};
   }
   const ShortestWindow window(scenario);
   const Duration shrunk = times(window.length(), scale);
   if (shrunk < kShortestWindow) {
     return ParseError{
         window.origin(),
-        fmt::format("at scale {} the window of {} becomes {}, which is shorter than 100ms", scale,
-                    short_form(window.length()), short_form(shrunk))};
+        fmt::format("at scale {} the duration of {} becomes {}, below the minimum of "
+                    "100ms; use a larger scale",
+                    scale, duration_literal(window.length()), duration_literal(shrunk))};
   }
   return std::nullopt;
 }

@@ -1,26 +1,23 @@
-// Scaling: the same scenario with shorter durations, for runs on real servers.
+// Scales a scenario's durations to shorten live runs.
 #pragma once
 
 #include <optional>
 
 #include "scenarios/format/model.h"
-#include "scenarios/format/parse.h"
 
 namespace holdfast::scenario {
 
-// All durations that the scenario's file states, times `scale`: leases, waits, work, faults and
-// their triggers, clock offsets and steps. Not scaled: node deadlines, min_validity, drift_fixed
-// and latencies (they belong to the machine and to Redis, not to the story), rates, and an "after"
-// or "restart_after" of at most 100 ms, which says "soon".
+// Multiplies TTLs, waits, steps, fault times and clock offsets by `scale`. Does not scale rates or
+// machine-dependent values: request_timeout, min_validity, drift_fixed and latencies. An "after" or
+// "restart_after" of at most 100 ms is also unchanged.
 Scenario scaled(const Scenario& scenario, double scale);
 
-// Why the scenario must not run live at that scale, or nothing: a lease under 1 s, a forced window
-// (what a fault, a restart, a work step or a sleep lasts) that falls under 100 ms, a lease that is
-// no longer whole seconds where a protocol counts in seconds, no explicit node deadline. It stands
-// at what is too short: the fault, the step, or the lock.
-std::optional<ParseError> refuse_scale(const Scenario& scenario, double scale);
+// Returns an error if the scenario cannot run live at this scale: request_timeout is unset, a TTL
+// falls below 1 s, a step or fault falls below 100 ms, or $lease_s becomes fractional. The error
+// points at the offending lock, step or fault.
+std::optional<ParseError> validate_scale(const Scenario& scenario, double scale);
 
-// Whether a protocol sends its lease in whole seconds ($lease_s).
+// Returns true if the protocol uses $lease_s.
 bool counts_in_seconds(const Protocol& protocol);
 
 }  // namespace holdfast::scenario

@@ -8,25 +8,26 @@ constexpr std::string_view kHead = R"({
   "name": ")";
 
 constexpr std::string_view kRest = R"(",
-  "description": "A client that stops for longer than its lease writes after another one",
-  "worlds": ["sim", "live"],          // simulated, and on real redis-servers
+  "description": "A paused client writes after its lease has expired",
+  "worlds": ["sim", "live"],          // Runs in the simulator and on real Redis servers.
 
-  // The Redis servers. "n1r": { "replica_of": "n1" } makes a replica.
+  // The Redis servers. To add a replica: "n1r": { "replica_of": "n1" }.
   "servers": { "n1": { "persistence": "none" } },
 
-  // What the lock protects, on a server of its own. "fencing": true refuses lower tokens.
+  // The resources that the lock protects. To reject stale writes, set "fencing": true both here
+  // and in "lock".
   "guarded": { "stock": { "fencing": false } },
 
   "lock": {
-    "algorithm": "single",            // or "redlock", whose live runs want "durable_nodes": true;
-                                      // or "protocol": a file of protocols/
+    "algorithm": "single",            // Or "redlock" (for live runs, add "durable_nodes": true).
     "nodes": ["n1"],
-    "ttl": "10s",                     // the lease
-    "watchdog": false,                // true: renewed every ttl/3
-    "retry": "100ms",                 // mean pause between two tries of a waiter
-    "request_timeout": "250ms"          // one node's answer
+    "ttl": "10s",                     // The lease duration.
+    "watchdog": false,                // If true, the lease is renewed every ttl/3.
+    "retry": "100ms",                 // The mean delay between acquire attempts.
+    "request_timeout": "250ms"        // How long to wait for a server's reply.
   },
 
+  // Each client executes its steps in order. See scenarios/docs/format.md for all steps and keys.
   "clients": {
     "A": [
       { "acquire": "jobs/42" },
@@ -45,18 +46,18 @@ constexpr std::string_view kRest = R"(",
     ]
   },
 
-  // What goes wrong, and when: "at" a time, "on" a client's passing of a point, or "probability".
+  // Pause A just before its second write. Use "at": "2s" instead of "on" for a fixed time.
   "faults": [
     { "pause": "A", "on": { "client": "A", "point": "before_write", "nth": 2 }, "for": "15s" }
   ],
 
-  // A run in which this did not happen proves nothing.
+  // A run counts only if these facts occur.
   "requires": ["B acquired while A is paused", "A wrote after B wrote"],
 
   "until": "60s",
-  "live_scale": 0.2,                  // live runs take a fifth of the time
+  "live_scale": 0.2,                  // Live runs take a fifth of the time.
 
-  // Invariants that are not named must hold.
+  // Invariants that are not listed must hold.
   "expect": { "mutual-exclusion": "violated", "stale-write": "violated" }
 }
 )";

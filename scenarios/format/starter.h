@@ -1,4 +1,4 @@
-// The text of `holdfast new NAME`.
+// The template that `holdfast new NAME` prints.
 #pragma once
 
 #include <string>
@@ -6,8 +6,8 @@
 
 namespace holdfast::scenario {
 
-// A commented scenario of that name (letters, digits, '.', '-' and '_') that parses and runs as it
-// is.
+// Returns a commented, runnable scenario. `name` may contain only letters, digits, '.', '-' and
+// '_'.
 std::string starter_scenario(std::string_view name);
 
 }  // namespace holdfast::scenario

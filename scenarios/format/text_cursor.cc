@@ -9,7 +9,7 @@ constexpr std::string_view kByteOrderMark = "\xEF\xBB\xBF";
 constexpr std::string_view kBetween = " \t\r\n,:";
 constexpr std::string_view kBrackets = "{}[]";
 constexpr std::string_view kNumber = "+-.0123456789eE";
-constexpr std::string_view kWord = "abcdefghijklmnopqrstuvwxyz";  // true, false, null
+constexpr std::string_view kWord = "abcdefghijklmnopqrstuvwxyz";  // For true, false and null.
 
 }  // namespace
 

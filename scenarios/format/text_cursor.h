@@ -1,4 +1,4 @@
-// TextCursor: walks the tokens of a JSON text in step with a parser that keeps no positions.
+// Tracks the line and column of each token in a JSON text.
 #pragma once
 
 #include <string>
@@ -8,18 +8,18 @@
 
 namespace holdfast::scenario {
 
-// Tokens are strings, numbers, words and brackets; white space, comments, commas and colons between
-// them are passed over. Columns count characters (UTF-8 code points), not bytes.
+// Tokens are strings, numbers, literals and brackets. Whitespace, comments, commas and colons are
+// skipped. Columns count UTF-8 code points, not bytes.
 class TextCursor {
  public:
   TextCursor(std::string_view text, std::string file);
-  Origin next_token();  // where it begins (or the text ends); does not move past it
-  Origin take_token();  // the same, and goes behind it
+  Origin next_token();  // Returns the position of the next token, or of the end of the text.
+  Origin take_token();  // Returns that position and consumes the token.
 
  private:
   bool at(std::string_view what) const { return text_.substr(position_).starts_with(what); }
-  void step();                         // one byte on
-  void skip_to(std::string_view end);  // behind the next `end`
+  void step();                         // Advances by one byte.
+  void skip_to(std::string_view end);  // Advances past the next occurrence of `end`.
   void skip_between();
   void skip_string();
 

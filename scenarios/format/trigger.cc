@@ -5,7 +5,6 @@
 #include <cmath>
 
 #include "scenarios/format/duration.h"
-#include "scenarios/format/read.h"
 
 namespace holdfast::scenario {
 namespace {
@@ -25,8 +24,8 @@ Trigger::OnFailpoint read_on(const Value& value, const Scenario& scenario, Error
   std::string name;
   fields.read("point", name);
   if (name.empty()) return on;
-  check_known(name, point_words().words(), "failpoint", fields.origin("point"), errors);
-  on.point = point_words().find(name).value_or(on.point);
+  check_known(name, failpoint_names().words(), "failpoint", fields.origin("point"), errors);
+  on.point = failpoint_names().find(name).value_or(on.point);
   if (on.point == Failpoint::protocol_step &&
       scenario.lock.algorithm != LockSpec::Algorithm::protocol) {
     fields.error("point", "failpoint \"protocol_step\" requires a lock with a \"protocol\"");
@@ -47,14 +46,14 @@ std::string_view ordinal_suffix(std::uint64_t n) {
 
 Trigger read_trigger(Fields& fault, const Scenario& scenario) {
   Trigger trigger;
-  fault.read("at", trigger.at, Least::zero);
+  fault.read("at", trigger.at, LowerBound::zero);
   if (trigger.at && *trigger.at >= scenario.until) {
     fault.error("at",
                 fmt::format("\"at\" ({}) must be before the run ends ({}); increase \"until\"",
-                            short_form(*trigger.at), short_form(scenario.until)));
+                            duration_literal(*trigger.at), duration_literal(scenario.until)));
   }
-  fault.read("after", trigger.after, Least::zero);
-  fault.read("within", trigger.within, Least::above_zero);
+  fault.read("after", trigger.after, LowerBound::zero);
+  fault.read("within", trigger.within, LowerBound::above_zero);
   if (fault.has("on")) trigger.on = read_on(*fault.find("on"), scenario, fault.errors());
   if (fault.has("probability")) {
     double probability = 0;
@@ -81,14 +80,15 @@ std::string describe_trigger(const Trigger& when, std::string_view subject) {
   const Duration at = when.at.value_or(Duration::zero());
   if (when.probability_ppm) {
     return fmt::format("in {:.4g} % of the runs, between {} and {}", *when.probability_ppm / 1e4,
-                       plain_words(at), plain_words(at + when.within));
+                       display_duration(at), display_duration(at + when.within));
   }
-  if (!when.on) return "at " + plain_words(at);
+  if (!when.on) return "at " + display_duration(at);
   const auto& [client, point, nth] = *when.on;
-  return fmt::format("{} {} hits {}{}",
-                     when.after > Duration::zero() ? plain_words(when.after) + " after" : "when",
-                     client == subject ? "it" : client, point_words().word(point),
-                     nth > 1 ? fmt::format(" ({}{} time)", nth, ordinal_suffix(nth)) : "");
+  return fmt::format(
+      "{} {} hits {}{}",
+      when.after > Duration::zero() ? display_duration(when.after) + " after" : "when",
+      client == subject ? "it" : client, failpoint_names().word(point),
+      nth > 1 ? fmt::format(" ({}{} time)", nth, ordinal_suffix(nth)) : "");
 }
 
 }  // namespace holdfast::scenario

@@ -1,10 +1,12 @@
-// The catalogue's table of faults names what there is, and every fault that a file names.
+// Tests that all references to and from scenarios/catalogue/README.md resolve.
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <filesystem>
 #include <fstream>
 #include <iterator>
 #include <map>
+#include <nlohmann/json.hpp>
 #include <regex>
 #include <set>
 #include <string>
@@ -24,10 +26,11 @@ std::string text_of(const fs::path& file) {
   return {std::istreambuf_iterator<char>(in), {}};
 }
 
-// By their names, without `extension`.
+// Returns the contents of the matching files under `folder`, keyed by file stem.
 std::map<std::string, std::string> texts_in(const std::string& folder, const char* extension) {
   std::map<std::string, std::string> texts;
-  for (const auto& entry : fs::directory_iterator(fs::path(HOLDFAST_SOURCE_DIR) / folder)) {
+  for (const auto& entry :
+       fs::recursive_directory_iterator(fs::path(HOLDFAST_SOURCE_DIR) / folder)) {
     if (entry.path().extension() != extension) continue;
     texts[entry.path().stem().string()] = text_of(entry.path());
   }
@@ -48,7 +51,7 @@ std::set<std::string> tests() {
   return names;
 }
 
-// The last column by the first.
+// Maps each claim's id to its "Covered by" cell.
 std::map<std::string, std::string> rows(const std::string& table) {
   const std::regex row(R"(\n\| (\S+) \| [^|]+ \| ([^|]+) \|(?=\n))");
   std::map<std::string, std::string> found;
@@ -58,13 +61,14 @@ std::map<std::string, std::string> rows(const std::string& table) {
   return found;
 }
 
+std::string readme() { return text_of(HOLDFAST_SOURCE_DIR "/scenarios/catalogue/README.md"); }
+
 const std::map<std::string, std::string>& table() {
-  static const auto all =
-      rows(text_of(fs::path(HOLDFAST_SOURCE_DIR) / "scenarios/catalogue/README.md"));
+  static const auto all = rows(readme().substr(readme().rfind("|---|")));
   return all;
 }
 
-TEST(FaultTable, NamesScenariosTestsAndMutantsThatThereAre) {
+TEST(FaultTable, RefersToExistingScenariosTestsAndMutants) {
   const auto scenarios = texts_in("scenarios/catalogue", ".json");
   const auto mutants = texts_in("tests/system/mutants", ".mutant");
   const std::set<std::string> all_tests = tests();
@@ -74,7 +78,8 @@ TEST(FaultTable, NamesScenariosTestsAndMutantsThatThereAre) {
     EXPECT_TRUE(std::regex_match(id, kId)) << id;
     Matches it(seen.begin(), seen.end(), name);
     const Matches end;
-    EXPECT_NE(it == end, !seen.starts_with("not here: ")) << id << " is seen nowhere: " << seen;
+    EXPECT_NE(it == end, !seen.starts_with("not covered: "))
+        << id << " has neither coverage nor a reason: " << seen;
     for (; it != end; ++it) {
       const std::string what = it->str(2);
       if (it->str(1) == "mutant ") {
@@ -90,13 +95,38 @@ TEST(FaultTable, NamesScenariosTestsAndMutantsThatThereAre) {
   }
 }
 
-TEST(FaultTable, HasEveryFaultThatAScenarioAProtocolOrAMutantNames) {
+TEST(FaultTable, ContainsEveryCitedId) {
   for (const auto& files :
        {texts_in("scenarios/catalogue", ".json"), texts_in("scenarios/protocols", ".json"),
         texts_in("tests/system/mutants", ".mutant")}) {
     for (const auto& [name, text] : files) {
       for (Matches it(text.begin(), text.end(), kId), end; it != end; ++it) {
         EXPECT_TRUE(table().contains(it->str())) << name << " names " << it->str();
+      }
+    }
+  }
+}
+
+// Returns true if `source` is a claim, a bibliography entry, a conformance case or a file.
+bool resolves(const std::string& source) {
+  if (source.starts_with("conformance ")) {
+    static const auto cases = texts_in("tests/conformance", ".cc");
+    const std::string id = '"' + source.substr(source.find(' ') + 1) + '"';
+    return std::any_of(cases.begin(), cases.end(),
+                       [&](const auto& file) { return file.second.find(id) != std::string::npos; });
+  }
+  return table().contains(source) || readme().find("- **" + source + "**") != std::string::npos ||
+         fs::is_regular_file(fs::path(HOLDFAST_SOURCE_DIR) / source);
+}
+
+TEST(FaultTable, EverySourceResolves) {
+  EXPECT_FALSE(resolves("A9"));
+  EXPECT_FALSE(resolves("conformance Z999"));
+  for (const char* folder : {"scenarios/catalogue", "scenarios/protocols"}) {
+    for (const auto& [name, text] : texts_in(folder, ".json")) {
+      const auto file = nlohmann::json::parse(text, nullptr, true, /*ignore_comments=*/true);
+      for (const auto& source : file.at("source")) {
+        EXPECT_TRUE(resolves(source.get<std::string>())) << name << " cites " << source;
       }
     }
   }

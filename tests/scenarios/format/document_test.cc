@@ -1,4 +1,3 @@
-// Positions, comments, duplicates and syntax errors of the document.
 #include "scenarios/format/document.h"
 
 #include "tests/scenarios/format/format_testing.h"
@@ -25,7 +24,7 @@ std::string place(const Origin& origin) {
   return std::to_string(origin.line) + ":" + std::to_string(origin.column);
 }
 
-TEST(Document, EveryKeyAndValueKnowsItsPlace) {
+TEST(Document, RecordsPositionsOfKeysAndValues) {
   const Value root = document("{ \"a\": 12,\n  \"b\": [ true, \"x\" ],\n\n\"c\":{\"d\":-1.5e3}}");
   EXPECT_EQ(place(root.origin), "1:1");
   EXPECT_EQ(place(root.members[0].origin), "1:3");
@@ -38,7 +37,7 @@ TEST(Document, EveryKeyAndValueKnowsItsPlace) {
   EXPECT_EQ(root.find("c")->find("d")->real, -1500);
 }
 
-TEST(Document, CommentsAndEscapesDoNotShiftPlaces) {
+TEST(Document, CommentsAndEscapesDoNotShiftPositions) {
   const Value root =
       document("// {\"no\": 1}\n{ /* \"x\" */ \"a\\\"b\": \"//\\n\", // , ]\n  \"c\": 3 }");
   EXPECT_EQ(place(root.members[0].origin), "2:13");
@@ -52,48 +51,51 @@ TEST(Document, ColumnsCountCharactersNotBytes) {
   EXPECT_EQ(place(root.members[1].origin), "1:12");
 }
 
-TEST(Document, ADuplicateKeyIsAnErrorAtItsSecondPlace) {
+TEST(Document, ReportsSecondOccurrenceOfDuplicateKey) {
   EXPECT_EQ(document_errors("{ \"ttl\": 1,\n  \"ttl\": 2 }"),
             Texts{"d:2:3: duplicate key \"ttl\"; first given at line 1, column 3"});
   EXPECT_EQ(document_errors("{ \"a\": { \"x\": 1 }, \"b\": { \"x\": 1 } }"), Texts{});
 }
 
-TEST(Document, ASyntaxErrorStandsAtTheOffendingToken) {
+TEST(Document, ReportsSyntaxErrorAtOffendingToken) {
   const Texts trailing = document_errors("{ \"a\": 1,\n  }");
   ASSERT_EQ(trailing.size(), 1U);
-  EXPECT_THAT(trailing[0], testing::StartsWith("d:2:3: not JSON: syntax error"));
+  EXPECT_THAT(trailing[0], testing::StartsWith("d:2:3: invalid JSON: syntax error"));
   EXPECT_THAT(trailing[0], testing::HasSubstr("unexpected '}'"));
   const Texts word = document_errors("{ \"a\": yes }");
   ASSERT_EQ(word.size(), 1U);
-  EXPECT_THAT(word[0], testing::StartsWith("d:1:8: not JSON: "));
+  EXPECT_THAT(word[0], testing::StartsWith("d:1:8: invalid JSON: "));
   const Texts open = document_errors("{ \"a\": [1, 2");
   ASSERT_EQ(open.size(), 1U);
-  EXPECT_THAT(open[0], testing::StartsWith("d:1:13: not JSON: "));
+  EXPECT_THAT(open[0], testing::StartsWith("d:1:13: invalid JSON: "));
   EXPECT_EQ(document_errors("").size(), 1U);
 }
 
-TEST(Document, ASyntaxErrorSaysWhatPeopleUsuallyDidWrong) {
-  const auto said = [](std::string_view text) {
+TEST(Document, HintsAtCommonSyntaxErrors) {
+  const auto first_error = [](std::string_view text) {
     const Texts errors = document_errors(text);
     return errors.empty() ? std::string() : errors.front();
   };
-  EXPECT_THAT(said("{ \"a\": 1 \"b\": 2 }"), testing::EndsWith("is a comma missing before it?"));
-  EXPECT_THAT(said("[ 1 2 ]"), testing::EndsWith("is a comma missing before it?"));
-  EXPECT_THAT(said("{ \"a\": 1, }"), testing::EndsWith("is there a comma too many before it?"));
-  EXPECT_THAT(said("[ 1, ]"), testing::EndsWith("is there a comma too many before it?"));
-  EXPECT_THAT(said("{ \"a\": \"1,\n }"),
+  EXPECT_THAT(first_error("{ \"a\": 1 \"b\": 2 }"),
+              testing::EndsWith("is a comma missing before it?"));
+  EXPECT_THAT(first_error("[ 1 2 ]"), testing::EndsWith("is a comma missing before it?"));
+  EXPECT_THAT(first_error("{ \"a\": 1, }"),
+              testing::EndsWith("is there a trailing comma before it?"));
+  EXPECT_THAT(first_error("[ 1, ]"), testing::EndsWith("is there a trailing comma before it?"));
+  EXPECT_THAT(first_error("{ \"a\": \"1,\n }"),
               testing::EndsWith("is a quotation mark missing on this line?"));
 }
 
 TEST(Document, NumbersAndNestingOutOfRangeAreErrors) {
   EXPECT_EQ(document_errors("[ 9223372036854775807 ]"), Texts{});
-  EXPECT_EQ(document_errors("[ 9223372036854775808 ]"), Texts{"d:1:3: this number is too large"});
+  EXPECT_EQ(document_errors("[ 9223372036854775808 ]"),
+            Texts{"d:1:3: number does not fit in a signed 64-bit integer"});
   EXPECT_EQ(document_errors(std::string(32, '[') + std::string(32, ']')), Texts{});
   EXPECT_EQ(document_errors(std::string(33, '[') + std::string(33, ']')),
             Texts{"d:1:33: nested deeper than 32 levels"});
 }
 
-TEST(Document, IsWrittenBackAsJson) {
+TEST(Document, RoundTripsThroughJson) {
   const std::string text = "{\"a\":[1,-2,1.5,true,null],\"b\":{\"c\":\"x\\\"y\"}}";
   EXPECT_EQ(to_json(document(text)), text);
 }

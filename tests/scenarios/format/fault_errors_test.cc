@@ -44,7 +44,7 @@ TEST(FaultTriggers, AreOneOfThree) {
   EXPECT_EQ(with_fault(R"({ "pause": "A", "at": "1s", "after": "1s" })"),
             Texts{"\"after\" counts from \"on\", which is not there; use \"at\""});
   EXPECT_EQ(with_fault(R"({ "pause": "A", "at": "1s", "within": "1s" })"),
-            Texts{"\"within\" has no meaning without \"probability\""});
+            Texts{"\"within\" requires \"probability\""});
   EXPECT_EQ(with_fault(R"({ "pause": "A", "probability": 0.5 })"),
             Texts{"\"probability\" needs \"within\", the time in which the fault may strike"});
   EXPECT_EQ(with_fault(R"({ "pause": "A", "probability": 2, "within": "1s" })"),
@@ -72,14 +72,13 @@ TEST(FaultTriggers, OnPointsThatAreNeverPassedAreRefused) {
   EXPECT_EQ(with_fault(R"({ "pause": "A", "on": { "client": "A", "point": "before_wirte" } })"),
             Texts{"no point is named \"before_wirte\"; did you mean \"before_write\"?"});
   EXPECT_EQ(with_fault(R"({ "pause": "A", "on": { "client": "n1", "point": "acquired" } })"),
-            Texts{"no client is named \"n1\"; known are: A, B"});
+            Texts{"no client is named \"n1\"; expected one of: A, B"});
 }
 
 TEST(Faults, TakeOnlyWhatTheyUnderstand) {
-  EXPECT_EQ(
-      with_fault(R"({ "crash": "A", "at": "1s", "for": "2s" })"),
-      Texts{"unknown key \"for\" in a crash fault; known are: crash, power_loss, restart_after, "
-            "persistence, at, on, after, sometimes, within"});
+  EXPECT_EQ(with_fault(R"({ "crash": "A", "at": "1s", "for": "2s" })"),
+            Texts{"unknown key \"for\" in a crash fault; expected one of: crash, power_loss, "
+                  "restart_after, persistence, at, on, after, sometimes, within"});
   EXPECT_EQ(with_fault(R"({ "crash": "A", "at": "1s", "power_loss": true })"),
             Texts{"\"power_loss\" is for the crash of a server"});
   EXPECT_EQ(with_fault(R"({ "crash": "n1", "at": "1s", "persistence": "none" })"),
@@ -97,7 +96,7 @@ TEST(Faults, TakeOnlyWhatTheyUnderstand) {
             Texts{"\"old_master_returns_after\" contradicts \"probability\"; give the restart as a "
                   "fault of its own"});
   EXPECT_EQ(with_fault(R"({ "restart": "A", "at": "1s" })"),
-            Texts{"no server is named \"A\"; known are: n1, n1r, n2, guarded"});
+            Texts{"no server is named \"A\"; expected one of: n1, n1r, n2, guarded"});
 }
 
 TEST(Faults, StrikeTheGuardedResourcesServer) {
@@ -124,12 +123,12 @@ TEST(Faults, StrikeTheGuardedResourcesServer) {
                  {"/requires", "[]"}}),
       Texts{"set /faults/0:1:1: \"stock\" is \"checked_by\" what it holds, which would be lost"});
   EXPECT_EQ(with_fault(R"({ "flush": "guarded", "at": "1s" })"),
-            Texts{"no server is named \"guarded\"; known are: n1, n1r, n2"});
+            Texts{"no server is named \"guarded\"; expected one of: n1, n1r, n2"});
   EXPECT_EQ(errors_of(changed("\"guarded\": { \"stock\": { \"fencing\": false } },", ""),
                       {{"/clients/A/1", R"({ "work": "1s" })"},
                        {"/faults/0", R"({ "pause": "guarded", "at": "1s" })"}}),
-            Texts{"set /faults/0:1:1: no client or server is named \"guarded\"; known are: A, B, "
-                  "n1, n1r, n2"});
+            Texts{"set /faults/0:1:1: no client or server is named \"guarded\"; expected one of: "
+                  "A, B, n1, n1r, n2"});
 }
 
 TEST(Faults, OfClocksChangeOneThing) {
@@ -164,10 +163,9 @@ TEST(Faults, AClockThatIsSlewedRunsWrongUntilItIsCorrected) {
 }
 
 TEST(Faults, OnLinksNameTwoEndsThatAreLinked) {
-  EXPECT_EQ(
-      with_fault(R"({ "partition": "A", "at": "1s" })"),
-      Texts{"\"partition\" must name the two ends of a link, as in [\"A\", \"n1\"], not the text "
-            "\"A\""});
+  EXPECT_EQ(with_fault(R"({ "partition": "A", "at": "1s" })"),
+            Texts{"\"partition\" must name the two ends of a link, as in [\"A\", \"n1\"], not the "
+                  "string \"A\""});
   EXPECT_EQ(with_fault(R"({ "partition": ["A"], "at": "1s" })"),
             Texts{"\"partition\" must name the two ends of a link, as in [\"A\", \"n1\"]"});
   EXPECT_EQ(with_fault(R"({ "partition": ["A", "B"], "at": "1s" })"),

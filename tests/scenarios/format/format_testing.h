@@ -1,4 +1,4 @@
-// Helpers of the format's tests.
+// Helpers for the parser tests.
 #pragma once
 
 #include <gmock/gmock.h>
@@ -14,7 +14,7 @@
 
 namespace holdfast::scenario {
 
-// A small file without mistakes, one section a line, so that errors have short positions.
+// Returns a small valid scenario. Tests depend on its line and column numbers.
 inline std::string good_file() {
   return R"({ "holdfast": 1, "name": "small", "description": "nothing",
 "servers": { "n1": {}, "n1r": { "replica_of": "n1" }, "n2": {} },
@@ -28,7 +28,7 @@ inline std::string good_file() {
 "expect": { "mutual-exclusion": "violated" } })";
 }
 
-// The file with the one occurrence of `from` replaced.
+// Returns good_file() with the only occurrence of `from` replaced by `to`.
 inline std::string changed(std::string_view from, std::string_view to) {
   std::string text = good_file();
   const auto at = text.find(from);
@@ -37,7 +37,7 @@ inline std::string changed(std::string_view from, std::string_view to) {
   return text.replace(at, from.size(), to);
 }
 
-// The errors of reading `text` as "f.json", each "line:column: message".
+// Parses `text` and returns its errors as "line:column: message".
 inline std::vector<std::string> errors_of(const std::string& text,
                                           const std::map<std::string, std::string>& set = {}) {
   const ParseResult result = parse_text(text, "f.json", set);
@@ -52,7 +52,7 @@ inline std::vector<std::string> errors_of(const std::string& text,
   return texts;
 }
 
-// The scenario; a failure of the test when it has errors.
+// Parses `text` and fails the test if it is invalid.
 inline Scenario scenario_of(const std::string& text,
                             const std::map<std::string, std::string>& set = {}) {
   ParseResult result = parse_text(text, "f.json", set);

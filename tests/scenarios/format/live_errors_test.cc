@@ -1,4 +1,4 @@
-// Scaling, and what cannot be run on real servers.
+// Tests scaling and the restrictions on live runs.
 #include "scenarios/format/scale.h"
 #include "tests/scenarios/format/format_testing.h"
 
@@ -12,50 +12,50 @@ std::map<std::string, std::string> live(std::map<std::string, std::string> set =
   return set;
 }
 
-TEST(LiveRuns, NeedAnExplicitNodeDeadline) {
+TEST(LiveRuns, RequireRequestTimeout) {
   EXPECT_EQ(errors_of(good_file(), live()), Texts{});
-  EXPECT_EQ(errors_of(good_file(), {{"/worlds", R"(["live"])"}}),
-            Texts{"4:9: a live run needs an explicit \"request_timeout\""});
+  EXPECT_EQ(
+      errors_of(good_file(), {{"/worlds", R"(["live"])"}}),
+      Texts{
+          "4:9: a live run needs an explicit \"request_timeout\" in \"lock\", such as \"250ms\""});
 }
 
 TEST(LiveRuns, RefuseScalesThatAreTooSmall) {
   EXPECT_EQ(errors_of(good_file(), live({{"/live_scale", "0.1"}})), Texts{});
-  EXPECT_EQ(
-      errors_of(good_file(), live({{"/live_scale", "0.09"}})),
-      Texts{"set /live_scale:1:1: at scale 0.09 the lease of 10s becomes 900ms, which is shorter "
-            "than 1s"});
-  EXPECT_EQ(
-      errors_of(good_file(), live({{"/live_scale", "0.2"}, {"/faults/0/for", R"("400ms")"}})),
-      Texts{"set /live_scale:1:1: at scale 0.2 the window of 400ms becomes 80ms, which is shorter "
-            "than 100ms"});
+  EXPECT_EQ(errors_of(good_file(), live({{"/live_scale", "0.09"}})),
+            Texts{"set /live_scale:1:1: at scale 0.09 the lease of 10s becomes 900ms, below the "
+                  "minimum of 1s; use a larger scale"});
+  EXPECT_EQ(errors_of(good_file(), live({{"/live_scale", "0.2"}, {"/faults/0/for", R"("400ms")"}})),
+            Texts{"set /live_scale:1:1: at scale 0.2 the duration of 400ms becomes 80ms, below the "
+                  "minimum of 100ms; use a larger scale"});
 }
 
-TEST(LiveRuns, RefuseWhatCanOnlyBeSimulated) {
+TEST(LiveRuns, RejectSimulationOnlyFaults) {
   EXPECT_EQ(
       errors_of(good_file(),
                 live({{"/faults/0",
                        R"({ "pause": "A", "thread": "watchdog", "at": "1s", "for": "2s" })"}})),
-      Texts{"set /faults/0:1:1: the pause of one lane alone can only be simulated; take \"live\" "
-            "out of \"worlds\""});
+      Texts{"set /faults/0:1:1: the pause of one lane alone can only be simulated; remove \"live\" "
+            "from \"worlds\""});
   EXPECT_EQ(errors_of(good_file(),
                       live({{"/faults/0", R"({ "slow_fsync": "n1", "by": "1s", "at": "1s" })"},
                             {"/requires", "[]"}})),
-            Texts{"set /faults/0:1:1: a slow fsync can only be simulated; take \"live\" out of "
+            Texts{"set /faults/0:1:1: a slow fsync can only be simulated; remove \"live\" from "
                   "\"worlds\""});
   EXPECT_EQ(errors_of(good_file(),
                       live({{"/faults/0", R"({ "error": "n1", "text": "OOM x", "at": "1s" })"},
                             {"/requires", "[]"}})),
-            Texts{"set /faults/0:1:1: an error answer can only be simulated; take \"live\" out of "
+            Texts{"set /faults/0:1:1: an error answer can only be simulated; remove \"live\" from "
                   "\"worlds\""});
   const std::string step = R"({ "clock": "A", "step": "5s", "at": "1s" })";
   EXPECT_EQ(errors_of(good_file(), live({{"/faults/0", step}, {"/requires", "[]"}})),
             Texts{"set /faults/0:1:1: a client's clock can be bent in mid-run only when simulated; "
-                  "take \"live\" out of \"worlds\""});
+                  "remove \"live\" from \"worlds\""});
   const std::string of_server = R"({ "clock": "n1", "step": "5s", "at": "1s" })";
   EXPECT_EQ(errors_of(good_file(), live({{"/faults/0", of_server}, {"/requires", "[]"}})), Texts{});
 }
 
-TEST(LiveRuns, HaveSentinels) {
+TEST(LiveRuns, SupportSentinelsWithinLimits) {
   const std::map<std::string, std::string> no_facts{{"/requires", "[]"}};
   const auto watched = [&](const std::string& sentinels, const std::string& fault) {
     auto set = live(no_facts);
@@ -69,28 +69,28 @@ TEST(LiveRuns, HaveSentinels) {
   const std::string by_hand = R"({ "promote": "n1r", "at": "1s" })";
   EXPECT_EQ(errors_of(good_file(), watched("3", by_hand)),
             Texts{"set /faults/0:1:1: beside sentinels, a promotion by hand can only be simulated; "
-                  "take \"live\" out of \"worlds\""});
+                  "remove \"live\" from \"worlds\""});
   EXPECT_EQ(errors_of(good_file(), watched("30", step)),
-            Texts{"2:14: a live run has at most 24 servers and sentinels, not 33"});
+            Texts{"2:14: a live run supports at most 24 servers and sentinels, not 33"});
 }
 
-TEST(LiveRuns, AScaleIsRefusedWhereItIsTooSmall) {
+TEST(LiveRuns, ScaleErrorPointsAtOffendingDuration) {
   const Scenario scenario = scenario_of(good_file(), live());
   const auto line = [&](double scale) {
-    const auto refused = refuse_scale(scenario, scale);
+    const auto refused = validate_scale(scenario, scale);
     return refused ? refused->origin.line : 0;
   };
   EXPECT_EQ(line(0.1), 0);
-  EXPECT_EQ(line(0.09), 4) << "the lock, for its lease";
+  EXPECT_EQ(line(0.09), 4) << "the error should point at the lock";
   const Scenario brief = scenario_of(changed("\"for\": \"15s\"", "\"for\": \"400ms\""), live());
-  const auto refused = refuse_scale(brief, 0.2);
+  const auto refused = validate_scale(brief, 0.2);
   ASSERT_TRUE(refused.has_value());
   EXPECT_EQ(refused->text(),
-            "f.json:8:13: at scale 0.2 the window of 400ms becomes 80ms, which is shorter than "
-            "100ms");
+            "f.json:8:13: at scale 0.2 the duration of 400ms becomes 80ms, below the minimum of "
+            "100ms; use a larger scale");
 }
 
-TEST(Scaling, ShrinksTheStoryAndNotTheMachine) {
+TEST(Scaling, KeepsMachineDependentDurations) {
   const Scenario scenario = scenario_of(
       good_file(), live({{"/faults/-", R"({ "crash": "n1", "after": "10ms", "restart_after": "2s",
                                             "on": { "client": "A", "point": "acquired" } })"}}));
@@ -101,8 +101,8 @@ TEST(Scaling, ShrinksTheStoryAndNotTheMachine) {
   EXPECT_EQ(shrunk.clients[1].steps[1].wait, 12s);
   EXPECT_EQ(shrunk.faults[0].duration, 3s);
   EXPECT_EQ(shrunk.faults[0].when.at, 200ms);
-  EXPECT_EQ(shrunk.faults[1].when.after, 10ms) << "\"soon\" stays soon";
-  EXPECT_EQ(shrunk.faults[1].restart_after, 400ms);
+  EXPECT_EQ(shrunk.faults[1].when.after, 10ms) << "short delays are not scaled";
+  EXPECT_EQ(shrunk.faults[1].restart_after(), 400ms);
   EXPECT_EQ(shrunk.until, 24s);
   Scenario watched = scenario;
   watched.servers[0].monitor = {

@@ -1,4 +1,4 @@
-// Options of the lock that contradict each other, and protocols.
+// Tests the validation of lock options and protocols.
 #include "tests/scenarios/format/format_testing.h"
 
 namespace holdfast::scenario {
@@ -21,22 +21,21 @@ std::string protocol_lock(const std::string& options, const std::string& protoco
   return R"({ "nodes": ["n1"], "protocol": )" + protocol + options + " }";
 }
 
-TEST(LockOptions, OfTheSampleAreGood) {
+TEST(LockOptions, AcceptsEachAlgorithm) {
   EXPECT_EQ(with_lock(R"({ "algorithm": "single", "nodes": ["n1"], "ttl": "10s" })"), Texts{});
   EXPECT_EQ(with_lock(R"({ "algorithm": "redlock", "nodes": ["n1", "n2"], "ttl": "10s" })"),
             Texts{});
   EXPECT_EQ(with_lock(protocol_lock("")), Texts{});
 }
 
-TEST(LockOptions, WaitIsATimeAndNoNumberOfReplicas) {
+TEST(LockOptions, IntegerWaitSuggestsReplicas) {
   EXPECT_EQ(with_lock(R"({ "nodes": ["n1"], "wait": "1s" })"), Texts{});
-  EXPECT_EQ(
-      with_lock(R"({ "nodes": ["n1"], "wait": 1 })"),
-      at_lock("\"wait\" is for how long an acquire tries, as in \"10s\"; how many replicas must "
-              "confirm (WAIT) is \"replicas\""));
+  EXPECT_EQ(with_lock(R"({ "nodes": ["n1"], "wait": 1 })"),
+            at_lock("\"wait\" must be a duration such as \"10s\"; to WAIT for a number of "
+                    "replicas, use \"replicas\""));
 }
 
-TEST(LockOptions, WithoutAMasterTheServersAreWrongAndNotTheLock) {
+TEST(LockOptions, InvalidServersCauseNoSecondError) {
   EXPECT_EQ(errors_of(good_file(), {{"/servers", R"({ "n1": { "replica_of": "n1" } })"},
                                     {"/lock", R"({ "ttl": "10s" })"},
                                     {"/faults", "[]"},
@@ -44,16 +43,16 @@ TEST(LockOptions, WithoutAMasterTheServersAreWrongAndNotTheLock) {
             (Texts{"set /servers:1:1: \"n1\" cannot be a replica of itself"}));
 }
 
-TEST(LockOptions, WhatTheLockCoreRefusesIsShownAtTheOption) {
+TEST(LockOptions, LibraryErrorPointsAtOption) {
   EXPECT_EQ(errors_of(changed(R"("watchdog": true)", R"("repair": true)")),
             (Texts{"4:75: repair needs several nodes: a single instance that lost the key has lost "
                    "the lock"}));
 }
 
-TEST(LockOptions, RedlockOverOneNodeIsNone) {
+TEST(LockOptions, RejectsRedlockWithOneNode) {
   EXPECT_EQ(with_lock(R"({ "algorithm": "redlock", "nodes": ["n1"], "ttl": "10s" })"),
-            at_lock("algorithm \"redlock\" over one node has no quorum; name three or five "
-                    "independent servers, or take algorithm \"single\""));
+            at_lock("algorithm \"redlock\" needs more than one node; list three or five "
+                    "independent servers, or use algorithm \"single\""));
 }
 
 TEST(LockOptions, RepairNeedsSeveralNodes) {
@@ -64,89 +63,91 @@ TEST(LockOptions, RepairNeedsSeveralNodes) {
   EXPECT_EQ(with_lock(R"({ "algorithm": "redlock", "nodes": ["n1", "n2"], "repair": true })"),
             Texts{});
   EXPECT_EQ(with_lock(protocol_lock(R"(, "repair": true)")),
-            at_lock("\"repair\" has no meaning for a lock given as a protocol"));
+            at_lock("\"repair\" is not supported with \"protocol\"; remove one of them"));
 }
 
-TEST(LockOptions, TakeOneNodeWithoutAQuorum) {
+TEST(LockOptions, RequiresOneNodeWithoutQuorum) {
   EXPECT_EQ(with_lock(R"({ "nodes": ["n1", "n2"] })"),
-            at_lock("algorithm \"single\" takes one node, and \"nodes\" has 2"));
-  EXPECT_EQ(
-      with_lock("{}"),
-      at_lock("algorithm \"single\" takes one node, and \"nodes\" is by default all masters: 2"));
-  EXPECT_EQ(with_lock(R"({ "nodes": [] })"), at_lock("the lock has no node"));
+            at_lock("algorithm \"single\" needs exactly one node, but \"nodes\" has 2"));
+  EXPECT_EQ(with_lock("{}"), at_lock("algorithm \"single\" needs exactly one node, but \"nodes\" "
+                                     "defaults to all masters and has 2"));
+  EXPECT_EQ(with_lock(R"({ "nodes": [] })"),
+            at_lock("the lock has no nodes; list at least one master in \"nodes\""));
   EXPECT_EQ(with_lock(R"({ "nodes": ["n1", "n2"], "protocol": )" + kInline + "}"),
-            at_lock("a protocol without \"quorum\" takes one node, and \"nodes\" has 2"));
+            at_lock("a protocol without \"quorum\" needs exactly one node, but \"nodes\" has 2"));
 }
 
-TEST(LockOptions, TakeMastersEachOnce) {
+TEST(LockOptions, NodesMustBeDistinctMasters) {
   EXPECT_EQ(with_lock(R"({ "nodes": ["n1r"] })"),
-            at_lock("\"n1r\" is a replica; clients lock at masters"));
+            at_lock("\"n1r\" is a replica; \"nodes\" must list masters"));
   EXPECT_EQ(with_lock(R"({ "algorithm": "redlock", "nodes": ["n1", "n2", "n1"] })"),
-            at_lock("\"n1\" is already among the nodes: it would vote twice"));
+            at_lock("\"n1\" appears twice in \"nodes\"; remove the duplicate"));
 }
 
-TEST(LockOptions, WaitForReplicasThatExistOnOneInstanceOnly) {
+TEST(LockOptions, ReplicasMustFitTopology) {
   EXPECT_EQ(with_lock(R"({ "nodes": ["n1"], "replicas": 1 })"), Texts{});
   EXPECT_EQ(with_lock(R"({ "nodes": ["n1"], "replicas": 2 })"),
-            at_lock("\"replicas\" waits for 2, and \"n1\" has 1"));
-  EXPECT_EQ(with_lock(R"({ "algorithm": "redlock", "nodes": ["n1", "n2"], "replicas": 1 })"),
-            at_lock("\"replicas\" contradicts algorithm \"redlock\": its nodes are independent"));
+            at_lock("\"replicas\" is 2, but \"n1\" has only 1; lower it or add replicas"));
+  EXPECT_EQ(
+      with_lock(R"({ "algorithm": "redlock", "nodes": ["n1", "n2"], "replicas": 1 })"),
+      at_lock(
+          "\"replicas\" is not supported by algorithm \"redlock\"; remove it or use \"single\""));
   EXPECT_EQ(with_lock(R"({ "nodes": ["n1"], "confirm_renewals": true })"),
-            at_lock("\"confirm_renewals\" has no meaning without \"replicas\""));
+            at_lock("\"confirm_renewals\" requires \"replicas\""));
 }
 
-TEST(LockOptions, FenceOneInstanceOrAQuorum) {
+TEST(LockOptions, AllowsFencingWithBothAlgorithms) {
   EXPECT_EQ(with_lock(R"({ "nodes": ["n1"], "fencing": true })"), Texts{});
   EXPECT_EQ(with_lock(R"({ "algorithm": "redlock", "nodes": ["n1", "n2"], "fencing": true })"),
             Texts{});
 }
 
-TEST(LockOptions, GiveTheTokensThatAResourceCompares) {
-  EXPECT_EQ(
-      errors_of(changed("\"fencing\": false", "\"fencing\": true")),
-      Texts{"3:14: \"stock\" compares fencing tokens, and the lock gives none; set \"fencing\": "
-            "true in \"lock\""});
+TEST(LockOptions, FencedResourceRequiresFencedLock) {
+  EXPECT_EQ(errors_of(changed("\"fencing\": false", "\"fencing\": true")),
+            Texts{"3:14: \"stock\" checks fencing tokens, but the lock does not issue them; set "
+                  "\"fencing\": true in \"lock\""});
   EXPECT_EQ(errors_of(changed("\"fencing\": false", "\"fencing\": \"reads\"")),
-            Texts{"3:36: \"fencing\" must be true, false or \"writes\", not the text \"reads\""});
+            Texts{"3:36: \"fencing\" must be true, false or \"writes\", not the string \"reads\""});
 }
 
-TEST(LockOptions, OfTheWatchdogNeedAWatchdog) {
+TEST(LockOptions, MaxHoldRequiresWatchdogAndCoversMinHold) {
   EXPECT_EQ(with_lock(R"({ "nodes": ["n1"], "max_hold": "60s" })"), Texts{});
   EXPECT_EQ(with_lock(R"({ "nodes": ["n1"], "watchdog": false, "max_hold": "60s" })"),
-            at_lock("\"max_hold\" has no meaning with \"watchdog\": false"));
+            at_lock("\"max_hold\" requires \"watchdog\": true"));
   EXPECT_EQ(with_lock(R"({ "nodes": ["n1"], "max_hold": "1s", "min_hold": "2s" })"),
-            at_lock("\"min_hold\" 2s contradicts \"max_hold\" 1s"));
+            at_lock("\"min_hold\" (2s) must not exceed \"max_hold\" (1s)"));
 }
 
-TEST(LockOptions, HaveATtlFromTenMillisecondsToAYear) {
+TEST(LockOptions, RejectsTtlBelowMinimum) {
   EXPECT_EQ(with_lock(R"({ "nodes": ["n1"], "ttl": "9ms" })"),
-            at_lock("\"ttl\" must be from 10ms to 365 days, and is 9ms"));
+            at_lock("\"ttl\" must be from 10ms to 365 days, not 9ms"));
 }
 
-TEST(LockOptions, OfOneAcquireMayBeAShorterTtl) {
+TEST(LockOptions, StepMayShortenTtl) {
   const auto with = [](const std::string& ttl, const std::string& lock) {
     return errors_of(good_file(), {{"/clients/B/1/ttl", ttl}, {"/lock", lock}});
   };
   const std::string lock = R"({ "nodes": ["n1"], "ttl": "10s", "request_timeout": "1s" })";
   EXPECT_EQ(with(R"("2s")", lock), Texts{});
-  EXPECT_EQ(with(R"("11s")", lock), Texts{"set /clients/B/1/ttl:1:1: \"ttl\" 11s of a step is "
-                                          "longer than the lock's, 10s"});
+  EXPECT_EQ(with(R"("11s")", lock), Texts{"set /clients/B/1/ttl:1:1: the step's \"ttl\" (11s) must "
+                                          "not exceed the lock's \"ttl\" (10s)"});
   EXPECT_EQ(with(R"("1s")", lock),
             Texts{"set /clients/B/1/ttl:1:1: request_timeout must be above 0 "
-                  "and below the ttl"});
+                  "and below the ttl, not 1 s"});
   EXPECT_EQ(with(R"("2s")", protocol_lock("")),
-            Texts{"set /clients/B/1/ttl:1:1: \"ttl\" of a step has no meaning for a lock given as "
-                  "a protocol"});
+            Texts{"set /clients/B/1/ttl:1:1: a per-step \"ttl\" is not supported with "
+                  "\"protocol\"; remove one of them"});
 }
 
-TEST(LockOptions, AreEitherAnAlgorithmOrAProtocol) {
+TEST(LockOptions, AlgorithmAndProtocolMustAgree) {
   EXPECT_EQ(with_lock(protocol_lock(R"(, "algorithm": "single")")),
-            at_lock("\"algorithm\" contradicts \"protocol\"; give one of them"));
+            at_lock("\"algorithm\" conflicts with \"protocol\"; remove one of them"));
   EXPECT_EQ(with_lock(R"({ "nodes": ["n1"], "algorithm": "protocol" })"),
-            at_lock("\"algorithm\": \"protocol\" needs \"protocol\", which is not there"));
+            at_lock("\"algorithm\": \"protocol\" requires a \"protocol\" key with a protocol name "
+                    "or object"));
 }
 
-TEST(ProtocolLocks, RefuseWhatOnlyTheCoreHas) {
+TEST(ProtocolLocks, RejectLibraryOnlyOptions) {
   for (const std::string option :
        {"drift_ppm", "drift_fixed", "min_validity", "replicas", "confirm_renewals", "fencing",
         "max_hold", "min_hold", "durable_nodes", "longest_ttl", "reentrant", "unavailable_timeout",
@@ -156,20 +157,20 @@ TEST(ProtocolLocks, RefuseWhatOnlyTheCoreHas) {
                       option == "durable_nodes" || option == "reentrant";
     const std::string value = number ? "1" : word ? "false" : "\"1s\"";
     EXPECT_EQ(with_lock(protocol_lock(", \"" + option + "\": " + value)),
-              at_lock("\"" + option + "\" has no meaning for a lock given as a protocol"));
+              at_lock("\"" + option + "\" is not supported with \"protocol\"; remove one of them"));
   }
 }
 
-TEST(LockOptions, AreWokenInOneOfTwoWays) {
+TEST(LockOptions, WakeIsPollOrPublish) {
   EXPECT_EQ(with_lock(R"({ "nodes": ["n1"], "wake": "poll" })"), Texts{});
   EXPECT_EQ(with_lock(R"({ "nodes": ["n1"], "wake": "publish" })"), Texts{});
   EXPECT_EQ(with_lock(R"({ "nodes": ["n1"], "wake": "publsh" })"),
             at_lock("\"wake\" must be one of \"poll\", \"publish\", not \"publsh\""));
   EXPECT_EQ(with_lock(protocol_lock(R"(, "wake": "publish")")),
-            at_lock("\"wake\" has no meaning for a lock given as a protocol"));
+            at_lock("\"wake\" is not supported with \"protocol\"; remove one of them"));
 }
 
-TEST(LockOptions, SomeLeaveNoRoomForSeveralLocksAtOnce) {
+TEST(LockOptions, AcquireAllRejectsReentrantAndProtocolLocks) {
   const auto several = [](const std::string& lock) {
     Texts texts = errors_of(
         R"({ "holdfast": 1, "name": "n", "description": "s", "servers": { "n1": {} }, "lock": )" +
@@ -180,12 +181,13 @@ TEST(LockOptions, SomeLeaveNoRoomForSeveralLocksAtOnce) {
   };
   EXPECT_EQ(several(R"({ "nodes": ["n1"] })"), Texts{});
   EXPECT_EQ(several(R"({ "nodes": ["n1"], "reentrant": true })"),
-            Texts{"1:155: \"acquire_all\" contradicts \"reentrant\": one handle is one lock's"});
+            Texts{"1:155: \"acquire_all\" is not supported with \"reentrant\"; acquire the keys "
+                  "separately"});
   EXPECT_EQ(several(protocol_lock("")),
-            Texts{"3:88: \"acquire_all\" has no meaning for a lock given as a protocol"});
+            Texts{"3:88: \"acquire_all\" is not supported with \"protocol\"; remove one of them"});
 }
 
-TEST(ProtocolLocks, AreExtendedByTheirRenewal) {
+TEST(ProtocolLocks, ExtendRequiresRenewSteps) {
   const std::string extending = R"([ { "acquire": "k" }, { "extend": "k" }, { "release": "k" } ])";
   const auto with = [&](const std::string& protocol) {
     return errors_of(good_file(), {{"/lock", protocol_lock("", protocol)},
@@ -193,34 +195,37 @@ TEST(ProtocolLocks, AreExtendedByTheirRenewal) {
                                    {"/faults", "[]"},
                                    {"/requires", "[]"}});
   };
-  EXPECT_EQ(with(kInline), Texts{"set /clients:1:1: the protocol \"p\" has no \"renew\" to extend "
-                                 "the lock by"});
+  EXPECT_EQ(
+      with(kInline),
+      Texts{"set /clients:1:1: \"extend\" requires \"renew\" steps; add them to protocol \"p\""});
   EXPECT_EQ(with(kRenewing), Texts{});
 }
 
-TEST(ProtocolLocks, HaveAWatchdogWhenTheyRenew) {
+TEST(ProtocolLocks, WatchdogRequiresRenewSteps) {
   EXPECT_EQ(with_lock(protocol_lock(R"(, "watchdog": true)")),
-            at_lock("\"watchdog\": true contradicts protocol \"p\", which has no \"renew\""));
+            at_lock("\"watchdog\": true requires \"renew\" steps; add them to protocol \"p\""));
   EXPECT_EQ(with_lock(protocol_lock("", kRenewing)), Texts{});
   const Scenario scenario =
       scenario_of(good_file(), {{"/lock", protocol_lock("", kRenewing)}, {"/requires", "[]"}});
   EXPECT_TRUE(scenario.lock.options.watchdog);
 }
 
-TEST(ProtocolLocks, HaveOneLease) {
+TEST(ProtocolLocks, TtlMustMatchLease) {
   std::string leased = kInline;
   leased.insert(1, R"("lease": "30s",)");
-  EXPECT_EQ(with_lock(protocol_lock(R"(, "ttl": "10s")", leased)),
-            at_lock("\"ttl\" 10s contradicts the lease of 30s of protocol \"p\""));
+  EXPECT_EQ(
+      with_lock(protocol_lock(R"(, "ttl": "10s")", leased)),
+      at_lock(
+          "\"ttl\" (10s) differs from the \"lease\" (30s) of protocol \"p\"; remove one of them"));
   EXPECT_EQ(with_lock(protocol_lock(R"(, "ttl": "1500ms")")),
-            at_lock("protocol \"p\" sends $lease_s, and a \"ttl\" of 1.5s is not whole seconds"));
+            at_lock("protocol \"p\" uses $lease_s, so \"ttl\" must be whole seconds, not 1.5s"));
   const Scenario scenario =
       scenario_of(good_file(), {{"/lock", protocol_lock("", leased)}, {"/requires", "[]"}});
   EXPECT_EQ(scenario.lock.options.ttl, std::chrono::seconds(30));
   EXPECT_EQ(scenario.lock.protocol->lease, std::chrono::seconds(30));
 }
 
-TEST(Protocols, RefuseWhatTheyDoNotKnow) {
+TEST(Protocols, RejectInvalidDefinitions) {
   auto message = [](const std::string& from, const std::string& to) {
     std::string protocol = kInline;
     protocol.replace(protocol.find(from), from.size(), to);
@@ -230,9 +235,9 @@ TEST(Protocols, RefuseWhatTheyDoNotKnow) {
   EXPECT_EQ(message("$lease_s", "$lease"),
             "set /lock:1:1: no protocol variable is named \"$lease\"; did you mean \"$lease_s\"?");
   EXPECT_EQ(message("\"name\"", "\"quorum\": false, \"sequential\": true, \"name\""),
-            "set /lock:1:1: \"sequential\" has no meaning without \"quorum\": true");
+            "set /lock:1:1: \"sequential\" requires \"quorum\": true");
   EXPECT_EQ(message("\"name\"", "\"every\": \"1s\", \"name\""),
-            "set /lock:1:1: \"every\" has no meaning without \"renew\"");
+            "set /lock:1:1: \"every\" requires \"renew\"");
   EXPECT_EQ(message("[ { \"send\": [\"DEL\", \"$key\"] } ]", "[]"),
             "set /lock:1:1: \"release\" must be an array of at least one step, not an empty one");
   EXPECT_EQ(message("\"believes\": \"ttl_from_send\"", "\"believes\": \"always\""),
@@ -240,7 +245,7 @@ TEST(Protocols, RefuseWhatTheyDoNotKnow) {
             "\"ttl_from_reply\", not \"always\"");
 }
 
-TEST(Protocols, WithAScriptBecomeEval) {
+TEST(Protocols, ScriptStepBecomesEval) {
   std::string protocol = kInline;
   const std::string plain = R"({ "send": ["DEL", "$key"] })";
   protocol.replace(protocol.find(plain), plain.size(), R"({ "script": "return 1", "expect": 1 })");
@@ -252,33 +257,35 @@ TEST(Protocols, WithAScriptBecomeEval) {
   EXPECT_EQ(step.expect, "1");
 }
 
-TEST(Protocols, AreFoundByNameAndMissedByTheNearest) {
-  const std::string file = HOLDFAST_SOURCE_DIR "/scenarios/catalogue/mine.json";
+TEST(Protocols, LookupByNameSuggestsNearest) {
+  const std::string file = HOLDFAST_SOURCE_DIR "/scenarios/catalogue/basics/mine.json";
   auto read = [&](const std::string& name) {
     return parse_text(good_file(), file,
                       {{"/lock", "{ \"nodes\": [\"n1\"], \"protocol\": \"" + name + "\" }"}});
   };
   EXPECT_TRUE(std::holds_alternative<Scenario>(read("setnx-expire")));
-  // A scenario of the same name beside the file is not taken for the protocol.
+  // The lookup skips the scenario bare-del.json in the same folder.
   EXPECT_TRUE(std::holds_alternative<Scenario>(read("bare-del")));
   const ParseResult missing = read("setnx-expires");
   ASSERT_TRUE(std::holds_alternative<std::vector<ParseError>>(missing));
   const std::string text = std::get<std::vector<ParseError>>(missing).front().text();
-  const std::string folder = HOLDFAST_SOURCE_DIR "/scenarios/catalogue/";
+  const std::string folder = HOLDFAST_SOURCE_DIR "/scenarios/catalogue/basics/";
   EXPECT_THAT(text, testing::HasSubstr("no protocol file \"" + folder +
                                        "setnx-expires.json\" or \"" + folder +
                                        "../protocols/setnx-expires.json\"; did you mean "
-                                       "\"setnx-expire\"? There are: "));
+                                       "\"setnx-expire\"? Available protocols: "));
   EXPECT_THAT(text, testing::HasSubstr("bare-del, "));
-  EXPECT_THAT(text, testing::Not(testing::HasSubstr("gc-pause"))) << "scenarios are no protocols";
+  EXPECT_THAT(text, testing::Not(testing::HasSubstr("compare-and-delete")))
+      << "scenarios must not be suggested";
 }
 
-TEST(Protocols, ThatAreNowhereSayWhereTheyWereLookedFor) {
+TEST(Protocols, MissingFileErrorListsSearchPath) {
   const std::string lock = R"({ "nodes": ["n1"], "protocol": "mine" })";
-  const Texts told = with_lock(lock);
-  ASSERT_EQ(told.size(), 1U);
-  EXPECT_THAT(told[0], testing::HasSubstr("no protocol file \"mine.json\" or "
-                                          "\"../protocols/mine.json\"; there are: bare-del, "));
+  const Texts errors = with_lock(lock);
+  ASSERT_EQ(errors.size(), 1U);
+  EXPECT_THAT(errors[0],
+              testing::HasSubstr("no protocol file \"mine.json\" or \"../protocols/mine.json\"; "
+                                 "available protocols: bare-del, "));
 }
 
 }  // namespace

@@ -1,4 +1,4 @@
-// What a file without mistakes becomes.
+// Tests the model that the parser builds from a valid file.
 #include "scenarios/format/model.h"
 
 #include "tests/scenarios/format/format_testing.h"
@@ -8,7 +8,7 @@ namespace {
 
 using namespace std::chrono_literals;
 
-TEST(Model, HasWhatTheFileSays) {
+TEST(Model, MatchesFileContents) {
   const Scenario scenario = scenario_of(good_file());
   EXPECT_EQ(scenario.name, "small");
   EXPECT_TRUE(scenario.sim);
@@ -32,12 +32,12 @@ TEST(Model, HasWhatTheFileSays) {
   EXPECT_EQ(scenario.until, 120s);
 }
 
-TEST(Model, TakesAllMastersForTheNodesOfARedlock) {
+TEST(Model, RedlockDefaultsToAllMasters) {
   const Scenario scenario = scenario_of(good_file(), {{"/lock", R"({ "algorithm": "redlock" })"}});
   EXPECT_EQ(scenario.lock.nodes, (Texts{"n1", "n2"}));
 }
 
-TEST(Model, HasClientsWithOptionsOfTheirOwn) {
+TEST(Model, ReadsPerClientOptions) {
   const Scenario scenario = scenario_of(
       good_file(),
       {{"/abort_on_loss", "true"},
@@ -57,15 +57,15 @@ TEST(Model, HasClientsWithOptionsOfTheirOwn) {
   EXPECT_EQ(a.steps[0].steps[1].value, "-7");
 }
 
-TEST(Model, HasFaultsThatStrikeSometimes) {
+TEST(Model, ReadsProbabilisticFaults) {
   const Scenario scenario = scenario_of(
       good_file(), {{"/faults/0", R"({ "pause": "A", "probability": 0.000001, "within": "5s" })"}});
-  EXPECT_EQ(scenario.faults[0].when.sometimes_ppm, 1U);
+  EXPECT_EQ(scenario.faults[0].when.probability_ppm, 1U);
   EXPECT_EQ(scenario.faults[0].when.at, 0s);
   EXPECT_EQ(scenario.faults[0].when.within, 5s);
 }
 
-TEST(Model, HasTheReturnOfAnOldMasterAsAFaultOfItsOwn) {
+TEST(Model, OldMasterReturnBecomesRestartFault) {
   const Scenario scenario = scenario_of(
       good_file(),
       {{"/faults", R"([ { "promote": "n1r", "at": "1s", "old_master_returns_after": "3s" },
@@ -80,38 +80,41 @@ TEST(Model, HasTheReturnOfAnOldMasterAsAFaultOfItsOwn) {
             "restart n1 as a replica of n1r 4 s after A passes acquired");
 }
 
-// Nobody wrote how long a slew lasts: to the hundredth of a second is enough.
-TEST(Model, TellsHowLongAClockIsSlewedInRoundNumbers) {
+TEST(Model, RoundsSlewDurationInDescription) {
   const std::string slew = R"([ { "clock": "n1", "at": "5s", "slew": "20s" } ])";
   const Scenario scenario = scenario_of(good_file(), {{"/faults", slew}, {"/requires", "[]"}});
   ASSERT_EQ(scenario.faults.size(), 1U);
   EXPECT_EQ(scenario.faults[0].describe(), "let the clock of n1 run 8.333 % fast for 240 s at 5 s");
 }
 
-TEST(Model, HasKillsWithTheirChangesAsJson) {
+TEST(Model, StoresNegativeControlOverridesAsJson) {
   const Scenario scenario = scenario_of(
       good_file(),
-      {{"/kills",
+      {{"/negative_controls",
         R"([ "no-fencing", { "name": "x", "set": { "/lock/ttl": "1s", "/lock/replicas": null },
                                      "violates": [ "lease-exclusion" ] } ])"}});
-  ASSERT_EQ(scenario.kills.size(), 2U);
-  EXPECT_EQ(scenario.kills[0].mutant, "no-fencing");
-  EXPECT_EQ(scenario.kills[1].set, (std::map<std::string, std::string>{
-                                       {"/lock/ttl", "\"1s\""}, {"/lock/replicas", "null"}}));
-  EXPECT_EQ(scenario.kills[1].violates, Texts{"lease-exclusion"});
-}
-
-TEST(Kills, MustNameInvariantsAndPointers) {
+  ASSERT_EQ(scenario.negative_controls.size(), 2U);
+  EXPECT_EQ(scenario.negative_controls[0].mutant, "no-fencing");
   EXPECT_EQ(
-      errors_of(good_file(), {{"/kills", R"([ { "name": "x", "violates": [ "promises" ] } ])"}}),
-      Texts{
-          "set /kills:1:1: no invariant is named \"promises\"; did you mean \"lease-exclusion\"?"});
-  EXPECT_EQ(errors_of(good_file(), {{"/kills", R"([ { "name": "x", "set": { "lock": 1 } } ])"}}),
-            Texts{"set /kills:1:1: \"lock\" is not a JSON pointer; expected a path as in "
-                  "\"/lock/watchdog\""});
+      scenario.negative_controls[1].set,
+      (std::map<std::string, std::string>{{"/lock/ttl", "\"1s\""}, {"/lock/replicas", "null"}}));
+  EXPECT_EQ(scenario.negative_controls[1].violates, Texts{"lease-exclusion"});
 }
 
-TEST(Overrides, ReplaceAddAppendAndTakeAway) {
+TEST(NegativeControls, RejectUnknownInvariantsAndInvalidPointers) {
+  EXPECT_EQ(
+      errors_of(good_file(), {{"/negative_controls",
+                               R"([ { "name": "x", "violates": [ "lease-exclusions" ] } ])"}}),
+      Texts{"set /negative_controls:1:1: no invariant is named \"lease-exclusions\"; did you mean "
+            "\"lease-exclusion\"?"});
+  EXPECT_EQ(
+      errors_of(good_file(),
+                {{"/negative_controls", R"([ { "name": "x", "set": { "lock": 1 } } ])"}}),
+      Texts{"set /negative_controls:1:1: \"lock\" is not a JSON pointer; expected a path as in "
+            "\"/lock/watchdog\""});
+}
+
+TEST(Overrides, ReplaceAddAppendAndRemove) {
   const Scenario scenario = scenario_of(good_file(), {{"/lock/ttl", "\"20s\""},
                                                       {"/network/latency/median", "\"1ms\""},
                                                       {"/clients/A/-", "{ \"work\": \"1s\" }"},
@@ -124,18 +127,18 @@ TEST(Overrides, ReplaceAddAppendAndTakeAway) {
   EXPECT_TRUE(scenario.faults.empty());
 }
 
-TEST(Overrides, ThatDoNotFitAreErrors) {
+TEST(Overrides, RejectInvalidPointersAndValues) {
   EXPECT_EQ(errors_of(good_file(), {{"lock", "1"}}),
             Texts{"set lock:1:1: not a JSON pointer; expected a path as in \"/lock/watchdog\""});
   EXPECT_EQ(errors_of(good_file(), {{"/faults/7", "{}"}}),
             Texts{"set /faults/7:1:1: \"7\" is not an index of an array with 1 elements"});
   EXPECT_EQ(errors_of(good_file(), {{"/name/x", "1"}}),
-            Texts{"set /name/x:1:1: \"x\" cannot be set in the text \"small\""});
+            Texts{"set /name/x:1:1: \"x\" cannot be set in the string \"small\""});
   EXPECT_EQ(errors_of(good_file(), {{"/until", "null"}}),
-            Texts{"set /until:1:1: there is no \"until\" to take away"});
+            Texts{"set /until:1:1: cannot remove \"until\": the key does not exist"});
   const Texts bad = errors_of(good_file(), {{"/until", "10s"}});
   ASSERT_EQ(bad.size(), 1U);
-  EXPECT_THAT(bad[0], testing::StartsWith("set /until:1:3: not JSON: "));
+  EXPECT_THAT(bad[0], testing::StartsWith("set /until:1:3: invalid JSON: "));
 }
 
 }  // namespace

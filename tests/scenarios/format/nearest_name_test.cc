@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-#include "scenarios/format/lock_words.h"
+#include "scenarios/format/option_synonyms.h"
 
 namespace holdfast::scenario {
 namespace {
@@ -17,36 +17,36 @@ TEST(NearestName, CountsChangesInsertionsDeletionsAndSwaps) {
   EXPECT_EQ(edit_distance("kitten", "sitting"), 3U);
 }
 
-TEST(NearestName, IsTheCloseOne) {
+TEST(NearestName, CorrectsTypos) {
   EXPECT_EQ(nearest_name("ttll", kKnown), "ttl");
   EXPECT_EQ(nearest_name("watchdgo", kKnown), "watchdog");
   EXPECT_EQ(nearest_name("replica", kKnown), "replicas");
 }
 
-TEST(NearestName, IsNothingWhenNoneIsClose) {
+TEST(NearestName, IsEmptyWithoutCloseMatch) {
   EXPECT_EQ(nearest_name("fencing", kKnown), "");
   EXPECT_EQ(nearest_name("x", kKnown), "");
   EXPECT_EQ(nearest_name("x", {"y"}), "");
 }
 
-TEST(NearestName, IsSuggestedOrElseAllAreListed) {
+TEST(NearestName, SuggestionFallsBackToFullList) {
   EXPECT_EQ(suggestion("ttll", kKnown), "; did you mean \"ttl\"?");
-  EXPECT_EQ(suggestion("fencing", kKnown), "; known are: ttl, watchdog, retry, replicas");
+  EXPECT_EQ(suggestion("fencing", kKnown), "; expected one of: ttl, watchdog, retry, replicas");
   EXPECT_EQ(suggestion("fencing", {}), "");
 }
 
-TEST(LockWords, OfOtherLibrariesMeanOneOfOurKeys) {
-  EXPECT_EQ(lock_key_meant("wait_replicas"), "replicas");
-  EXPECT_EQ(lock_key_meant("leaseTime"), "ttl");
-  EXPECT_EQ(lock_key_meant("timeout"), "ttl");
-  EXPECT_EQ(lock_key_meant("blocking_timeout"), "wait");
-  EXPECT_EQ(lock_key_meant("waitTime"), "wait");
-  EXPECT_EQ(lock_key_meant("lockWatchdogTimeout"), "watchdog");
-  EXPECT_EQ(lock_key_meant("auto-renewal"), "watchdog");
-  EXPECT_EQ(lock_key_meant("retryDelay"), "retry");
-  EXPECT_EQ(lock_key_meant("driftFactor"), "drift_ppm");
-  EXPECT_EQ(lock_key_meant("colour"), "");
-  EXPECT_EQ(lock_key_meant(""), "");
+TEST(OptionSynonyms, MapOtherLibrariesNamesToLockOptions) {
+  EXPECT_EQ(equivalent_lock_option("wait_replicas"), "replicas");
+  EXPECT_EQ(equivalent_lock_option("leaseTime"), "ttl");
+  EXPECT_EQ(equivalent_lock_option("timeout"), "ttl");
+  EXPECT_EQ(equivalent_lock_option("blocking_timeout"), "wait");
+  EXPECT_EQ(equivalent_lock_option("waitTime"), "wait");
+  EXPECT_EQ(equivalent_lock_option("lockWatchdogTimeout"), "watchdog");
+  EXPECT_EQ(equivalent_lock_option("auto-renewal"), "watchdog");
+  EXPECT_EQ(equivalent_lock_option("retryDelay"), "retry");
+  EXPECT_EQ(equivalent_lock_option("driftFactor"), "drift_ppm");
+  EXPECT_EQ(equivalent_lock_option("colour"), "");
+  EXPECT_EQ(equivalent_lock_option(""), "");
 }
 
 }  // namespace

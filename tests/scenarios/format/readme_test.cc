@@ -1,8 +1,10 @@
-// The table of faults has the faults of the parser and the keys that each takes.
+// Tests that the documentation agrees with the parser.
+#include <filesystem>
 #include <map>
 #include <set>
 #include <sstream>
 
+#include "scenarios/format/fault_kinds.h"
 #include "scenarios/format/file_text.h"
 #include "scenarios/format/keys.h"
 #include "tests/scenarios/format/format_testing.h"
@@ -12,7 +14,7 @@ namespace {
 
 using Words = std::set<std::string>;
 
-// What stands in backquotes.
+// Returns the words in backquotes.
 Words quoted_words(std::string_view text) {
   Words words;
   for (auto at = text.find('`'); at != std::string_view::npos; at = text.find('`', at + 1)) {
@@ -24,7 +26,7 @@ Words quoted_words(std::string_view text) {
   return words;
 }
 
-// By the word of the first column: the words of the second, of the table under this head.
+// Parses the table that starts with `head`. Maps each row's first cell to the words in its second.
 std::map<std::string, Words> table_under(const std::string& head, const std::string& text) {
   std::map<std::string, Words> rows;
   std::istringstream lines(text.substr(text.find(head)));
@@ -40,17 +42,17 @@ std::map<std::string, Words> table_under(const std::string& head, const std::str
   return rows;
 }
 
-TEST(Readme, SaysWhatEachFaultTakes) {
+TEST(Readme, ListsKeysOfEachFault) {
   const std::string text = read_text_file(HOLDFAST_SOURCE_DIR "/scenarios/README.md").value();
   const std::string head = "| fault | takes | |\n";
   ASSERT_NE(text.find(head), std::string::npos);
   const auto table = table_under(head, text);
   std::map<std::string, Words> wanted;
   const Words when{"at", "on", "after", "probability", "within"};
-  for (const keys::Kind& kind : keys::faults) {
-    Words& own = wanted[std::string(kind.word)];
+  for (const auto& kind : fault_kinds()) {
+    Words& own = wanted[std::string(kind.name())];
     for (const std::string_view key : kind.object.keys) {
-      if (key != kind.word && !when.contains(std::string(key))) own.emplace(key);
+      if (key != kind.name() && !when.contains(std::string(key))) own.emplace(key);
     }
   }
   EXPECT_EQ(table, wanted);
@@ -59,11 +61,54 @@ TEST(Readme, SaysWhatEachFaultTakes) {
   }
 }
 
-// A reader of tables that finds nothing would find nothing wrong either.
-TEST(Readme, TablesAreReadByTheirColumns) {
+TEST(Readme, TableParserReadsFirstTwoColumns) {
   const auto table =
       table_under("| a | b |\n", "| a | b |\n|---|---|\n| `x` | `y`, `z` | `w` |\n\n| `v` |");
   EXPECT_EQ(table, (std::map<std::string, Words>{{"x", {"y", "z"}}}));
+}
+
+// Returns the jsonc code blocks that contain a complete scenario.
+Texts scenario_examples(const std::string& page) {
+  constexpr std::string_view kFence = "```jsonc\n";
+  Texts examples;
+  for (auto at = page.find(kFence); at != std::string::npos; at = page.find(kFence, at)) {
+    at += kFence.size();
+    const std::string block = page.substr(at, page.find("```", at) - at);
+    if (block.find("\"holdfast\":") != std::string::npos) examples.push_back(block);
+  }
+  return examples;
+}
+
+TEST(Readme, CompleteScenariosParse) {
+  Texts pages{HOLDFAST_SOURCE_DIR "/README.md"};
+  for (const auto& entry :
+       std::filesystem::directory_iterator(HOLDFAST_SOURCE_DIR "/scenarios/docs")) {
+    if (entry.path().extension() == ".md") pages.push_back(entry.path());
+  }
+  int count = 0;
+  for (const std::string& page : pages) {
+    for (const std::string& example : scenario_examples(read_text_file(page).value())) {
+      EXPECT_EQ(errors_of(example), Texts{}) << page;
+      ++count;
+    }
+  }
+  EXPECT_GE(count, 3);
+}
+
+TEST(Readme, ReferencesMentionEveryKey) {
+  const std::string docs = HOLDFAST_SOURCE_DIR "/scenarios/docs/";
+  const std::string format =
+      read_text_file(docs + "format.md").value() + read_text_file(docs + "faults.md").value();
+  const std::string protocols = read_text_file(docs + "protocols.md").value();
+  for (const DefinedKeys& defined : all_object_keys()) {
+    const std::string& page = defined.protocol_file ? protocols : format;
+    for (const std::string_view name : defined.object->keys) {
+      const std::string key(name);
+      EXPECT_TRUE(page.find('`' + key + '`') != std::string::npos ||
+                  page.find('"' + key + '"') != std::string::npos)
+          << key;
+    }
+  }
 }
 
 }  // namespace

@@ -1,4 +1,4 @@
-// The grammar of `requires`, and hand-built histories in which a fact occurs and does not.
+// Tests the grammar of "requires" and its evaluation on hand-built histories.
 #include "scenarios/format/requires.h"
 
 #include "tests/scenarios/format/format_testing.h"
@@ -10,14 +10,12 @@ using history::Event;
 using history::Kind;
 using namespace std::chrono_literals;
 
-// -- checking the text
-
-std::string wrong_with(const std::string& fact) {
+std::string fact_error(const std::string& fact) {
   const Scenario scenario = scenario_of(good_file());
-  return check_require({fact, {}}, scenario).value_or("");
+  return validate_fact({fact, {}}, scenario).value_or("");
 }
 
-TEST(RequireGrammar, TakesWhatItDocuments) {
+TEST(RequireGrammar, AcceptsDocumentedForms) {
   for (const char* fact : {"B acquired while A is paused",
                            "A renewed at least 6 times",
                            "A renewed at least 1 time",
@@ -39,96 +37,97 @@ TEST(RequireGrammar, TakesWhatItDocuments) {
                            "A wrote while B is holding",
                            "n1 paused",
                            "A released while n1 is paused"}) {
-    EXPECT_EQ(wrong_with(fact), "") << fact;
+    EXPECT_EQ(fact_error(fact), "") << fact;
   }
 }
 
-TEST(RequireGrammar, SaysWhatItDoesNotUnderstand) {
-  EXPECT_EQ(wrong_with(" "), "a fact must not be empty");
+TEST(RequireGrammar, RejectsEmptyFact) {
+  EXPECT_EQ(fact_error(" "), "a \"requires\" entry must not be empty");
   EXPECT_EQ(errors_of(changed("\"B acquired while A is paused\"", "\" \"")),
-            Texts{"9:15: a fact must not be empty"});
+            Texts{"9:15: a \"requires\" entry must not be empty"});
 }
 
-TEST(RequireGrammar, NamesTheNearestWord) {
-  EXPECT_EQ(wrong_with("B aquired"),
-            "there is no event \"aquired\" of \"B\"; did you mean \"acquired\"?");
-  EXPECT_EQ(wrong_with("D acquired"),
-            "no client or server is named \"D\"; known are: A, B, n1, n1r, n2, guarded");
-  EXPECT_EQ(wrong_with("client A acquired"),
-            "no client or server is named \"client\"; known are: A, B, n1, n1r, n2, guarded");
-  EXPECT_EQ(wrong_with("n3 restarting soon"),
+TEST(RequireGrammar, ExplainsSyntaxErrors) {
+  EXPECT_EQ(fact_error("B aquired"),
+            "unknown event \"aquired\" for \"B\"; did you mean \"acquired\"?");
+  EXPECT_EQ(fact_error("D acquired"),
+            "no client or server is named \"D\"; expected one of: A, B, n1, n1r, n2, guarded");
+  EXPECT_EQ(fact_error("client A acquired"),
+            "no client or server is named \"client\"; expected one of: A, B, n1, n1r, n2, guarded");
+  EXPECT_EQ(fact_error("n3 restarting soon"),
             "no client or server is named \"n3\"; did you mean \"n1\"?");
-  EXPECT_EQ(wrong_with("A failed to_late"),
-            "there is no outcome \"to_late\"; did you mean \"too_late\"?");
-  EXPECT_EQ(wrong_with("B acquired while A is pausd"),
-            "there is no state \"pausd\"; did you mean \"paused\"?");
-  EXPECT_EQ(
-      wrong_with("B acquired when A is paused"),
-      "\"when\" is not understood here; expected \"at least N times\", \"while\", \"before\", "
-      "\"after\" or the end");
-  EXPECT_EQ(wrong_with("B acquired while A paused"), "expected \"while WHO is STATE\"");
-  EXPECT_EQ(wrong_with("B acquired at most 2 times"),
-            "expected \"at least N times\", with N a whole number above 0");
-  EXPECT_EQ(wrong_with("B acquired at least 0 times"),
-            "expected \"at least N times\", with N a whole number above 0");
-  EXPECT_EQ(wrong_with("B never acquired at least 2 times"), "\"never\" contradicts \"at least\"");
-  EXPECT_EQ(wrong_with("B acquired after"), "expected a duration, or who and an event, at the end");
-  EXPECT_EQ(
-      wrong_with("B acquired after 10 s"),
-      "there is no event \"s\" of \"10\"; known are: acquired, failed, renewed, lost, released, "
-      "left, wrote, was refused, read, executed, deleted, expired, paused, crashed, restarted, "
-      "promoted, told of loss");
-  EXPECT_EQ(wrong_with("B acquired after A"),
-            "\"A\" is neither a duration, nor followed by an event");
+  EXPECT_EQ(fact_error("A failed to_late"),
+            "unknown outcome \"to_late\"; did you mean \"too_late\"?");
+  EXPECT_EQ(fact_error("B acquired while A is pausd"),
+            "unknown state \"pausd\"; did you mean \"paused\"?");
+  EXPECT_EQ(fact_error("B acquired when A is paused"),
+            "unexpected word \"when\"; expected \"at least N times\", \"while\", \"before\", "
+            "\"after\" or the end");
+  EXPECT_EQ(fact_error("B acquired while A paused"), "expected \"while NAME is STATE\"");
+  EXPECT_EQ(fact_error("B acquired at most 2 times"),
+            "expected \"at least N times\", where N is a positive integer");
+  EXPECT_EQ(fact_error("B acquired at least 0 times"),
+            "expected \"at least N times\", where N is a positive integer");
+  EXPECT_EQ(fact_error("B never acquired at least 2 times"),
+            "\"never\" cannot be combined with \"at least\"");
+  EXPECT_EQ(fact_error("B acquired after"),
+            "\"before\" and \"after\" need a duration (10s) or an event (B wrote)");
+  EXPECT_EQ(fact_error("B acquired after 10 s"),
+            "unknown event \"s\" for \"10\"; expected one of: acquired, failed, renewed, lost, "
+            "released, left, wrote, was refused, read, executed, deleted, expired, paused, "
+            "crashed, restarted, promoted, told of loss");
+  EXPECT_EQ(fact_error("B acquired after A"),
+            "\"A\" is not a duration (10s) or an event (B wrote)");
 }
 
-TEST(RequireGrammar, KnowsWhatClientsAndServersDo) {
-  EXPECT_EQ(wrong_with("n1 acquired"), "this event is of a client, and \"n1\" is a server");
-  EXPECT_EQ(wrong_with("A promoted"), "this event is of a server, and \"A\" is a client");
-  EXPECT_EQ(wrong_with("A acquired while n1 is inside"),
-            "this state is of a client, and \"n1\" is a server");
-  EXPECT_EQ(wrong_with("A acquired before A executed"),
-            "this event is of a server, and \"A\" is a client");
+TEST(RequireGrammar, DistinguishesClientAndServerEvents) {
+  EXPECT_EQ(fact_error("n1 acquired"),
+            "this event applies only to a client, but \"n1\" is a server");
+  EXPECT_EQ(fact_error("A promoted"), "this event applies only to a server, but \"A\" is a client");
+  EXPECT_EQ(fact_error("A acquired while n1 is inside"),
+            "this state applies only to a client, but \"n1\" is a server");
+  EXPECT_EQ(fact_error("A acquired before A executed"),
+            "this event applies only to a server, but \"A\" is a client");
 }
 
-// -- histories
-
-// Writes one event a line: what happened to whom, a second apart.
-class Story {
+// Builds a history whose events are one second apart.
+class HistoryBuilder {
  public:
-  Story() {
+  HistoryBuilder() {
     history_.actors.intern("A");
     history_.actors.intern("B");
     history_.nodes.intern("n1");
   }
-  Story& client(Kind kind, const char* who, std::int64_t a = 0, std::uint8_t flag = 0) {
+  HistoryBuilder& client(Kind kind, const char* who, std::int64_t a = 0, std::uint8_t flag = 0) {
     Event event;
     event.kind = kind;
     event.actor = static_cast<history::ActorId>(history_.actors.find(who));
-    event.a = a;
-    event.flag = flag;
+    event.raw_a = a;
+    event.raw_flag = flag;
     return add(event);
   }
-  Story& of(history::GrantId grant) {  // the event before
+  HistoryBuilder& of(history::GrantId grant) {  // Sets the grant of the last event.
     history_.events.back().grant = grant;
     return *this;
   }
-  Story& server(Kind kind, std::int64_t b = 0) {
+  HistoryBuilder& server(Kind kind, std::int64_t b = 0) {
     Event event;
     event.kind = kind;
     event.node = 1;
-    event.b = b;
+    event.raw_b = b;
     return add(event);
   }
-  Story& acquired(const char* who) { return client(Kind::acquire_returned, who, 0); }
-  Story& scale(double scale) {
+  HistoryBuilder& acquired(const char* who) { return client(Kind::acquire_returned, who, 0); }
+  HistoryBuilder& scale(double scale) {
     history_.setup.scale = scale;
     return *this;
   }
-  bool shows(const std::string& fact) const { return occurred(Require{fact, {}}, history_); }
+  bool satisfies(const std::string& fact) const {
+    return occurred(RequiredFact{fact, {}}, history_);
+  }
 
  private:
-  Story& add(Event event) {
+  HistoryBuilder& add(Event event) {
     event.at = static_cast<history::Nanos>(history_.events.size() + 1) * 1'000'000'000;
     history_.events.push_back(event);
     return *this;
@@ -140,114 +139,114 @@ constexpr std::uint8_t kWrote = 3;
 constexpr std::uint8_t kRead = 2;
 constexpr std::uint8_t kWriteRefused = 1;
 
-TEST(Occurred, CountsTheEventsOfTheOneNamed) {
-  Story story;
-  story.acquired("A").client(Kind::renewed, "A").client(Kind::renewed, "A");
-  EXPECT_TRUE(story.shows("A acquired"));
-  EXPECT_FALSE(story.shows("B acquired"));
-  EXPECT_TRUE(story.shows("A renewed at least 2 times"));
-  EXPECT_FALSE(story.shows("A renewed at least 3 times"));
-  EXPECT_TRUE(story.shows("B never acquired"));
-  EXPECT_FALSE(story.shows("A never acquired"));
+TEST(Occurred, CountsOnlySubjectsEvents) {
+  HistoryBuilder events;
+  events.acquired("A").client(Kind::renewed, "A").client(Kind::renewed, "A");
+  EXPECT_TRUE(events.satisfies("A acquired"));
+  EXPECT_FALSE(events.satisfies("B acquired"));
+  EXPECT_TRUE(events.satisfies("A renewed at least 2 times"));
+  EXPECT_FALSE(events.satisfies("A renewed at least 3 times"));
+  EXPECT_TRUE(events.satisfies("B never acquired"));
+  EXPECT_FALSE(events.satisfies("A never acquired"));
 }
 
-TEST(Occurred, TellsOutcomesApart) {
-  Story story;
-  story.client(Kind::acquire_returned, "A", static_cast<std::int64_t>(AcquireOutcome::too_late))
+TEST(Occurred, FiltersByOutcome) {
+  HistoryBuilder events;
+  events.client(Kind::acquire_returned, "A", static_cast<std::int64_t>(AcquireOutcome::too_late))
       .client(Kind::release_returned, "B", static_cast<std::int64_t>(ReleaseOutcome::not_owner));
-  EXPECT_TRUE(story.shows("A failed"));
-  EXPECT_TRUE(story.shows("A failed too_late"));
-  EXPECT_FALSE(story.shows("A failed taken"));
-  EXPECT_FALSE(story.shows("A acquired"));
-  EXPECT_TRUE(story.shows("B released already_expired or not_owner"));
-  EXPECT_FALSE(story.shows("B released released"));
+  EXPECT_TRUE(events.satisfies("A failed"));
+  EXPECT_TRUE(events.satisfies("A failed too_late"));
+  EXPECT_FALSE(events.satisfies("A failed taken"));
+  EXPECT_FALSE(events.satisfies("A acquired"));
+  EXPECT_TRUE(events.satisfies("B released already_expired or not_owner"));
+  EXPECT_FALSE(events.satisfies("B released released"));
 }
 
-TEST(Occurred, LooksIntoTheStateOfTheOther) {
-  Story story;
-  story.acquired("A")
+TEST(Occurred, FiltersByOtherClientsState) {
+  HistoryBuilder events;
+  events.acquired("A")
       .client(Kind::process_paused, "A")
       .acquired("B")
       .client(Kind::process_resumed, "A")
       .client(Kind::access_executed, "B", 0, kWrote);
-  EXPECT_TRUE(story.shows("B acquired while A is paused"));
-  EXPECT_FALSE(story.shows("B wrote while A is paused"));
-  EXPECT_TRUE(story.shows("B wrote"));
-  EXPECT_FALSE(story.shows("A acquired while B is paused"));
+  EXPECT_TRUE(events.satisfies("B acquired while A is paused"));
+  EXPECT_FALSE(events.satisfies("B wrote while A is paused"));
+  EXPECT_TRUE(events.satisfies("B wrote"));
+  EXPECT_FALSE(events.satisfies("A acquired while B is paused"));
 }
 
-TEST(Occurred, KnowsSectionsFromPromises) {
-  Story story;
-  story.acquired("A")
+TEST(Occurred, DistinguishesCriticalSectionFromValidityWindow) {
+  HistoryBuilder events;
+  events.acquired("A")
       .client(Kind::valid_until_reached, "A")
       .acquired("B")
       .client(Kind::section_left, "A")
       .client(Kind::access_executed, "B", 0, kRead);
-  EXPECT_TRUE(story.shows("B acquired while A is inside"));
-  EXPECT_FALSE(story.shows("B acquired while A is holding"));
-  EXPECT_FALSE(story.shows("B read while A is inside"));
-  EXPECT_TRUE(story.shows("B acquired after A acquired"));
+  EXPECT_TRUE(events.satisfies("B acquired while A is inside"));
+  EXPECT_FALSE(events.satisfies("B acquired while A is holding"));
+  EXPECT_FALSE(events.satisfies("B read while A is inside"));
+  EXPECT_TRUE(events.satisfies("B acquired after A acquired"));
 }
 
-TEST(Occurred, KnowsThatAClientMayHaveSeveralLocks) {
-  Story story;
-  story.acquired("A").of(1).acquired("A").of(2);
-  story.client(Kind::section_left, "A").of(2).client(Kind::release_called, "A").of(2);
-  story.acquired("B");
-  EXPECT_TRUE(story.shows("B acquired while A is inside"));
-  EXPECT_TRUE(story.shows("B acquired while A is holding"));
+TEST(Occurred, TracksSeveralLocksPerClient) {
+  HistoryBuilder events;
+  events.acquired("A").of(1).acquired("A").of(2);
+  events.client(Kind::section_left, "A").of(2).client(Kind::release_called, "A").of(2);
+  events.acquired("B");
+  EXPECT_TRUE(events.satisfies("B acquired while A is inside"));
+  EXPECT_TRUE(events.satisfies("B acquired while A is holding"));
 }
 
-TEST(Occurred, EndsAPromiseAtReleaseLossAndANoFromHeld) {
+TEST(Occurred, HoldingEndsOnReleaseLossOrCrash) {
   const std::vector<std::pair<Kind, std::int64_t>> ends{{Kind::release_called, 0},
                                                         {Kind::loss_notified, 0},
                                                         {Kind::held_returned, 0},
                                                         {Kind::process_crashed, 0}};
   for (const auto& [kind, a] : ends) {
-    Story story;
-    story.acquired("A").client(kind, "A", a).acquired("B");
-    EXPECT_FALSE(story.shows("B acquired while A is holding")) << static_cast<int>(kind);
+    HistoryBuilder events;
+    events.acquired("A").client(kind, "A", a).acquired("B");
+    EXPECT_FALSE(events.satisfies("B acquired while A is holding")) << static_cast<int>(kind);
   }
-  Story still;
+  HistoryBuilder still;
   still.acquired("A").client(Kind::held_returned, "A", 1).acquired("B");
-  EXPECT_TRUE(still.shows("B acquired while A is holding"));
+  EXPECT_TRUE(still.satisfies("B acquired while A is holding"));
 }
 
-TEST(Occurred, ComparesWithTheFirstEventOfTheOther) {
-  Story story;
-  story.client(Kind::access_executed, "A", 0, kWrote)
+TEST(Occurred, ComparesWithFirstReferenceEvent) {
+  HistoryBuilder events;
+  events.client(Kind::access_executed, "A", 0, kWrote)
       .client(Kind::access_executed, "B", 0, kWrote)
       .client(Kind::access_executed, "A", 0, kWriteRefused);
-  EXPECT_TRUE(story.shows("A wrote before B wrote"));
-  EXPECT_FALSE(story.shows("A wrote after B wrote"));
-  EXPECT_TRUE(story.shows("A was refused after B wrote"));
-  EXPECT_FALSE(story.shows("A was refused before B wrote"));
+  EXPECT_TRUE(events.satisfies("A wrote before B wrote"));
+  EXPECT_FALSE(events.satisfies("A wrote after B wrote"));
+  EXPECT_TRUE(events.satisfies("A was refused after B wrote"));
+  EXPECT_FALSE(events.satisfies("A was refused before B wrote"));
 }
 
-TEST(Occurred, SaysNothingBeforeOrAfterWhatNeverCame) {
-  Story story;
-  story.acquired("A");
-  EXPECT_FALSE(story.shows("A acquired before B acquired"));
-  EXPECT_FALSE(story.shows("A acquired after B acquired"));
-  EXPECT_FALSE(story.shows("A never acquired after B acquired"));
+TEST(Occurred, IsFalseWithoutReferenceEvent) {
+  HistoryBuilder events;
+  events.acquired("A");
+  EXPECT_FALSE(events.satisfies("A acquired before B acquired"));
+  EXPECT_FALSE(events.satisfies("A acquired after B acquired"));
+  EXPECT_FALSE(events.satisfies("A never acquired after B acquired"));
 }
 
 TEST(Occurred, ScalesItsTimes) {
-  Story story;  // events at 1 s, 2 s
-  story.acquired("A").acquired("B");
-  EXPECT_TRUE(story.shows("B acquired after 2s"));
-  EXPECT_FALSE(story.shows("B acquired after 2.1s"));
-  EXPECT_TRUE(story.shows("A acquired before 2s"));
-  EXPECT_FALSE(story.shows("A acquired before 1s"));
-  story.scale(0.2);
-  EXPECT_TRUE(story.shows("B acquired after 10s"));
-  EXPECT_FALSE(story.shows("B acquired after 10.5s"));
-  EXPECT_TRUE(story.shows("B never acquired before 10s"));
+  HistoryBuilder events;  // The events are at 1 s and 2 s.
+  events.acquired("A").acquired("B");
+  EXPECT_TRUE(events.satisfies("B acquired after 2s"));
+  EXPECT_FALSE(events.satisfies("B acquired after 2.1s"));
+  EXPECT_TRUE(events.satisfies("A acquired before 2s"));
+  EXPECT_FALSE(events.satisfies("A acquired before 1s"));
+  events.scale(0.2);
+  EXPECT_TRUE(events.satisfies("B acquired after 10s"));
+  EXPECT_FALSE(events.satisfies("B acquired after 10.5s"));
+  EXPECT_TRUE(events.satisfies("B never acquired before 10s"));
 }
 
-TEST(Occurred, FollowsServers) {
-  Story story;
-  story.server(Kind::node_started, 1)
+TEST(Occurred, TracksServerEventsAndStates) {
+  HistoryBuilder events;
+  events.server(Kind::node_started, 1)
       .server(Kind::node_crashed)
       .acquired("A")
       .server(Kind::node_started, 2)
@@ -255,25 +254,25 @@ TEST(Occurred, FollowsServers) {
       .server(Kind::node_paused)
       .server(Kind::command_executed)
       .server(Kind::key_deleted);
-  EXPECT_TRUE(story.shows("n1 crashed"));
-  EXPECT_TRUE(story.shows("n1 restarted"));
-  EXPECT_TRUE(story.shows("A acquired while n1 is crashed"));
-  EXPECT_FALSE(story.shows("B acquired while n1 is crashed"));
-  EXPECT_TRUE(story.shows("B acquired after n1 restarted"));
-  EXPECT_TRUE(story.shows("n1 executed while n1 is paused"));
-  EXPECT_TRUE(story.shows("n1 deleted"));
-  EXPECT_FALSE(story.shows("n1 promoted"));
-  EXPECT_FALSE(story.shows("n1 expired"));
+  EXPECT_TRUE(events.satisfies("n1 crashed"));
+  EXPECT_TRUE(events.satisfies("n1 restarted"));
+  EXPECT_TRUE(events.satisfies("A acquired while n1 is crashed"));
+  EXPECT_FALSE(events.satisfies("B acquired while n1 is crashed"));
+  EXPECT_TRUE(events.satisfies("B acquired after n1 restarted"));
+  EXPECT_TRUE(events.satisfies("n1 executed while n1 is paused"));
+  EXPECT_TRUE(events.satisfies("n1 deleted"));
+  EXPECT_FALSE(events.satisfies("n1 promoted"));
+  EXPECT_FALSE(events.satisfies("n1 expired"));
 }
 
-TEST(Occurred, DoesNotTakeARestartOfItsOwnForALoss) {
-  Story story;
-  story.client(Kind::process_started, "A")
+TEST(Occurred, FirstStartIsNotRestartAndReleaseIsNotLoss) {
+  HistoryBuilder events;
+  events.client(Kind::process_started, "A")
       .client(Kind::loss_notified, "A", static_cast<std::int64_t>(LossReason::released));
-  EXPECT_FALSE(story.shows("A restarted"));
-  EXPECT_FALSE(story.shows("A lost"));
-  story.client(Kind::loss_notified, "A", static_cast<std::int64_t>(LossReason::stolen));
-  EXPECT_TRUE(story.shows("A lost"));
+  EXPECT_FALSE(events.satisfies("A restarted"));
+  EXPECT_FALSE(events.satisfies("A lost"));
+  events.client(Kind::loss_notified, "A", static_cast<std::int64_t>(LossReason::stolen));
+  EXPECT_TRUE(events.satisfies("A lost"));
 }
 
 }  // namespace

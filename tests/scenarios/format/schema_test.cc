@@ -1,12 +1,10 @@
-// The JSON Schemas say what the parser says: the same keys, required ones and words; and every file
-// that we ship uses only those.
+// Tests that the JSON Schemas and the parser agree on keys and enum values.
+// schema_validation_test.py validates the bundled files against the schemas.
 #include <fstream>
 #include <nlohmann/json.hpp>
 #include <set>
 #include <sstream>
 
-#include "scenarios/format/catalogue_files.h"
-#include "scenarios/format/document.h"
 #include "scenarios/format/enum_names.h"
 #include "scenarios/format/file_text.h"
 #include "scenarios/format/keys.h"
@@ -25,13 +23,13 @@ Json schema(bool protocol_file) {
   return Json::parse(read_text_file(kFolder + name).value());
 }
 
-// The definition of an object: the whole file for the outermost one.
+// Returns the part of the schema that defines `object`.
 Json definition(const Json& schema, const ObjectKeys& object) {
   if (object.name == "scenario" || object.name == "protocol") return schema;
   return schema.at("$defs").at(std::string(object.name));
 }
 
-// Its properties, with those of the definition that it refers to.
+// Returns the property names of a definition, including those inherited through $ref.
 Set properties(const Json& schema, const Json& definition) {
   Set names;
   if (definition.contains("properties")) {
@@ -53,7 +51,7 @@ Set words_of(const Json& enumeration) {
 
 Set as_set(const std::vector<std::string>& words) { return {words.begin(), words.end()}; }
 
-TEST(Schema, HasTheKeysOfTheParser) {
+TEST(Schema, KeysMatchParser) {
   for (const DefinedKeys& defined : all_object_keys()) {
     const Json whole = schema(defined.protocol_file);
     const Json object = definition(whole, *defined.object);
@@ -70,91 +68,42 @@ TEST(Schema, HasTheKeysOfTheParser) {
 }
 
 TEST(Schema, DefinesNoObjectThatTheParserDoesNotKnow) {
-  Set known{"trigger"};  // the part that all faults share
+  Set known{"trigger"};  // The keys that all faults share.
   for (const DefinedKeys& defined : all_object_keys())
     known.insert(std::string(defined.object->name));
   for (const bool protocol_file : {false, true}) {
-    const Json whole = schema(protocol_file);  // items() refers to it
+    const Json whole = schema(protocol_file);  // Must outlive items().
     for (const auto& [name, value] : whole.at("$defs").items()) {
       EXPECT_TRUE(!value.contains("properties") || known.contains(name)) << name;
     }
   }
 }
 
-TEST(Schema, HasTheWordsOfTheParser) {
+TEST(Schema, EnumValuesMatchParser) {
   const Json defs = schema(false).at("$defs");
   auto property = [&](const char* object, const char* key) {
     return defs.at(object).at("properties").at(key);
   };
-  EXPECT_EQ(words_of(property("server", "version")), as_set(version_words().words()));
-  EXPECT_EQ(words_of(property("server", "persistence")), as_set(persistence_words().words()));
-  EXPECT_EQ(words_of(property("lock", "algorithm")), as_set(algorithm_words().words()));
-  EXPECT_EQ(words_of(property("step_acquire", "on_failure")), as_set(on_failure_words().words()));
-  EXPECT_EQ(words_of(property("on_point", "point")), as_set(point_words().words()));
-  EXPECT_EQ(words_of(property("fault_pause", "thread")), as_set(lane_words().words()));
-  EXPECT_EQ(words_of(property("fault_partition", "mode")), as_set(cut_words().words()));
-  EXPECT_EQ(words_of(property("fault_partition", "direction")), as_set(direction_words().words()));
-  EXPECT_EQ(words_of(defs.at("invariant")), as_set(invariant_words()));
+  EXPECT_EQ(words_of(property("server", "version")), as_set(version_names().words()));
+  EXPECT_EQ(words_of(property("server", "persistence")), as_set(persistence_names().words()));
+  EXPECT_EQ(words_of(property("lock", "algorithm")), as_set(algorithm_names().words()));
+  EXPECT_EQ(words_of(property("step_acquire", "on_failure")), as_set(on_failure_names().words()));
+  EXPECT_EQ(words_of(property("on_point", "point")), as_set(failpoint_names().words()));
+  EXPECT_EQ(words_of(property("fault_pause", "thread")), as_set(thread_role_names().words()));
+  EXPECT_EQ(words_of(property("fault_partition", "mode")), as_set(partition_mode_names().words()));
+  EXPECT_EQ(words_of(property("fault_partition", "direction")), as_set(direction_names().words()));
+  EXPECT_EQ(words_of(defs.at("invariant")), as_set(invariant_names()));
   EXPECT_EQ(words_of(schema(false).at("properties").at("expect").at("additionalProperties")),
-            as_set(expectation_words().words()));
+            as_set(expectation_names().words()));
   const Json protocol = schema(true).at("properties");
-  EXPECT_EQ(words_of(protocol.at("believes")), as_set(believes_words().words()));
-  EXPECT_EQ(words_of(protocol.at("token")), as_set(token_words().words()));
-  EXPECT_EQ(words_of(protocol.at("clock")), as_set(protocol_clock_words().words()));
-}
-
-// Every key of the file must be a property somewhere in its schema; names of servers, clients,
-// resources, invariants and JSON pointers are the writer's own.
-void collect_keys(const Value& value, Set& keys) {
-  static const Set kNamed{"servers", "guarded", "clients", "expect", "set"};
-  for (const Member& member : value.members) {
-    keys.insert(member.key);
-    if (kNamed.contains(member.key)) {
-      for (const Member& named : member.value.members) {
-        if (member.key != "set") collect_keys(named.value, keys);
-      }
-    } else {
-      collect_keys(member.value, keys);
-    }
-  }
-  for (const Value& item : value.items) collect_keys(item, keys);
-}
-
-Set all_properties(const Json& node) {
-  Set names;
-  if (node.is_object()) {
-    if (node.contains("properties")) {
-      for (const auto& [name, value] : node.at("properties").items()) names.insert(name);
-    }
-    for (const auto& [name, value] : node.items()) names.merge(all_properties(value));
-  } else if (node.is_array()) {
-    for (const Json& item : node) names.merge(all_properties(item));
-  }
-  return names;
-}
-
-void expect_keys_in_schema(const std::string& file, bool protocol_file) {
-  Errors errors;
-  const auto document = read_document(read_text_file(file).value(), file, errors);
-  ASSERT_TRUE(document && errors.empty()) << file;
-  Set used;
-  collect_keys(*document, used);
-  const Set known = all_properties(schema(protocol_file));
-  for (const std::string& key : used) EXPECT_TRUE(known.contains(key)) << file << ": " << key;
-}
-
-TEST(Schema, HasTheKeysOfEveryFileThatWeShip) {
-  const auto scenarios = catalogue_files(kFolder + "catalogue");
-  const auto protocols = catalogue_files(kFolder + "protocols");
-  EXPECT_GT(scenarios.size(), 40U);
-  EXPECT_GT(protocols.size(), 5U);
-  for (const std::string& file : scenarios) expect_keys_in_schema(file, false);
-  for (const std::string& file : protocols) expect_keys_in_schema(file, true);
+  EXPECT_EQ(words_of(protocol.at("believes")), as_set(validity_rule_names().words()));
+  EXPECT_EQ(words_of(protocol.at("token")), as_set(token_kind_names().words()));
+  EXPECT_EQ(words_of(protocol.at("clock")), as_set(protocol_clock_names().words()));
 }
 
 TEST(Words, OfInvariantsAreThoseOfTheJudge) {
   // The judge's own list, read from its header: the format must not depend on the judge.
-  const std::string header = read_text_file(HOLDFAST_SOURCE_DIR "/reports/check/verdict.h").value();
+  const std::string header = read_text_file(HOLDFAST_SOURCE_DIR "/reports/check/checker.h").value();
   const auto begin = header.find("enum class Invariant");
   ASSERT_NE(begin, std::string::npos);
   const auto open = header.find('{', begin);
@@ -165,22 +114,23 @@ TEST(Words, OfInvariantsAreThoseOfTheJudge) {
     std::replace(name.begin(), name.end(), '_', '-');
     if (!name.empty()) names.push_back(name);
   }
-  EXPECT_EQ(invariant_words(), names);
+  EXPECT_EQ(invariant_names(), names);
 }
 
-// The parser lists the events that it knows when it is given one that it does not.
+// The error for an unknown event supplies the list of valid events.
 TEST(Schema, DescribesEveryEventOfRequires) {
   const auto errors = errors_of(changed("\"B acquired while A is paused\"", "\"B zzzzzzzzzzzz\""));
   ASSERT_EQ(errors.size(), 1u);
-  std::string rest = errors[0].substr(errors[0].find("known are: ") + 11);
+  std::string rest = errors[0].substr(errors[0].rfind(": ") + 2);
   const std::string described =
       schema(false).at("properties").at("requires").at("description").get<std::string>();
-  const std::string readme = read_text_file(HOLDFAST_SOURCE_DIR "/scenarios/README.md").value();
+  const std::string readme =
+      read_text_file(HOLDFAST_SOURCE_DIR "/scenarios/docs/format.md").value();
   std::size_t events = 0;
   for (; !rest.empty(); ++events) {
     const std::string event = rest.substr(0, rest.find(", "));
     rest.erase(0, event.size() + 2);
-    if (event == "told of loss") continue;  // an older word for "lost"
+    if (event == "told of loss") continue;  // An undocumented alias of "lost".
     EXPECT_NE(described.find(event), std::string::npos) << event;
     EXPECT_NE(readme.find("`" + event), std::string::npos) << event;
   }

@@ -1,4 +1,4 @@
-// The files that we ship: the catalogue, the protocols, the benchmark's workloads, the starter.
+// Tests the catalogue, the benchmark workloads and the starter scenario.
 #include <gmock/gmock.h>
 
 #include <algorithm>
@@ -33,7 +33,7 @@ std::vector<std::string> all_files() {
   return files;
 }
 
-TEST(Catalogue, FilesAreListedInTheOrderOfTheirBytes) {
+TEST(Catalogue, ListsSubfoldersInSortedOrder) {
   const auto files = catalogue_files(kCatalogue);
   EXPECT_TRUE(std::is_sorted(files.begin(), files.end()));
   EXPECT_TRUE(std::any_of(files.begin(), files.end(),
@@ -41,16 +41,16 @@ TEST(Catalogue, FilesAreListedInTheOrderOfTheirBytes) {
   EXPECT_TRUE(catalogue_files("no/such/folder").empty());
 }
 
-TEST(Catalogue, FilesAndTheirBrokenFormsParse) {
+TEST(Catalogue, ScenariosAndNegativeControlsParse) {
   for (const std::string& file : all_files()) {
     const Scenario scenario = read(file);
     EXPECT_EQ(scenario.name, stem(file)) << file;
-    EXPECT_FALSE(scenario.source.empty()) << file << " does not say where it comes from";
-    EXPECT_FALSE(scenario.requires_facts.empty()) << file << " requires nothing";
-    EXPECT_FALSE(scenario.kills.empty()) << file << " names no broken form";
-    for (const Kill& kill : scenario.kills) {
-      read(file, kill.set);
-      EXPECT_FALSE(kill.violates.empty()) << file << ": " << kill.name;
+    EXPECT_FALSE(scenario.source.empty()) << file << " has no source";
+    EXPECT_FALSE(scenario.required_facts.empty()) << file << " requires nothing";
+    EXPECT_FALSE(scenario.negative_controls.empty()) << file << " has no negative control";
+    for (const NegativeControl& control : scenario.negative_controls) {
+      read(file, control.set);
+      EXPECT_FALSE(control.violates.empty()) << file << ": " << control.name;
     }
   }
 }
@@ -59,13 +59,12 @@ TEST(Catalogue, HasAScenarioForEachOptionOfTheLock) {
   std::string all;
   for (const std::string& file : catalogue_files(kCatalogue)) all += read_text_file(file).value();
   for (const std::string_view key : keys::lock.keys) {
-    if (key == "guards") continue;  // tells the judge, not the lock
+    if (key == "guards") continue;  // This key configures the checker, not the lock.
     EXPECT_NE(all.find("\"" + std::string(key) + "\": "), std::string::npos) << key;
   }
 }
 
-// The first thing that a user does with them.
-TEST(Catalogue, ACopyElsewhereParses) {
+TEST(Catalogue, CopyInAnotherFolderParses) {
   for (const std::string& file : catalogue_files(kCatalogue)) {
     const ParseResult copy = parse_text(read_text_file(file).value(), "elsewhere/my.json");
     const auto* errors = std::get_if<std::vector<ParseError>>(&copy);
@@ -73,7 +72,7 @@ TEST(Catalogue, ACopyElsewhereParses) {
   }
 }
 
-TEST(Catalogue, FilesSayWhatOneMustNotGuess) {
+TEST(Catalogue, ScenariosSetKeyOptionsExplicitly) {
   for (const std::string& file : catalogue_files(kCatalogue)) {
     const std::string text = read_text_file(file).value();
     EXPECT_NE(text.find("\"abort_on_loss\""), std::string::npos)
@@ -85,27 +84,34 @@ TEST(Catalogue, FilesSayWhatOneMustNotGuess) {
          {"\"request_timeout\"", "\"repair\"", "\"worlds\"", "\"expect\"", "\"until\""}) {
       EXPECT_NE(text.find(key), std::string::npos) << file << " lacks " << key;
     }
-    const bool says = text.find("\"watchdog\"") != std::string::npos ||
-                      text.find("\"protocol\"") != std::string::npos;
-    EXPECT_TRUE(says) << file << " does not say whether there is a watchdog";
+    const bool is_explicit = text.find("\"watchdog\"") != std::string::npos ||
+                             text.find("\"protocol\"") != std::string::npos;
+    EXPECT_TRUE(is_explicit) << file << " does not set \"watchdog\"";
   }
 }
 
-TEST(Catalogue, AsWrittenABrokenFormViolatesWhatIsExpected) {
+TEST(Catalogue, UnmodifiedControlMatchesExpectations) {
   for (const std::string& file : all_files()) {
     const Scenario scenario = read(file);
-    for (const Kill& kill : scenario.kills) {
-      if (!kill.set.empty() || !kill.mutant.empty()) continue;
+    for (const NegativeControl& control : scenario.negative_controls) {
+      if (!control.set.empty() || !control.mutant.empty()) continue;
       Texts expected;
       for (const auto& [invariant, expectation] : scenario.expect) {
         if (expectation == Expectation::violated) expected.push_back(invariant);
       }
-      EXPECT_THAT(kill.violates, testing::UnorderedElementsAreArray(expected)) << file;
+      EXPECT_THAT(control.violates, testing::UnorderedElementsAreArray(expected)) << file;
     }
   }
 }
 
-TEST(Starter, IsAScenarioThatAlsoRunsLive) {
+TEST(Catalogue, EachNameFindsItsOwnFile) {
+  for (const std::string& file : catalogue_files(kCatalogue)) {
+    EXPECT_EQ(find_in_catalogue(kCatalogue, stem(file)), file);
+  }
+  EXPECT_EQ(find_in_catalogue(kCatalogue, "no-such-scenario"), std::nullopt);
+}
+
+TEST(Starter, ParsesAndSupportsBothWorlds) {
   const std::string text = starter_scenario("my-lock");
   const Scenario scenario = scenario_of(text);
   EXPECT_EQ(scenario.name, "my-lock");
@@ -115,7 +121,7 @@ TEST(Starter, IsAScenarioThatAlsoRunsLive) {
   EXPECT_GT(std::count(text.begin(), text.end(), '\n'), 40) << "it is commented";
 }
 
-TEST(TextFiles, AreReadWholeOrNotAtAll) {
+TEST(TextFiles, ReadsFilesAndSplitsPaths) {
   const auto path = std::filesystem::temp_directory_path() / "holdfast-format-text-test.json";
   std::ofstream(path, std::ios::binary) << "a\0b\n";
   EXPECT_EQ(read_text_file(path.string()), "a");

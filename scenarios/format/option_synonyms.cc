@@ -1,4 +1,4 @@
-#include "scenarios/format/lock_words.h"
+#include "scenarios/format/option_synonyms.h"
 
 #include <algorithm>
 #include <string>
@@ -7,15 +7,14 @@
 namespace holdfast::scenario {
 namespace {
 
-struct Meaning {
+struct Synonyms {
   std::string_view key;
   std::vector<std::string_view> words;
 };
 
-// The first whose word occurs counts: "wait_replicas" is about replicas, "blocking_timeout" about
-// waiting, and only what is about nothing else is the lease.
-const std::vector<Meaning>& meanings() {
-  static const std::vector<Meaning> all{
+// Returns the synonyms in priority order, so that "blocking_timeout" maps to "wait", not "ttl".
+const std::vector<Synonyms>& synonym_table() {
+  static const std::vector<Synonyms> all{
       {"replicas", {"replicas", "replica", "slaves"}},
       {"fencing", {"fencing", "fence"}},
       {"drift_ppm", {"drift"}},
@@ -28,7 +27,7 @@ const std::vector<Meaning>& meanings() {
   return all;
 }
 
-// "leaseTime", "lease_time" and "lease-time" are "lease" and "time".
+// Splits a camelCase, snake_case or kebab-case name into lowercase words.
 std::vector<std::string> words_of(std::string_view name) {
   std::vector<std::string> words(1);
   for (const char c : name) {
@@ -42,13 +41,13 @@ std::vector<std::string> words_of(std::string_view name) {
 
 }  // namespace
 
-std::string_view lock_key_meant(std::string_view foreign) {
+std::string_view equivalent_lock_option(std::string_view foreign) {
   const std::vector<std::string> words = words_of(foreign);
-  for (const Meaning& meaning : meanings()) {
-    const bool meant = std::any_of(words.begin(), words.end(), [&](const std::string& word) {
-      return std::find(meaning.words.begin(), meaning.words.end(), word) != meaning.words.end();
+  for (const Synonyms& synonyms : synonym_table()) {
+    const bool match = std::any_of(words.begin(), words.end(), [&](const std::string& word) {
+      return std::find(synonyms.words.begin(), synonyms.words.end(), word) != synonyms.words.end();
     });
-    if (meant) return meaning.key;
+    if (match) return synonyms.key;
   }
   return {};
 }

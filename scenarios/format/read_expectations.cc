@@ -1,4 +1,4 @@
-// What a scenario must show: requires, expect, kills.
+// Reads "requires", "expect" and "negative_controls".
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -13,25 +13,31 @@ namespace {
 
 bool check_invariant(const std::string& name, const Scenario& scenario, const Origin& origin,
                      Errors& errors) {
-  if (!check_known(name, invariant_words(), "invariant", origin, errors)) return false;
+  if (!check_known(name, invariant_names(), "invariant", origin, errors)) return false;
   const auto has = [&](const std::vector<std::string>& words) {
     return std::find(words.begin(), words.end(), name) != words.end();
   };
-  if (!has(workload_invariant_words())) return true;
+  if (!has(workload_invariant_names())) return true;
   for (const GuardedSpec& resource : scenario.guarded) {
     if (has(resource.checked_by)) return true;
   }
-  errors.add(origin, fmt::format("no guarded resource is \"checked_by\" \"{}\"", name));
+  errors.add(
+      origin,
+      fmt::format("invariant \"{}\" is not enabled; add it to a guarded resource's \"checked_by\"",
+                  name));
   return false;
 }
 
-NegativeControl read_kill(const Value& value, const Scenario& scenario, Errors& errors) {
+NegativeControl read_negative_control(const Value& value, const Scenario& scenario,
+                                      Errors& errors) {
   NegativeControl control;
   control.origin = value.origin;
-  if (value.type == Value::Type::string) {  // the short form: a mutant of that name
+  if (value.type == Value::Type::string) {  // A string is shorthand for a mutant.
     control.name = value.text;
     control.mutant = value.text;
-    if (control.name.empty()) errors.add(value.origin, "a kill must not be empty");
+    if (control.name.empty())
+      errors.add(value.origin,
+                 "a negative control must not be an empty string; give the name of a mutant");
     return control;
   }
   Fields fields(value, keys::negative_control, errors);
@@ -63,17 +69,17 @@ NegativeControl read_kill(const Value& value, const Scenario& scenario, Errors& 
 
 void read_requires(const Value& facts, Scenario& scenario, Errors& errors) {
   for (const std::string& text : strings_of(facts, "\"requires\"", errors)) {
-    scenario.requires_facts.push_back({text, {}});
+    scenario.required_facts.push_back({text, {}});
   }
-  if (facts.items.size() != scenario.requires_facts.size()) return;
+  if (facts.items.size() != scenario.required_facts.size()) return;
   for (std::size_t i = 0; i < facts.items.size(); ++i) {
-    Require& fact = scenario.requires_facts[i];
+    RequiredFact& fact = scenario.required_facts[i];
     fact.origin = facts.items[i].origin;
-    if (auto wrong = check_require(fact, scenario)) errors.add(fact.origin, *wrong);
+    if (auto error = validate_fact(fact, scenario)) errors.add(fact.origin, *error);
   }
 }
 
-void read_kills(const Value& negative_controls, Scenario& scenario, Errors& errors) {
+void read_negative_controls(const Value& negative_controls, Scenario& scenario, Errors& errors) {
   if (negative_controls.type != Value::Type::array) {
     errors.add(
         negative_controls.origin,
@@ -81,7 +87,7 @@ void read_kills(const Value& negative_controls, Scenario& scenario, Errors& erro
     return;
   }
   for (const Value& value : negative_controls.items)
-    scenario.negative_controls.push_back(read_kill(value, scenario, errors));
+    scenario.negative_controls.push_back(read_negative_control(value, scenario, errors));
 }
 
 void read_expect(const Value& expect, Scenario& scenario, Errors& errors) {
@@ -94,7 +100,7 @@ void read_expect(const Value& expect, Scenario& scenario, Errors& errors) {
     if (!check_invariant(member.key, scenario, member.origin, errors)) continue;
     const auto word = string_of(member.value, fmt::format("\"{}\"", member.key), errors);
     if (!word) continue;
-    const auto expectation = expectation_words().find(*word);
+    const auto expectation = expectation_names().find(*word);
     if (expectation) {
       scenario.expect[member.key] = *expectation;
     } else {

@@ -1,3 +1,5 @@
+#include "scenarios/format/fact.h"
+
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -5,14 +7,13 @@
 
 #include "scenarios/format/duration.h"
 #include "scenarios/format/enum_names.h"
-#include "scenarios/format/fact.h"
 #include "scenarios/format/nearest_name.h"
 
 namespace holdfast::scenario {
 namespace {
 
-const Spelling<FactEvent>& event_words() {
-  static const Spelling<FactEvent> words{
+const EnumNames<FactEvent>& event_names() {
+  static const EnumNames<FactEvent> words{
       {"acquired", FactEvent::acquired},   {"failed", FactEvent::failed},
       {"renewed", FactEvent::renewed},     {"lost", FactEvent::lost},
       {"released", FactEvent::released},   {"left", FactEvent::left},
@@ -25,11 +26,11 @@ const Spelling<FactEvent>& event_words() {
   return words;
 }
 
-const Spelling<Fact::State>& state_words() {
-  static const Spelling<Fact::State> words{{"paused", Fact::State::paused},
-                                           {"crashed", Fact::State::crashed},
-                                           {"inside", Fact::State::inside},
-                                           {"holding", Fact::State::holding}};
+const EnumNames<Fact::State>& state_names() {
+  static const EnumNames<Fact::State> words{{"paused", Fact::State::paused},
+                                            {"crashed", Fact::State::crashed},
+                                            {"inside", Fact::State::inside},
+                                            {"holding", Fact::State::holding}};
   return words;
 }
 
@@ -48,26 +49,26 @@ std::vector<std::string> split(std::string_view text) {
   return words;
 }
 
-// Goes through the words from left to right; the first thing wrong ends it.
+// A recursive-descent parser that stops at the first error.
 class FactParser {
  public:
   explicit FactParser(std::string_view text) : words_(split(text)) {}
 
   std::variant<Fact, std::string> parse() {
     Fact fact;
-    if (words_.empty()) return std::string("a fact must not be empty");
-    fact.pattern.who = take();
+    if (words_.empty()) return std::string("a \"requires\" entry must not be empty");
+    fact.pattern.subject = take();
     fact.never = take_if("never");
     parse_event(fact.pattern);
-    if (wrong_.empty()) parse_times(fact);
-    if (wrong_.empty()) parse_relation(fact);
-    if (wrong_.empty() && !done()) {
+    if (error_.empty()) parse_times(fact);
+    if (error_.empty()) parse_relation(fact);
+    if (error_.empty() && !done()) {
       fail(
-          fmt::format("\"{}\" is not understood here; expected \"at least N times\", \"while\", "
+          fmt::format("unexpected word \"{}\"; expected \"at least N times\", \"while\", "
                       "\"before\", \"after\" or the end",
                       words_[next_]));
     }
-    if (!wrong_.empty()) return wrong_;
+    if (!error_.empty()) return error_;
     return fact;
   }
 
@@ -84,7 +85,7 @@ class FactParser {
     return true;
   }
   void fail(std::string message) {
-    if (wrong_.empty()) wrong_ = std::move(message);
+    if (error_.empty()) error_ = std::move(message);
   }
 
   void parse_event(FactPattern& pattern) {
@@ -94,26 +95,28 @@ class FactParser {
       word += ' ' + take();
       word += ' ' + take();
     }
-    const auto event = event_words().find(word);
+    const auto event = event_names().find(word);
     if (!event) {
-      fail(fmt::format("there is no event \"{}\" of \"{}\"{}", word, pattern.who,
-                       suggestion(word, event_words().words())));
+      fail(fmt::format("unknown event \"{}\" for \"{}\"{}", word, pattern.subject,
+                       suggestion(word, event_names().words())));
       return;
     }
     pattern.event = *event;
-    if (*event == FactEvent::failed) parse_outcomes(pattern, acquire_outcome_words());
-    if (*event == FactEvent::released) parse_outcomes(pattern, release_outcome_words());
+    if (*event == FactEvent::failed) parse_outcomes(pattern, acquire_outcome_names());
+    if (*event == FactEvent::released) parse_outcomes(pattern, release_outcome_names());
   }
 
   template <typename Outcome>
-  void parse_outcomes(FactPattern& pattern, const Spelling<Outcome>& words) {
-    static const std::vector<std::string> kGoesOn{"at", "while", "before", "after"};
-    if (done() || std::find(kGoesOn.begin(), kGoesOn.end(), peek()) != kGoesOn.end()) return;
+  void parse_outcomes(FactPattern& pattern, const EnumNames<Outcome>& words) {
+    static const std::vector<std::string> kClauseKeywords{"at", "while", "before", "after"};
+    if (done() ||
+        std::find(kClauseKeywords.begin(), kClauseKeywords.end(), peek()) != kClauseKeywords.end())
+      return;
     do {
       const std::string word = take();
       const auto outcome = words.find(word);
       if (!outcome) {
-        fail(fmt::format("there is no outcome \"{}\"{}", word, suggestion(word, words.words())));
+        fail(fmt::format("unknown outcome \"{}\"{}", word, suggestion(word, words.words())));
         return;
       }
       pattern.outcomes.push_back(static_cast<std::int64_t>(*outcome));
@@ -128,10 +131,10 @@ class FactParser {
     const bool whole = error == std::errc() && end == number.data() + number.size() && times > 0;
     const bool unit = peek(3) == "times" || (times == 1 && peek(3) == "time");
     if (peek(1) != "least" || !whole || !unit) {
-      fail("expected \"at least N times\", with N a whole number above 0");
+      fail("expected \"at least N times\", where N is a positive integer");
       return;
     }
-    if (fact.never) fail("\"never\" contradicts \"at least\"");
+    if (fact.never) fail("\"never\" cannot be combined with \"at least\"");
     fact.times = times;
     next_ += 4;
   }
@@ -146,7 +149,7 @@ class FactParser {
     if (!before && !take_if("after")) return;
     fact.relation = before ? Fact::Relation::before : Fact::Relation::after;
     if (done()) {
-      fail("expected a duration, or who and an event, at the end");
+      fail("\"before\" and \"after\" need a duration (10s) or an event (B wrote)");
       return;
     }
     fact.time = parse_duration(peek());
@@ -154,45 +157,45 @@ class FactParser {
       ++next_;
       return;
     }
-    fact.mark.emplace();
-    fact.mark->who = take();
+    fact.reference.emplace();
+    fact.reference->subject = take();
     if (done()) {
-      fail(fmt::format("\"{}\" is neither a duration, nor followed by an event", fact.mark->who));
+      fail(fmt::format("\"{}\" is not a duration (10s) or an event (B wrote)",
+                       fact.reference->subject));
       return;
     }
-    parse_event(*fact.mark);
+    parse_event(*fact.reference);
   }
 
   void parse_state(Fact& fact) {
     fact.other = take();
     if (fact.other.empty() || !take_if("is")) {
-      fail("expected \"while WHO is STATE\"");
+      fail("expected \"while NAME is STATE\"");
       return;
     }
     const std::string word = take();
-    const auto state = state_words().find(word);
+    const auto state = state_names().find(word);
     if (state) {
       fact.state = *state;
     } else {
-      fail(
-          fmt::format("there is no state \"{}\"{}", word, suggestion(word, state_words().words())));
+      fail(fmt::format("unknown state \"{}\"{}", word, suggestion(word, state_names().words())));
     }
   }
 
   std::vector<std::string> words_;
   std::size_t next_ = 0;
-  std::string wrong_;
+  std::string error_;
 };
 
 }  // namespace
 
-bool of_client(FactEvent event) {
+bool is_client_event(FactEvent event) {
   return event != FactEvent::executed && event != FactEvent::deleted &&
          event != FactEvent::expired && event != FactEvent::promoted;
 }
 
-bool of_server(FactEvent event) {
-  return !of_client(event) || event == FactEvent::paused || event == FactEvent::crashed ||
+bool is_server_event(FactEvent event) {
+  return !is_client_event(event) || event == FactEvent::paused || event == FactEvent::crashed ||
          event == FactEvent::restarted;
 }
 
