@@ -9,50 +9,50 @@ using history::Event;
 using history::Kind;
 using history::Nanos;
 
-constexpr Nanos kMostSlices = 20;
+constexpr Nanos kMaxBuckets = 20;
 
-bool counts(const Event& e) {
+bool is_metric_event(const Event& e) {
   return e.kind == Kind::acquire_returned || e.kind == Kind::release_called ||
          e.kind == Kind::renewed || e.kind == Kind::renewal_failed || e.kind == Kind::loss_notified;
 }
 
-Nanos slice_length(Nanos whole) {
+Nanos bucket_length(Nanos whole) {
   for (Nanos power = 1'000'000;; power *= 10) {
     for (const Nanos factor : {1, 2, 5}) {
-      if (whole / (factor * power) < kMostSlices) return factor * power;
+      if (whole / (factor * power) < kMaxBuckets) return factor * power;
     }
   }
 }
 
-void count_return(const Record& record, const Event& e, WatchSlice& slice) {
-  ++(e.a == 0 ? slice.acquired : slice.failed);
+void count_return(const Record& record, const Event& e, MetricsBucket& bucket) {
+  ++(e.acquired() ? bucket.acquired : bucket.failed);
   const Grant* grant = record.grant(e.grant);
   if (grant == nullptr || grant->called == kNoEvent) return;
-  slice.longest_wait = std::max(slice.longest_wait, e.at - record.event(grant->called).at);
+  bucket.longest_wait = std::max(bucket.longest_wait, e.at - record.event(grant->called).at);
 }
 
-void count_hold(const Record& record, const Event& e, WatchSlice& slice) {
+void count_hold(const Record& record, const Event& e, MetricsBucket& bucket) {
   const Grant* grant = record.grant(e.grant);
   const history::LockSetup* lock = record.lock(e.resource);
   if (grant == nullptr || !grant->acquired || lock == nullptr || lock->ttl < 1000) return;
   const Nanos hold = e.at - record.event(grant->returned).at;
-  slice.longest_hold = std::max(slice.longest_hold, hold / (lock->ttl / 1000));
+  bucket.longest_hold = std::max(bucket.longest_hold, hold / (lock->ttl / 1000));
 }
 
-void count(const Record& record, const Event& e, WatchSlice& slice) {
+void count(const Record& record, const Event& e, MetricsBucket& bucket) {
   switch (e.kind) {
     case Kind::acquire_returned:
-      return count_return(record, e, slice);
+      return count_return(record, e, bucket);
     case Kind::release_called:
-      return count_hold(record, e, slice);
+      return count_hold(record, e, bucket);
     case Kind::renewed:
-      ++slice.renewals;
+      ++bucket.renewals;
       return;
     case Kind::renewal_failed:
-      ++slice.failed_renewals;
+      ++bucket.failed_renewals;
       return;
     case Kind::loss_notified:
-      ++slice.losses;
+      ++bucket.losses;
       return;
     default:
       return;
@@ -61,25 +61,25 @@ void count(const Record& record, const Event& e, WatchSlice& slice) {
 
 }  // namespace
 
-std::vector<WatchSlice> watch(const Record& record) {
+std::vector<MetricsBucket> metrics_timeline(const Record& record) {
   Nanos last = -1;
   bool any = false;
   for (const Event& e : record.history.events) {
-    if (counts(e)) last = std::max(last, e.at);
+    if (is_metric_event(e)) last = std::max(last, e.at);
     any = any || e.kind == Kind::acquire_returned;
   }
-  std::vector<WatchSlice> slices;
-  if (!any) return slices;
-  const Nanos length = slice_length(last);
+  std::vector<MetricsBucket> buckets;
+  if (!any) return buckets;
+  const Nanos length = bucket_length(last);
   for (Nanos begin = 0; begin <= last; begin += length) {
-    slices.emplace_back().begin = begin;
-    slices.back().end = begin + length;
+    buckets.emplace_back().begin = begin;
+    buckets.back().end = begin + length;
   }
   for (const Event& e : record.history.events) {
-    if (!counts(e)) continue;
-    count(record, e, slices[static_cast<std::size_t>(std::max<Nanos>(e.at, 0) / length)]);
+    if (!is_metric_event(e)) continue;
+    count(record, e, buckets[static_cast<std::size_t>(std::max<Nanos>(e.at, 0) / length)]);
   }
-  return slices;
+  return buckets;
 }
 
 }  // namespace holdfast::report

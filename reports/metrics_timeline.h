@@ -1,5 +1,4 @@
-// What monitoring would have shown of a run while it went on: the figures of
-// lockcore/include/holdfast/metrics.h for all clients together, by slices of the run's time.
+// Reconstructs the lock metrics (see <holdfast/metrics.h>) of a run, summed over all clients.
 #pragma once
 
 #include <cstdint>
@@ -9,30 +8,30 @@
 
 namespace holdfast::report {
 
-struct WatchSlice {
-  history::Nanos begin = 0, end = 0;  // half-open
-  // Calls of acquire that returned in it.
+struct MetricsBucket {
+  history::Nanos begin = 0, end = 0;  // `end` is exclusive.
+  // An acquire call counts in the bucket in which it returns.
   std::uint64_t acquired = 0;
   std::uint64_t failed = 0;
   history::Nanos longest_wait = 0;
-  // Holds whose release was called in it: the longest by its lease, in thousandths; -1: none was.
+  // The longest hold released in this bucket, in thousandths of the TTL, or -1 if there is none.
   std::int64_t longest_hold = -1;
   std::uint64_t renewals = 0;
   std::uint64_t failed_renewals = 0;
-  std::uint64_t losses = 0;  // that were told
+  std::uint64_t losses = 0;  // Loss notifications.
 
   bool empty() const noexcept {
     return acquired + failed + renewals + failed_renewals + losses == 0 && longest_hold < 0;
   }
-  // Of 100 calls of acquire; 0 when there was none.
+  // Returns the percentage of acquires that failed, or 0 if there were no acquires.
   std::uint64_t failed_percent() const noexcept {
     const std::uint64_t calls = acquired + failed;
     return calls == 0 ? 0 : 100 * failed / calls;
   }
 };
 
-// At most 20 slices of 1, 2 or 5 times a power of ten each, from 0 to the last event of a lock's
-// client; none when no acquire returned.
-std::vector<WatchSlice> watch(const Record& record);
+// Divides the time up to the last lock operation into at most 20 equal buckets of a round length.
+// Returns no buckets if no acquire returned.
+std::vector<MetricsBucket> metrics_timeline(const Record& record);
 
 }  // namespace holdfast::report

@@ -1,5 +1,5 @@
-// The report model: what every renderer (terminal, JSON, JUnit, Markdown, HTML) shows. Made by the
-// runner from histories and judgements; nothing is computed in a renderer.
+// The data that every report format (terminal, JSON, JUnit, Markdown, HTML) presents. The runner
+// fills it in from histories and check results.
 #pragma once
 
 #include <cstdint>
@@ -7,29 +7,29 @@
 #include <string>
 #include <vector>
 
-#include "reports/check/verdict.h"
+#include "reports/check/checker.h"
 #include "reports/history/history.h"
 
 namespace holdfast::report {
 
-// One link of the chain of causes, from the injected faults to the violation.
+// One step on the way from the injected faults to a violation.
 struct Cause {
   history::Nanos at = 0;
-  std::string text;         // one sentence in plain words
-  std::uint32_t event = 0;  // index in History::events
-  std::uint32_t fault = 0;  // F1, F2, ... when this is an injected fault
+  std::string text;
+  std::uint32_t event = 0;  // An index into History::events.
+  std::uint32_t fault = 0;  // The number (from 1) of the responsible fault, or 0.
 };
 
-// Why one run was violated.
+// Describes one violation and how it came about.
 struct Explanation {
-  std::string sentence;  // at what time who held what, how long they overlapped, what was written
-  check::Invariant invariant = check::Invariant::mutual_exclusion;  // what the sentence is about
+  std::string sentence;  // A one-sentence summary.
+  check::Invariant invariant = check::Invariant::mutual_exclusion;
   check::Blame blame = check::Blame::none;
-  std::string blame_text;     // "the application outlived its lease" / "the lock lied" / ...
-  std::vector<Cause> causes;  // 3 to 7
-  std::string left_out =
-      {};  // "besides: F3: crash n2": faults for which there was no room; or empty
-  // What else was violated in this run, strongest first.
+  std::string blame_text;  // States whether the lock or the application is at fault. May be empty.
+  std::vector<Cause> causes;  // At most 7, in chronological order.
+  // Lists the injected faults that `causes` does not mention. May be empty.
+  std::string other_faults = {};
+  // Another invariant that the same run violated. `also` lists the most severe first.
   struct Also {
     check::Invariant invariant = check::Invariant::mutual_exclusion;
     std::string sentence;
@@ -37,38 +37,38 @@ struct Explanation {
   std::vector<Also> also = {};
 };
 
-// Faults, by their index from 1, without which a run is violated in the same way. Known only when
-// it was run again without them.
-using Needless = std::optional<std::vector<std::uint32_t>>;
+// The numbers (from 1) of the faults that are not needed to reproduce a violation. This is nullopt
+// unless the run was replayed without each fault, which is only possible in simulation.
+using RedundantFaults = std::optional<std::vector<std::uint32_t>>;
 
-// Computed from happens-before over the history; see reports/explain.cc. About `focus` when that
-// was violated, else about the strongest invariant that was.
-Explanation explain(const history::History& history, const check::Judgement& judgement,
+// Explains the violation of `focus`. If `focus` is unset or was not violated, explains the most
+// severe violation instead.
+Explanation explain(const history::History& history, const check::CheckResult& check_result,
                     std::optional<check::Invariant> focus = std::nullopt,
-                    const Needless& needless = std::nullopt);
+                    const RedundantFaults& redundant_faults = std::nullopt);
 
-// One violating run, fully recorded.
+// The full record of a run that violated an invariant.
 struct ViolationRun {
   std::uint64_t seed = 0;
-  std::string reproduce;         // the exact command
-  bool rerun_identical = false;  // it was re-run and gave the same fingerprint (simulated only)
+  std::string reproduce;         // The command line that repeats the run.
+  bool rerun_identical = false;  // True if a replay produced the same fingerprint.
   history::History history;
-  check::Judgement judgement;
-  Needless needless = {};  // for the violation that is explained
+  check::CheckResult check_result;
+  RedundantFaults redundant_faults = {};
   Explanation explanation;
-  std::string html_path = {};  // where its page was written
+  std::string html_path = {};  // Empty until the HTML page has been written.
 };
 
 struct InvariantCount {
   check::Invariant invariant = check::Invariant::mutual_exclusion;
-  std::string expected;  // "holds", "violated", "can-be-violated"
-  std::uint64_t held = 0, violated = 0, not_judged = 0;
+  std::string expected;  // "holds", "violated" or "can-be-violated".
+  std::uint64_t held = 0, violated = 0, not_checked = 0;
   bool met = true;
-  std::string why_not_judged = {};
+  std::string not_checked_reason = {};
   std::optional<std::uint64_t> first_violated_seed = {};
 };
 
-// How many runs were violated in one way: the lock lied, the application outlived its lease, ...
+// The number of runs with one class of overlap between lock holders.
 struct KindCount {
   check::Blame blame = check::Blame::none;
   std::uint64_t runs = 0;
@@ -76,34 +76,36 @@ struct KindCount {
 };
 
 struct ScenarioResult {
-  std::string name, shows, file, world;
+  std::string name, description, file, world;
   std::vector<std::string> source;
-  std::uint64_t first_seed = 1, runs = 0, judged = 0, vacuous = 0, out_of_budget = 0;
+  std::uint64_t first_seed = 1, runs = 0, checked = 0, vacuous = 0, out_of_budget = 0;
   std::uint64_t environment_failures = 0;
   std::uint64_t grants = 0, contended_grants = 0;
   std::uint64_t kernel_events = 0;
-  double seconds = 0;  // for people; not part of any verdict
+  double seconds = 0;  // Wall-clock time. It does not affect the verdict.
   std::vector<InvariantCount> invariants;
-  std::vector<KindCount> kinds = {};  // worst first
-  std::string expectation_text;       // "mutual-exclusion, stale-write violated"
-  std::string verdict_text;  // "violated in 1,000 of 1,000" / "no violation in 1,000 runs, ..."
+  std::vector<KindCount> kinds = {};  // Most severe first.
+  std::string expectation_text;       // For example, "stale-write violated".
+  std::string verdict_text;           // For example, "violated in 1,000 of 1,000".
   bool met = false;
-  bool interrupted = false;  // ended before all its runs were done: neither met nor not met
-  std::string not_met_because = {};
-  std::string vacuous_because = {};
+  // True if a signal ended the scenario early. It then counts as neither passed nor failed.
+  bool interrupted = false;
+  std::string not_met_reason = {};
+  std::string vacuous_reason = {};
   std::string environment_failure = {};
-  std::string second_attempt = {};  // live: why the first attempt was no run
-  // One run for each violated invariant and each kind, what was not expected first.
+  std::string retry_reason = {};  // Why a live run was retried, or empty.
+  // One example for each violated invariant and each class of overlap. Unexpected violations come
+  // first.
   std::vector<ViolationRun> violations;
-  std::string text = {};  // the scenario file as read, for the pages; else it is read from `file`
+  std::string text = {};  // The scenario's source text. If empty, it is read from `file`.
 };
 
 struct Report {
   std::string program_version;
   std::vector<ScenarioResult> scenarios;
   bool interrupted = false;
-  std::size_t wanted = 0;       // scenarios that were to run, each counted once a world
-  std::string index_path = {};  // where the index page was written
+  std::size_t requested = 0;    // The number of (scenario, world) pairs that were requested.
+  std::string index_path = {};  // Empty until index.html has been written.
 };
 
 }  // namespace holdfast::report

@@ -1,7 +1,9 @@
 #!/usr/bin/env bash
-# Installs what is missing, builds the program, and runs the catalogue: every scenario simulated, and
-# its live form on real Redis servers that it starts itself. With arguments: `holdfast run` with them.
-# Called again while nothing has changed, it shows the last result anew; --again runs it anyway.
+# Installs missing packages, builds Holdfast and runs scenarios.
+#
+#   scenarios/run.sh              three lock failures and their fixes, simulated and on real Redis
+#   scenarios/run.sh --all        the whole catalogue, simulated and on real Redis
+#   scenarios/run.sh ARGUMENT...  the same as `holdfast run ARGUMENT...` in the repository root
 set -euo pipefail
 cd "$(dirname "$0")/.."
 source scenarios/packages.sh
@@ -9,45 +11,66 @@ source scenarios/packages.sh
 # shellcheck disable=SC2086
 install_missing $program_packages
 if [ -x build/release/holdfast ]; then
-  echo "building what has changed in the program"
+  echo "Updating the build..."
 else
-  echo "building the program (about 4 minutes on 2 cores the first time)"
+  echo "Building Holdfast (about 4 minutes on 2 cores)..."
 fi
 quietly cmake --preset release
 quietly cmake --build --preset release --target holdfast holdfast_{clock,host}_shim
 
-again=0
-if [ "${1:-}" = --again ]; then
-  again=1
-  shift
-fi
-if [ "$#" -gt 0 ]; then
-  exec build/release/holdfast run "$@"
-fi
+holdfast=build/release/holdfast
+status=0
 
-# What the result depends on, and the result itself, in a folder that single runs leave alone. Kept
-# only when every expectation was met.
-results=reports-out/catalogue
-kept=build/release/catalogue-run.sha256
-fingerprint() {
-  sha256sum build/release/holdfast build/release/holdfast-{clock,host}-shim.so \
-    "$(command -v redis-check-rdb)" scenarios/catalogue/* scenarios/protocols/* "$results/report.json"
-}
-if [ "$again" = 0 ] && [ -f "$kept" ] && fingerprint 2>/dev/null | cmp -s - "$kept"; then
-  echo "nothing has changed since the last run of the catalogue: its result again" \
-    "(scenarios/run.sh --again runs it anew)"
-  exec build/release/holdfast report "$results"
-fi
-rm -f "$kept"
-echo "running the catalogue: every scenario simulated, and its live form on real Redis servers"
-build/release/holdfast run scenarios/catalogue --world both --out "$results" || {
-  status=$?
-  # A live run is not repeated exactly: what it has shown once stays, whatever is run next.
+if [ "${1:-}" = --all ]; then
+  results=reports-out/catalogue
+  "$holdfast" run scenarios/catalogue --world both --out "$results" "${@:2}" || status=$?
+  # A live failure may not happen again, so keep its reports where the next run will not erase them.
   if [ "$status" = 1 ]; then
     rm -rf "$results-not-met"
     cp -r "$results" "$results-not-met"
-    echo "what was not met is kept in $results-not-met" >&2
+    echo "Saved a copy of the reports in $results-not-met" >&2
   fi
   exit "$status"
+fi
+if [ "$#" -gt 0 ]; then
+  exec "$holdfast" run "$@"
+fi
+
+# Usage: compare PROBLEM FIX LINE...
+# Prints the lines, then runs both scenarios in both worlds. Only Ctrl-C ends the script early.
+compare() {
+  printf '%s\n' '' "${@:3}" ''
+  "$holdfast" run "$1" "$2" --world both --out "reports-out/$1" |
+    sed -u '/^$/d; s/^/   /' || status=$?
+  [ "$status" != 130 ] || exit "$status"
 }
-fingerprint >"$kept"
+
+cat <<TEXT
+
+Three ways in which a Redis lock fails, each followed by a fix. Every scenario runs in the
+simulator (sim) and on real Redis servers (live). "ok" means that the result is the expected one.
+TEXT
+
+compare gc-pause gc-pause-fenced \
+  "1. GC pause: a client is paused past the end of its lease, then overwrites the next holder's data." \
+  "   Fix: fencing tokens. The two clients still overlap, but the stale write is rejected."
+compare failover-loses-lock failover-wait-link-held \
+  "2. Replication loss: the master crashes before replicating the lock, so a second client gets it." \
+  "   Fix: WAIT. An acquire succeeds only after the replica has acknowledged the key."
+compare fast-server-clock fast-server-clock-watchdog \
+  "3. Clock drift: the server's clock runs 25% fast, so the key expires while the lock is in use." \
+  "   Fix: a watchdog renews the key in time. Clients no longer overlap, although the holder" \
+  "   still overestimates how long its lease lasts (validity)."
+
+printf '\n%s\n\n' "Holdfast traces each violation back to its cause. This is the first one:"
+"$holdfast" run gc-pause --seeds 1 --explain | sed -n '/^VIOLATED/,/^$/p' || status=$?
+
+cat <<TEXT
+Next steps:
+  See the timeline     open reports-out/gc-pause-sim-seed-1.html in a browser
+  List the scenarios   $holdfast list
+  Run one              $holdfast run failover-loses-lock --explain
+  Run all              bash scenarios/run.sh --all
+  Write your own       see scenarios/docs/tutorial.md
+TEXT
+exit "$status"

@@ -1,14 +1,23 @@
-// The chain of causes of one violation: walked backwards from its witness by happens-before, and
-// told forwards.
+// Building blocks for tracing a violation back from its witness to the faults that caused it.
 #pragma once
 
-#include "reports/check/verdict.h"
+#include "reports/check/checker.h"
 #include "reports/explain/chain.h"
 #include "reports/explain/record.h"
 
 namespace holdfast::report {
 
-Chain::Told causes(const Record& record, check::Invariant invariant, const check::Witness& witness,
-                   const Needless& needless);
+// Returns the index of the first event later than `at`.
+EventIndex index_after(const Record& record, history::Nanos at);
+// Returns the first index after both the start of the violation and all of the witness's events.
+EventIndex violation_index(const Record& record, const check::Witness& witness);
+
+// Adds the grant's acquire and the end of its lease. For a failed acquire, adds only the call.
+void add_acquired(Chain& chain, const Record& record, const Grant& grant, int weight);
+// Adds the acquires of two holders, the loss of the first holder's key, and any late write.
+void trace_two_holders(Chain& chain, const Record& record, const check::Witness& witness,
+                       int late_write_weight);
+// Adds the calls of the witness's first grant and all faults on its clients and servers.
+void trace_client(Chain& chain, const Record& record, const check::Witness& witness);
 
 }  // namespace holdfast::report

@@ -8,7 +8,7 @@
 #include <string_view>
 #include <tuple>
 
-#include "reports/explain/words.h"
+#include "reports/explain/text.h"
 
 namespace holdfast::report {
 namespace {
@@ -16,28 +16,28 @@ namespace {
 using history::Event;
 using history::Kind;
 
-// Live, a fault is logged by the runner and its effect by another process of the same host: the
-// two may be swapped by less than this.
+// In a live run, different processes log a fault and its effect. The effect may therefore appear up
+// to this much earlier than the fault.
 constexpr history::Nanos kLogSkew = 50'000'000;
 
-bool letter(char c) {
+bool is_name_character(char c) {
   return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '_' ||
          c == '-';
 }
 
-// Whether `text` has `name` as a word of its own.
-bool names_it(const std::string& text, const std::string& name) {
+// Returns true if `text` contains `name` as a whole word.
+bool contains_word(const std::string& text, const std::string& name) {
   if (name.empty() || name == "?") return false;
   for (std::size_t at = text.find(name); at != std::string::npos; at = text.find(name, at + 1)) {
     const std::size_t end = at + name.size();
-    const bool begins = at == 0 || !letter(text[at - 1]);
-    const bool ends = end == text.size() || !letter(text[end]);
+    const bool begins = at == 0 || !is_name_character(text[at - 1]);
+    const bool ends = end == text.size() || !is_name_character(text[end]);
     if (begins && ends) return true;
   }
   return false;
 }
 
-// "A stopped running until 17.100 s": how long it lasted is half of what a reader wants to know.
+// Describes an effect. For a pause, includes its end: "A was paused until 17.100 s".
 std::string effect_text(const Record& record, EventIndex index) {
   const Event& e = record.event(index);
   std::string text = describe(record.history, e);
@@ -47,25 +47,31 @@ std::string effect_text(const Record& record, EventIndex index) {
   if (ended == Kind::none) return text;
   for (EventIndex i = index; i < record.history.events.size(); ++i) {
     const Event& later = record.event(i);
-    const bool same_lane = ended != Kind::process_resumed || later.a == e.a;
-    if (later.kind == ended && same_lane && later.actor == e.actor && later.node == e.node) {
+    const bool same_scope = !later.is(Kind::process_resumed) || ended != later.kind ||
+                            later.pause_scope() == e.pause_scope();
+    if (later.kind == ended && same_scope && later.actor == e.actor && later.node == e.node) {
       return fmt::format("{} until {}", text, seconds(later.at));
     }
   }
-  return text + " and never ran again";
+  return text + " and never resumed";
 }
 
-// Effects on several that came within this, in the same way, are one line.
-constexpr history::Nanos kTogether = 100'000'000;
+// Identical effects on several targets are merged if they are less than 100 ms apart.
+constexpr history::Nanos kMergeWindow = 100'000'000;
 
-// What stands behind the names of those that were struck together; empty: told one by one.
-std::string how_struck(const Record& record, EventIndex index, const std::string& text) {
+// Returns the text that follows the list of targets in a merged step, or "" if this kind of effect
+// is never merged.
+std::string predicate_of(const Record& record, EventIndex index, const std::string& text) {
   const Event& e = record.event(index);
   switch (e.kind) {
     case Kind::link_down:
-      return e.b == 1 ? "hold their data" : (e.b == 2 ? "are refused" : "were reset");
+      return e.link_failure() == history::LinkFailure::hold
+                 ? "stopped delivering data"
+                 : (e.link_failure() == history::LinkFailure::refuse
+                        ? "started refusing connections"
+                        : "were reset");
     case Kind::replication_held:
-      return "stopped";
+      return "stalled";
     case Kind::process_paused:
     case Kind::process_crashed:
       return text.substr(actor_name(record.history, e.actor).size() + 1);
@@ -77,7 +83,7 @@ std::string how_struck(const Record& record, EventIndex index, const std::string
   }
 }
 
-// "F1, F2 and F5"
+// Formats fault numbers as "F1, F2 and F5".
 std::string numbered(const std::vector<std::uint32_t>& faults) {
   std::vector<std::string> names;
   names.reserve(faults.size());
@@ -85,9 +91,10 @@ std::string numbered(const std::vector<std::uint32_t>& faults) {
   return listed(names);
 }
 
-// Two are spelled out, more are numbered; nothing when there are none.
-std::string few(const Record& record, const std::string& what,
-                const std::vector<std::uint32_t>& faults) {
+// Lists faults after a label. Descriptions are included for up to two faults. Returns "" for an
+// empty list.
+std::string labelled_faults(const Record& record, const std::string& what,
+                            const std::vector<std::uint32_t>& faults) {
   if (faults.empty()) return "";
   if (faults.size() > 2) return what + numbered(faults);
   std::string text = what + fault_name(record.history, faults.front());
@@ -95,14 +102,18 @@ std::string few(const Record& record, const std::string& what,
   return text;
 }
 
-// "hold back", "refuse connections": by its first two words, faults of one kind are alike.
+// Returns the first two words of a fault's description, which are used to group similar faults.
 std::string kind_of_fault(const Record& record, std::uint32_t fault) {
   if (fault >= record.history.fault_text.size()) return "";
   const std::string& text = record.history.fault_text[fault];
   return text.substr(0, text.find(' ', text.find(' ') + 1));
 }
 
-std::string whom_it_struck(const Record& record, EventIndex index) {
+std::string plural(const std::string& predicate) {
+  return predicate.starts_with("was ") ? "were " + predicate.substr(4) : predicate;
+}
+
+std::string target_of(const Record& record, EventIndex index) {
   const Event& e = record.event(index);
   const std::string node = node_name(record.history, e.node);
   if (e.kind == Kind::link_down) {
@@ -111,8 +122,8 @@ std::string whom_it_struck(const Record& record, EventIndex index) {
   return e.node != 0 ? node : actor_name(record.history, e.actor);
 }
 
-// Whether a fault that is described so does such things to anybody. (Sentinels change roles, too,
-// of their own accord.)
+// Returns true if a fault with this description can produce the effect. For example, a promotion by
+// Sentinel must not be attributed to a clock fault on the same server.
 bool can_cause(const std::string& fault, Kind effect) {
   const auto begins = [&fault](std::initializer_list<std::string_view> words) {
     return std::any_of(words.begin(), words.end(),
@@ -139,10 +150,10 @@ bool can_cause(const std::string& fault, Kind effect) {
 
 }  // namespace
 
-bool fault_names(const Record& record, std::int64_t fault, const std::string& name) {
+bool fault_mentions(const Record& record, std::int64_t fault, const std::string& name) {
   const auto& texts = record.history.fault_text;
   const bool known = fault > 0 && static_cast<std::size_t>(fault) < texts.size();
-  return known && names_it(texts[static_cast<std::size_t>(fault)], name);
+  return known && contains_word(texts[static_cast<std::size_t>(fault)], name);
 }
 
 std::uint32_t fault_behind(const Record& record, EventIndex effect) {
@@ -155,223 +166,222 @@ std::uint32_t fault_behind(const Record& record, EventIndex effect) {
     }
   }
   std::uint32_t found = 0;
-  // Smaller is nearer: fewer names missed, then time, then place in the record.
+  // Candidates are ranked by matching names, then by distance in time, then by distance in the
+  // history.
   std::tuple<std::int64_t, history::Nanos, std::int64_t> nearest;
   for (EventIndex i = 0; i < record.history.events.size(); ++i) {
     const Event& fault = record.event(i);
-    if (fault.kind != Kind::fault_fired || fault.at > e.at + kLogSkew || fault.a <= 0) continue;
-    if (static_cast<std::size_t>(fault.a) >= record.history.fault_text.size()) continue;
-    const std::string& text = record.history.fault_text[static_cast<std::size_t>(fault.a)];
+    if (fault.kind != Kind::fault_fired || fault.at > e.at + kLogSkew || fault.fault_number() <= 0)
+      continue;
+    if (static_cast<std::size_t>(fault.fault_number()) >= record.history.fault_text.size())
+      continue;
+    const std::string& text =
+        record.history.fault_text[static_cast<std::size_t>(fault.fault_number())];
     if (!can_cause(text, e.kind)) continue;
     const std::int64_t named =
         std::count_if(involved.begin(), involved.end(),
-                      [&text](const std::string& name) { return names_it(text, name); });
+                      [&text](const std::string& name) { return contains_word(text, name); });
     const std::tuple distance{-named, std::abs(fault.at - e.at),
                               std::abs(std::int64_t{i} - std::int64_t{effect})};
     if (named == 0 || (found != 0 && distance >= nearest)) continue;
-    found = static_cast<std::uint32_t>(fault.a);
+    found = static_cast<std::uint32_t>(fault.fault_number());
     nearest = distance;
   }
   return found;
 }
 
-void Chain::add(Link link) {
-  for (Link& known : links_) {
-    if (known.event != link.event) continue;
-    const int weight = std::max(known.weight, link.weight);
-    // What names the fault behind it says more than what does not.
-    const bool better = link.faults.empty() == known.faults.empty() ? link.weight > known.weight
+void Chain::add(Step step) {
+  for (Step& known : steps_) {
+    if (known.event != step.event) continue;
+    const int weight = std::max(known.weight, step.weight);
+    const bool better = step.faults.empty() == known.faults.empty() ? step.weight > known.weight
                                                                     : known.faults.empty();
-    if (better) known = std::move(link);
+    if (better) known = std::move(step);
     known.weight = weight;
     return;
   }
-  links_.push_back(std::move(link));
+  steps_.push_back(std::move(step));
 }
 
 void Chain::add(EventIndex event, int weight, std::string text) {
   if (event == kNoEvent || event >= record_.history.events.size()) return;
-  add(Link{event, weight, std::move(text)});
+  add(Step{event, weight, std::move(text)});
 }
 
 void Chain::add(EventIndex event, int weight) {
   if (event == kNoEvent || event >= record_.history.events.size()) return;
-  add(Link{event, weight, describe(record_.history, record_.event(event))});
+  add(Step{event, weight, describe(record_.history, record_.event(event))});
 }
 
 void Chain::add_effect(EventIndex effect, int weight) {
   if (effect == kNoEvent || effect >= record_.history.events.size()) return;
   const std::uint32_t fault = fault_behind(record_, effect);
-  if (is_needless(fault)) return;
-  Link link{effect, weight, effect_text(record_, effect)};
-  if (fault != 0) link.faults.push_back(fault);
-  link.names_faults = true;
-  link.how = how_struck(record_, effect, link.text);
-  link.struck.push_back(whom_it_struck(record_, effect));
-  add(std::move(link));
+  if (is_redundant(fault)) return;
+  Step step{effect, weight, effect_text(record_, effect)};
+  if (fault != 0) step.faults.push_back(fault);
+  step.names_faults = true;
+  step.predicate = predicate_of(record_, effect, step.text);
+  step.targets.push_back(target_of(record_, effect));
+  add(std::move(step));
 }
 
 void Chain::add_effects(const std::vector<EventIndex>& effects, int weight, std::string text) {
   if (effects.empty()) return;
   if (std::all_of(effects.begin(), effects.end(), [this](EventIndex effect) {
-        return is_needless(fault_behind(record_, effect));
+        return is_redundant(fault_behind(record_, effect));
       })) {
     return;
   }
-  Link link{effects.front(), weight, std::move(text)};
+  Step step{effects.front(), weight, std::move(text)};
   for (const EventIndex effect : effects) {
     const std::uint32_t fault = fault_behind(record_, effect);
-    if (fault == 0 || is_needless(fault)) continue;
-    if (std::find(link.faults.begin(), link.faults.end(), fault) != link.faults.end()) continue;
-    link.faults.push_back(fault);
+    if (fault == 0 || is_redundant(fault)) continue;
+    if (contains(step.faults, fault)) continue;
+    step.faults.push_back(fault);
   }
-  std::sort(link.faults.begin(), link.faults.end());
-  link.names_faults = true;
-  add(std::move(link));
+  std::sort(step.faults.begin(), step.faults.end());
+  step.names_faults = true;
+  add(std::move(step));
 }
 
-void Chain::add_by(const std::vector<std::uint32_t>& faults, EventIndex event, int weight,
-                   std::string text) {
-  Link link{event, weight, std::move(text), faults, true};
-  std::erase_if(link.faults, [this](std::uint32_t fault) { return is_needless(fault); });
-  std::sort(link.faults.begin(), link.faults.end());
-  link.faults.erase(std::unique(link.faults.begin(), link.faults.end()), link.faults.end());
-  add(std::move(link));
+void Chain::add_caused_by(const std::vector<std::uint32_t>& faults, EventIndex event, int weight,
+                          std::string text) {
+  Step step{event, weight, std::move(text), faults, true};
+  std::erase_if(step.faults, [this](std::uint32_t fault) { return is_redundant(fault); });
+  std::sort(step.faults.begin(), step.faults.end());
+  step.faults.erase(std::unique(step.faults.begin(), step.faults.end()), step.faults.end());
+  add(std::move(step));
 }
 
-bool Chain::is_needless(std::uint32_t fault) const {
-  return needless_ && std::find(needless_->begin(), needless_->end(), fault) != needless_->end();
+bool Chain::is_redundant(std::uint32_t fault) const {
+  return redundant_faults_ && std::find(redundant_faults_->begin(), redundant_faults_->end(),
+                                        fault) != redundant_faults_->end();
 }
 
 void Chain::dismiss(EventIndex effect) {
-  if (needless_) return;  // it is known better
+  if (redundant_faults_) return;  // Replay results take precedence over this heuristic.
   if (const std::uint32_t fault = fault_behind(record_, effect); fault != 0) {
     dismissed_.push_back(fault);
   }
 }
 
-bool Chain::has(EventIndex event) const {
-  return std::any_of(links_.begin(), links_.end(),
-                     [event](const Link& link) { return link.event == event; });
-}
-
-void Chain::add_loose_faults(EventIndex violation, EventIndex end) {
+void Chain::add_remaining_faults(EventIndex violation, EventIndex end) {
   for (EventIndex i = 0; i < end && i < record_.history.events.size(); ++i) {
     const Event& e = record_.event(i);
-    if (e.kind != Kind::fault_fired || e.a <= 0) continue;
-    const auto fault = static_cast<std::uint32_t>(e.a);
-    const bool known = std::any_of(links_.begin(), links_.end(), [fault](const Link& link) {
-      return std::find(link.faults.begin(), link.faults.end(), fault) != link.faults.end();
+    if (e.kind != Kind::fault_fired || e.fault_number() <= 0) continue;
+    const auto fault = static_cast<std::uint32_t>(e.fault_number());
+    const bool known = std::any_of(steps_.begin(), steps_.end(), [fault](const Step& step) {
+      return contains(step.faults, fault);
     });
-    const bool dismissed =
-        std::find(dismissed_.begin(), dismissed_.end(), fault) != dismissed_.end();
+    const bool dismissed = contains(dismissed_, fault);
     if (known || dismissed) continue;
-    if (!needless_ || is_needless(fault) || i >= violation) {
+    if (!redundant_faults_ || is_redundant(fault) || i >= violation) {
       dismissed_.push_back(fault);
       continue;
     }
-    Link link{i, weight::kLooseFault, describe(record_.history, e), {fault}};
-    link.struck.push_back(fmt::format("F{}", fault));
-    link.how = kind_of_fault(record_, fault);
-    add(std::move(link));
+    Step step{i, weight::kUnexplainedFault, describe(record_.history, e), {fault}};
+    step.targets.push_back(fmt::format("F{}", fault));
+    step.predicate = kind_of_fault(record_, fault);
+    add(std::move(step));
   }
 }
 
-// "... (F1: pause A for 15 s)", "... (F1 and F2)".
-std::string Chain::whole_text(const Link& link) const {
-  if (!link.names_faults || link.faults.empty()) return link.text;
-  if (link.faults.size() == 1) {
-    return fmt::format("{} ({})", link.text, fault_name(record_.history, link.faults.front()));
+// Appends the responsible faults to a step's text: "(F1: pause A for 15 s)" or "(F1 and F2)".
+std::string Chain::full_text(const Step& step) const {
+  if (!step.names_faults || step.faults.empty()) return step.text;
+  if (step.faults.size() == 1) {
+    return fmt::format("{} ({})", step.text, fault_name(record_.history, step.faults.front()));
   }
-  return fmt::format("{} ({})", link.text, numbered(link.faults));
+  return fmt::format("{} ({})", step.text, numbered(step.faults));
 }
 
-// In order of happening.
-std::vector<Chain::Link> Chain::merged() const {
-  std::vector<Link> all = links_;
-  std::sort(all.begin(), all.end(), [](const Link& a, const Link& b) { return a.event < b.event; });
-  std::vector<Link> result;
-  for (Link& link : all) {
-    const Event& e = record_.event(link.event);
-    const auto same = std::find_if(result.begin(), result.end(), [&](const Link& before) {
+// Returns the steps in event order, with similar ones merged.
+std::vector<Chain::Step> Chain::merged() const {
+  std::vector<Step> all = steps_;
+  std::sort(all.begin(), all.end(), [](const Step& a, const Step& b) { return a.event < b.event; });
+  std::vector<Step> result;
+  for (Step& step : all) {
+    const Event& e = record_.event(step.event);
+    const auto same = std::find_if(result.begin(), result.end(), [&](const Step& before) {
       const Event& first = record_.event(before.event);
-      return !link.how.empty() && before.how == link.how && first.kind == e.kind &&
-             e.at - first.at < kTogether;
+      return !step.predicate.empty() && before.predicate == step.predicate &&
+             first.kind == e.kind && e.at - first.at < kMergeWindow;
     });
     if (same == result.end()) {
-      result.push_back(std::move(link));
+      result.push_back(std::move(step));
       continue;
     }
-    const std::string& whom = link.struck.front();
-    if (std::find(same->struck.begin(), same->struck.end(), whom) == same->struck.end()) {
-      same->struck.push_back(whom);
+    const std::string& target = step.targets.front();
+    if (!contains(same->targets, target)) {
+      same->targets.push_back(target);
     }
-    same->weight = std::max(same->weight, link.weight);
-    for (const std::uint32_t fault : link.faults) {
+    same->weight = std::max(same->weight, step.weight);
+    for (const std::uint32_t fault : step.faults) {
       auto& faults = same->faults;
-      if (std::find(faults.begin(), faults.end(), fault) == faults.end()) faults.push_back(fault);
+      if (!contains(faults, fault)) faults.push_back(fault);
     }
     std::sort(same->faults.begin(), same->faults.end());
-    if (same->struck.size() > 1 && e.kind == Kind::fault_fired) {
-      same->text = fmt::format("faults {}: {}, and alike", numbered(same->faults),
+    if (same->targets.size() > 1 && e.kind == Kind::fault_fired) {
+      same->text = fmt::format("faults {}: {}, and similar", numbered(same->faults),
                                record_.history.fault_text[same->faults.front()]);
-    } else if (same->struck.size() > 1) {
+    } else if (same->targets.size() > 1) {
       const char* what = e.kind == Kind::link_down          ? "the links "
                          : e.kind == Kind::replication_held ? "replication to "
                                                             : "";
-      same->text = fmt::format("{}{} {}", what, listed(same->struck), same->how);
+      same->text = fmt::format("{}{} {}", what, listed(same->targets), plural(same->predicate));
     }
   }
   return result;
 }
 
-// Lines without a fault only fill the story up; a fault must not be passed over.
-std::string Chain::left_out(const std::vector<Link>& dropped, const std::vector<Link>& kept) const {
+// Lists the faults that were dismissed or whose steps were dropped.
+std::string Chain::other_faults(const std::vector<Step>& dropped,
+                                const std::vector<Step>& kept) const {
   std::vector<std::uint32_t> faults = dismissed_;
-  for (const Link& link : dropped) {
-    if (link.weight <= weight::kContext) continue;  // the story is whole without it
-    faults.insert(faults.end(), link.faults.begin(), link.faults.end());
+  for (const Step& step : dropped) {
+    if (step.weight <= weight::kContext) continue;
+    faults.insert(faults.end(), step.faults.begin(), step.faults.end());
   }
   std::erase_if(faults, [&kept](std::uint32_t fault) {
-    return std::any_of(kept.begin(), kept.end(), [fault](const Link& one) {
-      return std::find(one.faults.begin(), one.faults.end(), fault) != one.faults.end();
-    });
+    return std::any_of(kept.begin(), kept.end(),
+                       [fault](const Step& one) { return contains(one.faults, fault); });
   });
   std::sort(faults.begin(), faults.end());
   faults.erase(std::unique(faults.begin(), faults.end()), faults.end());
-  std::vector<std::uint32_t> without = faults;
-  std::erase_if(faults, [this](std::uint32_t fault) { return is_needless(fault); });
-  std::erase_if(without, [this](std::uint32_t fault) { return !is_needless(fault); });
-  const std::string besides = few(record_, "besides: ", faults);
-  const std::string needless = few(record_, "made no difference: ", without);
-  return besides + (besides.empty() || needless.empty() ? "" : "; ") + needless;
+  std::vector<std::uint32_t> redundant = faults;
+  std::erase_if(faults, [this](std::uint32_t fault) { return is_redundant(fault); });
+  std::erase_if(redundant, [this](std::uint32_t fault) { return !is_redundant(fault); });
+  const std::string others = labelled_faults(record_, "other faults: ", faults);
+  const std::string redundant_faults =
+      labelled_faults(record_, "not needed for the violation: ", redundant);
+  return others + (others.empty() || redundant_faults.empty() ? "" : "; ") + redundant_faults;
 }
 
-Chain::Told Chain::told() const {
-  std::vector<Link> kept = merged();
-  std::sort(kept.begin(), kept.end(), [](const Link& a, const Link& b) {
+Chain::Result Chain::build() const {
+  std::vector<Step> kept = merged();
+  std::sort(kept.begin(), kept.end(), [](const Step& a, const Step& b) {
     return a.weight != b.weight ? a.weight > b.weight : a.event < b.event;
   });
   std::size_t count = 0;
   while (count < kept.size() && kept[count].weight > weight::kFiller) ++count;
-  const std::size_t most = std::min(kept.size(), std::clamp(count, kLeast, kMost));
-  const std::vector<Link> dropped(kept.begin() + static_cast<std::ptrdiff_t>(most), kept.end());
+  const std::size_t most = std::min(kept.size(), std::clamp(count, kMinSteps, kMaxSteps));
+  const std::vector<Step> dropped(kept.begin() + static_cast<std::ptrdiff_t>(most), kept.end());
   kept.resize(most);
-  // A change of a clock is written just after the expiry that it caused, at the same instant.
-  const auto order = [this](const Link& link) {
-    const Event& e = record_.event(link.event);
+  // A clock change is recorded after the expiry that it causes. Show the cause first.
+  const auto order = [this](const Step& step) {
+    const Event& e = record_.event(step.event);
     const bool clock = e.kind == Kind::clock_stepped || e.kind == Kind::clock_rate;
-    return std::tuple{e.at, clock ? 0 : 1, link.event};
+    return std::tuple{e.at, clock ? 0 : 1, step.event};
   };
   std::sort(kept.begin(), kept.end(),
-            [&order](const Link& a, const Link& b) { return order(a) < order(b); });
-  Told told{{}, left_out(dropped, kept)};
-  told.causes.reserve(kept.size());
-  for (const Link& link : kept) {
-    const std::uint32_t fault = link.faults.empty() ? 0 : link.faults.front();
-    told.causes.push_back({record_.event(link.event).at, whole_text(link), link.event, fault});
+            [&order](const Step& a, const Step& b) { return order(a) < order(b); });
+  Result result{{}, other_faults(dropped, kept)};
+  result.causes.reserve(kept.size());
+  for (const Step& step : kept) {
+    const std::uint32_t fault = step.faults.empty() ? 0 : step.faults.front();
+    result.causes.push_back({record_.event(step.event).at, full_text(step), step.event, fault});
   }
-  return told;
+  return result;
 }
 
 }  // namespace holdfast::report

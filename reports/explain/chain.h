@@ -1,4 +1,4 @@
-// Chain: the numbered lines from the injected faults to the violation, while they are collected.
+// Collects the steps that led to a violation and selects the most important ones.
 #pragma once
 
 #include <string>
@@ -10,82 +10,84 @@
 
 namespace holdfast::report {
 
-// What stays when a chain has more lines than fit: higher stays.
+// The importance of a step. If there are too many steps, those with the lowest weight are dropped.
 namespace weight {
 inline constexpr int kViolation = 100;
-inline constexpr int kFault = 90;       // a fault's effect that led to the violation
-inline constexpr int kKeyEnd = 85;      // why the key was not there
-inline constexpr int kAcquire = 80;     // who held it before
-inline constexpr int kOrigin = 70;      // what led to a key's end or a call
-inline constexpr int kLooseFault = 67;  // a cause that no line could be connected with
-inline constexpr int kLateWrite = 65;   // the damage, where the overlap is what is explained
+inline constexpr int kFault = 90;             // A fault that led to the violation.
+inline constexpr int kKeyLoss = 85;           // The loss of a key.
+inline constexpr int kAcquire = 80;           // The first holder's acquire.
+inline constexpr int kIndirect = 70;          // An indirect cause.
+inline constexpr int kUnexplainedFault = 67;  // A necessary fault that no other step mentions.
+inline constexpr int kLateWrite = 65;         // A write that resulted from an overlap.
 inline constexpr int kAccess = 60;
 inline constexpr int kContext = 40;
-inline constexpr int kFiller = 10;  // shown only while a chain has fewer than three lines
+inline constexpr int kFiller = 10;  // Used only to reach the minimum number of steps.
 }  // namespace weight
 
 class Chain {
  public:
-  static constexpr std::size_t kLeast = 3;
-  static constexpr std::size_t kMost = 7;
+  static constexpr std::size_t kMinSteps = 3;
+  static constexpr std::size_t kMaxSteps = 7;
 
-  explicit Chain(const Record& record, Needless needless = std::nullopt)
-      : record_(record), needless_(std::move(needless)) {}
+  explicit Chain(const Record& record, RedundantFaults redundant_faults = std::nullopt)
+      : record_(record), redundant_faults_(std::move(redundant_faults)) {}
 
-  // Twice the same event: the text of the heavier stays, or of the one that names its fault.
+  // Adds a step. If the event already has one, keeps the text that names a fault or, failing that,
+  // the text with the higher weight.
   void add(EventIndex event, int weight, std::string text);
-  // The same, as describe() says it.
+  // Adds a step with the event's standard description.
   void add(EventIndex event, int weight);
-  // A pause, crash, cut, clock change, ...: with the fault that made it, when there is one.
+  // Adds the effect of a fault, such as a pause or crash, and names the fault if it is known.
   void add_effect(EventIndex effect, int weight);
-  // Several effects told in one line at the first of them.
+  // Adds one step for several effects, at the time of the first.
   void add_effects(const std::vector<EventIndex>& effects, int weight, std::string text);
-  // The same, by faults that no event of their own tells of.
-  void add_by(const std::vector<std::uint32_t>& faults, EventIndex event, int weight,
-              std::string text);
-  // An effect that changed nothing here: its fault is told besides, never as a cause.
+  // Adds a step that is attributed to the given faults.
+  void add_caused_by(const std::vector<std::uint32_t>& faults, EventIndex event, int weight,
+                     std::string text);
+  // Marks the fault behind `effect` as irrelevant, so that it is listed under "other faults".
   void dismiss(EventIndex effect);
-  bool has(EventIndex event) const;
-  // Faults that fired before `violation` and are behind none of the lines so far: causes when the
-  // violation needs them, else told besides; as those that fired after it and before `end`.
-  void add_loose_faults(EventIndex violation, EventIndex end);
 
-  struct Told {
+  // Accounts for the faults injected before `end` that no step mentions. Such a fault becomes a
+  // step if it precedes `violation` and replays showed it to be necessary. The rest are listed
+  // separately.
+  void add_remaining_faults(EventIndex violation, EventIndex end);
+
+  struct Result {
     std::vector<Cause> causes;
-    std::string left_out;  // faults that are no causes, may be none, or did not fit; empty: none
+    std::string other_faults;  // Lists the faults that `causes` does not mention.
   };
-  // In order of happening, what struck several alike in one line, trimmed by weight to kMost.
-  Told told() const;
+  // Merges similar steps and returns the kMaxSteps most important ones in chronological order.
+  Result build() const;
 
  private:
-  struct Link {
+  struct Step {
     EventIndex event = kNoEvent;
     int weight = 0;
     std::string text;
     std::vector<std::uint32_t> faults = {};
-    bool names_faults = false;  // the text is to end with them
-    // What was struck, and how: effects of one kind on several that came together are told as one.
-    std::vector<std::string> struck = {};
-    std::string how = {};
+    bool names_faults = false;  // If true, `faults` is appended to the text.
+    // Steps that are close in time and have the same predicate are merged: "n1 and n2 crashed".
+    std::vector<std::string> targets = {};
+    std::string predicate = {};
   };
-  void add(Link link);
-  std::vector<Link> merged() const;
-  std::string whole_text(const Link& link) const;
-  std::string left_out(const std::vector<Link>& dropped, const std::vector<Link>& kept) const;
+  void add(Step step);
+  std::vector<Step> merged() const;
+  std::string full_text(const Step& step) const;
+  std::string other_faults(const std::vector<Step>& dropped, const std::vector<Step>& kept) const;
 
-  bool is_needless(std::uint32_t fault) const;
+  bool is_redundant(std::uint32_t fault) const;
 
   const Record& record_;
-  Needless needless_;
-  std::vector<Link> links_;
+  RedundantFaults redundant_faults_;
+  std::vector<Step> steps_;
   std::vector<std::uint32_t> dismissed_;
 };
 
-// The index of the fault behind an effect (0: none found): of those that had struck by then the one
-// whose text names most of the processes and servers of the effect, the nearest among equals.
+// Returns the number of the fault that most likely caused `effect`, or 0. Prefers the fault whose
+// description names most of the clients and servers involved, and then the one closest in time.
 std::uint32_t fault_behind(const Record& record, EventIndex effect);
 
-// Whether the fault's text names this client or server.
-bool fault_names(const Record& record, std::int64_t fault, const std::string& name);
+// Returns true if the fault's description mentions this client or server.
+bool fault_mentions(const Record& record, std::int64_t fault, const std::string& name);
 
 }  // namespace holdfast::report

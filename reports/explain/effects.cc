@@ -19,15 +19,16 @@ bool is_effect(const Event& e) {
     case Kind::clock_stepped:
     case Kind::replication_held:
       return true;
-    case Kind::clock_rate:     // 0: it runs right again
-    case Kind::node_impaired:  // 0: no longer
-      return e.a != 0;
+    case Kind::clock_rate:
+      return e.drift_ppm() != 0;
+    case Kind::node_impaired:
+      return e.impaired();
     default:
       return false;
   }
 }
 
-Kind what_ends(Kind effect) {
+Kind ending_kind(Kind effect) {
   switch (effect) {
     case Kind::process_paused:
       return Kind::process_resumed;
@@ -43,7 +44,7 @@ Kind what_ends(Kind effect) {
       return Kind::replication_resumed;
     case Kind::clock_rate:
     case Kind::node_impaired:
-      return effect;  // the next one says how it is from then on
+      return effect;  // The next event of the same kind replaces this one.
     default:
       return Kind::none;
   }
@@ -53,30 +54,29 @@ Kind what_ends(Kind effect) {
 
 EventIndex end_of_effect(const Record& record, EventIndex begin) {
   const Event& from = record.event(begin);
-  const Kind end = what_ends(from.kind);
+  const Kind end = ending_kind(from.kind);
   if (end == Kind::none) return kNoEvent;
   for (EventIndex i = begin + 1; i < record.history.events.size(); ++i) {
     const Event& e = record.event(i);
-    const bool same_lane = end != Kind::process_resumed || e.a == from.a;
-    if (e.kind == end && same_lane && e.actor == from.actor && e.node == from.node) return i;
+    const bool same_scope =
+        e.kind != end || end != Kind::process_resumed || e.pause_scope() == from.pause_scope();
+    if (e.kind == end && same_scope && e.actor == from.actor && e.node == from.node) return i;
   }
   return kNoEvent;
 }
 
-void add_effects(Chain& chain, const Record& record, const Around& around, int weight) {
-  const auto in = [](const auto& ids, auto id) {
-    return id != 0 && std::find(ids.begin(), ids.end(), id) != ids.end();
-  };
-  for (EventIndex i = around.from; i < around.to && i < record.history.events.size(); ++i) {
+void add_effects(Chain& chain, const Record& record, const EffectFilter& filter, int weight) {
+  const auto in = [](const auto& ids, auto id) { return id != 0 && contains(ids, id); };
+  for (EventIndex i = filter.from; i < filter.to && i < record.history.events.size(); ++i) {
     const Event& e = record.event(i);
     if (!is_effect(e)) continue;
-    // A cut or a delay concerns a pair: both must be of interest.
-    const bool actor = in(around.actors, e.actor);
-    const bool node = in(around.nodes, e.node);
+    // An effect on a link matches only if both of its ends do.
+    const bool actor = in(filter.actors, e.actor);
+    const bool node = in(filter.nodes, e.node);
     const bool pair = e.actor != 0 && e.node != 0;
-    const bool meant = pair ? node && actor : actor || node;
-    if (!meant) continue;
-    if (around.over != 0 && end_of_effect(record, i) < around.over) continue;
+    const bool matches = pair ? node && actor : actor || node;
+    if (!matches) continue;
+    if (filter.active_at != 0 && end_of_effect(record, i) < filter.active_at) continue;
     chain.add_effect(i, weight);
   }
 }

@@ -1,4 +1,5 @@
-// Effects: what faults, or the environment, did to clients, servers and the links between them.
+// Finds the effects of faults in a history: pauses, crashes, partitions, delays, clock changes and
+// promotions.
 #pragma once
 
 #include <vector>
@@ -8,21 +9,21 @@
 
 namespace holdfast::report {
 
-// Pauses, crashes, cuts, delays, clock changes, failovers that concern one of `actors` or `nodes`,
-// in [from, to); without those that were over before `over`.
-struct Around {
+// Selects the effects on `actors` or `nodes` that start in [from, to) and do not end before
+// `active_at`.
+struct EffectFilter {
   std::vector<history::ActorId> actors;
   std::vector<history::NodeId> nodes;
   EventIndex from = 0;
   EventIndex to = 0;
-  EventIndex over = 0;
+  EventIndex active_at = 0;
 };
-void add_effects(Chain& chain, const Record& record, const Around& around, int weight);
+void add_effects(Chain& chain, const Record& record, const EffectFilter& filter, int weight);
 
-// What happened to the lock's servers before `end` changed nothing: told besides, not as a cause.
+// Marks all effects on lock servers before `end` as irrelevant to the violation.
 void dismiss_effects_on_servers(Chain& chain, const Record& record, EventIndex end);
 
-// Where the effect of `begin` ended; kNoEvent: never.
+// Returns the event that ends the effect started by `begin`, or kNoEvent.
 EventIndex end_of_effect(const Record& record, EventIndex begin);
 
 }  // namespace holdfast::report

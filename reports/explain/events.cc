@@ -1,9 +1,9 @@
-// describe(): one sentence for each kind of event.
+// Implements describe(), which turns an event into a sentence.
 #include <fmt/format.h>
 
 #include <algorithm>
 
-#include "reports/explain/words.h"
+#include "reports/explain/text.h"
 #include "reports/history/kind_names.h"
 
 namespace holdfast::report {
@@ -17,133 +17,148 @@ std::string fencing(std::int64_t token) {
   return token == 0 ? std::string() : fmt::format(", fencing token {}", token);
 }
 
-std::string lane(std::int64_t code) {
-  if (code == 1) return " (its worker alone)";
-  if (code == 2) return " (its watchdog alone)";
+std::string scope_suffix(history::PauseScope scope) {
+  if (scope == history::PauseScope::caller) return " (application thread only)";
+  if (scope == history::PauseScope::watchdog) return " (watchdog thread only)";
   return "";
 }
 
-std::string of_process(const History& h, const Event& e) {
-  const std::string who = actor_name(h, e.actor);
+std::string describe_process(const History& h, const Event& e) {
+  const std::string client = actor_name(h, e.actor);
   switch (e.kind) {
     case Kind::process_started:
-      return e.b > 1 ? fmt::format("{} started again (incarnation {})", who, e.b)
-                     : fmt::format("{} started", who);
+      return e.incarnation() > 1
+                 ? fmt::format("{} restarted (incarnation {})", client, e.incarnation())
+                 : fmt::format("{} started", client);
     case Kind::process_paused:
-      return fmt::format("{} stopped running{}", who, lane(e.a));
+      return fmt::format("{} was paused{}", client, scope_suffix(e.pause_scope()));
     case Kind::process_resumed:
-      return fmt::format("{} ran again{}", who, lane(e.a));
+      return fmt::format("{} resumed{}", client, scope_suffix(e.pause_scope()));
     case Kind::process_crashed:
-      return fmt::format("{} crashed", who);
+      return fmt::format("{} crashed", client);
     case Kind::client_done:
-      return fmt::format("{} finished its steps", who);
-    case Kind::point_passed:
-      return fmt::format("{} passed {} ({})", who, point_name(e.a), e.b);
+      return fmt::format("{} finished its steps", client);
+    case Kind::failpoint_hit:
+      return fmt::format("{} hit failpoint {} (hit {})", client, failpoint_name(e.failpoint()),
+                         e.hit_count());
     default:
       return "";
   }
 }
 
-// Of a lock that is given as data its client knows only what was answered.
+// A client that runs a protocol file cannot distinguish a taken lock from any other unexpected
+// reply.
 std::string why_not_acquired(const History& h, const Event& e) {
-  constexpr std::int64_t kTaken = 1;
   const auto& locks = h.setup.locks;
-  const bool as_data = std::any_of(locks.begin(), locks.end(), [&e](const auto& lock) {
+  const bool uses_protocol = std::any_of(locks.begin(), locks.end(), [&e](const auto& lock) {
     return lock.resource == e.resource && lock.belief != history::Belief::handle;
   });
-  if (e.a == kTaken && as_data) return "taken, or answered otherwise than its file expects";
-  return std::string(acquire_outcome_name(e.a));
+  if (e.acquire_outcome() == history::AcquireOutcome::taken && uses_protocol)
+    return "taken, or the reply did not match the protocol file";
+  return std::string(acquire_outcome_name(e.acquire_outcome()));
 }
 
-std::string of_acquire(const History& h, const Event& e) {
-  const std::string who = actor_name(h, e.actor);
+std::string describe_acquire(const History& h, const Event& e) {
+  const std::string client = actor_name(h, e.actor);
   const std::string lock = resource_name(h, e.resource);
   switch (e.kind) {
     case Kind::acquire_called:
-      return fmt::format("{} asked for {}", who, lock);
+      return fmt::format("{} called acquire on {}", client, lock);
     case Kind::attempt_sent:
-      return e.a == 0 ? fmt::format("{} tried {} with token {}", who, lock, token_name(h, e.token))
-                      : fmt::format("{} tried {} with token {} (attempt {})", who, lock,
-                                    token_name(h, e.token), e.a);
+      return e.attempt() == 0 ? fmt::format("{} tried to acquire {} with token {}", client, lock,
+                                            token_name(h, e.token))
+                              : fmt::format("{} tried to acquire {} with token {} (attempt {})",
+                                            client, lock, token_name(h, e.token), e.attempt());
     case Kind::quorum_counted:
-      return fmt::format("{} counted a quorum for {}", who, lock);
+      return fmt::format("{} reached a quorum for {}", client, lock);
     case Kind::validity_checked:
-      return fmt::format("{} found its {} of {} valid until {}", who,
-                         e.b == 1 ? "renewal" : "lease", lock, seconds(e.a));
+      return fmt::format("{} calculated that its {} on {} is valid until {}", client,
+                         e.renewal() ? "renewal" : "lease", lock, seconds(e.validity_end()));
     case Kind::acquire_returned:
-      return e.a == 0 ? fmt::format("{} acquired {}{}", who, lock, fencing(e.b))
-                      : fmt::format("{} did not acquire {}: {}", who, lock, why_not_acquired(h, e));
+      return e.acquired()
+                 ? fmt::format("{} acquired {}{}", client, lock, fencing(e.fencing_token()))
+                 : fmt::format("{} did not acquire {}: {}", client, lock, why_not_acquired(h, e));
     case Kind::valid_until:
-      return fmt::format("{}'s handle of {} says: valid until {}", who, lock, seconds(e.a));
+      return fmt::format("{}'s lease on {} is valid until {}", client, lock,
+                         seconds(e.validity_end()));
     case Kind::valid_until_reached:
-      return fmt::format("{}'s clock passed the end of its lease of {}", who, lock);
+      return fmt::format("{}'s lease on {} ended according to the client's clock", client, lock);
     case Kind::loss_notified:
-      return fmt::format("{} was told that {} is lost: {}", who, lock, loss_reason_name(e.a));
+      return fmt::format("{} was notified that it had lost {} ({})", client, lock,
+                         loss_reason_name(e.loss_reason()));
     case Kind::held_called:
-      return fmt::format("{} asked whether it still holds {}", who, lock);
+      return fmt::format("{} called held() on {}", client, lock);
     case Kind::held_returned:
-      return fmt::format("{} was told that it {} {}", who, e.a != 0 ? "holds" : "does not hold",
-                         lock);
+      return fmt::format("{}'s held() on {} returned {}", client, lock, e.held());
     default:
       return "";
   }
 }
 
-std::string of_holding(const History& h, const Event& e) {
-  const std::string who = actor_name(h, e.actor);
+std::string describe_lease(const History& h, const Event& e) {
+  const std::string client = actor_name(h, e.actor);
   const std::string lock = resource_name(h, e.resource);
   switch (e.kind) {
     case Kind::renewal_sent:
-      return fmt::format("{} sent a renewal of {}", who, lock);
+      return fmt::format("{} sent a renewal of {}", client, lock);
     case Kind::renewed:
-      return fmt::format("{}'s renewal of {} was confirmed", who, lock);
+      return fmt::format("{}'s renewal of {} was confirmed", client, lock);
     case Kind::renewal_failed:
-      return fmt::format("{}'s renewal of {} failed", who, lock);
+      return fmt::format("{}'s renewal of {} failed", client, lock);
     case Kind::release_called:
-      return fmt::format("{} began to release {}", who, lock);
+      return fmt::format("{} began to release {}", client, lock);
     case Kind::release_sent:
-      return fmt::format("{} sent {} of {}", who, e.a == 1 ? "the clean-up" : "the release", lock);
+      return fmt::format("{} sent {} of {}", client, e.cleanup() ? "the cleanup" : "the release",
+                         lock);
     case Kind::release_returned:
-      return fmt::format("{}'s release of {} returned: {}", who, lock, release_outcome_name(e.a));
+      return fmt::format("{}'s release of {} returned: {}", client, lock,
+                         release_outcome_name(e.release_outcome()));
     case Kind::section_left:
-      return fmt::format("{} left its section under {}", who, lock);
+      return fmt::format("{} left its critical section for {}", client, lock);
     default:
       return "";
   }
 }
 
-std::string of_access(const History& h, const Event& e) {
-  const std::string who = actor_name(h, e.actor);
+std::string describe_access(const History& h, const Event& e) {
+  const std::string client = actor_name(h, e.actor);
   const std::string what = resource_name(h, e.resource);
-  const bool write = (e.flag & 1U) != 0;
-  const bool accepted = (e.flag & 2U) != 0;
+
   switch (e.kind) {
     case Kind::write_sent:
-      return fmt::format("{} sent a write of value {} to {}{}", who, e.a, what, fencing(e.b));
+      return fmt::format("{} sent a write of value {} to {}{}", client, e.value(), what,
+                         fencing(e.fencing_token()));
     case Kind::read_sent:
-      return fmt::format("{} sent a read of {}{}", who, what, fencing(e.b));
+      return fmt::format("{} sent a read of {}{}", client, what, fencing(e.fencing_token()));
     case Kind::access_returned:
-      return fmt::format("{}'s access of {} returned: {}", who, what,
-                         e.a > 0 ? "accepted" : (e.a == 0 ? "refused" : "unknown"));
+      return fmt::format(
+          "{}'s access of {} returned: {}", client, what,
+          e.access_outcome() == history::AccessOutcome::accepted
+              ? "accepted"
+              : (e.access_outcome() == history::AccessOutcome::refused ? "refused" : "unknown"));
     case Kind::access_executed: {
-      const std::string access = write ? fmt::format("write of value {}", e.a) : "read";
-      if (!accepted) {  // for that reason alone
-        return fmt::format("{} refused {}'s {} by its fencing token {}", what, who, access, e.b);
+      const bool write = e.is_write();
+      const std::string access = write ? fmt::format("write of value {}", e.value()) : "read";
+      if (!e.is_accepted()) {  // A stale fencing token is the only reason for a refusal.
+        return fmt::format("{} refused {}'s {} with stale fencing token {}", what, client, access,
+                           e.fencing_token());
       }
-      return fmt::format("{} {} {}'s {}{}", what, write ? "accepted" : "answered", who, access,
-                         fencing(e.b));
+      return fmt::format("{} {} {}'s {}{}", what, write ? "accepted" : "served", client, access,
+                         fencing(e.fencing_token()));
     }
     default:
       return "";
   }
 }
 
-std::string of_key(const History& h, const Event& e) {
+std::string describe_key(const History& h, const Event& e) {
   const std::string node = node_name(h, e.node);
   const std::string lock = resource_name(h, e.resource);
   const std::string token = token_name(h, e.token);
   const std::string by = e.actor == 0 ? std::string() : " by " + actor_name(h, e.actor);
-  const std::string until = e.a < 0 ? std::string("without TTL") : "until " + seconds(e.a);
+  const std::string until = !e.is(Kind::key_set, Kind::key_ttl_changed) || e.deadline() < 0
+                                ? std::string("without TTL")
+                                : "until " + seconds(e.deadline());
   switch (e.kind) {
     case Kind::key_set:
       return fmt::format("{}: {} = {} {}{}", node, lock, token, until, by);
@@ -154,15 +169,17 @@ std::string of_key(const History& h, const Event& e) {
     case Kind::key_expired:
       return fmt::format("{}: {} ({}) expired", node, lock, token);
     case Kind::key_revived:
-      return fmt::format("{}: {} ({}) came alive again: the clock went back", node, lock, token);
+      return fmt::format("{}: expired key {} ({}) reappeared because the clock jumped back", node,
+                         lock, token);
     case Kind::key_dropped:
-      return fmt::format("{}: {} ({}) lost by {}", node, lock, token, drop_cause_name(e.a));
+      return fmt::format("{}: {} ({}) lost due to {}", node, lock, token,
+                         drop_cause_name(e.drop_cause()));
     case Kind::command_executed:
       return fmt::format("{}: a command{} on {} ran and changed {}", node, by, lock,
-                         e.a == 1 ? "it" : "nothing");
+                         e.changed_key() ? "it" : "nothing");
     case Kind::write_lost:
       return fmt::format("{} does not have the acknowledged write of {} ({}): {}", node, lock,
-                         token, drop_cause_name(e.a));
+                         token, drop_cause_name(e.drop_cause()));
     default:
       return "";
   }
@@ -170,81 +187,89 @@ std::string of_key(const History& h, const Event& e) {
 
 std::string impaired(const History& h, const Event& e) {
   const std::string node = node_name(h, e.node);
-  const std::string whom = e.actor == 0 ? "" : " " + actor_name(h, e.actor);
-  if (e.a == 0) return fmt::format("{} answers{} as usual again", node, whom);
-  if (e.b == 0) return fmt::format("{} answers{} with errors, or not at all", node, whom);
-  return e.actor == 0 ? fmt::format("{} answers late", node)
-                      : fmt::format("what goes between{} and {} comes late", whom, node);
+  const std::string target = e.actor == 0 ? "" : " to " + actor_name(h, e.actor);
+  if (!e.impaired()) return fmt::format("{} started replying{} normally again", node, target);
+  if (!e.delay_only())
+    return fmt::format("{} started replying{} with errors or not at all", node, target);
+  return e.actor == 0
+             ? fmt::format("{} started replying late", node)
+             : fmt::format("traffic between {} and {} was delayed", actor_name(h, e.actor), node);
 }
 
-std::string of_node(const History& h, const Event& e) {
+std::string describe_node(const History& h, const Event& e) {
   const std::string node = node_name(h, e.node);
   switch (e.kind) {
     case Kind::node_started:
-      return e.b > 1 ? fmt::format("{} started again", node) : fmt::format("{} started", node);
+      return e.incarnation() > 1 ? fmt::format("{} restarted", node)
+                                 : fmt::format("{} started", node);
     case Kind::node_paused:
-      return fmt::format("{} stopped running", node);
+      return fmt::format("{} was paused", node);
     case Kind::node_resumed:
-      return fmt::format("{} ran again", node);
+      return fmt::format("{} resumed", node);
     case Kind::node_crashed:
-      return fmt::format("{} died", node);
+      return fmt::format("{} crashed", node);
     case Kind::node_promoted:
       return fmt::format("{} was promoted to master", node);
     case Kind::node_demoted:
-      return fmt::format("{} became a replica of {}", node,
-                         node_name(h, static_cast<history::NodeId>(e.a)));
+      return fmt::format("{} became a replica of {}", node, node_name(h, e.master()));
     case Kind::master_changed:
-      return fmt::format("clients reach {} at {} from now on",
-                         node_name(h, static_cast<history::NodeId>(e.a)), node);
+      return fmt::format("clients of {} were redirected to {}", node_name(h, e.address()), node);
     case Kind::node_impaired:
       return impaired(h, e);
     case Kind::replication_held:
-      return fmt::format("replication to {} stopped", node);
+      return fmt::format("replication to {} stalled", node);
     case Kind::replication_resumed:
-      return fmt::format("replication to {} went on", node);
+      return fmt::format("replication to {} resumed", node);
     default:
       return "";
   }
 }
 
-std::string of_link(const History& h, const Event& e) {
+std::string describe_link(const History& h, const Event& e) {
   const std::string link =
       fmt::format("between {} and {}", actor_name(h, e.actor), node_name(h, e.node));
   const std::string clock = e.node != 0 ? node_name(h, e.node) : actor_name(h, e.actor);
   switch (e.kind) {
     case Kind::link_up:
-      return fmt::format("the link {} is up", link);
+      return fmt::format("the link {} was restored", link);
     case Kind::link_down:
-      return fmt::format("the link {} {}", link,
-                         e.b == 1 ? "holds its data" : (e.b == 2 ? "is refused" : "was reset"));
+      return fmt::format(
+          "the link {} {}", link,
+          e.link_failure() == history::LinkFailure::hold
+              ? "stopped delivering data"
+              : (e.link_failure() == history::LinkFailure::refuse ? "started refusing connections"
+                                                                  : "was reset"));
     case Kind::connection_lost:
       return fmt::format("a connection {} was lost", link);
     case Kind::clock_stepped:
-      return fmt::format("{}'s clock {} {}{}", clock, e.at > 0 ? "jumped by" : "is off by",
-                         e.a < 0 ? "" : "+", span(e.a));
+      return fmt::format("{}'s clock {} {}{}", clock,
+                         e.at > 0 ? "jumped by" : "started with an offset of",
+                         e.clock_step() < 0 ? "" : "+", span(e.clock_step()));
     case Kind::clock_rate:
-      if (e.a == 0) return fmt::format("{}'s clock runs right again", clock);
-      if (e.a == -1'000'000) return fmt::format("{}'s clock stands still", clock);
-      return fmt::format("{}'s clock runs {} against true time", clock, rate(e.a));
+      if (e.drift_ppm() == 0) return fmt::format("{}'s clock stopped drifting", clock);
+      if (e.drift_ppm() == -1'000'000) return fmt::format("{}'s clock froze", clock);
+      return fmt::format("{}'s clock drifted by {}", clock, rate(e.drift_ppm()));
     default:
       return "";
   }
 }
 
-std::string of_run(const History& h, const Event& e) {
+std::string describe_run(const History& h, const Event& e) {
   switch (e.kind) {
     case Kind::fault_fired:
-      return fmt::format("fault {}", fault_name(h, e.a));
-    case Kind::fault_proved:
-      return fmt::format("F{} was seen to have taken effect", e.a);
+      return fmt::format("fault {}", fault_name(h, e.fault_number()));
+    case Kind::fault_verified:
+      return fmt::format("F{} was verified to have taken effect", e.fault_number());
     case Kind::fault_ended:
-      return fmt::format("F{} ended", e.a);
+      return fmt::format("F{} ended", e.fault_number());
     case Kind::environment_failed:
       return "the environment failed";
     case Kind::run_ended:
-      return e.a == 1
-                 ? "the run ended: all clients done"
-                 : (e.a == 2 ? "the run ended: its time was over" : "the run ended: out of budget");
+      return e.run_end() == history::RunEnd::clients_done
+                 ? "the run ended: all clients finished"
+                 : (e.run_end() == history::RunEnd::time_limit
+                        ? "the run ended: time limit reached"
+                        : "the run ended: simulation budget exhausted");
     default:
       return "";
   }
@@ -254,8 +279,9 @@ std::string of_run(const History& h, const Event& e) {
 
 std::string describe(const History& history, const Event& event) {
   using Describer = std::string (*)(const History&, const Event&);
-  constexpr Describer kDescribers[] = {of_process, of_acquire, of_holding, of_access,
-                                       of_key,     of_node,    of_link,    of_run};
+  constexpr Describer kDescribers[] = {describe_process, describe_acquire, describe_lease,
+                                       describe_access,  describe_key,     describe_node,
+                                       describe_link,    describe_run};
   std::string text;
   for (const Describer describer : kDescribers) {
     text = describer(history, event);

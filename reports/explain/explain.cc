@@ -5,10 +5,11 @@
 #include <utility>
 
 #include "reports/explain/causes.h"
-#include "reports/explain/loss.h"
+#include "reports/explain/effects.h"
+#include "reports/explain/invariants.h"
+#include "reports/explain/late_writes.h"
 #include "reports/explain/record.h"
-#include "reports/explain/sentence.h"
-#include "reports/explain/words.h"
+#include "reports/explain/text.h"
 #include "reports/report.h"
 
 namespace holdfast::report {
@@ -18,74 +19,89 @@ using check::Blame;
 using check::Invariant;
 using check::Witness;
 
-// Whether the invariant is about holders that meet, and so about whose fault that was.
-bool has_blame(Invariant invariant) {
-  return invariant == Invariant::mutual_exclusion || invariant == Invariant::promise ||
-         invariant == Invariant::stale_write || invariant == Invariant::backed;
-}
-
-const Witness* lost_backing(const check::Judgement& judgement, history::GrantId grant) {
-  for (const Witness& witness : judgement[Invariant::backed].witnesses) {
+const Witness* lost_backing(const check::CheckResult& check_result, history::GrantId grant) {
+  for (const Witness& witness : check_result[Invariant::quorum_backed].witnesses) {
     if (witness.first_grant == grant) return &witness;
   }
   return nullptr;
 }
 
-// What the blame leaves out: that servers had lost the key before the application outlived its
-// lease, and that the application had been told.
-std::string whole_blame(const Record& record, const check::Judgement& judgement,
-                        const Witness& pair) {
-  std::string text(blame_text(judgement.blame));
+// Extends blame_text() with the details of this run, such as a lost key or an ignored loss
+// notification.
+std::string full_blame_text(const Record& record, const check::CheckResult& check_result,
+                            const Witness& pair) {
+  std::string text(blame_text(check_result.blame));
   const Grant* holder = record.grant(pair.first_grant);
   const Grant* other = record.grant(pair.second_grant);
   if (holder != nullptr && other != nullptr && holder->resource != other->resource) {
-    return fmt::format("each had a lock of its own, and {} does not exclude who holds {}",
+    return fmt::format("the clients used different locks: {} does not exclude the holder of {}",
                        resource_name(record.history, holder->resource),
                        resource_name(record.history, other->resource));
   }
-  if (judgement.blame != Blame::application_outlived_lease || holder == nullptr) return text;
-  if (stood_still(record, *holder)) {
+  if (check_result.blame != Blame::application_outlived_lease || holder == nullptr) return text;
+  if (lease_ended_while_paused(record, *holder)) {
     text =
-        "the application outlived its lease: its promise ended while it stood still inside its "
-        "section";
+        "the application outlived its lease: its promise ended while it stood still in its "
+        "critical section";
   }
   const IgnoredLoss ignored = ignored_loss(record, *holder);
   if (ignored.written != kNoEvent) {
-    text = fmt::format("{}; it ignored the loss that it was told of at {}{}", text,
-                       seconds(record.event(ignored.told).at),
+    text = fmt::format("{}; the client ignored the loss notification at {}{}", text,
+                       seconds(record.event(ignored.notified).at),
                        record.history.setup.world.empty() ? "" : " (abort_on_loss is off)");
-    if (ignored.refused) text += "; its write was refused by its fencing token";
+    if (ignored.refused) text += "; fencing rejected its write";
   }
-  if (const Witness* lost = lost_backing(judgement, holder->id)) {
-    text = fmt::format("servers lost its key, which was not backed from {} until {}; then {}",
+  if (const Witness* lost = lost_backing(check_result, holder->id)) {
+    text = fmt::format("no quorum of servers held the key from {} until {}; then {}",
                        seconds(lost->overlap.begin), seconds(lost->overlap.end), text);
   }
   return text;
 }
 
-void add_also(const Record& record, const check::Judgement& judgement, Explanation& explanation) {
-  for (const Invariant invariant : kByStrength) {
-    const check::Finding& finding = judgement[invariant];
+// Traces the invariant's own causes, then adds the witness's events and any remaining faults.
+Chain::Result causes(const Record& record, Invariant invariant, const Witness& witness,
+                     const RedundantFaults& redundant_faults) {
+  Chain chain(record, redundant_faults);
+  const Explainer entry = explainer(invariant);
+  for (const Tracer trace : entry.tracers) trace(chain, record, witness);
+  for (const EventIndex index : witness.events) {
+    if (index >= record.history.events.size()) continue;
+    const history::Event& e = record.event(index);
+    const bool access = e.kind == history::Kind::access_executed && !entry.has_blame;
+    const int ordinary = access ? weight::kAccess : weight::kFiller;
+    const int weight = index == witness.events.back() ? entry.last_event_weight : ordinary;
+    chain.add(index, weight);
+    add_effects(chain, record, {{e.actor}, {e.node}, index, index + 1}, weight);
+  }
+  chain.add_remaining_faults(index_after(record, witness.overlap.begin),
+                             violation_index(record, witness));
+  return chain.build();
+}
+
+void add_also(const Record& record, const check::CheckResult& check_result,
+              Explanation& explanation) {
+  for (const Invariant invariant : check::kBySeverity) {
+    const check::Finding& finding = check_result[invariant];
     if (invariant == explanation.invariant || finding.witnesses.empty()) continue;
-    explanation.also.push_back(
-        {invariant, sentence(record, invariant, telling(judgement, invariant))});
+    explanation.also.push_back({invariant, explainer(invariant).summarize(
+                                               record, primary_witness(check_result, invariant))});
   }
 }
 
 }  // namespace
 
-// The blame is the run's worst: so must be the pair that is told of.
-const Witness& telling(const check::Judgement& judgement, Invariant invariant) {
-  const auto& witnesses = judgement[invariant].witnesses;
+const Witness& primary_witness(const check::CheckResult& check_result, Invariant invariant) {
+  const auto& witnesses = check_result[invariant].witnesses;
+  HOLDFAST_CHECK(!witnesses.empty());
   for (const Witness& witness : witnesses) {
-    if (witness.blame == judgement.blame) return witness;
+    if (witness.blame == check_result.blame) return witness;
   }
   return witnesses.front();
 }
 
-std::size_t strongest(const check::Judgement& judgement) {
-  for (const Invariant invariant : kByStrength) {
-    if (judgement[invariant].state == check::State::violated) {
+std::size_t most_severe(const check::CheckResult& check_result) {
+  for (const Invariant invariant : check::kBySeverity) {
+    if (check_result[invariant].state == check::State::violated) {
       return static_cast<std::size_t>(invariant);
     }
   }
@@ -97,34 +113,36 @@ std::string_view blame_text(check::Blame blame) {
     case check::Blame::none:
       return "";
     case check::Blame::application_outlived_lease:
-      return "the application outlived its lease: its promise had ended, its code went on";
-    case check::Blame::lock_lied:
-      return "the lock lied: both clients had its promise at the same time";
-    case check::Blame::lied_nobody_hurt:
-      return "the lock lied, nobody was hurt: both had its promise, their sections did not meet";
+      return "the application outlived its lease: the client was still in its critical section "
+             "when the lease ended";
+    case check::Blame::lock_unsafe:
+      return "lock safety violation: both clients had a valid lease at the same time";
+    case check::Blame::only_leases_overlap:
+      return "lock safety violation: both clients had a valid lease, but their critical sections "
+             "did not overlap";
   }
   return "";
 }
 
-std::string_view blame_word(Blame blame) {
+std::string_view blame_label(Blame blame) {
   switch (blame) {
     case Blame::none:
       return "";
     case Blame::application_outlived_lease:
-      return "outlived";
-    case Blame::lock_lied:
-      return "lied";
-    case Blame::lied_nobody_hurt:
-      return "lied, nobody hurt";
+      return "lease outlived";
+    case Blame::lock_unsafe:
+      return "lock unsafe";
+    case Blame::only_leases_overlap:
+      return "only leases overlapped";
   }
   return "";
 }
 
-Explanation explain(const history::History& history, const check::Judgement& judgement,
-                    std::optional<Invariant> focus, const Needless& needless) {
+Explanation explain(const history::History& history, const check::CheckResult& check_result,
+                    std::optional<Invariant> focus, const RedundantFaults& redundant_faults) {
   Explanation explanation;
-  std::size_t found = strongest(judgement);
-  if (focus && judgement[*focus].state == check::State::violated) {
+  std::size_t found = most_severe(check_result);
+  if (focus && check_result[*focus].state == check::State::violated) {
     found = static_cast<std::size_t>(*focus);
   }
   if (found == check::kInvariants) {
@@ -132,23 +150,23 @@ Explanation explain(const history::History& history, const check::Judgement& jud
     return explanation;
   }
   explanation.invariant = static_cast<Invariant>(found);
-  if (has_blame(explanation.invariant)) explanation.blame = judgement.blame;
+  if (explainer(explanation.invariant).has_blame) explanation.blame = check_result.blame;
   explanation.blame_text = std::string(blame_text(explanation.blame));
-  const check::Finding& finding = judgement.findings[found];
+  const check::Finding& finding = check_result.findings[found];
   if (finding.witnesses.empty()) {
-    explanation.sentence = std::string(check::one_line(explanation.invariant)) + ": not so here";
+    explanation.sentence = fmt::format("{} was violated", check::name(explanation.invariant));
     return explanation;
   }
   const Record record(history);
-  const Witness& witness = telling(judgement, explanation.invariant);
-  explanation.sentence = sentence(record, explanation.invariant, witness);
-  if (has_blame(explanation.invariant)) {
-    explanation.blame_text = whole_blame(record, judgement, witness);
+  const Witness& witness = primary_witness(check_result, explanation.invariant);
+  explanation.sentence = explainer(explanation.invariant).summarize(record, witness);
+  if (explainer(explanation.invariant).has_blame) {
+    explanation.blame_text = full_blame_text(record, check_result, witness);
   }
-  Chain::Told told = causes(record, explanation.invariant, witness, needless);
-  explanation.causes = std::move(told.causes);
-  explanation.left_out = std::move(told.left_out);
-  add_also(record, judgement, explanation);
+  Chain::Result result = causes(record, explanation.invariant, witness, redundant_faults);
+  explanation.causes = std::move(result.causes);
+  explanation.other_faults = std::move(result.other_faults);
+  add_also(record, check_result, explanation);
   return explanation;
 }
 

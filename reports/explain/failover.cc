@@ -6,8 +6,7 @@
 #include <utility>
 
 #include "reports/explain/effects.h"
-#include "reports/explain/replicas.h"
-#include "reports/explain/words.h"
+#include "reports/explain/text.h"
 
 namespace holdfast::report {
 namespace {
@@ -16,14 +15,14 @@ using history::Event;
 using history::Kind;
 using history::NodeId;
 
-// Sentinels are nodes without data, of which the set-up says nothing.
+// Sentinels are the nodes that Setup::nodes does not list.
 bool is_sentinel(const Record& record, NodeId node) {
   const auto& nodes = record.history.setup.nodes;
   return std::none_of(nodes.begin(), nodes.end(),
                       [node](const auto& one) { return one.node == node; });
 }
 
-// Whose place a replica takes when it is promoted at `promoted`; 0: unknown.
+// Returns the master that the promoted replica replaces, or 0 if it is unknown.
 NodeId master_before(const Record& record, EventIndex promoted) {
   NodeId first = 0;
   for (const history::NodeSetup& node : record.history.setup.nodes) {
@@ -32,12 +31,12 @@ NodeId master_before(const Record& record, EventIndex promoted) {
   NodeId master = first;
   for (EventIndex i = 0; i < promoted; ++i) {
     const Event& e = record.event(i);
-    if (e.kind == Kind::master_changed && e.a == first) master = e.node;
+    if (e.kind == Kind::master_changed && e.address() == first) master = e.node;
   }
   return master;
 }
 
-bool stands_still(const Record& record, NodeId node, EventIndex at) {
+bool is_paused_or_down(const Record& record, NodeId node, EventIndex at) {
   for (EventIndex i = 0; i < at; ++i) {
     const Event& e = record.event(i);
     const bool stops = e.kind == Kind::node_crashed || e.kind == Kind::node_paused;
@@ -46,26 +45,25 @@ bool stands_still(const Record& record, NodeId node, EventIndex at) {
   return false;
 }
 
-// Why sentinels promoted a replica though its master ran: they could not reach that.
-struct OutOfReach {
+// The Sentinels that could not reach a running master, and the responsible faults.
+struct IsolatedMaster {
   NodeId master = 0;
   std::vector<std::string> sentinels = {};
   std::vector<std::uint32_t> faults = {};
 };
-OutOfReach out_of_reach(const Record& record, EventIndex promoted) {
-  OutOfReach found{master_before(record, promoted)};
-  if (found.master == 0 || stands_still(record, found.master, promoted)) return found;
+IsolatedMaster find_isolated_master(const Record& record, EventIndex promoted) {
+  IsolatedMaster found{master_before(record, promoted)};
+  if (found.master == 0 || is_paused_or_down(record, found.master, promoted)) return found;
   const std::string master = node_name(record.history, found.master);
   for (EventIndex i = 0; i < promoted; ++i) {
     const Event& e = record.event(i);
-    if (e.kind != Kind::fault_fired || !fault_names(record, e.a, master)) continue;
+    if (e.kind != Kind::fault_fired || !fault_mentions(record, e.fault_number(), master)) continue;
     for (std::uint32_t id = 1; id < record.history.nodes.size(); ++id) {
       const auto node = static_cast<NodeId>(id);
       const std::string name = node_name(record.history, node);
-      if (!is_sentinel(record, node) || !fault_names(record, e.a, name)) continue;
-      found.faults.push_back(static_cast<std::uint32_t>(e.a));
-      if (std::find(found.sentinels.begin(), found.sentinels.end(), name) ==
-          found.sentinels.end()) {
+      if (!is_sentinel(record, node) || !fault_mentions(record, e.fault_number(), name)) continue;
+      found.faults.push_back(static_cast<std::uint32_t>(e.fault_number()));
+      if (!contains(found.sentinels, name)) {
         found.sentinels.push_back(name);
       }
     }
@@ -75,36 +73,36 @@ OutOfReach out_of_reach(const Record& record, EventIndex promoted) {
 }
 
 std::string the_sentinels(const std::vector<std::string>& names) {
-  return fmt::format("the sentinel{} {}", names.size() == 1 ? "" : "s", listed(names));
+  return fmt::format("Sentinel{} {}", names.size() == 1 ? "" : "s", listed(names));
 }
 
-// Whether the replica's link, held at `held`, was still so when one of `nodes` was promoted.
+// Returns true if the replication stall at `held` lasted until one of `nodes` was promoted.
 bool held_until_promotion(const Record& record, const std::vector<NodeId>& nodes, EventIndex held) {
   for (EventIndex i = held; i < record.history.events.size(); ++i) {
     const Event& e = record.event(i);
     if (e.kind == Kind::replication_resumed && e.node == record.event(held).node) return false;
-    const bool of_lock = std::find(nodes.begin(), nodes.end(), e.node) != nodes.end();
+    const bool of_lock = contains(nodes, e.node);
     if (e.kind == Kind::node_promoted && of_lock) return true;
   }
   return true;
 }
 
-// What a master that was made a replica at `demoted` had of the grant and its new master had not.
-std::string thrown_away(const Record& record, const Grant& grant, EventIndex demoted) {
+// Names what a demoted master loses in its resync: "key", "last renewals" or "".
+std::string lost_in_resync(const Record& record, const Grant& grant, EventIndex demoted) {
   const Event& e = record.event(demoted);
   const auto held = [&](NodeId node) {
-    const Holding* holding = record.held_at(node, grant.resource, demoted);
-    return holding != nullptr && holding->grant == grant.id ? holding : nullptr;
+    const StoredKey* stored = record.held_at(node, grant.resource, demoted);
+    return stored != nullptr && stored->grant == grant.id ? stored : nullptr;
   };
-  const auto last_set = [&](const Holding& holding) {
-    EventIndex last = holding.set;
-    for (const Holding::Deadline& one : holding.deadlines) {
+  const auto last_set = [&](const StoredKey& stored) {
+    EventIndex last = stored.set;
+    for (const StoredKey::Deadline& one : stored.deadlines) {
       if (one.event < demoted) last = one.event;
     }
     return last;
   };
-  const Holding* own = held(e.node);
-  const Holding* copied = held(static_cast<NodeId>(e.a));
+  const StoredKey* own = held(e.node);
+  const StoredKey* copied = held(e.master());
   if (own == nullptr) return "";
   if (copied != nullptr) {
     const EventIndex renewed = last_set(*own);
@@ -113,8 +111,39 @@ std::string thrown_away(const Record& record, const Grant& grant, EventIndex dem
   }
   const Event* end = own->end == kNoEvent ? nullptr : &record.event(own->end);
   const bool dropped = end != nullptr && end->kind == Kind::key_dropped &&
-                       end->a == static_cast<std::int64_t>(history::DropCause::resync);
+                       end->drop_cause() == history::DropCause::resync;
   return dropped ? "key" : "";
+}
+
+bool stops(const Event& e) {
+  return e.kind == Kind::node_paused || e.kind == Kind::node_crashed ||
+         e.kind == Kind::replication_held;
+}
+
+bool was_held(const Record& record, NodeId replica, EventIndex at) {
+  for (EventIndex i = 0; i < at; ++i) {
+    const Event& e = record.event(i);
+    const bool held = e.kind == Kind::replication_held && e.node == replica;
+    if (held && end_of_effect(record, i) > at) return true;
+  }
+  return false;
+}
+
+// Returns true if a replica's pause affected the promotion of one of `masters`. For a manual
+// promotion only the promoted replica matters, whereas Sentinel could have chosen any replica. The
+// pause is irrelevant if replication was stalled anyway.
+bool missing_at_promotion(const Record& record, const std::vector<NodeId>& masters,
+                          EventIndex pause) {
+  const NodeId replica = record.event(pause).node;
+  const EventIndex over = std::min<EventIndex>(
+      end_of_effect(record, pause), static_cast<EventIndex>(record.history.events.size()));
+  for (EventIndex i = pause; i < over; ++i) {
+    const Event& e = record.event(i);
+    if (e.kind != Kind::node_promoted || !contains(masters, e.node)) continue;
+    const bool chosen = e.node == replica || fault_behind(record, i) == 0;
+    return chosen && !was_held(record, replica, i);
+  }
+  return false;
 }
 
 }  // namespace
@@ -123,11 +152,11 @@ void add_promotion(Chain& chain, const Record& record, EventIndex promoted, int 
                    std::string text) {
   if (text.empty()) text = describe(record.history, record.event(promoted));
   if (fault_behind(record, promoted) == 0) {
-    const OutOfReach why = out_of_reach(record, promoted);
+    const IsolatedMaster why = find_isolated_master(record, promoted);
     if (!why.faults.empty()) {
       text += fmt::format("; {} could not reach {}", the_sentinels(why.sentinels),
                           node_name(record.history, why.master));
-      return chain.add_by(why.faults, promoted, weight, std::move(text));
+      return chain.add_caused_by(why.faults, promoted, weight, std::move(text));
     }
   }
   chain.add_effects({promoted}, weight, std::move(text));
@@ -138,16 +167,15 @@ void add_failover(Chain& chain, const Record& record, const std::vector<NodeId>&
   std::vector<NodeId> old;
   for (EventIndex i = 0; i < index; ++i) {
     const Event& e = record.event(i);
-    if (std::find(nodes.begin(), nodes.end(), e.node) == nodes.end()) continue;
-    if (e.kind == Kind::node_promoted) add_promotion(chain, record, i, weight::kOrigin);
+    if (!contains(nodes, e.node)) continue;
+    if (e.kind == Kind::node_promoted) add_promotion(chain, record, i, weight::kIndirect);
     if (e.kind != Kind::master_changed) continue;
     chain.add(i, weight::kContext);
-    old.push_back(static_cast<NodeId>(e.a));
+    old.push_back(e.address());
   }
-  // Any replica that had been kept up to date would have been promoted with the key.
-  const auto is_old = [&old](NodeId node) {
-    return std::find(old.begin(), old.end(), node) != old.end();
-  };
+  // Every lagging replica is a cause, because an up-to-date one could have been promoted with the
+  // key.
+  const auto is_old = [&old](NodeId node) { return contains(old, node); };
   const auto& servers = record.history.setup.nodes;
   for (EventIndex i = 0; i < index && !old.empty(); ++i) {
     const Event& e = record.event(i);
@@ -168,14 +196,14 @@ void add_demotions(Chain& chain, const Record& record, const Grant& grant, Event
     const Event& e = record.event(i);
     if (e.kind != Kind::node_demoted) continue;
     const std::vector<NodeId> masters = record.masters(*lock, i);
-    if (std::find(masters.begin(), masters.end(), e.node) == masters.end()) continue;
-    const std::string lost = thrown_away(record, grant, i);
+    if (!contains(masters, e.node)) continue;
+    const std::string lost = lost_in_resync(record, grant, i);
     if (lost.empty()) continue;
-    chain.add_effects({i}, weight::kKeyEnd,
-                      fmt::format("{}: the resync throws away what {} does not have, {}'s {}",
-                                  describe(record.history, e),
-                                  node_name(record.history, static_cast<NodeId>(e.a)),
-                                  actor_name(record.history, grant.actor), lost));
+    chain.add_effects(
+        {i}, weight::kKeyLoss,
+        fmt::format("{}: the resync from {} discarded {}'s {}", describe(record.history, e),
+                    node_name(record.history, e.master()), actor_name(record.history, grant.actor),
+                    lost));
     for (EventIndex before = 0; before < i; ++before) {
       const Event& promoted = record.event(before);
       if (promoted.kind != Kind::node_promoted || promoted.node != e.node) continue;
@@ -184,30 +212,52 @@ void add_demotions(Chain& chain, const Record& record, const Grant& grant, Event
   }
 }
 
-std::vector<EventIndex> unheard_sentinels(const Record& record, history::ActorId client,
-                                          EventIndex index) {
-  std::vector<EventIndex> cuts;
+std::vector<EventIndex> sentinel_partitions(const Record& record, history::ActorId client,
+                                            EventIndex index) {
+  std::vector<EventIndex> partitions;
   for (EventIndex i = 0; i < index; ++i) {
     const Event& e = record.event(i);
-    const bool of_link = e.kind == Kind::link_down || e.kind == Kind::link_up;
-    if (!of_link || e.actor != client || !is_sentinel(record, e.node)) continue;
-    std::erase_if(cuts, [&](EventIndex cut) { return record.event(cut).node == e.node; });
-    if (e.kind == Kind::link_down) cuts.push_back(i);
+    const bool describe_link = e.kind == Kind::link_down || e.kind == Kind::link_up;
+    if (!describe_link || e.actor != client || !is_sentinel(record, e.node)) continue;
+    std::erase_if(partitions, [&](EventIndex cut) { return record.event(cut).node == e.node; });
+    if (e.kind == Kind::link_down) partitions.push_back(i);
   }
-  return cuts;
+  return partitions;
 }
 
-void add_silence(Chain& chain, const Record& record, history::ActorId client, EventIndex index) {
-  const std::vector<EventIndex> cuts = unheard_sentinels(record, client, index);
-  std::vector<std::string> silent;
-  silent.reserve(cuts.size());
-  for (const EventIndex cut : cuts) {
-    silent.push_back(node_name(record.history, record.event(cut).node));
+void add_sentinel_partitions(Chain& chain, const Record& record, history::ActorId client,
+                             EventIndex index) {
+  const std::vector<EventIndex> partitions = sentinel_partitions(record, client, index);
+  std::vector<std::string> sentinels;
+  sentinels.reserve(partitions.size());
+  for (const EventIndex cut : partitions) {
+    sentinels.push_back(node_name(record.history, record.event(cut).node));
   }
-  std::sort(silent.begin(), silent.end());
-  chain.add_effects(cuts, weight::kFault,
-                    fmt::format("{} could not hear {} any more, nor learn who the master was",
-                                actor_name(record.history, client), the_sentinels(silent)));
+  std::sort(sentinels.begin(), sentinels.end());
+  chain.add_effects(partitions, weight::kFault,
+                    fmt::format("{} could not reach {} to discover the new master",
+                                actor_name(record.history, client), the_sentinels(sentinels)));
+}
+
+std::vector<EventIndex> replica_outages(const Record& record, const Grant& grant,
+                                        const std::vector<NodeId>& masters, EventIndex end) {
+  const history::LockSetup* lock = record.lock(grant.resource);
+  if (lock == nullptr || lock->replicas == 0) return {};
+  std::vector<NodeId> replicas;
+  for (const history::NodeSetup& node : record.history.setup.nodes) {
+    if (contains(masters, node.replica_of)) replicas.push_back(node.node);
+  }
+  std::vector<EventIndex> found;
+  std::vector<NodeId> paused;
+  for (EventIndex i = 0; i < end; ++i) {
+    const Event& e = record.event(i);
+    if (!stops(e) || !contains(replicas, e.node) || end_of_effect(record, i) < end) continue;
+    found.push_back(i);
+    if (!contains(paused, e.node)) paused.push_back(e.node);
+  }
+  const std::size_t following = replicas.size() - paused.size();
+  if (following >= static_cast<std::size_t>(lock->replicas)) return {};
+  return found;
 }
 
 }  // namespace holdfast::report

@@ -1,4 +1,4 @@
-// Failovers: why another server was promoted, and what of a key was lost on the way.
+// Explains failovers: why a replica was promoted, and why it lacked a key or a renewal.
 #pragma once
 
 #include <string>
@@ -9,24 +9,31 @@
 
 namespace holdfast::report {
 
-// A promotion, with its reason: a fault, or sentinels that could not reach a master that ran.
-// `text`: what is said of it in place of describe().
+// Adds a promotion and its reason, which is either a fault or a partition between the Sentinels and
+// the master. A non-empty `text` replaces the event's standard description.
 void add_promotion(Chain& chain, const Record& record, EventIndex promoted, int weight,
                    std::string text = "");
 
-// A failover put another server behind the lock's address: the old master's death and the held
-// replication are part of the story whatever became of the key.
+// Adds each failover to one of `nodes` before `index`, including the old master's failure and any
+// stalled replication.
 void add_failover(Chain& chain, const Record& record, const std::vector<history::NodeId>& nodes,
                   EventIndex index);
 
-// The server that clients asked became a replica, as when sentinels undo a promotion that was not
-// theirs: its resync throws away what it alone had.
+// Adds each demotion of a master whose resync discarded the grant's key or renewals. This happens,
+// for example, when Sentinel reverts a manual promotion.
 void add_demotions(Chain& chain, const Record& record, const Grant& grant, EventIndex index);
 
-// Cuts between the client and sentinels that it still could not hear at `index`: nobody told it who
-// the master was.
-std::vector<EventIndex> unheard_sentinels(const Record& record, history::ActorId client,
-                                          EventIndex index);
-void add_silence(Chain& chain, const Record& record, history::ActorId client, EventIndex index);
+// Returns the partitions between `client` and Sentinels that are still active at `index`.
+std::vector<EventIndex> sentinel_partitions(const Record& record, history::ActorId client,
+                                            EventIndex index);
+// Adds those partitions to the chain as one step.
+void add_sentinel_partitions(Chain& chain, const Record& record, history::ActorId client,
+                             EventIndex index);
+
+// Returns the effects, active at `end`, that left too few replicas to acknowledge the grant's
+// renewals. The result is empty if enough replicas were available or the lock does not use WAIT.
+std::vector<EventIndex> replica_outages(const Record& record, const Grant& grant,
+                                        const std::vector<history::NodeId>& masters,
+                                        EventIndex end);
 
 }  // namespace holdfast::report

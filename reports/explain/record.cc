@@ -8,37 +8,37 @@ namespace {
 using history::Event;
 using history::Kind;
 
-Grant grant_of(const check::Grant& judged, history::ResourceId lock, bool nested) {
-  Grant grant{.id = judged.id, .actor = judged.actor, .resource = lock};
-  grant.acquired = judged.acquired;
+Grant grant_of(const check::Grant& checked, history::ResourceId lock, bool nested) {
+  Grant grant{.id = checked.id, .actor = checked.actor, .resource = lock};
+  grant.acquired = checked.acquired;
   grant.nested = nested;
-  grant.fencing = judged.fencing_token;
-  grant.section = judged.section;
-  grant.promise = judged.promise;
-  grant.called = judged.called.event;
-  grant.returned = judged.returned.event;
-  grant.section_end = judged.section_end;
-  grant.promise_end = judged.promise_end;
-  grant.release_called = judged.release_called.event;
-  grant.release_returned = judged.release_returned.event;
-  grant.loss_notified = judged.lost.event;
+  grant.fencing = checked.fencing_token;
+  grant.section = checked.section;
+  grant.window = checked.window;
+  grant.called = checked.called.event;
+  grant.returned = checked.returned.event;
+  grant.section_end = checked.section_end;
+  grant.window_end = checked.window_end;
+  grant.release_called = checked.release_called.event;
+  grant.release_returned = checked.release_returned.event;
+  grant.loss_notified = checked.lost.event;
   return grant;
 }
 
-// What its owner was told of its lease, for people: the judge does not go by it.
+// Records the validity that the client computed, for display only.
 void read_lease(const Event& e, EventIndex index, Grant& grant) {
   if (e.kind == Kind::renewed) grant.last_renewed = index;
   if (e.kind != Kind::validity_checked) return;
-  if (e.b == 0) grant.valid_until = e.a;
-  if (e.b == 1 && e.a > e.at) grant.renewed_until = e.a;
+  if (!e.renewal()) grant.valid_until = e.validity_end();
+  if (e.renewal() && e.validity_end() > e.at) grant.renewed_until = e.validity_end();
 }
 
 std::vector<Grant> read_grants(const history::History& history, const check::Timeline& timeline) {
   std::vector<Grant> grants;
   for (check::GrantIndex i = 1; i < timeline.grants.size(); ++i) {
-    const check::Grant& judged = timeline.grants[i];
+    const check::Grant& checked = timeline.grants[i];
     grants.push_back(
-        grant_of(judged, history.setup.locks[judged.lock].resource, judged.outer != i));
+        grant_of(checked, history.setup.locks[checked.lock].resource, checked.outer != i));
   }
   for (EventIndex i = 0; i < history.events.size(); ++i) {
     const Event& e = history.events[i];
@@ -49,33 +49,32 @@ std::vector<Grant> read_grants(const history::History& history, const check::Tim
   return grants;
 }
 
-bool ends_holding(const Event& e) {
+bool removes_key(const Event& e) {
   return e.kind == Kind::key_expired || e.kind == Kind::key_deleted ||
          e.kind == Kind::key_dropped || e.kind == Kind::key_set;
 }
 
-class HoldingReader {
+class KeyReader {
  public:
-  HoldingReader(const Record& record, std::vector<Holding>& holdings)
-      : record_(record), holdings_(holdings) {}
+  KeyReader(const Record& record, std::vector<StoredKey>& keys) : record_(record), keys_(keys) {}
 
   void read(EventIndex index) {
     const Event& e = record_.event(index);
-    Holding* open = find_open(e.node, e.resource);
-    if (open != nullptr && ends_holding(e)) {
+    StoredKey* open = find_open(e.node, e.resource);
+    if (open != nullptr && removes_key(e)) {
       open->end = index;
       open->until = e.at;
     }
     if (e.kind == Kind::key_set || e.kind == Kind::key_revived) {
       begin(index);
     } else if (e.kind == Kind::key_ttl_changed && open != nullptr) {
-      open->deadlines.push_back({index, e.at, e.a});
+      open->deadlines.push_back({index, e.at, e.deadline()});
     }
   }
 
  private:
-  Holding* find_open(history::NodeId node, history::ResourceId resource) {
-    for (auto it = holdings_.rbegin(); it != holdings_.rend(); ++it) {
+  StoredKey* find_open(history::NodeId node, history::ResourceId resource) {
+    for (auto it = keys_.rbegin(); it != keys_.rend(); ++it) {
       if (it->node == node && it->resource == resource) {
         return it->end == kNoEvent ? &*it : nullptr;
       }
@@ -85,29 +84,30 @@ class HoldingReader {
 
   void begin(EventIndex index) {
     const Event& e = record_.event(index);
-    Holding holding{.node = e.node, .resource = e.resource, .token = e.token, .actor = e.actor};
-    holding.set = index;
-    holding.from = e.at;
-    holding.until = record_.end;
-    find_owner(holding, index);
+    StoredKey stored{.node = e.node, .resource = e.resource, .token = e.token, .actor = e.actor};
+    stored.set = index;
+    stored.from = e.at;
+    stored.until = record_.end;
+    find_owner(stored, index);
     const bool revived = e.kind == Kind::key_revived;
-    holding.deadlines.push_back({index, e.at, revived && e.a == 0 ? e.at : e.a});
-    holdings_.push_back(holding);
+    stored.deadlines.push_back({index, e.at, revived && e.deadline() == 0 ? e.at : e.deadline()});
+    keys_.push_back(stored);
   }
 
-  // Whose key it is, as the judge found it: a replica's copy is its owner's too.
-  void find_owner(Holding& holding, EventIndex index) {
-    const auto& judged = record_.timeline.holdings;
+  // Copies the key's owner from the checker's timeline, which also knows the owners of replicated
+  // keys.
+  void find_owner(StoredKey& stored, EventIndex index) {
+    const auto& checked = record_.timeline.key_spans;
     const auto found =
-        std::lower_bound(judged.begin() + 1, judged.end(), index,
-                         [](const check::Holding& one, EventIndex at) { return one.opened < at; });
-    if (found == judged.end() || found->opened != index) return;
-    holding.actor = found->setter;
-    if (found->grant != 0) holding.grant = record_.timeline.grants[found->grant].id;
+        std::lower_bound(checked.begin() + 1, checked.end(), index,
+                         [](const check::KeySpan& one, EventIndex at) { return one.opened < at; });
+    if (found == checked.end() || found->opened != index) return;
+    stored.actor = found->setter;
+    if (found->grant != 0) stored.grant = record_.timeline.grants[found->grant].id;
   }
 
   const Record& record_;
-  std::vector<Holding>& holdings_;
+  std::vector<StoredKey>& keys_;
 };
 
 }  // namespace
@@ -116,7 +116,7 @@ Record::Record(const history::History& from) : history(from) {
   if (!history.events.empty()) end = history.events.back().at;
   timeline.build(history);
   grants = read_grants(history, timeline);
-  HoldingReader reader(*this, holdings);
+  KeyReader reader(*this, keys);
   for (EventIndex i = 0; i < history.events.size(); ++i) {
     const Kind kind = history.events[i].kind;
     if (kind >= Kind::key_set && kind <= Kind::key_dropped) reader.read(i);
@@ -155,7 +155,7 @@ std::vector<history::NodeId> Record::masters(const history::LockSetup& lock,
     const Event& e = history.events[i];
     if (e.kind != Kind::master_changed) continue;
     for (std::size_t at = 0; at < nodes.size(); ++at) {
-      if (lock.nodes[at] == e.a) nodes[at] = e.node;
+      if (lock.nodes[at] == e.address()) nodes[at] = e.node;
     }
   }
   return nodes;
@@ -163,20 +163,18 @@ std::vector<history::NodeId> Record::masters(const history::LockSetup& lock,
 
 bool Record::was_master(const history::LockSetup& lock, history::NodeId node,
                         EventIndex index) const {
-  const auto of_lock = [&lock](auto id) {
-    return std::find(lock.nodes.begin(), lock.nodes.end(), id) != lock.nodes.end();
-  };
+  const auto of_lock = [&lock](auto id) { return contains(lock.nodes, id); };
   if (of_lock(node)) return true;
   for (EventIndex i = 0; i < index && i < history.events.size(); ++i) {
     const Event& e = history.events[i];
-    if (e.kind == Kind::master_changed && e.node == node && of_lock(e.a)) return true;
+    if (e.kind == Kind::master_changed && e.node == node && of_lock(e.address())) return true;
   }
   return false;
 }
 
-const Holding* Record::held_at(history::NodeId node, history::ResourceId lock,
-                               EventIndex index) const {
-  for (auto it = holdings.rbegin(); it != holdings.rend(); ++it) {
+const StoredKey* Record::held_at(history::NodeId node, history::ResourceId lock,
+                                 EventIndex index) const {
+  for (auto it = keys.rbegin(); it != keys.rend(); ++it) {
     if (it->node != node || it->resource != lock || it->set >= index) continue;
     return it->end == kNoEvent || it->end >= index ? &*it : nullptr;
   }

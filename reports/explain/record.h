@@ -1,8 +1,7 @@
-// Record: a history read once, sorted by what people ask about: acquire calls with their sections
-// and promises, and who held which key on which server from when to when. Used by the explanation
-// and by the picture.
+// An index of a history's acquire calls and lock keys, used by explanations and timeline pictures.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <vector>
 
@@ -14,39 +13,44 @@ namespace holdfast::report {
 using check::EventIndex;
 using check::kNoEvent;
 
-// One acquire call and what became of it, as the judge derives it.
+template <typename T>
+bool contains(const std::vector<T>& values, const T& value) {
+  return std::ranges::find(values, value) != values.end();
+}
+
+// One acquire call and its outcome, as derived by the checker.
 struct Grant {
   history::GrantId id = 0;
   history::ActorId actor = 0;
-  history::ResourceId resource = 0;  // the lock
+  history::ResourceId resource = 0;  // The lock.
   bool acquired = false;
-  bool nested = false;  // within another of the same owner: its section and promise are that one's
+  bool nested = false;  // A reentrant acquire. It shares the outer grant's intervals.
   std::int64_t fencing = 0;
-  history::Nanos valid_until = -1;    // as found at t2 of the acquire; -1 unknown
-  history::Nanos renewed_until = -1;  // as found at the last renewal; -1: none
-  check::Interval section = {}, promise = {};
+  history::Nanos valid_until = -1;    // As computed by the acquire, or -1.
+  history::Nanos renewed_until = -1;  // As computed by the last renewal, or -1.
+  check::Interval section = {}, window = {};
   EventIndex called = kNoEvent;
-  EventIndex returned = kNoEvent;  // acquire_returned
+  EventIndex returned = kNoEvent;
   EventIndex section_end = kNoEvent;
-  EventIndex promise_end = kNoEvent;
+  EventIndex window_end = kNoEvent;
   EventIndex release_called = kNoEvent;
   EventIndex release_returned = kNoEvent;
   EventIndex loss_notified = kNoEvent;
   EventIndex last_renewed = kNoEvent;
 };
 
-// One token in one key of one server, from its SET to its end.
-struct Holding {
+// The lifetime of a lock key with one token on one server.
+struct StoredKey {
   history::NodeId node = 0;
   history::ResourceId resource = 0;
   history::TokenId token = 0;
-  history::ActorId actor = 0;  // whose token
-  history::GrantId grant = 0;  // whose attempt; 0 when the history does not say
+  history::ActorId actor = 0;  // The token's owner.
+  history::GrantId grant = 0;  // 0 if unknown.
   EventIndex set = kNoEvent;
-  EventIndex end = kNoEvent;  // key_expired, _deleted, _dropped, or the key_set that replaced it
+  EventIndex end = kNoEvent;  // The event that removed or overwrote the key.
   history::Nanos from = 0;
-  history::Nanos until = 0;  // the run's end when it has no end
-  // Deadlines in true time (-1: no TTL) and the events that set them; the first is the SET's.
+  history::Nanos until = 0;  // The end of the run if the key was never removed.
+  // An expiry time (-1 for no TTL) and the event that set it. The first entry comes from the SET.
   struct Deadline {
     EventIndex event = kNoEvent;
     history::Nanos at = 0;
@@ -60,23 +64,22 @@ struct Record {
 
   const history::History& history;
   check::Timeline timeline;
-  std::vector<Grant> grants;      // in order of their first event
-  std::vector<Holding> holdings;  // by their SET
-  history::Nanos end = 0;         // of the last event
+  std::vector<Grant> grants;    // Ordered by first event.
+  std::vector<StoredKey> keys;  // Ordered by creation.
+  history::Nanos end = 0;       // The time of the last event.
 
   const history::Event& event(EventIndex index) const { return history.events[index]; }
   const Grant* grant(history::GrantId id) const;
-  // The actor's last acquire of the lock that was called before `index`; null when there is none.
+  // Returns the actor's last acquire of the lock that was called before `index`, or null.
   const Grant* grant_before(history::ActorId actor, history::ResourceId lock,
                             EventIndex index) const;
   const history::LockSetup* lock(history::ResourceId resource) const;
-  // Servers that clients reached as the lock's addresses just before `index`.
+  // Returns the lock's masters just before `index`, taking failovers into account.
   std::vector<history::NodeId> masters(const history::LockSetup& lock, EventIndex index) const;
-  // Whether clients reached `node` as one of them at any time before `index`. What a server holds
-  // that was a replica all along is a copy that no client was ever promised.
+  // Returns true if `node` was one of the lock's masters at any time before `index`.
   bool was_master(const history::LockSetup& lock, history::NodeId node, EventIndex index) const;
-  // The holding of the key at `node` just before `index`; null when the key was absent.
-  const Holding* held_at(history::NodeId node, history::ResourceId lock, EventIndex index) const;
+  // Returns the lock's key on `node` just before `index`, or null if there was none.
+  const StoredKey* held_at(history::NodeId node, history::ResourceId lock, EventIndex index) const;
 };
 
 }  // namespace holdfast::report

@@ -1,13 +1,12 @@
-// Histories as JSON lines: a header object, then one event a line. Written for `replay`, `check`
-// and `report`; also the form in which histories recorded elsewhere can be handed in.
+// Reads and writes histories as JSON Lines: a header object followed by one event per line.
 //
 //   {"holdfast-history":1,"setup":{...},"actors":["A","B"],"nodes":["n1"],"resources":[...],
 //    "tokens":[...],"faults":[...],"notes":[...],"fingerprint":"00f3...","kernel_events":812}
 //   {"at":1000000,"kind":"acquire_called","actor":"A","resource":"jobs/42","grant":1,"a":60000000}
 //
-// The header lists names in the order of their numbers from 1; an event says names, and what it
-// does not say is 0. `seq` is left out where it is the event's place among the events, counted from
-// 0. Times are nanoseconds. Names are UTF-8; bytes that are not are replaced by U+FFFD in writing.
+// The header lists names in the order of their ids, starting at 1. Events refer to them by name.
+// Omitted fields are 0, except that `seq` defaults to the event's index. Times are in nanoseconds.
+// The writer replaces invalid UTF-8 with U+FFFD.
 #pragma once
 
 #include <cstddef>
@@ -20,16 +19,16 @@
 namespace holdfast::report {
 
 struct HistoryError {
-  std::size_t line = 0;  // from 1
+  std::size_t line = 0;  // Starts at 1.
   std::string message;
 };
 
-// Whether everything was written is the stream's to tell.
+// Writes a history. The caller must check the stream for errors.
 void write_history(std::ostream& out, const history::History& history);
 
-// The history, or the first thing that is wrong with it: not JSON, an unknown kind, field or name,
-// a number out of range, time that goes back. Names that the header does not list are an error too;
-// the header may leave out everything but its version, `setup.locks` and the tables of names.
+// Parses a history or returns the first error: invalid JSON, an unknown kind, field or name, a
+// number out of range, or events out of order. The header needs only the version, `setup.locks` and
+// the name tables.
 std::variant<history::History, HistoryError> read_history(std::istream& in);
 
 }  // namespace holdfast::report

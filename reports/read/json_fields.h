@@ -1,4 +1,5 @@
-// Reading the fields of one JSON object with a located complaint about the first that is wrong.
+// Reads typed fields from a JSON object. A missing field leaves the output unchanged, and an
+// invalid one throws FormatError.
 #pragma once
 
 #include <concepts>
@@ -16,28 +17,28 @@ namespace holdfast::report {
 
 using Json = nlohmann::json;
 
-// What is wrong with a line; read_history() makes a HistoryError of it.
-struct BadLine : std::runtime_error {
+// Describes invalid input. The code that catches it adds the file position.
+struct FormatError : std::runtime_error {
   using std::runtime_error::runtime_error;
 };
 
-// Complains about a field that is not among these.
+// Throws if the object has a field that is not in `known`.
 void expect_only(const Json& object, std::initializer_list<std::string_view> known);
 
-const Json* find_field(const Json& object, const char* key);   // null when it is not there
-const Json& array_field(const Json& object, const char* key);  // an empty one when it is not there
+const Json* find_field(const Json& object, const char* key);   // Null if missing.
+const Json& array_field(const Json& object, const char* key);  // Empty if missing.
 
 void read_field(const Json& object, const char* key, std::string& to);
 void read_field(const Json& object, const char* key, bool& to);
 void read_field(const Json& object, const char* key, double& to);
 
-// A whole number that `to` can hold.
+// Reads an integer and checks that it fits into `to`.
 template <std::integral Number>
 void read_field(const Json& object, const char* key, Number& to) {
   const Json* field = find_field(object, key);
   if (field == nullptr) return;
   const auto bad = [&] {
-    return BadLine("\"" + std::string(key) + "\" is not a whole number in its range");
+    return FormatError("\"" + std::string(key) + "\" is not an integer or is out of range");
   };
   if (field->is_number_unsigned()) {
     const auto value = field->get<std::uint64_t>();
@@ -46,7 +47,7 @@ void read_field(const Json& object, const char* key, Number& to) {
     return;
   }
   if (!field->is_number_integer()) throw bad();
-  const auto value = field->get<std::int64_t>();  // negative: others are unsigned to the parser
+  const auto value = field->get<std::int64_t>();  // The parser uses this type only for negatives.
   if (std::is_unsigned_v<Number> ||
       value < static_cast<std::int64_t>(std::numeric_limits<Number>::min())) {
     throw bad();
@@ -54,7 +55,7 @@ void read_field(const Json& object, const char* key, Number& to) {
   to = static_cast<Number>(value);
 }
 
-// The number of a name that the table holds; complains about others. No field: nothing is read.
+// Returns the id of a name. Throws if `names` does not contain it.
 std::uint32_t id_of(const Json& value, const history::Names& names, const char* what);
 template <typename Id>
 void read_name(const Json& object, const char* key, const history::Names& names, Id& to) {

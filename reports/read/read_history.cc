@@ -3,8 +3,8 @@
 #include <istream>
 
 #include "reports/history/kind_names.h"
+#include "reports/read/history_format.h"
 #include "reports/read/history_json.h"
-#include "reports/read/history_words.h"
 #include "reports/read/json_fields.h"
 
 namespace holdfast::report {
@@ -20,33 +20,34 @@ void read_table(const Json& header, const char* key, std::size_t limit, Names& n
   for (const Json& one : array_field(header, key)) {
     const std::uint32_t before = names.size();
     if (!one.is_string() || names.intern(one.get_ref<const std::string&>()) < before) {
-      throw BadLine("\"" + std::string(key) + "\" must be different, non-empty names");
+      throw FormatError("\"" + std::string(key) + "\" must contain unique, non-empty names");
     }
-    if (names.size() > limit) throw BadLine("\"" + std::string(key) + "\" has too many names");
+    if (names.size() > limit) throw FormatError("\"" + std::string(key) + "\" has too many names");
   }
 }
 
 void read_texts(const Json& header, const char* key, std::vector<std::string>& texts) {
   for (const Json& one : array_field(header, key)) {
-    if (!one.is_string()) throw BadLine("\"" + std::string(key) + "\" is not an array of texts");
+    if (!one.is_string())
+      throw FormatError("\"" + std::string(key) + "\" is not an array of strings");
     texts.push_back(one.get<std::string>());
   }
 }
 
-// Times and durations with which sums cannot overflow: up to 73 and 10 years.
+// Times are limited to 73 years and durations to 10 years, so that their sums cannot overflow.
 constexpr history::Nanos kLatest = std::int64_t{1} << 61;
 constexpr history::Nanos kLongest = 315'360'000'000'000'000;
 
 void read_duration(const Json& json, const char* key, history::Nanos& to) {
   read_field(json, key, to);
   if (to < 0 || to > kLongest) {
-    throw BadLine("\"" + std::string(key) + "\" is not between 0 and ten years");
+    throw FormatError("\"" + std::string(key) + "\" is not between 0 and ten years");
   }
 }
 
 LockSetup read_lock(const Json& json, const History& history) {
   expect_only(json, {"lock", "nodes", "quorum", "ttl", "request_timeout", "poll", "replicas",
-                     "restart_delay", "watchdog", "belief", "guards", "together"});
+                     "restart_delay", "watchdog", "belief", "guards", "group"});
   LockSetup lock;
   read_name(json, "lock", history.resources, lock.resource);
   read_names(json, "nodes", history.nodes, lock.nodes);
@@ -59,13 +60,13 @@ LockSetup read_lock(const Json& json, const History& history) {
   read_duration(json, "restart_delay", lock.restart_delay);
   read_field(json, "watchdog", lock.watchdog);
   read_names(json, "guards", history.resources, lock.guards);
-  read_field(json, "together", lock.together);
-  std::string belief(kBeliefWords[0]);
+  read_field(json, "group", lock.group);
+  std::string belief(kBeliefNames[0]);
   read_field(json, "belief", belief);
-  const auto word = std::find(kBeliefWords.begin(), kBeliefWords.end(), belief);
-  if (word == kBeliefWords.end()) throw BadLine("unknown belief \"" + belief + "\"");
-  lock.belief = static_cast<history::Belief>(word - kBeliefWords.begin());
-  if (lock.resource == 0) throw BadLine("a lock without \"lock\", its name");
+  const auto word = std::find(kBeliefNames.begin(), kBeliefNames.end(), belief);
+  if (word == kBeliefNames.end()) throw FormatError("unknown belief \"" + belief + "\"");
+  lock.belief = static_cast<history::Belief>(word - kBeliefNames.begin());
+  if (lock.resource == 0) throw FormatError("a lock is missing its name field \"lock\"");
   return lock;
 }
 
@@ -82,14 +83,14 @@ void read_nodes(const Json& json, History& history) {
 
 void read_workloads(const Json& json, History& history) {
   for (const Json& one : array_field(json, "workloads")) {
-    expect_only(one, {"resource", "start", "lost-update", "oversold", "sum", "runs-once"});
+    expect_only(one, {"resource", "start", "checked_by"});
     history::Workload workload;
     read_name(one, "resource", history.resources, workload.resource);
     read_field(one, "start", workload.start);
-    read_field(one, "lost-update", workload.lost_update);
-    read_field(one, "oversold", workload.oversold);
-    read_field(one, "sum", workload.sum);
-    read_field(one, "runs-once", workload.runs_once);
+    for (const Json& name : array_field(one, "checked_by")) {
+      if (!name.is_string()) throw FormatError("\"checked_by\" must be a list of invariant names");
+      workload.invariants.insert(name.get<std::string>());
+    }
     history.setup.workloads.push_back(workload);
   }
 }
@@ -97,7 +98,7 @@ void read_workloads(const Json& json, History& history) {
 void read_setup(const Json& json, History& history) {
   expect_only(json,
               {"scenario", "world", "seed", "until", "scale", "slack", "locks", "nodes", "guarded",
-               "workloads", "calm", "clients", "fault_count", "unconditional", "evidence"});
+               "workloads", "low_latency", "clients", "fault_count", "unconditional", "evidence"});
   Setup& setup = history.setup;
   read_field(json, "scenario", setup.scenario);
   read_field(json, "world", setup.world);
@@ -111,11 +112,11 @@ void read_setup(const Json& json, History& history) {
   read_nodes(json, history);
   read_names(json, "guarded", history.resources, setup.guarded);
   read_workloads(json, history);
-  read_field(json, "calm", setup.calm);
+  read_field(json, "low_latency", setup.low_latency);
   read_names(json, "clients", history.actors, setup.clients);
   read_field(json, "fault_count", setup.fault_count);
   for (const Json& one : array_field(json, "unconditional")) {
-    if (!one.is_boolean()) throw BadLine("\"unconditional\" is not an array of true and false");
+    if (!one.is_boolean()) throw FormatError("\"unconditional\" is not an array of booleans");
     setup.fault_unconditional.push_back(one.get<bool>());
   }
   if (const Json* evidence = find_field(json, "evidence")) {
@@ -132,8 +133,8 @@ void read_header(const Json& json, History& history) {
   int version = 0;
   read_field(json, "holdfast-history", version);
   if (version != kHistoryVersion) {
-    throw BadLine("not a history of version " + std::to_string(kHistoryVersion) +
-                  ": the first line must say \"holdfast-history\"");
+    throw FormatError("not a history of version " + std::to_string(kHistoryVersion) +
+                      ": the first line must set \"holdfast-history\"");
   }
   constexpr std::size_t kIds = 0xFFFF;
   read_table(json, "actors", kIds, history.actors);
@@ -147,7 +148,7 @@ void read_header(const Json& json, History& history) {
   const auto end = print.data() + print.size();
   const auto parsed = std::from_chars(print.data(), end, history.fingerprint, 16);
   if (!print.empty() && (parsed.ec != std::errc() || parsed.ptr != end)) {
-    throw BadLine("\"fingerprint\" is not a hexadecimal number");
+    throw FormatError("\"fingerprint\" is not a hexadecimal number");
   }
   read_field(json, "kernel_events", history.kernel_events);
   if (const Json* setup = find_field(json, "setup")) read_setup(*setup, history);
@@ -158,26 +159,28 @@ Event read_event(const Json& json, const History& history) {
                      "note", "a", "b"});
   Event event;
   event.seq = static_cast<std::uint32_t>(history.events.size());
-  if (find_field(json, "at") == nullptr) throw BadLine("an event without \"at\", its time");
+  if (find_field(json, "at") == nullptr)
+    throw FormatError("the event is missing its time field \"at\"");
   read_field(json, "at", event.at);
-  if (event.at < 0 || event.at > kLatest) throw BadLine("\"at\" is not between 0 and 73 years");
+  if (event.at < 0 || event.at > kLatest) throw FormatError("\"at\" is not between 0 and 73 years");
   read_field(json, "seq", event.seq);
   std::string kind;
   read_field(json, "kind", kind);
   event.kind = history::find_kind(kind);
-  if (event.kind == history::Kind::none) throw BadLine("unknown kind \"" + kind + "\"");
+  if (event.kind == history::Kind::none) throw FormatError("unknown kind \"" + kind + "\"");
   read_name(json, "actor", history.actors, event.actor);
   read_name(json, "node", history.nodes, event.node);
   read_name(json, "resource", history.resources, event.resource);
   read_name(json, "token", history.tokens, event.token);
   read_field(json, "grant", event.grant);
-  read_field(json, "flag", event.flag);
+  read_field(json, "flag", event.raw_flag);
   read_field(json, "note", event.note);
-  read_field(json, "a", event.a);
-  read_field(json, "b", event.b);
-  if (event.note >= history.notes.size()) throw BadLine("\"note\": the header has no such note");
+  read_field(json, "a", event.raw_a);
+  read_field(json, "b", event.raw_b);
+  if (event.note >= history.notes.size())
+    throw FormatError("\"note\": the header has no such note");
   if (!history.events.empty() && event.at < history.events.back().at) {
-    throw BadLine("\"at\" lies before the event above it");
+    throw FormatError("\"at\" is earlier than the previous event; sort events by time");
   }
   return event;
 }
@@ -193,18 +196,18 @@ std::variant<History, HistoryError> read_history(std::istream& in) {
       ++number;
       if (line.find_first_not_of(" \t\r") == std::string::npos) continue;
       const Json json = Json::parse(line, nullptr, false);
-      if (json.is_discarded()) throw BadLine("not JSON");
+      if (json.is_discarded()) throw FormatError("invalid JSON");
       if (number == 1) {
         read_header(json, history);
       } else {
         history.events.push_back(read_event(json, history));
       }
     }
-  } catch (const BadLine& bad) {
+  } catch (const FormatError& bad) {
     return HistoryError{number, bad.what()};
   }
   if (in.bad()) return HistoryError{number + 1, "cannot be read"};
-  if (number == 0) return HistoryError{1, "empty: a history begins with a header"};
+  if (number == 0) return HistoryError{1, "the file is empty; expected a header line"};
   return history;
 }
 

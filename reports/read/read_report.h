@@ -1,4 +1,4 @@
-// Reading the report of a finished run back from its folder, to render it again.
+// Loads the report of a finished run from its output folder.
 #pragma once
 
 #include <string>
@@ -9,14 +9,14 @@
 namespace holdfast::report {
 
 struct ReportError {
-  std::string place;    // the file, with the line where there is one
-  std::string message;  // what is wrong there, or what was expected
+  std::string place;  // The file name, with a line number if known.
+  std::string message;
   std::string text() const { return place + ": " + message; }
 };
 
-// The report in DIR as write_reports() left it: counts and texts from DIR/report.json, each
-// violation's history from its own file, judged and explained anew. Rendered again into DIR it
-// gives the same files, byte for byte, as long as judge and renderers are the same.
+// Reads a folder written by write_reports(). Counts and verdicts come from report.json. The history
+// of each violation is checked and explained again. With the same program version, writing the
+// result back produces identical files.
 std::variant<Report, ReportError> read_report(const std::string& dir);
 
 }  // namespace holdfast::report

@@ -11,8 +11,8 @@ namespace {
 
 namespace fs = std::filesystem;
 
-// Only what this program would have named so, and only in the folder itself: a report.json may come
-// from anywhere.
+// The caller deletes these files and report.json is untrusted. Accept only names that Holdfast
+// generates, and strip any directory.
 void take_name(const Json& violation, const char* key, std::string_view ending,
                std::set<std::string>& names) {
   const Json* value = find_field(violation, key);

@@ -1,4 +1,4 @@
-// What an earlier report has left in a folder.
+// Finds the files that belong to an earlier report.
 #pragma once
 
 #include <set>
@@ -6,8 +6,8 @@
 
 namespace holdfast::report {
 
-// Names of the pages and histories that DIR/report.json lists, as write_reports() names them. Empty
-// when there is no such file, or it is not a report: then nothing in DIR is known to be ours.
+// Returns the names of the pages and histories listed in `dir`/report.json. The result is empty if
+// that file is missing or is not a Holdfast report.
 std::set<std::string> violation_files(const std::string& dir);
 
 }  // namespace holdfast::report

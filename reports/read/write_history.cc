@@ -4,8 +4,8 @@
 #include <ostream>
 
 #include "reports/history/kind_names.h"
+#include "reports/read/history_format.h"
 #include "reports/read/history_json.h"
-#include "reports/read/history_words.h"
 
 namespace holdfast::report {
 namespace {
@@ -51,9 +51,9 @@ OrderedJson lock_json(const LockSetup& lock, const History& history) {
   json["replicas"] = lock.replicas;
   if (lock.restart_delay != 0) json["restart_delay"] = lock.restart_delay;
   json["watchdog"] = lock.watchdog;
-  json["belief"] = kBeliefWords[static_cast<std::size_t>(lock.belief)];
+  json["belief"] = kBeliefNames[static_cast<std::size_t>(lock.belief)];
   json["guards"] = named(lock.guards, history.resources);
-  if (lock.together != 0) json["together"] = lock.together;
+  if (lock.group != 0) json["group"] = lock.group;
   return json;
 }
 
@@ -82,13 +82,10 @@ OrderedJson setup_json(const History& history) {
     for (const auto& workload : setup.workloads) {
       json["workloads"].push_back({{"resource", history.resources[workload.resource]},
                                    {"start", workload.start},
-                                   {"lost-update", workload.lost_update},
-                                   {"oversold", workload.oversold},
-                                   {"sum", workload.sum},
-                                   {"runs-once", workload.runs_once}});
+                                   {"checked_by", workload.invariants}});
     }
   }
-  if (setup.calm) json["calm"] = true;
+  if (setup.low_latency) json["low_latency"] = true;
   json["clients"] = named(setup.clients, history.actors);
   json["fault_count"] = setup.fault_count;
   json["unconditional"] = setup.fault_unconditional;
@@ -98,7 +95,7 @@ OrderedJson setup_json(const History& history) {
   return json;
 }
 
-// An event's line, with names quoted once for all.
+// Writes one line per event. Names are JSON-encoded once, in the constructor.
 class EventWriter {
  public:
   explicit EventWriter(const History& history)
@@ -117,10 +114,10 @@ class EventWriter {
     name("resource", event.resource, resources_);
     if (event.grant != 0) number("grant", event.grant);
     name("token", event.token, tokens_);
-    if (event.flag != 0) number("flag", event.flag);
+    if (event.raw_flag != 0) number("flag", event.raw_flag);
     if (event.note != 0) number("note", event.note);
-    if (event.a != 0) number("a", event.a);
-    if (event.b != 0) number("b", event.b);
+    if (event.raw_a != 0) number("a", event.raw_a);
+    if (event.raw_b != 0) number("b", event.raw_b);
     line_ += "}\n";
     out.write(line_.data(), static_cast<std::streamsize>(line_.size()));
   }

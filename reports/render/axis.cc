@@ -8,8 +8,8 @@ namespace {
 using check::Interval;
 using history::Nanos;
 
-// The longest stretches without an event, longest first.
-std::vector<Interval> quiet(Interval shown, const std::vector<Nanos>& interest) {
+// Returns the periods without events, longest first.
+std::vector<Interval> idle_gaps(Interval shown, const std::vector<Nanos>& interest) {
   std::vector<Interval> gaps;
   Nanos last = shown.begin;
   for (const Nanos at : interest) {
@@ -25,14 +25,15 @@ std::vector<Interval> quiet(Interval shown, const std::vector<Nanos>& interest) 
   return gaps;
 }
 
-// Which gaps are cut, and how much of each stays on either side.
+// A choice of axis breaks: the `count` longest gaps are omitted, except for a margin of `kept` at
+// both ends.
 struct Cuts {
-  std::size_t count = 0;  // the first ones of the list
+  std::size_t count = 0;
   Nanos kept = 0;
   Nanos visible = 1;
 };
 
-// The part of `important` that lies in no cut gap.
+// Returns how much of `important` lies outside the `count` longest gaps.
 Nanos uncut(Interval important, const std::vector<Interval>& gaps, std::size_t count) {
   Nanos length = important.end - important.begin;
   for (std::size_t i = 0; i < count; ++i) {
@@ -43,7 +44,7 @@ Nanos uncut(Interval important, const std::vector<Interval>& gaps, std::size_t c
   return length;
 }
 
-// Cuts the `count` longest gaps; false when that would save too little to be worth the breaks.
+// Plans breaks for the `count` longest gaps. Returns false if they would save too little space.
 bool cut(Nanos total, const std::vector<Interval>& gaps, Interval important, std::size_t count,
          Cuts& cuts) {
   cuts = {count, 0, std::max<Nanos>(total, 1)};
@@ -51,8 +52,8 @@ bool cut(Nanos total, const std::vector<Interval>& gaps, Interval important, std
   Nanos rest = total;
   for (std::size_t i = 0; i < count; ++i) rest -= gaps[i].end - gaps[i].begin;
   const auto sides = static_cast<Nanos>(2 * count);
-  // At least a twenty-fifth of the picture beside each break, so that what ends there has a place;
-  // more when what is important then still fills a tenth.
+  // Keep at least 1/25 of the width on each side of a break. Keep more as long as `important` still
+  // gets 1/10 of the width.
   const Nanos least = rest / (25 - sides);
   const Nanos room = (10 * uncut(important, gaps, count) - rest) / sides;
   const Nanos most = (gaps[count - 1].end - gaps[count - 1].begin) / 6;
@@ -62,11 +63,11 @@ bool cut(Nanos total, const std::vector<Interval>& gaps, Interval important, std
   return true;
 }
 
-// The fewest breaks with which what is important is well visible and no quiet stretch fills half of
-// the picture; else as many as are worth it.
+// Chooses the fewest breaks that make `important` visible and leave no gap wider than half the
+// axis. If that is impossible, uses all worthwhile breaks.
 Cuts choose(Nanos total, const std::vector<Interval>& gaps, Interval important) {
   Cuts best;
-  for (std::size_t count = 0; count <= std::min(gaps.size(), Axis::kMostBreaks); ++count) {
+  for (std::size_t count = 0; count <= std::min(gaps.size(), Axis::kMaxBreaks); ++count) {
     Cuts cuts;
     if (!cut(total, gaps, important, count, cuts)) break;
     best = cuts;
@@ -85,7 +86,7 @@ Axis::Axis(Interval shown, const std::vector<Nanos>& interest, Interval importan
            Tenths right)
     : left_(left), right_(right) {
   const Nanos total = std::max<Nanos>(shown.end - shown.begin, 1);
-  std::vector<Interval> gaps = quiet(shown, interest);
+  std::vector<Interval> gaps = idle_gaps(shown, interest);
   const Cuts cuts = choose(total, gaps, important);
   gaps.resize(cuts.count);
   std::sort(gaps.begin(), gaps.end(),
@@ -93,7 +94,7 @@ Axis::Axis(Interval shown, const std::vector<Nanos>& interest, Interval importan
   visible_ = cuts.visible;
   drawn_ = right - left - kBreakWidth * static_cast<Tenths>(gaps.size());
 
-  // Positions from sums, not by adding up rounded widths.
+  // Compute positions from the total duration, so that rounding errors do not accumulate.
   Nanos shown_so_far = 0;
   Tenths breaks = 0;
   Nanos from = shown.begin;
@@ -115,7 +116,7 @@ Axis::Axis(Interval shown, const std::vector<Nanos>& interest, Interval importan
 }
 
 Tenths Axis::width_of(Nanos length) const {
-  // In two steps: nanoseconds of a year times tenths would not fit 64 bits.
+  // Scale down before multiplying, to avoid 64-bit overflow for long runs.
   const Nanos whole = length / visible_;
   const Nanos rest = length % visible_;
   const Nanos step = std::max<Nanos>(visible_ / 1'000'000'000, 1);
@@ -154,7 +155,7 @@ std::vector<Nanos> Axis::ticks() const {
       ticks.push_back(at);
       any = true;
     }
-    // A narrow piece between two breaks: a rounder instant inside it than its edges.
+    // If no regular tick falls into this piece, label a round time near its middle.
     for (Nanos finer = step / 10; !any && finer >= 1'000 && piece.x1 - piece.x0 > kOwnLabel;
          finer /= 10) {
       const Nanos middle = (piece.from + piece.to) / 2 / finer * finer;

@@ -1,21 +1,20 @@
-// Axis: from true time to the picture's x. One scale throughout; long stretches in which nothing
-// happens are cut out and leave a break of fixed width.
+// Maps time to x coordinates at a uniform scale. Long idle periods are replaced by axis breaks of a
+// fixed width.
 #pragma once
 
 #include <cstdint>
 #include <vector>
 
-#include "reports/check/verdict.h"
+#include "reports/check/checker.h"
 
 namespace holdfast::report {
 
-// A tenth of a picture unit: positions are integers, so that a picture is the same on every
-// compiler.
+// Tenths of an SVG unit. Integer coordinates make the output identical with every compiler.
 using Tenths = std::int64_t;
 
 class Axis {
  public:
-  // A stretch of time and where it is drawn. A break covers what was cut out.
+  // A time range and its position. A break stands for an omitted range.
   struct Piece {
     history::Nanos from = 0, to = 0;
     Tenths x0 = 0, x1 = 0;
@@ -23,23 +22,23 @@ class Axis {
   };
 
   static constexpr Tenths kBreakWidth = 300;
-  static constexpr std::size_t kMostBreaks = 8;
+  static constexpr std::size_t kMaxBreaks = 8;
 
-  // `interest`: sorted instants that must be visible. `important` (may be empty) is what the
-  // picture is about: it gets a fair width if cutting can give it one.
+  // `interest` is a sorted list of times that must stay visible. The axis adds breaks where that
+  // makes `important` wide enough to see. `important` may be empty.
   Axis(check::Interval shown, const std::vector<history::Nanos>& interest,
        check::Interval important, Tenths left, Tenths right);
 
-  // Clamped to the shown part.
+  // Returns the position of a time, clamped to the axis.
   Tenths x(history::Nanos at) const;
   const std::vector<Piece>& pieces() const { return pieces_; }
   Tenths left() const { return left_; }
   Tenths right() const { return right_; }
-  history::Nanos visible() const { return visible_; }  // length without the breaks
-  // A round length of time that is at least `width` wide: for the scale bar and the ticks.
+  history::Nanos visible() const { return visible_; }  // The duration shown, without breaks.
+  // Returns the shortest round duration that is drawn at least `width` wide.
   history::Nanos round_length(Tenths width) const;
-  Tenths width_of(history::Nanos length) const;  // at this scale
-  // Round instants to label, with at least one a piece that is wide enough for it.
+  Tenths width_of(history::Nanos length) const;
+  // Returns round times to label. Each piece gets at least one if it is wide enough.
   std::vector<history::Nanos> ticks() const;
 
  private:

@@ -10,8 +10,8 @@ namespace {
 constexpr std::size_t kLongestFileName = 200;
 constexpr std::string_view kReplacement = "\xEF\xBF\xBD";
 
-// Length of the well-formed UTF-8 sequence at the beginning of `text` (not empty), 0 when it is
-// none; `point` becomes its code point. Surrogates and overlong forms are not well-formed.
+// Decodes the first UTF-8 sequence of the non-empty `text` into `point`. Returns its length, or 0
+// if it is malformed, overlong or a surrogate.
 std::size_t decode(std::string_view text, std::uint32_t& point) {
   const auto byte = [&](std::size_t i) { return static_cast<unsigned char>(text[i]); };
   const unsigned char first = byte(0);
@@ -49,7 +49,7 @@ bool allowed_in_xml(std::uint32_t point) {
          (point & 0xFFFEU) != 0xFFFE;
 }
 
-// Calls `put(character, code point)` for each character; for a bad byte with U+FFFD.
+// Calls `put(character, code_point)` for each character. An invalid byte is passed as U+FFFD.
 template <typename Put>
 void each(std::string_view text, Put put) {
   while (!text.empty()) {

@@ -1,9 +1,8 @@
-// The page of one violation: its first screen and the order of its parts.
 #include "reports/render/html.h"
 
 #include <fmt/format.h>
 
-#include "reports/explain/words.h"
+#include "reports/explain/text.h"
 #include "reports/render/escape.h"
 #include "reports/render/html_parts.h"
 #include "reports/render/outcome.h"
@@ -13,7 +12,7 @@
 namespace holdfast::report {
 namespace {
 
-// Prose with its times kept whole: "503 ms" does not break between number and unit.
+// Escapes text and puts a non-breaking space between a number and its time unit.
 std::string prose(std::string_view text) {
   std::string out = escape_markup(text);
   for (const std::string_view unit : {" s", " ms", " us"}) {
@@ -27,7 +26,7 @@ std::string prose(std::string_view text) {
   return out;
 }
 
-// An option is not torn from its value, nor at its hyphens.
+// Wraps each option and its value in a <span>, so that the browser keeps them on one line.
 std::string command(const std::string& line) {
   std::string out;
   std::size_t from = 0;
@@ -45,23 +44,23 @@ std::string facts(const ScenarioResult& scenario, const ViolationRun& run) {
   std::string out = "<dl class=\"facts\">\n";
   out += fmt::format("<dt>Violated</dt><dd><b>{}</b>: {}</dd>\n",
                      escape_markup(check::name(why.invariant)),
-                     escape_markup(check::one_line(why.invariant)));
+                     escape_markup(check::definition(why.invariant)));
   if (!why.blame_text.empty()) {
-    out += fmt::format("<dt>In short</dt><dd class=\"blame\">{}</dd>\n",
+    out += fmt::format("<dt>Diagnosis</dt><dd class=\"blame\">{}</dd>\n",
                        escape_markup(why.blame_text));
   }
   for (const Explanation::Also& also : why.also) {
-    out += fmt::format("<dt>Also</dt><dd><b>{}</b>: {}</dd>\n",
+    out += fmt::format("<dt>Also violated</dt><dd><b>{}</b>: {}</dd>\n",
                        escape_markup(check::name(also.invariant)), escape_markup(also.sentence));
   }
   if (!run.reproduce.empty()) {
-    const auto [label, note] = again(scenario, run);
+    const auto [label, note] = rerun_hint(scenario, run);
     out +=
-        fmt::format("<dt>{}</dt><dd><code class=\"command\">{}</code>{}{}</dd>\n", capital(label),
-                    command(run.reproduce), capital(note),
+        fmt::format("<dt>{}</dt><dd><code class=\"command\">{}</code>{}{}</dd>\n",
+                    capitalized(label), command(run.reproduce), capitalized(note),
                     run.rerun_identical ? fmt::format(", {:016x}", run.history.fingerprint) : "");
   }
-  out += fmt::format("<dt>Scenario</dt><dd>{}", escape_markup(scenario.shows));
+  out += fmt::format("<dt>Scenario</dt><dd>{}", escape_markup(scenario.description));
   if (!scenario.verdict_text.empty()) {
     out += fmt::format(" ({}, {})", escape_markup(scenario.verdict_text),
                        scenario.met ? "as expected" : "<span class=\"bad\">not as expected</span>");
@@ -71,7 +70,7 @@ std::string facts(const ScenarioResult& scenario, const ViolationRun& run) {
 }
 
 std::string chain(const Explanation& why) {
-  std::string out = "<section><h2>How it came to this</h2>\n<ol class=\"causes\">\n";
+  std::string out = "<section><h2>Causes</h2>\n<ol class=\"causes\">\n";
   for (std::size_t i = 0; i < why.causes.size(); ++i) {
     const Cause& cause = why.causes[i];
     out += fmt::format(
@@ -81,7 +80,7 @@ std::string chain(const Explanation& why) {
         prose(cause.text));
   }
   out += "</ol>";
-  if (!why.left_out.empty()) out += fmt::format("<p>{}</p>", prose(why.left_out));
+  if (!why.other_faults.empty()) out += fmt::format("<p>{}</p>", prose(why.other_faults));
   return out + "</section>\n";
 }
 
@@ -91,26 +90,24 @@ std::string legend() {
                        drawing, words);
   };
   std::string out = "<div class=\"legend\">\n";
-  out += entry("<rect class=\"c1 section\" width=\"34\" height=\"12\"/>",
-               "its code believes that it is alone");
-  out += entry("<rect class=\"c1 promise\" x=\".5\" y=\"2\" width=\"33\" height=\"8\"/>",
-               "the lock promises it");
+  out += entry("<rect class=\"c1 section\" width=\"34\" height=\"12\"/>", "critical section");
+  out += entry("<rect class=\"c1 window\" x=\".5\" y=\"2\" width=\"33\" height=\"8\"/>",
+               "validity window");
   out += entry("<rect class=\"backed\" y=\"3\" width=\"34\" height=\"6\"/>",
-               "a quorum of servers holds its key, or died with it: the truth");
+               "key on a quorum (a crashed server counts until it restarts or is replaced)");
   out +=
       entry("<rect class=\"c1 waiting\" x=\".5\" y=\"2\" width=\"33\" height=\"8\"/>", "waiting");
-  out += entry("<rect class=\"stopped\" x=\".5\" y=\".5\" width=\"33\" height=\"11\"/>", "stopped");
-  out += entry("<rect class=\"down\" x=\".5\" y=\".5\" width=\"33\" height=\"11\"/>", "dead");
+  out += entry("<rect class=\"paused\" x=\".5\" y=\".5\" width=\"33\" height=\"11\"/>", "paused");
+  out += entry("<rect class=\"down\" x=\".5\" y=\".5\" width=\"33\" height=\"11\"/>", "crashed");
   out += entry("<polygon class=\"c1 key\" points=\"0,12 0,0 34,10 34,12\"/>",
-               "a key on a server, thinning as its TTL runs out");
-  out += entry("<rect class=\"overlap\" x=\"1\" y=\"1\" width=\"32\" height=\"10\"/>",
-               "the violation");
+               "key on a server (height: remaining TTL)");
+  out += entry("<rect class=\"overlap\" x=\"1\" y=\"1\" width=\"32\" height=\"10\"/>", "violation");
   out += entry("<rect class=\"c1 access\" x=\"6\" width=\"22\" height=\"12\" rx=\"6\"/>",
                "accepted write");
   out += entry(
       "<rect class=\"c1 access-refused\" x=\"7\" y=\"1\" width=\"20\" height=\"10\" rx=\"5\"/>"
       "<line class=\"refusal\" x1=\"8\" y1=\"11\" x2=\"26\" y2=\"1\"/>",
-      "refused");
+      "refused write");
   return out + "</div>\n";
 }
 
@@ -119,7 +116,7 @@ std::string legend() {
 std::string render_html(const ScenarioResult& scenario, const ViolationRun& run,
                         std::string_view scenario_text) {
   const Record record(run.history);
-  const Picture picture = make_picture(record, run.judgement, run.explanation);
+  const Picture picture = make_picture(record, run.check_result, run.explanation);
   std::string body = fmt::format(
       "<main>\n<p class=\"over\"><b>VIOLATED</b> &#160; {} &#160;&#183;&#160; {} "
       "&#160;&#183;&#160; seed {} &#160;&#183;&#160; <a href=\"index.html\">all "
@@ -132,8 +129,8 @@ std::string render_html(const ScenarioResult& scenario, const ViolationRun& run,
   body += fmt::format("<figure>\n{}</figure>\n{}", draw_svg(picture), legend());
   body += html_events(record, run.explanation);
   body += html_lock_history(record);
-  body += html_watch(record, violation_at(run));
-  body += html_findings(run.judgement);
+  body += html_metrics(record, violation_at(run));
+  body += html_findings(run.check_result);
   body += html_setup(record, run);
   if (!scenario_text.empty()) {
     body += fmt::format("<details><summary>Scenario file{}</summary>\n<pre>{}</pre></details>\n",

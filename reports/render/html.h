@@ -1,5 +1,4 @@
-// Reports as HTML: one self-contained page a violation, and an index of all scenarios. Pages load
-// nothing, and show everything but the table's filter without their script.
+// Renders self-contained HTML pages. Only the event filter needs JavaScript.
 #pragma once
 
 #include <string>
@@ -9,11 +8,11 @@
 
 namespace holdfast::report {
 
-// `scenario_text`: the scenario file as read, shown at the end; may be empty.
+// Renders the page for one violation. `scenario_text` is shown at the end unless it is empty.
 std::string render_html(const ScenarioResult& scenario, const ViolationRun& run,
                         std::string_view scenario_text);
 
-// Links to the pages by the file name in each ViolationRun::html_path.
+// Renders the list of scenarios, with a relative link for each ViolationRun::html_path.
 std::string render_index(const Report& report);
 
 }  // namespace holdfast::report

@@ -1,7 +1,7 @@
-// The index: the table of all scenarios with links to the pages of their violations.
+// Renders index.html, which lists all scenarios and links to their violations.
 #include <fmt/format.h>
 
-#include "reports/explain/words.h"
+#include "reports/explain/text.h"
 #include "reports/render/escape.h"
 #include "reports/render/html.h"
 #include "reports/render/html_parts.h"
@@ -10,7 +10,7 @@
 namespace holdfast::report {
 namespace {
 
-// As a relative link: the name alone, percent-encoded where a URL needs it.
+// Returns the percent-encoded file name of `path`, for use as a relative link.
 std::string link_to(const std::string& path) {
   const std::string name = path.substr(path.find_last_of('/') + 1);
   std::string link;
@@ -32,7 +32,7 @@ std::string violations(const ScenarioResult& scenario) {
   return out;
 }
 
-// How often each invariant was held, violated and not judged.
+// Lists how often each invariant held, was violated or was not checked.
 std::string invariants(const ScenarioResult& scenario) {
   if (scenario.invariants.empty()) return "";
   std::string out = "<details><summary>invariants</summary>";
@@ -40,9 +40,9 @@ std::string invariants(const ScenarioResult& scenario) {
     std::string states = fmt::format("held in {}", grouped(count.held));
     if (count.violated > 0) states += fmt::format(", violated in {}", grouped(count.violated));
     if (count.first_violated_seed) states += fmt::format(" (seed {})", *count.first_violated_seed);
-    if (count.not_judged > 0) {
-      states += fmt::format(", not judged in {} ({})", grouped(count.not_judged),
-                            escape_markup(count.why_not_judged));
+    if (count.not_checked > 0) {
+      states += fmt::format(", not checked in {} ({})", grouped(count.not_checked),
+                            escape_markup(count.not_checked_reason));
     }
     out += fmt::format("<div{}>{}: {}</div>", count.met ? "" : " class=\"bad\"",
                        check::name(count.invariant), states);
@@ -56,21 +56,21 @@ std::string row(const ScenarioResult& scenario) {
     verdict +=
         fmt::format("<div class=\"bad\">{}</div>", escape_markup(scenario.environment_failure));
   }
-  if (!scenario.met && !scenario.not_met_because.empty()) {
-    verdict += fmt::format("<div class=\"bad\">{}</div>", escape_markup(scenario.not_met_because));
+  if (!scenario.met && !scenario.not_met_reason.empty()) {
+    verdict += fmt::format("<div class=\"bad\">{}</div>", escape_markup(scenario.not_met_reason));
   }
-  if (!scenario.second_attempt.empty()) {
-    verdict += fmt::format("<div>tried again: the first try ended with: {}</div>",
-                           escape_markup(scenario.second_attempt));
+  if (!scenario.retry_reason.empty()) {
+    verdict += fmt::format("<div>retried after an inconclusive attempt: {}</div>",
+                           escape_markup(scenario.retry_reason));
   }
   return fmt::format(
       "<tr><td "
       "class=\"mark\">{}</td><td>{}</td><td>{}</td><td>{}</td><td>{}</td><td>{}{}{}</td><td "
       "class=\"number\">{:.1f} s</td></tr>\n",
       scenario.met ? "ok" : fmt::format("<span class=\"bad\">{}</span>", mark(scenario)),
-      escape_markup(scenario.name), escape_markup(scenario.world), escape_markup(scenario.shows),
-      escape_markup(scenario.expectation_text), verdict, violations(scenario), invariants(scenario),
-      scenario.seconds);
+      escape_markup(scenario.name), escape_markup(scenario.world),
+      escape_markup(scenario.description), escape_markup(scenario.expectation_text), verdict,
+      violations(scenario), invariants(scenario), scenario.seconds);
 }
 
 }  // namespace
@@ -82,17 +82,18 @@ std::string render_index(const Report& report) {
     body += fmt::format("<p class=\"bad\">{}</p>\n", interruption(report));
   }
   body +=
-      "<div class=\"table\"><table>\n<thead><tr><th></th><th>scenario</th><th>world</th>"
-      "<th>shows</th><th>expectation</th><th>verdict and violations</th><th "
-      "class=\"number\">time</th></tr></thead>\n<tbody>\n";
-  for (const bool met : {false, true}) {  // what somebody must look at stands first
+      "<div class=\"table\"><table>\n"
+      "<thead><tr><th></th><th>scenario</th><th>world</th><th>description</th><th>expectation</"
+      "th><th>verdict and violations</th><th class=\"number\">time</th></tr></thead>\n<tbody>\n";
+  for (const bool met : {false, true}) {  // List failures first.
     for (const ScenarioResult& scenario : report.scenarios) {
       if (scenario.met == met) body += row(scenario);
     }
   }
   body +=
-      "</tbody></table></div>\n<p>The same for programs: <a href=\"report.json\">report.json</a>, "
-      "<a href=\"junit.xml\">junit.xml</a>, <a href=\"report.md\">report.md</a>.</p>\n</main>\n";
+      "</tbody></table></div>\n"
+      "<p>Other formats: <a href=\"report.json\">report.json</a>, <a "
+      "href=\"junit.xml\">junit.xml</a>, <a href=\"report.md\">report.md</a>.</p>\n</main>\n";
   return html_page("Holdfast report", body, false);
 }
 

@@ -1,4 +1,4 @@
-// Parts of a violation's page below the picture, and what both kinds of pages share.
+// Building blocks of the HTML pages.
 #pragma once
 
 #include <string>
@@ -9,21 +9,20 @@
 
 namespace holdfast::report {
 
-// A complete page around `body`; `title` is escaped here.
+// Wraps `body` in a complete document. Escapes `title`.
 std::string html_page(std::string_view title, const std::string& body, bool with_script);
 
-// All events, one row each with the anchor "e<index>"; rows of the causes are marked.
+// Renders one row per event, with the anchor "e<index>". Causes are highlighted.
 std::string html_events(const Record& record, const Explanation& explanation);
-// Who had the lock, by token: on which servers from when to when, and how that ended.
+// Renders the lifetime of each lock key on each server, grouped by token.
 std::string html_lock_history(const Record& record);
-// The figures of the run by slices of its time in which something happened; the one is marked that
-// has the violation.
-std::string html_watch(const Record& record, history::Nanos violation);
-// Every invariant of the run: held, violated, not judged and why.
-std::string html_findings(const check::Judgement& judgement);
-// Locks, servers with their clocks at the violation, clients, faults.
+// Renders the lock metrics over time and marks the bucket that contains the violation.
+std::string html_metrics(const Record& record, history::Nanos violation);
+// Renders the checker's result for each invariant.
+std::string html_findings(const check::CheckResult& check_result);
+// Renders the run's locks, servers, clock offsets, faults and clients.
 std::string html_setup(const Record& record, const ViolationRun& run);
-// When what the page is about was first violated.
+// Returns the time at which the explained invariant was first violated.
 history::Nanos violation_at(const ViolationRun& run);
 
 }  // namespace holdfast::report

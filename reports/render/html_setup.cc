@@ -1,7 +1,7 @@
-// What was judged, and the set-up of the run.
+// Renders the tables of invariants and of the run's configuration.
 #include <fmt/format.h>
 
-#include "reports/explain/words.h"
+#include "reports/explain/text.h"
 #include "reports/render/escape.h"
 #include "reports/render/html_parts.h"
 
@@ -12,7 +12,7 @@ using history::Event;
 using history::Kind;
 using history::Nanos;
 
-// How far a clock was from where it would be without the recorded steps and rates, at an instant.
+// The error that jumps and drift have accumulated in a clock.
 struct ClockError {
   Nanos offset = 0;
   std::int64_t ppm = 0;
@@ -23,7 +23,7 @@ ClockError clock_of(const Record& record, history::NodeId node, Nanos at) {
   ClockError error;
   Nanos last = 0;
   const auto run_to = [&](Nanos now) {
-    // Rates are small: a year times the ppm of a doubled clock, divided first, stays exact enough.
+    // Divide before multiplying to avoid overflow. The result is precise enough for display.
     error.offset += (now - last) / 1000 * error.ppm / 1000;
     last = now;
   };
@@ -32,24 +32,24 @@ ClockError clock_of(const Record& record, history::NodeId node, Nanos at) {
     if (e.node != node || (e.kind != Kind::clock_stepped && e.kind != Kind::clock_rate)) continue;
     run_to(e.at);
     error.touched = true;
-    if (e.kind == Kind::clock_stepped) error.offset += e.a;
-    if (e.kind == Kind::clock_rate) error.ppm = e.a;
+    if (e.kind == Kind::clock_stepped) error.offset += e.clock_step();
+    if (e.kind == Kind::clock_rate) error.ppm = e.drift_ppm();
   }
   run_to(at);
   return error;
 }
 
 std::string clock_text(const ClockError& error) {
-  if (!error.touched) return "true";
+  if (!error.touched) return "none";
   std::string text = fmt::format("{}{}", error.offset < 0 ? "" : "+", span(error.offset));
-  if (error.ppm != 0) text += fmt::format(", runs {}", rate(error.ppm));
+  if (error.ppm != 0) text += fmt::format(", drift {}", rate(error.ppm));
   return text;
 }
 
 std::string servers(const Record& record, Nanos at) {
   std::string out = fmt::format(
-      "<table><thead><tr><th>server</th><th>role at first</th><th>clock at the violation, {}</th>"
-      "</tr></thead><tbody>\n",
+      "<table><thead><tr><th>server</th><th>initial role</th><th>clock offset at the violation "
+      "({})</th></tr></thead><tbody>\n",
       seconds(at));
   for (const history::NodeSetup& node : record.history.setup.nodes) {
     std::string role = node.guarded ? "guarded resource" : "master";
@@ -75,17 +75,18 @@ std::string lock_row(const Record& record, const history::LockSetup& lock) {
       "</tr>\n",
       escape_markup(resource_name(record.history, lock.resource)), escape_markup(listed(nodes)),
       lock.quorum, span(lock.ttl), lock.watchdog ? "on" : "off", span(lock.request_timeout),
-      lock.replicas, guards.empty() ? "its own name" : escape_markup(listed(guards)));
+      lock.replicas, guards.empty() ? "none" : escape_markup(listed(guards)));
 }
 
 std::string faults(const Record& record) {
   if (record.history.fault_text.size() <= 1) return "";
   std::string out =
-      "<table><thead><tr><th>fault</th><th>what</th><th>struck</th></tr></thead><tbody>\n";
+      "<table><thead><tr><th>fault</th><th>description</th><th>injected "
+      "at</th></tr></thead><tbody>\n";
   for (std::size_t i = 1; i < record.history.fault_text.size(); ++i) {
     std::string fired;
     for (const Event& e : record.history.events) {
-      if (e.kind != Kind::fault_fired || e.a != static_cast<std::int64_t>(i)) continue;
+      if (e.kind != Kind::fault_fired || e.fault_number() != static_cast<std::int64_t>(i)) continue;
       fired += (fired.empty() ? "" : ", ") + seconds(e.at);
     }
     out += fmt::format("<tr><td>F{}</td><td>{}</td><td>{}</td></tr>\n", i,
@@ -98,18 +99,19 @@ std::string faults(const Record& record) {
 }  // namespace
 
 Nanos violation_at(const ViolationRun& run) {
-  const check::Finding& finding = run.judgement[run.explanation.invariant];
+  const check::Finding& finding = run.check_result[run.explanation.invariant];
   if (!finding.witnesses.empty()) return finding.witnesses.front().overlap.begin;
   return run.history.events.empty() ? 0 : run.history.events.back().at;
 }
 
-std::string html_findings(const check::Judgement& judgement) {
+std::string html_findings(const check::CheckResult& check_result) {
   std::string out =
-      "<details open><summary>Every invariant of this run</summary>\n<div class=\"table\"><table>\n"
-      "<thead><tr><th>invariant</th><th>state</th><th>says</th></tr></thead><tbody>\n";
+      "<details open><summary>Invariants</summary>\n"
+      "<div class=\"table\"><table>\n"
+      "<thead><tr><th>invariant</th><th>state</th><th>definition</th></tr></thead><tbody>\n";
   for (std::size_t i = 0; i < check::kInvariants; ++i) {
     const auto invariant = static_cast<check::Invariant>(i);
-    const check::Finding& finding = judgement.findings[i];
+    const check::Finding& finding = check_result.findings[i];
     if (finding.why == check::kNotDeclared) continue;
     std::string state = "held";
     if (finding.state == check::State::violated) {
@@ -117,23 +119,23 @@ std::string html_findings(const check::Judgement& judgement) {
                   ? fmt::format("<span class=\"bad\">violated, {} times</span>",
                                 finding.witnesses.size())
                   : "<span class=\"bad\">violated</span>";
-    } else if (finding.state == check::State::not_judged) {
-      state = fmt::format("<span class=\"quiet\">not judged{}{}</span>",
+    } else if (finding.state == check::State::not_checked) {
+      state = fmt::format("<span class=\"quiet\">not checked{}{}</span>",
                           finding.why.empty() ? "" : ": ", escape_markup(finding.why));
     }
     out += fmt::format("<tr><td>{}</td><td>{}</td><td>{}</td></tr>\n",
                        escape_markup(check::name(invariant)), state,
-                       escape_markup(check::one_line(invariant)));
+                       escape_markup(check::definition(invariant)));
   }
   return out + "</tbody></table></div></details>\n";
 }
 
 std::string html_setup(const Record& record, const ViolationRun& run) {
   const history::Setup& setup = record.history.setup;
-  std::string out = "<details open><summary>Set-up</summary>\n<div class=\"table\">\n";
+  std::string out = "<details open><summary>Configuration</summary>\n<div class=\"table\">\n";
   out +=
-      "<table><thead><tr><th>lock</th><th>servers</th><th>quorum</th><th>TTL</th><th>watchdog</th>"
-      "<th>node deadline</th><th>replicas waited for</th><th>guards</th></tr></thead><tbody>\n";
+      "<table><thead><tr><th>lock</th><th>servers</th><th>quorum</th><th>TTL</th><th>watchdog</"
+      "th><th>request timeout</th><th>WAIT replicas</th><th>guards</th></tr></thead><tbody>\n";
   for (const history::LockSetup& lock : setup.locks) out += lock_row(record, lock);
   out += "</tbody></table>\n" + servers(record, violation_at(run)) + faults(record);
   std::vector<std::string> clients;

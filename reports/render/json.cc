@@ -5,11 +5,11 @@
 #include <nlohmann/json.hpp>
 
 #include "reports/explain/explain.h"
-#include "reports/explain/words.h"
+#include "reports/explain/text.h"
 #include "reports/history/kind_names.h"
 #include "reports/metrics_timeline.h"
 #include "reports/render/escape.h"
-#include "reports/render/write.h"
+#include "reports/render/outcome.h"
 
 namespace holdfast::report {
 namespace {
@@ -21,7 +21,6 @@ OrderedJson interval(const check::Interval& interval) {
   return OrderedJson::array({interval.begin, interval.end});
 }
 
-// An id's name, or null for none.
 template <typename Id>
 OrderedJson name_or_null(const history::Names& names, Id id) {
   if (id == 0 || id >= names.size()) return nullptr;
@@ -49,20 +48,20 @@ std::string_view state_name(check::State state) {
       return "held";
     case check::State::violated:
       return "violated";
-    case check::State::not_judged:
-      return "not judged";
+    case check::State::not_checked:
+      return "not checked";
   }
   return "?";
 }
 
-OrderedJson judgement_json(const History& h, const check::Judgement& judgement) {
+OrderedJson check_result_json(const History& h, const check::CheckResult& check_result) {
   OrderedJson json;
-  json["verdict"] = check::name(judgement.verdict);
-  json["grants"] = judgement.grants;
-  json["contended_grants"] = judgement.contended_grants;
+  json["verdict"] = check::name(check_result.verdict);
+  json["grants"] = check_result.grants;
+  json["contended_grants"] = check_result.contended_grants;
   OrderedJson findings = OrderedJson::object();
   for (std::size_t i = 0; i < check::kInvariants; ++i) {
-    const check::Finding& finding = judgement.findings[i];
+    const check::Finding& finding = check_result.findings[i];
     if (finding.why == check::kNotDeclared) continue;
     OrderedJson one;
     one["state"] = state_name(finding.state);
@@ -85,9 +84,9 @@ OrderedJson event_json(const History& h, const history::Event& e) {
   if (e.resource != 0) json["resource"] = name_or_null(h.resources, e.resource);
   if (e.token != 0) json["token"] = name_or_null(h.tokens, e.token);
   if (e.grant != 0) json["grant"] = e.grant;
-  if (e.a != 0) json["a"] = e.a;
-  if (e.b != 0) json["b"] = e.b;
-  if (e.flag != 0) json["flag"] = e.flag;
+  if (e.raw_a != 0) json["a"] = e.raw_a;
+  if (e.raw_b != 0) json["b"] = e.raw_b;
+  if (e.raw_flag != 0) json["flag"] = e.raw_flag;
   json["text"] = valid_utf8(describe(h, e));
   return json;
 }
@@ -96,7 +95,7 @@ OrderedJson explanation_json(const Explanation& why) {
   OrderedJson json;
   json["sentence"] = valid_utf8(why.sentence);
   json["invariant"] = check::name(why.invariant);
-  json["invariant_says"] = check::one_line(why.invariant);
+  json["definition"] = check::definition(why.invariant);
   json["blame"] = valid_utf8(why.blame_text);
   OrderedJson causes = OrderedJson::array();
   for (const Cause& cause : why.causes) {
@@ -108,7 +107,7 @@ OrderedJson explanation_json(const Explanation& why) {
     causes.push_back(std::move(one));
   }
   json["causes"] = std::move(causes);
-  if (!why.left_out.empty()) json["causes_left_out"] = why.left_out;
+  if (!why.other_faults.empty()) json["other_faults"] = why.other_faults;
   json["also"] = OrderedJson::array();
   for (const Explanation::Also& also : why.also) {
     json["also"].push_back(
@@ -117,19 +116,19 @@ OrderedJson explanation_json(const Explanation& why) {
   return json;
 }
 
-OrderedJson watch_json(const WatchSlice& slice) {
+OrderedJson metrics_json(const MetricsBucket& bucket) {
   OrderedJson json;
-  json["interval_ns"] = OrderedJson::array({slice.begin, slice.end});
-  json["acquired"] = slice.acquired;
-  json["failed"] = slice.failed;
-  json["longest_wait_ns"] = slice.longest_wait;
-  json["longest_hold_by_lease"] = nullptr;
-  if (slice.longest_hold >= 0) {
-    json["longest_hold_by_lease"] = static_cast<double>(slice.longest_hold) / 1000;
+  json["interval_ns"] = OrderedJson::array({bucket.begin, bucket.end});
+  json["acquired"] = bucket.acquired;
+  json["failed"] = bucket.failed;
+  json["longest_wait_ns"] = bucket.longest_wait;
+  json["longest_hold_to_ttl"] = nullptr;
+  if (bucket.longest_hold >= 0) {
+    json["longest_hold_to_ttl"] = static_cast<double>(bucket.longest_hold) / 1000;
   }
-  json["renewals"] = slice.renewals;
-  json["failed_renewals"] = slice.failed_renewals;
-  json["losses"] = slice.losses;
+  json["renewals"] = bucket.renewals;
+  json["failed_renewals"] = bucket.failed_renewals;
+  json["losses"] = bucket.losses;
   return json;
 }
 
@@ -141,17 +140,17 @@ OrderedJson violation_json(const ViolationRun& run) {
   json["rerun_identical"] = run.rerun_identical;
   json["page"] = valid_utf8(run.html_path);
   json["history"] = valid_utf8(history_file(run));
-  if (run.needless) json["needless_faults"] = *run.needless;
+  if (run.redundant_faults) json["redundant_faults"] = *run.redundant_faults;
   json["explanation"] = explanation_json(run.explanation);
-  json["judgement"] = judgement_json(run.history, run.judgement);
+  json["check_result"] = check_result_json(run.history, run.check_result);
   OrderedJson faults = OrderedJson::array();
   for (std::size_t i = 1; i < run.history.fault_text.size(); ++i) {
     faults.push_back(valid_utf8(run.history.fault_text[i]));
   }
   json["faults"] = std::move(faults);
-  json["watched"] = OrderedJson::array();
-  for (const WatchSlice& slice : watch(Record(run.history))) {
-    if (!slice.empty()) json["watched"].push_back(watch_json(slice));
+  json["metrics"] = OrderedJson::array();
+  for (const MetricsBucket& bucket : metrics_timeline(Record(run.history))) {
+    if (!bucket.empty()) json["metrics"].push_back(metrics_json(bucket));
   }
   OrderedJson events = OrderedJson::array();
   for (const history::Event& e : run.history.events) events.push_back(event_json(run.history, e));
@@ -163,7 +162,7 @@ OrderedJson scenario_json(const ScenarioResult& s) {
   OrderedJson json;
   json["name"] = valid_utf8(s.name);
   json["world"] = valid_utf8(s.world);
-  json["description"] = valid_utf8(s.shows);
+  json["description"] = valid_utf8(s.description);
   json["file"] = valid_utf8(s.file);
   json["source"] = OrderedJson::array();
   for (const std::string& source : s.source) json["source"].push_back(valid_utf8(source));
@@ -171,13 +170,13 @@ OrderedJson scenario_json(const ScenarioResult& s) {
   json["interrupted"] = s.interrupted;
   json["expectation"] = valid_utf8(s.expectation_text);
   json["verdict"] = valid_utf8(s.verdict_text);
-  json["not_met_because"] = valid_utf8(s.not_met_because);
-  json["vacuous_because"] = valid_utf8(s.vacuous_because);
+  json["not_met_reason"] = valid_utf8(s.not_met_reason);
+  json["vacuous_reason"] = valid_utf8(s.vacuous_reason);
   json["environment_failure"] = valid_utf8(s.environment_failure);
-  json["second_attempt"] = valid_utf8(s.second_attempt);
+  json["retry_reason"] = valid_utf8(s.retry_reason);
   json["first_seed"] = s.first_seed;
   json["runs"] = s.runs;
-  json["judged"] = s.judged;
+  json["checked"] = s.checked;
   json["vacuous"] = s.vacuous;
   json["out_of_budget"] = s.out_of_budget;
   json["environment_failures"] = s.environment_failures;
@@ -194,15 +193,16 @@ OrderedJson scenario_json(const ScenarioResult& s) {
     one["met"] = count.met;
     one["held"] = count.held;
     one["violated"] = count.violated;
-    one["not_judged"] = count.not_judged;
-    if (!count.why_not_judged.empty()) one["why_not_judged"] = valid_utf8(count.why_not_judged);
+    one["not_checked"] = count.not_checked;
+    if (!count.not_checked_reason.empty())
+      one["not_checked_reason"] = valid_utf8(count.not_checked_reason);
     if (count.first_violated_seed) one["first_violated_seed"] = *count.first_violated_seed;
     json["invariants"].push_back(std::move(one));
   }
   json["kinds"] = OrderedJson::array();
   for (const KindCount& kind : s.kinds) {
-    json["kinds"].push_back({{"kind", blame_word(kind.blame)},
-                             {"says", blame_text(kind.blame)},
+    json["kinds"].push_back({{"kind", blame_label(kind.blame)},
+                             {"description", blame_text(kind.blame)},
                              {"runs", kind.runs},
                              {"first_seed", kind.first_seed}});
   }
@@ -218,7 +218,7 @@ std::string render_json(const Report& report) {
   json["holdfast_report"] = 1;
   json["program_version"] = valid_utf8(report.program_version);
   json["interrupted"] = report.interrupted;
-  json["wanted"] = report.wanted;
+  json["requested"] = report.requested;
   json["scenarios"] = OrderedJson::array();
   for (const ScenarioResult& scenario : report.scenarios) {
     json["scenarios"].push_back(scenario_json(scenario));

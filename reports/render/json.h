@@ -1,5 +1,5 @@
-// The whole report as JSON, for programs. Keys keep their order and their meaning; times are
-// integer nanoseconds of true time, ids are replaced by names.
+// Renders a report as JSON with a stable key order. Event times are integer nanoseconds since the
+// start of the run.
 #pragma once
 
 #include <string>

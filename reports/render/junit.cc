@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "reports/explain/explain.h"
-#include "reports/explain/words.h"
+#include "reports/explain/text.h"
 #include "reports/render/escape.h"
 #include "reports/render/outcome.h"
 
@@ -26,21 +26,22 @@ std::string_view error_type(const ScenarioResult& scenario) {
 std::string message(const ScenarioResult& scenario) {
   if (scenario.interrupted) return "interrupted";
   if (is_error(scenario)) return scenario.environment_failure;
-  if (!scenario.not_met_because.empty()) return scenario.not_met_because;
-  if (!scenario.vacuous_because.empty()) return "vacuous: " + scenario.vacuous_because;
+  if (!scenario.not_met_reason.empty()) return scenario.not_met_reason;
+  if (!scenario.vacuous_reason.empty())
+    return "the scenario did not run as intended: " + scenario.vacuous_reason;
   return scenario.verdict_text;
 }
 
-// Everything that a reader of a build log needs, as plain text.
+// Returns the verdict and all explanations as plain text.
 std::string details(const ScenarioResult& scenario) {
   std::string text =
       fmt::format("expected: {}\nverdict: {}\n", scenario.expectation_text, scenario.verdict_text);
-  if (!scenario.second_attempt.empty()) {
-    text += fmt::format("tried again: the first try ended with: {}\n", scenario.second_attempt);
+  if (!scenario.retry_reason.empty()) {
+    text += fmt::format("retried after an inconclusive attempt: {}\n", scenario.retry_reason);
   }
   for (const KindCount& kind : scenario.kinds) {
-    text += fmt::format("{} in {} runs (seed {}): {}\n", blame_word(kind.blame), grouped(kind.runs),
-                        kind.first_seed, blame_text(kind.blame));
+    text += fmt::format("{} in {} runs (seed {}): {}\n", blame_label(kind.blame),
+                        grouped(kind.runs), kind.first_seed, blame_text(kind.blame));
   }
   for (const InvariantCount& count : scenario.invariants) {
     if (!count.first_violated_seed) continue;
@@ -58,9 +59,10 @@ std::string details(const ScenarioResult& scenario) {
       const Cause& cause = run.explanation.causes[i];
       text += fmt::format("  {}. {}: {}\n", i + 1, seconds(cause.at), cause.text);
     }
-    if (!run.explanation.left_out.empty()) text += "     " + run.explanation.left_out + "\n";
+    if (!run.explanation.other_faults.empty())
+      text += "     " + run.explanation.other_faults + "\n";
     if (!run.reproduce.empty())
-      text += fmt::format("{}: {}\n", again(scenario, run).label, run.reproduce);
+      text += fmt::format("{}: {}\n", rerun_hint(scenario, run).label, run.reproduce);
     if (!run.html_path.empty()) text += fmt::format("page: {}\n", run.html_path);
   }
   return text;

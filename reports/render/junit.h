@@ -1,4 +1,4 @@
-// The report as JUnit XML, for build servers.
+// Renders a report as JUnit XML for CI systems.
 #pragma once
 
 #include <string>
@@ -7,8 +7,8 @@
 
 namespace holdfast::report {
 
-// A suite a world, a test case a scenario and world. Failure: the expectation was not met, vacuous
-// runs included. Error: the environment failed. Nothing is ever "skipped".
+// Writes one suite per world and one test case per scenario. An unmet expectation is a failure. An
+// interruption or environment failure is an error. No test case is marked as skipped.
 std::string render_junit(const Report& report);
 
 }  // namespace holdfast::report

@@ -2,7 +2,7 @@
 
 #include <fmt/format.h>
 
-#include "reports/explain/words.h"
+#include "reports/explain/text.h"
 #include "reports/render/escape.h"
 #include "reports/render/outcome.h"
 
@@ -11,7 +11,7 @@ namespace {
 
 std::string md(std::string_view text) { return escape_markdown(text); }
 
-// A code span that no back-tick in the text can end.
+// Returns a code span whose delimiter is longer than any run of backticks in the text.
 std::string code(std::string_view text) {
   std::size_t longest = 0;
   std::size_t run = 0;
@@ -28,12 +28,12 @@ std::string code(std::string_view text) {
 
 std::string table(const Report& report) {
   std::string out =
-      "| | Scenario | World | Shows | Expectation | Verdict | Time |\n"
+      "| | Scenario | World | Description | Expectation | Verdict | Time |\n"
       "|---|---|---|---|---|---|---:|\n";
   for (const ScenarioResult& s : report.scenarios) {
     out += fmt::format("| {} | {} | {} | {} | {} | {} | {:.1f} s |\n",
                        s.met ? "ok" : fmt::format("**{}**", mark(s)), md(s.name), md(s.world),
-                       md(s.shows), md(s.expectation_text), md(whole_verdict(s)), s.seconds);
+                       md(s.description), md(s.expectation_text), md(full_verdict(s)), s.seconds);
   }
   return out;
 }
@@ -43,14 +43,14 @@ std::string violation(const ScenarioResult& scenario, const ViolationRun& run) {
   std::string out = fmt::format("### {} ({}, seed {})\n\n**{}**\n\n", md(scenario.name),
                                 md(scenario.world), run.seed, md(why.sentence));
   out += fmt::format("- Invariant: {}: {}\n", code(check::name(why.invariant)),
-                     md(check::one_line(why.invariant)));
-  if (!why.blame_text.empty()) out += fmt::format("- Verdict: {}\n", md(why.blame_text));
+                     md(check::definition(why.invariant)));
+  if (!why.blame_text.empty()) out += fmt::format("- Diagnosis: {}\n", md(why.blame_text));
   for (const Explanation::Also& also : why.also) {
     out += fmt::format("- Also {}: {}\n", code(check::name(also.invariant)), md(also.sentence));
   }
   if (!run.reproduce.empty()) {
-    const auto [label, note] = again(scenario, run);
-    out += fmt::format("- {}: {}{}\n", capital(label), code(run.reproduce),
+    const auto [label, note] = rerun_hint(scenario, run);
+    out += fmt::format("- {}: {}{}\n", capitalized(label), code(run.reproduce),
                        note.empty() ? "" : fmt::format(" ({})", note));
   }
   if (!run.html_path.empty()) out += fmt::format("- Page: {}\n", code(run.html_path));
@@ -58,7 +58,7 @@ std::string violation(const ScenarioResult& scenario, const ViolationRun& run) {
   for (std::size_t i = 0; i < why.causes.size(); ++i) {
     out += fmt::format("{}. {}: {}\n", i + 1, seconds(why.causes[i].at), md(why.causes[i].text));
   }
-  if (!why.left_out.empty()) out += fmt::format("\n{}\n", md(why.left_out));
+  if (!why.other_faults.empty()) out += fmt::format("\n{}\n", md(why.other_faults));
   return out + "\n";
 }
 

@@ -1,4 +1,4 @@
-// The report as Markdown, for merge requests and wikis.
+// Renders a report as Markdown, for pull requests and wikis.
 #pragma once
 
 #include <string>

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <filesystem>
 
 namespace holdfast::report {
 
@@ -11,15 +12,15 @@ std::string_view mark(const ScenarioResult& scenario) {
   return scenario.met ? "ok" : "NOT MET";
 }
 
-std::string whole_verdict(const ScenarioResult& scenario) {
+std::string full_verdict(const ScenarioResult& scenario) {
   std::string text = scenario.verdict_text;
   if (!scenario.environment_failure.empty()) {
     text += (text.empty() ? "" : "; ") + scenario.environment_failure;
-  } else if (!scenario.met && !scenario.not_met_because.empty()) {
-    text += (text.empty() ? "" : "; ") + scenario.not_met_because;
+  } else if (!scenario.met && !scenario.not_met_reason.empty()) {
+    text += (text.empty() ? "" : "; ") + scenario.not_met_reason;
   }
-  if (!scenario.second_attempt.empty()) {
-    text += "; tried again: the first try ended with: " + scenario.second_attempt;
+  if (!scenario.retry_reason.empty()) {
+    text += "; retried after an inconclusive attempt: " + scenario.retry_reason;
   }
   return text;
 }
@@ -38,18 +39,23 @@ std::string interruption(const Report& report) {
   if (!report.interrupted) return "";
   const auto run = std::count_if(report.scenarios.begin(), report.scenarios.end(),
                                  [](const ScenarioResult& one) { return !one.interrupted; });
-  return fmt::format("Interrupted: {} of {} scenario{} run.", run, report.wanted,
-                     report.wanted == 1 ? "" : "s");
+  return fmt::format("Interrupted: {} of {} scenario{} run.", run, report.requested,
+                     report.requested == 1 ? "" : "s");
 }
 
-Again again(const ScenarioResult& scenario, const ViolationRun& run) {
+RerunHint rerun_hint(const ScenarioResult& scenario, const ViolationRun& run) {
   if (scenario.world != "sim") {
-    return {"run again", "another real execution: it may end otherwise"};
+    return {"run again", "live runs are not deterministic, so the result may differ"};
   }
-  return {"reproduce", run.rerun_identical ? "run again: the same fingerprint" : ""};
+  return {"reproduce", run.rerun_identical ? "a replay produced the same fingerprint" : ""};
 }
 
-std::string capital(std::string_view words) {
+std::string history_file(const ViolationRun& run) {
+  if (run.html_path.empty()) return {};
+  return std::filesystem::path(run.html_path).stem().string() + ".history.jsonl";
+}
+
+std::string capitalized(std::string_view words) {
   std::string text(words);
   if (!text.empty() && text[0] >= 'a' && text[0] <= 'z') text[0] = static_cast<char>(text[0] - 32);
   return text;

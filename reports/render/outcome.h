@@ -1,4 +1,4 @@
-// What every renderer says in the same words: how a scenario came out, and how to run it again.
+// Text and file names that all report formats share.
 #pragma once
 
 #include <string>
@@ -8,27 +8,30 @@
 
 namespace holdfast::report {
 
-// "ok", "NOT MET" or, when the run was ended before the scenario was, "stopped".
+// Returns "ok", "NOT MET" or, for an interrupted scenario, "stopped".
 std::string_view mark(const ScenarioResult& scenario);
 
-// The verdict with what failed or was not met behind it, on one line.
-std::string whole_verdict(const ScenarioResult& scenario);
+// Returns the verdict, followed by the reasons for any failure or retry.
+std::string full_verdict(const ScenarioResult& scenario);
 
-// "2 of 3 expectations met"; scenarios that were interrupted do not count.
+// Returns, for example, "2 of 3 expectations met". Interrupted scenarios are not counted.
 std::string headline(const Report& report);
 
-// "Interrupted: 1 of 3 scenarios run."; empty when all were.
+// Returns, for example, "Interrupted: 1 of 3 scenarios run.", or "" if there was no interruption.
 std::string interruption(const Report& report);
 
-// How ViolationRun::reproduce is introduced, and what may be said of it. A simulated run is
-// repeated by its seed; a live one is run again, and may go another way.
-struct Again {
-  std::string_view label;  // "reproduce", "run again"
-  std::string_view note;   // may be empty
+// The label and note shown with ViolationRun::reproduce. Only simulated runs can be reproduced
+// exactly.
+struct RerunHint {
+  std::string_view label;  // "reproduce" or "run again".
+  std::string_view note;   // May be empty.
 };
-Again again(const ScenarioResult& scenario, const ViolationRun& run);
+RerunHint rerun_hint(const ScenarioResult& scenario, const ViolationRun& run);
 
-// With its first letter, an ASCII one, as a capital.
-std::string capital(std::string_view words);
+// Converts the first character to upper case if it is an ASCII letter.
+std::string capitalized(std::string_view words);
+
+// Returns "x.history.jsonl" for a run whose page is "x.html", or "" if the run has no page.
+std::string history_file(const ViolationRun& run);
 
 }  // namespace holdfast::report

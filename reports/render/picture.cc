@@ -4,7 +4,8 @@
 
 #include <algorithm>
 
-#include "reports/explain/words.h"
+#include "reports/explain/invariants.h"
+#include "reports/explain/text.h"
 
 namespace holdfast::report {
 namespace {
@@ -22,73 +23,32 @@ int lane_of_client(const Picture& picture, const Record& record, history::ActorI
   return -1;
 }
 
-std::string highlight_label(const check::Witness& witness, check::Invariant invariant) {
-  const Nanos length = witness.overlap.end - witness.overlap.begin;
-  switch (invariant) {
-    case check::Invariant::mutual_exclusion:
-    case check::Invariant::promise:
-      return "overlap " + span(length);
-    case check::Invariant::backed:
-      return "not backed " + span(length);
-    default:
-      return length > 0 ? fmt::format("{} {}", check::name(invariant), span(length))
-                        : std::string(check::name(invariant));
-  }
-}
-
-// Whose lanes a violation is drawn on.
-struct Parties {
-  bool first = true, second = false, node = false, resource = false;
-};
-
-Parties parties(check::Invariant invariant) {
-  switch (invariant) {
-    case check::Invariant::mutual_exclusion:
-    case check::Invariant::promise:
-      return {.second = true};
-    case check::Invariant::stale_write:
-    case check::Invariant::lost_update:
-    case check::Invariant::oversold:
-    case check::Invariant::runs_once:
-      return {.second = true, .resource = true};
-    case check::Invariant::sum:
-      return {.resource = true};
-    case check::Invariant::token_order:
-      return {.second = true};
-    case check::Invariant::backed:
-    case check::Invariant::foreign_touch:
-      return {.node = true};
-    case check::Invariant::leak:
-      return {.first = false, .node = true};
-    default:
-      return {};
-  }
-}
-
 Highlight highlight(const Picture& picture, const Record& record, const check::Witness& witness,
                     check::Invariant invariant) {
   Highlight light{.from = witness.overlap.begin, .to = witness.overlap.end};
-  light.label = highlight_label(witness, invariant);
-  const Parties who = parties(invariant);
+  const Explainer entry = explainer(invariant);
+  light.label = entry.label.empty() ? check::name(invariant) : entry.label;
+  if (light.to > light.from) light.label += " " + span(light.to - light.from);
   const auto add_client = [&](history::ActorId actor) {
     const int lane = lane_of_client(picture, record, actor);
     if (lane >= 0) light.lanes.push_back(lane);
   };
-  if (who.first) add_client(witness.first_actor);
-  if (who.second) add_client(witness.second_actor);
+  if (entry.lanes.first) add_client(witness.first_actor);
+  if (entry.lanes.second) add_client(witness.second_actor);
   const std::string node = node_name(record.history, witness.node);
   const std::string resource = resource_name(record.history, witness.resource);
   for (std::size_t i = 0; i < picture.lanes.size(); ++i) {
     const Lane& lane = picture.lanes[i];
-    const bool server = who.node && lane.kind == LaneKind::server && lane.title == node;
-    const bool guarded = who.resource && lane.kind == LaneKind::resource && lane.title == resource;
+    const bool server = entry.lanes.node && lane.kind == LaneKind::server && lane.title == node;
+    const bool guarded =
+        entry.lanes.resource && lane.kind == LaneKind::resource && lane.title == resource;
     if (server || guarded) light.lanes.push_back(static_cast<int>(i));
   }
   std::sort(light.lanes.begin(), light.lanes.end());
   return light;
 }
 
-// From a little before the first cause to a little after the last thing that counts.
+// Returns the time range that covers the violation and its causes, plus a margin.
 check::Interval shown(const Record& record, const Explanation& explanation,
                       const std::vector<check::Witness>& witnesses) {
   if (witnesses.empty()) return {0, std::max<Nanos>(record.end, 1)};
@@ -99,7 +59,7 @@ check::Interval shown(const Record& record, const Explanation& explanation,
     from = std::min(from, cause.at);
     to = std::max(to, cause.at);
   }
-  // Both sections to their end, as far as that does not more than double the picture.
+  // Include the ends of both intervals, unless that would double the range.
   for (const Nanos end : {witness.first.end, witness.second.end}) {
     if (end > to && end - from < 2 * (to - from)) to = end;
   }
@@ -137,7 +97,7 @@ std::vector<Nanos> interest(const Picture& picture) {
   return at;
 }
 
-// What does not touch the shown part is gone; what crosses its edges is cut there.
+// Removes or trims everything outside the displayed time range.
 void clip(Picture& picture) {
   const check::Interval& window = picture.shown;
   const auto outside = [&window](const auto& thing) {
@@ -166,7 +126,7 @@ void clip(Picture& picture) {
 
 }  // namespace
 
-Picture make_picture(const Record& record, const check::Judgement& judgement,
+Picture make_picture(const Record& record, const check::CheckResult& check_result,
                      const Explanation& explanation) {
   Picture picture;
   picture.run_end = record.end;
@@ -175,7 +135,7 @@ Picture make_picture(const Record& record, const check::Judgement& judgement,
   picture.lanes.insert(picture.lanes.end(), clients.begin(), clients.end());
   for (Lane& lane : resource_lanes(record, picture.lanes)) picture.lanes.push_back(std::move(lane));
   for (Lane& lane : server_lanes(record)) picture.lanes.push_back(std::move(lane));
-  const check::Finding& finding = judgement[explanation.invariant];
+  const check::Finding& finding = check_result[explanation.invariant];
   if (finding.state == check::State::violated && !finding.witnesses.empty()) {
     picture.highlights.push_back(
         highlight(picture, record, finding.witnesses.front(), explanation.invariant));
@@ -185,7 +145,7 @@ Picture make_picture(const Record& record, const check::Judgement& judgement,
     picture.causes.push_back({.kind = MarkKind::cause,
                               .at = cause.at,
                               .label = fmt::format("{}", ++number),
-                              .hint = cause.text,
+                              .tooltip = cause.text,
                               .event = cause.event});
   }
   picture.shown = shown(record, explanation, finding.witnesses);

@@ -1,44 +1,44 @@
-// Picture: what the drawing of one violation shows, as lanes with bars, wedges and marks in true
-// time. Layout and drawing are elsewhere (axis.h, svg.h): nothing here knows of pixels.
+// The contents of a violation's timeline picture: horizontal lanes with bars, wedges and marks.
+// Positions are times. axis.h and svg.h convert them to coordinates.
 #pragma once
 
 #include <cstdint>
 #include <string>
 #include <vector>
 
-#include "reports/check/verdict.h"
+#include "reports/check/checker.h"
 #include "reports/explain/record.h"
 #include "reports/report.h"
 
 namespace holdfast::report {
 
 enum class BarKind : std::uint8_t {
-  waiting,  // an acquire call is open
-  section,  // the owner's code believes that it is alone
-  promise,  // the lock says so
-  backed,   // a quorum of servers holds the token
-  stopped,  // the process or server does not run
-  down,     // the process or server is dead
-  link,     // between a client or the master and this server: cut
-  fault,    // between its strike and its end
+  waiting,  // An acquire call is in progress.
+  section,  // The client is in its critical section.
+  window,   // The client's validity window.
+  backed,   // A quorum of servers holds the client's token.
+  paused,
+  down,   // The client or server has crashed.
+  link,   // The server is partitioned from a client or from its master.
+  fault,  // A fault is active.
 };
 
 struct Bar {
   BarKind kind = BarKind::waiting;
   history::Nanos from = 0, to = 0;
-  int colour = 0;  // of the client, from 1; 0 none
+  int colour = 0;  // See colour_of().
   std::string label = {};
-  std::string hint = {};  // shown on hovering
+  std::string tooltip = {};
   EventIndex event = kNoEvent;
 };
 
-// A key on a server: thins as its TTL runs out.
+// A key on a server. The wedge's height shows the remaining TTL.
 struct Wedge {
   history::Nanos from = 0, to = 0;
   int colour = 0;
-  std::vector<Holding::Deadline> deadlines = {};
+  std::vector<StoredKey::Deadline> deadlines = {};
   std::string label = {};
-  std::string hint = {};
+  std::string tooltip = {};
   EventIndex event = kNoEvent;
 };
 
@@ -47,15 +47,15 @@ enum class MarkKind : std::uint8_t {
   write_refused,
   read_accepted,
   read_refused,
-  clock,     // stepped, or its rate changed
-  promoted,  // or demoted
-  lost,      // an acknowledged write that is not there, a key dropped
-  deleted,   // a key, by another client than its owner
-  removed,   // a key, by its owner
-  expired,   // a key
-  told,      // a client of its loss
-  fault,     // struck
-  cause,     // a numbered line of the chain
+  clock,     // A clock jumped or changed speed.
+  promoted,  // A server was promoted or demoted.
+  lost,      // A server lost a key or an acknowledged write.
+  deleted,   // A client deleted another client's key.
+  removed,   // The owner deleted its key.
+  expired,
+  notified,  // A client was notified that it lost the lock.
+  fault,     // A fault was injected.
+  cause,     // A numbered step of the explanation.
 };
 
 struct Mark {
@@ -63,10 +63,10 @@ struct Mark {
   history::Nanos at = 0;
   int colour = 0;
   std::string label = {};
-  std::string hint = {};
+  std::string tooltip = {};
   EventIndex event = kNoEvent;
-  history::Nanos sent = -1;  // accesses: when the client sent it
-  int sender = -1;           // accesses: its lane
+  history::Nanos sent = -1;  // For an access, when the client sent it.
+  int sender = -1;           // For an access, the client's lane.
 };
 
 enum class LaneKind : std::uint8_t { faults, client, resource, server };
@@ -81,7 +81,7 @@ struct Lane {
   std::vector<Mark> marks = {};
 };
 
-// Where the violation is: a time and the lanes that it concerns.
+// The time range and lanes of a violation.
 struct Highlight {
   history::Nanos from = 0, to = 0;
   std::vector<int> lanes = {};
@@ -89,24 +89,25 @@ struct Highlight {
 };
 
 struct Picture {
-  check::Interval shown;  // the part of the run that bears on the violation
+  check::Interval shown;  // The part of the run that is relevant to the violation.
   history::Nanos run_end = 0;
-  std::vector<Mark> causes;  // numbered 1..n
-  std::vector<Lane> lanes;   // faults, clients, guarded resources, servers
+  std::vector<Mark> causes;
+  std::vector<Lane> lanes;  // In order: faults, clients, guarded resources, servers.
   std::vector<Highlight> highlights;
-  std::vector<history::Nanos> interest;  // instants that must be visible, sorted
+  std::vector<history::Nanos> interest;  // Sorted times that an axis break must not hide.
 };
 
-// `explanation` is of the judgement's strongest invariant.
-Picture make_picture(const Record& record, const check::Judgement& judgement,
+// Builds the picture for the violation that `explanation` describes.
+Picture make_picture(const Record& record, const check::CheckResult& check_result,
                      const Explanation& explanation);
 
-// Parts of make_picture: lanes of one kind.
+// These build the lanes for make_picture().
 std::vector<Lane> client_lanes(const Record& record);
 std::vector<Lane> resource_lanes(const Record& record, const std::vector<Lane>& clients);
 std::vector<Lane> server_lanes(const Record& record);
 Lane fault_lane(const Record& record);
-// Colour of a client, from 1 in the order of the scenario file.
+// Returns a client's colour index, which is its position (from 1) in the scenario file. Returns 0
+// for other actors.
 int colour_of(const history::History& history, history::ActorId actor);
 
 }  // namespace holdfast::report

@@ -1,10 +1,10 @@
-// Lanes of clients and of guarded resources.
+// Builds the lanes of clients and guarded resources.
 #include <fmt/format.h>
 
 #include <algorithm>
 #include <string>
 
-#include "reports/explain/words.h"
+#include "reports/explain/text.h"
 #include "reports/render/picture.h"
 
 namespace holdfast::report {
@@ -21,15 +21,14 @@ std::string from_to(Nanos from, Nanos to) {
 void add_bar(Lane& lane, BarKind kind, check::Interval time, std::string label, EventIndex event) {
   if (time.end < time.begin) return;
   Bar bar{.kind = kind, .from = time.begin, .to = time.end, .colour = lane.colour};
-  bar.hint = fmt::format("{} {}: {}", lane.title, label, from_to(time.begin, time.end));
+  bar.tooltip = fmt::format("{} {}: {}", lane.title, label, from_to(time.begin, time.end));
   bar.label = std::move(label);
   bar.event = event;
   lane.bars.push_back(std::move(bar));
 }
 
-// When a quorum of the servers that clients are told to ask had the grant's token, as the judge
-// counts it: a server that died counts until it is back without the key, or another takes its
-// place.
+// Adds a bar for each period in which a quorum of masters held the grant's token. As in the
+// checker, a crashed server counts until it restarts without the key or is replaced.
 void add_backed(Lane& lane, const Record& record, const Grant& grant) {
   const check::Timeline& timeline = record.timeline;
   const check::GrantIndex index = timeline.find(grant.actor, grant.id);
@@ -45,10 +44,10 @@ void add_backed(Lane& lane, const Record& record, const Grant& grant) {
     }
     since = kNoEvent;
   };
-  for (const check::Change& change : timeline.changes) {
+  for (const check::CellChange& change : timeline.changes) {
     if (timeline.lock_of_cell(change.cell) != lock) continue;
     votes[change.cell - timeline.first_cell(lock)] =
-        change.holding != 0 && timeline.backs(timeline.holdings[change.holding], index);
+        change.span != 0 && timeline.backs(timeline.key_spans[change.span], index);
     const auto count = static_cast<std::uint32_t>(std::count(votes.begin(), votes.end(), true));
     if (count >= setup.quorum && since == kNoEvent) since = change.event;
     if (count < setup.quorum && since != kNoEvent) ends(change.at);
@@ -65,15 +64,15 @@ void add_grant(Lane& lane, const Record& record, const Grant& grant) {
   }
   if (!grant.acquired || grant.nested) return;
   add_bar(lane, BarKind::section, grant.section,
-          grant.fencing == 0 ? fmt::format("inside {}", lock)
-                             : fmt::format("inside {}, token {}", lock, grant.fencing),
+          grant.fencing == 0 ? fmt::format("holding {}", lock)
+                             : fmt::format("holding {}, token {}", lock, grant.fencing),
           grant.returned);
-  add_bar(lane, BarKind::promise, grant.promise, "promise of " + lock, grant.returned);
+  add_bar(lane, BarKind::window, grant.window, "valid lease on " + lock, grant.returned);
   add_backed(lane, record, grant);
 }
 
-void add_life(Lane& lane, const Record& record, history::ActorId actor) {
-  EventIndex stopped = kNoEvent;
+void add_process_states(Lane& lane, const Record& record, history::ActorId actor) {
+  EventIndex paused = kNoEvent;
   EventIndex dead = kNoEvent;
   const auto close = [&](EventIndex& since, BarKind kind, std::string label, Nanos to) {
     if (since != kNoEvent) {
@@ -84,44 +83,45 @@ void add_life(Lane& lane, const Record& record, history::ActorId actor) {
   for (EventIndex i = 0; i < record.history.events.size(); ++i) {
     const Event& e = record.event(i);
     if (e.actor != actor) continue;
-    if (e.kind == Kind::process_paused && stopped == kNoEvent) stopped = i;
-    if (e.kind == Kind::process_resumed) close(stopped, BarKind::stopped, "stopped", e.at);
+    if (e.kind == Kind::process_paused && paused == kNoEvent) paused = i;
+    if (e.kind == Kind::process_resumed) close(paused, BarKind::paused, "paused", e.at);
     if (e.kind == Kind::process_crashed) {
-      close(stopped, BarKind::stopped, "stopped", e.at);
+      close(paused, BarKind::paused, "paused", e.at);
       dead = i;
     }
     if (e.kind == Kind::process_started) close(dead, BarKind::down, "crashed", e.at);
     if (e.kind == Kind::loss_notified) {
       lane.marks.push_back(
-          {.kind = MarkKind::told,
+          {.kind = MarkKind::notified,
            .at = e.at,
            .colour = lane.colour,
-           .label = "told of loss",
-           .hint = fmt::format("{} at {}", describe(record.history, e), seconds(e.at)),
+           .label = "loss notified",
+           .tooltip = fmt::format("{} at {}", describe(record.history, e), seconds(e.at)),
            .event = i});
     }
     if (e.kind == Kind::clock_stepped || e.kind == Kind::clock_rate) {
       lane.marks.push_back(
           {.kind = MarkKind::clock,
            .at = e.at,
-           .label = e.kind == Kind::clock_rate ? rate(e.a)
-                                               : fmt::format("{}{}", e.a < 0 ? "" : "+", span(e.a)),
-           .hint = fmt::format("{} at {}", describe(record.history, e), seconds(e.at)),
+           .label = e.kind == Kind::clock_rate
+                        ? rate(e.drift_ppm())
+                        : fmt::format("{}{}", e.clock_step() < 0 ? "" : "+", span(e.clock_step())),
+           .tooltip = fmt::format("{} at {}", describe(record.history, e), seconds(e.at)),
            .event = i});
     }
   }
-  close(stopped, BarKind::stopped, "stopped", record.end);
+  close(paused, BarKind::paused, "paused", record.end);
   close(dead, BarKind::down, "crashed", record.end);
 }
 
-// The access_executed event's request: the last one sent before it by the same client.
+// Returns the request event that matches an access_executed event, or kNoEvent.
 EventIndex request_of(const Record& record, EventIndex executed) {
   const Event& done = record.event(executed);
-  const Kind wanted = (done.flag & 1U) != 0 ? Kind::write_sent : Kind::read_sent;
+  const Kind wanted = done.is_write() ? Kind::write_sent : Kind::read_sent;
   for (EventIndex i = executed; i-- > 0;) {
     const Event& e = record.event(i);
     if (e.kind == wanted && e.actor == done.actor && e.resource == done.resource &&
-        (wanted == Kind::read_sent || e.a == done.a)) {
+        (wanted == Kind::read_sent || e.value() == done.value())) {
       return i;
     }
   }
@@ -130,14 +130,14 @@ EventIndex request_of(const Record& record, EventIndex executed) {
 
 Mark access_mark(const Record& record, EventIndex index, const std::vector<Lane>& clients) {
   const Event& e = record.event(index);
-  const bool write = (e.flag & 1U) != 0;
-  const bool accepted = (e.flag & 2U) != 0;
+  const bool write = e.is_write();
+  const bool accepted = e.is_accepted();
   Mark mark{.kind = write ? (accepted ? MarkKind::write_accepted : MarkKind::write_refused)
                           : (accepted ? MarkKind::read_accepted : MarkKind::read_refused),
             .at = e.at,
             .colour = colour_of(record.history, e.actor)};
-  mark.label = write ? fmt::format("{}", e.a) : "r";
-  mark.hint = fmt::format("{} at {}", describe(record.history, e), seconds(e.at));
+  mark.label = write ? fmt::format("{}", e.value()) : "r";
+  mark.tooltip = fmt::format("{} at {}", describe(record.history, e), seconds(e.at));
   mark.event = index;
   const EventIndex request = request_of(record, index);
   if (request != kNoEvent) mark.sent = record.event(request).at;
@@ -165,7 +165,7 @@ std::vector<Lane> client_lanes(const Record& record) {
     for (const Grant& grant : record.grants) {
       if (grant.id != 0 && grant.actor == actor) add_grant(lane, record, grant);
     }
-    add_life(lane, record, actor);
+    add_process_states(lane, record, actor);
     lanes.push_back(std::move(lane));
   }
   return lanes;

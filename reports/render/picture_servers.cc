@@ -1,11 +1,11 @@
-// Lanes of servers and the band of faults.
+// Builds the lanes of servers and faults.
 #include <fmt/format.h>
 
 #include <algorithm>
 #include <string>
 #include <tuple>
 
-#include "reports/explain/words.h"
+#include "reports/explain/text.h"
 #include "reports/render/picture.h"
 
 namespace holdfast::report {
@@ -19,48 +19,47 @@ using history::ResourceId;
 
 std::vector<ResourceId> locks_on(const Record& record, NodeId node) {
   std::vector<ResourceId> locks;
-  for (const Holding& holding : record.holdings) {
-    if (holding.node != node) continue;
-    if (std::find(locks.begin(), locks.end(), holding.resource) == locks.end()) {
-      locks.push_back(holding.resource);
+  for (const StoredKey& stored : record.keys) {
+    if (stored.node != node) continue;
+    if (!contains(locks, stored.resource)) {
+      locks.push_back(stored.resource);
     }
   }
   return locks;
 }
 
 void add_keys(Lane& lane, const Record& record, NodeId node, ResourceId lock) {
-  for (const Holding& holding : record.holdings) {
-    if (holding.node != node || holding.resource != lock) continue;
-    Wedge wedge{.from = holding.from,
-                .to = holding.until,
-                .colour = colour_of(record.history, holding.actor)};
-    wedge.deadlines = holding.deadlines;
-    const std::string who = holding.actor == 0 ? "?" : actor_name(record.history, holding.actor);
-    const bool no_ttl = holding.deadlines.back().deadline == -1;
+  for (const StoredKey& stored : record.keys) {
+    if (stored.node != node || stored.resource != lock) continue;
+    Wedge wedge{
+        .from = stored.from, .to = stored.until, .colour = colour_of(record.history, stored.actor)};
+    wedge.deadlines = stored.deadlines;
+    const std::string who = stored.actor == 0 ? "?" : actor_name(record.history, stored.actor);
+    const bool no_ttl = stored.deadlines.back().deadline == -1;
     wedge.label = no_ttl ? who + ", no TTL" : who;
-    const std::string ended =
-        holding.end == kNoEvent ? "; still there at the run's end"
-                                : "; then: " + describe(record.history, record.event(holding.end));
-    wedge.hint = fmt::format("{} held {} with {}'s token {} from {} to {}{}", lane.title,
-                             resource_name(record.history, lock), who,
-                             token_name(record.history, holding.token), seconds(holding.from),
-                             seconds(holding.until), ended);
-    wedge.event = holding.set;
+    const std::string ended = stored.end == kNoEvent
+                                  ? "; still present at the end of the run"
+                                  : "; then: " + describe(record.history, record.event(stored.end));
+    wedge.tooltip = fmt::format("{} held {} with {}'s token {} from {} to {}{}", lane.title,
+                                resource_name(record.history, lock), who,
+                                token_name(record.history, stored.token), seconds(stored.from),
+                                seconds(stored.until), ended);
+    wedge.event = stored.set;
     lane.wedges.push_back(std::move(wedge));
   }
 }
 
-// Whether a deletion was of a key that its own client had set.
+// Returns true if the client deleted its own key.
 bool own_key(const Record& record, const Event& deletion) {
-  for (const Holding& holding : record.holdings) {
-    if (holding.end != kNoEvent && &record.event(holding.end) == &deletion) {
-      return holding.actor == deletion.actor;
+  for (const StoredKey& stored : record.keys) {
+    if (stored.end != kNoEvent && &record.event(stored.end) == &deletion) {
+      return stored.actor == deletion.actor;
     }
   }
   return false;
 }
 
-// Kinds that are a mark on a server's lane.
+// Sets `kind` and returns true if the event is shown as a mark on a server's lane.
 bool mark_kind(const Record& record, const Event& e, MarkKind& kind) {
   switch (e.kind) {
     case Kind::clock_stepped:
@@ -91,9 +90,9 @@ bool mark_kind(const Record& record, const Event& e, MarkKind& kind) {
 std::string mark_label(const Record& record, const Event& e) {
   switch (e.kind) {
     case Kind::clock_stepped:
-      return fmt::format("{}{}", e.a < 0 ? "" : "+", span(e.a));
+      return fmt::format("{}{}", e.clock_step() < 0 ? "" : "+", span(e.clock_step()));
     case Kind::clock_rate:
-      return rate(e.a);
+      return rate(e.drift_ppm());
     case Kind::node_promoted:
       return "master";
     case Kind::node_demoted:
@@ -119,12 +118,12 @@ void add_marks(Lane& lane, const Record& record, NodeId node, ResourceId lock) {
          .at = e.at,
          .colour = colour_of(record.history, e.actor),
          .label = mark_label(record, e),
-         .hint = fmt::format("{} at {}", describe(record.history, e), seconds(e.at)),
+         .tooltip = fmt::format("{} at {}", describe(record.history, e), seconds(e.at)),
          .event = i});
   }
 }
 
-// States between two kinds of events: a bar each.
+// A server state that is drawn as a bar, and the events that start and end it.
 struct Span {
   Kind begins, ends;
   BarKind bar;
@@ -133,15 +132,15 @@ struct Span {
 
 void add_states(Lane& lane, const Record& record, NodeId node) {
   constexpr Span kSpans[] = {
-      {Kind::node_paused, Kind::node_resumed, BarKind::stopped, "stopped"},
+      {Kind::node_paused, Kind::node_resumed, BarKind::paused, "paused"},
       {Kind::node_crashed, Kind::node_started, BarKind::down, "down"},
-      {Kind::replication_held, Kind::replication_resumed, BarKind::link, "replication held"}};
+      {Kind::replication_held, Kind::replication_resumed, BarKind::link, "replication stalled"}};
   for (const Span& span_of : kSpans) {
     EventIndex since = kNoEvent;
     const auto close = [&](Nanos to) {
       Bar bar{.kind = span_of.bar, .from = record.event(since).at, .to = to};
       bar.label = std::string(span_of.label);
-      bar.hint =
+      bar.tooltip =
           fmt::format("{} {}: {} to {}", lane.title, bar.label, seconds(bar.from), seconds(to));
       bar.event = since;
       lane.bars.push_back(std::move(bar));
@@ -157,8 +156,8 @@ void add_states(Lane& lane, const Record& record, NodeId node) {
   }
 }
 
-// Clients that could not reach the server.
-void add_cuts(Lane& lane, const Record& record, NodeId node) {
+// Adds a bar for each partition between a client and the server.
+void add_partitions(Lane& lane, const Record& record, NodeId node) {
   for (EventIndex i = 0; i < record.history.events.size(); ++i) {
     const Event& cut = record.event(i);
     if (cut.kind != Kind::link_down || cut.node != node) continue;
@@ -170,9 +169,9 @@ void add_cuts(Lane& lane, const Record& record, NodeId node) {
       bar.to = e.at;
       break;
     }
-    bar.label = actor_name(record.history, cut.actor) + " cut off";
-    bar.hint = fmt::format("{}: {} to {}", describe(record.history, cut), seconds(bar.from),
-                           seconds(bar.to));
+    bar.label = actor_name(record.history, cut.actor) + " partitioned";
+    bar.tooltip = fmt::format("{}: {} to {}", describe(record.history, cut), seconds(bar.from),
+                              seconds(bar.to));
     bar.event = i;
     lane.bars.push_back(std::move(bar));
   }
@@ -194,7 +193,7 @@ std::vector<Lane> server_lanes(const Record& record) {
       if (locks.size() > 1) lane.subtitle = resource_name(record.history, lock);
       if (lock != 0) add_keys(lane, record, setup.node, lock);
       add_states(lane, record, setup.node);
-      add_cuts(lane, record, setup.node);
+      add_partitions(lane, record, setup.node);
       add_marks(lane, record, setup.node, lock);
       lanes.push_back(std::move(lane));
     }
@@ -207,23 +206,23 @@ Lane fault_lane(const Record& record) {
   for (EventIndex i = 0; i < record.history.events.size(); ++i) {
     const Event& e = record.event(i);
     if (e.kind != Kind::fault_fired) continue;
-    const std::string label = fmt::format("F{}", e.a);
-    const std::string hint =
-        fmt::format("{} at {}", fault_name(record.history, e.a), seconds(e.at));
+    const std::string label = fmt::format("F{}", e.fault_number());
+    const std::string tooltip =
+        fmt::format("{} at {}", fault_name(record.history, e.fault_number()), seconds(e.at));
     lane.marks.push_back(
-        {.kind = MarkKind::fault, .at = e.at, .label = label, .hint = hint, .event = i});
+        {.kind = MarkKind::fault, .at = e.at, .label = label, .tooltip = tooltip, .event = i});
     for (EventIndex later = i; later < record.history.events.size(); ++later) {
       const Event& end = record.event(later);
-      if (end.kind != Kind::fault_ended || end.a != e.a) continue;
+      if (end.kind != Kind::fault_ended || end.fault_number() != e.fault_number()) continue;
       Bar bar{.kind = BarKind::fault, .from = e.at, .to = end.at};
       bar.label = label;
-      bar.hint = fmt::format("{}, until {}", hint, seconds(end.at));
+      bar.tooltip = fmt::format("{}, until {}", tooltip, seconds(end.at));
       bar.event = i;
       lane.bars.push_back(std::move(bar));
       break;
     }
   }
-  // Those of one instant struck in an order that only the seed knows.
+  // The order of simultaneous faults depends on the seed, so sort them by number.
   std::sort(lane.marks.begin(), lane.marks.end(), [](const Mark& a, const Mark& b) {
     return std::tuple(a.at, a.label.size(), a.label) < std::tuple(b.at, b.label.size(), b.label);
   });

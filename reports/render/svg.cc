@@ -1,4 +1,3 @@
-// The frame of the picture: axis, breaks, numbered causes, the violation, the scale.
 #include "reports/render/svg.h"
 
 #include <fmt/format.h>
@@ -6,7 +5,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "reports/explain/words.h"
+#include "reports/explain/text.h"
 #include "reports/render/escape.h"
 
 namespace holdfast::report {
@@ -33,7 +32,7 @@ check::Interval important(const Picture& picture) {
   return {picture.highlights.front().from, picture.highlights.front().to};
 }
 
-// "12.4 s" for a round instant: seconds throughout, without trailing zeros.
+// Formats a time in seconds without trailing zeros: "12.4 s".
 std::string tick_label(Nanos at) {
   std::string text = exact_seconds(at);
   text.erase(text.find_last_not_of('0') + 1);
@@ -54,13 +53,13 @@ void draw_axis(SvgCanvas& canvas, const Layout& layout) {
   canvas.line({axis.left(), Layout::kAxisY}, {axis.right(), Layout::kAxisY}, "axis");
 }
 
-// Over everything: nothing that is drawn there is to scale.
+// Draws the axis breaks on top of the lanes, to hide shapes that are not to scale.
 void draw_breaks(SvgCanvas& canvas, const Layout& layout) {
   constexpr Tenths kTooth = 40;
   for (const Axis::Piece& piece : layout.axis.pieces()) {
     if (!piece.is_break) continue;
     const Tenths top = Layout::kAxisY - 30;
-    std::vector<Spot> edge;
+    std::vector<Point> edge;
     for (Tenths y = top; y <= layout.bottom + 30; y += 80) {
       edge.push_back({piece.x0 + (edge.size() % 2 == 0 ? 0 : kTooth), y});
     }
@@ -69,7 +68,7 @@ void draw_breaks(SvgCanvas& canvas, const Layout& layout) {
     }
     canvas.polygon(
         edge, "break",
-        fmt::format("{} cut out: nothing that matters from {} to {}", span(piece.to - piece.from),
+        fmt::format("{} omitted: no relevant events from {} to {}", span(piece.to - piece.from),
                     seconds(piece.from), seconds(piece.to)));
     canvas.text({(piece.x0 + piece.x1) / 2, layout.bottom + 170}, span(piece.to - piece.from),
                 "break-label", Anchor::middle);
@@ -80,7 +79,7 @@ void draw_causes(SvgCanvas& canvas, const Layout& layout, const Picture& picture
   constexpr Tenths kRadius = 90;
   constexpr Tenths kApart = 200;
   constexpr Tenths kY = 110;
-  // Numbers that would cover each other move right, then all move left off the edge.
+  // Push overlapping numbers to the right, then pull them back inside the right edge.
   std::vector<Tenths> xs;
   for (const Mark& cause : picture.causes) {
     const Tenths x = layout.axis.x(cause.at);
@@ -97,13 +96,13 @@ void draw_causes(SvgCanvas& canvas, const Layout& layout, const Picture& picture
     canvas.line({xs[i], kY + kRadius}, {x, kY + kRadius + 80}, "cause-line");
     canvas.line({x, kY + kRadius + 80}, {x, layout.bottom}, "cause-line");
     canvas.open_link("cause-" + cause.label);
-    canvas.circle({xs[i], kY}, kRadius, "cause", cause.hint);
+    canvas.circle({xs[i], kY}, kRadius, "cause", cause.tooltip);
     canvas.text({xs[i], kY + 42}, cause.label, "cause-number", Anchor::middle);
     canvas.close();
   }
 }
 
-// Band, borders and label of the violation.
+// Draws the box and label that mark the violation.
 void draw_highlight(SvgCanvas& canvas, const Layout& layout, const Highlight& light) {
   if (light.lanes.empty()) return;
   const auto lane = [&light](bool last) {
@@ -117,10 +116,10 @@ void draw_highlight(SvgCanvas& canvas, const Layout& layout, const Highlight& li
     const auto i = static_cast<std::size_t>(index);
     canvas.rect({x0, layout.lane_y[i] + 40, width, layout.lane_height[i] - 80}, "overlap-lane");
   }
-  const std::string hint =
+  const std::string tooltip =
       fmt::format("{}: {} to {}", light.label, seconds(light.from), seconds(light.to));
   canvas.rect(
-      {x0, top, width, bottom - top}, "overlap", hint,
+      {x0, top, width, bottom - top}, "overlap", tooltip,
       fmt::format("id=\"overlap\" data-from-ns=\"{}\" data-to-ns=\"{}\"", light.from, light.to));
   const auto letters = static_cast<Tenths>(::holdfast::report::width(light.label));
   const Tenths pill = letters * 72 + 160;
@@ -144,8 +143,8 @@ void draw_scale(SvgCanvas& canvas, const Layout& layout, const Picture& picture)
   for (const Axis::Piece& piece : layout.axis.pieces()) broken = broken || piece.is_break;
   canvas.text(
       {x + width + 100, y + 45},
-      fmt::format("{}; one scale throughout{}. Shown: {} to {} of a run of {}.", span(length),
-                  broken ? ", quiet time cut out where marked" : "", seconds(picture.shown.begin),
+      fmt::format("{} (uniform scale{}). Showing {} to {} of a {} run.", span(length),
+                  broken ? ", idle time omitted where marked" : "", seconds(picture.shown.begin),
                   seconds(picture.shown.end), seconds(picture.run_end)),
       "note");
 }
@@ -174,20 +173,20 @@ std::string draw_svg(const Picture& picture) {
   const Layout layout(picture);
   SvgCanvas canvas;
   draw_axis(canvas, layout);
-  SvgCanvas words;
+  SvgCanvas labels;
   for (std::size_t i = 0; i < picture.lanes.size(); ++i) {
-    draw_lane(canvas, words, layout, picture, i);
+    draw_lane(canvas, labels, layout, picture, i);
   }
   draw_breaks(canvas, layout);
   for (const Highlight& light : picture.highlights) draw_highlight(canvas, layout, light);
-  canvas.append(std::move(words));
+  canvas.append(std::move(labels));
   draw_causes(canvas, layout, picture);
   draw_scale(canvas, layout, picture);
-  std::string text = "Lanes of time, to scale.";
+  std::string text = "A timeline with one lane for each client, resource and server.";
   for (const Mark& cause : picture.causes) {
-    text += fmt::format(" {}: {} {}.", cause.label, seconds(cause.at), cause.hint);
+    text += fmt::format(" {}: {} {}.", cause.label, seconds(cause.at), cause.tooltip);
   }
-  return canvas.finish(Layout::kWidth, layout.height, "What happened, on one time axis", text);
+  return canvas.finish(Layout::kWidth, layout.height, "Timeline of the violation", text);
 }
 
 }  // namespace holdfast::report

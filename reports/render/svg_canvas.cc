@@ -2,6 +2,8 @@
 
 #include <fmt/format.h>
 
+#include <holdfast/detail/assert.h>
+
 #include "reports/render/escape.h"
 
 namespace holdfast::report {
@@ -18,44 +20,45 @@ std::string number(Tenths value) {
 
 }  // namespace
 
-void SvgCanvas::finish_element(std::string_view tag, std::string_view hint) {
-  if (hint.empty()) {
+void SvgCanvas::finish_element(std::string_view tag, std::string_view tooltip) {
+  if (tooltip.empty()) {
     out_ += "/>\n";
   } else {
-    out_ += fmt::format("><title>{}</title></{}>\n", escape_markup(hint), tag);
+    out_ += fmt::format("><title>{}</title></{}>\n", escape_markup(tooltip), tag);
   }
 }
 
-void SvgCanvas::rect(Box box, std::string_view css, std::string_view hint,
+void SvgCanvas::rect(Box box, std::string_view css, std::string_view tooltip,
                      std::string_view attributes) {
   out_ += fmt::format("<rect class=\"{}\" x=\"{}\" y=\"{}\" width=\"{}\" height=\"{}\"{}{}", css,
                       number(box.x), number(box.y), number(box.width), number(box.height),
                       attributes.empty() ? "" : " ", attributes);
-  finish_element("rect", hint);
+  finish_element("rect", tooltip);
 }
 
-void SvgCanvas::line(Spot from, Spot to, std::string_view css) {
+void SvgCanvas::line(Point from, Point to, std::string_view css) {
   out_ += fmt::format("<line class=\"{}\" x1=\"{}\" y1=\"{}\" x2=\"{}\" y2=\"{}\"/>\n", css,
                       number(from.x), number(from.y), number(to.x), number(to.y));
 }
 
-void SvgCanvas::polygon(const std::vector<Spot>& points, std::string_view css,
-                        std::string_view hint) {
+void SvgCanvas::polygon(const std::vector<Point>& points, std::string_view css,
+                        std::string_view tooltip) {
   out_ += fmt::format("<polygon class=\"{}\" points=\"", css);
   for (std::size_t i = 0; i < points.size(); ++i) {
     out_ += fmt::format("{}{},{}", i == 0 ? "" : " ", number(points[i].x), number(points[i].y));
   }
   out_ += "\"";
-  finish_element("polygon", hint);
+  finish_element("polygon", tooltip);
 }
 
-void SvgCanvas::circle(Spot centre, Tenths radius, std::string_view css, std::string_view hint) {
+void SvgCanvas::circle(Point centre, Tenths radius, std::string_view css,
+                       std::string_view tooltip) {
   out_ += fmt::format("<circle class=\"{}\" cx=\"{}\" cy=\"{}\" r=\"{}\"", css, number(centre.x),
                       number(centre.y), number(radius));
-  finish_element("circle", hint);
+  finish_element("circle", tooltip);
 }
 
-void SvgCanvas::text(Spot at, std::string_view words, std::string_view css, Anchor anchor) {
+void SvgCanvas::text(Point at, std::string_view words, std::string_view css, Anchor anchor) {
   constexpr std::string_view kAnchors[] = {"", " text-anchor=\"middle\"", " text-anchor=\"end\""};
   out_ +=
       fmt::format("<text class=\"{}\" x=\"{}\" y=\"{}\"{}>{}</text>\n", css, number(at.x),
@@ -81,6 +84,7 @@ void SvgCanvas::open_group(std::string_view css) {
 }
 
 void SvgCanvas::close() {
+  HOLDFAST_CHECK(!open_.empty());
   out_ += fmt::format("</{}>\n", open_.back());
   open_.pop_back();
 }
@@ -92,7 +96,7 @@ void SvgCanvas::append(SvgCanvas other) {
 
 std::string SvgCanvas::finish(Tenths width, Tenths height, std::string_view title,
                               std::string_view description) {
-  // Patterns: hatching tells apart what colour alone must not.
+  // Hatching keeps the states distinguishable without colour.
   constexpr std::string_view kPatterns =
       "<defs>\n"
       "<pattern id=\"hatch\" width=\"7\" height=\"7\" patternUnits=\"userSpaceOnUse\" "

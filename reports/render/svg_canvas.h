@@ -1,5 +1,5 @@
-// SvgCanvas: writes SVG elements with integer positions in tenths of a unit. Every text that comes
-// from outside is escaped here and nowhere else. Looks are CSS classes of the page.
+// Writes SVG elements. The canvas escapes all labels and tooltips. CSS classes determine the
+// appearance.
 #pragma once
 
 #include <string>
@@ -15,7 +15,7 @@ namespace holdfast::report {
 struct Box {
   Tenths x = 0, y = 0, width = 0, height = 0;
 };
-struct Spot {
+struct Point {
   Tenths x = 0, y = 0;
 };
 
@@ -23,33 +23,34 @@ class SvgCanvas {
  public:
   enum class Anchor : std::uint8_t { start, middle, end };
 
-  // `hint`: what hovering says. `attributes`: written as they are, for ids and data.
-  void rect(Box box, std::string_view css, std::string_view hint = {},
+  // Draws a rectangle. `attributes` is inserted without escaping.
+  void rect(Box box, std::string_view css, std::string_view tooltip = {},
             std::string_view attributes = {});
-  void line(Spot from, Spot to, std::string_view css);
-  void polygon(const std::vector<Spot>& points, std::string_view css, std::string_view hint = {});
-  void circle(Spot centre, Tenths radius, std::string_view css, std::string_view hint = {});
-  void text(Spot at, std::string_view words, std::string_view css, Anchor anchor = Anchor::start);
-  // Everything until close() is a link to an event's row, or to a cause's line.
+  void line(Point from, Point to, std::string_view css);
+  void polygon(const std::vector<Point>& points, std::string_view css,
+               std::string_view tooltip = {});
+  void circle(Point centre, Tenths radius, std::string_view css, std::string_view tooltip = {});
+  void text(Point at, std::string_view words, std::string_view css, Anchor anchor = Anchor::start);
+  // These open a link or group that contains all elements up to the matching close().
   void open_event_link(EventIndex event);
   void open_link(std::string_view fragment);
   void open_group(std::string_view css);
   void close();
-  // What another canvas holds, on top.
+  // Draws the contents of another canvas on top of this one.
   void append(SvgCanvas other);
 
-  // Complete; the picture is `width` x `height` tenths.
+  // Closes all open elements and returns the complete <svg> element.
   std::string finish(Tenths width, Tenths height, std::string_view title,
                      std::string_view description);
 
  private:
-  void finish_element(std::string_view tag, std::string_view hint);
+  void finish_element(std::string_view tag, std::string_view tooltip);
 
   std::string out_;
   std::vector<std::string_view> open_;
 };
 
-// "c3" for a client's colour, "c0" for none; more clients than colours share.
+// Returns the CSS class of a colour index, such as "c3". Colours repeat after six clients.
 std::string colour_class(int colour);
 
 }  // namespace holdfast::report

@@ -1,4 +1,4 @@
-// Reports for people at a terminal: plain and stable without colour.
+// Renders reports for a terminal. The `colour` arguments enable ANSI colours.
 #pragma once
 
 #include <cstddef>
@@ -11,20 +11,18 @@ namespace holdfast::report {
 inline constexpr std::size_t kTerminalColumns = 120;
 inline constexpr std::size_t kViolationLines = 25;
 
-// Two lines a scenario: its name and the verdict with counts and time, and below them what it shows
-// and what was expected; then the page of each of its violations. Within `columns` characters (at
-// least 60) the widths are those that make the table shortest; a page's path is never broken.
-std::string render_table(const Report& report, bool colour, std::size_t columns = kTerminalColumns);
+// Renders a scenario's result as one line. The name is padded to `name_width` characters.
+std::string render_line(const ScenarioResult& scenario, std::size_t name_width, bool colour);
 
-// What people read last: how many expectations were met, the index page, and, when the table has
-// more than one scenario, the names and pages of those that were not met.
-std::string render_summary(const Report& report, bool colour);
+// Renders the description, expectation, full verdict and report paths of each failed scenario. If
+// the report covers only one scenario, includes it even if it passed.
+std::string render_details(const Report& report, bool colour);
 
-// One scenario on one line, for a log that is read while others still run.
-std::string render_line(const ScenarioResult& scenario);
+// Renders the number of expectations met and the path of the index page.
+std::string render_summary(const Report& report);
 
-// One violating run, in at most kViolationLines lines of at most `columns` characters; what
-// people copy (the command, the page's path) is never broken.
+// Explains a violation in at most kViolationLines lines, wrapped at `columns` characters (at least
+// 60). Commands and paths are not wrapped, so that they can be copied.
 std::string render_violation(const ScenarioResult& scenario, const ViolationRun& run, bool colour,
                              std::size_t columns = kTerminalColumns);
 

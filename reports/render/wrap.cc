@@ -9,7 +9,7 @@
 namespace holdfast::report {
 namespace {
 
-// The first `count` characters.
+// Returns the first `count` code points.
 std::string_view head(std::string_view text, std::size_t count) {
   std::size_t at = 0;
   while (at < text.size() && count > 0) {

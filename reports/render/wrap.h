@@ -1,4 +1,4 @@
-// Breaking text into lines, lining up columns, colouring.
+// Wraps, pads and colours terminal text. Widths are in Unicode code points.
 #pragma once
 
 #include <cstddef>
@@ -8,14 +8,14 @@
 
 namespace holdfast::report {
 
-// Lines of at most `columns` characters, broken at spaces; a longer word is cut, behind a '-'
-// or '/' when it has one. At least one line.
+// Wraps text at spaces and returns at least one line. A word longer than `columns` is split, after
+// a '-' or '/' if possible.
 std::vector<std::string> wrap(std::string_view text, std::size_t columns);
-// Filled with spaces up to `columns` characters.
+// Pads text with spaces on the right.
 std::string padded(std::string_view text, std::size_t columns);
-// At most `columns` characters, the last one "…" when something was cut off.
+// Truncates text to `columns` characters. Truncated text ends with an ellipsis.
 std::string shortened(std::string_view text, std::size_t columns);
-// `text`, in the colour with this ANSI code when `colour`.
+// Wraps text in the ANSI style `code` if `colour` is true.
 std::string painted(const std::string& text, std::string_view code, bool colour);
 
 }  // namespace holdfast::report

@@ -21,6 +21,7 @@
 #include "reports/render/json.h"
 #include "reports/render/junit.h"
 #include "reports/render/markdown.h"
+#include "reports/render/outcome.h"
 
 namespace holdfast::report {
 namespace {
@@ -38,15 +39,14 @@ std::string contents_of(const fs::path& path) {
   return {std::istreambuf_iterator<char>(file), std::istreambuf_iterator<char>()};
 }
 
-// The files of one report. Each is written under a temporary name and then renamed: whole or not at
-// all. One that fails does not keep the others from being written; the first problem is told.
+// Writes files atomically by renaming a temporary file, and remembers the first error.
 class Files {
  public:
   explicit Files(fs::path dir) : dir_(std::move(dir)) {}
 
   bool write(const std::string& name, const std::string& contents) {
     const fs::path part = dir_ / ("." + name + ".part");
-    // A report rendered again into its own folder does not touch its sources.
+    // Skip unchanged files, so that `holdfast report` does not rewrite its own input.
     if (contents_of(dir_ / name) == contents) return true;
     errno = 0;
     std::ofstream file(part, std::ios::binary | std::ios::trunc);
@@ -86,7 +86,7 @@ class Files {
   std::optional<std::string> problem_;
 };
 
-// A name that no other page of this report has.
+// Returns a file name for the run's page that is not in `taken`.
 std::string page_name(const ScenarioResult& scenario, const ViolationRun& run,
                       const std::vector<std::string>& taken) {
   const std::string stem =
@@ -109,7 +109,7 @@ std::string history_lines(const ViolationRun& run) {
   return std::move(out).str();
 }
 
-// What the whole run is told by.
+// A file that summarizes all scenarios.
 struct Overview {
   const char* name;
   std::string (*render)(const Report&);
@@ -119,14 +119,14 @@ constexpr std::array<Overview, 4> kOverviews{{{"report.json", render_json},
                                               {"report.md", render_markdown},
                                               {"index.html", render_index}}};
 
-// What does not fit is not there: an older one would tell of another run.
+// If an overview cannot be written, deletes its old version, which describes a different run.
 void write_overviews(const Report& report, Files& files) {
   for (const Overview& one : kOverviews) {
     if (!files.write(one.name, one.render(report))) files.remove(one.name);
   }
 }
 
-// A page and its history are there together or not at all.
+// Writes both the page and the history of a violation, or neither.
 bool write_violation(const ScenarioResult& scenario, const ViolationRun& run, Files& files) {
   const std::string page = fs::path(run.html_path).filename().string();
   const std::string history = history_file(run);
@@ -138,17 +138,12 @@ bool write_violation(const ScenarioResult& scenario, const ViolationRun& run, Fi
 
 }  // namespace
 
-std::string history_file(const ViolationRun& run) {
-  if (run.html_path.empty()) return {};
-  return fs::path(run.html_path).stem().string() + ".history.jsonl";
-}
-
 std::optional<std::string> write_reports(Report& report, const std::string& dir) {
   std::error_code error;
   fs::create_directories(dir, error);
   if (error || !fs::is_directory(dir, error)) {
-    return fmt::format("cannot make the folder {}: {}", dir,
-                       error ? error.message() : "something else has this name");
+    return fmt::format("cannot create the folder {}: {}", dir,
+                       error ? error.message() : "a file with this name exists");
   }
   std::vector<std::string> taken = {"index.html"};
   report.index_path = (fs::path(dir) / taken.front()).string();
@@ -173,8 +168,8 @@ std::optional<std::string> write_reports(Report& report, const std::string& dir)
     }
   }
   if (!all_there) {
-    // Nothing may point to a page that is not there. On a full disk only the first ones' own room
-    // is left for the second ones.
+    // Rewrite the overviews without links to the missing pages. Delete them first in case the disk
+    // is full.
     for (const Overview& one : kOverviews) files.remove(one.name);
     write_overviews(report, files);
   }

@@ -1,6 +1,5 @@
-// The commands of the program. Each takes its own arguments and returns the exit code: 2 bad usage
-// or input (nothing was run); else 3 a wanted world was missing or failed; else 1 an expectation
-// was not met; else 0; 130 after Ctrl-C.
+// The subcommands of `holdfast`. Each takes the arguments after its name and returns an exit code.
+// See scenarios/docs/cli.md.
 #pragma once
 
 #include <atomic>
@@ -12,7 +11,7 @@ namespace holdfast::cli {
 inline constexpr int kOk = 0;
 inline constexpr int kNotMet = 1;
 inline constexpr int kBadInput = 2;
-inline constexpr int kWorldFailed = 3;
+inline constexpr int kEnvironmentFailure = 3;
 inline constexpr int kInterrupted = 130;
 
 using Arguments = std::vector<std::string>;
@@ -23,19 +22,20 @@ int new_command(const Arguments& arguments);
 int report_command(const Arguments& arguments);
 int serve_command(const Arguments& arguments);
 int fault_command(const Arguments& arguments);
-int live_client_command(const Arguments& arguments);  // started by the live lab alone
+int live_client_command(const Arguments& arguments);  // Internal: a client of a live run.
 
-// How this program was called: commands that are shown to people start with it.
-extern std::string called_as;
+// The value of argv[0], used in the commands that reports suggest.
+extern std::string program_name;
 
-// Set by SIGINT and SIGTERM; long work looks at it.
+// Set by SIGINT and SIGTERM. Long-running work polls this flag.
 extern std::atomic<bool> interrupted;
 
-// One error on stderr; returns kBadInput.
+// Prints an error to stderr and returns kBadInput.
 int bad_input(const std::string& message);
 
-// All scenario files that the paths name: files as they are, folders with all of theirs, sorted.
-// Empty `paths`: the catalogue. A path that does not exist is an error in `problem`.
+// Expands each argument to scenario files. An argument is a file, a folder (searched recursively)
+// or, if no such path exists, the name of a catalogue scenario. No arguments means the whole
+// catalogue. Sets `problem` on failure.
 std::vector<std::string> scenario_files(const std::vector<std::string>& paths,
                                         std::string& problem);
 

@@ -1,7 +1,9 @@
-// holdfast list: what each scenario shows, what is expected of it, where it comes from.
+// `holdfast list` prints scenarios, grouped by topic folder.
 #include <fmt/format.h>
 
 #include <cstdio>
+#include <filesystem>
+#include <map>
 
 #include "scenarios/cli/command_line.h"
 #include "scenarios/format/parse.h"
@@ -13,24 +15,24 @@ using scenario::Scenario;
 
 namespace {
 
-// Where scenarios come from, by how their sources begin.
-struct Origin {
-  std::string_view begins, is;
+// Explains one prefix of the ids in a scenario's `source` list.
+struct SourcePrefix {
+  std::string_view prefix, meaning;
 };
-constexpr Origin kOrigins[] = {
+constexpr SourcePrefix kSourcePrefixes[] = {
     {"KLEPP", "Martin Kleppmann, How to do distributed locking (2016)"},
     {"ANTIREZ", "Salvatore Sanfilippo, Is Redlock safe? (2016)"},
     {"DOCS", "Redis's documentation, Distributed Locks with Redis"},
-    {"F", "a fault of published lock libraries: scenarios/catalogue/README.md has them all"},
-    {"FID", "what redis-server 7.0.15 was measured to do, and the simulated one does"},
-    {"article", "three introductions to Redis locks whose advice is tried here"},
-    {"A", "a claim or an example of these introductions: scenarios/catalogue/README.md"},
+    {"F", "a bug reported in a lock library or in code that uses one"},
+    {"FID", "measured behaviour of Redis 7.0.15 (a case in tests/conformance)"},
+    {"article", "one of three tutorials on Redis locks"},
+    {"A", "a claim or example from those tutorials"},
 };
 
-void print_origins() {
-  std::puts("\nsources (KLEPP-04 is the fourth claim of that text, by our count)");
-  for (const Origin& origin : kOrigins) {
-    std::puts(fmt::format("    {:<8}{}", origin.begins, origin.is).c_str());
+void print_source_prefixes() {
+  std::puts("\nsource prefixes (scenarios/catalogue/README.md lists every id):");
+  for (const SourcePrefix& origin : kSourcePrefixes) {
+    std::puts(fmt::format("    {:<8}{}", origin.prefix, origin.meaning).c_str());
   }
 }
 
@@ -40,7 +42,7 @@ std::string joined(const std::vector<std::string>& words) {
   return text;
 }
 
-void print(const Scenario& scenario) {
+void print_details(const Scenario& scenario) {
   std::vector<std::string> broken;
   for (const auto& [invariant, expectation] : scenario.expect) {
     if (expectation == Expectation::violated) broken.push_back(invariant + " violated");
@@ -50,9 +52,7 @@ void print(const Scenario& scenario) {
   std::vector<std::string> worlds;
   if (scenario.sim) worlds.emplace_back("sim");
   if (scenario.live) worlds.emplace_back("live");
-  std::printf("%s\n", scenario.name.c_str());
-  std::printf("    shows   %s\n", scenario.shows.c_str());
-  std::printf("    expects %s\n", broken.empty() ? "everything holds" : joined(broken).c_str());
+  std::printf("    expects %s\n", broken.empty() ? "all invariants hold" : joined(broken).c_str());
   std::printf("    source  %s\n", joined(scenario.source).c_str());
   std::printf("    worlds  %s\n", joined(worlds).c_str());
   std::printf("    file    %s\n", scenario.file.c_str());
@@ -64,10 +64,12 @@ int list_command(const Arguments& arguments) {
   for (const auto& argument : arguments) {
     if (argument == "--help") {
       std::puts(
-          "usage: holdfast list [PATH...]\n"
-          "Lists scenario files (none named: the catalogue): what each shows and expects.\n\n"
-          "example: holdfast list scenarios/catalogue");
-      print_origins();
+          "usage: holdfast list [SCENARIO...]\n"
+          "Lists scenarios by topic. SCENARIO is a file, a folder or a catalogue name; the "
+          "default\n"
+          "is the whole catalogue. For a single scenario, also prints expectations and sources.\n\n"
+          "example: holdfast list gc-pause");
+      print_source_prefixes();
       return kOk;
     }
     if (argument.starts_with("-")) return bad_input("list: unknown option " + argument);
@@ -76,16 +78,24 @@ int list_command(const Arguments& arguments) {
   const auto files = scenario_files(arguments, problem);
   if (!problem.empty()) return bad_input(problem);
   bool failed = false;
+  std::map<std::string, std::vector<Scenario>> topics;
   for (const auto& file : files) {
     const auto result = scenario::parse_file(file);
     if (const auto* errors = std::get_if<std::vector<scenario::ParseError>>(&result)) {
       for (const auto& error : *errors) std::fprintf(stderr, "%s\n", error.text().c_str());
       failed = true;
     } else {
-      print(std::get<Scenario>(result));
+      const auto folder = std::filesystem::absolute(file).lexically_normal().parent_path();
+      topics[folder.filename()].push_back(std::get<Scenario>(result));
     }
   }
-  if (files.size() > 1) print_origins();
+  for (const auto& [topic, scenarios] : topics) {
+    std::printf("%s%s:\n", topic == topics.begin()->first ? "" : "\n", topic.c_str());
+    for (const Scenario& scenario : scenarios) {
+      std::printf("  %-36s  %s\n", scenario.name.c_str(), scenario.description.c_str());
+      if (files.size() == 1) print_details(scenario);
+    }
+  }
   return failed ? kBadInput : kOk;
 }
 

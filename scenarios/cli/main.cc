@@ -1,4 +1,4 @@
-// holdfast: can two clients ever be inside at once, under which faults, and why?
+// The entry point of the `holdfast` program.
 #include <poll.h>
 #include <unistd.h>
 
@@ -16,7 +16,7 @@
 namespace holdfast::cli {
 
 std::atomic<bool> interrupted{false};
-std::string called_as = "holdfast";
+std::string program_name = "holdfast";
 
 int bad_input(const std::string& message) {
   std::fprintf(stderr, "holdfast: %s\n", message.c_str());
@@ -32,27 +32,26 @@ struct CommandRow {
 };
 
 constexpr std::array kCommands{
-    CommandRow{"run", run_command, "run scenario files and judge them"},
-    CommandRow{"list", list_command, "what each scenario of the catalogue shows"},
+    CommandRow{"run", run_command, "run scenarios and check their invariants"},
+    CommandRow{"list", list_command, "list the catalogue of scenarios by topic"},
     CommandRow{"new", new_command, "print a commented starter scenario"},
-    CommandRow{"report", report_command, "render the reports of a finished run again"},
-    CommandRow{"serve", serve_command, "the scenario's servers on TCP ports, for any Redis client"},
-    CommandRow{"fault", fault_command, "strike a fault at what is served"},
+    CommandRow{"report", report_command, "regenerate the reports of a finished run"},
+    CommandRow{"serve", serve_command, "expose a scenario's simulated servers to any Redis client"},
+    CommandRow{"fault", fault_command, "inject a fault into a running `holdfast serve`"},
 };
 constexpr std::array<std::string_view, 5> kPlanned{"check", "replay", "explore", "sweep", "merge"};
 
 void print_help() {
   std::printf(
-      "holdfast: can two clients ever be inside a Redis lock at once, under which faults, and "
-      "why?\n"
-      "\nusage: holdfast COMMAND [options]      holdfast COMMAND --help\n\n");
+      "Holdfast tests Redis locks under faults, in simulation and on real servers.\n"
+      "\nusage: holdfast COMMAND [options]\n       holdfast COMMAND --help\n\n");
   for (const auto& row : kCommands) {
     std::printf("  %-8s %s\n", std::string(row.name).c_str(), std::string(row.what).c_str());
   }
   std::printf(
-      "\nexample: holdfast run scenarios/catalogue/gc-pause.json\n"
-      "\nexit codes: 0 as expected, 1 an expectation was not met, 2 bad usage or input,\n"
-      "            3 a wanted world was missing or failed, 130 interrupted\n");
+      "\nexample: holdfast run gc-pause --explain\n"
+      "\nexit codes: 0 all expectations met, 1 an expectation was not met, 2 bad usage or input,\n"
+      "            3 environment failure (Redis, a port or the disk), 130 interrupted\n");
 }
 
 extern "C" void on_signal(int) { interrupted.store(true); }
@@ -63,17 +62,18 @@ int dispatch(const std::string& command, const Arguments& rest) {
     if (row.name == command) return row.run(rest);
   }
   for (const auto planned : kPlanned) {
-    if (planned == command) return bad_input("the command '" + command + "' is not built yet");
+    if (planned == command)
+      return bad_input("the command '" + command + "' is not implemented yet");
   }
-  return bad_input("unknown command '" + command + "'; holdfast --help lists them");
+  return bad_input("unknown command '" + command + "'; see holdfast --help");
 }
 
-// What was printed must have arrived: else 3, with the reason, unless the reader went away by
-// itself (holdfast list | head).
+// Flushes stdout and turns a write error into exit code 3. A closed pipe, as in `holdfast list |
+// head`, is not an error.
 int with_output_checked(int code) {
   errno = 0;
   if (std::fflush(stdout) == 0 && std::ferror(stdout) == 0) return code;
-  if (errno == 0) {  // an earlier write failed, nothing was left to flush: one more tells why
+  if (errno == 0) {  // An earlier write failed. Write again to get its errno.
     std::fputc('\n', stdout);
     std::fflush(stdout);
   }
@@ -83,7 +83,7 @@ int with_output_checked(int code) {
   if (reason == EPIPE || (out.revents & POLLERR) != 0) return code;
   const std::string why = reason == 0 ? "" : ": " + std::generic_category().message(reason);
   std::fprintf(stderr, "holdfast: cannot write to standard output%s\n", why.c_str());
-  return code == kOk || code == kNotMet ? kWorldFailed : code;
+  return code == kOk || code == kNotMet ? kEnvironmentFailure : code;
 }
 
 int run(const Arguments& all) {
@@ -99,7 +99,7 @@ int run(const Arguments& all) {
     return dispatch(all[0], Arguments(all.begin() + 1, all.end()));
   } catch (const std::exception& error) {
     std::fprintf(stderr, "holdfast: %s\n", error.what());
-    return kWorldFailed;
+    return kEnvironmentFailure;
   }
 }
 
@@ -111,6 +111,6 @@ int main(int argc, char** argv) {
   std::signal(SIGINT, on_signal);
   std::signal(SIGTERM, on_signal);
   std::signal(SIGPIPE, SIG_IGN);
-  if (argc > 0) called_as = argv[0];
+  if (argc > 0) program_name = argv[0];
   return with_output_checked(run(Arguments(argv + 1, argv + argc)));
 }

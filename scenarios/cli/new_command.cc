@@ -1,4 +1,4 @@
-// holdfast new NAME: a commented starter scenario on stdout.
+// `holdfast new` prints a commented starter scenario.
 #include <algorithm>
 #include <cctype>
 #include <cstdio>
@@ -12,7 +12,7 @@ int new_command(const Arguments& arguments) {
   if (arguments.size() != 1 || arguments[0] == "--help") {
     std::puts(
         "usage: holdfast new NAME\n"
-        "Prints a commented starter scenario of that name; redirect it to a file and change it.\n\n"
+        "Prints a commented starter scenario. Redirect it to a file and edit it.\n\n"
         "example: holdfast new my-lock > my-lock.json && holdfast run my-lock.json");
     return arguments.size() == 1 ? kOk : kBadInput;
   }

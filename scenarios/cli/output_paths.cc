@@ -19,11 +19,11 @@ std::string problem(const std::string& what, const std::string& path, int code) 
 
 }  // namespace
 
-std::optional<std::string> refuse_folder(const std::string& folder) {
+std::optional<std::string> check_folder_writable(const std::string& folder) {
   std::error_code error;
   fs::create_directories(folder, error);
   if (!error && !fs::is_directory(folder, error)) error = {ENOTDIR, std::generic_category()};
-  if (error) return problem("make the folder", folder, error.value());
+  if (error) return problem("create the folder", folder, error.value());
   const std::string probe = fs::path(folder) / (".holdfast-" + std::to_string(getpid()));
   const int file = open(probe.c_str(), O_WRONLY | O_CREAT | O_CLOEXEC, 0666);
   if (file < 0) return problem("write in the folder", folder, errno);
@@ -32,7 +32,7 @@ std::optional<std::string> refuse_folder(const std::string& folder) {
   return std::nullopt;
 }
 
-std::optional<std::string> refuse_file(const std::string& path) {
+std::optional<std::string> check_file_writable(const std::string& path) {
   const int file = open(path.c_str(), O_WRONLY | O_CREAT | O_CLOEXEC, 0666);
   if (file < 0) return problem("write", path, errno);
   close(file);

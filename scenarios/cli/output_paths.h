@@ -1,4 +1,4 @@
-// Where results go: looked at before anything runs, so that no work is done for nothing.
+// Checks and writes output paths. Each function returns an error message, or nullopt on success.
 #pragma once
 
 #include <optional>
@@ -6,13 +6,13 @@
 
 namespace holdfast::cli {
 
-// Why files cannot be written in `folder`, which is made when it is not there; or nothing.
-std::optional<std::string> refuse_folder(const std::string& folder);
+// Creates `folder` if necessary and checks that it is writable.
+std::optional<std::string> check_folder_writable(const std::string& folder);
 
-// Why the file cannot be written, or nothing. What it holds stays; a new one is left empty.
-std::optional<std::string> refuse_file(const std::string& path);
+// Checks that a file is writable without changing its contents. Creates it if it is missing.
+std::optional<std::string> check_file_writable(const std::string& path);
 
-// Writes the file; what went wrong, or nothing.
+// Replaces the contents of a file.
 std::optional<std::string> write_file(const std::string& path, const std::string& text);
 
 }  // namespace holdfast::cli

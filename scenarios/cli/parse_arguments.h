@@ -1,4 +1,4 @@
-// A command's options and the paths behind them, read by Boost.Program_options.
+// Parses a subcommand's arguments with Boost.Program_options.
 #pragma once
 
 #include <boost/program_options.hpp>
@@ -12,11 +12,11 @@ namespace holdfast::cli {
 
 struct ParsedArguments {
   boost::program_options::variables_map values;
-  std::vector<std::string> positional;  // what is not an option, in order
+  std::vector<std::string> positional;
 };
 
-// The command is over when it holds an exit code: after --help, which prints `options` (they have
-// it already), or after one error on stderr.
+// Returns the parsed arguments, or an exit code after printing the help text or an error. `options`
+// must define --help.
 std::variant<ParsedArguments, int> parse_arguments(
     const std::string& command, const Arguments& arguments,
     const boost::program_options::options_description& options);

@@ -13,7 +13,7 @@
 namespace holdfast::cli {
 namespace {
 
-// Of standard output when it is a terminal: what COLUMNS says, else what the terminal says.
+// Returns the terminal's width, which COLUMNS overrides. Redirected output has a fixed width.
 std::size_t terminal_columns() {
   if (isatty(STDOUT_FILENO) == 0) return report::kTerminalColumns;
   if (const char* text = std::getenv("COLUMNS")) {  // NOLINT(concurrency-mt-unsafe): one thread
@@ -30,20 +30,27 @@ std::size_t terminal_columns() {
 
 void print(const std::string& text) { std::fputs(text.c_str(), stdout); }
 
+bool use_colour() {
+  // NOLINTNEXTLINE(concurrency-mt-unsafe): one thread
+  return isatty(STDOUT_FILENO) != 0 && std::getenv("NO_COLOR") == nullptr;
+}
+
 }  // namespace
 
+void print_line(const report::ScenarioResult& result, std::size_t name_width) {
+  print(render_line(result, name_width, use_colour()));
+  std::fflush(stdout);
+}
+
 void print_report(const report::Report& report, bool explain) {
-  // NOLINTNEXTLINE(concurrency-mt-unsafe): one thread
-  const bool colour = isatty(STDOUT_FILENO) != 0 && std::getenv("NO_COLOR") == nullptr;
-  const std::size_t columns = terminal_columns();
-  print(render_table(report, colour, columns) + "\n");
+  print("\n" + render_details(report, use_colour()));
   for (const auto& result : report.scenarios) {
     if (!explain) break;
     for (const auto& violation : result.violations) {
-      print(render_violation(result, violation, colour, columns) + "\n");
+      print(render_violation(result, violation, use_colour(), terminal_columns()) + "\n");
     }
   }
-  print(render_summary(report, colour));
+  print(render_summary(report));
 }
 
 }  // namespace holdfast::cli

@@ -1,12 +1,14 @@
-// What people see of a report on standard output.
+// Prints results to stdout. Output to a terminal is coloured unless NO_COLOR is set.
 #pragma once
 
 #include "reports/report.h"
 
 namespace holdfast::cli {
 
-// The table with the page of every violation, with `explain` also their explanations, and the
-// summary. On a terminal in its width, and in colour unless NO_COLOR is set; else plain and stable.
+// Prints and flushes the one-line result of a scenario, padding its name to `name_width`.
+void print_line(const report::ScenarioResult& result, std::size_t name_width);
+
+// Prints what follows those lines: details, explanations if `explain` is set, and the summary.
 void print_report(const report::Report& report, bool explain);
 
 }  // namespace holdfast::cli

@@ -1,4 +1,5 @@
-// holdfast report: the files of a finished run's report, rendered again from its record.
+// `holdfast report` regenerates the reports of a finished run.
+#include <algorithm>
 #include <cstdio>
 
 #include "reports/read/read_report.h"
@@ -12,21 +13,20 @@ namespace po = boost::program_options;
 
 namespace {
 
-po::options_description report_options_shown() {
+po::options_description report_options_description() {
   po::options_description options(
-      "usage: holdfast report DIR [--out OTHERDIR]\n"
-      "Renders the reports of a finished run again: reads DIR/report.json and the histories beside "
-      "it,\njudges and explains every violation anew, and writes all files of the report.\n"
-      "Expectations are not judged again: it exits with 0 also when the run did not meet them.\n\n"
-      "example: holdfast report reports-out --out reports-again\n\noptions");
+      "usage: holdfast report DIR [options]\n"
+      "Regenerates the reports in DIR, an output folder of `holdfast run`. Checks and explains\n"
+      "each recorded violation again. Unmet expectations do not affect the exit code.\n\n"
+      "example: holdfast report reports-out --explain\n\noptions");
   auto add = options.add_options();
-  add("out", po::value<std::string>()->default_value(""), "write here instead of into DIR");
+  add("out", po::value<std::string>()->default_value(""), "output folder (default: DIR)");
   add("explain", po::bool_switch(), "print the explanation of each violation");
-  add("help", "this text");
+  add("help", "print this help");
   return options;
 }
 
-int render_again(const std::string& dir, const std::string& out, bool explain) {
+int regenerate(const std::string& dir, const std::string& out, bool explain) {
   auto read = report::read_report(dir);
   if (const auto* error = std::get_if<report::ReportError>(&read)) {
     return bad_input("report: " + error->text());
@@ -34,15 +34,18 @@ int render_again(const std::string& dir, const std::string& out, bool explain) {
   auto& report = std::get<report::Report>(read);
   const auto problem = report::write_reports(report, out.empty() ? dir : out);
   if (problem) std::fprintf(stderr, "holdfast: %s\n", problem->c_str());
+  std::size_t name_width = 0;
+  for (const auto& result : report.scenarios) name_width = std::max(name_width, result.name.size());
+  for (const auto& result : report.scenarios) print_line(result, name_width);
   print_report(report, explain);
-  return problem ? kWorldFailed : kOk;
+  return problem ? kEnvironmentFailure : kOk;
 }
 
 }  // namespace
 
 int report_command(const Arguments& arguments) {
-  auto parsed = parse_arguments("report", arguments, report_options_shown());
-  if (const int* over = std::get_if<int>(&parsed)) return *over;
+  auto parsed = parse_arguments("report", arguments, report_options_description());
+  if (const int* code = std::get_if<int>(&parsed)) return *code;
   const auto& [values, dirs] = std::get<ParsedArguments>(parsed);
   if (dirs.size() != 1) {
     return bad_input("report: expected one folder; holdfast report --help shows an example");
@@ -50,7 +53,7 @@ int report_command(const Arguments& arguments) {
   if (values["out"].as<std::string>().empty() && !values["out"].defaulted()) {
     return bad_input("report: --out: expected a path");
   }
-  return render_again(dirs[0], values["out"].as<std::string>(), values["explain"].as<bool>());
+  return regenerate(dirs[0], values["out"].as<std::string>(), values["explain"].as<bool>());
 }
 
 }  // namespace holdfast::cli

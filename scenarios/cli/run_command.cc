@@ -1,7 +1,9 @@
-// holdfast run: every file in every wanted world, one table, one report a violation.
+// `holdfast run` runs scenarios in the requested worlds and writes the reports.
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <cstdio>
+#include <mutex>
 #include <thread>
 #include <utility>
 
@@ -11,13 +13,12 @@
 #include "scenarios/cli/command_line.h"
 #include "scenarios/cli/output_paths.h"
 #include "scenarios/cli/print_report.h"
-#include "scenarios/cli/progress.h"
 #include "scenarios/cli/run_options.h"
 #include "scenarios/cli/run_scenario.h"
 #include "scenarios/format/parse.h"
 #include "scenarios/format/scale.h"
-#include "scenarios/live/existing_servers.h"
-#include "scenarios/runner/certain_turns.h"
+#include "scenarios/live/backends/redis/existing_servers.h"
+#include "scenarios/runner/expected_milestones.h"
 
 namespace holdfast::cli {
 
@@ -25,7 +26,7 @@ using scenario::Scenario;
 
 namespace {
 
-// Parses everything before anything runs: an invalid file means that nothing is half-done.
+// Parses all files and prints their errors and warnings. Returns nullopt if any file is invalid.
 std::optional<std::vector<Scenario>> parse_all(const std::vector<std::string>& files) {
   std::vector<Scenario> scenarios;
   bool failed = false;
@@ -45,41 +46,41 @@ std::optional<std::vector<Scenario>> parse_all(const std::vector<std::string>& f
   return scenarios;
 }
 
-// Why the scenario must not run live at the scale that the options or itself ask for.
-std::optional<std::string> refuse_scale(const Scenario& scenario, const RunOptions& options) {
+// Returns an error if the requested time scale would change what a live run of the scenario tests.
+std::optional<std::string> check_live_scale(const Scenario& scenario, const RunOptions& options) {
   const double scale = options.scale.value_or(scenario.live_scale.value_or(1.0));
-  if (const auto refused = scenario::refuse_scale(scenario, scale)) return refused->text();
+  if (const auto refused = scenario::validate_scale(scenario, scale)) return refused->text();
   if (scale >= 1) return std::nullopt;
-  const auto lost = runner::lost_at_scale(scenario, scale);
+  const auto lost = runner::milestone_lost_at_scale(scenario, scale);
   if (!lost) return std::nullopt;
   return fmt::format(
-      "{}: at scale {} the run would not be what the file says: simulated, {}, but not at this "
-      "scale; deadlines of nodes and timers of sentinels do not shrink. Take a larger scale",
+      "{}: scale {} changes the outcome: at full scale {}, but not at this scale, because request "
+      "timeouts and Sentinel timers are not scaled; use a larger --scale",
       scenario.file, scale, *lost);
 }
 
-// Contradictions between what the files are and what the options want. False: told, nothing to run.
-bool agree(const std::vector<Scenario>& scenarios, const RunOptions& options) {
+// Checks that the scenarios can run with these options. If not, prints the errors and returns
+// false.
+bool validate_scenarios(const std::vector<Scenario>& scenarios, const RunOptions& options) {
   bool good = true;
   bool any = false;
   for (const auto& scenario : scenarios) {
     any = any || (options.sim && scenario.sim) || (options.live && scenario.live);
     if (!options.live || !scenario.live) continue;
     if (!options.redis.empty()) {
-      for (const auto& error : live::refused_on_existing_servers(scenario, options.redis)) {
+      for (const auto& error : live::validate_for_existing_servers(scenario, options.redis)) {
         std::fprintf(stderr, "%s\n", error.text().c_str());
         good = false;
       }
     }
-    if (const auto refused = refuse_scale(scenario, options)) {
+    if (const auto refused = check_live_scale(scenario, options)) {
       std::fprintf(stderr, "%s\n", refused->c_str());
       good = false;
     }
   }
   if (any) return good;
-  bad_input(
-      fmt::format("nothing to run: no file has \"{}\" among its \"worlds\"; --world {} runs them",
-                  options.live ? "live" : "sim", options.live ? "sim" : "live"));
+  bad_input(fmt::format("nothing to run: no scenario lists \"{}\" in \"worlds\"; use --world {}",
+                        options.live ? "live" : "sim", options.live ? "sim" : "live"));
   return false;
 }
 
@@ -94,16 +95,20 @@ Scenarios of_world(const std::vector<Scenario>& scenarios, bool wanted, World wo
   return of;
 }
 
-// Live scenarios wait nearly all the time (a thirtieth of a core each): three at a time.
-void run_all_live(const Scenarios& wanted, const RunOptions& options, Progress& progress,
+// Runs live scenarios concurrently and prints their results in order. Each needs only about 3 % of
+// a core, so the default is three at a time.
+void run_all_live(const Scenarios& wanted, const RunOptions& options, std::size_t name_width,
                   std::vector<report::ScenarioResult>& results) {
   std::vector<std::optional<report::ScenarioResult>> done(wanted.size());
   std::atomic<std::size_t> next{0};
+  std::mutex mutex;  // Guards `done` and `printed`.
+  std::size_t printed = 0;
   const auto work = [&] {
     for (std::size_t i = next++; i < wanted.size() && !interrupted; i = next++) {
-      progress.begins("running " + wanted[i]->name + " on real Redis servers");
-      done[i] = run_live(*wanted[i], options);
-      progress.done(*done[i]);
+      report::ScenarioResult result = run_live(*wanted[i], options);
+      const std::lock_guard lock(mutex);
+      done[i] = std::move(result);
+      while (printed < done.size() && done[printed]) print_line(*done[printed++], name_width);
     }
   };
   const unsigned jobs = options.jobs > 0 ? options.jobs : 3;
@@ -121,49 +126,48 @@ report::Report run_all(const std::vector<Scenario>& scenarios, const RunOptions&
   const Scenarios live = of_world(scenarios, options.live, &Scenario::live);
   report::Report report;
   report.program_version = HOLDFAST_VERSION;
-  report.wanted = simulated.size() + live.size();
-  Progress progress(report.wanted);
+  report.requested = simulated.size() + live.size();
+  std::size_t name_width = 0;
+  for (const auto& scenario : scenarios) name_width = std::max(name_width, scenario.name.size());
   for (const Scenario* scenario : simulated) {
     if (interrupted) break;
-    progress.begins("simulating " + scenario->name);
     report.scenarios.push_back(run_simulated(*scenario, options));
-    progress.done(report.scenarios.back());
+    print_line(report.scenarios.back(), name_width);
   }
-  run_all_live(live, options, progress, report.scenarios);
-  progress.over();
+  run_all_live(live, options, name_width, report.scenarios);
   report.interrupted = interrupted;
   return report;
 }
 
-// Why some result could not be written, told before there is one.
-std::optional<std::string> refuse_outputs(const RunOptions& options) {
-  auto refused = refuse_folder(options.out);
+// Checks the output paths before any scenario runs. Returns the first error.
+std::optional<std::string> check_outputs(const RunOptions& options) {
+  auto refused = check_folder_writable(options.out);
   for (const std::string& file : {options.junit, options.json}) {
-    if (!refused && !file.empty()) refused = refuse_file(file);
+    if (!refused && !file.empty()) refused = check_file_writable(file);
   }
   return refused;
 }
 
 int exit_code(const report::Report& report, bool write_failed) {
   if (report.interrupted) return kInterrupted;
-  int code = write_failed ? kWorldFailed : kOk;
+  int code = write_failed ? kEnvironmentFailure : kOk;
   for (const auto& result : report.scenarios) {
-    if (result.environment_failures > 0) return kWorldFailed;
+    if (result.environment_failures > 0) return kEnvironmentFailure;
     if (!result.met && code == kOk) code = kNotMet;
   }
   return code;
 }
 
-int write_everything(report::Report& report, const RunOptions& options) {
+int write_results(report::Report& report, const RunOptions& options) {
   bool failed = false;
-  const auto tell = [&failed](const std::optional<std::string>& problem) {
+  const auto print_error = [&failed](const std::optional<std::string>& problem) {
     if (!problem) return;
     std::fprintf(stderr, "holdfast: %s\n", problem->c_str());
     failed = true;
   };
-  tell(report::write_reports(report, options.out));
-  if (!options.junit.empty()) tell(write_file(options.junit, render_junit(report)));
-  if (!options.json.empty()) tell(write_file(options.json, render_json(report)));
+  print_error(report::write_reports(report, options.out));
+  if (!options.junit.empty()) print_error(write_file(options.junit, render_junit(report)));
+  if (!options.json.empty()) print_error(write_file(options.json, render_json(report)));
   print_report(report, options.explain);
   return exit_code(report, failed);
 }
@@ -178,13 +182,13 @@ int run_command(const Arguments& arguments) {
   const auto files = scenario_files(options.paths, problem);
   if (!problem.empty()) return bad_input(problem);
   const auto scenarios = parse_all(files);
-  if (!scenarios || !agree(*scenarios, options)) return kBadInput;
-  if (const auto refused = refuse_outputs(options)) {
+  if (!scenarios || !validate_scenarios(*scenarios, options)) return kBadInput;
+  if (const auto refused = check_outputs(options)) {
     std::fprintf(stderr, "holdfast: %s\n", refused->c_str());
-    return kWorldFailed;
+    return kEnvironmentFailure;
   }
   report::Report report = run_all(*scenarios, options);
-  return write_everything(report, options);
+  return write_results(report, options);
 }
 
 }  // namespace holdfast::cli

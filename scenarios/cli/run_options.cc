@@ -12,14 +12,14 @@ namespace po = boost::program_options;
 
 namespace {
 
-constexpr std::uint64_t kMostJobs = 1024;
+constexpr std::uint64_t kMaxJobs = 1024;
 
-// A whole number that is not negative. Boost's own reading takes "-1" for 18446744073709551615.
+// A non-negative integer option. Boost's own parser would accept "-1" as 18446744073709551615.
 struct Count {
   std::uint64_t value = 0;
 };
 
-// Boost.Program_options finds it by its arguments.
+// Parses a Count. Boost.Program_options finds this function by argument-dependent lookup.
 void validate(boost::any& result, const std::vector<std::string>& texts, Count*, int) {
   const std::string& text = po::validators::get_single_string(texts);
   Count count;
@@ -29,34 +29,40 @@ void validate(boost::any& result, const std::vector<std::string>& texts, Count*,
   result = count;
 }
 
-po::options_description run_options_shown() {
+po::options_description run_options_description() {
   po::options_description options(
-      "usage: holdfast run [PATH...] [options]\n"
-      "Runs scenario files (folders: all in them; none: the catalogue) and judges every run.\n\n"
-      "example: holdfast run scenarios/catalogue/gc-pause.json --seeds 10000\n\noptions");
+      "usage: holdfast run [SCENARIO...] [options]\n"
+      "Runs scenarios and checks their invariants. SCENARIO is a file, a folder (searched\n"
+      "recursively) or a name from `holdfast list`. The default is the whole catalogue.\n\n"
+      "example: holdfast run gc-pause --seeds 10000 --explain\n\noptions");
   auto add = options.add_options();
-  add("world", po::value<std::string>()->default_value("sim"), "sim, live or both");
-  add("seeds", po::value<Count>(), "how many seeds (default 1000 simulated, 1 live)");
-  add("seed", po::value<Count>(), "the first seed (default 1)");
-  add("jobs", po::value<Count>(), "workers (default: one a core)");
-  add("out", po::value<std::string>()->default_value("reports-out"), "folder of the reports");
-  add("junit", po::value<std::string>()->default_value(""), "also write JUnit XML here");
-  add("json", po::value<std::string>()->default_value(""), "also write the result as JSON here");
-  add("scale", po::value<double>(), "shrink the durations of live runs (0.1: ten times faster)");
+  add("world", po::value<std::string>()->default_value("sim"),
+      "sim (simulated), live (real Redis) or both");
+  add("seeds", po::value<Count>(), "runs per scenario (default: 1000 sim, 1 live)");
+  add("seed", po::value<Count>(), "first random seed (default: 1)");
+  add("jobs", po::value<Count>(), "parallel jobs (default: one per core; 3 live)");
+  add("out", po::value<std::string>()->default_value("reports-out"), "folder for the reports");
+  add("junit", po::value<std::string>()->default_value(""), "also write JUnit XML to this file");
+  add("json", po::value<std::string>()->default_value(""),
+      "also write the JSON report to this file");
+  add("scale", po::value<double>(),
+      "live: multiply durations by this factor (0.1 is ten times faster)");
   add("redis", po::value<std::string>()->default_value(""),
-      "live: use these servers (host:port,...) instead of starting some; client-side faults only");
+      "live: use existing servers (host:port,...); supports only client and client-link faults");
   add("explain", po::bool_switch(), "print the explanation of each violation");
-  add("help", "this text");
+  add("help", "print this help");
   return options;
 }
 
-// A second vote, or guarded data beside the lock's own, must not come about unseen: "a:1 twice".
-std::optional<std::string> named_twice(const std::vector<live::ServerAddress>& servers) {
+// Describes the first server that is listed twice. A duplicate would get two quorum votes, or store
+// both the lock and the guarded data.
+std::optional<std::string> find_duplicate_endpoint(
+    const std::vector<live::ServerAddress>& servers) {
   for (std::size_t i = 0; i < servers.size(); ++i) {
     for (std::size_t j = 0; j < i; ++j) {
       if (servers[i].text() == servers[j].text()) return servers[i].text() + " twice";
       if (live::same_server(servers[i], servers[j])) {
-        return servers[j].text() + " and " + servers[i].text() + ", which are one server";
+        return servers[j].text() + " and " + servers[i].text() + ", which are the same server";
       }
     }
   }
@@ -78,12 +84,13 @@ std::variant<RunOptions, int> read(ParsedArguments parsed) {
   if (values.count("seed")) options.seed = values["seed"].as<Count>().value;
   const std::uint64_t more = options.seeds.value_or(options.sim ? kDefaultSeeds : 1) - 1;
   if (options.seed + more < more) {
-    return bad_input("--seed " + std::to_string(options.seed) + ": so many seeds do not follow");
+    return bad_input("--seed " + std::to_string(options.seed) +
+                     ": the last seed would exceed 2^64 - 1; use a smaller value");
   }
   if (values.count("jobs")) {
     const std::uint64_t jobs = values["jobs"].as<Count>().value;
-    if (jobs == 0 || jobs > kMostJobs) {
-      return bad_input("--jobs: expected 1 to " + std::to_string(kMostJobs));
+    if (jobs == 0 || jobs > kMaxJobs) {
+      return bad_input("--jobs: expected 1 to " + std::to_string(kMaxJobs));
     }
     options.jobs = static_cast<unsigned>(jobs);
   }
@@ -110,8 +117,8 @@ std::variant<RunOptions, int> read(ParsedArguments parsed) {
       return bad_input("--redis " + *problem);
     }
     options.redis = std::get<std::vector<live::ServerAddress>>(std::move(addresses));
-    if (const auto twice = named_twice(options.redis)) {
-      return bad_input("--redis names " + *twice);
+    if (const auto twice = find_duplicate_endpoint(options.redis)) {
+      return bad_input("--redis lists " + *twice);
     }
   }
   options.explain = values["explain"].as<bool>();
@@ -121,8 +128,8 @@ std::variant<RunOptions, int> read(ParsedArguments parsed) {
 }  // namespace
 
 std::variant<RunOptions, int> parse_run_options(const Arguments& arguments) {
-  auto parsed = parse_arguments("run", arguments, run_options_shown());
-  if (const int* over = std::get_if<int>(&parsed)) return *over;
+  auto parsed = parse_arguments("run", arguments, run_options_description());
+  if (const int* code = std::get_if<int>(&parsed)) return *code;
   return read(std::get<ParsedArguments>(std::move(parsed)));
 }
 

@@ -8,28 +8,28 @@
 #include <vector>
 
 #include "scenarios/cli/command_line.h"
-#include "scenarios/live/server_address.h"
+#include "scenarios/live/network/server_address.h"
 
 namespace holdfast::cli {
 
-inline constexpr std::uint64_t kDefaultSeeds = 1000;  // simulated
+inline constexpr std::uint64_t kDefaultSeeds = 1000;  // For simulated runs.
 
 struct RunOptions {
   std::vector<std::string> paths;
   bool sim = true;
   bool live = false;
-  std::optional<std::uint64_t> seeds = {};  // default 1,000 simulated, 1 live
-  std::uint64_t seed = 1;                   // the first one
-  unsigned jobs = 0;                        // 0: one a core; live: three at a time
-  std::string out = {};                     // folder of the reports; empty: reports-out
+  std::optional<std::uint64_t> seeds = {};  // Defaults to kDefaultSeeds, or 1 for live runs.
+  std::uint64_t seed = 1;                   // The first seed.
+  unsigned jobs = 0;                        // 0 means one per core, or 3 for live runs.
+  std::string out = {};                     // The report folder.
   std::string junit = {};
   std::string json = {};
-  std::vector<live::ServerAddress> redis = {};  // for live runs on servers that exist
-  std::optional<double> scale = {};             // of live durations; default: the file's
-  bool explain = false;                         // print each violation's explanation
+  std::vector<live::ServerAddress> redis = {};  // Existing servers for live runs.
+  std::optional<double> scale = {};             // Overrides the scenario's live_scale.
+  bool explain = false;
 };
 
-// The options, or the exit code after --help or an error (which has been printed).
+// Returns the options, or an exit code after printing the help text or an error.
 std::variant<RunOptions, int> parse_run_options(const Arguments& arguments);
 
 }  // namespace holdfast::cli

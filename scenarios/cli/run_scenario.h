@@ -1,4 +1,5 @@
-// One scenario in one world: all its seeds, held against its expectations.
+// Runs all seeds of one scenario in one world and evaluates the expectations. After SIGINT or
+// SIGTERM, both functions return early with ScenarioResult::interrupted set.
 #pragma once
 
 #include "reports/report.h"
@@ -7,12 +8,10 @@
 
 namespace holdfast::cli {
 
-// On as many threads as the options say. The first violating seed is recorded in full.
+// Simulates the seeds on `options.jobs` threads and records an example of each violation.
 report::ScenarioResult run_simulated(const scenario::Scenario& scenario, const RunOptions& options);
 
-// On real servers, run after run; every violating one is recorded.
+// Runs the seeds one after another on real servers and records an example of each violation.
 report::ScenarioResult run_live(const scenario::Scenario& scenario, const RunOptions& options);
-
-// Ctrl-C ends both early: what was not done is said, and neither met nor failed.
 
 }  // namespace holdfast::cli

@@ -1,38 +1,50 @@
-#include <algorithm>
 #include <filesystem>
 
 #include "scenarios/cli/command_line.h"
+#include "scenarios/format/catalogue_files.h"
+#include "scenarios/format/nearest_name.h"
 
 namespace holdfast::cli {
+namespace {
 
 namespace fs = std::filesystem;
 
+std::string unknown_scenario(const std::string& name) {
+  std::vector<std::string> names;
+  for (const std::string& file : scenario::catalogue_files(HOLDFAST_CATALOGUE)) {
+    names.push_back(fs::path(file).stem());
+  }
+  const std::string nearest = scenario::nearest_name(fs::path(name).stem().string(), names);
+  return name + ": no such file, folder or catalogue scenario; " +
+         (nearest.empty() ? "see holdfast list" : "did you mean \"" + nearest + "\"?");
+}
+
+// Reports quote scenario paths, so use a relative path if the catalogue is below this directory.
+std::string catalogue_folder() {
+  std::error_code error;
+  const std::string relative = fs::relative(HOLDFAST_CATALOGUE, error);
+  return relative.empty() || relative.starts_with("..") ? HOLDFAST_CATALOGUE : relative;
+}
+
+}  // namespace
+
 std::vector<std::string> scenario_files(const std::vector<std::string>& paths,
                                         std::string& problem) {
-  std::vector<std::string> wanted = paths;
-  if (wanted.empty()) wanted.emplace_back(HOLDFAST_CATALOGUE);
   std::vector<std::string> files;
-  for (const auto& path : wanted) {
+  for (const std::string& path : paths.empty() ? Arguments{catalogue_folder()} : paths) {
     std::error_code error;
-    if (!fs::is_directory(path, error)) {
-      if (!fs::exists(path, error)) {
-        problem = path + ": no such file or folder";
-        return {};
-      }
+    if (fs::is_directory(path, error)) {
+      const auto found = scenario::catalogue_files(path);
+      if (found.empty()) problem = path + ": no scenario files (*.json) can be read in this folder";
+      files.insert(files.end(), found.begin(), found.end());
+    } else if (fs::exists(path, error)) {
       files.push_back(path);
-      continue;
+    } else if (const auto file = scenario::find_in_catalogue(catalogue_folder(), path)) {
+      files.push_back(*file);
+    } else {
+      problem = unknown_scenario(path);
     }
-    std::vector<std::string> inside;
-    for (const auto& entry : fs::directory_iterator(path, error)) {
-      if (entry.path().extension() == ".json") inside.push_back(entry.path().string());
-    }
-    if (error) {
-      problem = path + ": cannot read this folder: " + error.message();
-      return {};
-    }
-    std::sort(inside.begin(), inside.end());
-    if (inside.empty()) problem = path + ": no scenario files (*.json) in this folder";
-    files.insert(files.end(), inside.begin(), inside.end());
+    if (!problem.empty()) return {};
   }
   return files;
 }

@@ -1,12 +1,11 @@
-// holdfast serve SCENARIO: the scenario's servers on TCP ports, for any Redis client.
+// `holdfast serve` exposes a scenario's simulated servers on TCP ports.
 #include <uv.h>
 
 #include <boost/program_options.hpp>
 #include <cstdio>
-#include <iostream>
 #include <system_error>
 
-#include "scenarios/cli/command_line.h"
+#include "scenarios/cli/parse_arguments.h"
 #include "scenarios/format/parse.h"
 #include "scenarios/serve/control_file.h"
 #include "scenarios/serve/service.h"
@@ -17,34 +16,34 @@ namespace po = boost::program_options;
 
 namespace {
 
-po::options_description serve_options_shown() {
+po::options_description serve_options_description() {
   po::options_description options(
       "usage: holdfast serve SCENARIO [options]\n"
-      "Serves the scenario's servers on TCP ports of 127.0.0.1, in real time, until Ctrl-C: any "
-      "Redis\nclient meets its faults, and those that are asked for with `holdfast fault`. Where "
-      "two clients\nwere told that they have the same lock, a possible overlap is reported.\n\n"
-      "exit codes: 0 no possible overlap was seen, 1 one was, 2 bad usage or input, 3 a port was "
-      "taken\n            or the disk failed\n\n"
-      "example: holdfast serve scenarios/catalogue/failover-loses-lock.json --port 7001\n\n"
-      "options");
+      "Runs the scenario's simulated servers and faults in real time on 127.0.0.1 until Ctrl-C.\n"
+      "Any Redis client can connect, and `holdfast fault` injects more faults. Reports a possible\n"
+      "overlap when two clients appear to hold one lock. SCENARIO is a file or a catalogue "
+      "name.\n\n"
+      "exit codes: 0 no overlap seen, 1 possible overlap, 2 bad usage or input,\n"
+      "            3 port in use or disk error\n\n"
+      "example: holdfast serve failover-loses-lock --port 7001\n\noptions");
   auto add = options.add_options();
   add("port", po::value<int>()->default_value(0),
-      "of the first node, the others follow (default: free ones, printed)");
+      "first of consecutive server ports (0: any free ports)");
   add("control", po::value<int>()->default_value(0),
-      "port for `holdfast fault` (default: a free one, printed)");
+      "port for `holdfast fault` (0: any free port)");
   add("scale", po::value<double>()->default_value(1.0),
-      "shrink the durations of the scenario's file (0.1: its faults come ten times sooner)");
-  add("seed", po::value<int>()->default_value(1), "of what the file leaves to chance");
+      "multiply the scenario's durations by this factor (0.1 injects faults ten times sooner)");
+  add("seed", po::value<int>()->default_value(1), "random seed");
   add("out", po::value<std::string>()->default_value(""),
-      "write every command and answer to traffic.jsonl in this folder");
-  add("help", "this text");
+      "log all commands and replies to traffic.jsonl in this folder");
+  add("help", "print this help");
   return options;
 }
 
-// Ends the loop at Ctrl-C, also while it waits.
-class UntilInterrupted {
+// Stops the event loop on SIGINT or SIGTERM, even while the loop is idle.
+class StopOnSignal {
  public:
-  explicit UntilInterrupted(detail::LoopCore& core) : core_(core) {
+  explicit StopOnSignal(detail::LoopCore& core) : core_(core) {
     for (std::size_t i = 0; i < 2; ++i) {
       uv_signal_init(core.uv(), &signals_[i]);
       signals_[i].data = this;
@@ -52,46 +51,45 @@ class UntilInterrupted {
           &signals_[i],
           [](uv_signal_t* signal, int) {
             interrupted.store(true);
-            static_cast<UntilInterrupted*>(signal->data)->core_.stop();
+            static_cast<StopOnSignal*>(signal->data)->core_.stop();
           },
           i == 0 ? SIGINT : SIGTERM);
     }
   }
-  ~UntilInterrupted() {
+  ~StopOnSignal() {
     for (auto& signal : signals_) uv_close(reinterpret_cast<uv_handle_t*>(&signal), nullptr);
     uv_run(core_.uv(), UV_RUN_NOWAIT);
   }
-  UntilInterrupted(const UntilInterrupted&) = delete;
-  UntilInterrupted& operator=(const UntilInterrupted&) = delete;
+  StopOnSignal(const StopOnSignal&) = delete;
+  StopOnSignal& operator=(const StopOnSignal&) = delete;
 
  private:
   detail::LoopCore& core_;
   uv_signal_t signals_[2] = {};
 };
 
-void say(const std::string& line) {
+void print_event(const std::string& line) {
   std::puts(line.c_str());
   std::fflush(stdout);
 }
 
 int serve(const scenario::Scenario& scenario, const serve::ServiceOptions& options) {
   detail::LoopCore core;
-  serve::Service service(core, scenario, options, say);
+  serve::Service service(core, scenario, options, print_event);
   const serve::ControlFile file(service.control_port(), scenario.name);
-  const UntilInterrupted until(core);
-  for (const auto& line : service.introduction()) say(line);
+  const StopOnSignal until(core);
+  for (const auto& line : service.startup_lines()) print_event(line);
   core.run([] { return interrupted.load(); });
-  for (const auto& line : service.summary()) say(line);
-  if (!service.record_is_whole()) return kWorldFailed;
+  for (const auto& line : service.summary()) print_event(line);
+  if (!service.flush_record()) return kEnvironmentFailure;
   return service.overlaps().empty() ? kOk : kNotMet;
 }
 
-int read(const po::variables_map& values) {
-  if (values.count("scenario") == 0) return bad_input("serve: which scenario?");
+int serve_file(const std::string& file, const po::variables_map& values) {
   const int port = values["port"].as<int>();
   const int control = values["control"].as<int>();
   const double scale = values["scale"].as<double>();
-  auto parsed = scenario::parse_file(values["scenario"].as<std::string>());
+  auto parsed = scenario::parse_file(file);
   if (const auto* errors = std::get_if<std::vector<scenario::ParseError>>(&parsed)) {
     for (const auto& error : *errors) std::fprintf(stderr, "%s\n", error.text().c_str());
     return kBadInput;
@@ -106,8 +104,8 @@ int read(const po::variables_map& values) {
     return bad_input("serve: --scale: expected a number above 0 and up to 1");
   }
   serve::ServiceOptions options;
-  options.front.port = static_cast<std::uint16_t>(port);
-  options.front.seed = static_cast<std::uint64_t>(values["seed"].as<int>());
+  options.frontend.port = static_cast<std::uint16_t>(port);
+  options.frontend.seed = static_cast<std::uint64_t>(values["seed"].as<int>());
   options.control = static_cast<std::uint16_t>(control);
   options.scale = scale;
   options.out = values["out"].as<std::string>();
@@ -117,21 +115,14 @@ int read(const po::variables_map& values) {
 }  // namespace
 
 int serve_command(const Arguments& arguments) {
-  const po::options_description visible = serve_options_shown();
-  po::options_description all;
-  all.add(visible).add_options()("scenario", po::value<std::string>());
-  po::positional_options_description positional;
-  positional.add("scenario", 1);
-  try {
-    po::variables_map values;
-    po::store(po::command_line_parser(arguments).options(all).positional(positional).run(), values);
-    po::notify(values);
-    if (values.count("help") == 0) return read(values);
-    std::cout << visible;
-    return kOk;
-  } catch (const po::error& error) {
-    return bad_input(std::string(error.what()) + "; holdfast serve --help lists the options");
-  }
+  const auto parsed = parse_arguments("serve", arguments, serve_options_description());
+  if (const int* code = std::get_if<int>(&parsed)) return *code;
+  const auto& [values, names] = std::get<ParsedArguments>(parsed);
+  std::string problem;
+  const auto files = names.empty() ? Arguments() : scenario_files(names, problem);
+  if (!problem.empty()) return bad_input(problem);
+  if (files.size() != 1) return bad_input("serve: expected one scenario file or catalogue name");
+  return serve_file(files.front(), values);
 }
 
 }  // namespace holdfast::cli

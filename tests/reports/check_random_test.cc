@@ -188,14 +188,14 @@ TEST(RandomHistories, ArbitraryEventsGiveRepeatableResults) {
     for (int i = rng.below(80); i > 0; --i) {
       Event event;
       event.kind = static_cast<Kind>(rng.below(static_cast<int>(Kind::run_ended) + 1));
-      event.flag = static_cast<std::uint8_t>(rng.below(4));
+      event.raw_flag = static_cast<std::uint8_t>(rng.below(4));
       event.actor = static_cast<history::ActorId>(id(4));
       event.node = static_cast<history::NodeId>(id(5));
       event.resource = static_cast<history::ResourceId>(id(3));
       event.grant = static_cast<history::GrantId>(id(6));
       event.token = static_cast<history::TokenId>(id(5));
-      event.a = values[rng.below(12)];
-      event.b = values[rng.below(12)];
+      event.raw_a = values[rng.below(12)];
+      event.raw_b = values[rng.below(12)];
       h.at(rng.below(2) + static_cast<std::int64_t>(h.history.events.size()) * 300).add(event);
     }
     const CheckResult first = h.check();

@@ -1,17 +1,16 @@
-// What a failover is traced to: sentinels change roles of their own accord, and not for every fault
-// that names a server.
+// Tests which faults are reported as the causes of a failover.
 #include <gtest/gtest.h>
 
 #include <functional>
 
-#include "tests/reports/stories.h"
+#include "tests/reports/sample_histories.h"
 
 namespace holdfast::report {
 namespace {
 
-// n1 with two replicas.
+// Starts a history in which n1 has the replicas n2 and n3.
 HistoryBuilder with_replicas(const std::vector<std::string>& faults) {
-  HistoryBuilder h = story({"n1"}, "sentinels");
+  HistoryBuilder h = sample_history({"n1"}, "sentinels");
   for (const char* replica : {"n2", "n3"}) {
     h.setup().nodes.push_back({h.node(replica), h.node("n1"), false});
   }
@@ -19,7 +18,7 @@ HistoryBuilder with_replicas(const std::vector<std::string>& faults) {
   return h;
 }
 
-// B acquires at n3, and A writes after it.
+// Explains the run after B acquires on n3 and A makes a stale write.
 Explanation second_owner_at_n3(HistoryBuilder h, std::int64_t at_ms) {
   acquires(h.at(at_ms).calls("B"), "B", "b1", at_ms, {"n3"});
   access(h, "B", 1, 0, kAcceptedWrite, at_ms + 2);
@@ -27,78 +26,78 @@ Explanation second_owner_at_n3(HistoryBuilder h, std::int64_t at_ms) {
   return explained(std::move(h.ends(at_ms + 200)));
 }
 
-TEST(ExplainFailover, APromotionIsNotBlamedOnTheClockOfThePromoted) {
+TEST(ExplainFailover, DoesNotAttributePromotionToClockFault) {
   HistoryBuilder h = with_replicas({"step the clock of n3 forward by 40 s", "crash n1 at 1 s"});
-  strikes(h, 1, 0);
+  inject_fault(h, 1, 0);
   h.at_node(Kind::clock_stepped, "n3", 40'000 * kMs);
   acquires(h.at(200).calls("A"), "A", "a1", 200);
   h.key(Kind::key_set, "n3", "", "a1", 201 * kMs).key(Kind::key_expired, "n3", "", "a1");
-  strikes(h, 2, 1'000);
+  inject_fault(h, 2, 1'000);
   h.at_node(Kind::node_crashed, "n1");
   h.at(6'000).at_node(Kind::node_promoted, "n3").at_node(Kind::master_changed, "n3", h.node("n1"));
   const std::string causes = text_of(second_owner_at_n3(std::move(h), 7'000).causes);
-  EXPECT_NE(causes.find("n1 died (F2: crash n1 at 1 s)\nn3 was promoted to master\n"),
+  EXPECT_NE(causes.find("n1 crashed (F2: crash n1 at 1 s)\nn3 was promoted to master\n"),
             std::string::npos)
       << causes;
 }
 
-// A was let in by n1, which had come back: its key cannot have been missing at n3 before.
-TEST(ExplainFailover, AKeyThatTheOldMasterTookAfterThePromotionWasNotLostByIt) {
+// A acquires on the restarted n1 after the promotion, so replication did not lose the key.
+TEST(ExplainFailover, ExplainsKeyWrittenToOldMaster) {
   HistoryBuilder h = with_replicas({"crash n1 and restart it 2 s later, at 700 ms"});
-  strikes(h, 1, 700);
+  inject_fault(h, 1, 700);
   h.at_node(Kind::node_crashed, "n1");
   h.at(1'900).at_node(Kind::node_promoted, "n3").at(2'700).at_node(Kind::node_started, "n1", 0, 2);
   acquires(h.at(2'750).calls("A"), "A", "a1", 2'750);
   h.at(2'780).at_node(Kind::master_changed, "n3", h.node("n1"));
   const std::string causes = text_of(second_owner_at_n3(std::move(h), 2'900).causes);
-  EXPECT_NE(causes.find("n3 was promoted to master\nn1 took A's key, though n3 was a master since "
-                        "1.900 s\n"),
+  EXPECT_NE(causes.find("n3 was promoted to master\nn1 stored A's key, though n3 had been master "
+                        "since 1.900 s\n"),
             std::string::npos)
       << causes;
 }
 
-// Had one of them been kept up to date, sentinels would have promoted that one.
-TEST(ExplainFailover, EveryReplicaThatWasCutOffFromTheLostMasterIsACause) {
+// If either replica had been up to date, Sentinel would have promoted it.
+TEST(ExplainFailover, EveryPartitionedReplicaIsCause) {
   HistoryBuilder h = with_replicas({"hold back what goes between n1 and n2",
                                     "hold back what goes between n1 and n3", "crash n1 at 1 s"});
-  strikes(h, 1, 0);
+  inject_fault(h, 1, 0);
   h.at_node(Kind::replication_held, "n2");
-  strikes(h, 2, 0);
+  inject_fault(h, 2, 0);
   h.at_node(Kind::replication_held, "n3");
   acquires(h.at(200).calls("A"), "A", "a1", 200);
-  strikes(h, 3, 1'000);
+  inject_fault(h, 3, 1'000);
   h.at_node(Kind::node_crashed, "n1");
   h.at(6'000).at_node(Kind::node_promoted, "n3").at_node(Kind::master_changed, "n3", h.node("n1"));
   const Explanation why = second_owner_at_n3(std::move(h), 7'000);
-  EXPECT_EQ(text_of(why.causes).find("replication to n2 and n3 stopped (F1 and F2)\n"), 0U)
+  EXPECT_EQ(text_of(why.causes).find("replication to n2 and n3 stalled (F1 and F2)\n"), 0U)
       << text_of(why.causes);
-  EXPECT_EQ(why.left_out, "");
+  EXPECT_EQ(why.other_faults, "");
 }
 
-TEST(ExplainFailover, ACutThatWasOverBeforeTheFailoverIsNoCause) {
+TEST(ExplainFailover, PartitionHealedBeforeFailoverIsNotCause) {
   HistoryBuilder h = with_replicas({"hold back what goes between n1 and n2 for 100 ms",
                                     "hold back what goes between n1 and n3"});
-  strikes(h, 1, 0);
+  inject_fault(h, 1, 0);
   h.at_node(Kind::replication_held, "n2");
   h.at(100).at_node(Kind::replication_resumed, "n2");
-  strikes(h, 2, 150);
+  inject_fault(h, 2, 150);
   h.at_node(Kind::replication_held, "n3");
   acquires(h.at(200).calls("A"), "A", "a1", 200);
   h.at(1'000).at_node(Kind::node_crashed, "n1");
   h.at(6'000).at_node(Kind::node_promoted, "n3").at_node(Kind::master_changed, "n3", h.node("n1"));
   const std::string causes = text_of(second_owner_at_n3(std::move(h), 7'000).causes);
   EXPECT_EQ(causes.find("replication to n2"), std::string::npos) << causes;
-  EXPECT_NE(causes.find("replication to n3 stopped (F2: "), std::string::npos) << causes;
+  EXPECT_NE(causes.find("replication to n3 stalled (F2: "), std::string::npos) << causes;
 }
 
-// Sentinels undo a promotion that was not theirs; A had renewed at n2 alone.
-TEST(ExplainFailover, ADemotionThatThrewRenewalsAwayIsACause) {
+// Sentinel reverts a manual promotion of n2, the only server that received A's renewal.
+TEST(ExplainFailover, DemotionThatDiscardsRenewalsIsCause) {
   for (const bool renewed : {true, false}) {
     HistoryBuilder h = with_replicas({"promote n2 to master at 1 s"});
     acquires(h.at(200).calls("A"), "A", "a1", 200);
     h.key(Kind::key_set, "n2", "", "a1", 10'200 * kMs);
     h.key(Kind::key_set, "n3", "", "a1", 10'200 * kMs);
-    strikes(h, 1, 1'000);
+    inject_fault(h, 1, 1'000);
     h.at_node(Kind::node_promoted, "n2").at_node(Kind::master_changed, "n2", h.node("n1"));
     h.at(4'000);
     if (renewed) h.key(Kind::key_ttl_changed, "n2", "A", "a1", 14'000 * kMs);
@@ -110,63 +109,63 @@ TEST(ExplainFailover, ADemotionThatThrewRenewalsAwayIsACause) {
     h.at(11'000).at_node(Kind::node_promoted, "n3");
     h.at_node(Kind::master_changed, "n3", h.node("n1"));
     const std::string causes = text_of(second_owner_at_n3(std::move(h), 12'000).causes);
-    const bool told = causes.find(
-                          "n2 was promoted to master (F1: promote n2 to master at 1 s)\n"
-                          "n2 became a replica of n1: the resync throws away what n1 does "
-                          "not have, A's last renewals\n") != std::string::npos;
-    EXPECT_EQ(told, renewed) << causes;
+    const bool result =
+        causes.find(
+            "n2 was promoted to master (F1: promote n2 to master at 1 s)\n"
+            "n2 became a replica of n1: the resync from n1 discarded A's last renewals\n") !=
+        std::string::npos;
+    EXPECT_EQ(result, renewed) << causes;
   }
 }
 
-// n3 is promoted at 6 s, after A's key was set at n1 alone; `change` adds what came before.
-std::string causes_of_promotion(const std::vector<std::string>& faults, std::int64_t by_hand,
+// Returns the causes when n3 is promoted without A's key. `change` adds events before the failover.
+std::string causes_of_promotion(const std::vector<std::string>& faults, std::int64_t manual,
                                 const std::function<void(HistoryBuilder&)>& change) {
   HistoryBuilder h = with_replicas(faults);
   acquires(h.at(200).calls("A"), "A", "a1", 200);
   change(h);
   h.at(1'000).at_node(Kind::node_crashed, "n1");
-  if (by_hand != 0) strikes(h, by_hand, 6'000);
+  if (manual != 0) inject_fault(h, manual, 6'000);
   h.at(6'000).at_node(Kind::node_promoted, "n3").at_node(Kind::master_changed, "n3", h.node("n1"));
   const Explanation why = second_owner_at_n3(std::move(h), 7'000);
-  return text_of(why.causes) + why.left_out;
+  return text_of(why.causes) + why.other_faults;
 }
 
-TEST(ExplainFailover, APausedReplicaThatWasPromotedWithoutTheKeyIsACause) {
+TEST(ExplainFailover, PauseOfPromotedReplicaIsCause) {
   const std::vector<std::string> faults = {"pause n3", "promote n3 to master"};
   const auto pause = [](HistoryBuilder& h) {
-    strikes(h, 1, 201);
+    inject_fault(h, 1, 201);
     h.at_node(Kind::node_paused, "n3");
   };
   const std::string causes = causes_of_promotion(faults, 2, pause);
-  EXPECT_NE(causes.find("n3 stopped running and never ran again (F1: pause n3)\n"),
-            std::string::npos)
+  EXPECT_NE(causes.find("n3 was paused and never resumed (F1: pause n3)\n"), std::string::npos)
       << causes;
   const std::string woken = causes_of_promotion(faults, 2, [&](HistoryBuilder& h) {
     pause(h);
     h.at(500).at_node(Kind::node_resumed, "n3");
   });
-  EXPECT_EQ(woken.find("n3 stopped running"), std::string::npos) << woken;
+  EXPECT_EQ(woken.find("n3 was paused"), std::string::npos) << woken;
 }
 
-// Sentinels would have promoted n2, which had the key; a person would not.
-TEST(ExplainFailover, APausedReplicaIsACauseWhenSentinelsPassedItOver) {
-  for (const bool by_hand : {false, true}) {
+// Without the pause, Sentinel could have chosen n2. A manual promotion of n3 is unaffected.
+TEST(ExplainFailover, PauseOfOtherReplicaIsCauseOnlyWithSentinel) {
+  for (const bool manual : {false, true}) {
     const std::string causes =
-        causes_of_promotion({"pause n2", "promote n3 to master"}, by_hand ? 2 : 0, [](auto& h) {
-          strikes(h, 1, 201);
+        causes_of_promotion({"pause n2", "promote n3 to master"}, manual ? 2 : 0, [](auto& h) {
+          inject_fault(h, 1, 201);
           h.at_node(Kind::node_paused, "n2");
         });
-    EXPECT_EQ(causes.find("n2 stopped running") == std::string::npos, by_hand) << causes;
+    EXPECT_EQ(causes.find("n2 was paused") == std::string::npos, manual) << causes;
   }
 }
 
-// The key of a lock that asks for one replica's word expires; `change` says what the replicas did.
+// Returns the causes when the key of a WAIT 1 lock expires. `change` adds replica events.
 std::string causes_of_expiry(const std::function<void(HistoryBuilder&)>& change) {
   HistoryBuilder h = with_replicas({"pause n2", "pause n3"});
   h.lock().replicas = 1;
   h.lock().watchdog = true;
   acquires(h.at(200).calls("A"), "A", "a1", 200);
-  strikes(h, 1, 500);
+  inject_fault(h, 1, 500);
   h.at_node(Kind::node_paused, "n2");
   change(h);
   h.at(10'201).key(Kind::key_expired, "n1", "", "a1").at(11'000).calls("B");
@@ -176,25 +175,25 @@ std::string causes_of_expiry(const std::function<void(HistoryBuilder&)>& change)
   return text_of(explained(std::move(h.ends(11'200))).causes);
 }
 
-// The last one that stood still took the word away.
+// WAIT 1 fails only while both replicas are paused.
 TEST(ExplainFailover, ReplicasThatCouldNotConfirmARenewalAreCauses) {
   const auto pause_n3 = [](HistoryBuilder& h) {
-    strikes(h, 2, 550);
+    inject_fault(h, 2, 550);
     h.at_node(Kind::node_paused, "n3");
   };
   const std::string both = causes_of_expiry(pause_n3);
-  EXPECT_NE(both.find("n2 and n3 stopped running"), std::string::npos) << both;
+  EXPECT_NE(both.find("n2 and n3 were paused"), std::string::npos) << both;
   const std::string one = causes_of_expiry([](HistoryBuilder&) {});
-  EXPECT_EQ(one.find("stopped running"), std::string::npos) << one;
+  EXPECT_EQ(one.find("paused"), std::string::npos) << one;
   const std::string for_a_moment = causes_of_expiry([&](HistoryBuilder& h) {
     pause_n3(h);
     h.at(650).at_node(Kind::node_resumed, "n2").at_node(Kind::node_resumed, "n3");
   });
-  EXPECT_EQ(for_a_moment.find("stopped running"), std::string::npos) << for_a_moment;
+  EXPECT_EQ(for_a_moment.find("paused"), std::string::npos) << for_a_moment;
 }
 
-// n1 runs on, and A with it; nobody tells A of n3. The cut between A and n3 matters to nobody.
-TEST(ExplainFailover, SentinelsThatCouldNotReachTheMasterAreWhyAnotherWasPromoted) {
+// A never learns that n3 was promoted, so the partition between A and n3 is irrelevant.
+TEST(ExplainFailover, AttributesPromotionToSentinelPartition) {
   HistoryBuilder h = with_replicas(
       {"hold back what goes between s1 and n1", "hold back what goes between s2 and n1",
        "hold back what goes between A and s1", "hold back what goes between A and n3"});
@@ -203,9 +202,9 @@ TEST(ExplainFailover, SentinelsThatCouldNotReachTheMasterAreWhyAnotherWasPromote
   h.node("s2");
   acquires(h.at(200).calls("A"), "A", "a1", 200);
   h.at(201).key(Kind::key_set, "n3", "", "a1", 10'200 * kMs);
-  for (const int cut : {1, 2, 3}) strikes(h, cut, 1'000);
+  for (const int cut : {1, 2, 3}) inject_fault(h, cut, 1'000);
   h.link(Kind::link_down, "A", "s1", 1);
-  strikes(h, 4, 1'000);
+  inject_fault(h, 4, 1'000);
   h.link(Kind::link_down, "A", "n3", 1);
   h.at(4'000).at_node(Kind::node_promoted, "n3");
   h.at_node(Kind::master_changed, "n3", h.node("n1"));
@@ -213,33 +212,33 @@ TEST(ExplainFailover, SentinelsThatCouldNotReachTheMasterAreWhyAnotherWasPromote
   h.at(10'200).key(Kind::key_expired, "n3", "", "a1");
   const Explanation why = second_owner_at_n3(std::move(h), 10'300);
   const std::string causes = text_of(why.causes);
-  EXPECT_NE(causes.find("A could not hear the sentinel s1 any more, nor learn who the master was "
-                        "(F3: hold back what goes between A and s1)\n"
-                        "n3 was promoted to master; the sentinels s1 and s2 could not reach n1 (F1 "
-                        "and F2)\n"),
+  EXPECT_NE(causes.find(
+                "A could not reach Sentinel s1 to discover the new master (F3: hold back what goes "
+                "between A and s1)\n"
+                "n3 was promoted to master; Sentinels s1 and s2 could not reach n1 (F1 and F2)\n"),
             std::string::npos)
       << causes;
-  EXPECT_EQ(causes.find("between A and n3 holds its data"), std::string::npos) << causes;
+  EXPECT_EQ(causes.find("between A and n3 stopped delivering data"), std::string::npos) << causes;
 }
 
-// The key had reached n3, and ran out there as it would have at n1: unless A tried to renew it.
-TEST(ExplainFailover, AFailoverThatChangedNothingIsNoCause) {
+// The key expires on n3 just as it would have on n1. The failover matters only if A tried to renew.
+TEST(ExplainFailover, HarmlessFailoverIsNotCause) {
   for (const bool renewal : {false, true}) {
     HistoryBuilder h = with_replicas({"crash n1 at 2 s", "promote n3 to master at 3 s"});
     acquires(h.at(200).calls("A"), "A", "a1", 200);
     h.at(201).key(Kind::key_set, "n3", "", "a1", 10'200 * kMs);
-    strikes(h, 1, 2'000);
+    inject_fault(h, 1, 2'000);
     h.at_node(Kind::node_crashed, "n1");
     if (renewal) h.at(2'500).does(Kind::renewal_sent, "A");
-    strikes(h, 2, 3'000);
+    inject_fault(h, 2, 3'000);
     h.at_node(Kind::node_promoted, "n3").at_node(Kind::master_changed, "n3", h.node("n1"));
     h.at(10'200).key(Kind::key_expired, "n3", "", "a1");
     const Explanation why = second_owner_at_n3(std::move(h), 10'300);
     const std::string causes = text_of(why.causes);
     EXPECT_EQ(causes.find("F1: ") != std::string::npos, renewal) << causes;
     EXPECT_EQ(causes.find("F2: ") != std::string::npos, renewal) << causes;
-    EXPECT_EQ(why.left_out,
-              renewal ? "" : "besides: F1: crash n1 at 2 s; F2: promote n3 to master at 3 s");
+    EXPECT_EQ(why.other_faults,
+              renewal ? "" : "other faults: F1: crash n1 at 2 s; F2: promote n3 to master at 3 s");
   }
 }
 

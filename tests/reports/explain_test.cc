@@ -1,9 +1,9 @@
-// The sentence and the chain of causes: of whole stories, and of each invariant alone.
+// Tests the summary sentence and the causes of violations.
 #include "reports/explain/explain.h"
 
 #include <gtest/gtest.h>
 
-#include "tests/reports/stories.h"
+#include "tests/reports/sample_histories.h"
 
 namespace holdfast::report {
 namespace {
@@ -11,7 +11,7 @@ namespace {
 using check::Invariant;
 using check::Witness;
 
-// Only `invariant` violated, by this witness.
+// Explains the history as if `witness` were its only violation.
 Explanation explained_as(const HistoryBuilder& builder, Invariant invariant, Witness witness) {
   check::CheckResult check_result;
   check_result[invariant].state = check::State::violated;
@@ -29,7 +29,7 @@ TEST(Explain, TheSentenceNamesBothHoldersTheOverlapAndTheLateWrite) {
   EXPECT_NE(why.blame_text.find("the application outlived its lease"), std::string::npos);
 }
 
-TEST(Explain, FencingTokensStandInTheSentenceAndARefusedWriteIsNoDamage) {
+TEST(Explain, SummaryIncludesFencingTokensAndRefusedWrite) {
   const Explanation why = explained(gc_pause(true));
   EXPECT_NE(why.sentence.find("A (token 7, since 0.200 s) and B (token 8, since 10.900 s)"),
             std::string::npos)
@@ -40,11 +40,12 @@ TEST(Explain, FencingTokensStandInTheSentenceAndARefusedWriteIsNoDamage) {
       << why.sentence;
 }
 
-TEST(Explain, TheSameTokenTwiceIsSaidSo) {
+TEST(Explain, SummaryMentionsDuplicateFencingToken) {
   HistoryBuilder h = gc_pause(true);
   for (history::Event& e : h.history.events) {
-    if (e.b == 8) e.b = 7;  // the counter was lost
-    if (e.flag == kRefusedWrite) e.flag = kAcceptedWrite;
+    if (!e.is(Kind::acquire_returned, Kind::write_sent, Kind::access_executed)) continue;
+    if (e.fencing_token() == 8) e.set_fencing_token(7);  // Simulate a lost counter.
+    if (e.kind == Kind::access_executed && e.is_write()) e.set_access(true, true);
   }
   const std::string sentence = explained(std::move(h)).sentence;
   EXPECT_NE(sentence.find("A wrote value 3 after B's write with the same token 7"),
@@ -65,21 +66,21 @@ TEST(Explain, WithoutALateWriteTheSentenceEndsWithTheOverlap) {
 TEST(Explain, TheChainLeadsFromTheInjectedPauseToTheLateWrite) {
   const Explanation why = explained(gc_pause());
   ASSERT_EQ(why.causes.size(), 7u) << text_of(why.causes);
-  EXPECT_EQ(why.causes[1].text,
-            "A stopped running until 17.202 s (F1: pause A for 15 s when it passes before_write "
-            "(2nd time))");
+  EXPECT_EQ(
+      why.causes[1].text,
+      "A was paused until 17.202 s (F1: pause A for 15 s when it passes before_write (2nd time))");
   EXPECT_EQ(why.causes[1].fault, 1u);
   EXPECT_EQ(why.causes[3].text,
-            "A's key expired on n1 when its TTL of 10 s was over; no watchdog renewed it, and A "
-            "was stopped");
-  EXPECT_EQ(why.causes[4].text, "B acquired jobs/42 while A was still inside its section");
+            "A's key expired on n1 at the end of its TTL of 10 s; no watchdog renewed it, and A "
+            "was paused");
+  EXPECT_EQ(why.causes[4].text, "B acquired jobs/42 while A was still in its critical section");
   EXPECT_EQ(why.causes[6].text, "stock accepted A's write of value 3, after B's");
   for (std::size_t i = 1; i < why.causes.size(); ++i) {
     EXPECT_LE(why.causes[i - 1].at, why.causes[i].at);
   }
 }
 
-TEST(Explain, EachCausePointsToTheEventOfItsTime) {
+TEST(Explain, CauseTimesMatchTheirEvents) {
   for (const HistoryBuilder& builder : {gc_pause(), clock_step(), bare_del(), failover()}) {
     HistoryBuilder copy = builder;
     const Explanation why = explained(copy);
@@ -95,46 +96,46 @@ TEST(Explain, EachCausePointsToTheEventOfItsTime) {
 TEST(Explain, AClockStepIsTheCauseOfAnEarlyExpiry) {
   const std::string chain = text_of(explained(clock_step()).causes);
   EXPECT_NE(chain.find("A acquired jobs/42 on n1, n2 and n3"), std::string::npos) << chain;
-  EXPECT_NE(chain.find("A was cut off from n4 and n5 (F1 and F2)"), std::string::npos) << chain;
+  EXPECT_NE(chain.find("A was partitioned from n4 and n5 (F1 and F2)"), std::string::npos) << chain;
   EXPECT_NE(chain.find("n3's clock jumped by +10.1 s (F3: step the clock of n3 by 10.1 s)"),
             std::string::npos)
       << chain;
-  EXPECT_NE(chain.find("A's key expired on n3 by the server's own clock, 9.1 s before its TTL of "
-                       "10 s was over"),
+  EXPECT_NE(chain.find("A's key expired on n3 by the server's own clock, 9.1 s before the end of "
+                       "its TTL of 10 s"),
             std::string::npos)
       << chain;
 }
 
-TEST(Explain, AForeignDeletionIsTracedToThePauseThatMadeItLate) {
+TEST(Explain, TracesNonOwnerDeleteToPause) {
   const std::string chain = text_of(explained(bare_del()).causes);
   EXPECT_NE(chain.find("F1: pause A for 10 s when it passes before_release"), std::string::npos);
   EXPECT_NE(chain.find("A's key expired on n1"), std::string::npos) << chain;
   EXPECT_NE(chain.find("A deleted B's key on n1"), std::string::npos) << chain;
-  EXPECT_NE(chain.find("C acquired jobs/42 while B was still inside its section"),
+  EXPECT_NE(chain.find("C acquired jobs/42 while B was still in its critical section"),
             std::string::npos)
       << chain;
 }
 
-TEST(Explain, AFailoverIsTracedToTheHeldReplicationAndTheDeadMaster) {
+TEST(Explain, TracesFailoverToStalledReplicationAndCrash) {
   const std::string chain = text_of(explained(failover()).causes);
-  EXPECT_NE(chain.find("replication to n1r stopped (F1: "), std::string::npos) << chain;
-  EXPECT_NE(chain.find("n1 died (F2: "), std::string::npos) << chain;
+  EXPECT_NE(chain.find("replication to n1r stalled (F1: "), std::string::npos) << chain;
+  EXPECT_NE(chain.find("n1 crashed (F2: "), std::string::npos) << chain;
   EXPECT_NE(chain.find("n1r became master without A's key, which had never reached it (F3: "),
             std::string::npos)
       << chain;
 }
 
-TEST(Explain, AKeyThatAnOldMasterTookAfterItCameBackIsTracedToTheFailover) {
-  HistoryBuilder h = story({"n1"}, "zombie");
+TEST(Explain, TracesKeyOnFormerMasterToFailover) {
+  HistoryBuilder h = sample_history({"n1"}, "zombie");
   h.setup().nodes.push_back({h.node("n1r"), h.node("n1"), false});
   fault(h, "pause n1 for 1 s at 100 ms");
   fault(h, "hold back what goes between B and s1");
   fault(h, "hold back what goes between B and s2");
-  strikes(h, 2, 50);
+  inject_fault(h, 2, 50);
   h.link(Kind::link_down, "B", "s1", 1);
-  strikes(h, 3, 50);
+  inject_fault(h, 3, 50);
   h.link(Kind::link_down, "B", "s2", 1);
-  strikes(h, 1, 100);
+  inject_fault(h, 1, 100);
   h.at_node(Kind::node_paused, "n1");
   h.at(200).at_node(Kind::node_promoted, "n1r");
   h.at_node(Kind::master_changed, "n1r", h.node("n1"));
@@ -149,23 +150,22 @@ TEST(Explain, AKeyThatAnOldMasterTookAfterItCameBackIsTracedToTheFailover) {
   h.at(3'500).releases("B").at(3'501).released("B");
   h.ends(3'501);
   const std::string chain = text_of(explained(h).causes);
-  EXPECT_NE(chain.find("n1 stopped running until 1.100 s (F1: "), std::string::npos) << chain;
+  EXPECT_NE(chain.find("n1 was paused until 1.100 s (F1: "), std::string::npos) << chain;
   EXPECT_NE(chain.find("n1r was promoted to master"), std::string::npos) << chain;
-  EXPECT_NE(chain.find("n1 took B's key, though n1r was the master by then"), std::string::npos)
+  EXPECT_NE(chain.find("n1 stored B's key, though n1r was the master by then"), std::string::npos)
       << chain;
   EXPECT_EQ(
-      chain.find("B could not hear the sentinels s1 and s2 any more, nor learn who the master "
-                 "was (F2 and F3)\n"),
+      chain.find("B could not reach Sentinels s1 and s2 to discover the new master (F2 and F3)\n"),
       0U)
       << chain;
-  // Where nothing was promoted nobody is blamed for it.
+  // A run without a failover must not mention one.
   EXPECT_EQ(text_of(explained(gc_pause()).causes).find("was the master by then"),
             std::string::npos);
 }
 
-// A live run watches a replica from its promotion on: it is seen to have the key then.
-TEST(Explain, AKeyThatWasCopiedBeforeItWasSeenExpiresInTime) {
-  HistoryBuilder h = story({"n1"}, "copied");
+// A live run observes a replica's keys only after its promotion.
+TEST(Explain, KeyFirstObservedAfterPromotionExpiresOnTime) {
+  HistoryBuilder h = sample_history({"n1"}, "copied");
   h.setup().nodes.push_back({h.node("n1r"), h.node("n1"), false});
   h.at(200).calls("A", 1'000);
   acquires(h, "A", "A1:1", 200);
@@ -179,32 +179,32 @@ TEST(Explain, AKeyThatWasCopiedBeforeItWasSeenExpiresInTime) {
   access(h, "A", 3, 0, kAcceptedWrite, 17'202);
   h.ends(18'901);
   const std::string chain = text_of(explained(std::move(h)).causes);
-  EXPECT_NE(chain.find("A's key expired on n1r when its TTL of 10 s was over"), std::string::npos)
+  EXPECT_NE(chain.find("A's key expired on n1r at the end of its TTL of 10 s"), std::string::npos)
       << chain;
 }
 
-TEST(Explain, AFaultThatNothingCameOfIsNotBlamedInPlaceOfTheOneThatDid) {
+TEST(Explain, DoesNotBlameUnrelatedFault) {
   HistoryBuilder h = gc_pause();
   h.history.fault_text.push_back("step the clock of B by 1 s");
   history::Event idle;
   idle.kind = Kind::fault_fired;
   idle.at = 2'000 * kMs;
-  idle.a = 2;
+  idle.set_fault_number(2);
   h.history.events.insert(h.history.events.begin() + 9, idle);
   const Explanation why = explained(std::move(h));
   const std::string chain = text_of(why.causes);
-  EXPECT_NE(chain.find("A stopped running until 17.202 s (F1: "), std::string::npos) << chain;
+  EXPECT_NE(chain.find("A was paused until 17.202 s (F1: "), std::string::npos) << chain;
 }
 
 TEST(Explain, ARunThatViolatesNothingHasNoCauses) {
-  HistoryBuilder h = story({"n1"}, "quiet");
+  HistoryBuilder h = sample_history({"n1"}, "quiet");
   h.at(0).acquires("A", "a1", 10'000).ends(1'000);
   const Explanation why = explained(std::move(h));
   EXPECT_EQ(why.sentence, "No invariant was violated.");
   EXPECT_TRUE(why.causes.empty());
 }
 
-TEST(Explain, AFocusThatWasViolatedIsTheHeadlineAndTheRestIsNamed) {
+TEST(Explain, ExplainsFocusInvariantAndListsOthers) {
   HistoryBuilder h = gc_pause();
   const check::CheckResult check_result = h.check();
   const Explanation why = explain(h.history, check_result, Invariant::stale_write);
@@ -217,9 +217,9 @@ TEST(Explain, AFocusThatWasViolatedIsTheHeadlineAndTheRestIsNamed) {
             Invariant::mutual_exclusion);
 }
 
-// A and B: the lock lied. Before them, C outlived its lease.
-TEST(Explain, ThePairThatIsToldOfIsTheOneThatTheVerdictIsAbout) {
-  HistoryBuilder h = story({"n1"}, "two-pairs");
+// C outlives its lease first. The later overlap of A's and B's leases is more severe.
+TEST(Explain, ExplainsMostSevereOverlap) {
+  HistoryBuilder h = sample_history({"n1"}, "two-pairs");
   h.actor("C");
   h.at(0).calls("C");
   acquires(h, "C", "C1:1", 0);
@@ -236,12 +236,12 @@ TEST(Explain, ThePairThatIsToldOfIsTheOneThatTheVerdictIsAbout) {
       << why.sentence;
 }
 
-// A is stopped in its work and told when it wakes; it looks, is told again, and writes.
-HistoryBuilder told_and_writes(bool on_its_way) {
-  HistoryBuilder h = story({"n1"}, "told");
+// A is paused, is notified of the loss when it resumes, and then writes.
+HistoryBuilder writes_after_loss(bool access_started) {
+  HistoryBuilder h = sample_history({"n1"}, "notified");
   h.at(0).calls("A");
   acquires(h, "A", "A1:1", 0);
-  if (on_its_way) h.at(1'999).does(Kind::failpoint_hit, "A", 3, 1);
+  if (access_started) h.at(1'999).does(Kind::failpoint_hit, "A", 3, 1);
   h.at(2'000).does(Kind::process_paused, "A");
   h.at(9'898).does(Kind::valid_until_reached, "A");
   h.at(10'001).key(Kind::key_expired, "n1", "", "A1:1");
@@ -253,27 +253,29 @@ HistoryBuilder told_and_writes(bool on_its_way) {
   return h.ends(23'000);
 }
 
-TEST(Explain, ALossThatWasToldAndIgnoredIsNamedInVerdictAndChain) {
-  const Explanation why = explained(told_and_writes(false));
-  EXPECT_EQ(why.blame_text,
-            "the application outlived its lease: its promise had ended, its code went on; it "
-            "ignored the loss that it was told of at 22.000 s (abort_on_loss is off)");
-  EXPECT_NE(text_of(why.causes)
-                .find("A was told that it had lost jobs/42 (expired), and sent a "
-                      "write all the same at 22.001 s"),
-            std::string::npos)
+TEST(Explain, ReportsIgnoredLossNotification) {
+  const Explanation why = explained(writes_after_loss(false));
+  EXPECT_EQ(
+      why.blame_text,
+      "the application outlived its lease: the client was still in its critical section when the "
+      "lease ended; the client ignored the loss notification at 22.000 s (abort_on_loss is off)");
+  EXPECT_NE(
+      text_of(why.causes)
+          .find("A learned that it had lost jobs/42 (expired) but sent a write anyway at 22.001 s"),
+      std::string::npos)
       << text_of(why.causes);
 }
 
-TEST(Explain, AWriteThatWasOnItsWayIgnoredNothing) {
-  const Explanation why = explained(told_and_writes(true));
+TEST(Explain, WriteStartedBeforePauseDoesNotIgnoreLoss) {
+  const Explanation why = explained(writes_after_loss(true));
   EXPECT_EQ(why.blame_text,
-            "the application outlived its lease: its promise had ended, its code went on");
-  EXPECT_EQ(text_of(why.causes).find("all the same"), std::string::npos);
+            "the application outlived its lease: the client was still in its critical section when "
+            "the lease ended");
+  EXPECT_EQ(text_of(why.causes).find("anyway"), std::string::npos);
 }
 
-TEST(Explain, AKeyThatTheServerLostBeforeTheApplicationOutlivedIsHalfOfTheVerdict) {
-  HistoryBuilder h = story({"n1"}, "both");
+TEST(Explain, DiagnosisMentionsEarlierKeyLoss) {
+  HistoryBuilder h = sample_history({"n1"}, "both");
   h.at(0).calls("A");
   acquires(h, "A", "A1:1", 0);
   h.at(2'000).key(Kind::key_dropped, "n1", "", "A1:1", 3);
@@ -281,25 +283,26 @@ TEST(Explain, AKeyThatTheServerLostBeforeTheApplicationOutlivedIsHalfOfTheVerdic
   h.at(4'000).calls("B");
   acquires(h, "B", "B1:1", 4'000);
   h.ends(6'000);
-  EXPECT_EQ(explained(h).blame_text,
-            "servers lost its key, which was not backed from 2.000 s until 3.000 s; then the "
-            "application outlived its lease: its promise had ended, its code went on");
+  EXPECT_EQ(
+      explained(h).blame_text,
+      "no quorum of servers held the key from 2.000 s until 3.000 s; then the application outlived "
+      "its lease: the client was still in its critical section when the lease ended");
 }
 
-TEST(Strongest, MutualExclusionComesBeforeAllAndBoundedCallsLast) {
+TEST(MostSevere, MutualExclusionComesBeforeAllAndBoundedCallsLast) {
   check::CheckResult check_result;
-  EXPECT_EQ(strongest(check_result), check::kInvariants);
+  EXPECT_EQ(most_severe(check_result), check::kInvariants);
   check_result[Invariant::bounded_calls].state = check::State::violated;
-  EXPECT_EQ(strongest(check_result), static_cast<std::size_t>(Invariant::bounded_calls));
+  EXPECT_EQ(most_severe(check_result), static_cast<std::size_t>(Invariant::bounded_calls));
   check_result[Invariant::non_owner_write].state = check::State::violated;
-  EXPECT_EQ(strongest(check_result), static_cast<std::size_t>(Invariant::non_owner_write));
+  EXPECT_EQ(most_severe(check_result), static_cast<std::size_t>(Invariant::non_owner_write));
   check_result[Invariant::stale_write].state = check::State::violated;
-  EXPECT_EQ(strongest(check_result), static_cast<std::size_t>(Invariant::stale_write));
+  EXPECT_EQ(most_severe(check_result), static_cast<std::size_t>(Invariant::stale_write));
   check_result[Invariant::mutual_exclusion].state = check::State::violated;
-  EXPECT_EQ(strongest(check_result), static_cast<std::size_t>(Invariant::mutual_exclusion));
+  EXPECT_EQ(most_severe(check_result), static_cast<std::size_t>(Invariant::mutual_exclusion));
 }
 
-// -- the sentences of the other invariants, each from a story in which a judge would find it
+// The following tests use hand-made witnesses to cover the summary of each invariant.
 
 Witness of(const HistoryBuilder& h, const std::string& first, const std::string& second,
            std::int64_t from_ms, std::int64_t to_ms) {
@@ -323,13 +326,13 @@ std::uint32_t first_event(const HistoryBuilder& h, Kind kind) {
   return 0;
 }
 
-TEST(ExplainSentence, PromiseSaysThatTwoHadIt) {
+TEST(ExplainSentence, LeaseExclusionNamesBothHolders) {
   const HistoryBuilder h = clock_step();
   Witness witness = of(h, "A", "B", 1'100, 3'104);
   witness.first = {100 * kMs, 3'104 * kMs};
   witness.second = {1'100 * kMs, 4'100 * kMs};
   EXPECT_EQ(explained_as(h, Invariant::lease_exclusion, witness).sentence,
-            "At 1.100 s jobs/42 was promised to two clients at once: A (since 0.100 s) and B "
+            "At 1.100 s two clients had a valid lease on jobs/42: A (since 0.100 s) and B "
             "(since 1.100 s); overlap 2.004 s; at 3.102 s A wrote value 3 after B's write had been "
             "accepted");
 }
@@ -344,136 +347,135 @@ TEST(ExplainSentence, StaleWriteNamesBothWritesInTheOrderOfTheResource) {
             "of value 2 at 10.902 s; A had acquired at 0.200 s, B at 10.900 s");
 }
 
-TEST(ExplainSentence, BackedCountsTheServersThatStillHeldTheKey) {
+TEST(ExplainSentence, QuorumBackedCountsServersWithKey) {
   const HistoryBuilder h = clock_step();
   EXPECT_EQ(explained_as(h, Invariant::quorum_backed, of(h, "A", "", 1'000, 3'104)).sentence,
             "From 1.000 s until 3.104 s A believed that it held jobs/42, but 2 of 5 servers held "
             "its key (3 needed); missing on n3, n4 and n5");
   const HistoryBuilder one = failover();
   EXPECT_EQ(explained_as(one, Invariant::quorum_backed, of(one, "A", "", 300, 3'000)).sentence,
-            "From 0.300 s until 3.000 s A believed that it held jobs/42, but n1r, the server that "
-            "clients were told to ask, did not hold its key");
+            "From 0.300 s until 3.000 s A believed that it held jobs/42, but n1r, the current "
+            "master, did not hold its key");
 }
 
-TEST(ExplainSentence, ForeignTouchSaysWhoseKeyWasDeletedByWhom) {
+TEST(ExplainSentence, NonOwnerWriteNamesWriterAndOwner) {
   const HistoryBuilder h = bare_del();
   Witness witness = of(h, "A", "B", 15'000, 15'000);
   witness.events = {first_event(h, Kind::key_deleted)};
   const Explanation why = explained_as(h, Invariant::non_owner_write, witness);
-  EXPECT_EQ(why.sentence,
-            "At 15.000 s A deleted the key jobs/42 on n1, which was B's since 10.150 s");
+  EXPECT_EQ(why.sentence, "At 15.000 s A deleted the key jobs/42 on n1, owned by B since 10.150 s");
   EXPECT_NE(text_of(why.causes).find("F1: pause A for 10 s"), std::string::npos);
 }
 
-TEST(ExplainSentence, LeakTellsAKeyWithoutTtlFromOneThatStayed) {
-  HistoryBuilder h = story({"n1"}, "leak");
+TEST(ExplainSentence, LeakDistinguishesMissingTtlFromLeftoverKey) {
+  HistoryBuilder h = sample_history({"n1"}, "leak");
   fault(h, "crash A when it passes protocol_step");
   h.at(100).calls("A").sends("A", "a1").sets("A", "a1", -1);
-  strikes(h, 1, 101);
+  inject_fault(h, 1, 101);
   h.does(Kind::process_crashed, "A").ends(30'000);
   Witness witness = of(h, "A", "", 351, 30'000);
   witness.node = h.node("n1");
   witness.events = {first_event(h, Kind::key_set)};
   const Explanation why = explained_as(h, Invariant::leak, witness);
   EXPECT_EQ(why.sentence,
-            "At 0.351 s n1 held jobs/42 with A's token and no TTL: nothing would ever remove it; "
-            "still there at the run's end, 30.000 s");
+            "At 0.351 s n1 held jobs/42 with A's token and no TTL: the key would never expire; "
+            "still present at the end of the run, 30.000 s");
   EXPECT_NE(text_of(why.causes).find("A crashed (F1: crash A when it passes protocol_step)"),
             std::string::npos)
       << text_of(why.causes);
-  EXPECT_NE(text_of(why.causes).find("n1 took A's key, without TTL"), std::string::npos)
+  EXPECT_NE(text_of(why.causes).find("n1 stored A's key, without TTL"), std::string::npos)
       << text_of(why.causes);
-  h.history.events[witness.events[0]].a = 10'100 * kMs;
+  h.history.events[witness.events[0]].set_deadline(10'100 * kMs);
   EXPECT_EQ(explained_as(h, Invariant::leak, witness).sentence,
-            "At 0.351 s n1 still held jobs/42 with A's token, after A had given it up");
+            "At 0.351 s n1 still held jobs/42 with A's token, after A had released or abandoned "
+            "the lock");
 }
 
-TEST(ExplainSentence, ProgressSaysWhoWaitedAndWhatStoodInTheWay) {
-  HistoryBuilder h = story({"n1"}, "stuck");
+TEST(ExplainSentence, ProgressNamesWaiterAndBlockingKey) {
+  HistoryBuilder h = sample_history({"n1"}, "stuck");
   h.at(100).calls("A").sends("A", "a1").sets("A", "a1", -1).does(Kind::process_crashed, "A");
   h.at(1'000).calls("B", 60'000).ends(61'000);
   Witness witness = of(h, "B", "", 1'000, 31'000);
   EXPECT_EQ(explained_as(h, Invariant::progress, witness).sentence,
-            "From 1.000 s to 31.000 s B waited 30 s for jobs/42 and nobody got it, although nobody "
-            "held a promise; in the way: A's token without TTL on n1");
+            "From 1.000 s to 31.000 s B waited 30 s for jobs/42 and no client acquired it, "
+            "although no lease was valid; blocked by A's token without TTL on n1");
   std::erase_if(h.history.events, [](const history::Event& e) { return e.kind == Kind::key_set; });
-  EXPECT_NE(explained_as(h, Invariant::progress, witness).sentence.find("no key stood in the way"),
+  EXPECT_NE(explained_as(h, Invariant::progress, witness).sentence.find("no key was blocking it"),
             std::string::npos);
 }
 
-// n2 and n3 lost A's key in a restart, and are too young to vote for a lease.
+// n2 and n3 lose A's key in a restart and are then excluded from the quorum for `delay`.
 TEST(ExplainSentence, ProgressNamesServersThatHaveNoVoteYet) {
   for (const std::int64_t delay : {0, 8'000, 30'000}) {
-    HistoryBuilder h = story({"n1", "n2", "n3"}, "progress");
+    HistoryBuilder h = sample_history({"n1", "n2", "n3"}, "progress");
     h.lock().restart_delay = delay * kMs;
     h.at(100).calls("A").sends("A", "a1").sets("A", "a1", 60'000).does(Kind::process_crashed, "A");
     for (const char* node : {"n2", "n3"}) {
       h.at(1'000).at_node(Kind::node_crashed, node).key(Kind::key_dropped, node, "", "a1", 3);
       h.at(2'000).at_node(Kind::node_started, node);
-      h.history.events.back().b = 2;
+      h.history.events.back().set_incarnation(2);
     }
     h.at(3'000).calls("B", 60'000).ends(61'000);
-    const std::string said =
+    const std::string sentence =
         explained_as(h, Invariant::progress, of(h, "B", "", 3'000, 10'500)).sentence;
-    const std::string tail = said.substr(said.find("in the way"));
-    EXPECT_EQ(tail, delay == 30'000 ? "in the way: A's token on n1; free, but without a vote until "
-                                      "30 s after a restart: n2 and n3"
-                                    : "in the way: A's token on n1");
+    const std::string tail = sentence.substr(sentence.find("blocked by"));
+    EXPECT_EQ(tail, delay == 30'000 ? "blocked by A's token on n1; free, but excluded from the "
+                                      "quorum for 30 s after a restart: n2 and n3"
+                                    : "blocked by A's token on n1");
   }
 }
 
-TEST(ExplainSentence, LateLossTellsAFalseAnswerFromSilence) {
-  HistoryBuilder h = story({"n1"}, "loss-notification");
+TEST(ExplainSentence, LossNotificationDistinguishesWrongHeldFromNoNotification) {
+  HistoryBuilder h = sample_history({"n1"}, "loss-notification");
   h.at(0).acquires("A", "a1", 10'000);
   h.at(9'900).does(Kind::valid_until_reached, "A");
   h.at(12'000).does(Kind::held_called, "A").does(Kind::held_returned, "A", 1, 12'000 * kMs);
   h.ends(13'000);
   Witness witness = of(h, "A", "", 12'000, 12'000);
   witness.events = {first_event(h, Kind::held_returned)};
-  EXPECT_EQ(explained_as(h, Invariant::loss_notification, witness).sentence,
-            "At 12.000 s A was told that it still holds jobs/42, although its promise had ended at "
-            "9.900 s");
+  EXPECT_EQ(
+      explained_as(h, Invariant::loss_notification, witness).sentence,
+      "At 12.000 s A's held() returned true for jobs/42, although its lease had ended at 9.900 s");
   witness.events.clear();
   EXPECT_EQ(explained_as(h, Invariant::loss_notification, witness).sentence,
-            "At 12.000 s A ran on without being told that jobs/42 was lost: its promise had ended "
-            "at 9.900 s");
+            "At 12.000 s A kept running without being notified that jobs/42 was lost: its lease "
+            "had ended at 9.900 s");
 }
 
 TEST(ExplainSentence, ValidityNamesWhatWasClaimed) {
-  HistoryBuilder h = story({"n1"}, "validity");
+  HistoryBuilder h = sample_history({"n1"}, "validity");
   acquires(h.calls("A"), "A", "a1", 200);
-  h.history.events[first_event(h, Kind::key_set)].a = 8'000 * kMs;
+  h.history.events[first_event(h, Kind::key_set)].set_deadline(8'000 * kMs);
   Witness witness = of(h, "A", "", 200, 200);
   witness.events = {first_event(h, Kind::validity_checked)};
   EXPECT_EQ(explained_as(h, Invariant::validity, witness).sentence,
-            "At 0.200 s A's lease of jobs/42 was said to last until 10.098 s, longer than a quorum "
-            "of servers would keep its key by their own clocks: n1 until 8.000 s");
+            "At 0.200 s A's lease on jobs/42 was considered valid until 10.098 s, longer than a "
+            "quorum of servers would keep its key: n1 until 8.000 s");
 }
 
-TEST(ExplainSentence, ValidityTellsALeaseThatWasOverWhenItWasGiven) {
-  HistoryBuilder h = story({"n1"}, "validity");
+TEST(ExplainSentence, ValidityReportsLeaseExpiredAtAcquire) {
+  HistoryBuilder h = sample_history({"n1"}, "validity");
   h.calls("A").sends("A", "a1").at(12'000);
   h.does(Kind::validity_checked, "A", 9'900 * kMs, 0, "a1");
   Witness witness = of(h, "A", "", 12'000, 12'000);
   witness.events = {first_event(h, Kind::validity_checked)};
   EXPECT_EQ(explained_as(h, Invariant::validity, witness).sentence,
-            "At 12.000 s A was given jobs/42, although its lease had been over since 9.900 s");
+            "At 12.000 s A was granted jobs/42, although its lease had already ended at 9.900 s");
 }
 
-TEST(ExplainSentence, ValidityOfAKeyAtAFormerMasterSaysThatItIsOne) {
-  HistoryBuilder h = story({"n1"}, "zombie-master");
+TEST(ExplainSentence, ValidityMarksFormerMaster) {
+  HistoryBuilder h = sample_history({"n1"}, "zombie-master");
   h.at(100).at_node(Kind::master_changed, "n1r", h.node("n1"));
-  // The copy of a replica promises nothing.
+  // The key on the replica n1s must not be listed.
   acquires(h.calls("A"), "A", "a1", 200, {"n1", "n1s"});
   Witness witness = of(h, "A", "", 200, 200);
   witness.events = {first_event(h, Kind::validity_checked)};
   const std::string sentence = explained_as(h, Invariant::validity, witness).sentence;
-  EXPECT_TRUE(sentence.ends_with(": n1 until 10.200 s, but it was not the master any more"))
-      << sentence;
+  EXPECT_TRUE(sentence.ends_with(": n1 until 10.200 s (no longer the master)")) << sentence;
 }
 
-TEST(Explain, AStarvedWatchdogIsToldFromAStoppedClient) {
-  HistoryBuilder h = story({"n1"}, "starved");
+TEST(Explain, DistinguishesPausedWatchdogFromPausedClient) {
+  HistoryBuilder h = sample_history({"n1"}, "starved");
   h.lock().watchdog = true;
   acquires(h.calls("A"), "A", "a1", 200);
   h.at(3'500).key(Kind::key_ttl_changed, "n1", "A", "a1", 13'500 * kMs);
@@ -482,50 +484,53 @@ TEST(Explain, AStarvedWatchdogIsToldFromAStoppedClient) {
   h.at(13'500).key(Kind::key_expired, "n1", "", "a1");
   acquires(h.calls("B"), "B", "b1", 14'000);
   const Explanation why = explained(std::move(h.ends(20'000)));
-  EXPECT_NE(text_of(why.causes).find("A acquired jobs/42; renewed, its lease ran until 13.398 s"),
+  EXPECT_NE(text_of(why.causes)
+                .find("A acquired jobs/42; after renewal, its lease was valid until 13.398 s"),
             std::string::npos)
       << text_of(why.causes);
-  EXPECT_NE(text_of(why.causes).find("; A's watchdog was stopped and could not renew it"),
+  EXPECT_NE(text_of(why.causes).find("; A's watchdog was paused and could not renew it"),
             std::string::npos)
       << text_of(why.causes);
 }
 
-TEST(Explain, ALeaseByAClockThatWasBentDidNotEndWhenItWasTo) {
-  HistoryBuilder h = story({"n1"}, "slow-client");
+TEST(Explain, LeaseEndIsOnlyNominalAfterClientClockDrift) {
+  HistoryBuilder h = sample_history({"n1"}, "slow-client");
   acquires(h.calls("A"), "A", "a1", 200);
   h.at(300).does(Kind::clock_rate, "A", -300'000);
   h.at(10'200).key(Kind::key_expired, "n1", "", "a1");
   acquires(h.calls("B"), "B", "b1", 11'000);
   const Explanation why = explained(std::move(h.ends(20'000)));
-  EXPECT_NE(text_of(why.causes).find("A acquired jobs/42; its lease was to run until 10.098 s"),
-            std::string::npos)
+  EXPECT_NE(
+      text_of(why.causes).find("A acquired jobs/42; its lease was due to last until 10.098 s"),
+      std::string::npos)
       << text_of(why.causes);
 }
 
-// Half of its accesses are taken away: after its pause A does nothing but leave.
-TEST(Explain, WhoLeavesAsSoonAsItRunsAgainDidNotGoOn) {
+// Without its last write, A leaves the critical section as soon as it resumes.
+TEST(Explain, ReportsHolderThatLeavesRightAfterPause) {
   HistoryBuilder h = gc_pause();
   std::erase_if(h.history.events, [&](const history::Event& e) {
     return (e.kind == Kind::write_sent || e.kind == Kind::access_executed) && e.at > 17'000 * kMs &&
            e.actor == h.actor("A");
   });
   const Explanation why = explained(std::move(h));
-  EXPECT_NE(text_of(why.causes).find("A ran again and left its section: its lease was over"),
+  EXPECT_NE(text_of(why.causes)
+                .find("A resumed and left its critical section because its lease had ended"),
             std::string::npos)
       << text_of(why.causes);
   EXPECT_EQ(why.blame_text,
-            "the application outlived its lease: its promise ended while it stood still inside its "
-            "section");
+            "the application outlived its lease: its promise ended while it stood still in its "
+            "critical section");
 }
 
-// A flush takes A's key while it works, and A releases long after that.
+// A loses its key while working and releases much later.
 TEST(Explain, ALostKeyNamesItsFaultAndNoLaterRelease) {
-  for (const bool flushed : {true, false}) {  // else A's own late clean-up deletes it
-    HistoryBuilder h = story({"n1"}, "flushed");
+  for (const bool flushed : {true, false}) {  // Otherwise A's delayed cleanup deletes the key.
+    HistoryBuilder h = sample_history({"n1"}, "flushed");
     fault(h, "flush n1 at 500 ms");
     acquires(h.calls("A"), "A", "a1", 200);
     if (flushed) {
-      strikes(h, 1, 500);
+      inject_fault(h, 1, 500);
       h.key(Kind::key_dropped, "n1", "", "a1", static_cast<int>(history::DropCause::flush));
     } else {
       h.at(500).key(Kind::key_deleted, "n1", "A", "a1");
@@ -533,17 +538,17 @@ TEST(Explain, ALostKeyNamesItsFaultAndNoLaterRelease) {
     acquires(h.at(1'000).calls("B"), "B", "b1", 1'000);
     h.at(5'000).releases("A").released("A").ends(8'000);
     const std::string causes = text_of(explained(std::move(h)).causes);
-    const std::string told = flushed ? "by a flush (F1: flush n1 at 500 ms)\nB acquired"
-                                     : "A deleted its own key on n1\nB acquired";
-    EXPECT_NE(causes.find(told), std::string::npos) << causes;
+    const std::string result = flushed ? "due to a flush (F1: flush n1 at 500 ms)\nB acquired"
+                                       : "A deleted its own key on n1\nB acquired";
+    EXPECT_NE(causes.find(result), std::string::npos) << causes;
     EXPECT_EQ(causes.find("fault F1: flush"), std::string::npos) << causes;
     EXPECT_EQ(causes.find("A began to release"), std::string::npos) << causes;
   }
 }
 
-TEST(Explain, AReadBeforeTheLockIsTold) {
+TEST(Explain, ReportsReadOutsideLock) {
   for (const bool before : {true, false}) {
-    HistoryBuilder h = story({"n1"}, "read-before-lock");
+    HistoryBuilder h = sample_history({"n1"}, "read-before-lock");
     if (before) access(h, "A", 0, 0, 2, 100);
     acquires(h.calls("A"), "A", "a1", 200);
     if (!before) access(h, "A", 0, 0, 2, 300);
@@ -551,13 +556,13 @@ TEST(Explain, AReadBeforeTheLockIsTold) {
     Witness witness = of(h, "A", "", 401, 401);
     witness.resource = h.resource("stock");
     const Explanation why = explained_as(h, Invariant::oversold, witness);
-    const std::string told = "stock answered A's read, which did not hold the lock";
-    EXPECT_EQ(text_of(why.causes).find(told) != std::string::npos, before) << text_of(why.causes);
+    const std::string result = "stock served A's read, made without the lock";
+    EXPECT_EQ(text_of(why.causes).find(result) != std::string::npos, before) << text_of(why.causes);
   }
 }
 
-TEST(ExplainSentence, SumSaysWhatIsLeftAndWhoDiedAfterWhichWrite) {
-  HistoryBuilder h = story({"n1"}, "transfer");
+TEST(ExplainSentence, SumNamesTotalAndCrashedClient) {
+  HistoryBuilder h = sample_history({"n1"}, "transfer");
   history::Workload account;
   account.resource = h.resource("stock");
   account.invariants = {"sum"};
@@ -566,14 +571,14 @@ TEST(ExplainSentence, SumSaysWhatIsLeftAndWhoDiedAfterWhichWrite) {
   fault(h, "crash A when it passes before_write (2nd time)");
   acquires(h.at(100).calls("A"), "A", "a1", 100);
   access(h, "A", 70, 0, kAcceptedWrite, 200);
-  strikes(h, 1, 300);
+  inject_fault(h, 1, 300);
   h.does(Kind::process_crashed, "A").ends(30'000);
   Witness witness = of(h, "A", "", 200, 200);
   witness.resource = h.resource("stock");
   witness.events = {first_event(h, Kind::run_ended)};
   const Explanation why = explained_as(h, Invariant::sum, witness);
   EXPECT_EQ(why.sentence,
-            "When everybody was done stock held 70 together, not 100 as at the start; the last "
+            "After all clients finished, stock held 70 in total, not 100 as at the start; the last "
             "write was A's to stock at 0.200 s");
   EXPECT_NE(
       text_of(why.causes).find("stock accepted A's write of value 70\nA crashed (F1: crash A"),
@@ -582,7 +587,7 @@ TEST(ExplainSentence, SumSaysWhatIsLeftAndWhoDiedAfterWhichWrite) {
 }
 
 TEST(ExplainSentence, ZombieRenewalNamesTheReleaseBeforeIt) {
-  HistoryBuilder h = story({"n1"}, "zombie");
+  HistoryBuilder h = sample_history({"n1"}, "zombie");
   h.at(0).acquires("A", "a1", 10'000).at(4'000).releases("A").released("A");
   h.at(5'000).does(Kind::renewal_sent, "A", 0, 0, "a1").ends(6'000);
   Witness witness = of(h, "A", "", 5'000, 5'000);
@@ -593,7 +598,7 @@ TEST(ExplainSentence, ZombieRenewalNamesTheReleaseBeforeIt) {
 }
 
 TEST(ExplainSentence, BoundedCallsNamesTheBound) {
-  HistoryBuilder h = story({"n1"}, "hang");
+  HistoryBuilder h = sample_history({"n1"}, "hang");
   h.at(1'000).calls("A", 750).at(9'000).returns("A", 4).ends(9'000);
   Witness witness = of(h, "A", "", 1'750, 9'000);
   witness.events = {first_event(h, Kind::acquire_called)};
@@ -602,7 +607,7 @@ TEST(ExplainSentence, BoundedCallsNamesTheBound) {
             "ms at 1.750 s");
 }
 
-TEST(ExplainSentence, ADamagedHistoryIsExplainedWithoutTouchingWhatIsNotThere) {
+TEST(ExplainSentence, ToleratesWitnessWithUnknownIds) {
   const HistoryBuilder h = gc_pause();
   for (std::size_t i = 0; i < check::kInvariants; ++i) {
     Witness witness;

@@ -1,5 +1,5 @@
-// Comparing with files in tests/reports/golden, byte for byte. With HOLDFAST_UPDATE_GOLDEN=1 in the
-// environment the files are written anew instead; look at the difference before committing it.
+// Compares output with the files in tests/reports/golden. Set HOLDFAST_UPDATE_GOLDEN=1 to
+// regenerate them, and review the diff before committing.
 #pragma once
 
 #include <gtest/gtest.h>

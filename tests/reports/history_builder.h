@@ -93,8 +93,8 @@ class HistoryBuilder {
     event.grant = current_[client];
     event.resource = resource(lock_);
     event.token = token(token_name);
-    event.a = a;
-    event.b = b;
+    event.raw_a = a;
+    event.raw_b = b;
     return add(event);
   }
   HistoryBuilder& calls(const std::string& client, std::int64_t bound_ms = 0) {
@@ -151,8 +151,8 @@ class HistoryBuilder {
     event.grant = current_[client];
     event.resource = resource(what);
     event.node = node("guarded");
-    event.flag = flag;
-    event.a = value;
+    event.raw_flag = flag;
+    event.raw_a = value;
     return add(event);
   }
 
@@ -165,7 +165,7 @@ class HistoryBuilder {
     event.actor = client.empty() ? history::ActorId{0} : actor(client);
     event.resource = resource(lock_);
     event.token = token(name);
-    event.a = a;
+    event.raw_a = a;
     return add(event);
   }
   HistoryBuilder& at_node(Kind kind, const std::string& where, std::int64_t a = 0,
@@ -173,8 +173,8 @@ class HistoryBuilder {
     Event event;
     event.kind = kind;
     event.node = node(where);
-    event.a = a;
-    event.b = b;
+    event.raw_a = a;
+    event.raw_b = b;
     return add(event);
   }
   HistoryBuilder& link(Kind kind, const std::string& client, const std::string& where,
@@ -183,13 +183,13 @@ class HistoryBuilder {
     event.kind = kind;
     event.actor = actor(client);
     event.node = node(where);
-    event.b = b;
+    event.raw_b = b;
     return add(event);
   }
   HistoryBuilder& happens(Kind kind, std::int64_t a = 0) {
     Event event;
     event.kind = kind;
-    event.a = a;
+    event.raw_a = a;
     return add(event);
   }
   HistoryBuilder& ends(std::int64_t ms) { return at(ms).happens(Kind::run_ended, 1); }

@@ -1,11 +1,11 @@
-// The pages as text; browser/html_browser_test.cc opens them in a browser.
+// Tests the HTML source. browser/html_browser_test.cc tests the pages in a browser.
 #include <gtest/gtest.h>
 
+#include "reports/render/assets.h"
 #include "reports/render/html.h"
-#include "reports/render/viewer.h"
 #include "tests/reports/golden_file.h"
 #include "tests/reports/markup_check.h"
-#include "tests/reports/stories.h"
+#include "tests/reports/sample_histories.h"
 
 namespace holdfast::report {
 namespace {
@@ -14,7 +14,7 @@ std::string page_of(const ScenarioResult& result) {
   return render_html(result, result.violations.front(), result.text);
 }
 
-// Without style sheet and script: those change for their own reasons.
+// Returns the page without its style sheet and script.
 std::string body_of(const std::string& page) {
   const std::size_t begin = page.find("<main>");
   const std::size_t end = page.find("</main>");
@@ -26,7 +26,7 @@ std::string without(std::string text, const std::string& begin, const std::strin
   return text.erase(from, text.find(end, from) + end.size() - from);
 }
 
-// <input>, <meta> and <link> have no end in HTML; the rest of our pages is well-formed XML.
+// Converts a page to XML by closing void elements and removing HTML-only syntax.
 std::string as_xml(std::string page) {
   for (const char* tag : {"<input", "<meta", "<link"}) {
     for (std::size_t at = page.find(tag); at != std::string::npos; at = page.find(tag, at + 1)) {
@@ -41,14 +41,14 @@ std::string as_xml(std::string page) {
   return page;
 }
 
-TEST(HtmlPage, AViolationLooksAsRecorded) {
-  HistoryBuilder h = story({"n1"}, "two-holders");
+TEST(HtmlPage, MatchesGoldenFile) {
+  HistoryBuilder h = sample_history({"n1"}, "two-holders");
   h.at(0).acquires("A", "a1", 10'000);
   h.at(1'000).acquires("B", "b1", 10'000).ends(2'000);
   expect_golden("page_body.html", body_of(page_of(result_of(std::move(h), "Two at once"))));
 }
 
-TEST(HtmlPage, TheFirstScreenComesInTheOrderThatAReaderNeeds) {
+TEST(HtmlPage, PartsAppearInOrder) {
   const std::string page = page_of(result_of(gc_pause(), "description"));
   const char* kOrder[] = {
       "<h1>At 10.900&#160;s two clients held jobs/42",
@@ -61,9 +61,9 @@ TEST(HtmlPage, TheFirstScreenComesInTheOrderThatAReaderNeeds) {
       "<svg class=\"picture\"",
       "id=\"overlap\"",
       "id=\"events\"",
-      "The lock, by token",
-      "Every invariant of this run",
-      "Set-up",
+      "Lock keys",
+      "Invariants",
+      "Configuration",
       "Scenario file",
   };
   std::size_t last = 0;
@@ -82,7 +82,7 @@ TEST(HtmlPage, EveryCauseLinksToItsRowInTheEventTable) {
     EXPECT_NE(page.find("href=\"#e" + std::to_string(cause.event) + "\""), std::string::npos);
     EXPECT_NE(tag_with(page, row).find("class=\"is-cause\""), std::string::npos);
   }
-  // And every link of the page leads somewhere.
+  // Every internal link must have a target.
   for (std::size_t at = page.find("href=\"#"); at != std::string::npos;
        at = page.find("href=\"#", at + 1)) {
     const std::string target = page.substr(at + 7, page.find('"', at + 7) - at - 7);
@@ -101,7 +101,7 @@ TEST(HtmlPage, LoadsNothingFromAnywhere) {
   const std::string page = page_of(result_of(gc_pause(), "description"));
   for (const char* what : {"http://", "https://", "url(//", "@import", " src="}) {
     std::size_t at = page.find(what);
-    // The name of the SVG language is an address that nothing fetches.
+    // The SVG namespace is a URL, but browsers do not fetch it.
     if (at != std::string::npos && page.compare(at, 26, "http://www.w3.org/2000/svg") == 0) {
       at = page.find(what, at + 1);
     }
@@ -146,14 +146,14 @@ TEST(HtmlPage, ShowsItsScenarioOnlyWhenThereIsOne) {
       std::string::npos);
 }
 
-TEST(HtmlPage, TheClocksAtTheViolationAreTold) {
+TEST(HtmlPage, ShowsClockOffsetsAtViolation) {
   const std::string page = page_of(result_of(clock_step(), "description"));
   EXPECT_NE(page.find("<td>n3</td><td>master</td><td>+10.1 s</td>"), std::string::npos);
-  EXPECT_NE(page.find("<td>n1</td><td>master</td><td>true</td>"), std::string::npos);
+  EXPECT_NE(page.find("<td>n1</td><td>master</td><td>none</td>"), std::string::npos);
 }
 
-TEST(ViewerStyle, DarkLightAndPrintAreThere) {
-  const std::string style(viewer_style());
+TEST(ReportCss, SupportsDarkModeAndPrinting) {
+  const std::string style(report_css());
   EXPECT_NE(style.find("@media (prefers-color-scheme: dark)"), std::string::npos);
   EXPECT_NE(style.find("@media print"), std::string::npos);
 }
@@ -165,23 +165,22 @@ TEST(HtmlIndex, ListsAllScenariosAndLinksToTheirPages) {
   report.scenarios.push_back(result_of(failover(), "not met"));
   report.scenarios[0].violations[0].html_path = "some/where/gc-pause-sim-seed-7.html";
   report.scenarios[1].met = false;
-  report.scenarios[1].not_met_because = "held <3> times";
+  report.scenarios[1].not_met_reason = "held <3> times";
   report.scenarios[1].invariants = {
       {check::Invariant::leak, "holds", 7, 3, 2, false, "no <key>", 17}};
   const std::string page = render_index(report);
-  EXPECT_NE(
-      page.find("<div class=\"bad\">leak: held in 7, violated in 3 (seed 17), not judged in 2 "
-                "(no &lt;key&gt;)</div>"),
-      std::string::npos);
+  EXPECT_NE(page.find("<div class=\"bad\">leak: held in 7, violated in 3 (seed 17), not checked in "
+                      "2 (no &lt;key&gt;)</div>"),
+            std::string::npos);
   EXPECT_NE(page.find("1 of 2 expectations met"), std::string::npos);
   EXPECT_NE(page.find("<a href=\"gc-pause-sim-seed-7.html\">seed 7</a>"), std::string::npos);
   EXPECT_NE(page.find("shows &amp; tells"), std::string::npos);
   EXPECT_NE(page.find("held &lt;3&gt; times"), std::string::npos);
   EXPECT_NE(page.find("<td class=\"mark\">ok</td>"), std::string::npos);
-  EXPECT_NE(std::string(viewer_style()).find("td.mark { white-space: nowrap;"), std::string::npos);
+  EXPECT_NE(std::string(report_css()).find("td.mark {\n  white-space: nowrap;"), std::string::npos);
   EXPECT_EQ(page.find("some/where"), std::string::npos) << "links are relative";
   EXPECT_LT(page.find("held &lt;3&gt; times"), page.find("shows &amp; tells"))
-      << "what was not met stands first";
+      << "failures must come first";
   EXPECT_EQ(malformed(as_xml(page)), "");
 }
 

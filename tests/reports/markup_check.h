@@ -1,5 +1,4 @@
-// A small check that XML (or the XML-like part of a page) is well-formed, and a reader of
-// attributes. Knows what our renderers write: no CDATA, no processing instructions but the first.
+// A minimal XML well-formedness check and attribute reader. CDATA is not supported.
 #pragma once
 
 #include <cstdlib>
@@ -9,7 +8,7 @@
 
 namespace holdfast::report {
 
-// What is wrong with the first malformed place, or empty.
+// Describes the first syntax error, or returns "".
 inline std::string malformed(std::string_view xml) {
   std::vector<std::string> open;
   const auto complain = [&](std::size_t at, std::string_view what) {
@@ -36,7 +35,7 @@ inline std::string malformed(std::string_view xml) {
       i = xml.find("?>", i) + 2;
       continue;
     }
-    // To the end of the tag; '>' and '<' may not stand in it unescaped.
+    // Find the end of the tag, skipping quoted attribute values.
     std::size_t end = i + 1;
     char quote = 0;
     for (; end < xml.size() && (quote != 0 || xml[end] != '>'); ++end) {
@@ -60,7 +59,7 @@ inline std::string malformed(std::string_view xml) {
   return open.empty() ? "" : "never closed: " + open.back();
 }
 
-// The first tag that has `needle` in it, without its brackets; empty when there is none.
+// Returns the first tag that contains `needle`, without its angle brackets, or "".
 inline std::string tag_with(std::string_view markup, std::string_view needle,
                             std::size_t from = 0) {
   const std::size_t at = markup.find(needle, from);

@@ -13,7 +13,7 @@ using history::Event;
 using history::History;
 using history::Kind;
 
-// A history with every field in use.
+// Returns a history that uses every field.
 History full() {
   History h;
   for (const char* name : {"A", "B \"quoted\"\n"}) h.actors.intern(name);
@@ -61,15 +61,15 @@ History full() {
   h.events.push_back({.at = std::int64_t{1} << 61,
                       .seq = 0xffff'ffff,
                       .kind = Kind::access_executed,
-                      .flag = 255,
+                      .raw_flag = 255,
                       .actor = 2,
                       .node = 3,
                       .resource = 2,
                       .grant = 0xffff'ffff,
                       .token = 1,
                       .note = 1,
-                      .a = std::numeric_limits<std::int64_t>::min(),
-                      .b = std::numeric_limits<std::int64_t>::max()});
+                      .raw_a = std::numeric_limits<std::int64_t>::min(),
+                      .raw_b = std::numeric_limits<std::int64_t>::max()});
   return h;
 }
 
@@ -103,10 +103,10 @@ TEST(HistoryFile, ReadsBackWhatWasWritten) {
   EXPECT_EQ(written(back), written(h));
 }
 
-TEST(HistoryFile, IsOneHeaderAndOneLineAnEvent) {
+TEST(HistoryFile, HasHeaderAndOneLinePerEvent) {
   History h;
   h.actors.intern("A");
-  h.events.push_back({.at = 5, .seq = 0, .kind = Kind::process_started, .actor = 1, .b = 1});
+  h.events.push_back({.at = 5, .seq = 0, .kind = Kind::process_started, .actor = 1, .raw_b = 1});
   const std::string text = written(h);
   EXPECT_EQ(text.substr(0, 22), "{\"holdfast-history\":1,");
   EXPECT_EQ(text.substr(text.find('\n') + 1),
@@ -118,28 +118,29 @@ struct Broken {
   const char* message;
 };
 
-TEST(HistoryFile, TellsTheLineAndWhatIsWrongWithIt) {
+TEST(HistoryFile, ErrorsHaveLineNumberAndReason) {
   const std::string header = "{\"holdfast-history\":1,\"actors\":[\"A\"]}\n";
   const std::string first = "{\"at\":5,\"kind\":\"client_done\",\"actor\":\"A\"}\n\n";
   ASSERT_TRUE(std::holds_alternative<History>(read(header + first)));
   const Broken cases[] = {
-      {"{\"at\":6,", "not JSON"},
+      {"{\"at\":6,", "invalid JSON"},
       {"[]", "not a JSON object"},
       {"{\"at\":6,\"kind\":\"client_don\"}", "unknown kind \"client_don\""},
       {"{\"at\":6}", "unknown kind \"\""},
-      {"{\"kind\":\"client_done\"}", "an event without \"at\", its time"},
+      {"{\"kind\":\"client_done\"}", "the event is missing its time field \"at\""},
       {"{\"at\":6,\"kind\":\"client_done\",\"actr\":\"A\"}", "unknown field \"actr\""},
       {"{\"at\":6,\"kind\":\"client_done\",\"actor\":\"B\"}",
-       "\"actor\": the header lists no \"B\""},
+       "\"actor\": the header does not list \"B\""},
       {"{\"at\":6,\"kind\":\"client_done\",\"actor\":1}", "\"actor\" is not a name"},
-      {"{\"at\":6.5,\"kind\":\"client_done\"}", "\"at\" is not a whole number in its range"},
+      {"{\"at\":6.5,\"kind\":\"client_done\"}", "\"at\" is not an integer or is out of range"},
       {"{\"at\":-1,\"kind\":\"client_done\"}", "\"at\" is not between 0 and 73 years"},
       {"{\"at\":6,\"kind\":\"client_done\",\"flag\":256}",
-       "\"flag\" is not a whole number in its range"},
+       "\"flag\" is not an integer or is out of range"},
       {"{\"at\":6,\"kind\":\"client_done\",\"grant\":-1}",
-       "\"grant\" is not a whole number in its range"},
+       "\"grant\" is not an integer or is out of range"},
       {"{\"at\":6,\"kind\":\"client_done\",\"note\":1}", "\"note\": the header has no such note"},
-      {"{\"at\":4,\"kind\":\"client_done\"}", "\"at\" lies before the event above it"},
+      {"{\"at\":4,\"kind\":\"client_done\"}",
+       "\"at\" is earlier than the previous event; sort events by time"},
   };
   for (const Broken& broken : cases) {
     const auto result = read(header + first + broken.line + "\n");
@@ -151,20 +152,21 @@ TEST(HistoryFile, TellsTheLineAndWhatIsWrongWithIt) {
 
 TEST(HistoryFile, RefusesABadHeader) {
   const Broken cases[] = {
-      {"", "empty: a history begins with a header"},
-      {"{}", "not a history of version 1: the first line must say \"holdfast-history\""},
+      {"", "the file is empty; expected a header line"},
+      {"{}", "not a history of version 1: the first line must set \"holdfast-history\""},
       {"{\"holdfast-history\":2}",
-       "not a history of version 1: the first line must say \"holdfast-history\""},
+       "not a history of version 1: the first line must set \"holdfast-history\""},
       {"{\"holdfast-history\":1,\"actors\":[\"A\",\"A\"]}",
-       "\"actors\" must be different, non-empty names"},
+       "\"actors\" must contain unique, non-empty names"},
       {"{\"holdfast-history\":1,\"setup\":{\"locks\":[{\"lock\":\"L\"}]}}",
-       "\"lock\": the header lists no \"L\""},
+       "\"lock\": the header does not list \"L\""},
       {"{\"holdfast-history\":1,\"resources\":[\"L\"],\"setup\":{\"locks\":[{\"lock\":\"L\","
        "\"belief\":\"hope\"}]}}",
        "unknown belief \"hope\""},
       {"{\"holdfast-history\":1,\"setup\":{\"slack\":-1}}",
        "\"slack\" is not between 0 and ten years"},
-      {"{\"holdfast-history\":1,\"setup\":{\"locks\":[{}]}}", "a lock without \"lock\", its name"},
+      {"{\"holdfast-history\":1,\"setup\":{\"locks\":[{}]}}",
+       "a lock is missing its name field \"lock\""},
       {"{\"holdfast-history\":1,\"fingerprint\":\"xyz\"}",
        "\"fingerprint\" is not a hexadecimal number"},
       {"{\"holdfast-history\":1,\"setup\":{\"evidence\":{\"server_keys\":1}}}",
@@ -178,7 +180,7 @@ TEST(HistoryFile, RefusesABadHeader) {
   }
 }
 
-TEST(HistoryFile, BytesThatAreNoTextDoNotBreakIt) {
+TEST(HistoryFile, ToleratesInvalidUtf8) {
   History h;
   h.tokens.intern("\xff\xfe");
   h.events.push_back({.at = 1, .seq = 0, .kind = Kind::attempt_sent, .token = 1});

@@ -1,4 +1,3 @@
-// A report read back from its folder, and rendered again.
 #include "reports/read/read_report.h"
 
 #include <gtest/gtest.h>
@@ -10,8 +9,8 @@
 
 #include "reports/render/write.h"
 #include "tests/reports/golden_file.h"
-#include "tests/reports/stories.h"
-#include "tests/reports/temporary_folder.h"
+#include "tests/reports/sample_histories.h"
+#include "tests/support/test_folder.h"
 
 namespace holdfast::report {
 namespace {
@@ -29,7 +28,7 @@ Report finished_run() {
   report.scenarios[2].world = "live";
   report.scenarios[2].met = false;
   report.scenarios[2].seconds = 1.0 / 3;
-  report.scenarios[2].not_met_because = report.scenarios[2].vacuous_reason = "nothing happened";
+  report.scenarios[2].not_met_reason = report.scenarios[2].vacuous_reason = "nothing happened";
   report.scenarios[2].environment_failures = 1;
   report.scenarios[2].environment_failure = "no redis-server";
   report.scenarios[2].vacuous = 3;
@@ -37,7 +36,7 @@ Report finished_run() {
   report.scenarios[2].kernel_events = 1'000'000'000'000'000'007;
   report.scenarios[2].invariants.push_back(
       {check::Invariant::leak, "holds", 1, 0, 2, true, "no key was left"});
-  report.scenarios[2].second_attempt = "link A->n1 does not refuse";
+  report.scenarios[2].retry_reason = "link A->n1 does not refuse";
   ScenarioResult& first = report.scenarios[0];
   first.kinds = {{check::Blame::lock_unsafe, 3, 17}, {check::Blame::only_leases_overlap, 1, 2}};
   first.invariants[0].first_violated_seed = 0;
@@ -55,7 +54,7 @@ std::map<std::string, std::string> contents_of(const std::string& dir) {
   return all;
 }
 
-// Changes report.json of a written report; says what reading it then complains about.
+// Writes a valid report, then corrupts its report.json and returns the resulting error.
 class BrokenReport {
  public:
   BrokenReport() {
@@ -63,47 +62,47 @@ class BrokenReport {
     EXPECT_EQ(write_reports(report, folder_.path()), std::nullopt);
   }
   std::string path(const std::string& name) const { return folder_ / name; }
-  std::string complaint_when(const std::string& pointer, const Json& value) const {
+  std::string error_with(const std::string& pointer, const Json& value) const {
     Json report = Json::parse(file_contents(folder_ / "report.json"));
     report.at(Json::json_pointer(pointer)) = value;
-    return complaint_about(report.dump());
+    return error_for(report.dump());
   }
-  std::string complaint_about(const std::string& report) const {
+  std::string error_for(const std::string& report) const {
     std::ofstream(folder_ / "report.json") << report;
-    return complaint();
+    return error_text();
   }
-  std::string complaint() const {
+  std::string error_text() const {
     const auto read = read_report(folder_.path());
     const auto* error = std::get_if<ReportError>(&read);
     return error == nullptr ? "" : error->text();
   }
 
  private:
-  TemporaryFolder folder_;
+  TestFolder folder_;
 };
 
-void expect_complaint(const std::string& complaint, const std::string& place,
-                      const std::string& message) {
-  EXPECT_TRUE(complaint.starts_with(place + ": ")) << complaint;
-  EXPECT_NE(complaint.find(message), std::string::npos) << complaint;
+void expect_error(const std::string& error_text, const std::string& place,
+                  const std::string& message) {
+  EXPECT_TRUE(error_text.starts_with(place + ": ")) << error_text;
+  EXPECT_NE(error_text.find(message), std::string::npos) << error_text;
 }
 
-TEST(ReadReport, ARenderedReportRenderedAgainIsTheSameByteForByte) {
-  const TemporaryFolder folder;
+TEST(ReadReport, RoundTripProducesIdenticalFiles) {
+  const TestFolder folder;
   Report first = finished_run();
   ASSERT_EQ(write_reports(first, folder.path()), std::nullopt);
   const auto before = contents_of(folder.path());
   ASSERT_EQ(before.size(), 8u);
   auto read = read_report(folder.path());
   ASSERT_TRUE(std::holds_alternative<Report>(read)) << std::get<ReportError>(read).text();
-  // A folder of its own would give other paths of pages: the first one is emptied instead.
+  // Reuse the folder, because reports contain its path.
   for (const auto& [name, text] : before) fs::remove(folder / name);
   ASSERT_EQ(write_reports(std::get<Report>(read), folder.path()), std::nullopt);
   EXPECT_EQ(contents_of(folder.path()), before);
 }
 
-TEST(ReadReport, JudgesAndExplainsTheHistoryAnew) {
-  const TemporaryFolder folder;
+TEST(ReadReport, ChecksAndExplainsHistoryAgain) {
+  const TestFolder folder;
   Report first = finished_run();
   ViolationRun& run = first.scenarios[0].violations[0];
   const std::string sentence = run.explanation.sentence;
@@ -119,35 +118,35 @@ TEST(ReadReport, JudgesAndExplainsTheHistoryAnew) {
   EXPECT_TRUE(again.rerun_identical);
 }
 
-TEST(ReadReport, AFolderWithoutReportIsAnErrorThatNamesWhatWasExpected) {
-  const TemporaryFolder folder;
+TEST(ReadReport, RejectsFolderWithoutReport) {
+  const TestFolder folder;
   const auto nothing = read_report(folder.path());
   ASSERT_TRUE(std::holds_alternative<ReportError>(nothing));
-  expect_complaint(std::get<ReportError>(nothing).text(), folder / "report.json", "expected");
+  expect_error(std::get<ReportError>(nothing).text(), folder / "report.json", "expected");
   const auto missing = read_report(folder / "no-such-folder");
   ASSERT_TRUE(std::holds_alternative<ReportError>(missing));
-  expect_complaint(std::get<ReportError>(missing).text(), folder / "no-such-folder", "folder");
+  expect_error(std::get<ReportError>(missing).text(), folder / "no-such-folder", "folder");
 }
 
-TEST(ReadReport, WhatIsNotJsonIsLocated) {
+TEST(ReadReport, SyntaxErrorHasLineAndColumn) {
   const BrokenReport report;
-  expect_complaint(report.complaint_about("{\n \"holdfast_report\": 1,\n ?"),
-                   report.path("report.json") + ":3:2", "not JSON");
-  expect_complaint(report.complaint_about(""), report.path("report.json") + ":1:1", "not JSON");
-  expect_complaint(report.complaint_about("[]"), report.path("report.json"), "expected a report");
+  expect_error(report.error_for("{\n \"holdfast_report\": 1,\n ?"),
+               report.path("report.json") + ":3:2", "invalid JSON");
+  expect_error(report.error_for(""), report.path("report.json") + ":1:1", "invalid JSON");
+  expect_error(report.error_for("[]"), report.path("report.json"), "expected a report");
 }
 
 TEST(ReadReport, AWrongOrMissingFieldIsNamedWithItsScenario) {
   const BrokenReport report;
-  EXPECT_EQ(report.complaint_when("/scenarios/1/runs", 5), "") << "the file itself is good";
-  expect_complaint(report.complaint_when("/scenarios/1/runs", "many"), report.path("report.json"),
-                   "scenarios[1]: \"runs\"");
+  EXPECT_EQ(report.error_with("/scenarios/1/runs", 5), "") << "the file itself is good";
+  expect_error(report.error_with("/scenarios/1/runs", "many"), report.path("report.json"),
+               "scenarios[1]: \"runs\"");
 }
 
-TEST(ReadReport, EveryKindOfDamageIsNamed) {
+TEST(ReadReport, RejectsInvalidFields) {
   const auto damage = [](const std::string& pointer, const Json& value, const std::string& words) {
     const BrokenReport report;
-    expect_complaint(report.complaint_when(pointer, value), report.path("report.json"), words);
+    expect_error(report.error_with(pointer, value), report.path("report.json"), words);
   };
   damage("/holdfast_report", 2, "\"holdfast_report\": 1");
   damage("/interrupted", "no", "\"interrupted\" is not true or false");
@@ -165,9 +164,9 @@ TEST(ReadReport, ADamagedOrMissingHistoryIsNamedWithItsLine) {
   const std::string history = report.path("gc-pause-sim-seed-7.history.jsonl");
   const std::string whole = file_contents(history);
   std::ofstream(history) << whole.substr(0, whole.find('\n') + 1) << "{\"at\":0,\"kind\":\"x\"}\n";
-  expect_complaint(report.complaint(), history + ":2", "unknown kind");
+  expect_error(report.error_text(), history + ":2", "unknown kind");
   fs::remove(history);
-  expect_complaint(report.complaint(), history, "expected the history");
+  expect_error(report.error_text(), history, "cannot open the history");
 }
 
 }  // namespace

@@ -33,7 +33,7 @@ TEST(Axis, EvenlyFilledTimeIsDrawnInOnePiece) {
   EXPECT_EQ(axis.x(99 * kSecond), kRight);
 }
 
-TEST(Axis, ALongQuietStretchIsCutAndTheScaleStaysOne) {
+TEST(Axis, OmitsLongIdlePeriodAndKeepsUniformScale) {
   const std::vector<Nanos> interest = {0, kSecond, 100 * kSecond, 101 * kSecond};
   const Axis axis({0, 101 * kSecond}, interest, {}, kLeft, kRight);
   ASSERT_EQ(breaks_of(axis), 1u);
@@ -41,7 +41,7 @@ TEST(Axis, ALongQuietStretchIsCutAndTheScaleStaysOne) {
   const Tenths last = axis.x(101 * kSecond) - axis.x(100 * kSecond);
   EXPECT_NEAR(static_cast<double>(first), static_cast<double>(last), 2.0);
   EXPECT_NEAR(static_cast<double>(first), static_cast<double>(axis.width_of(kSecond)), 2.0);
-  EXPECT_GT(first, 1'000) << "what matters got the room";
+  EXPECT_GT(first, 1'000) << "the busy periods must get the space";
 }
 
 TEST(Axis, PiecesTouchAndNeverRunBackwards) {
@@ -61,7 +61,7 @@ TEST(Axis, PiecesTouchAndNeverRunBackwards) {
   EXPECT_NEAR(static_cast<double>(pieces.back().x1), static_cast<double>(kRight), 10.0);
 }
 
-TEST(Axis, NothingOfInterestLiesInABreak) {
+TEST(Axis, BreaksHideNoEvents) {
   const std::vector<Nanos> interest = {kSecond, 2 * kSecond, 60 * kSecond, 61 * kSecond,
                                        500 * kSecond};
   const Axis axis({0, 600 * kSecond}, interest, {60 * kSecond, 61 * kSecond}, kLeft, kRight);

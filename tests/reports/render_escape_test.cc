@@ -6,22 +6,22 @@
 namespace holdfast::report {
 namespace {
 
-TEST(EscapeMarkup, NothingOfANameActsAsMarkup) {
+TEST(EscapeMarkup, EscapesSpecialCharacters) {
   EXPECT_EQ(escape_markup("<script>alert('1' + \"2\")</script> & co"),
             "&lt;script&gt;alert(&#39;1&#39; + &quot;2&quot;)&lt;/script&gt; &amp; co");
   EXPECT_EQ(escape_markup("jobs/42"), "jobs/42");
 }
 
-TEST(EscapeMarkup, WhatXmlDoesNotAllowBecomesTheReplacementCharacter) {
+TEST(EscapeMarkup, ReplacesCharactersForbiddenInXml) {
   EXPECT_EQ(escape_markup(std::string("a\0b\x1b[1m", 7)), "a\uFFFDb\uFFFD[1m");
   EXPECT_EQ(escape_markup("\xEF\xBF\xBF"), "\uFFFD");  // U+FFFF
   EXPECT_EQ(escape_markup("tab\tline\n"), "tab\tline\n");
 }
 
-TEST(ValidUtf8, BytesThatAreNoUtf8BecomeTheReplacementCharacter) {
+TEST(ValidUtf8, ReplacesInvalidBytes) {
   EXPECT_EQ(valid_utf8("gr\u00FC\u00DFe \u2713 \U0001F512"), "gr\u00FC\u00DFe \u2713 \U0001F512");
   EXPECT_EQ(valid_utf8("\xFF"), "\uFFFD");
-  EXPECT_EQ(valid_utf8("\xC3"), "\uFFFD");                      // cut off
+  EXPECT_EQ(valid_utf8("\xC3"), "\uFFFD");                      // truncated
   EXPECT_EQ(valid_utf8("\xC0\xAF"), "\uFFFD\uFFFD");            // overlong
   EXPECT_EQ(valid_utf8("\xED\xA0\x80"), "\uFFFD\uFFFD\uFFFD");  // surrogate
 }
@@ -31,7 +31,7 @@ TEST(EscapeTerminal, ControlCharactersCannotReachTheTerminal) {
   EXPECT_EQ(escape_terminal("\u00FC \u009B"), "\u00FC ?");
 }
 
-TEST(EscapeMarkdown, SpecialCharactersAreLiteralAndLinesStayOne) {
+TEST(EscapeMarkdown, EscapesSyntaxAndRemovesLineBreaks) {
   EXPECT_EQ(escape_markdown("a|b *c* [d](e) <f>\ng"), "a\\|b \\*c\\* \\[d\\](e) \\<f\\> g");
 }
 
@@ -42,7 +42,7 @@ TEST(FileName, CannotLeaveItsFolder) {
   EXPECT_EQ(file_name(std::string(1'000, 'x')).size(), 200u);
 }
 
-TEST(Wrap, BreaksAtSpacesAndCutsWhatIsLongerThanALine) {
+TEST(Wrap, BreaksAtSpacesAndSplitsLongWords) {
   EXPECT_EQ(wrap("one two three", 7), (std::vector<std::string>{"one two", "three"}));
   EXPECT_EQ(wrap("abcdefgh ij", 3), (std::vector<std::string>{"abc", "def", "gh", "ij"}));
   EXPECT_EQ(wrap("stale-write", 8), (std::vector<std::string>{"stale-", "write"}));

@@ -1,4 +1,4 @@
-// JSON, JUnit and Markdown.
+// Tests the JSON, JUnit and Markdown reports.
 #include <gtest/gtest.h>
 
 #include <nlohmann/json.hpp>
@@ -10,16 +10,16 @@
 #include "reports/render/terminal.h"
 #include "tests/reports/golden_file.h"
 #include "tests/reports/markup_check.h"
-#include "tests/reports/stories.h"
+#include "tests/reports/sample_histories.h"
 
 namespace holdfast::report {
 namespace {
 
 constexpr const char* kHostile = "]]><script>x</script>\"'&\x01\xFF|`*";
 
-// A short run, so that the recorded files stay readable.
+// Returns a report that is small enough for readable golden files.
 Report short_report() {
-  HistoryBuilder h = story({"n1"}, "two-holders");
+  HistoryBuilder h = sample_history({"n1"}, "two-holders");
   h.at(0).acquires("A", "a1", 10'000);
   h.at(1'000).acquires("B", "b1", 10'000).ends(2'000);
   Report report;
@@ -33,7 +33,7 @@ ScenarioResult hostile_result() {
   result.name = kHostile;
   result.file = kHostile;
   result.world = "sim";
-  result.expectation_text = result.verdict_text = result.not_met_because = kHostile;
+  result.expectation_text = result.verdict_text = result.not_met_reason = kHostile;
   ViolationRun& run = result.violations.front();
   run.explanation.sentence = run.reproduce = run.explanation.blame_text = kHostile;
   run.html_path = kHostile;
@@ -41,9 +41,7 @@ ScenarioResult hostile_result() {
   return result;
 }
 
-TEST(Json, ASmallReportLooksAsRecorded) {
-  expect_golden("report.json", render_json(short_report()));
-}
+TEST(Json, MatchesGoldenFile) { expect_golden("report.json", render_json(short_report())); }
 
 TEST(Json, HoldsTheWholeReport) {
   const auto json = nlohmann::json::parse(render_json(short_report()));
@@ -54,15 +52,15 @@ TEST(Json, HoldsTheWholeReport) {
   const auto& run = scenario.at("violations").at(0);
   EXPECT_EQ(run.at("fingerprint"), "123456789abcdef0");
   EXPECT_EQ(run.at("explanation").at("invariant"), "mutual-exclusion");
-  EXPECT_EQ(run.at("judgement").at("findings").at("mutual-exclusion").at("state"), "violated");
+  EXPECT_EQ(run.at("check_result").at("findings").at("mutual-exclusion").at("state"), "violated");
   const auto& witness =
-      run.at("judgement").at("findings").at("mutual-exclusion").at("witnesses").at(0);
+      run.at("check_result").at("findings").at("mutual-exclusion").at("witnesses").at(0);
   EXPECT_EQ(witness.at("overlap_ns"), nlohmann::json::array({1'000 * kMs, 2'000 * kMs}));
   EXPECT_EQ(run.at("events").size(),
             short_report().scenarios[0].violations[0].history.events.size());
 }
 
-TEST(Json, BytesThatAreNoUtf8DoNotBreakIt) {
+TEST(Json, ReplacesInvalidUtf8) {
   Report report;
   report.scenarios.push_back(hostile_result());
   report.scenarios[0].violations[0].history.tokens.intern("\xFF\xFE");
@@ -80,12 +78,12 @@ TEST(JUnit, AnInterruptedScenarioIsNeitherPassedNorFailed) {
   EXPECT_NE(junit.find("failures=\"0\" errors=\"1\""), std::string::npos) << junit;
 }
 
-TEST(JUnit, ASmallReportLooksAsRecorded) {
+TEST(JUnit, MatchesGoldenFile) {
   Report report = short_report();
   report.scenarios.push_back(report.scenarios.front());
   report.scenarios.back().world = "live";
   report.scenarios.back().met = false;
-  report.scenarios.back().not_met_because = "held, expected violated";
+  report.scenarios.back().not_met_reason = "held, expected violated";
   report.scenarios.back().violations.clear();
   expect_golden("junit.xml", render_junit(report));
 }
@@ -97,27 +95,28 @@ TEST(Kinds, AreCountedWithASeedOfEachInJUnitAndJson) {
                   {check::Blame::application_outlived_lease, 1'053, 1}};
   result.invariants[0].first_violated_seed = 3;
   const std::string xml = render_junit(report);
-  EXPECT_NE(xml.find("lied in 47 runs (seed 3): the lock lied"), std::string::npos) << xml;
-  EXPECT_NE(xml.find("outlived in 1,053 runs (seed 1)"), std::string::npos) << xml;
+  EXPECT_NE(xml.find("lock unsafe in 47 runs (seed 3): lock safety violation"), std::string::npos)
+      << xml;
+  EXPECT_NE(xml.find("lease outlived in 1,053 runs (seed 1)"), std::string::npos) << xml;
   EXPECT_NE(xml.find("mutual-exclusion: violated in 1,000 runs (seed 3)"), std::string::npos);
   const auto json = nlohmann::json::parse(render_json(report)).at("scenarios").at(0);
-  EXPECT_EQ(json.at("kinds").at(1).at("kind"), "outlived");
+  EXPECT_EQ(json.at("kinds").at(1).at("kind"), "lease outlived");
   EXPECT_EQ(json.at("kinds").at(1).at("runs"), 1'053);
   EXPECT_EQ(json.at("invariants").at(0).at("first_violated_seed"), 3);
 }
 
-TEST(Formats, SayWhatTheCausesLeaveOut) {
+TEST(Formats, IncludeOtherFaults) {
   Report report = short_report();
   ViolationRun& run = report.scenarios[0].violations[0];
-  run.explanation.left_out = "and 2 more, by F8 and F9";
+  run.explanation.other_faults = "and 2 more, by F8 and F9";
   for (const std::string& text :
        {render_violation(report.scenarios[0], run, false, 120), render_markdown(report),
         render_junit(report), render_json(report), render_html(report.scenarios[0], run, "")}) {
-    EXPECT_NE(text.find(run.explanation.left_out), std::string::npos) << text;
+    EXPECT_NE(text.find(run.explanation.other_faults), std::string::npos) << text;
   }
 }
 
-TEST(JUnit, IsWellFormedWhateverTheNamesHold) {
+TEST(JUnit, IsWellFormedWithHostileNames) {
   Report report;
   report.scenarios.push_back(hostile_result());
   report.scenarios.push_back(hostile_result());
@@ -125,18 +124,18 @@ TEST(JUnit, IsWellFormedWhateverTheNamesHold) {
   const std::string xml = render_junit(report);
   EXPECT_EQ(malformed(xml), "");
   EXPECT_EQ(xml.find("<script"), std::string::npos);
-  // The check itself must be able to complain.
+  // Negative controls for the well-formedness check.
   EXPECT_NE(malformed(xml + "<"), "");
   EXPECT_NE(malformed("<a>&</a>"), "");
   EXPECT_NE(malformed("<a><b></a></b>"), "");
 }
 
-TEST(JUnit, TellsFailuresFromErrorsAndSkipsNothing) {
+TEST(JUnit, DistinguishesFailuresFromErrors) {
   Report report = short_report();
   EXPECT_EQ(render_junit(report).find("<failure"), std::string::npos);
   ScenarioResult unmet = report.scenarios.front();
   unmet.met = false;
-  unmet.not_met_because = "vacuous: the fault never fired";
+  unmet.not_met_reason = "vacuous: the fault never fired";
   report.scenarios.push_back(unmet);
   unmet.environment_failure = "no redis-server";
   report.scenarios.push_back(unmet);
@@ -158,15 +157,13 @@ TEST(JUnit, AVacuousScenarioThatWasExpectedPasses) {
   EXPECT_EQ(render_junit(report).find("<failure"), std::string::npos);
 }
 
-TEST(Markdown, ASmallReportLooksAsRecorded) {
-  expect_golden("report.md", render_markdown(short_report()));
-}
+TEST(Markdown, MatchesGoldenFile) { expect_golden("report.md", render_markdown(short_report())); }
 
 TEST(Markdown, NamesCannotBecomeMarkup) {
   Report report;
   report.scenarios.push_back(hostile_result());
   const std::string text = render_markdown(report);
-  // As it is only inside the code spans of the command and the page.
+  // Unescaped text may appear only in the code spans for the command and the page.
   for (std::size_t at = text.find("<script"); at != std::string::npos;
        at = text.find("<script", at + 1)) {
     const std::string line = text.substr(text.rfind('\n', at) + 1, 14);
@@ -174,7 +171,7 @@ TEST(Markdown, NamesCannotBecomeMarkup) {
         << line;
   }
   EXPECT_NE(text.find("\\<script\\>"), std::string::npos);
-  // Seven columns, whatever the cells hold.
+  // A '|' in a name must not add a column.
   const std::size_t row = text.find("| ok |");
   ASSERT_NE(row, std::string::npos);
   std::size_t bars = 0;

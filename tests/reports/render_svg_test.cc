@@ -1,4 +1,4 @@
-// The picture: what is drawn where.
+// Tests the geometry and contents of the timeline picture.
 #include <gtest/gtest.h>
 
 #include <cmath>
@@ -7,7 +7,7 @@
 #include "reports/render/svg.h"
 #include "tests/reports/golden_file.h"
 #include "tests/reports/markup_check.h"
-#include "tests/reports/stories.h"
+#include "tests/reports/sample_histories.h"
 
 namespace holdfast::report {
 namespace {
@@ -17,9 +17,7 @@ std::string svg_of(const ViolationRun& run) {
   return draw_svg(make_picture(record, run.check_result, run.explanation));
 }
 
-TEST(Picture, TheDrawingOfAStoryLooksAsRecorded) {
-  expect_golden("gc_pause.svg", svg_of(run_of(gc_pause())));
-}
+TEST(Picture, MatchesGoldenFile) { expect_golden("gc_pause.svg", svg_of(run_of(gc_pause()))); }
 
 TEST(Picture, IsWellFormed) {
   for (const HistoryBuilder& builder :
@@ -28,7 +26,7 @@ TEST(Picture, IsWellFormed) {
   }
 }
 
-TEST(Picture, TheOverlapIsWhereTheSectionsMeet) {
+TEST(Picture, HighlightsOverlapOfCriticalSections) {
   const std::string svg = svg_of(run_of(gc_pause()));
   const std::string overlap = tag_with(svg, "id=\"overlap\"");
   ASSERT_FALSE(overlap.empty());
@@ -40,14 +38,14 @@ TEST(Picture, TheOverlapIsWhereTheSectionsMeet) {
   const double end = begin + number(overlap, "width");
   EXPECT_NEAR(begin, number(b, "x"), 0.11) << "it begins when B comes in";
   EXPECT_NEAR(end, number(a, "x") + number(a, "width"), 0.11) << "it ends when A leaves";
-  // Over both lanes.
+  // The highlight spans both lanes.
   EXPECT_LE(number(overlap, "y"), number(a, "y"));
   EXPECT_GE(number(overlap, "y") + number(overlap, "height"), number(b, "y") + number(b, "height"));
 }
 
 TEST(Picture, IsTrueToScale) {
   const std::string svg = svg_of(run_of(gc_pause()));
-  // No break in this story: 18.901 s from edge to edge.
+  // The axis covers 18.901 s without a break.
   ASSERT_EQ(svg.find("class=\"break\""), std::string::npos);
   constexpr double kPlot = (Layout::kPlotRight - Layout::kPlotLeft) / 10.0;
   const std::string a = tag_with(svg, "c1 section");
@@ -57,16 +55,16 @@ TEST(Picture, IsTrueToScale) {
   EXPECT_NEAR(number(overlap, "width"), kPlot * (17.204 - 10.9004) / 18.901, 0.2);
 }
 
-// Two links of a server that were cut at one instant, by faults that the seed put in another order.
-TEST(Picture, WhatBeginsTogetherIsNamedSideBySide) {
+// Two partitions start at the same time, and F3 is injected before F2.
+TEST(Picture, SimultaneousLabelsDoNotOverlap) {
   HistoryBuilder h = gc_pause();
   std::vector<history::Event> late;
   late.swap(h.history.events);
   fault(h, "cut A from n1");
   fault(h, "cut B from n1");
-  strikes(h, 3, 1);
+  inject_fault(h, 3, 1);
   h.link(Kind::link_down, "B", "n1", 1);
-  strikes(h, 2, 1);
+  inject_fault(h, 2, 1);
   h.link(Kind::link_down, "A", "n1", 1);
   h.history.events.insert(h.history.events.end(), late.begin(), late.end());
   const std::string svg = svg_of(run_of(std::move(h)));
@@ -75,24 +73,24 @@ TEST(Picture, WhatBeginsTogetherIsNamedSideBySide) {
     EXPECT_NE(at, std::string::npos) << words;
     return number(svg.substr(svg.rfind("<text", at), 200), "x");
   };
-  EXPECT_GT(place("A cut off"), place("B cut off") + 40);
+  EXPECT_GT(place("A partitioned"), place("B partitioned") + 40);
   EXPECT_GT(place("F3"), place("F2"));
 }
 
-TEST(Picture, BeliefAndTruthEndWhereTheyEnded) {
+TEST(Picture, DrawsValidityWindowAndQuorumSeparately) {
   const std::string svg = svg_of(run_of(clock_step()));
-  const std::string promise = tag_with(svg, "c1 promise");
+  const std::string window = tag_with(svg, "c1 window");
   const std::string backed = tag_with(svg, "\"backed\"");
-  EXPECT_GT(number(promise, "width"), number(backed, "width")) << "A's promise outlasts its quorum";
-  EXPECT_NEAR(number(promise, "x") + number(promise, "width"),
+  EXPECT_GT(number(window, "width"), number(backed, "width")) << "A's lease outlasts its quorum";
+  EXPECT_NEAR(number(window, "x") + number(window, "width"),
               number(tag_with(svg, "id=\"overlap\""), "x") +
                   number(tag_with(svg, "id=\"overlap\""), "width"),
               0.2);
 }
 
-TEST(Picture, AKeyThinsTowardsItsDeadlineAndOneWithoutTtlDoesNot) {
+TEST(Picture, KeyHeightShowsRemainingTtl) {
   const auto heights = [](const std::string& svg) {
-    // x0,base x0,top x1,top x1,base
+    // The points are "x0,base x0,top x1,top x1,base".
     const std::string points = attribute(tag_with(svg, "c1 key"), "points");
     double v[8] = {};
     EXPECT_EQ(std::sscanf(points.c_str(), "%lf,%lf %lf,%lf %lf,%lf %lf,%lf", &v[0], &v[1], &v[2],
@@ -105,7 +103,7 @@ TEST(Picture, AKeyThinsTowardsItsDeadlineAndOneWithoutTtlDoesNot) {
   EXPECT_LE(end, 1.0);
   HistoryBuilder h = gc_pause();
   for (auto& e : h.history.events) {
-    if (e.kind == Kind::key_set) e.a = -1;
+    if (e.kind == Kind::key_set) e.set_deadline(-1);
   }
   const auto [eternal_begin, eternal_end] = heights(svg_of(run_of(std::move(h))));
   EXPECT_DOUBLE_EQ(eternal_begin, 32.0);
@@ -118,17 +116,17 @@ TEST(Picture, RefusedWritesAreDrawnApartFromAcceptedOnes) {
   EXPECT_EQ(svg_of(run_of(gc_pause())).find("access-refused"), std::string::npos);
 }
 
-TEST(Picture, ADeletionByAnotherClientIsMarkedAndOnesOwnIsNot) {
+TEST(Picture, LabelsOnlyNonOwnerDeletes) {
   EXPECT_NE(svg_of(run_of(bare_del())).find("DEL by A"), std::string::npos);
   EXPECT_EQ(svg_of(run_of(gc_pause())).find("DEL by"), std::string::npos);
 }
 
-TEST(Picture, FaultsPausesDeathsAndPromotionsAreThere) {
+TEST(Picture, ShowsFaultsPausesCrashesAndPromotions) {
   const std::string svg = svg_of(run_of(failover()));
-  for (const char* what : {">F1<", ">F2<", ">F3<", "class=\"down\"", ">master<", "cut-link"}) {
+  for (const char* what : {">F1<", ">F2<", ">F3<", "class=\"down\"", ">master<", "partition"}) {
     EXPECT_NE(svg.find(what), std::string::npos) << what;
   }
-  EXPECT_NE(svg_of(run_of(gc_pause())).find("class=\"stopped\""), std::string::npos);
+  EXPECT_NE(svg_of(run_of(gc_pause())).find("class=\"paused\""), std::string::npos);
   EXPECT_NE(svg_of(run_of(clock_step())).find(">+10.1 s<"), std::string::npos);
 }
 
@@ -142,14 +140,14 @@ TEST(Picture, EveryCauseIsNumberedOnTheAxisAndLinksToItsLine) {
             std::string::npos);
 }
 
-TEST(Picture, QuietTimeIsCutOutAndMarked) {
+TEST(Picture, MarksOmittedIdleTime) {
   HistoryBuilder h = gc_pause();
   for (auto& e : h.history.events) {
     if (e.at > 9'500 * kMs) e.at += 3'600'000 * kMs;
   }
   const std::string svg = svg_of(run_of(std::move(h)));
   EXPECT_NE(svg.find("class=\"break\""), std::string::npos);
-  EXPECT_NE(svg.find("quiet time cut out where marked"), std::string::npos);
+  EXPECT_NE(svg.find("idle time omitted where marked"), std::string::npos);
   EXPECT_EQ(malformed(svg), "");
 }
 

@@ -6,7 +6,7 @@
 #include "reports/render/escape.h"
 #include "reports/render/terminal.h"
 #include "tests/reports/golden_file.h"
-#include "tests/reports/stories.h"
+#include "tests/reports/sample_histories.h"
 
 namespace holdfast::report {
 namespace {
@@ -27,13 +27,13 @@ Report small_report() {
   ScenarioResult& unmet = report.scenarios.back();
   unmet.met = false;
   unmet.verdict_text = "violated in 997 of 1,000";
-  unmet.not_met_because = "promise held in 3 runs, expected violated";
-  unmet.expectation_text = "promise violated";
+  unmet.not_met_reason = "lease-exclusion held in 3 runs, expected violated";
+  unmet.expectation_text = "lease-exclusion violated";
   unmet.seconds = 61.5;
   ScenarioResult live;
   live.name = "quorum-with-a-frozen-node";
   live.world = "live";
-  live.shows = "A frozen node costs one node deadline";
+  live.description = "A frozen node costs one request timeout";
   live.expectation_text = "all hold";
   live.verdict_text = "environment failure";
   live.environment_failure = "redis-server n4 ended by itself";
@@ -42,32 +42,17 @@ Report small_report() {
   return report;
 }
 
-TEST(TerminalTable, ASmallReportLooksAsRecorded) {
+std::string render_table(const Report& report, bool colour) {
+  std::string text;
+  for (const auto& scenario : report.scenarios) text += render_line(scenario, 25, colour);
+  return text + "\n" + render_details(report, colour);
+}
+
+TEST(TerminalTable, MatchesGoldenFile) {
   expect_golden("table.txt", render_table(small_report(), false));
 }
 
-TEST(TerminalTable, NoLineIsWiderThanAsked) {
-  for (const std::size_t columns : {80u, 100u, 140u}) {
-    for (const std::string& line : lines_of(render_table(small_report(), false, columns))) {
-      EXPECT_LE(width(line), columns) << line;
-    }
-  }
-}
-
-TEST(TerminalTable, IsNoWiderThanItsContents) {
-  Report report;
-  ScenarioResult one;
-  one.name = "x";
-  one.world = "sim";
-  one.shows = "y";
-  one.met = true;
-  report.scenarios.push_back(one);
-  for (const std::string& line : lines_of(render_table(report, false))) {
-    EXPECT_LE(width(line), 60u) << line;
-  }
-}
-
-TEST(TerminalTable, ColourIsWrittenOnlyWhenAskedForAndChangesNothingElse) {
+TEST(TerminalTable, ColourAddsOnlyEscapeSequences) {
   const std::string plain = render_table(small_report(), false);
   std::string coloured = render_table(small_report(), true);
   EXPECT_EQ(plain.find('\x1b'), std::string::npos);
@@ -76,68 +61,68 @@ TEST(TerminalTable, ColourIsWrittenOnlyWhenAskedForAndChangesNothingElse) {
        at = coloured.find('\x1b')) {
     coloured.erase(at, coloured.find('m', at) - at + 1);
   }
-  // The first column may keep blanks inside its colour.
   EXPECT_EQ(coloured, plain);
 }
 
-TEST(TerminalTable, APagesPathIsNeverBroken) {
+TEST(TerminalTable, DoesNotWrapReportPath) {
   Report report = small_report();
   const std::string path = std::string(200, 'p') + "/gc-pause-sim-seed-7.html";
-  report.scenarios[0].violations[0].html_path = path;
-  const auto lines = lines_of(render_table(report, false, 80));
-  EXPECT_EQ(std::count(lines.begin(), lines.end(), "         report: " + path), 1);
+  report.scenarios[1].violations[0].html_path = path;
+  EXPECT_EQ(std::ranges::count(lines_of(render_details(report, false)), "  report: " + path), 1);
 }
 
-TEST(TerminalTable, LongNamesTakeNoMoreThanTwoLinesEach) {
-  Report report = small_report();
-  for (int i = 0; i < 40; ++i) report.scenarios.push_back(report.scenarios[0]);
-  report.scenarios[0].name = "redlock5-clock-step-holds-four @live";
-  EXPECT_LE(lines_of(render_table(report, false)).size(), 2 * report.scenarios.size() + 6);
-}
-
-TEST(TerminalSummary, ShowsTheIndexFirstAndThenWhatWasNotMetWithItsPages) {
+TEST(TerminalDetails, CoverOnlyFailuresUnlessThereIsOneScenario) {
   Report report = small_report();
   report.index_path = "out/index.html";
   report.scenarios[0].violations[0].html_path = "out/met.html";
   report.scenarios[1].violations[0].html_path = "out/unmet.html";
-  EXPECT_EQ(render_summary(report, false),
-            "1 of 3 expectations met, 2,001 runs.\n"
-            "report: out/index.html\n"
-            "NOT MET  failover\n"
-            "         report: out/unmet.html\n"
-            "NOT MET  quorum-with-a-frozen-node @live\n")
-      << "the rows themselves stand in the table";
-  report.scenarios.erase(report.scenarios.begin(), report.scenarios.begin() + 2);
-  EXPECT_EQ(lines_of(render_summary(report, false)).size(), 2u) << "a single row is in sight";
+  EXPECT_EQ(render_summary(report),
+            "1 of 3 expectations met, 2,001 runs.\nreport: out/index.html\n");
+  EXPECT_NE(render_details(report, false).find("out/unmet.html"), std::string::npos);
+  EXPECT_EQ(render_details(report, false).find("gc-pause"), std::string::npos);
+  report.scenarios.resize(1);
+  EXPECT_NE(render_details(report, false).find("out/met.html"), std::string::npos);
 }
 
-TEST(TerminalSummary, OfAnInterruptedRunCountsWhatWasRun) {
+TEST(TerminalSummary, ExcludesInterruptedScenario) {
   Report report = small_report();
-  report.wanted = 5;
-  EXPECT_EQ(render_summary(report, false).find("Interrupted"), std::string::npos);
+  report.requested = 5;
+  EXPECT_EQ(render_summary(report).find("Interrupted"), std::string::npos);
   report.interrupted = true;
   report.scenarios[2].interrupted = true;
   report.scenarios[2].environment_failure.clear();
   report.scenarios[2].verdict_text = "interrupted";
-  const std::string summary = render_summary(report, false);
+  const std::string summary = render_summary(report);
   EXPECT_NE(summary.find("1 of 2 expectations met, 2,001 runs. Interrupted: 2 of 5 scenarios run."),
             std::string::npos)
       << summary;
-  EXPECT_EQ(summary.find("quorum-with"), std::string::npos) << "neither met nor not met";
+  EXPECT_EQ(render_details(report, false).find("quorum-with"), std::string::npos)
+      << "neither met nor not met";
   EXPECT_NE(render_table(report, false).find("stopped  quorum-with"), std::string::npos);
 }
 
 TEST(TerminalLine, IsOneLine) {
   Report report = small_report();
   report.scenarios[2].environment_failure += "\n# its log\n# goes on";
-  EXPECT_EQ(render_line(report.scenarios[0]),
-            "ok       gc-pause: violated in 1,000 of 1,000 (0.2 s)");
-  EXPECT_EQ(render_line(report.scenarios[2]),
-            "NOT MET  quorum-with-a-frozen-node @live: environment failure; redis-server n4 ended "
-            "by itself (0.0 s)");
+  report.scenarios[2].retry_reason = "port in use";
+  EXPECT_EQ(render_line(report.scenarios[2], 0, false),
+            "NOT MET  quorum-with-a-frozen-node  live      1 run   0.0 s  environment failure "
+            "(retried)\n");
 }
 
-TEST(TerminalViolation, AViolationLooksAsRecorded) {
+TEST(TerminalLine, AbbreviatesLongListOfInvariants) {
+  ScenarioResult result = small_report().scenarios[0];
+  result.invariants.push_back({check::Invariant::leak, "violated", 0, 1});
+  EXPECT_TRUE(render_line(result, 0, false).ends_with(": mutual-exclusion and leak\n"));
+  result.invariants.push_back({check::Invariant::sum, "violated", 0, 1});
+  EXPECT_TRUE(render_line(result, 0, false).ends_with(": mutual-exclusion and 2 more\n"));
+  result.invariants.clear();
+  EXPECT_TRUE(render_line(result, 0, false).ends_with("no violation\n"));
+  result.checked = 0;
+  EXPECT_TRUE(render_line(result, 0, false).ends_with("not checked\n"));
+}
+
+TEST(TerminalViolation, MatchesGoldenFile) {
   const ScenarioResult result = result_of(gc_pause(true), "description");
   ViolationRun run = result.violations.front();
   run.html_path = "reports-out/gc-pause-sim-seed-7.html";
@@ -155,7 +140,7 @@ TEST(TerminalViolation, NeverTakesMoreThanTwentyFiveLines) {
   for (const std::size_t columns : {60u, 80u, 200u}) {
     const auto lines = lines_of(render_violation(result, run, false, columns));
     EXPECT_LE(lines.size(), kViolationLines);
-    // What matters most survives the cutting: the command, the page, each cause's first words.
+    // Truncation must keep the command, the page and the start of each cause.
     const std::string all = render_violation(result, run, false, columns);
     EXPECT_NE(all.find("reproduce  holdfast run"), std::string::npos);
     EXPECT_NE(all.find("page       page.html"), std::string::npos);
@@ -173,7 +158,7 @@ TEST(TerminalViolation, TheCommandIsNeverBroken) {
   }));
 }
 
-TEST(TerminalViolation, ARunThatWasNotRepeatedDoesNotClaimIt) {
+TEST(TerminalViolation, MentionsReplayOnlyIfFingerprintMatched) {
   ScenarioResult result = result_of(gc_pause(), "description");
   ViolationRun& run = result.violations.front();
   EXPECT_NE(render_violation(result, run, false).find("same fingerprint"), std::string::npos);
@@ -181,13 +166,14 @@ TEST(TerminalViolation, ARunThatWasNotRepeatedDoesNotClaimIt) {
   EXPECT_EQ(render_violation(result, run, false).find("same fingerprint"), std::string::npos);
 }
 
-TEST(TerminalViolation, ALiveRunIsRunAgainAndNotReproduced) {
+TEST(TerminalViolation, DoesNotClaimLiveRunIsReproducible) {
   ScenarioResult result = result_of(gc_pause(), "description");
   result.world = "live";
   const std::string text = render_violation(result, result.violations.front(), false);
   EXPECT_EQ(text.find("reproduce"), std::string::npos);
   EXPECT_NE(text.find("\nrun again  holdfast run "), std::string::npos) << text;
-  EXPECT_NE(text.find("(another real execution: it may end otherwise)"), std::string::npos);
+  EXPECT_NE(text.find("(live runs are not deterministic, so the result may differ)"),
+            std::string::npos);
 }
 
 TEST(TerminalViolation, NamesCannotSendControlSequences) {

@@ -1,4 +1,3 @@
-// Writing all files of a report: whole or not at all.
 #include <gtest/gtest.h>
 #include <sys/resource.h>
 
@@ -10,8 +9,8 @@
 #include "reports/read/read_report.h"
 #include "reports/render/write.h"
 #include "tests/reports/golden_file.h"
-#include "tests/reports/stories.h"
-#include "tests/reports/temporary_folder.h"
+#include "tests/reports/sample_histories.h"
+#include "tests/support/test_folder.h"
 
 namespace holdfast::report {
 namespace {
@@ -32,7 +31,7 @@ std::set<std::string> files_in(const std::string& dir) {
 }
 
 TEST(WriteReports, MakesTheFolderAndAllFiles) {
-  const TemporaryFolder folder;
+  const TestFolder folder;
   Report report = two_scenarios();
   const std::string dir = folder / "new/deep";
   EXPECT_EQ(write_reports(report, dir), std::nullopt);
@@ -53,7 +52,7 @@ TEST(WriteReports, MakesTheFolderAndAllFiles) {
 }
 
 TEST(WriteReports, ASecondReportReplacesTheFirst) {
-  const TemporaryFolder folder;
+  const TestFolder folder;
   Report report = two_scenarios();
   ASSERT_EQ(write_reports(report, folder.path()), std::nullopt);
   report.scenarios[0].violations[0].explanation.sentence = "something else";
@@ -63,7 +62,7 @@ TEST(WriteReports, ASecondReportReplacesTheFirst) {
 }
 
 TEST(WriteReports, PagesOfTheSameNameDoNotOverwriteEachOther) {
-  const TemporaryFolder folder;
+  const TestFolder folder;
   Report report = two_scenarios();
   report.scenarios[1].name = report.scenarios[0].name;
   report.scenarios.push_back(report.scenarios[0]);
@@ -76,7 +75,7 @@ TEST(WriteReports, PagesOfTheSameNameDoNotOverwriteEachOther) {
 }
 
 TEST(WriteReports, TheScenarioFileIsShownAsItWasRead) {
-  const TemporaryFolder folder;
+  const TestFolder folder;
   Report report = two_scenarios();
   report.scenarios[0].text.clear();
   report.scenarios[0].file = folder / "scenario.json";
@@ -86,8 +85,8 @@ TEST(WriteReports, TheScenarioFileIsShownAsItWasRead) {
             std::string::npos);
 }
 
-TEST(WriteReports, AFileInPlaceOfTheFolderIsAnErrorInWords) {
-  const TemporaryFolder folder;
+TEST(WriteReports, FailsIfFolderPathIsFile) {
+  const TestFolder folder;
   std::ofstream(folder / "taken") << "x";
   Report report = two_scenarios();
   const auto problem = write_reports(report, folder / "taken");
@@ -98,8 +97,8 @@ TEST(WriteReports, AFileInPlaceOfTheFolderIsAnErrorInWords) {
   EXPECT_TRUE(report.scenarios[0].violations[0].html_path.empty());
 }
 
-TEST(WriteReports, WhenOneNameCannotBeReplacedTheOthersAre) {
-  const TemporaryFolder folder;
+TEST(WriteReports, ContinuesAfterOneFileFails) {
+  const TestFolder folder;
   fs::create_directories(folder / "report.md");
   Report report = two_scenarios();
   const auto problem = write_reports(report, folder.path());
@@ -109,8 +108,8 @@ TEST(WriteReports, WhenOneNameCannotBeReplacedTheOthersAre) {
   EXPECT_TRUE(fs::exists(report.scenarios[1].violations[0].html_path));
 }
 
-TEST(WriteReports, AViolationIsThereWithItsHistoryOrNotAtAll) {
-  const TemporaryFolder folder;
+TEST(WriteReports, WritesPageAndHistoryOrNeither) {
+  const TestFolder folder;
   fs::create_directories(folder / "gc-pause-sim-seed-7.html");
   Report report = two_scenarios();
   const auto problem = write_reports(report, folder.path());
@@ -128,12 +127,12 @@ TEST(WriteReports, AViolationIsThereWithItsHistoryOrNotAtAll) {
   EXPECT_EQ(std::get<Report>(again).scenarios[1].violations.size(), 1u);
 }
 
-TEST(WriteReports, WhatAnEarlierReportLeftIsRemovedAndNothingElse) {
-  const TemporaryFolder folder;
+TEST(WriteReports, RemovesOnlyFilesOfPreviousReport) {
+  const TestFolder folder;
   Report report = two_scenarios();
   ASSERT_EQ(write_reports(report, folder.path()), std::nullopt);
   for (const char* name : {"notes.html", "kept-gc-pause-sim-seed-7.html", "mine.history.jsonl"}) {
-    std::ofstream(folder / name) << "somebody's";
+    std::ofstream(folder / name) << "user data";
   }
   report.scenarios.erase(report.scenarios.begin());
   ASSERT_EQ(write_reports(report, folder.path()), std::nullopt);
@@ -149,8 +148,8 @@ TEST(WriteReports, WhatAnEarlierReportLeftIsRemovedAndNothingElse) {
   EXPECT_EQ(files_in(folder.path()), expected);
 }
 
-TEST(WriteReports, AReportOfSomethingElseNamesNothingToRemove) {
-  const TemporaryFolder folder;
+TEST(WriteReports, ForeignReportJsonDeletesNothing) {
+  const TestFolder folder;
   const auto remaining = [&](const std::string& json) {
     std::ofstream(folder / "report.json") << json;
     std::ofstream(folder / "x-seed-1.html") << "x";
@@ -170,7 +169,7 @@ TEST(WriteReports, AReportOfSomethingElseNamesNothingToRemove) {
             kAll - 1);
 }
 
-// Writes while files may be so large at most, which fails a write just as a full disk does.
+// Writes a report under a file size limit, to simulate a full disk.
 std::optional<std::string> write_limited(Report& report, const std::string& folder, rlim_t most) {
   rlimit old_limit{};
   EXPECT_EQ(getrlimit(RLIMIT_FSIZE, &old_limit), 0);
@@ -185,7 +184,7 @@ std::optional<std::string> write_limited(Report& report, const std::string& fold
 }
 
 TEST(WriteReports, AFullDiskKeepsWhatFits) {
-  const TemporaryFolder folder;
+  const TestFolder folder;
   Report report = two_scenarios();
   const auto problem = write_limited(report, folder.path(), 20'000);
   ASSERT_TRUE(problem.has_value());
@@ -201,14 +200,14 @@ TEST(WriteReports, AFullDiskKeepsWhatFits) {
   }
 }
 
-TEST(WriteReports, NobodyIsSentToAnIndexThatDidNotFit) {
-  const TemporaryFolder folder;
+TEST(WriteReports, ClearsIndexPathIfIndexCannotBeWritten) {
+  const TestFolder folder;
   Report report = two_scenarios();
   ASSERT_EQ(write_reports(report, folder.path()), std::nullopt);
   report.scenarios.pop_back();
   EXPECT_TRUE(write_limited(report, folder.path(), 10));
   EXPECT_EQ(report.index_path, "");
-  EXPECT_FALSE(files_in(folder.path()).contains("index.html")) << "it tells of the run before";
+  EXPECT_FALSE(files_in(folder.path()).contains("index.html")) << "the old index must be deleted";
 }
 
 }  // namespace

@@ -1,5 +1,4 @@
-// The page in a real browser: no error on its console, the overlap in its document, its script at
-// work. Needs Debian's chromium, which the set-up of the tests installs.
+// Opens violation pages in headless Chromium, which must be installed.
 #include <gtest/gtest.h>
 
 #include <cstdlib>
@@ -9,8 +8,8 @@
 #include "reports/render/html.h"
 #include "tests/reports/golden_file.h"
 #include "tests/reports/markup_check.h"
-#include "tests/reports/stories.h"
-#include "tests/reports/temporary_folder.h"
+#include "tests/reports/sample_histories.h"
+#include "tests/support/test_folder.h"
 
 namespace holdfast::report {
 namespace {
@@ -24,12 +23,12 @@ struct HtmlInABrowser : testing::Test {
 struct Opened {
   int status = -1;
   std::string dom;
-  std::string console;  // what scripts and the page's policy complained about
+  std::string console;  // Script errors and Content-Security-Policy violations.
 };
 
 Opened open_in_browser(const std::string& page, const std::string& fragment = "",
                        const std::string& options = "") {
-  const TemporaryFolder folder;
+  const TestFolder folder;
   std::ofstream(folder / "page.html", std::ios::binary) << page;
   const std::string command =
       std::string("timeout 60 ") + kBrowser +
@@ -67,17 +66,16 @@ TEST_F(HtmlInABrowser, ShowsTheOverlapWithoutAnyError) {
   EXPECT_NE(opened.dom.find(rows + " of " + rows), std::string::npos);
 }
 
-// A window beside an editor: half of the picture was out of sight.
 TEST_F(HtmlInABrowser, NothingScrollsSidewaysInAWindowOf800Pixels) {
   const ScenarioResult result = result_of(gc_pause(), "description");
-  const std::string line(110, 'x');  // the longest that our scenario files have
+  const std::string line(110, 'x');  // The longest line in the catalogue.
   std::string page = render_html(result, result.violations.front(), line);
   page.insert(page.find("</body>"),
               "<script>for (const one of document.querySelectorAll('html, figure, .table, pre'))"
               " if (one.scrollWidth > one.clientWidth)"
               " console.log('sideways: ' + one.tagName + ' ' + one.scrollWidth)</script>");
   EXPECT_EQ(open_in_browser(page, "", "--window-size=800,900").console, "");
-  EXPECT_NE(open_in_browser(page, "", "--window-size=500,900").console, "") << "looks at nothing";
+  EXPECT_NE(open_in_browser(page, "", "--window-size=500,900").console, "") << "negative control";
 }
 
 TEST_F(HtmlInABrowser, AnErrorOnThePageWouldBeSeen) {

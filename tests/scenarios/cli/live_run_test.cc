@@ -1,5 +1,4 @@
-// Live runs of the program: what proves a fault, what a second attempt is for, whom a refusal is
-// laid to.
+// End-to-end tests of fault verification and retries in live runs.
 #include <gtest/gtest.h>
 
 #include <nlohmann/json.hpp>
@@ -11,7 +10,7 @@ namespace {
 
 using Json = nlohmann::json;
 
-// A scenario of half a second on one server: A is done at once, B after a while.
+// Returns a single-server scenario in which A releases at once and B holds the lock for 500 ms.
 std::string short_live(const std::string& name, const std::string& faults,
                        const std::string& more = R"("requires": [])") {
   return R"({ "holdfast": 1, "name": ")" + name + R"(", "description": "x", "worlds": ["live"],
@@ -25,10 +24,11 @@ std::string short_live(const std::string& name, const std::string& faults,
          faults + R"( ], "until": "10s", )" + more + " }";
 }
 
-// The PATH with a redis-server in it whose first start goes as `at_first` says, in bash.
-std::string path_with_server(const Workplace& place, const std::string& at_first) {
-  fs::create_directories(place.path("bin"));
-  const fs::path server = place.path("bin") / "redis-server";
+// Returns a PATH with a redis-server wrapper that runs the bash command `at_first` on its first
+// start.
+std::string path_with_server(const Sandbox& sandbox, const std::string& at_first) {
+  fs::create_directories(sandbox.path("bin"));
+  const fs::path server = sandbox.path("bin") / "redis-server";
   std::ofstream(server) << "#!/bin/bash\n"
                            "real=$(PATH=${PATH#*:}; command -v redis-server redis-check-rdb)\n"
                            "[ \"$1\" = --version ] || ! mkdir \"${0%/*}/started\" 2>/dev/null || "
@@ -37,53 +37,53 @@ std::string path_with_server(const Workplace& place, const std::string& at_first
   return server.parent_path().string() + ":" + getenv("PATH");
 }
 
-TEST(LiveRun, ProvesAFaultByWhatItDid) {
-  const Workplace place;
-  fs::create_directories(place.work() / "all");
+TEST(LiveRun, VerifiesFaultsByTheirEffect) {
+  const Sandbox sandbox;
+  fs::create_directories(sandbox.work() / "all");
   const auto write = [&](const std::string& name, const std::string& faults) {
-    place.write("all/" + name + ".json", short_live(name, faults));
+    sandbox.write("all/" + name + ".json", short_live(name, faults));
   };
   write("a-dropped", R"({ "drop_reply": ["B", "n1"], "reset": true, "at": "0s" })");
   write("b-done", R"({ "partition": ["A", "n1"], "at": "250ms", "for": "100ms" })");
   write("c-empty", R"({ "flush": "n1", "at": "0s" })");
-  run_program(place, {"run", "all", "--world", "live", "--jobs", "3", "--json", "all.json"});
-  const Json all = Json::parse(contents(place.work() / "all.json"));
+  run_program(sandbox, {"run", "all", "--world", "live", "--jobs", "3", "--json", "all.json"});
+  const Json all = Json::parse(contents(sandbox.work() / "all.json"));
   const auto because = [&](std::size_t i) {
-    return all.at("scenarios").at(i).at("vacuous_because").get<std::string>();
+    return all.at("scenarios").at(i).at("vacuous_reason").get<std::string>();
   };
   EXPECT_EQ(because(0), "");
-  EXPECT_TRUE(says(because(1), "was not proved to have taken effect")) << because(1);
-  EXPECT_TRUE(says(because(2), "(flush n1 at 0 s) was not proved")) << because(2);
+  EXPECT_TRUE(has_text(because(1), "could not be verified to have taken effect")) << because(1);
+  EXPECT_TRUE(has_text(because(2), "(flush n1 at 0 s) was not proved")) << because(2);
 }
 
-TEST(LiveRun, IsTriedOnceMoreInAFreshLabWhenItsEnvironmentFailed) {
-  const Workplace place;
-  place.write("short.json", short_live("short", "", R"("expect": { "leak": "holds" })"));
-  const std::string path = path_with_server(place, "exit 1");
+TEST(LiveRun, RetriesAfterEnvironmentFailure) {
+  const Sandbox sandbox;
+  sandbox.write("short.json", short_live("short", "", R"("expect": { "leak": "holds" })"));
+  const std::string path = path_with_server(sandbox, "exit 1");
   const Outcome outcome =
-      run_program(place, {"run", "short.json", "--world", "live", "--json", "all.json"}, path);
+      run_program(sandbox, {"run", "short.json", "--world", "live", "--json", "all.json"}, path);
   EXPECT_EQ(outcome.code, 0) << outcome.out << outcome.err;
-  const Json all = Json::parse(contents(place.work() / "all.json"));
+  const Json all = Json::parse(contents(sandbox.work() / "all.json"));
   const auto& result = all.at("scenarios").at(0);
   EXPECT_EQ(result.at("runs"), 1);
   EXPECT_EQ(result.at("environment_failures"), 0);
-  EXPECT_NE(result.at("second_attempt"), "") << outcome.out;
-  EXPECT_TRUE(place.nothing_temporary());
+  EXPECT_NE(result.at("retry_reason"), "") << outcome.out;
+  EXPECT_TRUE(sandbox.tmp_is_empty());
 }
 
-// As the kernel does when memory runs out. B, which is killed, would never have got the lock; of A
-// a judge would say that it went on in its section when its lease was over.
-TEST(LiveRun, FailsWhenAClientDiesThatNoFaultHasStruck) {
+// Imitates the OOM killer. If the exit went unnoticed, the checker would report that A outlived its
+// lease or that B never got the lock.
+TEST(LiveRun, FailsIfClientExitsUnexpectedly) {
   for (const char* victim : {"A", "B"}) {
-    const Workplace place;
-    place.write("short.json", R"({ "holdfast": 1, "name": "short", "description": "x",
+    const Sandbox sandbox;
+    sandbox.write("short.json", R"({ "holdfast": 1, "name": "short", "description": "x",
       "worlds": ["live"], "servers": { "n1": {} },
       "lock": { "nodes": ["n1"], "ttl": "2s", "watchdog": false, "retry": "50ms",
                 "request_timeout": "100ms" },
       "clients": { "A": [ { "acquire": "k" }, { "work": "1500ms" }, { "release": "k" } ],
                    "B": [ { "sleep": "500ms" }, { "acquire": "k", "wait": "9s" } ] },
       "until": "20s" })");
-    StartedProgram program(place, {"run", "short.json", "--world", "live"});
+    StartedProgram program(sandbox, {"run", "short.json", "--world", "live"});
     const std::string log = std::string("/") + victim + ".log";
     const bool killed = program.reaches([&] {
       for (const pid_t child : program.children()) {
@@ -97,26 +97,26 @@ TEST(LiveRun, FailsWhenAClientDiesThatNoFaultHasStruck) {
     EXPECT_TRUE(killed);
     const Outcome outcome = program.wait();
     EXPECT_EQ(outcome.code, 3) << outcome.out << outcome.err;
-    const std::string why = std::string("client ") + victim + " ended by itself: signal 9";
-    EXPECT_TRUE(says(outcome.out + outcome.err, why)) << outcome.out << outcome.err;
+    const std::string why = std::string("client ") + victim + " exited unexpectedly: signal 9";
+    EXPECT_TRUE(has_text(outcome.out + outcome.err, why)) << outcome.out << outcome.err;
   }
 }
 
-// B gives up after a second, of which the machine takes a second and a half.
-TEST(LiveRun, SaysNothingOfALockWhenTheMachineStoodStill) {
-  const Workplace place;
-  place.write("short.json",
-              R"({ "holdfast": 1, "name": "short", "description": "x", "worlds": ["live"],
+// All processes stall for 1.5 s during B's 1 s wait, so B's acquire returns late.
+TEST(LiveRun, RetriesAfterHostStall) {
+  const Sandbox sandbox;
+  sandbox.write("short.json",
+                R"({ "holdfast": 1, "name": "short", "description": "x", "worlds": ["live"],
     "servers": { "n1": {} },
     "lock": { "nodes": ["n1"], "ttl": "9s", "watchdog": false, "retry": "50ms",
               "request_timeout": "100ms" },
     "clients": { "A": [ { "acquire": "k" }, { "work": "3s" }, { "release": "k" } ],
                  "B": [ { "sleep": "200ms" }, { "acquire": "k", "wait": "1s" } ] },
     "until": "20s" })");
-  StartedProgram program(place, {"run", "short.json", "--world", "live"});
-  constexpr std::size_t kAll = 4;  // two servers, two clients
+  StartedProgram program(sandbox, {"run", "short.json", "--world", "live"});
+  constexpr std::size_t kAll = 4;  // Two servers and two clients.
   ASSERT_TRUE(program.reaches([&] { return program.children().size() == kAll; }));
-  usleep(900'000);  // until B waits
+  usleep(900'000);  // Let B start waiting.
   const std::vector<pid_t> children = program.children();
   program.send(SIGSTOP);
   for (const pid_t child : children) kill(child, SIGSTOP);
@@ -125,14 +125,14 @@ TEST(LiveRun, SaysNothingOfALockWhenTheMachineStoodStill) {
   program.send(SIGCONT);
   const Outcome outcome = program.wait();
   EXPECT_EQ(outcome.code, 0) << outcome.out << outcome.err;
-  EXPECT_TRUE(says(outcome.out, "this machine stood still for 1.")) << outcome.out;
+  EXPECT_TRUE(has_text(outcome.out, "the host stalled for 1.")) << outcome.out;
 }
 
-// A replica refuses writes of others than its master; a fault is no such write.
-TEST(LiveRun, EmptiesAReplicaAndEvictsFromOne) {
+// These faults must work even though a replica is read-only.
+TEST(LiveRun, FlushAndEvictWorkOnReplica) {
   for (const char* fault : {R"({ "flush": "n1r", )", R"({ "evict": "n1r", "key": "k", )"}) {
-    const Workplace place;
-    place.write("short.json", std::string(R"({ "holdfast": 1, "name": "short", "description": "x",
+    const Sandbox sandbox;
+    sandbox.write("short.json", std::string(R"({ "holdfast": 1, "name": "short", "description": "x",
       "worlds": ["live"], "servers": { "n1": {}, "n1r": { "replica_of": "n1" } },
       "lock": { "nodes": ["n1"], "ttl": "5s", "watchdog": false, "retry": "50ms",
                 "request_timeout": "100ms" },
@@ -143,49 +143,51 @@ TEST(LiveRun, EmptiesAReplicaAndEvictsFromOne) {
                   { "promote": "n1r", "at": "700ms" } ],
       "expect": { "lease-exclusion": "violated", "mutual-exclusion": "violated", "quorum-backed": "violated" },
       "until": "20s" })");
-    const Outcome outcome = run_program(place, {"run", "short.json", "--world", "live"});
+    const Outcome outcome = run_program(sandbox, {"run", "short.json", "--world", "live"});
     EXPECT_EQ(outcome.code, 0) << outcome.out << outcome.err;
   }
 }
 
-// Nobody acquires on the first server, and nobody gets in: not as forced, and a violation.
-TEST(LiveRun, IsTriedOnceMoreWhenItWasNotAsForcedUnlessThatWouldHideAViolation) {
-  const auto second_attempt = [](const std::string& expected) {
-    const Workplace place;
+// The first attempt's server rejects all writes. That both misses `requires` and violates progress.
+TEST(LiveRun, RetriesUnmetRequiresUnlessViolationIsUnexpected) {
+  const auto retry_reason = [](const std::string& expected) {
+    const Sandbox sandbox;
     const std::string more = R"("requires": [ "A acquired" ], "expect": {)" + expected + "}";
-    place.write("short.json", short_live("short", "", more));
-    run_program(place, {"run", "short.json", "--world", "live", "--json", "all.json"},
-                path_with_server(place, "more='--maxmemory 1'"));
-    const Json all = Json::parse(contents(place.work() / "all.json"));
-    return all.at("scenarios").at(0).at("second_attempt").get<std::string>();
+    sandbox.write("short.json", short_live("short", "", more));
+    run_program(sandbox, {"run", "short.json", "--world", "live", "--json", "all.json"},
+                path_with_server(sandbox, "more='--maxmemory 1'"));
+    const Json all = Json::parse(contents(sandbox.work() / "all.json"));
+    return all.at("scenarios").at(0).at("retry_reason").get<std::string>();
   };
-  EXPECT_EQ(second_attempt(R"("progress": "violated")"), "did not occur: A acquired");
-  EXPECT_EQ(second_attempt(""), "");
+  EXPECT_EQ(retry_reason(R"("progress": "violated")"), "did not occur: A acquired");
+  EXPECT_EQ(retry_reason(""), "");
 }
 
-// A's section lasts 30 ms longer than its lease, as if its machine had woken it late. It does so
-// each time, and that is a violation.
-TEST(LiveRun, IsTriedAgainWhenAClientLeftItsSectionAMomentTooLate) {
-  const Workplace place;
-  place.write("short.json",
-              R"({ "holdfast": 1, "name": "short", "description": "x", "worlds": ["live"],
+// A outlives its lease by 30 ms, which looks like a late wake-up. It happens on every attempt, so
+// it is reported as a violation.
+TEST(LiveRun, RetriesShortOverlapAndReportsItIfItPersists) {
+  const Sandbox sandbox;
+  sandbox.write("short.json",
+                R"({ "holdfast": 1, "name": "short", "description": "x", "worlds": ["live"],
     "servers": { "n1": {} },
     "lock": { "nodes": ["n1"], "ttl": "1s", "watchdog": false, "retry": "5ms",
               "request_timeout": "100ms" },
     "clients": { "A": [ { "acquire": "k" }, { "work": "1030ms" }, { "release": "k" } ],
                  "B": [ { "sleep": "500ms" }, { "acquire": "k", "wait": "5s" },
                         { "release": "k" } ] }, "until": "9s" })");
-  const Outcome outcome = run_program(place, {"run", "short.json", "--world", "live"});
+  const Outcome outcome = run_program(sandbox, {"run", "short.json", "--world", "live"});
   EXPECT_EQ(outcome.code, 1) << outcome.out << outcome.err;
-  EXPECT_TRUE(says(outcome.out, "violated in 1 of 1")) << outcome.out;
-  EXPECT_TRUE(says(outcome.out, "a client left its section a moment after")) << outcome.out;
+  EXPECT_TRUE(has_text(outcome.out, "violated in 1 of 1")) << outcome.out;
+  EXPECT_TRUE(has_text(outcome.out, "left its critical section less than 50 ms late"))
+      << outcome.out;
 }
 
-// The replica dies while A holds the lock; a second later the master refuses A's release and B.
-TEST(LiveRun, BlamesNoLockForWhatAMasterWithoutReplicasRefuses) {
-  const Workplace place;
-  place.write("short.json",
-              R"({ "holdfast": 1, "name": "short", "description": "x", "worlds": ["live"],
+// The replica crashes while A holds the lock. A second later, min-replicas-to-write makes the
+// master reject A's release and B's acquire.
+TEST(LiveRun, NoReplicasErrorsAreNotViolations) {
+  const Sandbox sandbox;
+  sandbox.write("short.json",
+                R"({ "holdfast": 1, "name": "short", "description": "x", "worlds": ["live"],
     "servers": { "n1": { "min_replicas_to_write": 1, "min_replicas_max_lag": "1s" },
                  "n1r": { "replica_of": "n1" } },
     "lock": { "nodes": ["n1"], "ttl": "5s", "watchdog": false, "retry": "100ms",
@@ -193,9 +195,9 @@ TEST(LiveRun, BlamesNoLockForWhatAMasterWithoutReplicasRefuses) {
     "clients": { "A": [ { "acquire": "k" }, { "work": "4s" }, { "release": "k" } ],
                  "B": [ { "sleep": "4s" }, { "acquire": "k", "wait": "5s" } ] },
     "faults": [ { "crash": "n1r", "at": "500ms" } ], "until": "20s" })");
-  const Outcome outcome = run_program(place, {"run", "short.json", "--world", "live"});
+  const Outcome outcome = run_program(sandbox, {"run", "short.json", "--world", "live"});
   EXPECT_EQ(outcome.code, 0) << outcome.out << outcome.err;
-  EXPECT_TRUE(says(outcome.out, "no violation")) << outcome.out;
+  EXPECT_TRUE(has_text(outcome.out, "no violation")) << outcome.out;
 }
 
 }  // namespace

@@ -1,5 +1,4 @@
-// The built program, started as its users start it: with arguments, in a folder, with a PATH; its
-// output and its exit code.
+// Runs the built program as a child process and captures its output and exit code.
 #pragma once
 
 #include <fcntl.h>
@@ -20,7 +19,8 @@
 #include <utility>
 #include <vector>
 
-#include "tests/reports/temporary_folder.h"
+#include "scenarios/format/catalogue_files.h"
+#include "tests/support/test_folder.h"
 
 namespace holdfast::test {
 
@@ -31,19 +31,19 @@ inline std::string contents(const fs::path& path) {
   return {std::istreambuf_iterator<char>(file), std::istreambuf_iterator<char>()};
 }
 
-inline bool says(const std::string& text, const std::string& words) {
+inline bool has_text(const std::string& text, const std::string& words) {
   return text.find(words) != std::string::npos;
 }
 
 struct Outcome {
-  int code = -1;  // 128 + number: ended by a signal
+  int code = -1;  // 128 + the signal number if the process was killed.
   std::string out, err;
 };
 
-// A folder in which programs run: "work" is theirs, "tmp" is their TMPDIR, the rest is ours.
-class Workplace {
+// A temporary folder with a working directory ("work") and a TMPDIR ("tmp") for the program.
+class Sandbox {
  public:
-  Workplace() {
+  Sandbox() {
     fs::create_directories(work());
     fs::create_directories(tmp());
   }
@@ -59,22 +59,22 @@ class Workplace {
     for (const auto& entry : fs::directory_iterator(work())) names.insert(entry.path().filename());
     return names;
   }
-  bool nothing_temporary() const { return fs::is_empty(tmp()); }
+  bool tmp_is_empty() const { return fs::is_empty(tmp()); }
 
  private:
-  report::TemporaryFolder folder_;
+  TestFolder folder_;
 };
 
-// Dies with the test. Heads a process group of its own, as a shell's job does.
+// A child process in its own process group, like a shell job. It is killed if the test exits.
 class StartedProgram {
  public:
-  // `output`: a device in place of the file whose contents become Outcome::out. `program`: another
-  // one of the build.
-  StartedProgram(const Workplace& place, const std::vector<std::string>& arguments,
+  // Starts `program` from the build folder. A non-empty `search_path` replaces PATH. A non-empty
+  // `output` names a device that receives stdout, which is then not captured.
+  StartedProgram(const Sandbox& sandbox, const std::vector<std::string>& arguments,
                  const std::string& search_path = {}, const std::string& output = {},
                  const std::string& program = "holdfast")
-      : out_(output.empty() ? place.path("out").string() : output),
-        err_(place.path("err")),
+      : out_(output.empty() ? sandbox.path("out").string() : output),
+        err_(sandbox.path("err")),
         device_(!output.empty()) {
     std::vector<std::string> words{"holdfast"};
     words.insert(words.end(), arguments.begin(), arguments.end());
@@ -88,8 +88,8 @@ class StartedProgram {
     constexpr int kFlags = O_WRONLY | O_CREAT | O_TRUNC;
     if (dup2(open(out_.c_str(), kFlags, 0600), 1) < 0) _exit(126);
     if (dup2(open(err_.c_str(), kFlags, 0600), 2) < 0) _exit(126);
-    if (chdir(place.work().c_str()) != 0) _exit(126);
-    setenv("TMPDIR", place.tmp().c_str(), 1);
+    if (chdir(sandbox.work().c_str()) != 0) _exit(126);
+    setenv("TMPDIR", sandbox.tmp().c_str(), 1);
     if (!search_path.empty()) setenv("PATH", search_path.c_str(), 1);
     execv((HOLDFAST_BINARY_DIR "/" + program).c_str(), argv.data());
     _exit(127);
@@ -102,7 +102,7 @@ class StartedProgram {
   StartedProgram(const StartedProgram&) = delete;
   StartedProgram& operator=(const StartedProgram&) = delete;
 
-  // What Ctrl-C at a terminal does: to the whole group.
+  // Sends SIGINT to the process group, as Ctrl-C does.
   void interrupt() const { kill(-pid_, SIGINT); }
 
   void send(int signal) const { kill(pid_, signal); }
@@ -119,7 +119,7 @@ class StartedProgram {
     return outcome;
   }
 
-  // Looks again and again until it is so, or until the program has ended: false.
+  // Polls until `state` returns true. Returns false if the program exits first.
   bool reaches(const std::function<bool()>& state) {
     while (!state()) {
       siginfo_t info{};
@@ -148,7 +148,7 @@ class StartedProgram {
     }
     return 0;
   }
-  // The processes that it has started, and that live.
+  // Returns the program's child processes, excluding zombies.
   std::vector<pid_t> children() const {
     std::vector<pid_t> found;
     for (const auto& entry : fs::directory_iterator("/proc")) {
@@ -158,10 +158,10 @@ class StartedProgram {
       if (error != std::errc() || stop != name.data() + name.size()) continue;
       std::ifstream file(entry.path() / "stat");
       std::string stat;
-      std::getline(file, stat);  // leaves it empty when the process ends meanwhile
+      std::getline(file, stat);  // Stays empty if the process has just exited.
       const auto behind_name = stat.rfind(") ");
       if (behind_name == std::string::npos) continue;
-      // "S 123 ...": the state and the parent.
+      // The process name is followed by the state and the parent's PID: "S 123 ...".
       if (stat[behind_name + 2] == 'Z') continue;
       if (std::atoi(stat.c_str() + behind_name + 4) == pid_) found.push_back(pid);
     }
@@ -175,18 +175,18 @@ class StartedProgram {
   bool ended_ = false;
 };
 
-inline Outcome run_program(const Workplace& place, const std::vector<std::string>& arguments,
+inline Outcome run_program(const Sandbox& sandbox, const std::vector<std::string>& arguments,
                            const std::string& search_path = {}) {
-  return StartedProgram(place, arguments, search_path).wait();
+  return StartedProgram(sandbox, arguments, search_path).wait();
 }
 
-// What the program shows when its standard output is a terminal.
-inline std::string shown_on_terminal(const Workplace& place,
+// Runs the program with a pseudo-terminal as stdout and returns its output.
+inline std::string shown_on_terminal(const Sandbox& sandbox,
                                      const std::vector<std::string>& arguments) {
   const int screen = posix_openpt(O_RDWR | O_NOCTTY | O_NONBLOCK | O_CLOEXEC);
   if (screen < 0 || grantpt(screen) != 0 || unlockpt(screen) != 0) return "no terminal";
   const std::string terminal = ptsname(screen);
-  // Held open, so that nothing is lost when the program ends.
+  // Keep the terminal open, so that buffered output survives the program's exit.
   const int held = open(terminal.c_str(), O_RDWR | O_NOCTTY | O_CLOEXEC);
   std::string shown;
   const auto look = [&] {
@@ -196,7 +196,7 @@ inline std::string shown_on_terminal(const Workplace& place,
     }
     return false;
   };
-  StartedProgram program(place, arguments, {}, terminal);
+  StartedProgram program(sandbox, arguments, {}, terminal);
   program.reaches(look);
   look();
   close(held);
@@ -205,10 +205,10 @@ inline std::string shown_on_terminal(const Workplace& place,
 }
 
 inline std::string catalogue(const std::string& name) {
-  return HOLDFAST_SOURCE_DIR "/scenarios/catalogue/" + name + ".json";
+  return scenario::find_in_catalogue(HOLDFAST_SOURCE_DIR "/scenarios/catalogue", name).value();
 }
 
-// A scenario of the catalogue with one text in place of another.
+// Returns the text of a catalogue scenario with the first `from` replaced by `to`.
 inline std::string changed(const std::string& name, const std::string& from,
                            const std::string& to) {
   std::string text = contents(catalogue(name));

@@ -1,4 +1,4 @@
-#include "reports/explain/words.h"
+#include "reports/explain/text.h"
 
 #include <fmt/format.h>
 
@@ -10,7 +10,7 @@ namespace {
 
 using history::Nanos;
 
-// value / unit with `digits` decimals and without trailing zeros, in integers.
+// Formats value / unit with up to `digits` decimals, using only integer arithmetic.
 std::string trimmed(Nanos value, Nanos unit, int digits, std::string_view suffix) {
   Nanos step = unit;
   for (int i = 0; i < digits; ++i) step /= 10;
@@ -35,12 +35,12 @@ std::string named(const history::Names& names, std::uint32_t id) {
 }
 
 template <std::size_t N>
-std::string_view coded(const std::array<std::string_view, N>& names, std::int64_t code) {
-  if (code < 0 || static_cast<std::size_t>(code) >= N) return "?";
+std::string_view coded(const std::array<std::string_view, N>& names, auto code) {
+  if (static_cast<std::size_t>(code) >= N) return "?";
   return names[static_cast<std::size_t>(code)];
 }
 
-// The order of the lock core's enumerations, as the bridge writes them.
+// These tables are indexed by the values of the corresponding enums.
 constexpr std::array<std::string_view, 8> kAcquireOutcomes = {
     "acquired",    "taken",   "too_late",  "no_replica_ack",
     "unreachable", "refused", "cancelled", "invalid"};
@@ -48,15 +48,14 @@ constexpr std::array<std::string_view, 4> kReleaseOutcomes = {"released", "alrea
                                                               "not_owner", "unknown"};
 constexpr std::array<std::string_view, 5> kLossReasons = {"expired", "stolen", "quorum_lost",
                                                           "max_hold", "released"};
-constexpr std::array<std::string_view, 10> kPoints = {
+constexpr std::array<std::string_view, 10> kFailpoints = {
     "acquire_sent", "quorum_counted", "acquired",       "before_write", "before_read",
     "before_renew", "renewed",        "before_release", "released",     "protocol_step"};
 constexpr std::array<std::string_view, 7> kDropCauses = {
-    "",         "a flush",    "an eviction",         "the end of its process",
-    "a resync", "a failover", "an operator's delete"};
+    "", "a flush", "an eviction", "a crash", "a resync", "a failover", "an operator's delete"};
 
-// Rounded to whole `step`s, away from zero at the half; `digits` decimals. What rounds to zero has
-// no sign. The arithmetic is unsigned: the histories of others may hold any number.
+// Formats a time with `digits` decimals, rounding halves away from zero. Unsigned arithmetic
+// prevents overflow, because a history file may contain any number.
 std::string decimal_seconds(Nanos at, std::uint64_t step, int digits) {
   const auto bits = static_cast<std::uint64_t>(at);
   const std::uint64_t steps = ((at < 0 ? 0 - bits : bits) + step / 2) / step;
@@ -130,18 +129,20 @@ std::string fault_name(const history::History& history, std::int64_t index) {
   return text.empty() ? fmt::format("F{}", index) : fmt::format("F{}: {}", index, text);
 }
 
-std::string_view drop_cause_name(std::int64_t cause) { return coded(kDropCauses, cause); }
+std::string_view drop_cause_name(history::DropCause cause) { return coded(kDropCauses, cause); }
 
-std::string_view acquire_outcome_name(std::int64_t outcome) {
+std::string_view acquire_outcome_name(history::AcquireOutcome outcome) {
   return coded(kAcquireOutcomes, outcome);
 }
 
-std::string_view release_outcome_name(std::int64_t outcome) {
+std::string_view release_outcome_name(history::ReleaseOutcome outcome) {
   return coded(kReleaseOutcomes, outcome);
 }
 
-std::string_view loss_reason_name(std::int64_t reason) { return coded(kLossReasons, reason); }
+std::string_view loss_reason_name(history::LossReason reason) {
+  return coded(kLossReasons, reason);
+}
 
-std::string_view point_name(std::int64_t point) { return coded(kPoints, point); }
+std::string_view failpoint_name(std::int64_t point) { return coded(kFailpoints, point); }
 
 }  // namespace holdfast::report

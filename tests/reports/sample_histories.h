@@ -1,5 +1,4 @@
-// Hand-made stories of violations, event for event as a world writes them, and reports made of
-// them. What the explanation and the renderers are tested with.
+// Hand-written histories of typical violations, for testing explanations and renderers.
 #pragma once
 
 #include <string>
@@ -14,7 +13,7 @@ using check::HistoryBuilder;
 using check::kMs;
 using history::Kind;
 
-// A write or read of "stock": sent, and executed a little later.
+// Adds a read or write of "stock" that executes 0.3 ms after it is sent.
 inline void access(HistoryBuilder& h, const std::string& who, std::int64_t value,
                    std::int64_t token, std::uint8_t flag, std::int64_t at_ms) {
   history::Event sent;
@@ -22,13 +21,13 @@ inline void access(HistoryBuilder& h, const std::string& who, std::int64_t value
   sent.actor = h.actor(who);
   sent.resource = h.resource("stock");
   sent.grant = h.grant(who);
-  sent.a = value;
-  sent.b = token;
+  if (sent.kind == Kind::write_sent) sent.set_value(value);
+  sent.set_fencing_token(token);
   h.at(at_ms).add(sent);
   history::Event executed = sent;
   executed.kind = Kind::access_executed;
   executed.node = h.node("guarded");
-  executed.flag = flag;
+  executed.set_access((flag & 1U) != 0, (flag & 2U) != 0).set_value(value);
   h.at_ns(at_ms * kMs + 300'000).add(executed);
 }
 inline constexpr std::uint8_t kAcceptedWrite = 3;
@@ -39,11 +38,11 @@ inline void fault(HistoryBuilder& h, const std::string& text) {
   h.setup().fault_count += 1;
   h.setup().fault_unconditional.push_back(true);
 }
-inline void strikes(HistoryBuilder& h, std::int64_t index, std::int64_t at_ms) {
+inline void inject_fault(HistoryBuilder& h, std::int64_t index, std::int64_t at_ms) {
   h.at(at_ms).happens(Kind::fault_fired, index);
 }
 
-// One successful acquire of `who` at `at_ms`, fenced when `token` is not 0.
+// Adds a successful acquire. `token` is the fencing token, or 0 for none.
 inline void acquires(HistoryBuilder& h, const std::string& who, const std::string& name,
                      std::int64_t at_ms, std::vector<std::string> nodes = {},
                      std::int64_t token = 0) {
@@ -54,7 +53,7 @@ inline void acquires(HistoryBuilder& h, const std::string& who, const std::strin
   h.does(Kind::acquire_returned, who, 0, token, name);
 }
 
-inline HistoryBuilder story(std::vector<std::string> nodes, const std::string& name) {
+inline HistoryBuilder sample_history(std::vector<std::string> nodes, const std::string& name) {
   HistoryBuilder h(nodes);
   h.history.resources = history::Names();
   h.history.resources.intern("jobs/42");
@@ -69,10 +68,10 @@ inline HistoryBuilder story(std::vector<std::string> nodes, const std::string& n
   return h;
 }
 
-// A is stopped for 15 s before its second write; its key expires, B comes in and writes, A wakes
-// and writes. Fenced: the late write is refused.
+// A is paused for 15 s before its second write. Its key expires, and B acquires and writes. A's
+// late write is refused only if `fenced` is true.
 inline HistoryBuilder gc_pause(bool fenced = false) {
-  HistoryBuilder h = story({"n1"}, "gc-pause");
+  HistoryBuilder h = sample_history({"n1"}, "gc-pause");
   fault(h, "pause A for 15 s when it passes before_write (2nd time)");
   h.at(0).at_node(Kind::node_started, "n1", 0, 1);
   h.does(Kind::process_started, "A", 0, 1).does(Kind::process_started, "B", 0, 1);
@@ -80,7 +79,7 @@ inline HistoryBuilder gc_pause(bool fenced = false) {
   acquires(h, "A", "A1:1", 200, {}, fenced ? 7 : 0);
   access(h, "A", 1, fenced ? 7 : 0, kAcceptedWrite, 201);
   h.at(2'202).does(Kind::failpoint_hit, "A", 3, 2);
-  strikes(h, 1, 2'202);
+  inject_fault(h, 1, 2'202);
   h.does(Kind::process_paused, "A");
   h.happens(Kind::fault_verified, 1);
   h.at(9'000).calls("B", 61'000);
@@ -98,23 +97,23 @@ inline HistoryBuilder gc_pause(bool fenced = false) {
   return h;
 }
 
-// Redlock on five servers: A holds exactly n1-n3; n3's clock jumps, B takes n3-n5.
+// A holds a five-server Redlock on n1-n3. After n3's clock jumps, B acquires n3-n5.
 inline HistoryBuilder clock_step() {
-  HistoryBuilder h = story({"n1", "n2", "n3", "n4", "n5"}, "redlock5-clock-step");
+  HistoryBuilder h = sample_history({"n1", "n2", "n3", "n4", "n5"}, "redlock5-clock-step");
   fault(h, "refuse connections from A to n4");
   fault(h, "refuse connections from A to n5");
   fault(h, "step the clock of n3 by 10.1 s");
   for (const char* name : {"n1", "n2", "n3", "n4", "n5"}) {
     h.at(0).at_node(Kind::node_started, name, 0, 1);
   }
-  strikes(h, 1, 0);
+  inject_fault(h, 1, 0);
   h.link(Kind::link_down, "A", "n4", 2);
-  strikes(h, 2, 0);
+  inject_fault(h, 2, 0);
   h.link(Kind::link_down, "A", "n5", 2);
   h.at(100).calls("A", 1'000);
   acquires(h, "A", "A1:1", 100, {"n1", "n2", "n3"});
   access(h, "A", 1, 0, kAcceptedWrite, 101);
-  strikes(h, 3, 1'000);
+  inject_fault(h, 3, 1'000);
   h.at_node(Kind::clock_stepped, "n3", 10'100 * kMs);
   h.key(Kind::key_expired, "n3", "", "A1:1").happens(Kind::fault_verified, 3);
   h.at(1'100).calls("B", 1'000);
@@ -129,9 +128,9 @@ inline HistoryBuilder clock_step() {
   return h;
 }
 
-// The protocol whose release is a bare DEL: A wakes late and deletes B's key; C enters.
+// The release is an unconditional DEL. A's late release deletes B's key, so C can acquire.
 inline HistoryBuilder bare_del() {
-  HistoryBuilder h = story({"n1"}, "bare-del");
+  HistoryBuilder h = sample_history({"n1"}, "bare-del");
   h.actor("C");
   h.lock().belief = history::Belief::until_release;
   fault(h, "pause A for 10 s when it passes before_release");
@@ -140,7 +139,7 @@ inline HistoryBuilder bare_del() {
   acquires(h, "A", "A1:1", 100);
   access(h, "A", 1, 0, kAcceptedWrite, 101);
   h.at(5'000).does(Kind::section_left, "A").does(Kind::release_called, "A", 500 * kMs);
-  strikes(h, 1, 5'000);
+  inject_fault(h, 1, 5'000);
   h.does(Kind::process_paused, "A").happens(Kind::fault_verified, 1);
   h.at_ns(10'100 * kMs + 200'000).key(Kind::key_expired, "n1", "", "A1:1");
   h.at(10'150).calls("B", 1'000);
@@ -159,28 +158,28 @@ inline HistoryBuilder bare_del() {
   return h;
 }
 
-// The master dies before it has replicated A's key; its replica is promoted without it.
+// The master crashes before replicating A's key, and its replica is promoted.
 inline HistoryBuilder failover() {
-  HistoryBuilder h = story({"n1"}, "failover");
+  HistoryBuilder h = sample_history({"n1"}, "failover");
   h.setup().nodes.push_back({h.node("n1r"), h.node("n1"), false});
   fault(h, "cut the replication from n1 to n1r (hold)");
   fault(h, "crash n1 10 ms after A passes acquired");
   fault(h, "promote n1r at 300 ms");
   h.at(0).at_node(Kind::node_started, "n1", 0, 1).at_node(Kind::node_started, "n1r", 0, 1);
-  strikes(h, 1, 0);
+  inject_fault(h, 1, 0);
   h.at_node(Kind::replication_held, "n1r");
   h.at(200).calls("A", 1'000);
   acquires(h, "A", "A1:1", 200);
-  strikes(h, 2, 211);
+  inject_fault(h, 2, 211);
   h.at_node(Kind::node_crashed, "n1");
-  strikes(h, 3, 300);
+  inject_fault(h, 3, 300);
   h.at_node(Kind::node_promoted, "n1r");
   history::Event lost;
   lost.kind = Kind::write_lost;
   lost.node = h.node("n1r");
   lost.resource = h.resource("jobs/42");
   lost.token = h.token("A1:1");
-  lost.a = static_cast<std::int64_t>(history::DropCause::failover);
+  lost.set_drop_cause(history::DropCause::failover);
   h.add(lost);
   h.at_node(Kind::master_changed, "n1r", h.node("n1"));
   h.at(500).calls("B", 1'000);
@@ -217,16 +216,16 @@ inline ViolationRun run_of(HistoryBuilder builder) {
   return run;
 }
 
-inline ScenarioResult result_of(HistoryBuilder builder, const std::string& shows) {
+inline ScenarioResult result_of(HistoryBuilder builder, const std::string& description) {
   ScenarioResult result;
   result.violations.push_back(run_of(std::move(builder)));
   const ViolationRun& run = result.violations.front();
   result.name = run.history.setup.scenario;
   result.world = run.history.setup.world;
-  result.shows = shows;
+  result.description = description;
   result.file = "scenarios/catalogue/" + result.name + ".json";
   result.source = {"KLEPP-01"};
-  result.runs = result.judged = 1'000;
+  result.runs = result.checked = 1'000;
   result.grants = 2'000;
   result.contended_grants = 1'000;
   result.seconds = 0.25;

@@ -1,0 +1,669 @@
+#include "reports/explain/invariants.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "reports/explain/causes.h"
+#include "reports/explain/effects.h"
+#include "reports/explain/key_loss.h"
+#include "reports/explain/late_writes.h"
+#include "reports/explain/text.h"
+
+namespace holdfast::report {
+namespace {
+
+using check::Invariant;
+using check::Witness;
+using history::Event;
+using history::Kind;
+
+// Returns the witness's last event of one of these kinds, or kNoEvent.
+template <typename... Kinds>
+EventIndex witness_event(const Record& record, const Witness& witness, Kinds... kinds) {
+  for (auto it = witness.events.rbegin(); it != witness.events.rend(); ++it) {
+    if (*it >= record.history.events.size()) continue;
+    const Kind kind = record.event(*it).kind;
+    if (((kind == kinds) || ...)) return *it;
+  }
+  return kNoEvent;
+}
+
+const Grant* first_grant(const Record& record, const Witness& witness) {
+  return record.grant(witness.first_grant);
+}
+
+std::string lock_name(const Record& record, const Witness& witness) {
+  const Grant* grant = first_grant(record, witness);
+  const bool known = grant != nullptr && grant->resource != 0;
+  return resource_name(record.history, known ? grant->resource : witness.resource);
+}
+
+// Formats a holder as "A (token 7, since 2.103 s)".
+std::string holder_text(const Record& record, history::ActorId actor, history::GrantId id,
+                        history::Nanos since) {
+  const Grant* grant = record.grant(id);
+  const std::string client = actor_name(record.history, actor);
+  if (grant != nullptr && grant->fencing != 0) {
+    return fmt::format("{} (token {}, since {})", client, grant->fencing, seconds(since));
+  }
+  return fmt::format("{} (since {})", client, seconds(since));
+}
+
+std::string late_clause(const Record& record, const LateWrite& write) {
+  if (write.late == kNoEvent) return "";
+  const Event& late = record.event(write.late);
+  const Event& other = record.event(write.later_owner);
+  const std::string a = actor_name(record.history, late.actor);
+  const std::string b = actor_name(record.history, other.actor);
+  const bool is_write = late.is_write();
+  const std::string when = seconds(late.at);
+  if (!write.accepted) {
+    return fmt::format("; at {} {}'s late {} was refused: its fencing token {} is older than {}",
+                       when, a, is_write ? "write" : "read", late.fencing_token(),
+                       other.fencing_token());
+  }
+  if (late.fencing_token() != 0 && late.fencing_token() == other.fencing_token()) {
+    return fmt::format("; at {} {} wrote value {} after {}'s write with the same token {}", when, a,
+                       late.value(), b, late.fencing_token());
+  }
+  if (late.fencing_token() != 0 && other.fencing_token() != 0) {
+    return fmt::format("; at {} {} wrote value {} with token {} after token {} had been accepted",
+                       when, a, late.value(), late.fencing_token(), other.fencing_token());
+  }
+  return fmt::format("; at {} {} wrote value {} after {}'s write had been accepted", when, a,
+                     late.value(), b);
+}
+
+// Returns the name of the lock, or of the guarded resource if the two clients used different locks.
+std::string shared_resource(const Record& record, const Witness& witness) {
+  const Grant* first = record.grant(witness.first_grant);
+  const Grant* second = record.grant(witness.second_grant);
+  const bool one_lock =
+      first != nullptr && second != nullptr && first->resource == second->resource;
+  return resource_name(record.history, one_lock ? first->resource : witness.resource);
+}
+
+std::string summarize_stale_write(const Record& record, const Witness& witness) {
+  LateWrite write = late_write(record, witness.first_grant, witness.second_grant);
+  if (write.late == kNoEvent || !write.accepted) {
+    write = late_write(record, witness.second_grant, witness.first_grant);
+  }
+  const std::string what = resource_name(record.history, witness.resource);
+  const std::string a = actor_name(record.history, witness.first_actor);
+  const std::string b = actor_name(record.history, witness.second_actor);
+  if (write.late == kNoEvent) {
+    return fmt::format("At {} {} accepted a write from {} after a write from the later holder {}",
+                       seconds(witness.overlap.begin), what, a, b);
+  }
+  const Event& late = record.event(write.late);
+  const Event& other = record.event(write.later_owner);
+  const auto token = [](const Event& e) {
+    return e.fencing_token() == 0 ? std::string() : fmt::format(" (token {})", e.fencing_token());
+  };
+  std::string text = fmt::format("At {} {} accepted {}'s write of value {}{}", seconds(late.at),
+                                 resource_name(record.history, late.resource),
+                                 actor_name(record.history, late.actor), late.value(), token(late));
+  text += fmt::format(", although it had accepted {}'s write of value {}{} at {}",
+                      actor_name(record.history, other.actor), other.value(), token(other),
+                      seconds(other.at));
+  const Grant* first = record.grant(late.grant);
+  const Grant* second = record.grant(other.grant);
+  if (first != nullptr && second != nullptr && first->acquired && second->acquired) {
+    text += fmt::format(
+        "; {} had acquired at {}, {} at {}", actor_name(record.history, first->actor),
+        seconds(record.event(first->returned).at), actor_name(record.history, second->actor),
+        seconds(record.event(second->returned).at));
+  }
+  return text;
+}
+
+std::string overlap_summary(const Record& record, const Witness& witness, std::string_view verb) {
+  return fmt::format(
+      "At {} two clients {} {}: {} and {}; overlap {}{}", seconds(witness.overlap.begin), verb,
+      shared_resource(record, witness),
+      holder_text(record, witness.first_actor, witness.first_grant, witness.first.begin),
+      holder_text(record, witness.second_actor, witness.second_grant, witness.second.begin),
+      span(witness.overlap.end - witness.overlap.begin),
+      late_clause(record, late_write(record, witness.first_grant, witness.second_grant)));
+}
+
+std::string summarize_mutual_exclusion(const Record& record, const Witness& witness) {
+  return overlap_summary(record, witness, "held");
+}
+
+std::string summarize_lease_exclusion(const Record& record, const Witness& witness) {
+  return overlap_summary(record, witness, "had a valid lease on");
+}
+
+void trace_overlap(Chain& chain, const Record& record, const Witness& witness) {
+  trace_two_holders(chain, record, witness, weight::kLateWrite);
+}
+
+void trace_stale_write(Chain& chain, const Record& record, const Witness& witness) {
+  trace_two_holders(chain, record, witness, weight::kViolation);
+}
+
+std::string summarize_quorum_backed(const Record& record, const Witness& witness) {
+  const std::string client = actor_name(record.history, witness.first_actor);
+  const Grant* grant = first_grant(record, witness);
+  const history::LockSetup* lock = grant == nullptr ? nullptr : record.lock(grant->resource);
+  const std::string tail =
+      fmt::format("From {} until {} {} believed that it held {}", seconds(witness.overlap.begin),
+                  seconds(witness.overlap.end), client, lock_name(record, witness));
+  if (lock == nullptr) return tail + ", but too few servers held its key";
+  const EventIndex index = index_after(record, witness.overlap.begin);
+  std::vector<std::string> yes;
+  std::vector<std::string> no;
+  for (const history::NodeId node : record.masters(*lock, index)) {
+    const StoredKey* held = record.held_at(node, grant->resource, index);
+    const bool own = held != nullptr && held->grant == grant->id;
+    (own ? yes : no).push_back(node_name(record.history, node));
+  }
+  if (lock->nodes.size() == 1) {
+    return fmt::format("{}, but {}, the current master, did not hold its key", tail, listed(no));
+  }
+  return fmt::format("{}, but {} of {} servers held its key ({} needed){}{}", tail, yes.size(),
+                     lock->nodes.size(), lock->quorum, no.empty() ? "" : "; missing on ",
+                     listed(no));
+}
+
+void trace_lost_quorum(Chain& chain, const Record& record, const Witness& witness) {
+  const Grant* grant = record.grant(witness.first_grant);
+  if (grant == nullptr) return;
+  add_acquired(chain, record, *grant, weight::kAcquire);
+  const EventIndex index = index_after(record, witness.overlap.begin);
+  const history::LockSetup* lock = record.lock(grant->resource);
+  if (lock != nullptr) add_key_loss(chain, record, *grant, record.masters(*lock, index), index);
+  if (grant->last_renewed != kNoEvent && grant->last_renewed < index) {
+    chain.add(grant->last_renewed, weight::kContext);
+  }
+}
+
+std::string summarize_non_owner_write(const Record& record, const Witness& witness) {
+  const EventIndex index =
+      witness_event(record, witness, Kind::key_deleted, Kind::key_ttl_changed, Kind::key_set);
+  const std::string a = actor_name(record.history, witness.first_actor);
+  std::string owner = actor_name(record.history, witness.second_actor);
+  std::string did = "modified";
+  history::NodeId node = witness.node;
+  history::Nanos at = witness.overlap.begin;
+  std::string since;
+  if (index != kNoEvent) {
+    const Event& e = record.event(index);
+    did = e.kind == Kind::key_deleted
+              ? "deleted"
+              : (e.kind == Kind::key_set ? "overwrote" : "changed the TTL of");
+    node = e.node;
+    at = e.at;
+    const StoredKey* held = record.held_at(e.node, e.resource, index);
+    if (held != nullptr) {
+      since = fmt::format(" since {}", seconds(held->from));
+      if (witness.second_actor == 0) owner = actor_name(record.history, held->actor);
+    }
+  }
+  return fmt::format("At {} {} {} the key {} on {}, owned by {}{}", seconds(at), a, did,
+                     lock_name(record, witness), node_name(record.history, node), owner, since);
+}
+
+void trace_non_owner_write(Chain& chain, const Record& record, const Witness& witness) {
+  const Grant* victim = record.grant(witness.second_grant);
+  EventIndex change = kNoEvent;
+  for (const std::uint32_t index : witness.events) {
+    if (index >= record.history.events.size()) continue;
+    const Kind kind = record.event(index).kind;
+    if (kind == Kind::key_deleted || kind == Kind::key_ttl_changed || kind == Kind::key_set) {
+      change = index;
+    }
+  }
+  if (victim != nullptr) {
+    add_acquired(chain, record, *victim, weight::kAcquire);
+    if (change != kNoEvent) {
+      add_key_loss(chain, record, *victim, {record.event(change).node}, change + 1);
+    }
+  }
+  chain.add(change, weight::kViolation);
+  const Grant* writer = record.grant(witness.first_grant);
+  if (writer != nullptr) add_acquired(chain, record, *writer, weight::kIndirect);
+}
+
+// Returns true if the same key is recorded again later. A live run does this when it promotes a
+// replica.
+bool seen_again(const Record& record, const StoredKey& stored, EventIndex before) {
+  return std::any_of(record.keys.begin(), record.keys.end(), [&](const StoredKey& later) {
+    return later.node == stored.node && later.grant == stored.grant && later.set > stored.set &&
+           later.set < before;
+  });
+}
+
+std::string summarize_validity(const Record& record, const Witness& witness) {
+  const EventIndex index = witness_event(record, witness, Kind::validity_checked);
+  const std::string client = actor_name(record.history, witness.first_actor);
+  const std::string lock = lock_name(record, witness);
+  if (index == kNoEvent) {
+    return fmt::format(
+        "At {} {} was granted a lease on {} that outlasts its key on a quorum of servers",
+        seconds(witness.overlap.begin), client, lock);
+  }
+  const Event& e = record.event(index);
+  if (e.validity_end() <= e.at) {
+    return fmt::format("At {} {} was granted {}, although its lease had already ended at {}",
+                       seconds(e.at), client, lock, seconds(e.validity_end()));
+  }
+  const history::LockSetup* setup = record.lock(e.resource);
+  std::vector<history::NodeId> masters;
+  if (setup != nullptr) masters = record.masters(*setup, index);
+  std::string kept;
+  for (const StoredKey& stored : record.keys) {
+    if (stored.grant != witness.first_grant || stored.grant == 0) continue;
+    if (setup != nullptr && !record.was_master(*setup, stored.node, index)) continue;
+    if (seen_again(record, stored, index)) continue;
+    const auto deadline = std::find_if(stored.deadlines.rbegin(), stored.deadlines.rend(),
+                                       [index](const auto& d) { return d.event < index; });
+    if (deadline == stored.deadlines.rend() || deadline->deadline < 0) continue;
+    const bool asked = setup == nullptr || contains(masters, stored.node);
+    kept += fmt::format("{}{} until {}{}", kept.empty() ? ": " : ", ",
+                        node_name(record.history, stored.node), seconds(deadline->deadline),
+                        asked ? "" : " (no longer the master)");
+  }
+  return fmt::format(
+      "At {} {}'s {} on {} was considered valid until {}, longer than a quorum of servers would "
+      "keep its key{}",
+      seconds(e.at), client, e.renewal() ? "renewal" : "lease", lock, seconds(e.validity_end()),
+      kept);
+}
+
+// Adds the time at which the key was due to expire on each master.
+void trace_key_deadlines(Chain& chain, const Record& record, const Witness& witness) {
+  const EventIndex violation = violation_index(record, witness);
+  for (const StoredKey& stored : record.keys) {
+    if (stored.grant != witness.first_grant || stored.grant == 0) continue;
+    const history::LockSetup* lock = record.lock(stored.resource);
+    if (lock != nullptr && !record.was_master(*lock, stored.node, violation)) continue;
+    for (const StoredKey::Deadline& kept : stored.deadlines) {
+      if (kept.at > witness.overlap.begin || kept.deadline < 0) continue;
+      const std::string node = node_name(record.history, stored.node);
+      const std::string client = actor_name(record.history, stored.actor);
+      const std::string took = kept.event == stored.set
+                                   ? fmt::format("{} stored {}'s key, due to expire", node, client)
+                                   : fmt::format("{} changed {}'s key to expire", node, client);
+      chain.add(kept.event, weight::kKeyLoss,
+                fmt::format("{} at {}", took, seconds(kept.deadline)));
+    }
+  }
+}
+
+std::string summarize_loss_notification(const Record& record, const Witness& witness) {
+  const EventIndex held = witness_event(record, witness, Kind::held_returned);
+  const std::string client = actor_name(record.history, witness.first_actor);
+  const std::string lock = lock_name(record, witness);
+  const Grant* grant = first_grant(record, witness);
+  const std::string ended = grant != nullptr && grant->window_end != kNoEvent
+                                ? seconds(record.event(grant->window_end).at)
+                                : seconds(witness.first.end);
+  if (held != kNoEvent) {
+    return fmt::format("At {} {}'s held() returned true for {}, although its lease had ended at {}",
+                       seconds(record.event(held).at), client, lock, ended);
+  }
+  return fmt::format(
+      "At {} {} kept running without being notified that {} was lost: its lease had ended at {}",
+      seconds(witness.overlap.begin), client, lock, ended);
+}
+
+std::string summarize_zombie_renewal(const Record& record, const Witness& witness) {
+  const EventIndex sent =
+      witness_event(record, witness, Kind::renewal_sent, Kind::key_ttl_changed, Kind::key_set);
+  const Grant* grant = first_grant(record, witness);
+  std::string after;
+  if (grant != nullptr && grant->release_called != kNoEvent) {
+    after = fmt::format("it had begun to release it at {}",
+                        seconds(record.event(grant->release_called).at));
+  } else if (grant != nullptr && grant->loss_notified != kNoEvent) {
+    after = fmt::format("it had been notified of the loss at {}",
+                        seconds(record.event(grant->loss_notified).at));
+  } else {
+    after = fmt::format("its lease had ended at {}", seconds(witness.first.end));
+  }
+  const bool changed = sent != kNoEvent && record.event(sent).kind != Kind::renewal_sent;
+  return fmt::format("At {} {} {} {}, although {}",
+                     seconds(sent == kNoEvent ? witness.overlap.begin : record.event(sent).at),
+                     actor_name(record.history, witness.first_actor),
+                     changed ? "still changed the key" : "sent a renewal of",
+                     lock_name(record, witness), after);
+}
+
+std::string summarize_leak(const Record& record, const Witness& witness) {
+  const std::string node = node_name(record.history, witness.node);
+  const std::string lock = lock_name(record, witness);
+  const std::string client = actor_name(record.history, witness.first_actor);
+  const StoredKey* kept = nullptr;
+  for (const StoredKey& stored : record.keys) {
+    if (stored.node != witness.node || stored.resource != witness.resource) continue;
+    if (witness.first_actor != 0 && stored.actor != witness.first_actor) continue;
+    if (stored.from <= witness.overlap.begin && stored.until >= witness.overlap.begin) {
+      kept = &stored;
+    }
+  }
+  const bool without_ttl = kept != nullptr && kept->deadlines.back().deadline == -1;
+  if (without_ttl) {
+    return fmt::format(
+        "At {} {} held {} with {}'s token and no TTL: the key would never expire{}",
+        seconds(witness.overlap.begin), node, lock, client,
+        kept->end == kNoEvent
+            ? fmt::format("; still present at the end of the run, {}", seconds(record.end))
+            : "");
+  }
+  return fmt::format(
+      "At {} {} still held {} with {}'s token, after {} had released or abandoned the lock{}",
+      seconds(witness.overlap.begin), node, lock, client, client,
+      kept != nullptr && kept->end != kNoEvent
+          ? fmt::format("; the key was removed at {}", seconds(kept->until))
+          : "");
+}
+
+std::string stored_key_text(const Record& record, const StoredKey& stored) {
+  const std::string node = node_name(record.history, stored.node);
+  const std::string client = actor_name(record.history, stored.actor);
+  const history::Nanos deadline = stored.deadlines.front().deadline;
+  const std::string until =
+      deadline < 0 ? std::string("without TTL") : "to expire at " + seconds(deadline);
+  // A key without an actor was loaded from disk or replicated from a master.
+  const bool by_client = record.event(stored.set).actor != 0;
+  return fmt::format("{} {} {}'s key, {}", node, by_client ? "stored" : "loaded or replicated",
+                     client, until);
+}
+
+// Adds the keys that block a waiter or that should have been deleted.
+void trace_leftover_keys(Chain& chain, const Record& record, const Witness& witness) {
+  const EventIndex violation = violation_index(record, witness);
+  const Grant* grant = record.grant(witness.first_grant);
+  const history::ResourceId lock = grant != nullptr ? grant->resource : witness.resource;
+  for (const StoredKey& stored : record.keys) {
+    if (stored.resource != lock || stored.set >= violation) continue;
+    if (stored.end != kNoEvent && stored.end < violation) continue;
+    if (witness.node != 0 && stored.node != witness.node) continue;
+    chain.add(stored.set, weight::kViolation, stored_key_text(record, stored));
+    EffectFilter filter{{stored.actor}, {stored.node}, 0, violation};
+    add_effects(chain, record, filter, weight::kFault);
+    if (stored.deadlines.back().deadline >= 0) continue;
+    // A key without a TTL stays forever if its owner crashes, so a later crash is also a cause.
+    for (EventIndex i = violation; i < record.history.events.size(); ++i) {
+      const Event& e = record.event(i);
+      if (e.kind == Kind::process_crashed && e.actor == stored.actor) {
+        chain.add_effect(i, weight::kFault);
+      }
+    }
+  }
+}
+
+// Returns true if the node restarted so recently that the lock excludes it from the quorum.
+bool has_no_vote(const Record& record, const history::LockSetup& lock, history::NodeId node,
+                 EventIndex index, history::Nanos now) {
+  for (EventIndex i = 0; i < index; ++i) {
+    const Event& e = record.event(i);
+    const bool restarted = e.kind == Kind::node_started && e.node == node && e.incarnation() > 1;
+    if (restarted && now - e.at < lock.restart_delay) return true;
+  }
+  return false;
+}
+
+std::string summarize_progress(const Record& record, const Witness& witness) {
+  const Grant* grant = first_grant(record, witness);
+  const std::string lock = lock_name(record, witness);
+  std::string text =
+      fmt::format("{} waited {} for {} and no client acquired it, although no lease was valid",
+                  actor_name(record.history, witness.first_actor),
+                  span(witness.overlap.end - witness.overlap.begin), lock);
+  text = fmt::format("From {} to {} {}", seconds(witness.overlap.begin),
+                     seconds(witness.overlap.end), text);
+  const history::LockSetup* setup = grant == nullptr ? nullptr : record.lock(grant->resource);
+  if (setup == nullptr) return text;
+  const EventIndex index = index_after(record, witness.overlap.end - 1);
+  std::vector<std::string> nodes, without_vote;
+  std::string whose;
+  for (const history::NodeId node : record.masters(*setup, index)) {
+    const StoredKey* held = record.held_at(node, grant->resource, index);
+    if (held == nullptr) {
+      if (has_no_vote(record, *setup, node, index, witness.overlap.end)) {
+        without_vote.push_back(node_name(record.history, node));
+      }
+      continue;
+    }
+    nodes.push_back(node_name(record.history, node));
+    whose = fmt::format("{}'s token{}", actor_name(record.history, held->actor),
+                        held->deadlines.back().deadline == -1 ? " without TTL" : "");
+  }
+  text += nodes.empty() ? "; no key was blocking it"
+                        : fmt::format("; blocked by {} on {}", whose, listed(nodes));
+  if (without_vote.empty()) return text;
+  return fmt::format("{}; free, but excluded from the quorum for {} after a restart: {}", text,
+                     span(setup->restart_delay), listed(without_vote));
+}
+
+std::string summarize_bounded_calls(const Record& record, const Witness& witness) {
+  const EventIndex called =
+      witness_event(record, witness, Kind::acquire_called, Kind::release_called);
+  const std::string client = actor_name(record.history, witness.first_actor);
+  const std::string lock = lock_name(record, witness);
+  if (called == kNoEvent) {
+    return fmt::format("{}'s call on {}, made at {}, exceeded its time bound at {}", client, lock,
+                       seconds(witness.first.begin), seconds(witness.overlap.begin));
+  }
+  const Event& e = record.event(called);
+  return fmt::format("{}'s {} of {}, called at {}, had not returned within its bound of {} at {}",
+                     client, e.kind == Kind::acquire_called ? "acquire" : "release", lock,
+                     seconds(e.at), span(e.call_bound()), seconds(witness.overlap.begin));
+}
+
+std::string with_token(const Record& record, const Grant* grant, history::ActorId actor) {
+  return fmt::format("{} had token {}", actor_name(record.history, actor),
+                     grant == nullptr ? 0 : grant->fencing);
+}
+
+std::string summarize_token_order(const Record& record, const Witness& witness) {
+  const Grant* first = first_grant(record, witness);
+  const Grant* second = record.grant(witness.second_grant);
+  const std::string lock = lock_name(record, witness);
+  if (first != nullptr && second != nullptr && first->fencing == second->fencing) {
+    return fmt::format("{} and {} both got fencing token {} for {}",
+                       actor_name(record.history, witness.first_actor),
+                       actor_name(record.history, witness.second_actor), first->fencing, lock);
+  }
+  return fmt::format("{} for {}, and then {}: a later grant did not get a higher fencing token",
+                     with_token(record, first, witness.first_actor), lock,
+                     with_token(record, second, witness.second_actor));
+}
+
+std::string summarize_truthful_outcome(const Record& record, const Witness& witness) {
+  const std::string client = actor_name(record.history, witness.first_actor);
+  const std::string lock = lock_name(record, witness);
+  const EventIndex returned =
+      witness_event(record, witness, Kind::release_returned, Kind::acquire_returned);
+  if (returned == kNoEvent)
+    return fmt::format("{} received an incorrect result for {}", client, lock);
+  const Event& event = record.event(returned);
+  const bool release = event.kind == Kind::release_returned;
+  return fmt::format(
+      "At {} {}'s {} of {} returned \"{}\", which was not true at any time during the call",
+      seconds(event.at), client, release ? "release" : "acquire", lock,
+      release ? release_outcome_name(event.release_outcome())
+              : acquire_outcome_name(event.acquire_outcome()));
+}
+
+std::string summarize_lost_update(const Record& record, const Witness& witness) {
+  const std::string client = actor_name(record.history, witness.first_actor);
+  return fmt::format("At {} {} overwrote {}, which {} had changed since {} had read it",
+                     seconds(witness.overlap.begin), client,
+                     resource_name(record.history, witness.resource),
+                     actor_name(record.history, witness.second_actor), client);
+}
+
+// Traces the overlap of two writers, ordered by when they acquired the lock.
+void trace_writers(Chain& chain, const Record& record, const Witness& witness) {
+  if (witness.second_grant == 0) return;
+  Witness ordered = witness;
+  const Grant* first = record.grant(witness.first_grant);
+  const Grant* second = record.grant(witness.second_grant);
+  if (first != nullptr && second != nullptr && second->returned < first->returned) {
+    std::swap(ordered.first_grant, ordered.second_grant);
+    std::swap(ordered.first_actor, ordered.second_actor);
+  }
+  trace_two_holders(chain, record, ordered, weight::kViolation);
+}
+
+// Adds the read that a write was based on, if that read was outside the writer's critical section.
+void trace_unlocked_read(Chain& chain, const Record& record, const Witness& witness) {
+  for (EventIndex i = index_after(record, witness.overlap.begin); i-- > 0;) {
+    const Event& e = record.event(i);
+    const bool read = e.kind == Kind::access_executed && e.is_accepted() && !e.is_write();
+    if (!read || e.actor != witness.first_actor || e.resource != witness.resource) continue;
+    if (e.grant == witness.first_grant) return;
+    chain.add(i, weight::kFault,
+              describe(record.history, e) +
+                  (e.grant == 0 ? ", made without the lock" : ", made under an earlier lease"));
+    return;
+  }
+}
+
+const history::Workload* workload_of(const Record& record, const Witness& witness) {
+  for (const history::Workload& workload : record.history.setup.workloads) {
+    if (workload.resource == witness.resource) return &workload;
+  }
+  return nullptr;
+}
+
+std::string summarize_oversold(const Record& record, const Witness& witness) {
+  const history::Workload* stock = workload_of(record, witness);
+  return fmt::format(
+      "At {} {} sold an item from {} after all {} had been sold", seconds(witness.overlap.begin),
+      actor_name(record.history, witness.first_actor),
+      resource_name(record.history, witness.resource), stock == nullptr ? 0 : stock->start);
+}
+
+// Returns the value of the account after its last accepted write.
+std::int64_t balance(const Record& record, const history::Workload& account) {
+  std::int64_t value = account.start;
+  for (const history::Event& e : record.history.events) {
+    const bool written = e.kind == Kind::access_executed && e.is_accepted_write();
+    if (written && e.resource == account.resource) value = e.value();
+  }
+  return value;
+}
+
+std::string summarize_sum(const Record& record, const Witness& witness) {
+  std::int64_t start = 0;
+  std::int64_t end = 0;
+  std::vector<std::string> names;
+  for (const history::Workload& account : record.history.setup.workloads) {
+    if (!account.invariants.contains("sum")) continue;
+    start += account.start;
+    end += balance(record, account);
+    names.push_back(resource_name(record.history, account.resource));
+  }
+  return fmt::format(
+      "After all clients finished, {} held {} in total, not {} as at the start; the last write was "
+      "{}'s to {} at {}",
+      listed(names), end, start, actor_name(record.history, witness.first_actor),
+      resource_name(record.history, witness.resource), seconds(witness.overlap.begin));
+}
+
+// Adds each client crash, together with that client's last accepted write.
+void trace_partial_updates(Chain& chain, const Record& record, const Witness& witness) {
+  const EventIndex violation = violation_index(record, witness);
+  for (EventIndex i = 0; i < violation; ++i) {
+    const Event& e = record.event(i);
+    if (e.kind != Kind::process_crashed) continue;
+    for (EventIndex write = i; write-- > 0;) {
+      const Event& last = record.event(write);
+      if (last.actor != e.actor || last.kind != Kind::access_executed ||
+          !last.is_accepted_write()) {
+        continue;
+      }
+      chain.add(write, weight::kIndirect);
+      chain.add_effect(i, weight::kFault);
+      break;
+    }
+  }
+}
+
+std::string summarize_runs_once(const Record& record, const Witness& witness) {
+  const auto& events = record.history.events;
+  const auto run =
+      std::find_if(witness.events.begin(), witness.events.end(), [&](EventIndex index) {
+        return index < events.size() && events[index].kind == Kind::access_executed;
+      });
+  if (run == witness.events.end()) {
+    return fmt::format("{} was run again at {}", resource_name(record.history, witness.resource),
+                       seconds(witness.overlap.begin));
+  }
+  const history::Event& first = record.event(*run);
+  return fmt::format("{} was run at {} by {}, and again at {} by {}",
+                     resource_name(record.history, witness.resource), seconds(first.at),
+                     actor_name(record.history, first.actor), seconds(witness.overlap.begin),
+                     actor_name(record.history, witness.first_actor));
+}
+
+}  // namespace
+
+Explainer explainer(Invariant invariant) {
+  constexpr HighlightedLanes kWriters{.second = true, .resource = true};
+  switch (invariant) {
+    case Invariant::mutual_exclusion:
+      return {.summarize = summarize_mutual_exclusion,
+              .tracers = {trace_overlap},
+              .lanes = {.second = true},
+              .label = "overlap",
+              .has_blame = true,
+              .last_event_weight = weight::kFiller};
+    case Invariant::lease_exclusion:
+      return {.summarize = summarize_lease_exclusion,
+              .tracers = {trace_overlap},
+              .lanes = {.second = true},
+              .label = "overlap",
+              .has_blame = true,
+              .last_event_weight = weight::kFiller};
+    case Invariant::stale_write:
+      return {.summarize = summarize_stale_write,
+              .tracers = {trace_stale_write},
+              .lanes = kWriters,
+              .has_blame = true,
+              .last_event_weight = weight::kFiller};
+    case Invariant::quorum_backed:
+      return {.summarize = summarize_quorum_backed,
+              .tracers = {trace_lost_quorum},
+              .lanes = {.node = true},
+              .label = "no quorum",
+              .has_blame = true,
+              .last_event_weight = weight::kContext};
+    case Invariant::non_owner_write:
+      return {summarize_non_owner_write, {trace_non_owner_write}, {.node = true}};
+    case Invariant::zombie_renewal:
+      return {summarize_zombie_renewal, {trace_client}};
+    case Invariant::leak:
+      return {summarize_leak, {trace_client, trace_leftover_keys}, {.first = false, .node = true}};
+    case Invariant::progress:
+      return {summarize_progress, {trace_client, trace_leftover_keys}};
+    case Invariant::loss_notification:
+      return {summarize_loss_notification, {trace_client}};
+    case Invariant::validity:
+      return {summarize_validity, {trace_key_deadlines, trace_client}};
+    case Invariant::bounded_calls:
+      return {summarize_bounded_calls, {trace_client}};
+    case Invariant::token_order:
+      return {summarize_token_order, {trace_overlap}, {.second = true}};
+    case Invariant::truthful_outcome:
+      return {summarize_truthful_outcome, {trace_client}};
+    case Invariant::lost_update:
+      return {summarize_lost_update, {trace_writers, trace_unlocked_read, trace_client}, kWriters};
+    case Invariant::oversold:
+      return {summarize_oversold, {trace_writers, trace_unlocked_read, trace_client}, kWriters};
+    case Invariant::sum:
+      return {
+          summarize_sum, {trace_writers, trace_partial_updates, trace_client}, {.resource = true}};
+    case Invariant::runs_once:
+      return {summarize_runs_once, {trace_writers, trace_client}, kWriters};
+  }
+  HOLDFAST_UNREACHABLE();
+}
+
+}  // namespace holdfast::report
