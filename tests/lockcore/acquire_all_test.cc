@@ -13,11 +13,13 @@ class Attempts final : public Observer {
  public:
   void on_event(const LockEvent& event) override {
     if (event.kind == Kind::attempt_sent) keys.emplace_back(event.key);
+    if (event.kind == Kind::acquired) fencing_tokens.push_back(event.fencing_token);
     if (event.kind == Kind::renewed) ++renewals;
     if (event.kind == Kind::release_sent) ++releases;
     if (event.kind == Kind::acquire_failed) ++failures;
   }
   std::vector<std::string> keys;
+  std::vector<std::int64_t> fencing_tokens;
   int renewals = 0, releases = 0, failures = 0;
 };
 
@@ -255,6 +257,18 @@ TEST(AcquireAll, ReleaseReturnsWorstOutcome) {
   fixture.run();
   EXPECT_TRUE(outcome.held_at_the_end);  // Without renewals, the theft goes unnoticed.
   EXPECT_EQ(outcome.released, ReleaseOutcome::not_owner);
+}
+
+TEST(AcquireAll, EachKeyGetsItsOwnFencingToken) {
+  LockFixture fixture(1);
+  sim::RedisServer& server = fixture.world.server(kN1);
+  server.receive(server.open_session(9), Command{"SET", fence_key("y"), "41"});
+  MultiKeyPlan plan = {{"x", "y", "z"}};
+  plan.options.fencing = true;
+  Outcome outcome;
+  start_keys(fixture, kA, plan, outcome);
+  fixture.run();
+  EXPECT_EQ(outcome.seen.fencing_tokens, (std::vector<std::int64_t>{1, 42, 1}));
 }
 
 TEST(AcquireAll, IsAtomicOnSingleInstance) {

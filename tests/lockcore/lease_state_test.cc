@@ -22,9 +22,9 @@ Task<void> confirm_out_of_order(Env& env, std::vector<Endpoint> endpoints,
   options.ttl = 9s;
   const auto lease = std::make_shared<LeaseState>(context, "k", options, 1U);
   const Instant now = env.now();
-  lease->begin_attempt();
+  lease->begin_attempt(now);
   for (std::size_t node = 0; node < 3; ++node) lease->confirm(node, 0, now, now);
-  lease->activate(0);
+  lease->activate();
   lease->deny(0, false, 2, now);
   EXPECT_TRUE(lease->confirm(0, 1, now, now));  // The lease stays active.
   counts.push_back(lease->votes().counts(0));

@@ -4,6 +4,8 @@
 #include <optional>
 #include <vector>
 
+#include <holdfast/acquire_all.h>
+
 #include "tests/lockcore/lock_fixture.h"
 
 namespace holdfast::test {
@@ -22,6 +24,8 @@ LockOptions waits_for(Duration wait) {
 }
 
 struct WaiterResult {
+  std::vector<std::string> keys = {};  // If not empty, the waiter calls acquire_all().
+  std::string failed_key = {};
   std::optional<LockOptions> options = {};  // Overrides the group's options.
   AcquireOutcome outcome = AcquireOutcome::invalid;
   Duration ended{};
@@ -56,14 +60,22 @@ class WaiterGroup {
     const std::stop_token stopped = which < 2 ? group.stop.get_token() : std::stop_token();
     const std::string key = kLock;
     const LockOptions options = waiter.options.value_or(group.options_);
-    AcquireResult result = co_await locks.acquire(key, options, stopped);
+    AcquireAllResult result;
+    if (waiter.keys.empty()) {
+      const AcquireResult one = co_await locks.acquire(key, options, stopped);
+      result.outcome = one.outcome;
+      if (one.lease) result.leases = std::make_shared<LeaseSet>(env, std::vector(1, one.lease));
+    } else {
+      result = co_await acquire_all(locks, waiter.keys, options, stopped);
+    }
+    waiter.failed_key = result.failed_key;
     waiter.outcome = result.outcome;
     waiter.ended = group.fixture_.now();
-    if (!result.lease) co_return;
+    if (!result.leases) co_return;
     waiter.place = ++group.served_;
     const Instant done = env.now() + 5ms;
     co_await Sleep(env, done);
-    co_await result.lease->release();
+    co_await result.leases->release();
   }
 
   LockFixture& fixture_;
@@ -104,6 +116,43 @@ TEST(WaitQueue, GrantsInFifoOrder) {
     for (const WaiterResult& waiter : group.waiters) EXPECT_EQ(waiter.place, ++place) << nodes;
     EXPECT_LT(group.waiters.back().ended, 3s) << nodes;
   }
+}
+
+TEST(WaitQueue, MultiKeyWaitersShareFifoOrder) {
+  LockFixture fixture(1);
+  fixture.start_client(fixture.b, owner_plan(1s));
+  WaiterGroup group(fixture, waits_for(20s));
+  for (std::size_t i = 0; i < group.waiters.size(); i += 2)
+    group.waiters[i].keys = {"a" + std::to_string(i), kLock};
+  fixture.run();
+  int place = 0;
+  for (const WaiterResult& waiter : group.waiters) EXPECT_EQ(waiter.place, ++place);
+}
+
+TEST(WaitQueue, OnlyHeadOfMultiKeyWaitersRetries) {
+  LockFixture fixture(1);
+  fixture.start_client(fixture.b, owner_plan(10s));
+  WaiterGroup group(fixture, waits_for(5s));
+  for (WaiterResult& waiter : group.waiters) waiter.keys = {"a", kLock};
+  fixture.run();
+  for (const WaiterResult& waiter : group.waiters) {
+    EXPECT_EQ(waiter.outcome, AcquireOutcome::taken);
+    EXPECT_EQ(waiter.failed_key, kLock);
+  }
+  EXPECT_LT(fixture.a.count(Kind::attempt_sent), 2 * 80u);  // One event per key.
+}
+
+TEST(WaitQueue, HeadBlockedOnAnotherKeyLeavesQueue) {
+  LockFixture fixture(1);
+  sim::RedisServer& server = fixture.world.server(kN1);
+  server.receive(server.open_session(9), Command{"SET", "z", "other-owner:1", "PX", "10000"});
+  fixture.start_client(fixture.b, owner_plan(1s));
+  WaiterGroup group(fixture, waits_for(20s));
+  group.waiters.front().keys = {kLock, "z"};
+  fixture.run();
+  EXPECT_LT(group.waiters.back().ended, 3s);
+  EXPECT_EQ(group.waiters.front().place, kWaiters);
+  EXPECT_LT(group.waiters.front().ended, 10100ms);
 }
 
 TEST(WaitQueue, AdvancesWhenHeadIsCancelled) {

@@ -5,7 +5,6 @@
 #include <memory>
 #include <optional>
 #include <utility>
-#include <vector>
 
 #include <holdfast/detail/frame_pool.h>
 #include <holdfast/env.h>
@@ -23,12 +22,12 @@ struct Vote {
 };
 
 template <class T>
-using Children = std::vector<Task<Vote<T>>, detail::PoolAllocator<Task<Vote<T>>>>;
+using Children = detail::PooledVector<Task<Vote<T>>>;
 
 // The votes cast by the time quorum() returns. A child that is still running has an empty vote.
 template <class T>
 struct Tally {
-  std::vector<std::optional<Vote<T>>, detail::PoolAllocator<std::optional<Vote<T>>>> votes;
+  detail::PooledVector<std::optional<Vote<T>>> votes;
   std::size_t need = 0;
   std::size_t yes = 0;
   std::size_t no = 0;
@@ -36,6 +35,13 @@ struct Tally {
   bool reached() const noexcept { return yes >= need; }
   bool impossible() const noexcept { return votes.size() - no < need; }
   std::size_t open() const noexcept { return votes.size() - yes - no; }
+  // Returns how many children can fail without preventing a quorum.
+  std::size_t spare() const noexcept { return votes.size() - need; }
+  std::size_t count_if(const auto& predicate) const {
+    std::size_t count = 0;
+    for (const auto& vote : votes) count += vote && predicate(vote->value) ? 1U : 0U;
+    return count;
+  }
 };
 
 namespace detail {

@@ -1,151 +1,236 @@
-// Acquiring a lock, step by step as in the Redlock paper; a single instance is a quorum of one.
+// The Redlock algorithm. A single instance is treated as a quorum of one.
+#include "lockcore/src/lock/acquire.h"
+
 #include <algorithm>
 #include <optional>
 #include <utility>
 
-#include <holdfast/lock.h>
+#include <holdfast/detail/assert.h>
 
-#include "lockcore/src/lock/acquiring.h"
+#include "lockcore/src/lock/lease_handle.h"
 #include "lockcore/src/lock/release.h"
-#include "lockcore/src/lock/round.h"
 #include "lockcore/src/lock/wait_queue.h"
+#include "lockcore/src/lock/watchdog.h"
 
 namespace holdfast {
 
 namespace {
 
-using acquiring::Attempt;
+using EventKind = LockEvent::Kind;
 
-std::int64_t highest_counter(const Tally<NodeReply>& tally) {
-  std::int64_t highest = 0;
-  for (const auto& vote : tally.votes) {
-    if (vote && vote->yes) highest = std::max(highest, vote->value.number);
-  }
-  return highest;
-}
-
-// Makes `number` the counter of all nodes that hold our key. Whoever wins a later quorum meets it
-// on one of them at least; without this, two grants over different majorities can share a number.
-// A yes is a node whose counter is now this number: on one with a higher counter, perhaps from a
-// grant that the counted nodes know nothing of, ours would come before it.
-Task<Tally<NodeReply>> write_back(const std::shared_ptr<Round>& round, std::int64_t number) {
-  LockEvent event = round->lease().event(LockEvent::Kind::fence_sent, round->sent());
-  event.fencing_token = number;
-  round->lease().emit(event);
+// Raises the fencing counter to the lease's token on a quorum. Every later quorum overlaps this
+// one and so gets a higher token. Without this, two different majorities could produce the same.
+Task<Tally<NodeReply>> write_back(const LeaseState& lease, const std::shared_ptr<Round>& round) {
+  LockEvent event = lease.event(EventKind::fence_sent, round->sent());
+  event.fencing_token = lease.fencing_token();
+  lease.emit(event);
   return Round::broadcast(round, round->deadline(), std::nullopt);
 }
 
-// One try: at most the node deadline, however many nodes hang; one more for the write-back.
-Task<Attempt> attempt(std::shared_ptr<LeaseState> lease) {
-  Env& env = lease->env();
-  Attempt result;
-  lease->begin_attempt();
+// Returns true if every lease has more than min_validity left at `now`.
+bool check_validity(const LeaseStates& leases, Instant now) {
+  bool enough = true;
+  for (const auto& lease : leases) {
+    LockEvent checked = lease->token_event(EventKind::validity_checked, now);
+    checked.valid_until = lease->votes().valid_until();
+    lease->emit(checked);
+    enough = enough && checked.valid_until > now + lease->resolved.min_validity;
+  }
+  return enough;
+}
 
-  // 1. The time before anything is sent.
+// Makes one attempt to acquire all `leases`. Takes at most one request timeout per round.
+Task<AttemptResult> attempt(const LeaseStates& leases) {
+  const std::shared_ptr<LeaseState>& first = leases.front();
+  Env& env = first->env();
+  AttemptResult result;
+
+  // 1. Read the clock before sending anything. Validity is measured from this time.
   const Instant t1 = env.now();
-  acquiring::tell_sent(*lease, t1);
+  for (const auto& lease : leases) lease->begin_attempt(t1);
 
-  // 2. All nodes in parallel, until a quorum said yes.
-  auto round = detail::make_pooled<Round>(lease, Round::Kind::attempt, t1);
-  const std::optional<Failpoint> sent_point = Failpoint::acquire_sent;
-  result.tally = co_await Round::broadcast(round, round->deadline(), sent_point);
-  const bool clean = acquiring::wrote_nothing(result.tally);
+  // 2. Set the keys on all nodes in parallel and wait for a quorum.
+  const auto round = detail::make_pooled<Round>(leases, t1);
+  const std::optional<Failpoint> sent = Failpoint::acquire_sent;
+  result.tally = co_await Round::broadcast(round, round->deadline(), sent);
+  const bool may_have_written = result.tally.count_if(wrote_nothing) < first->node_count();
 
-  // 3. The fencing token: a single instance counts alone, several agree on the highest counter.
+  // 3. Use the highest counter as the fencing token. With several nodes, write it back to them.
   std::shared_ptr<Round> fence;
-  if (result.tally.reached() && !lease->counter_key.empty()) {
-    result.fencing_token = highest_counter(result.tally);
-    if (lease->node_count() > 1) {
-      const Instant sent = env.now();
-      fence =
-          detail::make_pooled<Round>(lease, Round::Kind::write_back, sent, result.fencing_token);
-      result.tally = co_await write_back(fence, result.fencing_token);
+  if (result.tally.reached() && first->options.fencing) {
+    round->assign_fencing_tokens(result.tally);
+    if (first->node_count() > 1) {
+      fence = detail::make_pooled<Round>(first, Round::Kind::write_back, env.now());
+      result.tally = co_await write_back(*first, fence);
     }
   }
 
-  // 4. Is what they confirmed still long enough, now that the last was counted?
+  // 4. Read the clock again. The attempt succeeds if enough validity remains.
   if (result.tally.reached()) {
-    lease->emit(lease->event(LockEvent::Kind::quorum_counted, env.now()));
+    const Instant counted = env.now();
+    for (const auto& lease : leases) lease->emit(lease->event(EventKind::quorum_counted, counted));
     co_await HitFailpoint(env, Failpoint::quorum_counted);
     const Instant t2 = env.now();
-    const Instant valid_until = lease->votes().valid_until();
-    acquiring::tell_checked(*lease, t2, valid_until);
-    if (valid_until - t2 > lease->resolved.min_validity) {
-      lease->mark_acquired(t1, t2);
+    if (check_validity(leases, t2)) {
+      for (const auto& lease : leases) lease->mark_acquired(t1, t2);
       result.outcome = AcquireOutcome::acquired;
       co_return result;
     }
     result.outcome = AcquireOutcome::too_late;
   } else {
-    result.outcome = acquiring::failure(result.tally);
+    result.outcome = classify_failure(result.tally);
   }
 
-  // 5. No: release all nodes, whatever they answered. The token is burnt.
+  // 5. The attempt failed. Release on all nodes, even those that did not reply, and change tokens.
   round->close();
   if (fence) fence->close();
-  if (!clean) clean_up(lease);
-  lease->tokens().next_attempt();
+  for (const auto& lease : leases) {
+    if (may_have_written) clean_up(lease);
+    lease->tokens().next_attempt();
+  }
   co_return result;
 }
 
-// Tries until acquired, out of time, or stopped.
-Task<AcquireResult> acquire_on(std::shared_ptr<ClientContext> client, std::string key,
-                               LockOptions options, std::stop_token stop,
-                               AttemptListener* listener) {
-  Env& env = client->env();
-  const Instant called = env.now();
-  const std::uint64_t acquisition = client->next_acquisition_id();
-  acquiring::tell_called(*client, acquisition, key, called);
-  AcquireResult result;
-  result.text = validate_options(key, options, client->endpoints().size());
-  if (result.text.empty()) result.text = client->config_error();
-  if (!result.text.empty()) {
-    co_return acquiring::fail(*client, acquisition, called, key, std::move(result));
+// Repeats attempt() until it succeeds or the call gives up. Between attempts, the call waits in the
+// queue of the key that it last found taken, and stores that key's index in `blocked`.
+Task<AttemptResult> retry_loop(const LeaseStates& leases, Instant called, std::stop_token stop,
+                               AttemptListener* listener, std::size_t& blocked) {
+  LeaseState& first = *leases.front();
+  ClientContext& context = *first.context;
+  RetryPolicy policy(first.options, called);
+  Waiter waiter(context.env(), policy, listener);
+
+  // Give way to earlier waiters: first those of this client, then those of other clients.
+  for (std::size_t i = 0; i < leases.size() && !waiter.is_queued(); ++i) {
+    if (!Waiter::must_queue(*leases[i])) continue;
+    blocked = i;
+    waiter.join(leases[i]);
+  }
+  const Instant limit = std::max(policy.deadline(), called + first.resolved.request_timeout / 2);
+  for (const auto& lease : leases) {
+    if (waiter.is_queued() || !context.fairness().is_active(lease->key, called)) continue;
+    co_await context.fairness().yield_to_waiters(context, lease->key, limit, stop);
   }
 
-  auto lease = detail::make_pooled<LeaseState>(client, key, options, acquisition);
-  std::optional<Waiter> place;  // once it has to wait
-  Attempt last;
-  acquiring::RetryPolicy patience(options, called);
-  if (options.wait > Duration::zero() && Waiter::is_needed(*client, key, options)) {
-    place.emplace(client, key, options, listener);
-  } else if (called < client->fairness().until(key)) {
-    // One try alone would be there before those whom the release has woken, each time.
-    const Instant give_up = std::max(patience.ends(), called + lease->resolved.request_timeout / 2);
-    co_await acquiring::let_others_first(client, key, give_up, stop);
-  }
+  AttemptResult last;
   for (;;) {
-    bool its_turn = !stop.stop_requested();
-    if (place) {
-      its_turn = co_await place->turn(patience, stop);
-      if (!its_turn) last = place->line().last;
+    bool may_attempt = !stop.stop_requested();
+    if (waiter.is_queued()) {
+      may_attempt = co_await waiter.wait_for_turn(stop);
+      if (!may_attempt) last = waiter.head_result();
     }
     if (stop.stop_requested()) last.outcome = AcquireOutcome::cancelled;
-    if (!its_turn) break;
-    last = co_await attempt(lease);
-    if (last.outcome == AcquireOutcome::acquired) {
-      if (place) place->leave();
-      co_return co_await acquiring::hand_over(lease, last, called);
-    }
-    lease->set_contended(last.outcome == AcquireOutcome::taken);
-    if (!acquiring::may_go_on(listener, last, *client)) break;
-    if (!patience.outlasts(last, env.now())) break;
-    if (!place) place.emplace(client, key, options, listener);
-    if (place->is_first()) {
-      co_await place->pause(lease, last, patience, stop);
+    if (!may_attempt) break;
+    last = co_await attempt(leases);
+    if (last.outcome == AcquireOutcome::acquired) break;
+    first.set_contended(last.outcome == AcquireOutcome::taken);
+    blocked = last.taken_key().value_or(blocked);
+    if (!waiter.report(last, context) || !policy.should_retry(last, context.env().now())) break;
+    waiter.join(leases[blocked]);
+    if (waiter.is_head()) {
+      co_await waiter.back_off(last, stop);
     }
   }
-  if (place) place->leave();
-  lease->connections().retire();
-  result.outcome = last.outcome;
-  result.text = acquiring::describe(last, client->endpoints());
-  if (last.outcome == AcquireOutcome::no_replica_ack && last.tally.votes[0]) {
-    result.replicas_acknowledged = last.tally.votes[0]->value.acknowledged;
+  waiter.leave();
+  co_return last;
+}
+
+// Starts the watchdog first, so that it renews even if the caller is paused before it returns.
+Task<std::shared_ptr<Lease>> activate_lease(std::shared_ptr<LeaseState> lease, Instant called) {
+  Env& env = lease->env();
+  lease->activate();
+  env.spawn(run_watchdog(lease), ThreadRole::watchdog);
+  co_await HitFailpoint(env, Failpoint::acquired);
+
+  LockEvent acquired = lease->token_event(EventKind::acquired, env.now());
+  acquired.elapsed = acquired.at - called;
+  acquired.lease = lease->resolved.ttl;
+  acquired.valid_until = lease->valid_until();
+  acquired.fencing_token = lease->fencing_token();
+  lease->emit(acquired);
+  lease->enable_loss_notification();
+  co_return detail::make_pooled<LeaseHandle>(std::move(lease));
+}
+
+AcquireResult summarize(ClientContext& context, const AttemptResult& last) {
+  AcquireResult result{last.outcome};
+  const auto& votes = last.tally.votes;
+  if (last.outcome == AcquireOutcome::no_replica_ack && votes[0]) {
+    result.replicas_acknowledged = votes[0]->value.acknowledged;
   }
-  co_return acquiring::fail(*client, acquisition, called, key, std::move(result));
+  if (last.outcome != AcquireOutcome::acquired) {
+    result.text = last.describe(context.endpoints());
+    return result;
+  }
+  for (std::size_t node = 0; node < votes.size(); ++node) {
+    const std::string& error = context.servers().info_error(node);
+    if (!votes[node] || !votes[node]->yes || error.empty()) continue;
+    if (++result.unidentified_nodes > 1) result.text += "; ";
+    result.text += context.endpoints()[node].name + " could not be identified with INFO: " + error;
+  }
+  return result;
+}
+
+void emit_failure(ClientContext& context, std::uint64_t id, std::string_view key, Instant called,
+                  const AcquireResult& result) {
+  LockEvent failed{EventKind::acquire_failed, id, context.env().now(), key};
+  failed.elapsed = failed.at - called;
+  failed.acquire_outcome = result.outcome;
+  failed.text = result.text;
+  context.observer().on_event(failed);
+}
+
+Task<AcquireResult> to_single_result(Task<KeySetResult> task) {
+  KeySetResult result = co_await task;
+  if (!result.leases.empty()) result.summary.lease = std::move(result.leases.front());
+  co_return std::move(result.summary);
 }
 
 }  // namespace
+
+Task<KeySetResult> acquire_keys(std::shared_ptr<ClientContext> context, Keys keys,
+                                LockOptions options, std::stop_token stop,
+                                AttemptListener* listener) {
+  const std::size_t nodes = context->endpoints().size();
+  HOLDFAST_CHECK(keys.size() == 1 || (keys.size() > 1 && nodes == 1));
+  const Instant called = context->env().now();
+  KeySetResult result;
+  std::string& error = result.summary.text;
+  for (const std::string& key : keys) {
+    if (error.empty()) error = validate_options(key, options, nodes);
+  }
+  if (error.empty()) error = context->config_error();
+
+  LeaseStates leases;
+  for (std::string& key : keys) {
+    const std::uint64_t id = context->next_acquisition_id();
+    context->observer().on_event({EventKind::acquire_called, id, called, key});
+    if (!error.empty()) {
+      emit_failure(*context, id, key, called, result.summary);
+      continue;
+    }
+    const LeaseState* leader = leases.empty() ? nullptr : leases.front().get();
+    leases.push_back(detail::make_pooled<LeaseState>(context, std::move(key), options, id, leader));
+  }
+  if (!error.empty()) co_return result;
+
+  std::size_t blocked = 0;
+  const AttemptResult last =
+      co_await retry_loop(leases, called, std::move(stop), listener, blocked);
+  result.summary = summarize(*context, last);
+  const bool acquired = last.outcome == AcquireOutcome::acquired;
+  if (!acquired && last.taken_key()) result.failed_key = leases[blocked]->key;
+  for (const auto& lease : leases) {
+    if (acquired) {
+      std::shared_ptr<Lease> handle = co_await activate_lease(lease, called);
+      result.leases.push_back(std::move(handle));
+    } else {
+      lease->connections().retire();
+      emit_failure(*context, lease->acquisition, lease->key, called, result.summary);
+    }
+  }
+  co_return result;
+}
 
 LockClient::LockClient(Env& env, std::vector<Endpoint> nodes, Observer& observer)
     : context_(std::make_shared<ClientContext>(env, std::move(nodes), observer)) {}
@@ -156,7 +241,10 @@ const std::vector<Endpoint>& LockClient::nodes() const { return context_->endpoi
 
 Task<AcquireResult> LockClient::acquire(std::string key, LockOptions options, std::stop_token stop,
                                         AttemptListener* listener) {
-  return acquire_on(context_, std::move(key), options, std::move(stop), listener);
+  Keys keys;
+  keys.push_back(std::move(key));
+  return to_single_result(
+      acquire_keys(context_, std::move(keys), options, std::move(stop), listener));
 }
 
 }  // namespace holdfast

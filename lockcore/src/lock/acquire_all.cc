@@ -3,35 +3,35 @@
 
 #include <holdfast/acquire_all.h>
 
-#include "lockcore/src/async/quorum.h"
-#include "lockcore/src/lock/acquire_together.h"
-#include "lockcore/src/lock/acquiring.h"
+#include "lockcore/src/async/sleep.h"
+#include "lockcore/src/lock/acquire.h"
 #include "lockcore/src/lock/lease_handle.h"
-#include "lockcore/src/lock/lease_state.h"
-#include "lockcore/src/lock/resolved_options.h"
+#include "lockcore/src/lock/retry_policy.h"
 
 namespace holdfast {
 
 namespace {
 
-Task<Vote<ReleaseOutcome>> release_one(std::shared_ptr<Lease> lease) {
-  Vote<ReleaseOutcome> vote;
-  vote.value = co_await lease->release();
-  vote.yes = true;  // it has come to an end
-  co_return vote;
+using Members = std::vector<std::shared_ptr<Lease>>;
+
+// Runs `operation` on all members concurrently, until all have voted yes or one has voted no.
+template <class T>
+Task<Tally<T>> on_all(Env& env, const Members& members,
+                      Task<Vote<T>> (*operation)(std::shared_ptr<Lease>)) {
+  Children<T> children;
+  for (const auto& lease : members) children.push_back(operation(lease));
+  const Instant far_future = env.now() + std::chrono::days(366);  // Each has its own timeout.
+  return quorum(env, ThreadRole::caller, std::move(children), members.size(), far_future, {});
 }
 
-Task<ReleaseOutcome> release_members(Env& env, std::weak_ptr<const void> env_lifetime,
-                                     std::vector<std::shared_ptr<Lease>> members) {
-  if (env_lifetime.expired()) co_return ReleaseOutcome::unknown;
-  Children<ReleaseOutcome> children;
-  children.reserve(members.size());
-  for (const auto& lease : members) children.push_back(release_one(lease));
-  const std::size_t all = members.size();
-  const Instant far_future = env.now() + std::chrono::days(366);  // each is bounded by itself
-  const std::optional<Failpoint> no_failpoint;
-  const auto tally =
-      co_await quorum(env, ThreadRole::caller, std::move(children), all, far_future, no_failpoint);
+Task<Vote<ReleaseOutcome>> release_one(std::shared_ptr<Lease> lease) {
+  const ReleaseOutcome outcome = co_await lease->release();
+  co_return Vote<ReleaseOutcome>{true, outcome};
+}
+
+Task<ReleaseOutcome> release_all(Env& env, std::weak_ptr<const void> lifetime, Members members) {
+  if (lifetime.expired()) co_return ReleaseOutcome::unknown;
+  const auto tally = co_await on_all(env, members, release_one);
   auto worst = ReleaseOutcome::released;
   for (const auto& vote : tally.votes) {
     worst = std::max(worst, vote ? vote->value : ReleaseOutcome::unknown);
@@ -39,12 +39,41 @@ Task<ReleaseOutcome> release_members(Env& env, std::weak_ptr<const void> env_lif
   co_return worst;
 }
 
+Task<Vote<bool>> extend_one(std::shared_ptr<Lease> lease) {
+  const bool extended = co_await lease->extend();
+  co_return Vote<bool>{extended};
+}
+
+Task<bool> extend_all(Env& env, std::weak_ptr<const void> lifetime, Members members) {
+  if (lifetime.expired()) co_return false;
+  const auto tally = co_await on_all(env, members, extend_one);
+  co_return tally.reached();
+}
+
+// Acquires the keys one by one. On failure, the result contains the leases acquired so far.
+Task<KeySetResult> acquire_sequentially(std::shared_ptr<ClientContext> context, Keys keys,
+                                        LockOptions options, std::stop_token stop,
+                                        AttemptListener* listener) {
+  const Instant called = context->env().now();
+  const Duration wait = options.wait;
+  KeySetResult all;
+  for (const std::string& key : keys) {
+    Keys single(1, key);
+    KeySetResult one = co_await acquire_keys(context, std::move(single), options, stop, listener);
+    if (one.leases.empty() || all.summary.text.empty()) all.summary = std::move(one.summary);
+    if (one.leases.empty()) {
+      all.failed_key = key;
+      break;
+    }
+    all.leases.push_back(std::move(one.leases.front()));
+    options.wait = std::max(Duration::zero(), wait - (context->env().now() - called));
+  }
+  co_return all;
+}
+
 }  // namespace
 
-bool LeaseSet::held() {
-  return std::all_of(members_.begin(), members_.end(),
-                     [](const auto& lease) { return lease->held(); });
-}
+bool LeaseSet::held() { return std::ranges::all_of(members_, &Lease::held); }
 
 Instant LeaseSet::valid_until() const {
   Instant first = Instant::max();
@@ -52,143 +81,51 @@ Instant LeaseSet::valid_until() const {
   return first;
 }
 
-Task<ReleaseOutcome> LeaseSet::release() { return release_members(env_, env_lifetime_, members_); }
-
-namespace {
-
-Task<Vote<bool>> extend_one(std::shared_ptr<Lease> lease) {
-  Vote<bool> vote;
-  vote.yes = co_await lease->extend();
-  co_return vote;
-}
-
-Task<bool> extend_members(Env& env, std::weak_ptr<const void> env_lifetime,
-                          std::vector<std::shared_ptr<Lease>> members) {
-  if (env_lifetime.expired()) co_return false;
-  Children<bool> children;
-  children.reserve(members.size());
-  for (const auto& lease : members) children.push_back(extend_one(lease));
-  const std::size_t all = members.size();
-  const Instant far_future = env.now() + std::chrono::days(366);  // each is bounded by itself
-  const std::optional<Failpoint> no_failpoint;
-  const auto tally =
-      co_await quorum(env, ThreadRole::caller, std::move(children), all, far_future, no_failpoint);
-  co_return tally.yes == all;
-}
-
-}  // namespace
-
-Task<bool> LeaseSet::extend() { return extend_members(env_, env_lifetime_, members_); }
-
-namespace {
-
-// One after the other. The first is asked for with `options` as they are, which says whether they
-// can work.
-Task<Together> acquire_in_turn(LockClient& client, std::vector<std::string> keys,
-                               LockOptions options, std::stop_token stop,
-                               AttemptListener* listener) {
-  Env& env = ClientContext::of(client)->env();
-  const Instant called = env.now();
-  const Duration wait = options.wait;
-  Together all;
-  for (const std::string& key : keys) {
-    AcquireResult one = co_await client.acquire(key, options, stop, listener);
-    all.outcome = one.outcome;
-    if (!one.lease) {
-      all.text = key + ": " + one.text;
-      all.failed_key = key;
-      break;
-    }
-    all.leases.push_back(std::move(one.lease));
-    if (all.text.empty()) all.text = std::move(one.text);
-    options.wait = std::max(Duration::zero(), wait - (env.now() - called));
-  }
-  co_return all;
-}
-
-}  // namespace
-
-namespace {
-
-// While not all are there, none is in use: nothing keeps it from others when they fail, and
-// max_hold does not run.
-LockOptions for_each(const LockOptions& options, const std::string& key, std::size_t nodes) {
-  LockOptions each = options;
-  if (!validate_options(key, options, nodes).empty()) return each;  // acquire says so
-  each.min_hold = Duration::zero();
-  each.max_hold.reset();
-  return each;
-}
-
-void start_hold_limits(const LeaseSet& leases, const LockOptions& bounds, Instant now) {
-  for (const auto& lease : leases.members()) {
-    static_cast<LeaseHandle&>(*lease).start_hold_limits(bounds, now);
-  }
-}
-
-// One round over all keys, which are in order and differ.
-struct AllAsked {
-  AcquireAllResult all = {};
-  bool came_too_late = false;  // all were there, and the first had ended, or nearly
-};
-Task<AllAsked> ask_for_all(LockClient& client, std::vector<std::string> keys, LockOptions options,
-                           std::stop_token stop, AttemptListener* listener) {
-  Env& env = ClientContext::of(client)->env();
-  AllAsked round;
-  AcquireAllResult& all = round.all;
-  Together taken;
-  if (can_take_together(options, client.nodes().size())) {
-    taken = co_await acquire_together(ClientContext::of(client), std::move(keys), options,
-                                      std::move(stop), listener);
-  } else {
-    taken = co_await acquire_in_turn(client, std::move(keys), options, std::move(stop), listener);
-  }
-  all.outcome = taken.outcome;
-  all.text = std::move(taken.text);
-  all.failed_key = std::move(taken.failed_key);
-  if (all.outcome == AcquireOutcome::acquired) {
-    auto leases = std::make_shared<LeaseSet>(env, taken.leases);
-    const Duration needed = ResolvedOptions(options, client.nodes().size()).min_validity;
-    const bool held = leases->held();
-    if (held && leases->valid_until() - env.now() > needed) {
-      all.leases = std::move(leases);
-      co_return round;
-    }
-    round.came_too_late = true;
-    all.outcome = AcquireOutcome::too_late;
-    all.text = "the first lease had ended, or nearly, when the last was there";
-  }
-  if (!taken.leases.empty()) {
-    co_await release_members(env, env.lifetime(), std::move(taken.leases));
-  }
-  co_return round;
-}
-
-}  // namespace
+Task<ReleaseOutcome> LeaseSet::release() { return release_all(env_, env_lifetime_, members_); }
+Task<bool> LeaseSet::extend() { return extend_all(env_, env_lifetime_, members_); }
 
 Task<AcquireAllResult> acquire_all(LockClient& client, std::vector<std::string> keys,
                                    LockOptions options, std::stop_token stop,
                                    AttemptListener* listener) {
-  Env& env = ClientContext::of(client)->env();
+  if (keys.empty()) co_return AcquireAllResult{.text = "acquire_all needs at least one key"};
   std::sort(keys.begin(), keys.end());
-  keys.erase(std::unique(keys.begin(), keys.end()), keys.end());
-  if (keys.empty()) {
-    AcquireAllResult none;
-    none.text = "acquire_all needs at least one key";
-    co_return none;
-  }
+  const Keys distinct(keys.begin(), std::unique(keys.begin(), keys.end()));
+  const std::shared_ptr<ClientContext> context = ClientContext::of(client);
+  Env& env = context->env();
   const Instant called = env.now();
-  const Duration wait = options.wait;
-  LockOptions each = for_each(options, keys.front(), client.nodes().size());
+  const std::size_t nodes = client.nodes().size();
+  const bool atomic = nodes == 1 && options.durable_nodes.value_or(true);
+  const auto acquire = atomic ? acquire_keys : acquire_sequentially;
+
+  // The hold limits start once all keys are held. Invalid options are passed on to be reported.
+  LockOptions per_key = options;
+  if (validate_options(keys.front(), options, nodes).empty()) {
+    per_key.min_hold = Duration::zero();
+    per_key.max_hold.reset();
+  }
   for (;;) {
-    AllAsked round = co_await ask_for_all(client, keys, each, stop, listener);
-    if (round.all.leases) start_hold_limits(*round.all.leases, options, env.now());
-    // Whoever waited so long for a later lock that the first was over begins anew.
-    const bool again = round.came_too_late && env.now() - called < wait && !stop.stop_requested();
-    if (!again) co_return std::move(round.all);
-    const Instant next = acquiring::next_try(env, options, called + wait);
-    co_await acquiring::pause(env, next, stop);
-    each.wait = std::max(Duration::zero(), wait - (env.now() - called));
+    KeySetResult got = co_await acquire(context, distinct, per_key, stop, listener);
+    AcquireAllResult result{got.summary.outcome, nullptr, got.summary.text, got.failed_key};
+    if (!got.failed_key.empty()) result.text = got.failed_key + ": " + result.text;
+    auto set = std::make_shared<LeaseSet>(env, Members(got.leases.begin(), got.leases.end()));
+    const bool complete = result.outcome == AcquireOutcome::acquired;
+    if (complete) {
+      const Duration min_validity = ResolvedOptions(options, nodes).min_validity;
+      if (set->held() && set->valid_until() - env.now() > min_validity) {
+        for (const auto& lease : got.leases) {
+          static_cast<LeaseHandle&>(*lease).start_hold_limits(options, env.now());
+        }
+        result.leases = std::move(set);
+        co_return result;
+      }
+      result.outcome = AcquireOutcome::too_late;
+      result.text = "an earlier lease was lost or nearly expired when the last key was acquired";
+    }
+    co_await set->release();
+    if (!complete || env.now() - called >= options.wait || stop.stop_requested()) co_return result;
+    const Instant restart = next_attempt_time(env, options, called + options.wait);
+    co_await sleep_until(env, restart, stop);
+    per_key.wait = std::max(Duration::zero(), options.wait - (env.now() - called));
   }
 }
 

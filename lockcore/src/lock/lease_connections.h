@@ -6,7 +6,6 @@
 #pragma once
 
 #include <memory>
-#include <vector>
 
 #include "lockcore/src/lock/client_context.h"
 
@@ -43,7 +42,7 @@ class LeaseConnections {
   std::uint64_t generation(std::size_t node) const { return link(node)->client->generation(); }
 
   ClientContext& context_;
-  std::vector<Node, detail::PoolAllocator<Node>> nodes_;
+  detail::PooledVector<Node> nodes_;
   std::shared_ptr<Link> previous_;
   int running_releases_ = 0;
   const bool uses_wait_;

@@ -35,11 +35,15 @@ LockEvent LeaseState::held_event(LockEvent::Kind kind) const {
 
 void LeaseState::emit_if_validity_moved(Instant before, std::size_t node, Instant now) const {
   if (!is_active() || valid_until_ == before) return;
-  LockEvent moved = event(LockEvent::Kind::valid_until_moved, now);
-  moved.token = token().text();
+  LockEvent moved = token_event(LockEvent::Kind::valid_until_moved, now);
   moved.node = static_cast<std::uint32_t>(node);
   moved.valid_until = valid_until_;
   emit(moved);
+}
+
+void LeaseState::begin_attempt(Instant now) {
+  votes_.clear();
+  emit(token_event(LockEvent::Kind::attempt_sent, now));
 }
 
 void LeaseState::mark_acquired(Instant sent, Instant checked) noexcept {
@@ -47,10 +51,9 @@ void LeaseState::mark_acquired(Instant sent, Instant checked) noexcept {
   acquired_at_ = checked;
 }
 
-void LeaseState::activate(std::int64_t fencing_token) {
+void LeaseState::activate() {
   HOLDFAST_CHECK(phase_ == Phase::acquiring);
   phase_ = Phase::active;
-  fencing_token_ = fencing_token;
   valid_until_ = votes_.valid_until();
   context->add_lease(entry_);
   context->fairness().end(key);
@@ -168,8 +171,7 @@ void LeaseState::begin_release() {
 void LeaseState::finish_release(ReleaseOutcome outcome, std::string_view text) {
   if (outcome == ReleaseOutcome::unknown && !release_error_.empty()) text = release_error_;
   release_outcome_ = outcome;
-  LockEvent released = event(LockEvent::Kind::released, env().now());
-  released.token = token().text();
+  LockEvent released = token_event(LockEvent::Kind::released, env().now());
   released.release_outcome = outcome;
   released.text = text;
   emit(released);

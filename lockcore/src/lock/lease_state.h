@@ -48,13 +48,17 @@ class LeaseState {
   LockEvent event(LockEvent::Kind kind, Instant at) const {
     return LockEvent{.kind = kind, .acquisition = acquisition, .at = at, .key = key};
   }
+  LockEvent token_event(LockEvent::Kind kind, Instant at) const {
+    return LockEvent{kind, acquisition, at, key, token().text()};
+  }
   // Returns an event for the current time that includes the ttl and the time held so far.
   LockEvent held_event(LockEvent::Kind kind) const;
   void emit(const LockEvent& lock_event) const { context->observer().on_event(lock_event); }
   void emit_if_validity_moved(Instant before, std::size_t node, Instant now) const;
 
-  // Discards the votes of the previous attempt.
-  void begin_attempt() noexcept { votes_.clear(); }
+  // Discards the votes of the previous attempt and emits attempt_sent.
+  void begin_attempt(Instant now);
+  void set_fencing_token(std::int64_t number) noexcept { fencing_token_ = number; }
   // A lease is contended if its previous attempt found the lock taken.
   bool is_contended() const noexcept { return contended_; }
   void set_contended(bool contended) noexcept { contended_ = contended; }
@@ -62,7 +66,7 @@ class LeaseState {
   void mark_acquired(Instant sent, Instant checked) noexcept;
   // Starts the validity window. A loss is not reported until enable_loss_notification(), so that
   // the `lost` event cannot precede the `acquired` event.
-  void activate(std::int64_t fencing_token);
+  void activate();
   void enable_loss_notification();
   // Starts the min_hold and max_hold periods of `limits` at `now`.
   void start_hold_limits(const LockOptions& limits, Instant now);
@@ -153,5 +157,7 @@ class LeaseState {
   bool abandoned_ = false;
   bool release_called_ = false;
 };
+
+using LeaseStates = detail::PooledVector<std::shared_ptr<LeaseState>>;
 
 }  // namespace holdfast

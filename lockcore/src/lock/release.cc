@@ -166,8 +166,7 @@ Task<Vote<Deletion>> vote_on_node(std::shared_ptr<LeaseState> lease, std::size_t
 }
 
 void emit_release_sent(const LeaseState& lease, Instant now, bool cleanup) {
-  LockEvent sent = lease.event(LockEvent::Kind::release_sent, now);
-  sent.token = lease.token().text();
+  LockEvent sent = lease.token_event(LockEvent::Kind::release_sent, now);
   sent.cleanup = cleanup;
   lease.emit(sent);
 }
@@ -185,18 +184,14 @@ struct ReleaseResult {
 // `was_valid` describes the lease when release() was called. `expired` describes it now.
 ReleaseResult decide(const Tally<Deletion>& tally, std::size_t quorum, bool was_valid,
                      bool expired) {
-  std::size_t deleted = 0;
-  std::size_t absent = 0;
-  std::size_t foreign = 0;
-  for (const auto& vote : tally.votes) {
-    if (!vote) continue;
-    if (vote->value == Deletion::deleted) ++deleted;
-    if (vote->value == Deletion::absent) ++absent;
-    if (vote->value == Deletion::foreign) ++foreign;
-  }
+  const auto count = [&](Deletion wanted) {
+    return tally.count_if([wanted](Deletion deletion) { return deletion == wanted; });
+  };
+  const std::size_t deleted = count(Deletion::deleted);
+  const std::size_t foreign = count(Deletion::foreign);
   if (was_valid && deleted >= quorum) return {ReleaseOutcome::released, {}};
   if (foreign >= quorum) return {ReleaseOutcome::not_owner, "another owner held the lock"};
-  if (deleted + absent + foreign < quorum) return {};
+  if (deleted + count(Deletion::absent) + foreign < quorum) return {};
   if (expired) return {ReleaseOutcome::already_expired, "the lease had already ended"};
   return {ReleaseOutcome::unknown, "the key disappeared while the lease was still valid"};
 }

@@ -2,11 +2,11 @@
 
 #include <algorithm>
 #include <optional>
-#include <span>
 #include <utility>
 
 #include "lockcore/src/async/quorum.h"
-#include "lockcore/src/lock/acquiring.h"
+#include "lockcore/src/async/sleep.h"
+#include "lockcore/src/lock/retry_policy.h"
 
 namespace holdfast {
 
@@ -58,13 +58,6 @@ Task<std::optional<Duration>> time_left(std::shared_ptr<LeaseState> lease, Insta
   co_return longest;
 }
 
-Duration random_part(Env& env, Duration whole) {
-  std::uint64_t number = 0;
-  env.random(std::as_writable_bytes(std::span(&number, 1)));
-  return Duration(
-      static_cast<std::int64_t>(number % (static_cast<std::uint64_t>(whole.count()) + 1)));
-}
-
 }  // namespace
 
 ReleaseWatch::ReleaseWatch(const LeaseState& lease)
@@ -110,8 +103,9 @@ Task<void> ReleaseWatch::wait(std::shared_ptr<LeaseState> lease, Instant until,
   if (now >= until) co_return;
   // Add a random delay, so that the woken waiters do not all retry at once.
   const Duration spread = std::min<Duration>(lease->options.retry, std::chrono::seconds(1)) / 100;
-  const Instant chosen = std::min(until, now + random_part(env, spread));
-  co_await acquiring::pause(env, chosen, std::move(stop));
+  const auto delay = random_number(env) % (static_cast<std::uint64_t>(spread.count()) + 1);
+  const Instant chosen = std::min(until, now + Duration(delay));
+  co_await sleep_until(env, chosen, std::move(stop));
 }
 
 }  // namespace holdfast

@@ -19,9 +19,6 @@ class ReleaseWatch {
  public:
   // Subscribes to the lock's release channel on all nodes.
   explicit ReleaseWatch(const LeaseState& lease);
-  ReleaseWatch(const ReleaseWatch&) = delete;
-  ReleaseWatch& operator=(const ReleaseWatch&) = delete;
-  ~ReleaseWatch() = default;
 
   // Discards earlier notifications. Call this just before an attempt.
   void clear() noexcept;

@@ -1,5 +1,6 @@
 #include "lockcore/src/lock/round.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "lockcore/src/lock/identify.h"
@@ -20,9 +21,9 @@ Task<void> report_expiry(std::shared_ptr<LeaseState> lease) {
   lease->check_valid();
 }
 
-Task<void> identify_in_background(std::shared_ptr<ClientContext> nodes, std::size_t node,
+Task<void> identify_in_background(std::shared_ptr<ClientContext> context, std::size_t node,
                                   std::shared_ptr<Link> link, Instant deadline) {
-  co_await identify(std::move(nodes), node, std::move(link), deadline);
+  co_await identify(std::move(context), node, std::move(link), deadline);
 }
 
 // Records whether the node has the renewal script cached.
@@ -31,13 +32,23 @@ void update_script_cache(Link& link, const CallResult& result) {
   if (is_noscript(result)) link.extend_seen = 0;
 }
 
-}  // namespace
-
-std::string too_few_confirmed(int acknowledged, int wanted) {
-  return std::to_string(acknowledged) + " of " + std::to_string(wanted) + " replicas confirmed";
+Command acquire_all_command(const LeaseStates& leases, std::string_view verb,
+                            std::string_view script) {
+  const bool fencing = leases[0]->options.fencing;
+  Command command = {verb, script};
+  command.add(std::ssize(leases) * (fencing ? 2 : 1));
+  for (const auto& lease : leases) command.add(lease->key);
+  if (fencing) {
+    for (const auto& lease : leases) command.add(lease->counter_key);
+  }
+  command.add(leases[0]->resolved.ttl_ms);
+  for (const auto& one : leases) command.add(one->token().text()).add(one->token().id_prefix());
+  return command;
 }
 
-Round::Round(std::shared_ptr<LeaseState> lease, Kind kind, Instant sent, std::int64_t number)
+}  // namespace
+
+Round::Round(std::shared_ptr<LeaseState> lease, Kind kind, Instant sent)
     : lease_(std::move(lease)),
       kind_(kind),
       plain_set_(kind == Kind::attempt && lease_->token().attempt() == 1 &&
@@ -47,8 +58,8 @@ Round::Round(std::shared_ptr<LeaseState> lease, Kind kind, Instant sent, std::in
       sent_(sent),
       token_(lease_->token().text()),
       round_(lease_->votes().round()),
-      number_(number),
-      number_text_(kind == Kind::write_back ? std::to_string(number) : std::string()) {}
+      number_(lease_->fencing_token()),
+      number_text_(kind == Kind::write_back ? std::to_string(number_) : std::string()) {}
 
 ScriptCall Round::script_call(std::string_view renewed) const {
   if (kind_ == Kind::renewal) {
@@ -164,6 +175,7 @@ Task<WriteResult> Round::send(std::size_t node, std::string_view renewed) {
     late.listener = shared_from_this();
     late.tag = static_cast<std::uint32_t>(node);
   }
+  if (!batch_.empty()) return send_batch(client, std::move(late));
   if (plain_set_) {
     Command set = {"SET", lease_->key, token_, "NX", "PX", lease_->resolved.ttl_ms};
     return write(client, std::move(set), replication_, deadline(), std::move(late));
@@ -176,6 +188,28 @@ Task<WriteResult> Round::send(std::size_t node, std::string_view renewed) {
                  during_discovery);
   }
   return eval(client, call, replication_, deadline(), std::move(late), *this, during_discovery);
+}
+
+Task<WriteResult> Round::send_batch(RedisClient& client, LateReply late) {
+  // With WAIT, skip EVALSHA: after NOSCRIPT, the pipelined WAIT could use up the whole timeout.
+  if (replication_.replicas == 0) {
+    Command by_sha = acquire_all_command(batch_, "EVALSHA", kAcquireAllScript.sha1);
+    WriteResult written = co_await write(client, std::move(by_sha), replication_, deadline(), late);
+    if (!is_noscript(written.result) || !may_send()) co_return written;
+  }
+  Command by_source = acquire_all_command(batch_, "EVAL", kAcquireAllScript.source);
+  co_return co_await write(client, std::move(by_source), replication_, deadline(), late);
+}
+
+void Round::assign_fencing_tokens(const Tally<NodeReply>& tally) const {
+  std::int64_t highest = 0;
+  for (const auto& vote : tally.votes) {
+    if (vote && vote->yes) highest = std::max(highest, vote->value.number);
+  }
+  if (batch_.empty()) return lease_->set_fencing_token(highest);
+  for (std::size_t i = 0; i < batch_.size(); ++i) {
+    batch_[i]->set_fencing_token(batch_counters_[i].integer);
+  }
 }
 
 // Identifies the server that sent `answer`, and discards the vote if that server is ineligible.
@@ -222,8 +256,9 @@ bool Round::may_vote(std::size_t node) const {
 
 IneligibleReason Round::ineligible_reason(std::size_t node) const {
   std::optional<Duration> min_uptime;
-  if (kind_ != Kind::renewal && !lease_->resolved.durable_nodes)
+  if (kind_ != Kind::renewal && !lease_->resolved.durable_nodes) {
     min_uptime = lease_->context->longest_lease();
+  }
   return lease_->context->servers().ineligible_reason(node, min_uptime, lease_->env().now());
 }
 
@@ -237,15 +272,13 @@ std::string Round::describe(std::size_t node, IneligibleReason reason) const {
 void Round::on_late(std::uint32_t tag, const CallResult& result) {
   const Instant now = lease_->env().now();
   if (kind_ == Kind::renewal) update_script_cache(*lease_->link(tag), result);
-  WriteResult written;
-  written.result = result;
-  const NodeReply answer = parse(std::move(written));
+  const NodeReply answer = parse({result});
   emit_reply(tag, answer, now - sent_, now);
   if (may_vote(tag)) return apply(tag, answer, lease_->env().now());
   lease_->env().spawn(verify_late_reply(shared_from_this(), tag, answer), ThreadRole::watchdog);
 }
 
-NodeReply Round::parse(WriteResult written) const {
+NodeReply Round::parse(WriteResult written) {
   NodeReply answer;
   answer.acknowledged = written.acknowledged;
   Reply& reply = written.result.reply;
@@ -257,12 +290,16 @@ NodeReply Round::parse(WriteResult written) const {
     return answer;
   }
   const bool number = reply.type == Reply::Type::integer;
-  if (reply.is_ok() || (number && reply.integer > 0)) {
-    const bool enough = written.acknowledged >= replication_.replicas;
-    answer.kind = enough ? ReplyKind::yes : ReplyKind::unacknowledged;
-    if (!enough) {
-      answer.text = too_few_confirmed(written.acknowledged, replication_.replicas);
+  if (!batch_.empty()) {
+    if (reply.elements.size() == batch_.size()) {
+      answer.kind = ReplyKind::yes;
+      batch_counters_ = std::move(reply.elements);
+    } else if (number && reply.integer >= 1 && reply.integer <= std::ssize(batch_)) {
+      answer.kind = ReplyKind::foreign;
+      answer.key_index = static_cast<std::size_t>(reply.integer - 1);
     }
+  } else if (reply.is_ok() || (number && reply.integer > 0)) {
+    answer.kind = ReplyKind::yes;
     answer.number = reply.integer;
     if (kind_ == Kind::write_back && reply.integer != number_) {
       answer.kind = ReplyKind::unknown;
@@ -272,6 +309,11 @@ NodeReply Round::parse(WriteResult written) const {
     answer.kind = ReplyKind::foreign;
   } else if (number) {
     answer.kind = ReplyKind::absent;
+  }
+  if (answer.kind == ReplyKind::yes && written.acknowledged < replication_.replicas) {
+    answer.kind = ReplyKind::unacknowledged;
+    answer.text = std::to_string(written.acknowledged) + " of " +
+                  std::to_string(replication_.replicas) + " replicas confirmed";
   }
   return answer;
 }
@@ -283,6 +325,7 @@ void Round::apply(std::size_t node, const NodeReply& answer, Instant now) {
     case ReplyKind::yes:
       if (kind_ == Kind::write_back) return;  // A write-back does not extend the TTL.
       if (!lease_->confirm(node, round_, sent_, now)) release_late_key(lease_, node);
+      for (std::size_t i = 1; i < batch_.size(); ++i) batch_[i]->confirm(node, round_, sent_, now);
       break;
     case ReplyKind::foreign:
     case ReplyKind::absent:

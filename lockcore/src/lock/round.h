@@ -7,6 +7,7 @@
 #include <memory>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include <holdfast/redis_client.h>
 
@@ -28,20 +29,18 @@ struct NodeReply {
     not_sent,        // The command was never sent.
   };
   Kind kind = Kind::unknown;
-  std::int64_t number = 0;  // For `yes`: the script's result.
+  std::int64_t number = 0;    // For `yes`: the script's result.
+  std::size_t key_index = 0;  // For `foreign`: which of the attempt's keys is taken.
   int acknowledged = 0;
   std::string text = {};  // The reason for a failure other than `foreign` or `absent`.
-
-  // Returns true if the command certainly did not write the key.
-  bool wrote_nothing() const noexcept {
-    return kind == Kind::foreign || kind == Kind::absent || kind == Kind::refused ||
-           kind == Kind::not_sent;
-  }
 };
-
-std::string too_few_confirmed(int acknowledged, int wanted);
-
 using ReplyKind = NodeReply::Kind;
+
+// Returns true if the command certainly did not write the key.
+inline bool wrote_nothing(const NodeReply& reply) noexcept {
+  return reply.kind == ReplyKind::foreign || reply.kind == ReplyKind::absent ||
+         reply.kind == ReplyKind::refused || reply.kind == ReplyKind::not_sent;
+}
 
 class Round final : public LateListener,
                     public ResendGuard,
@@ -54,14 +53,18 @@ class Round final : public LateListener,
   };
 
   // `sent` must be read before any command is submitted, because validity is measured from it.
-  // `number` is the fencing token of a write-back.
-  Round(std::shared_ptr<LeaseState> lease, Kind kind, Instant sent, std::int64_t number = 0);
+  Round(std::shared_ptr<LeaseState> lease, Kind kind, Instant sent);
+  // Creates an attempt for all `leases`. Several keys are set by one script on a single node.
+  Round(const LeaseStates& leases, Instant sent) : Round(leases.front(), Kind::attempt, sent) {
+    if (leases.size() > 1) batch_ = leases;
+  }
 
   // Sends the command to every node. See quorum() for the result, `until` and `point`.
   static Task<Tally<NodeReply>> broadcast(const std::shared_ptr<Round>& round, Instant until,
                                           std::optional<Failpoint> point);
 
-  LeaseState& lease() const noexcept { return *lease_; }
+  // Gives each lease the highest fencing counter that a node in the quorum returned for its key.
+  void assign_fencing_tokens(const Tally<NodeReply>& tally) const;
   Instant sent() const noexcept { return sent_; }
   Instant deadline() const noexcept { return sent_ + lease_->resolved.request_timeout; }
   // Abandons a failed attempt: drops unsent commands and ignores further replies.
@@ -79,6 +82,7 @@ class Round final : public LateListener,
                                       NodeReply answer);
   // `renewed` is the token that a renewal expects on the node. It must outlive the task.
   Task<WriteResult> send(std::size_t node, std::string_view renewed);
+  Task<WriteResult> send_batch(RedisClient& client, LateReply late);
   void skip_unresponsive_nodes() const;
   bool is_identified(std::size_t node) const;
   bool should_identify(std::size_t node) const;
@@ -86,19 +90,21 @@ class Round final : public LateListener,
   IneligibleReason ineligible_reason(std::size_t node) const;
   std::string describe(std::size_t node, IneligibleReason reason) const;
   ScriptCall script_call(std::string_view renewed) const;
-  NodeReply parse(WriteResult written) const;
+  NodeReply parse(WriteResult written);
   void apply(std::size_t node, const NodeReply& answer, Instant now);
   void repair_absent();
   void emit_reply(std::size_t node, const NodeReply& answer, Duration round_trip, Instant now);
 
   const std::shared_ptr<LeaseState> lease_;
+  LeaseStates batch_;  // All leases of a multi-key attempt, starting with lease_. Otherwise empty.
+  std::vector<Reply> batch_counters_;
   const Kind kind_;
   const bool plain_set_;  // A first attempt without fencing uses SET NX instead of a script.
   const Replication replication_;
   const Instant sent_;
   const std::string token_;    // A copy, because the lease's token changes with each attempt.
   const std::uint64_t round_;  // 0 for an acquire. Renewals count from 1.
-  const std::int64_t number_;
+  const std::int64_t number_;  // The fencing token to write back.
   const std::string number_text_;
   std::bitset<kMaxNodes> absent_ = {};  // Nodes that reported the key missing and await repair.
   bool open_ = true;

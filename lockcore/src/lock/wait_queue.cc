@@ -3,124 +3,121 @@
 #include <algorithm>
 #include <utility>
 
+#include <holdfast/detail/assert.h>
+
+#include "lockcore/src/async/sleep.h"
+
 namespace holdfast {
+
+struct WaitQueue {
+  LockOptions options;  // From attempt_options().
+  ClientContext::WaitQueues::iterator entry;
+  std::list<Waiter*> waiters;
+  std::optional<ReleaseWatch> releases;  // Created when an attempt first finds the key taken.
+  AttemptResult head_result;
+  OutageWindow outage;
+};
 
 namespace {
 
-// Somebody has the lock, or part of it, and may tell when it is free.
-bool meets_another(const Tally<NodeReply>& tally) {
-  return std::any_of(tally.votes.begin(), tally.votes.end(), [](const auto& vote) {
-    return vote && vote->value.kind == NodeReply::Kind::foreign;
-  });
-}
-
-// How long one waits changes nothing about a try.
-LockOptions of_a_try(LockOptions options) {
+// Clears the options that do not affect an attempt. They may differ within a queue.
+LockOptions attempt_options(LockOptions options) {
   options.wait = Duration::zero();
   options.unavailable_timeout.reset();
   return options;
 }
 
-std::shared_ptr<WaitQueue> find_line(ClientContext& context, const std::string& key,
-                                     const LockOptions& options) {
-  const auto [first, last] = context.wait_queues().equal_range(key);
-  const auto found = std::find_if(
-      first, last, [&options](const auto& line) { return line.second->options == options; });
-  return found == last ? nullptr : found->second;
+WaitQueue* find_queue(const LeaseState& lease) {
+  for (auto [it, end] = lease.context->wait_queues().equal_range(lease.key); it != end; ++it) {
+    if (it->second->options == attempt_options(lease.options)) return it->second.get();
+  }
+  return nullptr;
 }
 
 }  // namespace
 
-bool Waiter::is_needed(ClientContext& context, const std::string& key, LockOptions options) {
-  if (context.wait_queues().empty()) return false;
-  const auto line = find_line(context, key, of_a_try(options));
-  return line != nullptr && line->releases != nullptr;
+bool Waiter::must_queue(const LeaseState& lease) {
+  const WaitQueue* queue = find_queue(lease);
+  return lease.options.wait > Duration::zero() && queue != nullptr && queue->releases;
 }
 
-Waiter::Waiter(std::shared_ptr<ClientContext> context, std::string key, LockOptions options,
-               AttemptListener* listener)
-    : context_(std::move(context)),
-      key_(std::move(key)),
-      listener_(listener),
-      changed_(context_->env()) {
-  options = of_a_try(options);
-  line_ = find_line(*context_, key_, options);
-  if (line_ == nullptr) {
-    line_ = std::make_shared<WaitQueue>(WaitQueue{options});
-    context_->wait_queues().emplace(key_, line_);
+void Waiter::join(const std::shared_ptr<LeaseState>& lease) {
+  if (is_queued() && lease_ == lease) return;
+  leave();
+  lease_ = lease;
+  queue_ = find_queue(*lease);
+  if (queue_ == nullptr) {
+    auto entry = lease->context->wait_queues().emplace(lease->key, std::make_shared<WaitQueue>());
+    queue_ = entry->second.get();
+    queue_->entry = entry;
+    queue_->options = attempt_options(lease->options);
   }
-  here_ = line_->places.insert(line_->places.end(), this);
-}
-
-Waiter::~Waiter() {
-  if (line_ != nullptr) step_out();
+  position_ = queue_->waiters.insert(queue_->waiters.end(), this);
 }
 
 void Waiter::leave() {
-  if (line_->places.size() == 1 && line_->releases) line_->releases->end();
-  step_out();
+  if (is_queued() && queue_->waiters.size() == 1 && queue_->releases) queue_->releases->end();
+  unlink();
 }
 
-void Waiter::step_out() {
-  const auto line = std::exchange(line_, nullptr);
-  const bool was_first = line->places.front() == this;
-  line->places.erase(here_);
-  if (line->places.empty()) {
-    const auto [first, last] = context_->wait_queues().equal_range(key_);
-    context_->wait_queues().erase(
-        std::find_if(first, last, [&line](const auto& one) { return one.second == line; }));
-  } else if (was_first) {
-    line->places.front()->changed_.notify();
+void Waiter::unlink() {
+  if (!is_queued()) return;
+  const bool was_head = is_head();
+  queue_->waiters.erase(position_);
+  if (queue_->waiters.empty()) {
+    lease_->context->wait_queues().erase(queue_->entry);
+  } else if (was_head) {
+    queue_->waiters.front()->changed_.notify();
   }
+  queue_ = nullptr;
 }
 
-Task<bool> Waiter::turn(acquiring::RetryPolicy& patience, std::stop_token stop) {
-  Env& env = context_->env();
-  while (!is_first()) {
+bool Waiter::is_head() const noexcept { return queue_->waiters.front() == this; }
+const AttemptResult& Waiter::head_result() const noexcept { return queue_->head_result; }
+
+bool Waiter::report(const AttemptResult& last, const ClientContext& context) const {
+  if (listener_ == nullptr) return true;
+  return listener_->on_failed_attempt(last.outcome, last.describe(context.endpoints()));
+}
+
+Task<bool> Waiter::wait_for_turn(std::stop_token stop) {
+  Env& env = lease_->env();
+  while (!is_head()) {
     const Instant now = env.now();
-    if (stop.stop_requested() || heard_enough_ || patience.is_over(line_->silence, now)) {
+    if (stop.stop_requested() || listener_gave_up_ || policy_.is_timed_out(queue_->outage, now)) {
       co_return false;
     }
-    if (now >= patience.ends()) co_return true;
-    Instant wake = std::max(patience.may_be_over(line_->silence), now + kStopPollInterval);
-    if (stop.stop_possible()) wake = now + kStopPollInterval;
-    wake = std::min(wake, patience.ends());
+    if (now >= policy_.deadline()) co_return true;
+    Instant wake = now + kStopPollInterval;
+    if (!stop.stop_possible()) wake = std::max(wake, policy_.outage_deadline(queue_->outage));
+    wake = std::min(wake, policy_.deadline());
     co_await Wait(changed_, wake);
-    if (!is_first()) continue;
-    // Else each in the line would lose his patience after the one before.
-    if (patience.is_over(line_->silence, env.now())) co_return false;
-    patience.take_over(line_->silence);
+    if (!is_head()) continue;
+    // Inherit the outage. Otherwise each new head would wait for a full unavailable_timeout.
+    if (policy_.is_timed_out(queue_->outage, env.now())) co_return false;
+    policy_.adopt(queue_->outage);
   }
-  if (line_->releases) line_->releases->clear();
+  if (queue_->releases) queue_->releases->clear();
   co_return !stop.stop_requested();
 }
 
-// Who has little patience looks from now on.
-void Waiter::hear(const acquiring::Attempt& last) {
-  if (!acquiring::may_go_on(listener_, last, *context_)) heard_enough_ = true;
-  changed_.notify();
-}
-
-Task<void> Waiter::pause(std::shared_ptr<LeaseState> lease, const acquiring::Attempt& last,
-                         const acquiring::RetryPolicy& patience, std::stop_token stop) {
-  line_->last = last;
-  const bool was_silent = line_->silence.began.has_value();
-  line_->silence = patience.silence();
-  if (was_silent || line_->silence.began) {
-    for (Waiter* other : line_->places) {
-      if (other != this) other->hear(last);
+Task<void> Waiter::back_off(const AttemptResult& last, std::stop_token stop) {
+  HOLDFAST_CHECK(is_head());
+  queue_->head_result = last;
+  // The other waiters need to be woken only during an outage and at its end.
+  const OutageWindow previous = std::exchange(queue_->outage, policy_.outage());
+  if (previous.first_failure || queue_->outage.first_failure) {
+    for (Waiter* other : queue_->waiters) {
+      if (other == this) continue;
+      if (!other->report(last, *lease_->context)) other->listener_gave_up_ = true;
+      other->changed_.notify();
     }
   }
-  std::unique_ptr<ReleaseWatch>& releases = line_->releases;
-  if (!releases && !lease->channel.empty() && meets_another(last.tally)) {
-    releases = std::make_unique<ReleaseWatch>(*lease);
-  }
-  const Instant next = acquiring::next_try(lease->env(), lease->options, patience.ends());
-  if (releases) {
-    co_await releases->wait(std::move(lease), next, std::move(stop));
-  } else {
-    co_await acquiring::pause(lease->env(), next, std::move(stop));
-  }
+  std::optional<ReleaseWatch>& releases = queue_->releases;
+  if (!releases && !lease_->channel.empty() && last.taken_key()) releases.emplace(*lease_);
+  const Instant next = next_attempt_time(lease_->env(), lease_->options, policy_.deadline());
+  if (releases) return releases->wait(lease_, next, std::move(stop));
+  return sleep_until(lease_->env(), next, std::move(stop));
 }
 
 }  // namespace holdfast

@@ -1,72 +1,54 @@
-// WaitQueue: who waits for one lock by one LockClient. The first in the line tries, for all
-// behind him: a crowd asks the nodes as often as one waiter does, and has the lock in the order of
-// its calls.
+// A FIFO queue of one client's acquire calls that wait for the same key with the same options. Only
+// the head retries, so any number of waiters puts the same load on Redis as one.
 #pragma once
 
 #include <list>
-#include <map>
 #include <memory>
-#include <optional>
 #include <stop_token>
-#include <string>
 
-#include <holdfast/task.h>
-
-#include "lockcore/src/async/signal.h"
-#include "lockcore/src/lock/acquiring.h"
-#include "lockcore/src/lock/lease_state.h"
 #include "lockcore/src/lock/release_watch.h"
+#include "lockcore/src/lock/retry_policy.h"
 
 namespace holdfast {
 
-class Waiter;
-
-struct WaitQueue {
-  const LockOptions options;  // but for wait and patience
-  std::list<Waiter*> places = {};
-  std::unique_ptr<ReleaseWatch> releases = {};  // once somebody here listens for them
-  acquiring::Attempt last = {};                 // of whoever was first
-  acquiring::OutageWindow silence = {};
-};
-
+// One acquire call's position in a queue.
 class Waiter {
  public:
-  // At the end of the line for `key`. `listener`, if any, hears when the first's tries cannot tell
-  // that somebody has the lock, and when they can again.
-  Waiter(std::shared_ptr<ClientContext> context, std::string key, LockOptions options,
-         AttemptListener* listener);
-  Waiter(const Waiter&) = delete;
-  Waiter& operator=(const Waiter&) = delete;
-  // It is the next one's turn. Sends nothing: a dying process must not.
-  ~Waiter();
-  // The same, and who has nobody behind him unsubscribes.
+  // `policy` and the optional `listener` must outlive the waiter.
+  Waiter(Env& env, RetryPolicy& policy, AttemptListener* listener)
+      : policy_(policy), listener_(listener), changed_(env) {}
+  // Sends nothing, because it also runs in a simulated crash. Call leave() to unsubscribe.
+  ~Waiter() { unlink(); }
+
+  // Returns true if a new call should queue without making an attempt first. That is the case if it
+  // may wait and the key's queue is subscribed to releases.
+  static bool must_queue(const LeaseState& lease);
+  // Moves to the end of the queue for the lease's key, unless already in that queue.
+  void join(const std::shared_ptr<LeaseState>& lease);
+  // Leaves the queue, if any. The last waiter to leave unsubscribes.
   void leave();
+  bool is_queued() const noexcept { return queue_ != nullptr; }
+  bool is_head() const noexcept;
+  const AttemptResult& head_result() const noexcept;
 
-  // Whether others wait so for `key` and hear when it is released: no try of one's own comes
-  // sooner.
-  static bool is_needed(ClientContext& context, const std::string& key, LockOptions options);
-
-  WaitQueue& line() const noexcept { return *line_; }
-  bool is_first() const noexcept { return line_->places.front() == this; }
-  // Until it is this one's turn to try, or time for his last try. False: his patience ended before,
-  // or `stop` was requested; what the nodes said last is line().last. `patience` outlives it.
-  Task<bool> turn(acquiring::RetryPolicy& patience, std::stop_token stop);
-  // The first one's, after its try `last`, until the next is worth it. `last` and `patience`
-  // outlive it.
-  Task<void> pause(std::shared_ptr<LeaseState> lease, const acquiring::Attempt& last,
-                   const acquiring::RetryPolicy& patience, std::stop_token stop);
+  // Passes a failed attempt to the listener. Returns false if the listener wants to give up.
+  bool report(const AttemptResult& last, const ClientContext& context) const;
+  // Waits until this waiter is the head or its final attempt is due. Returns false if it should
+  // give up instead, because of `stop`, the listener or unavailable_timeout.
+  Task<bool> wait_for_turn(std::stop_token stop);
+  // For the head only. Shares its failed attempt with the queue and waits until it should retry.
+  Task<void> back_off(const AttemptResult& last, std::stop_token stop);
 
  private:
-  void step_out();
-  void hear(const acquiring::Attempt& last);
+  void unlink();
 
-  const std::shared_ptr<ClientContext> context_;
-  const std::string key_;
+  RetryPolicy& policy_;
   AttemptListener* const listener_;
   Signal changed_;
-  std::shared_ptr<WaitQueue> line_;  // null: left
-  std::list<Waiter*>::iterator here_;
-  bool heard_enough_ = false;
+  std::shared_ptr<LeaseState> lease_;
+  WaitQueue* queue_ = nullptr;
+  std::list<Waiter*>::iterator position_;
+  bool listener_gave_up_ = false;
 };
 
 }  // namespace holdfast

@@ -17,8 +17,7 @@ std::string_view failure_reason(const Tally<NodeReply>& tally) {
 }
 
 void emit_renewed(const LeaseState& lease, Instant t2) {
-  LockEvent checked = lease.event(LockEvent::Kind::validity_checked, t2);
-  checked.token = lease.token().text();
+  LockEvent checked = lease.token_event(LockEvent::Kind::validity_checked, t2);
   checked.renewal = true;
   checked.valid_until = lease.valid_until();
   lease.emit(checked);
@@ -38,8 +37,7 @@ Task<bool> renew(std::shared_ptr<LeaseState> lease, Instant give_up) {
   if (!lease->check_valid(sent)) co_return false;
   lease->connections().make_exclusive();
 
-  LockEvent event = lease->event(LockEvent::Kind::renewal_sent, sent);
-  event.token = lease->token().text();
+  LockEvent event = lease->token_event(LockEvent::Kind::renewal_sent, sent);
   event.renewal = true;
   lease->emit(event);
   lease->begin_renewal();
@@ -51,8 +49,7 @@ Task<bool> renew(std::shared_ptr<LeaseState> lease, Instant give_up) {
   const Instant t2 = env.now();
   if (!lease->check_valid(t2)) co_return false;  // The lease was lost or released meanwhile.
   if (!tally.reached()) {
-    LockEvent failed = lease->event(LockEvent::Kind::renewal_failed, t2);
-    failed.token = lease->token().text();
+    LockEvent failed = lease->token_event(LockEvent::Kind::renewal_failed, t2);
     failed.renewal = true;
     failed.text = failure_reason(tally);
     lease->emit(failed);

@@ -230,13 +230,13 @@ TEST(LockExamples, CoroutinesShareOneThread) {
 
 // Example: embedding EventLoop in the application's own epoll loop.
 // [lockcore/README]
-// `epoll` waits for whatever else the program serves, too.
+// `epoll` may also watch the other descriptors of the application.
 void serve(int epoll, holdfast::EventLoop& loop, const std::function<bool()>& finished) {
   epoll_event event{};
   event.events = EPOLLIN;
   event.data.fd = loop.descriptor();
   epoll_ctl(epoll, EPOLL_CTL_ADD, loop.descriptor(), &event);
-  loop.run_due();  // what was spawned before
+  loop.run_due();  // Start the tasks spawned so far.
   while (!finished()) {
     epoll_wait(epoll, &event, 1, -1);
     if (event.data.fd == loop.descriptor()) loop.run_due();

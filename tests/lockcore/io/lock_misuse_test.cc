@@ -223,11 +223,12 @@ TEST_F(LockMisuseOnServer, DetectsSelfDeadlock) {
 TEST_F(LockMisuseOnServer, ReportsServerThatDeniesInfo) {
   test::query(redis, {"ACL", "SETUSER", "default", "-info"});
   ASSERT_TRUE(lock.try_lock()) << lock.last_text();
-  EXPECT_NE(lock.last_text().find("does not say who it is: NOPERM"), std::string::npos)
+  EXPECT_NE(lock.last_text().find("could not be identified with INFO: NOPERM"), std::string::npos)
       << lock.last_text();
   Lock several = Lock::all_of(client, {"l", "m"}, test::relaxed_options());
   ASSERT_TRUE(several.try_lock()) << several.last_text();
-  EXPECT_NE(several.last_text().find("does not say who it is: NOPERM"), std::string::npos)
+  EXPECT_NE(several.last_text().find("could not be identified with INFO: NOPERM"),
+            std::string::npos)
       << several.last_text();
 }
 

@@ -1,8 +1,7 @@
-// Runs, on the lock core that it is linked with, the scenarios whose "negative_controls" name a
-// mutant.
-//   caught NAME     each invariant that a kill lists is violated in some run: for the mutant
-//   silent NAME     none of them is, unless the scenario itself expects it: for the core as it is
-//   named NAMES...  the catalogue names exactly these mutants
+// Runs the scenarios whose `negative_controls` list a mutant, using the linked lock library.
+//   caught NAME     With the mutant: each listed invariant must be violated in some run.
+//   silent NAME     Without it: none may be violated, unless the scenario expects that.
+//   named NAMES...  The catalogue must list exactly these mutants.
 #include <atomic>
 #include <cstdint>
 #include <cstdio>
@@ -24,7 +23,7 @@
 namespace {
 
 using namespace holdfast;
-using scenario::Kill;
+using scenario::NegativeControl;
 using scenario::Scenario;
 
 constexpr std::uint64_t kSeeds = 50;
@@ -48,23 +47,24 @@ bool expects(const Scenario& scenario, const std::string& invariant) {
   return found != scenario.expect.end() && found->second != scenario::Expectation::holds;
 }
 
-// The broken form must break what it says; the same schedule on the core as it is must not.
-// `requires` facts often need the bug (B acquired while A ...): without it they are not asked for.
-bool hold_against(const Kill& kill, Scenario scenario, bool mutated) {
-  if (!mutated) scenario.requires_facts.clear();
+// Runs one negative control. Without the mutant, the scenario's `requires` facts are ignored,
+// because they often occur only with the bug.
+bool check_control(const NegativeControl& control, Scenario scenario, bool mutated) {
+  if (!mutated) scenario.required_facts.clear();
   const std::atomic<bool> stop{false};
   const runner::BatchResult batch = runner::run_seeds(scenario, 1, kSeeds, 1, stop);
   bool good = true;
   bool distinguishes = false;
-  std::printf("%s: %s: %llu of %llu runs judged\n", scenario.name.c_str(), kill.name.c_str(),
+  std::printf("%s: %s: %llu of %llu runs checked\n", scenario.name.c_str(), control.name.c_str(),
               static_cast<unsigned long long>(batch.statistics.checked),
               static_cast<unsigned long long>(batch.statistics.runs));
-  if (batch.statistics.checked == 0) good = fail("no run was judged: " + batch.vacuous_reason);
-  for (const std::string& invariant : kill.violates) {
+  if (batch.statistics.checked == 0) good = fail("no run was checked: " + batch.vacuous_reason);
+  for (const std::string& invariant : control.violates) {
     const auto& count = batch.statistics.invariants[check::find_invariant(invariant)];
     std::printf("  %s: violated in %llu, held in %llu; %s\n", invariant.c_str(),
                 static_cast<unsigned long long>(count.violated),
-                static_cast<unsigned long long>(count.held), count.not_checked_reason.c_str());
+                static_cast<unsigned long long>(count.held),
+                batch.not_checked_reasons[check::find_invariant(invariant)].c_str());
     const bool expected = expects(scenario, invariant);
     distinguishes = distinguishes || (!expected && (mutated || count.held > 0));
     if (mutated && count.violated == 0) good = fail("the bug does not violate " + invariant);
@@ -72,7 +72,8 @@ bool hold_against(const Kill& kill, Scenario scenario, bool mutated) {
       good = fail(invariant + " is violated without the bug, too");
     }
   }
-  if (!distinguishes) good = fail("lists no invariant that holds without the bug");
+  if (!distinguishes)
+    good = fail("the negative control lists no invariant that holds without the bug");
   return good;
 }
 
@@ -82,12 +83,12 @@ bool run_all(const std::string& mutant, bool mutated) {
   for (const std::string& file : scenario::catalogue_files(HOLDFAST_CATALOGUE)) {
     const auto whole = parse(file, {});
     if (const auto* error = std::get_if<std::string>(&whole)) return fail(*error);
-    for (const Kill& kill : std::get<Scenario>(whole).kills) {
-      if (kill.mutant != mutant) continue;
+    for (const NegativeControl& control : std::get<Scenario>(whole).negative_controls) {
+      if (control.mutant != mutant) continue;
       ++scenarios;
-      auto broken = parse(file, kill.set);
+      auto broken = parse(file, control.set);
       if (const auto* error = std::get_if<std::string>(&broken)) return fail(*error);
-      good = hold_against(kill, std::move(std::get<Scenario>(broken)), mutated) && good;
+      good = check_control(control, std::move(std::get<Scenario>(broken)), mutated) && good;
     }
   }
   if (scenarios == 0) good = fail("no scenario names the mutant " + mutant);
@@ -95,21 +96,21 @@ bool run_all(const std::string& mutant, bool mutated) {
 }
 
 bool all_named(std::span<char* const> names) {
-  std::set<std::string> written(names.begin(), names.end());
+  std::set<std::string> on_disk(names.begin(), names.end());
   std::set<std::string> named;
   for (const std::string& file : scenario::catalogue_files(HOLDFAST_CATALOGUE)) {
     const auto whole = parse(file, {});
     if (const auto* error = std::get_if<std::string>(&whole)) return fail(*error);
-    for (const Kill& kill : std::get<Scenario>(whole).kills) {
-      if (!kill.mutant.empty()) named.insert(kill.mutant);
+    for (const NegativeControl& control : std::get<Scenario>(whole).negative_controls) {
+      if (!control.mutant.empty()) named.insert(control.mutant);
     }
   }
-  bool good = !written.empty();
-  for (const std::string& name : written) {
+  bool good = !on_disk.empty();
+  for (const std::string& name : on_disk) {
     if (!named.contains(name)) good = fail("no scenario names the mutant " + name);
   }
   for (const std::string& name : named) {
-    if (!written.contains(name)) good = fail("there is no mutant " + name);
+    if (!on_disk.contains(name)) good = fail("there is no mutant " + name);
   }
   return good;
 }

@@ -9,6 +9,7 @@
 #include <cstdint>
 #include <memory>
 #include <new>
+#include <vector>
 
 #if defined(__SANITIZE_ADDRESS__) || defined(__SANITIZE_THREAD__)
 #define HOLDFAST_FRAME_POOL 0
@@ -100,6 +101,9 @@ struct PoolAllocator {
   }
   friend bool operator==(PoolAllocator, PoolAllocator) noexcept { return true; }
 };
+
+template <class T>
+using PooledVector = std::vector<T, PoolAllocator<T>>;
 
 template <class T, class... Arguments>
 std::shared_ptr<T> make_pooled(Arguments&&... arguments) {

@@ -1,0 +1,22 @@
+// The acquire loop behind both LockClient::acquire() and acquire_all().
+#pragma once
+
+#include "lockcore/src/lock/client_context.h"
+
+namespace holdfast {
+
+using Keys = detail::PooledVector<std::string>;
+
+struct KeySetResult {
+  AcquireResult summary = {};  // Its `lease` is not set.
+  detail::PooledVector<std::shared_ptr<Lease>> leases = {};
+  std::string failed_key = {};
+};
+
+// Acquires all `keys` atomically, retrying like LockClient::acquire(). The keys must be distinct.
+// More than one key requires a single node.
+Task<KeySetResult> acquire_keys(std::shared_ptr<ClientContext> context, Keys keys,
+                                LockOptions options, std::stop_token stop,
+                                AttemptListener* listener);
+
+}  // namespace holdfast
