@@ -1,4 +1,4 @@
-// Proof that a fault has taken effect, and the clock on which the lab notes everything.
+// Evidence that a live fault took effect, and the clock that timestamps it.
 #pragma once
 
 #include <time.h>
@@ -9,14 +9,14 @@
 
 namespace holdfast::live {
 
-// The one clock of a live run: CLOCK_BOOTTIME of the host, as in every client process.
+// Returns CLOCK_BOOTTIME, which the runner and all client processes use for their events.
 inline Instant host_now() {
   timespec now{};
   clock_gettime(CLOCK_BOOTTIME, &now);
   return Instant(std::chrono::seconds(now.tv_sec) + std::chrono::nanoseconds(now.tv_nsec));
 }
 
-// The effect began at some instant of [begun, proved]; `seen` is what showed it, for the report.
+// The fault took effect between `begun` and `verified`. Reports quote the `observation`.
 struct FaultEvidence {
   Instant begun{};
   Instant verified{};

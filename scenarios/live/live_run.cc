@@ -251,7 +251,7 @@ LiveResult run_live(const Scenario& scenario, const LiveOptions& options,
                 interrupted);
     run.run();
     stall = run.stall();
-    for (const auto& require : scaled.requires_facts) {
+    for (const auto& require : scaled.required_facts) {
       if (unmet.empty() && !scenario::occurred(require, result.history)) unmet = require.text;
     }
     if (unmet.empty()) unmet = runner::missing_promotion(scaled, result.history).value_or("");

@@ -45,7 +45,7 @@ class EventLoop final : public Env {
   void arm(Timer& timer, Instant at) override;
   void disarm(Timer& timer) noexcept override;
   // Starts `task` on the loop's thread. The second argument matters only in the simulator.
-  void spawn(Task<void> task, ThreadRole lane) override;
+  void spawn(Task<void> task, ThreadRole thread) override;
   // Fills `out` with getrandom(2). Aborts on failure, because predictable lock tokens are unsafe.
   void random(std::span<std::byte> out) override;
   // Returns a connection that connects in the background. An endpoint with neither host nor

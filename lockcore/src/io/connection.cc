@@ -25,8 +25,8 @@ constexpr const char* kNoAddress = "the host name has not been resolved yet";
 constexpr const char* kNoLogin = "no reply to AUTH";
 constexpr const char* kNoHandshake = "no reply to the TLS handshake; check that the port uses TLS";
 
-CallResult failure(ExecutionStatus known, std::string_view text) {
-  return {known, Reply::error(text)};
+CallResult failure(ExecutionStatus status, std::string_view text) {
+  return {status, Reply::error(text)};
 }
 
 // Returns the error text if the server is rejecting the connection itself (protected mode or
@@ -169,7 +169,7 @@ void Connection::on_established() {
 
 // Sends the queued requests now that the server is responding.
 void Connection::send_queued() {
-  silent_ = false;
+  unresponsive_ = false;
   while (up_ && !queued_.empty()) {
     const auto request = std::move(queued_.front());
     queued_.pop_front();
@@ -209,9 +209,9 @@ void Connection::broken(const std::string& reason) {
     if (!sent.request) continue;
     Request& request = *sent.request;
     if (request.done || request.exchange == nullptr) continue;
-    const ExecutionStatus known =
+    const ExecutionStatus status =
         sent.end <= written ? ExecutionStatus::maybe_executed : ExecutionStatus::not_executed;
-    record(request, failure(known, "connection lost: " + why));
+    record(request, failure(status, "connection lost: " + why));
     if (request.answered == request.count) complete(sent.request);
   }
   retry_later(why);
@@ -259,7 +259,7 @@ void Connection::submit(Exchange& exchange) {
 // Limits the commands buffered for a hung server. Retries would otherwise exhaust memory.
 bool Connection::is_backlogged() const {
   constexpr std::size_t kMaxOutstanding = 4096;
-  return silent_ && sent_.size() >= kMaxOutstanding;
+  return unresponsive_ && sent_.size() >= kMaxOutstanding;
 }
 
 // Buffers the request's commands. They are written before the loop next blocks.
@@ -347,15 +347,15 @@ void Connection::complete(const std::shared_ptr<Request>& request) {
   loop_.soon(Event{resume_waiter, request.get()});
 }
 
-void Connection::fail_remaining(const std::shared_ptr<Request>& request, ExecutionStatus known,
+void Connection::fail_remaining(const std::shared_ptr<Request>& request, ExecutionStatus status,
                                 const std::string& text) {
-  while (request->answered < request->count) record(*request, failure(known, text));
+  while (request->answered < request->count) record(*request, failure(status, text));
   complete(request);
 }
 
 void Connection::on_timeout(Request& request) {
   const std::shared_ptr<Request> overdue = request.shared_from_this();
-  silent_ = true;
+  unresponsive_ = true;
   if (std::erase(queued_, overdue) > 0) {
     if (up_)
       return fail_remaining(overdue, ExecutionStatus::not_executed,

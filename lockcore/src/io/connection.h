@@ -39,7 +39,7 @@ class Connection final : public RedisClient, public BeforeSleepHook, private Tra
   void submit(Exchange& exchange) override;
   void abandon(Exchange& exchange) noexcept override;
   std::uint64_t generation() const noexcept override { return generation_; }
-  bool is_unresponsive() const noexcept override { return silent_; }
+  bool is_unresponsive() const noexcept override { return unresponsive_; }
   void close() noexcept override;
   void listen(PushListener* listener) noexcept override { listener_ = listener; }
   void send_pubsub(Command command) override;
@@ -89,7 +89,7 @@ class Connection final : public RedisClient, public BeforeSleepHook, private Tra
   void match_reply(const redisReply& reply);
   static void record(Request& request, CallResult result);
   void complete(const std::shared_ptr<Request>& request);
-  void fail_remaining(const std::shared_ptr<Request>& request, ExecutionStatus known,
+  void fail_remaining(const std::shared_ptr<Request>& request, ExecutionStatus status,
                       const std::string& text);
   void on_timeout(Request& request);
 
@@ -104,13 +104,13 @@ class Connection final : public RedisClient, public BeforeSleepHook, private Tra
   bool in_handshake_ = false;   // The TLS handshake is in progress.
   bool got_reply_ = false;      // The current transport has received a reply.
   std::string rejection_ = {};  // The server's reason for rejecting the current transport.
-  bool silent_ = false;
+  bool unresponsive_ = false;
   std::uint64_t generation_ = 0;
   Instant up_since_{};
   Instant peer_checked_at_{};  // When TCP_INFO was last checked for retransmissions.
   Duration backoff_{};         // Delay before the next connection attempt.
-  std::uint64_t attempt_timer_ =
-      0;  // Timer for the next attempt, or for the current attempt's timeout.
+  // Timer for the next attempt, or for the current attempt's timeout.
+  std::uint64_t attempt_timer_ = 0;
   const char* attempt_failure_ = "";
   std::string last_error_;
   std::deque<Sent> sent_;                        // In reply order.

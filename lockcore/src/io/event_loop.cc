@@ -104,8 +104,8 @@ void EventLoop::disarm(Timer& timer) noexcept {
   if (std::exchange(timer.armed, false)) state_->core.cancel(timer.impl_data[0]);
 }
 
-void EventLoop::spawn(Task<void> task, ThreadRole lane) {
-  state_->scope.spawn(std::move(task), lane);
+void EventLoop::spawn(Task<void> task, ThreadRole thread) {
+  state_->scope.spawn(std::move(task), thread);
 }
 
 void EventLoop::random(std::span<std::byte> out) {

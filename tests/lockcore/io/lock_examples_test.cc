@@ -73,12 +73,12 @@ class Stock {
 };
 
 // [README]
-// Takes `count` from an article's stock, in whichever of many processes this runs.
+// Deducts `count` from the stock of `article`. Safe to call from many processes at once.
 bool deduct(holdfast::Client& client, Stock& stock, const std::string& article, int count) {
   holdfast::Lock lock(client, "stock/" + article, {.ttl = 10s, .fencing = true});
-  const std::scoped_lock guard(lock);  // waits; throws holdfast::LockError when Redis is down
+  const std::scoped_lock guard(lock);  // Blocks. Throws holdfast::LockError if Redis stays down.
   const std::int64_t token = lock.fencing_token();
-  // The stock refuses lower tokens than it has seen, those of reads included: nothing comes back.
+  // The store rejects reads and writes whose token is lower than the highest it has seen.
   const std::optional<int> left = stock.read(article, token);
   if (!left || *left < count) return false;
   return stock.write(article, *left - count, token);
@@ -261,7 +261,7 @@ Task<void> one_lock(Env& env, Observer& observer, LockOptions options, std::func
   // [lockcore/include/holdfast/lock.h]
   LockClient client(env, {{"n1"}}, observer);
   AcquireResult result = co_await client.acquire("jobs/42", options, std::stop_token());
-  if (!result.lease) co_return;  // result.text says why
+  if (!result.lease) co_return;  // result.text has the reason.
   work();
   ReleaseOutcome outcome = co_await result.lease->release();
   // [lockcore/include/holdfast/lock.h]
@@ -270,9 +270,9 @@ Task<void> one_lock(Env& env, Observer& observer, LockOptions options, std::func
 
 Task<void> several_locks(LockClient& client, LockOptions options, std::function<void()> work) {
   // [lockcore/include/holdfast/acquire_all.h]
-  std::vector<std::string> keys = {"stock/7", "stock/3"};  // not in the call: see lock.h
+  std::vector<std::string> keys = {"stock/7", "stock/3"};  // Named for GCC 12; see lock.h.
   AcquireAllResult result = co_await acquire_all(client, keys, options, std::stop_token());
-  if (!result.leases) co_return;  // result.text says why
+  if (!result.leases) co_return;  // result.text has the reason.
   work();
   ReleaseOutcome outcome = co_await result.leases->release();
   // [lockcore/include/holdfast/acquire_all.h]

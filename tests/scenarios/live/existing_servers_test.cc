@@ -20,7 +20,7 @@ namespace {
 using holdfast::test::catalogue;
 using holdfast::test::Outcome;
 using holdfast::test::run_program;
-using holdfast::test::Workplace;
+using holdfast::test::Sandbox;
 using Addresses = std::vector<ServerAddress>;
 
 Addresses addresses(std::string_view text) {
@@ -141,7 +141,7 @@ TEST(ExistingServers, RequiresOneAddressPerNode) {
 
 // The fencing counter has no TTL, so the run must delete it explicitly.
 TEST(ExistingServers, UsesKeyPrefixAndCleansUp) {
-  const Workplace place;
+  const Sandbox place;
   const test::Servers servers;
   const auto node = servers.start("n1");
   const auto guarded = servers.start("guarded");
@@ -160,11 +160,11 @@ TEST(ExistingServers, UsesKeyPrefixAndCleansUp) {
   EXPECT_EQ(holdfast::test::contents(place.work() / "all.json").find("{holdfast:"),
             std::string::npos)
       << "reports do not show the prefix";
-  EXPECT_TRUE(place.nothing_temporary());
+  EXPECT_TRUE(place.tmp_is_empty());
 }
 
 TEST(ExistingServers, OneServerCanHoldLockAndResource) {
-  const Workplace place;
+  const Sandbox place;
   const test::Servers servers;
   const auto node = servers.start("n1");
   const Outcome outcome =
@@ -184,7 +184,7 @@ TEST(ExistingServers, OneServerCanHoldLockAndResource) {
 }
 
 TEST(ExistingServers, CleansUpAfterCtrlC) {
-  const Workplace place;
+  const Sandbox place;
   const test::Servers servers;
   const auto node = servers.start("n1");
   holdfast::test::StartedProgram program(place, {"run", catalogue("gc-pause"), "--world", "live",
@@ -196,7 +196,7 @@ TEST(ExistingServers, CleansUpAfterCtrlC) {
 }
 
 TEST(ExistingServers, ServerCrashIsAnEnvironmentFailure) {
-  const Workplace place;
+  const Sandbox place;
   const test::Servers servers;
   const auto node = servers.start("n1");
   holdfast::test::StartedProgram program(place, {"run", catalogue("gc-pause"), "--world", "live",
@@ -206,11 +206,11 @@ TEST(ExistingServers, ServerCrashIsAnEnvironmentFailure) {
   const Outcome outcome = program.wait();
   EXPECT_EQ(outcome.code, 3);
   EXPECT_NE(outcome.out.find("environment failure"), std::string::npos) << outcome.out;
-  EXPECT_TRUE(place.nothing_temporary());
+  EXPECT_TRUE(place.tmp_is_empty());
 }
 
 TEST(ExistingServers, UnreachableServerIsAnEnvironmentFailure) {
-  const Workplace place;
+  const Sandbox place;
   const test::Servers servers;
   auto gone = servers.start("n1");
   const std::string address = at(*gone);

@@ -31,30 +31,30 @@ constexpr const char* kKilled = R"({ "crash": "n1", "at": "500ms" })";
 
 // Runs the scenario. Returns an empty string if every fault was verified and the required events
 // occurred, and otherwise the reason.
-std::string vacuous_reason(const Workplace& place, const std::string& scenario) {
+std::string vacuous_reason(const Sandbox& place, const std::string& scenario) {
   place.write("watched.json", scenario);
   const Outcome outcome =
       run_program(place, {"run", "watched.json", "--world", "live", "--json", "all.json"});
   if (outcome.code > 1) return outcome.out + outcome.err;
   const Json all = Json::parse(contents(place.work() / "all.json"));
-  EXPECT_TRUE(place.nothing_temporary());
+  EXPECT_TRUE(place.tmp_is_empty());
   return all.at("scenarios").at(0).at("vacuous_because").get<std::string>();
 }
 
 TEST(LiveSentinels, PromoteTheReplicaOfAKilledMaster) {
-  const Workplace place;
+  const Sandbox place;
   EXPECT_EQ(vacuous_reason(place, watched_master(kKilled, "n1r promoted after 1400ms", "5s")), "");
 }
 
 TEST(LiveSentinels, FailOverWhenPartitionedFromMaster) {
-  const Workplace place;
+  const Sandbox place;
   const std::string cut = R"({ "partition": ["s1", "n1"], "at": "500ms" },
                              { "partition": ["s2", "n1"], "mode": "refuse", "at": "500ms" })";
   EXPECT_EQ(vacuous_reason(place, watched_master(cut, "n1r promoted", "6s")), "");
 }
 
 TEST(LiveSentinels, DoNotFailOverWhenPartitionedFromEachOther) {
-  const Workplace place;
+  const Sandbox place;
   const std::string cut = std::string(kKilled) + R"(,
     { "partition": ["s1", "s2"], "at": "0s" }, { "partition": ["s3", "s1"], "at": "0s" },
     { "partition": ["s2", "s3"], "mode": "refuse", "at": "0s" })";
@@ -62,14 +62,14 @@ TEST(LiveSentinels, DoNotFailOverWhenPartitionedFromEachOther) {
 }
 
 TEST(LiveSentinels, DoNotFailOverWithoutQuorum) {
-  const Workplace place;
+  const Sandbox place;
   const std::string dead = std::string(kKilled) + R"(,
     { "crash": "s1", "at": "100ms" }, { "crash": "s3", "at": "100ms" })";
   EXPECT_EQ(vacuous_reason(place, watched_master(dead, "n1r never promoted", "5s")), "");
 }
 
 TEST(LiveSentinels, EverySentinelFaultIsVerified) {
-  const Workplace place;
+  const Sandbox place;
   const std::string faults = R"({ "pause": "s1", "at": "100ms", "for": "200ms" },
     { "crash": "s2", "at": "100ms", "restart_after": "300ms" },
     { "clock": "s3", "step": "10s", "at": "100ms" },
@@ -84,7 +84,7 @@ TEST(LiveSentinels, EverySentinelFaultIsVerified) {
 
 // A clock jump puts a Sentinel into TILT mode. With two of three in TILT there is no quorum.
 TEST(LiveSentinels, DoNotFailOverInTiltMode) {
-  const Workplace place;
+  const Sandbox place;
   const std::string jumps = std::string(kKilled) + R"(,
     { "clock": "s1", "step": "-10s", "at": "400ms" },
     { "clock": "s2", "step": "-10s", "at": "400ms" })";
@@ -92,7 +92,7 @@ TEST(LiveSentinels, DoNotFailOverInTiltMode) {
 }
 
 TEST(LiveSentinels, AreStoppedOnInterrupt) {
-  const Workplace place;
+  const Sandbox place;
   place.write("watched.json", watched_master("", "A released", "15s"));
   StartedProgram program(place, {"run", "watched.json", "--world", "live"});
   std::vector<pid_t> children;
@@ -106,12 +106,12 @@ TEST(LiveSentinels, AreStoppedOnInterrupt) {
   for (const pid_t child : children) {
     EXPECT_FALSE(fs::exists("/proc/" + std::to_string(child))) << "process " << child << " leaked";
   }
-  EXPECT_TRUE(place.nothing_temporary());
+  EXPECT_TRUE(place.tmp_is_empty());
 }
 
 // The third Sentinel fails to start. The other two and the servers must be stopped.
 TEST(LiveSentinels, AreStoppedWhenOneFailsToStart) {
-  const Workplace place;
+  const Sandbox place;
   fs::create_directories(place.path("bin"));
   const fs::path server = place.path("bin") / "redis-server";
   std::ofstream(server) << "#!/bin/bash\n"
@@ -131,7 +131,7 @@ TEST(LiveSentinels, AreStoppedWhenOneFailsToStart) {
     EXPECT_FALSE(fs::exists("/proc/" + process)) << "process " << process << " leaked";
   }
   EXPECT_EQ(processes, 3U * 5U);  // The run is attempted three times, with five processes each.
-  EXPECT_TRUE(place.nothing_temporary());
+  EXPECT_TRUE(place.tmp_is_empty());
 }
 
 }  // namespace

@@ -27,7 +27,7 @@ constexpr Duration kPollInterval = 20ms;
 // Replication is stalled for longer than the TTL, so that the lock changes owner meanwhile.
 constexpr Duration kHeldBack = 1200ms;
 // How long clients may keep using a master after a Sentinel last reported it.
-constexpr Duration kMasterCacheTime = MasterConnection::kNamedFor + 200ms;
+constexpr Duration kMasterCacheTime = MasterConnection::kAddressTtl + 200ms;
 
 scenario::Scenario three_servers() {
   auto parsed = scenario::parse_text(R"({ "holdfast": 1, "name": "soak", "description": "x",

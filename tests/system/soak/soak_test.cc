@@ -17,16 +17,16 @@ using Words = std::vector<std::string>;
 
 class SoakProgram : public StartedProgram {
  public:
-  SoakProgram(const Workplace& place, const Words& arguments)
+  SoakProgram(const Sandbox& place, const Words& arguments)
       : StartedProgram(place, arguments, {}, {}, "tests/holdfast_soak") {}
 };
 
 Json soaked(const Words& arguments) {
-  const Workplace place;
+  const Sandbox place;
   Words words = arguments;
   words.insert(words.end(), {"--json", "soak.json"});
   const Outcome outcome = SoakProgram(place, words).wait();
-  EXPECT_TRUE(place.nothing_temporary());
+  EXPECT_TRUE(place.tmp_is_empty());
   Json result = Json::parse(contents(place.work() / "soak.json")).at(0);
   const bool inconclusive = result.at("inconclusive") != "";
   EXPECT_EQ(outcome.code, result.at("lock_failure") != "" ? 1
@@ -111,7 +111,7 @@ TEST(Soak, DetectsMissingWait) {
 }
 
 TEST(Soak, CleansUpWhenInterrupted) {
-  const Workplace place;
+  const Sandbox place;
   SoakProgram program(place, {"--topology", "five", "--minutes", "5", "--json", "soak.json"});
   std::vector<pid_t> children;
   constexpr std::size_t kServersAndWorkers = 5 + 1 + 4;
@@ -126,12 +126,12 @@ TEST(Soak, CleansUpWhenInterrupted) {
   for (const pid_t child : children) {
     EXPECT_FALSE(fs::exists("/proc/" + std::to_string(child))) << "process " << child << " leaked";
   }
-  EXPECT_TRUE(place.nothing_temporary());
+  EXPECT_TRUE(place.tmp_is_empty());
   EXPECT_EQ(Json::parse(contents(place.work() / "soak.json")).at(0).at("interrupted"), true);
 }
 
 TEST(Soak, RejectsInvalidOptions) {
-  const Workplace place;
+  const Sandbox place;
   const auto refused = [&](const Words& words, const std::string& why) {
     const Outcome outcome = SoakProgram(place, words).wait();
     EXPECT_EQ(outcome.code, 2);

@@ -13,7 +13,7 @@
 #include <thread>
 
 #include "scenarios/live/environment_failure.h"
-#include "scenarios/live/proof.h"
+#include "scenarios/live/fault_evidence.h"
 #include "tests/system/soak/grant_record.h"
 #include "tests/system/soak/resource.h"
 #include "tests/system/soak/soaked_lock.h"

@@ -131,7 +131,7 @@ void TestCluster::make_mesh() {
 
 void TestCluster::check_version(const ServerSpec& spec) const {
   if (!spec.version) return;
-  const std::string wanted = scenario::version_words().word(*spec.version);
+  const std::string wanted = scenario::version_names().word(*spec.version);
   const ServerBinary& binary = binary_.value();
   if (wanted == std::to_string(binary.major) + "." + std::to_string(binary.minor)) return;
   throw EnvironmentFailure(spec.name + " requires Redis " + wanted + ", but " + binary.path +
