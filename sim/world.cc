@@ -116,13 +116,15 @@ void World::Impl::reset_processes(std::uint64_t seed) {
 World::World(ServerObserver& observer, ProcessHooks& hooks)
     : impl_(std::make_unique<Impl>(observer, hooks)) {}
 
-World::~World() {
+World::~World() { end_processes(); }
+
+void World::end_processes() {
   for (auto& process : impl_->processes) process->end();
 }
 
 void World::reset(const WorldPlan& plan, std::uint64_t seed) {
   Impl& impl = *impl_;
-  for (auto& process : impl.processes) process->end();
+  end_processes();
   impl.network.clear();
   impl.kernel.reset(seed);
   if (impl.plan.latency != plan.latency) impl.latency = LatencyTable(plan.latency);

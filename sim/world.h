@@ -47,6 +47,8 @@ class World {
 
   // Prepares a new run. Repeating the same plan is cheap.
   void reset(const WorldPlan& plan, std::uint64_t seed);
+  // Destroys the clients' tasks and closes their connections, which may run pending callbacks.
+  void end_processes();
 
   Kernel& kernel();
   Network& network();

@@ -4,7 +4,6 @@
 
 #include "reports/check/contention.h"
 #include "reports/check/context.h"
-#include "reports/check/time_format.h"
 
 namespace holdfast::check {
 
@@ -29,13 +28,10 @@ namespace {
 // Returns the most severe classification among all overlaps in the run.
 Blame worst_blame(const CheckResult& result) {
   Blame worst = Blame::none;
-  for (const Witness& witness : result[Invariant::mutual_exclusion].witnesses) {
-    if (witness.blame == Blame::lock_unsafe) return Blame::lock_unsafe;
-    if (worst == Blame::none) worst = witness.blame;
-  }
-  for (const Witness& witness : result[Invariant::lease_exclusion].witnesses) {
-    if (witness.blame == Blame::lock_unsafe) return Blame::lock_unsafe;
-    if (worst == Blame::none) worst = witness.blame;
+  for (const Invariant invariant : {Invariant::mutual_exclusion, Invariant::lease_exclusion}) {
+    for (const Witness& witness : result[invariant].witnesses) {
+      if (worst == Blame::none || witness.blame == Blame::lock_unsafe) worst = witness.blame;
+    }
   }
   return worst;
 }

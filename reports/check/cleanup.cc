@@ -2,8 +2,6 @@
 
 namespace holdfast::check {
 
-using history::Kind;
-
 namespace {
 
 // Returns the address that `node` served just before the given event, or 0 if it served none.

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <string>
 #include <string_view>
 #include <vector>
 
@@ -80,5 +81,10 @@ class CheckContext {
 
 // Adds an event to a witness, keeping the events sorted and unique. Ignores kNoEvent.
 void add_event(Witness& witness, EventIndex event);
+
+// Formats a time with millisecond precision: "5.210 s".
+std::string format_instant(history::Nanos at);
+// Formats a duration in whole seconds, rounded up: "3,608 s".
+std::string format_seconds(history::Nanos length);
 
 }  // namespace holdfast::check

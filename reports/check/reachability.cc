@@ -4,8 +4,6 @@
 
 namespace holdfast::check {
 
-using history::Kind;
-
 namespace {
 constexpr std::uint8_t kCrashed = 1, kPaused = 2;        // Bits of down_.
 constexpr std::uint8_t kPartitioned = 1, kImpaired = 2;  // Values of links_.
@@ -75,8 +73,7 @@ bool Reachability::apply_link(const Event& event) {
     link = static_cast<std::uint8_t>(event.impaired() ? link + kImpaired : link - kImpaired);
     return true;
   }
-  if (event.kind == Kind::link_up) return set(link, kPartitioned, false);
-  return set(link, kPartitioned, true);
+  return set(link, kPartitioned, event.kind == Kind::link_down);
 }
 
 bool Reachability::apply_role(const Event& event) {

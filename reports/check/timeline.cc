@@ -14,9 +14,21 @@ namespace {
 
 constexpr Nanos kMillion = 1'000'000;
 
+// Converts a clock's drift to a speed. A fast clock counts as exact, so it never shortens a bound.
+Nanos rate_from_drift(Nanos ppm) { return kMillion + std::clamp<Nanos>(ppm, -kMillion, 0); }
+
+bool guards(const LockSetup& lock, ResourceId resource) {
+  if (lock.guards.empty()) return lock.resource == resource;
+  return std::ranges::count(lock.guards, resource) > 0;
+}
+
 }  // namespace
 
-Nanos rate_from_drift(Nanos ppm) { return kMillion + std::clamp<Nanos>(ppm, -kMillion, 0); }
+ResourceId common_resource(const LockSetup& a, const LockSetup& b) {
+  if (a.guards.empty()) return guards(b, a.resource) ? a.resource : ResourceId{0};
+  const auto found = std::ranges::find_if(a.guards, [&](ResourceId id) { return guards(b, id); });
+  return found == a.guards.end() ? ResourceId{0} : *found;
+}
 
 void Timeline::build(const History& history) {
   prepare(history);
@@ -108,23 +120,6 @@ void Timeline::prepare(const History& history) {
   prepare_locks(setup);
 }
 
-namespace {
-
-bool guards(const LockSetup& lock, ResourceId resource) {
-  if (lock.guards.empty()) return lock.resource == resource;
-  return std::find(lock.guards.begin(), lock.guards.end(), resource) != lock.guards.end();
-}
-
-bool guard_one_resource(const LockSetup& a, const LockSetup& b) {
-  if (a.guards.empty()) return guards(b, a.resource);
-  for (const ResourceId resource : a.guards) {
-    if (guards(b, resource)) return true;
-  }
-  return false;
-}
-
-}  // namespace
-
 bool Timeline::is_guarded(ResourceId resource) const {
   const auto& locks = history_->setup.locks;
   return std::any_of(locks.begin(), locks.end(),
@@ -139,11 +134,9 @@ void Timeline::prepare_locks(const Setup& setup) {
     const LockSetup& entry = setup.locks[lock];
     if (entry.resource < lock_of_.size()) lock_of_[entry.resource] = static_cast<LockIndex>(lock);
     first_cell_.push_back(static_cast<std::uint32_t>(lock_of_cell_.size()));
-    for (std::size_t i = 0; i < entry.nodes.size(); ++i) {
-      lock_of_cell_.push_back(static_cast<LockIndex>(lock));
-    }
+    lock_of_cell_.insert(lock_of_cell_.end(), entry.nodes.size(), static_cast<LockIndex>(lock));
     for (std::size_t other = 0; other < lock; ++other) {
-      const bool share = guard_one_resource(entry, setup.locks[other]);
+      const bool share = common_resource(entry, setup.locks[other]) != 0;
       share_[lock * locks_ + other] = share_[other * locks_ + lock] = share ? 1 : 0;
     }
   }
@@ -329,7 +322,6 @@ void Timeline::on_acquire(const Event& event, Moment now) {
     case Kind::attempt_sent:
       register_token(event.token, index);
       if (event.token < tokens_.size()) tokens_[event.token].sent = now;
-      if (!grant.first_attempt.happened()) grant.first_attempt = now;
       grant.last_attempt = now;
       break;
     default:
@@ -387,7 +379,6 @@ void Timeline::on_lease(const Event& event, Moment now) {
       end_window(grant, now.at, now.event);
       break;
     default:
-      if (!grant.validity_reached.happened()) grant.validity_reached = now;
       end_window(grant, now.at, now.event);
       break;
   }

@@ -68,15 +68,17 @@ struct Grant {
   Nanos valid_until = -1;  // The lease's latest value in true time, or -1 after a clock fault.
   Nanos acquire_bound = 0, release_bound = 0;
 
-  Moment called, first_attempt, last_attempt, returned;
+  Moment called, last_attempt, returned;
   Moment sent;  // When the successful attempt was sent.
   Moment release_called, release_sent, release_returned;
-  Moment lost, validity_reached, crashed;
+  Moment lost, crashed;
   Interval section, window;
   EventIndex section_end = kNoEvent, window_end = kNoEvent;  // kNoEvent if the run ended first.
 
-  // Returns true if the acquire call is still pending at the end of the run.
-  bool waiting() const { return called.happened() && !returned.happened() && !crashed.happened(); }
+  // Returns true if both grants belong to the same incarnation of one client.
+  bool same_owner(const Grant& other) const {
+    return actor == other.actor && incarnation == other.incarnation;
+  }
 };
 
 // A period in which a lock key on one node has the same token and deadline. A change of the TTL or
@@ -130,8 +132,9 @@ struct TimeRate {
   Nanos at = 0;
   Nanos ppm = 0;
 };
-// Converts a clock's drift to a speed. A fast clock counts as exact, so it never shortens a bound.
-Nanos rate_from_drift(Nanos ppm);
+
+// Returns a resource that both locks guard, or 0.
+ResourceId common_resource(const history::LockSetup& a, const history::LockSetup& b);
 
 class Timeline {
  public:

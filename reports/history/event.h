@@ -136,83 +136,87 @@ struct Event {
   Nanos at = 0;
   std::uint32_t seq = 0;  // The recording order. History::events defines the total order.
   Kind kind = Kind::none;
-  std::uint8_t flag = 0;
+  std::uint8_t raw_flag = 0;
   ActorId actor = 0;
   NodeId node = 0;
   ResourceId resource = 0;
   GrantId grant = 0;
   TokenId token = 0;
   std::uint32_t note = 0;  // An index into History::notes, or 0.
-  std::int64_t a = 0;      // DO NOT USE a, b, flag: they are going away. Use the accessors below.
-  std::int64_t b = 0;
+  // The storage of the kind-specific fields. Only serializers may use the raw_ members.
+  std::int64_t raw_a = 0;
+  std::int64_t raw_b = 0;
 
   // Returns true if the event has one of the given kinds.
   bool is(auto... kinds) const { return ((kind == kinds) || ...); }
 
   // Incarnations, failpoint hits, attempts and faults are numbered from 1.
-  HOLDFAST_EVENT_FIELD(std::int64_t, incarnation, b, process_started, node_started)
-  HOLDFAST_EVENT_FIELD(PauseScope, pause_scope, a, process_paused, process_resumed)
+  HOLDFAST_EVENT_FIELD(std::int64_t, incarnation, raw_b, process_started, node_started)
+  HOLDFAST_EVENT_FIELD(PauseScope, pause_scope, raw_a, process_paused, process_resumed)
   // The number of locks that the client's watchdog keeps renewing after the last step.
-  HOLDFAST_EVENT_FIELD(std::int64_t, renewed_locks, a, client_done)
-  HOLDFAST_EVENT_FIELD(std::int64_t, failpoint, a, failpoint_hit)  // A holdfast::Failpoint value.
-  HOLDFAST_EVENT_FIELD(std::uint64_t, hit_count, b, failpoint_hit)
+  HOLDFAST_EVENT_FIELD(std::int64_t, renewed_locks, raw_a, client_done)
+  // The numeric value of a holdfast::Failpoint.
+  HOLDFAST_EVENT_FIELD(std::int64_t, failpoint, raw_a, failpoint_hit)
+  HOLDFAST_EVENT_FIELD(std::uint64_t, hit_count, raw_b, failpoint_hit)
 
   // The longest time that the call may take, excluding pauses. 0 means unbounded.
-  HOLDFAST_EVENT_FIELD(Nanos, call_bound, a, acquire_called, release_called)
-  HOLDFAST_EVENT_FIELD(Nanos, ttl_override, b, acquire_called)  // 0 means the lock's default TTL.
-  HOLDFAST_EVENT_FIELD(std::int64_t, attempt, a, attempt_sent)
+  HOLDFAST_EVENT_FIELD(Nanos, call_bound, raw_a, acquire_called, release_called)
+  HOLDFAST_EVENT_FIELD(Nanos, ttl_override, raw_b,
+                       acquire_called)  // 0 means the lock's default TTL.
+  HOLDFAST_EVENT_FIELD(std::int64_t, attempt, raw_a, attempt_sent)
   // When the validity window ends, assuming that the client's clock keeps its current rate.
-  HOLDFAST_EVENT_FIELD(Nanos, validity_end, a, validity_checked, valid_until, valid_until_reached)
-  HOLDFAST_EVENT_FIELD(bool, renewal, b, validity_checked)  // False for an acquire.
-  HOLDFAST_EVENT_FIELD(AcquireOutcome, acquire_outcome, a, acquire_returned)
+  HOLDFAST_EVENT_FIELD(Nanos, validity_end, raw_a, validity_checked, valid_until,
+                       valid_until_reached)
+  HOLDFAST_EVENT_FIELD(bool, renewal, raw_b, validity_checked)  // False for an acquire.
+  HOLDFAST_EVENT_FIELD(AcquireOutcome, acquire_outcome, raw_a, acquire_returned)
   bool acquired() const { return acquire_outcome() == AcquireOutcome::acquired; }
-  HOLDFAST_EVENT_FIELD(LossReason, loss_reason, a, loss_notified)
-  HOLDFAST_EVENT_FIELD(bool, held, a, held_returned)
-  HOLDFAST_EVENT_FIELD(Nanos, called_at, b, held_returned)
-  HOLDFAST_EVENT_FIELD(bool, cleanup, a, release_sent)  // The release undoes a failed attempt.
-  HOLDFAST_EVENT_FIELD(ReleaseOutcome, release_outcome, a, release_returned)
+  HOLDFAST_EVENT_FIELD(LossReason, loss_reason, raw_a, loss_notified)
+  HOLDFAST_EVENT_FIELD(bool, held, raw_a, held_returned)
+  HOLDFAST_EVENT_FIELD(Nanos, called_at, raw_b, held_returned)
+  HOLDFAST_EVENT_FIELD(bool, cleanup, raw_a, release_sent)  // The release undoes a failed attempt.
+  HOLDFAST_EVENT_FIELD(ReleaseOutcome, release_outcome, raw_a, release_returned)
 
   // The fencing token is 0 if the lock does not issue any.
-  HOLDFAST_EVENT_FIELD(std::int64_t, fencing_token, b, acquire_returned, write_sent, read_sent,
+  HOLDFAST_EVENT_FIELD(std::int64_t, fencing_token, raw_b, acquire_returned, write_sent, read_sent,
                        access_executed)
-  HOLDFAST_EVENT_FIELD(std::int64_t, value, a, write_sent, access_executed)
-  HOLDFAST_EVENT_FIELD(AccessOutcome, access_outcome, a, access_returned)
-  HOLDFAST_EVENT_FIELD(std::int64_t, value_read, b, access_returned)
+  HOLDFAST_EVENT_FIELD(std::int64_t, value, raw_a, write_sent, access_executed)
+  HOLDFAST_EVENT_FIELD(AccessOutcome, access_outcome, raw_a, access_returned)
+  HOLDFAST_EVENT_FIELD(std::int64_t, value_read, raw_b, access_returned)
   bool is_write() const { return has_access_flag(kWrite); }
   bool is_accepted() const { return has_access_flag(kAccepted); }
   bool is_accepted_write() const { return is_write() && is_accepted(); }
   Event& set_access(bool write, bool accepted) {
     HOLDFAST_CHECK(kind == Kind::access_executed);
-    flag = static_cast<std::uint8_t>((write ? kWrite : 0) | (accepted ? kAccepted : 0));
+    raw_flag = static_cast<std::uint8_t>((write ? kWrite : 0) | (accepted ? kAccepted : 0));
     return *this;
   }
 
   // When the key expires, assuming that the node's clock keeps its current rate, or kNoTtl.
-  HOLDFAST_EVENT_FIELD(Nanos, deadline, a, key_set, key_ttl_changed, key_revived)
-  HOLDFAST_EVENT_FIELD(DropCause, drop_cause, a, key_dropped, write_lost)
-  HOLDFAST_EVENT_FIELD(bool, changed_key, a, command_executed)
+  HOLDFAST_EVENT_FIELD(Nanos, deadline, raw_a, key_set, key_ttl_changed, key_revived)
+  HOLDFAST_EVENT_FIELD(DropCause, drop_cause, raw_a, key_dropped, write_lost)
+  HOLDFAST_EVENT_FIELD(bool, changed_key, raw_a, command_executed)
 
   // The master that `node` replicates from. In replication events, 0 means any master.
-  HOLDFAST_EVENT_FIELD(NodeId, master, a, node_demoted, replication_held, replication_resumed)
+  HOLDFAST_EVENT_FIELD(NodeId, master, raw_a, node_demoted, replication_held, replication_resumed)
   // The replication group that failed over, identified by its initial master.
-  HOLDFAST_EVENT_FIELD(NodeId, address, a, master_changed)
-  HOLDFAST_EVENT_FIELD(LinkFailure, link_failure, b, link_down)
-  HOLDFAST_EVENT_FIELD(Nanos, clock_step, a, clock_stepped)
-  HOLDFAST_EVENT_FIELD(std::int64_t, drift_ppm, a, clock_rate)  // -1,000,000 is a frozen clock.
+  HOLDFAST_EVENT_FIELD(NodeId, address, raw_a, master_changed)
+  HOLDFAST_EVENT_FIELD(LinkFailure, link_failure, raw_b, link_down)
+  HOLDFAST_EVENT_FIELD(Nanos, clock_step, raw_a, clock_stepped)
+  HOLDFAST_EVENT_FIELD(std::int64_t, drift_ppm, raw_a, clock_rate)  // -1,000,000 is a frozen clock.
   // Returns the step or drift of a clock event. A positive value puts the clock ahead.
   std::int64_t clock_change() const { return is(Kind::clock_rate) ? drift_ppm() : clock_step(); }
-  HOLDFAST_EVENT_FIELD(bool, impaired, a, node_impaired)    // False when the impairment ends.
-  HOLDFAST_EVENT_FIELD(bool, delay_only, b, node_impaired)  // Replies are late but correct.
+  HOLDFAST_EVENT_FIELD(bool, impaired, raw_a, node_impaired)    // False when the impairment ends.
+  HOLDFAST_EVENT_FIELD(bool, delay_only, raw_b, node_impaired)  // Replies are late but correct.
 
-  HOLDFAST_EVENT_FIELD(std::int64_t, fault_number, a, fault_fired, fault_verified, fault_ended)
-  HOLDFAST_EVENT_FIELD(RunEnd, run_end, a, run_ended)
+  HOLDFAST_EVENT_FIELD(std::int64_t, fault_number, raw_a, fault_fired, fault_verified, fault_ended)
+  HOLDFAST_EVENT_FIELD(RunEnd, run_end, raw_a, run_ended)
 
   // Hashes all fields except `at`, `seq` and `note`, for the run's fingerprint.
   std::uint64_t hash() const {
     const auto ids = static_cast<std::uint64_t>(kind) << 56 | std::uint64_t{actor} << 48 |
                      std::uint64_t{node} << 40 | std::uint64_t{resource} << 32 | token;
-    return ids ^ static_cast<std::uint64_t>(a) * 0x9e3779b97f4a7c15ULL ^
-           (static_cast<std::uint64_t>(b) + flag) * 0xc2b2ae3d27d4eb4fULL ^
+    return ids ^ static_cast<std::uint64_t>(raw_a) * 0x9e3779b97f4a7c15ULL ^
+           (static_cast<std::uint64_t>(raw_b) + raw_flag) * 0xc2b2ae3d27d4eb4fULL ^
            std::uint64_t{grant} * 0x165667b19e3779f9ULL;
   }
   friend bool operator==(const Event&, const Event&) = default;
@@ -221,7 +225,7 @@ struct Event {
   static constexpr std::uint8_t kWrite = 1, kAccepted = 2;
   bool has_access_flag(std::uint8_t bit) const {
     HOLDFAST_CHECK(kind == Kind::access_executed);
-    return (flag & bit) != 0;
+    return (raw_flag & bit) != 0;
   }
 };
 

@@ -1,5 +1,7 @@
 #include "reports/history/history.h"
 
+#include <algorithm>
+
 namespace holdfast::history {
 
 std::uint32_t Names::find(std::string_view name) const {
@@ -28,11 +30,8 @@ void Names::truncate(std::uint32_t size) {
 }
 
 bool operator==(const Names& a, const Names& b) {
-  if (a.size_ != b.size_) return false;
-  for (std::uint32_t id = 0; id < a.size_; ++id) {
-    if (a.names_[id] != b.names_[id]) return false;
-  }
-  return true;
+  return a.size_ == b.size_ &&
+         std::equal(a.names_.begin(), a.names_.begin() + a.size_, b.names_.begin());
 }
 
 void History::clear_run() {

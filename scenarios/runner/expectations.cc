@@ -118,7 +118,7 @@ InvariantCount count_of(const Scenario& scenario, Invariant invariant, const Bat
   const auto expected = found == scenario.expect.end() ? Expectation::holds : found->second;
   InvariantCount count;
   count.invariant = invariant;
-  count.expected = scenario::expectation_words().word(expected);
+  count.expected = scenario::expectation_names().word(expected);
   count.held = counted.held;
   count.violated = counted.violated;
   count.not_checked = counted.not_checked;
@@ -144,7 +144,7 @@ void evaluate_expectations(const Scenario& scenario, const BatchResult& batch,
                            ScenarioResult& result) {
   const RunStatistics& statistics = batch.statistics;
   const auto fail = [&](const std::string& why) {
-    result.not_met_because += (result.not_met_because.empty() ? "" : "; ") + why;
+    result.not_met_reason += (result.not_met_reason.empty() ? "" : "; ") + why;
   };
   if (statistics.environment_failures > 0) {
     fail("the environment failed: " + batch.environment_failure);
@@ -170,8 +170,8 @@ void evaluate_expectations(const Scenario& scenario, const BatchResult& batch,
   }
   // If no run was checked, the reason above already explains every mismatch.
   const std::string text = mismatches.text();
-  if (!text.empty() && (statistics.checked > 0 || result.not_met_because.empty())) fail(text);
-  result.met = result.not_met_because.empty();
+  if (!text.empty() && (statistics.checked > 0 || result.not_met_reason.empty())) fail(text);
+  result.met = result.not_met_reason.empty();
 }
 
 std::vector<report::KindCount> kinds_of(const RunStatistics& statistics) {

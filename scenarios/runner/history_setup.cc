@@ -51,10 +51,10 @@ void join_locks(const std::vector<Step>& steps, History& history) {
 
 history::Belief belief(const Scenario& scenario) {
   if (!scenario.lock.protocol) return history::Belief::handle;
-  switch (scenario.lock.protocol->believes) {
-    case scenario::Believes::ttl_from_send:
+  switch (scenario.lock.protocol->validity_rule) {
+    case scenario::ValidityRule::ttl_from_send:
       return history::Belief::ttl_from_send;
-    case scenario::Believes::ttl_from_reply:
+    case scenario::ValidityRule::ttl_from_reply:
       return history::Belief::ttl_from_reply;
     default:
       return history::Belief::until_release;

@@ -80,10 +80,13 @@ struct SimRun::Impl final : sim::ProcessHooks, faults::FaultHost {
     for (std::size_t i = 0; i < one.clients.size(); ++i) {
       clients.push_back(std::make_unique<Client>(*this, i));
     }
-    for (const auto& require : one.requires_facts) {
+    for (const auto& require : one.required_facts) {
       facts.push_back(std::get<scenario::Fact>(scenario::parse_fact(require.text)));
     }
   }
+
+  // Ending a process calls into its program and the injector, so do it while both still exist.
+  ~Impl() override { world.end_processes(); }
 
   // Owns the program of one simulated client and records its events.
   struct Client final : workload::Recorder {
@@ -252,7 +255,7 @@ struct SimRun::Impl final : sim::ProcessHooks, faults::FaultHost {
 
   std::string_view unmet_requires() {
     for (std::size_t i = 0; i < facts.size(); ++i) {
-      if (!scenario::occurred(facts[i], history)) return scenario.requires_facts[i].text;
+      if (!scenario::occurred(facts[i], history)) return scenario.required_facts[i].text;
     }
     return {};
   }

@@ -8,7 +8,7 @@
 #include <utility>
 
 #include "lockcore/src/async/quorum.h"
-#include "scenarios/format/guarding.h"
+#include "scenarios/format/guarding_keys.h"
 #include "scenarios/workload/guarded_resource.h"
 #include "scenarios/workload/known_values.h"
 #include "scenarios/workload/lock_driver.h"
@@ -18,8 +18,8 @@ namespace holdfast::workload {
 
 using history::Event;
 using history::Kind;
+using scenario::acquired_keys;
 using scenario::Step;
-using scenario::taken_by;
 
 namespace {
 
@@ -167,13 +167,9 @@ class ClientProgram::Interpreter {
       if (flow == Flow::next) continue;
       // Keep iterating if the loop contains the release, or if it reacquires a lock that no step
       // releases.
-      const auto matches = [this](const Step& entry) { return entry.target == skip_key_; };
-      const auto& steps = step.steps;
-      const bool releases = std::any_of(steps.begin(), steps.end(), [&](const Step& entry) {
-        return is_release(entry) && matches(entry);
-      });
-      const bool takes = std::any_of(steps.begin(), steps.end(), [&](const Step& entry) {
-        return !taken_by(entry).empty() && matches(entry);
+      const bool releases = releases_skip_key(step.steps);
+      const bool takes = std::ranges::any_of(step.steps, [this](const Step& inner) {
+        return !acquired_keys(inner).empty() && inner.target == skip_key_;
       });
       if (flow == Flow::stop || (!releases && (!takes || is_released_later()))) break;
       if (!releases && i + 1 < step.times) flow = Flow::next;
@@ -181,12 +177,12 @@ class ClientProgram::Interpreter {
     co_return flow;
   }
 
+  bool releases_skip_key(std::span<const Step> steps) const {
+    return std::ranges::any_of(
+        steps, [this](const Step& step) { return is_release(step) && step.target == skip_key_; });
+  }
   bool is_released_later() const {
-    return std::any_of(rest_.begin(), rest_.end(), [this](std::span<const Step> steps) {
-      return std::any_of(steps.begin(), steps.end(), [this](const Step& step) {
-        return is_release(step) && step.target == skip_key_;
-      });
-    });
+    return std::ranges::any_of(rest_, [this](auto steps) { return releases_skip_key(steps); });
   }
 
   Task<Flow> acquire(const Step& step) {
@@ -262,10 +258,7 @@ class ClientProgram::Interpreter {
       }
     }
     if (!all.leases) co_return on_failed(step);
-    for (auto& held : held_) {
-      if (!poll_held(held) && setup_.client.abort_on_loss) co_return on_lost(held);
-    }
-    co_return Flow::next;
+    co_return poll_all();
   }
 
   // Returns the outcome for one key. If a different key made the call fail, this one is cancelled.
@@ -299,11 +292,7 @@ class ClientProgram::Interpreter {
   // Reads or writes a guarded resource. The abort_on_loss check deliberately comes before the
   // failpoint, so that a scenario can pause the client between the check and the access.
   Task<Flow> access(const Step& step) {
-    if (setup_.client.abort_on_loss) {
-      for (auto& held : held_) {
-        if (!poll_held(held)) co_return on_lost(held);
-      }
-    }
+    if (setup_.client.abort_on_loss && poll_all() != Flow::next) co_return Flow::to_release;
     Access access;
     access.client = setup_.actor;
     access.write = step.kind == Step::Kind::write;
@@ -353,10 +342,7 @@ class ClientProgram::Interpreter {
         return !driver_->held(*held.lease);
       }));
     }
-    for (auto& held : held_) {
-      if (!poll_held(held) && setup_.client.abort_on_loss) co_return on_lost(held);
-    }
-    co_return Flow::next;
+    co_return poll_all();
   }
 
   Task<Flow> check_held(const Step& step) {
@@ -371,6 +357,13 @@ class ClientProgram::Interpreter {
     const bool result = driver_->held(*held.lease);
     record_held_returned(held, result, called_at);
     return result;
+  }
+
+  Flow poll_all() {
+    for (auto& held : held_) {
+      if (!poll_held(held) && setup_.client.abort_on_loss) return on_lost(held);
+    }
+    return Flow::next;
   }
 
   Flow on_lost(HeldLock& held) {

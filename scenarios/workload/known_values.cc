@@ -6,12 +6,12 @@ namespace holdfast::workload {
 
 bool KnownValues::should_run(const scenario::Step& step) {
   if (!step.add && !step.if_above) return true;
-  const auto& read = reading_of(step.target).value;
+  const auto& read = last_read_[step.target];
   return read && (!step.if_above || *read > *step.if_above);
 }
 
 std::int64_t KnownValues::next(const scenario::Step& step) {
-  if (step.add) return *reading_of(step.target).value + *step.add;
+  if (step.add) return last_read_[step.target].value_or(0) + *step.add;
   std::int64_t value = std::int64_t{1000} * client_ + ++writes_;
   if (step.value) {
     std::from_chars(step.value->data(), step.value->data() + step.value->size(), value);
@@ -20,16 +20,7 @@ std::int64_t KnownValues::next(const scenario::Step& step) {
 }
 
 void KnownValues::store_read(const std::string& resource, bool succeeded, std::int64_t value) {
-  Reading& reading = reading_of(resource);
-  reading.value.reset();
-  if (succeeded) reading.value = value;
-}
-
-KnownValues::Reading& KnownValues::reading_of(const std::string& resource) {
-  for (Reading& reading : readings_) {
-    if (reading.resource == resource) return reading;
-  }
-  return readings_.emplace_back(Reading{resource});
+  last_read_[resource] = succeeded ? std::optional(value) : std::nullopt;
 }
 
 std::int64_t KnownValues::start(const std::string& resource) const {

@@ -2,9 +2,9 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
-#include <vector>
 
 #include "reports/history/event.h"
 #include "scenarios/format/model.h"
@@ -27,15 +27,10 @@ class KnownValues {
   std::int64_t start(const std::string& resource) const;
 
  private:
-  struct Reading {
-    std::string resource;
-    std::optional<std::int64_t> value = {};  // Empty unless the last read succeeded.
-  };
-  Reading& reading_of(const std::string& resource);
-
   const scenario::Scenario& scenario_;
   history::ActorId client_;
-  std::vector<Reading> readings_;
+  // The result of the last read of each resource. Empty unless that read succeeded.
+  std::map<std::string, std::optional<std::int64_t>> last_read_;
   std::int64_t writes_ = 0;
 };
 

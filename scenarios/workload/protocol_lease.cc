@@ -4,7 +4,7 @@
 
 namespace holdfast::workload {
 
-using scenario::Believes;
+using scenario::ValidityRule;
 
 ProtocolLease::ProtocolLease(std::shared_ptr<ProtocolContext> context, ProtocolArgs args,
                              std::uint64_t acquisition, Instant sent)
@@ -14,12 +14,12 @@ ProtocolLease::ProtocolLease(std::shared_ptr<ProtocolContext> context, ProtocolA
 
 void ProtocolLease::update_validity(Instant sent) {
   if (!can_expire()) return;
-  const bool from_send = context_->protocol.believes == Believes::ttl_from_send;
+  const bool from_send = context_->protocol.validity_rule == ValidityRule::ttl_from_send;
   valid_until_ = (from_send ? sent : context_->env.now()) + args_.lease;
 }
 
 bool ProtocolLease::can_expire() const {
-  return context_->protocol.believes != Believes::until_release;
+  return context_->protocol.validity_rule != ValidityRule::until_release;
 }
 
 LockEvent ProtocolLease::event(LockEvent::Kind kind) const {

@@ -16,7 +16,6 @@
 
 #include "reports/check/cleanup.h"
 #include "reports/check/context.h"
-#include "reports/check/time_format.h"
 
 namespace holdfast::check {
 namespace {

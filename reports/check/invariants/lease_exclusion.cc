@@ -52,11 +52,8 @@ void check_lease_exclusion(CheckContext& context) {
     }
     active.push_back(index);
   }
-  if (!has_window) {
-    context.finish("no validity window with a known end");
-  } else {
-    context.finish(contended ? "" : "no contention");
-  }
+  if (!has_window) return context.finish("no validity window with a known end");
+  context.finish(contended ? "" : "no contention");
 }
 
 }  // namespace holdfast::check

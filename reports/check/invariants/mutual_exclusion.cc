@@ -15,25 +15,10 @@
 namespace holdfast::check {
 namespace {
 
-bool same_owner(const Grant& a, const Grant& b) {
-  return a.actor == b.actor && a.incarnation == b.incarnation;
-}
-
 // Classifies an overlap. Validity windows are only comparable if they belong to the same lock.
 Blame blame_of(const Grant& a, const Grant& b) {
   if (a.lock != b.lock || !a.window_known) return Blame::none;
   return overlap(a.window, b.window) ? Blame::lock_unsafe : Blame::application_outlived_lease;
-}
-
-ResourceId common_resource(const history::LockSetup& a, const history::LockSetup& b) {
-  if (a.guards.empty()) return a.resource;
-  for (const ResourceId resource : a.guards) {
-    if (b.guards.empty() && b.resource == resource) return resource;
-    for (const ResourceId other : b.guards) {
-      if (resource == other) return resource;
-    }
-  }
-  return a.resource;
 }
 
 void report_overlap(CheckContext& context, GrantIndex first, GrantIndex second) {
@@ -56,7 +41,7 @@ bool contends_with_owner(const CheckContext& context, const Grant& asking) {
   return std::any_of(
       timeline.acquired.begin(), timeline.acquired.end(), [&](const GrantIndex index) {
         const Grant& holder = timeline.grants[index];
-        return !same_owner(holder, asking) && timeline.share_a_resource(holder.lock, asking.lock) &&
+        return !holder.same_owner(asking) && timeline.share_a_resource(holder.lock, asking.lock) &&
                overlap(active_interval(timeline, holder), wanted);
       });
 }
@@ -66,7 +51,7 @@ bool contends_with_key(const CheckContext& context, const Grant& asking) {
   const Interval wanted = active_interval(timeline, asking);
   return std::any_of(timeline.key_spans.begin() + 1, timeline.key_spans.end(),
                      [&](const auto& key) {
-                       return key.grant != 0 && !same_owner(timeline.grants[key.grant], asking) &&
+                       return key.grant != 0 && !timeline.grants[key.grant].same_owner(asking) &&
                               timeline.share_a_resource(key.lock, asking.lock) &&
                               overlap({key.from, key.to}, wanted);
                      });
@@ -93,17 +78,14 @@ void check_mutual_exclusion(CheckContext& context) {
     });
     for (const GrantIndex other : active) {
       const Grant& earlier = context.grant(other);
-      if (same_owner(earlier, grant) || !overlap(earlier.section, grant.section)) continue;
+      if (earlier.same_owner(grant) || !overlap(earlier.section, grant.section)) continue;
       if (context.timeline.share_a_resource(earlier.lock, grant.lock))
         report_overlap(context, other, index);
     }
     active.push_back(index);
   }
-  if (context.timeline.acquired.empty()) {
-    context.finish("no client acquired a lock");
-  } else {
-    context.finish(is_contended(context) ? "" : "no contention");
-  }
+  if (context.timeline.acquired.empty()) return context.finish("no client acquired a lock");
+  context.finish(is_contended(context) ? "" : "no contention");
 }
 
 }  // namespace holdfast::check

@@ -26,7 +26,6 @@
 #include <limits>
 
 #include "reports/check/context.h"
-#include "reports/check/time_format.h"
 
 namespace holdfast::check {
 namespace {

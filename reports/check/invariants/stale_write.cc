@@ -45,8 +45,7 @@ class WriteOrder {
   bool held_together(GrantIndex a, GrantIndex b) const {
     const Grant& first = context_.grant(a);
     const Grant& second = context_.grant(b);
-    return a == b || (first.actor == second.actor && first.incarnation == second.incarnation &&
-                      overlap(first.section, second.section));
+    return a == b || (first.same_owner(second) && overlap(first.section, second.section));
   }
 
   // Returns the most recent grant that is later than `writer` and has already written, or 0.
@@ -66,15 +65,9 @@ class WriteOrder {
 
   // Reports that a write of `late` was accepted after a write of `other`.
   void witness(GrantIndex late, GrantIndex other, Moment now) {
-    Witness& witness = context_.add_violation(late, other);
-    witness.resource = resource_;
-    witness.node = context_.event(now.event).node;
-    witness.first = context_.grant(late).section;
-    witness.second = context_.grant(other).section;
-    witness.overlap = {now.at, now.at};
+    Witness& witness = report_access(context_, resource_, now, late, other);
     add_event(witness, context_.grant(other).sent.event);
     add_event(witness, wrote_[other].event);
-    add_event(witness, now.event);
   }
 
   CheckContext& context_;
@@ -93,9 +86,8 @@ void check_stale_write(CheckContext& context) {
     if (context.timeline.is_guarded(resource))
       checked = WriteOrder(context, resource).check() || checked;
   }
-  context.finish(checked                             ? ""
-                 : context.timeline.accesses.empty() ? "no write"
-                                                     : "fewer than two lock holders wrote");
+  if (context.timeline.accesses.empty()) return context.finish("no write");
+  context.finish(checked ? "" : "fewer than two lock holders wrote");
 }
 
 }  // namespace holdfast::check

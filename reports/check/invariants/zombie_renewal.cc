@@ -20,8 +20,7 @@ EventIndex ended_before(const Grant& grant, EventIndex event) {
   return kNoEvent;
 }
 
-Witness& report_renewal(CheckContext& context, GrantIndex index, EventIndex renewal,
-                        EventIndex end) {
+void report_renewal(CheckContext& context, GrantIndex index, EventIndex renewal, EventIndex end) {
   const Event& event = context.event(renewal);
   Witness& witness = context.add_violation(index, 0);
   witness.node = event.node;
@@ -29,7 +28,6 @@ Witness& report_renewal(CheckContext& context, GrantIndex index, EventIndex rene
   witness.overlap = {event.at, event.at};
   add_event(witness, end);
   add_event(witness, renewal);
-  return witness;
 }
 
 // Returns the span that replaced this one after a change of TTL or value. It must exist.
@@ -37,6 +35,7 @@ KeySpanIndex next_span(const std::vector<KeySpan>& key_spans, KeySpanIndex index
   const EventIndex change = key_spans[index].closed;
   do {
     ++index;
+    HOLDFAST_CHECK(index < key_spans.size());
   } while (key_spans[index].opened != change);
   return index;
 }
@@ -118,9 +117,8 @@ void check_zombie_renewal(CheckContext& context) {
   }
   const bool keys = context.history.setup.evidence.server_keys;
   if (keys) check_ttl_changes(context);
-  context.finish(context.timeline.renewals.empty() ? "no renewal"
-                 : keys                            ? ""
-                                                   : "no record of the servers' keys");
+  if (context.timeline.renewals.empty()) return context.finish("no renewal");
+  context.finish(keys ? "" : "no record of the servers' keys");
 }
 
 }  // namespace holdfast::check

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "reports/check/checker.h"
+#include "scenarios/format/catalogue_files.h"
 #include "scenarios/format/parse.h"
 #include "scenarios/runner/batch.h"
 #include "scenarios/runner/expectations.h"
@@ -17,17 +18,11 @@
 namespace holdfast {
 namespace {
 
-using scenario::Kill;
+using scenario::NegativeControl;
 using scenario::Scenario;
 
 std::vector<std::string> catalogue() {
-  std::vector<std::string> files;
-  for (const auto& entry :
-       std::filesystem::directory_iterator(HOLDFAST_SOURCE_DIR "/scenarios/catalogue")) {
-    if (entry.path().extension() == ".json") files.push_back(entry.path().string());
-  }
-  std::sort(files.begin(), files.end());
-  return files;
+  return scenario::catalogue_files(HOLDFAST_SOURCE_DIR "/scenarios/catalogue");
 }
 
 Scenario parse(const std::string& file, const std::map<std::string, std::string>& set = {}) {
@@ -40,7 +35,7 @@ Scenario parse(const std::string& file, const std::map<std::string, std::string>
 }
 
 std::string summary(const report::ScenarioResult& result) {
-  std::string text = result.verdict_text + "; " + result.not_met_because;
+  std::string text = result.verdict_text + "; " + result.not_met_reason;
   if (!result.vacuous_reason.empty()) text += "; vacuous: " + result.vacuous_reason;
   return text;
 }
@@ -58,19 +53,20 @@ TEST_P(Catalogue, MeetsItsExpectationsInTheSimulatedWorld) {
 
 TEST_P(Catalogue, NegativeControlsFail) {
   const Scenario scenario = parse(GetParam());
-  EXPECT_FALSE(scenario.kills.empty()) << "the scenario has no negative control";
+  EXPECT_FALSE(scenario.negative_controls.empty()) << "the scenario has no negative control";
   const std::atomic<bool> stop{false};
-  for (const Kill& kill : scenario.kills) {
-    if (!kill.mutant.empty()) continue;  // tests/system/mutants covers these.
-    const Scenario broken = parse(GetParam(), kill.set);
+  for (const NegativeControl& control : scenario.negative_controls) {
+    if (!control.mutant.empty()) continue;  // tests/system/mutants covers these.
+    const Scenario broken = parse(GetParam(), control.set);
     const auto batch = runner::run_seeds(broken, 1, 50, 1, stop);
-    EXPECT_FALSE(kill.violates.empty()) << kill.name;
-    for (const auto& invariant : kill.violates) {
+    EXPECT_FALSE(control.violates.empty()) << control.name;
+    for (const auto& invariant : control.violates) {
       const std::size_t index = check::find_invariant(invariant);
       ASSERT_LT(index, check::kInvariants) << invariant;
       EXPECT_GT(batch.statistics.invariants[index].violated, 0U)
-          << kill.name << " must violate " << invariant << "; checked " << batch.statistics.checked
-          << " of " << batch.statistics.runs << "; " << batch.vacuous_reason;
+          << control.name << " must violate " << invariant << "; checked "
+          << batch.statistics.checked << " of " << batch.statistics.runs << "; "
+          << batch.vacuous_reason;
     }
   }
 }

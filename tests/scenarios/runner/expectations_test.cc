@@ -45,11 +45,11 @@ TEST(Expectations, ViolatedIsNotMetByVacuousViolation) {
   const std::string unmet = "did not occur: B acquired while A is paused";
   const auto result = concluded({{}, {RunVerdict::violated, unmet}}, Expectation::violated);
   EXPECT_FALSE(result.met);
-  EXPECT_EQ(result.not_met_because,
+  EXPECT_EQ(result.not_met_reason,
             "expected violated: lease-exclusion in 2 of 2, in 1 of them the scenario did not run "
             "as intended: " +
                 unmet);
-  EXPECT_EQ(result.run_checked, 2U);
+  EXPECT_EQ(result.checked, 2U);
   EXPECT_EQ(result.vacuous, 0U);
 }
 
@@ -61,16 +61,16 @@ TEST(Expectations, CanBeViolatedAcceptsVacuousViolation) {
 TEST(Expectations, VacuousRunsAreNotChecked) {
   const RunOutcome vacuous{RunVerdict::vacuous, "fault 1 did not fire"};
   const auto result = concluded({vacuous, {RunVerdict::no_violation}}, Expectation::holds);
-  EXPECT_EQ(result.run_checked, 1U);
+  EXPECT_EQ(result.checked, 1U);
   EXPECT_EQ(result.vacuous, 1U);
-  EXPECT_EQ(result.not_met_because, "only 1 of 2 runs checked: fault 1 did not fire");
+  EXPECT_EQ(result.not_met_reason, "only 1 of 2 runs checked: fault 1 did not fire");
 }
 
 // Returns the result of `of_all` runs without violations. A random fault takes effect in `runs`.
 report::ScenarioResult injected_in(int runs, int of_all) {
   scenario::Scenario scenario;
   scenario.faults.emplace_back().target = "A";
-  scenario.faults[0].when.sometimes_ppm = 100;
+  scenario.faults[0].when.probability_ppm = 100;
   BatchResult batch;
   for (int i = 0; i < of_all; ++i) {
     history::History history;
@@ -86,13 +86,13 @@ report::ScenarioResult injected_in(int runs, int of_all) {
 
 TEST(Expectations, RandomFaultMustTakeEffectAtLeastOnce) {
   const auto twice = injected_in(2, 20);
-  EXPECT_TRUE(twice.met) << twice.not_met_because;
+  EXPECT_TRUE(twice.met) << twice.not_met_reason;
   EXPECT_NE(twice.verdict_text.find("; F1 took effect in 2 of 20 runs"), std::string::npos)
       << twice.verdict_text;
   const auto never = injected_in(0, 20);
   EXPECT_FALSE(never.met);
-  EXPECT_NE(never.not_met_because.find("fault 1 (pause A"), std::string::npos);
-  EXPECT_NE(never.not_met_because.find("took effect in no run"), std::string::npos);
+  EXPECT_NE(never.not_met_reason.find("fault 1 (pause A"), std::string::npos);
+  EXPECT_NE(never.not_met_reason.find("took effect in no run"), std::string::npos);
 }
 
 TEST(Expectations, BatchesMergeInAnyOrder) {
@@ -142,11 +142,11 @@ TEST(Expectations, ExpectedInvariantsMustBeChecked) {
   const Runs nothing(20);
   const auto none = run_checked(nothing, {}, "no client acquired a lock");
   EXPECT_FALSE(none.met);
-  EXPECT_EQ(none.not_met_because,
+  EXPECT_EQ(none.not_met_reason,
             "not checked: mutual-exclusion in 20 of 20 (no client acquired a lock)");
   EXPECT_FALSE(none.invariants[0].met);
   EXPECT_TRUE(none.invariants[1].met) << "the scenario does not list lease-exclusion";
-  EXPECT_EQ(run_checked(nothing, {{"leak", Expectation::holds}}, "no lock key").not_met_because,
+  EXPECT_EQ(run_checked(nothing, {{"leak", Expectation::holds}}, "no lock key").not_met_reason,
             "not checked: leak in 20 of 20 (no lock key)");
 }
 
@@ -155,7 +155,7 @@ TEST(Expectations, TenPercentOfRunsMayBeUnchecked) {
   runs[0] = runs[1] = {};
   EXPECT_TRUE(run_checked(runs, {}).met);
   runs[2] = {};
-  EXPECT_EQ(run_checked(runs, {}).not_met_because,
+  EXPECT_EQ(run_checked(runs, {}).not_met_reason,
             "not checked: mutual-exclusion in 3 of 20 (no contention)");
 }
 
@@ -164,7 +164,7 @@ TEST(Expectations, ListsEveryUnmetExpectation) {
       {{{Invariant::mutual_exclusion, State::held}},
        {{Invariant::mutual_exclusion, State::violated}, {Invariant::leak, State::violated}}},
       {{"mutual-exclusion", Expectation::holds}});
-  EXPECT_EQ(result.not_met_because,
+  EXPECT_EQ(result.not_met_reason,
             "expected holds, violated: mutual-exclusion in 1 of 2 (seed 2), leak in 1 of 2 (seed "
             "2), not checked in 1 (no contention)");
 }
@@ -180,7 +180,7 @@ TEST(Expectations, GroupsIdenticalMismatches) {
                                                      {"leak", Expectation::holds},
                                                      {"progress", Expectation::holds}};
   EXPECT_EQ(
-      run_checked({one, all_three}, expect).not_met_because,
+      run_checked({one, all_three}, expect).not_met_reason,
       "expected holds, violated: mutual-exclusion and lease-exclusion in 1 of 2 (seed 2), "
       "quorum-backed in 2 of 2 (seed 1); expected violated: stale-write and token-order in 0 of 2, "
       "not checked in 2 (no contention); not checked: leak and progress in 2 of 2 (no contention)");
@@ -200,7 +200,8 @@ TEST(Expectations, VerdictCountsEachKindOfOverlap) {
     batch.add(history, check_result);
   }
   const auto result = conclude({}, "sim", 1, batch);
-  EXPECT_EQ(result.verdict_text, "violated in 3 of 4: lied 1 (seed 3), outlived 2 (seed 2)");
+  EXPECT_EQ(result.verdict_text,
+            "violated in 3 of 4: lock unsafe 1 (seed 3), lease outlived 2 (seed 2)");
   ASSERT_EQ(result.kinds.size(), 2U);
   EXPECT_EQ(result.kinds[0].blame, check::Blame::lock_unsafe);
   EXPECT_EQ(result.invariants[0].first_violated_seed, 2U);

@@ -32,7 +32,7 @@ TEST(ExpectedMilestones, CatalogueScalesLoseNoMilestone) {
 
 // Imitates a slow host, on which the promotion happens after the clients have finished.
 TEST(ExpectedMilestones, LatePromotionIsMissing) {
-  const scenario::Scenario one = read(kCatalogue + "/sentinel-failover-followed.json");
+  const scenario::Scenario one = read(kCatalogue + "/sentinel/sentinel-failover-followed.json");
   SimRun run(one);
   run.run(7);
   history::History late = run.history();

@@ -6,11 +6,11 @@
 #include <cstdint>
 #include <cstdio>
 #include <cstdlib>
-#include <filesystem>
 #include <string>
 #include <thread>
 #include <vector>
 
+#include "scenarios/format/catalogue_files.h"
 #include "scenarios/format/parse.h"
 #include "scenarios/runner/batch.h"
 
@@ -18,12 +18,7 @@ int main(int argc, char** argv) {
   using namespace holdfast;
   const auto seeds = argc > 1 ? std::strtoull(argv[1], nullptr, 10) : 100;
   const auto workers = argc > 2 ? std::strtoull(argv[2], nullptr, 10) : 1;
-  std::vector<std::string> files;
-  for (const auto& entry :
-       std::filesystem::directory_iterator(HOLDFAST_SOURCE_DIR "/scenarios/catalogue")) {
-    if (entry.path().extension() == ".json") files.push_back(entry.path().string());
-  }
-  std::sort(files.begin(), files.end());
+  const auto files = scenario::catalogue_files(HOLDFAST_SOURCE_DIR "/scenarios/catalogue");
   const std::atomic<bool> stop{false};
   for (const auto& file : files) {
     const auto parsed = scenario::parse_file(file);

@@ -158,7 +158,8 @@ TEST(HiddenViolations, ClusterLinksArePartitionedIndependently) {
       "B": [ { "sleep": "3s" }, { "acquire": "jobs/42", "wait": "20s" }, { "work": "1s" } ] },
     "requires": ["n3r promoted"], )";
   const check::CheckResult found = run_checked(cluster + R"("faults": [
-      { "partition": ["n3", "n3r"], "at": "500ms" }, { "partition": ["n2", "n3r"], "at": "500ms", "for": "1s" },
+      { "partition": ["n3", "n3r"], "at": "500ms" },
+      { "partition": ["n2", "n3r"], "at": "500ms", "for": "1s" },
       { "crash": "n3", "at": "2500ms" } ])");
   EXPECT_EQ(found.vacuous_reason, "");
   EXPECT_EQ(found[Invariant::mutual_exclusion].state, State::violated);

@@ -44,7 +44,8 @@ TEST(LeftKeys, ReleaseDoesNotWaitForPendingConnection) {
     "lock": { "ttl": "30s", "replicas": 1 },
     "clients": { "A": [ { "acquire_all": ["k", "l"] }, { "work": "11s" },
                         { "release_all": ["k", "l"] } ] },
-    "faults": [ { "partition": ["A", "n1"], "direction": "to_server", "at": "9s", "for": "3s" } ])"),
+    "faults": [ { "partition": ["A", "n1"], "direction": "to_server",
+                  "at": "9s", "for": "3s" } ])"),
             0);
 }
 

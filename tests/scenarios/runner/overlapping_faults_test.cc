@@ -1,5 +1,5 @@
-// Two faults of one kind on one target, in force at the same time: the first to end does not end
-// both, and what was so before the first is so again after the last.
+// Tests overlapping faults in complete simulated runs. Ending one fault must not end the other, and
+// ending both must restore the original state.
 #include <gtest/gtest.h>
 
 #include <memory>
@@ -15,7 +15,8 @@ namespace {
 using history::Event;
 using history::Kind;
 
-// A works with the lock for 20 s and renews it each second; `faults` and `server` are of the file.
+// Returns the events of one kind from a run in which A holds the lock for 20 s and renews it every
+// second. `faults` and `server` are JSON fragments.
 std::vector<Event> events_of(const std::string& faults, Kind kind,
                              const std::string& server = "{}") {
   const std::string text = R"({ "holdfast": 1, "name": "two", "description": "x",
@@ -49,7 +50,7 @@ std::vector<std::int64_t> seconds_of(const std::vector<Event>& events) {
 
 using Seconds = std::vector<std::int64_t>;
 
-TEST(OverlappingFaults, WhatIsPausedTwiceGoesOnWhenBothPausesAreOver) {
+TEST(OverlappingFaults, TargetResumesWhenBothPausesEnd) {
   for (const std::string target : {"A", "n1"}) {
     const std::string two = R"({ "pause": ")" + target + R"(", "at": "2s", "for": "3s" },
       { "pause": ")" + target +
@@ -59,15 +60,14 @@ TEST(OverlappingFaults, WhatIsPausedTwiceGoesOnWhenBothPausesAreOver) {
   }
 }
 
-TEST(OverlappingFaults, APauseThatEndsAfterItsTargetHasDiedDoesNotWakeTheNextOne) {
+TEST(OverlappingFaults, PauseBeforeACrashDoesNotResumeTheNextIncarnation) {
   const std::string faults = R"({ "pause": "n1", "at": "2s", "for": "6s" },
     { "crash": "n1", "at": "3s", "restart_after": "1s" },
     { "pause": "n1", "at": "5s", "for": "5s" })";
   EXPECT_EQ(seconds_of(events_of(faults, Kind::node_resumed)), Seconds{10});
 }
 
-// Each renewal takes its link's delay. Of two the longer one counts.
-TEST(OverlappingFaults, TheLongerOfTwoDelaysCountsForAsLongAsItLasts) {
+TEST(OverlappingFaults, LongestActiveDelayApplies) {
   const std::string faults =
       R"({ "delay": ["A", "n1"], "by": "50ms", "at": "2.5s", "for": "15s",
            "direction": "to_server" },
@@ -83,7 +83,7 @@ TEST(OverlappingFaults, TheLongerOfTwoDelaysCountsForAsLongAsItLasts) {
   }
 }
 
-TEST(OverlappingFaults, ALinkThatIsCutTwiceIsWholeWhenBothCutsAreOver) {
+TEST(OverlappingFaults, LinkHealsWhenBothPartitionsEnd) {
   for (const std::string modes : {"hold refuse", "refuse hold", "hold hold", "refuse refuse"}) {
     const auto first = modes.substr(0, modes.find(' '));
     const auto second = modes.substr(modes.find(' ') + 1);
@@ -98,17 +98,18 @@ TEST(OverlappingFaults, ALinkThatIsCutTwiceIsWholeWhenBothCutsAreOver) {
   }
 }
 
-TEST(OverlappingFaults, AClockGetsItsFormerRateBack) {
+TEST(OverlappingFaults, ClockReturnsToItsPreviousRate) {
   const std::string faults = R"({ "clock": "n1", "rate_ppm": 500, "at": "2s", "for": "6s" },
     { "clock": "n1", "rate_ppm": 700, "at": "4s", "for": "6s" },
     { "clock": "n1", "freeze": true, "at": "5s", "for": "2s" })";
   std::vector<std::int64_t> rates;
   const std::string server = R"({ "clock": { "rate_ppm": 90 } })";
-  for (const Event& bent : events_of(faults, Kind::clock_rate, server)) rates.push_back(bent.a);
+  for (const Event& change : events_of(faults, Kind::clock_rate, server))
+    rates.push_back(change.drift_ppm());
   EXPECT_EQ(rates, (std::vector<std::int64_t>{90, 500, 700, -1'000'000, 700, 700, 90}));
 }
 
-TEST(OverlappingFaults, ASlowDiskIsFastAgainWhenItsFaultIsOver) {
+TEST(OverlappingFaults, FsyncLatencyRecoversWhenTheFaultEnds) {
   const std::string faults = R"({ "slow_fsync": "n1", "by": "50ms", "at": "1500ms", "for": "7s" })";
   const std::string server = R"({ "persistence": "aof_always" })";
   const auto sent = events_of(faults, Kind::renewal_sent, server);
@@ -120,7 +121,7 @@ TEST(OverlappingFaults, ASlowDiskIsFastAgainWhenItsFaultIsOver) {
   }
 }
 
-TEST(OverlappingFaults, AServerAnswersErrorsUntilTheLastOfThemIsOver) {
+TEST(OverlappingFaults, ErrorsContinueUntilTheLastFaultEnds) {
   const std::string faults = R"({ "error": "n1", "text": "READONLY a", "at": "2s", "for": "4s" },
     { "error": "n1", "text": "READONLY b", "at": "3s", "for": "1500ms" })";
   for (const Event& renewed : events_of(faults, Kind::renewed)) {
@@ -128,9 +129,7 @@ TEST(OverlappingFaults, AServerAnswersErrorsUntilTheLastOfThemIsOver) {
   }
 }
 
-// n1 is there again since 3 s, and must not die once more when the first fault would have had it
-// back.
-TEST(OverlappingFaults, WhatRunsIsNotStartedAgain) {
+TEST(OverlappingFaults, RestartAfterSkipsARunningServer) {
   const std::string faults = R"({ "crash": "n1", "at": "2s", "restart_after": "8s" },
     { "restart": "n1", "at": "3s" })";
   const std::string server = R"({ "persistence": "aof_always" })";

@@ -1,5 +1,4 @@
-// A fault that met nothing proves nothing: of each kind one that has an effect and one that has
-// none.
+// A fault without effect makes its run vacuous. Each kind is tested with and without effect.
 #include <gtest/gtest.h>
 
 #include <string>
@@ -8,6 +7,7 @@
 #include <variant>
 #include <vector>
 
+#include "scenarios/format/fault_kinds.h"
 #include "scenarios/format/keys.h"
 #include "scenarios/format/parse.h"
 #include "scenarios/runner/expectations.h"
@@ -25,15 +25,15 @@ scenario::Scenario parsed(const std::string& text) {
   return std::get<scenario::Scenario>(std::move(result));
 }
 
-std::string judged_vacuous(const std::string& text) {
+std::string vacuous_reason_of_file(const std::string& text) {
   const scenario::Scenario scenario = parsed(text);
   SimRun run(scenario);
   return run.run(1).vacuous_reason;
 }
 
-// A uses n1 from 0 s on and from 3 s on, and nobody uses n2, which stands alone; n1r follows n1.
+// A sends commands to n1 at 0 s, 3 s and 6 s. n1r replicates n1, and n2 is unused.
 std::string vacuous_reason(const std::string& fault) {
-  return judged_vacuous(R"({ "holdfast": 1, "name": "small", "description": "x",
+  return vacuous_reason_of_file(R"({ "holdfast": 1, "name": "small", "description": "x",
     "servers": { "n1": { "persistence": "aof_always" }, "n1r": { "replica_of": "n1" },
                  "n2": { "persistence": "aof_always" } },
     "lock": { "algorithm": "single", "nodes": ["n1"], "ttl": "10s", "watchdog": false,
@@ -41,21 +41,21 @@ std::string vacuous_reason(const std::string& fault) {
     "clients": { "A": [ { "acquire": "k" }, { "work": "3s" }, { "release": "k" },
                         { "acquire": "k" }, { "work": "3s" }, { "release": "k" } ] },
     "until": "60s", "faults": [ )" +
-                        fault + " ] }");
+                                fault + " ] }");
 }
 
 struct Pair {
   std::string_view kind;
   std::vector<std::string> effective;
-  std::vector<std::string> idle;
+  std::vector<std::string> ineffective;
 };
 
 const std::vector<Pair>& pairs() {
   static const std::vector<Pair> all = {
       {"pause",
        {R"({ "pause": "A", "at": "2s", "for": "2s" })", R"({ "pause": "n1", "at": "2s" })",
-        R"({ "pause": "n1", "at": "1s", "for": "1s" })",  // n1r may miss it
-        R"({ "pause": "A", "at": "1s", "for": "1s" })"},  // its work takes longer
+        R"({ "pause": "n1", "at": "1s", "for": "1s" })",  // Delays replication.
+        R"({ "pause": "A", "at": "1s", "for": "1s" })"},  // Prolongs A's work.
        {R"({ "pause": "A", "thread": "watchdog", "at": "1s", "for": "1s" })",
         R"({ "pause": "n2", "at": "1s" })"}},
       {"crash",
@@ -109,28 +109,27 @@ const std::vector<Pair>& pairs() {
   return all;
 }
 
-TEST(VacuousFaults, AreThoseThatMeetNothing) {
+TEST(VacuousFaults, FaultWithoutEffectMakesTheRunVacuous) {
   for (const Pair& pair : pairs()) {
     for (const std::string& fault : pair.effective) EXPECT_EQ(vacuous_reason(fault), "") << fault;
-    for (const std::string& fault : pair.idle) EXPECT_NE(vacuous_reason(fault), "") << fault;
+    for (const std::string& fault : pair.ineffective) EXPECT_NE(vacuous_reason(fault), "") << fault;
   }
 }
 
-// A network is parted by a cut of each link, also of those that nobody would have used.
-TEST(VacuousFaults, AreNoneOfThoseThatStrikeTogether) {
+// Splitting a network partitions every link, including the unused ones.
+TEST(VacuousFaults, OneEffectiveFaultVerifiesItsGroup) {
   const std::string used = R"({ "partition": ["A", "n1"], "at": "2s" })";
-  const std::string idle = R"({ "partition": ["A", "n2"], "at": "2s" })";
+  const std::string ineffective = R"({ "partition": ["A", "n2"], "at": "2s" })";
   const std::string later = R"({ "partition": ["A", "n2"], "at": "2100ms" })";
-  EXPECT_EQ(vacuous_reason(used + ", " + idle), "");
-  EXPECT_EQ(vacuous_reason(idle + ", " + used), "");
+  EXPECT_EQ(vacuous_reason(used + ", " + ineffective), "");
+  EXPECT_EQ(vacuous_reason(ineffective + ", " + used), "");
   EXPECT_NE(vacuous_reason(used + ", " + later), "");
   const std::string shorter = R"({ "partition": ["A", "n2"], "at": "2s", "for": "500ms" })";
   EXPECT_EQ(vacuous_reason(used + ", " + shorter), "");
   EXPECT_EQ(vacuous_reason(shorter + ", " + used), "");
 }
 
-// What one fault holds up, the next one of the same kind holds up for longer.
-TEST(VacuousFaults, AreNoneOfThoseThatProlongOthers) {
+TEST(VacuousFaults, ProlongingAnotherFaultCountsAsAnEffect) {
   EXPECT_EQ(vacuous_reason(
                 R"({ "pause": "A", "on": { "client": "A", "point": "acquired" }, "for": "1s" },
                                { "pause": "A", "at": "500ms", "for": "1s" })"),
@@ -143,32 +142,30 @@ TEST(VacuousFaults, AreNoneOfThoseThatProlongOthers) {
             "");
 }
 
-TEST(VacuousFaults, AreKnownOfEachKind) {
+TEST(VacuousFaults, EveryKindIsCovered) {
   std::vector<std::string_view> tried;
   std::vector<std::string_view> known;
   for (const Pair& pair : pairs()) tried.push_back(pair.kind);
-  for (const auto& kind : scenario::keys::faults) known.push_back(kind.word);
+  for (const auto& kind : scenario::fault_kinds()) known.push_back(kind.name());
   EXPECT_EQ(tried, known);
 }
 
-// A leader has nothing to do but to be it: its watchdog is what a fault meets.
-TEST(VacuousFaults, AreNoneOfThoseThatStrikeAClientWhoKeepsItsLock) {
+TEST(VacuousFaults, ClientWithAnActiveWatchdogCanBeAffected) {
   for (const std::string fault :
        {R"("crash": "A")", R"("pause": "A")", R"("partition": ["A", "n1"], "for": "30s")"}) {
-    EXPECT_EQ(judged_vacuous(R"({ "holdfast": 1, "name": "small",
+    EXPECT_EQ(vacuous_reason_of_file(R"({ "holdfast": 1, "name": "small",
     "description": "x", "servers": { "n1": {} }, "lock": { "ttl": "10s" },
     "clients": { "A": [ { "acquire": "leader" } ],
                  "B": [ { "sleep": "1s" }, { "acquire": "leader", "wait": "90s" } ] },
-    "faults": [ { "at": "20s", )" +
-                             fault + R"( } ], "requires": ["B acquired after 20s"] })"),
+    "faults": [ { "at": "20s", )" + fault +
+                                     R"( } ], "requires": ["B acquired after 20s"] })"),
               "")
         << fault;
   }
 }
 
-// Nobody renews what it has left behind.
-TEST(VacuousFaults, AreThoseThatStrikeAClientWhoseLeaseRunsOutByItself) {
-  EXPECT_NE(judged_vacuous(R"({ "holdfast": 1, "name": "small",
+TEST(VacuousFaults, FinishedClientWithoutWatchdogCannotBeAffected) {
+  EXPECT_NE(vacuous_reason_of_file(R"({ "holdfast": 1, "name": "small",
     "description": "x", "servers": { "n1": {} }, "lock": { "ttl": "5s", "watchdog": false },
     "clients": { "A": [ { "acquire": "k" } ],
                  "B": [ { "sleep": "1s" }, { "acquire": "k", "wait": "40s" }, { "work": "25s" } ] },
@@ -176,9 +173,9 @@ TEST(VacuousFaults, AreThoseThatStrikeAClientWhoseLeaseRunsOutByItself) {
             "");
 }
 
-// n2 comes to replicate n1, and without it nobody gets a lock.
-TEST(VacuousFaults, AreNoneOfThoseThatBringAServerIntoUse) {
-  EXPECT_EQ(judged_vacuous(R"({ "holdfast": 1, "name": "small",
+// After n1r crashes, WAIT succeeds only once n2 has become a replica.
+TEST(VacuousFaults, RestartingAnUnusedServerAsAReplicaHasAnEffect) {
+  EXPECT_EQ(vacuous_reason_of_file(R"({ "holdfast": 1, "name": "small",
     "description": "x", "servers": { "n1": {}, "n1r": { "replica_of": "n1" }, "n2": {} },
     "lock": { "nodes": ["n1"], "ttl": "10s", "replicas": 1, "request_timeout": "250ms" },
     "clients": { "A": [ { "sleep": "1s" }, { "acquire": "k", "wait": "20s" } ] },
@@ -188,8 +185,7 @@ TEST(VacuousFaults, AreNoneOfThoseThatBringAServerIntoUse) {
             "");
 }
 
-// What waits for a client that is inside never strikes when it does not get in.
-TEST(VacuousFaults, AFaultThatWaitsForALockSaysWhyNobodyGotIt) {
+TEST(VacuousFaults, UnreachedFailpointReportsWhyTheAcquireFailed) {
   const scenario::Scenario scenario = parsed(R"({ "holdfast": 1, "name": "small",
     "description": "x", "servers": { "n1": {}, "n1r": { "replica_of": "n1" } },
     "lock": { "nodes": ["n1"], "ttl": "10s", "replicas": 1 },
@@ -202,7 +198,7 @@ TEST(VacuousFaults, AFaultThatWaitsForALockSaysWhyNobodyGotIt) {
   const check::CheckResult& check_result = run.run(1);
   batch.add(run.history(), check_result);
   EXPECT_TRUE(batch.vacuous_reason.ends_with(
-      "passes acquired) did not fire; A never got the lock k: no_replica_ack"))
+      "hits acquired) did not fire; A never got the lock k: no_replica_ack"))
       << batch.vacuous_reason;
 }
 
