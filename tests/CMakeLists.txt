@@ -65,6 +65,9 @@ if(HOLDFAST_TESTS)
   holdfast_tests(sim holdfast_sim)
   holdfast_tests(reports holdfast_reports)
   holdfast_tests(scenarios/format holdfast_format)
+  add_test(NAME "scenarios/format: SchemaValidation"
+    COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/scenarios/format/schema_validation_test.py)
+  set_tests_properties("scenarios/format: SchemaValidation" PROPERTIES TIMEOUT 120 LABELS scenarios/format)
   # What the sanitizer builds build and run: no program, no live lab.
   add_custom_target(holdfast_unit_tests DEPENDS holdfast_lockcore_test holdfast_io_test
     holdfast_sim_test holdfast_reports_test holdfast_format_test)
@@ -80,6 +83,7 @@ if(HOLDFAST_TESTS)
   find_package(Hiredis REQUIRED)
   holdfast_tests(scenarios/serve holdfast_serve holdfast_live Hiredis::Hiredis)
   add_dependencies(holdfast_serve_test holdfast)
+  holdfast_tests(scenarios/faults holdfast_serve holdfast_live)
   # The catalogue's live forms on real servers, three at a time, as a user runs them.
   add_test(NAME "live: the catalogue meets its expectations on real servers"
     COMMAND holdfast run ${PROJECT_SOURCE_DIR}/scenarios/catalogue --world live

@@ -24,15 +24,14 @@ constexpr SourcePrefix kSourcePrefixes[] = {
     {"ANTIREZ", "Salvatore Sanfilippo, Is Redlock safe? (2016)"},
     {"DOCS", "Redis's documentation, Distributed Locks with Redis"},
     {"F", "a bug reported in a lock library or in code that uses one"},
-    {"FID", "measured behaviour of Redis 7.0.15 (a case in tests/conformance)"},
-    {"article", "one of three tutorials on Redis locks"},
-    {"A", "a claim or example from those tutorials"},
+    {"conformance", "measured behaviour of Redis 7.0.15 (a case in tests/conformance)"},
+    {"A", "a claim or example from one of three tutorials on Redis locks"},
 };
 
 void print_source_prefixes() {
   std::puts("\nsource prefixes (scenarios/catalogue/README.md lists every id):");
   for (const SourcePrefix& origin : kSourcePrefixes) {
-    std::puts(fmt::format("    {:<8}{}", origin.prefix, origin.meaning).c_str());
+    std::puts(fmt::format("    {:<12}{}", origin.prefix, origin.meaning).c_str());
   }
 }
 

@@ -40,17 +40,16 @@ class Fields {
   void read(std::string_view key, std::optional<Duration>& out, LowerBound min);
   void read(std::string_view key, std::vector<std::string>& out);
   template <typename Enum>
-  void read(std::string_view key, Enum& out, const EnumNames<Enum>& enum_names) {
+  void read(std::string_view key, Enum& out, const EnumNames<Enum>& names) {
     const Value* value = find(key);
     if (value == nullptr) return;
-    if (const auto index = read_enum(key, *value, enum_names.words()))
-      out = enum_names.value(*index);
+    if (const auto index = read_enum(key, *value, names.words())) out = names.value(*index);
   }
   template <typename Enum>
-  void read(std::string_view key, std::optional<Enum>& out, const EnumNames<Enum>& enum_names) {
+  void read(std::string_view key, std::optional<Enum>& out, const EnumNames<Enum>& names) {
     if (!has(key)) return;
     Enum value = {};
-    read(key, value, enum_names);
+    read(key, value, names);
     out = value;
   }
 

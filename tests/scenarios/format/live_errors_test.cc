@@ -35,22 +35,22 @@ TEST(LiveRuns, RejectSimulationOnlyFaults) {
       errors_of(good_file(),
                 live({{"/faults/0",
                        R"({ "pause": "A", "thread": "watchdog", "at": "1s", "for": "2s" })"}})),
-      Texts{"set /faults/0:1:1: the pause of one lane alone can only be simulated; remove \"live\" "
-            "from \"worlds\""});
+      Texts{"set /faults/0:1:1: single-thread pauses are not supported in live mode; remove "
+            "\"live\" from \"worlds\""});
   EXPECT_EQ(errors_of(good_file(),
                       live({{"/faults/0", R"({ "slow_fsync": "n1", "by": "1s", "at": "1s" })"},
                             {"/requires", "[]"}})),
-            Texts{"set /faults/0:1:1: a slow fsync can only be simulated; remove \"live\" from "
-                  "\"worlds\""});
+            Texts{"set /faults/0:1:1: slow_fsync faults are not supported in live mode; remove "
+                  "\"live\" from \"worlds\""});
   EXPECT_EQ(errors_of(good_file(),
                       live({{"/faults/0", R"({ "error": "n1", "text": "OOM x", "at": "1s" })"},
                             {"/requires", "[]"}})),
-            Texts{"set /faults/0:1:1: an error answer can only be simulated; remove \"live\" from "
-                  "\"worlds\""});
+            Texts{"set /faults/0:1:1: error faults are not supported in live mode; remove \"live\" "
+                  "from \"worlds\""});
   const std::string step = R"({ "clock": "A", "step": "5s", "at": "1s" })";
   EXPECT_EQ(errors_of(good_file(), live({{"/faults/0", step}, {"/requires", "[]"}})),
-            Texts{"set /faults/0:1:1: a client's clock can be bent in mid-run only when simulated; "
-                  "remove \"live\" from \"worlds\""});
+            Texts{"set /faults/0:1:1: client clock faults are not supported in live mode; remove "
+                  "\"live\" from \"worlds\""});
   const std::string of_server = R"({ "clock": "n1", "step": "5s", "at": "1s" })";
   EXPECT_EQ(errors_of(good_file(), live({{"/faults/0", of_server}, {"/requires", "[]"}})), Texts{});
 }
@@ -68,8 +68,8 @@ TEST(LiveRuns, SupportSentinelsWithinLimits) {
   EXPECT_EQ(errors_of(good_file(), watched("3", step)), Texts{});
   const std::string by_hand = R"({ "promote": "n1r", "at": "1s" })";
   EXPECT_EQ(errors_of(good_file(), watched("3", by_hand)),
-            Texts{"set /faults/0:1:1: beside sentinels, a promotion by hand can only be simulated; "
-                  "remove \"live\" from \"worlds\""});
+            Texts{"set /faults/0:1:1: promote faults with Sentinels are not supported in live "
+                  "mode; remove \"live\" from \"worlds\""});
   EXPECT_EQ(errors_of(good_file(), watched("30", step)),
             Texts{"2:14: a live run supports at most 24 servers and sentinels, not 33"});
 }

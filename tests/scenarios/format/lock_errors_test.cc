@@ -181,7 +181,7 @@ TEST(LockOptions, AcquireAllRejectsReentrantAndProtocolLocks) {
   };
   EXPECT_EQ(several(R"({ "nodes": ["n1"] })"), Texts{});
   EXPECT_EQ(several(R"({ "nodes": ["n1"], "reentrant": true })"),
-            Texts{"1:155: \"acquire_all\" is not supported with \"reentrant\"; acquire the keys "
+            Texts{"1:161: \"acquire_all\" is not supported with \"reentrant\"; acquire the keys "
                   "separately"});
   EXPECT_EQ(several(protocol_lock("")),
             Texts{"3:88: \"acquire_all\" is not supported with \"protocol\"; remove one of them"});

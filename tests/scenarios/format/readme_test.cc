@@ -43,8 +43,8 @@ std::map<std::string, Words> table_under(const std::string& head, const std::str
 }
 
 TEST(Readme, ListsKeysOfEachFault) {
-  const std::string text = read_text_file(HOLDFAST_SOURCE_DIR "/scenarios/README.md").value();
-  const std::string head = "| fault | takes | |\n";
+  const std::string text = read_text_file(HOLDFAST_SOURCE_DIR "/scenarios/docs/faults.md").value();
+  const std::string head = "| Fault | Keys | Target | Live |\n";
   ASSERT_NE(text.find(head), std::string::npos);
   const auto table = table_under(head, text);
   std::map<std::string, Words> wanted;

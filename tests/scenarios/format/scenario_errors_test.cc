@@ -109,7 +109,7 @@ TEST(Names, UnknownNameSuggestsNearest) {
   EXPECT_EQ(errors_of(changed("\"write\": \"stock\"", "\"write\": \"stokc\"")),
             Texts{"6:40: no guarded resource is named \"stokc\"; did you mean \"stock\"?"});
   EXPECT_EQ(errors_of(changed("\"pause\": \"A\"", "\"pause\": \"Anna\"")),
-            Texts{"8:24: no client or server is named \"Anna\"; expected one of: A, B, n1, n1r, "
+            Texts{"8:24: no client or node is named \"Anna\"; expected one of: A, B, n1, n1r, "
                   "n2, guarded"});
   EXPECT_EQ(errors_of(changed("\"replica_of\": \"n1\"", "\"replica_of\": \"n3\"")),
             Texts{"2:47: no server is named \"n3\"; did you mean \"n1\"?"});
@@ -266,7 +266,7 @@ TEST(Steps, AddRequiresReadAndExcludesValue) {
 TEST(Guarded, CheckedByNamesApplicationInvariants) {
   EXPECT_EQ(
       errors_of(changed("{ \"fencing\": false }", "{ \"checked_by\": [\"oversolt\"] }")),
-      Texts{"3:39: no application invariant is named \"oversolt\"; did you mean \"oversold\"?"});
+      Texts{"3:40: no application invariant is named \"oversolt\"; did you mean \"oversold\"?"});
   const Scenario shop = scenario_of(
       changed("{ \"fencing\": false }", "{ \"start\": 7, \"checked_by\": [\"oversold\"] }"));
   EXPECT_EQ(shop.guarded.at(0).start, 7);

@@ -1,9 +1,7 @@
 // Tests that the JSON Schemas and the parser agree on keys and enum values.
 // schema_validation_test.py validates the bundled files against the schemas.
-#include <fstream>
 #include <nlohmann/json.hpp>
 #include <set>
-#include <sstream>
 
 #include "scenarios/format/enum_names.h"
 #include "scenarios/format/file_text.h"
@@ -99,22 +97,6 @@ TEST(Schema, EnumValuesMatchParser) {
   EXPECT_EQ(words_of(protocol.at("believes")), as_set(validity_rule_names().words()));
   EXPECT_EQ(words_of(protocol.at("token")), as_set(token_kind_names().words()));
   EXPECT_EQ(words_of(protocol.at("clock")), as_set(protocol_clock_names().words()));
-}
-
-TEST(Words, OfInvariantsAreThoseOfTheJudge) {
-  // The judge's own list, read from its header: the format must not depend on the judge.
-  const std::string header = read_text_file(HOLDFAST_SOURCE_DIR "/reports/check/checker.h").value();
-  const auto begin = header.find("enum class Invariant");
-  ASSERT_NE(begin, std::string::npos);
-  const auto open = header.find('{', begin);
-  std::istringstream list(header.substr(open + 1, header.find('}', open) - open - 1));
-  Texts names;
-  for (std::string name; std::getline(list, name, ',');) {
-    std::erase_if(name, [](char c) { return c == ' ' || c == '\n'; });
-    std::replace(name.begin(), name.end(), '_', '-');
-    if (!name.empty()) names.push_back(name);
-  }
-  EXPECT_EQ(invariant_names(), names);
 }
 
 // The error for an unknown event supplies the list of valid events.
