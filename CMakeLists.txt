@@ -1,5 +1,5 @@
 cmake_minimum_required(VERSION 3.25)
-# The version stands where programs can read it, too.
+# version.h is the single source of the version number.
 file(STRINGS lockcore/include/holdfast/version.h version_line REGEX "HOLDFAST_VERSION \"")
 string(REGEX MATCH "[0-9]+\\.[0-9]+\\.[0-9]+" holdfast_version "${version_line}")
 project(holdfast VERSION ${holdfast_version} LANGUAGES C CXX
@@ -10,35 +10,36 @@ set(CMAKE_CXX_STANDARD_REQUIRED ON)
 set(CMAKE_CXX_EXTENSIONS OFF)
 set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
 
-# Others who add this folder to their project want the lock library alone, with their own warnings.
-option(HOLDFAST_PROGRAM "Build the holdfast program (scenarios, live lab)" ${PROJECT_IS_TOP_LEVEL})
-option(HOLDFAST_HIREDIS "Build the lock core's real world (needs hiredis and libuv)" ON)
+# A project that uses add_subdirectory() gets only the lock library by default.
+option(HOLDFAST_PROGRAM "Build the holdfast program and the simulator" ${PROJECT_IS_TOP_LEVEL})
+option(HOLDFAST_HIREDIS "Build the client for real Redis servers (needs hiredis and libuv)" ON)
 option(HOLDFAST_TESTS "Build the tests" OFF)
 option(HOLDFAST_BENCH "Build the benchmarks" OFF)
 option(HOLDFAST_FUZZ "Build the libFuzzer targets (preset fuzz)" OFF)
 set(HOLDFAST_SANITIZE "" CACHE STRING "Sanitizers, e.g. address,undefined or thread")
 
-# Warnings and sanitizers are for our own build alone: never in exported properties.
+# Warning and sanitizer flags are not exported to users of the library.
 add_library(holdfast_warnings INTERFACE)
 target_compile_options(holdfast_warnings INTERFACE
   -Wall -Wextra -Wpedantic -Wconversion -Wshadow $<$<BOOL:${PROJECT_IS_TOP_LEVEL}>:-Werror>)
-# g++ 12 reports uses of uninitialised and dangling memory in coroutine frames and std::string under
-# -O2 and the sanitizers that are not there (GCC PR 105562, PR 105329).
+# With -O2 or sanitizers, GCC 12 reports false positives in coroutine frames and std::string
+# (GCC PR 105562, PR 105329).
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   target_compile_options(holdfast_warnings INTERFACE
     -Wno-maybe-uninitialized -Wno-restrict -Wno-array-bounds -Wno-stringop-overflow -Wno-stringop-overread)
 endif()
 if(CMAKE_UNITY_BUILD AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
-  target_compile_options(holdfast_warnings INTERFACE -Wno-subobject-linkage)  # seen as a header's
+  # In a unity build, GCC treats source files as headers and warns about their anonymous namespaces.
+  target_compile_options(holdfast_warnings INTERFACE -Wno-subobject-linkage)
 endif()
 if(HOLDFAST_SANITIZE)
   add_compile_options(-fsanitize=${HOLDFAST_SANITIZE} -fno-omit-frame-pointer -fno-sanitize-recover=all)
   add_link_options(-fsanitize=${HOLDFAST_SANITIZE})
 endif()
 
-# Whole builds (all presets but dev) compile about ten sources of a target as one: a third of the time.
-# Names in unnamed namespaces must then differ within a group. The hash of a file's name chooses its
-# group, so that a new file does not move the others.
+# Assigns the sources of `target` to unity groups of about ten files, which cuts build time to a third.
+# Names in anonymous namespaces must therefore be unique within a target. A hash of the file name
+# selects the group, so adding a file rarely rebuilds the other groups.
 function(holdfast_group_sources target)
   get_target_property(sources ${target} SOURCES)
   list(LENGTH sources count)
@@ -57,7 +58,7 @@ function(holdfast_group_sources target)
   set_target_properties(${target} PROPERTIES UNITY_BUILD_MODE GROUP)
 endfunction()
 
-# holdfast_library(NAME sources...): one library a room, with the house's warnings.
+# holdfast_library(NAME sources...) adds a static library with the project's warnings.
 function(holdfast_library name)
   add_library(${name} STATIC ${ARGN})
   target_include_directories(${name} PUBLIC $<BUILD_INTERFACE:${PROJECT_SOURCE_DIR}>)

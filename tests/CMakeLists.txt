@@ -1,129 +1,148 @@
-# Tests mirror the rooms: tests/ROOM/*_test.cc become one executable holdfast_ROOM_test.
-if(HOLDFAST_TESTS)
-  find_package(GTest REQUIRED)
-  find_package(nlohmann_json 3.10 REQUIRED)
-  find_package(prometheus-cpp CONFIG QUIET)
-  find_package(fmt REQUIRED)
-  include(GoogleTest)
-
-  # One precompiled set of headers for all of them. gmock and json stay out: their few users gain less
-  # than everybody pays for mapping a file twice as large (measured: 5.2 s a test file with them, 2.6 s
-  # without).
-  add_library(holdfast_test_headers OBJECT support/precompiled.cc)
-  target_link_libraries(holdfast_test_headers PRIVATE holdfast_warnings
-    PUBLIC GTest::gtest GTest::gmock nlohmann_json::nlohmann_json)
-  # The tests' own code is not what is tested or timed: compiled without optimising, it takes half
-  # the time.
-  target_compile_options(holdfast_test_headers PUBLIC -O0)
-  target_precompile_headers(holdfast_test_headers PUBLIC
-    <gtest/gtest.h> <algorithm> <map> <memory> <string> <vector>)
-
-  # holdfast_tests(ROOM libraries...)
-  function(holdfast_tests room)
-    file(GLOB sources CONFIGURE_DEPENDS ${room}/*_test.cc)
-    if(NOT sources)
-      return()
-    endif()
-    cmake_path(GET room FILENAME leaf)
-    set(name holdfast_${leaf}_test)
-    add_executable(${name} ${sources})
-    target_link_libraries(${name} PRIVATE holdfast_warnings holdfast_test_headers GTest::gtest_main ${ARGN})
-    target_include_directories(${name} PRIVATE ${PROJECT_SOURCE_DIR})
-    target_precompile_headers(${name} REUSE_FROM holdfast_test_headers)
-    holdfast_group_sources(${name})
-    target_compile_definitions(${name} PRIVATE
-      HOLDFAST_SOURCE_DIR="${PROJECT_SOURCE_DIR}" HOLDFAST_BINARY_DIR="${CMAKE_BINARY_DIR}")
-    # Under a sanitizer a program's start takes longer than most tests, so the pure rooms have a process
-    # a quarter there, not one a test.
-    if(HOLDFAST_SANITIZE AND NOT room MATCHES "hiredis")
-      foreach(quarter RANGE 3)
-        add_test(NAME "${room}: quarter ${quarter}" COMMAND ${name} --gtest_brief=1)
-        set_tests_properties("${room}: quarter ${quarter}" PROPERTIES TIMEOUT 900 LABELS ${room}
-          ENVIRONMENT "GTEST_TOTAL_SHARDS=4;GTEST_SHARD_INDEX=${quarter}")
-      endforeach()
-      return()
-    endif()
-    gtest_discover_tests(${name} DISCOVERY_MODE PRE_TEST TEST_PREFIX "${room}: "
-      PROPERTIES TIMEOUT 120 LABELS ${room})
-  endfunction()
-
-  holdfast_tests(lockcore holdfast_sim)
-  add_test(NAME "lockcore: the SQL of its README refuses who comes late"
-    COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/lockcore/fenced_sql_test.py
-      ${PROJECT_SOURCE_DIR}/lockcore/README.md)
-  set_tests_properties("lockcore: the SQL of its README refuses who comes late"
-    PROPERTIES TIMEOUT 60 LABELS lockcore)
-  holdfast_tests(lockcore/io holdfast_hiredis)
-  get_target_property(has_tls holdfast_hiredis HOLDFAST_TLS)
-  if(has_tls)
-    find_package(OpenSSL REQUIRED)
-    holdfast_tests(lockcore/io/tls holdfast_hiredis OpenSSL::Crypto)
-  endif()
-  if(TARGET holdfast_prometheus)
-    holdfast_tests(lockcore/prometheus holdfast_prometheus holdfast_hiredis prometheus-cpp::pull)
-  endif()
-  holdfast_tests(sim holdfast_sim)
-  holdfast_tests(reports holdfast_reports)
-  holdfast_tests(scenarios/format holdfast_format)
-  add_test(NAME "scenarios/format: SchemaValidation"
-    COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/scenarios/format/schema_validation_test.py)
-  set_tests_properties("scenarios/format: SchemaValidation" PROPERTIES TIMEOUT 120 LABELS scenarios/format)
-  # What the sanitizer builds build and run: no program, no live lab.
-  add_custom_target(holdfast_unit_tests DEPENDS holdfast_lockcore_test holdfast_io_test
-    holdfast_sim_test holdfast_reports_test holdfast_format_test)
-  if(TARGET holdfast_tls_test)
-    add_dependencies(holdfast_unit_tests holdfast_tls_test)
-  endif()
-  holdfast_tests(reports/browser holdfast_reports)
-  holdfast_tests(scenarios/runner holdfast_runner)
-  foreach(room cli live)
-    holdfast_tests(scenarios/${room} holdfast_live holdfast_runner)
-    add_dependencies(holdfast_${room}_test holdfast)
-  endforeach()
-  find_package(Hiredis REQUIRED)
-  holdfast_tests(scenarios/serve holdfast_serve holdfast_live Hiredis::Hiredis)
-  add_dependencies(holdfast_serve_test holdfast)
-  holdfast_tests(scenarios/faults holdfast_serve holdfast_live)
-  # The catalogue's live forms on real servers, three at a time, as a user runs them.
-  add_test(NAME "live: the catalogue meets its expectations on real servers"
-    COMMAND holdfast run ${PROJECT_SOURCE_DIR}/scenarios/catalogue --world live
-      --out ${CMAKE_CURRENT_BINARY_DIR}/live-catalogue)
-  set_tests_properties("live: the catalogue meets its expectations on real servers"
-    PROPERTIES TIMEOUT 400 LABELS live PROCESSORS 2 COST 1000)  # the longest: it begins first
-  add_subdirectory(conformance)
-  add_subdirectory(system/soak)
-  holdfast_tests(system/soak holdfast_live fmt::fmt)
-  target_sources(holdfast_soak_test PRIVATE system/soak/verdict.cc system/soak/grant_record.cc system/soak/replica_progress.cc)
-  add_dependencies(holdfast_soak_test holdfast_soak)
-  add_executable(holdfast_fingerprints scenarios/runner/fingerprints.cc)
-  target_link_libraries(holdfast_fingerprints PRIVATE holdfast_warnings holdfast_runner)
-  target_compile_definitions(holdfast_fingerprints PRIVATE
-    HOLDFAST_SOURCE_DIR="${PROJECT_SOURCE_DIR}")
-  # The lock core under random faults: 1,000 scenarios as a test, more by the program.
-  holdfast_tests(system/random holdfast_runner)
-  set(random system/random/random_runs.cc system/random/random_scenario.cc system/random/random_faults.cc
-    system/random/fault_list.cc system/random/replication_faults.cc system/random/clock_faults.cc)
-  target_sources(holdfast_random_test PRIVATE ${random})
-  add_executable(holdfast_random system/random/random_main.cc ${random})
-  target_link_libraries(holdfast_random PRIVATE holdfast_warnings holdfast_runner)
-  target_compile_definitions(holdfast_random PRIVATE HOLDFAST_SOURCE_DIR="${PROJECT_SOURCE_DIR}")
-  holdfast_tests(lint)
-  target_sources(holdfast_lint_test PRIVATE lint/rules.cc lint/source_tree.cc)
-  add_test(NAME "findings: what was seen once is not tried away"
-    COMMAND bash ${CMAKE_CURRENT_SOURCE_DIR}/support/findings_test.sh)
-  set_tests_properties("findings: what was seen once is not tried away"
-    PROPERTIES TIMEOUT 120 LABELS findings)
-  # Sanitized libraries are nobody's package.
-  if(NOT HOLDFAST_SANITIZE)
-    add_test(NAME "package: others can install, find and link the library"
-      COMMAND bash ${CMAKE_CURRENT_SOURCE_DIR}/system/package/package_test.sh ${PROJECT_BINARY_DIR}
-        ${PROJECT_SOURCE_DIR} ${CMAKE_CURRENT_BINARY_DIR}/package ${CMAKE_CXX_COMPILER})
-    set_tests_properties("package: others can install, find and link the library"
-      PROPERTIES TIMEOUT 600 LABELS package)
-  endif()
-  add_subdirectory(system/mutants)
-  add_subdirectory(system/suites)
-endif()
+# Every test has one label, by which tests/run.sh selects it:
+#   unit  runs in one process, in simulated time, and is never retried
+#   live  starts real servers or other programs
+#   long  is too slow for the default run
 if(HOLDFAST_BENCH)
   add_subdirectory(bench)
 endif()
+if(NOT HOLDFAST_TESTS)
+  return()
+endif()
+
+find_package(GTest REQUIRED)
+find_package(Hiredis REQUIRED)
+find_package(nlohmann_json 3.10 REQUIRED)
+find_package(prometheus-cpp CONFIG QUIET)
+find_package(fmt REQUIRED)
+include(GoogleTest)
+set(python /usr/bin/python3 -B)  # The system interpreter sees modules from Debian packages.
+
+# To save build time, test code is not optimized and shares one precompiled header. Adding gmock and
+# nlohmann/json to that header costs more than their few users gain.
+add_library(holdfast_test_headers OBJECT support/precompiled.cc)
+target_link_libraries(holdfast_test_headers PRIVATE holdfast_warnings
+  PUBLIC GTest::gtest GTest::gmock nlohmann_json::nlohmann_json)
+target_compile_options(holdfast_test_headers PUBLIC -O0)
+target_precompile_headers(holdfast_test_headers PUBLIC
+  <gtest/gtest.h> <algorithm> <chrono> <filesystem> <functional> <map> <memory> <string> <vector>)
+
+# Builds everything that the unit and live tests need.
+add_custom_target(holdfast_fast_tests DEPENDS holdfast holdfast_conformance_test holdfast_mutants)
+
+# holdfast_tests(FOLDER LABEL libraries... [LONG patterns...])
+# Builds FOLDER/*_test.cc into holdfast_NAME_test, where NAME is the last component of FOLDER. Tests
+# that match one of the GoogleTest patterns are labeled "long" instead of LABEL.
+function(holdfast_tests folder label)
+  cmake_parse_arguments(arg "" "" LONG ${ARGN})
+  cmake_path(GET folder FILENAME name)
+  set(target holdfast_${name}_test)
+  file(GLOB sources CONFIGURE_DEPENDS ${folder}/*_test.cc)
+  add_executable(${target} ${sources})
+  target_link_libraries(${target} PRIVATE holdfast_warnings holdfast_test_headers GTest::gtest_main
+    ${arg_UNPARSED_ARGUMENTS})
+  target_include_directories(${target} PRIVATE ${PROJECT_SOURCE_DIR})
+  target_precompile_headers(${target} REUSE_FROM holdfast_test_headers)
+  holdfast_group_sources(${target})
+  target_compile_definitions(${target} PRIVATE
+    HOLDFAST_SOURCE_DIR="${PROJECT_SOURCE_DIR}" HOLDFAST_BINARY_DIR="${CMAKE_BINARY_DIR}")
+  if(NOT label STREQUAL long)
+    add_dependencies(holdfast_fast_tests ${target})
+  endif()
+
+  # A sanitized process takes longer to start than most unit tests take to run, so batch the tests.
+  if(HOLDFAST_SANITIZE AND label STREQUAL unit)
+    foreach(shard RANGE 3)
+      add_test(NAME "${name}: shard ${shard}" COMMAND ${target} --gtest_brief=1)
+      set_tests_properties("${name}: shard ${shard}" PROPERTIES TIMEOUT 900 LABELS unit
+        ENVIRONMENT "GTEST_TOTAL_SHARDS=4;GTEST_SHARD_INDEX=${shard}")
+    endforeach()
+    return()
+  endif()
+  list(JOIN arg_LONG ":" long_filter)
+  gtest_discover_tests(${target} DISCOVERY_MODE PRE_TEST TEST_PREFIX "${name}: "
+    TEST_FILTER "*-${long_filter}" PROPERTIES TIMEOUT 120 LABELS ${label})
+  if(arg_LONG)
+    gtest_discover_tests(${target} DISCOVERY_MODE PRE_TEST TEST_PREFIX "${name}: "
+      TEST_FILTER "${long_filter}" PROPERTIES TIMEOUT 300 LABELS long)
+  endif()
+endfunction()
+
+# holdfast_command_test(NAME LABEL command...) adds a test that runs in the project's root folder.
+function(holdfast_command_test name label)
+  add_test(NAME "${name}" COMMAND ${ARGN} WORKING_DIRECTORY ${PROJECT_SOURCE_DIR})
+  set_tests_properties("${name}" PROPERTIES TIMEOUT 600 LABELS ${label})
+endfunction()
+
+# The lock library.
+holdfast_tests(lockcore unit holdfast_sim)
+holdfast_command_test("lockcore: the README's SQL rejects stale fencing tokens" unit
+  ${python} tests/lockcore/fenced_sql_test.py lockcore/README.md)
+holdfast_tests(lockcore/io live holdfast_hiredis
+  LONG DeadHost.* LockTimeouts.* RefusedChannels.* *.LockGivesUp*)
+get_target_property(has_tls holdfast_hiredis HOLDFAST_TLS)
+if(has_tls)
+  find_package(OpenSSL REQUIRED)
+  holdfast_tests(lockcore/io/tls live holdfast_hiredis OpenSSL::Crypto)
+endif()
+if(TARGET holdfast_prometheus)
+  holdfast_tests(lockcore/prometheus long holdfast_prometheus holdfast_hiredis prometheus-cpp::pull)
+endif()
+
+# The simulator, the checker and the reports.
+holdfast_tests(sim unit holdfast_sim)
+add_subdirectory(conformance)
+holdfast_tests(reports unit holdfast_reports)
+holdfast_tests(reports/browser long holdfast_reports)
+
+# Scenarios and the program.
+holdfast_tests(scenarios/format unit holdfast_format)
+holdfast_command_test("format: shipped files match the JSON schemas" unit
+  ${python} tests/scenarios/format/schema_validation_test.py)
+holdfast_tests(scenarios/runner unit holdfast_runner)
+holdfast_tests(scenarios/faults live holdfast_serve holdfast_live)
+holdfast_tests(scenarios/live live holdfast_live LONG LiveSentinels.* RoleWatcherTest.*)
+holdfast_tests(scenarios/serve live holdfast_serve holdfast_live Hiredis::Hiredis)
+holdfast_tests(scenarios/cli live holdfast_live LONG LiveRun.*)
+foreach(name faults live serve cli)
+  add_dependencies(holdfast_${name}_test holdfast)
+endforeach()
+holdfast_command_test("catalogue: a sample meets its expectations on real Redis" live
+  holdfast run gc-pause gc-pause-fenced failover-loses-lock fast-server-clock redlock5-clock-step
+    --world live --out ${CMAKE_CURRENT_BINARY_DIR}/live-sample)
+set(name "catalogue: every scenario meets its expectations on real Redis")
+holdfast_command_test(${name} long
+  holdfast run scenarios/catalogue --world live --out ${CMAKE_CURRENT_BINARY_DIR}/live-catalogue)
+set_tests_properties(${name} PROPERTIES PROCESSORS 2 COST 1000)  # The longest test starts first.
+add_executable(holdfast_fingerprints scenarios/runner/fingerprints.cc)
+target_link_libraries(holdfast_fingerprints PRIVATE holdfast_warnings holdfast_runner)
+target_compile_definitions(holdfast_fingerprints PRIVATE HOLDFAST_SOURCE_DIR="${PROJECT_SOURCE_DIR}")
+
+# The lock core under random faults.
+file(GLOB random_sources CONFIGURE_DEPENDS system/random/*.cc)
+list(FILTER random_sources EXCLUDE REGEX "_(test|main)\\.cc$")
+holdfast_library(holdfast_random_runs ${random_sources})
+target_link_libraries(holdfast_random_runs PUBLIC holdfast_runner)
+target_compile_definitions(holdfast_random_runs PRIVATE HOLDFAST_SOURCE_DIR="${PROJECT_SOURCE_DIR}")
+holdfast_tests(system/random unit holdfast_random_runs LONG *.EveryOmittedGuarantee*)
+add_executable(holdfast_random system/random/random_main.cc)
+target_link_libraries(holdfast_random PRIVATE holdfast_warnings holdfast_random_runs)
+
+# Other system tests.
+add_subdirectory(system/mutants)
+add_subdirectory(system/suites)
+add_subdirectory(system/soak)
+holdfast_tests(system/soak long holdfast_live fmt::fmt)
+target_sources(holdfast_soak_test PRIVATE
+  system/soak/verdict.cc system/soak/grant_record.cc system/soak/replica_progress.cc)
+add_dependencies(holdfast_soak_test holdfast_soak)
+if(NOT HOLDFAST_SANITIZE)  # An unsanitized project cannot link sanitized libraries.
+  holdfast_command_test("package: another project can install, find and link the library" long
+    bash tests/system/package/package_test.sh ${PROJECT_BINARY_DIR} ${PROJECT_SOURCE_DIR}
+      ${CMAKE_CURRENT_BINARY_DIR}/package ${CMAKE_CXX_COMPILER})
+endif()
+
+# The source rules and the test script.
+holdfast_tests(lint unit)
+target_sources(holdfast_lint_test PRIVATE lint/rules.cc lint/source_tree.cc)
+holdfast_command_test("run_ctest: retries are reported and hide no safety violation" unit
+  bash tests/support/run_ctest_test.sh)

@@ -1,76 +1,95 @@
 #!/usr/bin/env bash
-# Installs what is missing, builds, and runs all tests: the release build with every test, then the
-# unit tests under g++ AddressSanitizer and UBSan, then clang-tidy on the files that changed.
-# --all adds the other presets, TLS, clang-tidy on everything, the fingerprint matrix, ten seconds of
-# each fuzzer, and the benchmarks' build.
+# Installs missing packages, builds, and runs the tests. See --help.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 source scenarios/packages.sh
 
-all=0
-for argument in "$@"; do
-  case "$argument" in
-    --all) all=1 ;;
-    *) echo "usage: tests/run.sh [--all]" >&2; exit 2 ;;
-  esac
-done
+usage() {
+  cat <<'TEXT'
+usage: tests/run.sh [STAGE...]
 
-test_packages="git libgtest-dev libgmock-dev libbenchmark-dev clang-format-19 clang-tidy-19 chromium"
-# For holdfast::prometheus, which is built where this is.
-test_packages="$test_packages prometheus-cpp-dev"
-# Clients of others (tests/system/suites). Some builds of Node.js bring npm with them.
-test_packages="$test_packages python3-redis iproute2"
-command -v node >/dev/null || test_packages="$test_packages nodejs"
-command -v npm >/dev/null || test_packages="$test_packages npm"
-if [ "$all" = 1 ]; then test_packages="$test_packages clang-19 libclang-rt-19-dev libns3-dev"; fi
-# shellcheck disable=SC2086
-install_missing $program_packages $test_packages
-
-jobs=$(nproc)
-# The rooms whose tests start servers, browsers or other programs. A busy machine can starve those, so
-# what fails there is tried twice more, unless it was a broken lock or broken memory (findings.sh).
-# Whatever is pure has one try.
-real='^(hiredis|hiredis/tls|live|main|serve|reports/browser|conformance/real|soak|suites|package|prometheus)$'
-build_and_test() {  # preset, target, further ctest arguments
-  local preset=$1 target=$2
-  shift 2
-  echo "== $preset"
-  quietly cmake --preset "$preset" -DHOLDFAST_TESTS=ON
-  quietly cmake --build --preset "$preset" --target "$target"
-  ctest --preset "$preset" -j "$jobs" --label-exclude "$real" "$@"
-  # These wait for most of their time.
-  bash tests/support/findings.sh \
-    ctest --preset "$preset" -j $((jobs + 1)) --label-regex "$real" --repeat until-pass:3 "$@"
+  --fast        unit tests, simulated tests and short live tests (the default)
+  --long        the live catalogue, soak, third-party clients, packaging and other slow tests
+  --sanitizers  unit tests under ASan and UBSan (GCC and clang); the lock library under TSan
+  --determinism compare simulation fingerprints across compilers, optimization levels and threads
+  --tidy        clang-format and clang-tidy
+  --tls         the lock library with hiredis 1.x and TLS
+  --fuzz        each libFuzzer target for ten seconds
+  --builds      build the benchmarks, and compile each source file separately
+  --all         all of the above
+TEXT
 }
 
-unit='^(lockcore|hiredis|hiredis/tls|sim|reports|format)$'
-build_and_test release all
-build_and_test gcc-asan holdfast_unit_tests --label-regex "$unit"
+build() {  # preset, targets...
+  echo "building preset $1"
+  quietly cmake --preset "$1" -DHOLDFAST_TESTS=ON
+  quietly cmake --build --preset "$1" --target "${@:2}"
+}
 
-echo "== fingerprints"
-quietly cmake --build --preset gcc-asan --target holdfast_fingerprints
-for workers in 1 2; do
-  diff <(build/release/tests/holdfast_fingerprints 10 1) \
-    <(build/gcc-asan/tests/holdfast_fingerprints 10 "$workers")
+run_tests() { bash tests/support/run_ctest.sh "build/$1" "${@:2}"; }  # preset, label, ctest options
+
+stage_fast() {
+  build release holdfast_fast_tests
+  local status=0
+  run_tests release unit || status=1
+  run_tests release live || status=1
+  return "$status"
+}
+
+stage_long() {
+  install_missing chromium python3-redis
+  command -v node >/dev/null || install_missing nodejs
+  command -v npm >/dev/null || install_missing npm
+  build release all
+  run_tests release long
+  quietly bash scenarios/run.sh
+}
+
+stage_sanitizers() {
+  install_missing clang-19 libclang-rt-19-dev
+  local preset
+  for preset in gcc-asan clang-asan; do
+    build "$preset" holdfast_{lockcore,io,sim,reports,format}_test
+    run_tests "$preset" unit -R '^(lockcore|sim|reports|format): shard'
+    run_tests "$preset" 'live|long' -R '^io:'
+  done
+  build tsan holdfast_{lockcore,io}_test
+  run_tests tsan unit -R '^lockcore: shard'
+  run_tests tsan 'live|long' -R '^io:'
+}
+
+stage_determinism() { bash tests/scenarios/runner/fingerprint_matrix.sh; }
+stage_tidy() { bash tests/lint/clang_tidy.sh; }
+stage_tls() { bash tests/lockcore/io/tls/run.sh; }
+stage_fuzz() { bash tests/system/fuzz/run.sh 10; }
+
+stage_builds() {
+  install_missing libbenchmark-dev libns3-dev
+  quietly cmake --preset release -DHOLDFAST_BENCH=ON
+  build release holdfast_bench holdfast_lock_bench
+  build dev all  # The unity builds of the other presets can hide a missing #include.
+}
+
+stages=()
+for option in "${@:---fast}"; do
+  if [ "$option" = --all ]; then
+    stages+=(fast long sanitizers determinism tidy tls fuzz builds)
+  elif [[ $option == --* ]] && declare -F "stage_${option#--}" >/dev/null; then
+    stages+=("${option#--}")
+  elif [ "$option" = --help ]; then
+    usage
+    exit 0
+  else
+    { echo "unknown option: $option"; usage; } >&2
+    exit 2
+  fi
 done
-echo "the same at -O3 and at -O0 under the sanitizers, with one worker and with two"
 
-echo "== scenarios/run.sh"
-bash scenarios/run.sh scenarios/catalogue/gc-pause.json --world both --out build/release/gc-pause
-
-echo "== clang-tidy"
-bash tests/lint/clang_tidy.sh "$([ "$all" = 1 ] && echo everything || echo changed)"
-
-if [ "$all" = 1 ]; then
-  build_and_test dev holdfast_unit_tests --label-regex "$unit"
-  build_and_test clang-asan all --label-regex "$unit"
-  build_and_test tsan holdfast_unit_tests --label-regex "$unit"
-  echo "== TLS"
-  bash tests/lockcore/io/tls/run.sh
-  bash tests/scenarios/runner/fingerprint_matrix.sh
-  bash tests/system/fuzz/run.sh 10
-  echo "== benchmarks"
-  quietly cmake -S . -B build/bench -G Ninja -DCMAKE_BUILD_TYPE=Release -DCMAKE_UNITY_BUILD=ON -DHOLDFAST_BENCH=ON
-  quietly cmake --build build/bench
-fi
-echo "all tests passed"
+# shellcheck disable=SC2086
+install_missing $program_packages git iproute2 libgtest-dev libgmock-dev prometheus-cpp-dev \
+  python3-jsonschema
+for stage in "${stages[@]}"; do
+  echo "== $stage"
+  "stage_$stage"
+done
+echo "passed in $SECONDS s: ${stages[*]}"

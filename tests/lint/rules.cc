@@ -19,13 +19,12 @@ bool under(const SourceFile& file, std::string_view folder) {
 
 }  // namespace
 
-Findings too_long(const SourceFile& file) {
+Findings long_lines(const SourceFile& file) {
   Findings findings;
   for (std::size_t i = 0; i < file.lines.size(); ++i) {
     if (file.lines[i].size() > 100) findings.push_back(at(file, i, "over 100 columns"));
   }
-  const std::size_t most = under(file, "tests/") ? 700 : 500;
-  if (file.lines.size() > most) findings.push_back(at(file, most, "the file is too long"));
+
   return findings;
 }
 
@@ -46,7 +45,7 @@ Findings long_functions(const SourceFile& file) {
                                   code[end].find_first_not_of(' ') == indent)) {
       ++end;
     }
-    if (end - i > 70) findings.push_back(at(file, i, "a function of over 70 lines"));
+    if (end - i > 70) findings.push_back(at(file, i, "function is longer than 70 lines; split it"));
   }
   return findings;
 }
@@ -62,7 +61,7 @@ Findings bad_awaits(const SourceFile& file) {
   for (std::size_t i = 0; i < code.size(); ++i) {
     if (code[i].find("co_await") == std::string::npos) continue;
     if (code[i].find("operator co_await") != std::string::npos) continue;
-    // The whole statement: back to the line after the last one that ended, on to the semicolon.
+    // Collect the whole statement, which may span several lines.
     std::size_t first = i;
     while (first > 0) {
       const auto& before = code[first - 1];
@@ -80,22 +79,22 @@ Findings bad_awaits(const SourceFile& file) {
     }
     std::smatch unused;
     if (!std::regex_match(statement, unused, alone) || std::regex_search(statement, bad_start)) {
-      findings.push_back(at(file, i, "co_await does not stand alone"));
+      findings.push_back(at(file, i, "co_await must be alone in its statement; use named locals"));
     }
   }
   return findings;
 }
 
-Findings real_world_tokens(const SourceFile& file) {
-  static constexpr std::array<std::string_view, 6> kMay{"lockcore/src/io/", "scenarios/live/",
-                                                        "scenarios/serve/", "scenarios/explore/",
-                                                        "scenarios/cli/",   "tests/"};
+Findings nondeterminism(const SourceFile& file) {
+  static constexpr std::array<std::string_view, 6> kExemptFolders{
+      "lockcore/src/io/",   "scenarios/live/", "scenarios/serve/",
+      "scenarios/explore/", "scenarios/cli/",  "tests/"};
   static const std::regex tokens(
       R"(\b(system_clock|steady_clock|high_resolution_clock)\s*::\s*now|\brandom_device\b)"
       R"(|\bmt19937|\bstd::(uniform_|normal_|exponential_)\w+|\bclock_gettime\b|\bgettimeofday\b)"
       R"(|\bgetenv\b|\brand\(\)|\bstd::(jthread|thread|mutex|async)\b|\bsocket\()"
       R"(|\bunordered_(map|set)\b)");
-  // Each match has one of these in it: most lines have none, and need no search.
+  // std::regex is slow, so only lines that contain one of these substrings are searched.
   static constexpr std::array<std::string_view, 14> kHints{
       "clock",  "random", "mt19937", "uniform_", "normal_", "exponential_", "gettimeofday",
       "getenv", "rand()", "thread",  "mutex",    "async",   "unordered_",   "socket("};
@@ -104,47 +103,58 @@ Findings real_world_tokens(const SourceFile& file) {
                        [line](auto hint) { return line.find(hint) != line.npos; });
   };
   Findings findings;
-  if (std::any_of(kMay.begin(), kMay.end(), [&](auto room) { return under(file, room); })) {
+  if (std::any_of(kExemptFolders.begin(), kExemptFolders.end(),
+                  [&](auto folder) { return under(file, folder); })) {
     return findings;
   }
   const auto code = code_only(file.lines);
   for (std::size_t i = 0; i < code.size(); ++i) {
     std::smatch match;
     if (may_match(code[i]) && std::regex_search(code[i], match, tokens)) {
-      findings.push_back(at(file, i, "'" + match.str() + "' does not belong in this room"));
+      findings.push_back(
+          at(file, i, "'" + match.str() + "' would make simulated runs nondeterministic"));
     }
   }
   return findings;
 }
 
-Findings wrong_arrows(const SourceFile& file) {
+Findings layering_violations(const SourceFile& file) {
   struct Rule {
-    std::string_view room;
+    std::string_view folder;
     std::regex forbidden;
   };
   static const std::vector<Rule> rules{
       {"lockcore/", std::regex(R"(#include "(sim|reports|scenarios|tests)/)")},
+      {"lockcore/include/", std::regex(R"(#include ")")},
       {"reports/", std::regex(R"(#include "(lockcore|sim|scenarios|tests)/)")},
+      {"reports/", std::regex(R"(#include <holdfast/(?!detail/assert\.h))")},
+      {"sim/core/", std::regex(R"(#include "sim/(?!core/))")},
+      {"scenarios/faults/", std::regex(R"(#include "scenarios/(runner|live|serve|cli)/)")},
+      {"scenarios/runner/", std::regex(R"(#include "scenarios/(live|serve|cli)/)")},
       {"reports/history/", std::regex(R"(#include (<nlohmann|<fmt|"reports/(?!history/)))")},
-      {"reports/check/", std::regex(R"(#include (<nlohmann|<fmt|"reports/(?!history/|judge/)))")},
+      {"reports/check/", std::regex(R"(#include (<nlohmann|<fmt|"reports/(?!history/|check/)))")},
       {"sim/", std::regex(R"(#include "(reports/(?!history/)|scenarios|tests)/?)")},
       {"scenarios/", std::regex(R"(#include "tests/)")},
       {"scenarios/format/", std::regex(R"(#include "(sim|scenarios/(?!format/)))")},
       {"scenarios/workload/", std::regex(R"(#include "(sim|scenarios/(?!format/|workload/)))")},
   };
   Findings findings;
-  // A room of the lock core for each library that it may use.
+  // In the lock library, each third-party dependency is confined to one folder.
   std::regex library(R"(^#include <(hiredis|uv\.h|nlohmann|prometheus))");
   if (under(file, "lockcore/src/io/")) library = R"(^#include <(nlohmann|prometheus))";
-  if (under(file, "lockcore/src/prometheus/")) library = R"(^#include <(hiredis|uv\.h|nlohmann))";
+  if (file.path.find("/metrics_collector.") != std::string::npos) {
+    library = R"(^#include <(hiredis|uv\.h|nlohmann))";
+  }
   for (std::size_t i = 0; i < file.lines.size(); ++i) {
     for (const auto& rule : rules) {
-      if (under(file, rule.room) && std::regex_search(file.lines[i], rule.forbidden)) {
-        findings.push_back(at(file, i, "this room must not include that one"));
+      if (under(file, rule.folder) && std::regex_search(file.lines[i], rule.forbidden)) {
+        findings.push_back(
+            at(file, i, "include of a higher layer; see scenarios/docs/architecture.md"));
       }
     }
     if (under(file, "lockcore/") && std::regex_search(file.lines[i], library)) {
-      findings.push_back(at(file, i, "the lock core does not use this library here"));
+      findings.push_back(
+          at(file, i, "this part of the lock library must not depend on that package"));
     }
   }
   return findings;

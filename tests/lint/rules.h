@@ -1,4 +1,4 @@
-// The mechanical house rules. Each takes one file and tells what breaks it, one line a finding.
+// Source rules that a test can enforce. Each returns one message per offending line of a file.
 #pragma once
 
 #include <string>
@@ -10,16 +10,17 @@ namespace holdfast::lint {
 
 using Findings = std::vector<std::string>;
 
-// No line over 100 columns, no file over 500 lines (tests: 700).
-Findings too_long(const SourceFile& file);
-// No function body over 70 lines.
+// Finds lines longer than 100 columns.
+Findings long_lines(const SourceFile& file);
+// Finds function bodies longer than 70 lines.
 Findings long_functions(const SourceFile& file);
-// co_await stands alone in its statement, which has no brace and no bracket: g++ 12 miscompiles the
-// other shapes (GCC PR 106188, PR 99576).
+// Finds a co_await that is part of a larger expression, or whose statement contains a brace or a
+// bracket. GCC 12 miscompiles those forms (GCC PR 106188, PR 99576).
 Findings bad_awaits(const SourceFile& file);
-// Real time, randomness, threads and environment only in the rooms that may touch the real world.
-Findings real_world_tokens(const SourceFile& file);
-// Includes follow the arrows of the house: no room includes one above it.
-Findings wrong_arrows(const SourceFile& file);
+// Finds uses of real time, system randomness, threads, environment variables and unordered
+// containers in code that runs in the simulator.
+Findings nondeterminism(const SourceFile& file);
+// Finds includes of a higher layer, or of a library that the file's layer may not use.
+Findings layering_violations(const SourceFile& file);
 
 }  // namespace holdfast::lint

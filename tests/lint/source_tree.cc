@@ -11,8 +11,8 @@ namespace fs = std::filesystem;
 std::vector<SourceFile> sources() {
   std::vector<SourceFile> files;
   const fs::path top(HOLDFAST_SOURCE_DIR);
-  for (const char* room : {"lockcore", "sim", "reports", "scenarios", "tests"}) {
-    for (const auto& entry : fs::recursive_directory_iterator(top / room)) {
+  for (const char* folder : {"lockcore", "sim", "reports", "scenarios", "tests"}) {
+    for (const auto& entry : fs::recursive_directory_iterator(top / folder)) {
       const auto extension = entry.path().extension();
       if (extension != ".h" && extension != ".cc") continue;
       SourceFile file{fs::relative(entry.path(), top).string(), {}};
@@ -28,7 +28,7 @@ std::vector<SourceFile> sources() {
 
 namespace {
 
-// A small scanner over one file: code, comments, literals, raw strings.
+// Blanks comments and literals line by line. Block comments and raw strings may span lines.
 class Blanker {
  public:
   std::string line(const std::string& text) {

@@ -1,4 +1,4 @@
-// The project's own sources as text, for the tests that enforce the house rules.
+// Reads the project's sources for the lint tests.
 #pragma once
 
 #include <string>
@@ -7,15 +7,15 @@
 namespace holdfast::lint {
 
 struct SourceFile {
-  std::string path;  // from the top of the project, "lockcore/include/holdfast/task.h"
+  std::string path;  // Relative to the project root.
   std::vector<std::string> lines;
 };
 
-// All .h and .cc files of the rooms (lockcore, sim, reports, scenarios, tests), sorted by path.
+// Returns all .h and .cc files of the project, sorted by path.
 std::vector<SourceFile> sources();
 
-// The lines with comments and the contents of string and character literals blanked out; same count
-// and same columns.
+// Replaces comments and the contents of literals with spaces. Line and column numbers are
+// preserved.
 std::vector<std::string> code_only(const std::vector<std::string>& lines);
 
 }  // namespace holdfast::lint

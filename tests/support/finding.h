@@ -1,5 +1,5 @@
-// What a live test says when a lock did harm. Live tests are tried again when they fail, because
-// machines are busy; one that has said this stays failed (findings.sh).
+// A live test prints this prefix when it sees a lock safety violation. run_ctest.sh then fails the
+// run even if the test passes on a retry.
 #pragma once
 
 namespace holdfast::test {

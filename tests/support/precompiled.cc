@@ -1,1 +1,1 @@
-// Home of the precompiled headers that all tests share.
+// CMake needs one source file to build the precompiled header that all tests share.

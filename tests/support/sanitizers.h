@@ -1,4 +1,4 @@
-// Which sanitizer a test was compiled for: g++ and clang say so in different ways.
+// Detects which sanitizer is enabled. GCC and clang use different macros for this.
 #pragma once
 
 #if defined(__has_feature)

@@ -1,6 +1,5 @@
-// Draw: what random scenarios are drawn with. No two draws stand among one call's arguments: in
-// which order those are evaluated is the compiler's choice, and a seed must mean the same scenario
-// everywhere.
+// Random choices for the scenario generator. Never draw twice in one argument list: the evaluation
+// order depends on the compiler, and a seed must produce the same scenario everywhere.
 #pragma once
 
 #include <array>
@@ -31,19 +30,19 @@ class Draw {
   std::string_view word(const std::string_view (&words)[N]) {
     return words[below(N)];
   }
-  // Of any order of magnitude up to `most`.
+  // Returns a value in [1, most], spread over several orders of magnitude.
   std::int64_t length(std::int64_t most) {
     std::int64_t value = most;
     while (value > 10 && coin()) value /= 3;
     return between(1, value);
   }
-  // Close to it, most often.
+  // Returns a value within 25% of `value`, usually much closer.
   std::int64_t near(std::int64_t value) {
     const std::int64_t by = length(value / 4);
     return coin() ? value + by : value - by;
   }
-  // In ms, of any length up to two leases; often about one, after which a key is gone, or a third,
-  // after which it is renewed.
+  // Returns a duration in ms of up to 2 * ttl. Favors values near ttl (expiry) and ttl / 3
+  // (renewal).
   std::int64_t span(std::int64_t ttl) {
     switch (below(8)) {
       case 0:

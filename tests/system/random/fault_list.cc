@@ -4,45 +4,46 @@
 
 namespace holdfast::random {
 
-void FaultList::add(std::string_view fault, const Moment& when, std::int64_t by, Harm harm) {
+void FaultList::add(std::string_view fault, const Trigger& when, std::int64_t by,
+                    FaultClass fault_class) {
   const std::int64_t ms = when.ms + by;
-  const std::string strikes = when.on.empty()
+  const std::string trigger = when.on.empty()
                                   ? fmt::format(R"("at": "{}ms")", ms)
                                   : fmt::format(R"("on": {}, "after": "{}ms")", when.on, ms);
-  text_ += fmt::format("{}  {{ {}, {} }}", text_.empty() ? "" : ",\n", fault, strikes);
-  harms(harm);
+  text_ += fmt::format("{}  {{ {}, {} }}", text_.empty() ? "" : ",\n", fault, trigger);
+  add_class(fault_class);
 }
 
 std::vector<std::string> FaultList::servers() const {
-  if (cast.has_replicas()) return {"n1", "n1r", "n1s"};
+  if (topology.has_replicas()) return {"n1", "n1r", "n1s"};
   std::vector<std::string> all;
-  for (std::int64_t i = 1; i <= cast.nodes; ++i) all.push_back(fmt::format("n{}", i));
+  for (std::int64_t i = 1; i <= topology.nodes; ++i) all.push_back(fmt::format("n{}", i));
   return all;
 }
 
-Moment FaultList::moment() {
+Trigger FaultList::random_trigger() {
   switch (draw.below(4)) {
     case 0:
-      return passing(client());
+      return at_failpoint(client());
     case 1:
-      return {{}, storm_ + span()};
+      return {{}, burst_start_ + span()};
     default:
-      return {{}, below_span()};
+      return {{}, random_time()};
   }
 }
 
-Moment FaultList::passing(std::string_view client) {
+Trigger FaultList::at_failpoint(std::string_view client) {
   std::string_view point = draw.word({"acquire_sent", "quorum_counted", "acquired", "before_read",
                                       "before_write", "before_release", "released"});
-  if (cast.watchdog && !cast.protocol && draw.one_in(3)) {
+  if (topology.watchdog && !topology.protocol && draw.one_in(3)) {
     point = draw.word({"before_renew", "renewed"});
   }
   const std::int64_t after = draw.coin() ? 0 : span();
   return {at_point(client, point), after};
 }
 
-Moment FaultList::holding(std::string_view client) {
-  const std::int64_t after = draw.length(cast.ttl);
+Trigger FaultList::while_holding(std::string_view client) {
+  const std::int64_t after = draw.length(topology.ttl);
   return {at_point(client, "acquired"), after};
 }
 

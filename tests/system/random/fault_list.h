@@ -1,4 +1,4 @@
-// FaultList: whom and when random faults strike, and what they do to a lock.
+// Builds the "faults" array of a random scenario and records which fault classes it contains.
 #pragma once
 
 #include <array>
@@ -8,76 +8,84 @@
 #include <vector>
 
 #include "tests/system/random/draw.h"
-#include "tests/system/random/survived.h"
+#include "tests/system/random/guarantees.h"
 
 namespace holdfast::random {
 
-inline constexpr std::int64_t kSpan = 30'000;  // ms in which clients work and faults strike
+inline constexpr std::int64_t kActivePeriodMs =
+    30'000;  // Length of the period with work and faults.
 
-// Whom faults can strike: clients A, B, ..., servers n1, n2, ..., or n1 with the replicas n1r and
-// n1s, perhaps looked after by the sentinels s1, s2 and s3.
-struct Cast {
-  Servers servers = Servers::one;
-  std::int64_t nodes = 1;  // that the lock names
+// The possible fault targets. Clients are named A, B, ... Servers are either n1, n2, ..., or n1
+// with the replicas n1r and n1s and optionally the Sentinels s1, s2 and s3.
+struct Topology {
+  Deployment servers = Deployment::one;
+  std::int64_t nodes = 1;  // Number of masters that the lock uses.
   bool sentinels = false;
-  bool durable = false;   // servers write everything down at once
-  bool protocol = false;  // the lock is not the lock core's
+  bool durable = false;   // Servers use appendfsync always.
+  bool protocol = false;  // Clients use a protocol file instead of the lock core.
   bool watchdog = false;
   std::uint64_t clients = 2;
   std::int64_t ttl = 0;  // ms
 
   bool has_replicas() const {
-    return servers == Servers::replicas || servers == Servers::confirmed;
+    return servers == Deployment::replicas || servers == Deployment::confirmed;
   }
 };
 
-// When a fault strikes, and others that belong to it.
-struct Moment {
-  std::string on;       // a client's passing of a point; empty: the run's begin
-  std::int64_t ms = 0;  // from there
+// When a fault is injected. Related faults share a trigger.
+struct Trigger {
+  std::string on;       // A failpoint as JSON, or empty for the start of the run.
+  std::int64_t ms = 0;  // Delay after `on`.
 };
 
 class FaultList {
  public:
-  FaultList(Draw& with, const Cast& on) : draw(with), cast(on), storm_(below_span()) {}
+  FaultList(Draw& with, const Topology& on)
+      : draw(with), topology(on), burst_start_(random_time()) {}
 
-  // At some moment.
-  void add(std::string_view fault, Harm harm = Harm::passing) { add(fault, moment(), 0, harm); }
-  // At that moment, or `by` ms later.
-  void add(std::string_view fault, const Moment& when, std::int64_t by = 0,
-           Harm harm = Harm::passing);
-  void harms(Harm harm) { harms_[static_cast<std::size_t>(harm)] = true; }
-  bool has(Harm harm) const { return harms_[static_cast<std::size_t>(harm)]; }
-  void replace(Harm old, Harm by) {
-    harms_[static_cast<std::size_t>(old)] = false;
-    harms(by);
+  // Adds `fault` (JSON members) with a random trigger.
+  void add(std::string_view fault, FaultClass fault_class = FaultClass::transient) {
+    add(fault, random_trigger(), 0, fault_class);
+  }
+  // Adds `fault` (JSON members), to be injected `by` ms after `when`.
+  void add(std::string_view fault, const Trigger& when, std::int64_t by = 0,
+           FaultClass fault_class = FaultClass::transient);
+  void add_class(FaultClass fault_class) { classes_[static_cast<std::size_t>(fault_class)] = true; }
+  bool has(FaultClass fault_class) const { return classes_[static_cast<std::size_t>(fault_class)]; }
+  void replace(FaultClass old, FaultClass by) {
+    classes_[static_cast<std::size_t>(old)] = false;
+    add_class(by);
   }
 
-  // Anywhere, close to others, or by the course of some client's locks.
-  Moment moment();
-  Moment passing(std::string_view client);  // at one of its points, or later
-  Moment holding(std::string_view client);  // soon after it got a lock
+  // Returns a uniformly random time, a time during the fault burst, or a client's failpoint.
+  Trigger random_trigger();
+  Trigger at_failpoint(std::string_view client);   // At or after a random failpoint of `client`.
+  Trigger while_holding(std::string_view client);  // Within one TTL after `client` acquires.
 
-  std::string client() { return std::string(1, static_cast<char>('A' + draw.below(cast.clients))); }
+  std::string client() {
+    return std::string(1, static_cast<char>('A' + draw.below(topology.clients)));
+  }
   std::vector<std::string> servers() const;
   std::string server() { return servers()[draw.below(servers().size())]; }
-  std::int64_t span() { return draw.span(cast.ttl); }
-  // What a server's death does to a lock.
-  Harm killed() const { return cast.durable ? Harm::back_with_keys : Harm::back_without_keys; }
+  std::int64_t span() { return draw.span(topology.ttl); }
+  // Returns the fault class of a server crash, which depends on persistence.
+  FaultClass crash_class() const {
+    return topology.durable ? FaultClass::restart_with_keys : FaultClass::restart_without_keys;
+  }
 
   Draw& draw;
-  const Cast& cast;
+  const Topology& topology;
 
   const std::string& text() const { return text_; }
-  const std::array<bool, kSurvived.size()>& harms() const { return harms_; }
+  const std::array<bool, kGuaranteeTable.size()>& classes() const { return classes_; }
 
  private:
   std::string at_point(std::string_view client, std::string_view point);
-  std::int64_t below_span() { return draw.between(0, kSpan - 1); }
+  std::int64_t random_time() { return draw.between(0, kActivePeriodMs - 1); }
 
   std::string text_;
-  std::array<bool, kSurvived.size()> harms_{};  // by Harm
-  std::int64_t storm_;                          // when more faults strike than at other times
+  std::array<bool, kGuaranteeTable.size()> classes_{};  // Indexed by FaultClass.
+  std::int64_t burst_start_;  // Start of a period with a higher fault rate, in ms.
 };
 
 }  // namespace holdfast::random

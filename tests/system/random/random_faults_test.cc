@@ -1,5 +1,4 @@
-// The lock core under all classes of faults at once, in a thousand random scenarios; the documented
-// command runs many more.
+// Runs the lock core through 1,000 random scenarios. Use holdfast_random for longer runs.
 #include <gtest/gtest.h>
 
 #include <fstream>
@@ -8,7 +7,7 @@
 #include <string>
 #include <string_view>
 
-#include "tests/support/text_sum.h"
+#include "tests/support/text_hash.h"
 #include "tests/system/random/random_runs.h"
 #include "tests/system/random/random_scenario.h"
 
@@ -17,71 +16,72 @@ namespace {
 
 using check::Invariant;
 
-TEST(RandomFaults, BreakNothingThatTheCoreGivesItsWordFor) {
+TEST(RandomFaults, DocumentedGuaranteesHold) {
   const Outcome outcome = run_random(1, 1'000, std::nullopt);
-  for (const Breach& breach : outcome.breaches) {
-    ADD_FAILURE() << check::name(breach.invariant) << " violated with --seed " << breach.seed
+  for (const Violation& violation : outcome.violations) {
+    ADD_FAILURE() << check::name(violation.invariant) << " violated with --seed " << violation.seed
                   << " of\n"
-                  << breach.file;
+                  << violation.file;
   }
-  // Something was really tried.
-  EXPECT_GT(outcome.inside, 300U);
+  // The runs must not be vacuous.
+  EXPECT_GT(outcome.fully_guaranteed, 300U);
   EXPECT_GT(outcome.contended_grants, 1'000U);
   EXPECT_EQ(outcome.out_of_budget, 0U);
   for (const auto invariant :
-       {Invariant::promise, Invariant::backed, Invariant::foreign_touch, Invariant::zombie_renewal,
-        Invariant::leak, Invariant::progress, Invariant::late_loss, Invariant::validity,
-        Invariant::bounded_calls, Invariant::token_order, Invariant::truthful_outcome}) {
+       {Invariant::lease_exclusion, Invariant::quorum_backed, Invariant::non_owner_write,
+        Invariant::zombie_renewal, Invariant::leak, Invariant::progress,
+        Invariant::loss_notification, Invariant::validity, Invariant::bounded_calls,
+        Invariant::token_order, Invariant::truthful_outcome}) {
     EXPECT_GT(outcome.of(invariant).held, 100U) << check::name(invariant);
   }
-  for (const Row& row : kSurvived) {
-    for (std::size_t i = 0; i < kServers; ++i) {
-      if (!row.by_servers[i]) continue;
-      const Shown& shown = outcome.shown[static_cast<std::size_t>(row.harm)][i];
-      for (const Count& part : shown) EXPECT_GT(part.held + part.violated, 0U) << row.name << i;
+  for (const Row& row : kGuaranteeTable) {
+    for (std::size_t i = 0; i < kDeployments; ++i) {
+      if (!row.by_deployment[i]) continue;
+      const Coverage& coverage = outcome.coverage[static_cast<std::size_t>(row.fault_class)][i];
+      for (const Count& part : coverage) EXPECT_GT(part.held + part.violated, 0U) << row.name << i;
     }
   }
-  // And the faults bite: what no lease lock gives is broken now and then.
+  // The faults must be severe enough to violate invariants that are not guaranteed.
   EXPECT_GT(outcome.of(Invariant::mutual_exclusion).violated, 20U);
-  EXPECT_GT(outcome.of(Invariant::promise).violated, 0U);
+  EXPECT_GT(outcome.of(Invariant::lease_exclusion).violated, 0U);
 }
 
-std::string_view word(std::optional<Left> left) {
-  if (!left) return "";
-  if (*left == kAll) return "all";
-  if (*left == kPromise) return "lease-exclusion";
-  return *left == kOrder ? "tokens" : "nothing";
+std::string_view word(std::optional<Guarantees> guarantees) {
+  if (!guarantees) return "";
+  if (*guarantees == kAll) return "all";
+  if (*guarantees == kLeaseExclusion) return "lease-exclusion";
+  return *guarantees == kOrder ? "tokens" : "nothing";
 }
 
-TEST(Survived, IsTheTableOfTheReadme) {
+TEST(GuaranteeTable, MatchReadmeTable) {
   std::ifstream file(HOLDFAST_SOURCE_DIR "/lockcore/README.md");
   const std::string readme{std::istreambuf_iterator<char>(file), {}};
-  for (const Row& row : kSurvived) {
+  for (const Row& row : kGuaranteeTable) {
     std::string line = "\n| " + std::string(row.name) + " |";
-    for (const auto& left : row.by_servers) line += " " + std::string(word(left)) + " |";
+    for (const auto& guarantees : row.by_deployment)
+      line += " " + std::string(word(guarantees)) + " |";
     EXPECT_NE(readme.find(line + "\n"), std::string::npos) << line;
   }
 }
 
-// Else the table would claim too little: for each thing that it does not claim there is a run that
-// breaks it.
-TEST(Survived, ClaimsAllThatIsNeverBroken) {
-  for (const Row& row : kSurvived) {
-    for (std::size_t i = 0; i < kServers; ++i) {
-      for (const Part& part : kParts) {
-        const auto servers = static_cast<Servers>(i);
-        if (row.left(servers).*part.left) continue;
-        EXPECT_NE(breaking_seed(row, servers, part), 0U)
+// The table must not understate the guarantees.
+TEST(GuaranteeTable, EveryOmittedGuaranteeHasACounterexample) {
+  for (const Row& row : kGuaranteeTable) {
+    for (std::size_t i = 0; i < kDeployments; ++i) {
+      for (const CheckedGuarantee& part : kCheckedGuarantees) {
+        const auto servers = static_cast<Deployment>(i);
+        if (row.guarantees(servers).*part.guarantees) continue;
+        EXPECT_NE(find_counterexample(row, servers, part), 0U)
             << row.name << ", " << i << ": " << check::name(part.invariant);
       }
     }
   }
 }
 
-TEST(RandomFaults, BreakLocksThatAreKnownToBeBroken) {
-  EXPECT_GT(run_random(1, 300, "bare-del").of(Invariant::foreign_touch).violated, 0U);
+TEST(RandomFaults, CatchKnownBrokenLocks) {
+  EXPECT_GT(run_random(1, 300, "bare-del").of(Invariant::non_owner_write).violated, 0U);
   EXPECT_GT(run_random(1, 300, "setnx-expire").of(Invariant::leak).violated, 0U);
-  EXPECT_GT(run_random(1, 300, "one-token-for-retries").breach_count, 0U);
+  EXPECT_GT(run_random(1, 300, "one-token-for-retries").violation_count, 0U);
 }
 
 TEST(RandomFaults, AreAPureFunctionOfTheSeed) {
@@ -89,11 +89,11 @@ TEST(RandomFaults, AreAPureFunctionOfTheSeed) {
   EXPECT_NE(random_scenario(7, std::nullopt).text, random_scenario(8, std::nullopt).text);
 }
 
-// Whoever changes what is drawn changes the sum, on all compilers to the same one.
+// Update the hash when the generator changes.
 TEST(RandomFaults, AreTheSameOnEveryCompiler) {
-  std::uint64_t sum = text_sum("");
+  std::uint64_t sum = text_hash("");
   for (std::uint64_t seed = 1; seed <= 1'000; ++seed) {
-    sum = text_sum(random_scenario(seed, std::nullopt).text, sum);
+    sum = text_hash(random_scenario(seed, std::nullopt).text, sum);
   }
   EXPECT_EQ(sum, 14'908'007'564'797'691'471U);
 }

@@ -1,5 +1,6 @@
-// holdfast_random COUNT [FIRST]: runs that many random scenarios from seed FIRST (1), prints what
-// was tried and writes the file of each breach to the working folder; exit 1 when there was one.
+// Usage: holdfast_random [COUNT [FIRST]]
+// Runs COUNT random scenarios starting at seed FIRST and prints statistics. Exits with 1 if a
+// guarantee was violated, and writes the violating scenarios to the working directory.
 #include <cstdio>
 #include <cstdlib>
 #include <fstream>
@@ -17,9 +18,9 @@ int main(int argc, char** argv) {
     return 2;
   }
   const random::Outcome outcome = random::run_random(first, count, std::nullopt);
-  std::printf("%llu runs, %llu inside all bounds, %llu grants, %llu contended\n",
+  std::printf("%llu runs, %llu with all guarantees applicable, %llu grants, %llu contended\n",
               static_cast<unsigned long long>(outcome.runs),
-              static_cast<unsigned long long>(outcome.inside),
+              static_cast<unsigned long long>(outcome.fully_guaranteed),
               static_cast<unsigned long long>(outcome.grants),
               static_cast<unsigned long long>(outcome.contended_grants));
   for (std::size_t i = 0; i < check::kInvariants; ++i) {
@@ -28,25 +29,29 @@ int main(int argc, char** argv) {
                 static_cast<unsigned long long>(outcome.counts[i].held),
                 static_cast<unsigned long long>(outcome.counts[i].violated));
   }
-  std::printf("promise, backed, token-order as held:violated, by harm and servers\n");
-  for (const random::Row& row : random::kSurvived) {
+  std::printf(
+      "held:violated for lease-exclusion, quorum-backed and token-order, by fault class and "
+      "deployment\n");
+  for (const random::Row& row : random::kGuaranteeTable) {
     std::printf("%s\n", std::string(row.name).c_str());
-    for (const random::Shown& shown : outcome.shown[static_cast<std::size_t>(row.harm)]) {
+    for (const random::Coverage& coverage :
+         outcome.coverage[static_cast<std::size_t>(row.fault_class)]) {
       std::printf("  ");
-      for (const random::Count& part : shown) {
+      for (const random::Count& part : coverage) {
         std::printf("%6llu:%-5llu", static_cast<unsigned long long>(part.held),
                     static_cast<unsigned long long>(part.violated));
       }
     }
     std::printf("\n");
   }
-  for (const random::Breach& breach : outcome.breaches) {
-    const std::string name = "random-" + std::to_string(breach.seed) + ".json";
-    std::ofstream(name) << breach.file;
-    std::printf("BREACH %s: holdfast run %s --seed %llu\n",
-                std::string(check::name(breach.invariant)).c_str(), name.c_str(),
-                static_cast<unsigned long long>(breach.seed));
+  for (const random::Violation& violation : outcome.violations) {
+    const std::string name = "random-" + std::to_string(violation.seed) + ".json";
+    std::ofstream(name) << violation.file;
+    std::printf("VIOLATED %s: holdfast run %s --seed %llu\n",
+                std::string(check::name(violation.invariant)).c_str(), name.c_str(),
+                static_cast<unsigned long long>(violation.seed));
   }
-  std::printf("%llu breaches\n", static_cast<unsigned long long>(outcome.breach_count));
-  return outcome.breach_count == 0 ? 0 : 1;
+  std::printf("%llu guarantee violations\n",
+              static_cast<unsigned long long>(outcome.violation_count));
+  return outcome.violation_count == 0 ? 0 : 1;
 }

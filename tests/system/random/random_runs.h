@@ -1,4 +1,4 @@
-// Runs random scenarios and says which of them broke what their faults leave standing.
+// Runs random scenarios and reports violations of the guarantees that apply under their faults.
 #pragma once
 
 #include <array>
@@ -7,53 +7,56 @@
 #include <string>
 #include <vector>
 
-#include "reports/check/verdict.h"
-#include "tests/system/random/survived.h"
+#include "reports/check/checker.h"
+#include "tests/system/random/guarantees.h"
 
 namespace holdfast::random {
 
-struct Breach {
+struct Violation {
   std::uint64_t seed = 0;
-  check::Invariant invariant = check::Invariant::promise;
-  std::string file;  // the scenario, to be run by hand with this seed
+  check::Invariant invariant = check::Invariant::lease_exclusion;
+  std::string file;  // Text of the scenario file. Run it with `seed` to reproduce.
 };
 
 struct Count {
   std::uint64_t held = 0, violated = 0;
 };
 
-using LeftPart = bool Left::*;
-// The parts of the lock core's word, and what judges each.
-struct Part {
-  LeftPart left;
+using GuaranteeFlag = bool Guarantees::*;
+// Pairs a guarantee with the invariant that checks it.
+struct CheckedGuarantee {
+  GuaranteeFlag guarantees;
   check::Invariant invariant;
 };
-inline constexpr std::array<Part, 3> kParts{{{&Left::promise, check::Invariant::promise},
-                                             {&Left::backed, check::Invariant::backed},
-                                             {&Left::order, check::Invariant::token_order}}};
-using Shown = std::array<Count, kParts.size()>;
+inline constexpr std::array<CheckedGuarantee, 3> kCheckedGuarantees{
+    {{&Guarantees::lease_exclusion, check::Invariant::lease_exclusion},
+     {&Guarantees::quorum_backed, check::Invariant::quorum_backed},
+     {&Guarantees::order, check::Invariant::token_order}}};
+using Coverage = std::array<Count, kCheckedGuarantees.size()>;
 
 struct Outcome {
   std::uint64_t runs = 0, out_of_budget = 0;
-  std::uint64_t inside = 0;  // runs of which the whole of the core's word is asked
+  std::uint64_t fully_guaranteed = 0;  // Runs whose faults void no guarantee.
   std::uint64_t grants = 0, contended_grants = 0;
-  std::array<Count, check::kInvariants> counts;  // of all runs, asked or not
-  // By harm and servers: of the runs in which no other harm excuses a violation.
-  std::array<std::array<Shown, kServers>, kSurvived.size()> shown;
-  std::vector<Breach> breaches;  // at most 20
-  std::uint64_t breach_count = 0;
+  // Over all runs, whether or not the invariant was guaranteed.
+  std::array<Count, check::kInvariants> counts;
+  // Indexed by fault class and deployment. Counts only runs in which no other fault class voids the
+  // guarantee.
+  std::array<std::array<Coverage, kDeployments>, kGuaranteeTable.size()> coverage;
+  std::vector<Violation> violations;  // The first 20.
+  std::uint64_t violation_count = 0;
 
   const Count& of(check::Invariant invariant) const {
     return counts[static_cast<std::size_t>(invariant)];
   }
 };
 
-// Seeds first, first + 1, ...; `protocol`: see random_scenario().
+// Runs `count` consecutive seeds starting at `first`. See random_scenario() for `protocol`.
 Outcome run_random(std::uint64_t first, std::uint64_t count,
                    const std::optional<std::string>& protocol);
 
-// The first seed with which that harm, and no other, takes this part of its word from a lock on
-// such servers; 0: none of the first 100,000 does.
-std::uint64_t breaking_seed(const Row& row, Servers servers, const Part& part);
+// Returns the first seed for which the fault class of `row` alone violates the guarantee `part` on
+// this deployment. Returns 0 if none of the first 100,000 seeds does.
+std::uint64_t find_counterexample(const Row& row, Deployment servers, const CheckedGuarantee& part);
 
 }  // namespace holdfast::random

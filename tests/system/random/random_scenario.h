@@ -1,4 +1,4 @@
-// Random scenarios for the lock core: any lock, any clients, any faults.
+// Generates scenarios with random lock options, workloads and faults.
 #pragma once
 
 #include <array>
@@ -6,24 +6,24 @@
 #include <optional>
 #include <string>
 
-#include "tests/system/random/survived.h"
+#include "tests/system/random/guarantees.h"
 
 namespace holdfast::random {
 
 struct RandomScenario {
-  std::string text;  // a scenario file
-  Servers servers = Servers::one;
-  std::array<bool, kSurvived.size()> harms{};  // by Harm: what its faults do to a lock
-  // The pause between tries is clearly longer than a try can take: waiters whose tries overlap on
-  // different majorities do not keep each other out.
-  bool patient = true;
-  bool fenced = false;  // the resource is fenced, from the first access on, reads included
+  std::string text;  // Contents of a scenario file.
+  Deployment servers = Deployment::one;
+  std::array<bool, kGuaranteeTable.size()>
+      classes{};  // The fault classes present, indexed by FaultClass.
+  // True if the retry interval is long enough that waiters cannot keep splitting the vote.
+  bool avoids_livelock = true;
+  bool fenced = false;  // The resource checks fencing tokens on every read and write.
 
-  bool harmed(Harm harm) const { return harms[static_cast<std::size_t>(harm)]; }
+  bool has(FaultClass fault_class) const { return classes[static_cast<std::size_t>(fault_class)]; }
 };
 
-// A pure function of the seed. `protocol`: the lock given as data that all clients use instead of
-// the lock core (the negative control).
+// Returns the scenario for `seed`. If `protocol` is set, clients use that protocol file instead of
+// the lock core. Tests use this as a negative control.
 RandomScenario random_scenario(std::uint64_t seed, const std::optional<std::string>& protocol);
 
 }  // namespace holdfast::random

@@ -1,0 +1,58 @@
+#!/usr/bin/env bash
+# usage: run_ctest.sh BUILD_DIR LABEL [CTEST_OPTION...]
+#
+# Runs the tests whose label matches the regular expression LABEL. Prints the output of failed
+# tests, and a summary. Tests not labeled "unit" get three attempts, because a busy machine can make
+# them time out. A retry never hides a safety violation, a crash or a memory error.
+set -uo pipefail
+build=$1 label=$2
+log=$build/ctest-${label//|/-}.log
+
+fatal_patterns=(
+  'SAFETY FINDING'  # kFinding in finding.h
+  # mutual-exclusion is not listed, because a busy machine can make a client outlive its lease.
+  'expected holds, violated: [^;]*(lease-exclusion|quorum-backed|non-owner-write|zombie-renewal|token-order)'
+  '(Address|Leak|Thread|Memory)Sanitizer'
+  'runtime error: '  # UBSan
+  '\*\*\*Exception: (SegFault|Illegal|Numerical)|Subprocess aborted'
+  'Assertion .* failed|internal check failed'
+  '(double free|corrupted|free\(\): |malloc\(\): |stack smashing)'
+)
+
+options=(-j "$(nproc)")
+# Live tests mostly wait, so more of them can run at once.
+[ "$label" = unit ] || options=(-j $(($(nproc) + 1)) --repeat until-pass:3)
+ctest --test-dir "$build" --label-regex "^($label)\$" --output-on-failure --no-tests=error \
+  "${options[@]}" "${@:3}" >"$log" 2>&1
+status=$?
+
+awk -v label="$label" -v seconds="$SECONDS" -v log_file="$log" '
+  /^[ 0-9\/]*Test +#[0-9]+: / {
+    name = $0
+    sub(/^[^:]*: /, "", name)
+    sub(/ \.\.\..*/, "", name)
+    if (!attempts[name]++) names[++total] = name
+    result[name] = /\. +Passed / ? "passed" : /\*\*\*Skipped/ ? "skipped" : "FAILED"
+    output[name] = ""
+    next
+  }
+  /^ *Start +[0-9]+: |^[0-9]+% tests passed/ { name = "" }
+  { output[name] = output[name] $0 "\n" }
+  END {
+    if (!total) printf "%s", output[""]
+    for (i = 1; i <= total; i++) {
+      name = names[i]
+      count[result[name]]++
+      if (result[name] == "FAILED") printf "--- %s\n%s", name, output[name]
+      if (result[name] != "passed") notes = notes "  " result[name] ": " name "\n"
+      else if (attempts[name] > 1) notes = notes "  passed only on attempt " attempts[name] ": " name "\n"
+    }
+    printf "%s tests: %d passed, %d failed, %d skipped in %d s (%s)\n%s", label, count["passed"],
+      count["FAILED"], count["skipped"], seconds, log_file, notes
+  }' "$log"
+
+if fatal=$(IFS='|'; grep -aE "${fatal_patterns[*]}" "$log"); then
+  printf 'These errors fail the run even if a retry passed:\n%s\n' "$fatal"
+  exit 1
+fi
+exit "$status"

@@ -1,0 +1,67 @@
+// Regression tests for failures found by holdfast_random. The scenarios are stored as files because
+// the generator has changed since. Each comment describes what triggered the failure.
+#include <gtest/gtest.h>
+
+#include <cstdint>
+#include <string>
+#include <variant>
+
+#include "scenarios/format/parse.h"
+#include "scenarios/runner/sim_run.h"
+
+namespace holdfast::random {
+namespace {
+
+using check::Invariant;
+
+struct Regression {
+  std::uint64_t seed;
+  Invariant invariant;
+};
+
+TEST(RandomRegressions, InvariantsHold) {
+  for (const Regression& found : {
+           // Requests timed out sooner than the reconnect delay.
+           Regression{11543, Invariant::progress},
+           Regression{41255, Invariant::zombie_renewal},  // The first of two renewals arrived late.
+           // A cleanup was sent as EVALSHA and its reply was ignored.
+           Regression{73381, Invariant::leak},
+           Regression{6370, Invariant::leak},  // A release waited for Sentinel and was never sent.
+           // A release was queued behind a WAIT that a clock fault prolonged.
+           Regression{202399, Invariant::leak},
+           Regression{205013, Invariant::leak},  // Like 6370, for a lock that waits for a replica.
+           Regression{202920,
+                      Invariant::zombie_renewal},  // A release was in flight when the run ended.
+           Regression{205562, Invariant::zombie_renewal},  // A release got an error reply.
+           // A renewal arrived before the node's second repair.
+           Regression{218600, Invariant::zombie_renewal},
+           // A server crashed while a release waited for its slow disk.
+           Regression{26064, Invariant::zombie_renewal},
+           // Like 26064, and the server also lost the key.
+           Regression{49802, Invariant::zombie_renewal},
+           Regression{23311, Invariant::leak},  // A release was scheduled on a frozen clock.
+           Regression{55393, Invariant::leak},  // Like 23311, with a slow clock.
+           // A release was queued behind a WAIT timed by a frozen clock.
+           Regression{98198, Invariant::leak},
+           // A completed fsync blocked the server a second time.
+           Regression{35626, Invariant::progress},
+           Regression{41187, Invariant::leak},  // The client was paused just before its release.
+           Regression{53395, Invariant::leak},  // An unresponsive Sentinel delayed a release.
+           Regression{5034351,
+                      Invariant::zombie_renewal},  // The key was flushed before its release.
+           Regression{4008516,
+                      Invariant::truthful_outcome},  // The lease expired before the release.
+       }) {
+    const std::string name = "random-" + std::to_string(found.seed) + ".json";
+    const auto parsed =
+        scenario::parse_file(HOLDFAST_SOURCE_DIR "/tests/system/random/regressions/" + name);
+    ASSERT_TRUE(std::holds_alternative<scenario::Scenario>(parsed)) << name;
+    const auto& scenario = std::get<scenario::Scenario>(parsed);
+    runner::SimRun run(scenario);
+    const check::Finding& finding = run.run(found.seed)[found.invariant];
+    EXPECT_EQ(finding.state, check::State::held) << name << ": " << finding.why;
+  }
+}
+
+}  // namespace
+}  // namespace holdfast::random
