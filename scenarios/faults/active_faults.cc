@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "scenarios/format/read_clock.h"
+#include "scenarios/format/read.h"
 
 namespace holdfast::faults {
 
@@ -79,7 +79,7 @@ std::int64_t ActiveFaults::drift_ppm(const FaultSpec& fault) const {
     if (clock.mode == ClockChange::Mode::drift) ppm = clock.rate_ppm;
     if (clock.mode == ClockChange::Mode::slew) slews += clock.rate_ppm;
   });
-  return std::max(ppm + slews, scenario::kLeastRatePpm);
+  return std::max(ppm + slews, scenario::kMinRatePpm);
 }
 
 bool ActiveFaults::is_clock_frozen(const FaultSpec& fault) const {

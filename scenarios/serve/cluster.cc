@@ -30,20 +30,20 @@ struct Cluster::State {
   ClientNetwork& network;
   sim::LatencyTable latency;
   Duration wall_epoch;
-  std::size_t servers = 0;  // of the nodes; the others are sentinels
+  std::size_t servers = 0;  // The number of nodes that are not Sentinels.
   sim::Kernel kernel;
-  sim::Network node_network{kernel};  // of the nodes' own connections
+  sim::Network node_network{kernel};
   std::vector<std::unique_ptr<Node>> nodes;
 };
 
 struct Cluster::Node final : sim::ServerHost {
-  Node(State& owner, const scenario::ServerSpec& one, NodeId n, sim::ServerObserver& watcher,
+  Node(State& owner, const scenario::ServerSpec& one, NodeId n, sim::ServerObserver& observer,
        std::uint64_t seed)
       : state(owner),
         spec(one),
         number(n),
         replication(seed, sim::Purpose::service, n),
-        server(owner.kernel, *this, watcher) {}
+        server(owner.kernel, *this, observer) {}
 
   void send_reply(SessionId session, Reply reply) override {
     if (state.node_network.has_session(number, session)) {
@@ -87,12 +87,12 @@ struct Cluster::Node final : sim::ServerHost {
   State& state;
   scenario::ServerSpec spec;
   NodeId number;
-  NodeId master = 0;  // in the file
+  NodeId master = 0;  // The initial master, or 0.
   sim::Random replication;
   sim::RedisServer server;
 };
 
-// By its port: whatever a client calls this host.
+// Matches only the port, because clients may use any name for this host.
 sim::RedisServer* Cluster::Node::find_server(const sim::NodeAddress& address) {
   for (const auto& node : state.nodes) {
     if (node->server.options().port == address.port) return &node->server;
@@ -101,7 +101,7 @@ sim::RedisServer* Cluster::Node::find_server(const sim::NodeAddress& address) {
 }
 
 Cluster::Cluster(const scenario::Scenario& scenario, const std::vector<std::uint16_t>& ports,
-                 ClientNetwork& network, sim::ServerObserver& watcher, std::uint64_t seed,
+                 ClientNetwork& network, sim::ServerObserver& observer, std::uint64_t seed,
                  Duration wall_epoch)
     : state_(std::make_unique<State>(network, scenario.latency, wall_epoch)) {
   state_->kernel.reset(seed);
@@ -112,7 +112,7 @@ Cluster::Cluster(const scenario::Scenario& scenario, const std::vector<std::uint
   std::vector<history::ActorId> callers;
   for (const auto& spec : specs) {
     const auto number = static_cast<NodeId>(state_->nodes.size() + 1);
-    state_->nodes.push_back(std::make_unique<Node>(*state_, spec, number, watcher, seed));
+    state_->nodes.push_back(std::make_unique<Node>(*state_, spec, number, observer, seed));
     servers.push_back(&state_->nodes.back()->server);
     if (scenario.cluster || number > scenario.servers.size())
       callers.push_back(sim::node_actor(number));

@@ -1,6 +1,5 @@
-// Cluster: the servers and sentinels of a scenario without its clients: kernel, replication among
-// the servers, the network by which sentinels reach the others.
-// Whoever drives the kernel's time makes it a real-time world or a stepped one.
+// The simulated servers and Sentinels of a scenario, without its clients. The caller drives the
+// kernel, and so decides how fast time passes.
 #pragma once
 
 #include <cstdint>
@@ -20,7 +19,7 @@ namespace holdfast::serve {
 using history::NodeId;
 using sim::SessionId;
 
-// The network of the servers' clients.
+// Carries the servers' output to external clients.
 class ClientNetwork {
  public:
   virtual ~ClientNetwork() = default;
@@ -32,15 +31,14 @@ class ClientNetwork {
   virtual sim::ServerHost::QueryBuffer query_buffer_of(NodeId node, SessionId session) = 0;
 };
 
-// The names of the nodes, in the order of their numbers.
+// Returns the names of the servers, followed by those of the Sentinels.
 std::vector<std::string> node_names(const scenario::Scenario& scenario);
 
 class Cluster {
  public:
-  // `ports`: where clients reach each node. `wall_epoch`: what an undisturbed wall clock reads at
-  // true time zero.
+  // `ports` holds each node's TCP port. `wall_epoch` is the Unix time at simulation time zero.
   Cluster(const scenario::Scenario& scenario, const std::vector<std::uint16_t>& ports,
-          ClientNetwork& network, sim::ServerObserver& watcher, std::uint64_t seed,
+          ClientNetwork& network, sim::ServerObserver& observer, std::uint64_t seed,
           Duration wall_epoch);
   ~Cluster();
   Cluster(const Cluster&) = delete;
@@ -49,13 +47,13 @@ class Cluster {
   sim::Kernel& kernel();
   sim::SimTime now() { return kernel().now(); }
   Duration wall_epoch() const;
-  NodeId size() const;  // 1 .. size(): the servers as in the file, then the sentinels
-  NodeId find(std::string_view name) const;  // 0: there is none
+  NodeId size() const;  // Node ids run from 1 to size(), in the order of node_names().
+  NodeId find(std::string_view name) const;  // Returns 0 for an unknown name.
   bool is_sentinel(NodeId node) const;
   const std::string& name(NodeId node) const;
   sim::RedisServer& server(NodeId node);
   sim::Network& node_network();  // Carries Sentinel and cluster bus connections.
-  // The master of the file at the top of this node's chain: the address that its clients know.
+  // Returns the initial master of the node's replication group. Clients connect to its port.
   NodeId root(NodeId node) const;
   NodeId number(const sim::RedisServer& server) const;
 

@@ -1,5 +1,5 @@
-// Connection: one TCP connection of a client to a served node: bytes in, requests, replies, bytes
-// out. It belongs to the frontend, which tells it what faults do to its address.
+// One client's TCP connection to a served node. It parses requests, buffers replies, and applies
+// the faults of its Listener.
 #pragma once
 
 #include <uv.h>
@@ -11,87 +11,106 @@
 
 #include <holdfast/redis_client.h>
 
+#include "scenarios/serve/cluster.h"
 #include "scenarios/serve/delay_line.h"
 #include "scenarios/serve/listener.h"
 #include "scenarios/serve/request_parser.h"
-#include "sim/redis/server.h"
 
 namespace holdfast::serve {
 
-class TcpFrontend;
+class Connection;
+
+class ConnectionOwner {
+ public:
+  virtual ~ConnectionOwner() = default;
+  virtual Cluster& cluster() = 0;
+  // Advances the simulation to the current real time. Must be called before handling input.
+  virtual void catch_up() = 0;
+  virtual void execute(Connection& client, const Command& command) = 0;
+  // Call client.resume() or client.flush() at the end of this event loop iteration.
+  virtual void resume_later(Connection& client) = 0;
+  virtual void flush_later(Connection& client) = 0;
+  virtual void delivered(const Connection& client) = 0;  // See Connection::report_delivery().
+  virtual void end_session(Connection& client) = 0;
+  virtual void destroy(Connection& client) = 0;  // Called once the socket has closed.
+};
 
 class Connection {
  public:
-  // No more requests are read while so much of the answers has not been taken by the client.
+  // The connection stops reading requests while more than this many reply bytes are unsent.
   static constexpr std::size_t kBackPressure = std::size_t{1} << 30;
 
-  Connection(TcpFrontend& frontend, Listener& address, std::uint64_t number);
-  ~Connection() = default;  // by the frontend, when the socket has closed
+  Connection(ConnectionOwner& owner, Listener& listener, std::uint64_t number);
   Connection(const Connection&) = delete;
   Connection& operator=(const Connection&) = delete;
 
-  // Takes the connection that waits at `listener`. False: there was none; the socket is closing.
-  bool accept(uv_stream_t* listener);
-  void start();  // reads from now on
+  // Accepts a pending connection. On failure, closes the socket and returns false.
+  bool accept(uv_stream_t* socket);
+  void start();  // Starts reading.
 
-  std::uint64_t number() const { return number_; }  // of the whole run, from 1
-  Listener& address() const { return address_; }
+  std::uint64_t number() const { return number_; }  // Counts all connections, from 1.
+  Listener& listener() const { return listener_; }
   std::string peer() const;  // "127.0.0.1:40312"
   bool open() const { return state_ == State::open; }
-  sim::ServerHost::QueryBuffer input() const { return {parser_.unread(), parser_.room()}; }
+  sim::ServerHost::QueryBuffer input() const { return {parser_.unread(), parser_.reserved_size()}; }
 
   void reply(const Reply& reply);
-  // Beside the answers: nothing but its size can stop it.
+  // Sends an out-of-band message, such as a Pub/Sub message.
   void push(const Reply& message);
-  // The client is told nothing more on this connection: a stream cannot skip a reply.
+  // Drops all further replies, because a TCP stream cannot skip just one.
   void mute() { muted_ = true; }
   bool muted() const { return muted_; }
-  // An answer would wait behind a hold or delay of the address, or behind one that does.
-  bool is_behind() const {
-    const auto& way = address_.to_client;
-    return way.held || way.delay > Duration::zero() || !late_.empty() || !reported_.empty();
+  // Returns true if a fault, or an earlier delayed reply, would delay the next reply.
+  bool is_delayed() const {
+    const auto& way = listener_.to_client;
+    return way.held || way.delay > Duration::zero() || !delayed_output_.empty() ||
+           !delivery_offsets_.empty();
   }
-  void report_delivery();             // Front::delivered(), when all that was sent so far is gone
-  void send(std::string_view bytes);  // as they are
-  void flush();                       // what reply() has collected goes out
-  void resume();                      // it may be that more requests can be executed
-  void faults_changed();              // holds and delays of the address, or the node's state
+  // Calls ConnectionOwner::delivered() once all output queued so far has been written.
+  void report_delivery();
+  void send(std::string_view bytes);  // Sends raw bytes.
+  void flush();                       // Writes the buffered replies.
+  void resume();                      // Executes buffered requests, if possible.
+  void faults_changed();              // Reacts to a change of the port's faults or node.
 
   void close_when_sent();
   void close() { end(false); }
-  void reset() { end(true); }  // with RST
+  void reset() { end(true); }  // Closes with RST.
 
-  sim::SessionId session = 0;  // 0: none
-  bool waits_for_flush = false;
-  bool is_held_back = false;
+  sim::SessionId session = 0;  // 0 if the connection has no server session.
+  bool flush_scheduled = false;
+  bool resume_scheduled = false;
 
  private:
   enum class State : std::uint8_t { open, finishing, closing };
 
   uv_stream_t* stream() { return reinterpret_cast<uv_stream_t*>(&socket_); }
+  sim::Kernel& kernel() const { return owner_.cluster().kernel(); }
+  sim::RedisServer& server() const { return owner_.cluster().server(listener_.node); }
+  bool is_queue_full() const;
   static void on_read(uv_stream_t* stream, ssize_t count, const uv_buf_t* buffer);
   static void on_written(uv_write_t* write, int status);
   static void on_request_due(void* self, std::uint64_t);
   static void on_reply_due(void* self, std::uint64_t);
   void received(std::string_view bytes);
-  void client_ended();
+  void on_eof();
   void run_requests();
   bool may_run() const;
   void update_reading();
-  const sim::OutputBufferLimit& unread_limit() const;
-  bool leaves_too_much_unread() const;
-  void watch_unread();  // for the soft limit
-  static void on_unread_for_long(void* self, std::uint64_t);
+  const sim::OutputBufferLimit& output_limit() const;
+  bool exceeds_hard_limit() const;
+  void check_soft_limit();  // Enforces the soft client-output-buffer-limit.
+  static void on_soft_limit_timeout(void* self, std::uint64_t);
   std::size_t unsent() const {
-    return out_.size() + late_.bytes() + ready_.size() + writing_.size();
+    return out_.size() + delayed_output_.bytes() + ready_.size() + writing_.size();
   }
-  void send_off();
+  void queue_output();
   void write_ready();
-  void gone(std::size_t bytes);  // so many more are with the client
+  void mark_written(std::size_t bytes);  // Accounts for bytes written to the socket.
   void end(bool with_reset);
 
-  TcpFrontend& frontend_;
-  Listener& address_;
+  ConnectionOwner& owner_;
+  Listener& listener_;
   std::uint64_t number_;
   uv_tcp_t socket_{};
   uv_write_t write_{};
@@ -99,18 +118,18 @@ class Connection {
   bool accepted_ = false;
   bool reading_ = false;
   bool muted_ = false;
-  bool listens_ = false;   // to messages beside its answers
-  bool overfull_ = false;  // with them
-  bool client_ended_ = false;
-  sim::EventId unread_for_long_ = {};
-  DelayLine early_;  // what came and has not reached the server
+  bool is_subscriber_ = false;  // The Pub/Sub output limit applies.
+  bool over_limit_ = false;     // A pushed message exceeded the hard output limit.
+  bool eof_ = false;
+  sim::EventId soft_limit_timer_ = {};
+  DelayLine delayed_input_;
   RequestParser parser_;
-  std::string out_;      // answered
-  DelayLine late_;       // on its way
-  std::string ready_;    // has reached the client's end
-  std::string writing_;  // handed to the loop
-  std::uint64_t gone_ = 0;
-  std::deque<std::uint64_t> reported_;  // values of gone_ at which answers are delivered
+  std::string out_;           // Output passes through the next four buffers in order.
+  DelayLine delayed_output_;  // Waiting for an injected delay.
+  std::string ready_;         // Waiting for the socket, or for a partition to heal.
+  std::string writing_;       // Being written by libuv.
+  std::uint64_t bytes_written_ = 0;
+  std::deque<std::uint64_t> delivery_offsets_;  // Stream offsets at which delayed replies end.
 };
 
 }  // namespace holdfast::serve

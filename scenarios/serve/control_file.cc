@@ -16,11 +16,11 @@ namespace fs = std::filesystem;
 
 constexpr std::string_view kPrefix = "holdfast-serve-";
 
-// $XDG_RUNTIME_DIR, else a folder in /tmp that is this user's alone; empty: neither.
+// Returns $XDG_RUNTIME_DIR, else a private directory in /tmp, else an empty path.
 fs::path runtime_folder() {
-  const char* const told = secure_getenv("XDG_RUNTIME_DIR");
+  const char* const configured = secure_getenv("XDG_RUNTIME_DIR");
   std::error_code error;
-  if (told != nullptr && fs::is_directory(told, error)) return told;
+  if (configured != nullptr && fs::is_directory(configured, error)) return configured;
   const fs::path own = "/tmp/holdfast-" + std::to_string(getuid());
   mkdir(own.c_str(), S_IRWXU);
   struct stat found = {};
@@ -49,14 +49,14 @@ std::vector<RunningService> running_services() {
   for (const auto& entry : fs::directory_iterator(runtime_folder(), error)) {
     const std::string name = entry.path().filename();
     if (!name.starts_with(kPrefix)) continue;
-    RunningService served;
-    served.process = std::atoi(name.c_str() + kPrefix.size());
-    if (served.process <= 0 || (kill(served.process, 0) != 0 && errno == ESRCH)) {
+    RunningService service;
+    service.process = std::atoi(name.c_str() + kPrefix.size());
+    if (service.process <= 0 || (kill(service.process, 0) != 0 && errno == ESRCH)) {
       fs::remove(entry.path(), error);
       continue;
     }
     std::ifstream file(entry.path());
-    if (file >> served.control_port >> served.scenario) found.push_back(served);
+    if (file >> service.control_port >> service.scenario) found.push_back(service);
   }
   std::sort(found.begin(), found.end(),
             [](const RunningService& a, const RunningService& b) { return a.process < b.process; });

@@ -1,5 +1,5 @@
-// ControlFile: where `holdfast fault` finds the control port of a served cluster: a small file in
-// the user's runtime folder, one for each `holdfast serve` that runs.
+// Each `holdfast serve` process writes its control port to a file in the user's runtime directory,
+// where `holdfast fault` finds it.
 #pragma once
 
 #include <cstdint>
@@ -17,7 +17,7 @@ struct RunningService {
 
 class ControlFile {
  public:
-  // Nothing is written where there is no folder to write to: then --control is needed.
+  // Writes nothing if no runtime directory is available. `holdfast fault` then needs --control.
   ControlFile(std::uint16_t control_port, const std::string& scenario);
   ~ControlFile();
   ControlFile(const ControlFile&) = delete;
@@ -27,7 +27,7 @@ class ControlFile {
   std::filesystem::path path_;
 };
 
-// Those that run; files of dead ones are removed.
+// Lists this user's `holdfast serve` processes, and deletes the files of those that have exited.
 std::vector<RunningService> running_services();
 
 }  // namespace holdfast::serve

@@ -9,21 +9,21 @@
 
 namespace holdfast::serve {
 
-// Whoever asks. Owns itself until its socket has closed.
-class ControlPort::Caller {
+// One control connection. It deletes itself when its socket has closed.
+class ControlPort::Session {
  public:
-  Caller(ControlPort& port, uv_stream_t* listener) : port_(&port) {
+  Session(ControlPort& port, uv_stream_t* listener) : port_(&port) {
     uv_tcp_init(&port.loop_, &socket_);
     socket_.data = this;
-    port.callers_.insert(this);
+    port.sessions_.insert(this);
     if (uv_accept(listener, stream()) != 0) {
       close();
     } else {
-      uv_read_start(stream(), lend_buffer, on_read);
+      uv_read_start(stream(), allocate_buffer, on_read);
     }
   }
 
-  void port_closes() {
+  void detach() {
     port_ = nullptr;
     close();
   }
@@ -31,35 +31,35 @@ class ControlPort::Caller {
  private:
   uv_stream_t* stream() { return reinterpret_cast<uv_stream_t*>(&socket_); }
 
-  static void lend_buffer(uv_handle_t* handle, std::size_t, uv_buf_t* buffer) {
-    auto& bytes = static_cast<Caller*>(handle->data)->bytes_;
+  static void allocate_buffer(uv_handle_t* handle, std::size_t, uv_buf_t* buffer) {
+    auto& bytes = static_cast<Session*>(handle->data)->bytes_;
     *buffer = uv_buf_init(bytes.data(), static_cast<unsigned>(bytes.size()));
   }
   static void on_read(uv_stream_t* stream, ssize_t count, const uv_buf_t* buffer) {
-    auto& caller = *static_cast<Caller*>(stream->data);
-    if (count < 0) return caller.close();
-    caller.parser_.append({buffer->base, static_cast<std::size_t>(count)});
-    caller.run();
+    auto& session = *static_cast<Session*>(stream->data);
+    if (count < 0) return session.close();
+    session.parser_.append({buffer->base, static_cast<std::size_t>(count)});
+    session.run();
   }
   void run() {
     Command command;
     for (;;) {
       switch (parser_.next(command)) {
         case RequestParser::Result::command:
-          write(port_->answer_(command));
+          write(port_->handler_(command));
           break;
         case RequestParser::Result::need_more:
           return;
         case RequestParser::Result::malformed:
           write(Reply::error(parser_.error()));
           return close();
-        case RequestParser::Result::too_much:
+        case RequestParser::Result::too_large:
           return close();
       }
       if (uv_is_closing(reinterpret_cast<uv_handle_t*>(&socket_)) != 0) return;
     }
   }
-  // Answers are short: what the socket does not take at once is not for anybody who reads.
+  // Replies are short, so a full socket buffer means that the peer is not reading. Disconnect it.
   void write(const Reply& reply) {
     std::string text;
     write_reply(text, reply);
@@ -69,9 +69,9 @@ class ControlPort::Caller {
   }
   void close() {
     if (uv_is_closing(reinterpret_cast<uv_handle_t*>(&socket_)) != 0) return;
-    if (port_ != nullptr) port_->callers_.erase(this);
+    if (port_ != nullptr) port_->sessions_.erase(this);
     uv_close(reinterpret_cast<uv_handle_t*>(&socket_), [](uv_handle_t* handle) {
-      const std::unique_ptr<Caller> freed(static_cast<Caller*>(handle->data));
+      const std::unique_ptr<Session> freed(static_cast<Session*>(handle->data));
     });
   }
 
@@ -81,17 +81,18 @@ class ControlPort::Caller {
   std::array<char, 4096> bytes_{};
 };
 
-ControlPort::ControlPort(uv_loop_t& loop, std::uint16_t port, Answer answer)
+ControlPort::ControlPort(uv_loop_t& loop, std::uint16_t port, Handler handler)
     : loop_(loop),
-      answer_(std::move(answer)),
-      address_(loop, "control", 0, port, [this](uv_stream_t* listener) { arrived(listener); }) {}
+      handler_(std::move(handler)),
+      listener_(loop, "control", 0, port,
+                [this](uv_stream_t* listener) { on_connection(listener); }) {}
 
 ControlPort::~ControlPort() {
-  for (Caller* caller : std::exchange(callers_, {})) caller->port_closes();
+  for (Session* session : std::exchange(sessions_, {})) session->detach();
 }
 
-void ControlPort::arrived(uv_stream_t* listener) {
-  new Caller(*this, listener);  // owns itself
+void ControlPort::on_connection(uv_stream_t* listener) {
+  new Session(*this, listener);  // Deletes itself.
 }
 
 }  // namespace holdfast::serve

@@ -1,5 +1,5 @@
-// ControlPort: a TCP port of 127.0.0.1 on which faults are asked for while a cluster is served. It
-// speaks Redis's protocol: `holdfast fault`, redis-cli -p PORT and a plain line all do.
+// A TCP port on 127.0.0.1 that accepts fault commands. It speaks RESP and inline commands, so any
+// Redis client can use it.
 #pragma once
 
 #include <functional>
@@ -13,23 +13,23 @@ namespace holdfast::serve {
 
 class ControlPort {
  public:
-  using Answer = std::function<Reply(const Command&)>;
+  using Handler = std::function<Reply(const Command&)>;
 
-  ControlPort(uv_loop_t& loop, std::uint16_t port, Answer answer);
-  ~ControlPort();  // the loop runs once more afterwards
+  ControlPort(uv_loop_t& loop, std::uint16_t port, Handler handler);
+  ~ControlPort();  // The event loop must run once more to finish closing the sockets.
   ControlPort(const ControlPort&) = delete;
   ControlPort& operator=(const ControlPort&) = delete;
 
-  std::uint16_t port() const { return address_.port(); }
+  std::uint16_t port() const { return listener_.port(); }
 
  private:
-  class Caller;
-  void arrived(uv_stream_t* listener);
+  class Session;
+  void on_connection(uv_stream_t* listener);
 
   uv_loop_t& loop_;
-  Answer answer_;
-  std::set<Caller*> callers_;
-  Listener address_;
+  Handler handler_;
+  std::set<Session*> sessions_;
+  Listener listener_;
 };
 
 }  // namespace holdfast::serve

@@ -1,4 +1,4 @@
-// DelayLine: bytes on a slow way, in order.
+// A FIFO queue that releases chunks of bytes after a delay.
 #pragma once
 
 #include <algorithm>
@@ -12,45 +12,45 @@ namespace holdfast::serve {
 
 class DelayLine {
  public:
-  DelayLine(sim::Kernel& kernel, sim::Action arrives) : kernel_(kernel), arrives_(arrives) {}
+  DelayLine(sim::Kernel& kernel, sim::Action on_due) : kernel_(kernel), on_due_(on_due) {}
   ~DelayLine() { kernel_.cancel(event_); }
   DelayLine(const DelayLine&) = delete;
   DelayLine& operator=(const DelayLine&) = delete;
 
-  bool empty() const { return pieces_.empty(); }
+  bool empty() const { return chunks_.empty(); }
   std::size_t bytes() const { return bytes_; }
 
-  // Not before what was sent earlier. The action is run when the first piece is due.
+  // Queues a chunk, which never overtakes earlier ones. The action runs when a chunk is due.
   void push(std::string bytes, Duration delay) {
     sim::SimTime due = kernel_.now() + delay;
-    if (!pieces_.empty()) due = std::max(due, pieces_.back().due);
+    if (!chunks_.empty()) due = std::max(due, chunks_.back().due);
     bytes_ += bytes.size();
-    pieces_.push_back({due, std::move(bytes)});
+    chunks_.push_back({due, std::move(bytes)});
     schedule();
   }
-  // The first piece, when its time has come; then the action is run for the next. Else empty.
+  // Removes and returns the first chunk, or returns an empty string if none is due.
   std::string take() {
     event_ = {};
-    if (pieces_.empty() || pieces_.front().due > kernel_.now()) return {};
-    std::string bytes = std::move(pieces_.front().bytes);
-    pieces_.pop_front();
+    if (chunks_.empty() || chunks_.front().due > kernel_.now()) return {};
+    std::string bytes = std::move(chunks_.front().bytes);
+    chunks_.pop_front();
     bytes_ -= bytes.size();
     schedule();
     return bytes;
   }
 
  private:
-  struct Piece {
+  struct Chunk {
     sim::SimTime due;
     std::string bytes;
   };
   void schedule() {
-    if (!event_ && !pieces_.empty()) event_ = kernel_.at(pieces_.front().due, arrives_);
+    if (!event_ && !chunks_.empty()) event_ = kernel_.at(chunks_.front().due, on_due_);
   }
 
   sim::Kernel& kernel_;
-  sim::Action arrives_;
-  std::deque<Piece> pieces_;
+  sim::Action on_due_;
+  std::deque<Chunk> chunks_;
   std::size_t bytes_ = 0;
   sim::EventId event_ = {};
 };

@@ -180,11 +180,11 @@ void FaultCommandHandler::advance(const Command& command) {
 
 NodeId FaultCommandHandler::find_node(std::string_view name) const {
   if (const NodeId node = cluster_.find(name)) return node;
-  reject("unknown node \"{}\"{}", name, scenario::suggestion(name, node_names(scenario_)));
+  reject("no node is named \"{}\"{}", name, scenario::suggestion(name, node_names(scenario_)));
 }
 
 NodeId FaultCommandHandler::find_server(std::string_view name) const {
-  if (is_sentinel(scenario_, name)) reject("unknown server \"{}\": it is a Sentinel", name);
+  if (is_sentinel(scenario_, name)) reject("no server is named \"{}\"; that is a Sentinel", name);
   return find_node(name);
 }
 
@@ -219,9 +219,9 @@ std::string FaultCommandHandler::status() {
 
 std::string FaultCommandHandler::status_line(NodeId node) {
   sim::RedisServer& server = cluster_.server(node);
-  const Listener& address = frontend_.address(node);
-  std::string text = fmt::format("{} 127.0.0.1:{}", cluster_.name(node), address.port());
-  if (address.node != node) text += fmt::format(" (routed to {})", cluster_.name(address.node));
+  const Listener& listener = frontend_.listener(node);
+  std::string text = fmt::format("{} 127.0.0.1:{}", cluster_.name(node), listener.port());
+  if (listener.node != node) text += fmt::format(" (routed to {})", cluster_.name(listener.node));
   text += !server.running() ? ": down" : server.paused() ? ": paused" : ": up";
   if (cluster_.is_sentinel(node)) {
     text += ", sentinel";
@@ -236,7 +236,7 @@ std::string FaultCommandHandler::status_line(NodeId node) {
     text += fmt::format(", offset {}, {}", server.offset(),
                         pluralize(server.running() ? server.keys() : 0, "key"));
   }
-  text += ", " + pluralize(frontend_.connections(address), "client");
+  text += ", " + pluralize(frontend_.connections(listener), "client");
   const Duration wall = server.wall().read(cluster_.now());
   const Duration true_wall = cluster_.wall_epoch() + cluster_.now().time_since_epoch();
   const auto ahead = std::chrono::duration_cast<std::chrono::milliseconds>(wall - true_wall);
@@ -244,15 +244,15 @@ std::string FaultCommandHandler::status_line(NodeId node) {
   if (server.wall().rate_ppm() != 0)
     text += fmt::format(", rate {:+} ppm", server.wall().rate_ppm());
   if (server.wall().frozen()) text += ", clock frozen";
-  if (address.refused) text += ", clients refused";
-  if (address.to_server.held || address.to_client.held) text += ", clients partitioned";
-  if (address.to_server.delay + address.to_client.delay > Duration::zero()) {
-    text += fmt::format(", delayed {}", scenario::short_form(std::max(address.to_server.delay,
-                                                                      address.to_client.delay)));
+  if (listener.refused) text += ", clients refused";
+  if (listener.to_server.held || listener.to_client.held) text += ", clients partitioned";
+  if (listener.to_server.delay + listener.to_client.delay > Duration::zero()) {
+    text += fmt::format(", delayed {}", scenario::duration_literal(std::max(
+                                            listener.to_server.delay, listener.to_client.delay)));
   }
-  if (address.replies_to_drop > 0) {
-    const bool one = address.replies_to_drop == 1;
-    text += fmt::format(", {} {} to drop", address.replies_to_drop, one ? "reply" : "replies");
+  if (listener.replies_to_drop > 0) {
+    const bool one = listener.replies_to_drop == 1;
+    text += fmt::format(", {} {} to drop", listener.replies_to_drop, one ? "reply" : "replies");
   }
   return text + "\n";
 }

@@ -8,13 +8,17 @@
 namespace holdfast::serve {
 namespace {
 
-constexpr int kBacklog = 511;  // as redis-server
+constexpr int kBacklog = 511;  // Redis's default tcp-backlog.
 
 }  // namespace
 
-Listener::Listener(uv_loop_t& loop, std::string name, history::NodeId behind, std::uint16_t port,
-                   std::function<void(uv_stream_t*)> arrived)
-    : node(behind), loop_(loop), name_(std::move(name)), port_(port), arrived_(std::move(arrived)) {
+Listener::Listener(uv_loop_t& loop, std::string name, history::NodeId initial_node,
+                   std::uint16_t port, std::function<void(uv_stream_t*)> on_connection)
+    : node(initial_node),
+      loop_(loop),
+      name_(std::move(name)),
+      port_(port),
+      on_connection_(std::move(on_connection)) {
   bind();
   try {
     listen(true);
@@ -33,7 +37,7 @@ void Listener::bind() {
   uv_tcp_init(&loop_, socket_);
   socket_->data = this;
   listening_ = false;
-  uv_tcp_bind(socket_, reinterpret_cast<sockaddr*>(&address), 0);  // errors show at listen()
+  uv_tcp_bind(socket_, reinterpret_cast<sockaddr*>(&address), 0);  // listen() reports errors.
 }
 
 void Listener::close() {
@@ -44,14 +48,14 @@ void Listener::close() {
 void Listener::listen(bool on) {
   if (on == listening_) return;
   if (!on) {
-    // Bound it keeps the port and refuses.
+    // A socket cannot stop listening, so replace it with one that is only bound.
     close();
     return bind();
   }
-  const auto waits = [](uv_stream_t* socket, int status) {
-    if (status == 0) static_cast<Listener*>(socket->data)->arrived_(socket);
+  const auto on_pending = [](uv_stream_t* socket, int status) {
+    if (status == 0) static_cast<Listener*>(socket->data)->on_connection_(socket);
   };
-  const int result = uv_listen(reinterpret_cast<uv_stream_t*>(socket_), kBacklog, waits);
+  const int result = uv_listen(reinterpret_cast<uv_stream_t*>(socket_), kBacklog, on_pending);
   if (result < 0) {
     throw std::system_error(-result, std::generic_category(),
                             "port " + std::to_string(port_) + " for " + name_);

@@ -1,5 +1,4 @@
-// Address: a TCP port of 127.0.0.1 at which clients reach one node, and what the faults have done
-// to the way there.
+// A TCP port on 127.0.0.1 that leads to one node, with the faults that apply to its connections.
 #pragma once
 
 #include <uv.h>
@@ -14,7 +13,7 @@
 
 namespace holdfast::serve {
 
-// One direction between the clients of an address and its node.
+// The faults on one direction of a port's connections.
 struct DirectionFaults {
   bool held = false;
   Duration delay{};
@@ -22,25 +21,25 @@ struct DirectionFaults {
 
 class Listener {
  public:
-  // Takes the port (0: a free one) and keeps it, whether or not it listens. `arrived` is told of
-  // each connection that waits to be accepted. Throws std::system_error when the port is taken.
+  // Listens on `port`, or on a free port if it is 0. Calls `on_connection` for each pending
+  // connection. Throws std::system_error if the port is in use.
   Listener(uv_loop_t& loop, std::string name, history::NodeId node, std::uint16_t port,
-           std::function<void(uv_stream_t*)> arrived);
-  // The loop runs once more afterwards, for the socket to close.
+           std::function<void(uv_stream_t*)> on_connection);
+  // The event loop must run once more to finish closing the socket.
   ~Listener();
   Listener(const Listener&) = delete;
   Listener& operator=(const Listener&) = delete;
 
   const std::string& name() const { return name_; }
   std::uint16_t port() const { return port_; }
-  // Not listening, it refuses connections as a machine without the process does.
+  // Starts or stops listening. While stopped, the port stays reserved and refuses connections.
   void listen(bool on);
 
-  history::NodeId node;  // behind it at present
+  history::NodeId node;  // The node that currently serves this port.
   DirectionFaults to_server, to_client;
   bool refused = false;
-  std::uint32_t replies_to_drop = 0;  // so many of the next ones, of all its clients
-  bool then_reset = false;            // the connection of the last of them
+  std::uint32_t replies_to_drop = 0;  // Shared by all connections.
+  bool then_reset = false;            // Reset the connection that loses the last reply.
 
  private:
   void bind();
@@ -49,7 +48,7 @@ class Listener {
   uv_loop_t& loop_;
   std::string name_;
   std::uint16_t port_;
-  std::function<void(uv_stream_t*)> arrived_;
+  std::function<void(uv_stream_t*)> on_connection_;
   uv_tcp_t* socket_ = nullptr;
   bool listening_ = false;
 };

@@ -1,6 +1,5 @@
-// LockMonitor: what of the served traffic looks like a lock, by the way in which it is set
-// (LockPatternDetector), and whom its clients were told that it belongs to. Everything else is
-// passed by nearly without cost.
+// LockMonitor infers leases from client traffic. It pairs the key changes that LockPatternDetector
+// recognizes with the replies that clients receive, and passes them to OverlapDetector.
 #pragma once
 
 #include <cstdint>
@@ -24,26 +23,26 @@ class LockMonitor final : public sim::ServerObserver, public TrafficObserver {
  public:
   using Report = std::function<void(const PossibleOverlap&)>;
 
-  // Servers that change their roles by themselves, or by a client's command: node_promoted, and
-  // node_demoted with its new master; and a sentinel that names another master of the set that
-  // `other` was the master of at the start: master_changed.
+  // Reports a role change that no fault caused directly. For node_demoted, `other` is the new
+  // master. For master_changed, a Sentinel announced `node` as the successor of `other`.
   using Changed = std::function<void(history::Kind, NodeId node, NodeId other)>;
 
   LockMonitor(std::size_t quorum, Report report, Changed changed)
       : quorum_(quorum), report_(std::move(report)), changed_(std::move(changed)) {}
-  // Before the first event.
+  // Must be called before any client connects.
   void attach(TcpFrontend& frontend);
 
-  // A node became the master of its chain: what it lacks of the live claims was lost.
+  // Marks the active leases that the new master lacks as lost.
   void promoted(NodeId node);
   std::uint64_t acquisitions() const { return acquisitions_; }
 
   // -- TrafficObserver
-  void opened(const Connection& client, NodeId node) override;
-  void commanded(const Connection&, NodeId, const Command&) override {}
-  void answered(const Connection& client, NodeId node, const Reply& reply, Delivery told) override;
-  void told_late(const Connection& client, NodeId node) override;
-  void left(const Connection& client, NodeId node) override;
+  void on_connect(const Connection& client, NodeId node) override;
+  void on_command(const Connection&, NodeId, const Command&) override {}
+  void on_reply(const Connection& client, NodeId node, const Reply& reply,
+                Delivery delivery) override;
+  void on_late_delivery(const Connection& client, NodeId node) override;
+  void on_disconnect(const Connection& client, NodeId node) override;
 
   // -- sim::ServerObserver
   std::uint16_t watch(NodeId node, std::string_view key) override { return watch_in(node, 0, key); }
@@ -69,51 +68,52 @@ class LockMonitor final : public sim::ServerObserver, public TrafficObserver {
   void command_ended(const Ended& ended) override;
 
  private:
-  struct Unanswered {
+  struct AwaitingReply {
     NodeId node = 0;
     sim::SessionId session = 0;
     std::vector<KeyChange> changes;
   };
-  struct WithoutTtl {  // set, and the holder and the client that did it
+  struct WithoutTtl {  // A key that was set with SETNX and still awaits its EXPIRE.
     std::string holder;
     ClientNumber client = 0;
   };
 
   OverlapDetector& detector(int database);
-  void note(const Key& key, std::string_view holder, KeyChange::Kind kind, bool is_renamed = false);
-  void note_lost(const Ended& ended);
-  void note_gone(const Ended& ended);
-  void tell(std::vector<KeyChange> changes, ClientNumber client, NodeId node, Delivery told);
-  void renew(InferredLease lease, Delivery told);
+  void note(const Key& key, std::string_view holder, KeyChange::Kind kind,
+            bool replaces_token = false);
+  void detect_stale_token(const Ended& ended);
+  void detect_missing_key(const Ended& ended);
+  void apply_all(std::vector<KeyChange> changes, ClientNumber client, NodeId node,
+                 Delivery delivery);
+  void renew(InferredLease lease, Delivery delivery);
   void report(const std::optional<PossibleOverlap>& overlap);
-  void apply(const KeyChange& change, ClientNumber client, NodeId node, Delivery told);
+  void apply(const KeyChange& change, ClientNumber client, NodeId node, Delivery delivery);
   void note_acquired(const InferredLease& lease, const std::optional<PossibleOverlap>& overlap);
-  Nanos promised_until(const Key& key) const;
-  void lost(const Key& key, const std::string& why);
+  Nanos expected_expiry(const Key& key) const;
+  void lost(const Key& key, const std::string& reason);
   Nanos now() const { return frontend_->kernel().now().time_since_epoch().count(); }
   NodeId root(NodeId node) const { return frontend_->cluster().root(node); }
-  // It is a master, and an address leads to it: its own, or the one whose master it replaced.
-  bool leads(NodeId node) const {
+  // Returns true if the node is a master that clients can reach through some port.
+  bool is_serving_master(NodeId node) const {
     return frontend_->cluster().server(node).is_master() &&
-           (frontend_->address(root(node)).node == node || frontend_->address(node).node == node);
+           (frontend_->listener(root(node)).node == node || frontend_->listener(node).node == node);
   }
 
   TcpFrontend* frontend_ = nullptr;
   std::size_t quorum_;
-  std::map<int, OverlapDetector> detectors_;  // by database
+  std::map<int, OverlapDetector> detectors_;  // By database.
   Report report_;
   Changed changed_;
-  std::vector<LockPatternDetector> signs_;  // by node - 1
-  std::vector<Unanswered> unanswered_;
+  std::vector<LockPatternDetector> patterns_;  // Indexed by node id - 1.
+  std::vector<AwaitingReply> awaiting_reply_;
   std::set<std::pair<NodeId, sim::SessionId>> open_;
-  // Acquisitions of which their clients do not know yet: by client, answer by answer.
-  std::map<ClientNumber, std::deque<std::vector<InferredLease>>> late_;
+  // For each client, the leases that each of its delayed replies grants.
+  std::map<ClientNumber, std::deque<std::vector<InferredLease>>> delayed_grants_;
   std::map<std::pair<NodeId, KeyName>, WithoutTtl> without_ttl_;
   std::uint64_t acquisitions_ = 0;
 };
 
-// The overlap in words, without the client names: "possible overlap: ...". Times in seconds since
-// the start.
+// Returns one line that starts with "possible overlap". Times are seconds since the start.
 std::string describe(const PossibleOverlap& overlap);
 
 }  // namespace holdfast::serve

@@ -16,8 +16,8 @@ bool is_one_of(std::string_view word, std::initializer_list<std::string_view> na
                      [word](std::string_view name) { return equals_lowercase(word, name); });
 }
 
-// It sets a key only if it is not there.
-bool sets_absent(const Command& command) {
+// Matches SETNX and SET with NX.
+bool sets_if_absent(const Command& command) {
   if (equals_lowercase(command[0], "setnx")) return true;
   if (!equals_lowercase(command[0], "set")) return false;
   for (std::size_t i = 3; i < command.size(); ++i) {
@@ -26,7 +26,9 @@ bool sets_absent(const Command& command) {
   return false;
 }
 
-bool is_of_hash(const Command& command) { return equals_lowercase(command[0].substr(0, 1), "h"); }
+bool is_hash_command(const Command& command) {
+  return equals_lowercase(command[0].substr(0, 1), "h");
+}
 
 }  // namespace
 
@@ -35,7 +37,7 @@ bool runs_script(const Command& command) {
          equals_lowercase(command[0].substr(0, 5), "fcall");
 }
 
-bool names_holder(const Command& command, std::string_view holder) {
+bool passes_token(const Command& command, std::string_view holder) {
   for (std::size_t i = runs_script(command) ? 3 : 2; i < command.size(); ++i) {
     if (command[i] == holder) return true;
   }
@@ -43,16 +45,17 @@ bool names_holder(const Command& command, std::string_view holder) {
 }
 
 void LockPatternDetector::begins(const Command& command) {
-  looks_ = sets_absent(command) || equals_lowercase(command[0], "exec") || runs_script(command);
+  may_acquire_ =
+      sets_if_absent(command) || equals_lowercase(command[0], "exec") || runs_script(command);
 }
 
 std::vector<KeyChange> LockPatternDetector::take() {
-  judged_ = begun_ = 0;
-  looks_ = false;
+  classified_ = script_begin_ = 0;
+  may_acquire_ = false;
   return std::exchange(changes_, {});
 }
 
-void LockPatternDetector::left(sim::SessionId session) {
+void LockPatternDetector::on_disconnect(sim::SessionId session) {
   std::erase_if(watched_, [session](const auto& one) { return one.first == session; });
 }
 
@@ -61,26 +64,26 @@ bool LockPatternDetector::is_watched(sim::SessionId session, const KeyName& name
 }
 
 bool LockPatternDetector::sets_lock(const Ended& ended, KeyChange& change) const {
-  const bool is_renamed = change.is_renamed && ended.origin == Ended::Origin::client;
-  if (is_renamed || sets_absent(ended.command)) return true;
-  if (change.holder.size() < kLeastToken) return false;
+  const bool replaces_token = change.replaces_token && ended.origin == Ended::Origin::client;
+  if (replaces_token || sets_if_absent(ended.command)) return true;
+  if (change.holder.size() < kMinTokenLength) return false;
   if (ended.origin == Ended::Origin::transaction) {
-    return !is_of_hash(ended.command) && is_watched(ended.session, change.name);
+    return !is_hash_command(ended.command) && is_watched(ended.session, change.name);
   }
-  change.is_guarded = true;
-  return ended.origin == Ended::Origin::script && looked_at_.contains(change.name);
+  change.needs_token_argument = true;
+  return ended.origin == Ended::Origin::script && read_by_script_.contains(change.name);
 }
 
-// Whether a change by the command that has just ended has to do with locks.
-bool LockPatternDetector::means_lock(const Ended& ended, KeyChange& change) const {
+// Refines the kind of a change. Returns false if the change is unrelated to locks.
+bool LockPatternDetector::classify(const Ended& ended, KeyChange& change) const {
   const bool is_set = change.kind == KeyChange::Kind::set;
   const bool is_deleted = change.kind == KeyChange::Kind::deleted;
-  if ((is_set || is_deleted) && change.holder.empty() && is_of_hash(ended.command)) {
+  if ((is_set || is_deleted) && change.holder.empty() && is_hash_command(ended.command)) {
     change.kind = KeyChange::Kind::shared;
   } else if (is_set) {
     return sets_lock(ended, change);
   } else if (is_deleted && ended.origin != Ended::Origin::script &&
-             (names_holder(ended.command, change.holder) ||
+             (passes_token(ended.command, change.holder) ||
               is_watched(ended.session, change.name))) {
     change.kind = KeyChange::Kind::released;
   }
@@ -89,36 +92,36 @@ bool LockPatternDetector::means_lock(const Ended& ended, KeyChange& change) cons
 
 void LockPatternDetector::ended(const Ended& ended) {
   const Command& command = ended.command;
-  const auto first = changes_.begin() + static_cast<std::ptrdiff_t>(judged_);
-  const auto is_data = [&](KeyChange& change) { return !means_lock(ended, change); };
+  const auto first = changes_.begin() + static_cast<std::ptrdiff_t>(classified_);
+  const auto is_data = [&](KeyChange& change) { return !classify(ended, change); };
   changes_.erase(std::remove_if(first, changes_.end(), is_data), changes_.end());
-  judged_ = changes_.size();
+  classified_ = changes_.size();
   if (ended.origin == Ended::Origin::script) {
     if (!is_one_of(command[0], {"exists", "get"})) return;
     for (std::size_t i = 1; i < command.size(); ++i) {
-      looked_at_.insert({ended.database, std::string(command[i])});
+      read_by_script_.insert({ended.database, std::string(command[i])});
     }
     return;
   }
   if (runs_script(command)) script_ended(command);
-  begun_ = changes_.size();
+  script_begin_ = changes_.size();
   if (ended.origin == Ended::Origin::client) note_watched(ended);
 }
 
 void LockPatternDetector::script_ended(const Command& command) {
-  looked_at_.clear();
-  const auto first = changes_.begin() + static_cast<std::ptrdiff_t>(begun_);
+  read_by_script_.clear();
+  const auto first = changes_.begin() + static_cast<std::ptrdiff_t>(script_begin_);
   const auto is_data = [&](KeyChange& change) {
-    const bool is_named = names_holder(command, change.holder);
+    const bool is_named = passes_token(command, change.holder);
     const bool is_deleted = change.kind == KeyChange::Kind::deleted;
     if (is_deleted && is_named) change.kind = KeyChange::Kind::released;
-    return change.kind == KeyChange::Kind::set && change.is_guarded && !is_named;
+    return change.kind == KeyChange::Kind::set && change.needs_token_argument && !is_named;
   };
   changes_.erase(std::remove_if(first, changes_.end(), is_data), changes_.end());
-  judged_ = changes_.size();
+  classified_ = changes_.size();
 }
 
-// As the server does: until the next transaction.
+// Mirrors the server's WATCH state.
 void LockPatternDetector::note_watched(const Ended& ended) {
   const Command& command = ended.command;
   if (equals_lowercase(command[0], "watch")) {
@@ -126,7 +129,7 @@ void LockPatternDetector::note_watched(const Ended& ended) {
       watched_.insert({ended.session, {ended.database, std::string(command[i])}});
     }
   } else if (!watched_.empty() && is_one_of(command[0], {"exec", "discard", "unwatch", "reset"})) {
-    left(ended.session);
+    on_disconnect(ended.session);
   }
 }
 

@@ -1,5 +1,5 @@
-// LockPatternDetector: what one server's clients do to keys that may be locks, command by command;
-// whether the way in which a key was set is that of a lock; and whether its holder let it go.
+// Recognizes lock operations among the commands that one server executes, and filters out changes
+// to ordinary data. scenarios/docs/serve.md lists the patterns.
 #pragma once
 
 #include <compare>
@@ -21,56 +21,56 @@ struct KeyName {
   friend auto operator<=>(const KeyName&, const KeyName&) = default;
 };
 
-// What a client's command did to one key.
+// The effect of a client's command on one key.
 struct KeyChange {
   enum class Kind : std::uint8_t {
     set,
     ttl,
-    deleted,   // without a word about who held it; or it was gone, and `holder` is empty
-    released,  // by whoever names its holder
-    let_go,    // its holder was told that it has it no more
-    missed,    // its client asked for a TTL, and was told that there is none to set
-    shared,    // it can have several holders: no lock, whatever it looked like before
+    deleted,       // Deleted without a token check. `holder` is empty if the key was missing.
+    released,      // Deleted by a command that passed the holder's token.
+    relinquished,  // The holder learned that it no longer owns the key.
+    missed,        // EXPIRE or PEXPIRE found the key missing.
+    shared,        // The key has several holders, so it is not a lock.
   };
   Kind kind = Kind::set;
   KeyName name = {};
-  std::string holder = {};    // a string's value, a hash's only field
-  history::Nanos until = -1;  // -1: no TTL
-  bool is_renamed = false;    // `set` over a lock that was held: it goes on under another name
-  // Of `set`: only when the script looks whose it is, and names the new holder.
-  bool is_guarded = false;
+  std::string holder = {};      // The value of a string, or the only field of a hash.
+  history::Nanos until = -1;    // -1 if the key has no TTL.
+  bool replaces_token = false;  // The command replaced the token of a held lock.
+  // The `set` counts only if the script that made it has the new token among its arguments.
+  bool needs_token_argument = false;
 };
 
-bool runs_script(const Command& command);  // EVAL and its kin, FCALL
-// Whether a script's arguments behind its keys have it; of any other command, those behind the key.
-bool names_holder(const Command& command, std::string_view holder);
+bool runs_script(const Command& command);  // Matches the EVAL and FCALL families.
+// Returns true if `holder` is an argument after the command's key, or after a script's numkeys.
+bool passes_token(const Command& command, std::string_view holder);
 
 class LockPatternDetector {
  public:
   using Ended = sim::ServerObserver::Ended;
 
   void begins(const Command& command);
-  // The running command may set a lock: its keys are worth a look.
-  bool looks() const { return looks_; }
+  // Returns true if the running command could acquire a lock.
+  bool may_acquire() const { return may_acquire_; }
   void changed(KeyChange change) { changes_.push_back(std::move(change)); }
   void ended(const Ended& ended);
-  // Of the client's command that has ended, all that it ran included.
+  // Returns the lock changes of the finished client command, including its nested commands.
   std::vector<KeyChange> take();
-  void left(sim::SessionId session);
+  void on_disconnect(sim::SessionId session);
 
  private:
-  bool means_lock(const Ended& ended, KeyChange& change) const;
+  bool classify(const Ended& ended, KeyChange& change) const;
   bool sets_lock(const Ended& ended, KeyChange& change) const;
   void script_ended(const Command& command);
   void note_watched(const Ended& ended);
   bool is_watched(sim::SessionId session, const KeyName& name) const;
 
-  bool looks_ = false;
+  bool may_acquire_ = false;
   std::vector<KeyChange> changes_;
-  std::size_t judged_ = 0;       // of them
-  std::size_t begun_ = 0;        // the running script's begin here
-  std::set<KeyName> looked_at_;  // by the running script, whether they are there
-  std::set<std::pair<sim::SessionId, KeyName>> watched_;  // by WATCH
+  std::size_t classified_ = 0;        // The number of changes that have been classified.
+  std::size_t script_begin_ = 0;      // The index of the running script's first change.
+  std::set<KeyName> read_by_script_;  // Keys that the running script read with GET or EXISTS.
+  std::set<std::pair<sim::SessionId, KeyName>> watched_;  // Keys under WATCH.
 };
 
 }  // namespace holdfast::serve

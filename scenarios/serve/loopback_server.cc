@@ -58,7 +58,7 @@ struct LoopbackServer::State {
     try {
       service = std::make_unique<Service>(core, scenario, ServiceOptions(), [](const auto&) {});
       for (NodeId node = 1; node <= service->frontend().cluster().size(); ++node) {
-        ports[service->frontend().cluster().name(node)] = service->frontend().address(node).port();
+        ports[service->frontend().cluster().name(node)] = service->frontend().listener(node).port();
       }
       started.set_value();
     } catch (...) {
@@ -67,7 +67,7 @@ struct LoopbackServer::State {
     core.run([] { return false; });
     service.reset();
   }
-  // On the serving thread.
+  // Runs `action` on the server thread and waits for its result.
   template <class Result>
   Result on_thread(std::function<Result()> action) {
     std::promise<Result> result;
@@ -77,7 +77,7 @@ struct LoopbackServer::State {
 
   scenario::Scenario scenario;
   detail::LoopCore core;
-  std::unique_ptr<Service> service;  // of the thread
+  std::unique_ptr<Service> service;  // Used only on the server thread.
   std::map<std::string, std::uint16_t, std::less<>> ports;
   std::thread thread;
 };
@@ -91,20 +91,20 @@ LoopbackServer::~LoopbackServer() = default;
 std::uint16_t LoopbackServer::port(std::string_view node) const {
   const auto found = state_->ports.find(node);
   if (found != state_->ports.end()) return found->second;
-  throw std::invalid_argument("there is no node '" + std::string(node) + "'");
+  throw std::invalid_argument("unknown node '" + std::string(node) + "'");
 }
 
-std::string LoopbackServer::fault(const std::string& words) {
+std::string LoopbackServer::fault(const std::string& text) {
   Command command;
-  if (!sim::redis::split_words(words, command) || command.empty()) {
-    throw std::invalid_argument("no fault: '" + words + "'");
+  if (!sim::redis::split_words(text, command) || command.empty()) {
+    throw std::invalid_argument("fault command is empty or has unbalanced quotes: '" + text + "'");
   }
   const Reply reply = state_->on_thread<Reply>([&] { return state_->service->run_fault(command); });
   if (reply.is_error()) throw std::invalid_argument(reply.text);
   return reply.text;
 }
 
-void LoopbackServer::advance(Duration by) { fault("advance " + scenario::short_form(by)); }
+void LoopbackServer::advance(Duration by) { fault("advance " + scenario::duration_literal(by)); }
 
 std::vector<std::string> LoopbackServer::possible_overlaps() {
   return state_->on_thread<std::vector<std::string>>([&] {

@@ -1,5 +1,5 @@
-// LoopbackServer: a simulated cluster on TCP ports of 127.0.0.1, for tests of code that brings its
-// own Redis client: it is served by a thread of the test, without a process to start.
+// Serves a simulated cluster on TCP ports of 127.0.0.1 from a background thread. Use it to test C++
+// code that has its own Redis client.
 #pragma once
 
 #include <cstdint>
@@ -16,23 +16,23 @@ namespace holdfast::serve {
 
 class LoopbackServer {
  public:
-  LoopbackServer();                                    // one master, "n1"
-  explicit LoopbackServer(std::string_view scenario);  // the text of a scenario file
+  LoopbackServer();  // Serves one master, "n1".
+  // Parses the text of a scenario file. Throws std::invalid_argument if it is invalid.
+  explicit LoopbackServer(std::string_view scenario);
   explicit LoopbackServer(const scenario::Scenario& scenario);
   ~LoopbackServer();
   LoopbackServer(const LoopbackServer&) = delete;
   LoopbackServer& operator=(const LoopbackServer&) = delete;
 
-  // Throws std::invalid_argument when there is no such node.
+  // Returns the node's TCP port. Throws std::invalid_argument for an unknown node.
   std::uint16_t port(std::string_view node = "n1") const;
 
-  // "pause n1", "crash n1", "failover n1 n1r", "status": what `holdfast fault` takes (and lists
-  // with "help"). Its answer; has taken effect when it returns. Throws std::invalid_argument with
-  // the reason when it could not.
-  std::string fault(const std::string& words);
-  // Real time goes on by itself; this lets it jump, for all nodes alike.
+  // Executes a `holdfast fault` command, such as "pause n1" or "status", and returns its reply once
+  // it has taken effect. Throws std::invalid_argument if the command fails.
+  std::string fault(const std::string& text);
+  // Skips ahead in time on all nodes. Time also passes normally.
   void advance(Duration by);
-  // Two clients that were each told that they have the same lock: in words, so far.
+  // Describes each case so far in which two clients were granted the same lock.
   std::vector<std::string> possible_overlaps();
 
  private:

@@ -7,131 +7,138 @@
 namespace holdfast::serve {
 namespace {
 
-constexpr Nanos kQuantum = 2'000'000;
-constexpr Nanos kKeptFor = 600'000'000'000;  // after its end: a late DEL may still mean it
-constexpr std::size_t kForgetEvery = 4096;
+constexpr Nanos kFixedDrift = 2'000'000;
+// Expired leases are kept for ten minutes, so that a late DEL can be attributed to them.
+constexpr Nanos kRetention = 600'000'000'000;
+constexpr std::size_t kPruneInterval = 4096;
 
 bool same_holder(const InferredLease& a, const InferredLease& b) {
-  return a.token == b.token && (a.token.size() >= kLeastToken || a.client == b.client);
+  return a.token == b.token && (a.token.size() >= kMinTokenLength || a.client == b.client);
 }
 
 std::string holder(const InferredLease& lease) {
-  const bool constant = lease.token.size() < kLeastToken;
+  const bool constant = lease.token.size() < kMinTokenLength;
   return lease.token + (constant ? "#" + std::to_string(lease.client) : "");
 }
 
-Nanos drift(const InferredLease& lease) { return (lease.until - lease.told) / 100 + kQuantum; }
+Nanos drift(const InferredLease& lease) {
+  return (lease.until - lease.granted_at) / 100 + kFixedDrift;
+}
 
 }  // namespace
 
 std::optional<PossibleOverlap> OverlapDetector::acquired(const InferredLease& lease) {
-  forget_old(lease.told);
+  prune(lease.granted_at);
   Leases& leases = leases_[lease.key];
   for (InferredLease& old : leases) {
-    if (old.master == lease.master && same_holder(old, lease)) old.let_go = true;  // replaced
+    if (old.master == lease.master && same_holder(old, lease))
+      old.relinquished = true;  // Superseded.
   }
   set_stopped(leases, lease.token, false);
   leases.push_back(lease);
   return overlap(leases, lease);
 }
 
-bool OverlapDetector::completes(const InferredLease& lease) const {
+bool OverlapDetector::completes_quorum(const InferredLease& lease) const {
   const auto found = leases_.find(lease.key);
-  return found != leases_.end() && all_of(found->second, lease, lease.told).size() == quorum_;
+  return found != leases_.end() &&
+         leases_of_holder(found->second, lease, lease.granted_at).size() == quorum_;
 }
 
-InferredLease* OverlapDetector::find_expected(const InferredLease& lease) {
+InferredLease* OverlapDetector::find_delayed(const InferredLease& lease) {
   const auto found = leases_.find(lease.key);
   if (found == leases_.end()) return nullptr;
-  for (InferredLease& one : found->second) {
-    const bool is_it = one.told == kNotYet && one.master == lease.master &&
-                       one.token == lease.token && one.client == lease.client;
-    if (is_it) return &one;
+  for (InferredLease& subject : found->second) {
+    const bool matches = subject.granted_at == kNotDelivered && subject.master == lease.master &&
+                         subject.token == lease.token && subject.client == lease.client;
+    if (matches) return &subject;
   }
   return nullptr;
 }
 
-std::optional<PossibleOverlap> OverlapDetector::told(const InferredLease& lease) {
-  InferredLease* const expected = find_expected(lease);
+std::optional<PossibleOverlap> OverlapDetector::reply_delivered(const InferredLease& lease) {
+  InferredLease* const expected = find_delayed(lease);
   if (expected == nullptr) return std::nullopt;
-  expected->told = lease.told;
-  if (!expected->lives(lease.told)) return std::nullopt;
+  expected->granted_at = lease.granted_at;
+  if (!expected->is_active(lease.granted_at)) return std::nullopt;
   Leases& leases = leases_.find(lease.key)->second;
   for (InferredLease& old : leases) {
     if (&old != expected && old.master == lease.master && same_holder(old, lease)) {
-      old.let_go = true;  // replaced
+      old.relinquished = true;  // Superseded.
     }
   }
   return overlap(leases, *expected);
 }
 
-void OverlapDetector::never_told(const InferredLease& lease) {
-  if (InferredLease* const expected = find_expected(lease)) expected->let_go = true;
+void OverlapDetector::reply_dropped(const InferredLease& lease) {
+  if (InferredLease* const expected = find_delayed(lease)) expected->relinquished = true;
 }
 
 std::optional<PossibleOverlap> OverlapDetector::renewed(const InferredLease& lease) {
   const auto found = leases_.find(lease.key);
   if (found == leases_.end()) return std::nullopt;
-  const auto means = [&](const InferredLease& old) {
-    return old.master == lease.master && old.token == lease.token && !old.let_go;
+  const auto matches = [&](const InferredLease& old) {
+    return old.master == lease.master && old.token == lease.token && !old.relinquished;
   };
   const auto own = [&](const InferredLease& old) {
-    return means(old) && old.client == lease.client;
+    return matches(old) && old.client == lease.client;
   };
-  const bool constant = lease.token.size() < kLeastToken;
-  const bool its_own = std::any_of(found->second.begin(), found->second.end(), own);
+  const bool constant = lease.token.size() < kMinTokenLength;
+  const bool has_own = std::any_of(found->second.begin(), found->second.end(), own);
   set_stopped(found->second, lease.token, false);
-  InferredLease* began_anew = nullptr;
+  InferredLease* revived = nullptr;
   for (InferredLease& old : found->second) {
-    // Of a constant value it is who renews, else whoever has it now.
-    const bool is_meant = !constant ? means(old) : its_own ? own(old) : old.lives(lease.told);
-    if (!is_meant || !means(old)) continue;
-    if (!old.is_believed(lease.told) && old.told != kNotYet) began_anew = &old;
+    // For a constant value, renew this client's own lease if it has one, else the current lease.
+    const bool applies = !constant ? matches(old)
+                         : has_own ? own(old)
+                                   : old.is_active(lease.granted_at);
+    if (!applies || !matches(old)) continue;
+    if (!old.is_held(lease.granted_at) && old.granted_at != kNotDelivered) revived = &old;
     old.until = lease.until;
   }
-  if (began_anew == nullptr) return std::nullopt;
-  began_anew->told = lease.told;
-  return overlap(found->second, *began_anew);
+  if (revived == nullptr) return std::nullopt;
+  revived->granted_at = lease.granted_at;
+  return overlap(found->second, *revived);
 }
 
 void OverlapDetector::missed(history::NodeId master, std::string_view key, ClientNumber client) {
   const auto found = leases_.find(key);
   if (found == leases_.end()) return;
   for (InferredLease& lease : found->second) {
-    lease.let_go = lease.let_go || (lease.master == master && lease.client == client);
+    lease.relinquished = lease.relinquished || (lease.master == master && lease.client == client);
   }
 }
 
 void OverlapDetector::released(history::NodeId master, std::string_view key, std::string_view token,
                                ClientNumber client) {
-  let_go(master, key, token, client);
+  relinquish(master, key, token, client);
   const auto found = leases_.find(key);
   if (found != leases_.end() && quorum_ > 1) set_stopped(found->second, token, true);
 }
 
-void OverlapDetector::let_go(history::NodeId master, std::string_view key, std::string_view token,
-                             ClientNumber client) {
+void OverlapDetector::relinquish(history::NodeId master, std::string_view key,
+                                 std::string_view token, ClientNumber client) {
   const auto found = leases_.find(key);
   if (found == leases_.end()) return;
-  const auto means = [&](const InferredLease& lease) {
-    return lease.master == master && lease.token == token && !lease.let_go;
+  const auto matches = [&](const InferredLease& lease) {
+    return lease.master == master && lease.token == token && !lease.relinquished;
   };
   const auto own = [&](const InferredLease& lease) {
-    return means(lease) && lease.client == client;
+    return matches(lease) && lease.client == client;
   };
-  const bool its_own = std::any_of(found->second.begin(), found->second.end(), own);
+  const bool has_own = std::any_of(found->second.begin(), found->second.end(), own);
   for (InferredLease& lease : found->second) {
-    const bool is_meant = its_own && token.size() < kLeastToken ? own(lease) : means(lease);
-    if (!is_meant) continue;
-    lease.let_go = true;
-    if (!told_.empty()) forget_told(key, holder(lease));
+    const bool applies = has_own && token.size() < kMinTokenLength ? own(lease) : matches(lease);
+    if (!applies) continue;
+    lease.relinquished = true;
+    if (!reported_.empty()) forget_reported(key, holder(lease));
   }
 }
 
-// Who gives it back on one of several masters has stopped, whatever the others hear of it; unless
-// it was a try of his that he gave back, and he goes on.
+// A release on one master suspends the token's leases on all masters. A later acquire or renewal
+// resumes them, because the release then only cleaned up a failed attempt.
 void OverlapDetector::set_stopped(Leases& leases, std::string_view token, bool stopped) {
-  if (token.size() < kLeastToken) return;
+  if (token.size() < kMinTokenLength) return;
   for (InferredLease& lease : leases) {
     if (lease.token == token) lease.stopped = stopped;
   }
@@ -143,16 +150,16 @@ void OverlapDetector::deleted(history::NodeId master, std::string_view key, std:
   if (found == leases_.end()) return;
   Leases& leases = found->second;
   const auto own = std::find_if(leases.rbegin(), leases.rend(), [&](const InferredLease& lease) {
-    return lease.master == master && lease.client == client && !lease.let_go;
+    return lease.master == master && lease.client == client && !lease.relinquished;
   });
-  if (own == leases.rend()) return let_go(master, key, held, client);
-  own->let_go = true;
+  if (own == leases.rend()) return relinquish(master, key, held, client);
+  own->relinquished = true;
   const InferredLease& released = *own;
   if (quorum_ > 1) set_stopped(leases, released.token, true);
-  if (!told_.empty()) forget_told(key, holder(released));
+  if (!reported_.empty()) forget_reported(key, holder(released));
   if (released.token != held) {
     lost(master, key, held, now,
-         "client " + std::to_string(client) + " deleted the key without looking whose it was");
+         "client " + std::to_string(client) + " deleted the key without checking its owner");
   }
 }
 
@@ -165,51 +172,52 @@ void OverlapDetector::forget(history::NodeId master, std::string_view key) {
 }
 
 void OverlapDetector::lost(history::NodeId master, std::string_view key, std::string_view token,
-                           Nanos now, const std::string& why) {
+                           Nanos now, const std::string& reason) {
   const auto found = leases_.find(key);
   if (found == leases_.end()) return;
   for (InferredLease& lease : found->second) {
-    if (lease.master != master || lease.token != token || !lease.lives(now)) continue;
-    lease.lost = why;
+    if (lease.master != master || lease.token != token || !lease.is_active(now)) continue;
+    lease.loss_reason = reason;
     lease.lost_at = now;
   }
 }
 
-bool OverlapDetector::lives(history::NodeId master, std::string_view key, std::string_view token,
-                            Nanos now) const {
+bool OverlapDetector::is_active(history::NodeId master, std::string_view key,
+                                std::string_view token, Nanos now) const {
   const auto found = leases_.find(key);
   if (found == leases_.end()) return false;
   return std::any_of(found->second.begin(), found->second.end(), [&](const InferredLease& lease) {
-    return lease.master == master && lease.token == token && lease.lives(now);
+    return lease.master == master && lease.token == token && lease.is_active(now);
   });
 }
 
-std::vector<InferredLease> OverlapDetector::living(history::NodeId master, Nanos now) const {
+std::vector<InferredLease> OverlapDetector::active_leases(history::NodeId master, Nanos now) const {
   std::vector<InferredLease> found;
   for (const auto& [key, leases] : leases_) {
     for (const InferredLease& lease : leases) {
-      if (lease.master == master && lease.lives(now)) found.push_back(lease);
+      if (lease.master == master && lease.is_active(now)) found.push_back(lease);
     }
   }
   return found;
 }
 
-std::map<history::NodeId, const InferredLease*> OverlapDetector::all_of(const Leases& leases,
-                                                                        const InferredLease& one,
-                                                                        Nanos now) const {
+std::map<history::NodeId, const InferredLease*> OverlapDetector::leases_of_holder(
+    const Leases& leases, const InferredLease& subject, Nanos now) const {
   std::map<history::NodeId, const InferredLease*> found;
   for (const InferredLease& lease : leases) {
-    const bool counts = quorum_ > 1 || lease.master == one.master;
-    if (!counts || !same_holder(lease, one) || !lease.is_believed(now)) continue;
+    const bool counts = quorum_ > 1 || lease.master == subject.master;
+    if (!counts || !same_holder(lease, subject) || !lease.is_held(now)) continue;
     const InferredLease*& longest = found[lease.master];
     if (longest == nullptr || longest->until < lease.until) longest = &lease;
   }
   return found;
 }
 
-Nanos OverlapDetector::has_until(const Leases& leases, const InferredLease& one, Nanos now) const {
+Nanos OverlapDetector::quorum_end(const Leases& leases, const InferredLease& subject,
+                                  Nanos now) const {
   std::vector<Nanos> ends;
-  for (const auto& [master, lease] : all_of(leases, one, now)) ends.push_back(lease->until);
+  for (const auto& [master, lease] : leases_of_holder(leases, subject, now))
+    ends.push_back(lease->until);
   if (ends.size() < quorum_) return now;
   std::sort(ends.begin(), ends.end(), std::greater<>());
   return ends[quorum_ - 1];
@@ -218,10 +226,10 @@ Nanos OverlapDetector::has_until(const Leases& leases, const InferredLease& one,
 std::vector<Loss> OverlapDetector::losses(const Leases& leases, const InferredLease& first,
                                           const InferredLease& second) const {
   std::vector<Loss> found;
-  const auto got = all_of(leases, second, second.told);
-  for (const auto& [master, lease] : all_of(leases, first, second.told)) {
-    if (!lease->lost.empty() && got.contains(master)) {
-      found.push_back({lease->lost_at, lease->lost});
+  const auto got = leases_of_holder(leases, second, second.granted_at);
+  for (const auto& [master, lease] : leases_of_holder(leases, first, second.granted_at)) {
+    if (!lease->loss_reason.empty() && got.contains(master)) {
+      found.push_back({lease->lost_at, lease->loss_reason});
     }
   }
   std::sort(found.begin(), found.end(),
@@ -231,41 +239,42 @@ std::vector<Loss> OverlapDetector::losses(const Leases& leases, const InferredLe
 
 std::optional<PossibleOverlap> OverlapDetector::overlap(const Leases& leases,
                                                         const InferredLease& newest) {
-  const Nanos now = newest.told;
-  const Nanos mine = has_until(leases, newest, now);
+  const Nanos now = newest.granted_at;
+  const Nanos mine = quorum_end(leases, newest, now);
   if (mine <= now) return std::nullopt;
   for (const InferredLease& lease : leases) {
     const bool other_lock = quorum_ == 1 && lease.master != newest.master;
-    if (other_lock || same_holder(lease, newest) || !lease.is_believed(now)) continue;
-    const Nanos theirs = has_until(leases, lease, now);
+    if (other_lock || same_holder(lease, newest) || !lease.is_held(now)) continue;
+    const Nanos theirs = quorum_end(leases, lease, now);
     if (theirs <= now + drift(lease)) continue;
     const Nanos until = std::min(mine, theirs);
-    if (told_before(lease, newest, until)) continue;
+    if (check_already_reported(lease, newest, until)) continue;
     return PossibleOverlap{lease, newest, until, losses(leases, lease, newest)};
   }
   return std::nullopt;
 }
 
-bool OverlapDetector::told_before(const InferredLease& first, const InferredLease& second,
-                                  Nanos until) {
-  const auto [told, is_new] = told_.try_emplace({first.key, holder(first), holder(second)}, until);
-  return !is_new && second.told < std::exchange(told->second, until);
+bool OverlapDetector::check_already_reported(const InferredLease& first,
+                                             const InferredLease& second, Nanos until) {
+  const auto [entry, is_new] =
+      reported_.try_emplace({first.key, holder(first), holder(second)}, until);
+  return !is_new && second.granted_at < std::exchange(entry->second, until);
 }
 
-// Some name themselves alike at each acquisition: the next overlap is another one.
-void OverlapDetector::forget_told(std::string_view key, const std::string& holder) {
-  std::erase_if(told_, [&](const auto& one) {
-    const Pair& pair = one.first;
+// Some clients reuse their token, so an overlap after a release must be reported again.
+void OverlapDetector::forget_reported(std::string_view key, const std::string& holder) {
+  std::erase_if(reported_, [&](const auto& subject) {
+    const Pair& pair = subject.first;
     return pair.key == key && (pair.first == holder || pair.second == holder);
   });
 }
 
-void OverlapDetector::forget_old(Nanos now) {
-  if (++since_forgotten_ < kForgetEvery) return;
-  since_forgotten_ = 0;
+void OverlapDetector::prune(Nanos now) {
+  if (++added_since_prune_ < kPruneInterval) return;
+  added_since_prune_ = 0;
   for (auto entry = leases_.begin(); entry != leases_.end();) {
     std::erase_if(entry->second, [now](const InferredLease& lease) {
-      return lease.let_go || lease.until + kKeptFor < now;
+      return lease.relinquished || lease.until + kRetention < now;
     });
     entry = entry->second.empty() ? leases_.erase(entry) : std::next(entry);
   }

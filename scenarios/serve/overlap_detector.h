@@ -1,6 +1,5 @@
-// Claims: which client was told that it has which lock, and for how long; and where two of them
-// were told so for the same time. The servers see commands and answers, not what a client believes:
-// what is found here is a possible overlap, and says so.
+// Finds times at which two clients were both granted the same lock. A server cannot see whether a
+// client still uses its lock, so the result is only a possible overlap.
 #pragma once
 
 #include <compare>
@@ -19,110 +18,113 @@ namespace holdfast::serve {
 
 using history::Nanos;
 using ClientNumber = std::uint64_t;
-inline constexpr std::size_t kLeastToken = 8;  // bytes; shorter values are constants, not tokens
+// Shorter lock values, such as "1", are treated as constants that do not identify a holder.
+inline constexpr std::size_t kMinTokenLength = 8;
 
-inline constexpr Nanos kNotYet = std::numeric_limits<Nanos>::max();
-inline constexpr Nanos kForGood = kNotYet / 2;  // without a TTL: until it is given back
+inline constexpr Nanos kNotDelivered = std::numeric_limits<Nanos>::max();
+inline constexpr Nanos kNoExpiry = kNotDelivered / 2;  // The end of a lease without a TTL.
 
-// One answer of one master that said: the lock is yours.
+// A lease that one master granted, inferred from a command and its reply.
 struct InferredLease {
-  history::NodeId master = 0;  // the address that clients asked
+  history::NodeId master = 0;  // The initial master of the replication group.
   std::string key, token;
   ClientNumber client = 0;
-  Nanos told = 0;         // kNotYet: the answer is on its way
-  Nanos until = 0;        // asked TTL after the command was executed, or the last renewal's
-  bool let_go = false;    // released, or told that it is not the owner any more
-  std::string lost = {};  // why the servers do not have it any more, before its time
+  Nanos granted_at = 0;          // When the reply reached the client, or kNotDelivered.
+  Nanos until = 0;               // When the latest requested TTL ends.
+  bool relinquished = false;     // The client released the lock or learned of its loss.
+  std::string loss_reason = {};  // Why the server lost the key early, if it did.
   Nanos lost_at = 0;
   int database = 0;
-  bool renews = false;   // not the acquisition, but a later TTL
-  bool stopped = false;  // released at another master, and nothing was heard of its holder since
+  bool renews = false;   // This entry is a renewal, not an acquisition.
+  bool stopped = false;  // The holder's last action was a release on some master.
 
-  bool lives(Nanos now) const { return !let_go && !stopped && now < until; }
-  bool is_believed(Nanos now) const { return lives(now) && told <= now; }
+  bool is_active(Nanos now) const { return !relinquished && !stopped && now < until; }
+  bool is_held(Nanos now) const { return is_active(now) && granted_at <= now; }
 };
 
-// How a server lost a claim before its time.
+// An event that made a server lose a lock key early.
 struct Loss {
   Nanos at = 0;
-  std::string why;
+  std::string reason;
 };
 
 struct PossibleOverlap {
-  InferredLease first, second;  // second: the one that was told last
-  Nanos until = 0;              // the overlap began when second was told
-  std::vector<Loss> losses{};   // of first's, where second has got it; in their order
+  InferredLease first, second;  // In the order in which they were granted.
+  Nanos until = 0;              // The end of the overlap, which starts at the second grant.
+  // How the masters that granted `second` lost `first`, in chronological order.
+  std::vector<Loss> losses{};
 };
 
-// Of one database.
+// Tracks the leases of one database.
 class OverlapDetector {
  public:
-  // Of so many masters a client needs `quorum` to have a lock (a single instance: 1; then the locks
-  // of different masters have nothing to do with each other).
+  // A client holds a lock while `quorum` masters grant it. With a quorum of 1, equal keys on
+  // different masters are independent locks.
   explicit OverlapDetector(std::size_t quorum) : quorum_(quorum) {}
 
-  // An acquisition. An overlap with another holder's claims, told once for each pair of holders. It
-  // must be longer than what clocks may drift: 1 % of the TTL and 2 ms.
+  // Adds an acquisition. Returns an overlap if it exceeds the drift allowance of 1 % of the TTL
+  // plus 2 ms. Each overlap between two holders is returned once.
   std::optional<PossibleOverlap> acquired(const InferredLease& lease);
-  // The same for a claim whose answer is on its way: noted now, and told later, if it still is one.
-  void expected(const InferredLease& lease) { leases_[lease.key].push_back(lease); }
-  std::optional<PossibleOverlap> told(const InferredLease& lease);
-  void never_told(const InferredLease& lease);
-  // Whether that acquisition gave its holder the lock: with it it has just a quorum.
-  bool completes(const InferredLease& lease) const;
-  // Its TTL was set anew, by whoever knows its token: `told` is when he heard of it.
-  // A lease that was over begins anew, and may overlap.
+  // Track an acquisition whose reply is delayed. It counts only once the reply is delivered.
+  void reply_delayed(const InferredLease& lease) { leases_[lease.key].push_back(lease); }
+  std::optional<PossibleOverlap> reply_delivered(const InferredLease& lease);
+  void reply_dropped(const InferredLease& lease);
+  // Returns true if this lease is the one that gave its holder a quorum.
+  bool completes_quorum(const InferredLease& lease) const;
+  // Extends a lease. Renewing a lease that had already ended can start a new overlap.
   std::optional<PossibleOverlap> renewed(const InferredLease& lease);
-  // Removed by who names its holder: he has stopped, whatever other masters hear of it.
+  // Records a release by token. The holder is assumed to have stopped, even if other masters still
+  // have the key.
   void released(history::NodeId master, std::string_view key, std::string_view token,
                 ClientNumber client);
-  // That client was told that the key is gone there.
+  // Records that the client tried to renew the key and found it missing.
   void missed(history::NodeId master, std::string_view key, ClientNumber client);
-  // Its client was told that it has lost it, or left it to another holder.
-  void let_go(history::NodeId master, std::string_view key, std::string_view token,
-              ClientNumber client);
-  // A client deleted the key, which held `held` (nothing: it was gone), without naming a token.
-  // When it has an acquisition that it has not let go, it means that one, and `held` is lost if it
-  // was another's; else nobody can say who it was, and it counts as the holder's release.
+  // Ends a lease on one master, because its client learned of the loss or changed the token.
+  void relinquish(history::NodeId master, std::string_view key, std::string_view token,
+                  ClientNumber client);
+  // Records a delete without a token check. `held` is the deleted value, or empty. If the client
+  // has an open lease, the delete ends that lease, and any other holder loses its key. Otherwise
+  // the delete counts as a release by the holder, which may use several connections.
   void deleted(history::NodeId master, std::string_view key, std::string_view held,
                ClientNumber client, Nanos now);
-  // The key can have several holders: it is no lock.
+  // Stops tracking a key that turned out to allow several holders.
   void forget(history::NodeId master, std::string_view key);
-  // The servers lost it by no client's release.
+  // Records that the key disappeared without a release.
   void lost(history::NodeId master, std::string_view key, std::string_view token, Nanos now,
-            const std::string& why);
+            const std::string& reason);
 
-  // Whether anybody has claimed the key lately.
-  bool knows(std::string_view key) const { return leases_.find(key) != leases_.end(); }
-  // Whether somebody claims the key with that token at present.
-  bool lives(history::NodeId master, std::string_view key, std::string_view token, Nanos now) const;
-  std::vector<InferredLease> living(history::NodeId master, Nanos now) const;
+  // Returns true if the key has a current or recent lease.
+  bool is_tracked(std::string_view key) const { return leases_.find(key) != leases_.end(); }
+  bool is_active(history::NodeId master, std::string_view key, std::string_view token,
+                 Nanos now) const;
+  std::vector<InferredLease> active_leases(history::NodeId master, Nanos now) const;
 
  private:
   using Leases = std::deque<InferredLease>;
 
   std::optional<PossibleOverlap> overlap(const Leases& leases, const InferredLease& newest);
-  InferredLease* find_expected(const InferredLease& lease);
+  InferredLease* find_delayed(const InferredLease& lease);
   static void set_stopped(Leases& leases, std::string_view token, bool stopped);
-  // What its holder claims, by master.
-  std::map<history::NodeId, const InferredLease*> all_of(const Leases& leases,
-                                                         const InferredLease& one, Nanos now) const;
-  // When the holder of `one` no longer has a quorum; `now`: it has none.
-  Nanos has_until(const Leases& leases, const InferredLease& one, Nanos now) const;
+  // Returns the current leases of the holder of `subject`, by master.
+  std::map<history::NodeId, const InferredLease*> leases_of_holder(const Leases& leases,
+                                                                   const InferredLease& subject,
+                                                                   Nanos now) const;
+  // Returns when the holder of `subject` loses its quorum, or `now` if it has none.
+  Nanos quorum_end(const Leases& leases, const InferredLease& subject, Nanos now) const;
   std::vector<Loss> losses(const Leases& leases, const InferredLease& first,
                            const InferredLease& second) const;
-  bool told_before(const InferredLease& first, const InferredLease& second, Nanos until);
-  void forget_told(std::string_view key, const std::string& holder);
-  void forget_old(Nanos now);
+  bool check_already_reported(const InferredLease& first, const InferredLease& second, Nanos until);
+  void forget_reported(std::string_view key, const std::string& holder);
+  void prune(Nanos now);
 
   std::size_t quorum_;
-  std::map<std::string, Leases, std::less<>> leases_;  // by key, oldest first
-  std::size_t since_forgotten_ = 0;
+  std::map<std::string, Leases, std::less<>> leases_;  // By key, oldest first.
+  std::size_t added_since_prune_ = 0;
   struct Pair {
-    std::string key, first, second;  // holders
+    std::string key, first, second;  // The key and its two holders.
     friend auto operator<=>(const Pair&, const Pair&) = default;
   };
-  std::map<Pair, Nanos> told_;  // until when they overlap
+  std::map<Pair, Nanos> reported_;  // The end of each reported overlap.
 };
 
 }  // namespace holdfast::serve

@@ -1,4 +1,4 @@
-// counted: a number and its noun, in the singular for one.
+// Formats a count with its noun: "1 key", "2 keys".
 #pragma once
 
 #include <fmt/format.h>

@@ -13,19 +13,19 @@
 namespace holdfast::serve {
 namespace {
 
-constexpr std::int64_t kMostMemory = std::int64_t{4} << 30;
+constexpr std::int64_t kMaxMemory = std::int64_t{4} << 30;
 
-// What a new process could take; kMostMemory when the system does not say.
+// Returns MemAvailable, or kMaxMemory if it is unknown.
 std::int64_t free_bytes() {
   std::ifstream file("/proc/meminfo");
   for (std::string line; std::getline(file, line);) {
     constexpr std::string_view kField = "MemAvailable:";
     if (line.starts_with(kField)) return std::stoll(line.substr(kField.size())) * 1024;
   }
-  return kMostMemory;
+  return kMaxMemory;
 }
 
-std::int64_t taken_bytes() {
+std::int64_t resident_bytes() {
   std::ifstream file("/proc/self/statm");
   std::int64_t pages = 0;
   std::int64_t resident = 0;
@@ -36,7 +36,7 @@ std::int64_t taken_bytes() {
 }  // namespace
 
 std::int64_t container_limit(const std::string& cgroup) {
-  for (const char* file : {"/memory.max", "/memory/memory.limit_in_bytes"}) {  // versions 2 and 1
+  for (const char* file : {"/memory.max", "/memory/memory.limit_in_bytes"}) {  // cgroup v2 and v1.
     std::int64_t bytes = 0;
     if (std::ifstream(cgroup + file) >> bytes) return bytes;
   }
@@ -44,19 +44,19 @@ std::int64_t container_limit(const std::string& cgroup) {
 }
 
 ProcessMemory::ProcessMemory()
-    : bound_(std::min(kMostMemory, std::min(free_bytes(), container_limit()) / 4 * 3)) {}
+    : bound_(std::min(kMaxMemory, std::min(free_bytes(), container_limit()) / 4 * 3)) {}
 
-bool ProcessMemory::is_short() {
+bool ProcessMemory::check_exhausted() {
   const Instant now = detail::boottime_now();
-  if (now - looked_ < std::chrono::milliseconds(10)) return is_short_;
-  is_short_ = taken_bytes() > bound_;
-  if (is_short_ && now - trimmed_ >= std::chrono::seconds(1)) {
-    malloc_trim(0);  // what was freed may not have been given back
-    is_short_ = taken_bytes() > bound_;
-    trimmed_ = now;
+  if (now - measured_at_ < std::chrono::milliseconds(10)) return exhausted_;
+  exhausted_ = resident_bytes() > bound_;
+  if (exhausted_ && now - trimmed_at_ >= std::chrono::seconds(1)) {
+    malloc_trim(0);  // The allocator may still hold freed memory.
+    exhausted_ = resident_bytes() > bound_;
+    trimmed_at_ = now;
   }
-  looked_ = now;
-  return is_short_;
+  measured_at_ = now;
+  return exhausted_;
 }
 
 }  // namespace holdfast::serve

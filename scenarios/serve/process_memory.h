@@ -1,5 +1,4 @@
-// ProcessMemory: how much of the machine's memory this process has taken. Many great values are not
-// to end it: from a bound on, the served nodes refuse what would take more.
+// Monitors this process's memory, so that the nodes can reply OOM before the kernel kills it.
 #pragma once
 
 #include <cstdint>
@@ -9,24 +8,23 @@
 
 namespace holdfast::serve {
 
-// How many bytes this process's container may take; the greatest number when nothing bounds it.
+// Returns the cgroup's memory limit in bytes, or INT64_MAX if there is none.
 std::int64_t container_limit(const std::string& cgroup = "/sys/fs/cgroup");
 
 class ProcessMemory {
  public:
-  // Three quarters of what is free now, or of what its container may take, and no more than 4 GiB.
+  // Sets the limit to 3/4 of the available memory or of the cgroup limit, and at most 4 GiB.
   ProcessMemory();
-  explicit ProcessMemory(std::int64_t bound) : bound_(bound) {}  // bytes
+  explicit ProcessMemory(std::int64_t bound) : bound_(bound) {}  // In bytes.
 
-  // Is more than the bound taken? Cheap enough to be asked before each command: it is looked up
-  // anew when 10 ms have passed.
-  bool is_short();
+  // Returns true if resident memory exceeds the limit. Measures at most once every 10 ms.
+  bool check_exhausted();
 
  private:
   std::int64_t bound_;
-  Instant looked_{};
-  Instant trimmed_{};
-  bool is_short_ = false;
+  Instant measured_at_{};
+  Instant trimmed_at_{};
+  bool exhausted_ = false;
 };
 
 }  // namespace holdfast::serve

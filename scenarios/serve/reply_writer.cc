@@ -10,7 +10,7 @@ void write_number(std::string& out, char type, std::int64_t value) {
   out.append(sim::redis::IntegerText(value).view()).append("\r\n");
 }
 
-// A line end in it would end the reply.
+// Replaces CR and LF with spaces, because they would end the reply early.
 void write_line(std::string& out, char type, const std::string& text) {
   out.push_back(type);
   const std::size_t begin = out.size();

@@ -1,4 +1,4 @@
-// Replies as bytes.
+// Serializes replies to RESP.
 #pragma once
 
 #include <string>
@@ -7,8 +7,7 @@
 
 namespace holdfast::serve {
 
-// Appends the reply as RESP. Types that only RESP3 knows are written as RESP3; for clients that
-// speak RESP2 the server has replaced them already.
+// Appends `reply` to `out`. The server has already converted RESP3 types for RESP2 clients.
 void write_reply(std::string& out, const Reply& reply);
 
 }  // namespace holdfast::serve

@@ -11,42 +11,41 @@ namespace holdfast::serve {
 namespace {
 
 constexpr std::size_t kNotFound = std::string_view::npos;
-constexpr std::size_t kMaxIdleInputCapacity = std::size_t{16} << 10;  // of a connection that is quiet
-// Of a client that must authenticate first.
-constexpr std::int64_t kMostWordsOfAStranger = 10;
-constexpr std::int64_t kLongestOfAStranger = 16'384;
+constexpr std::size_t kMaxIdleInputCapacity = std::size_t{16} << 10;
+constexpr std::int64_t kMaxUnauthenticatedArguments = 10;
+constexpr std::int64_t kMaxUnauthenticatedBulkLength = 16'384;
 
 }  // namespace
 
 RequestParser::Result RequestParser::next(Command& command, const sim::ClientLimits& limits) {
   if (!error_.empty()) return Result::malformed;
-  while (open_ == 0) {
+  while (remaining_arguments_ == 0) {
     if (position_ == buffer_.size()) return stop(Step::need_more, limits);
     const Step step = buffer_[position_] == '*' ? read_count(limits) : read_inline();
     if (step != Step::done) return stop(step, limits);
-    if (open_ == 0 && !command_.empty()) {
+    if (remaining_arguments_ == 0 && !command_.empty()) {
       command = std::move(command_);
       return Result::command;
     }
   }
-  for (; open_ > 0; --open_) {
+  for (; remaining_arguments_ > 0; --remaining_arguments_) {
     const Step step = read_bulk(limits);
     if (step != Step::done) return stop(step, limits);
   }
-  taken_ = 0;
+  command_bytes_ = 0;
   command = std::move(command_);
   return Result::command;
 }
 
 RequestParser::Result RequestParser::stop(Step step, const sim::ClientLimits& limits) {
   if (step == Step::malformed) return Result::malformed;
-  forget_what_was_read();
-  const std::size_t unrun = buffer_.size() + taken_;
-  if (unrun > static_cast<std::size_t>(limits.max_query_buffer)) return Result::too_much;
+  compact();
+  const std::size_t buffered = buffer_.size() + command_bytes_;
+  if (buffered > static_cast<std::size_t>(limits.max_query_buffer)) return Result::too_large;
   return Result::need_more;
 }
 
-void RequestParser::forget_what_was_read() {
+void RequestParser::compact() {
   if (position_ == buffer_.size()) {
     buffer_.clear();
     if (buffer_.capacity() > kMaxIdleInputCapacity) buffer_ = std::string();
@@ -56,7 +55,7 @@ void RequestParser::forget_what_was_read() {
   position_ = 0;
 }
 
-// Redis looks for line ends with strchr: a NUL byte hides what is behind it.
+// Redis searches with strchr(), so it misses a line end that follows a NUL byte.
 std::size_t RequestParser::find_line_end(char end) const {
   const std::size_t found = buffer_.find(end, position_);
   if (found == kNotFound) return kNotFound;
@@ -64,9 +63,9 @@ std::size_t RequestParser::find_line_end(char end) const {
   return line.find('\0') == kNotFound ? found : kNotFound;
 }
 
-RequestParser::Step RequestParser::malformed(std::string_view why) {
+RequestParser::Step RequestParser::malformed(std::string_view reason) {
   error_ = "ERR Protocol error: ";
-  error_.append(why);
+  error_.append(reason);
   return Step::malformed;
 }
 
@@ -76,11 +75,11 @@ struct RequestParser::Number {
   std::string_view too_long, invalid;
 };
 
-// The number behind its type byte, up to CR and one byte more.
+// Parses a line such as "*3\r\n". Like Redis, it skips the byte after CR without checking it.
 RequestParser::Step RequestParser::read_number(const Number& what, std::int64_t& value) {
   const std::size_t end = find_line_end('\r');
   if (end == kNotFound) {
-    const bool too_long = buffer_.size() - position_ > kLongestLine;
+    const bool too_long = buffer_.size() - position_ > kMaxLineLength;
     return too_long ? malformed(what.too_long) : Step::need_more;
   }
   if (end + 2 > buffer_.size()) return Step::need_more;
@@ -104,11 +103,11 @@ RequestParser::Step RequestParser::read_count(const sim::ClientLimits& limits) {
   std::int64_t count = 0;
   const Step step = read_number(kCount, count);
   if (step != Step::done || count <= 0) return step;
-  if (limits.unauthenticated && count > kMostWordsOfAStranger) {
+  if (limits.unauthenticated && count > kMaxUnauthenticatedArguments) {
     return malformed("unauthenticated multibulk length");
   }
-  open_ = count;
-  room_ = 0;
+  remaining_arguments_ = count;
+  reserved_size_ = 0;
   return step;
 }
 
@@ -118,17 +117,17 @@ RequestParser::Step RequestParser::read_bulk(const sim::ClientLimits& limits) {
                         "invalid bulk length"};
     const Step step = read_number(length, bulk_length_);
     if (step != Step::done) return step;
-    if (limits.unauthenticated && bulk_length_ > kLongestOfAStranger) {
+    if (limits.unauthenticated && bulk_length_ > kMaxUnauthenticatedBulkLength) {
       return malformed("unauthenticated bulk length");
     }
-    constexpr std::int64_t kMost = std::numeric_limits<std::int64_t>::max() - 2;
-    room_ = std::max(room_, std::min(bulk_length_, kMost) + 2);
+    constexpr std::int64_t kMax = std::numeric_limits<std::int64_t>::max() - 2;
+    reserved_size_ = std::max(reserved_size_, std::min(bulk_length_, kMax) + 2);
   }
   const auto length = static_cast<std::size_t>(bulk_length_);
-  const std::size_t there = buffer_.size() - position_;
-  if (there < 2 || there - 2 < length) return Step::need_more;
+  const std::size_t available = buffer_.size() - position_;
+  if (available < 2 || available - 2 < length) return Step::need_more;
   command_.add(std::string_view(buffer_).substr(position_, length));
-  taken_ += length;
+  command_bytes_ += length;
   position_ += length + 2;
   bulk_length_ = -1;
   return Step::done;
@@ -137,14 +136,14 @@ RequestParser::Step RequestParser::read_bulk(const sim::ClientLimits& limits) {
 RequestParser::Step RequestParser::read_inline() {
   const std::size_t end = find_line_end('\n');
   if (end == kNotFound) {
-    const bool too_long = buffer_.size() - position_ > kLongestLine;
+    const bool too_long = buffer_.size() - position_ > kMaxLineLength;
     return too_long ? malformed("too big inline request") : Step::need_more;
   }
   std::string_view line = std::string_view(buffer_).substr(position_, end - position_);
   if (line.ends_with('\r')) line.remove_suffix(1);
   if (!sim::redis::split_words(line, command_)) return malformed("unbalanced quotes in request");
   position_ = end + 1;
-  room_ = 0;
+  reserved_size_ = 0;
   return Step::done;
 }
 

@@ -1,5 +1,5 @@
-// RequestParser: Redis requests out of a stream of bytes, in pieces of any size, as redis-server
-// 7.0 reads them: arrays of bulk strings and inline lines, with its limits and its protocol errors.
+// An incremental parser for multibulk and inline requests. It has the limits and protocol errors of
+// Redis 7.0's processMultibulkBuffer() and processInlineBuffer().
 #pragma once
 
 #include <cstddef>
@@ -15,24 +15,22 @@ namespace holdfast::serve {
 
 class RequestParser {
  public:
-  static constexpr std::size_t kLongestLine = std::size_t{64} << 10;  // inline, counts, lengths
+  static constexpr std::size_t kMaxLineLength = std::size_t{64} << 10;  // PROTO_INLINE_MAX_SIZE
 
   enum class Result : std::uint8_t {
-    command,    // one has been taken; there may be more
-    need_more,  // bytes
-    malformed,  // error() says why; Redis answers so and closes
-    too_much,   // one request beyond max_query_buffer; Redis closes without a word
+    command,    // A request was parsed, and more may follow.
+    need_more,  // The request is incomplete.
+    malformed,  // Reply with error() and close the connection.
+    too_large,  // The request exceeds max_query_buffer. Close without a reply.
   };
 
   void append(std::string_view bytes) { buffer_.append(bytes); }
-  // Takes the next request that has arguments; empty ones are passed over, as by Redis. After
-  // malformed and too_much nothing more is taken.
+  // Parses the next request into `command`, skipping empty requests. Errors are permanent.
   Result next(Command& command, const sim::ClientLimits& limits = {});
   const std::string& error() const { return error_; }  // "ERR Protocol error: ..."
-  bool holds_bytes() const { return position_ < buffer_.size(); }
   std::int64_t unread() const { return static_cast<std::int64_t>(buffer_.size() - position_); }
-  // For the largest bulk string of the last request, whole or not: Redis keeps it for the next.
-  std::int64_t room() const { return room_; }
+  // Returns the buffer size that Redis would reserve for the latest request's largest argument.
+  std::int64_t reserved_size() const { return reserved_size_; }
 
  private:
   enum class Step : std::uint8_t { done, need_more, malformed };
@@ -43,17 +41,17 @@ class RequestParser {
   struct Number;
   Step read_number(const Number& what, std::int64_t& value);
   std::size_t find_line_end(char end) const;
-  Step malformed(std::string_view why);
+  Step malformed(std::string_view reason);
   Result stop(Step step, const sim::ClientLimits& limits);
-  void forget_what_was_read();
+  void compact();
 
   std::string buffer_;
-  std::size_t position_ = 0;       // read so far
-  std::int64_t open_ = 0;          // bulk strings that the request still lacks
-  std::int64_t bulk_length_ = -1;  // of the one under way; -1: not known yet
-  std::int64_t room_ = 0;
+  std::size_t position_ = 0;              // The offset of the first unparsed byte.
+  std::int64_t remaining_arguments_ = 0;  // Arguments missing from the current request.
+  std::int64_t bulk_length_ = -1;         // The length of the current argument, or -1 if unknown.
+  std::int64_t reserved_size_ = 0;
   Command command_;
-  std::size_t taken_ = 0;  // bytes of command_
+  std::size_t command_bytes_ = 0;
   std::string error_;
 };
 

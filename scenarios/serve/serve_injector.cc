@@ -45,7 +45,7 @@ void ServeInjector::heal(const ResolvedFault& fault) {
 
 void ServeInjector::update_port(const ResolvedFault& fault, bool begins) {
   using namespace scenario;
-  Listener& port = frontend_.address(fault.peer_node);
+  Listener& port = frontend_.listener(fault.peer_node);
   const Overloaded update{[&](const Partition&) {
                             if (!begins) recorder().ended(fault);
                             const sim::LinkPartition partition = active().partition(fault);
@@ -76,7 +76,7 @@ Injection ServeInjector::promote(const ResolvedFault& fault) {
   const NodeId address = frontend_.cluster().root(fault.target_node);
   // A former master may be promoted again, which routes its clients back to it.
   const bool serves_clients =
-      scenario_.cluster || frontend_.address(address).node == fault.target_node;
+      scenario_.cluster || frontend_.listener(address).node == fault.target_node;
   if (replica.is_master() && serves_clients) {
     return {Outcome::no_effect, fault.target + " is already the master"};
   }

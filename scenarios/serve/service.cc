@@ -10,7 +10,7 @@
 namespace holdfast::serve {
 namespace {
 
-// Of so many masters a client of this scenario's lock must be told yes.
+// Returns how many masters must grant the scenario's lock.
 std::size_t quorum(const scenario::Scenario& scenario) {
   const bool many = scenario.lock.algorithm == scenario::LockSpec::Algorithm::redlock ||
                     (scenario.lock.protocol && scenario.lock.protocol->quorum);
@@ -26,12 +26,14 @@ history::History node_ids(const scenario::Scenario& scenario) {
 }  // namespace
 
 Service::Service(detail::LoopCore& core, const scenario::Scenario& scenario,
-                 const ServiceOptions& options, std::function<void(const std::string&)> say)
+                 const ServiceOptions& options, std::function<void(const std::string&)> print)
     : scenario_(options.scale == 1.0 ? scenario : scenario::scaled(scenario, options.scale)),
-      say_(std::move(say)),
+      print_(std::move(print)),
       locks_(
-          quorum(scenario), [this](const PossibleOverlap& overlap) { overlapped(overlap); },
-          [this](history::Kind kind, NodeId node, NodeId other) { changed(kind, node, other); }),
+          quorum(scenario), [this](const PossibleOverlap& overlap) { on_overlap(overlap); },
+          [this](history::Kind kind, NodeId node, NodeId other) {
+            on_role_change(kind, node, other);
+          }),
       frontend_(core, scenario_, locks_, *this, options.frontend),
       names_(node_ids(scenario_)),
       injector_(scenario_, names_, frontend_),
@@ -44,23 +46,22 @@ Service::Service(detail::LoopCore& core, const scenario::Scenario& scenario,
   }
   if (options.control) {
     control_ = std::make_unique<ControlPort>(
-        *core.uv(), *options.control, [this](const Command& said) { return run_fault(said); });
+        *core.uv(), *options.control,
+        [this](const Command& command) { return run_fault(command); });
   }
   scheduler_.start(now(), options.frontend.seed);
 }
 
-Reply Service::run_fault(const Command& words) {
+Reply Service::run_fault(const Command& command) {
   frontend_.catch_up();
-  return commands_.run(words);
+  return commands_.run(command);
 }
-
-// -- what is said
 
 std::vector<std::string> Service::startup_lines() {
   std::vector<std::string> lines;
   for (NodeId node = 1; node <= frontend_.cluster().size(); ++node) {
     lines.push_back(fmt::format("{} 127.0.0.1:{}", frontend_.cluster().name(node),
-                                frontend_.address(node).port()));
+                                frontend_.listener(node).port()));
   }
   if (control_) lines.push_back(fmt::format("control 127.0.0.1:{}", control_->port()));
   for (std::size_t i = 0; i < scenario_.faults.size(); ++i) {
@@ -76,25 +77,26 @@ std::vector<std::string> Service::startup_lines() {
 
 std::vector<std::string> Service::summary() const {
   std::vector<std::string> lines;
-  const double seconds = std::chrono::duration<double>(frontend_.served()).count();
-  lines.push_back(fmt::format("served {:.3f} s: {}, {} of what looks like a lock, {}", seconds,
+  const double seconds = std::chrono::duration<double>(frontend_.elapsed()).count();
+  lines.push_back(fmt::format("served {:.3f} s: {}, {}, {}", seconds,
                               pluralize(frontend_.commands(), "command"),
-                              pluralize(acquisitions(), "acquisition"),
+                              pluralize(acquisitions(), "lock acquisition"),
                               pluralize(overlaps_.size(), "possible overlap")));
-  constexpr std::size_t kMost = 20;
-  for (std::size_t i = 0; i < overlaps_.size() && i < kMost; ++i) {
+  constexpr std::size_t kMax = 20;
+  for (std::size_t i = 0; i < overlaps_.size() && i < kMax; ++i) {
     lines.push_back("  " + describe(overlaps_[i]));
   }
-  if (overlaps_.size() > kMost) {
-    lines.push_back(fmt::format("  and {} more", overlaps_.size() - kMost));
+  if (overlaps_.size() > kMax) {
+    lines.push_back(fmt::format("  and {} more", overlaps_.size() - kMax));
   }
   if (!overlaps_.empty()) {
     lines.emplace_back(
-        "A server sees commands and answers, not what a client believes: a client may have stopped "
-        "using its lock without a word.");
+        "These overlaps are inferred from server traffic. A client may have stopped using its lock "
+        "without releasing it.");
   }
   if (record_) lines.push_back("record: " + record_->path());
-  if (!flush_record()) lines.emplace_back("the record is not whole: writing failed");
+  if (!flush_record())
+    lines.emplace_back("the record is incomplete because a write failed; check the disk space");
   return lines;
 }
 
@@ -104,45 +106,42 @@ void Service::log(const faults::ResolvedFault& fault, std::string_view status) {
 
 void Service::log_fault(const std::string& text) {
   if (record_) record_->add_fault(text);
-  say_at_its_time(text);
+  print_with_time(text);
 }
 
-void Service::say_at_its_time(const std::string& words) {
+void Service::print_with_time(const std::string& text) {
   const std::chrono::duration<double> elapsed = now().time_since_epoch();
-  say_(fmt::format("{:.3f} s  {}", elapsed.count(), words));
+  print_(fmt::format("{:.3f} s  {}", elapsed.count(), text));
 }
 
-// What servers and sentinels do by themselves. Several sentinels name the same master, one after
-// the other: the first counts.
-void Service::changed(history::Kind kind, NodeId node, NodeId other) {
+// Logs a role change. Every Sentinel announces the new master, but only the first is logged.
+void Service::on_role_change(history::Kind kind, NodeId node, NodeId other) {
   const std::string& name = frontend_.cluster().name(node);
   if (kind == history::Kind::master_changed) {
-    const auto named = named_.try_emplace(other, other).first;
-    if (named->second == node) return;
-    named->second = node;
+    const auto announced = announced_.try_emplace(other, other).first;
+    if (announced->second == node) return;
+    announced->second = node;
   }
   history::Event event{.kind = kind, .node = node};
   if (kind == history::Kind::node_demoted) event.set_master(other);
   if (kind == history::Kind::master_changed) event.set_address(other);
   record(event, now(), {});
   if (kind == history::Kind::node_promoted) {
-    say_at_its_time(name + " became a master");
+    print_with_time(name + " became a master");
   } else if (kind == history::Kind::node_demoted) {
-    say_at_its_time(
+    print_with_time(
         fmt::format("{} became a replica of {}", name, frontend_.cluster().name(other)));
   } else if (!scenario_.sentinels.empty()) {
-    say_at_its_time(fmt::format("a sentinel names {} as the master of {}", name,
+    print_with_time(fmt::format("a Sentinel announced {} as the new master for {}", name,
                                 frontend_.cluster().name(other)));
   }
 }
 
-void Service::overlapped(const PossibleOverlap& overlap) {
+void Service::on_overlap(const PossibleOverlap& overlap) {
   overlaps_.push_back(overlap);
   if (record_) record_->add_overlap(overlap);
-  say_(describe(overlap));
+  print_(describe(overlap));
 }
-
-// -- what happens
 
 void Service::record(const history::Event& event, Instant /*at*/, std::string_view /*note*/) {
   using history::Kind;
@@ -150,24 +149,25 @@ void Service::record(const history::Event& event, Instant /*at*/, std::string_vi
   if (event.is(Kind::node_promoted)) locks_.promoted(event.node);
   if (record_) record_->add_event(event);
 }
-void Service::opened(const Connection& client, NodeId node) {
-  locks_.opened(client, node);
-  if (record_) record_->opened(client, node);
+void Service::on_connect(const Connection& client, NodeId node) {
+  locks_.on_connect(client, node);
+  if (record_) record_->on_connect(client, node);
 }
-void Service::commanded(const Connection& client, NodeId node, const Command& command) {
-  if (record_) record_->commanded(client, node, command);
+void Service::on_command(const Connection& client, NodeId node, const Command& command) {
+  if (record_) record_->on_command(client, node, command);
 }
-void Service::answered(const Connection& client, NodeId node, const Reply& reply, Delivery told) {
-  locks_.answered(client, node, reply, told);
-  if (record_) record_->answered(client, node, reply, told);
+void Service::on_reply(const Connection& client, NodeId node, const Reply& reply,
+                       Delivery delivery) {
+  locks_.on_reply(client, node, reply, delivery);
+  if (record_) record_->on_reply(client, node, reply, delivery);
 }
-void Service::told_late(const Connection& client, NodeId node) {
-  locks_.told_late(client, node);
-  if (record_) record_->told_late(client, node);
+void Service::on_late_delivery(const Connection& client, NodeId node) {
+  locks_.on_late_delivery(client, node);
+  if (record_) record_->on_late_delivery(client, node);
 }
-void Service::left(const Connection& client, NodeId node) {
-  locks_.left(client, node);
-  if (record_) record_->left(client, node);
+void Service::on_disconnect(const Connection& client, NodeId node) {
+  locks_.on_disconnect(client, node);
+  if (record_) record_->on_disconnect(client, node);
 }
 
 }  // namespace holdfast::serve

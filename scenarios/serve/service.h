@@ -1,5 +1,5 @@
-// Service: a scenario's cluster as it is served: ports, faults, control port, the watch for
-// possible overlaps of its clients' locks, the record.
+// Service assembles `holdfast serve`: the nodes' ports, the fault scheduler, the control port,
+// overlap detection and the traffic record.
 #pragma once
 
 #include <cstdint>
@@ -20,39 +20,41 @@ namespace holdfast::serve {
 
 struct ServiceOptions {
   FrontendOptions frontend;
-  std::optional<std::uint16_t> control = {};  // 0: a free port
-  double scale = 1.0;                         // of the durations in the scenario's file
-  std::string out = {};                       // folder of the record; empty: none
+  std::optional<std::uint16_t> control = {};  // The control port, if any. 0 picks a free port.
+  double scale = 1.0;                         // Multiplies the scenario's durations.
+  std::string out = {};                       // The directory for traffic.jsonl, if any.
 };
 
 class Service final : TrafficObserver, faults::FaultHost {
  public:
-  // `say` gets a line about each fault and each possible overlap when it happens. Throws
-  // std::system_error when a port is taken or the record cannot be written.
+  // `print` receives a line for each fault, role change and possible overlap. Throws
+  // std::system_error if a port is in use or the record cannot be created.
   Service(detail::LoopCore& core, const scenario::Scenario& scenario, const ServiceOptions& options,
-          std::function<void(const std::string&)> say);
+          std::function<void(const std::string&)> print);
   Service(const Service&) = delete;
   Service& operator=(const Service&) = delete;
 
   TcpFrontend& frontend() { return frontend_; }
   std::uint16_t control_port() const { return control_ ? control_->port() : std::uint16_t{0}; }
-  // One of the words of fault_help(), as on the control port.
-  Reply run_fault(const Command& words);
-  // "n1 127.0.0.1:40001", then which of the file's faults are not struck and why.
+  // Executes a control port command.
+  Reply run_fault(const Command& command);
+  // Lists the ports, and the scenario's faults that will be skipped.
   std::vector<std::string> startup_lines();
-  // What is worth saying at the end.
+  // Returns the lines to print on exit.
   std::vector<std::string> summary() const;
-  bool flush_record() const { return !record_ || record_->flush(); }  // so far; or none
+  // Returns false if writing the traffic record has failed.
+  bool flush_record() const { return !record_ || record_->flush(); }
   const std::vector<PossibleOverlap>& overlaps() const { return overlaps_; }
   std::uint64_t acquisitions() const { return locks_.acquisitions(); }
 
  private:
   // -- TrafficObserver
-  void opened(const Connection& client, NodeId node) override;
-  void commanded(const Connection& client, NodeId node, const Command& command) override;
-  void answered(const Connection& client, NodeId node, const Reply& reply, Delivery told) override;
-  void told_late(const Connection& client, NodeId node) override;
-  void left(const Connection& client, NodeId node) override;
+  void on_connect(const Connection& client, NodeId node) override;
+  void on_command(const Connection& client, NodeId node, const Command& command) override;
+  void on_reply(const Connection& client, NodeId node, const Reply& reply,
+                Delivery delivery) override;
+  void on_late_delivery(const Connection& client, NodeId node) override;
+  void on_disconnect(const Connection& client, NodeId node) override;
   // -- faults::FaultHost
   Instant now() override { return Instant(frontend_.kernel().now().time_since_epoch()); }
   void set_timer(Instant at, sim::Action action) override {
@@ -62,14 +64,14 @@ class Service final : TrafficObserver, faults::FaultHost {
   void log(const faults::ResolvedFault& fault, std::string_view status) override;
 
   void log_fault(const std::string& text);
-  void say_at_its_time(const std::string& words);
-  void changed(history::Kind kind, NodeId node, NodeId other);
-  void overlapped(const PossibleOverlap& overlap);
+  void print_with_time(const std::string& text);
+  void on_role_change(history::Kind kind, NodeId node, NodeId other);
+  void on_overlap(const PossibleOverlap& overlap);
 
   scenario::Scenario scenario_;
-  std::function<void(const std::string&)> say_;
+  std::function<void(const std::string&)> print_;
   LockMonitor locks_;
-  std::map<NodeId, NodeId> named_;  // by a set's first master: whom sentinels name
+  std::map<NodeId, NodeId> announced_;  // The master that Sentinels announce, by initial master.
   std::vector<PossibleOverlap> overlaps_;
   std::unique_ptr<TrafficRecord> record_;
   TcpFrontend frontend_;

@@ -11,12 +11,10 @@ namespace {
 
 using detail::boottime_now;
 
-constexpr std::size_t kMostClients = 10'000;  // a server's default maxclients
-constexpr std::size_t kOtherFiles = 64;
-// After so much of the servers' work sockets and signals are looked at again.
-constexpr Duration kLongestTurn = std::chrono::milliseconds(20);
-// Of one client, while it waits (BLPOP, WAIT, a server that sleeps).
-constexpr std::size_t kMostCommandsKept = 1024;
+constexpr std::size_t kMaxClients = 10'000;  // Redis's default maxclients.
+constexpr std::size_t kReservedFiles = 64;
+// The longest time that the simulation may run before sockets and signals are polled again.
+constexpr Duration kMaxTimeSlice = std::chrono::milliseconds(20);
 
 Duration real_wall() { return std::chrono::system_clock::now().time_since_epoch(); }
 
@@ -36,57 +34,57 @@ TcpFrontend::TcpFrontend(detail::LoopCore& core, const scenario::Scenario& scena
                          const FrontendOptions& options)
     : core_(core),
       traffic_(traffic),
-      addresses_(open_addresses(scenario, options.port)),
+      listeners_(open_listeners(scenario, options.port)),
       started_(boottime_now()),
       cluster_(scenario, ports(), *this, keys, options.seed,
                options.wall_epoch == Duration::zero() ? real_wall() : options.wall_epoch),
       sessions_(cluster_.size()),
-      most_clients_(kMostClients * cluster_.size()) {
+      max_clients_(kMaxClients * cluster_.size()) {
   const std::size_t files = raise_open_files();
-  if (files < most_clients_ + kOtherFiles) {
-    most_clients_ = files > 2 * kOtherFiles ? files - kOtherFiles : files / 2;
+  if (files < max_clients_ + kReservedFiles) {
+    max_clients_ = files > 2 * kReservedFiles ? files - kReservedFiles : files / 2;
   }
-  turn_over_soon();
+  schedule_before_sleep();
 }
 
-TcpFrontend::Listeners TcpFrontend::open_addresses(const scenario::Scenario& scenario,
+TcpFrontend::Listeners TcpFrontend::open_listeners(const scenario::Scenario& scenario,
                                                    std::uint16_t port) {
-  Listeners addresses;
+  Listeners listeners;
   for (const std::string& name : node_names(scenario)) {
-    const auto node = static_cast<NodeId>(addresses.size() + 1);
-    const auto arrived_here = [this, node](uv_stream_t* listener) {
-      arrived(address(node), listener);
+    const auto node = static_cast<NodeId>(listeners.size() + 1);
+    const auto accept = [this, node](uv_stream_t* socket) {
+      on_connection(listener(node), socket);
     };
-    addresses.push_back(std::make_unique<Listener>(*core_.uv(), name, node, port, arrived_here));
+    listeners.push_back(std::make_unique<Listener>(*core_.uv(), name, node, port, accept));
     if (port != 0) ++port;
   }
-  return addresses;
+  return listeners;
 }
 
 std::vector<std::uint16_t> TcpFrontend::ports() const {
   std::vector<std::uint16_t> ports;
-  for (const auto& address : addresses_) ports.push_back(address->port());
+  for (const auto& listener : listeners_) ports.push_back(listener->port());
   return ports;
 }
 
 TcpFrontend::~TcpFrontend() {
   wake_.cancel();
-  for (auto& address : addresses_) address->listen(false);
+  for (auto& listener : listeners_) listener->listen(false);
   for (auto& [number, connection] : connections_) connection->close();
   while (!connections_.empty()) uv_run(core_.uv(), UV_RUN_NOWAIT);
 }
 
-// -- time
+// -- Time
 
-Duration TcpFrontend::served() const { return boottime_now() - started_ + skipped_; }
+Duration TcpFrontend::elapsed() const { return boottime_now() - started_ + skipped_; }
 
 void TcpFrontend::catch_up() {
-  turn_over_soon();
+  schedule_before_sleep();
   if (lags_) return;
   const Instant begun = boottime_now();
-  const sim::SimTime until(served());
+  const sim::SimTime until(elapsed());
   while (kernel().run(until, 1) == sim::Kernel::End::out_of_budget) {
-    lags_ = boottime_now() - begun > kLongestTurn;
+    lags_ = boottime_now() - begun > kMaxTimeSlice;
     if (lags_) return;
   }
   kernel().advance(until);
@@ -94,144 +92,130 @@ void TcpFrontend::catch_up() {
 
 void TcpFrontend::skip(Duration by) {
   skipped_ += by;
-  kernel().advance(sim::SimTime(served()));
-  turn_over_soon();
+  kernel().advance(sim::SimTime(elapsed()));
+  schedule_before_sleep();
 }
 
-void TcpFrontend::turn_over_soon() {
-  if (turn_is_coming_) return;
-  turn_is_coming_ = true;
-  core_.soon([this] { turn_over(); });
+void TcpFrontend::schedule_before_sleep() {
+  if (before_sleep_scheduled_) return;
+  before_sleep_scheduled_ = true;
+  core_.soon([this] { before_sleep(); });
 }
 
-// At the end of each turn of the loop in which something happened.
-void TcpFrontend::turn_over() {
-  turn_is_coming_ = false;
-  // What a flush makes others say, or lets the same client go on with, is for the next turn.
+// Runs at the end of every event loop iteration that did any work.
+void TcpFrontend::before_sleep() {
+  before_sleep_scheduled_ = false;
+  // A flush can produce more output, which waits for the next iteration.
   flushing_.swap(to_flush_);
   for (Connection* client : flushing_) client->flush();
   flushing_.clear();
-  resume_held_back();
+  resume_throttled();
   const bool lagged = std::exchange(lags_, false);
   wake_.cancel();
   const auto next = kernel().next();
   if (!next) return;
   Instant due = started_ + next->time_since_epoch() - skipped_;
-  // What is due at once is done in the same turn of the loop, before it looks at its sockets.
+  // An overdue alarm would run before the loop polls its sockets, and so starve them.
   if (lagged) due = std::max(due, boottime_now() + std::chrono::milliseconds(1));
   wake_.set(core_, due, [this] { catch_up(); });
 }
 
-void TcpFrontend::resume_held_back() {
-  resuming_.swap(held_back_);
+void TcpFrontend::resume_throttled() {
+  resuming_.swap(throttled_);
   for (Connection* client : resuming_) {
-    client->is_held_back = false;
+    client->resume_scheduled = false;
     client->resume();
   }
   resuming_.clear();
 }
 
 void TcpFrontend::resume_later(Connection& client) {
-  if (client.is_held_back) return;
-  client.is_held_back = true;
-  held_back_.push_back(&client);
+  if (client.resume_scheduled) return;
+  client.resume_scheduled = true;
+  throttled_.push_back(&client);
 }
 
 void TcpFrontend::flush_later(Connection& client) {
-  turn_over_soon();
-  if (client.waits_for_flush) return;
-  client.waits_for_flush = true;
+  schedule_before_sleep();
+  if (client.flush_scheduled) return;
+  client.flush_scheduled = true;
   to_flush_.push_back(&client);
 }
 
-// -- clients
+// -- Client connections
 
-void TcpFrontend::arrived(Listener& address, uv_stream_t* listener) {
+void TcpFrontend::on_connection(Listener& listener, uv_stream_t* socket) {
   catch_up();
-  auto made = std::make_unique<Connection>(*this, address, ++last_number_);
+  auto made = std::make_unique<Connection>(*this, listener, ++last_number_);
   Connection& client = *made;
   connections_.emplace(client.number(), std::move(made));
-  if (!client.accept(listener)) return;
-  sim::RedisServer& server = cluster_.server(address.node);
-  if (address.refused || !server.running()) return client.reset();
+  if (!client.accept(socket)) return;
+  sim::RedisServer& server = cluster_.server(listener.node);
+  if (listener.refused || !server.running()) return client.reset();
   if (is_full()) {
     client.send("-ERR max number of clients reached\r\n");
     return client.close_when_sent();
   }
   client.session = server.open_session(1);
-  sessions_[address.node - 1U][client.session] = &client;
+  sessions_[listener.node - 1U][client.session] = &client;
   ++open_;
-  traffic_.opened(client, address.node);
+  traffic_.on_connect(client, listener.node);
   client.start();
 }
 
-void TcpFrontend::leaves(Connection& client) {
+void TcpFrontend::end_session(Connection& client) {
   if (client.session == 0) return;
-  const NodeId node = client.address().node;
+  const NodeId node = client.listener().node;
   sessions_[node - 1U].erase(client.session);
   --open_;
-  traffic_.left(client, node);
+  traffic_.on_disconnect(client, node);
   const SessionId session = std::exchange(client.session, 0);
   cluster_.server(node).close_session(session);
 }
 
-void TcpFrontend::closed(Connection& client) {
+void TcpFrontend::destroy(Connection& client) {
   std::erase(to_flush_, &client);
-  std::erase(held_back_, &client);
+  std::erase(throttled_, &client);
   connections_.erase(client.number());
 }
 
-bool TcpFrontend::executes(const Connection& client) {
-  const sim::RedisServer& server = cluster_.server(client.address().node);
-  return server.running() && !server.paused() && !client.address().to_server.held;
-}
-
-const sim::ClientLimits& TcpFrontend::limits(const Connection& client) {
-  return cluster_.server(client.address().node).client_limits(client.session);
-}
-
-bool TcpFrontend::keeps_enough(const Connection& client) {
-  sim::RedisServer& server = cluster_.server(client.address().node);
-  return server.queued_commands(client.session) >= kMostCommandsKept;
-}
-
 void TcpFrontend::execute(Connection& client, const Command& command) {
-  const NodeId node = client.address().node;
+  const NodeId node = client.listener().node;
   ++commands_;
-  traffic_.commanded(client, node, command);
-  look_at_memory();
+  traffic_.on_command(client, node, command);
+  check_memory();
   cluster_.server(node).receive(client.session, command);
 }
 
-void TcpFrontend::look_at_memory() {
-  const bool is_short = memory_.is_short();
-  if (std::exchange(short_of_memory_, is_short) == is_short) return;
+void TcpFrontend::check_memory() {
+  const bool exhausted = memory_.check_exhausted();
+  if (std::exchange(out_of_memory_, exhausted) == exhausted) return;
   for (NodeId node = 1; node <= cluster_.size(); ++node) {
-    cluster_.server(node).set_out_of_memory(is_short);
+    cluster_.server(node).set_out_of_memory(exhausted);
   }
 }
 
-std::size_t TcpFrontend::connections(const Listener& address) const {
+std::size_t TcpFrontend::connections(const Listener& listener) const {
   return static_cast<std::size_t>(
       std::count_if(connections_.begin(), connections_.end(), [&](const auto& one) {
-        return one.second->session != 0 && &one.second->address() == &address;
+        return one.second->session != 0 && &one.second->listener() == &listener;
       }));
 }
 
-// -- the servers' side
+// -- Server output
 
 Connection* TcpFrontend::find(NodeId node, SessionId session) {
   const auto found = sessions_[node - 1U].find(session);
   return found == sessions_[node - 1U].end() ? nullptr : found->second;
 }
 
-bool TcpFrontend::drops(Connection& client) {
-  Listener& address = client.address();
+bool TcpFrontend::try_drop_reply(Connection& client) {
+  Listener& listener = client.listener();
   if (client.muted()) return true;
-  if (address.replies_to_drop == 0) return false;
-  --address.replies_to_drop;
+  if (listener.replies_to_drop == 0) return false;
+  --listener.replies_to_drop;
   client.mute();
-  if (address.then_reset && address.replies_to_drop == 0) client.reset();
+  if (listener.then_reset && listener.replies_to_drop == 0) client.reset();
   return true;
 }
 
@@ -239,15 +223,15 @@ void TcpFrontend::send_reply(NodeId node, SessionId session, Reply reply) {
   Connection* const found = find(node, session);
   if (found == nullptr) return;
   Connection& client = *found;
-  if (drops(client)) return traffic_.answered(client, node, reply, Delivery::dropped);
-  const bool late = client.is_behind();
+  if (try_drop_reply(client)) return traffic_.on_reply(client, node, reply, Delivery::dropped);
+  const bool late = client.is_delayed();
   client.reply(reply);
-  traffic_.answered(client, node, reply, late ? Delivery::delayed : Delivery::delivered);
+  traffic_.on_reply(client, node, reply, late ? Delivery::delayed : Delivery::delivered);
   if (late) client.report_delivery();
 }
 
 void TcpFrontend::delivered(const Connection& client) {
-  traffic_.told_late(client, client.address().node);
+  traffic_.on_late_delivery(client, client.listener().node);
 }
 
 void TcpFrontend::send_push(NodeId node, SessionId session, Reply message) {
@@ -274,40 +258,36 @@ void TcpFrontend::close_session(NodeId node, SessionId session) {
   Connection* const found = find(node, session);
   if (found == nullptr) return;
   if (cluster_.server(node).running()) return found->close_when_sent();
-  // The process has died: nobody listens any more either. As when the kernel closes its sockets, a
-  // connection with unread requests is reset, an idle one sees the end (FID-X5).
-  stop_listening(node);
+  // The server has exited. As with real Redis, a connection with unread requests is reset, and an
+  // idle one sees EOF (conformance case X5).
+  for (auto& listener : listeners_) {
+    if (listener->node == node) listener->listen(false);
+  }
   found->close();
 }
 
-// -- faults
-
-void TcpFrontend::stop_listening(NodeId node) {
-  for (auto& address : addresses_) {
-    if (address->node == node) address->listen(false);
-  }
-}
+// -- Faults
 
 void TcpFrontend::redirect(NodeId address_node, NodeId node) {
-  Listener& moved = address(address_node);
+  Listener& moved = listener(address_node);
   if (moved.node == node) return refresh();
   reset_connections(moved);
   moved.node = node;
   refresh();
 }
 
-void TcpFrontend::reset_connections(Listener& address) {
+void TcpFrontend::reset_connections(Listener& listener) {
   for (auto& [number, client] : connections_) {
-    if (&client->address() == &address) client->reset();
+    if (&client->listener() == &listener) client->reset();
   }
 }
 
 void TcpFrontend::refresh() {
-  for (auto& address : addresses_) {
-    address->listen(!address->refused && cluster_.server(address->node).running());
+  for (auto& listener : listeners_) {
+    listener->listen(!listener->refused && cluster_.server(listener->node).running());
   }
   for (auto& [number, client] : connections_) client->faults_changed();
-  turn_over_soon();
+  schedule_before_sleep();
 }
 
 }  // namespace holdfast::serve

@@ -1,5 +1,5 @@
-// Front: the cluster's servers on TCP ports of 127.0.0.1, in real time: sockets, sessions, and the
-// kernel kept at the time that has really passed. Runs on one loop, on one thread.
+// Exposes the simulated nodes on TCP ports of 127.0.0.1, and keeps simulation time in step with
+// real time. Everything runs on the event loop's thread.
 #pragma once
 
 #include <cstdint>
@@ -19,60 +19,57 @@
 
 namespace holdfast::serve {
 
-// Whether an answer reaches its client: now, when its way is free, or never.
+// What happens to a reply on its way to the client.
 enum class Delivery : std::uint8_t { delivered, delayed, dropped };
 
-// Sees what clients say and are told.
+// Observes the connections, commands and replies of external clients.
 class TrafficObserver {
  public:
   virtual ~TrafficObserver() = default;
-  virtual void opened(const Connection& client, NodeId node) = 0;
-  virtual void commanded(const Connection& client, NodeId node, const Command& command) = 0;
-  // After the command's changes.
-  virtual void answered(const Connection& client, NodeId node, const Reply& reply,
-                        Delivery told) = 0;
-  // The oldest answer that was to come late has reached the client.
-  virtual void told_late(const Connection& client, NodeId node) = 0;
-  virtual void left(const Connection& client, NodeId node) = 0;
+  virtual void on_connect(const Connection& client, NodeId node) = 0;
+  virtual void on_command(const Connection& client, NodeId node, const Command& command) = 0;
+  // Called after the command has changed the keyspace.
+  virtual void on_reply(const Connection& client, NodeId node, const Reply& reply,
+                        Delivery delivery) = 0;
+  // Called when the client's oldest delayed reply reaches it.
+  virtual void on_late_delivery(const Connection& client, NodeId node) = 0;
+  virtual void on_disconnect(const Connection& client, NodeId node) = 0;
 };
 
 struct FrontendOptions {
-  std::uint16_t port = 0;  // of the first node, the others follow; 0: free ones
-  std::uint64_t seed = 1;  // of latencies between the nodes
-  Duration wall_epoch{};   // of the nodes' clocks; zero: the real one
+  std::uint16_t port = 0;  // The first of the nodes' consecutive ports. 0 picks free ports.
+  std::uint64_t seed = 1;  // Seeds random faults and the latencies between nodes.
+  Duration wall_epoch{};   // The nodes' initial Unix time. Zero uses the host's clock.
 };
 
-class TcpFrontend final : public ClientNetwork {
+class TcpFrontend final : public ClientNetwork, public ConnectionOwner {
  public:
-  // Listens when it returns. Throws std::system_error when a port is taken.
+  // Starts listening. Throws std::system_error if a port is in use.
   TcpFrontend(detail::LoopCore& core, const scenario::Scenario& scenario, sim::ServerObserver& keys,
               TrafficObserver& traffic, const FrontendOptions& options);
-  ~TcpFrontend() override;  // closes everything; the loop does not run any more
+  ~TcpFrontend() override;  // Closes all sockets. The event loop must have stopped.
   TcpFrontend(const TcpFrontend&) = delete;
   TcpFrontend& operator=(const TcpFrontend&) = delete;
 
-  void delivered(const Connection& client);  // the oldest answer of report_delivery()
-
-  Cluster& cluster() { return cluster_; }
+  Cluster& cluster() override { return cluster_; }
   sim::Kernel& kernel() { return cluster_.kernel(); }
-  Listener& address(NodeId node) { return *addresses_[node - 1U]; }  // by its node in the file
-  // Runs everything that is due by now. Called before anything new is looked at. What takes long
-  // goes on in the next turn of the loop; until then the nodes' time lags.
-  void catch_up();
-  // How much time has passed since the start, jumps included.
-  Duration served() const;
-  // True time jumps: all clocks of the nodes with it.
+  // Returns the port that initially led to `node`.
+  Listener& listener(NodeId node) { return *listeners_[node - 1U]; }
+  // Yields after 20 ms of work. Simulation time then lags until the next loop iteration.
+  void catch_up() override;
+  // Returns the time since the start, including skipped time.
+  Duration elapsed() const;
+  // Skips ahead in time on all nodes.
   void skip(Duration by);
 
-  // -- faults
-  // Clients of this node's address reach another node from now on; they are reset.
-  void redirect(NodeId address, NodeId node);
-  void reset_connections(Listener& address);
-  // After a change of an address or of a node's state: who listens, reads, writes.
+  // Routes the port of `address_node` to `node`, and resets its connections.
+  void redirect(NodeId address_node, NodeId node);
+  void reset_connections(Listener& listener);
+  // Updates all sockets after a port's faults or a node's state have changed.
   void refresh();
 
   std::size_t connections() const { return open_; }
-  std::size_t connections(const Listener& address) const;
+  std::size_t connections(const Listener& listener) const;
   std::uint64_t commands() const { return commands_; }
 
   // -- ClientNetwork
@@ -83,55 +80,51 @@ class TcpFrontend final : public ClientNetwork {
   std::string client_address(NodeId node, SessionId session) override;
   sim::ServerHost::QueryBuffer query_buffer_of(NodeId node, SessionId session) override;
 
-  // -- for connections
-  bool executes(const Connection& client);
-  const sim::ClientLimits& limits(const Connection& client);
-  // So many of its commands wait already that no more are taken.
-  bool keeps_enough(const Connection& client);
-  void resume_later(Connection& client);  // when something has happened
-  void execute(Connection& client, const Command& command);
-  void flush_later(Connection& client);
-  void leaves(Connection& client);  // its session is over
-  void closed(Connection& client);  // its socket, too; it is deleted
+  // -- ConnectionOwner
+  void execute(Connection& client, const Command& command) override;
+  void resume_later(Connection& client) override;
+  void flush_later(Connection& client) override;
+  void delivered(const Connection& client) override;
+  void end_session(Connection& client) override;
+  void destroy(Connection& client) override;
 
  private:
   using Listeners = std::vector<std::unique_ptr<Listener>>;
   using Sessions = std::unordered_map<SessionId, Connection*>;
 
-  Listeners open_addresses(const scenario::Scenario& scenario, std::uint16_t port);
+  Listeners open_listeners(const scenario::Scenario& scenario, std::uint16_t port);
   std::vector<std::uint16_t> ports() const;
-  void arrived(Listener& address, uv_stream_t* listener);
-  bool is_full() const { return open_ >= most_clients_; }
-  void look_at_memory();
+  void on_connection(Listener& listener, uv_stream_t* socket);
+  bool is_full() const { return open_ >= max_clients_; }
+  void check_memory();
   Connection* find(NodeId node, SessionId session);
-  void stop_listening(NodeId node);
-  bool drops(Connection& client);
-  void turn_over_soon();
-  void turn_over();
-  void resume_held_back();
+  bool try_drop_reply(Connection& client);
+  void schedule_before_sleep();
+  void before_sleep();
+  void resume_throttled();
 
   detail::LoopCore& core_;
   TrafficObserver& traffic_;
-  Listeners addresses_;
-  Instant started_;  // just before the wall clock is read: the nodes' clocks are not behind it
+  Listeners listeners_;
+  Instant started_;  // Read before the wall clock, so that node clocks never lag behind the host's.
   Cluster cluster_;
-  std::vector<Sessions> sessions_;  // by node - 1
+  std::vector<Sessions> sessions_;  // Indexed by node id - 1.
   std::map<std::uint64_t, std::unique_ptr<Connection>> connections_;
   std::vector<Connection*> to_flush_, flushing_;
-  std::vector<Connection*> held_back_, resuming_;
+  std::vector<Connection*> throttled_, resuming_;
   std::uint64_t last_number_ = 0;
-  std::size_t open_ = 0;  // with a session
-  std::size_t most_clients_;
+  std::size_t open_ = 0;  // The number of connections with a server session.
+  std::size_t max_clients_;
   std::uint64_t commands_ = 0;
-  bool lags_ = false;  // behind real time, until the loop's next turn
+  bool lags_ = false;  // Simulation time is behind real time.
   ProcessMemory memory_;
-  bool short_of_memory_ = false;
+  bool out_of_memory_ = false;
   Duration skipped_{};
   detail::Alarm wake_;
-  bool turn_is_coming_ = false;
+  bool before_sleep_scheduled_ = false;
 };
 
-// Allows this process as many open files as it may have; how many that are.
+// Raises the limit on open files to the hard limit, and returns it.
 std::size_t raise_open_files();
 
 }  // namespace holdfast::serve

@@ -58,21 +58,21 @@ void TrafficRecord::write(std::string_view kind, NodeId node, const Json& fields
   file_ << line.dump() << '\n';
 }
 
-void TrafficRecord::opened(const Connection& client, NodeId node) {
+void TrafficRecord::on_connect(const Connection& client, NodeId node) {
   write("opened", node, {{"client", client.number()}, {"from", client.peer()}});
 }
 
-void TrafficRecord::left(const Connection& client, NodeId node) {
+void TrafficRecord::on_disconnect(const Connection& client, NodeId node) {
   write("closed", node, {{"client", client.number()}});
 }
 
-void TrafficRecord::commanded(const Connection& client, NodeId node, const Command& command) {
+void TrafficRecord::on_command(const Connection& client, NodeId node, const Command& command) {
   Json arguments = Json::array();
   for (std::size_t i = 0; i < command.size(); ++i) arguments.push_back(bytes_to_json(command[i]));
   write("command", node, {{"client", client.number()}, {"command", arguments}});
 }
 
-void TrafficRecord::answered(const Connection& client, NodeId node, const Reply& reply,
+void TrafficRecord::on_reply(const Connection& client, NodeId node, const Reply& reply,
                              Delivery delivery) {
   write("reply", node,
         {{"client", client.number()},
@@ -80,7 +80,7 @@ void TrafficRecord::answered(const Connection& client, NodeId node, const Reply&
          {"delivered", delivery == Delivery::delivered}});
 }
 
-void TrafficRecord::told_late(const Connection& client, NodeId node) {
+void TrafficRecord::on_late_delivery(const Connection& client, NodeId node) {
   write("delivered_late", node, {{"client", client.number()}});
 }
 
@@ -99,14 +99,14 @@ void TrafficRecord::add_overlap(const PossibleOverlap& overlap) {
   Json fields{{"key", bytes_to_json(overlap.first.key)},
               {"first_client", overlap.first.client},
               {"first_value", bytes_to_json(overlap.first.token)},
-              {"first_granted", overlap.first.told},
+              {"first_granted", overlap.first.granted_at},
               {"first_until", overlap.first.until},
               {"second_client", overlap.second.client},
               {"second_value", bytes_to_json(overlap.second.token)},
               {"until", overlap.until}};
   if (overlap.first.database != 0) fields["database"] = overlap.first.database;
   std::string causes;
-  for (const Loss& loss : overlap.losses) causes += (causes.empty() ? "" : "; ") + loss.why;
+  for (const Loss& loss : overlap.losses) causes += (causes.empty() ? "" : "; ") + loss.reason;
   if (!causes.empty()) fields["lost"] = causes;
   write("possible_overlap", overlap.first.master, fields);
 }

@@ -17,12 +17,12 @@ class TrafficRecord final : public TrafficObserver {
   // Creates `folder` and traffic.jsonl in it. Throws std::system_error on failure.
   TrafficRecord(const std::string& folder, const scenario::Scenario& scenario, Cluster& cluster);
 
-  void opened(const Connection& client, NodeId node) override;
-  void commanded(const Connection& client, NodeId node, const Command& command) override;
-  void answered(const Connection& client, NodeId node, const Reply& reply,
+  void on_connect(const Connection& client, NodeId node) override;
+  void on_command(const Connection& client, NodeId node, const Command& command) override;
+  void on_reply(const Connection& client, NodeId node, const Reply& reply,
                 Delivery delivery) override;
-  void told_late(const Connection& client, NodeId node) override;
-  void left(const Connection& client, NodeId node) override;
+  void on_late_delivery(const Connection& client, NodeId node) override;
+  void on_disconnect(const Connection& client, NodeId node) override;
 
   void add_event(const history::Event& event);
   void add_fault(const std::string& text);

@@ -1,5 +1,4 @@
-// Ten thousand connections to `holdfast serve`, the most that a server takes, and clients that
-// vanish without a word.
+// Tests `holdfast serve` with maxclients (10,000) connections that disconnect abruptly.
 #include <gtest/gtest.h>
 #include <sys/resource.h>
 
@@ -15,8 +14,8 @@ namespace holdfast::serve {
 namespace {
 
 using holdfast::test::contents;
+using holdfast::test::Sandbox;
 using holdfast::test::StartedProgram;
-using holdfast::test::Workplace;
 using test::Client;
 
 constexpr std::size_t kConnections = 10'000;
@@ -32,16 +31,16 @@ class IdleConnections : public testing::Test {
     program_ =
         std::make_unique<StartedProgram>(place_, std::vector<std::string>{"serve", "one.json"});
     ASSERT_TRUE(program_->reaches([this] {
-      const std::string said = contents(place_.path("out"));
-      const auto at = said.find("n1 127.0.0.1:");
-      if (at == std::string::npos || said.find("control ") == std::string::npos) return false;
-      port_ = static_cast<std::uint16_t>(std::atoi(said.c_str() + at + 13));
+      const std::string output = contents(place_.path("out"));
+      const auto at = output.find("n1 127.0.0.1:");
+      if (at == std::string::npos || output.find("control ") == std::string::npos) return false;
+      port_ = static_cast<std::uint16_t>(std::atoi(output.c_str() + at + 13));
       return true;
     })) << contents(place_.path("err"));
   }
   std::uint16_t port() const { return port_; }
 
-  // So many clients that say nothing.
+  // Opens `count` idle connections.
   std::vector<int> connect_many(std::size_t count) const {
     sockaddr_in address{};
     address.sin_family = AF_INET;
@@ -55,45 +54,45 @@ class IdleConnections : public testing::Test {
     }
     return sockets;
   }
-  // Every second one with RST, the others with FIN.
-  static void vanish(const std::vector<int>& sockets) {
+  // Closes half of the sockets with RST and half with FIN.
+  static void disconnect(const std::vector<int>& sockets) {
     for (std::size_t i = 0; i < sockets.size(); ++i) {
       const linger at_once{1, 0};
       if (i % 2 == 0) setsockopt(sockets[i], SOL_SOCKET, SO_LINGER, &at_once, sizeof at_once);
       close(sockets[i]);
     }
   }
-  static bool shows(Client& client, std::size_t clients) {
-    return client.ask({"INFO", "clients"})
+  static bool has_clients(Client& client, std::size_t clients) {
+    return client.call({"INFO", "clients"})
                .find("connected_clients:" + std::to_string(clients) + "\r\n") != std::string::npos;
   }
 
-  Workplace place_;
+  Sandbox place_;
   std::unique_ptr<StartedProgram> program_;
   std::uint16_t port_ = 0;
 };
 
-TEST_F(IdleConnections, TenThousandComeAndVanishAndNothingOfThemStays) {
+TEST_F(IdleConnections, TenThousandConnectionsLeakNoFilesOrMemory) {
   if (raise_open_files() < kConnections + 200) {
     GTEST_SKIP() << "the hard limit of open files is below " << kConnections + 200;
   }
   start();
   if (HasFatalFailure()) return;
-  Client asker(port());
-  ASSERT_EQ(asker.ask({"PING"}), "PONG");
+  Client observer(port());
+  ASSERT_EQ(observer.call({"PING"}), "PONG");
   const std::size_t files = program_->open_files();
   std::size_t memory = 0;
   for (int wave = 0; wave < 3; ++wave) {
     const std::vector<int> idle = connect_many(kConnections - 1);
-    ASSERT_TRUE(program_->reaches([&] { return shows(asker, kConnections); })) << wave;
+    ASSERT_TRUE(program_->reaches([&] { return has_clients(observer, kConnections); })) << wave;
     EXPECT_GE(program_->open_files(), kConnections);
-    EXPECT_EQ(Client(port()).ask({"PING"}), "-ERR max number of clients reached");
-    EXPECT_EQ(asker.ask({"SET", "k", std::to_string(wave)}), "OK");
-    vanish(idle);
-    ASSERT_TRUE(program_->reaches([&] { return shows(asker, 1); })) << wave;
-    EXPECT_EQ(asker.ask({"GET", "k"}), std::to_string(wave));
+    EXPECT_EQ(Client(port()).call({"PING"}), "-ERR max number of clients reached");
+    EXPECT_EQ(observer.call({"SET", "k", std::to_string(wave)}), "OK");
+    disconnect(idle);
+    ASSERT_TRUE(program_->reaches([&] { return has_clients(observer, 1); })) << wave;
+    EXPECT_EQ(observer.call({"GET", "k"}), std::to_string(wave));
     EXPECT_TRUE(program_->reaches([&] { return program_->open_files() <= files; }));
-    // What the first wave took is enough for the others. (A sanitizer keeps what was freed.)
+    // Later waves must reuse the first wave's memory. ASan quarantines freed memory.
 #if !defined(__SANITIZE_ADDRESS__)
     const std::size_t now = program_->resident_kilobytes();
     if (wave > 0) {
@@ -102,8 +101,8 @@ TEST_F(IdleConnections, TenThousandComeAndVanishAndNothingOfThemStays) {
     memory = std::max(memory, now);
 #endif
   }
-  EXPECT_EQ(asker.ask({"CLIENT", "ID"}), ":1");
-  const std::string last = Client(port()).ask({"CLIENT", "ID"});
+  EXPECT_EQ(observer.call({"CLIENT", "ID"}), ":1");
+  const std::string last = Client(port()).call({"CLIENT", "ID"});
   EXPECT_EQ(last, ":" + std::to_string(3 * (kConnections - 1) + 2));
 }
 

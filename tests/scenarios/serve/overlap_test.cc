@@ -1,5 +1,4 @@
-// A possible overlap of foreign clients' locks is reported when the servers lost one, and not for a
-// clean hand-over.
+// Tests overlap detection end to end, with clients on real TCP connections.
 #include <gtest/gtest.h>
 
 #include "tests/scenarios/serve/serve_fixture.h"
@@ -22,15 +21,16 @@ std::string overlaps(LoopbackServer& server) {
 TEST(PossibleOverlap, IsReportedAfterAFailoverThatLostTheWrite) {
   LoopbackServer server(test::kMasterAndReplica);
   Client a(server.port());
-  ASSERT_EQ(a.ask({"SET", "warm", "up"}), "OK");
-  ASSERT_EQ(a.ask({"WAIT", "1", "5000"}), ":1");
+  ASSERT_EQ(a.call({"SET", "warm", "up"}), "OK");
+  ASSERT_EQ(a.call({"WAIT", "1", "5000"}), ":1");
   server.fault("hold n1r");
   ASSERT_EQ(a.acquire(kKey, kTokenOfA), "OK");
   server.fault("failover n1 n1r");
   Client b(server.port());
   ASSERT_EQ(b.acquire(kKey, kTokenOfB), "OK");
   const std::string text = overlaps(server);
-  EXPECT_NE(text.find("possible overlap of jobs/42: client 1 was told"), std::string::npos) << text;
+  EXPECT_NE(text.find("possible overlap of jobs/42: client 1 acquired it"), std::string::npos)
+      << text;
   EXPECT_NE(text.find("n1r did not have it when it was promoted"), std::string::npos) << text;
 }
 
@@ -38,7 +38,7 @@ TEST(PossibleOverlap, IsNotReportedWhenTheReplicaHadTheLock) {
   LoopbackServer server(test::kMasterAndReplica);
   Client a(server.port());
   ASSERT_EQ(a.acquire(kKey, kTokenOfA), "OK");
-  ASSERT_EQ(a.ask({"WAIT", "1", "5000"}), ":1");
+  ASSERT_EQ(a.call({"WAIT", "1", "5000"}), ":1");
   server.fault("failover n1 n1r");
   Client b(server.port());
   EXPECT_EQ(b.acquire(kKey, kTokenOfB), "(nil)");
@@ -56,7 +56,7 @@ TEST(PossibleOverlap, IsNotReportedForCleanHandOvers) {
   ASSERT_EQ(b.acquire(kKey, kTokenOfB), "(nil)");
   ASSERT_EQ(a.release(kKey, kTokenOfA), ":1");
   ASSERT_EQ(b.acquire(kKey, kTokenOfB), "OK");
-  ASSERT_EQ(b.ask({"DEL", kKey}), ":1");
+  ASSERT_EQ(b.call({"DEL", kKey}), ":1");
   ASSERT_EQ(a.acquire(kKey, kTokenOfA, "1000"), "OK");
   server.advance(std::chrono::milliseconds(1002));
   ASSERT_EQ(b.acquire(kKey, kTokenOfB), "OK");
@@ -71,10 +71,10 @@ TEST(PossibleOverlap, IsReportedAfterAClockStep) {
   server.fault("clock n1 +11s");
   ASSERT_EQ(b.acquire(kKey, kTokenOfB), "OK");
   const std::string text = overlaps(server);
-  EXPECT_NE(text.find("its TTL was over by the clock of n1"), std::string::npos) << text;
+  EXPECT_NE(text.find("it expired by the clock of n1"), std::string::npos) << text;
 }
 
-TEST(PossibleOverlap, IsReportedWhenALateDelTookAnothersLock) {
+TEST(PossibleOverlap, IsReportedWhenALateDelRemovesAnotherClientsKey) {
   LoopbackServer server;
   Client a(server.port());
   Client b(server.port());
@@ -82,20 +82,20 @@ TEST(PossibleOverlap, IsReportedWhenALateDelTookAnothersLock) {
   ASSERT_EQ(a.acquire(kKey, kTokenOfA, "1000"), "OK");
   server.advance(std::chrono::milliseconds(1002));
   ASSERT_EQ(b.acquire(kKey, kTokenOfB), "OK");
-  ASSERT_EQ(a.ask({"DEL", kKey}), ":1");
+  ASSERT_EQ(a.call({"DEL", kKey}), ":1");
   ASSERT_EQ(c.acquire(kKey, "c-0123456789abcdef"), "OK");
   EXPECT_NE(overlaps(server).find("client 1 deleted the key"), std::string::npos);
 }
 
-TEST(PossibleOverlap, ARenewalInAScriptCounts) {
+TEST(PossibleOverlap, ScriptRenewalExtendsTheLease) {
   LoopbackServer server;
   Client a(server.port());
   Client b(server.port());
   ASSERT_EQ(a.acquire(kKey, kTokenOfA, "1000"), "OK");
-  ASSERT_EQ(a.ask({"EVAL",
-                   "if redis.call('get',KEYS[1]) == ARGV[1] then return "
-                   "redis.call('pexpire',KEYS[1],ARGV[2]) else return 0 end",
-                   "1", kKey, kTokenOfA, "60000"}),
+  ASSERT_EQ(a.call({"EVAL",
+                    "if redis.call('get',KEYS[1]) == ARGV[1] then return "
+                    "redis.call('pexpire',KEYS[1],ARGV[2]) else return 0 end",
+                    "1", kKey, kTokenOfA, "60000"}),
             ":1");
   server.advance(std::chrono::seconds(30));
   ASSERT_EQ(b.acquire(kKey, kTokenOfB), "(nil)");
@@ -104,29 +104,28 @@ TEST(PossibleOverlap, ARenewalInAScriptCounts) {
   EXPECT_NE(overlaps(server).find("n1 was flushed"), std::string::npos);
 }
 
-TEST(PossibleOverlap, NobodyWhoWasNotToldHasALock) {
+TEST(PossibleOverlap, DroppedReplyGrantsNoLease) {
   LoopbackServer server;
   Client b(server.port());
   {
     test::TcpClient a(server.port());
-    ASSERT_TRUE(a.answers("PING\r\n", "+PONG\r\n"));
+    ASSERT_TRUE(a.replies("PING\r\n", "+PONG\r\n"));
     server.fault("drop-replies n1 1 reset");
     a.send("SET jobs/42 a-0123456789abcdef NX PX 10000\r\n");
     EXPECT_EQ(a.read_to_end(), "");
   }
-  ASSERT_EQ(b.ask({"GET", kKey}), kTokenOfA);
+  ASSERT_EQ(b.call({"GET", kKey}), kTokenOfA);
   server.fault("evict n1 jobs/42");
   ASSERT_EQ(b.acquire(kKey, kTokenOfB), "OK");
   EXPECT_EQ(overlaps(server), "");
 }
 
-// Its answer says who has the lock when it arrives, however late.
-TEST(PossibleOverlap, AnAnswerThatComesLateCountsFromThen) {
+TEST(PossibleOverlap, DelayedReplyGrantsTheLeaseOnArrival) {
   LoopbackServer server;
   Client b(server.port());
   test::TcpClient a(server.port());
-  ASSERT_TRUE(a.answers("PING\r\n", "+PONG\r\n"));
-  server.fault("cut n1 to-client 2s");
+  ASSERT_TRUE(a.replies("PING\r\n", "+PONG\r\n"));
+  server.fault("partition n1 to-client 2s");
   a.send("SET jobs/42 a-0123456789abcdef NX PX 60000\r\n");
   server.advance(std::chrono::seconds(3));
   ASSERT_EQ(a.read(5), "+OK\r\n");
@@ -135,16 +134,15 @@ TEST(PossibleOverlap, AnAnswerThatComesLateCountsFromThen) {
   EXPECT_NE(overlaps(server).find("n1 was flushed"), std::string::npos);
 }
 
-// What happens to the key until the answer is there counts.
-TEST(PossibleOverlap, ALateAnswerKnowsOfRenewalsAndOfOthersDeletions) {
+TEST(PossibleOverlap, DelayedGrantTracksRenewalsAndDeletions) {
   for (const bool renewed : {true, false}) {
     LoopbackServer server;
     Client b(server.port());
     ASSERT_EQ(b.acquire(kKey, kTokenOfB, "1000"), "OK");
     server.advance(std::chrono::milliseconds(1002));
     test::TcpClient a(server.port());
-    ASSERT_TRUE(a.answers("PING\r\n", "+PONG\r\n"));
-    server.fault("cut n1 to-client 5s");
+    ASSERT_TRUE(a.replies("PING\r\n", "+PONG\r\n"));
+    server.fault("partition n1 to-client 5s");
     a.send("SET jobs/42 a-0123456789abcdef NX PX 10000\r\nPEXPIRE jobs/42 60000\r\n");
     test::TcpClient late(server.port());
     late.send("PING\r\n");
@@ -155,7 +153,7 @@ TEST(PossibleOverlap, ALateAnswerKnowsOfRenewalsAndOfOthersDeletions) {
     if (renewed) {
       server.fault("evict n1 jobs/42");
     } else {
-      ASSERT_EQ(b.ask({"DEL", kKey}), ":1");
+      ASSERT_EQ(b.call({"DEL", kKey}), ":1");
     }
     Client c(server.port());
     ASSERT_EQ(c.acquire(kKey, "c-0123456789abcdef"), "OK");
@@ -163,12 +161,12 @@ TEST(PossibleOverlap, ALateAnswerKnowsOfRenewalsAndOfOthersDeletions) {
   }
 }
 
-TEST(PossibleOverlap, WhoLeftBeforeItsAnswerCameHasNoLock) {
+TEST(PossibleOverlap, DisconnectBeforeTheReplyGrantsNoLease) {
   LoopbackServer server;
   Client b(server.port());
   {
     test::TcpClient a(server.port());
-    ASSERT_TRUE(a.answers("PING\r\n", "+PONG\r\n"));
+    ASSERT_TRUE(a.replies("PING\r\n", "+PONG\r\n"));
     server.fault("delay n1 5s to-client");
     a.send("SET jobs/42 a-0123456789abcdef NX PX 60000\r\n");
     a.finish_sending();
@@ -180,26 +178,24 @@ TEST(PossibleOverlap, WhoLeftBeforeItsAnswerCameHasNoLock) {
   EXPECT_EQ(overlaps(server), "");
 }
 
-// A client promotes the replica, and all go to its own port.
-TEST(PossibleOverlap, KnowsWhatANewMasterSaysAtItsOwnPort) {
-  for (const bool is_told : {true, false}) {
+TEST(PossibleOverlap, TracksAPromotedReplicaOnItsOwnPort) {
+  for (const bool learns_of_loss : {true, false}) {
     LoopbackServer server(test::kMasterAndReplica);
     Client a(server.port("n1r"));
     Client b(server.port("n1r"));
-    ASSERT_EQ(a.ask({"REPLICAOF", "NO", "ONE"}), "OK");
+    ASSERT_EQ(a.call({"REPLICAOF", "NO", "ONE"}), "OK");
     ASSERT_EQ(a.acquire(kKey, kTokenOfA), "OK");
     server.fault("flush n1r");
-    if (is_told) {
+    if (learns_of_loss) {
       ASSERT_EQ(a.release(kKey, kTokenOfA), ":0");
     }
     ASSERT_EQ(b.acquire(kKey, kTokenOfB), "OK");
     const std::string text = overlaps(server);
-    EXPECT_EQ(text.find("n1r was flushed") == std::string::npos, is_told) << text;
+    EXPECT_EQ(text.find("n1r was flushed") == std::string::npos, learns_of_loss) << text;
   }
 }
 
-// Some clients name themselves alike at each acquisition.
-TEST(PossibleOverlap, EachIsReportedAlsoOfTheSameTwo) {
+TEST(PossibleOverlap, IsReportedEachTimeWhenTokensAreReused) {
   LoopbackServer server;
   Client a(server.port());
   Client b(server.port());
@@ -213,49 +209,48 @@ TEST(PossibleOverlap, EachIsReportedAlsoOfTheSameTwo) {
   EXPECT_EQ(server.possible_overlaps().size(), 3U) << overlaps(server);
 }
 
-TEST(PossibleOverlap, ALockThatIsRenewedUnderANewValueIsOneStill) {
+TEST(PossibleOverlap, TracksALockWhoseTokenChanges) {
   LoopbackServer server;
   Client a(server.port());
   Client b(server.port());
   ASSERT_EQ(a.acquire(kKey, kTokenOfA), "OK");
-  ASSERT_EQ(a.ask({"SET", kKey, "a-second-0123456789", "XX", "PX", "60000"}), "OK");
+  ASSERT_EQ(a.call({"SET", kKey, "a-second-0123456789", "XX", "PX", "60000"}), "OK");
   server.fault("flush n1");
   ASSERT_EQ(b.acquire(kKey, kTokenOfB), "OK");
   EXPECT_NE(overlaps(server).find("value a-second-0123456"), std::string::npos);
 }
 
-// Each owner renews a constant value for itself alone.
-TEST(PossibleOverlap, ARenewalOfAConstantValueIsItsOwnersAlone) {
+TEST(PossibleOverlap, RenewingAConstantValueExtendsOnlyThatClientsLease) {
   LoopbackServer server;
   Client a(server.port());
   Client b(server.port());
   ASSERT_EQ(a.acquire(kKey, "1", "1000"), "OK");
   server.advance(std::chrono::minutes(1));
   ASSERT_EQ(b.acquire(kKey, "1"), "OK");
-  ASSERT_EQ(b.ask({"PEXPIRE", kKey, "10000"}), ":1");
-  ASSERT_EQ(b.ask({"DEL", kKey}), ":1");
+  ASSERT_EQ(b.call({"PEXPIRE", kKey, "10000"}), ":1");
+  ASSERT_EQ(b.call({"DEL", kKey}), ":1");
   ASSERT_EQ(b.acquire(kKey, "1"), "OK");
   EXPECT_EQ(overlaps(server), "");
 }
 
-TEST(PossibleOverlap, ARenewalThatNobodyWasToldOfIsNone) {
+TEST(PossibleOverlap, RenewalWithDroppedReplyDoesNotExtendTheLease) {
   LoopbackServer server;
   Client b(server.port());
   {
     test::TcpClient a(server.port());
-    ASSERT_TRUE(a.answers("SET jobs/42 a-0123456789abcdef NX PX 3000\r\n", "+OK\r\n"));
+    ASSERT_TRUE(a.replies("SET jobs/42 a-0123456789abcdef NX PX 3000\r\n", "+OK\r\n"));
     server.fault("drop-replies n1 1 reset");
     a.send("PEXPIRE jobs/42 60000\r\n");
     EXPECT_EQ(a.read_to_end(), "");
   }
-  ASSERT_EQ(b.ask({"GET", kKey}), kTokenOfA);
+  ASSERT_EQ(b.call({"GET", kKey}), kTokenOfA);
   server.advance(std::chrono::milliseconds(3100));
   server.fault("evict n1 jobs/42");
   ASSERT_EQ(b.acquire(kKey, kTokenOfB), "OK");
   EXPECT_EQ(overlaps(server), "");
 }
 
-TEST(PossibleOverlap, IsSeenWhileAClockStandsStillAndWhereNoTtlIsLeft) {
+TEST(PossibleOverlap, IsReportedWithAFrozenClockOrAfterPersist) {
   for (const bool persists : {false, true}) {
     LoopbackServer server;
     Client a(server.port());
@@ -263,7 +258,7 @@ TEST(PossibleOverlap, IsSeenWhileAClockStandsStillAndWhereNoTtlIsLeft) {
     if (!persists) server.fault("freeze-clock n1");
     ASSERT_EQ(a.acquire(kKey, kTokenOfA), "OK");
     if (persists) {
-      ASSERT_EQ(a.ask({"PERSIST", kKey}), ":1");
+      ASSERT_EQ(a.call({"PERSIST", kKey}), ":1");
     }
     server.fault("evict n1 jobs/42");
     ASSERT_EQ(b.acquire(kKey, kTokenOfB), "OK");
@@ -271,7 +266,7 @@ TEST(PossibleOverlap, IsSeenWhileAClockStandsStillAndWhereNoTtlIsLeft) {
   }
 }
 
-TEST(PossibleOverlap, WhoFindsItsKeyGoneHasNoLock) {
+TEST(PossibleOverlap, FindingTheKeyMissingEndsTheLease) {
   for (const std::vector<std::string>& last :
        {std::vector<std::string>{"DEL", kKey}, {"PEXPIRE", kKey, "10000"}}) {
     LoopbackServer server;
@@ -279,18 +274,17 @@ TEST(PossibleOverlap, WhoFindsItsKeyGoneHasNoLock) {
     Client b(server.port());
     ASSERT_EQ(a.acquire(kKey, kTokenOfA), "OK");
     server.fault("evict n1 jobs/42");
-    ASSERT_EQ(a.ask(last), ":0");
+    ASSERT_EQ(a.call(last), ":0");
     ASSERT_EQ(b.acquire(kKey, kTokenOfB), "OK");
     EXPECT_EQ(overlaps(server), "") << last[0];
   }
 }
 
-// Nobody told it that the key was gone.
-TEST(PossibleOverlap, AMissingKeyThatNobodyWasToldOfEndsNoLock) {
+TEST(PossibleOverlap, FailedRenewalWithDroppedReplyKeepsTheLease) {
   LoopbackServer server;
   Client b(server.port());
   test::TcpClient a(server.port());
-  ASSERT_TRUE(a.answers("SET jobs/42 a-0123456789abcdef NX PX 30000\r\n", "+OK\r\n"));
+  ASSERT_TRUE(a.replies("SET jobs/42 a-0123456789abcdef NX PX 30000\r\n", "+OK\r\n"));
   server.fault("evict n1 jobs/42");
   server.fault("drop-replies n1 1");
   a.send("PEXPIRE jobs/42 60000\r\n");
@@ -299,7 +293,7 @@ TEST(PossibleOverlap, AMissingKeyThatNobodyWasToldOfEndsNoLock) {
   EXPECT_NE(overlaps(server), "");
 }
 
-TEST(PossibleOverlap, KeysThatWereGoneAreGivenBackTogetherAndInTransactions) {
+TEST(PossibleOverlap, MultiKeyAndTransactionalDelEndLostLeases) {
   LoopbackServer server;
   Client a(server.port());
   Client b(server.port());
@@ -307,15 +301,15 @@ TEST(PossibleOverlap, KeysThatWereGoneAreGivenBackTogetherAndInTransactions) {
   ASSERT_EQ(a.acquire("other", kTokenOfA), "OK");
   ASSERT_EQ(a.acquire("third", kTokenOfA), "OK");
   server.fault("flush n1");
-  ASSERT_EQ(a.ask({"DEL", "other", kKey}), ":0");
-  ASSERT_EQ(a.ask({"MULTI"}), "OK");
-  a.ask({"DEL", "third"});
-  a.ask({"EXEC"});
+  ASSERT_EQ(a.call({"DEL", "other", kKey}), ":0");
+  ASSERT_EQ(a.call({"MULTI"}), "OK");
+  a.call({"DEL", "third"});
+  a.call({"EXEC"});
   for (const char* key : {kKey, "other", "third"}) ASSERT_EQ(b.acquire(key, kTokenOfB), "OK");
   EXPECT_EQ(overlaps(server), "");
 }
 
-TEST(PossibleOverlap, WordsOfOurOwnVerdictsAreNotUsed) {
+TEST(PossibleOverlap, IsNotWordedAsAViolation) {
   LoopbackServer server;
   Client a(server.port());
   Client b(server.port());
@@ -324,7 +318,7 @@ TEST(PossibleOverlap, WordsOfOurOwnVerdictsAreNotUsed) {
   ASSERT_EQ(b.acquire(kKey, kTokenOfB), "OK");
   const std::string text = overlaps(server);
   ASSERT_NE(text, "");
-  for (const char* word : {"violat", "lease-exclusion", "section", "lied", "mutual"}) {
+  for (const char* word : {"violat", "lease-exclusion", "section", "safety", "mutual"}) {
     EXPECT_EQ(text.find(word), std::string::npos) << text;
   }
 }

@@ -1,4 +1,4 @@
-// Compiles and runs the example in sim/README.md.
+// Compiles and runs the examples in sim/README.md and scenarios/docs/serve.md.
 // -- example
 #include <gtest/gtest.h>
 
@@ -25,7 +25,11 @@ TEST(Sessions, ExpireWhenTheServerClockJumps) {
 
 #include <fstream>
 #include <iterator>
+#include <regex>
 #include <string>
+
+#include "scenarios/serve/fault_command_handler.h"
+#include "tests/scenarios/serve/serve_fixture.h"
 
 namespace {
 
@@ -34,7 +38,7 @@ std::string contents(const std::string& path) {
   return {std::istreambuf_iterator<char>(file), std::istreambuf_iterator<char>()};
 }
 
-TEST(ReadmeExample, IsTheOneThatIsCompiledHere) {
+TEST(ReadmeExample, MatchesTheCompiledCode) {
   const std::string mark = "// -- example\n";
   const std::string here =
       contents(HOLDFAST_SOURCE_DIR "/tests/scenarios/serve/readme_example_test.cc");
@@ -43,6 +47,23 @@ TEST(ReadmeExample, IsTheOneThatIsCompiledHere) {
   ASSERT_GT(example.size(), 500U);
   EXPECT_NE(contents(HOLDFAST_SOURCE_DIR "/sim/README.md").find("```cpp\n" + example + "```"),
             std::string::npos);
+}
+
+TEST(ServeGuide, ExampleCommandsSucceed) {
+  const std::string guide = contents(HOLDFAST_SOURCE_DIR "/scenarios/docs/serve.md");
+  holdfast::serve::LoopbackServer server(holdfast::serve::test::kMasterAndReplica);
+  const std::regex example("\\$ holdfast fault '([^']+)'");
+  int count = 0;
+  for (std::sregex_iterator it(guide.begin(), guide.end(), example), end; it != end; ++it) {
+    EXPECT_NO_THROW(server.fault(it->str(1))) << it->str();
+    ++count;
+  }
+  EXPECT_GE(count, 2);
+}
+
+TEST(ServeGuide, ListsEveryCommand) {
+  const std::string guide = contents(HOLDFAST_SOURCE_DIR "/scenarios/docs/serve.md");
+  EXPECT_NE(guide.find(holdfast::serve::FaultCommandHandler::help()), std::string::npos);
 }
 
 }  // namespace

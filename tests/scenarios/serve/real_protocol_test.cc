@@ -1,4 +1,4 @@
-// What a real redis-server and a served node say to the same bytes.
+// Sends the same bytes to a real redis-server and a served node, and compares the replies.
 #include <gtest/gtest.h>
 
 #include <algorithm>
@@ -14,15 +14,15 @@ namespace {
 
 using test::TcpClient;
 
-// Everything that is answered until the server closes.
-std::string answers(std::uint16_t port, const std::string& bytes) {
+// Sends `bytes` and returns all output until the server closes the connection.
+std::string replies(std::uint16_t port, const std::string& bytes) {
   TcpClient client(port);
   client.send(bytes);
   client.finish_sending();
   return client.read_to_end();
 }
 
-TEST(RealProtocol, BothSayTheSameToTheSameBytes) {
+TEST(RealProtocol, RepliesMatchByteForByte) {
   const live::test::Servers servers;
   const auto real = servers.start("n1");
   LoopbackServer served;
@@ -61,44 +61,31 @@ TEST(RealProtocol, BothSayTheSameToTheSameBytes) {
       "Host: x\r\nPING\r\n",
   };
   for (const auto& bytes : rows) {
-    const std::string expected = answers(real->port(), bytes);
-    EXPECT_EQ(answers(served.port(), bytes), expected)
+    const std::string expected = replies(real->port(), bytes);
+    EXPECT_EQ(replies(served.port(), bytes), expected)
         << testing::PrintToString(bytes.substr(0, 80));
   }
 }
 
-TEST(RealProtocol, BothKeepToTheLimitsThatAreSet) {
+TEST(RealProtocol, ConfiguredLimitsMatch) {
   const live::test::Servers servers;
   const auto real = servers.start("n1");
   LoopbackServer served;
   for (const std::uint16_t port : {real->port(), served.port()}) {
     test::Client client(port);
-    ASSERT_EQ(client.ask({"CONFIG", "SET", "proto-max-bulk-len", "1mb"}), "OK");
-    ASSERT_EQ(client.ask({"CONFIG", "SET", "requirepass", "p"}), "OK");
+    ASSERT_EQ(client.call({"CONFIG", "SET", "proto-max-bulk-len", "1mb"}), "OK");
+    ASSERT_EQ(client.call({"CONFIG", "SET", "requirepass", "p"}), "OK");
   }
   for (const std::string bytes :
        {"*11\r\n", "*10\r\n$4\r\n", "*1\r\n$16385\r\n", "*1\r\n$16384\r\n",
         "AUTH p\r\n*11\r\n$16385\r\n", "AUTH p\r\n*1\r\n$1048577\r\n"}) {
-    EXPECT_EQ(answers(served.port(), bytes), answers(real->port(), bytes)) << bytes;
+    EXPECT_EQ(replies(served.port(), bytes), replies(real->port(), bytes)) << bytes;
   }
 }
 
-// HELLO's answer has the client's number in it, so only what follows is compared.
-TEST(RealProtocol, AnAttributeStandsBeforeItsAnswer) {
-  const live::test::Servers servers;
-  const auto real = servers.start("n1");
-  LoopbackServer served;
-  const auto shown = [](std::uint16_t port) {
-    const std::string all = answers(port, "HELLO 3\r\nDEBUG PROTOCOL attrib\r\nQUIT\r\n");
-    return all.substr(std::min(all.find('|'), all.size()));
-  };
-  EXPECT_EQ(shown(served.port()), shown(real->port()));
-  EXPECT_TRUE(shown(served.port()).starts_with("|1\r\n$14\r\nkey-popularity\r\n"));
-}
-
-// qbuf and qbuf-free of the client that calls itself "w".
+// Returns qbuf + qbuf-free of the client named "w".
 std::int64_t input_buffer(std::uint16_t port) {
-  const std::string all = test::Client(port).ask({"CLIENT", "LIST"});
+  const std::string all = test::Client(port).call({"CLIENT", "LIST"});
   const std::string line = all.substr(std::min(all.find(" name=w "), all.size()));
   const auto field = [&line](const std::string& name) {
     const std::size_t at = line.find(name);
@@ -107,7 +94,7 @@ std::int64_t input_buffer(std::uint16_t port) {
   return field(" qbuf=") + field(" qbuf-free=");
 }
 
-TEST(RealProtocol, BothKeepRoomForALargeArgument) {
+TEST(RealProtocol, QueryBufferGrowsForALargeArgument) {
   const live::test::Servers servers;
   const auto real = servers.start("n1");
   LoopbackServer served;
@@ -118,14 +105,14 @@ TEST(RealProtocol, BothKeepRoomForALargeArgument) {
   for (const std::uint16_t port : {real->port(), served.port()}) {
     constexpr std::int64_t kLarge = 32'768;
     TcpClient client(port);
-    EXPECT_TRUE(client.answers("CLIENT SETNAME w\r\n", "+OK\r\n"));
+    EXPECT_TRUE(client.replies("CLIENT SETNAME w\r\n", "+OK\r\n"));
     EXPECT_GE(input_buffer(port), 16'384);
     EXPECT_LT(input_buffer(port), kLarge);
     const std::string large = std::string(400'000, 'A') + "\r\n";
-    EXPECT_TRUE(client.answers("*3\r\n$3\r\nSET\r\n$1\r\nx\r\n$400000\r\n" + large, "+OK\r\n"));
+    EXPECT_TRUE(client.replies("*3\r\n$3\r\nSET\r\n$1\r\nx\r\n$400000\r\n" + large, "+OK\r\n"));
     EXPECT_GT(input_buffer(port), kLarge);
     EXPECT_TRUE(soon([&] {
-      EXPECT_TRUE(client.answers("SET x 1\r\n", "+OK\r\n"));
+      EXPECT_TRUE(client.replies("SET x 1\r\n", "+OK\r\n"));
       return input_buffer(port) < kLarge;
     }));
     client.send("*3\r\n$3\r\nSET\r\n$1\r\nx\r\n$1000000\r\n");

@@ -1,4 +1,3 @@
-// Requests in pieces of any size, and requests that are none.
 #include "scenarios/serve/request_parser.h"
 
 #include <gtest/gtest.h>
@@ -13,7 +12,7 @@ namespace {
 
 using Result = RequestParser::Result;
 
-// Every request as "[a|b|c]", then how it ended when it did.
+// Formats each parsed request as "[a|b|c]", followed by the protocol error, if any.
 class Reader {
  public:
   void feed(std::string_view bytes) {
@@ -53,7 +52,7 @@ const std::string kRequests =
     "*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$5\r\na\r\nb\0\r\n" + std::string("\r\n") +
     "PING\r\n*0\r\n*-1\r\n\r\n  GET   \"a \\x41\\n\\\"b\" 'c\\'d' \n*1\r\n$0\r\n\r\n";
 
-TEST(RequestParser, ReadsArraysAndLines) {
+TEST(RequestParser, ParsesMultibulkAndInlineRequests) {
   const std::string text("*2\r\n$3\r\nGET\r\n$4\r\na\r\nb\r\nPING\r\n", 32);
   EXPECT_EQ(whole(text), "[GET|a\r\nb][PING]");
   EXPECT_EQ(whole("  GET   \"a \\x41\\n\\\"b\" 'c\\'d' \n"), "[GET|a A\n\"b|c'd]");
@@ -61,7 +60,7 @@ TEST(RequestParser, ReadsArraysAndLines) {
   EXPECT_EQ(whole("*1\r\n$0\r\n\r\n"), "[]");
 }
 
-TEST(RequestParser, GivesTheSameRequestsHoweverTheBytesArrive) {
+TEST(RequestParser, ResultDoesNotDependOnChunking) {
   const std::string expected = whole(kRequests);
   EXPECT_NE(expected, "");
   for (std::size_t cut = 0; cut <= kRequests.size(); ++cut) {
@@ -75,7 +74,7 @@ TEST(RequestParser, GivesTheSameRequestsHoweverTheBytesArrive) {
   EXPECT_EQ(by_byte.seen(), expected);
 }
 
-TEST(RequestParser, GivesTheSameForRandomBytesHoweverTheyArrive) {
+TEST(RequestParser, ResultForRandomInputDoesNotDependOnChunking) {
   sim::Random random(7, sim::Purpose::faults);
   constexpr std::string_view kAlphabet = "**$$11223-\r\r\n\n\r\n ab\"'\\x\0+";
   int malformed = 0;
@@ -97,7 +96,7 @@ TEST(RequestParser, GivesTheSameForRandomBytesHoweverTheyArrive) {
   EXPECT_GT(malformed, 1'000);
 }
 
-TEST(RequestParser, SaysWhatIsWrongAsRedisDoes) {
+TEST(RequestParser, ReportsRedisProtocolErrors) {
   const std::vector<std::pair<std::string, std::string>> rows{
       {"*x\r\n", "invalid multibulk length"},
       {"*2147483648\r\n", "invalid multibulk length"},
@@ -120,19 +119,20 @@ TEST(RequestParser, SaysWhatIsWrongAsRedisDoes) {
   }
 }
 
-TEST(RequestParser, TakesLittleFromClientsThatHaveNotAuthenticated) {
+TEST(RequestParser, LimitsUnauthenticatedClients) {
   const auto end = [](std::string_view bytes) {
     RequestParser parser;
     Command command;
     parser.append(bytes);
-    return parser.next(command, {.stranger = true}) == Result::need_more ? "" : parser.error();
+    return parser.next(command, {.unauthenticated = true}) == Result::need_more ? ""
+                                                                                : parser.error();
   };
   EXPECT_EQ(end("*10\r\n$16384\r\n"), "");
   EXPECT_EQ(end("*11\r\n"), "ERR Protocol error: unauthenticated multibulk length");
   EXPECT_EQ(end("*1\r\n$16385\r\n"), "ERR Protocol error: unauthenticated bulk length");
 }
 
-TEST(RequestParser, WaitsAtTheLimits) {
+TEST(RequestParser, AcceptsInputExactlyAtTheLimits) {
   for (const std::string& bytes :
        {std::string(65536, 'a'), "*" + std::string(65535, '1'), std::string("*2147483647\r\n"),
         std::string("*1\r\n$536870912\r\n"), std::string("*1\r\n$3\r\nGE"), std::string("*1\r")}) {
@@ -140,7 +140,7 @@ TEST(RequestParser, WaitsAtTheLimits) {
   }
 }
 
-TEST(RequestParser, TakesNothingMoreAfterAnError) {
+TEST(RequestParser, StopsAfterAnError) {
   Reader reader;
   reader.feed("*1\r\n+PING\r\n");
   reader.feed("PING\r\n");

@@ -1,4 +1,4 @@
-// A served cluster of a master and a replica, and clients of it.
+// A scenario and a Redis client for tests of served clusters.
 #pragma once
 
 #include <hiredis/hiredis.h>
@@ -18,7 +18,7 @@ inline constexpr std::string_view kMasterAndReplica = R"({ "holdfast": 1, "name"
   "lock": { "algorithm": "single", "nodes": ["n1"], "ttl": "10s" },
   "clients": { "A": [ { "acquire": "jobs/42" }, { "release": "jobs/42" } ] } })";
 
-// A client of hiredis; answers as text: "OK", "(nil)", ":1", "-ERR ...".
+// A blocking hiredis client that formats replies as text: "OK", "(nil)", ":1", "-ERR ...".
 class Client {
  public:
   explicit Client(std::uint16_t port) : context_(redisConnect("127.0.0.1", port)) {
@@ -28,30 +28,29 @@ class Client {
   Client(const Client&) = delete;
   Client& operator=(const Client&) = delete;
 
-  std::string ask(const std::vector<std::string>& words) {
+  std::string call(const std::vector<std::string>& input) {
     std::vector<const char*> data;
     std::vector<std::size_t> sizes;
-    for (const auto& word : words) {
+    for (const auto& word : input) {
       data.push_back(word.data());
       sizes.push_back(word.size());
     }
     auto* const reply = static_cast<redisReply*>(
-        redisCommandArgv(context_, static_cast<int>(words.size()), data.data(), sizes.data()));
+        redisCommandArgv(context_, static_cast<int>(input.size()), data.data(), sizes.data()));
     if (reply == nullptr) return std::string("lost: ") + context_->errstr;
     const std::string text = show(*reply);
     freeReplyObject(reply);
     return text;
   }
-  // SET key token NX PX ttl
   std::string acquire(const std::string& key, const std::string& token,
                       const std::string& ttl = "10000") {
-    return ask({"SET", key, token, "NX", "PX", ttl});
+    return call({"SET", key, token, "NX", "PX", ttl});
   }
   std::string release(const std::string& key, const std::string& token) {
-    return ask({"EVAL",
-                "if redis.call('get',KEYS[1]) == ARGV[1] then return redis.call('del',KEYS[1]) "
-                "else return 0 end",
-                "1", key, token});
+    return call({"EVAL",
+                 "if redis.call('get',KEYS[1]) == ARGV[1] then return redis.call('del',KEYS[1]) "
+                 "else return 0 end",
+                 "1", key, token});
   }
 
  private:

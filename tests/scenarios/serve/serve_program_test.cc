@@ -1,4 +1,4 @@
-// holdfast serve and holdfast fault as they are used: from two terminals, with redis-cli.
+// Tests `holdfast serve` and `holdfast fault` as separate processes, with redis-cli as the client.
 #include <gtest/gtest.h>
 
 #include <array>
@@ -18,36 +18,36 @@ using holdfast::test::catalogue;
 using holdfast::test::contents;
 using holdfast::test::Outcome;
 using holdfast::test::run_program;
+using holdfast::test::Sandbox;
 using holdfast::test::StartedProgram;
-using holdfast::test::Workplace;
 
-// `holdfast serve`, found by `holdfast fault` through a runtime folder of the test's own.
+// Uses a private runtime directory, so that `holdfast fault` finds only this test's server.
 class ServeProgram : public testing::Test {
  protected:
   ServeProgram() { setenv("XDG_RUNTIME_DIR", place_.tmp().c_str(), 1); }
 
   void serve(std::vector<std::string> arguments) {
     arguments.insert(arguments.begin(), "serve");
-    std::filesystem::remove(place_.path("out"));  // of the program before
+    std::filesystem::remove(place_.path("out"));  // Discard the previous run's output.
     program_ = std::make_unique<StartedProgram>(place_, arguments);
-    ASSERT_TRUE(program_->reaches([this] { return port("control") != 0; })) << said();
+    ASSERT_TRUE(program_->reaches([this] { return port("control") != 0; })) << output();
   }
-  std::string said() const { return contents(place_.path("out")); }
+  std::string output() const { return contents(place_.path("out")); }
   std::uint16_t port(const std::string& node) const {
-    const std::string text = "\n" + said();
+    const std::string text = "\n" + output();
     const std::string line = "\n" + node + " 127.0.0.1:";
     const auto at = text.find(line);
     if (at == std::string::npos || text.find('\n', at + 1) == std::string::npos) return 0;
     return static_cast<std::uint16_t>(std::atoi(text.c_str() + at + line.size()));
   }
-  // In a place of its own: the served program's output is in this one.
-  Outcome fault(std::vector<std::string> words) const {
-    words.insert(words.begin(), "fault");
-    return run_program(other_place_, words);
+  // Runs in a separate directory, so that it does not overwrite the server's output.
+  Outcome fault(std::vector<std::string> input) const {
+    input.insert(input.begin(), "fault");
+    return run_program(other_place_, input);
   }
-  std::string redis_cli(const std::string& words) const {
+  std::string redis_cli(const std::string& input) const {
     const std::string command =
-        "redis-cli -p " + std::to_string(port("n1")) + " " + words + " 2>&1";
+        "redis-cli -p " + std::to_string(port("n1")) + " " + input + " 2>&1";
     FILE* const pipe = popen(command.c_str(), "r");
     std::string text;
     std::array<char, 256> piece{};
@@ -60,11 +60,11 @@ class ServeProgram : public testing::Test {
     return program_->wait();
   }
 
-  Workplace place_, other_place_;
+  Sandbox place_, other_place_;
   std::unique_ptr<StartedProgram> program_;
 };
 
-TEST_F(ServeProgram, RedisCliIsServedAndFaultsAreSeenByIt) {
+TEST_F(ServeProgram, RedisCliObservesInjectedFaults) {
   serve({catalogue("failover-loses-lock"), "--out", "record"});
   EXPECT_EQ(redis_cli("set jobs/42 a-0123456789 NX PX 10000"), "OK\n");
   EXPECT_EQ(redis_cli("get jobs/42"), "a-0123456789\n");
@@ -73,25 +73,26 @@ TEST_F(ServeProgram, RedisCliIsServedAndFaultsAreSeenByIt) {
   EXPECT_EQ(redis_cli("set jobs/42 b-0123456789 NX PX 10000"), "OK\n");
   const Outcome refused = fault({"pause", "n7"});
   EXPECT_EQ(refused.code, 2);
-  EXPECT_NE(refused.err.find("'n7' is no node"), std::string::npos) << refused.err;
+  EXPECT_NE(refused.err.find("no client or node is named \"n7\""), std::string::npos)
+      << refused.err;
 
   const Outcome outcome = interrupt();
-  EXPECT_EQ(outcome.code, 1) << outcome.err;  // a possible overlap was seen
-  EXPECT_NE(outcome.out.find("F2 is not struck by itself"), std::string::npos) << outcome.out;
+  EXPECT_EQ(outcome.code, 1) << outcome.err;  // 1 means a possible overlap.
+  EXPECT_NE(outcome.out.find("F2 is skipped"), std::string::npos) << outcome.out;
   EXPECT_NE(outcome.out.find(", 1 possible overlap\n"), std::string::npos) << outcome.out;
-  EXPECT_NE(outcome.out.find("not what a client believes"), std::string::npos) << outcome.out;
+  EXPECT_NE(outcome.out.find("inferred from server traffic"), std::string::npos) << outcome.out;
   const std::string record = contents(place_.work() / "record" / "traffic.jsonl");
   EXPECT_NE(record.find(R"("kind":"command","node":"n1","client":1,"command":["set","jobs/42")"),
             std::string::npos)
       << record;
-  EXPECT_NE(record.find(R"("reply":"OK","told":true)"), std::string::npos) << record;
+  EXPECT_NE(record.find(R"("reply":"OK","delivered":true)"), std::string::npos) << record;
   EXPECT_NE(record.find(R"("kind":"clock_stepped","node":"n1","a":11000000000)"), std::string::npos)
       << record;
   EXPECT_NE(record.find(R"("kind":"possible_overlap")"), std::string::npos) << record;
-  EXPECT_TRUE(place_.nothing_temporary());
+  EXPECT_TRUE(place_.tmp_is_empty());
 }
 
-TEST_F(ServeProgram, EndsWithZeroWhenNothingOverlapped) {
+TEST_F(ServeProgram, ExitsWithZeroWithoutOverlaps) {
   serve({catalogue("gc-pause")});
   EXPECT_EQ(redis_cli("set jobs/42 a-0123456789 NX PX 10000"), "OK\n");
   const Outcome outcome = interrupt();
@@ -99,21 +100,21 @@ TEST_F(ServeProgram, EndsWithZeroWhenNothingOverlapped) {
   EXPECT_NE(outcome.out.find("0 possible overlaps"), std::string::npos) << outcome.out;
 }
 
-TEST_F(ServeProgram, ARecordThatCannotBeWrittenIsAFailure) {
+TEST_F(ServeProgram, FailsIfTheRecordCannotBeWritten) {
   std::filesystem::create_directories(place_.work() / "record");
   std::filesystem::create_symlink("/dev/full", place_.work() / "record" / "traffic.jsonl");
   serve({catalogue("gc-pause"), "--out", "record"});
   EXPECT_EQ(redis_cli("ping"), "PONG\n");
   const Outcome outcome = interrupt();
   EXPECT_EQ(outcome.code, 3) << outcome.err;
-  EXPECT_NE(outcome.out.find("the record is not whole"), std::string::npos) << outcome.out;
+  EXPECT_NE(outcome.out.find("the record is incomplete"), std::string::npos) << outcome.out;
 }
 
-TEST_F(ServeProgram, BytesThatAreNoTextAreToldApartInTheRecord) {
+TEST_F(ServeProgram, RecordsBinaryValuesAsHex) {
   serve({catalogue("gc-pause"), "--out", "record"});
   test::Client client(port("n1"));
-  ASSERT_EQ(client.ask({"SET", "lk", "\xfe\x01", "NX", "PX", "10000"}), "OK");
-  ASSERT_EQ(client.ask({"GET", "lk"}), "\xfe\x01");
+  ASSERT_EQ(client.call({"SET", "lk", "\xfe\x01", "NX", "PX", "10000"}), "OK");
+  ASSERT_EQ(client.call({"GET", "lk"}), "\xfe\x01");
   interrupt();
   const std::string record = contents(place_.work() / "record" / "traffic.jsonl");
   EXPECT_NE(record.find(R"("command":["SET","lk",{"hex":"fe01"},"NX","PX","10000"])"),
@@ -122,14 +123,13 @@ TEST_F(ServeProgram, BytesThatAreNoTextAreToldApartInTheRecord) {
   EXPECT_NE(record.find(R"("reply":{"hex":"fe01"})"), std::string::npos) << record;
 }
 
-// Time goes on after the last thing that happened.
-TEST_F(ServeProgram, SaysHowLongItServedUntilTheEnd) {
+TEST_F(ServeProgram, SummaryIncludesIdleTimeBeforeExit) {
   serve({catalogue("gc-pause")});
   EXPECT_EQ(fault({"advance", "100s"}).out, "OK\n");
   std::this_thread::sleep_for(std::chrono::milliseconds(300));
   const Outcome outcome = interrupt();
-  const auto number_before = [&outcome](const std::string& words) {
-    const auto end = outcome.out.find(words);
+  const auto number_before = [&outcome](const std::string& input) {
+    const auto end = outcome.out.find(input);
     const auto begin = end == std::string::npos ? 0 : outcome.out.find_last_of(" \n", end - 1) + 1;
     return std::strtod(outcome.out.c_str() + begin, nullptr);
   };
@@ -138,26 +138,26 @@ TEST_F(ServeProgram, SaysHowLongItServedUntilTheEnd) {
   EXPECT_GE(number_before(" s: "), last + 0.3) << outcome.out;
 }
 
-TEST_F(ServeProgram, SaysWhatSentinelsDo) {
+TEST_F(ServeProgram, LogsSentinelFailovers) {
   serve({catalogue("sentinel-failover-followed"), "--scale", "0.1"});
   EXPECT_EQ(fault({"crash n1"}).out, "OK\n");
   EXPECT_TRUE(program_->reaches([this] {
-    return said().find("a sentinel names n1r as the master of n1") != std::string::npos;
-  })) << said();
-  EXPECT_NE(said().find(" s  n1r became a master\n"), std::string::npos) << said();
+    return output().find("a Sentinel announced n1r as the new master for n1") != std::string::npos;
+  })) << output();
+  EXPECT_NE(output().find(" s  n1r became a master\n"), std::string::npos) << output();
   interrupt();
 }
 
-TEST_F(ServeProgram, ListsTheWordsOfFaultsWhileNothingIsServed) {
+TEST_F(ServeProgram, FaultHelpNeedsNoServer) {
   const Outcome outcome = fault({"help"});
   EXPECT_EQ(outcome.code, 0);
   EXPECT_NE(outcome.out.find("failover [n1 [n1r]]"), std::string::npos) << outcome.out;
 }
 
-TEST_F(ServeProgram, SeveralServedClustersAreToldApart) {
+TEST_F(ServeProgram, ControlOptionSelectsAmongSeveralServers) {
   serve({catalogue("gc-pause")});
   const std::string control = std::to_string(port("control"));
-  Workplace second;
+  Sandbox second;
   StartedProgram other(second, {"serve", catalogue("bare-del")});
   ASSERT_TRUE(other.reaches(
       [&] { return contents(second.path("out")).find("control ") != std::string::npos; }));
@@ -169,7 +169,7 @@ TEST_F(ServeProgram, SeveralServedClustersAreToldApart) {
   EXPECT_EQ(other.wait().code, 0);
 }
 
-TEST_F(ServeProgram, TakesThePortsThatItIsGiven) {
+TEST_F(ServeProgram, ListensOnTheRequestedPort) {
   std::uint16_t free = 0;
   {
     serve({catalogue("gc-pause")});
@@ -185,14 +185,14 @@ TEST_F(ServeProgram, TakesThePortsThatItIsGiven) {
       << taken.err;
 }
 
-TEST_F(ServeProgram, BadUsageIsRefused) {
+TEST_F(ServeProgram, RejectsInvalidArguments) {
   const std::vector<std::pair<std::vector<std::string>, std::string>> rows{
-      {{"serve"}, "which scenario?"},
+      {{"serve"}, "expected one scenario"},
       {{"serve", "nothing.json"}, "nothing.json"},
       {{"serve", catalogue("gc-pause"), "--port", "70000"}, "--port"},
       {{"serve", catalogue("gc-pause"), "--scale", "2"}, "--scale"},
       {{"serve", catalogue("gc-pause"), "--speed", "2"}, "--speed"},
-      {{"fault"}, "which fault?"},
+      {{"fault"}, "no fault given"},
       {{"fault", "status"}, "no `holdfast serve`"},
       {{"fault", "--control", "x", "status"}, "expected a port"},
       {{"fault", "error n1 \"x"}, "unbalanced quotes"},

@@ -1,4 +1,4 @@
-// Connections to a served node: pipelines, limits, many of them, clients that vanish.
+// Tests connections to a served node: pipelining, buffer limits and disconnects.
 #include <gtest/gtest.h>
 #include <unistd.h>
 
@@ -22,7 +22,7 @@ using namespace std::chrono_literals;
 using test::Client;
 using test::TcpClient;
 
-TEST(ProcessMemory, AContainerBoundsIt) {
+TEST(ProcessMemory, ReadsTheCgroupLimit) {
   const std::string cgroup = testing::TempDir() + "cgroup-" + std::to_string(getpid());
   const auto limit_with = [&cgroup](const char* file, const char* text) {
     std::filesystem::create_directories(cgroup + "/memory");
@@ -38,38 +38,38 @@ TEST(ProcessMemory, AContainerBoundsIt) {
   EXPECT_EQ(container_limit(cgroup), kNone);
 }
 
-TEST(ProcessMemory, IsShortBeyondItsBound) {
-  EXPECT_TRUE(ProcessMemory(1).is_short());
-  EXPECT_FALSE(ProcessMemory(std::int64_t{1} << 50).is_short());
-  EXPECT_FALSE(ProcessMemory().is_short());
+TEST(ProcessMemory, IsExhaustedAboveTheLimit) {
+  EXPECT_TRUE(ProcessMemory(1).check_exhausted());
+  EXPECT_FALSE(ProcessMemory(std::int64_t{1} << 50).check_exhausted());
+  EXPECT_FALSE(ProcessMemory().check_exhausted());
 }
 
-TEST(ServedConnection, AnswersAPipelineInOrder) {
+TEST(ServedConnection, RepliesToAPipelineInOrder) {
   LoopbackServer server;
-  std::string requests, answers;
+  std::string requests, replies;
   for (int i = 1; i <= 2'000; ++i) {
     requests += "*2\r\n$4\r\nINCR\r\n$1\r\na\r\n";
-    answers += ":" + std::to_string(i) + "\r\n";
+    replies += ":" + std::to_string(i) + "\r\n";
   }
-  EXPECT_TRUE(TcpClient(server.port()).answers(requests, answers));
+  EXPECT_TRUE(TcpClient(server.port()).replies(requests, replies));
 }
 
-TEST(ServedConnection, TakesRequestsByteByByte) {
+TEST(ServedConnection, AcceptsRequestsByteByByte) {
   LoopbackServer server;
   TcpClient client(server.port());
   for (const char byte : std::string("*1\r\n$4\r\nPING\r\n")) client.send({&byte, 1});
   EXPECT_EQ(client.read(7), "+PONG\r\n");
 }
 
-TEST(ServedConnection, QuitsAfterWhatCameBefore) {
+TEST(ServedConnection, QuitDiscardsOnlyLaterCommands) {
   LoopbackServer server;
   TcpClient client(server.port());
   client.send("SET a 1\r\nQUIT\r\nSET a 2\r\n");
   EXPECT_EQ(client.read_to_end(), "+OK\r\n+OK\r\n");
-  EXPECT_TRUE(TcpClient(server.port()).answers("GET a\r\n", "$1\r\n1\r\n"));
+  EXPECT_TRUE(TcpClient(server.port()).replies("GET a\r\n", "$1\r\n1\r\n"));
 }
 
-TEST(ServedConnection, ExecutesWhatCameBeforeTheClientsEnd) {
+TEST(ServedConnection, ExecutesRequestsSentBeforeEof) {
   LoopbackServer server;
   {
     TcpClient client(server.port());
@@ -77,72 +77,71 @@ TEST(ServedConnection, ExecutesWhatCameBeforeTheClientsEnd) {
     client.finish_sending();
     EXPECT_EQ(client.read_to_end(), ":1\r\n:2\r\n");
   }
-  EXPECT_TRUE(TcpClient(server.port()).answers("GET a\r\n", "$1\r\n2\r\n"));
+  EXPECT_TRUE(TcpClient(server.port()).replies("GET a\r\n", "$1\r\n2\r\n"));
 }
 
-TEST(ServedConnection, AClientThatReadsNothingStopsOnlyItself) {
+TEST(ServedConnection, SlowReaderDoesNotBlockOtherClients) {
   LoopbackServer server;
   Client other(server.port());
-  ASSERT_EQ(other.ask({"SET", "big", std::string(1 << 20, 'x')}), "OK");
+  ASSERT_EQ(other.call({"SET", "big", std::string(1 << 20, 'x')}), "OK");
   TcpClient silent(server.port());
   std::string requests;
-  constexpr int kMany = 200;  // of a megabyte each
+  constexpr int kMany = 200;  // Each message is 1 MiB.
   for (int i = 0; i < kMany; ++i) requests += "GET big\r\n";
   silent.send(requests + "SET last 1\r\n");
-  EXPECT_EQ(other.ask({"GET", "none"}), "(nil)");
+  EXPECT_EQ(other.call({"GET", "none"}), "(nil)");
   const std::string head = "$1048576\r\n";
   for (int i = 0; i < kMany; ++i) {
     ASSERT_EQ(silent.read(head.size()), head) << i;
     ASSERT_EQ(silent.read((1 << 20) + 2).size(), (1U << 20) + 2);
   }
   EXPECT_EQ(silent.read(5), "+OK\r\n");
-  EXPECT_EQ(other.ask({"GET", "last"}), "1");
+  EXPECT_EQ(other.call({"GET", "last"}), "1");
 }
 
-// What it pipelines behind its wait is kept up to a bound; then it is not read.
-TEST(ServedConnection, AListenerThatReadsNothingIsLeftAndTheOthersAreTold) {
+TEST(ServedConnection, SlowSubscriberIsDisconnectedAlone) {
   LoopbackServer server;
   TcpClient silent(server.port());
-  ASSERT_TRUE(silent.answers("PSUBSCRIBE a*\r\n", "*3\r\n$10\r\npsubscribe\r\n$2\r\na*\r\n:1\r\n"));
+  ASSERT_TRUE(silent.replies("PSUBSCRIBE a*\r\n", "*3\r\n$10\r\npsubscribe\r\n$2\r\na*\r\n:1\r\n"));
   TcpClient other(server.port());
-  const std::string told = "*3\r\n$9\r\nsubscribe\r\n$3\r\nend\r\n:1\r\n";
-  ASSERT_TRUE(other.answers("SUBSCRIBE end\r\n", told));
-  Client speaker(server.port());
+  const std::string confirmation = "*3\r\n$9\r\nsubscribe\r\n$3\r\nend\r\n:1\r\n";
+  ASSERT_TRUE(other.replies("SUBSCRIBE end\r\n", confirmation));
+  Client publisher(server.port());
   const std::string big(1 << 20, 'x');
-  int heard = 0;
-  while (heard < 100 && speaker.ask({"PUBLISH", "all", big}) == ":1") ++heard;
-  EXPECT_GE(heard, 32);  // of a megabyte each
-  EXPECT_LT(heard, 100);
-  EXPECT_EQ(speaker.ask({"PUBLISH", "end", "b"}), ":1");
+  int received = 0;
+  while (received < 100 && publisher.call({"PUBLISH", "all", big}) == ":1") ++received;
+  EXPECT_GE(received, 32);  // Each message is 1 MiB.
+  EXPECT_LT(received, 100);
+  EXPECT_EQ(publisher.call({"PUBLISH", "end", "b"}), ":1");
   EXPECT_EQ(other.read(33), "*3\r\n$7\r\nmessage\r\n$3\r\nend\r\n$1\r\nb\r\n");
 }
 
-TEST(ServedConnection, EndsBeyondTheConfiguredBuffers) {
+TEST(ServedConnection, ClosesAtTheHardBufferLimits) {
   LoopbackServer server;
   const std::string big(2 << 20, 'x');
-  ASSERT_EQ(Client(server.port()).ask({"SET", "big", big}), "OK");
+  ASSERT_EQ(Client(server.port()).call({"SET", "big", big}), "OK");
   Client other(server.port());
-  ASSERT_EQ(other.ask({"CONFIG", "SET", "client-output-buffer-limit", "normal 1mb 0 0"}), "OK");
-  EXPECT_EQ(Client(server.port()).ask({"GET", "big"}).substr(0, 4), "lost");
-  ASSERT_EQ(other.ask({"CONFIG", "SET", "client-output-buffer-limit", "normal 0 0 0"}), "OK");
-  EXPECT_EQ(Client(server.port()).ask({"GET", "big"}), big);
-  ASSERT_EQ(other.ask({"CONFIG", "SET", "client-query-buffer-limit", "1mb"}), "OK");
-  EXPECT_EQ(Client(server.port()).ask({"SET", "big", big}).substr(0, 4), "lost");
+  ASSERT_EQ(other.call({"CONFIG", "SET", "client-output-buffer-limit", "normal 1mb 0 0"}), "OK");
+  EXPECT_EQ(Client(server.port()).call({"GET", "big"}).substr(0, 4), "lost");
+  ASSERT_EQ(other.call({"CONFIG", "SET", "client-output-buffer-limit", "normal 0 0 0"}), "OK");
+  EXPECT_EQ(Client(server.port()).call({"GET", "big"}), big);
+  ASSERT_EQ(other.call({"CONFIG", "SET", "client-query-buffer-limit", "1mb"}), "OK");
+  EXPECT_EQ(Client(server.port()).call({"SET", "big", big}).substr(0, 4), "lost");
 }
 
-// More than three seconds: the fourth must have begun. A stopped server looks when it goes on.
-TEST(ServedConnection, EndsWhenItLeavesMuchUnreadForLong) {
+// A paused server enforces the limit only after it resumes.
+TEST(ServedConnection, ClosesAtTheSoftOutputLimit) {
   LoopbackServer server;
   Client other(server.port());
-  ASSERT_EQ(other.ask({"SET", "big", std::string(20 << 20, 'x')}), "OK");
-  ASSERT_EQ(other.ask({"CONFIG", "SET", "client-output-buffer-limit", "normal 0 1mb 3"}), "OK");
+  ASSERT_EQ(other.call({"SET", "big", std::string(20 << 20, 'x')}), "OK");
+  ASSERT_EQ(other.call({"CONFIG", "SET", "client-output-buffer-limit", "normal 0 1mb 3"}), "OK");
   const auto clients = [&other] {
-    const std::string all = other.ask({"CLIENT", "LIST"});
+    const std::string all = other.call({"CLIENT", "LIST"});
     return std::count(all.begin(), all.end(), '\n');
   };
   TcpClient silent(server.port());
   silent.send("GET big\r\n");
-  while (other.ask({"CLIENT", "LIST"}).find("cmd=get") == std::string::npos) {
+  while (other.call({"CLIENT", "LIST"}).find("cmd=get") == std::string::npos) {
   }
   server.advance(1s);
   EXPECT_EQ(clients(), 2);
@@ -154,21 +153,21 @@ TEST(ServedConnection, EndsWhenItLeavesMuchUnreadForLong) {
   EXPECT_EQ(clients(), 1);
 }
 
-TEST(ServedConnection, MayReadAgainInTime) {
+TEST(ServedConnection, ReadingResetsTheSoftLimitTimer) {
   LoopbackServer server;
   Client other(server.port());
-  ASSERT_EQ(other.ask({"SET", "big", std::string(20 << 20, 'x')}), "OK");
-  ASSERT_EQ(other.ask({"CONFIG", "SET", "client-output-buffer-limit", "normal 0 1mb 20"}), "OK");
+  ASSERT_EQ(other.call({"SET", "big", std::string(20 << 20, 'x')}), "OK");
+  ASSERT_EQ(other.call({"CONFIG", "SET", "client-output-buffer-limit", "normal 0 1mb 20"}), "OK");
   TcpClient slow(server.port());
   slow.send("GET big\r\n");
   server.advance(10s);
   EXPECT_EQ(slow.read((20 << 20) + 13).size(), std::size_t{(20 << 20) + 13});
   server.advance(20s);
-  EXPECT_TRUE(slow.answers("PING\r\n", "+PONG\r\n"));
+  EXPECT_TRUE(slow.replies("PING\r\n", "+PONG\r\n"));
 }
 
-// Lua's matcher would not come back for ages.
-TEST(ServedConnection, AServerThatSearchesWithoutEndStopsNoOther) {
+// The pattern makes Lua's matcher backtrack practically forever.
+TEST(ServedConnection, BusyScriptDoesNotBlockOtherNodes) {
   LoopbackServer server(R"({ "holdfast": 1, "name": "two", "description": "x",
     "servers": { "n1": {}, "n2": {} },
     "lock": { "algorithm": "single", "nodes": ["n1"], "ttl": "10s" },
@@ -177,28 +176,28 @@ TEST(ServedConnection, AServerThatSearchesWithoutEndStopsNoOther) {
   busy.send("EVAL \"return string.find(string.rep('a', 100000), '.-.-.-.-.-b')\" 0\r\n");
   Client same(server.port("n1"));
   Client other(server.port("n2"));
-  EXPECT_EQ(other.ask({"SET", "k", "v"}), "OK");
+  EXPECT_EQ(other.call({"SET", "k", "v"}), "OK");
   while (server.fault("status").find("2 commands") == std::string::npos) {
   }
   server.advance(6s);
-  EXPECT_EQ(same.ask({"GET", "k"}).substr(0, 5), "-BUSY");
-  EXPECT_EQ(other.ask({"GET", "k"}), "v");
-  EXPECT_EQ(same.ask({"SCRIPT", "KILL"}), "OK");
+  EXPECT_EQ(same.call({"GET", "k"}).substr(0, 5), "-BUSY");
+  EXPECT_EQ(other.call({"GET", "k"}), "v");
+  EXPECT_EQ(same.call({"SCRIPT", "KILL"}), "OK");
 }
 
-TEST(ServedConnection, AWaitingClientHasABoundedQueue) {
+TEST(ServedConnection, BlockedClientHasABoundedQueue) {
   LoopbackServer server;
   Client other(server.port());
   TcpClient waiting(server.port());
   waiting.send("BLPOP k 0\r\n");
   constexpr int kMany = 50'000;
   std::string requests;
-  std::string answers = "*2\r\n$1\r\nk\r\n$1\r\nv\r\n";
+  std::string replies = "*2\r\n$1\r\nk\r\n$1\r\nv\r\n";
   for (int i = 1; i <= kMany; ++i) {
     requests += "INCR a\r\n";
-    answers += ":" + std::to_string(i) + "\r\n";
+    replies += ":" + std::to_string(i) + "\r\n";
   }
-  std::thread sender([&] { waiting.send(requests); });  // may block while nobody reads
+  std::thread sender([&] { waiting.send(requests); });  // The send may block.
   const auto commands = [&server] {
     const std::string status = server.fault("status");
     const auto end = status.find(" commands");
@@ -206,24 +205,23 @@ TEST(ServedConnection, AWaitingClientHasABoundedQueue) {
   };
   while (commands() < 1'025) {
   }
-  for (int i = 0; i < 20; ++i) EXPECT_EQ(other.ask({"GET", "a"}), "(nil)");
+  for (int i = 0; i < 20; ++i) EXPECT_EQ(other.call({"GET", "a"}), "(nil)");
   EXPECT_LT(commands(), 1'100);
-  EXPECT_EQ(other.ask({"RPUSH", "k", "v"}), ":1");
-  EXPECT_EQ(waiting.read(answers.size()), answers);
+  EXPECT_EQ(other.call({"RPUSH", "k", "v"}), ":1");
+  EXPECT_EQ(waiting.read(replies.size()), replies);
   sender.join();
 }
 
-// The end of a wait that nobody is told of lets it go on, too.
-TEST(ServedConnection, AWaitingClientThatHearsNothingGoesOn) {
+TEST(ServedConnection, BlockedClientResumesWithRepliesTurnedOff) {
   LoopbackServer server;
   Client other(server.port());
   TcpClient waiting(server.port());
   std::string requests = "CLIENT REPLY OFF\r\nBLPOP k 0\r\n";
   for (int i = 0; i < 5'000; ++i) requests += "INCR a\r\n";
   waiting.send(requests);
-  EXPECT_EQ(other.ask({"GET", "a"}), "(nil)");
-  EXPECT_EQ(other.ask({"RPUSH", "k", "v"}), ":1");
-  while (other.ask({"GET", "a"}) != "5000") {
+  EXPECT_EQ(other.call({"GET", "a"}), "(nil)");
+  EXPECT_EQ(other.call({"RPUSH", "k", "v"}), ":1");
+  while (other.call({"GET", "a"}) != "5000") {
   }
 }
 
@@ -239,18 +237,18 @@ TEST(ServedConnection, TwoThousandClientsAreServed) {
   for (auto& client : clients) EXPECT_EQ(client->read(1), ":");
   EXPECT_NE(server.fault("status").find("2000 connections"), std::string::npos);
   clients.clear();
-  EXPECT_TRUE(TcpClient(server.port()).answers("GET a\r\n", "$4\r\n2000\r\n"));
+  EXPECT_TRUE(TcpClient(server.port()).replies("GET a\r\n", "$4\r\n2000\r\n"));
   while (server.fault("status").find(" 0 connections") == std::string::npos) {
   }
 }
 
-TEST(ServedConnection, ResetConnectionsAreForgotten) {
+TEST(ServedConnection, ResetConnectionsAreFreed) {
   LoopbackServer server;
   for (int i = 0; i < 100; ++i) {
     TcpClient client(server.port());
     client.send("*1\r\n$100\r\nhalf");
   }
-  EXPECT_TRUE(TcpClient(server.port()).answers("PING\r\n", "+PONG\r\n"));
+  EXPECT_TRUE(TcpClient(server.port()).replies("PING\r\n", "+PONG\r\n"));
   while (server.fault("status").find(" 0 connections") == std::string::npos) {
   }
 }

@@ -1,4 +1,4 @@
-// Faults of served nodes as their clients see them.
+// Tests fault commands from the point of view of a TCP client.
 #include <gtest/gtest.h>
 
 #include <stdexcept>
@@ -11,34 +11,34 @@ namespace {
 using test::Client;
 using test::TcpClient;
 
-std::string refusal(LoopbackServer& server, const std::string& words) {
+std::string error_of(LoopbackServer& server, const std::string& input) {
   try {
-    server.fault(words);
+    server.fault(input);
   } catch (const std::invalid_argument& error) {
     return error.what();
   }
   return "done";
 }
 
-TEST(ServedFault, APausedNodeAcceptsConnectionsAndAnswersNothing) {
+TEST(ServedFault, PausedNodeAcceptsConnectionsButDoesNotReply) {
   LoopbackServer server;
   TcpClient before(server.port());
-  ASSERT_TRUE(before.answers("SET a 1\r\n", "+OK\r\n"));
+  ASSERT_TRUE(before.replies("SET a 1\r\n", "+OK\r\n"));
   server.fault("pause n1");
   TcpClient during(server.port());
   EXPECT_TRUE(during.connected());
   during.send("GET a\r\n");
   before.send("SET a 2\r\n");
-  server.fault("status");  // some turns of the loop
+  server.fault("status");  // Let the event loop run.
   server.fault("status");
-  EXPECT_FALSE(during.has_answer());
-  EXPECT_FALSE(before.has_answer());
+  EXPECT_FALSE(during.has_reply());
+  EXPECT_FALSE(before.has_reply());
   server.fault("resume n1");
   EXPECT_EQ(before.read(5), "+OK\r\n");
   EXPECT_EQ(during.read(4), "$1\r\n");
 }
 
-TEST(ServedFault, APauseEndsByItself) {
+TEST(ServedFault, PauseEndsAfterItsDuration) {
   LoopbackServer server;
   server.fault("pause n1 10m");
   TcpClient client(server.port());
@@ -47,9 +47,9 @@ TEST(ServedFault, APauseEndsByItself) {
   EXPECT_EQ(client.read(7), "+PONG\r\n");
 }
 
-TEST(ServedFault, TheStatusTellsWhatNoNodeShowsForAsLongAsItLasts) {
+TEST(ServedFault, StatusListsActiveFaults) {
   LoopbackServer server;
-  EXPECT_EQ(server.fault("status").find("lasts: "), std::string::npos);
+  EXPECT_EQ(server.fault("status").find("active: "), std::string::npos);
   server.fault("error n1 \"OOM x\" for 5s");
   server.fault("slow-fsync n1 2s for 10s");
   const std::string both = server.fault("status");
@@ -57,22 +57,22 @@ TEST(ServedFault, TheStatusTellsWhatNoNodeShowsForAsLongAsItLasts) {
   server.advance(std::chrono::seconds(6));
   const std::string one = server.fault("status");
   EXPECT_EQ(one.find("OOM x"), std::string::npos) << one;
-  EXPECT_NE(one.find("lasts: "), std::string::npos) << one;
+  EXPECT_NE(one.find("active: "), std::string::npos) << one;
 }
 
-TEST(ServedFault, ACrashedNodeRefusesAndARestartedOneIsEmpty) {
+TEST(ServedFault, CrashRefusesConnectionsAndLosesData) {
   LoopbackServer server;
   TcpClient client(server.port());
-  ASSERT_TRUE(client.answers("SET a 1\r\n", "+OK\r\n"));
+  ASSERT_TRUE(client.replies("SET a 1\r\n", "+OK\r\n"));
   server.fault("crash n1");
   EXPECT_EQ(client.read(1), "");
   EXPECT_EQ(TcpClient(server.port()).error(), ECONNREFUSED);
-  EXPECT_NE(refusal(server, "crash n1").find("n1 does not run"), std::string::npos);
+  EXPECT_NE(error_of(server, "crash n1").find("n1 is not running"), std::string::npos);
   server.fault("restart n1");
-  EXPECT_TRUE(TcpClient(server.port()).answers("GET a\r\n", "$-1\r\n"));
+  EXPECT_TRUE(TcpClient(server.port()).replies("GET a\r\n", "$-1\r\n"));
 }
 
-TEST(ServedFault, ShutdownIsTheEndOfTheProcess) {
+TEST(ServedFault, ShutdownClosesThePort) {
   LoopbackServer server;
   TcpClient client(server.port());
   client.send("SHUTDOWN NOSAVE\r\n");
@@ -80,34 +80,34 @@ TEST(ServedFault, ShutdownIsTheEndOfTheProcess) {
   EXPECT_EQ(TcpClient(server.port()).error(), ECONNREFUSED);
 }
 
-TEST(ServedFault, AClockStepEndsAKey) {
+TEST(ServedFault, ClockStepExpiresAKey) {
   LoopbackServer server;
   Client client(server.port());
-  ASSERT_EQ(client.ask({"SET", "a", "1", "PX", "10000"}), "OK");
+  ASSERT_EQ(client.call({"SET", "a", "1", "PX", "10000"}), "OK");
   server.fault("clock n1 +9s");
-  EXPECT_EQ(client.ask({"GET", "a"}), "1");
+  EXPECT_EQ(client.call({"GET", "a"}), "1");
   server.fault("clock n1 +1001ms");
-  EXPECT_EQ(client.ask({"GET", "a"}), "(nil)");
+  EXPECT_EQ(client.call({"GET", "a"}), "(nil)");
 }
 
-TEST(ServedFault, ARateAndAFrozenClockChangeHowLongAKeyLives) {
+TEST(ServedFault, ClockRateAndFreezeAffectExpiry) {
   LoopbackServer server;
   Client client(server.port());
   server.fault("rate n1 2");
-  ASSERT_EQ(client.ask({"SET", "a", "1", "PX", "20000"}), "OK");
+  ASSERT_EQ(client.call({"SET", "a", "1", "PX", "20000"}), "OK");
   server.advance(std::chrono::milliseconds(10'001));
-  EXPECT_EQ(client.ask({"GET", "a"}), "(nil)");
+  EXPECT_EQ(client.call({"GET", "a"}), "(nil)");
   server.fault("freeze-clock n1");
-  ASSERT_EQ(client.ask({"SET", "a", "1", "PX", "1000"}), "OK");
+  ASSERT_EQ(client.call({"SET", "a", "1", "PX", "1000"}), "OK");
   server.advance(std::chrono::hours(1));
-  EXPECT_EQ(client.ask({"GET", "a"}), "1");
+  EXPECT_EQ(client.call({"GET", "a"}), "1");
   server.fault("freeze-clock n1 0");
   EXPECT_EQ(server.fault("status").find("clock frozen"), std::string::npos);
-  server.advance(std::chrono::milliseconds(501));  // twice as fast still
-  EXPECT_EQ(client.ask({"GET", "a"}), "(nil)");
+  server.advance(std::chrono::milliseconds(501));  // The doubled rate still applies.
+  EXPECT_EQ(client.call({"GET", "a"}), "(nil)");
 }
 
-TEST(ServedFault, AClockGetsBackTheRateThatItsFileGivesIt) {
+TEST(ServedFault, ClockReturnsToItsConfiguredRate) {
   LoopbackServer server(
       R"({ "holdfast": 1, "name": "fast", "description": "a clock of twice the speed",
     "servers": { "n1": { "clock": { "rate_ppm": 1000000 } } },
@@ -116,64 +116,62 @@ TEST(ServedFault, AClockGetsBackTheRateThatItsFileGivesIt) {
   Client client(server.port());
   server.fault("rate n1 1 for 10s");
   server.advance(std::chrono::seconds(10));
-  ASSERT_EQ(client.ask({"SET", "a", "1", "PX", "20000"}), "OK");
+  ASSERT_EQ(client.call({"SET", "a", "1", "PX", "20000"}), "OK");
   server.advance(std::chrono::milliseconds(10'001));
-  EXPECT_EQ(client.ask({"GET", "a"}), "(nil)");
+  EXPECT_EQ(client.call({"GET", "a"}), "(nil)");
 }
 
-TEST(ServedFault, AFailoverLeadsTheAddressToTheReplica) {
+TEST(ServedFault, FailoverRoutesThePortToTheReplica) {
   LoopbackServer server(test::kMasterAndReplica);
   TcpClient old(server.port());
-  ASSERT_TRUE(old.answers("SET a 1\r\n", "+OK\r\n"));
-  ASSERT_TRUE(old.answers("WAIT 1 5000\r\n", ":1\r\n"));
-  server.fault("failover");  // of the only master
+  ASSERT_TRUE(old.replies("SET a 1\r\n", "+OK\r\n"));
+  ASSERT_TRUE(old.replies("WAIT 1 5000\r\n", ":1\r\n"));
+  server.fault("failover");  // Defaults to the only master.
   EXPECT_EQ(old.read_to_end(), "");
   Client client(server.port());
-  EXPECT_EQ(client.ask({"GET", "a"}), "1");
-  EXPECT_EQ(client.ask({"SET", "a", "2"}), "OK");
+  EXPECT_EQ(client.call({"GET", "a"}), "1");
+  EXPECT_EQ(client.call({"SET", "a", "2"}), "OK");
   const std::string status = server.fault("status");
-  EXPECT_NE(status.find("(leads to n1r)"), std::string::npos) << status;
+  EXPECT_NE(status.find("(routed to n1r)"), std::string::npos) << status;
   EXPECT_NE(status.find("replica of n1r"), std::string::npos) << status;
   server.fault("failover n1r n1");
-  EXPECT_EQ(server.fault("status").find("leads to"), std::string::npos);
+  EXPECT_EQ(server.fault("status").find("routed to"), std::string::npos);
 }
 
-constexpr std::string_view kWatched = R"({ "holdfast": 1, "name": "watched",
+constexpr std::string_view kWithSentinels = R"({ "holdfast": 1, "name": "watched",
     "description": "a master with sentinels",
     "servers": { "n1": { "sentinels": 3, "down_after": "1s" }, "n1r": { "replica_of": "n1" } },
     "lock": { "algorithm": "single", "nodes": ["n1"], "ttl": "10s" },
     "clients": { "A": [ { "acquire": "jobs/42" }, { "release": "jobs/42" } ] } })";
 
-TEST(ServedSentinel, IsCalledOneAndTakesWhatAProcessCanTake) {
-  LoopbackServer server(kWatched);
+TEST(ServedSentinel, AcceptsOnlyProcessFaults) {
+  LoopbackServer server(kWithSentinels);
   server.advance(std::chrono::seconds(3));
   const std::string status = server.fault("status");
   EXPECT_NE(status.find(": up, master, 1 replica, offset "), std::string::npos) << status;
   EXPECT_NE(status.find(": up, sentinel, 0 clients\n"), std::string::npos) << status;
-  for (const std::string words :
+  for (const std::string input :
        {"flush s1", "promote s1", "hold s1", "error s1 OOM", "evict s1 k", "slow-fsync s1 1s",
         "failover n1 s1", "replicaof s1 n1", "restart n1r replica-of s1"}) {
-    EXPECT_NE(refusal(server, words).find("s1 is a sentinel; the servers are n1, n1r"),
-              std::string::npos)
-        << words << ": " << refusal(server, words);
+    EXPECT_NE(error_of(server, input).find("no server is named \"s1\""), std::string::npos)
+        << input << ": " << error_of(server, input);
   }
-  EXPECT_NE(refusal(server, "restart s1 persistence rdb").find("unexpected 'persistence'"),
+  EXPECT_NE(error_of(server, "restart s1 persistence rdb").find("applies only to Redis servers"),
             std::string::npos);
-  for (const std::string words :
+  for (const std::string input :
        {"pause s1", "resume s1", "crash s1", "restart s1", "clock s1 +1s"}) {
-    EXPECT_EQ(refusal(server, words), "done") << words;
+    EXPECT_EQ(error_of(server, input), "done") << input;
   }
 }
 
-// Two of three that hear nothing of the master find it down and agree; while they cannot hear one
-// another, nothing comes of it.
-TEST(ServedSentinel, ItsLinksAreCutAndHealed) {
-  LoopbackServer server(kWatched);
-  const auto role_of_the_replica = [&] { return Client(server.port("n1r")).ask({"ROLE"}); };
+// The Sentinels all lose the master, but can fail over only once they reach each other again.
+TEST(ServedSentinel, LinksCanBePartitionedAndHealed) {
+  LoopbackServer server(kWithSentinels);
+  const auto role_of_the_replica = [&] { return Client(server.port("n1r")).call({"ROLE"}); };
   server.advance(std::chrono::seconds(3));
   for (const std::string link :
        {"s1 -> n1", "n1 -> s2", "s3 -> n1", "s1 -> s2", "s2 -> s3", "s3 -> s1"}) {
-    server.fault("cut " + link);
+    server.fault("partition " + link);
   }
   server.advance(std::chrono::seconds(20));
   EXPECT_EQ(role_of_the_replica(), "(5 elements)");
@@ -183,11 +181,11 @@ TEST(ServedSentinel, ItsLinksAreCutAndHealed) {
   for (int i = 0; i < 100 && role_of_the_replica() != "(3 elements)"; ++i) {
     server.advance(std::chrono::seconds(5));
   }
-  EXPECT_EQ(role_of_the_replica(), "(3 elements)");  // a master
+  EXPECT_EQ(role_of_the_replica(), "(3 elements)");  // A master's ROLE reply.
 }
 
-TEST(ServedSentinel, NamesTheMasterByItsPortAndFailsOver) {
-  LoopbackServer server(kWatched);
+TEST(ServedSentinel, AnnouncesTheNewMastersPortAfterFailover) {
+  LoopbackServer server(kWithSentinels);
   const auto address_of = [&](std::string_view node) {
     const std::string port = std::to_string(server.port(node));
     return "*2\r\n$9\r\n127.0.0.1\r\n$" + std::to_string(port.size()) + "\r\n" + port + "\r\n";
@@ -195,14 +193,14 @@ TEST(ServedSentinel, NamesTheMasterByItsPortAndFailsOver) {
   const std::string question = "SENTINEL GET-MASTER-ADDR-BY-NAME n1\r\n";
   server.advance(std::chrono::seconds(3));
   for (const char* sentinel : {"s1", "s2", "s3"}) {
-    EXPECT_TRUE(TcpClient(server.port(sentinel)).answers(question, address_of("n1"))) << sentinel;
+    EXPECT_TRUE(TcpClient(server.port(sentinel)).replies(question, address_of("n1"))) << sentinel;
   }
   server.fault("crash n1");
   server.advance(std::chrono::seconds(8));
   for (const char* sentinel : {"s1", "s2", "s3"}) {
-    EXPECT_TRUE(TcpClient(server.port(sentinel)).answers(question, address_of("n1r"))) << sentinel;
+    EXPECT_TRUE(TcpClient(server.port(sentinel)).replies(question, address_of("n1r"))) << sentinel;
   }
-  EXPECT_EQ(Client(server.port("n1r")).ask({"SET", "a", "1"}), "OK");
+  EXPECT_EQ(Client(server.port("n1r")).call({"SET", "a", "1"}), "OK");
 }
 
 constexpr std::string_view kCluster = R"({ "holdfast": 1, "name": "cluster",
@@ -212,69 +210,69 @@ constexpr std::string_view kCluster = R"({ "holdfast": 1, "name": "cluster",
   "lock": { "algorithm": "single", "nodes": ["n1"], "ttl": "10s" },
   "clients": { "A": [ { "acquire": "jobs/42" }, { "release": "jobs/42" } ] } })";
 
-TEST(ServedFault, ARedisClusterFailsOverAndSendsClientsToItsPorts) {
+TEST(ServedFault, RedisClusterRedirectsAndFailsOver) {
   LoopbackServer server(kCluster);
   Client client(server.port("n1"));
   const std::string moved = "127.0.0.1:" + std::to_string(server.port("n2"));
-  EXPECT_EQ(client.ask({"SET", "c", "1"}), "-MOVED 7365 " + moved);
-  ASSERT_EQ(client.ask({"SET", "b", "1"}), "OK");
-  ASSERT_EQ(client.ask({"WAIT", "1", "5000"}), ":1");
+  EXPECT_EQ(client.call({"SET", "c", "1"}), "-MOVED 7365 " + moved);
+  ASSERT_EQ(client.call({"SET", "b", "1"}), "OK");
+  ASSERT_EQ(client.call({"WAIT", "1", "5000"}), ":1");
   server.fault("crash n1");
   server.advance(std::chrono::seconds(5));
   Client successor(server.port("n1r"));
-  EXPECT_EQ(successor.ask({"GET", "b"}), "1");
-  EXPECT_EQ(successor.ask({"SET", "b", "2"}), "OK");
-  EXPECT_EQ(successor.ask({"CLUSTER", "SLOTS"}), "(3 elements)");
+  EXPECT_EQ(successor.call({"GET", "b"}), "1");
+  EXPECT_EQ(successor.call({"SET", "b", "2"}), "OK");
+  EXPECT_EQ(successor.call({"CLUSTER", "SLOTS"}), "(3 elements)");
 }
 
-TEST(ServedFault, ACutReplicationLinkKeepsWritesFromTheReplica) {
+TEST(ServedFault, ReplicationPartitionWithholdsWrites) {
   LoopbackServer server(test::kMasterAndReplica);
   Client client(server.port());
-  ASSERT_EQ(client.ask({"SET", "a", "1"}), "OK");
-  ASSERT_EQ(client.ask({"WAIT", "1", "5000"}), ":1");
-  server.fault("cut n1 -> n1r");
-  ASSERT_EQ(client.ask({"SET", "a", "2"}), "OK");
-  EXPECT_EQ(client.ask({"WAIT", "1", "1"}), ":0");
+  ASSERT_EQ(client.call({"SET", "a", "1"}), "OK");
+  ASSERT_EQ(client.call({"WAIT", "1", "5000"}), ":1");
+  server.fault("partition n1 -> n1r");
+  ASSERT_EQ(client.call({"SET", "a", "2"}), "OK");
+  EXPECT_EQ(client.call({"WAIT", "1", "1"}), ":0");
   server.fault("heal n1 n1r");
-  EXPECT_EQ(client.ask({"WAIT", "1", "20000"}), ":1");
+  EXPECT_EQ(client.call({"WAIT", "1", "20000"}), ":1");
 }
 
-TEST(ServedFault, ACutHoldsBackAndAHealDelivers) {
+TEST(ServedFault, PartitionBuffersRepliesUntilHealed) {
   LoopbackServer server;
   TcpClient client(server.port());
-  ASSERT_TRUE(client.answers("PING\r\n", "+PONG\r\n"));
-  server.fault("cut n1 to-client");
+  ASSERT_TRUE(client.replies("PING\r\n", "+PONG\r\n"));
+  server.fault("partition n1 to-client");
   client.send("SET a 1\r\n");
   while (server.fault("status").find("1 key,") == std::string::npos) {
   }
-  EXPECT_FALSE(client.has_answer());
+  EXPECT_FALSE(client.has_reply());
   server.fault("heal n1");
   EXPECT_EQ(client.read(5), "+OK\r\n");
 }
 
-TEST(ServedFault, ARefusedAddressResetsItsClients) {
+TEST(ServedFault, RefuseResetsConnections) {
   LoopbackServer server;
   TcpClient client(server.port());
-  ASSERT_TRUE(client.answers("PING\r\n", "+PONG\r\n"));
+  ASSERT_TRUE(client.replies("PING\r\n", "+PONG\r\n"));
   server.fault("refuse n1 10m");
   EXPECT_EQ(client.read(1), "");
   EXPECT_EQ(client.error(), ECONNRESET);
   EXPECT_EQ(TcpClient(server.port()).error(), ECONNREFUSED);
   server.advance(std::chrono::minutes(10));
-  EXPECT_TRUE(TcpClient(server.port()).answers("PING\r\n", "+PONG\r\n"));
+  EXPECT_TRUE(TcpClient(server.port()).replies("PING\r\n", "+PONG\r\n"));
 }
 
-TEST(ServedFault, TheEndOfACutEndsNothingElse) {
+TEST(ServedFault, EndOfAPartitionKeepsOtherFaults) {
   LoopbackServer server;
   server.fault("error n1 \"OOM still\"");
   server.fault("refuse n1 10m");
   server.advance(std::chrono::minutes(10));
-  EXPECT_TRUE(TcpClient(server.port()).answers("PING\r\n", "-OOM still\r\n"));
+  EXPECT_TRUE(TcpClient(server.port()).replies("PING\r\n", "-OOM still\r\n"));
   server.fault("heal n1");
-  EXPECT_TRUE(TcpClient(server.port()).answers("PING\r\n", "+PONG\r\n"));
+  EXPECT_TRUE(TcpClient(server.port()).replies("PING\r\n", "+PONG\r\n"));
 }
 
-TEST(ServedFault, OfTwoPausesTheLaterEndCounts) {
+TEST(ServedFault, NodeResumesWhenTheLastPauseEnds) {
   LoopbackServer server;
   server.fault("pause n1 20m");
   server.fault("pause n1 10m");
@@ -282,12 +280,12 @@ TEST(ServedFault, OfTwoPausesTheLaterEndCounts) {
   client.send("PING\r\n");
   server.advance(std::chrono::minutes(10));
   server.fault("status");
-  EXPECT_FALSE(client.has_answer());
+  EXPECT_FALSE(client.has_reply());
   server.advance(std::chrono::minutes(10));
   EXPECT_EQ(client.read(7), "+PONG\r\n");
 }
 
-TEST(ServedFault, APauseThatWasEndedByHandEndsNoLaterOne) {
+TEST(ServedFault, TimerOfAResumedPauseDoesNotEndALaterPause) {
   LoopbackServer server;
   server.fault("pause n1 10m");
   server.fault("resume n1");
@@ -296,14 +294,14 @@ TEST(ServedFault, APauseThatWasEndedByHandEndsNoLaterOne) {
   EXPECT_NE(server.fault("status").find("paused"), std::string::npos);
 }
 
-TEST(ServedFault, TheFirstOfTwoToEndLeavesTheOtherInForce) {
+TEST(ServedFault, EndingOneFaultKeepsAnOverlappingOne) {
   LoopbackServer server(test::kMasterAndReplica);
   struct Row {
-    std::string longer, shorter, standing;
+    std::string longer, shorter, status;
   };
   const std::vector<Row> rows{
       {"refuse n1 20m", "refuse n1 10m", "clients refused"},
-      {"cut n1 20m", "cut n1 10m", "clients cut"},
+      {"partition n1 20m", "partition n1 10m", "clients partitioned"},
       {"delay n1 50ms for 20m", "delay n1 70ms for 10m", "delayed 50ms"},
       {"rate n1 1.5 for 20m", "rate n1 2 for 10m", "rate +500000 ppm"},
       {"freeze-clock n1 20m", "freeze-clock n1 10m", "clock frozen"},
@@ -312,109 +310,108 @@ TEST(ServedFault, TheFirstOfTwoToEndLeavesTheOtherInForce) {
     server.fault(row.longer);
     server.fault(row.shorter);
     server.advance(std::chrono::minutes(10));
-    EXPECT_NE(server.fault("status").find(row.standing), std::string::npos)
-        << row.longer << "\n"
-        << server.fault("status");
+    EXPECT_NE(server.fault("status").find(row.status), std::string::npos) << row.longer << "\n"
+                                                                          << server.fault("status");
     server.advance(std::chrono::minutes(10));
-    EXPECT_EQ(server.fault("status").find(row.standing), std::string::npos) << row.longer;
+    EXPECT_EQ(server.fault("status").find(row.status), std::string::npos) << row.longer;
   }
 }
 
-TEST(ServedFault, AnErrorComesBackWhenALaterOneEnds) {
+TEST(ServedFault, EarlierErrorReturnsWhenALaterOneEnds) {
   LoopbackServer server;
   Client client(server.port());
   server.fault("error n1 \"OOM first\" for 20m");
   server.fault("error n1 \"OOM second\" for 10m");
-  EXPECT_EQ(client.ask({"PING"}), "-OOM second");
+  EXPECT_EQ(client.call({"PING"}), "-OOM second");
   server.advance(std::chrono::minutes(10));
-  EXPECT_EQ(client.ask({"PING"}), "-OOM first");
+  EXPECT_EQ(client.call({"PING"}), "-OOM first");
   server.advance(std::chrono::minutes(10));
-  EXPECT_EQ(client.ask({"PING"}), "PONG");
+  EXPECT_EQ(client.call({"PING"}), "PONG");
 }
 
-TEST(ServedFault, DroppedRepliesAreExecuted) {
+TEST(ServedFault, CommandsWithDroppedRepliesAreExecuted) {
   LoopbackServer server;
   TcpClient client(server.port());
-  ASSERT_TRUE(client.answers("PING\r\n", "+PONG\r\n"));
+  ASSERT_TRUE(client.replies("PING\r\n", "+PONG\r\n"));
   server.fault("drop-replies n1 2 reset");
   client.send("INCR a\r\n");
   TcpClient other(server.port());
   other.send("INCR a\r\n");
   EXPECT_EQ(other.read_to_end(), "");
-  EXPECT_TRUE(TcpClient(server.port()).answers("GET a\r\n", "$1\r\n2\r\n"));
-  EXPECT_FALSE(client.has_answer());
+  EXPECT_TRUE(TcpClient(server.port()).replies("GET a\r\n", "$1\r\n2\r\n"));
+  EXPECT_FALSE(client.has_reply());
 }
 
-TEST(ServedFault, ADelayHoldsRequestsAndAnswersForSoLong) {
+TEST(ServedFault, DelayAppliesToRequestsAndReplies) {
   LoopbackServer server;
   TcpClient client(server.port());
-  ASSERT_TRUE(client.answers("PING\r\n", "+PONG\r\n"));
+  ASSERT_TRUE(client.replies("PING\r\n", "+PONG\r\n"));
   server.fault("delay n1 10m");
   client.send("SET a 1\r\nGET a\r\n");
   while (server.fault("status").find("1 key,") == std::string::npos) {
     server.advance(std::chrono::seconds(30));
   }
-  EXPECT_FALSE(client.has_answer());
+  EXPECT_FALSE(client.has_reply());
   server.advance(std::chrono::minutes(20));
   EXPECT_EQ(client.read(12), "+OK\r\n$1\r\n1\r\n");
   server.fault("delay n1 0");
-  EXPECT_TRUE(client.answers("PING\r\n", "+PONG\r\n"));
+  EXPECT_TRUE(client.replies("PING\r\n", "+PONG\r\n"));
 }
 
-TEST(ServedFault, AnInjectedErrorIsTheAnswerUntilItEnds) {
+TEST(ServedFault, ErrorAppliesUntilHealed) {
   LoopbackServer server;
   Client client(server.port());
   server.fault("error n1 \"OOM command not allowed\" writes");
-  EXPECT_EQ(client.ask({"SET", "a", "1"}), "-OOM command not allowed");
-  EXPECT_EQ(client.ask({"GET", "a"}), "(nil)");
+  EXPECT_EQ(client.call({"SET", "a", "1"}), "-OOM command not allowed");
+  EXPECT_EQ(client.call({"GET", "a"}), "(nil)");
   server.fault("error n1 \"\"");
-  EXPECT_EQ(client.ask({"SET", "a", "1"}), "OK");
+  EXPECT_EQ(client.call({"SET", "a", "1"}), "OK");
 }
 
-TEST(ServedFault, TheScenariosTimelineIsStruck) {
+TEST(ServedFault, TimedScenarioFaultsAreInjected) {
   LoopbackServer server(R"({ "holdfast": 1, "name": "timeline", "description": "a crash at 100 s",
     "servers": { "n1": {} },
     "lock": { "algorithm": "single", "nodes": ["n1"], "ttl": "10s" },
     "clients": { "A": [ { "acquire": "jobs/42" } ] },
     "faults": [ { "crash": "n1", "at": "100s" },
                 { "pause": "A", "at": "1s", "for": "1s" } ] })");
-  EXPECT_TRUE(TcpClient(server.port()).answers("PING\r\n", "+PONG\r\n"));
+  EXPECT_TRUE(TcpClient(server.port()).replies("PING\r\n", "+PONG\r\n"));
   server.advance(std::chrono::seconds(100));
   EXPECT_EQ(TcpClient(server.port()).error(), ECONNREFUSED);
-  EXPECT_NE(refusal(server, "strike F2").find("client A"), std::string::npos);
-  EXPECT_NE(refusal(server, "strike F3").find("F1 to F2"), std::string::npos);
+  EXPECT_NE(error_of(server, "inject F2").find("client A"), std::string::npos);
+  EXPECT_NE(error_of(server, "inject F3").find("F1 to F2"), std::string::npos);
 }
 
-TEST(ServedFault, AScenarioWithoutFaultsHasNoneToStrike) {
+TEST(ServedFault, InjectNeedsAScenarioFault) {
   LoopbackServer server;
-  EXPECT_EQ(refusal(server, "strike F7"), "ERR strike: the scenario has no faults of its own");
+  EXPECT_EQ(error_of(server, "inject F7"), "ERR inject: the scenario defines no faults");
 }
 
-TEST(ServedFault, WordsThatAreNoFaultAreRefusedWithTheReason) {
+TEST(ServedFault, InvalidCommandsAreRejectedWithAReason) {
   LoopbackServer server(test::kMasterAndReplica);
   const std::vector<std::pair<std::string, std::string>> rows{
       {"puase n1", "did you mean \"pause\"?"},
       {"pause", "expected a node"},
-      {"pause n2", "'n2' is no node; the nodes are n1, n1r"},
-      {"pause n1 5", "expected a number and a unit"},
-      {"pause n1 0s", "expected a duration above zero"},
+      {"pause n2", "no client or node is named \"n2\""},
+      {"pause n1 5", "\"for\" must be a duration"},
+      {"pause n1 0s", "than 0s"},
       {"pause n1 5s 5s", "unexpected '5s'"},
-      {"rate n1 fast", "expected a factor"},
-      {"rate n1 0", "expected a factor"},
-      {"drop-replies n1 x", "expected a whole number"},
-      {"restart n1 persistence disk", "expected one of"},
+      {"rate n1 fast", "expected a number"},
+      {"rate n1 0", "from -999999"},
+      {"drop-replies n1 x", "expected a number"},
+      {"restart n1 persistence disk", "must be one of"},
       {"hold n1", "is a master"},
       {"resume n1", "n1 is not paused"},
       {"evict n1 nothing", "has no key"},
-      {"failover n1r n1r", "no replica"},
-      {"replicaof n1 n1", "does not replicate itself"},
-      {"advance -3s", "time does not go back"},
+      {"failover n1r n1r", "not a replica"},
+      {"replicaof n1 n1", "cannot replicate itself"},
+      {"advance -3s", "expected a positive duration"},
   };
-  for (const auto& [words, why] : rows) {
-    EXPECT_NE(refusal(server, words).find(why), std::string::npos)
-        << words << " -> " << refusal(server, words);
+  for (const auto& [input, why] : rows) {
+    EXPECT_NE(error_of(server, input).find(why), std::string::npos)
+        << input << " -> " << error_of(server, input);
   }
-  EXPECT_EQ(refusal(server, "status"), "done");
+  EXPECT_EQ(error_of(server, "status"), "done");
 }
 
 }  // namespace

@@ -1,4 +1,4 @@
-// Replicas that are no servers of the scenario: SYNC, PSYNC and the stream after it.
+// Tests external replicas that connect with SYNC or PSYNC.
 #include <gtest/gtest.h>
 
 #include <string>
@@ -15,24 +15,24 @@ std::string header(std::string_view before, std::size_t size) {
   return std::string(before) + "$" + std::to_string(size) + "\r\n";
 }
 
-TEST(ServedStream, SyncGivesTheDataAndThenWhatChangesThem) {
+TEST(ServedStream, SyncSendsASnapshotAndThenTheStream) {
   LoopbackServer server;
   Client client(server.port());
-  client.ask({"SET", "k", "v"});
-  // "k" in database 0, without a TTL; no checksum.
+  client.call({"SET", "k", "v"});
+  // An RDB file with the key "k" in database 0, without TTL or checksum.
   const std::string file = std::string("REDIS0010\xfe\0\0\1k\1v\xff", 17) + std::string(8, '\0');
   TcpClient replica(server.port());
-  ASSERT_TRUE(replica.answers("SYNC\r\n", header("", file.size()) + file));
-  EXPECT_NE(client.ask({"CLIENT", "LIST"}).find("flags=S"), std::string::npos);
-  EXPECT_NE(client.ask({"INFO", "replication"}).find("connected_slaves:1"), std::string::npos);
-  client.ask({"GET", "k"});
-  client.ask({"SET", "k", "w"});
-  EXPECT_TRUE(replica.answers("",
+  ASSERT_TRUE(replica.replies("SYNC\r\n", header("", file.size()) + file));
+  EXPECT_NE(client.call({"CLIENT", "LIST"}).find("flags=S"), std::string::npos);
+  EXPECT_NE(client.call({"INFO", "replication"}).find("connected_slaves:1"), std::string::npos);
+  client.call({"GET", "k"});
+  client.call({"SET", "k", "w"});
+  EXPECT_TRUE(replica.replies("",
                               "*2\r\n$6\r\nSELECT\r\n$1\r\n0\r\n"
                               "*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$1\r\nw\r\n"));
 }
 
-TEST(ServedStream, AnAcknowledgementEndsAWait) {
+TEST(ServedStream, ReplicaAckCompletesWait) {
   LoopbackServer server;
   Client client(server.port());
   TcpClient replica(server.port());
@@ -41,10 +41,10 @@ TEST(ServedStream, AnAcknowledgementEndsAWait) {
   replica.read(40 + std::string(" 0\r\n").size());
   const std::string file = "REDIS0010\xff" + std::string(8, '\0');
   EXPECT_EQ(replica.read(5 + file.size()), header("", file.size()) + file);
-  client.ask({"SET", "k", "v"});
-  EXPECT_EQ(client.ask({"WAIT", "1", "1"}), ":0");
+  client.call({"SET", "k", "v"});
+  EXPECT_EQ(client.call({"WAIT", "1", "1"}), ":0");
   replica.send("REPLCONF ACK 1000\r\n");
-  EXPECT_EQ(client.ask({"WAIT", "1", "20000"}), ":1");
+  EXPECT_EQ(client.call({"WAIT", "1", "20000"}), ":1");
 }
 
 }  // namespace

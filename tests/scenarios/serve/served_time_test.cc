@@ -1,4 +1,4 @@
-// Served nodes in real time: their clocks are the machine's, and no script stops the others.
+// Tests that served nodes follow the host's clock, and that a slow script does not starve them.
 #include <gtest/gtest.h>
 
 #include <chrono>
@@ -16,60 +16,58 @@ std::int64_t machine_ms() {
   return std::chrono::floor<milliseconds>(now).count();
 }
 
-TEST(ServedTime, ANodesClockIsNotBehindTheMachines) {
+TEST(ServedTime, NodeClockNeverLagsBehindTheHost) {
   LoopbackServer server;
   Client client(server.port());
   for (int i = 0; i < 300; ++i) {
     const std::string deadline = std::to_string(machine_ms() + 10'000);
-    ASSERT_EQ(client.ask({"SET", "k", "v", "PXAT", deadline}), "OK");
-    ASSERT_LE(std::stoi(client.ask({"PTTL", "k"}).substr(1)), 10'000) << i;
+    ASSERT_EQ(client.call({"SET", "k", "v", "PXAT", deadline}), "OK");
+    ASSERT_LE(std::stoi(client.call({"PTTL", "k"}).substr(1)), 10'000) << i;
   }
 }
 
-// Also when the server has watched the key die in between.
-TEST(ServedTime, InAScriptTimeStandsStill) {
+TEST(ServedTime, KeysDoNotExpireDuringAScript) {
   LoopbackServer server;
   Client client(server.port());
-  ASSERT_EQ(client.ask({"DEBUG", "SET-DISABLE-DENY-SCRIPTS", "1"}), "OK");
-  EXPECT_EQ(client.ask({"EVAL",
-                        "for i = 1, 2 do redis.call('set', KEYS[1], 'v', 'px', 1) end "
-                        "redis.call('debug', 'sleep', 0.05) return redis.call('exists', KEYS[1])",
-                        "1", "k"}),
+  ASSERT_EQ(client.call({"DEBUG", "SET-DISABLE-DENY-SCRIPTS", "1"}), "OK");
+  EXPECT_EQ(client.call({"EVAL",
+                         "for i = 1, 2 do redis.call('set', KEYS[1], 'v', 'px', 1) end "
+                         "redis.call('debug', 'sleep', 0.05) return redis.call('exists', KEYS[1])",
+                         "1", "k"}),
             ":1");
-  EXPECT_EQ(client.ask({"EXISTS", "k"}), ":0");
+  EXPECT_EQ(client.call({"EXISTS", "k"}), ":0");
 }
 
-// Each of its commands takes longer than thousands of others.
-TEST(ServedTime, AScriptThatGoesThroughAllKeysLeavesTimeForOthers) {
+// KEYS costs thousands of times more CPU than a typical command.
+TEST(ServedTime, ExpensiveScriptDoesNotStarveOtherClients) {
   LoopbackServer server(test::kMasterAndReplica);
   Client client(server.port());
-  ASSERT_EQ(client.ask({"EVAL", "for i = 1, 1000 do redis.call('set', i, i) end return 1", "0"}),
+  ASSERT_EQ(client.call({"EVAL", "for i = 1, 1000 do redis.call('set', i, i) end return 1", "0"}),
             ":1");
-  ASSERT_EQ(client.ask({"CONFIG", "SET", "busy-reply-threshold", "300"}), "OK");
+  ASSERT_EQ(client.call({"CONFIG", "SET", "busy-reply-threshold", "300"}), "OK");
   test::TcpClient script(server.port());
   const auto began = std::chrono::steady_clock::now();
   script.send("EVAL \"while true do redis.call('keys','*') end\" 0\r\n");
   Client replica(server.port("n1r"));
-  EXPECT_EQ(replica.ask({"PING"}), "PONG");
+  EXPECT_EQ(replica.call({"PING"}), "PONG");
   EXPECT_NE(server.fault("status"), "");
-  EXPECT_TRUE(client.ask({"PING"}).starts_with("-BUSY "));
-  EXPECT_EQ(client.ask({"SCRIPT", "KILL"}), "OK");
-  EXPECT_EQ(client.ask({"PING"}), "PONG");
+  EXPECT_TRUE(client.call({"PING"}).starts_with("-BUSY "));
+  EXPECT_EQ(client.call({"SCRIPT", "KILL"}), "OK");
+  EXPECT_EQ(client.call({"PING"}), "PONG");
   EXPECT_LT(std::chrono::steady_clock::now() - began, std::chrono::seconds(10));
 }
 
-// While the servers are behind real time, others wait for a command or two, not until they have
-// caught up.
-TEST(ServedTime, SocketsAreLookedAtBetweenAScriptsCommands) {
+// While simulation time lags, other clients must wait for a few commands at most.
+TEST(ServedTime, SocketsArePolledBetweenScriptCommands) {
   LoopbackServer server(test::kMasterAndReplica);
   Client client(server.port());
   Client replica(server.port("n1r"));
   ASSERT_EQ(
-      client.ask({"EVAL", "for i = 1, 60000 do redis.call('rpush', 'l', i) end return 1", "0"}),
+      client.call({"EVAL", "for i = 1, 60000 do redis.call('rpush', 'l', i) end return 1", "0"}),
       ":1");
-  const auto time_of = [](Client& who, const std::vector<std::string>& command) {
+  const auto time_of = [](Client& sender, const std::vector<std::string>& command) {
     const auto began = std::chrono::steady_clock::now();
-    who.ask(command);
+    sender.call(command);
     return std::chrono::steady_clock::now() - began;
   };
   const auto one = time_of(client, {"EVAL", "return #redis.call('sort', 'l', 'limit', 0, 1)", "0"});

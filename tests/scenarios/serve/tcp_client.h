@@ -1,4 +1,4 @@
-// A client that speaks bytes, for what no Redis library would send.
+// A raw TCP client, for input that no Redis library would send.
 #pragma once
 
 #include <gtest/gtest.h>
@@ -15,8 +15,8 @@ namespace holdfast::serve::test {
 class TcpClient {
  public:
   explicit TcpClient(std::uint16_t port) : fd_(socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0)) {
-    const timeval patience{20, 0};  // a test that would hang fails
-    setsockopt(fd_, SOL_SOCKET, SO_RCVTIMEO, &patience, sizeof patience);
+    const timeval timeout{20, 0};  // Fail instead of hanging.
+    setsockopt(fd_, SOL_SOCKET, SO_RCVTIMEO, &timeout, sizeof timeout);
     sockaddr_in address{};
     address.sin_family = AF_INET;
     address.sin_port = htons(port);
@@ -39,7 +39,7 @@ class TcpClient {
     }
   }
   void finish_sending() { shutdown(fd_, SHUT_WR); }
-  // Exactly so many bytes, or what came before the end (error(): 0, ECONNRESET, EAGAIN).
+  // Reads `size` bytes. Returns fewer on EOF, reset or timeout, which error() distinguishes.
   std::string read(std::size_t size) {
     std::string text(size, '\0');
     std::size_t got = 0;
@@ -56,15 +56,15 @@ class TcpClient {
     for (std::string piece = read(1); !piece.empty(); piece = read(1)) text += piece;
     return text;
   }
-  // A request whose answer is known: whether it is that.
-  testing::AssertionResult answers(std::string_view request, std::string_view expected) {
+  // Sends `request` and checks that the reply equals `expected`.
+  testing::AssertionResult replies(std::string_view request, std::string_view expected) {
     send(request);
     const std::string got = read(expected.size());
     if (got == expected) return testing::AssertionSuccess();
     return testing::AssertionFailure() << "got '" << got << "', errno " << error_;
   }
-  // Whether an answer is there, without waiting.
-  bool has_answer() const {
+  // Returns true if data is ready to read. Does not block.
+  bool has_reply() const {
     char byte = 0;
     return recv(fd_, &byte, 1, MSG_PEEK | MSG_DONTWAIT) > 0;
   }

@@ -1,20 +1,20 @@
-# Redis clients of others, and the tests that some of them ship, against `holdfast serve`: each test
-# in a network of its own (served.sh).
+# Runs third-party Redis clients, and some of their own test suites, against `holdfast serve`.
+# served.sh gives each test its own network namespace.
 set(suites ${CMAKE_CURRENT_SOURCE_DIR})
 set(suites_packages ${CMAKE_CURRENT_BINARY_DIR}/npm)
 
 # holdfast_suite(NAME seconds command...)
 function(holdfast_suite name seconds)
   add_test(NAME "suites: ${name}" COMMAND ${ARGN})
-  set_tests_properties("suites: ${name}" PROPERTIES TIMEOUT ${seconds} LABELS suites
+  set_tests_properties("suites: ${name}" PROPERTIES TIMEOUT ${seconds} LABELS long
     ENVIRONMENT NODE_PATH=${suites_packages}/node_modules)
 endfunction()
-# The same, served: holdfast_served_suite(NAME seconds scenario exit-code-of-serve command...)
+# holdfast_served_suite(NAME seconds scenario exit-code-of-serve command...)
 function(holdfast_served_suite name seconds scenario code)
   holdfast_suite("${name}" ${seconds} bash ${suites}/served.sh $<TARGET_FILE:holdfast>
     ${suites}/${scenario}.json ${code} ${ARGN})
 endfunction()
-# Debian's Python, which has python3-redis; nothing is written beside the sources.
+# Use Debian's Python, which has python3-redis. -B keeps .pyc files out of the source tree.
 set(python /usr/bin/python3 -B)
 set(mocha node ${suites}/run_mocha.js)
 
@@ -25,12 +25,12 @@ holdfast_suite("redlock 4.2.0 passes its own 224 tests" 300
 holdfast_served_suite("ioredis 4 and 5" 60 single_node 0 ${mocha} 14 ${suites}/ioredis_test.js)
 holdfast_served_suite("redis-semaphore 4 and 5" 60 single_node 0
   ${mocha} 12 ${suites}/redis_semaphore_test.js)
-holdfast_suite("controls notice what fails" 60 bash ${suites}/controls.sh $<TARGET_FILE:holdfast>)
+holdfast_suite("the harness detects failures" 60 bash ${suites}/controls.sh $<TARGET_FILE:holdfast>)
 set_tests_properties("suites: npm's packages are installed" PROPERTIES FIXTURES_SETUP npm_packages)
 set_tests_properties("suites: redlock 4.2.0 passes its own 224 tests" "suites: ioredis 4 and 5"
-  "suites: redis-semaphore 4 and 5" "suites: controls notice what fails"
+  "suites: redis-semaphore 4 and 5" "suites: the harness detects failures"
   PROPERTIES FIXTURES_REQUIRED npm_packages)
-# Nearly all of it is waiting: begun first, it costs the others nothing.
+# These tests mostly wait, so start them first to overlap them with the others.
 set_tests_properties("suites: npm's packages are installed"
   "suites: redlock 4.2.0 passes its own 224 tests" PROPERTIES COST 1000)
 

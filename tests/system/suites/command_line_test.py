@@ -7,20 +7,20 @@ import tempfile
 import unittest
 
 
-def run(*words, given=None, patience=60):
-    done = subprocess.run(words, input=given, capture_output=True, text=True, timeout=patience)
+def run(*words, stdin=None, timeout=60):
+    done = subprocess.run(words, input=stdin, capture_output=True, text=True, timeout=timeout)
     return done.stdout + done.stderr
 
 
-def cli(*words, given=None):
-    return run("redis-cli", *words, given=given)
+def cli(*words, stdin=None):
+    return run("redis-cli", *words, stdin=stdin)
 
 
 class RedisCli(unittest.TestCase):
     def setUp(self):
         self.assertEqual(cli("flushall"), "OK\n")
 
-    def test_prints_replies_for_people_and_for_programs(self):
+    def test_output_formats(self):
         self.assertEqual(cli("--no-raw", "set", "a", "1"), "OK\n")
         self.assertEqual(cli("--no-raw", "mget", "a", "b"), '1) "1"\n2) (nil)\n')
         self.assertEqual(cli("--csv", "mget", "a", "b"), '"1",NULL\n')
@@ -30,14 +30,14 @@ class RedisCli(unittest.TestCase):
         error = "(error) ERR wrong number of arguments for 'incr' command\n"
         self.assertEqual(cli("--no-raw", "incr", "a", "b"), error)
 
-    def test_fails_with_an_error_when_asked_to(self):
+    def test_e_option_sets_the_exit_code(self):
         done = subprocess.run(["redis-cli", "-e", "get"], capture_output=True, timeout=60)
         self.assertEqual(done.returncode, 1)
 
     def test_reads_commands_and_the_last_argument_from_its_input(self):
         typed = "set b 2\nget b\nmulti\nincr b\nexec\n"
-        self.assertEqual(cli(given=typed), "OK\n2\nOK\nQUEUED\n3\n")
-        self.assertEqual(cli("-x", "set", "c", given="hello"), "OK\n")
+        self.assertEqual(cli(stdin=typed), "OK\n2\nOK\nQUEUED\n3\n")
+        self.assertEqual(cli("-x", "set", "c", stdin="hello"), "OK\n")
         self.assertEqual(cli("strlen", "c"), "5\n")
 
     def test_chooses_a_database(self):
@@ -57,12 +57,12 @@ class RedisCli(unittest.TestCase):
 
     def test_inserts_in_bulk_and_scans(self):
         sets = "".join(f"*3\r\n$3\r\nSET\r\n$4\r\nk{i:03}\r\n$1\r\nv\r\n" for i in range(500))
-        self.assertIn("errors: 0, replies: 500", cli("--pipe", given=sets))
+        self.assertIn("errors: 0, replies: 500", cli("--pipe", stdin=sets))
         self.assertEqual(len(cli("--scan", "--pattern", "k*").split()), 500)
         self.assertIn("500 strings with 500 bytes", cli("--bigkeys"))
         self.assertIn("500 strings", cli("--memkeys"))
 
-    def test_listens_and_measures_for_a_while(self):
+    def test_subscribe_and_latency_modes(self):
         self.assertIn("subscribe\nnews\n1\n", run("timeout", "1", "redis-cli", "subscribe", "news"))
         measured = run("timeout", "5", "redis-cli", "--latency", "--raw", "-i", "0.1")
         self.assertRegex(measured, r"^\d+ \d")
@@ -70,7 +70,7 @@ class RedisCli(unittest.TestCase):
 
 class RedisBenchmark(unittest.TestCase):
     def measured(self, *words):
-        """The names of the tests in what --csv prints."""
+        """Runs redis-benchmark and returns the names of the tests that it reports."""
         printed = run("redis-benchmark", "--csv", "-n", "500", *words)
         lines = list(csv.reader(printed.splitlines()))[1:]
         for line in lines:
@@ -89,7 +89,7 @@ class RedisBenchmark(unittest.TestCase):
         self.assertEqual(self.measured("-t", "incr", "--threads", "2", "-3"), ["INCR"])
 
     def test_sends_any_command(self):
-        # Not the key of the other tests' lock: taken again right after a FLUSHALL it is an overlap.
+        # Use a new key: reacquiring another test's lock after FLUSHALL would count as an overlap.
         self.assertEqual(len(self.measured("set", "measured", "mine", "nx", "px", "100")), 1)
         self.assertEqual(len(self.measured("eval", "return redis.call('get','measured')", "0")), 1)
 

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# controls.sh HOLDFAST: what runs the suites notices when they fail, run short or leave tests out,
-# and when `serve` ends otherwise than expected.
+# controls.sh HOLDFAST: checks that the harness detects failed, missing and skipped tests, and an
+# unexpected exit code of `holdfast serve`.
 set -euo pipefail
 here=$(cd "$(dirname "$0")" && pwd)
 holdfast=$1

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# install_packages.sh FOLDER: the npm packages of package-lock.json, by its integrity hashes, into
-# FOLDER/node_modules, unless they are there already. No script of a package runs.
+# install_packages.sh FOLDER: installs the packages pinned in package-lock.json into
+# FOLDER/node_modules, unless they are up to date. Install scripts are disabled.
 set -euo pipefail
 here=$(cd "$(dirname "$0")" && pwd)
 mkdir -p "$1"

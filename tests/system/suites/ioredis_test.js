@@ -1,5 +1,4 @@
-// ioredis 4 and 5 against a served node: commands, scripts, pipelines, transactions, pub/sub,
-// RESP errors, and what they do when the node's connections are reset.
+// Tests ioredis 4 and 5 against a served node, including reconnects.
 'use strict';
 
 const assert = require('assert');
@@ -11,7 +10,7 @@ for (const name of ['ioredis', 'ioredis-5']) {
     const opened = [];
     const connect = (options) => {
       const client = new Redis({ port: 6379, ...options });
-      client.on('error', () => {});  // of connections that are reset: it connects again
+      client.on('error', () => {});  // ioredis reconnects after a reset.
       opened.push(client);
       return client;
     };
@@ -21,18 +20,18 @@ for (const name of ['ioredis', 'ioredis-5']) {
     });
     after(() => opened.forEach((client) => client.disconnect()));
 
-    it('takes a lock that another does not get', async () => {
+    it('acquires a lock exclusively', async () => {
       assert.strictEqual(await redis.set('jobs/1', 'mine', 'PX', 10000, 'NX'), 'OK');
       assert.strictEqual(await connect().set('jobs/1', 'theirs', 'PX', 10000, 'NX'), null);
     });
-    it('releases it by a script of its own', async () => {
-      redis.defineCommand('letGo', {
+    it('releases the lock with a script', async () => {
+      redis.defineCommand('release', {
         numberOfKeys: 1,
         lua: "if redis.call('get', KEYS[1]) ~= ARGV[1] then return 0 end " +
           "return redis.call('del', KEYS[1])",
       });
-      assert.strictEqual(await redis.letGo('jobs/1', 'theirs'), 0);
-      assert.strictEqual(await redis.letGo('jobs/1', 'mine'), 1);
+      assert.strictEqual(await redis.release('jobs/1', 'theirs'), 0);
+      assert.strictEqual(await redis.release('jobs/1', 'mine'), 1);
     });
     it('sends pipelines and transactions', async () => {
       const sent = await redis.pipeline().set('a', 1).incr('a').lpush('a', 'x').exec();
@@ -41,24 +40,24 @@ for (const name of ['ioredis', 'ioredis-5']) {
       const done = await redis.multi().get('a').del('a').exec();
       assert.deepStrictEqual(done, [[null, '2'], [null, 1]]);
     });
-    it('pipelines by itself', async () => {
+    it('supports auto-pipelining', async () => {
       const quick = connect({ enableAutoPipelining: true });
       const answers = await Promise.all([...Array(500).keys()].map((i) => quick.incrby('sum', i)));
       assert.strictEqual(answers[499], 124750);
     });
-    it('hears what is published, and goes on hearing it after a reset', async () => {
-      const hearer = connect();
-      await hearer.subscribe('news');
-      const heard = (what) => new Promise((resolve) => {
-        hearer.on('message', (channel, text) => text === what && resolve(channel));
+    it('resubscribes after a reset', async () => {
+      const subscriber = connect();
+      await subscriber.subscribe('news');
+      const received = (what) => new Promise((resolve) => {
+        subscriber.on('message', (channel, text) => text === what && resolve(channel));
       });
-      const first = heard('first');
+      const first = received('first');
       assert.strictEqual(await redis.publish('news', 'first'), 1);
       assert.strictEqual(await first, 'news');
-      const again = new Promise((resolve) => hearer.once('ready', resolve));
+      const again = new Promise((resolve) => subscriber.once('ready', resolve));
       await connect({ port: 7000, enableReadyCheck: false }).call('reset', 'n1');
       await again;
-      const second = heard('second');
+      const second = received('second');
       while (await redis.publish('news', 'second') === 0);
       assert.strictEqual(await second, 'news');
     });

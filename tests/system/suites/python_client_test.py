@@ -8,7 +8,7 @@ from redis.exceptions import ResponseError, WatchError
 control = redis.Redis(port=7000, decode_responses=True)
 
 
-class AClient(unittest.TestCase):
+class ClientTest(unittest.TestCase):
     def setUp(self):
         self.redis = redis.Redis(decode_responses=True, client_name="suite")
         self.addCleanup(self.redis.close)
@@ -22,16 +22,16 @@ class AClient(unittest.TestCase):
             found.append((message["type"], message["channel"], message["data"]))
         return found
 
-    def test_hears_what_is_published_on_its_channels_and_patterns(self):
-        with self.redis.pubsub() as heard:
-            heard.subscribe("news")
-            heard.psubscribe("n?ws")
-            answers = [("subscribe", "news", 1), ("psubscribe", "n?ws", 2)]
-            self.assertEqual(self.messages(heard, 2), answers)
+    def test_receives_channel_and_pattern_messages(self):
+        with self.redis.pubsub() as pubsub:
+            pubsub.subscribe("news")
+            pubsub.psubscribe("n?ws")
+            replies = [("subscribe", "news", 1), ("psubscribe", "n?ws", 2)]
+            self.assertEqual(self.messages(pubsub, 2), replies)
             self.assertEqual(self.redis.publish("news", "hello"), 2)
             self.assertEqual(self.redis.publish("nows", "again"), 1)
             self.assertEqual(
-                self.messages(heard, 3),
+                self.messages(pubsub, 3),
                 [
                     ("message", "news", "hello"),
                     ("pmessage", "news", "hello"),
@@ -39,33 +39,33 @@ class AClient(unittest.TestCase):
                 ],
             )
             self.assertEqual(self.redis.pubsub_numsub("news"), [("news", 1)])
-            heard.ping("there?")
-            self.assertEqual(self.messages(heard, 1)[0][2], "there?")
-            heard.unsubscribe()
-            heard.punsubscribe()
-            self.assertEqual([one[2] for one in self.messages(heard, 2)], [1, 0])
+            pubsub.ping("there?")
+            self.assertEqual(self.messages(pubsub, 1)[0][2], "there?")
+            pubsub.unsubscribe()
+            pubsub.punsubscribe()
+            self.assertEqual([one[2] for one in self.messages(pubsub, 2)], [1, 0])
 
-    def test_hears_of_a_lock_that_is_taken_and_expires(self):
+    def test_receives_keyspace_notifications(self):
         self.redis.config_set("notify-keyspace-events", "KEA")
-        with self.redis.pubsub() as heard:
-            heard.subscribe("__keyspace@0__:jobs/42")
-            self.messages(heard, 1)
+        with self.redis.pubsub() as pubsub:
+            pubsub.subscribe("__keyspace@0__:jobs/42")
+            self.messages(pubsub, 1)
             self.redis.set("jobs/42", "mine", nx=True, px=10000)
             control.execute_command("advance", "11s")
-            events = [data for _, _, data in self.messages(heard, 3)]
+            events = [data for _, _, data in self.messages(pubsub, 3)]
             self.assertEqual(events, ["set", "expire", "expired"])
 
     def test_sends_a_pipeline(self):
         pipeline = self.redis.pipeline(transaction=False)
         pipeline.set("a", 1).incr("a").get("a").lpush("a", "x")
-        answers = pipeline.execute(raise_on_error=False)
-        self.assertEqual(answers[:3], [True, 2, "2"])
-        self.assertRegex(str(answers[3]), "WRONGTYPE")
+        replies = pipeline.execute(raise_on_error=False)
+        self.assertEqual(replies[:3], [True, 2, "2"])
+        self.assertRegex(str(replies[3]), "WRONGTYPE")
 
     def test_runs_a_transaction(self):
         pipeline = self.redis.pipeline().hset("h", mapping={"a": 1, "b": 2}).hgetall("h").ttl("h")
-        answers = pipeline.execute()
-        self.assertEqual(answers, [2, {"a": "1", "b": "2"}, -1])
+        replies = pipeline.execute()
+        self.assertEqual(replies, [2, {"a": "1", "b": "2"}, -1])
         with self.assertRaisesRegex(ResponseError, "wrong number of arguments"):
             self.redis.pipeline().execute_command("GET").execute()
 
@@ -98,7 +98,7 @@ class AClient(unittest.TestCase):
         with self.assertRaisesRegex(ResponseError, "my words"):
             self.redis.eval("return redis.error_reply('my words')", 0)
 
-    def test_reads_what_the_server_says_of_itself(self):
+    def test_parses_introspection_commands(self):
         self.assertEqual(self.redis.info("replication")["role"], "master")
         self.assertIn("suite", [client["name"] for client in self.redis.client_list()])
         policy = self.redis.config_get("maxmemory-policy")

@@ -1,6 +1,6 @@
 """redis.lock.Lock of redis-py under faults of the served nodes.
 
-Each time that it has two owners is one possible overlap that `holdfast serve` reports."""
+Whenever the lock has two owners, `holdfast serve` must report one possible overlap."""
 
 import os
 import time
@@ -14,8 +14,8 @@ from redis.exceptions import TimeoutError as TimedOut
 control = redis.Redis(port=7000, decode_responses=True)
 
 
-def strike(words):
-    control.execute_command(*words.split())
+def inject(command):
+    control.execute_command(*command.split())
 
 
 def overlaps():
@@ -23,7 +23,7 @@ def overlaps():
         return sum("possible overlap" in line for line in log)
 
 
-class ALockUnderFaults(unittest.TestCase):
+class LockUnderFaultsTest(unittest.TestCase):
     def setUp(self):
         self.first = redis.Redis(socket_timeout=0.3)
         self.second = redis.Redis()
@@ -36,11 +36,11 @@ class ALockUnderFaults(unittest.TestCase):
         self.assertTrue(lock.acquire(blocking=False))
         return lock
 
-    def second_gets_it_too(self, lock):
+    def assert_second_owner(self, lock):
         before = overlaps()
         rival = self.second.lock(self.name, timeout=60)
         self.assertTrue(rival.acquire(blocking=False))
-        time.sleep(0.7)  # beyond the tolerance of 1 % of the TTL
+        time.sleep(0.7)  # Exceed the drift allowance of 1 % of the TTL.
         self.assertFalse(lock.owned())
         with self.assertRaises(LockNotOwnedError):
             lock.extend(1)
@@ -51,48 +51,48 @@ class ALockUnderFaults(unittest.TestCase):
 
     def test_has_two_owners_when_the_servers_clock_jumps(self):
         lock = self.held_by_first()
-        strike("clock n1 +61s")
-        self.second_gets_it_too(lock)
+        inject("clock n1 +61s")
+        self.assert_second_owner(lock)
 
     def test_has_two_owners_when_its_key_is_evicted(self):
         lock = self.held_by_first()
-        strike("evict n1 " + self.name)
-        self.second_gets_it_too(lock)
+        inject("evict n1 " + self.name)
+        self.assert_second_owner(lock)
 
     def test_has_two_owners_when_the_server_restarts_empty(self):
         lock = self.held_by_first()
-        strike("restart n1")
+        inject("restart n1")
         self.second.ping()
-        self.second_gets_it_too(lock)
+        self.assert_second_owner(lock)
 
     def test_has_two_owners_after_a_failover_that_lost_its_key(self):
-        strike("hold n1r")
+        inject("hold n1r")
         lock = self.held_by_first()
-        strike("failover n1 n1r")
-        self.second_gets_it_too(lock)
-        strike("failover n1r n1")
+        inject("failover n1 n1r")
+        self.assert_second_owner(lock)
+        inject("failover n1r n1")
 
-    def test_has_one_owner_when_nothing_is_struck(self):
+    def test_has_one_owner_without_faults(self):
         lock = self.held_by_first()
         self.assertFalse(self.second.lock(self.name, timeout=60).acquire(blocking=False))
         self.assertTrue(lock.owned())
         lock.release()
 
-    def test_is_not_told_whether_it_has_the_lock_by_a_server_that_pauses(self):
-        strike("pause n1 600ms")
+    def test_acquire_times_out_on_a_paused_server(self):
+        inject("pause n1 600ms")
         with self.assertRaises(TimedOut):
             self.first.lock(self.name, timeout=60).acquire(blocking=False)
-        self.assertIsNotNone(self.second.get(self.name))  # executed all the same
+        self.assertIsNotNone(self.second.get(self.name))  # The SET was still executed.
 
-    def test_meets_a_crashed_server(self):
-        strike("crash n1 restart-after 200ms")
+    def test_acquire_fails_on_a_crashed_server(self):
+        inject("crash n1 restart-after 200ms")
         with self.assertRaises(Disconnected):
             self.first.lock(self.name, timeout=60).acquire(blocking=False)
         time.sleep(0.5)
         self.held_by_first().release()
 
     def test_is_refused_with_the_servers_error(self):
-        self.addCleanup(strike, "heal n1")
+        self.addCleanup(inject, "heal n1")
         control.execute_command("error", "n1", "OOM command not allowed")
         with self.assertRaisesRegex(ResponseError, "OOM command not allowed"):
             self.held_by_first()

@@ -1,4 +1,4 @@
-"""redis.lock.Lock of redis-py against a served node, whose time passes by `advance`."""
+"""Tests redis-py's Lock against a served node. The `advance` command skips ahead in time."""
 
 import threading
 import time
@@ -14,7 +14,7 @@ def advance(how_long):
     control.execute_command("advance", how_long)
 
 
-class ALock(unittest.TestCase):
+class LockTest(unittest.TestCase):
     def setUp(self):
         self.redis = redis.Redis()
         self.addCleanup(self.redis.close)
@@ -54,7 +54,7 @@ class ALock(unittest.TestCase):
             with self.lock(blocking_timeout=0.05):
                 self.fail("entered")
 
-    def test_comes_to_a_waiter_when_it_is_released(self):
+    def test_waiter_acquires_when_it_is_released(self):
         holder = self.lock(thread_local=False)
         holder.acquire()
         timer = threading.Timer(0.1, holder.release)
@@ -62,7 +62,7 @@ class ALock(unittest.TestCase):
         self.assertTrue(self.lock().acquire(blocking_timeout=20))
         timer.join()
 
-    def test_comes_to_a_waiter_when_it_expires(self):
+    def test_waiter_acquires_when_it_expires(self):
         self.lock().acquire()
         timer = threading.Timer(0.1, advance, ["11s"])
         timer.start()
@@ -81,7 +81,7 @@ class ALock(unittest.TestCase):
         with self.assertRaises(LockNotOwnedError):
             lock.release()
 
-    def test_of_another_is_not_released_by_its_former_holder(self):
+    def test_former_holder_cannot_release(self):
         former, holder = self.lock(), self.lock()
         former.acquire()
         advance("11s")
@@ -94,7 +94,7 @@ class ALock(unittest.TestCase):
         with self.assertRaisesRegex(LockError, "unlocked"):
             self.lock().release()
 
-    def test_is_extended_by_and_extended_to(self):
+    def test_extend_adds_or_replaces_the_ttl(self):
         lock = self.lock()
         lock.acquire()
         self.assertTrue(lock.extend(20))
@@ -114,7 +114,7 @@ class ALock(unittest.TestCase):
         thread.join()
         self.assertEqual((acquired, lock.owned()), ([False], True))
 
-    def test_guards_a_section_against_threads(self):
+    def test_guards_a_critical_section_against_threads(self):
         counts = {"now": 0, "most": 0, "entered": 0}
 
         def work():
@@ -133,7 +133,7 @@ class ALock(unittest.TestCase):
             thread.join()
         self.assertEqual(counts, {"now": 0, "most": 1, "entered": 80})
 
-    def test_survives_that_the_server_forgets_its_scripts(self):
+    def test_survives_script_flush(self):
         with self.lock():
             self.redis.script_flush()
 

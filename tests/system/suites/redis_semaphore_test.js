@@ -11,12 +11,12 @@ for (const name of ['redis-semaphore-4', 'redis-semaphore']) {
     let redis;
     before(() => { redis = new Redis({ keyPrefix: `${name}:` }); });
     after(() => redis.disconnect());
-    const patience = { lockTimeout: 10000, acquireTimeout: 50, retryInterval: 10 };
+    const timeouts = { lockTimeout: 10000, acquireTimeout: 50, retryInterval: 10 };
     const wait = (ms) => new Promise((resolve) => setTimeout(resolve, ms));
 
-    it('has a mutex for one', async () => {
-      const first = new Mutex(redis, 'jobs', patience);
-      const second = new Mutex(redis, 'jobs', patience);
+    it('grants a mutex exclusively', async () => {
+      const first = new Mutex(redis, 'jobs', timeouts);
+      const second = new Mutex(redis, 'jobs', timeouts);
       await first.acquire();
       await assert.rejects(second.acquire(), /timeout/);
       await first.release();
@@ -25,24 +25,24 @@ for (const name of ['redis-semaphore-4', 'redis-semaphore']) {
       assert.strictEqual(await redis.exists('mutex:jobs'), 0);
     });
     it('refreshes the mutex', async () => {
-      const often = { ...unavailable_timeout, lockTimeout: 300, refreshInterval: 20 };
+      const often = { ...timeouts, lockTimeout: 300, refreshInterval: 20 };
       const mutex = new Mutex(redis, 'kept', often);
       await mutex.acquire();
       await redis.pexpire('mutex:kept', 100);
       while (await redis.pttl('mutex:kept') < 150) await wait(5);
       await mutex.release();
     });
-    it('tells of a mutex that another has overwritten', async () => {
-      let told;
-      const lost = new Promise((resolve) => { told = resolve; });
-      const watched = { ...unavailable_timeout, refreshInterval: 20, onLockLost: told };
+    it('reports the loss of an overwritten mutex', async () => {
+      let notify;
+      const lost = new Promise((resolve) => { notify = resolve; });
+      const watched = { ...timeouts, refreshInterval: 20, onLockLost: notify };
       const mutex = new Mutex(redis, 'overwritten', watched);
       await mutex.acquire();
       await redis.set('mutex:overwritten', 'theirs');
       assert.match((await lost).message, /mutex/i);
     });
-    it('has a semaphore for as many as it says', async () => {
-      const all = [1, 2, 3].map(() => new Semaphore(redis, 'pool', 2, patience));
+    it('enforces the limit of a semaphore', async () => {
+      const all = [1, 2, 3].map(() => new Semaphore(redis, 'pool', 2, timeouts));
       await all[0].acquire();
       await all[1].acquire();
       await assert.rejects(all[2].acquire(), /timeout/);
@@ -52,21 +52,21 @@ for (const name of ['redis-semaphore-4', 'redis-semaphore']) {
       await all[2].release();
       assert.strictEqual(await redis.zcard('semaphore:pool'), 0);
     });
-    it('has a semaphore of which one takes several', async () => {
-      const many = new MultiSemaphore(redis, 'seats', 3, 2, patience);
-      const more = new MultiSemaphore(redis, 'seats', 3, 2, patience);
+    it('acquires several permits at once', async () => {
+      const many = new MultiSemaphore(redis, 'seats', 3, 2, timeouts);
+      const more = new MultiSemaphore(redis, 'seats', 3, 2, timeouts);
       await many.acquire();
       await assert.rejects(more.acquire(), /timeout/);
       await many.release();
     });
     it('has a mutex and a semaphore on several nodes', async () => {
       const nodes = [0, 1, 2].map((db) => new Redis({ db, keyPrefix: `${name}:` }));
-      const first = new RedlockMutex(nodes, 'jobs', patience);
-      const second = new RedlockMutex(nodes, 'jobs', patience);
+      const first = new RedlockMutex(nodes, 'jobs', timeouts);
+      const second = new RedlockMutex(nodes, 'jobs', timeouts);
       await first.acquire();
       await assert.rejects(second.acquire(), /timeout/);
       await first.release();
-      const pool = new RedlockSemaphore(nodes, 'pool', 1, patience);
+      const pool = new RedlockSemaphore(nodes, 'pool', 1, timeouts);
       await pool.acquire();
       await pool.release();
       nodes.forEach((node) => node.disconnect());

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
-# redlock_own_tests.sh HOLDFAST: the tests that redlock 4.2.0 ships, all 224. Some of them allow for
-# a few milliseconds between a lock and the look at it: they go before others where that is allowed,
-# and when the machine was busy for longer they are run again, up to three times, with a fresh node.
+# redlock_own_tests.sh HOLDFAST: runs the 224 tests of redlock 4.2.0. Some tolerate only a few
+# milliseconds of delay, so the suite runs at a raised priority if permitted, and gets up to three
+# attempts, each with a fresh server.
 set -uo pipefail
 here=$(dirname "$0")
 for _ in 1 2 3; do

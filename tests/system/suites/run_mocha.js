@@ -1,5 +1,5 @@
-// node run_mocha.js COUNT FILE...: runs the tests of the files and succeeds when exactly COUNT of
-// them passed: none failed, none was pending. Mocha is found through NODE_PATH.
+// node run_mocha.js COUNT FILE...: succeeds if exactly COUNT tests pass, and none fails or is
+// skipped. NODE_PATH must contain Mocha.
 'use strict';
 
 const path = require('path');
@@ -13,5 +13,5 @@ const runner = mocha.run(() => {
   const good = passes === expected && failures === 0 && pending === 0;
   console.log(`expected ${expected} passed: ${passes} passed, ${failures} failed,`,
     `${pending} pending`);
-  process.exit(good ? 0 : 1);  // clients that a test has left connected do not hold it up
+  process.exit(good ? 0 : 1);  // Exit even if a test left a client connected.
 });

@@ -1,10 +1,9 @@
 #!/usr/bin/env bash
 # served.sh HOLDFAST SCENARIO EXIT_CODE COMMAND...
-# Runs COMMAND while `holdfast serve SCENARIO` answers at 127.0.0.1:6379 (further nodes: 6380 ...;
-# control port 7000) in a network and a process space of their own: clients that know one fixed
-# address find it, nobody else's server is met, and nothing is left running, however this ends.
-# COMMAND finds the program as $HOLDFAST and what it prints in the file $SERVE_LOG. Succeeds when
-# COMMAND does and `serve` ends with EXIT_CODE (0: no possible overlap was seen, 1: one was).
+# Runs COMMAND while `holdfast serve SCENARIO` listens on ports 6379, 6380, ... with control port
+# 7000. Private network and PID namespaces keep these ports free and ensure that no process survives.
+# COMMAND can use $HOLDFAST (the executable) and $SERVE_LOG (the file with its output).
+# Succeeds if COMMAND succeeds and `serve` exits with EXIT_CODE (1 after a possible overlap, else 0).
 set -euo pipefail
 
 if [ "${HOLDFAST_NETWORK:-}" != own ]; then
