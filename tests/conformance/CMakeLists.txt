@@ -24,9 +24,9 @@ set_target_properties(holdfast_conformance_test PROPERTIES
 set(real "Real.*:RealCommands.*:Harness.*")
 gtest_discover_tests(holdfast_conformance_test DISCOVERY_MODE PRE_TEST TEST_PREFIX "conformance: "
   TEST_FILTER "-SlowReal.*:${real}" TEST_LIST simulated_conformance
-  PROPERTIES TIMEOUT 120 LABELS conformance)
+  PROPERTIES TIMEOUT 120 LABELS unit)
 gtest_discover_tests(holdfast_conformance_test DISCOVERY_MODE PRE_TEST TEST_PREFIX "conformance: "
-  TEST_FILTER "${real}" TEST_LIST real_conformance PROPERTIES TIMEOUT 120 LABELS conformance/real)
+  TEST_FILTER "${real}" TEST_LIST real_conformance PROPERTIES TIMEOUT 120 LABELS long)
 
 # CTest runs a few thousand sequences. For a longer run, use holdfast_fuzz --commands 1000000.
 add_executable(holdfast_fuzz differential/fuzz_main.cc)
@@ -37,7 +37,6 @@ add_test(NAME "conformance: random commands match real Redis"
 add_test(NAME "conformance: random commands match real Redis across role changes"
   COMMAND holdfast_fuzz --seed 1 --sequences 40 --roles change)
 set_tests_properties("conformance: random commands match real Redis"
-  "conformance: random commands match real Redis across role changes" PROPERTIES TIMEOUT 300 LABELS
-  conformance/real)
+  "conformance: random commands match real Redis across role changes" PROPERTIES TIMEOUT 300 LABELS long)
 # Start this long test early, even in a fresh build where CTest has no timing data.
 set_tests_properties("conformance: random commands match real Redis" PROPERTIES COST 60)

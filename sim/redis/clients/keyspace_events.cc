@@ -8,14 +8,14 @@ namespace holdfast::sim::redis {
 namespace {
 
 // The letters in CONFIG GET order. "A" is an alias for the first kClassesInAll of them.
-constexpr std::string_view kLetters = "g$lshzxetdnKEm";
+constexpr std::string_view kEventLetters = "g$lshzxetdnKEm";
 constexpr std::size_t kClassesInAll = 10;
 constexpr std::uint32_t kAll = (1U << kClassesInAll) - 1;
 
 std::optional<std::uint32_t> parse(std::string_view letters) {
   std::uint32_t classes = 0;
   for (const char letter : letters) {
-    const std::size_t at = kLetters.find(letter);
+    const std::size_t at = kEventLetters.find(letter);
     if (letter == 'A') {
       classes |= kAll;
     } else if (at != std::string_view::npos) {
@@ -28,7 +28,7 @@ std::optional<std::uint32_t> parse(std::string_view letters) {
 }
 
 bool has(std::uint32_t classes, char letter) {
-  return (classes >> kLetters.find(letter) & 1U) != 0;
+  return (classes >> kEventLetters.find(letter) & 1U) != 0;
 }
 
 }  // namespace
@@ -38,8 +38,8 @@ std::optional<std::string> KeyspaceEvents::canonical(std::string_view letters) {
   if (!classes) return std::nullopt;
   const bool all = (*classes & kAll) == kAll;
   std::string text = all ? "A" : "";
-  for (std::size_t i = all ? kClassesInAll : 0; i < kLetters.size(); ++i) {
-    if ((*classes >> i & 1U) != 0) text.push_back(kLetters[i]);
+  for (std::size_t i = all ? kClassesInAll : 0; i < kEventLetters.size(); ++i) {
+    if ((*classes >> i & 1U) != 0) text.push_back(kEventLetters[i]);
   }
   return text;
 }

@@ -132,16 +132,16 @@ inline bool has_keys(const CommandSpec& spec) {
 template <class Visitor>
 void for_each_key(const CommandSpec& spec, const Command& command, Visitor visit) {
   const auto size = static_cast<std::int64_t>(command.size());
-  const auto use_all = [&](std::int64_t first, std::int64_t last, int step) {
+  const auto visit_range = [&](std::int64_t first, std::int64_t last, int step) {
     for (; first <= last; first += step) visit(command[static_cast<std::size_t>(first)]);
   };
   if (spec.first_key != 0) {
     const std::int64_t last = spec.last_key < 0 ? size + spec.last_key : spec.last_key;
-    use_all(spec.first_key, last, std::max(spec.key_step, 1));
+    visit_range(spec.first_key, last, std::max(spec.key_step, 1));
   }
   if ((spec.flags & kNumKeys) == 0) return;
   const auto count = parse_integer(command[2]);
-  if (count && *count >= 0 && *count <= size - 3) use_all(3, 2 + *count, 1);
+  if (count && *count >= 0 && *count <= size - 3) visit_range(3, 2 + *count, 1);
 }
 
 // The context of one command, which may come from a client, a script, the master or the AOF.

@@ -169,12 +169,12 @@ void getredir(Execution& run) {
   run.number(on ? std::int64_t{run.client().extras->tracking.redirect} : -1);
 }
 
-constexpr std::uint32_t kFlags = kNoScript | kLoading | kStale;
+constexpr std::uint32_t kTrackingFlags = kNoScript | kLoading | kStale;
 constexpr CommandSpec kTrackingCommands[] = {
-    {"client|tracking", -3, kFlags, 0, 0, 0, tracking},
-    {"client|caching", 3, kFlags, 0, 0, 0, caching},
-    {"client|trackinginfo", 2, kFlags, 0, 0, 0, trackinginfo},
-    {"client|getredir", 2, kFlags, 0, 0, 0, getredir},
+    {"client|tracking", -3, kTrackingFlags, 0, 0, 0, tracking},
+    {"client|caching", 3, kTrackingFlags, 0, 0, 0, caching},
+    {"client|trackinginfo", 2, kTrackingFlags, 0, 0, 0, trackinginfo},
+    {"client|getredir", 2, kTrackingFlags, 0, 0, 0, getredir},
 };
 
 }  // namespace

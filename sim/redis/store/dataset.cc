@@ -195,7 +195,7 @@ bool Dataset::store(std::string_view key, Value value, EventClass kind, std::str
       signal_modified(stored, kind, event);
     } else if (listener_ != nullptr) {
       listener_->key_replaced(stored);
-      this->notify_event(stored, kind, event);
+      notify_event(stored, kind, event);
     }
     return true;
   }
@@ -276,7 +276,7 @@ void Dataset::collection_modified(Entry& entry, EventClass kind, std::string_vie
   signal_modified(entry, kind, event);
   if (entry.value.elements() == 0) {
     remove(entry);
-    this->notify_event(entry, EventClass::generic, "del");
+    notify_event(entry, EventClass::generic, "del");
   } else if (is_observed(entry)) {
     observer_.key_set(describe(entry, text_of(entry)), {});
   }

@@ -125,6 +125,7 @@ class Dataset {
   const Databases& databases() const { return databases_; }
   // Returns true if `key` is an unexpired string in database 0 with the value `text`.
   bool holds(std::string_view key, std::string_view text) const;
+  // Returns true if `key` is unexpired, and `holder` is its string value or its only hash field.
   bool is_held_by(std::string_view holder, int database, std::string_view key) const;
   // Returns null if the key is missing or expired. Has no side effects.
   const Entry* find_unexpired(int database, std::string_view key) const;
@@ -189,8 +190,9 @@ class Dataset {
 
  private:
   Entry* record_read(std::string_view key, Entry* found) {
-    if (found == nullptr && listener_ != nullptr)
+    if (found == nullptr && listener_ != nullptr) {
       notify_event(intern(key), EventClass::missed, "keymiss");
+    }
     return count_lookup(found);
   }
   Entry& prepare_overwrite(std::string_view key);

@@ -13,7 +13,7 @@
 namespace holdfast::conformance {
 namespace {
 
-constexpr Duration kReplyTimeout = std::chrono::seconds(2);
+constexpr Duration kFuzzReplyTimeout = std::chrono::seconds(2);
 constexpr Duration kStartupTimeout = std::chrono::seconds(20);
 
 live::ServerBinary binary(const std::string& server) {
@@ -90,7 +90,7 @@ class RealTarget final : public Target {
   std::vector<Reply> take(int connection, std::size_t wanted) override {
     std::vector<Reply> replies;
     while (replies.size() < wanted) {
-      Response response = at(connection)->receive(kReplyTimeout);
+      Response response = at(connection)->receive(kFuzzReplyTimeout);
       if (response.kind == Response::Kind::no_reply) break;
       const bool closed = response.kind == Response::Kind::closed;
       replies.push_back(closed ? Reply::error("connection closed") : std::move(response.reply));
