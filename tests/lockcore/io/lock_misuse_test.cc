@@ -35,8 +35,8 @@ std::string refused_nodes(std::vector<std::string> nodes) {
 
 TEST(LockMisuse, ValidatesNodeAddresses) {
   EXPECT_NE(refused_nodes({}).find("at least one node"), std::string::npos);
-  EXPECT_NE(refused_nodes({"a:1", "b:1", "a:1"}).find("two votes"), std::string::npos);
-  EXPECT_NE(refused_nodes({"a", "a:6379"}).find("two votes"), std::string::npos);
+  EXPECT_NE(refused_nodes({"a:1", "b:1", "a:1"}).find("vote twice"), std::string::npos);
+  EXPECT_NE(refused_nodes({"a", "a:6379"}).find("vote twice"), std::string::npos);
   EXPECT_NE(refused_nodes(std::vector<std::string>(17, "a")).find("at most 16"), std::string::npos);
   for (const char* bad : {"", ":1", "a:", "a:0", "a:65536", "a:1x", "::1:6379", "[::1", "[::1]6379",
                           "unix:", "http://a:1"}) {
@@ -54,7 +54,7 @@ TEST(LockMisuse, ValidatesSentinelUrls) {
                           "sentinel://a,/m", "sentinel://a:x/m", "sentinel://a,a:26379/m"}) {
     EXPECT_NE(refused_nodes({bad}).find("node 'sentinel://"), std::string::npos) << bad;
   }
-  EXPECT_NE(refused_nodes({"sentinel://a,b/m", "sentinel://b,c/m"}).find("two votes"),
+  EXPECT_NE(refused_nodes({"sentinel://a,b/m", "sentinel://b,c/m"}).find("vote twice"),
             std::string::npos);
   for (const char* good :
        {"sentinel://a/m", "sentinel://a:1,b:2,[::1]:3/my-master", "sentinel://unix:/s/m"}) {
@@ -92,14 +92,14 @@ TEST(LockMisuse, RejectsTlsIfNotBuiltIn) {
 
 TEST(LockMisuse, UrlMayContainOnlyHostAndPort) {
   EXPECT_EQ(refused_nodes({"redis://a:1", "redis://[::1]:1", "redis://b"}), "");
-  EXPECT_NE(refused_nodes({"redis://a:1", "a:1", "b:1"}).find("two votes"), std::string::npos);
+  EXPECT_NE(refused_nodes({"redis://a:1", "a:1", "b:1"}).find("vote twice"), std::string::npos);
   for (const char* bad : {"redis://", "redis://user:word@a:1", "redis://a:1/0", "rediss://",
                           "rediss://:1", "rediss://a:0", "rediss://user:word@a:1", "rediss://a:1/0",
                           "rediss://a?x=1", "rediss://[::1", "rediss+sentinel://a",
                           "rediss+sentinel://rediss://a@b/m", "redis+tls://a:1"}) {
     EXPECT_NE(refused_nodes({bad}).find("node '"), std::string::npos) << bad;
   }
-  EXPECT_NE(refused_nodes({"rediss://a:1", "a:1", "b:1"}).find("two votes"), std::string::npos);
+  EXPECT_NE(refused_nodes({"rediss://a:1", "a:1", "b:1"}).find("vote twice"), std::string::npos);
 }
 
 TEST(LockMisuse, ConstructorRejectsInvalidKeyOrTtl) {

@@ -20,6 +20,8 @@
 
 #include <holdfast/env.h>
 
+#include "tests/support/test_folder.h"
+
 namespace holdfast::test {
 
 inline std::uint16_t free_port() {
@@ -50,35 +52,26 @@ inline pid_t start_redis(std::vector<std::string>& arguments) {
   _exit(127);
 }
 
-inline std::filesystem::path make_temporary_directory() {
-  std::string pattern = (std::filesystem::temp_directory_path() / "holdfast-test-XXXXXX").string();
-  if (mkdtemp(pattern.data()) == nullptr) throw std::runtime_error("cannot create " + pattern);
-  return pattern;
-}
-
 class RedisUnderTest {
  public:
   // `more` holds extra command-line arguments. `config` is the text of an optional config file.
   explicit RedisUnderTest(std::vector<std::string> more = {}, const std::string& config = {})
-      : more_(std::move(more)), folder_(make_temporary_directory()), port_(free_port()) {
+      : more_(std::move(more)), port_(free_port()) {
     std::ofstream(folder_ / "redis.conf") << config;
     start();
   }
-  ~RedisUnderTest() {
-    kill_hard();
-    std::filesystem::remove_all(folder_);
-  }
+  ~RedisUnderTest() { kill_hard(); }
   RedisUnderTest(const RedisUnderTest&) = delete;
   RedisUnderTest& operator=(const RedisUnderTest&) = delete;
 
   void start() {
-    const std::string log = (folder_ / "log").string();
-    std::vector<std::string> arguments = {"redis-server",   "--port",    std::to_string(port_),
-                                          "--bind",         "127.0.0.1", "--unixsocket",
-                                          socket_path(),    "--save",    "",
-                                          "--appendonly",   "no",        "--dir",
-                                          folder_.string(), "--logfile", log};
-    arguments.insert(arguments.begin() + 1, (folder_ / "redis.conf").string());
+    const std::string log = folder_ / "log";
+    std::vector<std::string> arguments = {"redis-server", "--port",    std::to_string(port_),
+                                          "--bind",       "127.0.0.1", "--unixsocket",
+                                          socket_path(),  "--save",    "",
+                                          "--appendonly", "no",        "--dir",
+                                          folder_.path(), "--logfile", log};
+    arguments.insert(arguments.begin() + 1, folder_ / "redis.conf");
     arguments.insert(arguments.end(), more_.begin(), more_.end());
     pid_ = start_redis(arguments);
   }
@@ -99,13 +92,13 @@ class RedisUnderTest {
   std::string address() const { return "127.0.0.1:" + std::to_string(port_); }
   Endpoint by_port() const { return {"n1", "127.0.0.1", port_}; }
   Endpoint by_socket() const { return {"n1", {}, 0, socket_path()}; }
-  const std::filesystem::path& folder() const { return folder_; }
+  std::filesystem::path folder() const { return folder_.path(); }
 
  private:
-  std::string socket_path() const { return (folder_ / "socket").string(); }
+  std::string socket_path() const { return folder_ / "socket"; }
 
   const std::vector<std::string> more_;
-  std::filesystem::path folder_;
+  TestFolder folder_;
   std::uint16_t port_;
   pid_t pid_ = 0;
 };

@@ -178,7 +178,7 @@ TEST(ExistingServers, OneServerCanHoldLockAndResource) {
   const auto all =
       nlohmann::json::parse(holdfast::test::contents(place.work() / "reports-out/report.json"));
   const auto& findings =
-      all.at("scenarios").at(0).at("violations").at(0).at("judgement").at("findings");
+      all.at("scenarios").at(0).at("violations").at(0).at("check_result").at("findings");
   EXPECT_EQ(findings.at("quorum-backed").at("state"), "held")
       << "MONITOR must have provided server-side evidence";
 }
@@ -221,7 +221,7 @@ TEST(ExistingServers, UnreachableServerIsAnEnvironmentFailure) {
   const auto all = nlohmann::json::parse(holdfast::test::contents(place.work() / "all.json"));
   EXPECT_EQ(all.at("scenarios").at(0).at("environment_failure"),
             "cannot reach the Redis server at " + address + ": Connection refused");
-  EXPECT_EQ(all.at("scenarios").at(0).at("judged"), 0);
+  EXPECT_EQ(all.at("scenarios").at(0).at("checked"), 0);
 }
 
 TEST(ExistingServers, RejectsReplica) {

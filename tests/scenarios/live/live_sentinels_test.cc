@@ -38,7 +38,7 @@ std::string vacuous_reason(const Sandbox& place, const std::string& scenario) {
   if (outcome.code > 1) return outcome.out + outcome.err;
   const Json all = Json::parse(contents(place.work() / "all.json"));
   EXPECT_TRUE(place.tmp_is_empty());
-  return all.at("scenarios").at(0).at("vacuous_because").get<std::string>();
+  return all.at("scenarios").at(0).at("vacuous_reason").get<std::string>();
 }
 
 TEST(LiveSentinels, PromoteTheReplicaOfAKilledMaster) {

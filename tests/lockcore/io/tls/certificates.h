@@ -18,10 +18,9 @@ struct Certificate {
 
 class Authority {
  public:
-  Authority() : folder_(make_temporary_directory()) {
+  Authority() {
     openssl("req -x509 -days 2 -subj '/CN=An authority' " + fresh_key("ca") + " -out ca.crt");
   }
-  ~Authority() { std::filesystem::remove_all(folder_); }
   Authority(const Authority&) = delete;
   Authority& operator=(const Authority&) = delete;
 
@@ -48,10 +47,10 @@ class Authority {
     std::ofstream(folder_ / name) << content;
     return path(name);
   }
-  std::string path(const std::string& name) const { return (folder_ / name).string(); }
+  std::string path(const std::string& name) const { return folder_ / name; }
   void openssl(const std::string& arguments) const {
     const std::string command =
-        "cd '" + folder_.string() + "' && openssl " + arguments + " >>log 2>&1";
+        "cd '" + folder_.path() + "' && openssl " + arguments + " >>log 2>&1";
     if (std::system(command.c_str()) != 0) throw std::runtime_error("openssl " + arguments);
   }
 
@@ -60,7 +59,7 @@ class Authority {
     return "-newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -keyout " + name + ".key";
   }
 
-  std::filesystem::path folder_;
+  TestFolder folder_;
 };
 
 }  // namespace holdfast::test
