@@ -124,7 +124,7 @@ class Connection {
   sim::EventId soft_limit_timer_ = {};
   DelayLine delayed_input_;
   RequestParser parser_;
-  std::string out_;           // Output passes through the next four buffers in order.
+  std::string out_;           // New output. It then moves through the buffers below.
   DelayLine delayed_output_;  // Waiting for an injected delay.
   std::string ready_;         // Waiting for the socket, or for a partition to heal.
   std::string writing_;       // Being written by libuv.

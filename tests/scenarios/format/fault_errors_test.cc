@@ -176,10 +176,10 @@ TEST(Faults, LinkFaultNeedsTwoConnectedEnds) {
             Texts{"there is no link between \"n1\" and \"n2\": neither is a replica of the other"});
   EXPECT_EQ(with_fault(R"({ "partition": ["A", "n9"], "at": "1s" })"),
             Texts{"no client or node is named \"n9\"; did you mean \"n1\"?"});
-  EXPECT_EQ(
-      with_fault(
-          R"({ "partition": ["A", "n1"], "at": "1s", "mode": "refuse", "direction": "to_client" })"),
-      Texts{"\"direction\" requires \"mode\": \"hold\"; \"refuse\" blocks both directions"});
+  EXPECT_EQ(with_fault(
+                R"({ "partition": ["A", "n1"], "at": "1s",
+               "mode": "refuse", "direction": "to_client" })"),
+            Texts{"\"direction\" requires \"mode\": \"hold\"; \"refuse\" blocks both directions"});
 }
 
 TEST(Faults, ReplicationLinksSupportOnlyPartitions) {
@@ -192,11 +192,11 @@ TEST(Faults, ReplicationLinksSupportOnlyPartitions) {
 }
 
 TEST(Faults, LinkEndsAreOrderedClientOrMasterFirst) {
-  const Scenario scenario = scenario_of(
-      good_file(),
-      {{"/faults",
-        R"([ { "partition": ["n1", "A"], "at": "1s" }, { "partition": ["n1r", "n1"], "at": "1s" } ])"},
-       {"/requires", "[]"}});
+  const Scenario scenario =
+      scenario_of(good_file(), {{"/faults",
+                                 R"([ { "partition": ["n1", "A"], "at": "1s" },
+             { "partition": ["n1r", "n1"], "at": "1s" } ])"},
+                                {"/requires", "[]"}});
   ASSERT_EQ(scenario.faults.size(), 2U);
   EXPECT_EQ(scenario.faults[0].target, "A");
   EXPECT_EQ(scenario.faults[0].peer, "n1");

@@ -1,9 +1,9 @@
 #!/usr/bin/env bash
 # served.sh HOLDFAST SCENARIO EXIT_CODE COMMAND...
 # Runs COMMAND while `holdfast serve SCENARIO` listens on ports 6379, 6380, ... with control port
-# 7000. Private network and PID namespaces keep these ports free and ensure that no process survives.
+# 7000. Private network and PID namespaces keep these ports free and leave no process behind.
 # COMMAND can use $HOLDFAST (the executable) and $SERVE_LOG (the file with its output).
-# Succeeds if COMMAND succeeds and `serve` exits with EXIT_CODE (1 after a possible overlap, else 0).
+# Succeeds if COMMAND succeeds and `serve` exits with EXIT_CODE (1 means a possible overlap).
 set -euo pipefail
 
 if [ "${HOLDFAST_NETWORK:-}" != own ]; then
