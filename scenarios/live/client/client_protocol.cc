@@ -48,36 +48,20 @@ std::optional<ClientLine> parse_client_line(std::string_view line) {
   return parsed;
 }
 
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(ClientConfig::Address, name, host, port)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(ClientConfig, scenario_text, scenario_file, scale, client, actor,
+                                   incarnation, start_at, key_prefix, addresses)
+
 std::string to_json_line(const ClientConfig& config) {
-  nlohmann::json addresses = nlohmann::json::array();
-  for (const auto& address : config.addresses) {
-    addresses.push_back({{"name", address.name}, {"host", address.host}, {"port", address.port}});
-  }
-  const nlohmann::json json = {{"text", config.scenario_text}, {"file", config.scenario_file},
-                               {"scale", config.scale},        {"client", config.client},
-                               {"actor", config.actor},        {"incarnation", config.incarnation},
-                               {"start_at", config.start_at},  {"key_prefix", config.key_prefix},
-                               {"addresses", addresses}};
-  return json.dump() + '\n';
+  return nlohmann::json(config).dump() + '\n';
 }
 
 std::optional<ClientConfig> parse_client_config(std::string_view line) {
-  const auto json = nlohmann::json::parse(line, nullptr, false);
-  if (json.is_discarded() || !json.is_object()) return std::nullopt;
-  ClientConfig config;
-  config.scenario_text = json.value("text", "");
-  config.scenario_file = json.value("file", "");
-  config.scale = json.value("scale", 1.0);
-  config.client = json.value("client", "");
-  config.actor = json.value("actor", history::ActorId{0});
-  config.incarnation = json.value("incarnation", 1U);
-  config.start_at = json.value("start_at", std::int64_t{0});
-  config.key_prefix = json.value("key_prefix", "");
-  for (const auto& address : json.value("addresses", nlohmann::json::array())) {
-    config.addresses.push_back({address.value("name", ""), address.value("host", ""),
-                                address.value("port", std::uint16_t{0})});
+  try {
+    return nlohmann::json::parse(line).get<ClientConfig>();
+  } catch (const nlohmann::json::exception&) {
+    return std::nullopt;
   }
-  return config;
 }
 
 }  // namespace holdfast::live

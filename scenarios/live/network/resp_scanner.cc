@@ -14,18 +14,12 @@ std::size_t RespScanner::scan(std::string_view bytes) {
   return length;
 }
 
-bool RespScanner::take_line(std::string_view bytes, std::string_view& line) {
-  const auto end = bytes.find("\r\n", position_);
-  if (end == std::string_view::npos) return false;
-  line = bytes.substr(position_, end - position_);
-  return true;
-}
-
 // Consumes one value or aggregate header. Returns false if the input is incomplete or malformed.
 bool RespScanner::step(std::string_view bytes) {
-  std::string_view line;
-  if (!take_line(bytes, line)) return false;
-  const std::size_t after_line = position_ + line.size() + 2;
+  const auto line_end = bytes.find("\r\n", position_);
+  if (line_end == std::string_view::npos) return false;
+  const std::string_view line = bytes.substr(position_, line_end - position_);
+  const std::size_t after_line = line_end + 2;
   const char type = line.empty() ? '\0' : line.front();
   const bool sized = type == '$' || type == '=' || type == '!';
   const bool nested = type == '*' || type == '~' || type == '>' || type == '%';

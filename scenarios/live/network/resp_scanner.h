@@ -17,7 +17,6 @@ class RespScanner {
 
  private:
   bool step(std::string_view bytes);
-  bool take_line(std::string_view bytes, std::string_view& line);
 
   std::size_t position_ = 0;
   std::uint64_t open_ = 1;  // Values still needed to complete the message.

@@ -56,22 +56,11 @@ class Reader {
     if (text_.empty()) return std::nullopt;
     const char c = text_.front();
     text_.remove_prefix(1);
-    switch (c) {
-      case 'n':
-        return '\n';
-      case 'r':
-        return '\r';
-      case 't':
-        return '\t';
-      case 'a':
-        return '\a';
-      case 'b':
-        return '\b';
-      case 'x':
-        return hexadecimal();
-      default:
-        return c;  // An escaped backslash or quote.
-    }
+    if (c == 'x') return hexadecimal();
+    constexpr std::string_view kLetters = "nrtab";
+    constexpr std::string_view kControls = "\n\r\t\a\b";
+    const auto index = kLetters.find(c);
+    return index == kLetters.npos ? c : kControls[index];  // `c` may be a backslash or a quote.
   }
   std::optional<char> hexadecimal() {
     unsigned value = 0;
