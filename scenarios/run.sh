@@ -67,7 +67,7 @@ printf '\n%s\n\n' "Holdfast traces each violation back to its cause. This is the
 
 cat <<TEXT
 Next steps:
-  See the timeline     open reports-out/gc-pause-sim-seed-1.html in a browser
+  See the timeline     open reports-out/gc-pause/gc-pause-sim-seed-1.html in a browser
   List the scenarios   $holdfast list
   Run one              $holdfast run failover-loses-lock --explain
   Run all              bash scenarios/run.sh --all

@@ -124,6 +124,7 @@ std::string target_of(const Record& record, EventIndex index) {
 
 // Returns true if a fault with this description can produce the effect. For example, a promotion by
 // Sentinel must not be attributed to a clock fault on the same server.
+// The prefixes must match the descriptions in scenarios/format/fault_kinds.cc.
 bool can_cause(const std::string& fault, Kind effect) {
   const auto begins = [&fault](std::initializer_list<std::string_view> words) {
     return std::any_of(words.begin(), words.end(),

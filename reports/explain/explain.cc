@@ -41,7 +41,7 @@ std::string full_blame_text(const Record& record, const check::CheckResult& chec
   if (check_result.blame != Blame::application_outlived_lease || holder == nullptr) return text;
   if (lease_ended_while_paused(record, *holder)) {
     text =
-        "the application outlived its lease: its promise ended while it stood still in its "
+        "the application outlived its lease: the lease ended while the client was paused in its "
         "critical section";
   }
   const IgnoredLoss ignored = ignored_loss(record, *holder);

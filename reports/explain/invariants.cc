@@ -535,8 +535,8 @@ const history::Workload* workload_of(const Record& record, const Witness& witnes
 std::string summarize_oversold(const Record& record, const Witness& witness) {
   const history::Workload* stock = workload_of(record, witness);
   return fmt::format(
-      "At {} {} sold an item from {} after all {} had been sold", seconds(witness.overlap.begin),
-      actor_name(record.history, witness.first_actor),
+      "At {} {} sold an item from {}, which was already sold out (initial quantity: {})",
+      seconds(witness.overlap.begin), actor_name(record.history, witness.first_actor),
       resource_name(record.history, witness.resource), stock == nullptr ? 0 : stock->start);
 }
 

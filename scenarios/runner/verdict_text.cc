@@ -23,7 +23,7 @@ namespace {
 std::string kinds_text(const std::vector<report::KindCount>& kinds) {
   std::string text;
   for (const auto& kind : kinds) {
-    text += fmt::format("{}{} {} (seed {})", text.empty() ? "" : ", ",
+    text += fmt::format("{}{} in {} (seed {})", text.empty() ? "" : ", ",
                         report::blame_label(kind.blame), grouped(kind.runs), kind.first_seed);
   }
   return kinds.size() > 1 ? ": " + text : "";

@@ -44,7 +44,7 @@ TEST(Chain, MergesSimultaneousPartitions) {
 TEST(Chain, MergesSimilarUnexplainedFaults) {
   HistoryBuilder h = five_nodes();
   for (const char* other : {"n1", "n2", "n4"}) {
-    fault(h, fmt::format("hold back what goes between n3 and {}", other));
+    fault(h, fmt::format("hold back traffic between n3 and {}", other));
   }
   fault(h, "pause n5 for 1 s");
   for (int i = 1; i <= 4; ++i) inject_fault(h, i, 1'000);
@@ -54,13 +54,13 @@ TEST(Chain, MergesSimilarUnexplainedFaults) {
   const Chain::Result result = chain.build();
   ASSERT_EQ(result.causes.size(), 2U);
   EXPECT_EQ(result.causes[0].text,
-            "faults F1, F2 and F3: hold back what goes between n3 and n1, and similar");
+            "faults F1, F2 and F3: hold back traffic between n3 and n1, and similar");
   EXPECT_EQ(result.causes[1].text, "fault F4: pause n5 for 1 s");
 }
 
 TEST(Chain, UnexplainedFaultIsCauseOnlyIfReplayNeedsIt) {
   HistoryBuilder h = five_nodes();
-  fault(h, "delay what goes between C and guarded by 50 ms");
+  fault(h, "delay traffic between C and guarded by 50 ms");
   fault(h, "flush n2");
   for (int i = 1; i <= 2; ++i) inject_fault(h, i, 1'000);
   const Record record(h.history);
@@ -72,11 +72,11 @@ TEST(Chain, UnexplainedFaultIsCauseOnlyIfReplayNeedsIt) {
   const Chain::Result live = result(std::nullopt);
   EXPECT_EQ(text_of(live.causes), "");
   EXPECT_EQ(live.other_faults,
-            "other faults: F1: delay what goes between C and guarded by 50 ms; F2: flush n2");
+            "other faults: F1: delay traffic between C and guarded by 50 ms; F2: flush n2");
   const Chain::Result simulated = result(std::vector<std::uint32_t>{1});
   EXPECT_EQ(text_of(simulated.causes), "fault F2: flush n2\n");
   EXPECT_EQ(simulated.other_faults,
-            "not needed for the violation: F1: delay what goes between C and guarded by 50 ms");
+            "not needed for the violation: F1: delay traffic between C and guarded by 50 ms");
 }
 
 // The clock fault is more recent and names the same server.
@@ -263,7 +263,7 @@ TEST(Chain, BlamesDelayForDeletionOfOtherClientsKey) {
   HistoryBuilder h = sample_history({"n1"}, "late-del");
   h.actor("C");
   h.lock().belief = history::Belief::until_release;
-  fault(h, "delay what goes from A to n1 by 8 s for 1 s when it passes before_release");
+  fault(h, "delay traffic from A to n1 by 8 s for 1 s when it hits before_release");
   acquires(h.at(100).calls("A"), "A", "a1", 100);
   h.at(5'000).releases("A");
   inject_fault(h, 1, 5'000);

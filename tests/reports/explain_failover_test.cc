@@ -58,8 +58,8 @@ TEST(ExplainFailover, ExplainsKeyWrittenToOldMaster) {
 
 // If either replica had been up to date, Sentinel would have promoted it.
 TEST(ExplainFailover, EveryPartitionedReplicaIsCause) {
-  HistoryBuilder h = with_replicas({"hold back what goes between n1 and n2",
-                                    "hold back what goes between n1 and n3", "crash n1 at 1 s"});
+  HistoryBuilder h = with_replicas({"hold back traffic between n1 and n2",
+                                    "hold back traffic between n1 and n3", "crash n1 at 1 s"});
   inject_fault(h, 1, 0);
   h.at_node(Kind::replication_held, "n2");
   inject_fault(h, 2, 0);
@@ -75,8 +75,8 @@ TEST(ExplainFailover, EveryPartitionedReplicaIsCause) {
 }
 
 TEST(ExplainFailover, PartitionHealedBeforeFailoverIsNotCause) {
-  HistoryBuilder h = with_replicas({"hold back what goes between n1 and n2 for 100 ms",
-                                    "hold back what goes between n1 and n3"});
+  HistoryBuilder h = with_replicas(
+      {"hold back traffic between n1 and n2 for 100 ms", "hold back traffic between n1 and n3"});
   inject_fault(h, 1, 0);
   h.at_node(Kind::replication_held, "n2");
   h.at(100).at_node(Kind::replication_resumed, "n2");
@@ -194,9 +194,9 @@ TEST(ExplainFailover, ReplicasThatCouldNotConfirmARenewalAreCauses) {
 
 // A never learns that n3 was promoted, so the partition between A and n3 is irrelevant.
 TEST(ExplainFailover, AttributesPromotionToSentinelPartition) {
-  HistoryBuilder h = with_replicas(
-      {"hold back what goes between s1 and n1", "hold back what goes between s2 and n1",
-       "hold back what goes between A and s1", "hold back what goes between A and n3"});
+  HistoryBuilder h =
+      with_replicas({"hold back traffic between s1 and n1", "hold back traffic between s2 and n1",
+                     "hold back traffic between A and s1", "hold back traffic between A and n3"});
   h.lock().watchdog = true;
   h.node("s1");
   h.node("s2");
@@ -213,7 +213,7 @@ TEST(ExplainFailover, AttributesPromotionToSentinelPartition) {
   const Explanation why = second_owner_at_n3(std::move(h), 10'300);
   const std::string causes = text_of(why.causes);
   EXPECT_NE(causes.find(
-                "A could not reach Sentinel s1 to discover the new master (F3: hold back what goes "
+                "A could not reach Sentinel s1 to discover the new master (F3: hold back traffic "
                 "between A and s1)\n"
                 "n3 was promoted to master; Sentinels s1 and s2 could not reach n1 (F1 and F2)\n"),
             std::string::npos)

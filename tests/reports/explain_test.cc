@@ -68,7 +68,7 @@ TEST(Explain, TheChainLeadsFromTheInjectedPauseToTheLateWrite) {
   ASSERT_EQ(why.causes.size(), 7u) << text_of(why.causes);
   EXPECT_EQ(
       why.causes[1].text,
-      "A was paused until 17.202 s (F1: pause A for 15 s when it passes before_write (2nd time))");
+      "A was paused until 17.202 s (F1: pause A for 15 s when it hits before_write (2nd time))");
   EXPECT_EQ(why.causes[1].fault, 1u);
   EXPECT_EQ(why.causes[3].text,
             "A's key expired on n1 at the end of its TTL of 10 s; no watchdog renewed it, and A "
@@ -108,7 +108,7 @@ TEST(Explain, AClockStepIsTheCauseOfAnEarlyExpiry) {
 
 TEST(Explain, TracesNonOwnerDeleteToPause) {
   const std::string chain = text_of(explained(bare_del()).causes);
-  EXPECT_NE(chain.find("F1: pause A for 10 s when it passes before_release"), std::string::npos);
+  EXPECT_NE(chain.find("F1: pause A for 10 s when it hits before_release"), std::string::npos);
   EXPECT_NE(chain.find("A's key expired on n1"), std::string::npos) << chain;
   EXPECT_NE(chain.find("A deleted B's key on n1"), std::string::npos) << chain;
   EXPECT_NE(chain.find("C acquired jobs/42 while B was still in its critical section"),
@@ -129,8 +129,8 @@ TEST(Explain, TracesKeyOnFormerMasterToFailover) {
   HistoryBuilder h = sample_history({"n1"}, "zombie");
   h.setup().nodes.push_back({h.node("n1r"), h.node("n1"), false});
   fault(h, "pause n1 for 1 s at 100 ms");
-  fault(h, "hold back what goes between B and s1");
-  fault(h, "hold back what goes between B and s2");
+  fault(h, "hold back traffic between B and s1");
+  fault(h, "hold back traffic between B and s2");
   inject_fault(h, 2, 50);
   h.link(Kind::link_down, "B", "s1", 1);
   inject_fault(h, 3, 50);
@@ -369,7 +369,7 @@ TEST(ExplainSentence, NonOwnerWriteNamesWriterAndOwner) {
 
 TEST(ExplainSentence, LeakDistinguishesMissingTtlFromLeftoverKey) {
   HistoryBuilder h = sample_history({"n1"}, "leak");
-  fault(h, "crash A when it passes protocol_step");
+  fault(h, "crash A when it hits protocol_step");
   h.at(100).calls("A").sends("A", "a1").sets("A", "a1", -1);
   inject_fault(h, 1, 101);
   h.does(Kind::process_crashed, "A").ends(30'000);
@@ -380,7 +380,7 @@ TEST(ExplainSentence, LeakDistinguishesMissingTtlFromLeftoverKey) {
   EXPECT_EQ(why.sentence,
             "At 0.351 s n1 held jobs/42 with A's token and no TTL: the key would never expire; "
             "still present at the end of the run, 30.000 s");
-  EXPECT_NE(text_of(why.causes).find("A crashed (F1: crash A when it passes protocol_step)"),
+  EXPECT_NE(text_of(why.causes).find("A crashed (F1: crash A when it hits protocol_step)"),
             std::string::npos)
       << text_of(why.causes);
   EXPECT_NE(text_of(why.causes).find("n1 stored A's key, without TTL"), std::string::npos)
@@ -519,8 +519,8 @@ TEST(Explain, ReportsHolderThatLeavesRightAfterPause) {
             std::string::npos)
       << text_of(why.causes);
   EXPECT_EQ(why.blame_text,
-            "the application outlived its lease: its promise ended while it stood still in its "
-            "critical section");
+            "the application outlived its lease: the lease ended while the client was paused in "
+            "its critical section");
 }
 
 // A loses its key while working and releases much later.
@@ -568,7 +568,7 @@ TEST(ExplainSentence, SumNamesTotalAndCrashedClient) {
   account.invariants = {"sum"};
   account.start = 100;
   h.setup().workloads.push_back(account);
-  fault(h, "crash A when it passes before_write (2nd time)");
+  fault(h, "crash A when it hits before_write (2nd time)");
   acquires(h.at(100).calls("A"), "A", "a1", 100);
   access(h, "A", 70, 0, kAcceptedWrite, 200);
   inject_fault(h, 1, 300);

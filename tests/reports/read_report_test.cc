@@ -21,7 +21,7 @@ using Json = nlohmann::json;
 Report finished_run() {
   Report report;
   report.program_version = "0.1.0";
-  report.scenarios.push_back(result_of(gc_pause(), "A stopped client <writes> & \"lives\" on"));
+  report.scenarios.push_back(result_of(gc_pause(), "A paused client <writes> & \"lives\" on"));
   report.scenarios.push_back(result_of(clock_step(), "A clock steps"));
   report.scenarios.push_back(result_of(gc_pause(true), "No violation was kept of this one"));
   report.scenarios[2].violations.clear();

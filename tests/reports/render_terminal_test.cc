@@ -22,7 +22,7 @@ Report small_report() {
   Report report;
   report.program_version = "0.1.0";
   report.scenarios.push_back(
-      result_of(gc_pause(), "A stopped client writes after its lease has ended"));
+      result_of(gc_pause(), "A paused client writes after its lease has ended"));
   report.scenarios.push_back(result_of(failover(), "The master dies before it has replicated"));
   ScenarioResult& unmet = report.scenarios.back();
   unmet.met = false;
@@ -42,19 +42,19 @@ Report small_report() {
   return report;
 }
 
-std::string render_table(const Report& report, bool colour) {
+std::string render_results(const Report& report, bool colour) {
   std::string text;
   for (const auto& scenario : report.scenarios) text += render_line(scenario, 25, colour);
   return text + "\n" + render_details(report, colour);
 }
 
-TEST(TerminalTable, MatchesGoldenFile) {
-  expect_golden("table.txt", render_table(small_report(), false));
+TEST(TerminalResults, MatchesGoldenFile) {
+  expect_golden("table.txt", render_results(small_report(), false));
 }
 
-TEST(TerminalTable, ColourAddsOnlyEscapeSequences) {
-  const std::string plain = render_table(small_report(), false);
-  std::string coloured = render_table(small_report(), true);
+TEST(TerminalResults, ColourAddsOnlyEscapeSequences) {
+  const std::string plain = render_results(small_report(), false);
+  std::string coloured = render_results(small_report(), true);
   EXPECT_EQ(plain.find('\x1b'), std::string::npos);
   ASSERT_NE(coloured.find('\x1b'), std::string::npos);
   for (std::size_t at = coloured.find('\x1b'); at != std::string::npos;
@@ -64,7 +64,7 @@ TEST(TerminalTable, ColourAddsOnlyEscapeSequences) {
   EXPECT_EQ(coloured, plain);
 }
 
-TEST(TerminalTable, DoesNotWrapReportPath) {
+TEST(TerminalResults, DoesNotWrapReportPath) {
   Report report = small_report();
   const std::string path = std::string(200, 'p') + "/gc-pause-sim-seed-7.html";
   report.scenarios[1].violations[0].html_path = path;
@@ -98,7 +98,7 @@ TEST(TerminalSummary, ExcludesInterruptedScenario) {
       << summary;
   EXPECT_EQ(render_details(report, false).find("quorum-with"), std::string::npos)
       << "neither met nor not met";
-  EXPECT_NE(render_table(report, false).find("stopped  quorum-with"), std::string::npos);
+  EXPECT_NE(render_results(report, false).find("stopped  quorum-with"), std::string::npos);
 }
 
 TEST(TerminalLine, IsOneLine) {

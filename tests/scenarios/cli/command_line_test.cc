@@ -49,18 +49,18 @@ TEST(BadInput, ScenarioErrorsHavePositionAndSuggestion) {
     sandbox.write("wrong.json", changed("gc-pause", from, to));
     expect_refused(sandbox, {"run", "wrong.json"}, words);
   };
-  refused("\"watchdog\"", "\"watchdg\"", ":12:67: unknown key \"watchdg\"");
+  refused("\"watchdog\"", "\"watchdg\"", ":13:67: unknown key \"watchdg\"");
   refused("\"watchdog\"", "\"watchdg\"", "did you mean \"watchdog\"?");
-  refused("\"10s\"", "\"10 parsecs\"", ":12:60: \"ttl\" must be a duration");
+  refused("\"10s\"", "\"10 parsecs\"", ":13:60: \"ttl\" must be a duration");
   refused("[\"n1\"]", "[\"n2\"]", "no server is named \"n2\"; did you mean \"n1\"?");
-  refused("\"pause\": \"A\"", "\"pause\": \"C\"", "no client or server is named \"C\"");
-  refused("\"name\": \"gc-pause\"", "\"name\": \"a\", \"name\": \"b\"", "wrong.json:6:");
+  refused("\"pause\": \"A\"", "\"pause\": \"C\"", "no client or node is named \"C\"");
+  refused("\"name\": \"gc-pause\"", "\"name\": \"a\", \"name\": \"b\"", "wrong.json:7:");
 }
 
 TEST(BadInput, OneBadFileAmongGoodOnesMeansThatNothingIsRun) {
   const Sandbox sandbox;
   sandbox.write("bad.json", changed("gc-pause", "\"10s\"", "10"));
-  expect_refused(sandbox, {"run", catalogue("gc-pause"), "bad.json"}, "bad.json:12:60: \"ttl\"");
+  expect_refused(sandbox, {"run", catalogue("gc-pause"), "bad.json"}, "bad.json:13:60: \"ttl\"");
 }
 
 TEST(BadInput, UnknownCommands) {
@@ -111,7 +111,7 @@ TEST(BadInput, OptionsThatContradictEachOtherOrTheFile) {
   expect_refused(sandbox, {"run", good, "--world", "live", "--redis", "127.0.0.1:1,127.1:1"},
                  "--redis lists 127.0.0.1:1 and 127.1:1, which are the same server");
   expect_refused(sandbox, {"run", good, "--world", "live", "--scale", "0.05"},
-                 "gc-pause.json:12:11: at scale 0.05 the lease of 10s becomes 500ms");
+                 "gc-pause.json:13:11: at scale 0.05 the lease of 10s becomes 500ms");
   expect_refused(sandbox, {"run", "sim.json", "--world", "live"},
                  "nothing to run: no scenario lists \"live\" in \"worlds\"; use --world sim");
   sandbox.write("live.json", changed("gc-pause", "[\"sim\", \"live\"]", "[\"live\"]"));
@@ -141,7 +141,7 @@ TEST(BadInput, ScalesAtWhichTheClientsAreDoneBeforeTheFailover) {
                  at + "mutual-exclusion is violated, but not at this scale");
   sandbox.write("job.json", job("5s", ""));
   expect_refused(sandbox, {"run", "job.json", "--world", "live", "--scale", "0.1"},
-                 at + "n1r is promoted while A is inside its section, but not");
+                 at + "n1r is promoted while A is in its critical section, but not");
 }
 
 TEST(List, HelpExplainsEverySourcePrefix) {

@@ -53,7 +53,7 @@ TEST(LiveRun, VerifiesFaultsByTheirEffect) {
   };
   EXPECT_EQ(because(0), "");
   EXPECT_TRUE(has_text(because(1), "could not be verified to have taken effect")) << because(1);
-  EXPECT_TRUE(has_text(because(2), "(flush n1 at 0 s) was not proved")) << because(2);
+  EXPECT_TRUE(has_text(because(2), "(flush n1 at 0 s) could not be verified")) << because(2);
 }
 
 TEST(LiveRun, RetriesAfterEnvironmentFailure) {

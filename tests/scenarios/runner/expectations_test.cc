@@ -201,7 +201,7 @@ TEST(Expectations, VerdictCountsEachKindOfOverlap) {
   }
   const auto result = conclude({}, "sim", 1, batch);
   EXPECT_EQ(result.verdict_text,
-            "violated in 3 of 4: lock unsafe 1 (seed 3), lease outlived 2 (seed 2)");
+            "violated in 3 of 4: lock unsafe in 1 (seed 3), lease outlived in 2 (seed 2)");
   ASSERT_EQ(result.kinds.size(), 2U);
   EXPECT_EQ(result.kinds[0].blame, check::Blame::lock_unsafe);
   EXPECT_EQ(result.invariants[0].first_violated_seed, 2U);
