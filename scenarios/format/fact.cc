@@ -21,8 +21,7 @@ const EnumNames<FactEvent>& event_names() {
       {"read", FactEvent::read},           {"executed", FactEvent::executed},
       {"deleted", FactEvent::deleted},     {"expired", FactEvent::expired},
       {"paused", FactEvent::paused},       {"crashed", FactEvent::crashed},
-      {"restarted", FactEvent::restarted}, {"promoted", FactEvent::promoted},
-      {"told of loss", FactEvent::lost}};
+      {"restarted", FactEvent::restarted}, {"promoted", FactEvent::promoted}};
   return words;
 }
 
@@ -91,10 +90,7 @@ class FactParser {
   void parse_event(FactPattern& pattern) {
     std::string word = take();
     if (word == "was") word += ' ' + take();
-    if (word == "told") {
-      word += ' ' + take();
-      word += ' ' + take();
-    }
+
     const auto event = event_names().find(word);
     if (!event) {
       fail(fmt::format("unknown event \"{}\" for \"{}\"{}", word, pattern.subject,

@@ -26,7 +26,7 @@ TEST(RequireGrammar, AcceptsDocumentedForms) {
                            "A failed no_replica_ack before n1r promoted",
                            "n1 executed",
                            "n1 restarted",
-                           "A told of loss",
+
                            "A lost",
                            "B read while A is inside",
                            "n1 deleted at least 2 times",
@@ -75,7 +75,7 @@ TEST(RequireGrammar, ExplainsSyntaxErrors) {
   EXPECT_EQ(fact_error("B acquired after 10 s"),
             "unknown event \"s\" for \"10\"; expected one of: acquired, failed, renewed, lost, "
             "released, left, wrote, was refused, read, executed, deleted, expired, paused, "
-            "crashed, restarted, promoted, told of loss");
+            "crashed, restarted, promoted");
   EXPECT_EQ(fact_error("B acquired after A"),
             "\"A\" is not a duration (10s) or an event (B wrote)");
 }

@@ -112,7 +112,7 @@ TEST(Schema, DescribesEveryEventOfRequires) {
   for (; !rest.empty(); ++events) {
     const std::string event = rest.substr(0, rest.find(", "));
     rest.erase(0, event.size() + 2);
-    if (event == "told of loss") continue;  // An undocumented alias of "lost".
+
     EXPECT_NE(described.find(event), std::string::npos) << event;
     EXPECT_NE(readme.find("`" + event), std::string::npos) << event;
   }
