@@ -83,6 +83,7 @@ get_target_property(has_tls holdfast_hiredis HOLDFAST_TLS)
 if(has_tls)
   find_package(OpenSSL REQUIRED)
   holdfast_tests(lockcore/io/tls live holdfast_hiredis OpenSSL::Crypto)
+  add_dependencies(holdfast_io_test holdfast_tls_test)  # tests/run.sh runs them together.
 endif()
 if(TARGET holdfast_prometheus)
   holdfast_tests(lockcore/prometheus long holdfast_prometheus holdfast_hiredis prometheus-cpp::pull)

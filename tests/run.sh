@@ -51,11 +51,11 @@ stage_sanitizers() {
   for preset in gcc-asan clang-asan; do
     build "$preset" holdfast_{lockcore,io,sim,reports,format}_test
     run_tests "$preset" unit -R '^(lockcore|sim|reports|format): shard'
-    run_tests "$preset" 'live|long' -R '^io:'
+    run_tests "$preset" 'live|long' -R '^(io|tls):'
   done
   build tsan holdfast_{lockcore,io}_test
   run_tests tsan unit -R '^lockcore: shard'
-  run_tests tsan 'live|long' -R '^io:'
+  run_tests tsan 'live|long' -R '^(io|tls):'
 }
 
 stage_determinism() { bash tests/scenarios/runner/fingerprint_matrix.sh; }

@@ -48,7 +48,7 @@ Nanos execution_deadline(const CheckContext& context, const Grant& grant, NodeId
   const Nanos grace_period = lock.request_timeout + context.history.setup.slack;
   const Nanos reached = unreachable_until(context, grant.actor, node, time, grace_period);
   if (lock.replicas == 0) return reached + grace_period;
-  return context.timeline.node_deadline(node, reached, grace_period);
+  return context.timeline.deadline_on_node(node, reached, grace_period);
 }
 
 bool is_cleanup_excused(const CheckContext& context, const Grant& grant, NodeId node, Nanos due) {

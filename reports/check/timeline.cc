@@ -496,8 +496,8 @@ void Timeline::on_key_set(const Event& event, Moment now, LockIndex lock) {
   span.setter = writer != 0 ? grants[writer].actor : event.actor;
   // A key that arrives through replication or is loaded from disk keeps its owner.
   if (event.actor == 0 && writer == 0) {
-    const bool is_again = before != 0 && key_spans[before].token == event.token;
-    const KeySpanIndex same = is_again ? before : original_of(event, lock);
+    const bool has_same_token = before != 0 && key_spans[before].token == event.token;
+    const KeySpanIndex same = has_same_token ? before : original_of(event, lock);
     span.grant = key_spans[same].grant;
     span.setter = key_spans[same].setter;
   }

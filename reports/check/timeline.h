@@ -153,7 +153,7 @@ class Timeline {
     return deadline_after(process_rates, actor, at, duration);
   }
   // Returns the true time at which `duration` has passed since `at` on the node's clock.
-  Nanos node_deadline(NodeId node, Nanos at, Nanos duration) const {
+  Nanos deadline_on_node(NodeId node, Nanos at, Nanos duration) const {
     return deadline_after(node_rates, node, at, duration);
   }
   LockIndex lock_of(ResourceId resource) const {

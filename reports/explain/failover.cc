@@ -72,7 +72,7 @@ IsolatedMaster find_isolated_master(const Record& record, EventIndex promoted) {
   return found;
 }
 
-std::string the_sentinels(const std::vector<std::string>& names) {
+std::string describe_sentinels(const std::vector<std::string>& names) {
   return fmt::format("Sentinel{} {}", names.size() == 1 ? "" : "s", listed(names));
 }
 
@@ -154,7 +154,7 @@ void add_promotion(Chain& chain, const Record& record, EventIndex promoted, int 
   if (fault_behind(record, promoted) == 0) {
     const IsolatedMaster why = find_isolated_master(record, promoted);
     if (!why.faults.empty()) {
-      text += fmt::format("; {} could not reach {}", the_sentinels(why.sentinels),
+      text += fmt::format("; {} could not reach {}", describe_sentinels(why.sentinels),
                           node_name(record.history, why.master));
       return chain.add_caused_by(why.faults, promoted, weight, std::move(text));
     }
@@ -236,7 +236,7 @@ void add_sentinel_partitions(Chain& chain, const Record& record, history::ActorI
   std::sort(sentinels.begin(), sentinels.end());
   chain.add_effects(partitions, weight::kFault,
                     fmt::format("{} could not reach {} to discover the new master",
-                                actor_name(record.history, client), the_sentinels(sentinels)));
+                                actor_name(record.history, client), describe_sentinels(sentinels)));
 }
 
 std::vector<EventIndex> replica_outages(const Record& record, const Grant& grant,

@@ -229,7 +229,7 @@ void trace_non_owner_write(Chain& chain, const Record& record, const Witness& wi
 
 // Returns true if the same key is recorded again later. A live run does this when it promotes a
 // replica.
-bool seen_again(const Record& record, const StoredKey& stored, EventIndex before) {
+bool was_set_again(const Record& record, const StoredKey& stored, EventIndex before) {
   return std::any_of(record.keys.begin(), record.keys.end(), [&](const StoredKey& later) {
     return later.node == stored.node && later.grant == stored.grant && later.set > stored.set &&
            later.set < before;
@@ -257,7 +257,7 @@ std::string summarize_validity(const Record& record, const Witness& witness) {
   for (const StoredKey& stored : record.keys) {
     if (stored.grant != witness.first_grant || stored.grant == 0) continue;
     if (setup != nullptr && !record.was_master(*setup, stored.node, index)) continue;
-    if (seen_again(record, stored, index)) continue;
+    if (was_set_again(record, stored, index)) continue;
     const auto deadline = std::find_if(stored.deadlines.rbegin(), stored.deadlines.rend(),
                                        [index](const auto& d) { return d.event < index; });
     if (deadline == stored.deadlines.rend() || deadline->deadline < 0) continue;

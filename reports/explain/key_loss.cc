@@ -78,8 +78,8 @@ bool tried_to_renew(const Record& record, const Grant& grant, EventIndex from, E
   for (EventIndex i = from; i < to && i < record.history.events.size(); ++i) {
     const Event& e = record.event(i);
     if (e.kind == Kind::renewal_sent && e.grant == grant.id) return true;
-    const bool its_key = e.actor == grant.actor && e.resource == grant.resource;
-    if (e.kind == Kind::key_ttl_changed && its_key) return true;
+    const bool is_grant_key = e.actor == grant.actor && e.resource == grant.resource;
+    if (e.kind == Kind::key_ttl_changed && is_grant_key) return true;
   }
   return false;
 }

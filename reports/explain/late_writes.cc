@@ -90,9 +90,9 @@ bool lease_ended_while_paused(const Record& record, const Grant& grant) {
   bool paused = false;
   for (EventIndex i = grant.returned; i < record.history.events.size(); ++i) {
     const Event& e = record.event(i);
-    const bool watchdog_alone = e.is(Kind::process_paused, Kind::process_resumed) &&
-                                e.pause_scope() == history::PauseScope::watchdog;
-    if (e.actor != grant.actor || watchdog_alone) continue;
+    const bool watchdog_only = e.is(Kind::process_paused, Kind::process_resumed) &&
+                               e.pause_scope() == history::PauseScope::watchdog;
+    if (e.actor != grant.actor || watchdog_only) continue;
     if (e.kind == Kind::process_paused && i < grant.window_end) paused = true;
     if (e.kind != Kind::process_resumed) continue;
     if (i > grant.window_end) return paused && left_immediately(record, grant, i);

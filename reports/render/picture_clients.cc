@@ -141,9 +141,9 @@ Mark access_mark(const Record& record, EventIndex index, const std::vector<Lane>
   mark.event = index;
   const EventIndex request = request_of(record, index);
   if (request != kNoEvent) mark.sent = record.event(request).at;
-  const std::string who = actor_name(record.history, e.actor);
+  const std::string client_name = actor_name(record.history, e.actor);
   for (std::size_t i = 0; i < clients.size(); ++i) {
-    if (clients[i].title == who) mark.sender = static_cast<int>(i);
+    if (clients[i].title == client_name) mark.sender = static_cast<int>(i);
   }
   return mark;
 }

@@ -34,14 +34,15 @@ void add_keys(Lane& lane, const Record& record, NodeId node, ResourceId lock) {
     Wedge wedge{
         .from = stored.from, .to = stored.until, .colour = colour_of(record.history, stored.actor)};
     wedge.deadlines = stored.deadlines;
-    const std::string who = stored.actor == 0 ? "?" : actor_name(record.history, stored.actor);
+    const std::string client_name =
+        stored.actor == 0 ? "?" : actor_name(record.history, stored.actor);
     const bool no_ttl = stored.deadlines.back().deadline == -1;
-    wedge.label = no_ttl ? who + ", no TTL" : who;
+    wedge.label = no_ttl ? client_name + ", no TTL" : client_name;
     const std::string ended = stored.end == kNoEvent
                                   ? "; still present at the end of the run"
                                   : "; then: " + describe(record.history, record.event(stored.end));
     wedge.tooltip = fmt::format("{} held {} with {}'s token {} from {} to {}{}", lane.title,
-                                resource_name(record.history, lock), who,
+                                resource_name(record.history, lock), client_name,
                                 token_name(record.history, stored.token), seconds(stored.from),
                                 seconds(stored.until), ended);
     wedge.event = stored.set;

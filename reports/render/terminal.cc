@@ -22,7 +22,13 @@ std::string short_verdict(const ScenarioResult& scenario) {
   for (const InvariantCount& count : scenario.invariants) {
     if (count.violated > 0) violated.emplace_back(check::name(count.invariant));
   }
-  if (violated.empty()) return scenario.checked == 0 ? "not checked" : "no violation";
+  if (violated.empty()) {
+    if (scenario.checked == 0) return "not checked";
+    if (scenario.met) return "no violation";
+    const bool missing = std::ranges::any_of(
+        scenario.invariants, [](const InvariantCount& count) { return count.expected != "holds"; });
+    return missing ? "the expected violation did not occur" : "too little was checked";
+  }
   if (violated.size() > 2) violated = {violated[0], fmt::format("{} more", violated.size() - 1)};
   return (scenario.met ? "violated as expected: " : "violated: ") + listed(violated);
 }

@@ -86,8 +86,8 @@ std::string render_violation(const ScenarioResult& scenario, const ViolationRun&
   // Very long names can exceed the line limit. Truncate the heading first and then the causes.
   // `fixed` counts the "causes" line and the list of other faults.
   const std::size_t fixed = why.other_faults.empty() ? 1 : 2;
-  const std::size_t most_head = kViolationLines - tail.size() - 9;
-  if (head.size() > most_head) head.resize(most_head);
+  const std::size_t max_head_lines = kViolationLines - tail.size() - 9;
+  if (head.size() > max_head_lines) head.resize(max_head_lines);
   Lines lines = head;
   if (!why.causes.empty()) {
     lines.emplace_back("causes");

@@ -159,15 +159,15 @@ std::optional<std::string> write_reports(Report& report, const std::string& dir)
   Files files(dir);
   for (const std::string& name : stale) files.remove(name);
   write_overviews(report, files);
-  bool all_there = true;
+  bool all_exist = true;
   for (ScenarioResult& scenario : report.scenarios) {
     for (ViolationRun& run : scenario.violations) {
       if (write_violation(scenario, run, files)) continue;
       run.html_path.clear();
-      all_there = false;
+      all_exist = false;
     }
   }
-  if (!all_there) {
+  if (!all_exist) {
     // Rewrite the overviews without links to the missing pages. Delete them first in case the disk
     // is full.
     for (const Overview& one : kOverviews) files.remove(one.name);

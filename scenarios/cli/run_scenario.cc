@@ -194,9 +194,9 @@ report::ScenarioResult run_live(const Scenario& scenario, const RunOptions& opti
   explain_no_grants(scenario, result);
   result.violations =
       runner::witness_runs(result, [&](std::uint64_t seed) { return records.take(seed); });
-  const bool same_again = result.environment_failure.starts_with(first_failure) ||
-                          result.vacuous_reason.starts_with(first_failure);
-  if (!same_again) result.retry_reason = first_failure;
+  const bool same_failure = result.environment_failure.starts_with(first_failure) ||
+                            result.vacuous_reason.starts_with(first_failure);
+  if (!same_failure) result.retry_reason = first_failure;
   if (batch.statistics.runs < seeds) mark_interrupted(result);
   result.seconds = seconds_since(start);
   return result;

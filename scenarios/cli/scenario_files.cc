@@ -26,6 +26,15 @@ std::string catalogue_folder() {
   return relative.empty() || relative.starts_with("..") ? HOLDFAST_CATALOGUE : relative;
 }
 
+// Returns the catalogue scenario called `name`, or all scenarios of the topic `name`.
+std::vector<std::string> catalogue_matches(const std::string& name) {
+  auto files = scenario::catalogue_files(catalogue_folder());
+  std::erase_if(files, [&](const fs::path& file) {
+    return file.stem() != name && file.parent_path().filename() != name;
+  });
+  return files;
+}
+
 }  // namespace
 
 std::vector<std::string> scenario_files(const std::vector<std::string>& paths,
@@ -33,18 +42,16 @@ std::vector<std::string> scenario_files(const std::vector<std::string>& paths,
   std::vector<std::string> files;
   for (const std::string& path : paths.empty() ? Arguments{catalogue_folder()} : paths) {
     std::error_code error;
-    if (fs::is_directory(path, error)) {
-      const auto found = scenario::catalogue_files(path);
-      if (found.empty()) problem = path + ": no scenario files (*.json) can be read in this folder";
-      files.insert(files.end(), found.begin(), found.end());
-    } else if (fs::exists(path, error)) {
-      files.push_back(path);
-    } else if (const auto file = scenario::find_in_catalogue(catalogue_folder(), path)) {
-      files.push_back(*file);
-    } else {
-      problem = unknown_scenario(path);
+    const bool is_folder = fs::is_directory(path, error);
+    auto found = scenario::catalogue_files(path);
+    if (!is_folder && fs::exists(path, error)) found = {path};
+    if (!is_folder && found.empty()) found = catalogue_matches(path);
+    if (found.empty()) {
+      problem = is_folder ? path + ": no scenario files (*.json) can be read in this folder"
+                          : unknown_scenario(path);
+      return {};
     }
-    if (!problem.empty()) return {};
+    files.insert(files.end(), found.begin(), found.end());
   }
   return files;
 }

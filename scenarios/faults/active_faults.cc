@@ -51,9 +51,11 @@ Duration ActiveFaults::fsync_latency(const FaultSpec& fault) const {
   return longest;
 }
 
-sim::LinkPartition ActiveFaults::partition(const FaultSpec& fault) const {
+sim::LinkPartition ActiveFaults::partition(const FaultSpec& fault,
+                                           bool skip_replication_only) const {
   sim::LinkPartition combined;
   for_each<scenario::Partition>(fault, [&](const auto& other) {
+    if (skip_replication_only && other.replication_only) return;
     const bool holds = other.mode == scenario::PartitionMode::hold;
     if (!holds) combined.refuses = true;
     if (holds && other.direction != Direction::to_client) combined.holds_to_server = true;

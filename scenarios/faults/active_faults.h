@@ -47,8 +47,9 @@ class ActiveFaults {
   // Return the longest delay, or zero.
   Duration delay(const scenario::FaultSpec& fault, scenario::Direction direction) const;
   Duration fsync_latency(const scenario::FaultSpec& fault) const;
-  // Returns the union of the partitions.
-  sim::LinkPartition partition(const scenario::FaultSpec& fault) const;
+  // Returns the union of the partitions, optionally without those that affect only replication.
+  sim::LinkPartition partition(const scenario::FaultSpec& fault,
+                               bool skip_replication_only = false) const;
   // Returns the most recent error. Its text is empty if there is none.
   scenario::ErrorReply error(const scenario::FaultSpec& fault) const;
   // Returns the most recently injected drift (or else the configured one) plus all slews.

@@ -20,7 +20,15 @@ LinkType link_type(const scenario::Scenario& scenario, const ResolvedFault& faul
   if (kind_of(fault).target != scenario::FaultTarget::link) return LinkType::none;
   if (fault.target_node == 0) return LinkType::client;
   if (is_sentinel(scenario, fault.target)) return LinkType::sentinel;
-  return scenario.cluster && fault.target != fault.peer ? LinkType::cluster : LinkType::replication;
+  const auto* const partition = fault.as<scenario::Partition>();
+  if (partition != nullptr && partition->replication_only) return LinkType::replication;
+  return scenario.cluster ? LinkType::cluster : LinkType::replication;
+}
+
+// Returns true if the fault leaves nothing to heal.
+bool is_instantaneous(const FaultSpec& fault) {
+  return fault
+      .is<Crash, Restart, scenario::Reset, scenario::Promote, scenario::Evict, scenario::Flush>();
 }
 
 // Returns an unnumbered fault on the same process as `cause`.
@@ -166,11 +174,8 @@ Injection FaultScheduler::inject(const ResolvedFault& fault) {
   active_.add(fault);
   Injection result = injector_.inject(fault);
   if (result.outcome == Outcome::verified) recorder_.verified(fault.number, result.note);
-  if (result.outcome == Outcome::no_effect) {
-    active_.remove(fault);
-  } else {
-    host_.log(fault, {});
-  }
+  if (result.outcome != Outcome::no_effect) host_.log(fault, {});
+  if (result.outcome == Outcome::no_effect || is_instantaneous(fault)) active_.remove(fault);
   return result;
 }
 

@@ -119,12 +119,8 @@ struct SimNodeInjector::Mechanism {
   bool is_replicating() { return roles().roles_swapped || peer().master() == &target(); }
   void update_replication() {
     const sim::LinkPartition partition = active.partition(fault);
-    if (fault.target_node == fault.peer_node) {  // The link to any master of this replica.
-      target().hold_link(partition.holds());
-    } else {
-      target().hold_link(partition.holds(), peer());
-      target().break_replication(partition.refuses, peer());
-    }
+    target().hold_link(partition.holds(), peer());
+    target().break_replication(partition.refuses, peer());
   }
   void update_cluster_replication() {
     update_replication();
@@ -153,13 +149,13 @@ struct SimNodeInjector::Mechanism {
     return {};
   }
   void heal(const Partition&) {
-    const sim::LinkPartition remaining = active.partition(fault);
+    const sim::LinkPartition remaining = active.partition(fault, /*skip_replication_only=*/true);
     if (fault.link == LinkType::client) recorder.ended(fault);
     for_each_route([&](ActorId from, NodeId to) { network.heal(from, to, remaining); });
     if (fault.link == LinkType::cluster) update_cluster_replication();
     if (fault.link != LinkType::replication) return;
     update_replication();
-    if (!remaining.any()) await_reconnect();
+    if (!active.partition(fault).any()) await_reconnect();
   }
 
   Injection inject(const Reset&) {

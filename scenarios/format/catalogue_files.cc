@@ -2,11 +2,22 @@
 
 #include <algorithm>
 #include <filesystem>
+#include <nlohmann/json.hpp>
 #include <system_error>
 
 #include "scenarios/format/file_text.h"
 
 namespace holdfast::scenario {
+namespace {
+
+bool is_protocol_or_report(const std::string& file) {
+  const auto json = nlohmann::json::parse(read_text_file(file).value_or(""), nullptr,
+                                          /*allow_exceptions=*/false, /*ignore_comments=*/true);
+  return !json.contains("holdfast") &&
+         (json.contains("holdfast-protocol") || json.contains("holdfast_report"));
+}
+
+}  // namespace
 
 std::vector<std::string> catalogue_files(const std::string& folder) {
   namespace fs = std::filesystem;
@@ -14,7 +25,12 @@ std::vector<std::string> catalogue_files(const std::string& folder) {
   std::error_code error;
   fs::recursive_directory_iterator it(folder, fs::directory_options::skip_permission_denied, error);
   for (; !error && it != fs::recursive_directory_iterator(); it.increment(error)) {
-    if (it->path().extension() == ".json" && is_file(it->path())) files.push_back(it->path());
+    const fs::path& path = it->path();
+    if (path.filename().string().starts_with('.')) {
+      it.disable_recursion_pending();
+    } else if (path.extension() == ".json" && is_file(path) && !is_protocol_or_report(path)) {
+      files.push_back(path);
+    }
   }
   std::sort(files.begin(), files.end());
   return files;

@@ -155,9 +155,12 @@ class LockCheck {
     if (lock_.options.fencing) return;
     for (const GuardedSpec& resource : scenario_.guarded) {
       if (!resource.fencing) continue;
-      errors_.add(resource.origin, fmt::format("\"{}\" checks fencing tokens, but the lock does "
-                                               "not issue them; set \"fencing\": true in \"lock\"",
-                                               resource.name));
+      const char* const fix = lock_.protocol
+                                  ? "protocols cannot, so remove \"fencing\" from the resource"
+                                  : "set \"fencing\": true in \"lock\"";
+      errors_.add(resource.origin,
+                  fmt::format("\"{}\" checks fencing tokens, but the lock does not issue them; {}",
+                              resource.name, fix));
     }
   }
 

@@ -222,6 +222,7 @@ struct ClockChange {
 struct Partition {
   PartitionMode mode = PartitionMode::hold;
   Direction direction = Direction::both;
+  bool replication_only = false;  // Leaves the cluster bus connected. Set by the `hold` command.
 };
 struct Reset {};
 struct Delay {
@@ -249,13 +250,16 @@ struct SlowFsync {
 using Fault = std::variant<Pause, Crash, Restart, ClockChange, Partition, Reset, Delay, DropReply,
                            Promote, Evict, Flush, ErrorReply, SlowFsync>;
 
+// The most restarts of one client in a run. Grant ids have four bits for the incarnation.
+inline constexpr int kMaxClientRestarts = 15;
+
 // A fault with its target and timing.
 struct FaultSpec {
   Fault effect = {};
   // The affected process. For a link, `target` is the client, Sentinel or master, and `peer` is the
   // other end. For ErrorReply, `peer` is the affected client, or empty for all.
-  // `holdfast fault` has two more links: an empty `target` means all clients of `peer`, and
-  // `target == peer` means that replica's link to any master.
+  // `holdfast fault` may leave a link's `target` empty. That means all clients of `peer`, or the
+  // current master of `peer` for a replication-only partition.
   std::string target = {}, peer = {};
   Trigger when = {};
   std::optional<Duration> duration = {};  // If absent, the fault lasts until the run ends.

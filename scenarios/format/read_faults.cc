@@ -85,6 +85,20 @@ std::string link_error(const FaultSpec& fault, const Scenario& scenario, FaultSo
       fault.target, fault.peer, fault.is<Delay>() ? "hold" : "refuse");
 }
 
+// Reports `fault` if it is the first to restart a client more than kMaxClientRestarts times.
+void check_restart_limit(const FaultSpec& fault, const Scenario& scenario, Errors& errors) {
+  if (!fault.restart_after() || !is_client(scenario, fault.target)) return;
+  const auto restarts = std::ranges::count_if(scenario.faults, [&](const FaultSpec& other) {
+    return other.target == fault.target && other.restart_after();
+  });
+  if (restarts != kMaxClientRestarts + 1) return;
+  errors.add(
+      fault.origin,
+      fmt::format(
+          "client \"{}\" is restarted more than {} times; spread the crashes over more clients",
+          fault.target, kMaxClientRestarts));
+}
+
 // Expands "old_master_returns_after" to a restart of the old master as a replica.
 void add_old_master_restart(FaultSpec fault, Scenario& scenario) {
   const auto delay = std::get<Promote>(fault.effect).old_master_returns_after;
@@ -122,7 +136,8 @@ FaultSpec read_fault_target(const FaultKind& kind, Fields& fields, const Scenari
   } else if (value.items.empty()) {  // "n1" means the links of all its clients.
     fault.peer = read_name(value, FaultTarget::node);
   } else {  // ["n1r"] means its replication link.
-    fault.target = fault.peer = read_name(value.items[0], FaultTarget::server);
+    fault.peer = read_name(value.items[0], FaultTarget::server);
+    std::get<Partition>(fault.effect).replication_only = true;
   }
   return fault;
 }
@@ -144,6 +159,7 @@ void read_faults(const Value& faults, Scenario& scenario, Errors& errors) {
       scenario.guarded_server.persistence = Persistence::aof_always;
     }
     scenario.faults.push_back(fault);
+    check_restart_limit(fault, scenario, errors);
     if (fault.is<Promote>()) add_old_master_restart(std::move(fault), scenario);
   }
 }

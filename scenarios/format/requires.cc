@@ -13,8 +13,8 @@ using history::Event;
 using history::History;
 using history::Kind;
 
-std::optional<std::string> check_subject(const std::string& subject, bool client_can,
-                                         bool server_can, const Scenario& scenario,
+std::optional<std::string> check_subject(const std::string& subject, bool allows_client,
+                                         bool allows_server, const Scenario& scenario,
                                          std::string_view what) {
   std::vector<std::string> known = client_names(scenario);
   const bool is_client = std::find(known.begin(), known.end(), subject) != known.end();
@@ -26,10 +26,10 @@ std::optional<std::string> check_subject(const std::string& subject, bool client
     return fmt::format("no client or server is named \"{}\"{}", subject,
                        suggestion(subject, known));
   }
-  if (is_client && !is_server && !client_can) {
+  if (is_client && !is_server && !allows_client) {
     return fmt::format("{} applies only to a server, but \"{}\" is a client", what, subject);
   }
-  if (is_server && !is_client && !server_can) {
+  if (is_server && !is_client && !allows_server) {
     return fmt::format("{} applies only to a client, but \"{}\" is a server", what, subject);
   }
   return std::nullopt;

@@ -14,18 +14,18 @@ constexpr std::string_view kWord = "abcdefghijklmnopqrstuvwxyz";  // For true, f
 }  // namespace
 
 TextCursor::TextCursor(std::string_view text, std::string file)
-    : text_(text), here_{std::move(file), 1, 1} {
+    : text_(text), origin_{std::move(file), 1, 1} {
   if (text_.starts_with(kByteOrderMark)) position_ = kByteOrderMark.size();
 }
 
 Origin TextCursor::next_token() {
   skip_between();
-  return here_;
+  return origin_;
 }
 
 Origin TextCursor::take_token() {
   skip_between();
-  const Origin start = here_;
+  const Origin start = origin_;
   if (position_ >= text_.size()) return start;
   const char first = text_[position_];
   if (first == '"') {
@@ -45,12 +45,12 @@ Origin TextCursor::take_token() {
 void TextCursor::step() {
   const auto byte = static_cast<unsigned char>(text_[position_++]);
   if (byte == '\n') {
-    ++here_.line;
-    here_.column = 1;
+    ++origin_.line;
+    origin_.column = 1;
     return;
   }
   const bool continues_character = (byte & 0xC0U) == 0x80U;
-  if (!continues_character) ++here_.column;
+  if (!continues_character) ++origin_.column;
 }
 
 void TextCursor::skip_to(std::string_view end) {

@@ -25,7 +25,7 @@ class TextCursor {
 
   std::string_view text_;
   std::size_t position_ = 0;
-  Origin here_;
+  Origin origin_;
 };
 
 }  // namespace holdfast::scenario

@@ -11,7 +11,8 @@ namespace {
 
 constexpr std::int64_t kMaxFailpointHits = 1'000'000;
 
-Trigger::OnFailpoint read_on(const Value& value, const Scenario& scenario, Errors& errors) {
+Trigger::OnFailpoint read_failpoint_trigger(const Value& value, const Scenario& scenario,
+                                            Errors& errors) {
   Fields fields(value, keys::on_point, errors);
   Trigger::OnFailpoint on;
   fields.read("client", on.client);
@@ -54,7 +55,8 @@ Trigger read_trigger(Fields& fault, const Scenario& scenario) {
   }
   fault.read("after", trigger.after, LowerBound::zero);
   fault.read("within", trigger.within, LowerBound::above_zero);
-  if (fault.has("on")) trigger.on = read_on(*fault.find("on"), scenario, fault.errors());
+  if (fault.has("on"))
+    trigger.on = read_failpoint_trigger(*fault.find("on"), scenario, fault.errors());
   if (fault.has("probability")) {
     double probability = 0;
     fault.read("probability", probability, 0, 1);

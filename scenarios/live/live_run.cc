@@ -131,6 +131,7 @@ class LiveRun final : faults::FaultHost {
     config.actor = static_cast<history::ActorId>(history_.actors.find(name));
     config.start_at = start.time_since_epoch().count();
     config.addresses = cluster_.addresses(name);
+    config.failpoint_hits = failpoint_hits_[config.actor];
     if (existing_ != nullptr) config.key_prefix = existing_->key_prefix();
     for (const auto& client : clients_) {
       if (client->name() == name) config.incarnation = client->incarnation() + 1;
@@ -182,6 +183,7 @@ class LiveRun final : faults::FaultHost {
         }
         const Instant at{Duration(line.at)};
         const auto point = static_cast<Failpoint>(line.event().failpoint());
+        failpoint_hits_[client.actor()][point] = line.event().hit_count();
         const auto triggered =
             scheduler_.on_failpoint(client.actor(), point, line.event().hit_count(), at);
         run_timers(at);  // The client waits until its faults are in place.
@@ -215,6 +217,7 @@ class LiveRun final : faults::FaultHost {
   RoleWatcher roles_;
   MinReplicasWatcher replicas_;
   std::vector<std::unique_ptr<ClientProcess>> clients_;
+  std::map<history::ActorId, FailpointHits> failpoint_hits_;
   std::multimap<Instant, sim::Action> timers_;
   LiveInjector injector_;
   faults::FaultScheduler scheduler_;

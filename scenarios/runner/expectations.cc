@@ -46,7 +46,7 @@ class Mismatches {
     Group& group = same == groups.end() ? groups.emplace_back(Group{frequency}) : *same;
     group.names.emplace_back(name(invariant));
   }
-  // Returns, for example, "expected holds, violated: leak and progress in 9 of 10 (seed 1)".
+  // Returns, for example, "unexpected violation: leak and progress in 9 of 10 (seed 1)".
   std::string text() const {
     std::string text;
     for (const auto& [kind, groups] : kinds_) {
@@ -64,7 +64,8 @@ class Mismatches {
     std::string frequency;
     std::vector<std::string> names = {};
   };
-  std::map<std::string, std::vector<Group>> kinds_;
+  // Descending order puts "unexpected violation" first.
+  std::map<std::string, std::vector<Group>, std::greater<>> kinds_;
 };
 
 std::string out_of_checked(std::uint64_t count, const RunStatistics& statistics) {
@@ -127,7 +128,7 @@ InvariantCount count_of(const Scenario& scenario, Invariant invariant, const Bat
   count.met = met(expected, counted, statistics);
   if (!count.met) {
     const bool unexpected = expected == Expectation::holds;
-    mismatches.add(fmt::format("expected {}{}", count.expected, unexpected ? ", violated" : ""),
+    mismatches.add(unexpected ? "unexpected violation" : "expected " + count.expected,
                    how_often_violated(expected, count, batch), invariant);
   } else if (must_be_checked(scenario, invariant) &&
              !is_checked_enough(scenario, counted, statistics)) {

@@ -25,8 +25,8 @@ fs::path runtime_folder() {
   mkdir(own.c_str(), S_IRWXU);
   struct stat found = {};
   if (lstat(own.c_str(), &found) != 0 || !S_ISDIR(found.st_mode)) return {};
-  const bool private_to_us = found.st_uid == getuid() && (found.st_mode & (S_IRWXG | S_IRWXO)) == 0;
-  return private_to_us ? own : fs::path();
+  const bool owner_only = found.st_uid == getuid() && (found.st_mode & (S_IRWXG | S_IRWXO)) == 0;
+  return owner_only ? own : fs::path();
 }
 
 }  // namespace

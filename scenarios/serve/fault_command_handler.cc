@@ -101,7 +101,13 @@ void FaultCommandHandler::dispatch(const Command& command) {
 
 void FaultCommandHandler::apply(const scenario::FaultCommand& parsed, const Command& command) {
   if (!parsed.error.empty()) reject("{}", parsed.error);
-  const scenario::FaultSpec& fault = parsed.fault;
+  scenario::FaultSpec fault = parsed.fault;
+  const auto* const partition = fault.as<scenario::Partition>();
+  if (partition != nullptr && partition->replication_only) {
+    const sim::RedisServer* const master = cluster_.server(find_node(fault.peer)).master();
+    if (master == nullptr) reject("{} is a master; name one of its replicas", fault.peer);
+    fault.target = cluster_.name(cluster_.number(*master));
+  }
   scheduler_.heal_if([&](const ResolvedFault& other) {
     if (!other.same_kind(fault) || !other.has_ends(fault.target, fault.peer)) return false;
     if (!parsed.heals) return replaces(fault, other);
@@ -165,7 +171,7 @@ void FaultCommandHandler::heal(const Command& command) {
   const std::string b = command.size() > 2 ? cluster_.name(find_node(command[2])) : "";
   scheduler_.heal_if([&](const ResolvedFault& fault) {
     if (fault.link == LinkType::none && !fault.is<scenario::ErrorReply>()) return false;
-    return fault.has_ends(a, b) || (!b.empty() && (fault.has_ends(a, a) || fault.has_ends(b, b)));
+    return fault.has_ends(a, b);
   });
   log_(command_text(command));
 }

@@ -18,7 +18,7 @@ std::string_view holder_of(const sim::ServerObserver::Key& key) {
 }
 
 // Drops the acquisitions that the same command undid, because no client ever held them.
-void forget_undone(std::vector<KeyChange>& changes) {
+void drop_reverted_changes(std::vector<KeyChange>& changes) {
   if (changes.size() == 1) return;
   std::set<std::pair<KeyName, std::string>> removed;
   std::vector<KeyChange> kept;
@@ -47,7 +47,7 @@ OverlapDetector& LockMonitor::detector(int database) {
 // -- Commands
 
 // Watches a key only if it has a lease, or if the running command could acquire it.
-std::uint16_t LockMonitor::watch_in(NodeId node, int database, std::string_view key) {
+std::uint16_t LockMonitor::watch_in_database(NodeId node, int database, std::string_view key) {
   if (frontend_ == nullptr || node > patterns_.size()) return 0;
   return patterns_[node - 1U].may_acquire() || detector(database).is_tracked(key) ? 1 : 0;
 }
@@ -255,7 +255,7 @@ void LockMonitor::on_disconnect(const Connection& client, NodeId node) {
 
 void LockMonitor::apply_all(std::vector<KeyChange> changes, ClientNumber client, NodeId node,
                             Delivery delivery) {
-  forget_undone(changes);
+  drop_reverted_changes(changes);
   for (const KeyChange& change : changes) apply(change, client, node, delivery);
 }
 

@@ -45,8 +45,10 @@ class LockMonitor final : public sim::ServerObserver, public TrafficObserver {
   void on_disconnect(const Connection& client, NodeId node) override;
 
   // -- sim::ServerObserver
-  std::uint16_t watch(NodeId node, std::string_view key) override { return watch_in(node, 0, key); }
-  std::uint16_t watch_in(NodeId node, int database, std::string_view key) override;
+  std::uint16_t watch(NodeId node, std::string_view key) override {
+    return watch_in_database(node, 0, key);
+  }
+  std::uint16_t watch_in_database(NodeId node, int database, std::string_view key) override;
   bool may_watch_later() const override { return true; }
   void role_changed(NodeId node, NodeId master) override {
     if (frontend_ == nullptr) return;

@@ -29,8 +29,6 @@ Injection ServeInjector::inject(const ResolvedFault& fault) {
     update_port(fault, true);
   } else if (fault.is<scenario::Promote>()) {
     result = promote(fault);
-  } else if (fault.target == fault.peer && server(fault.target_node).is_master()) {
-    result = {Outcome::no_effect, fault.target + " is a master; name one of its replicas"};
   } else {
     result = SimNodeInjector::inject(fault);
   }

@@ -329,7 +329,7 @@ class ClientProgram::Interpreter {
       if (held_.empty() || !setup_.client.abort_on_loss) {
         co_await Sleep(env_, until);
       } else if (held_.size() == 1) {
-        gone = co_await held_.back().lease->lost_or(until);
+        gone = co_await held_.back().lease->wait_lost_until(until);
       } else {
         gone = co_await any_lost(until);
       }
@@ -429,7 +429,7 @@ class ClientProgram::Interpreter {
 
   static Task<Vote<bool>> await_loss(std::shared_ptr<Lease> lease, Instant until) {
     Vote<bool> vote;
-    vote.yes = co_await lease->lost_or(until);
+    vote.yes = co_await lease->wait_lost_until(until);
     co_return vote;
   }
 

@@ -37,7 +37,7 @@ bool ProtocolLease::held() {
   return !expired_;
 }
 
-Task<bool> ProtocolLease::lost_or(Instant until) {
+Task<bool> ProtocolLease::wait_lost_until(Instant until) {
   co_await Sleep(context_->env, until);
   co_return !held();
 }

@@ -36,7 +36,7 @@ class ProtocolLease final : public Lease {
   std::uint64_t acquisition() const override { return acquisition_; }
   std::stop_token lost() const override { return lost_.get_token(); }
   std::optional<LossReason> loss() const override { return std::nullopt; }
-  Task<bool> lost_or(Instant until) override;
+  Task<bool> wait_lost_until(Instant until) override;
   Task<bool> extend() override;
   Task<ReleaseOutcome> release() override;
 

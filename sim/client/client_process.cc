@@ -137,18 +137,18 @@ void ClientProcess::resume(std::optional<ThreadRole> thread) {
   release_held_work();
 }
 
-bool ClientProcess::is_held(const Work& work) const {
+bool ClientProcess::is_held(const LoopEvent& work) const {
   return paused_ || (work.thread_specific && thread_paused_[thread_index(work.thread)]);
 }
 
-void ClientProcess::hold(const Work& work) {
+void ClientProcess::hold(const LoopEvent& work) {
   held_.push_back(work);
   ++delayed_events_;
 }
 
 void ClientProcess::hold_ready_work() {
   for (std::size_t left = ready_.size(); left > 0; --left) {
-    const Work work = ready_.pop_front();
+    const LoopEvent work = ready_.pop_front();
     if (is_held(work)) {
       hold(work);
     } else {
@@ -164,11 +164,11 @@ void ClientProcess::release_held_work() {
   scratch_.swap(held_);
   held_.clear();
   for (const bool timers : {timers_first, !timers_first}) {
-    for (const Work& work : scratch_) {
+    for (const LoopEvent& work : scratch_) {
       if (work.is_timer() == timers && !is_held(work)) queue(work);
     }
   }
-  for (const Work& work : scratch_) {
+  for (const LoopEvent& work : scratch_) {
     if (is_held(work)) held_.push_back(work);
   }
 }
@@ -203,7 +203,7 @@ bool ClientProcess::hit_failpoint(Failpoint point) {
 
 // -- Event loop
 
-void ClientProcess::deliver(const Work& work) {
+void ClientProcess::deliver(const LoopEvent& work) {
   if (is_held(work)) {
     hold(work);
   } else if (!ready_.empty()) {
@@ -213,7 +213,7 @@ void ClientProcess::deliver(const Work& work) {
   }
 }
 
-void ClientProcess::queue(const Work& work) {
+void ClientProcess::queue(const LoopEvent& work) {
   ready_.push_back(work);
   schedule_ready();
 }
@@ -232,18 +232,18 @@ void ClientProcess::next_ready(void* self, std::uint64_t) {
   process.schedule_ready();
 }
 
-void ClientProcess::run(const Work& work) {
+void ClientProcess::run(const LoopEvent& work) {
   busy_ = true;
   switch (work.kind) {
-    case Work::Kind::timer:
-    case Work::Kind::deadline:
-    case Work::Kind::retry:
+    case LoopEvent::Kind::timer:
+    case LoopEvent::Kind::deadline:
+    case LoopEvent::Kind::retry:
       run_alarm(work);
       break;
-    case Work::Kind::message:
+    case LoopEvent::Kind::message:
       if (work.client->epoch() == work.generation) work.client->read_message();
       break;
-    case Work::Kind::completion:
+    case LoopEvent::Kind::completion:
       run_completion(work);
       break;
   }
@@ -251,7 +251,7 @@ void ClientProcess::run(const Work& work) {
   apply_pending_faults();
 }
 
-void ClientProcess::run_alarm(const Work& work) {
+void ClientProcess::run_alarm(const LoopEvent& work) {
   const Alarm alarm = alarms_[work.index];
   if (alarm.generation != work.generation) return;  // The alarm was cancelled after it fired.
   std::uint32_t plus_one = work.index + 1;
@@ -267,7 +267,7 @@ void ClientProcess::run_alarm(const Work& work) {
   client.deadline_passed(alarm.index);
 }
 
-void ClientProcess::run_completion(const Work& work) {
+void ClientProcess::run_completion(const LoopEvent& work) {
   CallRecord& record = records_[work.index];
   if (record.generation != work.generation || record.exchange == nullptr) return;
   Exchange& exchange = *std::exchange(record.exchange, nullptr);
@@ -323,7 +323,8 @@ void ClientProcess::alarm_due(void* self, std::uint64_t argument) {
   const auto number = static_cast<std::uint32_t>(argument);
   Alarm& alarm = process.alarms_[number];
   alarm.event = {};
-  Work work{Work::Kind::timer, ThreadRole::caller, true, number, alarm.generation, nullptr};
+  LoopEvent work{
+      LoopEvent::Kind::timer, ThreadRole::caller, true, number, alarm.generation, nullptr};
   switch (alarm.kind) {
     case Alarm::Kind::unused:
       return;
@@ -337,11 +338,11 @@ void ClientProcess::alarm_due(void* self, std::uint64_t argument) {
       work.thread = static_cast<Timer*>(alarm.target)->thread;
       break;
     case Alarm::Kind::deadline:
-      work.kind = Work::Kind::deadline;
+      work.kind = LoopEvent::Kind::deadline;
       work.thread = process.records_[alarm.index].thread;
       break;
     case Alarm::Kind::retry:
-      work.kind = Work::Kind::retry;
+      work.kind = LoopEvent::Kind::retry;
       work.thread_specific = false;
       break;
   }
@@ -452,12 +453,13 @@ std::uint32_t ClientProcess::arm_retry(SimRedisClient& client, Instant at) {
 }
 
 void ClientProcess::message_arrived(SimRedisClient& client) {
-  deliver({Work::Kind::message, ThreadRole::caller, false, 0, client.epoch(), &client});
+  deliver({LoopEvent::Kind::message, ThreadRole::caller, false, 0, client.epoch(), &client});
 }
 
 void ClientProcess::complete_now(std::uint32_t number) {
   const CallRecord& record = records_[number];
-  const Work work{Work::Kind::completion, record.thread, true, number, record.generation, nullptr};
+  const LoopEvent work{LoopEvent::Kind::completion, record.thread, true, number,
+                       record.generation,           nullptr};
   if (is_held(work)) {
     held_.push_back(work);
   } else {
@@ -467,7 +469,7 @@ void ClientProcess::complete_now(std::uint32_t number) {
 
 void ClientProcess::complete_later(std::uint32_t number) {
   const CallRecord& record = records_[number];
-  queue({Work::Kind::completion, record.thread, true, number, record.generation, nullptr});
+  queue({LoopEvent::Kind::completion, record.thread, true, number, record.generation, nullptr});
 }
 
 void ClientProcess::deliver_late_reply(const CallRecord& record, const CallResult& result) {
@@ -479,10 +481,10 @@ void ClientProcess::deliver_late_reply(const CallRecord& record, const CallResul
 
 void ClientProcess::remove_client(SimRedisClient& client) noexcept {
   std::erase(clients_, &client);
-  const auto of_client = [&client](const Work& work) { return work.client == &client; };
+  const auto of_client = [&client](const LoopEvent& work) { return work.client == &client; };
   std::erase_if(held_, of_client);
   for (std::size_t left = ready_.size(); left > 0; --left) {
-    const Work work = ready_.pop_front();
+    const LoopEvent work = ready_.pop_front();
     if (!of_client(work)) ready_.push_back(work);
   }
 }

@@ -1,5 +1,5 @@
 // Implements Process, and the Env that the lock library runs on in a simulation. Each timer,
-// message and call completion is a Work item. A pause works by holding those items back.
+// message and call completion is a LoopEvent. A pause works by holding those events back.
 #pragma once
 
 #include <cstdint>
@@ -107,7 +107,7 @@ class ClientProcess final : public Process, public Env {
     EventId event = {};
   };
   // One item for the process's event loop.
-  struct Work {
+  struct LoopEvent {
     enum class Kind : std::uint8_t { timer, deadline, retry, message, completion };
     Kind kind = Kind::timer;
     ThreadRole thread = ThreadRole::caller;
@@ -132,15 +132,15 @@ class ClientProcess final : public Process, public Env {
   static void alarm_due(void* self, std::uint64_t alarm);
 
   bool worker_paused() const { return paused_ || thread_paused_[0]; }
-  bool is_held(const Work& work) const;
-  void hold(const Work& work);
-  void deliver(const Work& work);
-  void queue(const Work& work);
+  bool is_held(const LoopEvent& work) const;
+  void hold(const LoopEvent& work);
+  void deliver(const LoopEvent& work);
+  void queue(const LoopEvent& work);
   void schedule_ready();
   static void next_ready(void* self, std::uint64_t);
-  void run(const Work& work);
-  void run_alarm(const Work& work);
-  void run_completion(const Work& work);
+  void run(const LoopEvent& work);
+  void run_alarm(const LoopEvent& work);
+  void run_completion(const LoopEvent& work);
   void resume_coroutine(std::coroutine_handle<> coroutine, ThreadRole thread);
   void apply_pending_faults();
   void hold_ready_work();
@@ -162,7 +162,7 @@ class ClientProcess final : public Process, public Env {
   bool running_ = false;
   bool paused_ = false;
   bool thread_paused_[3] = {false, false, false};
-  bool busy_ = false;  // The process is running a Work item.
+  bool busy_ = false;  // True while the event loop is running a callback.
   PendingFaults pending_;
   ThreadRole current_thread_ = ThreadRole::caller;  // The thread of the running coroutine.
   std::uint64_t failpoint_hits_[16] = {};
@@ -177,14 +177,14 @@ class ClientProcess final : public Process, public Env {
   };
   std::vector<Watch> watches_;  // Indexed by tag.
 
-  std::vector<Work> held_;  // Items held back by a pause, in arrival order.
+  std::vector<LoopEvent> held_;  // Items held back by a pause, in arrival order.
   std::uint64_t delayed_events_ = 0;
   bool working_ = false;
   Duration paused_time_{};
   Instant paused_since_{};  // Valid while the worker thread is paused.
-  Ring<Work> ready_;        // Runnable items. Each runs in its own kernel event.
+  Ring<LoopEvent> ready_;   // Runnable items. Each runs in its own kernel event.
   EventId next_ready_ = {};
-  std::vector<Work> scratch_;
+  std::vector<LoopEvent> scratch_;
 
   std::vector<SimRedisClient*> clients_;                 // All connections, oldest first.
   std::vector<std::shared_ptr<SimRedisClient>> shared_;  // Indexed by node address.

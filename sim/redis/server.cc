@@ -69,10 +69,7 @@ RedisServer* RedisServer::master() const {
 }
 void RedisServer::hold_stream(bool held) { instance_->replication().hold(held); }
 void RedisServer::hold_acks(bool held) { instance_->replication().hold_acks(held); }
-void RedisServer::hold_link(bool held) {
-  hold_stream(held);
-  hold_acks(held);
-}
+
 void RedisServer::break_replication(bool broken) {
   instance_->replication().set_link_broken(broken);
 }

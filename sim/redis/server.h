@@ -138,7 +138,6 @@ class RedisServer final : public Node {
   RedisServer* master() const;          // Returns null for a master.
   void hold_stream(bool held);          // On a replica: buffers the stream from its master.
   void hold_acks(bool held);            // On a replica: buffers the ACKs to its master.
-  void hold_link(bool held);            // On a replica: buffers both directions.
   void break_replication(bool broken);  // On a replica: disconnects and blocks reconnects.
   // Apply the same faults to the link with `other`, whichever server is or becomes the replica.
   void hold_link(bool held, RedisServer& other);

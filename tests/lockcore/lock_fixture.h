@@ -288,7 +288,7 @@ inline Task<void> LockFixture::work(Env& env, LockFixture& fixture, std::shared_
       use.held.emplace_back(fixture.now(), lease->held());
     }
   } else if (plan.abort_on_loss) {
-    const bool lost = co_await lease->lost_or(end);
+    const bool lost = co_await lease->wait_lost_until(end);
     if (lost) use.left_at = fixture.now();
   } else {
     co_await Sleep(env, end);

@@ -88,12 +88,12 @@ TEST_F(RedisReplicas, HoldLinkAlsoHoldsAcks) {
     at_ms(held ? 30'200 : 20'200);
     run("SET", "k", "v");
     at_ms(held ? 30'300 : 20'300);
-    node(2).hold_link(held);
+    node(2).hold_link(held, node(1));
     node(2).hold_stream(true);
     EXPECT_EQ(run("WAIT", "1", "3000"), "none");
     at_ms(held ? 34'000 : 24'000);
     EXPECT_EQ(host.replies.back().text, held ? ":0" : ":1");
-    node(2).hold_link(false);
+    node(2).hold_link(false, node(1));
   }
 }
 

@@ -110,7 +110,7 @@ class Lease {
   virtual std::stop_token lost() const = 0;
   virtual std::optional<LossReason> loss() const = 0;
   // Waits until the lease ends (returns true) or until `until` (returns false).
-  virtual Task<bool> lost_or(Instant until) = 0;
+  virtual Task<bool> wait_lost_until(Instant until) = 0;
   // Renews the lease for a full ttl, even without LockOptions::watchdog. Returns true if a quorum
   // confirmed in time. A timeout does not shorten the lease. Returns within twice request_timeout,
   // and no later than valid_until().

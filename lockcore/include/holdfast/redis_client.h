@@ -33,7 +33,7 @@ class Command {
   Command(Command&& other) noexcept
       : bytes_(std::move(other.bytes_)),
         ends_(other.ends_),
-        more_ends_(std::move(other.more_ends_)) {
+        overflow_ends_(std::move(other.overflow_ends_)) {
     size_ = std::exchange(other.size_, 0);
     other.clear();
   }
@@ -41,7 +41,7 @@ class Command {
     if (this == &other) return *this;
     bytes_ = std::move(other.bytes_);
     ends_ = other.ends_;
-    more_ends_ = std::move(other.more_ends_);
+    overflow_ends_ = std::move(other.overflow_ends_);
     size_ = other.size_;
     other.clear();
     return *this;
@@ -54,7 +54,7 @@ class Command {
     if (size_ < kInPlace) {
       ends_[size_] = end;
     } else {
-      more_ends_.push_back(end);
+      overflow_ends_.push_back(end);
     }
     ++size_;
     return *this;
@@ -70,7 +70,7 @@ class Command {
   }
   void clear() noexcept {
     bytes_.clear();
-    more_ends_.clear();
+    overflow_ends_.clear();
     size_ = 0;
   }
   friend bool operator==(const Command& left, const Command& right) noexcept {
@@ -84,12 +84,12 @@ class Command {
  private:
   static constexpr std::size_t kInPlace = 12;  // Number of argument offsets stored inline.
   std::uint32_t end_of(std::size_t index) const noexcept {
-    return index < kInPlace ? ends_[index] : more_ends_[index - kInPlace];
+    return index < kInPlace ? ends_[index] : overflow_ends_[index - kInPlace];
   }
 
   std::string bytes_;
   std::array<std::uint32_t, kInPlace> ends_ = {};
-  std::vector<std::uint32_t> more_ends_;
+  std::vector<std::uint32_t> overflow_ends_;
   std::size_t size_ = 0;
 };
 

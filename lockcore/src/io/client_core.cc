@@ -55,13 +55,13 @@ bool LockState::set_valid_until(Instant to) noexcept {
 }
 
 ClientCore::ClientCore(ClientOptions options) : observer_(options.observer) {
-  const bool all_by_tls = options.tls.has_value();
+  const bool tls_for_all = options.tls.has_value();
   NodeList nodes = read_nodes(options.nodes, options.tls);
   node_count_ = nodes.endpoints.size();
   warnings_ = std::move(nodes.warnings);
   shared_loop_ = std::make_unique<SharedLoop>();
   try {
-    if (all_by_tls || nodes.need_tls) {
+    if (tls_for_all || nodes.need_tls) {
       shared_loop_->loop().use_tls(options.tls.value_or(TlsOptions()));
     }
     notifier_ = std::make_shared<Notifier>();

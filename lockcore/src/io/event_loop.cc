@@ -61,9 +61,9 @@ std::shared_ptr<detail::Connection> EventLoop::State::open(const Endpoint& endpo
                                              std::string("cannot use TLS: ") + error.what());
     }
   }
-  auto its_tls = address.tls ? tls : nullptr;
+  auto node_tls = address.tls ? tls : nullptr;
   return detail::Connection::open(
-      core, std::move(address), endpoint.is_sentinel ? sentinel_login : login, std::move(its_tls));
+      core, std::move(address), endpoint.is_sentinel ? sentinel_login : login, std::move(node_tls));
 }
 
 EventLoop::EventLoop() : state_(std::make_unique<State>(*this)) {}

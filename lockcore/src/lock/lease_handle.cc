@@ -23,7 +23,7 @@ Task<bool> wait_for_loss(std::shared_ptr<LeaseState> lease, Instant until) {
 }  // namespace
 
 // These tasks share ownership of the state, because they may outlive the handle.
-Task<bool> LeaseHandle::lost_or(Instant until) { return wait_for_loss(lease_, until); }
+Task<bool> LeaseHandle::wait_lost_until(Instant until) { return wait_for_loss(lease_, until); }
 Task<bool> LeaseHandle::extend() { return extend_now(lease_); }
 Task<ReleaseOutcome> LeaseHandle::release() { return holdfast::release(lease_); }
 

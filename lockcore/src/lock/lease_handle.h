@@ -31,7 +31,7 @@ class LeaseHandle final : public Lease {
   std::uint64_t acquisition() const override { return lease_->acquisition; }
   std::stop_token lost() const override { return lease_->lost_token(); }
   std::optional<LossReason> loss() const override { return lease_->loss(); }
-  Task<bool> lost_or(Instant until) override;
+  Task<bool> wait_lost_until(Instant until) override;
   Task<bool> extend() override;
   Task<ReleaseOutcome> release() override;
 

@@ -164,13 +164,13 @@ Task<WriteResult> eval(RedisClient& client, ScriptCall call, Replication replica
                        Instant deadline, LateReply late, const ResendGuard& guard,
                        DuringDiscovery during_discovery) {
   Command by_sha = as_evalsha(call);
-  LateReply late_again = late;
+  LateReply retry_late_reply = late;
   WriteResult written = co_await write(client, std::move(by_sha), replication, deadline,
                                        std::move(late), during_discovery);
   if (is_noscript(written.result) && guard.may_send()) {
     Command by_source = as_eval(call);
     written = co_await write(client, std::move(by_source), replication, deadline,
-                             std::move(late_again), during_discovery);
+                             std::move(retry_late_reply), during_discovery);
   }
   co_return written;
 }

@@ -3,10 +3,13 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
+
+#include <holdfast/env.h>
 
 #include "reports/history/event.h"
 
@@ -35,6 +38,8 @@ inline constexpr history::Nanos kCancelWatch = INT64_MAX;
 std::string to_line(const ClientLine& line);                         // The result ends with '\n'.
 std::optional<ClientLine> parse_client_line(std::string_view line);  // `line` excludes the '\n'.
 
+using FailpointHits = std::map<Failpoint, std::uint64_t>;
+
 // The configuration that a client process reads from standard input, as one line of JSON.
 struct ClientConfig {
   std::string scenario_text;
@@ -50,7 +55,8 @@ struct ClientConfig {
     std::string host;
     std::uint16_t port = 0;
   };
-  std::vector<Address> addresses;  // The lock nodes and the server of the guarded resources.
+  std::vector<Address> addresses;     // The lock nodes and the server of the guarded resources.
+  FailpointHits failpoint_hits = {};  // The counts of earlier incarnations.
 };
 std::string to_json_line(const ClientConfig& config);
 std::optional<ClientConfig> parse_client_config(std::string_view line);

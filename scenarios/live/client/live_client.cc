@@ -51,7 +51,7 @@ class PauseDetector {
       update();
     }
   }
-  Duration stood_still() {
+  Duration paused_time() {
     update();
     return paused_for_;
   }
@@ -105,7 +105,7 @@ class LineRecorder final : public workload::Recorder {
     history::Event watch{.kind = Kind::valid_until_reached, .grant = grant};
     record(watch.set_validity_end(kCancelWatch), {}, {});
   }
-  Duration paused_time() override { return pauses_.stood_still(); }
+  Duration paused_time() override { return pauses_.paused_time(); }
 
  private:
   // Writes the line unbuffered. It is shorter than PIPE_BUF, so the write is atomic.
@@ -125,27 +125,34 @@ class LineRecorder final : public workload::Recorder {
 // Stops, kills or blocks this process at the failpoints that trigger the scenario's faults.
 class FailpointHandler {
  public:
-  FailpointHandler(const Scenario& scenario, const std::string& client, LineRecorder& recorder)
-      : scenario_(scenario), client_(client), recorder_(recorder) {}
+  FailpointHandler(const Scenario& scenario, const ClientConfig& config, LineRecorder& recorder)
+      : scenario_(scenario),
+        client_(config.client),
+        recorder_(recorder),
+        hits_(config.failpoint_hits) {}
 
   bool hit_failpoint(Failpoint point) {
     const std::uint64_t nth = ++hits_[point];
+    bool awaited = false;  // A fault waits for this hit or a later one.
     bool triggers_fault = false;
     int signal_to_self = 0;
     for (const FaultSpec& fault : scenario_.faults) {
       const auto& on = fault.when.on;
-      if (!on || on->client != client_ || on->point != point || on->nth != nth) continue;
+      if (!on || on->client != client_ || on->point != point || on->nth < nth) continue;
+      awaited = true;
+      if (on->nth > nth) continue;
       triggers_fault = true;
       if (!fault.is_self_injected()) continue;
       signal_to_self = fault.is<scenario::Crash>() ? SIGKILL : SIGSTOP;
     }
-    if (!triggers_fault) return true;
+    if (!awaited) return true;
+    // Also report the hits before a trigger, so that the count survives a crash.
     history::Event hit{.kind = Kind::failpoint_hit};
     hit.set_failpoint(static_cast<std::int64_t>(point)).set_hit_count(nth);
     recorder_.record(hit, {}, {});
     if (signal_to_self != 0) {
       raise(signal_to_self);
-    } else {
+    } else if (triggers_fault) {
       char acknowledged = 0;
       const auto got = read(STDIN_FILENO, &acknowledged, 1);
       if (got != 1) _exit(3);  // The runner has exited.
@@ -157,7 +164,7 @@ class FailpointHandler {
   const Scenario& scenario_;
   const std::string& client_;
   LineRecorder& recorder_;
-  std::map<Failpoint, std::uint64_t> hits_;
+  FailpointHits hits_;
 };
 
 workload::ClientSetup client_setup(const Scenario& scenario, const scenario::ClientSpec& client,
@@ -209,7 +216,7 @@ int run_live_client(int events) {
   pauses.emplace(*env);
   env->spawn(pauses->run(), ThreadRole::caller);
   LineRecorder recorder(loop, *env, *pauses, events, config->key_prefix);
-  FailpointHandler watch(scenario, config->client, recorder);
+  FailpointHandler watch(scenario, *config, recorder);
   loop.on_failpoint([&](Failpoint point) { return watch.hit_failpoint(point); });
   const Instant start{Duration(config->start_at)};
   workload::ClientProgram program(*env, client_setup(scenario, *spec, *config, recorder));

@@ -87,7 +87,7 @@ Entry& Dataset::intern(std::string_view key) {
   bool is_new = false;
   Entry& entry = keys_->intern(key, is_new);
   if (is_new || (recheck_observed_ && entry.watch == 0 && !entry.present())) {
-    entry.watch = observer_.watch_in(node_, selected_, key);
+    entry.watch = observer_.watch_in_database(node_, selected_, key);
   }
   return entry;
 }

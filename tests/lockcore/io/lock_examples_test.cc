@@ -212,7 +212,8 @@ Task<void> nightly_job(EventLoop& loop, LockClient& locks, int& ran) {
   if (!result.lease) co_return;  // result.outcome and result.text give the reason.
   const std::shared_ptr<Lease> lease = result.lease;
   const Instant done = loop.now() + 5ms;
-  const bool lost = co_await lease->lost_or(done);  // Stands in for work that stops on loss.
+  const bool lost =
+      co_await lease->wait_lost_until(done);  // Stands in for work that stops on loss.
   if (!lost) ++ran;
   co_await lease->release();
 }

@@ -108,7 +108,7 @@ Task<void> take(LockClient& locks, std::shared_ptr<Lease>& lease) {
 
 Task<void> use(Env& env, Lease& lease) {
   const Instant later = env.now() + 1h;
-  const bool lost = co_await lease.lost_or(later);
+  const bool lost = co_await lease.wait_lost_until(later);
   EXPECT_TRUE(lost);
   const bool extended = co_await lease.extend();
   EXPECT_FALSE(extended);
@@ -154,7 +154,7 @@ Task<void> release_lease(Lease& lease, std::optional<ReleaseOutcome>& outcome) {
 
 Task<void> wait_for_loss(Env& env, std::shared_ptr<Lease> lease, bool& notified) {
   const Instant later = env.now() + 1h;
-  notified = co_await lease->lost_or(later);
+  notified = co_await lease->wait_lost_until(later);
 }
 
 TEST(LoopLifetime, LeasesSurviveStopAndRestart) {
@@ -240,7 +240,7 @@ Task<void> take_and_lose(LockClient& locks, std::shared_ptr<Lease>& lease) {
   AcquireResult result = co_await locks.acquire("k", options, std::stop_token());
   lease = std::move(result.lease);
   const Instant later = lease->valid_until() + 1h;
-  const bool lost = co_await lease->lost_or(later);
+  const bool lost = co_await lease->wait_lost_until(later);
   EXPECT_TRUE(lost);
 }
 

@@ -189,7 +189,7 @@ TEST(ExitCode, IsZeroWhenExpectationsAreMetAndOneWhenNot) {
       run_program(sandbox, {"run", "hopeful.json", "--seeds", "2", "--explain"});
   EXPECT_EQ(not_met.code, 1);
   EXPECT_TRUE(has_text(not_met.out, "NOT MET")) << not_met.out;
-  EXPECT_TRUE(has_text(not_met.out, "expected holds, violated: mutual-exclusion")) << not_met.out;
+  EXPECT_TRUE(has_text(not_met.out, "unexpected violation: mutual-exclusion")) << not_met.out;
 }
 
 TEST(ExitCode, IsThreeWithoutARedisServerAndTheSimulatedPartStillReports) {
@@ -343,6 +343,27 @@ TEST(ScenarioArgument, FolderIsSearchedRecursively) {
       has_text(run_program(sandbox, {"run", "all", "--seeds", "1"}).out, "2 of 2 expectations"));
   EXPECT_TRUE(has_text(run_program(sandbox, {"list", "all"}).out, "\nb:\n  bare-del "));
   expect_refused(sandbox, {"serve", "all"}, "expected one scenario");
+}
+
+TEST(ScenarioArgument, FolderSearchSkipsReportsAndProtocolsButNotMalformedScenarios) {
+  const Sandbox sandbox;
+  fs::create_directories(sandbox.work() / ".editor");
+  sandbox.write(".editor/settings.json", "{}");
+  sandbox.write("one.json", contents(catalogue("gc-pause")));
+  sandbox.write("lock.json", contents(HOLDFAST_SOURCE_DIR "/scenarios/protocols/bare-del.json"));
+  for (int run = 0; run < 2; ++run) {  // The second run sees the first one's reports.
+    const Outcome outcome = run_program(sandbox, {"run", ".", "--seeds", "1"});
+    EXPECT_TRUE(has_text(outcome.out, "1 of 1 expectations")) << outcome.err;
+  }
+  sandbox.write("typo.json", R"({ "holdfats": 1 })");
+  EXPECT_EQ(run_program(sandbox, {"run", "."}).code, 2);
+}
+
+TEST(ScenarioArgument, TopicSelectsItsScenarios) {
+  const Sandbox sandbox;
+  const std::string listed = run_program(sandbox, {"list", "pauses"}).out;
+  EXPECT_TRUE(has_text(listed, "gc-pause-fenced"));
+  EXPECT_FALSE(has_text(listed, "bare-del"));
 }
 
 TEST(ScenarioArgument, ServeAcceptsCatalogueName) {

@@ -56,6 +56,18 @@ TEST(LiveRun, VerifiesFaultsByTheirEffect) {
   EXPECT_TRUE(has_text(because(2), "(flush n1 at 0 s) could not be verified")) << because(2);
 }
 
+// B crashes at its first acquire. The second fault needs hits from both of B's incarnations.
+TEST(LiveRun, FailpointCountsSurviveClientRestart) {
+  const Sandbox sandbox;
+  sandbox.write("restart.json",
+                short_live("restart", R"(
+    { "crash": "B", "restart_after": "10ms", "on": { "client": "B", "point": "acquired" } },
+    { "pause": "B", "for": "50ms", "on": { "client": "B", "point": "quorum_counted", "nth": 2 } })",
+                           R"("requires": ["B released"], "expect": { "leak": "holds" })"));
+  const Outcome outcome = run_program(sandbox, {"run", "restart.json", "--world", "live"});
+  EXPECT_EQ(outcome.code, 0) << outcome.out << outcome.err;
+}
+
 TEST(LiveRun, RetriesAfterEnvironmentFailure) {
   const Sandbox sandbox;
   sandbox.write("short.json", short_live("short", "", R"("expect": { "leak": "holds" })"));
@@ -141,7 +153,8 @@ TEST(LiveRun, FlushAndEvictWorkOnReplica) {
                           { "release": "k" } ] },
       "faults": [ )") + fault + R"("at": "500ms" }, { "crash": "n1", "at": "600ms" },
                   { "promote": "n1r", "at": "700ms" } ],
-      "expect": { "lease-exclusion": "violated", "mutual-exclusion": "violated", "quorum-backed": "violated" },
+      "expect": { "lease-exclusion": "violated", "mutual-exclusion": "violated",
+    "quorum-backed": "violated" },
       "until": "20s" })");
     const Outcome outcome = run_program(sandbox, {"run", "short.json", "--world", "live"});
     EXPECT_EQ(outcome.code, 0) << outcome.out << outcome.err;

@@ -21,6 +21,15 @@ std::string described(const std::string& fault) {
   return scenario.faults.size() == 1 ? scenario.faults.front().describe() : "";
 }
 
+TEST(FaultErrors, RejectTooManyRestartsOfOneClient) {
+  const std::string crash = R"({ "crash": "A", "at": "1s", "restart_after": "1s" })";
+  std::string crashes = crash;
+  for (int i = 1; i < kMaxClientRestarts; ++i) crashes += "," + crash;
+  EXPECT_EQ(with_fault(crashes), Texts{});
+  EXPECT_THAT(with_fault(crashes + "," + crash),
+              testing::ElementsAre(testing::HasSubstr("restarted more than 15 times")));
+}
+
 TEST(FaultErrors, PointAtTheFault) {
   EXPECT_EQ(errors_of(changed("{ \"pause\": \"A\", \"at\": \"1s\", \"for\": \"15s\" }",
                               "{ \"pause\": \"A\" }")),

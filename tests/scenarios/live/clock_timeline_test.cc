@@ -16,15 +16,15 @@ TEST(ClockTimeline, UnskewedClockMatchesHost) {
   const ClockTimeline times(kWallMinusHost);
   EXPECT_EQ(times.wall(host(5s)), wall(5s));
   EXPECT_EQ(times.host_before(wall(5s), host(6s)), host(5s));
-  EXPECT_EQ(times.host_when(wall(5s), host(1s)), host(5s));
+  EXPECT_EQ(times.host_time_at(wall(5s), host(1s)), host(5s));
 }
 
 TEST(ClockTimeline, SkippedTimesMapToTheJump) {
   ClockTimeline times(kWallMinusHost);
   times.record_change(host(2s), 10s, 0);
   EXPECT_EQ(times.wall(host(3s)), wall(13s));
-  EXPECT_EQ(times.host_when(wall(7s), host(0s)), host(2s));
-  EXPECT_EQ(times.host_when(wall(13s), host(0s)), host(3s));
+  EXPECT_EQ(times.host_time_at(wall(7s), host(0s)), host(2s));
+  EXPECT_EQ(times.host_time_at(wall(13s), host(0s)), host(3s));
   // A timestamp from before the jump maps to a host time before the jump.
   EXPECT_EQ(times.host_before(wall(1500ms), host(3s)), host(1500ms));
   EXPECT_EQ(times.host_before(wall(12500ms), host(3s)), host(2500ms));
@@ -40,14 +40,14 @@ TEST(ClockTimeline, RepeatedTimeMapsToItsLatestOccurrence) {
 TEST(ClockTimeline, FastClockReachesDeadlineEarly) {
   ClockTimeline times(kWallMinusHost);
   times.record_change(host(0s), 0s, 250'000);
-  EXPECT_EQ(times.host_when(wall(10s), host(0s)), host(8s));
+  EXPECT_EQ(times.host_time_at(wall(10s), host(0s)), host(8s));
   EXPECT_EQ(times.wall(host(8s)), wall(10s));
 }
 
 TEST(ClockTimeline, FrozenClockNeverReachesDeadline) {
   ClockTimeline times(kWallMinusHost);
   times.record_change(host(1s), 0s, -1'000'000);
-  EXPECT_EQ(times.host_when(wall(2s), host(1s)), std::nullopt);
+  EXPECT_EQ(times.host_time_at(wall(2s), host(1s)), std::nullopt);
   EXPECT_EQ(times.host_before(wall(3s), host(2s)), host(2s));
 }
 

@@ -165,7 +165,7 @@ TEST(Expectations, ListsEveryUnmetExpectation) {
        {{Invariant::mutual_exclusion, State::violated}, {Invariant::leak, State::violated}}},
       {{"mutual-exclusion", Expectation::holds}});
   EXPECT_EQ(result.not_met_reason,
-            "expected holds, violated: mutual-exclusion in 1 of 2 (seed 2), leak in 1 of 2 (seed "
+            "unexpected violation: mutual-exclusion in 1 of 2 (seed 2), leak in 1 of 2 (seed "
             "2), not checked in 1 (no contention)");
 }
 
@@ -181,9 +181,9 @@ TEST(Expectations, GroupsIdenticalMismatches) {
                                                      {"progress", Expectation::holds}};
   EXPECT_EQ(
       run_checked({one, all_three}, expect).not_met_reason,
-      "expected holds, violated: mutual-exclusion and lease-exclusion in 1 of 2 (seed 2), "
-      "quorum-backed in 2 of 2 (seed 1); expected violated: stale-write and token-order in 0 of 2, "
-      "not checked in 2 (no contention); not checked: leak and progress in 2 of 2 (no contention)");
+      "unexpected violation: mutual-exclusion and lease-exclusion in 1 of 2 (seed 2), "
+      "quorum-backed in 2 of 2 (seed 1); not checked: leak and progress in 2 of 2 (no contention); "
+      "expected violated: stale-write and token-order in 0 of 2, not checked in 2 (no contention)");
 }
 
 TEST(Expectations, VerdictCountsEachKindOfOverlap) {

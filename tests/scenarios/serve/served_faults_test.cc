@@ -237,6 +237,21 @@ TEST(ServedFault, ReplicationPartitionWithholdsWrites) {
   EXPECT_EQ(client.call({"WAIT", "1", "20000"}), ":1");
 }
 
+TEST(ServedFault, HoldAndPartitionDoNotCancelEachOther) {
+  for (const auto& [permanent, brief] : {std::pair("hold n1r", "partition n1 -> n1r 1s"),
+                                         std::pair("partition n1 -> n1r", "hold n1r 1s")}) {
+    LoopbackServer server(test::kMasterAndReplica);
+    Client client(server.port());
+    server.fault(permanent);
+    server.fault(brief);
+    ASSERT_EQ(client.call({"SET", "a", "1"}), "OK");
+    server.fault("advance 30s");
+    EXPECT_EQ(client.call({"WAIT", "1", "50"}), ":0") << permanent;
+    server.fault("heal n1 n1r");
+    EXPECT_EQ(client.call({"WAIT", "1", "20000"}), ":1") << permanent;
+  }
+}
+
 TEST(ServedFault, PartitionBuffersRepliesUntilHealed) {
   LoopbackServer server;
   TcpClient client(server.port());

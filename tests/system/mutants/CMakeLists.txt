@@ -59,4 +59,4 @@ endforeach()
 add_test(NAME "mutants: the catalogue lists exactly these mutants"
   COMMAND holdfast_unmutated named ${names})
 get_property(tests DIRECTORY PROPERTY TESTS)
-set_tests_properties(${tests} PROPERTIES TIMEOUT 120 LABELS mutants)
+set_tests_properties(${tests} PROPERTIES TIMEOUT 120 LABELS unit)

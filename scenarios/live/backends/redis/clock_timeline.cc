@@ -8,7 +8,7 @@ namespace {
 constexpr std::int64_t kPartsPerMillion = 1'000'000;
 }
 
-WallInstant ClockTimeline::wall_in(const Segment& segment, Instant at) const {
+WallInstant ClockTimeline::wall_time_in(const Segment& segment, Instant at) const {
   const Duration since = at - std::max(segment.from, Instant());
   // The multiplication is split to avoid overflow when the host has been up for years.
   const Duration gained = since / kPartsPerMillion * segment.ppm +
@@ -19,7 +19,7 @@ WallInstant ClockTimeline::wall_in(const Segment& segment, Instant at) const {
 std::optional<Instant> ClockTimeline::solve(const Segment& segment, WallInstant wall) const {
   const std::int64_t rate = kPartsPerMillion + segment.ppm;
   if (rate <= 0) return std::nullopt;
-  const Duration missing = wall - wall_in(segment, segment.from);
+  const Duration missing = wall - wall_time_in(segment, segment.from);
   return segment.from + missing / rate * kPartsPerMillion +
          missing % rate * kPartsPerMillion / rate;
 }
@@ -32,7 +32,7 @@ const ClockTimeline::Segment& ClockTimeline::segment_at(Instant at) const {
   return *in_force;
 }
 
-WallInstant ClockTimeline::wall(Instant at) const { return wall_in(segment_at(at), at); }
+WallInstant ClockTimeline::wall(Instant at) const { return wall_time_in(segment_at(at), at); }
 
 std::optional<Instant> ClockTimeline::at_present_rate(WallInstant wall, Instant now) const {
   return solve(segment_at(now), wall);
@@ -48,12 +48,12 @@ Instant ClockTimeline::host_before(WallInstant wall, Instant latest) const {
   return latest;
 }
 
-std::optional<Instant> ClockTimeline::host_when(WallInstant wall, Instant from) const {
+std::optional<Instant> ClockTimeline::host_time_at(WallInstant wall, Instant from) const {
   for (std::size_t i = 0; i < segments_.size(); ++i) {
     const bool last = i + 1 == segments_.size();
     if (!last && segments_[i + 1].from <= from) continue;
     const Instant begin = std::max(segments_[i].from, from);
-    if (wall_in(segments_[i], begin) >= wall) return begin;
+    if (wall_time_in(segments_[i], begin) >= wall) return begin;
     const auto at = solve(segments_[i], wall);
     if (at && *at >= begin && (last || *at < segments_[i + 1].from)) return at;
   }

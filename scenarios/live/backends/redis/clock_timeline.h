@@ -31,7 +31,7 @@ class ClockTimeline {
   // `now`. Returns nothing if the clock is frozen.
   std::optional<Instant> at_present_rate(WallInstant wall, Instant now) const;
   // Returns the first host time at or after `from` when the clock reads at least `wall`, if any.
-  std::optional<Instant> host_when(WallInstant wall, Instant from) const;
+  std::optional<Instant> host_time_at(WallInstant wall, Instant from) const;
 
  private:
   struct Segment {
@@ -40,7 +40,7 @@ class ClockTimeline {
     std::int64_t ppm;
   };
   const Segment& segment_at(Instant at) const;
-  WallInstant wall_in(const Segment& segment, Instant at) const;
+  WallInstant wall_time_in(const Segment& segment, Instant at) const;
   std::optional<Instant> solve(const Segment& segment, WallInstant wall) const;
 
   Duration wall_minus_host_;

@@ -71,8 +71,8 @@ history::Nanos KeyTracker::host_deadline(std::int64_t deadline_ms, Instant at,
 void KeyTracker::expire_by(const std::string& key, Instant now, const ClockTimeline& times) {
   const auto found = keys_.find(key);
   if (found == keys_.end() || found->second.deadline_ms < 0) return;
-  const auto expiry = times.host_when(WallInstant(milliseconds(found->second.deadline_ms + 1)),
-                                      found->second.since);
+  const auto expiry = times.host_time_at(WallInstant(milliseconds(found->second.deadline_ms + 1)),
+                                         found->second.since);
   if (!expiry || *expiry > now) return;
   write({.kind = Kind::key_expired}, *expiry, key, found->second.value, 0);
   keys_.erase(found);
@@ -90,7 +90,8 @@ void KeyTracker::expire_on_access(const std::string& key, std::int64_t now_ms, I
     held.since = at;
     return;
   }
-  const auto expiry = times.host_when(WallInstant(milliseconds(held.deadline_ms + 1)), held.since);
+  const auto expiry =
+      times.host_time_at(WallInstant(milliseconds(held.deadline_ms + 1)), held.since);
   write({.kind = Kind::key_expired}, std::min(expiry.value_or(at), at), key, held.value, 0);
   keys_.erase(found);
 }
@@ -221,13 +222,13 @@ void KeyTracker::replay(const std::vector<MonitorLine>& lines, const ClockTimeli
 
 void KeyTracker::record_snapshot(const std::string& key, const std::string& value,
                                  std::int64_t ttl_ms, Instant at, const ClockTimeline& times,
-                                 history::DropCause when_gone) {
+                                 history::DropCause drop_cause) {
   expire_by(key, at, times);
   const auto before = keys_.find(key);
   if (value.empty()) {
     if (before == keys_.end()) return;
-    write(Event{.kind = Kind::key_dropped}.set_drop_cause(when_gone), at, key, before->second.value,
-          0);
+    write(Event{.kind = Kind::key_dropped}.set_drop_cause(drop_cause), at, key,
+          before->second.value, 0);
     keys_.erase(before);
     return;
   }

@@ -28,7 +28,7 @@ class KeyTracker {
   // Records a key that was read after a restart or resync. An empty `value` means that the key does
   // not exist. `ttl_ms` is the reply to PTTL.
   void record_snapshot(const std::string& key, const std::string& value, std::int64_t ttl_ms,
-                       Instant at, const ClockTimeline& times, history::DropCause when_gone);
+                       Instant at, const ClockTimeline& times, history::DropCause drop_cause);
   // Records the expiry of every key whose TTL ran out by `end`.
   void finish(Instant end, const ClockTimeline& times);
 

@@ -56,7 +56,7 @@ struct TestCluster::Server {
     std::string value;
     std::int64_t ttl_ms;
     Instant at;
-    history::DropCause when_gone;
+    history::DropCause drop_cause;
   };
   struct Segment {
     std::vector<MonitorLine> lines;
@@ -340,7 +340,7 @@ void TestCluster::start_monitor(const std::string& name) {
   one.monitor = std::make_unique<Monitor>(*one.process);
 }
 
-void TestCluster::snapshot_keys(const std::string& name, history::DropCause when_gone) {
+void TestCluster::snapshot_keys(const std::string& name, history::DropCause drop_cause) {
   Server& one = find(name);
   if (one.monitor) {
     // Close the current segment, so that the snapshot is ordered after the commands seen so far.
@@ -352,7 +352,7 @@ void TestCluster::snapshot_keys(const std::string& name, history::DropCause when
     const std::string& key = names_.resources[lock.resource];
     const Reply value = one.process->call({"GET", key});
     const Reply ttl = one.process->call({"PTTL", key});
-    segment.found.push_back({key, value.text, ttl.integer, host_now(), when_gone});
+    segment.found.push_back({key, value.text, ttl.integer, host_now(), drop_cause});
   }
   one.segments.push_back(std::move(segment));
 }
@@ -454,7 +454,7 @@ void TestCluster::record_server_events(LiveHistory& history, Instant end) {
       keys.replay(segment.lines, *one->times);
       for (const auto& found : segment.found) {
         keys.record_snapshot(found.key, found.value, found.ttl_ms, found.at, *one->times,
-                             found.when_gone);
+                             found.drop_cause);
       }
     }
     keys.finish(end, *one->times);

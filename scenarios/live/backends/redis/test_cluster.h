@@ -77,8 +77,8 @@ class TestCluster {
   // Records a gap in MONITOR coverage. Invariants that need server-side evidence are not checked.
   void mark_commands_missed() { all_seen_ = false; }
   // Reads the lock keys after a restart or a full resync, because MONITOR does not show loaded
-  // data. A key that has disappeared is recorded with the cause `when_gone`.
-  void snapshot_keys(const std::string& name, history::DropCause when_gone);
+  // data. A key that has disappeared is recorded with the cause `drop_cause`.
+  void snapshot_keys(const std::string& name, history::DropCause drop_cause);
 
   void step_clock(const std::string& name, Duration by);
   void set_clock_rate(const std::string& name, std::int64_t ppm);
