@@ -9,19 +9,22 @@ install_missing clang-format-19 clang-tidy-19
 
 git ls-files '*.h' '*.cc' | xargs clang-format-19 --dry-run --Werror
 
-configure() {  # clang cannot read GCC's precompiled headers, so it needs its own compile commands.
-  quietly cmake --preset release -B build/tidy -DCMAKE_DISABLE_PRECOMPILE_HEADERS=ON "$@"
+# clang cannot read GCC's precompiled headers, so it needs its own compile commands. The static
+# analyzer examines the .cc files that a unity file includes only if its path contains "UnifiedSource".
+build=build/tidy-UnifiedSource
+configure() {
+  quietly cmake --preset release -B "$build" -DCMAKE_DISABLE_PRECOMPILE_HEADERS=ON "$@"
 }
-options=(-p build/tidy --quiet --extra-arg=-Wno-unknown-warning-option)
+options=(-p "$build" --quiet --extra-arg=-Wno-unknown-warning-option)
 files=("$@")
 if [ "$#" -gt 0 ]; then
   configure -DCMAKE_UNITY_BUILD=OFF
 else
   # Unity groups take a third of the time. clang-tidy sees the sources in a group as headers.
   configure
-  mapfile -t files < <(sed -nE 's/^ *"file": "(.*\.(cc|cxx))",?$/\1/p' build/tidy/compile_commands.json)
+  mapfile -t files < <(sed -nE 's/^ *"file": "(.*\.(cc|cxx))",?$/\1/p' "$build"/compile_commands.json)
   options+=("--header-filter=$PWD/(lockcore|sim|reports|scenarios)/.*"
-    --checks=-bugprone-suspicious-include --extra-arg=-Xclang --extra-arg=-analyzer-opt-analyze-headers)
+    --checks=-bugprone-suspicious-include)
 fi
 # Turn a crash into an ordinary failure, because xargs stops when a child dies from a signal.
 printf '%s\n' "${files[@]}" | quietly xargs -d '\n' -P "$(nproc)" -n 1 \
