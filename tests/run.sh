@@ -13,7 +13,9 @@ usage: tests/run.sh [STAGE...]
   --sanitizers  unit tests under ASan and UBSan (GCC and clang); the lock library under TSan
   --determinism compare simulation fingerprints across compilers, optimization levels and threads
   --tidy        clang-format and clang-tidy
+  --servers     the live catalogue on Redis 8 and Valkey 9 (needs micromamba)
   --tls         the lock library with hiredis 1.x and TLS
+  --slurm       sharded commands on a private Slurm cluster (needs root or sudo)
   --fuzz        each libFuzzer target for ten seconds
   --builds      build the benchmarks, and compile each source file separately
   --all         all of the above
@@ -46,7 +48,7 @@ stage_long() {
 }
 
 stage_sanitizers() {
-  install_missing clang-19 libclang-rt-19-dev
+  install_missing clang-19 libclang-rt-19-dev llvm-19  # llvm-19 symbolizes the reports.
   local preset
   for preset in gcc-asan clang-asan; do
     build "$preset" holdfast_{lockcore,io,sim,reports,format}_test
@@ -58,10 +60,34 @@ stage_sanitizers() {
   run_tests tsan 'live|long' -R '^(io|tls):'
 }
 
+stage_servers() {
+  if ! command -v micromamba >/dev/null; then
+    echo "--servers installs Redis and Valkey with micromamba; install micromamba first" >&2
+    return 1
+  fi
+  build release holdfast
+  local package name prefix status=0
+  for package in 'redis-server>=8.4,<9' 'valkey-server>=9,<10'; do
+    name=${package%%>*}
+    prefix=$PWD/build/servers/$name
+    [ -x "$prefix/bin/$name" ] ||
+      quietly micromamba create -y -p "$prefix" --override-channels -c conda-forge "$package"
+    build/release/holdfast run scenarios/catalogue tests/scenarios/regressions/evidence \
+      "tests/scenarios/servers/$name" --world live --redis-server "$prefix/bin/$name" \
+      --out "$prefix-reports" || status=1
+  done
+  return "$status"
+}
+
 stage_determinism() { bash tests/scenarios/runner/fingerprint_matrix.sh; }
 stage_tidy() { bash tests/lint/clang_tidy.sh; }
 stage_tls() { bash tests/lockcore/io/tls/run.sh; }
 stage_fuzz() { bash tests/system/fuzz/run.sh 10; }
+
+stage_slurm() {
+  build release holdfast
+  bash tests/system/slurm/run.sh build/release/holdfast
+}
 
 stage_builds() {
   install_missing libbenchmark-dev libns3-dev
@@ -73,7 +99,7 @@ stage_builds() {
 stages=()
 for option in "${@:---fast}"; do
   if [ "$option" = --all ]; then
-    stages+=(fast long sanitizers determinism tidy tls fuzz builds)
+    stages+=(fast long sanitizers determinism tidy servers tls slurm fuzz builds)
   elif [[ $option == --* ]] && declare -F "stage_${option#--}" >/dev/null; then
     stages+=("${option#--}")
   elif [ "$option" = --help ]; then
@@ -87,7 +113,7 @@ done
 
 # shellcheck disable=SC2086
 install_missing $program_packages git iproute2 libgtest-dev libgmock-dev prometheus-cpp-dev \
-  python3-jsonschema
+  python3-jsonschema nutcracker procps
 for stage in "${stages[@]}"; do
   echo "== $stage"
   "stage_$stage"

@@ -25,16 +25,19 @@ UsePlan plan_of(LockOptions options, Duration start = 0s, Duration work = 1s) {
   return plan;
 }
 
-TEST(Acquire, FreeLockNeedsOneSet) {
+TEST(Acquire, FreeLockNeedsOneSetOnceAScriptHasRun) {
   LockFixture fixture(1);
-  fixture.start_client(fixture.a, plan_of(lease_of(10s)));
-  fixture.run(500ms);
-  ASSERT_TRUE(fixture.a.use().ok());
-  ASSERT_EQ(fixture.executed.size(), 1u);
-  EXPECT_EQ(fixture.executed[0].verb, "SET");
-  EXPECT_TRUE(fixture.executed[0].token.ends_with(":1"));
-  EXPECT_EQ(fixture.executed[0].token.size(), 34u);
-  EXPECT_EQ(fixture.nodes_holding(fixture.executed[0].token), 1u);
+  UsePlan plan = plan_of(lease_of(10s), 0s, 1s);
+  plan.times = 2;
+  fixture.start_client(fixture.a, plan);
+  fixture.run(1500ms);
+  ASSERT_TRUE(fixture.a.use(1).ok());
+  ASSERT_EQ(fixture.executed.size(), 3u);
+  EXPECT_EQ(fixture.executed[0].verb, "acquire");
+  EXPECT_EQ(fixture.executed[2].verb, "SET");
+  EXPECT_TRUE(fixture.executed[2].token.ends_with(":1"));
+  EXPECT_EQ(fixture.executed[2].token.size(), 34u);
+  EXPECT_EQ(fixture.nodes_holding(fixture.executed[2].token), 1u);
 }
 
 TEST(Acquire, EmitsEventsInOrder) {
@@ -101,8 +104,7 @@ TEST(Acquire, RetriesKeepIdAndIncrementAttempt) {
   }
   EXPECT_EQ(tokens.size(), fixture.b.count(Kind::attempt_sent));
   EXPECT_EQ(ids.size(), 2u);  // One id per client.
-  EXPECT_EQ(fixture.executed_count("SET", kB), 1u);
-  EXPECT_EQ(fixture.executed_count("acquire", kB), tokens.size() - 1);
+  EXPECT_EQ(fixture.executed_count("acquire", kB), tokens.size());
 }
 
 TEST(Acquire, MakesFinalAttemptAtDeadline) {
@@ -213,7 +215,7 @@ TEST(Acquire, LostReplyTriggersCleanup) {
   fixture.run(5s);
   EXPECT_EQ(fixture.a.use().outcome(), AcquireOutcome::unreachable);
   ASSERT_EQ(fixture.executed.size(), 2u);
-  EXPECT_EQ(fixture.executed[0].verb, "SET");
+  EXPECT_EQ(fixture.executed[0].verb, "acquire");
   EXPECT_EQ(fixture.executed[1].verb, "release");
   EXPECT_TRUE(fixture.executed[1].changed);
   EXPECT_TRUE(fixture.a.all(Kind::release_sent).at(0).cleanup);

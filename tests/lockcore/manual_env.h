@@ -89,7 +89,7 @@ class ManualEnv final : public Env {
       timers_.erase(first);
       timer.armed = false;
       thread_ = timer.thread;
-      resume(timer.waiting);
+      timer.fire();
     }
     now_ = until;
   }

@@ -147,7 +147,7 @@ Task<void> run_between(Env& env, std::vector<ScriptCall> calls, std::vector<Comm
 TEST(RaiseScript, RequiresOwnershipAndNeverLowersCounter) {
   LockFixture fixture(1);
   const auto raise = [](std::string_view number) {
-    return ScriptCall{&kRaiseFenceScript, {kLock, "{jobs/42}:fence"}, {"a:1", number}};
+    return ScriptCall{&kRaiseFenceScript, {kLock, "jobs/42:fence{jobs/42}"}, {"a:1", number}};
   };
   std::vector<Reply> replies;
   const std::vector<ScriptCall> calls = {raise("7"), raise("7"), raise("7"), raise("9"),
@@ -165,7 +165,7 @@ TEST(RaiseScript, RequiresOwnershipAndNeverLowersCounter) {
 
   LockFixture higher(1);
   replies.clear();
-  const std::vector<Command> set = {{"SET", kLock, "a:1"}, {"SET", "{jobs/42}:fence", "20"}};
+  const std::vector<Command> set = {{"SET", kLock, "a:1"}, {"SET", "jobs/42:fence{jobs/42}", "20"}};
   const std::vector<ScriptCall> twice = {raise("7"), raise("9")};
   higher.world.process(kA).start([&](Env& env) { return run_between(env, twice, set, replies); });
   higher.run();

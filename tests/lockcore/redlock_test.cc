@@ -38,13 +38,13 @@ TEST(Redlock, FailedMinorityCausesNoDelay) {
   EXPECT_LT(fixture.a.use().acquired_at, 50ms);
   EXPECT_EQ(fixture.a.use().released, ReleaseOutcome::released);
   EXPECT_LT(fixture.a.use().released_at - fixture.a.use().release_called_at, 50ms);
-  // Once resumed, n5 executes the SET and then the release.
+  // Once resumed, n5 executes the acquire and then the release.
   fixture.run(21s);
   std::vector<std::string> on_5;
   for (const auto& one : fixture.executed) {
     if (one.node == 5) on_5.push_back(one.verb);
   }
-  EXPECT_EQ(on_5, (std::vector<std::string>{"SET", "release"}));
+  EXPECT_EQ(on_5, (std::vector<std::string>{"acquire", "release"}));
   EXPECT_EQ(fixture.nodes_holding(fixture.a.all(Kind::acquired).at(0).token), 0u);
 }
 
@@ -62,7 +62,7 @@ TEST(Redlock, ProbesUnresponsiveNodePeriodically) {
   for (const auto& one : fixture.executed) {
     if (one.node != 5) continue;
     if (one.verb == "release") ++releases;
-    if (one.verb != "SET") continue;
+    if (one.verb != "SET" && one.verb != "acquire") continue;
     ++sets;
     if (one.when < 5s + 1ms) ++before;
   }

@@ -148,7 +148,7 @@ TEST(Refusal, WrongKeyTypeIsPermanentFailure) {
   const Obstacle obstacles[] = {
       {{"RPUSH", kLock, "x"}, "WRONGTYPE ", false},
       {{"RPUSH", kLock, "x"}, "WRONGTYPE ", true},
-      {{"SET", "{jobs/42}:fence", "x"}, "ERR value is not an integer", true},
+      {{"SET", "jobs/42:fence{jobs/42}", "x"}, "ERR value is not an integer", true},
   };
   for (const Obstacle& obstacle : obstacles) {
     LockFixture fixture(1);

@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 #include <sha1.h>
 
+#include "lockcore/src/redis/hash_slot.h"
 #include "tests/lockcore/manual_env.h"
 
 namespace holdfast {
@@ -34,10 +35,18 @@ TEST(Scripts, OmitEmptyKeysAndArguments) {
 }
 
 TEST(FenceKey, StaysInTheHashSlotOfItsLock) {
-  EXPECT_EQ(fence_key("jobs/42"), "{jobs/42}:fence");
+  EXPECT_EQ(fence_key("jobs/42"), "jobs/42:fence{jobs/42}");
   EXPECT_EQ(fence_key("{tenant}/jobs"), "{tenant}/jobs:fence");
-  EXPECT_EQ(fence_key("a{b"), "{a{b}:fence");
-  EXPECT_EQ(fence_key("{}x"), "{{}x}:fence");
+  // Every key of up to five characters from this alphabet.
+  std::vector<std::string> keys = {""};
+  for (std::size_t i = 0; keys[i].size() < 5; ++i) {
+    for (const char ch : {'{', '}', 'a', '\xff'}) keys.push_back(keys[i] + ch);
+  }
+  keys.erase(keys.begin());
+  for (const std::string& key : keys) {
+    EXPECT_TRUE(fence_key(key).starts_with(key + ":fence")) << key;
+    EXPECT_EQ(slot_of(fence_key(key)), slot_of(key)) << key;
+  }
 }
 
 class Eval : public testing::Test {

@@ -81,7 +81,7 @@ TEST_F(SentinelDiscovery, TheMasterIsFound) {
   fixture_.run(10s);
   ASSERT_TRUE(fixture_.a.use().ok());
   EXPECT_EQ(fixture_.a.use().released, ReleaseOutcome::released);
-  EXPECT_EQ(fixture_.executed_count("SET", kA), 1u);
+  EXPECT_EQ(fixture_.executed_count("acquire", kA), 1u);
   EXPECT_EQ(fixture_.executed[0].node, kN1);
   EXPECT_LT(fixture_.a.use().acquired_at - fixture_.a.use().called_at, 20ms);
 }
@@ -385,7 +385,7 @@ TEST_F(SentinelDiscovery, RejectsServerWhoseRoleIsNotMaster) {
   ASSERT_FALSE(fixture_.a.use().ok());
   const std::string& text = fixture_.a.use().acquired->text;
   EXPECT_NE(text.find("(reported by Sentinel) is not a master"), std::string::npos) << text;
-  EXPECT_EQ(fixture_.executed_count("SET", kA), 0u);
+  EXPECT_EQ(fixture_.executed_count("acquire", kA), 0u);
 }
 
 TEST_F(SentinelDiscovery, ExclusiveConnectionsFollowFailover) {

@@ -123,10 +123,11 @@ class Identify : public testing::Test {
     env_.settle();
     return running;
   }
-  static std::vector<CallResult> both(Reply server, Reply replication) {
+  static std::vector<CallResult> info_replies(Reply server, Reply replication) {
     std::vector<CallResult> results;
     results.push_back(classify(std::move(server)));
     results.push_back(classify(std::move(replication)));
+    results.push_back(classify(Reply::bulk("maxmemory:0")));
     return results;
   }
   ManualEnv env_;
@@ -140,8 +141,9 @@ class Identify : public testing::Test {
 TEST_F(Identify, PipelinesInfoAndCachesResult) {
   auto running = ask();
   ASSERT_FALSE(running.done());
-  EXPECT_EQ(client_->sent, (std::vector<Command>{{"INFO", "server"}, {"INFO", "replication"}}));
-  client_->answer(both(Reply::bulk(kServer), Reply::bulk(kMaster)));
+  EXPECT_EQ(client_->sent, (std::vector<Command>{
+                               {"INFO", "server"}, {"INFO", "replication"}, {"INFO", "memory"}}));
+  client_->answer(info_replies(Reply::bulk(kServer), Reply::bulk(kMaster)));
   ASSERT_TRUE(running.done());
   EXPECT_TRUE(running.value());
   EXPECT_EQ(context_->servers().incarnation(0), 1u);
@@ -149,7 +151,7 @@ TEST_F(Identify, PipelinesInfoAndCachesResult) {
   auto again = ask();
   ASSERT_TRUE(again.done());
   EXPECT_TRUE(again.value());
-  EXPECT_EQ(client_->sent.size(), 2u);
+  EXPECT_EQ(client_->sent.size(), 3u);
 }
 
 TEST_F(Identify, DeniedInfoMarksServerUnidentified) {
@@ -157,7 +159,7 @@ TEST_F(Identify, DeniedInfoMarksServerUnidentified) {
                            "ERR unknown command 'INFO'", "unsupported command 'info'"}) {
     link_->identified = 0;
     auto running = ask();
-    client_->answer(both(Reply::error(text), Reply::error(text)));
+    client_->answer(info_replies(Reply::error(text), Reply::error(text)));
     ASSERT_TRUE(running.done());
     EXPECT_TRUE(running.value());
     EXPECT_NE(context_->servers().info_error(0), "");
@@ -167,19 +169,19 @@ TEST_F(Identify, DeniedInfoMarksServerUnidentified) {
 TEST_F(Identify, TransientErrorIsNotCached) {
   auto running = ask();
   const Reply loading = Reply::error("LOADING Redis is loading the dataset in memory");
-  client_->answer(both(loading, loading));
+  client_->answer(info_replies(loading, loading));
   ASSERT_TRUE(running.done());
   EXPECT_FALSE(running.value());
   EXPECT_EQ(context_->servers().info_error(0), "");
   auto again = ask();
   EXPECT_FALSE(again.done());
-  EXPECT_EQ(client_->sent.size(), 4u);
-  client_->answer(both(Reply::bulk(kServer), Reply::bulk(kMaster)));
+  EXPECT_EQ(client_->sent.size(), 6u);
+  client_->answer(info_replies(Reply::bulk(kServer), Reply::bulk(kMaster)));
 }
 
 TEST_F(Identify, MissingFieldMarksServerUnidentified) {
   auto running = ask();
-  client_->answer(both(Reply::bulk("# Server\r\n"), Reply::bulk(kMaster)));
+  client_->answer(info_replies(Reply::bulk("# Server\r\n"), Reply::bulk(kMaster)));
   ASSERT_TRUE(running.done());
   EXPECT_NE(context_->servers().info_error(0), "");
 }

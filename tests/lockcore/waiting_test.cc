@@ -290,7 +290,7 @@ TEST(Waiting, SubscribesOnlyWhileWaiting) {
     Reply answer;
     ask_at(fixture, when, query, answer);
     fixture.run();
-    const Reply waiting = Reply::array({Reply::bulk("{jobs/42}:released")});
+    const Reply waiting = Reply::array({Reply::bulk("jobs/42:released{jobs/42}")});
     EXPECT_EQ(answer, when == 1s ? waiting : Reply::array({}));
   }
 }

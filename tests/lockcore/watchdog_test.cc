@@ -382,7 +382,7 @@ TEST(Crash, SendsNothingAfterCrashAtAnyFailpoint) {
     EXPECT_TRUE(fixture.a.uses.empty() || !fixture.a.use().released) << static_cast<int>(point);
     if (point == Failpoint::acquire_sent) {
       // The commands were submitted before the crash.
-      EXPECT_EQ(fixture.executed_count("SET", kA), 5u);
+      EXPECT_EQ(fixture.executed_count("acquire", kA), 5u);
     }
     if (point == Failpoint::before_release) {
       EXPECT_EQ(fixture.executed_count("release", kA), 0u);

@@ -51,7 +51,8 @@ struct AcquireAllResult {
 // call.
 //
 // On a single instance with durable_nodes (the default), one script sets all keys atomically.
-// Between attempts, the call waits in the FIFO queue of the key that it found taken.
+// Between attempts, the call waits in the FIFO queue of the key that it found taken. In a Redis
+// Cluster, this requires that all keys are in one slot, for example through a common hash tag.
 //
 // Otherwise the keys are acquired one by one in byte order, which prevents deadlock. If one fails,
 // the earlier ones are released. If an earlier lease is lost or nearly expired by the time the last

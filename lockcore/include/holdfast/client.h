@@ -43,7 +43,9 @@ class Client {
   Client& operator=(const Client&) = delete;
 
   // Returns warnings about valid but risky configurations, such as an even number of nodes.
-  const std::vector<std::string>& warnings() const noexcept;
+  // Warnings about a server, such as an eviction policy that can remove lock keys, appear once it
+  // has replied to a lock request. Observer::on_warning() receives the same texts. Thread-safe.
+  std::vector<std::string> warnings() const;
 
  private:
   friend class Lock;

@@ -15,21 +15,25 @@ struct ClientOptions {
   // The lock nodes. One entry selects a single instance. Several independent servers select
   // Redlock, where a lock needs a majority; use an odd number, at most 15. Accepted forms:
   //
-  //   host:port, [2001:db8::1]:6379, redis://host:port  TCP. The default port is 6379.
-  //   unix:/run/redis.sock                              Unix socket.
-  //   sentinel://host:port,host:port/mymaster           Sentinel. The default port is 26379.
-  //   rediss://..., rediss+sentinel://...               The same over TLS.
+  //   host:port, [2001:db8::1]:6379                      TCP. The default port is 6379.
+  //   redis://user:password@host:port/db                 Everything but the host is optional.
+  //   unix:/run/redis.sock                               Unix socket.
+  //   sentinel://user:password@host:port,host/master/db  Sentinel. The default port is 26379.
+  //   cluster://user:password@host:port,host:port        Several nodes of one Redis Cluster.
+  //   rediss://, rediss+sentinel://, rediss+cluster://   The same over TLS.
+  //
+  // Percent-encode reserved characters in the user and password. Both override the fields below. In
+  // a Sentinel URL they apply to the master. No error or warning contains them.
   //
   // Host names are resolved for each new connection, and a node counts as down until that succeeds.
-  // The client reconnects to a host that stops responding after 8 s if the connection is idle, or
-  // after about 1 s if requests are timing out. A lease of 3 s survives this. A server listed under
-  // several addresses is recognized by its run_id and gets one vote.
+  // A server listed under several addresses is recognized by its run_id and gets one vote.
   //
   // With Sentinel, the client follows the master across failovers. Replication is asynchronous, so
   // a failover can lose a lock; set LockOptions::replicas to reduce that risk. If no Sentinel
   // reports a master, calls fail with a message that lists each Sentinel's reply.
   //
-  // Redis Cluster is not supported: the client does not follow MOVED redirects.
+  // A Redis Cluster is one entry. The address of any of its nodes is enough; cluster:// also lets
+  // the client start while that node is down. As with Sentinel, a failover can lose a lock.
   std::vector<std::string> nodes = {};
   std::string user = {};           // ACL user for all nodes. Empty means the default user.
   std::string password = {};       // AUTH is skipped if user and password are both empty.
@@ -38,6 +42,10 @@ struct ClientOptions {
   // If set, all TCP nodes use TLS, even without "rediss://". A node whose handshake fails counts as
   // down, and Lock::last_text() gives the reason.
   std::optional<TlsOptions> tls = {};
+  // Set to false behind a proxy that disconnects on INFO or ROLE, such as twemproxy. The client
+  // then cannot detect restarts, replicas, duplicate servers or an unsafe eviction policy. Redlock
+  // therefore also needs LockOptions::durable_nodes.
+  bool probe_servers = true;
   // Optional receiver of all lock events, such as Metrics. It is called from various threads, but
   // never concurrently. It must outlive the Client, and must not block, throw, or call the Client
   // or its locks.

@@ -27,6 +27,17 @@ struct Endpoint {
   std::vector<Endpoint> sentinels = {};
   bool is_sentinel = false;  // Selects the Sentinel credentials.
   bool tls = false;          // With `sentinels`, applies to the discovered master.
+  // Addresses of other nodes of this node's Redis Cluster, in case this one is down at the start.
+  std::vector<Endpoint> cluster_seeds = {};
+  // The remaining fields also apply to the servers that are discovered through this endpoint.
+  std::string user = {};      // ACL user. Empty means the default user.
+  std::string password = {};  // AUTH is skipped if user and password are both empty.
+  int database = 0;
+  bool probe = true;          // See ClientOptions::probe_servers.
+  std::string tls_name = {};  // The name in the server's certificate, if `host` is a tunnel.
+  // Whether to replace a connection that is silent while the server replies on a new one. Commands
+  // on the old connection may then execute after later ones. The lock is designed for that.
+  bool replace_stalled = true;
 };
 
 // The purpose of a connection. Different roles use different connections to a node.
@@ -64,7 +75,11 @@ struct Timer {
   std::uint64_t impl_data[2] = {0, 0};     // Reserved for the Env implementation.
   ThreadRole thread = ThreadRole::caller;  // The thread on which `waiting` resumes.
   bool thread_is_fixed = false;            // If false, arm() sets `thread` to the current thread.
-  bool armed = false;                      // The Env clears this before it resumes `waiting`.
+  bool armed = false;                      // The Env clears this before it calls fire().
+  void (*callback)(void* context) = nullptr;  // If set, runs instead of `waiting`.
+  void* context = nullptr;
+
+  void fire() const { callback != nullptr ? callback(context) : resume(waiting); }
 };
 
 class Env {

@@ -85,6 +85,8 @@ class Observer {
   virtual void on_event(const LockEvent& event) = 0;
   // Called for each reply that watch_load() receives, under the same rules as on_event().
   virtual void on_node_load(const NodeLoad& load) { static_cast<void>(load); }
+  // Called once for each risky configuration that the client detects, under the same rules.
+  virtual void on_warning(std::string_view text) { static_cast<void>(text); }
 };
 
 }  // namespace holdfast

@@ -14,6 +14,7 @@
 #include <utility>
 #include <vector>
 
+#include <holdfast/env.h>
 #include <holdfast/time.h>
 
 namespace holdfast {
@@ -160,13 +161,15 @@ bool is_redis_error(std::string_view text);
 // Returns true for errors that only a configuration change can fix: NOAUTH, WRONGPASS, NOPERM, and
 // AUTH sent to a server without a password.
 bool is_permanent_error(std::string_view text);
+// Returns true if an ACL denied the command or one of its keys, or if the command is disabled.
+bool is_access_denied(std::string_view text);
 
 // Returns true if `result` suggests that the server is no longer the master: READONLY, MASTERDOWN,
 // LOADING, UNBLOCKED, NOREPLICAS, or no reply to a command that was sent.
 bool suggests_failover(const CallResult& result);
 
 // Receives replies that arrive after their call timed out. `tag` is LateReply::tag. The listener is
-// not called if the connection is lost first.
+// not called if the connection is lost or replaced first.
 class LateListener {
  public:
   virtual ~LateListener() = default;
@@ -177,8 +180,7 @@ struct LateReply {
   std::uint32_t tag = 0;
 };
 
-class RedisClient;
-enum class ThreadRole : std::uint8_t;  // Defined in env.h.
+class ClusterConnection;
 
 // What to do with a call while a slow Sentinel lookup leaves the current master in question.
 enum class DuringDiscovery : std::uint8_t {
@@ -195,19 +197,25 @@ struct Exchange {
   Instant deadline;
   LateReply late;  // Receives the replies that miss the deadline, in order.
   std::coroutine_handle<> waiting = nullptr;
-  std::uint64_t impl_data = 0;  // Reserved for the RedisClient implementation.
-  bool pending = false;         // The client clears this before it resumes `waiting`.
+  Timer timer = {};      // Reserved for the RedisClient implementation.
+  bool pending = false;  // The client clears this before it resumes `waiting`.
   DuringDiscovery during_discovery = DuringDiscovery::wait;
   // Set by a RedisClient that delegates to another: the delegate, and the thread on which to resume
   // `waiting` (by default, the thread that calls submit()).
   std::shared_ptr<RedisClient> forwarded_to = nullptr;
   std::optional<ThreadRole> thread = {};
+
+  // A release must be safe to execute twice, and at any later time.
+  bool is_release() const noexcept { return during_discovery == DuringDiscovery::send_in_order; }
+  // Returns true if it is too late to send. A release never is, or its key would stay until expiry.
+  bool is_overdue(Instant now) const noexcept { return deadline <= now && !is_release(); }
 };
 
 // Receives the messages and state changes of a pub/sub connection.
 class PushListener {
  public:
-  // Called when a connection is established. It has no subscriptions yet.
+  // Called when a connection is established. It has no subscriptions yet. If it replaces a stalled
+  // connection, disconnected() is not called first.
   virtual void connected() = 0;
   // Called when the connection is lost or cannot be established, possibly from inside
   // send_pubsub(). Return true to reconnect.
@@ -239,8 +247,10 @@ class RedisClient {
   virtual bool is_unresponsive() const noexcept { return false; }
   // Closes the connection and discards unsent commands.
   virtual void close() noexcept = 0;
-  // Asks the Sentinels for the master again. Does nothing on a connection to a fixed address.
+  // Asks the Sentinels or the cluster for the master again. Does nothing for a fixed address.
   virtual void rediscover_master() {}
+  // Returns this client if it can route calls to the nodes of a Redis Cluster, otherwise null.
+  virtual ClusterConnection* as_cluster() noexcept { return nullptr; }
 
   // Sets the pub/sub listener, or removes it if null. Remove a listener before destroying it.
   virtual void listen(PushListener* listener) noexcept = 0;

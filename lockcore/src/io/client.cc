@@ -15,6 +15,6 @@ Client::~Client() {
   if (core_->forked()) detail::leak_after_fork(std::move(core_));
 }
 
-const std::vector<std::string>& Client::warnings() const noexcept { return core_->warnings(); }
+std::vector<std::string> Client::warnings() const { return core_->warnings(); }
 
 }  // namespace holdfast

@@ -56,9 +56,9 @@ bool LockState::set_valid_until(Instant to) noexcept {
 
 ClientCore::ClientCore(ClientOptions options) : observer_(options.observer) {
   const bool tls_for_all = options.tls.has_value();
-  NodeList nodes = read_nodes(options.nodes, options.tls);
+  NodeList nodes = read_nodes(options);
   node_count_ = nodes.endpoints.size();
-  warnings_ = std::move(nodes.warnings);
+  for (const std::string& warning : nodes.warnings) on_warning(warning);
   shared_loop_ = std::make_unique<SharedLoop>();
   try {
     if (tls_for_all || nodes.need_tls) {
@@ -215,6 +215,17 @@ void ClientCore::on_event(const LockEvent& event) {
 
 void ClientCore::on_node_load(const NodeLoad& load) {
   if (observer_ != nullptr) observer_->on_node_load(load);
+}
+
+void ClientCore::on_warning(std::string_view text) {
+  if (observer_ != nullptr) observer_->on_warning(text);
+  const std::lock_guard lock(warnings_mutex_);
+  warnings_.emplace_back(text);
+}
+
+std::vector<std::string> ClientCore::warnings() const {
+  const std::lock_guard lock(warnings_mutex_);
+  return warnings_;
 }
 
 bool ClientCore::mark_lost(LockState& state, LossReason reason) {

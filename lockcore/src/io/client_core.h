@@ -95,6 +95,7 @@ class ClientCore final : public Observer {
 
   void on_event(const LockEvent& event) override;
   void on_node_load(const NodeLoad& load) override;
+  void on_warning(std::string_view text) override;
   // Implements ~Client.
   void close();
 
@@ -102,7 +103,7 @@ class ClientCore final : public Observer {
   bool forked() const noexcept { return shared_loop_->forked(); }
   bool closed() const noexcept { return shared_loop_->closed(); }
   std::size_t node_count() const noexcept { return node_count_; }
-  const std::vector<std::string>& warnings() const noexcept { return warnings_; }
+  std::vector<std::string> warnings() const;
 
  private:
   static Task<void> acquire_leases(ClientCore& core, std::shared_ptr<LockState> state,
@@ -124,6 +125,7 @@ class ClientCore final : public Observer {
 
   Observer* const observer_;
   std::size_t node_count_ = 0;
+  mutable std::mutex warnings_mutex_;
   std::vector<std::string> warnings_;
   std::shared_ptr<Notifier> notifier_;  // Stays valid after close() stops its thread.
   std::unique_ptr<SharedLoop> shared_loop_;

@@ -16,54 +16,71 @@
 #include <holdfast/lock_error.h>
 #include <holdfast/scope.h>
 
-#include "lockcore/src/io/connection.h"
+#include "lockcore/src/io/hiredis_transport.h"
 #include "lockcore/src/io/loop_core.h"
 #include "lockcore/src/io/tls.h"
+#include "lockcore/src/redis/server_connection.h"
 
 namespace holdfast {
 
-struct EventLoop::State {
-  // Command connections are shared per (host, port, Unix path, TLS).
-  using ConnectionKey = std::tuple<std::string, std::uint16_t, std::string, bool>;
+struct EventLoop::State final : TransportHost {
+  using Credentials = std::pair<std::string, std::string>;  // User and password.
+  // Command connections are shared per (host, port, Unix path, TLS, user, database, stall policy).
+  using ConnectionKey =
+      std::tuple<std::string, std::uint16_t, std::string, bool, std::string, int, bool>;
 
+  Env& env;
   detail::LoopCore core;
   std::map<std::string, Endpoint> names;
-  std::map<ConnectionKey, std::shared_ptr<detail::Connection>> shared;
-  std::vector<std::weak_ptr<detail::Connection>> exclusive;
+  std::map<ConnectionKey, std::shared_ptr<ServerConnection>> shared;
+  std::vector<std::weak_ptr<ServerConnection>> exclusive;
   std::function<bool(Failpoint)> on_failpoint;
-  detail::Credentials login;
-  detail::Credentials sentinel_login;
+  Credentials login;
+  Credentials sentinel_login;
   std::shared_ptr<detail::TlsContext> tls;
   Scope scope;
 
-  explicit State(Env& env) : scope(env) {}
+  explicit State(Env& owner) : env(owner), scope(owner) {}
+  std::shared_ptr<Transport> open_transport(const Endpoint& endpoint,
+                                            TransportListener& listener) override;
+  void arm_next(Timer& timer) override { env.arm(timer, Instant()); }
   Endpoint resolve(const Endpoint& endpoint) const;
-  std::shared_ptr<detail::Connection> open(const Endpoint& endpoint);
+  std::shared_ptr<ServerConnection> open(const Endpoint& endpoint);
 };
 
 Endpoint EventLoop::State::resolve(const Endpoint& endpoint) const {
   if (!endpoint.host.empty() || !endpoint.unix_path.empty()) return endpoint;
   const auto known = names.find(endpoint.name);
-  if (known != names.end()) return known->second;
+  if (known != names.end()) {
+    Endpoint address = known->second;
+    address.replace_stalled = address.replace_stalled && endpoint.replace_stalled;
+    return address;
+  }
   constexpr std::uint16_t kRedisPort = 6379;
-  Endpoint address{endpoint.name, endpoint.name, endpoint.port == 0 ? kRedisPort : endpoint.port};
-  address.tls = endpoint.tls;
+  Endpoint address = endpoint;
+  address.host = endpoint.name;
+  if (address.port == 0) address.port = kRedisPort;
   return address;
 }
 
-std::shared_ptr<detail::Connection> EventLoop::State::open(const Endpoint& endpoint) {
+std::shared_ptr<ServerConnection> EventLoop::State::open(const Endpoint& endpoint) {
   Endpoint address = resolve(endpoint);
-  if (address.tls && tls == nullptr) {
-    try {
-      tls = detail::make_tls_context({});
-    } catch (const LockError& error) {  // The caller is a coroutine, where an exception is fatal.
-      return detail::Connection::make_closed(core, std::move(address),
-                                             std::string("cannot use TLS: ") + error.what());
-    }
+  if (address.user.empty() && address.password.empty()) {
+    std::tie(address.user, address.password) = endpoint.is_sentinel ? sentinel_login : login;
   }
-  auto node_tls = address.tls ? tls : nullptr;
-  return detail::Connection::open(
-      core, std::move(address), endpoint.is_sentinel ? sentinel_login : login, std::move(node_tls));
+  return std::make_shared<ServerConnection>(env, *this, std::move(address));
+}
+
+std::shared_ptr<Transport> EventLoop::State::open_transport(const Endpoint& endpoint,
+                                                            TransportListener& listener) {
+  auto transport = std::make_shared<detail::HiredisTransport>(core, listener);
+  try {
+    if (endpoint.tls && tls == nullptr) tls = detail::make_tls_context({});
+    transport->start(endpoint, endpoint.tls ? tls : nullptr);
+  } catch (const LockError& error) {  // The caller may be a coroutine, where an exception is fatal.
+    transport->fail_later(std::string("cannot use TLS: ") + error.what());
+  }
+  return transport;
 }
 
 EventLoop::EventLoop() : state_(std::make_unique<State>(*this)) {}
@@ -94,7 +111,7 @@ void EventLoop::arm(Timer& timer, Instant at) {
   const auto resume_waiter = [](void* object, bool run) {
     auto& due = *static_cast<Timer*>(object);
     due.armed = false;
-    if (run) resume(due.waiting);
+    if (run) due.fire();
   };
   timer.impl_data[0] = 0;
   state_->core.at(at, {resume_waiter, &timer}, timer.impl_data[0]);
@@ -129,7 +146,8 @@ std::shared_ptr<RedisClient> EventLoop::connect(const Endpoint& endpoint, Role r
     return connection;
   }
   const Endpoint address = state_->resolve(endpoint);
-  State::ConnectionKey by(address.host, address.port, address.unix_path, address.tls);
+  State::ConnectionKey by(address.host, address.port, address.unix_path, address.tls, address.user,
+                          address.database, address.replace_stalled);
   const auto found = state_->shared.find(by);
   if (found != state_->shared.end() && !found->second->closed()) return found->second;
   auto connection = state_->open(endpoint);

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <charconv>
 #include <cstdint>
+#include <stdexcept>
 #include <string_view>
 #include <utility>
 
@@ -18,118 +19,170 @@ namespace {
 
 constexpr std::uint16_t kRedisPort = 6379;
 constexpr std::uint16_t kSentinelPort = 26379;
-constexpr std::string_view kSentinelScheme = "sentinel://";
-constexpr std::string_view kPlain = "redis://";
-constexpr std::string_view kTls = "rediss://";
-constexpr std::string_view kTlsSentinelScheme = "rediss+sentinel://";
+constexpr std::string_view kUnixPrefix = "unix:";
 
-// Which connections use TLS regardless of their URL scheme.
-struct ForceTls {
-  bool nodes = false;
-  bool sentinels = false;
-};
-
-[[noreturn]] void throw_invalid(const std::string& text) {
-  throw LockError(LockErrc::invalid, text);
+// The messages never quote their input, because any part of a malformed URL may be a password.
+void require(bool condition, const char* message) {
+  if (!condition) throw std::invalid_argument(message);
 }
 
-std::uint16_t read_port(const std::string& digits, const std::string& node) {
-  std::uint16_t port = 0;
-  const char* const end = digits.c_str() + digits.size();
-  const auto read = std::from_chars(digits.c_str(), end, port);
-  if (read.ec != std::errc() || read.ptr != end || port == 0) {
-    throw_invalid("node '" + node + "': the port must be 1 to 65535");
-  }
-  return port;
+bool consume_prefix(std::string_view& text, std::string_view prefix) {
+  if (!text.starts_with(prefix)) return false;
+  text.remove_prefix(prefix.size());
+  return true;
 }
 
-// Parses "unix:PATH", "HOST:PORT" or "HOST". `node` is the full entry, for error messages.
-Endpoint read_address(const std::string& name, std::uint16_t default_port, bool tls,
-                      const std::string& node) {
-  constexpr std::string_view kUnix = "unix:";
-  Endpoint endpoint{name};
-  std::string_view rest = name;
-  if (rest.starts_with(kTls) || rest.starts_with(kPlain)) {
-    const bool by_name = rest.starts_with(kTls);
-    rest.remove_prefix(by_name ? kTls.size() : kPlain.size());
-    tls = tls || by_name;
-    if (rest.find_first_of("@/?") != rest.npos) {
-      throw_invalid(
-          "node '" + node +
-          "': the URL may contain only the host and port; set credentials in ClientOptions");
+// Removes and returns the text before the first `separator`, or all of it. Drops the separator.
+std::string_view consume_until(std::string_view& text, char separator) {
+  const std::string_view field = text.substr(0, text.find(separator));
+  text.remove_prefix(std::min(field.size() + 1, text.size()));
+  return field;
+}
+
+template <class Number>
+bool read_digits(std::string_view digits, Number& number, int base = 10) {
+  const auto read = std::from_chars(digits.data(), digits.data() + digits.size(), number, base);
+  return read.ec == std::errc() && read.ptr == digits.data() + digits.size();
+}
+
+// See RFC 3986, section 2.1.
+std::string percent_decode(std::string_view text) {
+  std::string decoded;
+  for (std::size_t i = 0; i < text.size(); ++i) {
+    auto byte = static_cast<unsigned char>(text[i]);
+    if (byte == '%') {
+      require(i + 2 < text.size() && read_digits(text.substr(i + 1, 2), byte, 16),
+              "'%' must be followed by two hexadecimal digits; write a literal '%' as %25");
+      i += 2;
     }
+    decoded += static_cast<char>(byte);
   }
-  if (rest.starts_with(kUnix)) {
-    endpoint.unix_path = rest.substr(kUnix.size());
-    if (endpoint.unix_path.empty()) throw_invalid("node '" + node + "': the path is missing");
+  return decoded;
+}
+
+// Parses "unix:PATH", "HOST:PORT" or "HOST".
+Endpoint read_address(std::string_view text, std::uint16_t default_port, bool tls) {
+  Endpoint endpoint{std::string(text)};
+  if (consume_prefix(text, kUnixPrefix)) {
+    require(!text.empty(), "the path is missing");
     // hiredis would silently truncate the path.
-    if (endpoint.unix_path.size() >= sizeof(sockaddr_un::sun_path)) {
-      throw_invalid("node '" + node + "': a socket path must be at most 107 bytes");
-    }
+    require(text.size() < sizeof(sockaddr_un::sun_path), "a socket path must be at most 107 bytes");
+    endpoint.unix_path = text;
     return endpoint;  // Redis does not support TLS on Unix sockets.
   }
-  endpoint.tls = tls;
-  const bool bracketed = rest.starts_with('[');
-  const std::size_t host_end = bracketed ? rest.find(']') : rest.find(':');
-  if (bracketed && host_end == rest.npos) throw_invalid("node '" + node + "': ']' is missing");
-  endpoint.host = rest.substr(bracketed ? 1 : 0, bracketed ? host_end - 1 : host_end);
-  rest = host_end == rest.npos ? "" : rest.substr(host_end + (bracketed ? 1 : 0));
-  if (endpoint.host.empty()) throw_invalid("node '" + node + "': the host is missing");
-  if (rest.find(':', 1) != rest.npos) {
-    throw_invalid("node '" + node + "': put an IPv6 address in brackets: [::1]:6379");
+  require(text.find_first_of("@/=, ") == text.npos,
+          "expected host:port or redis://user:password@host:port/db");
+  const bool bracketed = consume_prefix(text, "[");
+  endpoint.host = text.substr(0, text.find(bracketed ? ']' : ':'));
+  text.remove_prefix(endpoint.host.size());
+  require(!bracketed || consume_prefix(text, "]"), "']' is missing");
+  require(text.find(':', 1) == text.npos, "put an IPv6 address in brackets: [::1]:6379");
+  require(!endpoint.host.empty(), "the host is missing");
+  endpoint.port = default_port;
+  if (!text.empty()) {
+    require(consume_prefix(text, ":"), "expected host:port");
+    require(read_digits(text, endpoint.port) && endpoint.port != 0, "the port must be 1 to 65535");
   }
-  if (!rest.empty() && rest[0] != ':') throw_invalid("node '" + node + "': expected host:port");
-  endpoint.port = rest.empty() ? default_port : read_port(std::string(rest.substr(1)), node);
+  endpoint.tls = tls;
   return endpoint;
 }
 
-// Parses the "HOST:PORT,HOST:PORT/NAME" part of a Sentinel URL.
-Endpoint read_master(std::string_view rest, ForceTls force_tls, const std::string& node) {
-  const std::size_t slash = rest.rfind('/');
-  if (slash == rest.npos || slash + 1 == rest.size()) {
-    throw_invalid("node '" + node +
-                  "': the master's name is missing: sentinel://host:port,host:port/name");
-  }
-  Endpoint master{std::string(rest.substr(slash + 1))};
-  master.tls = force_tls.nodes;
-  std::string_view addresses = rest.substr(0, slash);
-  for (bool more = true; more;) {
-    const std::size_t comma = std::min(addresses.find(','), addresses.size());
-    const std::string name(addresses.substr(0, comma));
-    Endpoint sentinel = read_address(name, kSentinelPort, force_tls.sentinels, node);
+// Parses "HOST:PORT,HOST:PORT/NAME" and removes it from `text`.
+Endpoint read_master(std::string_view& text, bool master_tls, bool sentinel_tls) {
+  // A Sentinel's address may itself contain slashes: unix:/path or rediss://host.
+  const bool has_paths = text.find(":/") != text.npos;
+  std::string_view addresses = text.substr(0, has_paths ? text.rfind('/') : text.find('/'));
+  text.remove_prefix(std::min(addresses.size() + 1, text.size()));
+  Endpoint master{percent_decode(consume_until(text, '/'))};
+  require(!master.name.empty(),
+          "the master's name is missing: sentinel://host:port,host:port/name");
+  master.tls = master_tls;
+  for (auto left = std::count(addresses.begin(), addresses.end(), ','); left >= 0; --left) {
+    std::string_view address = consume_until(addresses, ',');
+    const bool secure = consume_prefix(address, "rediss://") || sentinel_tls;
+    Endpoint sentinel = read_address(address, kSentinelPort, secure);
     sentinel.is_sentinel = true;
-    for (const Endpoint& other : master.sentinels) {
-      if (same_server(sentinel, other)) {
-        throw_invalid("node '" + node + "': the sentinel '" + name + "' is listed twice");
-      }
-    }
     master.sentinels.push_back(std::move(sentinel));
-    more = comma < addresses.size();
-    addresses.remove_prefix(more ? comma + 1 : comma);
   }
+  require(find_duplicate_endpoint(master.sentinels).empty(), "a Sentinel is listed twice");
   return master;
 }
 
-Endpoint read_node(const std::string& node, ForceTls force_tls) {
-  const std::string_view text = node;
-  if (text.starts_with(kSentinelScheme)) {
-    return read_master(text.substr(kSentinelScheme.size()), force_tls, node);
+// Parses "HOST:PORT,HOST:PORT".
+Endpoint read_cluster_seeds(std::string_view addresses, bool tls) {
+  Endpoint first = read_address(consume_until(addresses, ','), kRedisPort, tls);
+  while (!addresses.empty()) {
+    first.cluster_seeds.push_back(read_address(consume_until(addresses, ','), kRedisPort, tls));
   }
-  if (text.starts_with(kTlsSentinelScheme)) {
-    return read_master(text.substr(kTlsSentinelScheme.size()), {true, true}, node);
-  }
-  return read_address(node, kRedisPort, force_tls.nodes, node);
+  return first;
 }
 
 }  // namespace
 
-NodeList read_nodes(const std::vector<std::string>& nodes, const std::optional<TlsOptions>& tls) {
-  const ForceTls force_tls{tls.has_value(), tls.has_value() && tls->sentinels};
+Endpoint read_node(std::string_view text, const std::optional<TlsOptions>& tls) {
+  require(text.find('?') == text.npos,
+          "query parameters are not supported; write a literal '?' as %3F");
+  const std::size_t scheme_end = text.find("://");
+  if (scheme_end == text.npos) return read_address(text, kRedisPort, tls.has_value());
+  const std::string_view scheme = text.substr(0, scheme_end);
+  text.remove_prefix(scheme_end + 3);
+  const bool secure =
+      scheme == "rediss" || scheme == "rediss+sentinel" || scheme == "rediss+cluster";
+  require(secure || scheme == "redis" || scheme == "sentinel" || scheme == "cluster" ||
+              scheme == "unix",
+          "the scheme must be redis, rediss, sentinel, rediss+sentinel, cluster, rediss+cluster or "
+          "unix");
+
+  std::string_view credentials;
+  if (const std::size_t at = text.rfind('@'); at != text.npos) {
+    credentials = text.substr(0, at);
+    text.remove_prefix(at + 1);
+  }
+  Endpoint node;
+  if (scheme == "unix") {
+    node = read_address(std::string(kUnixPrefix).append(std::exchange(text, {})), 0, false);
+  } else if (scheme.ends_with("cluster")) {
+    node = read_cluster_seeds(consume_until(text, '/'), secure || tls);
+    require(text.empty() || text == "0", "Redis Cluster has only database 0");
+  } else if (scheme.ends_with("sentinel")) {
+    node = read_master(text, secure || tls, secure || (tls && tls->sentinels));
+  } else {
+    node = read_address(consume_until(text, '/'), kRedisPort, secure || tls);
+  }
+  require(text.empty() || (read_digits(text, node.database) && node.database >= 0),
+          "the database must be a number, as in redis://host:6379/0");
+  // As in redis-cli, credentials without a colon are a password.
+  if (credentials.find(':') != credentials.npos) {
+    node.user = percent_decode(consume_until(credentials, ':'));
+  }
+  node.password = percent_decode(credentials);
+  return node;
+}
+
+std::string node_label(std::string_view text, std::size_t index) {
+  const bool may_be_secret =
+      text.find_first_of("@=? ") != text.npos || text.find(":/") != text.npos;
+  return may_be_secret ? "address " + std::to_string(index + 1) : "'" + std::string(text) + "'";
+}
+
+NodeList read_nodes(const ClientOptions& options) {
+  const auto throw_invalid = [](const std::string& text) {
+    throw LockError(LockErrc::invalid, text);
+  };
+  const std::vector<std::string>& nodes = options.nodes;
   NodeList list;
   if (nodes.empty()) throw_invalid("a client needs at least one node");
   if (nodes.size() > kMaxNodes) throw_invalid("a client supports at most 16 nodes");
   for (const std::string& node : nodes) {
-    Endpoint endpoint = read_node(node, force_tls);
+    Endpoint endpoint;
+    try {
+      endpoint = read_node(node, options.tls);
+    } catch (const std::invalid_argument& error) {
+      throw_invalid("node " + node_label(node, list.endpoints.size()) + ": " + error.what());
+    }
+    endpoint.probe = options.probe_servers;
+    if (endpoint.user.empty()) endpoint.user = options.user;
+    if (endpoint.password.empty()) endpoint.password = options.password;
     list.need_tls = list.need_tls || endpoint.tls;
     for (const Endpoint& sentinel : endpoint.sentinels) {
       list.need_tls = list.need_tls || sentinel.tls;

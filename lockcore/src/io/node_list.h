@@ -3,8 +3,10 @@
 
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
+#include <holdfast/client_options.h>
 #include <holdfast/env.h>
 #include <holdfast/tls_options.h>
 
@@ -16,8 +18,16 @@ struct NodeList {
   bool need_tls = false;              // At least one node or Sentinel uses TLS.
 };
 
-// Parses `nodes`. If `tls` is set, every TCP node uses TLS. Throws LockError (invalid) if the list
-// is empty or too long, or if an address is malformed or repeated.
-NodeList read_nodes(const std::vector<std::string>& nodes, const std::optional<TlsOptions>& tls);
+// Parses one address or URL. If `tls` is set, TCP nodes use TLS regardless of the scheme. Throws
+// std::invalid_argument. Neither that error nor the endpoint's name contains the credentials.
+Endpoint read_node(std::string_view text, const std::optional<TlsOptions>& tls = {});
+
+// Names a malformed list entry for an error message: by its position if `text` may contain a
+// password, and otherwise by quoting it.
+std::string node_label(std::string_view text, std::size_t index);
+
+// Parses options.nodes. Throws LockError (invalid) if the list is empty or too long, or if an
+// address is malformed or repeated.
+NodeList read_nodes(const ClientOptions& options);
 
 }  // namespace holdfast::detail

@@ -26,11 +26,4 @@ void set_socket_options(int fd) noexcept {
   set(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, 5'000);
 }
 
-bool is_peer_unresponsive(int fd) noexcept {
-  tcp_info info{};
-  socklen_t size = sizeof info;
-  const bool known = getsockopt(fd, IPPROTO_TCP, TCP_INFO, &info, &size) == 0;
-  return known && info.tcpi_unacked > 0 && info.tcpi_retransmits >= 2;
-}
-
 }  // namespace holdfast::detail

@@ -8,8 +8,4 @@ namespace holdfast::detail {
 // still replies.
 void set_socket_options(int fd) noexcept;
 
-// Returns true if the kernel has retransmitted twice without an ACK, which takes at least 0.6 s.
-// This detects a dead host sooner than the 5 s timeout. Always false for Unix sockets.
-bool is_peer_unresponsive(int fd) noexcept;
-
 }  // namespace holdfast::detail

@@ -71,6 +71,25 @@ Task<KeySetResult> acquire_sequentially(std::shared_ptr<ClientContext> context, 
   co_return all;
 }
 
+// Acquires the keys with one script, unless they are in different slots of a Redis Cluster.
+Task<KeySetResult> acquire_on_one_node(std::shared_ptr<ClientContext> context, Keys keys,
+                                       LockOptions options, std::stop_token stop,
+                                       AttemptListener* listener) {
+  const auto in_first_slot = [&](const std::string& key) {
+    return slot_of(key) == slot_of(keys[0]);
+  };
+  const bool one_slot = std::ranges::all_of(keys, in_first_slot);
+  if (one_slot || !context->is_cluster()) {
+    const Instant called = context->env().now();
+    KeySetResult got = co_await acquire_keys(context, keys, options, stop, listener);
+    // A client's first call learns from CROSSSLOT that the server is a cluster node.
+    if (one_slot || !context->is_cluster() || got.summary.outcome != AcquireOutcome::refused)
+      co_return got;
+    options.wait = std::max(Duration::zero(), options.wait - (context->env().now() - called));
+  }
+  co_return co_await acquire_sequentially(context, keys, options, stop, listener);
+}
+
 }  // namespace
 
 bool LeaseSet::held() { return std::ranges::all_of(members_, &Lease::held); }
@@ -95,7 +114,7 @@ Task<AcquireAllResult> acquire_all(LockClient& client, std::vector<std::string> 
   const Instant called = env.now();
   const std::size_t nodes = client.nodes().size();
   const bool atomic = nodes == 1 && options.durable_nodes.value_or(true);
-  const auto acquire = atomic ? acquire_keys : acquire_sequentially;
+  const auto acquire = atomic ? acquire_on_one_node : acquire_sequentially;
 
   // The hold limits start once all keys are held. Invalid options are passed on to be reported.
   LockOptions per_key = options;

@@ -7,6 +7,7 @@
 #include <map>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include <holdfast/env.h>
 
@@ -75,16 +76,23 @@ class NodeTokens {
     token.next_attempt(++repairs_);
     return token;
   }
-  // Records that `token` is being sent to `node`. Returns false if a newer one was already sent.
-  bool try_assign(std::size_t node, const AttemptToken& token) {
+  // Records that `token` is being sent to `node`, on the connection with that `generation`. Returns
+  // false if a newer token was already sent.
+  bool try_assign(std::size_t node, const AttemptToken& token, std::uint64_t generation) {
+    if (generation > 1) superseded_.try_emplace({node, generation}, at(node));
     AttemptToken& assigned = repaired_.try_emplace(node, token).first->second;
     if (assigned.attempt() > token.attempt()) return false;
     assigned = token;
     return true;
   }
 
+  // Returns the tokens that a repair replaced after a reconnect, by node and generation. A stalled
+  // connection may still deliver them, so they need a release of their own.
+  const auto& superseded() const noexcept { return superseded_; }
+
  private:
   AttemptToken current_;
+  std::map<std::pair<std::size_t, std::uint64_t>, std::string> superseded_;
   std::map<std::size_t, AttemptToken> repaired_;
   std::bitset<kMaxNodes> skipped_nodes_;
   std::uint32_t repairs_ = 0;

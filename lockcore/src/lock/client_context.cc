@@ -20,9 +20,14 @@ const std::shared_ptr<Link>& ClientContext::shared_link(std::size_t node) {
   return link;
 }
 
-const std::shared_ptr<Subscriber>& ClientContext::subscriber(std::size_t node) {
-  auto& entry = subscribers_[node];
-  if (!entry) entry = std::make_shared<Subscriber>(connector_.connect(node, Role::subscriber));
+const std::shared_ptr<Subscriber>& ClientContext::subscriber(std::size_t node,
+                                                             std::string_view key) {
+  const SlotMap* const map = slots();
+  auto& entry = subscribers_[map ? map->owner(key) : node];
+  if (entry) return entry;
+  entry = std::make_shared<Subscriber>(
+      map ? env_.connect(map->endpoint(map->owner(key)), Role::subscriber)
+          : connector_.connect(node, Role::subscriber));
   return entry;
 }
 

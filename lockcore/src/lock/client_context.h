@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -14,6 +15,7 @@
 #include "lockcore/src/lock/fairness_backoff.h"
 #include "lockcore/src/redis/link_pool.h"
 #include "lockcore/src/redis/servers.h"
+#include "lockcore/src/redis/slot_map.h"
 #include "lockcore/src/redis/subscriber.h"
 
 namespace holdfast {
@@ -41,6 +43,11 @@ class ClientContext {
   // Returns why the endpoints are unusable, or "" if they are valid.
   const std::string& config_error() const noexcept { return config_error_; }
 
+  // Passes `text` to the observer, unless it is empty or has been passed before.
+  void warn(const std::string& text) {
+    if (!text.empty() && warnings_.insert(text).second) observer_->on_warning(text);
+  }
+
   // Detaches the observer and notifies closed_signal(). Called when the LockClient is destroyed.
   void close();
   bool is_closed() const noexcept { return closed_; }
@@ -48,10 +55,13 @@ class ClientContext {
 
   // Connections are opened on first use. A link from take_link() goes back to pool(node).
   const std::shared_ptr<Link>& shared_link(std::size_t node);
-  const std::shared_ptr<Subscriber>& subscriber(std::size_t node);
+  // In a Redis Cluster, returns the subscriber of the current master of `key`.
+  const std::shared_ptr<Subscriber>& subscriber(std::size_t node, std::string_view key);
   std::shared_ptr<Link> take_link(std::size_t node) { return pools_[node].take(connector_, node); }
   LinkPool& pool(std::size_t node) noexcept { return pools_[node]; }
 
+  SlotMap* slots() const noexcept { return connector_.slots(); }
+  bool is_cluster() const noexcept { return slots() != nullptr && slots()->is_cluster(); }
   Servers& servers() noexcept { return servers_; }
   Signal& identify_done() noexcept { return identify_done_; }
   FairnessBackoff& fairness() noexcept { return fairness_; }
@@ -77,13 +87,14 @@ class ClientContext {
   const std::string config_error_ = find_duplicate_endpoint(endpoints_);
   Connector connector_{env_, endpoints_};
   std::vector<std::shared_ptr<Link>> shared_links_{endpoints_.size()};
-  std::vector<std::shared_ptr<Subscriber>> subscribers_{endpoints_.size()};
+  std::map<std::size_t, std::shared_ptr<Subscriber>> subscribers_;  // By node or cluster server.
   std::vector<LinkPool> pools_ = std::vector<LinkPool>(endpoints_.size());
   Servers servers_{endpoints_.size()};
   Signal identify_done_{env_};
   Signal closed_signal_{env_};
   FairnessBackoff fairness_;
   WaitQueues wait_queues_;
+  std::set<std::string> warnings_;
   std::vector<LeaseEntry*> leases_;
   Duration longest_lease_{};
   Instant last_renewal_slot_{};

@@ -28,6 +28,13 @@ Task<bool> query_identity(const std::shared_ptr<ClientContext>& context, std::si
                           Link& link, std::uint64_t generation, Instant deadline) {
   RedisClient& client = *link.client;
   const Instant sent = context->env().now();
+  const auto give_up = [&](std::string reason) {
+    context->servers().mark_unidentified(node, std::move(reason));
+    link.identified = generation;
+    link.identified_at = Instant::max();  // Do not ask again on this connection.
+    return true;
+  };
+  if (!context->endpoints()[node].probe) co_return give_up("probe_servers is false");
   // Only the role can change without a reconnect, so ROLE is enough for a known master.
   if (link.is_identified() && context->servers().is_master(node, link.incarnation)) {
     Command query = {"ROLE"};
@@ -41,22 +48,19 @@ Task<bool> query_identity(const std::shared_ptr<ClientContext>& context, std::si
   }
 
   std::vector<Command> queries;
-  queries.reserve(2);
-  queries.emplace_back().add("INFO").add("server");
-  queries.emplace_back().add("INFO").add("replication");
+  queries.reserve(3);
+  for (const char* section : {"server", "replication", "memory"}) {
+    queries.emplace_back().add("INFO").add(section);
+  }
   LateReply ignore_late;
   const auto replies =
       co_await Pipeline(client, std::move(queries), deadline, std::move(ignore_late));
   // After a reconnect, the replies may describe a different server.
   if (client.generation() != generation) co_return false;
-  if (is_denied(replies[0]) || is_denied(replies[1])) {
-    context->servers().mark_unidentified(
-        node, is_denied(replies[0]) ? replies[0].reply.text : replies[1].reply.text);
-    link.identified = generation;
-    link.identified_at = Instant::max();  // Do not ask again on this connection.
-    co_return true;
-  }
+  if (is_denied(replies[0])) co_return give_up(replies[0].reply.text);
+  if (is_denied(replies[1])) co_return give_up(replies[1].reply.text);
   if (!is_text(replies[0]) || !is_text(replies[1])) co_return false;
+  context->warn(eviction_warning(context->endpoints()[node].name, replies[2].reply.text));
   auto info = parse_server_info(replies[0].reply.text, replies[1].reply.text);
   link.identified = generation;
   link.identified_at = sent;
@@ -64,6 +68,7 @@ Task<bool> query_identity(const std::shared_ptr<ClientContext>& context, std::si
     context->servers().mark_unidentified(node, "INFO lacks run_id, uptime_in_seconds or role");
     co_return true;
   }
+  if (info->cluster && context->slots() != nullptr) context->slots()->refresh();
   if (context->servers().update(node, std::move(*info), context->env().now())) {
     context->notify_leases();
   }

@@ -62,7 +62,8 @@ Task<CallResult> send_release(std::shared_ptr<LeaseState> lease, std::size_t nod
   if (lease->options.replicas > 0) {
     late.listener = std::make_shared<LateRelease>(link, call_id);
   }
-  if (awaited == Awaited::yes && link->has_run(seen)) {
+  // In a Redis Cluster, the script may have run on another node.
+  if (awaited == Awaited::yes && link->has_run(seen) && !lease->context->is_cluster()) {
     written = co_await eval(client, call, no_wait, until, std::move(late), kAlwaysResend,
                             DuringDiscovery::send_in_order);
   } else {
@@ -108,6 +109,7 @@ Task<Deletion> delete_on_node(std::shared_ptr<LeaseState> lease, std::size_t nod
   ScriptCall call = {&kReleaseScript, {lease->key}, {token}};
   if (publish == Publish::yes) {
     call = {&kPublishingReleaseScript, {lease->key}, {token, lease->channel}};
+    if (lease->context->is_cluster()) call.arguments[2] = "if-subscribed";
   }
   const Duration pause = lease->resolved.request_timeout / 2;
   Deletion deletion = Deletion::unknown;
@@ -231,6 +233,11 @@ Task<Tally<Deletion>> delete_on_all(const std::shared_ptr<LeaseState>& lease) {
   const Instant until = std::max(deadline, now + resolved.cleanup_budget);
   const bool expired = is_expired_or_lost(*lease, now);
   emit_release_sent(*lease, now, false);
+  for (const auto& [where, token] : lease->tokens().superseded()) {
+    if (token == lease->tokens().at(where.first)) continue;
+    lease->connections().begin_release();
+    env.spawn(delete_in_background(lease, where.first, token, until), ThreadRole::caller);
+  }
   Children<Deletion> children;
   children.reserve(lease->node_count());
   for (std::size_t node = 0; node < lease->node_count(); ++node) {

@@ -14,8 +14,8 @@ namespace holdfast {
 Task<ReleaseOutcome> release(std::shared_ptr<LeaseState> lease);
 
 // Deletes the key of a failed attempt in the background, on every node that the attempt was sent
-// to. Each release uses the attempt's connection, so it executes after the attempt. The token must
-// not be reused.
+// to. Each release uses the attempt's connection, so it executes after the attempt, even if the
+// socket is replaced (see server_connection.h). The token must not be reused.
 void clean_up(const std::shared_ptr<LeaseState>& lease);
 
 // Deletes a key that `node` set or extended after the lease was lost. Does nothing if release() has

@@ -61,10 +61,17 @@ Task<std::optional<Duration>> time_left(std::shared_ptr<LeaseState> lease, Insta
 }  // namespace
 
 ReleaseWatch::ReleaseWatch(const LeaseState& lease)
-    : quorum_(lease.resolved.quorum), changed_(lease.env()) {
+    : quorum_(lease.resolved.quorum), changed_(lease.env()), nodes_(lease.node_count()) {
+  subscribe(lease);
+}
+
+// Also moves a subscription whose key now has another master in a Redis Cluster.
+void ReleaseWatch::subscribe(const LeaseState& lease) {
   for (std::size_t node = 0; node < lease.node_count(); ++node) {
-    const auto& subscriber = lease.context->subscriber(node);
-    nodes_.push_back(std::make_unique<Subscription>(subscriber, lease.channel, changed_));
+    const auto& subscriber = lease.context->subscriber(node, lease.key);
+    if (nodes_[node] && nodes_[node]->subscriber() == subscriber) continue;
+    if (nodes_[node]) nodes_[node]->end();
+    nodes_[node] = std::make_unique<Subscription>(subscriber, lease.channel, changed_);
   }
 }
 
@@ -86,6 +93,7 @@ Task<void> ReleaseWatch::wait(std::shared_ptr<LeaseState> lease, Instant until,
                               std::stop_token stop) {
   Env& env = lease->env();
   const std::optional<Duration> left = co_await time_left(lease, until);
+  subscribe(*lease);
   const bool expired_before = std::exchange(key_expired_, false);
   const bool use_ttl = left && (*left > Duration::zero() || !expired_before);
   const Instant end = use_ttl ? std::min(until, env.now() + *left) : until;

@@ -30,6 +30,7 @@ class ReleaseWatch {
   void end();
 
  private:
+  void subscribe(const LeaseState& lease);
   bool notified() const noexcept;
 
   const std::size_t quorum_;

@@ -23,7 +23,8 @@ class RepairRequest final : public LateListener {
             {token_.text(), lease_->token().id_prefix(), lease_->resolved.ttl_ms}};
   }
   bool try_begin() const {
-    return !lease_->has_ended() && lease_->tokens().try_assign(node_, token_);
+    const std::uint64_t generation = lease_->link(node_)->client->generation();
+    return !lease_->has_ended() && lease_->tokens().try_assign(node_, token_, generation);
   }
   void on_late(std::uint32_t, const CallResult& result) override { apply(result); }
 

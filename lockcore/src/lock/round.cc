@@ -26,10 +26,19 @@ Task<void> identify_in_background(std::shared_ptr<ClientContext> context, std::s
   co_await identify(std::move(context), node, std::move(link), deadline);
 }
 
-// Records whether the node has the renewal script cached.
-void update_script_cache(Link& link, const CallResult& result) {
-  if (result.answered()) link.extend_seen = link.client->generation();
-  if (is_noscript(result)) link.extend_seen = 0;
+// Records whether the node has run the script of a round of this `kind`.
+void update_script_cache(Link& link, Round::Kind kind, const CallResult& result) {
+  if (kind == Round::Kind::write_back) return;
+  std::uint64_t& seen = kind == Round::Kind::renewal ? link.extend_seen : link.acquire_seen;
+  if (result.answered()) seen = link.client->generation();
+  if (is_noscript(result)) seen = 0;
+}
+
+// Describes the access that `lease` needs. Redis before 7.2 does not name the key in NOPERM errors.
+std::string required_access(const LeaseState& lease) {
+  std::string text = " (the lock must be allowed to run scripts on the key '" + lease.key + "'";
+  if (!lease.counter_key.empty()) text += " and on its fencing counter '" + lease.counter_key + "'";
+  return text + ")";
 }
 
 Command acquire_all_command(const LeaseStates& leases, std::string_view verb,
@@ -101,7 +110,8 @@ Task<Tally<NodeReply>> Round::broadcast(const std::shared_ptr<Round>& round, Ins
 // Returns true if the server should be identified together with the command. A retry on a single
 // contended instance will probably fail, so on a fast link the check is put off until it succeeds.
 bool Round::should_identify(std::size_t node) const {
-  if (is_identified(node)) return false;
+  // In a Redis Cluster, verify_voter() asks the node that replied. Any other node may be down.
+  if (is_identified(node) || lease_->context->is_cluster()) return false;
   const Link& link = *lease_->link(node);
   const bool is_fast = link.round_trip < lease_->resolved.request_timeout / 4;
   return !(lease_->is_contended() && lease_->node_count() == 1 && link.is_identified() && is_fast);
@@ -152,7 +162,7 @@ Task<Vote<NodeReply>> Round::request_vote(std::shared_ptr<Round> round, std::siz
   WriteResult written = co_await round->send(node, renewed);
   const bool written_in_time = written.complete;
   if (written_in_time) link.end_call(call_id);
-  if (renews) update_script_cache(link, written.result);
+  update_script_cache(link, round->kind_, written.result);
   vote.value = round->parse(std::move(written));
   Instant now = lease.env().now();
   const Duration round_trip = now - sent;
@@ -168,7 +178,8 @@ Task<Vote<NodeReply>> Round::request_vote(std::shared_ptr<Round> round, std::siz
 }
 
 Task<WriteResult> Round::send(std::size_t node, std::string_view renewed) {
-  RedisClient& client = *lease_->link(node)->client;
+  const Link& link = *lease_->link(node);
+  RedisClient& client = *link.client;
   // Ignore late replies when WAIT is used, because the write alone does not confirm the lease.
   LateReply late;
   if (replication_.replicas == 0) {
@@ -176,14 +187,17 @@ Task<WriteResult> Round::send(std::size_t node, std::string_view renewed) {
     late.tag = static_cast<std::uint32_t>(node);
   }
   if (!batch_.empty()) return send_batch(client, std::move(late));
-  if (plain_set_) {
+  const bool renews = kind_ == Kind::renewal;
+  const bool has_run = link.has_run(renews ? link.extend_seen : link.acquire_seen);
+  // A connection's first attempt always uses the script. A client that may not run scripts could
+  // otherwise take a lock that it cannot release.
+  if (plain_set_ && has_run) {
     Command set = {"SET", lease_->key, token_, "NX", "PX", lease_->resolved.ttl_ms};
     return write(client, std::move(set), replication_, deadline(), std::move(late));
   }
   const ScriptCall call = script_call(renewed);
-  const bool renews = kind_ == Kind::renewal;
   const DuringDiscovery during_discovery = renews ? DuringDiscovery::send : DuringDiscovery::wait;
-  if (renews && !lease_->link(node)->has_run(lease_->link(node)->extend_seen)) {
+  if (!has_run) {
     return write(client, as_eval(call), replication_, deadline(), std::move(late),
                  during_discovery);
   }
@@ -246,6 +260,9 @@ Task<void> Round::verify_late_reply(std::shared_ptr<Round> round, std::size_t no
 // An acquire needs a recent identification. A renewal accepts any from the current connection, so
 // that a slow INFO reply cannot make it fail.
 bool Round::is_identified(std::size_t node) const {
+  // A cluster node checks its own role, so a cluster is identified only once.
+  if (lease_->context->is_cluster() && lease_->context->servers().is_cluster_node(node))
+    return true;
   const Link& link = *lease_->link(node);
   return kind_ == Kind::renewal ? link.is_identified() : link.is_identified(sent_);
 }
@@ -271,7 +288,7 @@ std::string Round::describe(std::size_t node, IneligibleReason reason) const {
 
 void Round::on_late(std::uint32_t tag, const CallResult& result) {
   const Instant now = lease_->env().now();
-  if (kind_ == Kind::renewal) update_script_cache(*lease_->link(tag), result);
+  update_script_cache(*lease_->link(tag), kind_, result);
   const NodeReply answer = parse({result});
   emit_reply(tag, answer, now - sent_, now);
   if (may_vote(tag)) return apply(tag, answer, lease_->env().now());
@@ -284,8 +301,14 @@ NodeReply Round::parse(WriteResult written) {
   Reply& reply = written.result.reply;
   if (written.result.status != ExecutionStatus::answered) {
     answer.text = std::move(reply.text);
+    if (is_access_denied(answer.text)) {
+      if (batch_.empty()) answer.text += required_access(*lease_);
+      for (const auto& lease : batch_) answer.text += required_access(*lease);
+    }
     if (written.result.status == ExecutionStatus::not_executed) {
       answer.kind = is_redis_error(answer.text) ? ReplyKind::refused : ReplyKind::not_sent;
+      if (lease_->node_count() > 1 && answer.text.starts_with("MOVED "))
+        answer.text = kClusterInQuorum;
     }
     return answer;
   }

@@ -99,7 +99,7 @@ class Round final : public LateListener,
   LeaseStates batch_;  // All leases of a multi-key attempt, starting with lease_. Otherwise empty.
   std::vector<Reply> batch_counters_;
   const Kind kind_;
-  const bool plain_set_;  // A first attempt without fencing uses SET NX instead of a script.
+  const bool plain_set_;  // A first attempt without fencing can use SET NX instead of a script.
   const Replication replication_;
   const Instant sent_;
   const std::string token_;    // A copy, because the lease's token changes with each attempt.

@@ -1,4 +1,4 @@
-// Opens connections to a client's nodes, either directly or through Sentinel.
+// Opens connections to a client's nodes, directly, through Sentinel, or to a Redis Cluster.
 #pragma once
 
 #include <cstddef>
@@ -11,6 +11,7 @@
 namespace holdfast {
 
 class Sentinels;
+class SlotMap;
 
 class Connector {
  public:
@@ -21,6 +22,8 @@ class Connector {
   // Connects to `node` like Env::connect(). For a Sentinel endpoint, every call returns a new
   // connection that follows the master across failovers.
   std::shared_ptr<RedisClient> connect(std::size_t node, Role role);
+  // Returns null with Redlock or Sentinel. Only a single server may turn out to be a cluster node.
+  SlotMap* slots() const noexcept { return slots_.get(); }
 
  private:
   struct Node {
@@ -29,6 +32,7 @@ class Connector {
   };
   Env* env_;
   std::vector<Node> nodes_;
+  std::shared_ptr<SlotMap> slots_;
 };
 
 }  // namespace holdfast

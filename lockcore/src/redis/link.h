@@ -47,6 +47,7 @@ class Link {
   Duration round_trip{};  // Latency of the last call that did not time out.
   // The RedisClient::generation() on which identify() and each script last succeeded, or 0.
   std::uint64_t identified = 0;
+  std::uint64_t acquire_seen = 0;
   std::uint64_t extend_seen = 0;
   std::uint64_t release_seen = 0;
   std::uint64_t publishing_release_seen = 0;

@@ -46,8 +46,12 @@ MasterConnection::Session::~Session() {
 }
 
 void MasterConnection::Session::connected() {
-  if (up) ended = true;  // A reconnect ends the session.
-  up = true;
+  if (!std::exchange(up, true) || owner.session_.get() != this) return;
+  // The client has replaced a stalled socket. Keep the client, because it cleans up after the old
+  // socket. The new generation makes locks check the server's identity and role again.
+  ++owner.generation_;
+  owner.rediscover_master();
+  if (owner.listener_ != nullptr) owner.listener_->connected();
 }
 
 bool MasterConnection::Session::disconnected() {
@@ -74,7 +78,7 @@ void MasterConnection::submit(Exchange& exchange) {
   exchange.pending = true;
   const Instant now = env_.now();
   if (closed_) return enqueue(exchange, now, "connection closed");
-  if (exchange.deadline <= now) return enqueue(exchange, now, "not sent: the deadline had passed");
+  if (exchange.is_overdue(now)) return enqueue(exchange, now, "not sent: the deadline had passed");
   const bool trusted = is_up() && !failover_suspected_;
   if (trusted && !discovering_ && now - refreshed_at_ < kAddressTtl) {
     exchange.forwarded_to = session_->client;
@@ -86,7 +90,7 @@ void MasterConnection::submit(Exchange& exchange) {
   // A refresh started by this call needs no fallback, because it times out at left / 2. A release
   // falls back sooner unless a failover is suspected, because its process may be about to exit.
   if (exchange.during_discovery != DuringDiscovery::wait || (trusted && discovering_)) {
-    const bool releases = trusted && exchange.during_discovery == DuringDiscovery::send_in_order;
+    const bool releases = trusted && exchange.is_release();
     const Duration delay = releases ? std::min(kMaxReleaseDelay, left / 2) : left / 2;
     env_.spawn(send_to_last_master(shared_from_this(), last_call_number_, now + delay),
                ThreadRole::either);

@@ -49,7 +49,7 @@ class MasterConnection final : public RedisClient,
   void on_failover_hint() override;
 
  private:
-  // One connection to a master. It never reconnects, because the server's role may have changed.
+  // One connection to a master. A disconnect ends it, because the server's role may have changed.
   struct Session final : PushListener {
     Session(MasterConnection& parent, Endpoint address);
     Session(const Session&) = delete;

@@ -9,15 +9,16 @@ namespace {
 
 // Redis raises these before executing a command (processCommand) or at a script's first write. A
 // script that has already written is allowed to continue.
-constexpr std::array<std::string_view, 13> kNeverExecuted = {
-    "NOSCRIPT",  "LOADING",     "READONLY",   "BUSY", "MOVED",   "ASK",       "NOAUTH",
-    "WRONGPASS", "CLUSTERDOWN", "MASTERDOWN", "OOM",  "MISCONF", "NOREPLICAS"};
+constexpr std::array<std::string_view, 15> kNeverExecuted = {
+    "NOSCRIPT", "LOADING", "READONLY",   "BUSY",        "MOVED",
+    "ASK",      "NOAUTH",  "WRONGPASS",  "CLUSTERDOWN", "MASTERDOWN",
+    "OOM",      "MISCONF", "NOREPLICAS", "TRYAGAIN",    "CROSSSLOT"};
 
 // These imply that nothing was written, unless they come from inside a script.
 constexpr std::array<std::string_view, 3> kNotExecutedOutsideScripts = {"ERR", "WRONGTYPE",
                                                                         "NOPERM"};
 
-constexpr std::array<std::string_view, 3> kPermanentErrors = {"NOAUTH", "WRONGPASS", "NOPERM"};
+constexpr std::array<std::string_view, 2> kPermanentErrors = {"NOAUTH", "WRONGPASS"};
 // Redis replies with this prefix if it receives AUTH but has no password configured.
 constexpr std::string_view kNoPasswordConfigured = "ERR AUTH ";
 
@@ -49,9 +50,17 @@ bool is_redis_error(std::string_view text) {
   return text.size() > 1 && text[0] >= 'A' && text[0] <= 'Z' && text[1] >= 'A' && text[1] <= 'Z';
 }
 
+bool is_access_denied(std::string_view text) {
+  // The last two come from inside a script, before and since Redis 7.2.
+  return text.starts_with("NOPERM") || text.starts_with("ERR unknown command") ||
+         text.find("The user executing the script can't") != text.npos ||
+         text.starts_with("ERR ACL failure in script");
+}
+
 bool is_permanent_error(std::string_view text) {
   return contains(kPermanentErrors, text.substr(0, text.find(' '))) ||
-         text.starts_with(kNoPasswordConfigured);
+         text.starts_with(kNoPasswordConfigured) || text.starts_with("ERR DB index") ||
+         text.starts_with("ERR SELECT") || is_access_denied(text);
 }
 
 bool suggests_failover(const CallResult& result) {

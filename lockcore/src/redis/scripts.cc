@@ -4,6 +4,8 @@
 #include <utility>
 #include <vector>
 
+#include "lockcore/src/redis/cluster_connection.h"
+
 namespace holdfast {
 
 const Script kAcquireScript = {R"lua(local held = redis.call('GET', KEYS[1])
@@ -36,10 +38,11 @@ return 0
 const Script kPublishingReleaseScript = {R"lua(local held = redis.call('GET', KEYS[1])
 if held ~= ARGV[1] then return held and -1 or 0 end
 redis.call('DEL', KEYS[1])
-redis.pcall('PUBLISH', ARGV[2], '')
-return 1 + (tonumber(redis.pcall('PUBSUB', 'NUMSUB', ARGV[2])[2]) or 0)
+local waiters = tonumber(redis.pcall('PUBSUB', 'NUMSUB', ARGV[2])[2])
+if waiters ~= 0 or not ARGV[3] then redis.pcall('PUBLISH', ARGV[2], '') end
+return 1 + (waiters or 0)
 )lua",
-                                         "ed6fe864807d415922a142fa09f064dba516e747"};
+                                         "bf17f306e80bb2bdefe94aeccf993677172c10a2"};
 
 const Script kRaiseFenceScript = {R"lua(local held = redis.call('GET', KEYS[1])
 if held ~= ARGV[1] then return held and -1 or 0 end
@@ -71,22 +74,8 @@ return fences
 )lua",
                                   "6981b5c055c4b5ee632f102c21728df66ac5411a"};
 
-namespace {
-
-std::string derived_name(std::string_view key, std::string_view suffix) {
-  const std::size_t open = key.find('{');
-  const std::size_t close = open == key.npos ? key.npos : key.find('}', open);
-  const bool tagged = close != key.npos && close > open + 1;
-  std::string name;
-  name.reserve(key.size() + 2 + suffix.size());
-  if (tagged) return name.append(key).append(suffix);
-  return name.append("{").append(key).append("}").append(suffix);
-}
-
-}  // namespace
-
-std::string fence_key(std::string_view key) { return derived_name(key, ":fence"); }
-std::string release_channel(std::string_view key) { return derived_name(key, ":released"); }
+std::string fence_key(std::string_view key) { return name_in_same_slot(key, ":fence"); }
+std::string release_channel(std::string_view key) { return name_in_same_slot(key, ":released"); }
 
 namespace {
 
@@ -124,40 +113,101 @@ bool was_never_sent(const CallResult& result) {
 }  // namespace
 
 bool is_noscript(const CallResult& result) {
-  return result.status == ExecutionStatus::not_executed &&
-         result.reply.text.starts_with("NOSCRIPT");
+  if (result.status != ExecutionStatus::not_executed) return false;
+  const std::string& text = result.reply.text;
+  // An ACL may allow EVAL but not EVALSHA.
+  return text.starts_with("NOSCRIPT") ||
+         (text.starts_with("NOPERM") && text.ends_with("'evalsha' command"));
 }
 
 Command as_evalsha(const ScriptCall& call) { return build("EVALSHA", call.script->sha1, call); }
 Command as_eval(const ScriptCall& call) { return build("EVAL", call.script->source, call); }
 
-Task<WriteResult> write(RedisClient& client, Command command, Replication replication,
-                        Instant deadline, LateReply late, DuringDiscovery during_discovery) {
+namespace {
+
+// Returns the pipeline for a write that needs ASKING before it or WAIT after it.
+std::vector<Command> write_pipeline(Command command, bool asking, Replication replication) {
+  std::vector<Command> commands;
+  commands.reserve(3);
+  if (asking) commands.emplace_back().add("ASKING");
+  commands.push_back(std::move(command));
+  if (replication.replicas > 0) {
+    commands.emplace_back().add("WAIT").add(replication.replicas).add(replication.timeout_ms);
+  }
+  return commands;
+}
+
+bool doubts_master(const WriteResult& written, Replication replication) {
+  const bool under_replicated =
+      written.acknowledged < replication.replicas && !was_never_sent(written.result);
+  return under_replicated || suggests_failover(written.result);
+}
+
+Task<WriteResult> write_to_server(RedisClient& client, Command command, bool asking,
+                                  Replication replication, Instant deadline, LateReply late,
+                                  DuringDiscovery during_discovery) {
   WriteResult written;
-  if (replication.replicas == 0) {
+  if (replication.replicas == 0 && !asking) {
     written.result =
         co_await Call(client, std::move(command), deadline, std::move(late), during_discovery);
     written.complete = replied(written.result);
-    if (suggests_failover(written.result)) client.rediscover_master();
-    co_return written;
+  } else {
+    // The listener would mistake a late "OK" from ASKING for the result of the write.
+    if (asking) late = LateReply();
+    std::vector<Command> commands = write_pipeline(std::move(command), asking, replication);
+    auto results =
+        co_await Pipeline(client, std::move(commands), deadline, std::move(late), during_discovery);
+    written.complete = replied(results.back());
+    if (replication.replicas > 0 && results.back().answered()) {
+      written.acknowledged =
+          static_cast<int>(std::clamp<std::int64_t>(results.back().reply.integer, 0, 1'000'000));
+    }
+    written.result = std::move(results[asking ? 1 : 0]);
   }
-  std::vector<Command> commands;
-  commands.reserve(2);
-  commands.push_back(std::move(command));
-  commands.emplace_back().add("WAIT").add(replication.replicas).add(replication.timeout_ms);
-  auto results =
-      co_await Pipeline(client, std::move(commands), deadline, std::move(late), during_discovery);
-  written.result = std::move(results[0]);
-  written.complete = replied(results[1]);
-  const Reply& acknowledged = results[1].reply;
-  if (results[1].answered() && acknowledged.type == Reply::Type::integer) {
-    written.acknowledged =
-        static_cast<int>(std::clamp<std::int64_t>(acknowledged.integer, 0, 1'000'000));
-  }
-  const bool under_replicated =
-      written.acknowledged < replication.replicas && !was_never_sent(written.result);
-  if (under_replicated || suggests_failover(written.result)) client.rediscover_master();
+  if (doubts_master(written, replication)) client.rediscover_master();
   co_return written;
+}
+
+// A redirected command has not executed, so resending it is safe.
+Task<WriteResult> write_to_cluster(ClusterConnection& cluster, Command command,
+                                   Replication replication, Instant deadline, LateReply late,
+                                   DuringDiscovery during_discovery) {
+  SlotMap& slots = cluster.slots();
+  if (slots.needs_discovery()) {
+    co_await slots.discover(deadline);
+  }
+  std::optional<SlotMap::Route> route = SlotMap::Route{cluster.route(command)};
+  for (int redirects = 0;; ++redirects) {
+    RedisClient& client = *cluster.select(route->server);
+    WriteResult written = co_await write_to_server(client, command, route->asking, replication,
+                                                   deadline, late, during_discovery);
+    const Reply& reply = written.result.reply;
+    if (written.result.status != ExecutionStatus::not_executed || !is_cluster_error(reply.text)) {
+      if (written.complete) cluster.select(route->server);  // Another call may have changed it.
+      if (!written.complete || doubts_master(written, replication)) cluster.rediscover_master();
+      co_return written;
+    }
+    route = slots.follow(reply.text, route->server, routing_key(command).value_or(""));
+    if (!route) co_return written;
+    // MOVED followed by ASK is normal. Beyond that, the nodes need time to agree or to move keys.
+    if (redirects < 2) continue;
+    const Duration pause = redirects * std::chrono::milliseconds(2);
+    const Instant again = slots.env().now() + pause;
+    if (again + pause >= deadline) co_return written;
+    co_await Sleep(slots.env(), again);
+  }
+}
+
+}  // namespace
+
+Task<WriteResult> write(RedisClient& client, Command command, Replication replication,
+                        Instant deadline, LateReply late, DuringDiscovery during_discovery) {
+  if (ClusterConnection* const cluster = client.as_cluster()) {
+    return write_to_cluster(*cluster, std::move(command), replication, deadline, std::move(late),
+                            during_discovery);
+  }
+  return write_to_server(client, std::move(command), /*asking=*/false, replication, deadline,
+                         std::move(late), during_discovery);
 }
 
 Task<WriteResult> eval(RedisClient& client, ScriptCall call, Replication replication,

@@ -33,7 +33,9 @@ extern const Script kExtendScript;
 extern const Script kReleaseScript;
 
 // Like kReleaseScript, but also publishes on the channel ARGV[2] and returns 1 plus the number of
-// subscribers (not counting patterns). The key is deleted even if PUBLISH is denied.
+// subscribers (not counting patterns). The key is deleted even if PUBLISH is denied. With an
+// ARGV[3], it publishes only if this server has a subscriber, because Redis Cluster broadcasts
+// every message to all nodes.
 extern const Script kPublishingReleaseScript;
 
 // Raises the fencing counter to at least `number` if the key holds the token. Returns the counter,
@@ -46,11 +48,10 @@ extern const Script kRaiseFenceScript;
 // KEYS: the locks, then optionally their counters. ARGV: TTL in ms, then "id:n" and "id:" per lock.
 extern const Script kAcquireAllScript;
 
-// Returns the name of a lock's fencing counter: "key:fence" if the key has a hash tag, otherwise
-// "{key}:fence". It is in the lock's hash slot, unless the key contains '}' but no hash tag.
+// Returns the name of a lock's fencing counter, such as "key:fence{key}". See name_in_same_slot().
 std::string fence_key(std::string_view key);
 
-// Returns the channel for a lock's releases. It is named like fence_key(), but ends in ":released".
+// Returns the channel for a lock's releases. It is named like fence_key(), but with ":released".
 std::string release_channel(std::string_view key);
 
 // A script invocation. Empty keys and arguments are omitted. The strings must outlive the call.
@@ -75,7 +76,8 @@ struct WriteResult {
 };
 
 // Sends `command`, followed by WAIT if `replication` requires it. Both use the same connection,
-// because WAIT covers only the writes of its own connection.
+// because WAIT covers only the writes of its own connection. On a ClusterConnection, resends both
+// after MOVED, ASK and TRYAGAIN while the deadline allows it.
 Task<WriteResult> write(RedisClient& client, Command command, Replication replication,
                         Instant deadline, LateReply late,
                         DuringDiscovery during_discovery = DuringDiscovery::wait);

@@ -4,6 +4,8 @@
 #include <charconv>
 #include <utility>
 
+#include "lockcore/src/redis/servers.h"
+
 namespace holdfast {
 
 namespace {
@@ -31,8 +33,7 @@ std::optional<std::uint64_t> config_epoch(const Reply& fields) {
 
 }  // namespace
 
-Sentinels::Sentinels(Env& env, const Endpoint& master)
-    : env_(env), master_(master.name), use_tls_(master.tls) {
+Sentinels::Sentinels(Env& env, const Endpoint& master) : env_(env), master_(master) {
   for (const Endpoint& endpoint : master.sentinels) {
     all_.push_back(std::make_unique<Sentinel>(*this, endpoint));
   }
@@ -65,8 +66,8 @@ Task<Sentinels::Result> Sentinels::find_master(std::shared_ptr<Sentinels> sentin
   std::string permanent_error;
   for (Sentinel* const sentinel : order) {
     std::vector<Command> queries;
-    queries.push_back({"SENTINEL", "GET-MASTER-ADDR-BY-NAME", sentinels->master_});
-    queries.push_back({"SENTINEL", "MASTER", sentinels->master_});
+    queries.push_back({"SENTINEL", "GET-MASTER-ADDR-BY-NAME", sentinels->master_.name});
+    queries.push_back({"SENTINEL", "MASTER", sentinels->master_.name});
     const Instant until = sentinels->env_.now() + timeout;
     LateReply ignore_late;
     const auto results =
@@ -91,7 +92,7 @@ Task<Sentinels::Result> Sentinels::find_master(std::shared_ptr<Sentinels> sentin
   if (permanent_errors == sentinels->all_.size()) {
     fallback.error = std::move(permanent_error);
   } else if (!fallback.master) {
-    fallback.error = "no Sentinel reported the master '" + sentinels->master_ + "': " + error;
+    fallback.error = "no Sentinel reported the master '" + sentinels->master_.name + "': " + error;
   }
   co_return fallback;
 }
@@ -111,8 +112,7 @@ Sentinels::Result Sentinels::parse(const Sentinel& sentinel,
     if (!port || address.elements[0].text.empty()) {
       result.error = name + " returned an invalid address";
     } else {
-      const std::string& host = address.elements[0].text;
-      result.master = Endpoint{.name = host, .host = host, .port = *port, .tls = use_tls_};
+      result.master = discovered_endpoint(master_, address.elements[0].text, *port);
       result.epoch = config_epoch(results[1].reply).value_or(epoch_);
       result.outdated = result.epoch < epoch_;
     }
@@ -134,7 +134,7 @@ void Sentinels::notify_followers(const Follower& source) {
 
 // Handles "<name> <old host> <old port> <new host> <new port>". Its publisher is queried first.
 void Sentinels::on_switch_master(const Sentinel& sentinel, std::string_view text) {
-  if (text.substr(0, text.find(' ')) != master_) return;
+  if (text.substr(0, text.find(' ')) != master_.name) return;
   prefer(sentinel);
   for (Follower* const follower : followers_) follower->on_failover_hint();
 }

@@ -75,8 +75,7 @@ class Sentinels {
   void on_switch_master(const Sentinel& sentinel, std::string_view text);
 
   Env& env_;
-  const std::string master_;
-  const bool use_tls_;                          // Whether connections to the master use TLS.
+  const Endpoint master_;
   std::vector<std::unique_ptr<Sentinel>> all_;  // In query order: most recent responder first.
   std::vector<Follower*> followers_;
   std::uint64_t epoch_ = 0;  // The config epoch of the last accepted reply.

@@ -39,6 +39,24 @@ std::string find_duplicate_endpoint(const std::vector<Endpoint>& nodes) {
   return {};
 }
 
+Endpoint discovered_endpoint(Endpoint origin, const std::string& host, std::uint16_t port) {
+  origin.name = origin.host = host;
+  origin.port = port;
+  origin.unix_path.clear();
+  origin.sentinels.clear();
+  origin.cluster_seeds.clear();
+  return origin;
+}
+
+std::string eviction_warning(std::string_view server_name, std::string_view memory) {
+  // Lock keys have a TTL, so the volatile-* policies evict them too. Some managed services hide
+  // maxmemory, but they still enforce a limit.
+  const auto policy = info_field(memory, "maxmemory_policy");
+  if (!policy || *policy == "noeviction" || info_field(memory, "maxmemory") == "0") return {};
+  return std::string(server_name) + " has maxmemory-policy " + std::string(*policy) +
+         ", so it can evict a held lock and grant it to a second client; use noeviction";
+}
+
 std::optional<ServerInfo> parse_server_info(std::string_view server, std::string_view replication) {
   const auto run_id = info_field(server, "run_id");
   const auto uptime = info_field(server, "uptime_in_seconds");
@@ -50,7 +68,10 @@ std::optional<ServerInfo> parse_server_info(std::string_view server, std::string
   const auto [stop, error] = std::from_chars(number.data(), end, seconds);
   constexpr std::int64_t kMaxSeconds = 100LL * 365 * 24 * 3600;  // Prevents Duration overflow.
   if (error != std::errc() || stop != end || seconds > kMaxSeconds) return std::nullopt;
-  return ServerInfo{std::string(*run_id), *role == "master", std::chrono::seconds(seconds)};
+  // Valkey renamed redis_mode to server_mode.
+  const bool cluster = server.find("_mode:cluster") != server.npos;
+  return ServerInfo{std::string(*run_id), *role == "master", std::chrono::seconds(seconds),
+                    cluster};
 }
 
 bool is_master_reply(const CallResult& role) {
@@ -70,6 +91,7 @@ bool Servers::update(std::size_t node, ServerInfo info, Instant now) {
   }
   server.info_error.clear();
   server.master = info.master;
+  server.cluster = info.cluster;
   return changed;
 }
 
@@ -92,6 +114,10 @@ void Servers::mark_unidentified(std::size_t node, std::string text) {
 IneligibleReason Servers::ineligible_reason(std::size_t node, std::optional<Duration> longest_lease,
                                             Instant now) const {
   const Server& server = servers_[node];
+  if (server.cluster) {  // Its role does not matter, because a replica redirects writes.
+    return servers_.size() > 1 || longest_lease ? IneligibleReason::cluster_node
+                                                : IneligibleReason::none;
+  }
   if (server.incarnation > 0 && server.first_seen_at != node) return IneligibleReason::same_server;
   if (!server.master) return IneligibleReason::not_a_master;
   if (!longest_lease) return IneligibleReason::none;
@@ -106,6 +132,8 @@ std::string Servers::describe(std::size_t node, IneligibleReason reason, Duratio
   switch (reason) {
     case IneligibleReason::same_server:
       return std::string("is the same server as ").append(first_name);
+    case IneligibleReason::cluster_node:
+      return std::string(servers_.size() > 1 ? kClusterInQuorum : kClusterNotDurable);
     case IneligibleReason::not_a_master:
       return "is not a master";
     case IneligibleReason::recently_started:

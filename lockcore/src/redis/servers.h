@@ -19,11 +19,18 @@ bool same_server(const Endpoint& one, const Endpoint& other);
 // Returns an error message if two of `nodes` are the same server, and "" otherwise.
 std::string find_duplicate_endpoint(const std::vector<Endpoint>& nodes);
 
+// Returns the endpoint of a server that was discovered through `origin`, with the same settings.
+Endpoint discovered_endpoint(Endpoint origin, const std::string& host, std::uint16_t port);
+
+// Returns a warning if the INFO memory reply shows that the server may evict keys, or else "".
+std::string eviction_warning(std::string_view server_name, std::string_view memory);
+
 struct ServerInfo {
   std::string run_id;  // Changes with every restart.
   bool master = false;
   // Redis subtracts two whole-second timestamps, so this can be up to one second too high.
   Duration uptime{};
+  bool cluster = false;
 };
 
 // Parses the replies to INFO server and INFO replication. Returns nullopt if a field is unusable.
@@ -39,7 +46,15 @@ enum class IneligibleReason : std::uint8_t {
   not_a_master,      // A replica's data may be stale.
   recently_started,  // The restart may have erased leases that are still valid.
   unidentified,      // INFO is unavailable, so the uptime is unknown.
+  cluster_node,      // It shares its keys with other nodes, and its uptime says nothing about them.
 };
+
+inline constexpr std::string_view kClusterInQuorum =
+    "is a Redis Cluster node and cannot be part of a Redlock quorum, because a key lives on only "
+    "one master; list one node, or use cluster://host:port,host:port";
+inline constexpr std::string_view kClusterNotDurable =
+    "is a Redis Cluster node, where keys move between servers, so durable_nodes = false cannot "
+    "protect them; leave it unset";
 
 class Servers {
  public:
@@ -63,6 +78,7 @@ class Servers {
     return incarnation != 0 && server.incarnation == incarnation && server.master &&
            server.info_error.empty();
   }
+  bool is_cluster_node(std::size_t node) const { return servers_[node].cluster; }
   // Returns the endpoint through which the server behind `node` votes: the first to reach it.
   std::size_t first_seen_at(std::size_t node) const { return servers_[node].first_seen_at; }
   // Returns the error with which the node rejected INFO, or "".
@@ -81,6 +97,7 @@ class Servers {
     std::uint64_t seen = 0;  // The value of changes_ when this run_id appeared.
     std::size_t first_seen_at = 0;
     bool master = true;
+    bool cluster = false;
   };
   std::vector<Server> servers_;
   std::uint64_t changes_ = 0;

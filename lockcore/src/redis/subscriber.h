@@ -29,6 +29,7 @@ class Subscription {
 
   // Ends the subscription. Sends UNSUBSCRIBE if it was the last one for the channel.
   void end();
+  const std::shared_ptr<Subscriber>& subscriber() const noexcept { return node_; }
   // Returns true if a message or a SUBSCRIBE confirmation has arrived since clear().
   bool notified() const noexcept { return notified_; }
   void clear() noexcept { notified_ = false; }

@@ -645,12 +645,12 @@ TEST(BlockingLock, AuthenticatesUserWithoutPassword) {
 // Without this message, the next attempt would only report that another owner holds the key.
 TEST(BlockingLock, RejectedReleaseReportsServerError) {
   LiveServer redis;
-  query(redis, {"ACL", "SETUSER", "default", "-eval", "-evalsha"});
   Client client({.nodes = {redis.address()}});
   LockOptions options;
   options.ttl = 2s;
   Lock lock(client, "k", options);
   ASSERT_TRUE(lock.try_lock()) << lock.last_text();
+  query(redis, {"ACL", "SETUSER", "default", "-eval", "-evalsha"});
   EXPECT_EQ(lock.release(), ReleaseOutcome::unknown);
   EXPECT_NE(lock.last_text().find("NOPERM"), std::string::npos) << lock.last_text();
 }

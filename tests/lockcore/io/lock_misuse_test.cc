@@ -52,7 +52,7 @@ TEST(LockMisuse, ValidatesNodeAddresses) {
 TEST(LockMisuse, ValidatesSentinelUrls) {
   for (const char* bad : {"sentinel://", "sentinel://a", "sentinel://a:1/", "sentinel:///m",
                           "sentinel://a,/m", "sentinel://a:x/m", "sentinel://a,a:26379/m"}) {
-    EXPECT_NE(refused_nodes({bad}).find("node 'sentinel://"), std::string::npos) << bad;
+    EXPECT_NE(refused_nodes({bad}).find("node address 1: "), std::string::npos) << bad;
   }
   EXPECT_NE(refused_nodes({"sentinel://a,b/m", "sentinel://b,c/m"}).find("vote twice"),
             std::string::npos);
@@ -90,14 +90,13 @@ TEST(LockMisuse, RejectsTlsIfNotBuiltIn) {
   }
 }
 
-TEST(LockMisuse, UrlMayContainOnlyHostAndPort) {
+TEST(LockMisuse, ValidatesUrls) {
   EXPECT_EQ(refused_nodes({"redis://a:1", "redis://[::1]:1", "redis://b"}), "");
   EXPECT_NE(refused_nodes({"redis://a:1", "a:1", "b:1"}).find("vote twice"), std::string::npos);
-  for (const char* bad : {"redis://", "redis://user:word@a:1", "redis://a:1/0", "rediss://",
-                          "rediss://:1", "rediss://a:0", "rediss://user:word@a:1", "rediss://a:1/0",
-                          "rediss://a?x=1", "rediss://[::1", "rediss+sentinel://a",
-                          "rediss+sentinel://rediss://a@b/m", "redis+tls://a:1"}) {
-    EXPECT_NE(refused_nodes({bad}).find("node '"), std::string::npos) << bad;
+  for (const char* bad : {"redis://", "rediss://", "rediss://:1", "rediss://a:0", "rediss://a?x=1",
+                          "rediss://[::1", "rediss+sentinel://a", "redis+tls://a:1", "redis://a/x",
+                          "redis://a/-1", "redis://a/1/2", "redis://:%4@a", "redis://:%zz@a"}) {
+    EXPECT_NE(refused_nodes({bad}).find("node address 1: "), std::string::npos) << bad;
   }
   EXPECT_NE(refused_nodes({"rediss://a:1", "a:1", "b:1"}).find("vote twice"), std::string::npos);
 }

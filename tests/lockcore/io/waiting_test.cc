@@ -117,7 +117,7 @@ TEST(WaitingOnRedis, AReleaseWakesTheWaiter) {
   redis.loop.spawn(take_turns(redis, 1, 0ms, published(), turns), ThreadRole::caller);
   EXPECT_LT(run_all(redis), kWoken);
   EXPECT_EQ(turns.taken, 1);
-  EXPECT_EQ(channels, Reply::array({Reply::bulk("{jobs/42}:released")}));
+  EXPECT_EQ(channels, Reply::array({Reply::bulk("jobs/42:released{jobs/42}")}));
   EXPECT_EQ(redis.query({"PUBSUB", "CHANNELS"}).reply, Reply::array({}));
 }
 

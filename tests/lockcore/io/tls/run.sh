@@ -5,7 +5,7 @@ set -euo pipefail
 cd "$(dirname "$0")/../../../.."
 source scenarios/packages.sh
 # shellcheck disable=SC2086
-install_missing $program_packages libgtest-dev libgmock-dev libssl-dev make
+install_missing $program_packages libgtest-dev libgmock-dev libssl-dev make openssl
 
 hiredis=$PWD/build/hiredis-tls
 if [ ! -e "$hiredis/lib/libhiredis_ssl.a" ]; then
@@ -34,5 +34,5 @@ fi
 
 quietly cmake --preset release -B build/tls -DHOLDFAST_TESTS=ON -DHOLDFAST_TLS=ON \
   -DHIREDIS_INCLUDE_DIR="$hiredis/include" -DHIREDIS_LIBRARY="$hiredis/lib/libhiredis.a"
-quietly cmake --build build/tls --target holdfast_tls_test holdfast_io_test
-bash tests/support/run_ctest.sh build/tls 'live|long' -R '^(io|tls):'
+quietly cmake --build build/tls --target holdfast_tls_test holdfast_io_test holdfast
+bash tests/support/run_ctest.sh build/tls 'live|long' -R '^(io|tls):|^cli: --redis'

@@ -1,4 +1,4 @@
-#include "lockcore/src/io/transport.h"
+#include "lockcore/src/io/hiredis_transport.h"
 
 #include <sys/socket.h>
 
@@ -10,6 +10,7 @@
 #include <utility>
 #include <vector>
 
+#include "lockcore/src/io/reply_conversion.h"
 #include "lockcore/src/io/sigpipe_guard.h"
 #include "lockcore/src/io/socket_options.h"
 
@@ -32,43 +33,50 @@ std::string error_text(int error) { return std::generic_category().message(error
 
 }  // namespace
 
-std::shared_ptr<Transport> Transport::open(LoopCore& loop, TransportListener& listener,
-                                           const Endpoint& endpoint, const std::string& address,
-                                           TlsContext* tls, std::string& why) {
-  redisContext* const context = endpoint.unix_path.empty()
-                                    ? redisConnectNonBlock(address.c_str(), endpoint.port)
-                                    : redisConnectUnixNonBlock(endpoint.unix_path.c_str());
-  if (context == nullptr) {
-    why = "out of memory";
-    return nullptr;
-  }
-  if (context->err != 0) {
-    why = context->errstr;
-    redisFree(context);
-    return nullptr;
-  }
-  set_socket_options(context->fd);
-  std::shared_ptr<Transport> transport(new Transport(loop, listener, context, endpoint.host, tls));
-  auto poll = std::make_unique<uv_poll_t>();
-  if (uv_poll_init(loop.uv(), poll.get(), context->fd) < 0) {
-    why = "cannot poll the socket";
-    return nullptr;
-  }
-  poll->data = transport.get();
-  transport->poll_ = poll.release();
-  transport->watch();
-  return transport;
+void HiredisTransport::start(const Endpoint& endpoint, std::shared_ptr<TlsContext> tls) {
+  const std::string& host = endpoint.host;
+  tls_name_ = endpoint.tls_name.empty() ? host : endpoint.tls_name;
+  tls_ = std::move(tls);
+  const std::string& path = endpoint.unix_path;
+  if (!path.empty()) return adopt(redisConnectUnixNonBlock(path.c_str()));
+  if (is_ip_address(host)) return adopt(redisConnectNonBlock(host.c_str(), endpoint.port));
+  const auto resolved = [this, port = endpoint.port](const auto& address, const auto& why) {
+    lookup_ = nullptr;
+    address.empty() ? fail_later(why) : adopt(redisConnectNonBlock(address.c_str(), port));
+  };
+  lookup_ = std::make_unique<DnsLookup>(loop_, host, resolved);
 }
 
-Transport::Transport(LoopCore& loop, TransportListener& listener, redisContext* context,
-                     std::string host, TlsContext* tls)
-    : loop_(loop), listener_(listener), host_(std::move(host)), tls_(tls), context_(context) {}
+void HiredisTransport::adopt(redisContext* context) {
+  context_ = context;
+  if (context == nullptr) return fail_later("out of memory");
+  if (context->err != 0) return fail_later(context->errstr);
+  set_socket_options(context->fd);
+  auto poll = std::make_unique<uv_poll_t>();
+  if (uv_poll_init(loop_.uv(), poll.get(), context->fd) < 0) {
+    return fail_later("cannot poll the socket");
+  }
+  poll->data = this;
+  poll_ = poll.release();
+  add_pending_io(1);
+  watch();
+}
 
-Transport::~Transport() { close(); }
+void HiredisTransport::fail_later(const std::string& why) {
+  failure_.set(loop_, Instant(), [this, why] { fail(why); });
+}
 
-void Transport::close() noexcept {
+void HiredisTransport::add_pending_io(std::ptrdiff_t more) noexcept {
+  pending_io_ += more;
+  loop_.add_pending_io(more);
+}
+
+void HiredisTransport::close() noexcept {
+  lookup_ = nullptr;
+  failure_.cancel();
   if (context_ == nullptr) return;
-  written_ = written();
+  loop_.cancel_hook(*this);
+  add_pending_io(-pending_io_);
   if (poll_ != nullptr) {  // Stop polling first, because the descriptor can be reused immediately.
     uv_close(reinterpret_cast<uv_handle_t*>(std::exchange(poll_, nullptr)),
              [](uv_handle_t* handle) { delete reinterpret_cast<uv_poll_t*>(handle); });
@@ -77,18 +85,19 @@ void Transport::close() noexcept {
   redisFree(std::exchange(context_, nullptr));
 }
 
-// OpenSSL may have sent part of a buffer that hiredis still holds, so with TLS count all of it.
-std::uint64_t Transport::written() const noexcept {
-  if (context_ == nullptr) return written_;
-  return session_ != nullptr ? appended_ : appended_ - unsent(*context_);
+const char* HiredisTransport::pending_step() const noexcept {
+  if (lookup_) return "the host name has not been resolved yet";
+  if (session_) return "no reply to the TLS handshake; check that the port uses TLS";
+  return Transport::pending_step();
 }
 
-bool Transport::is_peer_unresponsive() const noexcept {
-  return context_ != nullptr && detail::is_peer_unresponsive(context_->fd);
+void HiredisTransport::send(std::span<Command> commands) {
+  for (const Command& command : commands) append(command);
+  add_pending_io(std::ssize(commands));
+  loop_.schedule_hook(*this);
 }
 
-std::uint64_t Transport::append(const Command& command) {
-  if (context_ == nullptr) return appended_;
+void HiredisTransport::append(const Command& command) {
   constexpr std::size_t kInlineArguments = 16;
   std::array<const char*, kInlineArguments> few_arguments;
   std::array<std::size_t, kInlineArguments> few_lengths;
@@ -104,11 +113,12 @@ std::uint64_t Transport::append(const Command& command) {
   const std::size_t before = unsent(*context_);
   redisAppendCommandArgv(context_, static_cast<int>(command.size()), arguments, lengths);
   appended_ += unsent(*context_) - before;
-  return appended_;
+  // OpenSSL may send part of a buffer that hiredis still holds, so TLS counts it as written.
+  if (session_ == nullptr) unwritten_.push_back(appended_);
 }
 
-void Transport::on_poll(uv_poll_t* poll, int status, int events) {
-  const auto transport = static_cast<Transport*>(poll->data)->shared_from_this();
+void HiredisTransport::on_poll(uv_poll_t* poll, int status, int events) {
+  const auto transport = static_cast<HiredisTransport*>(poll->data)->shared_from_this();
   if (status < 0) {
     // libuv stops polling on a socket error. Read and write anyway, to get any remaining replies
     // and then the actual error.
@@ -119,42 +129,44 @@ void Transport::on_poll(uv_poll_t* poll, int status, int events) {
   transport->watch();
 }
 
-void Transport::handle_events(int events) {
+void HiredisTransport::handle_events(int events) {
   if (!connected_) return finish_connecting();
   if (!ready_) return continue_handshake();
   if ((events & UV_READABLE) != 0) read();
   if ((events & UV_WRITABLE) != 0) write();
 }
 
-void Transport::watch() {
+void HiredisTransport::watch() {
   if (context_ == nullptr || watched_ == wanted_) return;
   watched_ = wanted_;
   loop_.poll_set_changed();
   uv_poll_start(poll_, wanted_, on_poll);
 }
 
-void Transport::finish_connecting() {
+void HiredisTransport::finish_connecting() {
   int error = 0;
   socklen_t size = sizeof error;
   if (getsockopt(context_->fd, SOL_SOCKET, SO_ERROR, &error, &size) != 0) error = errno;
   if (error != 0) return fail(error_text(error));
   connected_ = true;
+  tls_ != nullptr ? begin_tls() : become_ready();
+}
+
+void HiredisTransport::become_ready() {
   wanted_ = UV_READABLE;
-  listener_.connected();
-  if (context_ == nullptr) return;
-  if (tls_ != nullptr) return begin_tls();
   ready_ = true;
+  add_pending_io(-1);
   listener_.ready();
 }
 
-void Transport::begin_tls() {
+void HiredisTransport::begin_tls() {
   std::string why;
-  session_ = tls_->begin(*context_, host_, why);
+  session_ = tls_->begin(*context_, tls_name_, why);
   if (session_ == nullptr) return fail(why);
   continue_handshake();
 }
 
-void Transport::continue_handshake() {
+void HiredisTransport::continue_handshake() {
   Handshake state{};
   {
     const SigpipeGuard no_sigpipe;
@@ -168,9 +180,7 @@ void Transport::continue_handshake() {
       wanted_ = UV_READABLE | UV_WRITABLE;
       break;
     case Handshake::done:
-      wanted_ = UV_READABLE;
-      ready_ = true;
-      listener_.ready();
+      become_ready();
       break;
     case Handshake::failed:
       fail(reason());
@@ -178,7 +188,7 @@ void Transport::continue_handshake() {
   }
 }
 
-void Transport::read() {
+void HiredisTransport::read() {
   int result = REDIS_OK;
   if (session_ == nullptr) {
     result = redisBufferRead(context_);
@@ -194,11 +204,12 @@ void Transport::read() {
     if (next == nullptr) return;
     const std::unique_ptr<void, void (*)(void*)> reply(next, freeReplyObject);
     got_reply_ = true;
-    listener_.received(*static_cast<const redisReply*>(next));
+    if (pending_io_ > 0) add_pending_io(-1);  // Pub/sub messages arrive without a command.
+    listener_.received(convert(*static_cast<const redisReply*>(next)));
   }
 }
 
-void Transport::write() {
+void HiredisTransport::write() {
   if (context_ == nullptr || !ready_ || unsent(*context_) == 0) return;
   if (session_ != nullptr) {
     write_tls();
@@ -210,7 +221,7 @@ void Transport::write() {
   watch();
 }
 
-void Transport::write_tls() {
+void HiredisTransport::write_tls() {
   const SigpipeGuard no_sigpipe;
   session_->clear_errors();
   int done = 0;
@@ -218,13 +229,15 @@ void Transport::write_tls() {
 }
 
 // Uses send(2) instead of redisBufferWrite(), which can raise SIGPIPE and reallocates the buffer.
-void Transport::write_plain() {
-  const ssize_t sent = send(context_->fd, context_->obuf, unsent(*context_), MSG_NOSIGNAL);
+void HiredisTransport::write_plain() {
+  const ssize_t sent = ::send(context_->fd, context_->obuf, unsent(*context_), MSG_NOSIGNAL);
   if (sent > 0) drop_front(context_->obuf, static_cast<std::size_t>(sent));
-  if (sent < 0 && errno != EAGAIN && errno != EINTR) fail(error_text(errno));
+  if (sent < 0 && errno != EAGAIN && errno != EINTR) return fail(error_text(errno));
+  const std::uint64_t written = appended_ - unsent(*context_);
+  while (!unwritten_.empty() && unwritten_.front() <= written) unwritten_.pop_front();
 }
 
-std::string Transport::reason() const {
+std::string HiredisTransport::reason() const {
   if (session_ != nullptr) {
     std::string why = session_->failure(*context_);
     if (!why.empty()) return why;
@@ -239,8 +252,7 @@ std::string Transport::reason() const {
   return context_->errstr;
 }
 
-void Transport::fail(const std::string& why) {
-  if (context_ == nullptr) return;
+void HiredisTransport::fail(const std::string& why) {
   close();
   listener_.broken(why);
 }

@@ -1,0 +1,398 @@
+#include "lockcore/src/redis/server_connection.h"
+
+#include <algorithm>
+#include <iterator>
+#include <limits>
+#include <utility>
+
+namespace holdfast {
+namespace {
+
+using namespace std::chrono_literals;
+
+constexpr Duration kMinReconnectDelay = 5ms;
+constexpr Duration kMaxReconnectDelay = 250ms;
+constexpr Duration kConnectTimeout = 2s;  // Applies to connecting, and again to the handshake.
+constexpr Duration kReplicaReconnectInterval = 1s;
+constexpr Duration kIdleAfter = 60s;
+constexpr Duration kRetiredLifetime = 60s;
+constexpr std::size_t kMaxRetired = 4;
+// Limits the commands buffered for a hung server. Retries would otherwise exhaust memory.
+constexpr std::size_t kMaxUnanswered = 4096;
+constexpr std::size_t kAllUnwritten = std::numeric_limits<std::size_t>::max();
+
+// Returns true if the server rejects the connection itself (protected mode or maxclients).
+bool is_rejection(const Reply& reply) {
+  return reply.is_error() &&
+         (reply.text.starts_with("DENIED ") || reply.text.starts_with("ERR max number of clients"));
+}
+
+Timer background_timer(void (*callback)(void*), void* context) {
+  Timer timer;
+  timer.callback = callback;
+  timer.context = context;
+  timer.thread = ThreadRole::either;
+  timer.thread_is_fixed = true;
+  return timer;
+}
+
+void resume_exchange(void* context) {
+  auto& exchange = *static_cast<Exchange*>(context);
+  exchange.pending = false;
+  resume(exchange.waiting);
+}
+
+}  // namespace
+
+std::vector<Command> handshake_commands(const Endpoint& server) {
+  std::vector<Command> commands;
+  if (!server.user.empty()) {
+    commands.push_back({"AUTH", server.user, server.password});
+  } else if (!server.password.empty()) {
+    commands.push_back({"AUTH", server.password});
+  }
+  if (server.database != 0) commands.emplace_back().add("SELECT").add(server.database);
+  return commands;
+}
+
+std::string shorten_error(const std::string& text) {
+  return text.substr(0, std::min(text.find(" because "), text.find(", with args")));
+}
+
+// -- Connecting
+
+ServerConnection::Socket::Socket(ServerConnection& parent)
+    : owner(parent),
+      transport(owner.host_.open_transport(owner.endpoint_, *this)),
+      since(owner.env_.now()) {
+  const auto due = [](void* self) {
+    auto& socket = *static_cast<Socket*>(self);
+    socket.owner.on_socket_timer(socket);
+  };
+  timer = background_timer(due, this);
+  set_timer(since + kConnectTimeout);
+}
+
+ServerConnection::Socket::~Socket() {
+  owner.env_.disarm(timer);
+  transport->close();
+}
+
+void ServerConnection::Socket::send(std::span<Command> commands) {
+  unanswered += commands.size();
+  transport->send(commands);
+}
+
+void ServerConnection::Socket::set_timer(Instant at) {
+  owner.env_.disarm(timer);
+  owner.env_.arm(timer, at);
+}
+
+const char* ServerConnection::Socket::pending_step() const {
+  return state == State::connecting ? transport->pending_step() : "no reply to AUTH or SELECT";
+}
+
+ServerConnection::ServerConnection(Env& env, TransportHost& host, Endpoint endpoint)
+    : env_(env), host_(host), endpoint_(std::move(endpoint)) {
+  const auto due = [](void* self) { static_cast<ServerConnection*>(self)->connect(); };
+  reconnect_ = background_timer(due, this);
+  connect();
+}
+
+// Opens a socket as soon as the back-off allows, unless there is one.
+void ServerConnection::connect() {
+  if (closed_ || socket_ || reconnect_.armed) return;
+  if (env_.now() < next_connect_) return env_.arm(reconnect_, next_connect_);
+  socket_ = detail::make_pooled<Socket>(*this);
+}
+
+// Requests wait for the handshake, or they could run as the wrong user or in the wrong database.
+void ServerConnection::begin_handshake(Socket& socket) {
+  std::vector<Command> commands = handshake_commands(endpoint_);
+  if (&socket == candidate_.get()) commands.push_back({"PING"});
+  if (commands.empty()) return establish();
+  socket.state = Socket::State::handshake;
+  socket.set_timer(env_.now() + kConnectTimeout);
+  socket.send(commands);
+}
+
+void ServerConnection::on_handshake_reply(Socket& socket, const Reply& reply) {
+  const bool is_candidate = &socket == candidate_.get();
+  if (is_candidate && socket.unanswered == 0) {  // Even an error, such as NOPERM, answers the PING.
+    // When an outage ends, both sockets recover in any order. Give the old one time to reply.
+    const Instant now = env_.now();
+    const Duration grace = std::clamp(now - socket.since, kMinReconnectDelay, kMaxReconnectDelay);
+    socket.state = Socket::State::verified;
+    socket.set_timer(std::max(now + grace, replace_at_));
+  } else if (reply.is_error()) {
+    backoff_ = kMaxReconnectDelay;  // A quick retry would be rejected too.
+    const std::string prefix = is_permanent_error(reply.text) ? "" : "AUTH or SELECT was refused: ";
+    drop(socket, prefix + shorten_error(reply.text));
+  } else if (socket.unanswered == 0) {
+    establish();
+  }
+}
+
+void ServerConnection::establish() {
+  env_.disarm(socket_->timer);
+  socket_->state = Socket::State::up;
+  socket_->since = env_.now();
+  ++generation_;
+  last_error_.clear();
+  send_queued();
+  if (listener_ != nullptr) listener_->connected();
+}
+
+void ServerConnection::on_socket_timer(Socket& socket) {
+  if (socket.state == Socket::State::verified) return replace_socket();
+  drop(socket, socket.pending_step());
+}
+
+// Destroys the socket. If it is the current one, fails its requests and reconnects.
+void ServerConnection::drop(Socket& socket, const std::string& why) {
+  if (&socket == candidate_.get()) return candidate_.reset();
+  if (&socket != socket_.get()) {
+    std::erase_if(retired_, [&socket](const auto& one) { return one.get() == &socket; });
+    return;
+  }
+  const auto self = shared_from_this();  // A listener may hold the last reference.
+  const Instant now = env_.now();
+  // Keep the back-off if the socket did not last: a server at maxclients accepts, then closes.
+  if (is_up() && now - socket.since > kMaxReconnectDelay) backoff_ = {};
+  next_connect_ = now + backoff_;
+  backoff_ = std::clamp(2 * backoff_, kMinReconnectDelay, kMaxReconnectDelay);
+  last_error_ = why;
+  const std::size_t unwritten = socket.transport->unwritten();
+  socket_ = candidate_ = nullptr;
+  if (!sent_.empty()) fail_all(sent_, unwritten, "connection lost: " + last_error_);
+  if (is_permanent_error(last_error_)) fail_all(queued_, kAllUnwritten, last_error_);
+  const bool listens = listener_ != nullptr && listener_->disconnected();
+  // Reconnect between calls too, because that is how a lease notices a restart of its server.
+  const bool in_use = generation_ > 0 && now < last_call_ + kIdleAfter;
+  if (listens || in_use || !queued_.empty()) connect();
+}
+
+void ServerConnection::close() noexcept {
+  if (std::exchange(closed_, true)) return;
+  const auto self = weak_from_this().lock();  // Null in the destructor.
+  env_.disarm(reconnect_);
+  const std::size_t unwritten = socket_ ? socket_->transport->unwritten() : 0;
+  socket_ = candidate_ = nullptr;
+  retired_.clear();
+  if (!sent_.empty()) fail_all(sent_, unwritten, "connection lost: closed");
+  if (!queued_.empty()) fail_all(queued_, kAllUnwritten, "connection closed");
+}
+
+// -- Replacing a stalled socket
+
+// Opens a candidate, with back-off. An earlier one that is still silent may have stalled too.
+void ServerConnection::suspect_stall(Instant replace_at) {
+  const Instant now = env_.now();
+  if (candidate_ && candidate_->state == Socket::State::verified) {
+    if (replace_at < replace_at_) candidate_->set_timer(replace_at + kMinReconnectDelay);
+    replace_at_ = std::min(replace_at_, replace_at);
+    return;
+  }
+  replace_at_ = candidate_ ? std::min(replace_at_, replace_at) : replace_at;
+  if (now < next_candidate_) return;
+  candidate_backoff_ = std::clamp(2 * candidate_backoff_, kMaxReconnectDelay, kConnectTimeout);
+  next_candidate_ = now + candidate_backoff_;
+  candidate_ = detail::make_pooled<Socket>(*this);
+}
+
+void ServerConnection::replace_socket() {
+  const auto self = shared_from_this();
+  fail_all(sent_, 0, "connection lost: it stalled and was replaced");
+  if (closed_) return;
+  socket_->state = Socket::State::retired;
+  socket_->set_timer(env_.now() + kRetiredLifetime);
+  if (retired_.size() == kMaxRetired) retired_.erase(retired_.begin());
+  retired_.push_back(std::exchange(socket_, std::move(candidate_)));
+  establish();
+}
+
+void ServerConnection::repeat_on_retired(const std::vector<Command>& release) {
+  for (const auto& socket : retired_) {
+    if (socket->unanswered >= 2 * kMaxUnanswered) continue;
+    std::vector<Command> copy = release;
+    socket->send(copy);
+  }
+}
+
+// -- Requests
+
+void ServerConnection::submit(Exchange& exchange) {
+  exchange.pending = true;
+  Timer& timer = exchange.timer;
+  timer.thread = exchange.thread.value_or(ThreadRole::caller);
+  timer.thread_is_fixed = exchange.thread.has_value();
+  Request request{this, &exchange, exchange.commands.size(), false, replies_};
+  if (closed_) return fail(request, kAllUnwritten, "connection closed");
+  const Instant now = last_call_ = env_.now();
+  if (exchange.is_overdue(now)) {
+    return fail(request, kAllUnwritten, "not sent: the deadline had passed");
+  }
+  timer.context = &queued_.emplace_back(std::move(request));
+  timer.callback = [](void* context) {
+    auto& due = *static_cast<Request*>(context);
+    due.owner->on_request_timer(due);
+  };
+  const bool watches = is_up() && endpoint_.replace_stalled;
+  env_.arm(timer, watches ? now + (exchange.deadline - now) / 2 : exchange.deadline);
+  timer.thread_is_fixed = true;
+  if (!is_up()) return connect();
+  // Only acquires are throttled. The number of releases and renewals is bounded by the locks held.
+  const bool is_acquire = exchange.during_discovery == DuringDiscovery::wait;
+  if (is_acquire && unresponsive_ && socket_->unanswered >= kMaxUnanswered) return;
+  send(std::prev(queued_.end()));
+}
+
+void ServerConnection::send(Requests::iterator request) {
+  const Exchange& exchange = *request->exchange;
+  const auto is_stalled = [](const auto& socket) { return socket->unanswered > 0; };
+  if (exchange.is_release() && std::ranges::any_of(retired_, is_stalled)) {
+    request->repeat.assign(exchange.commands.begin(), exchange.commands.end());
+  }
+  request->sent = true;
+  sent_.splice(sent_.end(), queued_, request);
+  socket_->send(exchange.commands);
+}
+
+// Sends the queued requests now that the server is responding.
+void ServerConnection::send_queued() {
+  unresponsive_ = false;
+  while (!queued_.empty()) send(queued_.begin());
+}
+
+void ServerConnection::send_pubsub(Command command) {
+  if (!is_up()) return connect();  // The listener subscribes again once connected.
+  socket_->subscribed = true;
+  socket_->transport->send({&command, 1});
+}
+
+void ServerConnection::on_reply(Socket& socket, Reply&& reply) {
+  if (is_rejection(reply) && (&socket != socket_.get() || sent_.empty())) {
+    return drop(socket, shorten_error(reply.text));
+  }
+  if (socket.unanswered == 0) {
+    // Forward errors too: if an ACL denies one channel, the other subscriptions must keep working.
+    if (listener_ != nullptr && socket.subscribed) return listener_->pushed(reply);
+    if (!socket.subscribed) drop(socket, "the server sent an unsolicited reply");
+    return;
+  }
+  --socket.unanswered;
+  if (socket.state == Socket::State::retired) return;
+  if (socket.state == Socket::State::handshake) return on_handshake_reply(socket, reply);
+  ++replies_;
+  candidate_ = nullptr;
+  candidate_backoff_ = {};
+  next_candidate_ = Instant::min();
+  send_queued();
+  match_reply(classify(std::move(reply)));
+}
+
+void ServerConnection::match_reply(CallResult&& result) {
+  std::string reconnect_reason;
+  if (is_rejection(result.reply)) {
+    reconnect_reason = shorten_error(result.reply.text);
+  } else {
+    backoff_ = {};
+  }
+  // After READONLY, DNS or a proxy may point to a new master. A listener tracks the master itself.
+  if (!result.answered() && result.reply.text.starts_with("READONLY") && listener_ == nullptr &&
+      env_.now() - socket_->since >= kReplicaReconnectInterval) {
+    reconnect_reason = "the server is a replica";
+  }
+  Request& request = sent_.front();
+  // A late listener may close this connection or hold its last reference.
+  const auto self = request.late.listener ? shared_from_this() : nullptr;
+  if (request.exchange != nullptr) {
+    request.exchange->results.last(request.unanswered).front() = std::move(result);
+    if (request.unanswered == 1) finish(request);
+  } else if (const LateReply late = request.late; late.listener) {
+    late.listener->on_late(late.tag, result);
+  }
+  if (closed_) return;
+  // Destroy the listener after the list is consistent again.
+  const LateReply ended = request.unanswered == 1 ? std::move(request.late) : LateReply();
+  if (--request.unanswered == 0) sent_.pop_front();
+  if (!reconnect_reason.empty()) drop(*socket_, reconnect_reason);
+}
+
+// Runs halfway to the request's deadline, and at the deadline.
+void ServerConnection::on_request_timer(Request& request) {
+  Exchange& exchange = *request.exchange;
+  const Instant now = env_.now();
+  if (is_up() && endpoint_.replace_stalled && request.replies_before == replies_) {
+    // A replacement fails the pending calls. Renewals and releases are retried, but an acquire may
+    // have only one attempt. It keeps its whole timeout, and the next call gets the new socket.
+    const bool is_acquire = exchange.during_discovery == DuringDiscovery::wait;
+    suspect_stall(is_acquire ? exchange.deadline - 1ns : now);
+  }
+  if (now < exchange.deadline) return env_.arm(exchange.timer, exchange.deadline);
+  unresponsive_ = true;
+  if (request.sent) {
+    request.late = exchange.late;
+    return fail(request, 0, "no reply before the deadline");
+  }
+  fail(request, kAllUnwritten, unsent_error());
+  dequeue(request);
+}
+
+std::string ServerConnection::unsent_error() const {
+  if (is_up()) return "not sent: too many replies are outstanding";
+  if (is_permanent_error(last_error_)) return last_error_;  // Callers must recognize its code.
+  return "not connected before the deadline: " +
+         (last_error_.empty() && socket_ ? socket_->pending_step() : last_error_);
+}
+
+void ServerConnection::abandon(Exchange& exchange) noexcept {
+  exchange.pending = false;
+  env_.disarm(exchange.timer);
+  if (exchange.timer.context == &exchange) return;  // finish() has detached the request.
+  auto& request = *static_cast<Request*>(exchange.timer.context);
+  request.exchange = nullptr;
+  if (!request.sent) dequeue(request);
+}
+
+void ServerConnection::dequeue(const Request& request) {
+  queued_.erase(
+      std::ranges::find_if(queued_, [&](const Request& one) { return &one == &request; }));
+}
+
+// Detaches the exchange, whose results are final, and schedules its coroutine.
+void ServerConnection::finish(Request& request) {
+  Exchange& exchange = *std::exchange(request.exchange, nullptr);
+  // A copy that overtook the release, or its retry, would make the caller misreport the outcome.
+  if (!request.repeat.empty() && exchange.results.back().status != ExecutionStatus::not_executed) {
+    repeat_on_retired(request.repeat);
+  }
+  env_.disarm(exchange.timer);
+  exchange.timer.callback = resume_exchange;
+  exchange.timer.context = &exchange;
+  host_.arm_next(exchange.timer);
+}
+
+// Fails the unanswered commands. The last `unwritten` of them were certainly not executed.
+void ServerConnection::fail(Request& request, std::size_t unwritten, const std::string& text) {
+  std::size_t left = request.unanswered;
+  for (CallResult& result : request.exchange->results.last(left)) {
+    const bool written = left-- > unwritten;
+    result = {written ? ExecutionStatus::maybe_executed : ExecutionStatus::not_executed,
+              Reply::error(text)};
+  }
+  finish(request);
+}
+
+// Like fail(), for a whole list, which becomes empty.
+void ServerConnection::fail_all(Requests& requests, std::size_t unwritten,
+                                const std::string& text) {
+  std::size_t later = 0;
+  for (const Request& request : requests) later += request.unanswered;
+  for (Request& request : std::exchange(requests, {})) {
+    later -= request.unanswered;
+    if (request.exchange != nullptr) fail(request, unwritten - std::min(unwritten, later), text);
+  }
+}
+
+}  // namespace holdfast

@@ -1,0 +1,131 @@
+// The RedisClient for one server, in production and in the simulator. It holds every connection
+// policy: the handshake, timeouts, reconnecting, throttling and replacing a stalled socket.
+//
+// A socket is suspected if it delivers nothing for half of a request's timeout. A second socket
+// then sends PING, and takes over if it gets a reply while the first stays silent. A slow or paused
+// server delays both sockets, so it causes no replacement.
+//
+// Commands on a replaced socket may execute at any later time. Three rules make that harmless:
+// - Its replies are ignored, because they are out of order and may come from another server.
+// - Later releases are repeated on it, so that a late acquire is followed by its release.
+// - The lock never reuses a token that it has released (see attempt_token.h).
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <list>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include <holdfast/detail/frame_pool.h>
+
+#include "lockcore/src/redis/transport.h"
+
+namespace holdfast {
+
+// Returns the AUTH and SELECT commands that each new connection to `server` needs.
+std::vector<Command> handshake_commands(const Endpoint& server);
+// Removes the long advice from DENIED, and the echoed password from "unknown command 'AUTH'".
+std::string shorten_error(const std::string& text);
+
+class ServerConnection final : public RedisClient,
+                               public std::enable_shared_from_this<ServerConnection> {
+ public:
+  // Starts connecting. The connection must be closed before `env` or `host` is destroyed.
+  ServerConnection(Env& env, TransportHost& host, Endpoint endpoint);
+  ~ServerConnection() override { close(); }
+
+  // Queues the exchange while the connection is down. An exchange that is already past its deadline
+  // fails as not_executed, unless it is a release.
+  void submit(Exchange& exchange) override;
+  void abandon(Exchange& exchange) noexcept override;
+  std::uint64_t generation() const noexcept override { return generation_; }
+  bool is_unresponsive() const noexcept override { return unresponsive_; }
+  void close() noexcept override;
+  void listen(PushListener* listener) noexcept override { listener_ = listener; }
+  void send_pubsub(Command command) override;
+  bool closed() const noexcept { return closed_; }
+
+ private:
+  struct Socket final : TransportListener {
+    enum class State : std::uint8_t { connecting, handshake, verified, up, retired };
+    explicit Socket(ServerConnection& parent);
+    Socket(const Socket&) = delete;
+    Socket& operator=(const Socket&) = delete;
+    ~Socket();
+    void ready() override { owner.begin_handshake(*this); }
+    void received(Reply&& reply) override { owner.on_reply(*this, std::move(reply)); }
+    void broken(const std::string& why) override { owner.drop(*this, why); }
+    void send(std::span<Command> commands);
+    void set_timer(Instant at);
+    const char* pending_step() const;
+
+    ServerConnection& owner;
+    const std::shared_ptr<Transport> transport;
+    Timer timer;  // Ends the current state. Not armed while the socket is up.
+    State state = State::connecting;
+    Instant since;  // When the socket was opened or, once it is up, established.
+    std::size_t unanswered = 0;
+    bool subscribed = false;  // Unsolicited replies are pub/sub messages.
+  };
+  // An exchange that is queued or awaits replies. After a timeout, it keeps its place in the order.
+  struct Request {
+    ServerConnection* owner;
+    Exchange* exchange;  // Null once the results are final or the exchange is abandoned.
+    std::size_t unanswered;
+    bool sent = false;
+    std::uint64_t replies_before = 0;  // The value of replies_ when the request was submitted.
+    LateReply late = {};
+    std::vector<Command> repeat = {};  // A copy of a release, for the retired sockets.
+  };
+  using Requests = std::list<Request, detail::PoolAllocator<Request>>;
+
+  bool is_up() const noexcept { return socket_ && socket_->state == Socket::State::up; }
+  void connect();
+  void begin_handshake(Socket& socket);
+  void on_handshake_reply(Socket& socket, const Reply& reply);
+  void establish();
+  void on_socket_timer(Socket& socket);
+  void drop(Socket& socket, const std::string& why);
+
+  void suspect_stall(Instant replace_at);
+  void replace_socket();
+  void repeat_on_retired(const std::vector<Command>& release);
+
+  void send(Requests::iterator request);
+  void send_queued();
+  void on_reply(Socket& socket, Reply&& reply);
+  void match_reply(CallResult&& result);
+  void on_request_timer(Request& request);
+  std::string unsent_error() const;
+  void dequeue(const Request& request);
+  void finish(Request& request);
+  void fail(Request& request, std::size_t unwritten, const std::string& text);
+  void fail_all(Requests& requests, std::size_t unwritten, const std::string& text);
+
+  Env& env_;
+  TransportHost& host_;
+  const Endpoint endpoint_;
+  PushListener* listener_ = nullptr;
+  std::shared_ptr<Socket> socket_;                // Null between connection attempts.
+  std::shared_ptr<Socket> candidate_;             // Set while socket_ is suspected.
+  std::vector<std::shared_ptr<Socket>> retired_;  // Replaced sockets, oldest first.
+  Requests queued_;
+  Requests sent_;  // On socket_, in reply order.
+  std::uint64_t generation_ = 0;
+  std::uint64_t replies_ = 0;
+  bool unresponsive_ = false;
+  bool closed_ = false;
+  std::string last_error_;
+  Instant last_call_ = Instant::min();
+
+  Timer reconnect_;
+  Instant next_connect_ = Instant::min();
+  Duration backoff_{};
+  Instant next_candidate_ = Instant::min();
+  Duration candidate_backoff_{};
+  Instant replace_at_{};  // The earliest time at which candidate_ may take over.
+};
+
+}  // namespace holdfast

@@ -1,0 +1,227 @@
+// Tests URLs, ACLs, eviction policies and twemproxy against real servers.
+#include <gtest/gtest.h>
+
+#include <fstream>
+#include <sstream>
+#include <string>
+#include <thread>
+
+#include <holdfast/blocking_lock.h>
+
+#include "tests/lockcore/io/live_server.h"
+#include "tests/lockcore/io/sentinel_under_test.h"
+
+namespace holdfast::test {
+namespace {
+
+using namespace std::chrono_literals;
+using testing::IsNotSubstring;
+using testing::IsSubstring;
+
+// Returns the error from creating a client and taking a lock, or "" on success.
+std::string lock_failure(const std::vector<std::string>& nodes, bool fencing = false) {
+  try {
+    Client client({.nodes = nodes});
+    LockOptions options = relaxed_options();
+    options.fencing = fencing;
+    Lock(client, "lock:a", options).lock();
+    return {};
+  } catch (const LockError& error) {
+    return error.what();
+  }
+}
+
+TEST(RedisUrl, SelectsUserAndDatabase) {
+  const LiveServer redis;
+  query(redis, {"ACL", "SETUSER", "a:b", "on", ">p@/%:?,", "~*", "&*", "+@all"});
+  query(redis, {"ACL", "SETUSER", "default", "resetkeys"});
+  const SentinelUnderTest sentinel(redis.port(), 1);
+  const std::string credentials = "a%3Ab:p%40%2f%25:%3F%2C@";
+  for (const std::string& url :
+       {"redis://" + credentials + redis.address() + "/3",
+        "sentinel://" + credentials + sentinel.address() + "/mymaster/3"}) {
+    Client client({.nodes = {url}});
+    Lock lock(client, "lock:a", relaxed_options());
+    for (int connection = 0; connection < 2; ++connection) {
+      ASSERT_TRUE(lock.try_lock_for(10s)) << lock.last_text();
+      EXPECT_PRED_FORMAT2(IsSubstring, "db3:keys=1", query(redis, {"INFO", "keyspace"}).text);
+      EXPECT_EQ(lock.release(), ReleaseOutcome::released);
+      query(redis, {"CLIENT", "KILL", "USER", "a:b"});
+    }
+  }
+}
+
+TEST(RedisUrl, EachNodeHasItsOwnPassword) {
+  const LiveServer one({"--requirepass", "one"});
+  const LiveServer two({"--requirepass", "two"});
+  Client client({.nodes = {"redis://:one@" + one.address(), "redis://two@" + two.address() + "/"}});
+  LockOptions options = relaxed_options();
+  options.durable_nodes = true;
+  Lock lock(client, "lock:a", options);
+  EXPECT_TRUE(lock.try_lock()) << lock.last_text();
+}
+
+TEST(RedisUrl, MissingDatabaseIsAnError) {
+  const LiveServer redis;
+  EXPECT_PRED_FORMAT2(IsSubstring, "DB index",
+                      lock_failure({"redis://" + redis.address() + "/99"}));
+  EXPECT_EQ(query(redis, {"DBSIZE"}).integer, 0);
+}
+
+TEST(RedisUrl, ErrorsNeverContainThePassword) {
+  const LiveServer redis({"--requirepass", "other"});
+  const LiveServer echoes_auth({"--rename-command", "AUTH", "LOGIN"});
+  const std::vector<std::vector<std::string>> cases = {
+      {"redis://:hunter2@" + redis.address()},
+      {"redis://:hunter2@" + echoes_auth.address()},
+      {"redis://u:hunter2@a:0"},
+      {"redis://u:hunter2"},
+      {"redis:/u:hunter2@a"},
+      {"u:hunter2@a"},
+      {"http://u:hunter2@a"},
+      {"redis://a?password=x@hunter2"},
+      {"a:1,password=hunter2"},
+      {"redis://u:hunter2%@a"},
+      {"sentinel://:hunter2@a,a/m"},
+      {"redis://:hunter2@a/1", "redis://:hunter2@a/2"}};
+  for (const auto& nodes : cases) {
+    const std::string error = lock_failure(nodes);
+    EXPECT_NE(error, "") << nodes[0];
+    EXPECT_PRED_FORMAT2(IsNotSubstring, "hunter2", error);
+  }
+}
+
+TEST(Eviction, WarnsOnceIfLockKeysCanBeEvicted) {
+  const LiveServer redis;
+  const auto warnings = [&](const char* policy, const char* limit) {
+    query(redis, {"CONFIG", "SET", "maxmemory-policy", policy, "maxmemory", limit});
+    Client client({.nodes = {redis.address()}});
+    for (int connection = 0; connection < 2; ++connection) {
+      Lock(client, "lock:a", relaxed_options()).lock();
+      query(redis, {"CLIENT", "KILL", "TYPE", "normal"});
+    }
+    return client.warnings();
+  };
+  EXPECT_TRUE(warnings("noeviction", "100mb").empty());
+  EXPECT_TRUE(warnings("volatile-lru", "0").empty());
+  for (const char* policy : {"volatile-lru", "allkeys-random"}) {
+    const auto found = warnings(policy, "100mb");
+    ASSERT_EQ(found.size(), 1u);
+    EXPECT_PRED_FORMAT2(IsSubstring, redis.address() + " has maxmemory-policy " + policy, found[0]);
+  }
+}
+
+Command documented_acl() {
+  std::ifstream readme(HOLDFAST_SOURCE_DIR "/lockcore/README.md");
+  std::string line;
+  while (std::getline(readme, line) && !line.starts_with("ACL SETUSER")) {
+  }
+  Command command;
+  std::istringstream words(line);
+  for (std::string word; words >> word;) command.add(word);
+  return command;
+}
+
+TEST(Acl, DocumentedRulesAllowFencingAndWakeUps) {
+  const LiveServer redis;
+  ASSERT_TRUE(query(redis, documented_acl()).is_ok());
+  const ClientOptions locker{.nodes = {"redis://locker:secret@" + redis.address()}};
+  Client first(locker);
+  Client second(locker);
+  LockOptions options = relaxed_options();
+  options.fencing = true;
+  Lock holder = Lock::all_of(first, {"lock:a", "lock:b"}, options);
+  holder.lock();
+  EXPECT_TRUE(holder.extend());
+  std::thread waiter([&] {
+    Lock lock(second, "lock:a", options);
+    EXPECT_TRUE(lock.try_lock_for(30s)) << lock.last_text();
+    EXPECT_EQ(lock.fencing_token(), 2);
+  });
+  EXPECT_TRUE(becomes_true([&] { return !query(redis, {"PUBSUB", "CHANNELS"}).elements.empty(); }));
+  EXPECT_EQ(holder.release(), ReleaseOutcome::released);
+  waiter.join();
+  for (const Reply& denied : query(redis, {"ACL", "LOG"}).elements) {
+    ADD_FAILURE() << "denied: " << denied.elements.at(7).text;
+  }
+}
+
+TEST(Acl, NopermNamesTheKeys) {
+  const LiveServer redis;
+  query(redis, {"ACL", "SETUSER", "default", "resetkeys", "~lock:a"});
+  EXPECT_PRED_FORMAT2(IsSubstring, "fencing counter 'lock:a",
+                      lock_failure({redis.address()}, true));
+  query(redis, {"ACL", "SETUSER", "default", "resetkeys"});
+  EXPECT_PRED_FORMAT2(IsSubstring, "the key 'lock:a'", lock_failure({redis.address()}));
+}
+
+TEST(Acl, NoKeyIsWrittenIfScriptsAreDenied) {
+  const LiveServer denied;
+  query(denied, {"ACL", "SETUSER", "default", "-@scripting"});
+  const LiveServer renamed({"--rename-command", "EVAL", "HIDDEN"});
+  for (const LiveServer* redis : {&denied, &renamed}) {
+    EXPECT_PRED_FORMAT2(IsSubstring, "must be allowed to run scripts",
+                        lock_failure({redis->address()}));
+    EXPECT_EQ(query(*redis, {"DBSIZE"}).integer, 0);
+  }
+}
+
+TEST(Acl, FallsBackToEvalIfEvalshaIsDenied) {
+  const LiveServer redis;
+  query(redis, {"ACL", "SETUSER", "default", "-evalsha"});
+  Client client({.nodes = {redis.address()}});
+  Lock lock(client, "lock:a", relaxed_options());
+  for (int i = 0; i < 3; ++i) {
+    ASSERT_TRUE(lock.try_lock()) << lock.last_text();
+    EXPECT_EQ(lock.release(), ReleaseOutcome::released) << lock.last_text();
+  }
+}
+
+class TwemproxyProcess {
+ public:
+  explicit TwemproxyProcess(const RedisUnderTest& redis) {
+    const std::string config = redis.folder() / "nutcracker.yml";
+    std::ofstream(config) << "locks:\n  listen: " << address << "\n  redis: true\n  servers:\n   - "
+                          << redis.address() << ":1\n";
+    const std::string stats_port = std::to_string(free_port());
+    pid_ = fork();
+    if (pid_ != 0) return;
+    prctl(PR_SET_PDEATHSIG, SIGKILL);
+    execl("/usr/sbin/nutcracker", "nutcracker", "-c", config.c_str(), "-a", "127.0.0.1", "-s",
+          stats_port.c_str(), "-o", "/dev/null", nullptr);
+    _exit(127);
+  }
+  ~TwemproxyProcess() {
+    if (pid_ > 0 && kill(pid_, SIGKILL) == 0) waitpid(pid_, nullptr, 0);
+  }
+
+  const std::string address = "127.0.0.1:" + std::to_string(free_port());
+
+ private:
+  pid_t pid_;
+};
+
+TEST(Twemproxy, LockWorksOnlyWithoutProbes) {
+  const LiveServer redis;
+  const TwemproxyProcess proxy(redis);
+  Client first({.nodes = {proxy.address}, .probe_servers = false});
+  Client second({.nodes = {proxy.address}, .probe_servers = false});
+  LockOptions options = relaxed_options();
+  options.fencing = true;
+  for (const Wake wake : {Wake::poll, Wake::publish}) {
+    options.wake = wake;
+    Lock holder(first, "lock:a", options);
+    Lock rival(second, "lock:a", options);
+    ASSERT_TRUE(holder.try_lock_for(10s)) << holder.last_text();
+    EXPECT_FALSE(rival.try_lock_for(50ms));
+    EXPECT_EQ(rival.last_outcome(), AcquireOutcome::taken);
+    EXPECT_TRUE(holder.extend());
+    EXPECT_EQ(holder.release(), ReleaseOutcome::released);
+    EXPECT_TRUE(rival.try_lock()) << rival.last_text();
+  }
+  Client probing({.nodes = {proxy.address}});
+  EXPECT_FALSE(Lock(probing, "lock:b").try_lock());
+}
+
+}  // namespace
+}  // namespace holdfast::test
