@@ -12,9 +12,9 @@ namespace holdfast::check {
 // `grant` is the outermost successful acquire under which the client made the access, or 0.
 template <typename Visit>
 void for_each_accepted(const CheckContext& context, ResourceId resource, Visit visit) {
-  for (const EventIndex index : context.timeline.accesses) {
+  for (const EventIndex index : context.timeline.accesses_to[resource]) {
     const Event& event = context.event(index);
-    if (event.resource != resource || !event.is_accepted()) continue;
+    if (!event.is_accepted()) continue;
     const GrantIndex found = context.timeline.find(event.actor, event.grant);
     const GrantIndex outer = found == 0 ? 0 : context.grant(found).outer;
     visit(event, Moment{event.at, index}, outer != 0 && context.grant(outer).acquired ? outer : 0);

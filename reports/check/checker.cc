@@ -36,25 +36,16 @@ Blame worst_blame(const CheckResult& result) {
   return worst;
 }
 
-Moment find_fault_event(const CheckContext& context, history::Kind kind, std::size_t fault) {
-  for (const EventIndex index : context.timeline.faults) {
-    const Event& event = context.event(index);
-    if (event.kind == kind && event.fault_number() == static_cast<std::int64_t>(fault))
-      return {event.at, index};
-  }
-  return {};
-}
-
 // Returns why the fault had no effect, as the end of a sentence, or "" if it had one.
 std::string no_effect_reason(const CheckContext& context, std::size_t fault) {
-  const Moment fired = find_fault_event(context, history::Kind::fault_fired, fault);
+  const Moment fired = context.timeline.first_fired[fault];
   if (!fired.happened()) return " did not fire";
   const Nanos over = context.timeline.clients_done_at;
   if (over >= 0 && fired.at > over) {
     return " was injected at " + format_instant(fired.at) + ", after the last client was done at " +
            format_instant(over);
   }
-  const bool verified = find_fault_event(context, history::Kind::fault_verified, fault).happened();
+  const bool verified = context.timeline.first_verified[fault].happened();
   if (verified) return "";
   const bool simulated =
       context.history.setup.world == "sim";  // The simulator observes every effect.
@@ -78,8 +69,7 @@ std::string vacuous_reason(const CheckContext& context, std::string_view unmet_r
     if (!setup.fault_unconditional[i]) continue;
     const std::string why = no_effect_reason(context, i + 1);
     if (why.empty()) continue;
-    if (find_fault_event(context, history::Kind::fault_fired, i + 1).happened())
-      context.result.ineffective_fault = i + 1;
+    if (context.timeline.first_fired[i + 1].happened()) context.result.ineffective_fault = i + 1;
     const auto& texts = context.history.fault_text;
     std::string fault = "fault " + std::to_string(i + 1);
     if (i + 1 < texts.size() && !texts[i + 1].empty()) fault += " (" + texts[i + 1] + ")";
@@ -112,8 +102,8 @@ const CheckResult& Checker::check(const history::History& history,
   }
   scratch_->timeline.build(history);
   CheckContext context(history, scratch_->timeline, result, scratch_->workspace, scratch_->spare);
-  for (const InvariantInfo& invariant : kRegistry) context.run(invariant);
   count_grants(context);
+  for (const InvariantInfo& invariant : kRegistry) context.run(invariant);
   find_unserved(context);
   find_random_faults(context);
   result.blame = worst_blame(result);

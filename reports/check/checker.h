@@ -51,6 +51,8 @@ struct Finding {
   State state = State::not_checked;
   std::string why = {};                 // Why the invariant was not checked, such as "no write".
   std::vector<Witness> witnesses = {};  // At most 8, earliest first.
+  // The number of violations, without that limit. Those with the same first grant count once.
+  std::uint64_t violations = 0;
 };
 
 enum class RunVerdict : std::uint8_t {

@@ -1,91 +1,112 @@
 #include "reports/check/cleanup.h"
 
+#include <algorithm>
+#include <map>
+
 namespace holdfast::check {
 
 namespace {
 
-// Returns the address that `node` served just before the given event, or 0 if it served none.
-NodeId address_of(const CheckContext& context, NodeId node, EventIndex before) {
-  NodeId address = node;
-  for (EventIndex i = 0; i < before; ++i) {
-    const Event& event = context.event(i);
-    if (event.kind != Kind::master_changed) continue;
-    if (event.node == node) {
-      address = event.address();
-    } else if (event.address() == address) {
-      address = 0;
-    }
-  }
-  return address;
-}
-
-// Returns the last instant in `time` at which the client was paused or could not reach the node, or
-// `time.begin` if there is none. Ignores outages that follow an uninterrupted `grace_period`.
-Nanos unreachable_until(const CheckContext& context, ActorId actor, NodeId node, Interval time,
-                        Nanos grace_period) {
-  if (!context.timeline.had_disruption && context.timeline.pauses.empty()) return time.begin;
-  Reachability& reach = context.workspace.reachability;
-  reach.reset(context.history);
-  Nanos last = time.begin;
-  bool unreachable = false;
-  for (const Event& event : context.history.events) {
-    if (event.at >= time.end || (!unreachable && event.at >= last + grace_period)) break;
-    if (unreachable && event.at > last) last = event.at;
-    if (event.kind == Kind::connection_lost && event.actor == actor && event.node == node &&
-        event.at > last) {
-      last = event.at;
-    }
-    if (reach.apply(event)) unreachable = !reach.runs(actor) || !reach.reaches(actor, node);
-  }
-  return unreachable ? time.end : last;
+bool may_lose_commands(const Event& event) {
+  if (event.is(Kind::node_impaired)) return !event.delay_only();
+  if (event.is(Kind::link_down)) return event.link_failure() != history::LinkFailure::hold;
+  return event.is(Kind::connection_lost, Kind::node_crashed);
 }
 
 }  // namespace
 
-Nanos execution_deadline(const CheckContext& context, const Grant& grant, NodeId node,
-                         Interval time) {
-  const history::LockSetup& lock = context.lock(grant.lock);
-  const Nanos grace_period = lock.request_timeout + context.history.setup.slack;
-  const Nanos reached = unreachable_until(context, grant.actor, node, time, grace_period);
-  if (lock.replicas == 0) return reached + grace_period;
-  return context.timeline.deadline_on_node(node, reached, grace_period);
+void Cleanup::build() {
+  if (!last_commands_.empty()) return;
+  const Timeline& timeline = context_.timeline;
+  const std::size_t nodes = context_.history.nodes.size();
+  last_commands_.assign(timeline.grants.size() * nodes, kNoEvent);
+  for (EventIndex i = 0; i < context_.history.events.size(); ++i) {
+    const Event& event = context_.event(i);
+    if (event.kind != Kind::command_executed || event.node >= nodes) continue;
+    const LockIndex lock = timeline.lock_of(event.resource);
+    GrantIndex index = timeline.find(event.actor, event.grant);
+    if (index == 0) index = timeline.owner_of(event.token);
+    if (index == 0) index = timeline.latest_before(event.actor, lock, i);
+    const Grant& grant = context_.grant(index);
+    if (grant.actor == event.actor && grant.lock == lock)
+      last_commands_[index * nodes + event.node] = i;
+  }
+  index_outages();
 }
 
-bool is_cleanup_excused(const CheckContext& context, const Grant& grant, NodeId node, Nanos due) {
-  if (grant.crashed.happened() && grant.crashed.at <= due) return true;
-  if (!context.timeline.had_disruption) return false;
-  const auto& events = context.history.events;
-  if (!grant.called.happened()) return false;
-  const NodeId address = address_of(context, node, grant.called.event);
-  for (std::size_t i = grant.called.event; i < events.size(); ++i) {
-    const Event& event = events[i];
-    if (event.at > due) break;
-    const bool here = event.node == node;
-    const bool ours = here && (event.actor == grant.actor || event.actor == 0);
-    switch (event.kind) {
-      case Kind::connection_lost:
-        if (ours) return true;
-        break;
-      case Kind::node_impaired:
-        if (ours && !event.delay_only()) return true;
-        break;
-      case Kind::link_down:
-        if (ours && event.link_failure() != history::LinkFailure::hold) return true;
-        break;
-      case Kind::clock_stepped:
-        if (here && event.clock_step() < 0 && context.lock(grant.lock).replicas > 0) return true;
-        break;
-      case Kind::node_crashed:
-      case Kind::node_promoted:
-      case Kind::node_demoted:
-        if (here) return true;
-        break;
-      case Kind::master_changed:
-        if (here || event.address() == address) return true;
-        break;
-      default:
-        break;
+void Cleanup::index_outages() {
+  Reachability& reach = context_.workspace.reachability;
+  reach.reset(context_.history);
+  std::map<std::uint32_t, Nanos> began;
+  for (const EventIndex index : context_.timeline.disruptions) {
+    const Event& event = context_.event(index);
+    const std::uint32_t key = OverlapIndex::key_of(event.actor, event.node);
+    if (event.is(Kind::connection_lost)) outages_.add(key, {event.at, event.at});
+    if (!reach.apply(event) || event.node == 0) continue;
+    if (event.actor == 0 ? !reach.reaches(0, event.node)
+                         : !reach.is_link_up(event.actor, event.node)) {
+      began.try_emplace(key, event.at);
+    } else if (const auto outage = began.extract(key)) {
+      outages_.add(key, {outage.mapped(), event.at});
     }
+  }
+  for (const auto& [key, since] : began) outages_.add(key, {since, INT64_MAX});
+  outages_.build();
+}
+
+Moment Cleanup::last_command(const KeySpan& key) {
+  build();
+  const EventIndex last =
+      last_commands_[std::size_t{key.grant} * context_.history.nodes.size() + key.node];
+  return last == kNoEvent ? Moment() : Moment{context_.event(last).at, last};
+}
+
+Nanos Cleanup::execution_deadline(const Grant& grant, NodeId node, Interval time) {
+  build();
+  const history::LockSetup& lock = context_.lock(grant.lock);
+  const Nanos grace_period = lock.request_timeout + context_.history.setup.slack;
+  Nanos reached = time.begin;
+  while (reached < time.end) {
+    const Nanos due = std::min(reached + grace_period, time.end);
+    const Nanos healed =
+        std::max({context_.timeline.pauses.latest_end(grant.actor, due),
+                  outages_.latest_end(OverlapIndex::key_of(grant.actor, node), due),
+                  outages_.latest_end(OverlapIndex::key_of(0, node), due)});
+    if (healed <= reached) break;
+    reached = std::min(healed, time.end);
+  }
+  if (lock.replicas == 0) return reached + grace_period;
+  return context_.timeline.deadline_on_node(node, reached, grace_period);
+}
+
+// Returns true if the grant's last release executed on the node while the key was there.
+bool Cleanup::release_reached(const KeySpan& key) {
+  const Grant& grant = context_.grant(key.grant);
+  if (context_.event(grant.release_sent.event).token != key.token) return false;
+  const bool replied = grant.release_outcome == history::ReleaseOutcome::released &&
+                       context_.lock(key.lock).nodes.size() == 1;
+  if (replied && key.opened < grant.release_returned.event) return true;
+  const Moment last = last_command(key);
+  if (!grant.release_sent.before(last) || last.at <= key.from || last.at >= key.to) return false;
+  const TokenId token = context_.event(last.event).token;
+  return token == 0 || token == key.token;
+}
+
+bool Cleanup::is_excused(const KeySpan& key, Nanos due) {
+  const Timeline& timeline = context_.timeline;
+  const Grant& grant = context_.grant(key.grant);
+  if (grant.crashed.happened() && grant.crashed.at <= due) return true;
+  const bool may_be_lost = grant.release_sent.happened() && !release_reached(key);
+  for (const EventIndex index : timeline.disruptions_from(grant.called.event)) {
+    const Event& event = context_.event(index);
+    if (event.at > due) break;
+    if (event.is(Kind::master_changed) && event.address() == timeline.address_of(key.node))
+      return true;
+    if (event.node != key.node || (event.actor != grant.actor && event.actor != 0)) continue;
+    if (event.is(Kind::master_changed, Kind::node_promoted, Kind::node_demoted)) return true;
+    const bool stepped_back = event.is(Kind::clock_stepped) && event.clock_step() < 0;
+    if (stepped_back && context_.lock(key.lock).replicas > 0) return true;
+    if (may_lose_commands(event) && (may_be_lost || index > grant.release_sent.event)) return true;
   }
   return false;
 }

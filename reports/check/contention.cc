@@ -19,43 +19,31 @@ void count_grants(CheckContext& context) {
   const auto& grants = timeline.grants;
   context.result.grants = static_cast<std::uint32_t>(timeline.acquired.size());
   context.result.contended_grants = 0;
-  auto& contended = context.workspace.flags;
-  contended.assign(grants.size(), 0);
-  auto& open = context.workspace.active;  // Earlier grants that are still active.
-  open.clear();
+  OverlapIndex& active = context.workspace.intervals;
+  active.clear();
   for (std::size_t i = 1; i < grants.size(); ++i) {
-    const Interval mine = active_interval(timeline, grants[i]);
-    std::erase_if(open, [&](GrantIndex other) {
-      return active_interval(timeline, grants[other]).end <= mine.begin;
-    });
-    for (const GrantIndex other : open) {
-      if (grants[other].actor == grants[i].actor || grants[other].lock != grants[i].lock) continue;
-      contended[other] = 1;
-      contended[i] = mine.empty() ? contended[i] : std::uint8_t{1};
-    }
-    if (!mine.empty()) open.push_back(static_cast<GrantIndex>(i));
+    active.add(grants[i].lock, active_interval(timeline, grants[i]), grants[i].actor);
   }
+  active.build();
   for (const GrantIndex index : timeline.acquired) {
-    context.result.contended_grants += contended[index];
+    const Grant& grant = grants[index];
+    if (active.overlaps(grant.lock, active_interval(timeline, grant), grant.actor))
+      ++context.result.contended_grants;
   }
 }
 
 void find_unserved(CheckContext& context) {
-  enum : std::uint8_t { kNothing, kAsked, kServed };
-  const std::size_t locks = context.history.setup.locks.size();
-  auto& status = context.workspace.flags;  // Indexed by actor and lock.
-  status.assign(context.history.actors.size() * locks, kNothing);
-  for (std::size_t i = 1; i < context.timeline.grants.size(); ++i) {
-    const Grant& grant = context.timeline.grants[i];
-    std::uint8_t& reached = status[grant.actor * locks + grant.lock];
-    reached = std::max<std::uint8_t>(reached, grant.acquired ? kServed : kAsked);
-  }
   context.result.unserved.clear();
-  for (std::size_t i = 0; i < status.size(); ++i) {
-    if (status[i] != kAsked) continue;
-    const auto lock = static_cast<LockIndex>(i % locks);
-    context.result.unserved.push_back(
-        {static_cast<history::ActorId>(i / locks), context.lock(lock).resource});
+  const auto& calls = context.timeline.calls;
+  bool served = false;
+  for (std::size_t i = 0; i < calls.size(); ++i) {
+    const Grant& grant = context.grant(calls[i]);
+    const Grant& next = context.grant(i + 1 < calls.size() ? calls[i + 1] : 0);
+    served = served || grant.acquired;
+    if (next.actor == grant.actor && next.lock == grant.lock) continue;
+    if (!served)
+      context.result.unserved.push_back({grant.actor, context.lock(grant.lock).resource});
+    served = false;
   }
 }
 

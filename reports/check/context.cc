@@ -1,6 +1,7 @@
 #include "reports/check/context.h"
 
 #include <algorithm>
+#include <tuple>
 #include <utility>
 
 namespace holdfast::check {
@@ -22,7 +23,7 @@ void CheckContext::run(const InvariantInfo& invariant) {
   if (invariant.needs(kDeclaration) && std::ranges::none_of(setup.workloads, declares)) {
     finish(kNotDeclared);
   } else if (invariant.needs(kServerKeys) && !setup.evidence.server_keys) {
-    finish("no record of the servers' keys");
+    finish(setup.evidence.key_gap);
   } else if (invariant.needs(kLeaseEvents) && !setup.evidence.handle) {
     finish("no record of the clients' leases");
   } else if (invariant.needs(kAccessLog) && !setup.evidence.resource) {
@@ -33,12 +34,18 @@ void CheckContext::run(const InvariantInfo& invariant) {
   HOLDFAST_CHECK(current_ == nullptr);  // Every check function must call finish().
 }
 
+void CheckContext::keep_earliest(std::vector<Witness>& witnesses) {
+  std::ranges::sort(witnesses, {}, [](const Witness& witness) {
+    return std::tie(witness.overlap.begin, witness.events);
+  });
+  for (; witnesses.size() > kMaxWitnesses; witnesses.pop_back())
+    spare_.push_back(std::move(witnesses.back()));
+}
+
 Witness& CheckContext::add_violation() {
   auto& witnesses = result[current_->id].witnesses;
-  if (witnesses.size() >= kMaxWitnesses) {
-    clear(discarded_);
-    return discarded_;
-  }
+  if (!witnesses.empty()) violators_.push_back(witnesses.back().first_grant);
+  if (witnesses.size() >= 2 * kMaxWitnesses) keep_earliest(witnesses);
   if (spare_.empty()) return witnesses.emplace_back();
   witnesses.push_back(std::move(spare_.back()));
   spare_.pop_back();
@@ -64,13 +71,16 @@ Witness& CheckContext::add_violation(GrantIndex first, GrantIndex second) {
 void CheckContext::finish(std::string_view reason) {
   Finding& finding = result[std::exchange(current_, nullptr)->id];
   finding.why.clear();
+  finding.violations = 0;
   if (!finding.witnesses.empty()) {
     finding.state = State::violated;
-    std::sort(finding.witnesses.begin(), finding.witnesses.end(),
-              [](const Witness& a, const Witness& b) {
-                if (a.overlap.begin != b.overlap.begin) return a.overlap.begin < b.overlap.begin;
-                return a.events < b.events;
-              });
+    violators_.push_back(finding.witnesses.back().first_grant);
+    std::ranges::sort(violators_);
+    const auto repeats =
+        std::ranges::unique(violators_, [](GrantId a, GrantId b) { return a == b && a != 0; });
+    finding.violations = violators_.size() - repeats.size();
+    violators_.clear();
+    keep_earliest(finding.witnesses);
     return;
   }
   finding.state = reason.empty() ? State::held : State::not_checked;

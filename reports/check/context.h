@@ -12,16 +12,6 @@
 
 namespace holdfast::check {
 
-// The state that the progress check keeps for a pending acquire call.
-struct Waiter {
-  GrantIndex grant = 0;
-  Nanos since = -1;          // When the lock became available to the waiter, or -1.
-  Nanos last_attempt = -1;   // When the latest attempt was sent.
-  std::uint64_t served = 0;  // Bit set of addresses that executed its commands after `since`.
-  bool no_ttl = false;       // A key without a TTL blocked it after `since`.
-  bool reported = false;     // A violation was already reported for this wait.
-};
-
 // Scratch memory that is reused between checks and runs. Reset a member before using it.
 struct Workspace {
   std::vector<GrantIndex> active;
@@ -29,7 +19,8 @@ struct Workspace {
   std::vector<std::uint32_t> counts;
   std::vector<Moment> moments;
   std::vector<std::uint8_t> flags;
-  std::vector<Waiter> waiters;
+  std::vector<std::vector<std::uint32_t>> lists;
+  OverlapIndex intervals;
   Reachability reachability;
 };
 
@@ -54,12 +45,16 @@ class CheckContext {
     return workload.invariants.contains(current_->name);
   }
 
-  // Reports a violation and returns an empty witness for the caller to fill in. Witnesses beyond
-  // kMaxWitnesses are discarded.
+  // Reports a violation and returns an empty witness for the caller to fill in. The reference is
+  // valid until the next call. Only the earliest kMaxWitnesses are kept.
   Witness& add_violation();
   // Reports a violation by one or two grants (`second` may be 0). The returned witness already
   // names their clients, the lock and the acquire events.
   Witness& add_violation(GrantIndex first, GrantIndex second);
+  // Returns true if there are enough witnesses, so that a grant need not be reported twice.
+  bool has_enough_witnesses() const {
+    return result[current_->id].witnesses.size() >= kMaxWitnesses;
+  }
   // Ends the check. Without a violation, the invariant held if `reason` is empty. Otherwise it
   // counts as not checked for that reason.
   void finish(std::string_view reason);
@@ -74,9 +69,11 @@ class CheckContext {
   Workspace& workspace;
 
  private:
+  void keep_earliest(std::vector<Witness>& witnesses);
+
   const InvariantInfo* current_ = nullptr;
-  std::vector<Witness>& spare_;  // Witnesses of earlier runs, kept to reuse their memory.
-  Witness discarded_;
+  std::vector<Witness>& spare_;     // Witnesses of earlier runs, kept to reuse their memory.
+  std::vector<GrantId> violators_;  // The first grant of each completed witness.
 };
 
 // Adds an event to a witness, keeping the events sorted and unique. Ignores kNoEvent.

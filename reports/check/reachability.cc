@@ -1,12 +1,12 @@
 #include "reports/check/reachability.h"
 
 #include <algorithm>
+#include <utility>
 
 namespace holdfast::check {
 
 namespace {
-constexpr std::uint8_t kCrashed = 1, kPaused = 2;        // Bits of down_.
-constexpr std::uint8_t kPartitioned = 1, kImpaired = 2;  // Values of links_.
+constexpr std::uint8_t kCrashed = 1, kPaused = 2;  // Bits of down_.
 }  // namespace
 
 void Reachability::reset(const history::History& history) {
@@ -14,7 +14,8 @@ void Reachability::reset(const history::History& history) {
   paused_.assign(history.actors.size(), 0);
   down_.assign(nodes_, 0);
   stalled_.clear();
-  links_.assign(history.actors.size() * nodes_, 0);
+  links_.assign(history.actors.size() * nodes_, Link());
+  max_delay_ = history.setup.locks.empty() ? 0 : history.setup.locks[0].request_timeout / 2;
   undiscovered_.assign(links_.size(), 0);
   master_.assign(nodes_, 0);
   node_at_.resize(nodes_);
@@ -67,13 +68,15 @@ bool Reachability::apply(const Event& event) {
 }
 
 bool Reachability::apply_link(const Event& event) {
-  std::uint8_t& link = links_[event.actor * nodes_ + event.node];
+  Link& link = links_[event.actor * nodes_ + event.node];
   if (event.kind == Kind::node_impaired) {
-    if (!event.impaired() && link < kImpaired) return false;
-    link = static_cast<std::uint8_t>(event.impaired() ? link + kImpaired : link - kImpaired);
+    const Nanos delay =
+        event.delay() > 0 && event.delay() <= max_delay_ ? event.delay() : max_delay_ + 1;
+    link.delay = std::max<Nanos>(0, link.delay + (event.impaired() ? delay : -delay));
     return true;
   }
-  return set(link, kPartitioned, event.kind == Kind::link_down);
+  const bool down = event.kind == Kind::link_down;
+  return std::exchange(link.partitioned, down) != down;
 }
 
 bool Reachability::apply_role(const Event& event) {
@@ -104,7 +107,7 @@ int Reachability::replicas(NodeId master) const {
     const bool held = std::any_of(stalled_.begin(), stalled_.end(), [&](const Stream& stream) {
       return stream.is_between(static_cast<NodeId>(node), master);
     });
-    const bool prompt = down_[node] == 0 && !held && links_[node] == 0;
+    const bool prompt = down_[node] == 0 && !held && is_link_up(0, static_cast<NodeId>(node));
     if (master_[node] == master && prompt) ++count;
   }
   return count;

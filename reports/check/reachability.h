@@ -19,8 +19,12 @@ class Reachability {
   bool runs(ActorId actor) const { return paused_[actor] == 0; }
   // Returns true if the node is running and its link to the client is healthy.
   bool reaches(ActorId actor, NodeId node) const {
-    return node < nodes_ && down_[node] == 0 && links_[actor * nodes_ + node] == 0 &&
-           links_[node] == 0;
+    return node < nodes_ && down_[node] == 0 && is_link_up(actor, node) && is_link_up(0, node);
+  }
+  // Returns true if the link is healthy. A delay of up to half the request timeout is acceptable.
+  bool is_link_up(ActorId actor, NodeId node) const {
+    const Link& link = links_[actor * nodes_ + node];
+    return !link.partitioned && link.delay <= max_delay_;
   }
   bool is_master(NodeId node) const { return master_[node] == 0; }
   // Returns the number of replicas that follow `master` without delay.
@@ -44,9 +48,13 @@ class Reachability {
     }
   };
   std::vector<Stream> stalled_;
-  // Indexed by actor (0 for all) and node. Holds kPartitioned, plus kImpaired per active
-  // impairment.
-  std::vector<std::uint8_t> links_;
+  struct Link {
+    bool partitioned = false;
+    Nanos delay =
+        0;  // The sum of all impairments. Any other than a known delay exceeds max_delay_.
+  };
+  std::vector<Link> links_;  // Indexed by actor (0 for all) and node.
+  Nanos max_delay_ = 0;
   std::vector<NodeId> master_;   // The master of each node, or 0 if the node is a master.
   std::vector<NodeId> node_at_;  // The node that currently serves each address.
   // Indexed like links_. Set while the client has not yet reached a new master.

@@ -104,7 +104,7 @@ inline constexpr auto kRegistry = std::to_array<InvariantInfo>({
     {Invariant::zombie_renewal, "zombie-renewal", check_zombie_renewal, kClientEvents,
      "a lease is not renewed after a release, a loss notification or a crash"},
     {Invariant::leak, "leak", check_leak, kServerKeys,
-     "a release or failed acquire leaves no key behind, and every lock key has a TTL"},
+     "a release or failed acquire leaves no key behind, and no key is set to outlast its lease"},
     {Invariant::progress, "progress", check_progress, kServerKeys,
      "while the lock is free and reachable, some waiter acquires it within a time bound"},
     {Invariant::bounded_calls, "bounded-calls", check_bounded_calls, kClientEvents,

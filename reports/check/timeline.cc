@@ -17,17 +17,13 @@ constexpr Nanos kMillion = 1'000'000;
 // Converts a clock's drift to a speed. A fast clock counts as exact, so it never shortens a bound.
 Nanos rate_from_drift(Nanos ppm) { return kMillion + std::clamp<Nanos>(ppm, -kMillion, 0); }
 
-bool guards(const LockSetup& lock, ResourceId resource) {
-  if (lock.guards.empty()) return lock.resource == resource;
-  return std::ranges::count(lock.guards, resource) > 0;
-}
-
 }  // namespace
 
 ResourceId common_resource(const LockSetup& a, const LockSetup& b) {
-  if (a.guards.empty()) return guards(b, a.resource) ? a.resource : ResourceId{0};
-  const auto found = std::ranges::find_if(a.guards, [&](ResourceId id) { return guards(b, id); });
-  return found == a.guards.end() ? ResourceId{0} : *found;
+  for (const ResourceId resource : guarded_by(a)) {
+    if (std::ranges::count(guarded_by(b), resource) > 0) return resource;
+  }
+  return 0;
 }
 
 void Timeline::build(const History& history) {
@@ -55,8 +51,10 @@ void Timeline::build(const History& history) {
       case Kind::valid_until:
       case Kind::valid_until_reached:
       case Kind::loss_notified:
+      case Kind::held_called:
       case Kind::held_returned:
       case Kind::renewal_sent:
+      case Kind::renewed:
         on_lease(event, now);
         break;
       case Kind::release_called:
@@ -67,6 +65,11 @@ void Timeline::build(const History& history) {
         break;
       case Kind::access_executed:
         accesses.push_back(i);
+        if (event.resource < accesses_to.size()) accesses_to[event.resource].push_back(i);
+        break;
+      case Kind::fault_fired:
+      case Kind::fault_verified:
+        on_fault(event, now);
         break;
       case Kind::key_set:
       case Kind::key_ttl_changed:
@@ -93,11 +96,14 @@ void Timeline::prepare(const History& history) {
   changes.clear();
   key_writes.clear();
   pauses.clear();
-  process_rates.clear();
-  node_rates.clear();
+  disruptions.clear();
+  calls.clear();
+  by_id_.clear();
+  originals_.clear();
+  indexed_spans_ = 0;
   accesses.clear();
   renewals.clear();
-  held_results.clear();
+  held_calls.clear();
   validity_checks.clear();
   faults.clear();
   environment_failed = kNoEvent;
@@ -111,6 +117,13 @@ void Timeline::prepare(const History& history) {
   for (const ActorId client : setup.clients) {
     if (client < actors_.size()) actors_[client].client = true;
   }
+  for (auto* lists : {&crashes, &open_sections_, &dated_}) reset_lists(*lists, actors_.size());
+  reset_lists(process_rates_, actors_.size());
+  reset_lists(node_rates_, nodes_);
+  reset_lists(of_lock, locks_);
+  reset_lists(accesses_to, history.resources.size());
+  first_fired.assign(setup.fault_unconditional.size() + 1, Moment());
+  first_verified = first_fired;
   tokens_.assign(history.tokens.size(), Token());
   key_states_.assign(nodes_ * locks_, KeyState());
   down_.assign(nodes_, 0);
@@ -120,14 +133,17 @@ void Timeline::prepare(const History& history) {
   prepare_locks(setup);
 }
 
-bool Timeline::is_guarded(ResourceId resource) const {
-  const auto& locks = history_->setup.locks;
-  return std::any_of(locks.begin(), locks.end(),
-                     [resource](const LockSetup& lock) { return guards(lock, resource); });
+NodeId Timeline::address_of(NodeId node) const {
+  const auto& nodes = history_->setup.nodes;
+  for (std::size_t above = 0; above < nodes.size(); ++above) {
+    for (const auto& entry : nodes) {
+      if (entry.node == node && entry.replica_of != 0) node = entry.replica_of;
+    }
+  }
+  return node;
 }
 
 void Timeline::prepare_locks(const Setup& setup) {
-  share_.assign(locks_ * locks_, 1);
   first_cell_.clear();
   lock_of_cell_.clear();
   for (std::size_t lock = 0; lock < locks_; ++lock) {
@@ -135,10 +151,6 @@ void Timeline::prepare_locks(const Setup& setup) {
     if (entry.resource < lock_of_.size()) lock_of_[entry.resource] = static_cast<LockIndex>(lock);
     first_cell_.push_back(static_cast<std::uint32_t>(lock_of_cell_.size()));
     lock_of_cell_.insert(lock_of_cell_.end(), entry.nodes.size(), static_cast<LockIndex>(lock));
-    for (std::size_t other = 0; other < lock; ++other) {
-      const bool share = common_resource(entry, setup.locks[other]) != 0;
-      share_[lock * locks_ + other] = share_[other * locks_ + lock] = share ? 1 : 0;
-    }
   }
 }
 
@@ -149,9 +161,14 @@ void Timeline::finish() {
     if (grant.section_open) grant.section.end = end;
     if (grant.window_open) grant.window.end = end;
   }
-  for (std::size_t i = 1; i < key_spans.size(); ++i) {
+  for (KeySpanIndex i = 1; i < key_spans.size(); ++i) {
     if (key_spans[i].closed == kNoEvent) key_spans[i].to = end;
+    KeySpanIndex& last = grants[key_spans[i].grant].last_key;
+    if (key_spans[i].grant != 0 && key_spans[i].to >= key_spans[last].to) last = i;
   }
+  for (const CellChange& change : changes)
+    of_lock[lock_of_cell(change.cell)].changes.push_back(change);
+  std::ranges::sort(calls, {}, [this](GrantIndex index) { return call_order(index); });
   clients_done_at = -1;
   bool known = true;
   for (const ActorId client : history_->setup.clients) {
@@ -162,58 +179,44 @@ void Timeline::finish() {
   if (!known) clients_done_at = -1;
   for (std::size_t actor = 0; actor < actors_.size(); ++actor) {
     for (const Nanos since : actors_[actor].paused_since) {
-      if (since >= 0) pauses.push_back({static_cast<ActorId>(actor), since, end});
+      if (since >= 0) pauses.add(static_cast<ActorId>(actor), {since, end});
     }
   }
+  pauses.build();
 }
 
 GrantIndex Timeline::find(ActorId actor, GrantId id) const {
   if (id == 0) return 0;
-  if (actor != 0 && actor < actors_.size()) {
-    for (GrantIndex i = actors_[actor].last_grant; i != 0; i = grants[i].previous_of_actor) {
-      if (grants[i].id == id) return i;
-    }
-  }
-  for (std::size_t i = grants.size(); i-- > 1;) {
-    if (grants[i].id == id) return static_cast<GrantIndex>(i);
-  }
-  return 0;
+  const GrantIndex last = actor < actors_.size() ? actors_[actor].last_grant : 0;
+  if (grants[last].id == id) return last;
+  const auto found = by_id_.find(id);
+  return found == by_id_.end() ? 0 : found->second;
 }
 
 GrantIndex Timeline::latest_before(ActorId actor, LockIndex lock, EventIndex event) const {
-  if (actor >= actors_.size()) return 0;
-  GrantIndex i = actors_[actor].last_grant;
-  while (i != 0 && (grants[i].lock != lock || grants[i].called.event >= event)) {
-    i = grants[i].previous_of_actor;
-  }
-  return i;
+  const auto next =
+      std::ranges::lower_bound(calls, std::tuple(actor, lock, event), {},
+                               [this](GrantIndex index) { return call_order(index); });
+  const GrantIndex index = next == calls.begin() ? 0 : next[-1];
+  return grants[index].actor == actor && grants[index].lock == lock ? index : 0;
 }
 
 Nanos Timeline::running_from(ActorId actor, Nanos at, Nanos duration) const {
-  for (bool moved = true; moved;) {
-    moved = false;
-    for (const Pause& pause : pauses) {
-      if (pause.actor != actor || pause.from > at + duration || pause.to <= at) continue;
-      at = pause.to;
-      moved = true;
-    }
+  for (;;) {
+    const Nanos resumed = pauses.latest_end(actor, at + duration + 1);
+    if (resumed <= at) return at;
+    at = resumed;
   }
-  return at;
 }
 
-Nanos Timeline::deadline_after(const std::vector<TimeRate>& rates, std::uint16_t id, Nanos at,
-                               Nanos duration) const {
-  Nanos ppm = kMillion;
+Nanos Timeline::deadline_after(const std::vector<TimeRate>& rates, Nanos at, Nanos duration) const {
+  auto next = std::ranges::upper_bound(rates, at, {}, &TimeRate::at);
+  Nanos ppm = next == rates.begin() ? kMillion : next[-1].ppm;
   const auto elapsed_until = [&](Nanos then) { return (then - at) / 1'000 * ppm / 1'000; };
-  for (const TimeRate& next : rates) {
-    if (next.id != id) continue;
-    if (next.at > at) {
-      const Nanos elapsed = elapsed_until(next.at);
-      if (elapsed >= duration) break;
-      duration -= elapsed;
-      at = next.at;
-    }
-    ppm = next.ppm;
+  for (; next != rates.end() && elapsed_until(next->at) < duration; ++next) {
+    duration -= elapsed_until(next->at);
+    at = next->at;
+    ppm = next->ppm;
   }
   if (duration <= 0) return at;
   if (ppm == 0 || elapsed_until(end) < duration) return end + 1;
@@ -242,13 +245,17 @@ GrantIndex Timeline::grant_for(const Event& event) {
   const Belief belief = history_->setup.locks[lock].belief;
   grant.window_known =
       belief == Belief::handle ? history_->setup.evidence.handle : belief != Belief::not_checked;
-  actor.last_grant = index;
+  grant.lease = history_->setup.locks[lock].ttl;
+  actor.last_grant = by_id_[event.grant] = index;
+  of_lock[lock].grants.push_back(index);
+  calls.push_back(index);
   return index;
 }
 
 void Timeline::on_process(const Event& event, Moment now) {
   if (event.actor == 0 || event.actor >= actors_.size()) return;
   Actor& actor = actors_[event.actor];
+  if (!event.is(Kind::process_started, Kind::client_done)) disruptions.push_back(now.event);
   switch (event.kind) {
     case Kind::process_started:
       if (event.incarnation() > 0)
@@ -261,9 +268,7 @@ void Timeline::on_process(const Event& event, Moment now) {
       break;
     case Kind::client_done:  // A finished client has left all of its critical sections.
       actor.over = now.at;
-      for (GrantIndex i = actor.last_grant; i != 0; i = grants[i].previous_of_actor) {
-        end_section(grants[i], now);
-      }
+      for (const GrantIndex index : open_sections_[event.actor]) end_section(grants[index], now);
       break;
     default:
       on_pause(event, now);
@@ -276,7 +281,7 @@ void Timeline::on_pause(const Event& event, Moment now) {
   if (event.kind == Kind::process_paused) {
     if (since < 0) since = now.at;
   } else {
-    if (since >= 0) pauses.push_back({event.actor, since, now.at});
+    if (since >= 0) pauses.add(event.actor, {since, now.at});
     since = -1;
   }
   update_rate(event.actor, now.at);
@@ -285,10 +290,11 @@ void Timeline::on_pause(const Event& event, Moment now) {
 void Timeline::update_rate(ActorId actor, Nanos now) {
   const Actor& state = actors_[actor];
   const bool paused = std::ranges::any_of(state.paused_since, [](Nanos at) { return at >= 0; });
-  process_rates.push_back({actor, now, paused ? 0 : rate_from_drift(state.clock_ppm)});
+  process_rates_[actor].push_back({now, paused ? 0 : rate_from_drift(state.clock_ppm)});
 }
 
 void Timeline::on_crash(ActorId actor, Moment now) {
+  crashes[actor].push_back(now.event);
   for (GrantIndex i = actors_[actor].last_grant; i != 0; i = grants[i].previous_of_actor) {
     Grant& grant = grants[i];
     if (grant.crashed.happened()) break;  // Older grants belong to earlier incarnations.
@@ -297,7 +303,7 @@ void Timeline::on_crash(ActorId actor, Moment now) {
     end_window(grant, now.at, now.event);
   }
   for (Nanos& since : actors_[actor].paused_since) {
-    if (since >= 0) pauses.push_back({actor, since, now.at});
+    if (since >= 0) pauses.add(actor, {since, now.at});
     since = -1;
   }
   update_rate(actor, now.at);
@@ -318,6 +324,7 @@ void Timeline::on_acquire(const Event& event, Moment now) {
     case Kind::acquire_called:
       grant.called = now;
       grant.acquire_bound = event.call_bound();
+      if (event.ttl_override() > 0) grant.lease = std::min(event.ttl_override(), INT64_MAX / 4);
       break;
     case Kind::attempt_sent:
       register_token(event.token, index);
@@ -337,6 +344,7 @@ void Timeline::on_acquire(const Event& event, Moment now) {
 void Timeline::on_acquired(GrantIndex index, const Event& event, Moment now) {
   Grant& grant = grants[index];
   grant.acquired = true;
+  grant.confirmed_at = now.at;
   grant.token = event.token;
   grant.fencing_token = event.fencing_token();
   register_token(event.token, index);
@@ -344,14 +352,16 @@ void Timeline::on_acquired(GrantIndex index, const Event& event, Moment now) {
   if (owner_of(event.token) == index && tokens_[event.token].sent.happened()) {
     grant.sent = tokens_[event.token].sent;
   }
-  for (GrantIndex i = grant.previous_of_actor; i != 0; i = grants[i].previous_of_actor) {
-    const Grant& earlier = grants[i];
-    if (!earlier.section_open || earlier.lock != grant.lock || earlier.token != grant.token)
-      continue;
-    grant.outer = earlier.outer;
+  auto& sections = open_sections_[grant.actor];
+  std::erase_if(sections, [this](GrantIndex other) { return !grants[other].section_open; });
+  for (const GrantIndex other : sections) {
+    if (grants[other].lock != grant.lock || grants[other].token != grant.token) continue;
+    grant.outer = other;
     return;
   }
+  sections.push_back(index);
   acquired.push_back(index);
+  of_lock[grant.lock].acquired.push_back(index);
   grant.section = grant.window = {now.at, now.at};
   grant.section_open = true;
   grant.window_open = !grant.window_ended;
@@ -359,7 +369,7 @@ void Timeline::on_acquired(GrantIndex index, const Event& event, Moment now) {
 }
 
 void Timeline::on_lease(const Event& event, Moment now) {
-  if (event.kind == Kind::held_returned) held_results.push_back(now.event);
+  if (event.is(Kind::held_called, Kind::held_returned)) held_calls.push_back(now.event);
   if (event.kind == Kind::renewal_sent) renewals.push_back(now.event);
   const GrantIndex index = grant_for(event);
   if (index == 0) return;
@@ -368,8 +378,19 @@ void Timeline::on_lease(const Event& event, Moment now) {
     case Kind::renewal_sent:
       register_token(event.token, index);
       break;
-    case Kind::valid_until:
+    case Kind::renewed:
+      grant.confirmed_at = now.at;
+      break;
+    case Kind::valid_until: {
+      if (grant.valid_until < 0) dated_[grant.actor].push_back(index);
       grant.valid_until = event.validity_end();
+      // These locks record no validity_checked events, and compute the time as they report it.
+      const Belief belief = history_->setup.locks[grant.lock].belief;
+      const bool computed = belief == Belief::ttl_from_send || belief == Belief::ttl_from_reply;
+      if (computed && !grant.window_ended) validity_checks.push_back(now.event);
+      break;
+    }
+    case Kind::held_called:
       break;
     case Kind::held_returned:  // A false result ends the window at the start of the call.
       if (!event.held()) end_window(grant, std::min(event.called_at(), now.at), now.event);
@@ -463,25 +484,39 @@ GrantIndex Timeline::writer_of(const Event& event, LockIndex lock) const {
 
 // Finds the original of a replicated key, because a constant token does not identify the owner.
 // Prefers a span with the same deadline, then the latest one in the same replication group.
-KeySpanIndex Timeline::original_of(const Event& copy, LockIndex lock) const {
-  const auto first_master = [this](NodeId node) {
-    const auto& nodes = history_->setup.nodes;
-    for (std::size_t above = 0; above < nodes.size(); ++above) {
-      for (const auto& entry : nodes) {
-        if (entry.node == node && entry.replica_of != 0) node = entry.replica_of;
-      }
-    }
-    return node;
-  };
+KeySpanIndex Timeline::original_of(const Event& copy, LockIndex lock) {
+  for (; indexed_spans_ < key_spans.size(); ++indexed_spans_) {
+    const KeySpan& span = key_spans[indexed_spans_];
+    if (span.setter == 0) continue;
+    originals_[{span.lock, span.token, span.node, span.deadline}] = indexed_spans_;
+    originals_[{span.lock, span.token, span.node, std::nullopt}] = indexed_spans_;
+  }
   KeySpanIndex latest = 0;
-  for (auto i = static_cast<KeySpanIndex>(key_spans.size()); --i > 0;) {
-    const KeySpan& entry = key_spans[i];
-    if (entry.lock != lock || entry.token != copy.token || entry.setter == 0) continue;
-    if (entry.node == copy.node || first_master(entry.node) != first_master(copy.node)) continue;
-    if (entry.deadline == copy.deadline()) return i;
-    if (latest == 0) latest = i;
+  for (const auto deadline : {std::optional(copy.deadline()), std::optional<Nanos>()}) {
+    for (NodeId node = 1; node < nodes_; ++node) {
+      const auto found = originals_.find({lock, copy.token, node, deadline});
+      if (found == originals_.end() || node == copy.node) continue;
+      if (address_of(node) == address_of(copy.node)) latest = std::max(latest, found->second);
+    }
+    if (latest != 0) break;
   }
   return latest;
+}
+
+// Returns true if the owner's latest TTL, by the node's clock, exceeds its lease by more than a
+// request timeout. A deadline that results from replication or a clock fault does not count.
+bool Timeline::exceeds_lease(const KeySpan& span, KeySpanIndex previous) {
+  if (span.grant == 0) return false;
+  Grant& grant = grants[span.grant];
+  const bool changed = previous == 0 || key_spans[previous].deadline != span.deadline;
+  if (changed && span.deadline > span.from && history_->events[span.opened].actor == grant.actor) {
+    const auto& rates = node_rates_[span.node];
+    const Nanos ttl =
+        (span.deadline - span.from) / kMillion * (rates.empty() ? kMillion : rates.back().ppm);
+    const history::Setup& setup = history_->setup;
+    grant.exceeds_lease = ttl > grant.lease + setup.locks[span.lock].request_timeout + setup.slack;
+  }
+  return grant.exceeds_lease;
 }
 
 void Timeline::on_key_set(const Event& event, Moment now, LockIndex lock) {
@@ -491,7 +526,11 @@ void Timeline::on_key_set(const Event& event, Moment now, LockIndex lock) {
   span.token = event.token;
   span.deadline = event.deadline();
   const KeySpanIndex before = cell(event.node, lock).span;
-  const GrantIndex writer = writer_of(event, lock);
+  // A write by the current holder, such as a nested acquire, does not pass the key to a new grant.
+  const Grant& holder = grants[key_spans[before].grant];
+  const bool nested =
+      holder.section_open && holder.actor == event.actor && owner_of(event.token) == 0;
+  const GrantIndex writer = nested ? key_spans[before].grant : writer_of(event, lock);
   span.grant = writer;
   span.setter = writer != 0 ? grants[writer].actor : event.actor;
   // A key that arrives through replication or is loaded from disk keeps its owner.
@@ -523,6 +562,7 @@ void Timeline::open(KeySpan span, Moment now) {
   }
   span.from = now.at;
   span.opened = now.event;
+  span.exceeds_lease = exceeds_lease(span, place.span);
   place.span = static_cast<KeySpanIndex>(key_spans.size());
   place.lost_at_restart = false;
   const NodeId node = span.node;
@@ -564,7 +604,16 @@ bool Timeline::publish(NodeId node, LockIndex lock, Moment now) {
   return shown;
 }
 
+void Timeline::on_fault(const Event& event, Moment now) {
+  faults.push_back(now.event);
+  auto& first = event.is(Kind::fault_fired) ? first_fired : first_verified;
+  const auto number = static_cast<std::size_t>(event.fault_number());
+  if (number < first.size() && !first[number].happened()) first[number] = now;
+}
+
 void Timeline::on_node(const Event& event, Moment now) {
+  if (event.kind >= Kind::node_started && event.kind <= Kind::node_impaired)
+    disruptions.push_back(now.event);
   switch (event.kind) {
     case Kind::node_started:
       if (event.node >= nodes_) break;
@@ -588,8 +637,8 @@ void Timeline::on_node(const Event& event, Moment now) {
         actors_[event.actor].clock_ppm = event.drift_ppm();
         update_rate(event.actor, now.at);
       }
-      if (event.node != 0)
-        node_rates.push_back({event.node, now.at, rate_from_drift(event.drift_ppm())});
+      if (event.node != 0 && event.node < nodes_)
+        node_rates_[event.node].push_back({now.at, rate_from_drift(event.drift_ppm())});
       [[fallthrough]];
     case Kind::clock_stepped:
       forget_valid_until(event.actor);
@@ -614,10 +663,6 @@ void Timeline::on_node(const Event& event, Moment now) {
     case Kind::node_impaired:
       had_disruption = true;
       break;
-    case Kind::fault_fired:
-    case Kind::fault_verified:
-      faults.push_back(now.event);
-      break;
     case Kind::environment_failed:
       if (environment_failed == kNoEvent) environment_failed = now.event;
       break;
@@ -632,9 +677,8 @@ void Timeline::on_node(const Event& event, Moment now) {
 // Discards the client's valid_until times, which were converted using the old clock rate.
 void Timeline::forget_valid_until(ActorId actor) {
   if (actor == 0 || actor >= actors_.size()) return;
-  for (GrantIndex i = actors_[actor].last_grant; i != 0; i = grants[i].previous_of_actor) {
-    grants[i].valid_until = -1;
-  }
+  for (const GrantIndex index : dated_[actor]) grants[index].valid_until = -1;
+  dated_[actor].clear();
 }
 
 void Timeline::on_master_changed(const Event& event, Moment now) {

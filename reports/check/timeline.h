@@ -5,11 +5,16 @@
 // late and ends early.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
+#include <map>
 #include <optional>
+#include <span>
+#include <tuple>
 #include <vector>
 
 #include "reports/check/checker.h"
+#include "reports/check/overlap_index.h"
 #include "reports/history/history.h"
 
 namespace holdfast::check {
@@ -30,6 +35,13 @@ using GrantIndex = std::uint32_t;    // An index into Timeline::grants. 0 means 
 using KeySpanIndex = std::uint32_t;  // An index into Timeline::key_spans. 0 means none.
 using LockIndex = std::uint16_t;     // An index into Setup::locks.
 inline constexpr LockIndex kNoLock = 0xFFFF;
+
+// Makes `lists` hold `count` empty lists, and keeps their memory.
+template <typename List>
+void reset_lists(std::vector<List>& lists, std::size_t count) {
+  lists.resize(count);
+  for (List& list : lists) list.clear();
+}
 
 // An optional reference to an event, with the event's time.
 struct Moment {
@@ -67,6 +79,10 @@ struct Grant {
   std::int64_t fencing_token = 0;  // 0 if the lock issues no fencing tokens.
   Nanos valid_until = -1;  // The lease's latest value in true time, or -1 after a clock fault.
   Nanos acquire_bound = 0, release_bound = 0;
+  Nanos lease = 0;             // The declared TTL.
+  Nanos confirmed_at = 0;      // When the acquire or the last renewal succeeded.
+  KeySpanIndex last_key = 0;   // The grant's key that disappeared last.
+  bool exceeds_lease = false;  // The last TTL that the client set was longer than `lease`.
 
   Moment called, last_attempt, returned;
   Moment sent;  // When the successful attempt was sent.
@@ -75,10 +91,9 @@ struct Grant {
   Interval section, window;
   EventIndex section_end = kNoEvent, window_end = kNoEvent;  // kNoEvent if the run ended first.
 
-  // Returns true if both grants belong to the same incarnation of one client.
-  bool same_owner(const Grant& other) const {
-    return actor == other.actor && incarnation == other.incarnation;
-  }
+  // Returns a number that identifies the client and its incarnation.
+  std::uint64_t owner() const { return std::uint64_t{incarnation} << 16 | actor; }
+  bool same_owner(const Grant& other) const { return owner() == other.owner(); }
 };
 
 // A period in which a lock key on one node has the same token and deadline. A change of the TTL or
@@ -88,9 +103,10 @@ struct KeySpan {
   LockIndex lock = kNoLock;
   NodeId node = 0;
   TokenId token = 0;
-  ActorId setter = 0;    // The client that set the key, or 0 if unknown.
-  GrantIndex grant = 0;  // The grant that owns the token, or 0 if unknown.
-  bool visible = false;  // The node served one of the lock's addresses when the span began.
+  ActorId setter = 0;          // The client that set the key, or 0 if unknown.
+  GrantIndex grant = 0;        // The grant that owns the token, or 0 if unknown.
+  bool visible = false;        // The node served one of the lock's addresses when the span began.
+  bool exceeds_lease = false;  // The owner set a TTL that is longer than its declared lease.
   EventIndex opened = kNoEvent, closed = kNoEvent;  // `closed` is kNoEvent if the run ended first.
   Nanos from = 0, to = 0;
   Nanos deadline = 0;  // The expiry time, kNoTtl, or kUnknownDeadline after a clock fault.
@@ -120,19 +136,27 @@ inline std::size_t scope_index(const Event& event) {
   return static_cast<std::size_t>(event.pause_scope()) % kPauseScopes;
 }
 
-struct Pause {
-  ActorId actor = 0;
-  Nanos from = 0, to = 0;
+// The entries of the Timeline's lists that belong to one lock.
+struct LockTimeline {
+  std::vector<GrantIndex> grants, acquired;
+  std::vector<CellChange> changes;
+  void clear() {
+    grants.clear();
+    acquired.clear();
+    changes.clear();
+  }
 };
 
 // The speed at which time passes for a process or node from `at` on, in millionths of true time. It
 // is 0 during a pause and below 1,000,000 while the clock is slow.
 struct TimeRate {
-  std::uint16_t id = 0;  // An ActorId or a NodeId.
   Nanos at = 0;
   Nanos ppm = 0;
 };
 
+inline std::span<const ResourceId> guarded_by(const history::LockSetup& lock) {
+  return lock.guards.empty() ? std::span(&lock.resource, 1) : std::span(lock.guards);
+}
 // Returns a resource that both locks guard, or 0.
 ResourceId common_resource(const history::LockSetup& a, const history::LockSetup& b);
 
@@ -150,21 +174,24 @@ class Timeline {
   // Returns the true time at which the client has run for `duration` since `at`, measured by its
   // own clock. The result is greater than `end` if the run ends first.
   Nanos client_deadline(ActorId actor, Nanos at, Nanos duration) const {
-    return deadline_after(process_rates, actor, at, duration);
+    return deadline_after(process_rates_[actor], at, duration);
   }
   // Returns the true time at which `duration` has passed since `at` on the node's clock.
   Nanos deadline_on_node(NodeId node, Nanos at, Nanos duration) const {
-    return deadline_after(node_rates, node, at, duration);
+    return deadline_after(node_rates_[node], at, duration);
   }
   LockIndex lock_of(ResourceId resource) const {
     return resource < lock_of_.size() ? lock_of_[resource] : kNoLock;
   }
-  bool is_guarded(ResourceId resource) const;  // Returns true if any lock guards the resource.
-  bool share_a_resource(LockIndex a, LockIndex b) const { return share_[a * locks_ + b] != 0; }
+  // Returns the initial master of the node's replication group.
+  NodeId address_of(NodeId node) const;
+  std::span<const EventIndex> disruptions_from(EventIndex first) const {
+    return {std::lower_bound(disruptions.begin(), disruptions.end(), first), disruptions.end()};
+  }
   bool is_client(ActorId actor) const { return actor < actors_.size() && actors_[actor].client; }
   // Returns true if the key holds a token of this grant.
   bool backs(const KeySpan& span, GrantIndex grant) const {
-    if (span.grant != 0) return grants[span.grant].outer == grant;
+    if (span.grant != 0 && grants[span.grant].outer == grant) return true;
     return span.token == grants[grant].token &&
            (span.setter == 0 || span.setter == grants[grant].actor);
   }
@@ -184,14 +211,19 @@ class Timeline {
   std::vector<KeySpan> key_spans;    // Ordered by start time. Element 0 is unused.
   std::vector<CellChange> changes;
   std::vector<KeyWrite> key_writes;
-  std::vector<Pause> pauses;  // Ordered by end time.
-  std::vector<TimeRate> process_rates;
-  std::vector<TimeRate> node_rates;
-  std::vector<EventIndex> accesses;         // All access_executed events.
-  std::vector<EventIndex> renewals;         // All renewal_sent events.
-  std::vector<EventIndex> held_results;     // All held_returned events.
-  std::vector<EventIndex> validity_checks;  // All validity_checked events.
-  std::vector<EventIndex> faults;           // All fault_fired and fault_verified events.
+  std::vector<LockTimeline> of_lock;
+  std::vector<GrantIndex> calls;        // All grants, ordered by client, lock and time of the call.
+  OverlapIndex pauses;                  // The key is the actor.
+  std::vector<EventIndex> disruptions;  // All changes of processes, nodes, links and clocks.
+  std::vector<std::vector<EventIndex>> crashes;      // The process_crashed events of each actor.
+  std::vector<std::vector<EventIndex>> accesses_to;  // The access_executed events of each resource.
+  std::vector<EventIndex> accesses;                  // All access_executed events.
+  std::vector<EventIndex> renewals;                  // All renewal_sent events.
+  std::vector<EventIndex> held_calls;                // All held_called and held_returned events.
+  std::vector<EventIndex>
+      validity_checks;             // The events in which a client computed its valid_until.
+  std::vector<EventIndex> faults;  // All fault_fired and fault_verified events.
+  std::vector<Moment> first_fired, first_verified;  // Indexed by fault number.
   EventIndex environment_failed = kNoEvent;
   Nanos clients_done_at = -1;  // When the last client finished or permanently crashed, or -1.
   bool out_of_budget = false;
@@ -225,8 +257,7 @@ class Timeline {
   void on_pause(const Event& event, Moment now);
   void on_crash(ActorId actor, Moment now);
   void update_rate(ActorId actor, Nanos now);
-  Nanos deadline_after(const std::vector<TimeRate>& rates, std::uint16_t id, Nanos at,
-                       Nanos duration) const;
+  Nanos deadline_after(const std::vector<TimeRate>& rates, Nanos at, Nanos duration) const;
   void on_acquire(const Event& event, Moment now);
   void on_acquired(GrantIndex index, const Event& event, Moment now);
   void on_lease(const Event& event, Moment now);
@@ -248,13 +279,24 @@ class Timeline {
   // Records a change for each address that the node serves. Returns false if it serves none.
   bool publish(NodeId node, LockIndex lock, Moment now);
   GrantIndex writer_of(const Event& event, LockIndex lock) const;
-  KeySpanIndex original_of(const Event& copy, LockIndex lock) const;
+  KeySpanIndex original_of(const Event& copy, LockIndex lock);
+  bool exceeds_lease(const KeySpan& span, KeySpanIndex previous);
+  void on_fault(const Event& event, Moment now);
+  auto call_order(GrantIndex index) const {
+    return std::tuple(grants[index].actor, grants[index].lock, grants[index].called.event);
+  }
 
   const history::History* history_ = nullptr;
   std::size_t locks_ = 0;
   std::size_t nodes_ = 0;
   std::vector<LockIndex> lock_of_;  // Indexed by resource.
-  std::vector<std::uint8_t> share_;
+  std::map<GrantId, GrantIndex> by_id_;
+  std::vector<std::vector<TimeRate>> process_rates_, node_rates_;
+  // For each actor, the grants with an open critical section, and those with a known valid_until.
+  std::vector<std::vector<GrantIndex>> open_sections_, dated_;
+  // The latest of the first `indexed_spans_` spans by lock, token, node and, optionally, deadline.
+  std::map<std::tuple<LockIndex, TokenId, NodeId, std::optional<Nanos>>, KeySpanIndex> originals_;
+  KeySpanIndex indexed_spans_ = 0;
   std::vector<std::uint32_t> first_cell_;  // Indexed by lock.
   std::vector<LockIndex> lock_of_cell_;
   std::vector<NodeId> node_at_;  // The node that currently serves each address.

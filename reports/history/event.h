@@ -18,7 +18,7 @@ using NodeId = std::uint16_t;      // A Redis server or Sentinel.
 using ResourceId = std::uint16_t;  // A lock key or a guarded resource.
 using TokenId = std::uint32_t;     // The value that an acquire attempt stores in a lock key.
 // Identifies one acquire call. Ids are positive and unique in a run, but not dense or ordered.
-using GrantId = std::uint32_t;
+using GrantId = std::uint64_t;
 
 // The type of an event. Event's accessors list the additional fields of each kind. A client records
 // an event just before it performs the action.
@@ -75,6 +75,7 @@ enum class Kind : std::uint8_t {
   node_promoted,
   node_demoted,
   master_changed,  // Clients that look up address() are now directed to `node`.
+  slot_moved,      // The Redis Cluster slot of the lock `resource` moved to `node`, at address().
   link_up,
   link_down,
   connection_lost,
@@ -85,7 +86,7 @@ enum class Kind : std::uint8_t {
   node_impaired,  // The link is up, but the node replies with errors, late or not at all.
   write_lost,     // `node` lacks an acknowledged write of `token` to `resource`.
 
-  // Faults and the run.
+  // Faults and the run. fault_fired and fault_ended set the affected `actor` and `node`.
   fault_fired,
   fault_verified,  // The fault was observed to take effect.
   fault_ended,
@@ -111,9 +112,23 @@ enum class AccessOutcome : std::int8_t { unknown = -1, refused = 0, accepted = 1
 enum class DropCause : std::uint8_t { none, flush, evict, restart, resync, failover, operator_del };
 enum class LinkFailure : std::uint8_t { none, hold, refuse, reset };
 enum class PauseScope : std::uint8_t { process, caller, watchdog };
+// How a fault appears in the history. Reports see only this, not the fault's kind.
+enum class Symptom : std::uint8_t {
+  none,  // The server reports the effect, as for a flush.
+  paused,
+  crashed,
+  started,
+  promoted,
+  clock_changed,
+  partitioned,
+  disconnected,
+  slow_replies,
+  failed_replies
+};
 enum class RunEnd : std::uint8_t { none, clients_done, time_limit, out_of_budget };
 
 inline constexpr Nanos kNoTtl = -1;  // The deadline of a key that never expires.
+inline constexpr Nanos kUnknownDelay = -1;
 
 // Defines name() and a chainable set_name(). Both abort unless the event has a listed kind.
 // NOLINTBEGIN(bugprone-macro-parentheses): `Type` is a type.
@@ -126,7 +141,7 @@ inline constexpr Nanos kNoTtl = -1;  // The deadline of a key that never expires
   Event& set_##name(Type field) {                   \
     using enum Kind;                                \
     HOLDFAST_CHECK(is(__VA_ARGS__));                \
-    slot = static_cast<std::int64_t>(field);        \
+    slot = static_cast<decltype(slot)>(field);      \
     return *this;                                   \
   }
 // NOLINTEND(bugprone-macro-parentheses)
@@ -171,6 +186,8 @@ struct Event {
   HOLDFAST_EVENT_FIELD(AcquireOutcome, acquire_outcome, raw_a, acquire_returned)
   bool acquired() const { return acquire_outcome() == AcquireOutcome::acquired; }
   HOLDFAST_EVENT_FIELD(LossReason, loss_reason, raw_a, loss_notified)
+  // The application relies on the result. Other held() calls only sample the lease.
+  HOLDFAST_EVENT_FIELD(bool, requested, raw_a, held_called)
   HOLDFAST_EVENT_FIELD(bool, held, raw_a, held_returned)
   HOLDFAST_EVENT_FIELD(Nanos, called_at, raw_b, held_returned)
   HOLDFAST_EVENT_FIELD(bool, cleanup, raw_a, release_sent)  // The release undoes a failed attempt.
@@ -198,17 +215,22 @@ struct Event {
 
   // The master that `node` replicates from. In replication events, 0 means any master.
   HOLDFAST_EVENT_FIELD(NodeId, master, raw_a, node_demoted, replication_held, replication_resumed)
-  // The replication group that failed over, identified by its initial master.
-  HOLDFAST_EVENT_FIELD(NodeId, address, raw_a, master_changed)
+  // The replication group of `node`, identified by its initial master.
+  HOLDFAST_EVENT_FIELD(NodeId, address, raw_a, master_changed, slot_moved)
   HOLDFAST_EVENT_FIELD(LinkFailure, link_failure, raw_b, link_down)
   HOLDFAST_EVENT_FIELD(Nanos, clock_step, raw_a, clock_stepped)
   HOLDFAST_EVENT_FIELD(std::int64_t, drift_ppm, raw_a, clock_rate)  // -1,000,000 is a frozen clock.
   // Returns the step or drift of a clock event. A positive value puts the clock ahead.
   std::int64_t clock_change() const { return is(Kind::clock_rate) ? drift_ppm() : clock_step(); }
-  HOLDFAST_EVENT_FIELD(bool, impaired, raw_a, node_impaired)    // False when the impairment ends.
-  HOLDFAST_EVENT_FIELD(bool, delay_only, raw_b, node_impaired)  // Replies are late but correct.
+  HOLDFAST_EVENT_FIELD(bool, impaired, raw_a, node_impaired)  // False when the impairment ends.
+  // The time that is added to each round trip, kUnknownDelay, or 0 if replies are wrong or lost.
+  HOLDFAST_EVENT_FIELD(Nanos, delay, raw_b, node_impaired)
+  bool delay_only() const { return delay() != 0; }
 
   HOLDFAST_EVENT_FIELD(std::int64_t, fault_number, raw_a, fault_fired, fault_verified, fault_ended)
+  HOLDFAST_EVENT_FIELD(Symptom, symptom, raw_flag, fault_fired)
+  // The other end of a link between two nodes, or the master that a restarted node replicates.
+  HOLDFAST_EVENT_FIELD(NodeId, peer, raw_b, fault_fired)
   HOLDFAST_EVENT_FIELD(RunEnd, run_end, raw_a, run_ended)
 
   // Hashes all fields except `at`, `seq` and `note`, for the run's fingerprint.
@@ -217,7 +239,7 @@ struct Event {
                      std::uint64_t{node} << 40 | std::uint64_t{resource} << 32 | token;
     return ids ^ static_cast<std::uint64_t>(raw_a) * 0x9e3779b97f4a7c15ULL ^
            (static_cast<std::uint64_t>(raw_b) + raw_flag) * 0xc2b2ae3d27d4eb4fULL ^
-           std::uint64_t{grant} * 0x165667b19e3779f9ULL;
+           grant * 0x165667b19e3779f9ULL;
   }
   friend bool operator==(const Event&, const Event&) = default;
 

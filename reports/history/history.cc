@@ -1,22 +1,48 @@
 #include "reports/history/history.h"
 
 #include <algorithm>
+#include <utility>
 
 namespace holdfast::history {
 
+namespace {
+
+std::uint32_t hash_of(std::string_view name) {
+  return static_cast<std::uint32_t>(std::hash<std::string_view>()(name));
+}
+
+}  // namespace
+
+// Returns the slot that holds `name`, or the free slot where it belongs.
+std::size_t Names::slot_of(std::string_view name, std::uint32_t hash) const {
+  const std::size_t mask = slots_.size() - 1;
+  for (std::size_t at = hash & mask;; at = (at + 1) & mask) {
+    const Slot& slot = slots_[at];
+    if (slot.id == 0 || (slot.hash == hash && names_[slot.id] == name)) return at;
+  }
+}
+
+void Names::rehash(std::size_t slots) {
+  for (const Slot& slot : std::exchange(slots_, std::vector<Slot>(slots))) {
+    if (slot.id != 0 && slot.id < size_) slots_[slot_of(names_[slot.id], slot.hash)] = slot;
+  }
+}
+
 std::uint32_t Names::find(std::string_view name) const {
   if (name.empty()) return 0;
-  // Search backwards, because most lookups are for a recent token.
-  for (std::uint32_t id = size_; id-- > 1;) {
+  // Most lookups are for a recent token or in a tiny table, and need no hash.
+  for (std::uint32_t id = size_ - 1; id > 0 && id + 2 >= size_; --id) {
     if (names_[id] == name) return id;
   }
-  return 0;
+  return slots_[slot_of(name, hash_of(name))].id;
 }
 
 std::uint32_t Names::intern(std::string_view name) {
   if (name.empty()) return 0;
-  const std::uint32_t known = find(name);
-  if (known != 0) return known;
+  if (const std::uint32_t known = find(name); known != 0) return known;
+  if (size_ > slots_.size() / 2) rehash(2 * slots_.size());
+  const std::uint32_t hash = hash_of(name);
+  slots_[slot_of(name, hash)] = {hash, size_};
   if (size_ < names_.size()) {
     names_[size_].assign(name);  // Reuses the buffer of a truncated entry.
   } else {
@@ -26,7 +52,8 @@ std::uint32_t Names::intern(std::string_view name) {
 }
 
 void Names::truncate(std::uint32_t size) {
-  if (size < size_) size_ = size == 0 ? 1 : size;
+  size_ = std::clamp(size, 1U, size_);
+  rehash(slots_.size());
 }
 
 bool operator==(const Names& a, const Names& b) {

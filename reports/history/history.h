@@ -12,8 +12,7 @@
 
 namespace holdfast::history {
 
-// A table of interned strings. Id 0 is the empty string. Lookups are linear, because the tables are
-// small and hash order would make runs nondeterministic.
+// A table of interned strings. Id 0 is the empty string. Ids follow the order of first use.
 class Names {
  public:
   Names() : names_{std::string()} {}
@@ -25,6 +24,14 @@ class Names {
   friend bool operator==(const Names& a, const Names& b);
 
  private:
+  struct Slot {
+    std::uint32_t hash = 0;
+    std::uint32_t id = 0;  // 0 if the slot is free.
+  };
+  std::size_t slot_of(std::string_view name, std::uint32_t hash) const;
+  void rehash(std::size_t slots);
+
+  std::vector<Slot> slots_ = std::vector<Slot>(16);  // A hash table that is at most half full.
   std::vector<std::string> names_;  // Entries beyond size_ are kept to reuse their memory.
   std::uint32_t size_ = 1;
 };
@@ -34,6 +41,13 @@ struct Evidence {
   bool server_keys = true;  // key_* events cover every change of every lock key.
   bool handle = true;       // Clients record valid_until_reached and loss_notified.
   bool resource = true;     // access_executed events cover every access, in order.
+  std::string key_gap = "no record of the servers' keys";  // The reason if `server_keys` is false.
+
+  // Marks the key events as unreliable. Keeps the first reason.
+  void add_key_gap(std::string_view reason) {
+    if (server_keys) key_gap = reason;
+    server_keys = false;
+  }
   friend bool operator==(const Evidence&, const Evidence&) = default;
 };
 
@@ -55,6 +69,7 @@ struct LockSetup {
   Nanos poll = 0;           // The longest delay between two attempts of a waiter.
   int replicas = 0;         // The number of replica acknowledgements that an acquire needs.
   Nanos restart_delay = 0;  // How long a restarted node is excluded from the quorum.
+  Nanos min_hold = 0;       // A released key may remain until this long after the acquire.
   bool watchdog = false;
   Belief belief = Belief::handle;
   std::vector<ResourceId> guards;  // The guarded resources. Empty means `resource` itself.
@@ -81,6 +96,8 @@ struct NodeSetup {
 struct Setup {
   std::string scenario;
   std::string world;  // "sim" or "live"
+  std::string server =
+      {};  // The real servers' version, such as "Redis 7.0.15". Empty if simulated.
   std::uint64_t seed = 0;
   Nanos until = 0;
   double scale = 1.0;

@@ -50,6 +50,7 @@ constexpr std::array<std::string_view, static_cast<std::size_t>(kLastKind) + 1> 
     "node_promoted",
     "node_demoted",
     "master_changed",
+    "slot_moved",
     "link_up",
     "link_down",
     "connection_lost",

@@ -158,9 +158,9 @@ TEST(ZombieRenewal, HoldsIfKeyExpiresWhileReleaseIsDelayed) {
 TEST(ZombieRenewal, HoldsIfCrashDiscardsQueuedRelease) {
   for (const bool slow : {true, false}) {
     HistoryBuilder h = late_renewal();
-    if (slow) h.at_node(Kind::node_impaired, "n3", 1, 1);
+    if (slow) h.at_node(Kind::node_impaired, "n3", 1, history::kUnknownDelay);
     h.at(8'000).at_node(Kind::node_crashed, "n3").at(9'000).at_node(Kind::node_started, "n3", 0, 2);
-    if (slow) h.at_node(Kind::node_impaired, "n3", 0, 1);
+    if (slow) h.at_node(Kind::node_impaired, "n3", 0, history::kUnknownDelay);
     h.at(15'000).key(Kind::key_expired, "n3", "", "a1");
     EXPECT_EQ(state(h.ends(20'000).check(), kZombie), slow ? "held" : "violated");
   }
@@ -195,11 +195,11 @@ TEST(ZombieRenewal, NotCheckedWithoutRenewalsOrKeyEvents) {
   EXPECT_EQ(state(h.check(), kZombie), "violated");  // Client events are enough to detect this.
 }
 
-// A failed acquire whose SET executed on n1.
+// A failed acquire whose SET executed on n1. The client sends a release.
 HistoryBuilder failed() {
   HistoryBuilder h;
   h.at(0).calls("A").sends("A", "a1").sets("A", "a1", 10'000);
-  h.at(300).returns("A", 4);
+  h.at(300).does(Kind::release_sent, "A", 1, 0, "a1").returns("A", 4);
   return h;
 }
 
@@ -300,6 +300,49 @@ TEST(Leak, FaultAfterCleanupDeadlineIsNoExcuse) {
   }
 }
 
+TEST(Leak, LostConnectionDoesNotExcuseMissingCleanup) {
+  HistoryBuilder h;
+  h.at(0).calls("A").sends("A", "a1").sets("A", "a1", 10'000);
+  h.at(1).link(Kind::connection_lost, "A", "n1").returns("A", 4).ends(11'000);
+  EXPECT_EQ(state(h.check(), kLeak), "violated");
+}
+
+// The key stays on n3, whose connection broke long before the release.
+TEST(Leak, EarlierLostConnectionDoesNotExcuseReleaseThatExecuted) {
+  for (const bool executed : {true, false}) {
+    HistoryBuilder h({"n1", "n2", "n3"});
+    h.at(0).acquires("A", "a1", 10'000).at(100).link(Kind::connection_lost, "A", "n3");
+    h.at(1'000).releases("A");
+    h.key(Kind::key_deleted, "n1", "A", "a1").key(Kind::key_deleted, "n2", "A", "a1");
+    if (executed) h.key(Kind::command_executed, "n3", "A", "a1");
+    EXPECT_EQ(state(h.released("A").ends(11'000).check(), kLeak), executed ? "violated" : "held");
+  }
+}
+
+TEST(Leak, TtlMustNotExceedDeclaredLease) {
+  const auto leak = [](std::int64_t lease_ms, std::int64_t ttl_ms, std::int64_t node_ppm) {
+    HistoryBuilder h;
+    h.at(0).at_node(Kind::clock_rate, "n1", node_ppm).calls("A");
+    h.history.events.back().set_ttl_override(lease_ms * kMs);
+    h.sends("A", "a1").sets("A", "a1", ttl_ms).returns("A");
+    h.at(10).releases("A").key(Kind::key_deleted, "n1", "A", "a1").released("A");
+    return state(h.ends(1'000).check(), kLeak);
+  };
+  EXPECT_EQ(leak(0, 10'001, 0), "held");
+  EXPECT_EQ(leak(0, 20'000, 0), "violated");
+  EXPECT_EQ(leak(0, 20'000, -500'000), "held");
+  EXPECT_EQ(leak(20'000, 20'000, 0), "held");
+  EXPECT_EQ(leak(2'000, 10'000, 0), "violated");
+}
+
+TEST(Leak, AcquireMayCorrectLongTtl) {
+  HistoryBuilder h;
+  h.at(0).calls("A").sends("A", "a1").sets("A", "a1", 300'000);
+  h.at(1).key(Kind::key_ttl_changed, "n1", "A", "a1", 10'001 * kMs).at(2).returns("A");
+  h.at(10).releases("A").key(Kind::key_deleted, "n1", "A", "a1").released("A");
+  EXPECT_EQ(state(h.ends(1'000).check(), kLeak), "held");
+}
+
 TEST(Leak, SlowLinkOnlyPostponesCleanup) {
   for (const bool slow : {true, false}) {
     HistoryBuilder h = failed();
@@ -307,7 +350,7 @@ TEST(Leak, SlowLinkOnlyPostponesCleanup) {
     impaired.kind = Kind::node_impaired;
     impaired.actor = h.actor("A");
     impaired.node = h.node("n1");
-    impaired.set_impaired(true).set_delay_only(slow);
+    impaired.set_impaired(true).set_delay(slow ? history::kUnknownDelay : 0);
     h.at(310).add(impaired);
     impaired.set_impaired(false);
     h.at(2'000).add(impaired).ends(11'000);
@@ -450,6 +493,16 @@ TEST(Validity, QuorumMustKeepKeyUntilValidUntil) {
     h.sets("A", "a1", 10'000, {"n1"}).sets("A", "a1", 8'000, {"n2"});  // n2's clock is fast
     h.at(2).does(Kind::validity_checked, "A", claimed * kMs, 0, "a1").returns("A").ends(100);
     EXPECT_EQ(state(h.check(), kValidity), claimed == 8'000 ? "held" : "violated");
+  }
+}
+
+TEST(Validity, ChecksLockThatCountsPlainTtl) {
+  for (const std::int64_t claimed : {10'000, 10'200}) {
+    HistoryBuilder h;
+    h.lock().belief = history::Belief::ttl_from_reply;
+    h.at(0).calls("A").sends("A", "a1").sets("A", "a1", 10'000);
+    h.at(claimed - 10'000).does(Kind::valid_until, "A", claimed * kMs).returns("A").ends(300);
+    EXPECT_EQ(state(h.check(), kValidity), claimed == 10'000 ? "held" : "violated");
   }
 }
 

@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <set>
 
+#include "reports/check/overlap_index.h"
 #include "tests/reports/history_builder.h"
 
 namespace holdfast::check {
@@ -171,6 +172,24 @@ TEST(RandomHistories, MatchBruteForceModel) {
   for (int i = 0; i < 3; ++i) {  // Both results must be well represented.
     EXPECT_GT(violations[i], 300);
     EXPECT_GT(holds[i], 300);
+  }
+}
+
+TEST(OverlapIndex, AgreesWithLinearSearch) {
+  Rng rng(1);
+  const auto id = [&] { return static_cast<std::uint32_t>(rng.below(3)); };
+  for (int round = 0; round < 2'000; ++round) {
+    const std::int64_t time = rng.below(20);
+    std::int64_t expected = INT64_MIN;
+    OverlapIndex index;
+    for (int i = rng.below(20); i > 0; --i) {
+      const std::uint32_t key = id(), owner = id();
+      const std::int64_t begin = rng.below(20), end = begin + rng.below(10);
+      index.add(key, {begin, end}, owner);
+      if (key == 1 && owner != 1 && begin < time) expected = std::max(expected, end);
+    }
+    index.build();
+    ASSERT_EQ(index.latest_end(1, time, 1), expected) << round;
   }
 }
 

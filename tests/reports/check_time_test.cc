@@ -58,6 +58,7 @@ TEST(Progress, AllowsTimeToReconnect) {
 
 TEST(Progress, ValidLeaseAndExpiringLeftoverExcuseWait) {
   HistoryBuilder h;
+  h.lock().ttl = 30'000 * kMs;
   h.at(0).acquires("A", "a1", 30'000);
   waits(h, 10'000);
   h.at(10'000).does(Kind::process_crashed, "A");
@@ -107,6 +108,15 @@ TEST(Progress, KeyWithoutTtlExcusesOneLeaseDuration) {
     h.at(waited).returns("B", 1).ends(40'000);
     const CheckResult check_result = h.check();
     EXPECT_EQ(violated(check_result), waited == 31'000 ? "leak progress" : "leak");
+  }
+}
+
+TEST(Progress, OnlyLongDelaysExcuseWait) {
+  for (const int delays : {1, 2}) {
+    HistoryBuilder h;
+    for (int i = 0; i < delays; ++i) h.at(0).at_node(Kind::node_impaired, "n1", 1, 100 * kMs);
+    waits(h, 20'000);
+    EXPECT_EQ(state(h.ends(20'000).check(), kProgress), delays == 1 ? "violated" : kNone);
   }
 }
 
@@ -187,7 +197,7 @@ TEST(Progress, AllowsTimeForReplicasToResync) {
     HistoryBuilder h;
     h.lock().replicas = 1;
     h.setup().nodes.push_back({h.node("n1r"), h.node("n1"), false});
-    if (late) h.at(0).at_node(Kind::node_impaired, "n1r", 1, 1);
+    if (late) h.at(0).at_node(Kind::node_impaired, "n1r", 1, history::kUnknownDelay);
     waits(h, until);
     h.ends(until);
     return state(h.check(), kProgress) == "violated";
@@ -345,6 +355,21 @@ TEST(LossNotification, HeldMustReturnFalseAfterWindow) {
     h.does(Kind::loss_notified, "A");
     h.at(10'000).does(Kind::held_returned, "A", 1, (began_before ? 9'800 : 9'950) * kMs);
     EXPECT_EQ(state(h.ends(20'000).check(), kNotification), began_before ? "held" : "violated");
+  }
+}
+
+TEST(LossNotification, LockWithoutExpiryMustNotConfirmVanishedKey) {
+  for (const bool requested : {true, false}) {
+    for (const bool vanished : {true, false}) {
+      HistoryBuilder h;
+      h.lock().belief = history::Belief::until_release;
+      h.at(0).acquires("A", "a1", vanished ? 10'000 : -1);
+      if (vanished) h.at(10'000).key(Kind::key_expired, "n1", "", "a1");
+      h.at(12'000).does(Kind::held_called, "A", requested ? 1 : 0);
+      h.does(Kind::held_returned, "A", 1, 12'000 * kMs).ends(13'000);
+      EXPECT_EQ(state(h.check(), kNotification),
+                requested && vanished ? "violated" : "not checked: no lease was lost");
+    }
   }
 }
 

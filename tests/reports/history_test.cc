@@ -18,6 +18,14 @@ TEST(Names, AreNumberedFromOneInTheOrderOfFirstUse) {
   EXPECT_EQ(names.size(), 3u);
 }
 
+TEST(Names, KeepTheirIdsAsTheTableGrowsAndShrinks) {
+  Names names;
+  for (std::uint32_t id = 1; id <= 1'000; ++id) ASSERT_EQ(names.intern(std::to_string(id)), id);
+  names.truncate(500);
+  for (std::uint32_t id = 1; id <= 1'000; ++id)
+    ASSERT_EQ(names.find(std::to_string(id)), id < 500 ? id : 0);
+}
+
 TEST(Names, EmptyNameHasIdZero) {
   Names names;
   EXPECT_EQ(names.intern(""), 0u);

@@ -4,10 +4,13 @@
 //    request timeout. The timeout starts when the release has been sent, the node is reachable and
 //    the grant's last command has executed there. A release that is not sent at once may use the
 //    call's whole time bound. If the client could not clean up (see cleanup.h), the key may stay
-//    until it expires.
+//    until it expires. A released key may also stay until LockSetup::min_hold has passed.
 // 2. No lock key lacks a TTL for longer than one request timeout while its owner has no call in
 //    progress. This also applies if the owner has crashed or cannot reach the node, because nothing
 //    else would free the lock. Time does not count while the node is down.
+// 3. No client gives its key a TTL that exceeds the declared lease by more than one request
+// timeout,
+//    unless it corrects the TTL before the acquire returns.
 //
 // Keys on replicas, keys with an unknown owner and fencing counters are ignored.
 //
@@ -20,29 +23,7 @@
 namespace holdfast::check {
 namespace {
 
-// Returns true if the command belongs to the grant. Uses the event's grant id, then its token, and
-// finally the client's latest acquire call.
-bool belongs_to(const CheckContext& context, EventIndex command, GrantIndex index) {
-  const Event& event = context.event(command);
-  if (context.timeline.lock_of(event.resource) != context.grant(index).lock) return false;
-  if (event.grant != 0) return event.grant == context.grant(index).id;
-  if (event.token != 0) return context.timeline.owner_of(event.token) == index;
-  return context.timeline.latest_before(event.actor, context.grant(index).lock, command) == index;
-}
-
-// Returns when the grant's last command ran on `node`, or `from` if that is later.
-Nanos last_command(const CheckContext& context, GrantIndex index, NodeId node, Nanos from) {
-  Nanos last = from;
-  for (EventIndex i = 0; i < context.history.events.size(); ++i) {
-    const Event& event = context.event(i);
-    if (event.kind != Kind::command_executed || event.node != node) continue;
-    if (event.actor != context.grant(index).actor || event.at <= last) continue;
-    if (belongs_to(context, i, index)) last = event.at;
-  }
-  return last;
-}
-
-void report_leak(CheckContext& context, const KeySpan& span, Interval leaked, EventIndex end) {
+Witness& report_leak(CheckContext& context, const KeySpan& span, Interval leaked, EventIndex end) {
   const Grant& grant = context.grant(span.grant);
   Witness& witness = context.add_violation();
   witness.resource = context.lock(span.lock).resource;
@@ -54,6 +35,7 @@ void report_leak(CheckContext& context, const KeySpan& span, Interval leaked, Ev
   add_event(witness, span.opened);
   add_event(witness, end);
   add_event(witness, span.closed);
+  return witness;
 }
 
 Nanos grace_period(const CheckContext& context, LockIndex lock) {
@@ -87,7 +69,8 @@ struct Leftovers {
 };
 
 // Checks rule 1.
-void check_leftover(CheckContext& context, const KeySpan& span, Leftovers& leftovers) {
+void check_leftover(CheckContext& context, Cleanup& cleanup, const KeySpan& span,
+                    Leftovers& leftovers) {
   const Grant& grant = context.grant(span.grant);
   const bool failed = grant.returned.happened() && !grant.acquired;
   const Moment end = failed ? grant.returned : grant.release_called;
@@ -98,7 +81,8 @@ void check_leftover(CheckContext& context, const KeySpan& span, Leftovers& lefto
                        context.event(span.closed).kind == Kind::key_deleted &&
                        context.event(span.closed).actor == span.setter;
   if (removed) return;  // The owner deleted the key, although late.
-  Nanos from = std::max(span.from, end.at);
+  const Nanos kept_until = failed ? 0 : grant.returned.at + context.lock(span.lock).min_hold;
+  Nanos from = std::max({span.from, end.at, kept_until});
   // A release_sent event before the release call is the cleanup of an earlier attempt.
   const bool sent = failed ? grant.release_sent.happened() : end.before(grant.release_sent);
   if (sent) {
@@ -108,17 +92,16 @@ void check_leftover(CheckContext& context, const KeySpan& span, Leftovers& lefto
         std::max(from, context.timeline.client_deadline(grant.actor, end.at, grant.release_bound));
   }
   if (from >= span.to) return;
-  from = last_command(context, span.grant, span.node, from);
-  from = execution_deadline(context, grant, span.node, {from, span.to});
-  if (from >= span.to || is_cleanup_excused(context, grant, span.node, from)) return;
+  from = std::max(from, cleanup.last_command(span).at);
+  from = cleanup.execution_deadline(grant, span.node, {from, span.to});
+  if (from >= span.to || cleanup.is_excused(span, from)) return;
   report_leak(context, span, {from, span.to}, end.event);
 }
 
 // Returns when the key was removed or its node crashed.
 Nanos held_until(const CheckContext& context, const KeySpan& span) {
-  if (!context.timeline.had_disruption) return span.to;
-  for (EventIndex i = span.opened; i < context.history.events.size(); ++i) {
-    const Event& event = context.event(i);
+  for (const EventIndex index : context.timeline.disruptions_from(span.opened)) {
+    const Event& event = context.event(index);
     if (event.at >= span.to) break;
     if (event.kind == Kind::node_crashed && event.node == span.node) return event.at;
   }
@@ -131,6 +114,16 @@ bool check_idle_interval(CheckContext& context, const KeySpan& span, Moment sinc
   const Nanos from = std::max(span.from, since.at) + grace_period(context, span.lock);
   if (from >= to) return false;
   report_leak(context, span, {from, to}, since.event);
+  return true;
+}
+
+// Checks rule 3. Returns true on a violation.
+bool check_long_ttl(CheckContext& context, const KeySpan& span) {
+  const Grant& grant = context.grant(span.grant);
+  if (!span.exceeds_lease || context.event(span.opened).actor != grant.actor) return false;
+  const Moment idle = grant.returned.happened() ? grant.returned : grant.crashed;
+  if (!idle.happened() || span.to <= std::max(span.from, idle.at)) return false;
+  report_leak(context, span, {span.from, span.to}, kNoEvent).second = {span.from, span.deadline};
   return true;
 }
 
@@ -152,13 +145,14 @@ void check_missing_ttl(CheckContext& context, const KeySpan& span, Leftovers& le
 void check_leak(CheckContext& context) {
   const auto& key_spans = context.timeline.key_spans;
 
+  Cleanup cleanup(context);
   Leftovers leftovers;
   for (std::size_t i = 1; i < key_spans.size(); ++i) {
     if (!key_spans[i].visible || key_spans[i].grant == 0) continue;
     if (key_spans[i].deadline == kNoTtl) {
       check_missing_ttl(context, key_spans[i], leftovers);
-    } else {
-      check_leftover(context, key_spans[i], leftovers);
+    } else if (!check_long_ttl(context, key_spans[i])) {
+      check_leftover(context, cleanup, key_spans[i], leftovers);
     }
   }
   context.finish(key_spans.size() > 1 ? leftovers.reason() : "no lock key");

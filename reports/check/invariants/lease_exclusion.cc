@@ -7,6 +7,8 @@
 // acquire returns, the window is empty. Adjacent windows do not overlap.
 //
 // Not checked if the run has no validity window with a known end, or only one acquire call.
+#include <algorithm>
+
 #include "reports/check/context.h"
 
 namespace holdfast::check {
@@ -25,18 +27,16 @@ void report_leases(CheckContext& context, GrantIndex first, GrantIndex second) {
 }
 
 bool is_contended(const CheckContext& context, const Grant& holder) {
-  const auto& grants = context.timeline.grants;
-  for (std::size_t i = 1; i < grants.size(); ++i) {
-    if (grants[i].lock == holder.lock && &grants[i] != &holder && grants[i].outer == i) return true;
-  }
-  return false;
+  return std::ranges::any_of(context.timeline.of_lock[holder.lock].grants, [&](GrantIndex other) {
+    return other != holder.outer && context.grant(other).outer == other;
+  });
 }
 
 }  // namespace
 
 void check_lease_exclusion(CheckContext& context) {
-  auto& active = context.workspace.active;
-  active.clear();
+  auto& active = context.workspace.lists;
+  reset_lists(active, context.history.setup.locks.size());
   bool has_window = false;
   bool contended = false;
   for (const GrantIndex index : context.timeline.acquired) {
@@ -44,13 +44,12 @@ void check_lease_exclusion(CheckContext& context) {
     if (!grant.window_known || grant.window.empty()) continue;
     has_window = true;
     contended = contended || is_contended(context, grant);
-    std::erase_if(active, [&](GrantIndex other) {
-      return context.grant(other).window.end <= grant.window.begin;
+    std::erase_if(active[grant.lock], [&](GrantIndex other) {
+      if (context.grant(other).window.end <= grant.window.begin) return true;
+      report_leases(context, other, index);
+      return context.has_enough_witnesses();
     });
-    for (const GrantIndex other : active) {
-      if (context.grant(other).lock == grant.lock) report_leases(context, other, index);
-    }
-    active.push_back(index);
+    active[grant.lock].push_back(index);
   }
   if (!has_window) return context.finish("no validity window with a known end");
   context.finish(contended ? "" : "no contention");

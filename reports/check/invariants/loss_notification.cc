@@ -4,7 +4,11 @@
 // The notification is due 1 ms plus Setup::slack after all threads of the process are running. It
 // is not required if the owner releases the lock or crashes, or the run ends, before then.
 //
-// Not checked for protocol files, or if no lease was lost and no held() call came after a window.
+// Only a lease that reports its own loss (Belief::handle) owes a notification. A lock that assumes
+// ownership until release claims nothing unless the application asks. If it does ask, held() must
+// not return true once the declared lease has elapsed and all of the grant's keys are gone.
+//
+// Not checked if no lease was lost and no held() call came after a window.
 #include "reports/check/context.h"
 
 namespace holdfast::check {
@@ -14,26 +18,40 @@ using history::Belief;
 
 constexpr Nanos kNotificationDelay = 1'000'000;
 
-bool is_checkable(const CheckContext& context, const Grant& grant) {
-  return grant.acquired && grant.window_known && context.lock(grant.lock).belief == Belief::handle;
+// Returns the instant after which held() must return false, if there is one.
+Moment lease_end(const CheckContext& context, const Grant& grant, const Event& result,
+                 bool requested) {
+  if (!grant.acquired || !grant.window_known) return {};
+  if (context.lock(grant.lock).belief != Belief::until_release)
+    return {grant.window.end, grant.window_end};
+  const bool elapsed = result.called_at() > grant.confirmed_at + grant.lease;
+  if (!requested || !elapsed || !context.history.setup.evidence.server_keys) return {};
+  const KeySpan& key = context.timeline.key_spans[grant.last_key];
+  return {key.to, key.closed};
 }
 
 // Checks held() calls that started after their validity window. Returns true if there were any.
 bool check_held_calls(CheckContext& context) {
   bool asked = false;
-  for (const EventIndex index : context.timeline.held_results) {
+  auto& requested = context.workspace.flags;  // For the current call of each actor.
+  requested.assign(context.history.actors.size(), 0);
+  for (const EventIndex index : context.timeline.held_calls) {
     const Event& event = context.event(index);
-    const GrantIndex found = context.timeline.find(event.actor, event.grant);
-    if (found == 0) continue;
-    const Grant& grant = context.grant(context.grant(found).outer);
-    if (!is_checkable(context, grant) || grant.window_end == kNoEvent) continue;
-    if (event.called_at() <= grant.window.end + context.history.setup.slack) continue;
+    if (event.actor >= requested.size()) continue;
+    if (event.is(Kind::held_called)) {
+      requested[event.actor] = event.requested() ? 1 : 0;
+      continue;
+    }
+    const GrantIndex outer = context.grant(context.timeline.find(event.actor, event.grant)).outer;
+    const Grant& grant = context.grant(outer);
+    const Moment end = lease_end(context, grant, event, requested[event.actor] != 0);
+    if (!end.happened() || event.called_at() <= end.at + context.history.setup.slack) continue;
     asked = true;
     if (!event.held()) continue;
-    Witness& witness = context.add_violation(context.grant(found).outer, 0);
-    witness.first = grant.window;
+    Witness& witness = context.add_violation(outer, 0);
+    witness.first = {grant.window.begin, end.at};
     witness.overlap = {event.called_at(), event.at};
-    add_event(witness, grant.window_end);
+    add_event(witness, end.event);
     add_event(witness, index);
   }
   return asked;
@@ -42,7 +60,7 @@ bool check_held_calls(CheckContext& context) {
 // Checks that the owner was notified in time. Returns true if a notification was sent or due.
 bool check_notification(CheckContext& context, GrantIndex index) {
   const Grant& grant = context.grant(index);
-  if (!is_checkable(context, grant) || grant.window_end == kNoEvent) return false;
+  if (!grant.window_known || grant.window_end == kNoEvent) return false;
   const Event& end = context.event(grant.window_end);
   if (end.kind == Kind::loss_notified) return end.loss_reason() != history::LossReason::released;
   if (end.kind != Kind::valid_until_reached) return false;
@@ -50,7 +68,8 @@ bool check_notification(CheckContext& context, GrantIndex index) {
   const Nanos runs = context.timeline.running_from(grant.actor, grant.window.end, grace_period);
   const Nanos due = runs + grace_period;
   if (grant.lost.happened() && grant.lost.at <= due) return true;
-  if (due >= context.timeline.end) return false;
+  if (context.lock(grant.lock).belief != Belief::handle || due >= context.timeline.end)
+    return false;
   if (grant.release_called.happened() && grant.release_called.at <= due) return false;
   if (grant.crashed.happened() && grant.crashed.at <= due) return false;
   Witness& witness = context.add_violation(index, 0);

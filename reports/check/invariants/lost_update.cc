@@ -5,6 +5,8 @@
 // a value that the writer never read.
 //
 // Not checked if no client wrote after reading.
+#include <algorithm>
+
 #include "reports/check/accesses.h"
 #include "reports/check/context.h"
 
@@ -17,13 +19,11 @@ bool check_resource(CheckContext& context, ResourceId resource) {
   Moment written;  // The last accepted write.
   GrantIndex writer = 0;
   bool checked = false;
-  EventIndex next = 0;
   for_each_accepted(context, resource, [&](const Event& event, Moment now, GrantIndex grant) {
-    for (; next < now.event; ++next) {
-      const Event& before = context.event(next);
-      if (before.kind == history::Kind::process_crashed) seen[before.actor] = Moment();
-    }
     Moment& known = seen[event.actor];
+    const auto& crashes = context.timeline.crashes[event.actor];
+    const auto crash = std::ranges::upper_bound(crashes, known.event);
+    if (crash != crashes.end() && *crash < now.event) known = Moment();
     if (event.is_write()) {
       checked = checked || known.happened();
       if (known.happened() && known.before(written)) {

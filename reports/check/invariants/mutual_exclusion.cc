@@ -35,57 +35,53 @@ void report_overlap(CheckContext& context, GrantIndex first, GrantIndex second) 
   witness.blame = blame_of(a, b);
 }
 
-bool contends_with_owner(const CheckContext& context, const Grant& asking) {
-  const Timeline& timeline = context.timeline;
-  const Interval wanted = active_interval(timeline, asking);
-  return std::any_of(
-      timeline.acquired.begin(), timeline.acquired.end(), [&](const GrantIndex index) {
-        const Grant& holder = timeline.grants[index];
-        return !holder.same_owner(asking) && timeline.share_a_resource(holder.lock, asking.lock) &&
-               overlap(active_interval(timeline, holder), wanted);
-      });
-}
-
-bool contends_with_key(const CheckContext& context, const Grant& asking) {
-  const Timeline& timeline = context.timeline;
-  const Interval wanted = active_interval(timeline, asking);
-  return std::any_of(timeline.key_spans.begin() + 1, timeline.key_spans.end(),
-                     [&](const auto& key) {
-                       return key.grant != 0 && !timeline.grants[key.grant].same_owner(asking) &&
-                              timeline.share_a_resource(key.lock, asking.lock) &&
-                              overlap({key.from, key.to}, wanted);
-                     });
-}
-
 bool is_contended(const CheckContext& context) {
-  const auto first = context.timeline.grants.begin() + 1;
-  const auto last = context.timeline.grants.end();
-  return std::any_of(first, last,
-                     [&](const Grant& each) { return contends_with_owner(context, each); }) ||
-         std::any_of(first, last,
-                     [&](const Grant& each) { return contends_with_key(context, each); });
+  const Timeline& timeline = context.timeline;
+  OverlapIndex& held = context.workspace.intervals;
+  held.clear();
+  const auto add = [&](const Grant& holder, Interval time) {
+    if (time.empty()) return;
+    for (const ResourceId resource : guarded_by(context.lock(holder.lock)))
+      held.add(resource, time, holder.owner());
+  };
+  for (const GrantIndex index : timeline.acquired)
+    add(context.grant(index), active_interval(timeline, context.grant(index)));
+  for (const KeySpan& key : timeline.key_spans) {
+    if (key.grant != 0) add(context.grant(key.grant), {key.from, key.to});
+  }
+  held.build();
+  return std::any_of(timeline.grants.begin() + 1, timeline.grants.end(), [&](const Grant& asking) {
+    const Interval wanted = active_interval(timeline, asking);
+    const auto is_held = [&](ResourceId resource) {
+      return held.overlaps(resource, wanted, asking.owner());
+    };
+    return !wanted.empty() && std::ranges::any_of(guarded_by(context.lock(asking.lock)), is_held);
+  });
 }
 
 }  // namespace
 
 void check_mutual_exclusion(CheckContext& context) {
-  auto& active = context.workspace.active;
-  active.clear();
+  auto& active = context.workspace.lists;
+  reset_lists(active, context.history.resources.size());
   for (const GrantIndex index : context.timeline.acquired) {
     const Grant& grant = context.grant(index);
-    std::erase_if(active, [&](GrantIndex other) {
-      return context.grant(other).section.end <= grant.section.begin;
-    });
-    for (const GrantIndex other : active) {
-      const Grant& earlier = context.grant(other);
-      if (earlier.same_owner(grant) || !overlap(earlier.section, grant.section)) continue;
-      if (context.timeline.share_a_resource(earlier.lock, grant.lock))
+    const history::LockSetup& lock = context.lock(grant.lock);
+    for (const ResourceId resource : guarded_by(lock)) {
+      std::erase_if(active[resource], [&](GrantIndex other) {
+        const Grant& earlier = context.grant(other);
+        if (earlier.section.end <= grant.section.begin) return true;
+        if (earlier.same_owner(grant) || !overlap(earlier.section, grant.section)) return false;
+        if (common_resource(context.lock(earlier.lock), lock) != resource) return false;
         report_overlap(context, other, index);
+        return context.has_enough_witnesses();
+      });
+      active[resource].push_back(index);
     }
-    active.push_back(index);
   }
   if (context.timeline.acquired.empty()) return context.finish("no client acquired a lock");
-  context.finish(is_contended(context) ? "" : "no contention");
+  context.finish(context.result.contended_grants > 0 || is_contended(context) ? ""
+                                                                              : "no contention");
 }
 
 }  // namespace holdfast::check

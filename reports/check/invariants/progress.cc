@@ -9,10 +9,10 @@
 // no client is within its validity window and a quorum of addresses is available to the waiter. An
 // address is available if:
 // - its node is a running master, with enough replicas for WAIT;
-// - the waiter is running and can reach the node; and
+// - the waiter is running and can reach the node, with a delay of at most half a request timeout;
 // - no leftover key blocks it. A recent attempt of another connected waiter is not a leftover. A
-//   key without a TTL excuses only one lease duration. A key that is renewed more than one lease
-//   duration after the lock became free excuses nothing.
+//   key without a TTL, or with one above the declared lease, excuses only one lease duration. A key
+//   that is renewed more than one lease duration after the lock became free excuses nothing.
 //
 // The timer restarts when any client acquires the lock, when a failover is announced, and when the
 // waiter's first command reaches the new master. A waiter is not reported if its attempts did not
@@ -23,7 +23,10 @@
 // than a lease duration plus the bound, but before its timer expired.
 #include <algorithm>
 #include <bit>
+#include <iterator>
 #include <limits>
+#include <map>
+#include <ranges>
 
 #include "reports/check/context.h"
 
@@ -33,6 +36,21 @@ namespace {
 constexpr Nanos kRounds = 3;
 constexpr Nanos kReconnect = 250'000'000;
 constexpr Nanos kReplicaResync = 2'000'000'000;
+constexpr Nanos kNever = std::numeric_limits<Nanos>::max();
+constexpr Nanos kTooFewReplicas = kNever - 1;
+constexpr Nanos kUnknown = kNever - 2;
+
+// A pending acquire call.
+struct Waiter {
+  GrantIndex grant = 0;
+  Nanos since = -1;          // When the lock became available to the waiter, or -1.
+  Nanos last_attempt = -1;   // When the latest attempt was sent.
+  std::uint64_t served = 0;  // Bit set of addresses that executed its commands after `since`.
+  bool no_ttl = false;       // A key without a proper TTL blocked it after `since`.
+  bool reported = false;     // A violation was already reported for this wait.
+};
+
+using EventsByLock = std::vector<std::vector<EventIndex>>;
 
 class Progress {
  public:
@@ -43,30 +61,34 @@ class Progress {
         lock_(lock),
         first_cell_(context.timeline.first_cell(lock)),
         reach_(context.workspace.reachability),
-        cells_(context.workspace.cells),
-        live_(context.workspace.active),
-        waiters_(context.workspace.waiters) {
+        cells_(context.workspace.cells) {
     round_ = setup_.poll + 2 * setup_.request_timeout;
     const Nanos rounds = std::max(kRounds * round_, kReconnect + round_);
     bound_ = setup_.poll + rounds + context.history.setup.slack;
     if (setup_.replicas > 0) bound_ += kReplicaResync;
   }
 
-  // Returns false if no client requested the lock.
-  bool check();
+  // Returns false if no client requested the lock. Fills `events` if it is empty and needed.
+  bool check(EventsByLock& events);
   // Returns why the check was inconclusive, or "" if it was conclusive.
   const std::string& reason() const { return reason_; }
 
  private:
-  bool has_long_wait() const;
+  void find_long_gaps();
+  std::vector<EventIndex> relevant_events(EventsByLock& events);
+  bool is_free() const { return held_until_ <= applied_; }
+  auto waiters_of(ActorId actor) {
+    const auto [first, last] = waiters_.equal_range(actor);
+    return std::ranges::subrange(first, last);
+  }
+  void stop_timers();
   Nanos due(const Waiter& waiter) const;
-  void replay();
+  void replay(const std::vector<EventIndex>& events);
   void report_overdue(Nanos now);
   void apply(EventIndex index);
-  void apply_actor(const Event& event, EventIndex index);
+  void apply_actor(const Event& event);
   void assess(Nanos now);
   void assess_one(Waiter& waiter, Nanos now);
-  bool is_in_group(LockIndex lock) const;
   void on_acquired(GrantIndex grant, Nanos now);
   bool is_group_available(const Waiter& waiter, Nanos now) const;
   bool is_available(const Waiter& waiter, LockIndex lock, std::uint32_t slot, Nanos now,
@@ -83,178 +105,186 @@ class Progress {
   std::uint32_t first_cell_;
   Reachability& reach_;
   std::vector<KeySpanIndex>& cells_;
-  std::vector<GrantIndex>& live_;  // Grants in this lock's group with an open validity window.
-  std::vector<Waiter>& waiters_;
-  Nanos round_ = 0, bound_ = 0;
+  std::vector<LockIndex> group_;  // This lock and those that are acquired together with it.
+  std::multimap<ActorId, Waiter> waiters_;
+  std::vector<Interval> gaps_;  // The only periods in which a timer can expire, latest first.
+  Nanos round_ = 0, bound_ = 0, lease_ = 0;
   Nanos free_since_ = 0;
-  std::size_t next_change_ = 0;
+  Nanos next_due_ = kNever;    // No waiter becomes overdue before this time.
+  EventIndex applied_ = 0;     // The event that was applied last.
+  EventIndex held_until_ = 0;  // The event that ends the last validity window in the group.
+  bool timing_ = false;        // A timer may be running.
   bool changed_ = false;
   std::string reason_;
 };
 
-constexpr Nanos kNever = std::numeric_limits<Nanos>::max();
-constexpr Nanos kTooFewReplicas = kNever - 1;
-constexpr Nanos kUnknown = kNever - 2;
-
-bool Progress::check() {
-  bool asked = false;
-  bool got = false;
-  for (std::size_t i = 1; i < timeline_.grants.size(); ++i) {
-    const Grant& grant = timeline_.grants[i];
-    if (grant.lock != lock_ || !grant.window_known) continue;
-    asked = true;
-    got = got || grant.acquired;
-  }
-  if (asked && !got) reason_ = "no client acquired the lock, and no wait reached the time bound";
-  if (asked && has_long_wait()) replay();
-  return asked;
+bool Progress::check(EventsByLock& events) {
+  const LockTimeline& lock = timeline_.of_lock[lock_];
+  if (lock.grants.empty() || !context_.grant(lock.grants[0]).window_known) return false;
+  if (lock.acquired.empty())
+    reason_ = "no client acquired the lock, and no wait reached the time bound";
+  find_long_gaps();
+  if (!gaps_.empty()) replay(relevant_events(events));
+  return true;
 }
 
-// Returns true if a client waited longer than the bound while the lock had no owner. Most histories
-// have no such wait and can skip the replay.
-bool Progress::has_long_wait() const {
-  for (std::size_t i = 1; i < timeline_.grants.size(); ++i) {
-    const Grant& waiter = timeline_.grants[i];
-    if (waiter.lock != lock_ || !waiter.called.happened()) continue;
-    const Nanos until = waiter.returned.happened() ? waiter.returned.at : timeline_.end;
-    Nanos free = waiter.called.at;
-    if (until - free <= bound_) continue;
-    for (const GrantIndex index : timeline_.acquired) {  // Ordered by the start of the window.
-      const Grant& holder = context_.grant(index);
-      if (holder.lock != lock_ || holder.returned.at >= until) continue;
-      if (holder.returned.at - free > bound_) return true;
-      free = std::max({free, holder.returned.at, holder.window.end});
+// Finds the periods without an owner that a wait overlaps, where both are longer than the bound.
+// Most histories have none and can skip the replay.
+void Progress::find_long_gaps() {
+  OverlapIndex& waits = context_.workspace.intervals;
+  waits.clear();
+  for (const GrantIndex index : timeline_.of_lock[lock_].grants) {
+    const Grant& grant = context_.grant(index);
+    lease_ = std::max(lease_, grant.lease);
+    const Moment& end = grant.returned.happened() ? grant.returned : grant.crashed;
+    const Interval wait{grant.called.at, end.happened() ? end.at : timeline_.end};
+    if (wait.end - wait.begin > bound_) waits.add(0, wait);
+  }
+  waits.build();
+  Nanos free = 0;
+  const auto add_gap = [&](Nanos end) {
+    if (end - free > bound_ && waits.latest_end(0, end - bound_) > free + bound_)
+      gaps_.push_back({free, end});
+  };
+  for (const GrantIndex index : timeline_.of_lock[lock_].acquired) {
+    const Grant& holder = context_.grant(index);
+    add_gap(holder.returned.at);
+    free = std::max({free, holder.returned.at, holder.window.end});
+  }
+  add_gap(timeline_.end);
+  std::ranges::reverse(gaps_);
+}
+
+// Determines the lock's group. Returns the events of its locks, merged with all disruptions.
+std::vector<EventIndex> Progress::relevant_events(EventsByLock& events) {
+  if (events.empty()) {
+    events.resize(timeline_.of_lock.size());
+    for (EventIndex i = 0; i < context_.history.events.size(); ++i) {
+      const LockIndex lock = timeline_.lock_of(context_.event(i).resource);
+      if (lock != kNoLock) events[lock].push_back(i);
     }
-    if (until - free > bound_) return true;
   }
-  return false;
+  std::vector<EventIndex> merged = timeline_.disruptions;
+  for (LockIndex lock = 0; lock < events.size(); ++lock) {
+    if (lock != lock_ && (setup_.group == 0 || context_.lock(lock).group != setup_.group)) continue;
+    group_.push_back(lock);
+    std::vector<EventIndex> both;
+    std::ranges::set_union(merged, events[lock], std::back_inserter(both));
+    merged.swap(both);
+  }
+  return merged;
 }
 
-void Progress::replay() {
+void Progress::replay(const std::vector<EventIndex>& events) {
   reach_.reset(context_.history);
   cells_.assign(timeline_.cells(), 0);
-  live_.clear();
-  waiters_.clear();
-  const auto& events = context_.history.events;
-  for (EventIndex i = 0; i < events.size();) {
-    const Nanos now = events[i].at;
+  for (auto next = events.begin(); next != events.end();) {
+    const Nanos now = context_.event(*next).at;
     report_overdue(now);
-    for (; i < events.size() && events[i].at == now; ++i) apply(i);
-    if (changed_) assess(now);
+    for (; next != events.end() && context_.event(*next).at == now; ++next) apply(*next);
+    while (!gaps_.empty() && gaps_.back().end < now) gaps_.pop_back();
+    if (changed_ && !gaps_.empty() && gaps_.back().begin <= now && is_free()) assess(now);
     changed_ = false;
   }
-  for (const Waiter& waiter : waiters_) on_wait_abandoned(waiter, timeline_.end);
+  report_overdue(timeline_.end);
+  for (const auto& [actor, waiter] : waiters_) on_wait_abandoned(waiter, timeline_.end);
 }
 
 // Returns the true time at which the waiter's timer expires.
 Nanos Progress::due(const Waiter& waiter) const {
-  const Nanos since = waiter.since + (waiter.no_ttl ? setup_.ttl : 0);
+  const Nanos since = waiter.since + (waiter.no_ttl ? lease_ : 0);
   return timeline_.client_deadline(context_.grant(waiter.grant).actor, since, bound_);
 }
 
 // Reports each waiter whose timer expired before `now`.
 void Progress::report_overdue(Nanos now) {
-  for (Waiter& waiter : waiters_) {
+  if (now <= next_due_) return;
+  Nanos next_due = kNever;
+  for (auto& [actor, waiter] : waiters_) {
     if (waiter.since < 0 || waiter.reported) continue;
-    const Nanos first_due = due(waiter);
-    if (now <= first_due) continue;
-    assess_one(waiter, first_due);  // The key of an attempt may have become a leftover.
-    if (waiter.since < 0 || now <= due(waiter)) continue;
+    // The key of an attempt may have become a leftover.
+    if (now > due(waiter)) assess_one(waiter, due(waiter));
+    if (waiter.since < 0) continue;
+    if (now <= due(waiter)) {
+      next_due = std::min(next_due, due(waiter));
+      continue;
+    }
     const auto served = static_cast<std::uint32_t>(std::popcount(waiter.served));
     if (waiter.last_attempt >= waiter.since && served < std::min(setup_.quorum, 64U)) continue;
     waiter.reported = true;
     witness(waiter, due(waiter));
   }
+  next_due_ = next_due;
 }
 
 void Progress::apply(EventIndex index) {
   const Event& event = context_.event(index);
-  for (; next_change_ < timeline_.changes.size() && timeline_.changes[next_change_].event <= index;
-       ++next_change_) {
-    cells_[timeline_.changes[next_change_].cell] = timeline_.changes[next_change_].span;
-    changed_ = true;
-  }
-  if (reach_.apply(event)) {
-    changed_ = true;
-    const bool found = event.kind == Kind::command_executed;
-    for (Waiter& waiter : waiters_) {
-      const bool same_client = found && context_.grant(waiter.grant).actor == event.actor;
-      if (same_client || event.kind == Kind::master_changed) waiter.since = -1;
+  const auto changes = std::ranges::equal_range(timeline_.changes, index, {}, &CellChange::event);
+  if (timing_ && !changes.empty()) assess(event.at);  // The old key may have become a leftover.
+  for (const CellChange& change : changes) cells_[change.cell] = change.span;
+  const bool freed = !is_free() && held_until_ <= index;
+  if (freed) free_since_ = event.at;
+  applied_ = index;
+  const bool reach_changed = reach_.apply(event);
+  changed_ = changed_ || freed || reach_changed || !changes.empty();
+  if (event.is(Kind::master_changed)) stop_timers();
+  if (!event.is(Kind::command_executed)) return apply_actor(event);
+  for (auto& [actor, waiter] : waiters_of(event.actor)) {
+    if (reach_changed) waiter.since = -1;
+    if (waiter.since < 0 || timeline_.lock_of(event.resource) != lock_) continue;
+    const std::uint64_t before = waiter.served;
+    for (std::uint32_t slot = 0; slot < setup_.nodes.size() && slot < 64; ++slot) {
+      if (reach_.node_at(setup_.nodes[slot]) == event.node) waiter.served |= 1ULL << slot;
     }
+    if (waiter.served != before) next_due_ = std::min(next_due_, due(waiter));
   }
-  if (event.kind == Kind::command_executed && timeline_.lock_of(event.resource) == lock_) {
-    for (Waiter& waiter : waiters_) {
-      if (context_.grant(waiter.grant).actor != event.actor) continue;
-      for (std::uint32_t slot = 0; slot < setup_.nodes.size() && slot < 64; ++slot) {
-        if (reach_.node_at(setup_.nodes[slot]) == event.node) waiter.served |= 1ULL << slot;
-      }
-    }
-  }
-  if (event.actor != 0) apply_actor(event, index);
-  const auto ended = std::erase_if(
-      live_, [&](GrantIndex grant) { return context_.grant(grant).window_end <= index; });
-  if (ended == 0) return;
-  changed_ = true;
-  if (live_.empty()) free_since_ = event.at;
 }
 
-void Progress::apply_actor(const Event& event, EventIndex index) {
-  if (event.kind == Kind::process_crashed) {
-    changed_ = true;
-    std::erase_if(waiters_, [&](const Waiter& waiter) {
-      return context_.grant(waiter.grant).crashed.event == index;
-    });
-    return;
-  }
-  if (event.kind != Kind::acquire_called && event.kind != Kind::attempt_sent &&
-      event.kind != Kind::acquire_returned) {
-    return;
-  }
+void Progress::apply_actor(const Event& event) {
+  if (event.is(Kind::process_crashed) && waiters_.erase(event.actor) > 0) changed_ = true;
+  if (!event.is(Kind::acquire_called, Kind::attempt_sent, Kind::acquire_returned)) return;
   const GrantIndex grant = timeline_.find(event.actor, event.grant);
-  if (grant == 0 || !is_in_group(context_.grant(grant).lock)) return;
-  changed_ = true;
-  if (context_.grant(grant).lock != lock_) {
-    if (event.kind == Kind::acquire_returned && event.acquired()) on_acquired(grant, event.at);
-    return;
-  }
-  if (event.kind == Kind::acquire_called) {
-    waiters_.push_back({.grant = grant});
-  } else if (event.kind == Kind::attempt_sent) {
-    for (Waiter& waiter : waiters_) {
-      if (waiter.grant == grant) waiter.last_attempt = event.at;
-    }
-  } else {
-    for (const Waiter& waiter : waiters_) {
-      if (waiter.grant == grant && !event.acquired()) on_wait_abandoned(waiter, event.at);
-    }
-    std::erase_if(waiters_, [&](const Waiter& waiter) { return waiter.grant == grant; });
-    if (!event.acquired()) return;
-    reason_.clear();  // A successful acquire supersedes earlier inconclusive waits.
-    on_acquired(grant, event.at);
-  }
+  if (grant == 0) return;
+  changed_ = changed_ || !event.is(Kind::attempt_sent);
+  const bool acquired = event.is(Kind::acquire_returned) && event.acquired();
+  if (acquired) on_acquired(grant, event.at);
+  if (context_.grant(grant).lock != lock_) return;
+  if (acquired) reason_.clear();  // A successful acquire supersedes earlier inconclusive waits.
+  if (event.is(Kind::acquire_called)) waiters_.emplace(event.actor, Waiter{.grant = grant});
+  const auto own = waiters_of(event.actor);
+  const auto found =
+      std::ranges::find(own, grant, [](const auto& entry) { return entry.second.grant; });
+  if (found == own.end()) return;
+  if (event.is(Kind::attempt_sent)) found->second.last_attempt = event.at;
+  if (!event.is(Kind::acquire_returned)) return;
+  if (!acquired) on_wait_abandoned(found->second, event.at);
+  waiters_.erase(found);
+}
+
+void Progress::stop_timers() {
+  if (!timing_) return;
+  timing_ = false;
+  for (auto& [actor, waiter] : waiters_)
+    waiter = {.grant = waiter.grant, .last_attempt = waiter.last_attempt};
 }
 
 void Progress::on_acquired(GrantIndex grant, Nanos now) {
-  for (Waiter& waiter : waiters_) waiter.since = -1;
+  stop_timers();
   free_since_ = now;
-  if (!context_.grant(grant).window.empty()) live_.push_back(grant);
-}
-
-// Returns true if `lock` is the lock being checked or is acquired together with it.
-bool Progress::is_in_group(LockIndex lock) const {
-  return lock == lock_ || (setup_.group != 0 && context_.lock(lock).group == setup_.group);
+  const Grant& holder = context_.grant(grant);
+  if (!holder.window.empty()) held_until_ = std::max(held_until_, holder.window_end);
 }
 
 // Returns true if the key is a leftover that waiters legitimately have to wait for.
 bool Progress::is_leftover(const KeySpan& span, Nanos now) const {
-  for (const Waiter& other : waiters_) {
-    if (other.grant != span.grant || now - span.from >= round_) continue;
-    const ActorId actor = context_.grant(other.grant).actor;
-    if (reach_.runs(actor) && reach_.reaches(actor, span.node)) return false;
-  }
+  const Grant& owner = context_.grant(span.grant);
+  const bool waiting =
+      owner.lock == lock_ && applied_ < std::min(owner.returned.event, owner.crashed.event);
+  const bool connected = reach_.runs(owner.actor) && reach_.reaches(owner.actor, span.node);
+  if (waiting && connected && now - span.from < round_) return false;
   const bool prolonged = context_.event(span.opened).kind == Kind::key_ttl_changed &&
                          context_.event(span.opened).actor != 0;
-  return !prolonged || span.from <= free_since_ + setup_.ttl;
+  return !prolonged || span.from <= free_since_ + lease_;
 }
 
 bool Progress::is_available(const Waiter& waiter, LockIndex lock, std::uint32_t slot, Nanos now,
@@ -268,15 +298,14 @@ bool Progress::is_available(const Waiter& waiter, LockIndex lock, std::uint32_t 
   if (held == 0) return true;
   const KeySpan& span = timeline_.key_spans[held];
   if (!is_leftover(span, now)) return true;
-  no_ttl = span.deadline == kNoTtl;
+  no_ttl = span.deadline == kNoTtl || span.exceeds_lease;
   return no_ttl;
 }
 
 // Returns true if all other locks of the group are available to the waiter.
 bool Progress::is_group_available(const Waiter& waiter, Nanos now) const {
-  const auto locks = static_cast<LockIndex>(context_.history.setup.locks.size());
-  for (LockIndex lock = 0; lock < locks; ++lock) {
-    if (lock == lock_ || !is_in_group(lock)) continue;
+  for (const LockIndex lock : group_) {
+    if (lock == lock_) continue;
     const history::LockSetup& other = context_.lock(lock);
     std::uint32_t open = 0;
     for (std::uint32_t slot = 0; slot < other.nodes.size(); ++slot) {
@@ -289,12 +318,13 @@ bool Progress::is_group_available(const Waiter& waiter, Nanos now) const {
 }
 
 void Progress::assess(Nanos now) {
-  for (Waiter& waiter : waiters_) assess_one(waiter, now);
+  timing_ = true;
+  for (auto& [actor, waiter] : waiters_) assess_one(waiter, now);
 }
 
 void Progress::assess_one(Waiter& waiter, Nanos now) {
   std::uint32_t open = 0, no_ttl = 0;
-  if (live_.empty() && reach_.runs(context_.grant(waiter.grant).actor)) {
+  if (is_free() && reach_.runs(context_.grant(waiter.grant).actor)) {
     for (std::uint32_t slot = 0; slot < setup_.nodes.size(); ++slot) {
       bool without_ttl = false;
       if (is_available(waiter, lock_, slot, now, without_ttl)) ++open;
@@ -307,15 +337,16 @@ void Progress::assess_one(Waiter& waiter, Nanos now) {
   }
   if (waiter.since < 0) {
     waiter = {.grant = waiter.grant, .since = now, .last_attempt = waiter.last_attempt};
+    next_due_ = std::min(next_due_, due(waiter));
   }
   waiter.no_ttl = waiter.no_ttl || open - no_ttl < setup_.quorum;
 }
 
 // Handles a wait that ended without the lock. A long one makes the check inconclusive.
 void Progress::on_wait_abandoned(const Waiter& waiter, Nanos now) {
-  if (waiter.reported || !live_.empty()) return;
+  if (waiter.reported || !is_free()) return;
   const Nanos since = std::max(context_.grant(waiter.grant).called.at, free_since_);
-  if (now - since > setup_.ttl + bound_) reason_ = inconclusive_reason(waiter, since, now);
+  if (now - since > lease_ + bound_) reason_ = inconclusive_reason(waiter, since, now);
 }
 
 // Explains why the waiter's timer had not expired when its wait ended.
@@ -371,10 +402,11 @@ void Progress::witness(const Waiter& waiter, Nanos due) {
 void check_progress(CheckContext& context) {
   bool asked = false;
   std::string reason;
+  EventsByLock events;
   const auto locks = static_cast<LockIndex>(context.history.setup.locks.size());
   for (LockIndex lock = 0; lock < locks; ++lock) {
     Progress progress(context, lock);
-    asked = progress.check() || asked;
+    asked = progress.check(events) || asked;
     if (reason.empty()) reason = progress.reason();
   }
   if (!asked) reason = "no client requested a lock with a known validity window";

@@ -26,13 +26,12 @@ class QuorumTracker {
         active_(context.workspace.active),
         cells_(context.workspace.cells),
         quorum_lost_(context.workspace.moments) {
-    active_.clear();
     cells_.assign(timeline_.cells(), 0);
     quorum_lost_.assign(timeline_.grants.size(), Moment());
   }
 
-  // Returns true if there was a validity window to check.
-  bool check();
+  // Returns true if this lock or an earlier one had a validity window to check.
+  bool check(const LockTimeline& lock);
 
  private:
   Nanos next_begin() const;
@@ -45,6 +44,7 @@ class QuorumTracker {
 
   CheckContext& context_;
   const Timeline& timeline_;
+  const LockTimeline* lock_ = nullptr;
   std::vector<GrantIndex>& active_;
   std::vector<KeySpanIndex>& cells_;
   std::vector<Moment>& quorum_lost_;  // When each grant lost its quorum.
@@ -53,11 +53,15 @@ class QuorumTracker {
   bool checked_ = false;
 };
 
-bool QuorumTracker::check() {
+bool QuorumTracker::check(const LockTimeline& lock) {
+  lock_ = &lock;
+  active_.clear();
+  next_change_ = next_grant_ = 0;
+  last_change_ = kNoEvent;
   for (;;) {
     Nanos now = next_begin();
-    if (!active_.empty() && next_change_ < timeline_.changes.size()) {
-      now = std::min(now, timeline_.changes[next_change_].at);
+    if (!active_.empty() && next_change_ < lock_->changes.size()) {
+      now = std::min(now, lock_->changes[next_change_].at);
     }
     if (now == INT64_MAX) break;
     step(now);
@@ -67,20 +71,23 @@ bool QuorumTracker::check() {
 }
 
 Nanos QuorumTracker::next_begin() const {
-  if (next_grant_ == timeline_.acquired.size()) return INT64_MAX;
-  return timeline_.grants[timeline_.acquired[next_grant_]].returned.at;
+  if (next_grant_ == lock_->acquired.size()) return INT64_MAX;
+  return timeline_.grants[lock_->acquired[next_grant_]].returned.at;
 }
 
 void QuorumTracker::step(Nanos now) {
   // Retire finished windows first, so that changes after their end do not count against them.
+  // Windows that never end would pile up, so many violated ones are retired early.
+  const bool crowded = active_.size() > CheckContext::kMaxWitnesses;
   std::erase_if(active_, [&](GrantIndex index) {
-    if (timeline_.grants[index].window.end > now) return false;
+    const bool early = crowded && quorum_lost_[index].happened();
+    if (timeline_.grants[index].window.end > now && !early) return false;
     retire(index);
     return true;
   });
   apply_changes(now);
   for (; next_begin() == now; ++next_grant_) {
-    const GrantIndex index = timeline_.acquired[next_grant_];
+    const GrantIndex index = lock_->acquired[next_grant_];
     const Grant& grant = timeline_.grants[index];
     if (!grant.window_known || grant.window.empty()) continue;
     checked_ = true;
@@ -90,7 +97,7 @@ void QuorumTracker::step(Nanos now) {
 }
 
 void QuorumTracker::apply_changes(Nanos now) {
-  const auto& changes = timeline_.changes;
+  const auto& changes = lock_->changes;
   for (; next_change_ < changes.size() && changes[next_change_].at <= now; ++next_change_) {
     cells_[changes[next_change_].cell] = changes[next_change_].span;
     last_change_ = changes[next_change_].event;
@@ -148,7 +155,9 @@ void QuorumTracker::witness(GrantIndex index, Nanos until) {
 }  // namespace
 
 void check_quorum_backed(CheckContext& context) {
-  const bool checked = QuorumTracker(context).check();
+  QuorumTracker tracker(context);
+  bool checked = false;
+  for (const LockTimeline& lock : context.timeline.of_lock) checked = tracker.check(lock);
   context.finish(checked ? "" : "no validity window with a known end");
 }
 

@@ -6,7 +6,10 @@
 // order and ignores fencing tokens. It also ignores writes made without a grant. Locks that one
 // owner holds at the same time count as a single grant.
 //
-// Not checked unless a resource that a lock guards accepted writes from at least two grants.
+// Not checked unless a resource that a lock guards rejected a write, or accepted writes from at
+// least two grants.
+#include <algorithm>
+
 #include "reports/check/accesses.h"
 
 namespace holdfast::check {
@@ -15,17 +18,25 @@ namespace {
 class WriteOrder {
  public:
   WriteOrder(CheckContext& context, ResourceId resource)
-      : context_(context), resource_(resource), wrote_(context.workspace.moments) {
-    wrote_.assign(context.timeline.grants.size(), Moment());
+      : context_(context),
+        resource_(resource),
+        wrote_(context.workspace.moments),
+        writers_(context.workspace.active) {
+    writers_.clear();
   }
 
-  // Returns true if the resource accepted writes from at least two grants.
+  // Returns true if the writes tested the invariant.
   bool check() {
     for_each_accepted(context_, resource_,
                       [this](const Event& event, Moment now, GrantIndex writer) {
                         if (event.is_write() && writer != 0) accept(writer, now);
                       });
-    return writers_ > 1;
+    for (const GrantIndex writer : writers_) wrote_[writer] = Moment();
+    const auto is_rejected = [this](EventIndex access) {
+      return context_.event(access).is_write() && !context_.event(access).is_accepted();
+    };
+    return writers_.size() > 1 ||
+           std::ranges::any_of(context_.timeline.accesses_to[resource_], is_rejected);
   }
 
  private:
@@ -36,7 +47,7 @@ class WriteOrder {
     } else if (last_ != 0 && !held_together(last_, writer) && wrote_[writer].happened()) {
       witness(writer, last_, now);
     }
-    if (!wrote_[writer].happened()) ++writers_;
+    if (writer != last_) writers_.push_back(writer);
     wrote_[writer] = now;
     last_ = writer;
     if (newest_ == 0 || context_.grant(newest_).sent.before(grant.sent)) newest_ = writer;
@@ -54,9 +65,12 @@ class WriteOrder {
     if (newest_ == 0 || !returned.before(context_.grant(newest_).sent)) return 0;
     if (!held_together(newest_, writer)) return newest_;
     GrantIndex latest = 0;
-    for (const GrantIndex other : context_.timeline.acquired) {
+    // Writes before this grant's previous write or its acquire cannot add a violation.
+    for (std::size_t i = writers_.size(); i-- > 0;) {
+      const GrantIndex other = writers_[i];
+      if (other == writer || wrote_[other].before(returned)) break;
       const Grant& grant = context_.grant(other);
-      if (!wrote_[other].happened() || !returned.before(grant.sent)) continue;
+      if (!returned.before(grant.sent)) continue;
       if (held_together(other, writer)) continue;
       if (latest == 0 || context_.grant(latest).sent.before(grant.sent)) latest = other;
     }
@@ -72,19 +86,24 @@ class WriteOrder {
 
   CheckContext& context_;
   ResourceId resource_;
-  std::vector<Moment>& wrote_;  // The last accepted write of each grant.
-  GrantIndex last_ = 0;         // The grant that wrote last.
-  GrantIndex newest_ = 0;       // The writer whose acquire attempt was sent last.
-  std::uint32_t writers_ = 0;
+  std::vector<Moment>& wrote_;        // The last accepted write of each grant.
+  std::vector<GrantIndex>& writers_;  // In the order of their writes, without direct repeats.
+  GrantIndex last_ = 0;               // The grant that wrote last.
+  GrantIndex newest_ = 0;             // The writer whose acquire attempt was sent last.
 };
 
 }  // namespace
 
 void check_stale_write(CheckContext& context) {
+  context.workspace.moments.assign(context.timeline.grants.size(), Moment());
+  auto& has_lock = context.workspace.flags;
+  has_lock.assign(context.history.resources.size(), 0);
+  for (const history::LockSetup& lock : context.history.setup.locks) {
+    for (const ResourceId resource : guarded_by(lock)) has_lock[resource] = 1;
+  }
   bool checked = false;
   for (const ResourceId resource : context.history.setup.guarded) {
-    if (context.timeline.is_guarded(resource))
-      checked = WriteOrder(context, resource).check() || checked;
+    if (has_lock[resource] != 0) checked = WriteOrder(context, resource).check() || checked;
   }
   if (context.timeline.accesses.empty()) return context.finish("no write");
   context.finish(checked ? "" : "fewer than two lock holders wrote");

@@ -15,9 +15,8 @@ class TokenOrder {
   TokenOrder(CheckContext& context, LockIndex lock)
       : context_(context), grants_(context.workspace.active), highest_(context.workspace.counts) {
     grants_.clear();
-    for (const GrantIndex index : context.timeline.acquired) {
-      const Grant& grant = context.grant(index);
-      if (grant.lock == lock && grant.fencing_token > 0) grants_.push_back(index);
+    for (const GrantIndex index : context.timeline.of_lock[lock].acquired) {
+      if (token(index) > 0) grants_.push_back(index);
     }
   }
 

@@ -81,15 +81,19 @@ class Outcomes {
 
   // Returns true if `enough` nodes held another grant's token at some instant of the call.
   bool held_by_others(GrantIndex index, const Interval& call, std::size_t enough) {
-    const auto& key_spans = context_.timeline.key_spans;
-    context_.workspace.active.clear();
-    for (std::size_t i = key_spans.size(); i-- > 1;) {
-      const KeySpan& span = key_spans[i];
-      if (span.lock != context_.grant(index).lock || span.from > call.end) continue;
-      if (span.to < call.begin || context_.timeline.backs(span, index)) continue;
-      if (count_node(span.node, enough)) return true;
+    if (keys_.empty()) {
+      for (const KeySpan& key : context_.timeline.key_spans) {
+        keys_.add(OverlapIndex::key_of(key.lock, key.node), {key.from, key.to},
+                  context_.grant(key.grant).outer);
+      }
+      keys_.build();
     }
-    return false;
+    std::size_t count = 0;
+    for (NodeId node = 1; node < context_.history.nodes.size(); ++node) {
+      const std::uint32_t key = OverlapIndex::key_of(context_.grant(index).lock, node);
+      if (keys_.overlaps(key, {call.begin - 1, call.end + 1}, index)) ++count;
+    }
+    return count >= enough;
   }
 
   // Returns true if the owner deleted the grant's key on `enough` nodes during the call.
@@ -123,16 +127,17 @@ class Outcomes {
     return !held_by_others(index, call, 1) && !others_called(index);
   }
 
-  bool others_called(GrantIndex index) const {
+  bool others_called(GrantIndex index) {
+    if (calls_.empty()) {
+      for (const GrantIndex each : context_.timeline.calls) {
+        const Grant& other = context_.grant(each);
+        const Moment& over = other.acquired ? other.release_returned : other.returned;
+        calls_.add(other.lock, {other.called.event, over.event}, each);
+      }
+      calls_.build();
+    }
     const Grant& grant = context_.grant(index);
-    const auto& grants = context_.timeline.grants;
-    return std::any_of(grants.begin() + 1, grants.end(), [&](const Grant& other) {
-      if (&other == &grant || other.lock != grant.lock) return false;
-      const bool over = other.returned.happened() && other.returned.before(grant.called);
-      const bool later = grant.returned.before(other.called);
-      return !(over && !other.acquired) && !(over && other.release_returned.before(grant.called)) &&
-             !later;
-    });
+    return calls_.overlaps(grant.lock, {grant.called.event, grant.returned.event}, index);
   }
 
   void witness(GrantIndex index, const Moment& called, const Moment& returned) {
@@ -146,6 +151,8 @@ class Outcomes {
   CheckContext& context_;
   Nanos slack_;
   EventIndex first_fault_ = kNoEvent;
+  OverlapIndex keys_;   // Both indexes are built on first use.
+  OverlapIndex calls_;  // From the call to the failure or release, in event indices.
 };
 
 }  // namespace

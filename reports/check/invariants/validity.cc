@@ -3,7 +3,9 @@
 // succeed if valid_until has already passed.
 //
 // Both times are compared in true time. A key counts as lasting long enough if it has no TTL or if
-// a clock fault made its expiry time unknown.
+// a clock fault made its expiry time unknown. A lock that counts a plain TTL has no drift
+// allowance, so it may exceed the expiry time by Redis's resolution of 1 ms plus Setup::slack. Only
+// its arithmetic is checked: a key that was removed early still counts.
 //
 // Not checked if no client computed a validity window.
 #include <algorithm>
@@ -12,6 +14,8 @@
 
 namespace holdfast::check {
 namespace {
+
+constexpr Nanos kExpiryResolution = 1'000'000;
 
 std::uint32_t long_enough(const CheckContext& context, GrantIndex index, Nanos until) {
   const LockIndex lock = context.grant(index).lock;
@@ -45,16 +49,20 @@ void check_validity(CheckContext& context) {
   bool any = false;
   for (const EventIndex check : context.timeline.validity_checks) {
     for (; next < changes.size() && changes[next].event < check; ++next) {
-      cells[changes[next].cell] = changes[next].span;
+      const CellChange& change = changes[next];
+      const auto belief = context.lock(context.timeline.lock_of_cell(change.cell)).belief;
+      if (change.span != 0 || belief == history::Belief::handle) cells[change.cell] = change.span;
     }
     const Event& event = context.event(check);
     const GrantIndex index = context.timeline.find(event.actor, event.grant);
     if (index == 0 || !context.grant(index).window_known) continue;
-    const bool late = won_too_late(context, context.grant(index), check);
+    const bool plain_ttl = event.is(Kind::valid_until);
+    const bool late = !plain_ttl && won_too_late(context, context.grant(index), check);
     if (!late && event.validity_end() <= event.at) continue;
     any = true;
     const std::uint32_t quorum = context.lock(context.grant(index).lock).quorum;
-    if (!late && long_enough(context, index, event.validity_end()) >= quorum) continue;
+    const Nanos tolerance = plain_ttl ? kExpiryResolution + context.history.setup.slack : 0;
+    if (!late && long_enough(context, index, event.validity_end() - tolerance) >= quorum) continue;
     Witness& witness = context.add_violation(index, 0);
     witness.first = {event.at, std::max(event.at, event.validity_end())};
     witness.overlap = {event.at, event.at};

@@ -6,6 +6,8 @@
 // release may still be in flight. It is also allowed if the client could not clean up (cleanup.h).
 //
 // Not checked if no renewal was sent. Without key events, only late sending can be detected.
+#include <algorithm>
+
 #include "reports/check/cleanup.h"
 #include "reports/check/context.h"
 
@@ -28,50 +30,30 @@ void report_renewal(CheckContext& context, GrantIndex index, EventIndex renewal,
   witness.overlap = {event.at, event.at};
   add_event(witness, end);
   add_event(witness, renewal);
+  context.workspace.flags[index] = 1;
 }
 
 // Returns the span that replaced this one after a change of TTL or value. It must exist.
 KeySpanIndex next_span(const std::vector<KeySpan>& key_spans, KeySpanIndex index) {
   const EventIndex change = key_spans[index].closed;
-  do {
-    ++index;
-    HOLDFAST_CHECK(index < key_spans.size());
-  } while (key_spans[index].opened != change);
-  return index;
-}
-
-// Counts the TTL changes of the grant's key on one node, up to and including `change`.
-std::size_t changes_until(const CheckContext& context, GrantIndex owner, EventIndex change) {
-  const NodeId node = context.event(change).node;
-  std::size_t count = 0;
-  for (const KeyWrite& write : context.timeline.key_writes) {
-    const Event& event = context.event(write.event);
-    const bool alike = event.kind == Kind::key_ttl_changed && event.node == node;
-    if (alike && write.event <= change &&
-        context.timeline.key_spans[write.previous].grant == owner) {
-      ++count;
-    }
-  }
-  return count;
+  const auto next = std::ranges::lower_bound(key_spans.begin() + index, key_spans.end(), change, {},
+                                             &KeySpan::opened);
+  HOLDFAST_CHECK(next != key_spans.end() && next->opened == change);
+  return static_cast<KeySpanIndex>(next - key_spans.begin());
 }
 
 // Returns the time by which the release that follows a late renewal must have executed. The release
 // may be delayed as much as the renewal was. Nodes execute renewals in order, so the nth TTL change
 // comes from the nth renewal or a later one.
-Nanos release_due(const CheckContext& context, GrantIndex owner, EventIndex change) {
+Nanos release_due(const CheckContext& context, Cleanup& cleanup, GrantIndex owner,
+                  EventIndex change, std::size_t nth) {
   const Grant& grant = context.grant(owner);
   const Nanos changed = context.event(change).at;
-  Nanos renewed = changed;
-  std::size_t earlier = changes_until(context, owner, change);
-  for (const EventIndex renewal : context.timeline.renewals) {
-    const Event& event = context.event(renewal);
-    const bool ours = event.actor == grant.actor && event.grant == grant.id;
-    if (!ours || renewal >= grant.release_called.event) continue;
-    renewed = event.at;
-    if (--earlier == 0) break;
-  }
+  const auto& renewals = context.workspace.lists[owner];
+  const Nanos renewed =
+      renewals.empty() ? changed : context.event(renewals[std::min(nth, renewals.size()) - 1]).at;
   const Interval rest{grant.release_called.at + (changed - renewed), context.timeline.end};
-  return execution_deadline(context, grant, context.event(change).node, rest);
+  return cleanup.execution_deadline(grant, context.event(change).node, rest);
 }
 
 // Returns true if the owner deleted the key or the key was gone by `due`.
@@ -90,17 +72,23 @@ bool cleaned_up(const CheckContext& context, GrantIndex owner, Nanos due, KeySpa
 }
 
 void check_ttl_changes(CheckContext& context) {
+  Cleanup cleanup(context);
+  const std::size_t nodes = context.history.nodes.size();
+  auto& changes = context.workspace.counts;  // Indexed by grant and node.
+  changes.assign(context.timeline.grants.size() * nodes, 0);
   for (const KeyWrite& write : context.timeline.key_writes) {
     const Event& event = context.event(write.event);
     const GrantIndex owner = context.timeline.key_spans[write.previous].grant;
     if (event.kind != Kind::key_ttl_changed || owner == 0) continue;
+    const std::size_t nth = ++changes[owner * nodes + event.node];
+    if (context.workspace.flags[owner] != 0 && context.has_enough_witnesses()) continue;
     const Grant& grant = context.grant(owner);
     if (grant.actor != event.actor || grant.release_outcome != history::ReleaseOutcome::released)
       continue;
     if (grant.release_returned.event > write.event) continue;
-    const Nanos due = release_due(context, owner, write.event);
+    const Nanos due = release_due(context, cleanup, owner, write.event, nth);
     if (cleaned_up(context, owner, due, write.next)) continue;
-    if (is_cleanup_excused(context, grant, event.node, due)) continue;
+    if (cleanup.is_excused(context.timeline.key_spans[write.next], due)) continue;
     report_renewal(context, owner, write.event, grant.release_returned.event);
   }
 }
@@ -108,17 +96,22 @@ void check_ttl_changes(CheckContext& context) {
 }  // namespace
 
 void check_zombie_renewal(CheckContext& context) {
+  // For each grant: whether it was reported, and the renewals that it sent before its release.
+  context.workspace.flags.assign(context.timeline.grants.size(), 0);
+  reset_lists(context.workspace.lists, context.timeline.grants.size());
   for (const EventIndex renewal : context.timeline.renewals) {
     const Event& event = context.event(renewal);
     const GrantIndex index = context.timeline.find(event.actor, event.grant);
     if (index == 0) continue;
+    if (renewal < context.grant(index).release_called.event)
+      context.workspace.lists[index].push_back(renewal);
     const EventIndex end = ended_before(context.grant(index), renewal);
     if (end != kNoEvent) report_renewal(context, index, renewal, end);
   }
   const bool keys = context.history.setup.evidence.server_keys;
   if (keys) check_ttl_changes(context);
   if (context.timeline.renewals.empty()) return context.finish("no renewal");
-  context.finish(keys ? "" : "no record of the servers' keys");
+  context.finish(keys ? "" : context.history.setup.evidence.key_gap);
 }
 
 }  // namespace holdfast::check

@@ -10,6 +10,7 @@
 
 #include "lockcore/src/redis/scripts.h"
 #include "tests/bench/locks/measure.h"
+#include "tests/support/real_cluster.h"
 
 namespace holdfast::bench {
 
@@ -56,6 +57,25 @@ void measure_pairs(L& lock, int count, std::vector<double>& samples) {
 }
 
 }  // namespace
+
+bool cluster() {
+  test::LiveServer redis;
+  test::RealCluster nodes(/*replicas=*/0);
+  Client single_client({.nodes = {redis.address()}});
+  Client cluster_client({.nodes = {nodes.address(0)}});
+  Lock on_single(single_client, "jobs/42");
+  Lock on_cluster(cluster_client, "jobs/42");  // The third node serves this key.
+  std::vector<double> single;
+  std::vector<double> clustered;
+  for (int round = 0; round < 40; ++round) {
+    measure_pairs(on_single, 500, single);
+    measure_pairs(on_cluster, 500, clustered);
+  }
+  const double base = percentiles(single).p50;
+  const double mine = percentiles(clustered).p50;
+  return report("Redis Cluster, lock + unlock, p50 / one server", mine / base, Goal::within, 1.1,
+                text("%.0f us against %.0f us", mine, base));
+}
 
 bool one_thread() {
   test::LiveServer redis;
