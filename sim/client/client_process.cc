@@ -5,20 +5,11 @@
 
 #include <holdfast/detail/assert.h>
 
+#include "lockcore/src/redis/server_connection.h"
+#include "sim/client/sim_transport.h"
+
 namespace holdfast::sim {
 namespace {
-
-// Returns the index of an unused element of `slots`, and grows the vector if there is none.
-template <class T>
-std::uint32_t allocate_slot(std::vector<T>& slots, std::vector<std::uint32_t>& free_list) {
-  if (free_list.empty()) {
-    slots.emplace_back();
-    return static_cast<std::uint32_t>(slots.size() - 1);
-  }
-  const std::uint32_t index = free_list.back();
-  free_list.pop_back();
-  return index;
-}
 
 std::size_t thread_index(ThreadRole thread) { return static_cast<std::size_t>(thread); }
 
@@ -84,7 +75,9 @@ void ClientProcess::crash_now() {
 // connections. Requests that were already sent stay in flight.
 void ClientProcess::tear_down() noexcept {
   scope_.clear();
-  for (SimRedisClient* client : clients_) client->process_died();
+  for (const auto& weak : clients_) {
+    if (const auto client = weak.lock()) client->close();
+  }
   clients_.clear();
   shared_.clear();
   held_.clear();
@@ -93,8 +86,7 @@ void ClientProcess::tear_down() noexcept {
   for (Alarm& alarm : alarms_) kernel_.cancel(alarm.event);
   alarms_.clear();
   free_alarms_.clear();
-  records_.clear();
-  free_records_.clear();
+  chained_.reset();
   watches_.clear();
   paused_ = thread_paused_[0] = thread_paused_[1] = false;
   working_ = false;
@@ -138,7 +130,7 @@ void ClientProcess::resume(std::optional<ThreadRole> thread) {
 }
 
 bool ClientProcess::is_held(const LoopEvent& work) const {
-  return paused_ || (work.thread_specific && thread_paused_[thread_index(work.thread)]);
+  return paused_ || thread_paused_[thread_index(work.thread)];
 }
 
 void ClientProcess::hold(const LoopEvent& work) {
@@ -165,7 +157,7 @@ void ClientProcess::release_held_work() {
   held_.clear();
   for (const bool timers : {timers_first, !timers_first}) {
     for (const LoopEvent& work : scratch_) {
-      if (work.is_timer() == timers && !is_held(work)) queue(work);
+      if (work.is_timeout == timers && !is_held(work)) queue(work);
     }
   }
   for (const LoopEvent& work : scratch_) {
@@ -233,67 +225,44 @@ void ClientProcess::next_ready(void* self, std::uint64_t) {
 }
 
 void ClientProcess::run(const LoopEvent& work) {
+  may_chain_ = true;
+  dispatch(work);
+  if (const auto next = std::exchange(chained_, std::nullopt)) {
+    is_held(*next) ? held_.push_back(*next) : dispatch(*next);
+  }
+}
+
+void ClientProcess::dispatch(const LoopEvent& work) {
   busy_ = true;
-  switch (work.kind) {
-    case LoopEvent::Kind::timer:
-    case LoopEvent::Kind::deadline:
-    case LoopEvent::Kind::retry:
-      run_alarm(work);
-      break;
-    case LoopEvent::Kind::message:
-      if (work.client->epoch() == work.generation) work.client->read_message();
-      break;
-    case LoopEvent::Kind::completion:
-      run_completion(work);
-      break;
+  if (work.transport != nullptr) {
+    work.transport->read_message();
+  } else if (alarms_[work.alarm].generation == work.generation) {  // Not cancelled since it fired.
+    Timer& timer = *alarms_[work.alarm].timer;
+    disarm(timer);
+    current_thread_ = timer.thread;
+    timer.fire();
+    current_thread_ = ThreadRole::caller;
   }
-  busy_ = false;
+  busy_ = may_chain_ = false;
   apply_pending_faults();
-}
-
-void ClientProcess::run_alarm(const LoopEvent& work) {
-  const Alarm alarm = alarms_[work.index];
-  if (alarm.generation != work.generation) return;  // The alarm was cancelled after it fired.
-  std::uint32_t plus_one = work.index + 1;
-  free_alarm(plus_one);
-  if (alarm.kind == Alarm::Kind::timer) {
-    auto& timer = *static_cast<Timer*>(alarm.target);
-    timer.armed = false;
-    return resume_coroutine(timer.waiting, timer.thread);
-  }
-  auto& client = *static_cast<SimRedisClient*>(alarm.target);
-  if (alarm.kind == Alarm::Kind::retry) return client.retry();
-  records_[alarm.index].alarm = 0;
-  client.deadline_passed(alarm.index);
-}
-
-void ClientProcess::run_completion(const LoopEvent& work) {
-  CallRecord& record = records_[work.index];
-  if (record.generation != work.generation || record.exchange == nullptr) return;
-  Exchange& exchange = *std::exchange(record.exchange, nullptr);
-  const ThreadRole thread = record.thread;
-  release_if_done(work.index);
-  exchange.pending = false;
-  resume_coroutine(exchange.waiting, thread);
-}
-
-void ClientProcess::resume_coroutine(std::coroutine_handle<> coroutine, ThreadRole thread) {
-  current_thread_ = thread;
-  holdfast::resume(coroutine);
-  current_thread_ = ThreadRole::caller;
 }
 
 // -- Alarms
 
-std::uint32_t ClientProcess::new_alarm(Alarm::Kind kind, void* target, std::uint32_t index,
-                                       Instant at) {
-  const std::uint32_t number = allocate_slot(alarms_, free_alarms_);
-  Alarm& alarm = alarms_[number];
-  alarm.kind = kind;
-  alarm.target = target;
-  alarm.index = index;
-  alarm.at = at;
-  schedule(number);
+// Returns the index of an alarm that is not scheduled yet. Marks `timer`, if any, as armed.
+std::uint32_t ClientProcess::new_alarm(Timer* timer, Instant at) {
+  if (free_alarms_.empty()) {
+    free_alarms_.push_back(static_cast<std::uint32_t>(alarms_.size()));
+    alarms_.emplace_back();
+  }
+  const std::uint32_t number = free_alarms_.back();
+  free_alarms_.pop_back();
+  alarms_[number].timer = timer;
+  alarms_[number].at = at;
+  if (timer == nullptr) return number;
+  if (!timer->thread_is_fixed) timer->thread = current_thread_;
+  timer->armed = true;
+  timer->impl_data[0] = number + 1;
   return number;
 }
 
@@ -301,10 +270,8 @@ void ClientProcess::schedule(std::uint32_t number) {
   Alarm& alarm = alarms_[number];
   const SimTime due =
       monotonic_.when(alarm.at.time_since_epoch(), kernel_.now()).value_or(SimTime::max());
-  std::uint32_t kind = event_kind(EventKind::timer, actor_);
-  if (alarm.kind == Alarm::Kind::deadline) kind = event_kind(EventKind::deadline, actor_);
-  if (alarm.kind == Alarm::Kind::retry) kind = event_kind(EventKind::retry, actor_);
-  if (alarm.kind == Alarm::Kind::watch) kind = watches_[alarm.index].action.kind;
+  const std::uint32_t kind = alarm.timer != nullptr ? event_kind(EventKind::timer, actor_)
+                                                    : watches_[alarm.watch].action.kind;
   alarm.event = kernel_.at(due, {&ClientProcess::alarm_due, this, number, kind});
 }
 
@@ -313,7 +280,6 @@ void ClientProcess::free_alarm(std::uint32_t& plus_one) noexcept {
   const std::uint32_t number = std::exchange(plus_one, 0) - 1;
   Alarm& alarm = alarms_[number];
   kernel_.cancel(alarm.event);
-  alarm.kind = Alarm::Kind::unused;
   ++alarm.generation;
   free_alarms_.push_back(number);
 }
@@ -323,30 +289,13 @@ void ClientProcess::alarm_due(void* self, std::uint64_t argument) {
   const auto number = static_cast<std::uint32_t>(argument);
   Alarm& alarm = process.alarms_[number];
   alarm.event = {};
-  LoopEvent work{
-      LoopEvent::Kind::timer, ThreadRole::caller, true, number, alarm.generation, nullptr};
-  switch (alarm.kind) {
-    case Alarm::Kind::unused:
-      return;
-    case Alarm::Kind::watch: {
-      Watch& watch = process.watches_[alarm.index];
-      process.free_alarm(watch.alarm);
-      const Action action = std::exchange(watch.action, Action());
-      return action.run(action.self, action.argument);
-    }
-    case Alarm::Kind::timer:
-      work.thread = static_cast<Timer*>(alarm.target)->thread;
-      break;
-    case Alarm::Kind::deadline:
-      work.kind = LoopEvent::Kind::deadline;
-      work.thread = process.records_[alarm.index].thread;
-      break;
-    case Alarm::Kind::retry:
-      work.kind = LoopEvent::Kind::retry;
-      work.thread_specific = false;
-      break;
+  if (alarm.timer != nullptr) {
+    return process.deliver({nullptr, alarm.timer->thread, true, number, alarm.generation});
   }
-  process.deliver(work);
+  Watch& watch = process.watches_[alarm.watch];
+  process.free_alarm(watch.alarm);
+  const Action action = std::exchange(watch.action, Action());
+  action.run(action.self, action.argument);
 }
 
 void ClientProcess::set_rate(std::int64_t ppm) {
@@ -373,16 +322,16 @@ void ClientProcess::watch_clock(std::uint32_t tag, Instant at, Action action) {
   Watch& watch = watches_[tag];
   free_alarm(watch.alarm);
   watch.action = action;
-  if (action.run != nullptr) watch.alarm = new_alarm(Alarm::Kind::watch, nullptr, tag, at) + 1;
+  if (action.run == nullptr) return;
+  const std::uint32_t number = new_alarm(nullptr, at);
+  alarms_[number].watch = tag;
+  watch.alarm = number + 1;
+  schedule(number);
 }
 
 // -- Env
 
-void ClientProcess::arm(Timer& timer, Instant at) {
-  if (!timer.thread_is_fixed) timer.thread = current_thread_;
-  timer.armed = true;
-  timer.impl_data[0] = new_alarm(Alarm::Kind::timer, &timer, 0, at) + 1;
-}
+void ClientProcess::arm(Timer& timer, Instant at) { schedule(new_alarm(&timer, at)); }
 
 void ClientProcess::disarm(Timer& timer) noexcept {
   if (!timer.armed) return;
@@ -406,86 +355,40 @@ void ClientProcess::random(std::span<std::byte> out) {
 std::shared_ptr<RedisClient> ClientProcess::connect(const Endpoint& endpoint, Role role) {
   const history::NodeId address = directory_.address(endpoint.name);
   HOLDFAST_CHECK(address != 0);  // Scenario validation rejects unknown node names.
-  if (role != Role::commands) {
-    auto client = detail::make_pooled<SimRedisClient>(*this, address);
-    clients_.push_back(client.get());
-    return client;
-  }
-  const std::size_t index = address;
-  if (index >= shared_.size()) shared_.resize(index + 1);
-  if (shared_[index] == nullptr) {
-    shared_[index] = detail::make_pooled<SimRedisClient>(*this, address);
-    clients_.push_back(shared_[index].get());
-  }
-  return shared_[index];
+  if (address >= shared_.size()) shared_.resize(std::size_t{address} + 1);
+  std::shared_ptr<ServerConnection>& shared = shared_[address];
+  if (role == Role::commands && shared && !shared->closed()) return shared;
+  auto client = detail::make_pooled<ServerConnection>(*this, *this, endpoint);
+  std::erase_if(clients_, [](const auto& weak) { return weak.expired(); });
+  clients_.push_back(client);
+  if (role == Role::commands) shared = client;
+  return client;
 }
 
-// -- Redis calls
+// -- Transports
 
-std::uint32_t ClientProcess::new_record(Exchange& exchange) {
-  const std::uint32_t number = allocate_slot(records_, free_records_);
-  CallRecord& record = records_[number];
-  record.exchange = &exchange;
-  record.alarm = 0;
-  record.replies = static_cast<std::uint32_t>(exchange.commands.size());
-  record.received = 0;
-  record.thread = exchange.thread.value_or(current_thread_);
-  record.settled = record.outstanding = record.asking = false;
-  exchange.impl_data = number;
-  return number;
+std::shared_ptr<Transport> ClientProcess::open_transport(const Endpoint& endpoint,
+                                                         TransportListener& listener) {
+  const history::NodeId address = directory_.address(endpoint.name);
+  return detail::make_pooled<SimTransport>(*this, network_, address, listener);
 }
 
-void ClientProcess::release_if_done(std::uint32_t number) {
-  CallRecord& record = records_[number];
-  if (record.exchange != nullptr || record.outstanding) return;
-  record.late = LateReply();
-  ++record.generation;
-  free_records_.push_back(number);
-}
-
-void ClientProcess::arm_deadline(std::uint32_t number, SimRedisClient& client, Instant at) {
-  const std::uint32_t alarm = new_alarm(Alarm::Kind::deadline, &client, number, at);
-  records_[number].alarm = alarm + 1;
-}
-
-std::uint32_t ClientProcess::arm_retry(SimRedisClient& client, Instant at) {
-  return new_alarm(Alarm::Kind::retry, &client, 0, at) + 1;
-}
-
-void ClientProcess::message_arrived(SimRedisClient& client) {
-  deliver({LoopEvent::Kind::message, ThreadRole::caller, false, 0, client.epoch(), &client});
-}
-
-void ClientProcess::complete_now(std::uint32_t number) {
-  const CallRecord& record = records_[number];
-  const LoopEvent work{LoopEvent::Kind::completion, record.thread, true, number,
-                       record.generation,           nullptr};
-  if (is_held(work)) {
-    held_.push_back(work);
+void ClientProcess::arm_next(Timer& timer) {
+  const std::uint32_t number = new_alarm(&timer, Instant());
+  const LoopEvent work{nullptr, timer.thread, false, number, alarms_[number].generation};
+  if (std::exchange(may_chain_, false)) {
+    chained_ = work;
   } else {
-    run_completion(work);
+    is_held(work) ? held_.push_back(work) : queue(work);
   }
 }
 
-void ClientProcess::complete_later(std::uint32_t number) {
-  const CallRecord& record = records_[number];
-  queue({LoopEvent::Kind::completion, record.thread, true, number, record.generation, nullptr});
-}
-
-void ClientProcess::deliver_late_reply(const CallRecord& record, const CallResult& result) {
-  const LateReply late = record.late;
-  current_thread_ = record.thread;
-  late.listener->on_late(late.tag, result);
-  current_thread_ = ThreadRole::caller;
-}
-
-void ClientProcess::remove_client(SimRedisClient& client) noexcept {
-  std::erase(clients_, &client);
-  const auto of_client = [&client](const LoopEvent& work) { return work.client == &client; };
-  std::erase_if(held_, of_client);
+void ClientProcess::discard_messages(const SimTransport& transport) noexcept {
+  const auto of_transport = [&](const LoopEvent& work) { return work.transport == &transport; };
+  std::erase_if(held_, of_transport);
   for (std::size_t left = ready_.size(); left > 0; --left) {
     const LoopEvent work = ready_.pop_front();
-    if (!of_client(work)) ready_.push_back(work);
+    if (!of_transport(work)) ready_.push_back(work);
   }
 }
 

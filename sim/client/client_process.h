@@ -1,5 +1,5 @@
-// Implements Process, and the Env that the lock library runs on in a simulation. Each timer,
-// message and call completion is a LoopEvent. A pause works by holding those events back.
+// Implements Process, and the Env that the lock library runs on in a simulation. Each timer and
+// message is a LoopEvent. A pause works by holding those events back.
 #pragma once
 
 #include <cstdint>
@@ -13,8 +13,7 @@
 #include <holdfast/env.h>
 #include <holdfast/scope.h>
 
-#include "sim/client/call_record.h"
-#include "sim/client/sim_redis_client.h"
+#include "lockcore/src/redis/transport.h"
 #include "sim/core/clock.h"
 #include "sim/core/event_kind.h"
 #include "sim/core/kernel.h"
@@ -23,17 +22,21 @@
 #include "sim/core/random.h"
 #include "sim/core/ring.h"
 
+namespace holdfast {
+class ServerConnection;
+}
+
 namespace holdfast::sim {
 
-class ClientProcess final : public Process, public Env {
+class SimTransport;
+
+class ClientProcess final : public Process, public Env, public TransportHost {
  public:
   // Resolves node names. address() returns 0 for an unknown name.
   class Directory {
    public:
     virtual ~Directory() = default;
     virtual history::NodeId address(std::string_view name) const = 0;
-    // Returns all nodes of the given node's Redis Cluster, or nothing for a standalone node.
-    virtual std::span<const history::NodeId> cluster(history::NodeId) const { return {}; }
   };
   struct Start {
     history::ActorId actor = 0;
@@ -80,43 +83,31 @@ class ClientProcess final : public Process, public Env {
   std::shared_ptr<RedisClient> connect(const Endpoint& endpoint, Role role) override;
   bool hit_failpoint(Failpoint point) override;
 
-  // -- Used by SimRedisClient
-  Network& network() { return network_; }
-  const Directory& directory() const { return directory_; }
-  CallRecord& record(std::uint32_t index) { return records_[index]; }
-  std::uint32_t new_record(Exchange& exchange);
-  void release_if_done(std::uint32_t record);
-  void arm_deadline(std::uint32_t record, SimRedisClient& client, Instant at);
-  std::uint32_t arm_retry(SimRedisClient& client, Instant at);  // Returns the alarm index + 1.
-  void free_alarm(std::uint32_t& alarm_plus_one) noexcept;
-  void message_arrived(SimRedisClient& client);
-  void complete_now(std::uint32_t record);    // Resumes the caller; must be the event's last step.
-  void complete_later(std::uint32_t record);  // Resumes the caller in a separate event.
-  void deliver_late_reply(const CallRecord& record, const CallResult& result);
-  void remove_client(SimRedisClient& client) noexcept;
+  // -- TransportHost
+  std::shared_ptr<Transport> open_transport(const Endpoint& endpoint,
+                                            TransportListener& listener) override;
+  void arm_next(Timer& timer) override;
+
+  // -- Used by SimTransport
+  void message_arrived(SimTransport& transport) { deliver({.transport = &transport}); }
+  void discard_messages(const SimTransport& transport) noexcept;
 
  private:
-  // An action that is due when the process's monotonic clock reaches `at`.
+  // A timer or watch that is due when the process's monotonic clock reaches `at`.
   struct Alarm {
-    enum class Kind : std::uint8_t { unused, timer, deadline, retry, watch };
-    Kind kind = Kind::unused;
+    Timer* timer = nullptr;   // Null for a watch.
+    std::uint32_t watch = 0;  // An index into watches_.
     std::uint32_t generation = 0;
-    std::uint32_t index = 0;  // An index into records_ or watches_.
-    void* target = nullptr;   // A Timer or a SimRedisClient, depending on `kind`.
     Instant at{};
     EventId event = {};
   };
-  // One item for the process's event loop.
+  // One item for the process's event loop: a message on `transport`, or else a timer.
   struct LoopEvent {
-    enum class Kind : std::uint8_t { timer, deadline, retry, message, completion };
-    Kind kind = Kind::timer;
-    ThreadRole thread = ThreadRole::caller;
-    bool thread_specific = false;  // If false, only a pause of the whole process holds this item.
-    std::uint32_t index = 0;       // An index into alarms_ or records_.
+    SimTransport* transport = nullptr;
+    ThreadRole thread = ThreadRole::either;
+    bool is_timeout = false;  // False for messages and for arm_next().
+    std::uint32_t alarm = 0;  // An index into alarms_.
     std::uint32_t generation = 0;
-    SimRedisClient* client = nullptr;
-
-    bool is_timer() const { return kind < Kind::message; }
   };
   // Faults requested while a coroutine is running. They take effect when it suspends.
   struct PendingFaults {
@@ -126,7 +117,8 @@ class ClientProcess final : public Process, public Env {
     bool restart = false;
   };
 
-  std::uint32_t new_alarm(Alarm::Kind kind, void* target, std::uint32_t index, Instant at);
+  std::uint32_t new_alarm(Timer* timer, Instant at);
+  void free_alarm(std::uint32_t& alarm_plus_one) noexcept;
   void schedule(std::uint32_t alarm);
   void schedule_all();  // Reschedules every alarm after the monotonic clock has changed.
   static void alarm_due(void* self, std::uint64_t alarm);
@@ -139,9 +131,7 @@ class ClientProcess final : public Process, public Env {
   void schedule_ready();
   static void next_ready(void* self, std::uint64_t);
   void run(const LoopEvent& work);
-  void run_alarm(const LoopEvent& work);
-  void run_completion(const LoopEvent& work);
-  void resume_coroutine(std::coroutine_handle<> coroutine, ThreadRole thread);
+  void dispatch(const LoopEvent& work);
   void apply_pending_faults();
   void hold_ready_work();
   void release_held_work();
@@ -169,8 +159,6 @@ class ClientProcess final : public Process, public Env {
 
   std::vector<Alarm> alarms_;
   std::vector<std::uint32_t> free_alarms_;
-  std::vector<CallRecord> records_;
-  std::vector<std::uint32_t> free_records_;
   struct Watch {
     std::uint32_t alarm = 0;  // The alarm index plus one, or 0 if none.
     Action action;
@@ -184,10 +172,13 @@ class ClientProcess final : public Process, public Env {
   Instant paused_since_{};  // Valid while the worker thread is paused.
   Ring<LoopEvent> ready_;   // Runnable items. Each runs in its own kernel event.
   EventId next_ready_ = {};
+  // An item's first arm_next() runs in the same kernel event, which saves one event per Redis call.
+  bool may_chain_ = false;
+  std::optional<LoopEvent> chained_;
   std::vector<LoopEvent> scratch_;
 
-  std::vector<SimRedisClient*> clients_;                 // All connections, oldest first.
-  std::vector<std::shared_ptr<SimRedisClient>> shared_;  // Indexed by node address.
+  std::vector<std::weak_ptr<ServerConnection>> clients_;   // All connections, oldest first.
+  std::vector<std::shared_ptr<ServerConnection>> shared_;  // Indexed by node address.
   std::function<Task<void>(Env&)> program_;
   Scope scope_{*this};
 };

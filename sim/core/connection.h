@@ -92,6 +92,7 @@ struct Connection {
   bool server_done = false;              // The server end is closed.
   bool resetting = false;         // A reset is on its way to the client; replies are discarded.
   bool dropping_replies = false;  // A reply was dropped, so all later replies are dropped too.
+  bool stalled = false;           // See PartitionMode::stall.
   Stream<Request> requests;
   Stream<Response> responses;
 };

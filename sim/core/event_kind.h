@@ -8,9 +8,7 @@
 namespace holdfast::sim {
 
 enum class EventKind : std::uint32_t {
-  timer = 1,  // A coroutine's timer fires.
-  deadline,   // A Redis call times out.
-  retry,      // A client reconnects.
+  timer = 1,  // A process's timer fires.
   ready,      // A process runs a queued work item.
   request,    // A message reaches a server.
   response,   // A message reaches a client.

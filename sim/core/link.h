@@ -17,6 +17,7 @@ struct Latency {
 enum class PartitionMode : std::uint8_t {
   hold,    // Messages are buffered, and delivered when the partition heals.
   refuse,  // Open connections are reset and new ones are refused.
+  stall,   // Like `hold` in both directions, but only for the connections that are open.
 };
 enum class Direction : std::uint8_t { both, to_server, to_client };
 
@@ -31,8 +32,9 @@ struct LinkPartition {
   bool holds_to_server = false;
   bool holds_to_client = false;
   bool refuses = false;
+  bool stalls = false;
   bool holds() const { return holds_to_server || holds_to_client; }
-  bool any() const { return holds() || refuses; }
+  bool any() const { return holds() || refuses || stalls; }
 };
 
 }  // namespace holdfast::sim

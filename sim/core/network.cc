@@ -82,7 +82,7 @@ Connection& Network::open(ConnectionListener& client, history::ActorId actor,
   connection.address = address;
   connection.session = 0;
   connection.server_done = false;
-  connection.resetting = connection.dropping_replies = false;
+  connection.resetting = connection.dropping_replies = connection.stalled = false;
   const bool bypasses = handshake_bypasses_faults(*connection.link);
   const Duration extra = bypasses ? Duration() : connection.link->extra_to_server;
   connection.requests.push({due(*connection.link, extra), Request::Kind::connect, bypasses});
@@ -155,7 +155,8 @@ void Network::request_due(void* self, std::uint64_t index) {
   Connection& connection = *network.pool_[index];
   Stream<Request>& stream = connection.requests;
   stream.event = {};
-  if (connection.link->held_to_server && !stream.next_in_flight().bypasses_partition) {
+  const bool held = connection.link->held_to_server || connection.stalled;
+  if (held && !stream.next_in_flight().bypasses_partition) {
     ++connection.link->traffic.impeded;
     return;
   }
@@ -170,7 +171,8 @@ void Network::response_due(void* self, std::uint64_t index) {
   Connection& connection = *network.pool_[index];
   Stream<Response>& stream = connection.responses;
   stream.event = {};
-  if (connection.link->held_to_client && !stream.next_in_flight().bypasses_partition) {
+  const bool held = connection.link->held_to_client || connection.stalled;
+  if (held && !stream.next_in_flight().bypasses_partition) {
     ++connection.link->traffic.impeded;
     return;
   }
@@ -221,7 +223,7 @@ void Network::accept(Connection& connection) {
   }
   connection.session = port.server->open_session(connection.link->client);
   HOLDFAST_CHECK(connection.session != 0);
-  port.sessions.emplace_back(connection.session, &connection);
+  port.sessions.emplace(port.position(connection.session), connection.session, &connection);
   respond(connection, Response::Kind::accepted, Reply());
 }
 
@@ -234,10 +236,9 @@ void Network::end_session(Connection& connection) {
 }
 
 Connection* Network::find(history::NodeId node, SessionId session) {
-  for (const auto& [id, connection] : ports_[node - 1U].sessions) {
-    if (id == session) return connection;
-  }
-  return nullptr;
+  const Port& port = ports_[node - 1U];
+  const auto found = port.position(session);
+  return found != port.sessions.end() && found->first == session ? found->second : nullptr;
 }
 
 void Network::reply(history::NodeId node, SessionId session, Reply&& reply) {
@@ -303,6 +304,12 @@ void Network::partition(history::ActorId client, history::NodeId node, Direction
     if (break_all(target)) ++target.traffic.impeded;
     return;
   }
+  if (mode == PartitionMode::stall) {
+    for (std::size_t i = 0; i < allocated_; ++i) {
+      if (pool_[i]->link == &target) pool_[i]->stalled = true;
+    }
+    return;
+  }
   if (direction != Direction::to_client) target.held_to_server = true;
   if (direction != Direction::to_server) target.held_to_client = true;
 }
@@ -315,6 +322,7 @@ void Network::heal(history::ActorId client, history::NodeId node, LinkPartition 
   for (std::size_t i = 0; i < allocated_; ++i) {
     Connection& connection = *pool_[i];
     if (connection.link != &healed) continue;
+    if (!remaining.stalls) connection.stalled = false;
     if (!connection.requests.event && connection.requests.in_flight()) {
       connection.requests.next_in_flight().due = due(healed, healed.extra_to_server);
       schedule_request(connection);
@@ -360,7 +368,7 @@ bool Network::break_connection(Connection& connection) {
     return true;
   }
   std::size_t arriving = 0;
-  if (!connection.link->held_to_server && !requests.empty()) {
+  if (!connection.link->held_to_server && !connection.stalled && !requests.empty()) {
     arriving = reset_random_.below(requests.size() + 1);
   }
   requests.truncate(arriving);

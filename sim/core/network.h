@@ -2,6 +2,7 @@
 // faults. A node receives each request on arrival; a client reads replies when its process runs.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <memory>
 #include <span>
@@ -83,7 +84,11 @@ class Network {
  private:
   struct Port {
     Node* server = nullptr;
-    std::vector<std::pair<SessionId, Connection*>> sessions;
+    using Session = std::pair<SessionId, Connection*>;
+    std::vector<Session> sessions;  // Sorted by id.
+    auto position(SessionId id) const {
+      return std::ranges::lower_bound(sessions, id, {}, &Session::first);
+    }
   };
 
   Link& link(history::ActorId client, history::NodeId node);

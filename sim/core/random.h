@@ -15,7 +15,9 @@ enum class Purpose : std::uint64_t {
   faults,
   resume_order,
   service,
-  sentinel
+  sentinel,
+  fault_timing,
+  replication_lag
 };
 
 // xoroshiro128++ (Blackman and Vigna), seeded through SplitMix64.

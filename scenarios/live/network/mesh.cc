@@ -10,10 +10,15 @@ Mesh::Member& Mesh::add_member(const std::string& name) {
   return made;
 }
 
-void Mesh::add_server(const std::string& name, Traffic outgoing) {
+void Mesh::add_server(const std::string& name, Traffic outgoing, bool has_cluster_bus) {
   Member& made = add_member(name);
   made.port = std::make_unique<ReservedPort>();
-  network_.add(name, *made.host, {made.port->port()}, outgoing);
+  std::vector<std::uint16_t> ports = {made.port->port()};
+  if (has_cluster_bus) {
+    made.bus = std::make_unique<ReservedPort>();
+    ports.push_back(made.bus->port());
+  }
+  network_.add(name, *made.host, std::move(ports), outgoing);
 }
 
 void Mesh::add_client(const std::string& name) {

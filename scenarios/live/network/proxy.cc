@@ -66,6 +66,11 @@ class Link final : public ProxyLink {
       for (ProxyPipe* pipe : std::set(state_.pipes)) pipe->pump();
     });
   }
+  FaultEvidence stall(bool stalled) override {
+    return change(stalled ? "stalls" : "resumed", [this, stalled] {
+      for (ProxyPipe* pipe : std::set(state_.pipes)) pipe->stall(stalled);
+    });
+  }
   FaultEvidence refuse() override {
     FaultEvidence evidence = change("refuses", [this] {
       refusing_ = true;

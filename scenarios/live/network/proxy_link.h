@@ -46,6 +46,8 @@ class ProxyLink {
   // connections are still accepted. This models a partition that silently drops packets.
   virtual FaultEvidence hold(Direction direction) = 0;
   virtual FaultEvidence release(Direction direction) = 0;
+  // Holds or releases both directions of the connections that are open. New ones are not affected.
+  virtual FaultEvidence stall(bool stalled) = 0;
   // Resets open connections and refuses new ones until accept(). Verified with a test connection.
   virtual FaultEvidence refuse() = 0;
   virtual FaultEvidence accept() = 0;

@@ -150,7 +150,7 @@ void ProxyPipe::pump() {
 void ProxyPipe::pump(Stream& stream) {
   auto& core = *link_.core;
   stream.timer.cancel();
-  while (!closing_ && !stream.rules->held && stream.ready && !stream.queue.empty()) {
+  while (!closing_ && !stalled_ && !stream.rules->held && stream.ready && !stream.queue.empty()) {
     if (stream.queue.front().due > host_now()) {
       stream.timer.set(core, stream.queue.front().due, [this, &stream] { pump(stream); });
       return;

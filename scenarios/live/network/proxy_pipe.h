@@ -48,6 +48,10 @@ class ProxyPipe {
 
   // Delivers the queued messages that are no longer held or delayed.
   void pump();
+  void stall(bool stalled) {
+    stalled_ = stalled;
+    pump();
+  }
   // Closes both sockets, with RST if `reset` is true.
   void close(bool reset);
   void count(LinkCounters& counters) const;
@@ -90,6 +94,7 @@ class ProxyPipe {
   Stream to_server_;
   Stream to_client_;
   bool muted_ = false;  // A reply was dropped, so all later replies must be dropped too.
+  bool stalled_ = false;
   bool closing_ = false;
   int open_handles_ = 2;
 };

@@ -5,6 +5,7 @@
 namespace holdfast::live {
 
 std::size_t RespScanner::scan(std::string_view bytes) {
+  if (bytes.starts_with('\x16')) return kMalformed;  // A TLS handshake record has no line ending.
   while (open_ > 0) {
     if (step(bytes)) continue;
     return malformed_ ? kMalformed : 0;

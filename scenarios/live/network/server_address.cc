@@ -1,46 +1,57 @@
 #include "scenarios/live/network/server_address.h"
 
+#include <fmt/format.h>
 #include <netdb.h>
 
-#include <charconv>
+#include <cctype>
 #include <cstring>
-#include <optional>
+#include <stdexcept>
 
+#include "lockcore/src/io/node_list.h"
 #include "scenarios/live/environment_failure.h"
 
 namespace holdfast::live {
 namespace {
 
-std::optional<ServerAddress> parse_one(std::string_view text) {
-  const auto colon = text.rfind(':');
-  if (colon == std::string_view::npos || colon == 0) return std::nullopt;
-  std::string_view host = text.substr(0, colon);
-  const std::string_view digits = text.substr(colon + 1);
-  const bool bracketed = host.size() > 2 && host.front() == '[' && host.back() == ']';
-  if (bracketed) host = host.substr(1, host.size() - 2);
-  if (!bracketed && host.find(':') != std::string_view::npos) return std::nullopt;
-  ServerAddress address{std::string(host), 0};
-  const auto [stop, error] =
-      std::from_chars(digits.data(), digits.data() + digits.size(), address.port);
-  const bool whole = error == std::errc() && stop == digits.data() + digits.size();
-  if (!whole || address.port == 0) return std::nullopt;
-  return address;
+std::string percent_encode(std::string_view text) {
+  std::string encoded;
+  for (const char c : text) {
+    const auto byte = static_cast<unsigned char>(c);
+    const bool unreserved = std::isalnum(byte) != 0 || c == '-' || c == '_' || c == '.';
+    encoded += unreserved ? std::string(1, c) : fmt::format("%{:02X}", byte);
+  }
+  return encoded;
 }
 
 }  // namespace
 
-std::variant<std::vector<ServerAddress>, std::string> parse_server_addresses(
-    std::string_view text) {
-  std::vector<ServerAddress> addresses;
-  for (;;) {
-    const auto comma = text.find(',');
-    const std::string_view one = text.substr(0, comma);
-    const auto address = parse_one(one);
-    if (!address) return "'" + std::string(one) + "': expected host:port";
-    addresses.push_back(*address);
-    if (comma == std::string_view::npos) return addresses;
-    text = text.substr(comma + 1);
+std::variant<std::vector<Endpoint>, std::string> parse_server_addresses(std::string_view text) {
+  std::vector<Endpoint> servers;
+  for (std::string_view rest = text;;) {
+    const auto comma = rest.find(',');
+    const std::string label = detail::node_label(text, servers.size());
+    try {
+      servers.push_back(detail::read_node(rest.substr(0, comma)));
+    } catch (const std::invalid_argument& error) {
+      return label + ": " + error.what();
+    }
+    if (servers.back().host.empty()) return label + ": expected host:port, redis:// or rediss://";
+    if (servers.back().tls && !tls_is_built_in()) {
+      return label +
+             ": rediss:// needs a build with hiredis 1.x and OpenSSL; see lockcore/README.md";
+    }
+    if (comma == std::string_view::npos) return servers;
+    rest.remove_prefix(comma + 1);
   }
+}
+
+std::string to_url(const Endpoint& server) {
+  std::string credentials =
+      percent_encode(server.user) + ":" + percent_encode(server.password) + "@";
+  if (credentials == ":@") credentials.clear();
+  if (credentials.empty() && !server.tls && server.database == 0) return server.name;
+  return fmt::format("{}://{}{}/{}", server.tls ? "rediss" : "redis", credentials, server.name,
+                     server.database);
 }
 
 SocketAddress SocketAddress::loopback(std::uint16_t port) {
@@ -54,7 +65,7 @@ SocketAddress SocketAddress::loopback(std::uint16_t port) {
   return result;
 }
 
-SocketAddress resolve(const ServerAddress& address) {
+SocketAddress resolve(const Endpoint& address) {
   addrinfo wanted{};
   wanted.ai_family = AF_UNSPEC;
   wanted.ai_socktype = SOCK_STREAM;
@@ -62,7 +73,7 @@ SocketAddress resolve(const ServerAddress& address) {
   const int error =
       getaddrinfo(address.host.c_str(), std::to_string(address.port).c_str(), &wanted, &found);
   if (error != 0) {
-    throw EnvironmentFailure("cannot resolve " + address.text() + ": " + gai_strerror(error));
+    throw EnvironmentFailure("cannot resolve " + address.name + ": " + gai_strerror(error));
   }
   SocketAddress result;
   std::memcpy(&result.storage, found->ai_addr, found->ai_addrlen);
@@ -71,9 +82,9 @@ SocketAddress resolve(const ServerAddress& address) {
   return result;
 }
 
-bool same_server(const ServerAddress& a, const ServerAddress& b) {
-  if (a == b) return true;
+bool same_address(const Endpoint& a, const Endpoint& b) {
   if (a.port != b.port) return false;
+  if (a.host == b.host) return true;
   try {
     const SocketAddress first = resolve(a);
     const SocketAddress second = resolve(b);

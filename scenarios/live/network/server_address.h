@@ -1,4 +1,4 @@
-// Parsing and resolution of host:port addresses.
+// Parsing and resolution of server addresses.
 #pragma once
 
 #include <netinet/in.h>
@@ -10,21 +10,16 @@
 #include <variant>
 #include <vector>
 
+#include <holdfast/env.h>
+
 namespace holdfast::live {
 
-struct ServerAddress {
-  std::string host;  // A host name, or an IPv4 or IPv6 address.
-  std::uint16_t port = 0;
+// Parses a comma-separated list of "host:port" addresses and redis:// or rediss:// URLs. Each
+// endpoint is named by its host and port. Returns an error message, without secrets, on failure.
+std::variant<std::vector<Endpoint>, std::string> parse_server_addresses(std::string_view text);
 
-  std::string text() const {
-    const bool ipv6 = host.find(':') != std::string::npos;
-    return (ipv6 ? "[" + host + "]" : host) + ":" + std::to_string(port);
-  }
-  friend bool operator==(const ServerAddress&, const ServerAddress&) = default;
-};
-
-// Parses "host:port,host:port" (IPv6: "[::1]:6379"). Returns the addresses or an error message.
-std::variant<std::vector<ServerAddress>, std::string> parse_server_addresses(std::string_view text);
+// Formats `server` for parse_server_addresses(), including its password.
+std::string to_url(const Endpoint& server);
 
 // An IPv4 or IPv6 address for connect(2).
 struct SocketAddress {
@@ -36,9 +31,9 @@ struct SocketAddress {
 };
 
 // Resolves `address` with getaddrinfo(). Throws EnvironmentFailure if that fails.
-SocketAddress resolve(const ServerAddress& address);
+SocketAddress resolve(const Endpoint& address);
 
 // Returns true if `a` and `b` are equal or resolve to the same IP address and port.
-bool same_server(const ServerAddress& a, const ServerAddress& b);
+bool same_address(const Endpoint& a, const Endpoint& b);
 
 }  // namespace holdfast::live

@@ -1,5 +1,5 @@
 # Mutation tests. Each mutant puts a known bug into the lock library. Every catalogue scenario that
-# lists the mutant in `negative_controls` must detect the bug.
+# scenarios.json lists for the mutant must detect the bug. A row has the keys of a negative control.
 #
 # A *.mutant file starts with a description of the bug. Each change then has the form
 #   --- lockcore/FILE
@@ -12,8 +12,9 @@
 # the library is not recompiled: a patched header may add inline functions, but no data members.
 file(GLOB mutants CONFIGURE_DEPENDS *.mutant)
 
-add_library(holdfast_mutant_main OBJECT mutant_test_main.cc)
-target_link_libraries(holdfast_mutant_main PUBLIC holdfast_runner PRIVATE holdfast_warnings)
+add_library(holdfast_mutant_main OBJECT mutant_test_main.cc first_bug.cc)
+target_link_libraries(holdfast_mutant_main PUBLIC holdfast_explore
+  PRIVATE holdfast_warnings nlohmann_json::nlohmann_json)
 target_compile_definitions(holdfast_mutant_main PUBLIC
   HOLDFAST_CATALOGUE="${PROJECT_SOURCE_DIR}/scenarios/catalogue")
 # To save build time, mutants are not optimized and share one precompiled header.
@@ -22,7 +23,7 @@ target_precompile_headers(holdfast_mutant_main PRIVATE <algorithm> <chrono> <cor
   <map> <memory> <optional> <span> <string> <variant> <vector>)
 
 add_executable(holdfast_unmutated $<TARGET_OBJECTS:holdfast_mutant_main>)
-target_link_libraries(holdfast_unmutated PRIVATE holdfast_runner)
+target_link_libraries(holdfast_unmutated PRIVATE holdfast_explore)
 add_custom_target(holdfast_mutants DEPENDS holdfast_unmutated)
 
 # Adds the executable holdfast_mutant_NAME. The sources are patched at build time, so a mutant that
@@ -56,7 +57,7 @@ foreach(mutant IN LISTS mutants)
   add_test(NAME "mutants: the scenarios for ${name} pass without it"
     COMMAND holdfast_unmutated silent ${name})
 endforeach()
-add_test(NAME "mutants: the catalogue lists exactly these mutants"
+add_test(NAME "mutants: scenarios.json lists exactly these mutants"
   COMMAND holdfast_unmutated named ${names})
 get_property(tests DIRECTORY PROPERTY TESTS)
 set_tests_properties(${tests} PROPERTIES TIMEOUT 120 LABELS unit)

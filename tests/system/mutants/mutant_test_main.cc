@@ -1,11 +1,14 @@
-// Runs the scenarios whose `negative_controls` list a mutant, using the linked lock library.
+// Runs the scenarios that scenarios.json lists for a mutant, using the linked lock library.
 //   caught NAME     With the mutant: each listed invariant must be violated in some run.
 //   silent NAME     Without it: none may be violated, unless the scenario expects that.
-//   named NAMES...  The catalogue must list exactly these mutants.
+//   named NAMES...  scenarios.json must list exactly these mutants.
+//   explore SECONDS [PROTOCOL]  Searches for a bug instead. See first_bug.h.
 #include <atomic>
 #include <cstdint>
 #include <cstdio>
+#include <fstream>
 #include <map>
+#include <nlohmann/json.hpp>
 #include <set>
 #include <span>
 #include <string>
@@ -19,6 +22,7 @@
 #include "scenarios/format/parse.h"
 #include "scenarios/runner/batch.h"
 #include "scenarios/runner/expectations.h"
+#include "tests/system/mutants/first_bug.h"
 
 namespace {
 
@@ -77,19 +81,24 @@ bool check_control(const NegativeControl& control, Scenario scenario, bool mutat
   return good;
 }
 
+nlohmann::json mutant_scenarios() {
+  return nlohmann::json::parse(
+      std::ifstream(HOLDFAST_CATALOGUE "/../../tests/system/mutants/scenarios.json"));
+}
+
 bool run_all(const std::string& mutant, bool mutated) {
   bool good = true;
   int scenarios = 0;
-  for (const std::string& file : scenario::catalogue_files(HOLDFAST_CATALOGUE)) {
-    const auto whole = parse(file, {});
-    if (const auto* error = std::get_if<std::string>(&whole)) return fail(*error);
-    for (const NegativeControl& control : std::get<Scenario>(whole).negative_controls) {
-      if (control.mutant != mutant) continue;
-      ++scenarios;
-      auto broken = parse(file, control.set);
-      if (const auto* error = std::get_if<std::string>(&broken)) return fail(*error);
-      good = check_control(control, std::move(std::get<Scenario>(broken)), mutated) && good;
-    }
+  for (nlohmann::json& row : mutant_scenarios()) {
+    if (row.at("mutant") != mutant) continue;
+    ++scenarios;
+    NegativeControl control{.name = mutant, .violates = row.at("violates")};
+    for (const auto& change : row["set"].items()) control.set[change.key()] = change.value().dump();
+    const std::string name = row.at("scenario");
+    auto broken =
+        parse(scenario::find_in_catalogue(HOLDFAST_CATALOGUE, name).value_or(name), control.set);
+    if (const auto* error = std::get_if<std::string>(&broken)) return fail(*error);
+    good = check_control(control, std::move(std::get<Scenario>(broken)), mutated) && good;
   }
   if (scenarios == 0) good = fail("no scenario names the mutant " + mutant);
   return good;
@@ -98,13 +107,7 @@ bool run_all(const std::string& mutant, bool mutated) {
 bool all_named(std::span<char* const> names) {
   std::set<std::string> on_disk(names.begin(), names.end());
   std::set<std::string> named;
-  for (const std::string& file : scenario::catalogue_files(HOLDFAST_CATALOGUE)) {
-    const auto whole = parse(file, {});
-    if (const auto* error = std::get_if<std::string>(&whole)) return fail(*error);
-    for (const NegativeControl& control : std::get<Scenario>(whole).negative_controls) {
-      if (!control.mutant.empty()) named.insert(control.mutant);
-    }
-  }
+  for (const auto& row : mutant_scenarios()) named.insert(row.at("mutant").get<std::string>());
   bool good = !on_disk.empty();
   for (const std::string& name : on_disk) {
     if (!named.contains(name)) good = fail("no scenario names the mutant " + name);
@@ -123,6 +126,9 @@ int main(int argc, char** argv) {
   if (what == "named") return all_named(arguments.subspan(2)) ? 0 : 1;
   if (argc == 3 && what == "caught") return run_all(arguments[2], true) ? 0 : 1;
   if (argc == 3 && what == "silent") return run_all(arguments[2], false) ? 0 : 1;
-  fail("expected: caught NAME | silent NAME | named NAMES...");
+  if (argc >= 3 && what == "explore") {
+    return test::print_first_bug(std::stod(arguments[2]), argc > 3 ? arguments[3] : "") ? 0 : 1;
+  }
+  fail("expected: caught NAME | silent NAME | named NAMES... | explore SECONDS [PROTOCOL]");
   return 2;
 }

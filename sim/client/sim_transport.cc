@@ -1,0 +1,40 @@
+#include "sim/client/sim_transport.h"
+
+#include <utility>
+
+#include "sim/client/client_process.h"
+
+namespace holdfast::sim {
+
+SimTransport::SimTransport(ClientProcess& process, Network& network, history::NodeId address,
+                           TransportListener& listener)
+    : process_(process),
+      network_(network),
+      listener_(listener),
+      connection_(&network.open(*this, process.actor(), address)) {}
+
+void SimTransport::close() noexcept {
+  if (connection_ != nullptr) network_.close(*std::exchange(connection_, nullptr));
+  process_.discard_messages(*this);
+}
+
+void SimTransport::on_message() { process_.message_arrived(*this); }
+
+void SimTransport::on_unread_discarded() { process_.discard_messages(*this); }
+
+void SimTransport::read_message() {
+  Response response = network_.read(*connection_);
+  switch (response.kind) {
+    case Response::Kind::accepted:
+      return listener_.ready();
+    case Response::Kind::reply:
+    case Response::Kind::push:
+      return listener_.received(std::move(response.reply));
+    case Response::Kind::refused:
+    case Response::Kind::closed:
+      network_.forget(*std::exchange(connection_, nullptr));
+      return listener_.broken(response.reply.text);
+  }
+}
+
+}  // namespace holdfast::sim

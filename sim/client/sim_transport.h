@@ -1,0 +1,34 @@
+// The lock library's Transport on the simulated network.
+#pragma once
+
+#include <span>
+
+#include "lockcore/src/redis/transport.h"
+#include "sim/core/network.h"
+
+namespace holdfast::sim {
+
+class ClientProcess;
+
+class SimTransport final : public Transport, private ConnectionListener {
+ public:
+  SimTransport(ClientProcess& process, Network& network, history::NodeId address,
+               TransportListener& listener);
+  ~SimTransport() override { close(); }
+
+  void send(std::span<Command> commands) override { network_.send(*connection_, commands); }
+  void close() noexcept override;
+  // Passes the oldest unread message to the listener, which may destroy this transport.
+  void read_message();
+
+ private:
+  void on_message() override;
+  void on_unread_discarded() override;
+
+  ClientProcess& process_;
+  Network& network_;
+  TransportListener& listener_;
+  Connection* connection_;  // Null once either end has closed it.
+};
+
+}  // namespace holdfast::sim
