@@ -11,7 +11,7 @@ if [ -z "$build" ]; then
   source scenarios/packages.sh
   build=build/release
   # shellcheck disable=SC2086
-  install_missing $program_packages $test_packages
+  install_missing $program_packages libgtest-dev libgmock-dev
   quietly cmake --preset release -DHOLDFAST_TESTS=ON
   quietly cmake --build "$build" --target holdfast_mutants
 fi

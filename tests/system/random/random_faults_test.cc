@@ -48,9 +48,9 @@ TEST(RandomFaults, DocumentedGuaranteesHold) {
 
 std::string_view word(std::optional<Guarantees> guarantees) {
   if (!guarantees) return "";
-  if (*guarantees == kAll) return "all";
-  if (*guarantees == kLeaseExclusion) return "lease-exclusion";
-  return *guarantees == kOrder ? "tokens" : "nothing";
+  if (*guarantees == explore::kAll) return "all";
+  if (*guarantees == explore::kLeaseExclusion) return "lease-exclusion";
+  return *guarantees == explore::kOrder ? "tokens" : "nothing";
 }
 
 TEST(GuaranteeTable, MatchReadmeTable) {
@@ -85,15 +85,15 @@ TEST(RandomFaults, CatchKnownBrokenLocks) {
 }
 
 TEST(RandomFaults, AreAPureFunctionOfTheSeed) {
-  EXPECT_EQ(random_scenario(7, std::nullopt).text, random_scenario(7, std::nullopt).text);
-  EXPECT_NE(random_scenario(7, std::nullopt).text, random_scenario(8, std::nullopt).text);
+  EXPECT_EQ(random_scenario(7, std::nullopt), random_scenario(7, std::nullopt));
+  EXPECT_NE(random_scenario(7, std::nullopt), random_scenario(8, std::nullopt));
 }
 
 // Update the hash when the generator changes.
 TEST(RandomFaults, AreTheSameOnEveryCompiler) {
   std::uint64_t sum = text_hash("");
   for (std::uint64_t seed = 1; seed <= 1'000; ++seed) {
-    sum = text_hash(random_scenario(seed, std::nullopt).text, sum);
+    sum = text_hash(random_scenario(seed, std::nullopt), sum);
   }
   EXPECT_EQ(sum, 8'926'653'244'484'693'957U);
 }

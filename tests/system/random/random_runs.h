@@ -8,9 +8,15 @@
 #include <vector>
 
 #include "reports/check/checker.h"
-#include "tests/system/random/guarantees.h"
+#include "scenarios/explore/guarantees.h"
 
 namespace holdfast::random {
+
+using explore::Deployment;
+using explore::Guarantees;
+using explore::kDeployments;
+using explore::kGuaranteeTable;
+using explore::Row;
 
 struct Violation {
   std::uint64_t seed = 0;

@@ -2,23 +2,25 @@
 // order depends on the compiler, and a seed must produce the same scenario everywhere.
 #pragma once
 
+#include <algorithm>
 #include <array>
 #include <cstddef>
 #include <cstdint>
+#include <string>
 #include <string_view>
+#include <vector>
 
 #include "sim/core/random.h"
 
-namespace holdfast::random {
+namespace holdfast::explore {
 
 class Draw {
  public:
-  explicit Draw(std::uint64_t seed) : random_(seed, sim::Purpose::faults) {}
+  Draw(std::uint64_t seed, std::uint64_t stream) : random_(seed, sim::Purpose::faults, stream) {}
 
   std::uint64_t below(std::uint64_t bound) { return random_.below(bound); }
   bool coin() { return below(2) == 0; }
   bool one_in(std::uint64_t count) { return below(count) == 0; }
-  std::string_view true_or_false() { return coin() ? "true" : "false"; }
   std::int64_t between(std::int64_t least, std::int64_t most) {
     return least + static_cast<std::int64_t>(below(static_cast<std::uint64_t>(most - least + 1)));
   }
@@ -30,9 +32,16 @@ class Draw {
   std::string_view word(const std::string_view (&words)[N]) {
     return words[below(N)];
   }
+  std::string name(const std::vector<std::string>& names) { return names[below(names.size())]; }
+  // Returns 1 with probability 1/2, 2 with probability 1/4, and so on up to `most`.
+  int few(int most) {
+    int count = 1;
+    while (count < most && coin()) ++count;
+    return count;
+  }
   // Returns a value in [1, most], spread over several orders of magnitude.
   std::int64_t length(std::int64_t most) {
-    std::int64_t value = most;
+    std::int64_t value = std::max<std::int64_t>(1, most);
     while (value > 10 && coin()) value /= 3;
     return between(1, value);
   }
@@ -59,4 +68,4 @@ class Draw {
   sim::Random random_;
 };
 
-}  // namespace holdfast::random
+}  // namespace holdfast::explore

@@ -1,20 +1,24 @@
-// The lock core's guarantees by fault class and deployment, as documented in lockcore/README.md.
+// What a correct lock guarantees, by fault class and deployment. lockcore/README.md has the table.
 // The random tests check every guarantee, and find a counterexample for every omitted one.
 #pragma once
 
 #include <array>
+#include <bitset>
 #include <cstddef>
 #include <cstdint>
 #include <optional>
 #include <string_view>
 
-namespace holdfast::random {
+#include "reports/history/history.h"
+#include "scenarios/format/model.h"
+
+namespace holdfast::explore {
 
 enum class Deployment : std::uint8_t {
   one,
-  replicas,   // A master and two asynchronous replicas.
-  confirmed,  // The same, but an acquire uses WAIT for both replicas.
-  majority,   // Redlock on three or five independent masters.
+  replicas,   // A master with asynchronous replicas.
+  confirmed,  // The same, but an acquire uses WAIT for all replicas.
+  majority,   // Redlock on independent masters, which cannot vote soon after a restart.
 };
 inline constexpr std::size_t kDeployments = 4;
 
@@ -22,9 +26,8 @@ inline constexpr std::size_t kDeployments = 4;
 // loss-notification and bounded-calls hold under all faults.
 struct Guarantees {
   bool lease_exclusion = false;  // No two clients have a valid lease at once.
-  bool quorum_backed =
-      false;           // A quorum holds the key during the lease, and waiters make progress.
-  bool order = false;  // Fencing tokens increase, so a resource can reject stale writes.
+  bool quorum_backed = false;    // A quorum holds the key of each lease, and waiters progress.
+  bool order = false;            // Fencing tokens increase, so a resource can reject stale writes.
   friend constexpr Guarantees operator&(Guarantees a, Guarantees b) {
     return {a.lease_exclusion && b.lease_exclusion, a.quorum_backed && b.quorum_backed,
             a.order && b.order};
@@ -81,4 +84,15 @@ inline constexpr std::array<Row, 8> kGuaranteeTable{{
      {kNothing, kNothing, kNothing, kNothing}},
 }};
 
-}  // namespace holdfast::random
+// Returns the column of kGuaranteeTable whose guarantees the scenario's lock must meet.
+Deployment deployment_of(const scenario::Scenario& scenario);
+
+using FaultClasses = std::bitset<kGuaranteeTable.size()>;  // Indexed by FaultClass.
+
+// Classifies the scenario's faults and initial clock errors, and the failovers in `history`.
+FaultClasses fault_classes(const scenario::Scenario& scenario, const history::History& history);
+
+// Returns the relative clock drift that the lock claims to tolerate, in parts per million.
+std::int64_t tolerated_drift_ppm(const scenario::Scenario& scenario);
+
+}  // namespace holdfast::explore

@@ -1,0 +1,195 @@
+// `holdfast explore` searches for the faults and timing that break a lock.
+#include <fmt/format.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <chrono>
+#include <cstdio>
+#include <filesystem>
+#include <mutex>
+#include <set>
+
+#include "reports/explain/text.h"
+#include "scenarios/cli/explore_options.h"
+#include "scenarios/cli/output_paths.h"
+#include "scenarios/cli/run_scenario.h"
+#include "scenarios/cli/sharding.h"
+#include "scenarios/explore/placements.h"
+#include "scenarios/explore/summary.h"
+#include "scenarios/format/parse.h"
+#include "scenarios/workload/observer_bridge.h"
+
+namespace holdfast::explore {
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(Example, trial, invariant, rank)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(SearchResult, runs, unfinished, grants, contended_grants, faults,
+                                   checked, examples, incomplete_depth)
+}  // namespace holdfast::explore
+
+namespace holdfast::cli {
+namespace {
+
+using std::chrono::steady_clock;
+
+// Shows progress on stderr: in place on a terminal, and otherwise as a line for each new bug and
+// every ten seconds.
+class SearchProgress {
+ public:
+  void add(const std::optional<explore::Violation>& violation) {
+    const std::lock_guard lock(mutex_);
+    ++runs_;
+    const bool new_bug = violation && violation->is_bug() && bugs_.insert(violation->group).second;
+    if (violation && !violation->is_bug()) limits_.insert(violation->group);
+    const auto now = steady_clock::now();
+    if (!new_bug && now - shown_ < std::chrono::milliseconds(terminal_ ? 100 : 10'000)) return;
+    shown_ = now;
+    const std::string line = fmt::format("runs: {}  bugs: {}  design limits: {}",
+                                         report::grouped(runs_), bugs_.size(), limits_.size());
+    show(line.c_str());
+    if (!terminal_) std::fprintf(stderr, "%s\n", line.c_str());
+  }
+  void show(const char* status) const {
+    if (terminal_) std::fprintf(stderr, "\r\033[K%s", status);
+  }
+
+ private:
+  bool terminal_ = isatty(STDERR_FILENO) != 0;
+  std::mutex mutex_;
+  steady_clock::time_point shown_ = steady_clock::now();
+  std::uint64_t runs_ = 0;
+  std::set<std::string> bugs_, limits_;
+};
+
+// Replays a finding on real Redis and records the result. Returns false if the environment failed.
+bool confirm_live(const explore::Subject& subject, explore::Finding& finding) {
+  const scenario::LockSpec& lock = subject.scenario.lock;
+  std::map<std::string, std::string> set{{"/worlds", R"(["live"])"}};
+  if (!lock.options.request_timeout) {
+    set["/lock/request_timeout"] =
+        fmt::format(R"("{}ns")", workload::request_timeout(lock.options).count());
+  }
+  // Freshly started nodes must be able to vote. That changes nothing else unless a node restarts.
+  const bool restarts = finding.trial.find("\"restart") != std::string::npos;
+  if (lock.algorithm == scenario::LockSpec::Algorithm::redlock && !restarts) {
+    set["/lock/durable_nodes"] = "true";
+  }
+  const auto parsed = scenario::parse_text(finding.text, finding.name, set);
+  if (const auto* errors = std::get_if<std::vector<scenario::ParseError>>(&parsed)) {
+    const std::string& reason = errors->front().message;
+    finding.live = "not run: " + reason.substr(0, reason.find(';'));
+    return true;
+  }
+  const auto result = run_live(std::get<scenario::Scenario>(parsed), RunOptions());
+  const bool confirmed = std::ranges::any_of(result.invariants, [&](const auto& count) {
+    return count.invariant == finding.violation.invariant && count.violated > 0;
+  });
+  finding.live = confirmed ? "confirmed" : "not reproduced in one run";
+  if (result.interrupted) finding.live = "interrupted";
+  if (result.environment_failures > 0) finding.live = "failed: " + result.environment_failure;
+  return result.environment_failures == 0;
+}
+
+// Prints the result and returns the exit code.
+int print_findings(const ExploreOptions& options, const explore::SearchResult& result,
+                   const std::vector<explore::Finding>& findings, const std::string& folder) {
+  std::string text = render_findings(findings) + render_coverage(result, options.search);
+  const auto bugs = std::ranges::count_if(
+      findings, [](const explore::Finding& finding) { return finding.violation.is_bug(); });
+  const auto limits = std::ssize(findings) - bugs;
+  const bool untested = findings.empty() && (result.grants == 0 || result.checked.empty());
+  if (untested) {
+    text += result.grants == 0 ? "\nNothing was tested: no client acquired the lock.\n"
+                               : "\nNothing was tested: no run could check the invariant.\n";
+  } else {
+    text += fmt::format("\nFound {} implementation bug{} and {} design limit{}.\n", bugs,
+                        bugs == 1 ? "" : "s", limits, limits == 1 ? "" : "s");
+  }
+  if (!findings.empty()) {
+    text += fmt::format(
+        "Each is a scenario in {0}. To see the first step by step:\n  {1} run {0}/{2}.json "
+        "--explain\n",
+        folder, program_name, findings.front().name);
+  }
+  std::fputs(text.c_str(), stdout);
+  return untested || bugs > 0 || (limits > 0 && options.strict) ? kNotMet : kOk;
+}
+
+// Shrinks, saves and prints the findings. Returns the exit code.
+int conclude_search(const ExploreOptions& options, const explore::SearchResult& result,
+                    steady_clock::time_point deadline, const std::string& folder) {
+  // After Ctrl-C, spend a moment on shrinking. Another Ctrl-C ends that, too.
+  const bool was_interrupted = interrupted.exchange(false);
+  if (was_interrupted) deadline = steady_clock::now() + std::chrono::seconds(2);
+  explore::SearchOptions search = options.search;
+  search.should_stop = [&] { return interrupted || steady_clock::now() >= deadline; };
+  const SearchProgress progress;
+  progress.show("shrinking the findings and testing fixes");
+  auto findings = make_findings(options.subject, result, search);
+  bool failed = false;
+  for (const explore::Finding& finding : findings) {
+    if (const auto problem = write_file(folder + "/" + finding.name + ".json", finding.text)) {
+      std::fprintf(stderr, "holdfast: %s\n", problem->c_str());
+      failed = true;
+    }
+  }
+  for (explore::Finding& finding : findings) {
+    if (!options.confirm_live || was_interrupted || interrupted) break;
+    progress.show(("replaying " + finding.name + " on real Redis").c_str());
+    if (!confirm_live(options.subject, finding)) failed = true;
+  }
+  progress.show("");
+  const int code = print_findings(options, result, findings, folder);
+  if (was_interrupted || interrupted) return kInterrupted;
+  return failed ? kEnvironmentFailure : code;
+}
+
+void print_search_plan(const ExploreOptions& options) {
+  const explore::Subject& subject = options.subject;
+  std::printf("Exploring %s with %s.\n", subject.scenario.name.c_str(),
+              subject.workload ? "the file's clients" : "generated clients");
+  if (!subject.ignored.empty()) {
+    std::printf("The search replaces the file's %s.\n", report::listed(subject.ignored).c_str());
+  }
+  if (options.search.exhaustive) {
+    std::printf("At every command and failpoint of a CLIENT, it tries these faults:\n");
+    for (const std::string& fault : fault_menu(subject, options.search.filter)) {
+      std::printf("  { %s }\n", fault.c_str());
+    }
+  }
+  std::fflush(stdout);
+}
+
+}  // namespace
+
+int explore_command(const Arguments& arguments, const Sharding& sharding) {
+  const auto parsed = parse_explore_options(arguments, sharding.is_sharded());
+  if (const int* code = std::get_if<int>(&parsed)) return *code;
+  const auto& options = std::get<ExploreOptions>(parsed);
+  const std::string folder = std::filesystem::path(options.out) / "findings";
+  if (const auto problem = check_folder_writable(folder)) return bad_input("--out: " + *problem);
+  print_search_plan(options);
+
+  // The last quarter of a time budget is for shrinking and for testing fixes.
+  const auto start = steady_clock::now();
+  const auto deadline = options.time ? start + *options.time : steady_clock::time_point::max();
+  const auto search_end = deadline - options.time.value_or(Duration()) / 4;
+  const auto compute = [&](Shard shard) {
+    SearchProgress progress;
+    explore::SearchOptions share = options.search;
+    share.first = shard.index;
+    share.stride = shard.count;
+    share.should_stop = [&] { return interrupted || steady_clock::now() >= search_end; };
+    share.on_run = [&](const auto& violation) { progress.add(violation); };
+    nlohmann::json partial = explore::search(options.subject, share);
+    progress.show("");
+    return partial;
+  };
+  const auto partials = sharding.collect({&options.subject.scenario, 1}, options.out, compute);
+  if (const int* code = std::get_if<int>(&partials)) return *code;
+  explore::SearchResult result;
+  for (const auto& partial : std::get<Sharding::Partials>(partials)) {
+    result.add(partial.get<explore::SearchResult>());
+  }
+  return conclude_search(options, result, deadline, folder);
+}
+
+}  // namespace holdfast::cli

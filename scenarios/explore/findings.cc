@@ -1,0 +1,141 @@
+#include "scenarios/explore/findings.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <atomic>
+#include <nlohmann/json.hpp>
+#include <set>
+#include <tuple>
+
+#include "reports/explain/text.h"
+#include "reports/render/wrap.h"
+#include "scenarios/format/fault_kinds.h"
+#include "scenarios/format/file_text.h"
+#include "scenarios/runner/batch.h"
+#include "scenarios/runner/fixes.h"
+
+namespace holdfast::explore {
+namespace {
+
+using Json = nlohmann::ordered_json;
+using scenario::Scenario;
+
+constexpr std::uint64_t kSeedsPerFinding = 10;
+
+// Returns the expectations that the scenario meets, as keys of a scenario file.
+Json observed_expectations(const Scenario& scenario, std::uint64_t seeds) {
+  const std::atomic<bool> never{false};
+  const auto statistics = runner::run_seeds(scenario, kTrialSeed, seeds, 1, never).statistics;
+  Json keys = {{"seeds", seeds}};
+  for (const check::InvariantInfo& invariant : check::kRegistry) {
+    const auto& count = statistics.invariants[static_cast<std::size_t>(invariant.id)];
+    if (count.violated == 0) continue;
+    const bool always = count.violated == seeds && statistics.violated_vacuous == 0;
+    keys["expect"][std::string(invariant.name)] = always ? "violated" : "can-be-violated";
+    if (statistics.checked < seeds || count.not_checked > 0) keys["min_checked"] = 0;
+  }
+  return keys;
+}
+
+// Searches for the same violation under a fix, with the finding's kinds of faults and partitions.
+void search_again(const Subject& fixed, const Scenario& found, const Violation& violation,
+                  const SearchOptions& options, report::TestedFix& fix) {
+  SearchOptions again{.invariant = violation.invariant, .seed = options.seed, .runs = options.runs};
+  for (const auto& fault : found.faults) again.filter.kinds.emplace(kind_of(fault).name());
+  if (options.filter.allows(R"("partition")")) again.filter.kinds.emplace("partition");
+  again.filter.max_faults = found.faults.empty() ? 0 : options.filter.max_faults;
+  bool returned = false;
+  again.should_stop = [&] { return returned || options.should_stop(); };
+  again.on_run = [&](const std::optional<Violation>& other) {
+    returned = other && other->group == violation.group && other->limits == violation.limits;
+  };
+  const SearchResult result = search(fixed, again);
+  const std::string runs = report::grouped(result.runs);
+  if (returned) {
+    fix.outcome = report::FixOutcome::moves_window;
+    fix.detail = fmt::format("a new search found it again in run {}", runs);
+  } else if (result.runs < again.runs || result.checked.empty()) {
+    fix.outcome = report::FixOutcome::inconclusive;
+    fix.detail = "it prevents this run, but the new search was too short";
+  } else {
+    fix.detail = fmt::format("not found again in {} runs", runs);
+  }
+}
+
+void add_tested_fixes(const Subject& subject, const Scenario& found, const SearchOptions& options,
+                      Finding& finding) {
+  finding.fixes = runner::test_fixes(found, kTrialSeed, finding.violation.invariant);
+  for (runner::Fix& fix : runner::applicable_fixes(subject.scenario)) {
+    const auto tested = std::ranges::find(finding.fixes, fix.name, &report::TestedFix::name);
+    if (tested == finding.fixes.end() || tested->outcome != report::FixOutcome::prevents) continue;
+    const Subject fixed{.scenario = std::move(fix.scenario), .workload = subject.workload};
+    search_again(fixed, found, finding.violation, options, *tested);
+  }
+}
+
+void complete_finding(const Subject& subject, const SearchOptions& options, Finding& finding) {
+  const auto found = subject.parse(finding.trial);
+  HOLDFAST_CHECK(found.has_value());
+  const Violation& violation = finding.violation;
+  const report::ViolationRun run = runner::record_violation(*found, kTrialSeed, "");
+  finding.explanation = report::explain(run.history, run.check_result, violation.invariant);
+  finding.name = scenario::stem(subject.scenario.file) + "-" + violation.group;
+  finding.clients = found->clients.size();
+  for (const auto& fault : found->faults) finding.faults.push_back(fault.describe());
+  const bool has_time = !options.should_stop();
+  Json keys = observed_expectations(*found, has_time ? kSeedsPerFinding : 1);
+  keys["name"] = finding.name;
+  keys["description"] = violation.is_bug()
+                            ? fmt::format("A bug that violates {}", name(violation.invariant))
+                            : std::string(violation.limit_text());
+  if (has_time) add_tested_fixes(subject, *found, options, finding);
+  if (options.should_stop()) finding.complete = false;
+
+  const auto comment = [&](const std::string& text) {
+    for (const std::string& line : report::wrap(text, 97)) finding.text += "// " + line + "\n";
+  };
+  comment("Found by `holdfast explore`. " + finding.explanation.sentence);
+  if (!finding.fixes.empty()) finding.text += "//\n// Tested fixes:\n";
+  for (const report::TestedFix& fix : finding.fixes) comment("- " + fix.text());
+  finding.text += subject.file_text(finding.trial, keys.dump());
+}
+
+// Starts work(0) to work(count - 1) in that order, on up to `jobs` threads.
+void for_each_index(std::size_t count, unsigned jobs,
+                    const std::function<void(std::size_t)>& work) {
+  std::atomic<std::size_t> next{0};
+  run_jobs(jobs, [&](unsigned) {
+    for (std::size_t i = next++; i < count; i = next++) work(i);
+  });
+}
+
+}  // namespace
+
+std::vector<Finding> make_findings(const Subject& subject, const SearchResult& result,
+                                   const SearchOptions& options) {
+  std::vector<Example> examples;  // The groups of bugs sort first.
+  for (const auto& [group, example] : result.examples) examples.push_back(example);
+  std::vector<Finding> findings(examples.size());
+  for_each_index(examples.size(), options.jobs, [&](std::size_t i) {
+    findings[i] = {shrink(subject, examples[i], options.should_stop)};
+  });
+
+  // Shrinking can move an example to another group.
+  std::ranges::sort(findings, {}, [](const Finding& finding) {
+    const Violation& violation = finding.violation;
+    return std::tuple(violation.limits.count(), violation.limits.to_ulong(),
+                      violation.severity_rank(), finding.trial.size(), finding.trial);
+  });
+  std::set<std::string> groups;
+  std::erase_if(findings,
+                [&](const Finding& one) { return !groups.insert(one.violation.group).second; });
+
+  SearchOptions per_fix = options;
+  per_fix.runs = std::min(result.runs, std::clamp<std::uint64_t>(result.runs / 40, 200, 5'000));
+  for_each_index(findings.size(), options.jobs,
+                 [&](std::size_t i) { complete_finding(subject, per_fix, findings[i]); });
+  return findings;
+}
+
+}  // namespace holdfast::explore

@@ -1,0 +1,17 @@
+// Renders the result of a search for a terminal.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "scenarios/explore/findings.h"
+
+namespace holdfast::explore {
+
+// Describes each bug in a paragraph, and each design limit in about two lines.
+std::string render_findings(const std::vector<Finding>& findings);
+
+// States what the search covered.
+std::string render_coverage(const SearchResult& result, const SearchOptions& options);
+
+}  // namespace holdfast::explore

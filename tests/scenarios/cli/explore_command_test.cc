@@ -1,0 +1,127 @@
+// End-to-end tests of `holdfast explore`.
+#include <gtest/gtest.h>
+
+#include <algorithm>
+#include <sstream>
+
+#include "tests/scenarios/cli/started_program.h"
+
+namespace holdfast::test {
+namespace {
+
+class ExploreCommand : public testing::Test {
+ protected:
+  ExploreCommand() {
+    sandbox.write("lock.json", R"({ "servers": { "n1": {} },
+                                    "lock": { "protocol": "bare-del", "ttl": "1s" } })");
+  }
+  Outcome explore(const std::string& options) const {
+    std::vector<std::string> arguments{"explore", "lock.json"};
+    std::istringstream words(options);
+    for (std::string word; words >> word;) arguments.push_back(word);
+    return run_program(sandbox, arguments);
+  }
+  // Returns the text of each finding by file name, and deletes the output folder.
+  std::map<std::string, std::string> take_findings() const {
+    std::map<std::string, std::string> texts;
+    for (const auto& file : fs::directory_iterator(sandbox.work() / "reports-out/findings")) {
+      texts[file.path().filename()] = contents(file.path());
+    }
+    fs::remove_all(sandbox.work() / "reports-out");
+    return texts;
+  }
+
+  Sandbox sandbox;
+};
+
+TEST_F(ExploreCommand, ReportsBugsFirstAndWritesScenariosThatPass) {
+  const Outcome found = explore("--budget 60runs --faults pause");
+  EXPECT_EQ(found.code, 1) << found.err;
+  EXPECT_LT(found.out.find("BUG: deleted-by-non-owner"), found.out.find("Design limits"));
+  EXPECT_TRUE(has_text(found.out, "Found 1 implementation bug and")) << found.out;
+  const Outcome replay = run_program(sandbox, {"run", "reports-out/findings"});
+  EXPECT_EQ(replay.code, 0) << replay.out << replay.err;
+  EXPECT_TRUE(has_text(replay.out, " 10 runs")) << replay.out;
+}
+
+TEST_F(ExploreCommand, DesignLimitsFailOnlyOnRequest) {
+  const std::string correct = "--set lock.protocol=set-nx-px --budget 20runs --max-faults 0 ";
+  EXPECT_EQ(explore(correct).code, 0);
+  EXPECT_EQ(explore(correct + "--strict").code, 1);
+  EXPECT_EQ(explore(correct + "--invariant mutual-exclusion").code, 1);
+  const Outcome clean = explore(correct + "--invariant non-owner-write");
+  EXPECT_EQ(clean.code, 0);
+  EXPECT_TRUE(has_text(clean.out, "Covered 20 runs")) << clean.out;
+  const Outcome untested = explore(correct + "--invariant token-order");
+  EXPECT_EQ(untested.code, 1);
+  EXPECT_TRUE(has_text(untested.out, "Nothing was tested")) << untested.out;
+}
+
+TEST_F(ExploreCommand, VariesTheTimingOfTheFilesOwnClients) {
+  sandbox.write("lock.json", contents(catalogue("bare-del")));
+  const Outcome found = explore("--budget 100runs --invariant non-owner-write");
+  EXPECT_TRUE(has_text(found.out, "The search replaces the file's")) << found.out;
+  EXPECT_TRUE(has_text(take_findings()["lock-bug-deleted-by-non-owner.json"], "jobs/42"));
+}
+
+TEST_F(ExploreCommand, ResultsDoNotDependOnJobsOrShards) {
+  for (const std::string strategy : {"swarm", "exhaustive"}) {
+    const std::string options = "--budget 50runs --faults pause --strategy " + strategy;
+    const Outcome one = explore(options + " --jobs 1");
+    const auto findings = take_findings();
+    ASSERT_FALSE(findings.empty());
+    EXPECT_EQ(explore(options + " --jobs 3").out, one.out);
+    EXPECT_EQ(take_findings(), findings);
+    for (const char* shard : {" --shard 1/3", " --shard 2/3", " --shard 3/3"}) {
+      EXPECT_EQ(explore(options + shard).code, 0);
+    }
+    const Outcome merged = run_program(sandbox, {"merge", "reports-out"});
+    EXPECT_EQ(merged.code, one.code);
+    EXPECT_EQ(merged.out, one.out);
+    EXPECT_EQ(take_findings(), findings);
+  }
+}
+
+TEST_F(ExploreCommand, CtrlCKeepsTheFindings) {
+  StartedProgram program(sandbox, {"explore", "lock.json", "--budget", "1h", "--jobs", "1"});
+  ASSERT_TRUE(program.reaches([&] { return has_text(contents(sandbox.path("err")), "bugs: 1"); }));
+  program.interrupt();
+  EXPECT_EQ(program.wait().code, 130);
+  EXPECT_EQ(run_program(sandbox, {"run", "reports-out/findings"}).code, 0);
+  EXPECT_TRUE(take_findings().contains("lock-bug-deleted-by-non-owner.json"));
+}
+
+TEST_F(ExploreCommand, ConfirmsAFindingOnRealRedis) {
+  const Outcome found = explore(
+      "--strategy exhaustive --faults pause --max-faults 1 --budget 100runs --invariant "
+      "non-owner-write --set lock.request_timeout=250ms --confirm-live");
+  EXPECT_TRUE(has_text(found.out, "real Redis     confirmed")) << found.out << found.err;
+  EXPECT_TRUE(sandbox.tmp_is_empty());
+}
+
+TEST_F(ExploreCommand, BadInputGetsOneErrorBeforeAnythingRuns) {
+  const std::map<std::string, std::string> errors{
+      {"--budget 30", "--budget 30: expected"},
+      {"--budget 0runs", "--budget 0runs: expected"},
+      {"--budget 0s", "--budget 0s: expected"},
+      {"--shard 1/2", "--shard needs a count"},
+      {"--faults pause,crsh", "did you mean \"crash\""},
+      {"--faults promote", "\"promote\" is not a fault that this search can inject"},
+      {"--invariant laek", "did you mean \"leak\""},
+      {"--max-faults 51", "expected 0 to 50"},
+      {"--strategy all", "expected swarm or exhaustive"},
+      {"--out lock.json", "--out: cannot create"},
+      {"--set servers=null", "lock.json:1:1: "},
+      {"lock.json", "needs one scenario"}};
+  for (const auto& [options, message] : errors) {
+    const Outcome outcome = explore(options);
+    EXPECT_EQ(outcome.code, 2) << options;
+    EXPECT_TRUE(has_text(outcome.err, message)) << outcome.err;
+    EXPECT_EQ(std::ranges::count(outcome.err, '\n'), 1) << outcome.err;
+    EXPECT_EQ(outcome.out, "");
+    EXPECT_EQ(sandbox.files().size(), 1U);
+  }
+}
+
+}  // namespace
+}  // namespace holdfast::test
