@@ -29,9 +29,10 @@ class Soak {
       : options_(options), guard_(live::find_server_binary(), guard_options()) {
     const TopologyOptions setup{folder_.path(), kTtl, options.replicas, options.seed,
                                 [this] { return resource_.writes_so_far(); }};
-    topology_ = options.kind == Kind::one    ? make_one(setup)
-                : options.kind == Kind::five ? make_five(setup)
-                                             : make_sentinel(setup);
+    topology_ = options.kind == Kind::one       ? make_one(setup)
+                : options.kind == Kind::five    ? make_five(setup)
+                : options.kind == Kind::cluster ? make_cluster(setup)
+                                                : make_sentinel(setup);
     begun_ = host_now();
     for (int i = 1; i <= options.workers; ++i) start_worker(i);
   }

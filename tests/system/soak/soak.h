@@ -10,7 +10,7 @@
 
 namespace holdfast::soak {
 
-enum class Kind : std::uint8_t { one, five, sentinel };
+enum class Kind : std::uint8_t { one, five, sentinel, cluster };
 
 struct SoakOptions {
   Kind kind = Kind::one;

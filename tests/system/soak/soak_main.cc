@@ -47,7 +47,7 @@ options::options_description described() {
   auto add = all.add_options();
   add("help", "this text");
   add("topology", options::value<std::string>()->default_value("all"),
-      "one, five, sentinel, sentinel-wait (with WAIT) or all");
+      "one, five, sentinel, sentinel-wait (with WAIT), cluster or all");
   add("minutes", options::value<double>(), "duration per topology (default 1)");
   add("seconds", options::value<double>(), "duration per topology in seconds");
   add("workers", options::value<int>()->default_value(4), "processes, 2 to 64");
@@ -71,20 +71,19 @@ Defect broken_of(const std::string& word) {
 
 std::vector<Part> parts_of(const std::string& word, const SoakOptions& common) {
   const std::vector<std::pair<std::string, Kind>> known = {
-      {"one", Kind::one},
-      {"five", Kind::five},
-      {"sentinel", Kind::sentinel},
-      {"sentinel-wait", Kind::sentinel},
+      {"one", Kind::one},           {"five", Kind::five},
+      {"sentinel", Kind::sentinel}, {"sentinel-wait", Kind::sentinel},
+      {"cluster", Kind::cluster},
   };
   std::vector<Part> parts;
   for (const auto& [name, kind] : known) {
     if (word != "all" && word != name) continue;
     parts.push_back({name, common});
     parts.back().options.kind = kind;
-    parts.back().options.replicas = name == "sentinel-wait" ? 1 : 0;
+    parts.back().options.replicas = name == "sentinel-wait" || kind == Kind::cluster ? 1 : 0;
   }
   if (parts.empty()) {
-    refuse("--topology " + word + ": expected one, five, sentinel, sentinel-wait or all");
+    refuse("--topology " + word + ": expected one, five, sentinel, sentinel-wait, cluster or all");
   }
   return parts;
 }

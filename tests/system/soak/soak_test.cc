@@ -95,6 +95,13 @@ TEST(Soak, SentinelWithWaitViolationsAreExplainedByFailovers) {
       expect_all_explained);
 }
 
+TEST(Soak, ClusterIsSafeUnderReshardingAndMasterKills) {
+  expect_soon(
+      {"--topology", "cluster", "--seconds", "16"},
+      [](const Json& result) { return works(result) && result.at("failovers") > 0; },
+      expect_nothing_wrong);
+}
+
 TEST(Soak, DetectsLockWithoutToken) {
   expect_soon({"--topology", "one", "--seconds", "5", "--broken", "no-token"}, has_overlap);
 }

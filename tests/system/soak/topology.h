@@ -81,5 +81,9 @@ std::unique_ptr<Topology> make_five(const TopologyOptions& setup);
 // Starts a master, two replicas and three Sentinels, without persistence. Every few seconds one is
 // killed, usually the master. Replication is stalled before about half of the master kills.
 std::unique_ptr<Topology> make_sentinel(const TopologyOptions& setup);
+// Starts a Redis Cluster of three masters with one replica each. It migrates the lock's slot three
+// times, kills the slot's master, and repeats. Every grant waits for the only replica that can be
+// promoted, so no violation is excused.
+std::unique_ptr<Topology> make_cluster(const TopologyOptions& setup);
 
 }  // namespace holdfast::soak
