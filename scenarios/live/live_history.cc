@@ -35,6 +35,7 @@ void LiveHistory::add(history::ActorId actor, const ClientLine& line) {
     event.set_validity_end(event.validity_end() - start);
   }
   if (event.kind == Kind::held_returned) event.set_called_at(event.called_at() - start);
+  if (!line.note.empty()) return add(Instant(Duration(line.at)), event, line.note);
   put(line.at - start, event);
 }
 
@@ -87,6 +88,10 @@ void LiveHistory::finish(Instant end, history::RunEnd how) {
   const auto in_order = [](const Entry& a, const Entry& b) {
     return std::tie(a.at, a.order) < std::tie(b.at, b.order);
   };
+  if (how == history::RunEnd::time_limit) {
+    // The clients were killed in mid-operation, so the record after the limit is incomplete.
+    std::erase_if(entries_, [&](const Entry& entry) { return start_ + Duration(entry.at) > end; });
+  }
   put((end - start_).count(), last);
   std::sort(entries_.begin(), entries_.end(), in_order);
   emit_validity_ends();

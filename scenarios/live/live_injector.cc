@@ -4,6 +4,7 @@
 #include <optional>
 #include <variant>
 
+#include "scenarios/faults/administrator.h"
 #include "scenarios/faults/fault_recorder.h"
 #include "scenarios/format/fault_kinds.h"
 #include "scenarios/live/environment_failure.h"
@@ -42,6 +43,8 @@ struct LiveInjector::Mechanism {
           "\"mode\": \"refuse\", not: " +
           fault.describe());
     }
+    if (fault.link == LinkType::cluster)
+      return cluster.mesh()->links_between(fault.target, fault.peer);
     if (cluster.sentinels() == nullptr) return {&cluster.replication_link(fault.peer)};
     if (fault.link == LinkType::replication)
       return {&cluster.link_between(fault.peer, fault.target)};
@@ -54,10 +57,10 @@ struct LiveInjector::Mechanism {
   Injection inject(const scenario::OneOf<scenario::ErrorReply, scenario::SlowFsync> auto&) {
     HOLDFAST_UNREACHABLE();  // supports() rejects these kinds.
   }
-  void heal(
-      const scenario::OneOf<scenario::Crash, scenario::Restart, scenario::Reset,
-                            scenario::DropReply, scenario::Promote, scenario::Evict,
-                            scenario::Flush, scenario::ErrorReply, scenario::SlowFsync> auto&) {}
+  void heal(const scenario::OneOf<scenario::Crash, scenario::Restart, scenario::Reset,
+                                  scenario::DropReply, scenario::Promote, scenario::Failover,
+                                  scenario::Evict, scenario::Flush, scenario::ErrorReply,
+                                  scenario::SlowFsync> auto&) {}
 
   Injection inject(const scenario::Pause&) {
     if (on_client) return began(client().process().stop());
@@ -103,10 +106,10 @@ struct LiveInjector::Mechanism {
       cluster.server(restart.replica_of).wait_for_replicas(1, 10s);
       recorder.demoted(fault.target_node, restart.replica_of, {.at = evidence.verified});
     }
+    cluster.start_monitor(fault.target);
     cluster.snapshot_keys(fault.target,
                           master ? history::DropCause::resync : history::DropCause::restart);
-    cluster.start_monitor(fault.target);
-    if (cluster.sentinels() == nullptr) {
+    if (cluster.mesh() == nullptr) {
       cluster.open_to_clients(fault.target);
     } else {
       injector.hooks_.server_restarted(fault.target);
@@ -128,7 +131,17 @@ struct LiveInjector::Mechanism {
     update_clock(clock.mode, -clock.step);
   }
 
+  // Returns true for a link between two shards. The history does not describe the cluster bus.
+  bool is_bus_only() {
+    return fault.link == LinkType::cluster && first_master(injector.scenario_, fault.target) !=
+                                                  first_master(injector.scenario_, fault.peer);
+  }
   Injection inject(const scenario::Partition& partition) {
+    if (partition.mode == scenario::PartitionMode::stall) {
+      ProxyLink& link = *proxies().front();
+      if (link.counters().open == 0) return {Outcome::unverified};
+      return began(link.stall(true));
+    }
     const bool holds = partition.mode == scenario::PartitionMode::hold;
     if (on_client && !holds) {
       return began(cluster.is_address(fault.peer) ? cluster.refuse(fault.target, fault.peer)
@@ -138,12 +151,13 @@ struct LiveInjector::Mechanism {
     for (ProxyLink* link : proxies()) {
       evidence = holds ? link->hold(partition.direction) : link->refuse();
     }
-    return began(evidence);
+    return is_bus_only() ? Injection{Outcome::verified, evidence.observation} : began(evidence);
   }
   void heal(const scenario::Partition&) {
     const sim::LinkPartition remaining = active.partition(fault);
-    recorder.ended(fault);
+    if (!is_bus_only()) recorder.ended(fault);
     for (ProxyLink* link : proxies()) {
+      if (!remaining.stalls) link->stall(false);
       if (!remaining.holds_to_server) link->release(Direction::to_server);
       if (!remaining.holds_to_client) link->release(Direction::to_client);
       if (!remaining.refuses) on_client ? cluster.accept(fault.target, fault.peer) : link->accept();
@@ -188,6 +202,30 @@ struct LiveInjector::Mechanism {
     return result;
   }
 
+  faults::Administrator administrator() {
+    const auto call = [this](const std::string& node, const Command& command) {
+      RedisProcess& process = cluster.server(node);
+      return process.is_responsive() ? process.call(command)
+                                     : Reply::error("the server does not respond");
+    };
+    return {injector.scenario_, fault, active, recorder, call};
+  }
+  Injection inject(const scenario::Failover& failover) { return administrator().inject(failover); }
+  // Holds back the clients' commands, so that the keys move atomically.
+  Injection inject(const scenario::MigrateSlot& migration) {
+    std::vector<ProxyLink*> held;
+    for (const auto& from : injector.scenario_.clients) {
+      for (const auto& to : injector.scenario_.servers) {
+        if (active.partition({.target = from.name, .peer = to.name}).holds_to_server) continue;
+        held.emplace_back(&cluster.link(from.name, to.name))->hold(Direction::to_server);
+      }
+    }
+    Injection result = administrator().inject(migration);
+    for (ProxyLink* link : held) link->release(Direction::to_server);
+    return result;
+  }
+  void heal(const scenario::MigrateSlot& migration) { administrator().heal(migration); }
+
   Injection delete_keys(const Command& command) {
     Reply reply = server().call(command);
     if (reply.text.starts_with("READONLY")) {
@@ -200,7 +238,8 @@ struct LiveInjector::Mechanism {
   }
   Injection inject(const scenario::Evict& evict) { return delete_keys({"DEL", evict.key}); }
   Injection inject(const scenario::Flush&) {
-    if (server().call({"DBSIZE"}).is_integer(0)) return {Outcome::unverified};
+    const std::string databases = server().call({"INFO", "keyspace"}).text;
+    if (databases.find("keys=") == std::string::npos) return {Outcome::unverified};
     return delete_keys({"FLUSHALL"});
   }
 };

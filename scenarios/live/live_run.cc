@@ -23,6 +23,7 @@
 #include "scenarios/live/live_history.h"
 #include "scenarios/live/live_injector.h"
 #include "scenarios/live/process/stall_detector.h"
+#include "scenarios/runner/cluster_routing.h"
 #include "scenarios/runner/expected_milestones.h"
 #include "scenarios/runner/history_setup.h"
 #include "scenarios/workload/observer_bridge.h"
@@ -56,7 +57,7 @@ class LiveRun final : faults::FaultHost {
         history_(history),
         existing_(existing),
         interrupted_(interrupted),
-        cluster_(existing == nullptr ? TestCluster(scenario, history)
+        cluster_(existing == nullptr ? TestCluster(scenario, history, options.redis_server)
                                      : TestCluster(scenario, history, *existing)),
         start_(host_now() + kWarmUp),
         record_(history, start_),
@@ -90,8 +91,11 @@ class LiveRun final : faults::FaultHost {
     cluster_.stop_sentinels();
     roles_.poll();
     const Instant end = host_now();
-    cluster_.record_server_events(record_, end);
-    record_.finish(end, how);
+    runner::LockKeys keys(scenario_.lock, history_);
+    cluster_.record_server_events(record_, keys, end);
+    record_.finish(how == history::RunEnd::time_limit ? start_ + scenario_.until : end, how);
+    keys.resolve();
+    runner::follow_cluster_routing(scenario_, history_);
   }
 
   // Returns the longest host stall that occurred while the clients were running.
@@ -126,13 +130,21 @@ class LiveRun final : faults::FaultHost {
     ClientConfig config;
     config.scenario_text = original_.text;
     config.scenario_file = original_.file;
+    config.overrides = original_.overrides;
     config.scale = options_.scale;
     config.client = name;
     config.actor = static_cast<history::ActorId>(history_.actors.find(name));
     config.start_at = start.time_since_epoch().count();
     config.addresses = cluster_.addresses(name);
     config.failpoint_hits = failpoint_hits_[config.actor];
-    if (existing_ != nullptr) config.key_prefix = existing_->key_prefix();
+    if (existing_ != nullptr) {
+      config.key_prefix = existing_->key_prefix();
+      for (auto& address : config.addresses) {
+        for (const auto& server : existing_->all()) {
+          if (server.name == address.name) address.url = to_url(server.address);
+        }
+      }
+    }
     for (const auto& client : clients_) {
       if (client->name() == name) config.incarnation = client->incarnation() + 1;
     }
@@ -150,13 +162,17 @@ class LiveRun final : faults::FaultHost {
       roles_.poll();
       if (existing_ == nullptr) replicas_.poll();
       wait_for_events(until);
+      const bool expired = host_now() >= until;  // If so, all earlier lines are in the pipes.
       read_lines();
       if (const auto how = cluster_.unexpected_exit()) throw ProcessDied(*how);
       for (auto& client : clients_) {
         if (const auto how = client->unexpected_exit()) throw ProcessDied(*how);
       }
-      if (all_done() && timers_.empty()) return history::RunEnd::clients_done;
-      if (host_now() >= until) return history::RunEnd::time_limit;
+      const auto recurs = [](const auto& timer) {
+        return timer.second.kind == faults::kRecurrenceAction;
+      };
+      if (all_done() && std::ranges::all_of(timers_, recurs)) return history::RunEnd::clients_done;
+      if (expired) return history::RunEnd::time_limit;
     }
     throw EnvironmentFailure("interrupted");
   }

@@ -20,7 +20,8 @@ struct LiveOptions {
   // Existing servers to use instead of starting new ones, in the order of lock.nodes. An optional
   // extra server holds the guarded resources, which otherwise live on the last node. The scenario
   // must pass validate_for_existing_servers().
-  std::vector<ServerAddress> redis = {};
+  std::vector<Endpoint> redis = {};
+  std::string redis_server = {};  // The program to start. If empty, the PATH is searched.
 };
 
 struct LiveResult {

@@ -101,6 +101,7 @@ void RedisServer::set_out_of_memory(bool exhausted) {
 }
 void RedisServer::evict(std::string_view key) { instance_->evict(key); }
 void RedisServer::flush() { instance_->flush(); }
+Reply RedisServer::administer(const Command& command) { return instance_->administer(command); }
 
 bool RedisServer::holds(std::string_view key, std::string_view value) const {
   return instance_->running() && instance_->data().holds(key, value);

@@ -81,6 +81,8 @@ class ServerHost {
   virtual QueryBuffer query_buffer_of(SessionId) const { return {}; }
   // Returns the one-way delay of the next replication message between two nodes.
   virtual Duration replication_delay(history::NodeId from, history::NodeId to) = 0;
+  // Returns how long a message for `replica` stays in the master's output buffer.
+  virtual Duration replication_lag(history::NodeId /*replica*/) { return {}; }
   // Returns the server at an address, or null if there is none.
   virtual RedisServer* find_server(const NodeAddress&) { return nullptr; }
   // Returns the network for Sentinel and cluster bus connections, or null if there is none.
@@ -153,6 +155,9 @@ class RedisServer final : public Node {
   void set_out_of_memory(bool exhausted);
   void evict(std::string_view key);
   void flush();
+  // Runs a valid, non-blocking command at once, as if after ASKING. Returns an error reply if the
+  // server is down or paused, or would delay the command.
+  Reply administer(const Command& command);
 
   // -- Inspection. Except for keys(), these ignore keys that have expired by the server's clock.
   bool holds(std::string_view key, std::string_view value) const;
@@ -165,6 +170,7 @@ class RedisServer final : public Node {
   Duration time_left(int database, std::string_view key) const;
 
  private:
+  friend class Mirror;
   std::unique_ptr<redis::Instance> instance_;
 };
 

@@ -9,6 +9,10 @@
 
 namespace holdfast::sim {
 
+namespace redis {
+struct Value;
+}
+
 // Every callback does nothing by default. Key callbacks run only for keys that watch() selected, so
 // other keys cost nothing. "Watch" here is unrelated to the WATCH command.
 class ServerObserver {
@@ -24,6 +28,7 @@ class ServerObserver {
     std::string_view name = {};
     int database = 0;
     std::string_view field = {};  // The field name, if the key is a hash with exactly one field.
+    const redis::Value* content = nullptr;  // The current value, of any type.
   };
   // A command that has finished executing.
   struct Ended {
@@ -62,7 +67,7 @@ class ServerObserver {
   virtual void key_dropped(const Key&, history::DropCause) {}
   // Called for each element that RPUSH or LPUSH adds to a watched list, including from scripts.
   virtual void list_appended(const Key&, std::string_view /*element*/) {}
-  // Called after a client command, once for each watched key in its arguments (KEYS for a script).
+  // Called after a client command, once for each watched key that it names or its script uses.
   // The value and deadline are those from before the command.
   virtual void command_executed(const Key&, const Command&, bool /*changed*/) {}
 

@@ -36,6 +36,7 @@ struct VersionTraits {
   std::string_view valkey_version = {};  // Empty for Redis.
   std::uint32_t missing_commands = 0;    // Commands with any of these CommandFlags do not exist.
   bool frozen_time = false;  // TIME, PTTL and relative TTLs use one timestamp in a script or EXEC.
+  bool wait_in_scripts = false;      // A script may call WAIT and WAITAOF, which do not block.
   bool past_expiry_deletes = false;  // SET with a PXAT in the past deletes the key.
   std::size_t eval_cache_limit = 0;  // The most scripts that EVAL caches; 0 means no limit.
   bool conditional_expire = true;    // Supports PEXPIRE NX, XX, GT and LT.
@@ -43,6 +44,7 @@ struct VersionTraits {
   bool set_ifeq = false;             // Supports SET IFEQ.
   bool set_ifne = false;             // Supports SET IFNE. IFDEQ and IFDNE are not simulated.
   bool legacy_error_texts = false;   // Uses the 6.2 errors for unknown commands and subcommands.
+  bool replicates_relative_ttl = false;  // A replica starts a relative TTL when it receives it.
   const ScriptErrorTexts* script_texts = nullptr;
 
   bool is_valkey() const { return !valkey_version.empty(); }

@@ -32,7 +32,7 @@ std::string to_line(const ClientLine& line) {
     text += '\t';
     text += std::to_string(number);
   }
-  return text + '\t' + line.resource + '\t' + line.token + '\n';
+  return text + '\t' + line.resource + '\t' + line.token + '\t' + line.note + '\n';
 }
 
 std::optional<ClientLine> parse_client_line(std::string_view line) {
@@ -45,12 +45,14 @@ std::optional<ClientLine> parse_client_line(std::string_view line) {
   parsed.kind = static_cast<history::Kind>(kind);
   parsed.resource = next_field(line);
   parsed.token = next_field(line);
+  parsed.note = line;
   return parsed;
 }
 
-NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(ClientConfig::Address, name, host, port)
-NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(ClientConfig, scenario_text, scenario_file, scale, client, actor,
-                                   incarnation, start_at, key_prefix, addresses, failpoint_hits)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(ClientConfig::Address, name, host, port, url)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(ClientConfig, scenario_text, scenario_file, overrides, scale,
+                                   client, actor, incarnation, start_at, key_prefix, addresses,
+                                   failpoint_hits)
 
 std::string to_json_line(const ClientConfig& config) {
   return nlohmann::json(config).dump() + '\n';

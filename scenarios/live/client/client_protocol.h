@@ -24,6 +24,7 @@ struct ClientLine {
   std::int64_t raw_b = 0;
   std::string resource = {};
   std::string token = {};
+  std::string note = {};
 
   // Decodes the event, except for its time, actor, resource and token.
   history::Event event() const {
@@ -44,6 +45,7 @@ using FailpointHits = std::map<Failpoint, std::uint64_t>;
 struct ClientConfig {
   std::string scenario_text;
   std::string scenario_file;
+  std::map<std::string, std::string> overrides = {};
   double scale = 1.0;
   std::string client;
   history::ActorId actor = 0;
@@ -54,6 +56,7 @@ struct ClientConfig {
     std::string name;
     std::string host;
     std::uint16_t port = 0;
+    std::string url = {};  // With --redis: the server behind this address, with its credentials.
   };
   std::vector<Address> addresses;     // The lock nodes and the server of the guarded resources.
   FailpointHits failpoint_hits = {};  // The counts of earlier incarnations.

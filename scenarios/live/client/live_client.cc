@@ -13,6 +13,7 @@
 
 #include <holdfast/event_loop.h>
 
+#include "lockcore/src/io/node_list.h"
 #include "scenarios/format/parse.h"
 #include "scenarios/format/scale.h"
 #include "scenarios/live/client/client_protocol.h"
@@ -80,8 +81,9 @@ class LineRecorder final : public workload::Recorder {
                std::string_view key_prefix)
       : loop_(loop), env_(env), pauses_(pauses), events_(events), key_prefix_(key_prefix) {}
 
-  history::Nanos record(history::Event event, std::string_view resource,
-                        std::string_view token) override {
+  history::Nanos record_with_note(history::Event event, std::string_view resource,
+                                  std::string_view token, std::string_view note) override {
+    constexpr std::size_t kMaxNote = 1000;
     ClientLine line;
     line.at = loop_.now().time_since_epoch().count();
     line.kind = event.kind;
@@ -91,6 +93,7 @@ class LineRecorder final : public workload::Recorder {
     line.resource = resource;
     if (resource.starts_with(key_prefix_)) line.resource.erase(0, key_prefix_.size());
     line.token = token;
+    line.note = note.substr(0, note.find('\n')).substr(0, kMaxNote);
     put(line);
     return line.at;
   }
@@ -198,7 +201,8 @@ int run_live_client(int events) {
   prctl(PR_SET_PDEATHSIG, SIGKILL);
   const auto config = parse_client_config(read_line(STDIN_FILENO));
   if (!config) return 2;
-  auto parsed = scenario::parse_text(config->scenario_text, config->scenario_file);
+  auto parsed =
+      scenario::parse_text(config->scenario_text, config->scenario_file, config->overrides);
   if (!std::holds_alternative<Scenario>(parsed)) return 2;
   const Scenario scenario = with_key_prefix(
       scenario::scaled(std::get<Scenario>(parsed), config->scale), config->key_prefix);
@@ -207,8 +211,13 @@ int run_live_client(int events) {
   std::optional<DriftingEnv> env;
   std::optional<PauseDetector> pauses;
   EventLoop loop;
-  for (const auto& address : config->addresses)
-    loop.add_endpoint({address.name, address.host, address.port});
+  for (const auto& address : config->addresses) {
+    Endpoint server = address.url.empty() ? Endpoint() : detail::read_node(address.url);
+    server.name = address.name;
+    server.tls_name = std::exchange(server.host, address.host);
+    server.port = address.port;
+    loop.add_endpoint(std::move(server));
+  }
   const auto spec = std::find_if(scenario.clients.begin(), scenario.clients.end(),
                                  [&](const auto& one) { return one.name == config->client; });
   if (spec == scenario.clients.end()) return 2;

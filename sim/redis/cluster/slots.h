@@ -1,18 +1,16 @@
-// Maps keys to the 16384 hash slots of Redis Cluster.
+// Ranges of Redis Cluster hash slots.
 #pragma once
 
 #include <cstddef>
 #include <cstdint>
-#include <string_view>
+
+#include "lockcore/src/redis/hash_slot.h"
 
 namespace holdfast::sim::redis {
 
-using Slot = std::uint16_t;
-inline constexpr std::size_t kSlots = 16384;
+using Slot = HashSlot;
+inline constexpr std::size_t kSlots = kHashSlots;
 inline constexpr Slot kNoSlot = 0xFFFF;
-
-// Returns the slot of `key`, from the CRC16 of its hash tag or, without a tag, of the whole key.
-Slot slot_of(std::string_view key);
 
 struct SlotRange {
   Slot first = 0;

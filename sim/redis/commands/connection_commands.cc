@@ -144,7 +144,7 @@ void users(Execution& run) {
 void wait_for_acks(Execution& run, const AckWaiters::Condition& condition,
                    std::int64_t timeout_ms) {
   AckWaiters& waiters = run.server.ack_waiters();
-  if (run.in_transaction || waiters.is_met(condition)) {
+  if (run.in_transaction || run.in_script || waiters.is_met(condition)) {
     run.reply = waiters.make_reply(condition);
     return;
   }
@@ -163,6 +163,14 @@ bool read_timeout(Execution& run, std::size_t index, std::int64_t& timeout_ms) {
   return timeout_ms >= 0;
 }
 
+// Returns the client whose writes must be acknowledged. In a script, only Valkey uses the caller.
+const Session& awaited_client(Execution& run) {
+  static const Session kWithoutWrites{};
+  if (!run.in_script) return run.client();
+  return run.server.version().is_valkey() ? run.server.sessions()[run.server.running_session()]
+                                          : kWithoutWrites;
+}
+
 // Implements WAIT numreplicas timeout (conformance cases W1 to W6).
 void wait(Execution& run) {
   if (!run.data.is_master()) {
@@ -174,7 +182,8 @@ void wait(Execution& run) {
   std::int64_t need = 0;
   std::int64_t timeout_ms = 0;
   if (!run.integer(1, need) || !read_timeout(run, 2, timeout_ms)) return;
-  wait_for_acks(run, {.replicas = need, .offset = run.client().replicated_up_to}, timeout_ms);
+  wait_for_acks(run, {.replicas = need, .offset = awaited_client(run).replicated_up_to},
+                timeout_ms);
 }
 
 // Implements WAITAOF numlocal numreplicas timeout, which Redis 7.2 added.
@@ -205,10 +214,10 @@ void waitaof(Execution& run) {
   }
   wait_for_acks(run,
                 {.replicas = replicas,
-                 .offset = run.client().replicated_up_to,
+                 .offset = awaited_client(run).replicated_up_to,
                  .fsynced = true,
                  .local_fsync = local == 1,
-                 .position = run.client().appended_up_to},
+                 .position = awaited_client(run).appended_up_to},
                 timeout_ms);
 }
 

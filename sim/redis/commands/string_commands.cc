@@ -33,6 +33,10 @@ void propagate_set(Execution& run, const SetOptions& options, std::int64_t deadl
         .add(options.value)
         .add("PXAT")
         .add(IntegerText(deadline_ms).view());
+    if (run.server.version().replicates_relative_ttl && !options.absolute()) {
+      const IntegerText ttl(deadline_ms - run.data.command_ms());
+      run.server.propagation().replicate_instead({"SET", run[1], options.value, "PX", ttl.view()});
+    }
     return;
   }
   for (std::size_t i = 0; i < run.size(); ++i) {
@@ -142,6 +146,8 @@ void getex(Execution& run) {
     run.data.signal_modified(*entry, EventClass::generic, "expire");
     if (Command* effect = run.propagate_as()) {
       effect->add("PEXPIREAT").add(run[1]).add(IntegerText(deadline_ms).view());
+      if (run.server.version().replicates_relative_ttl)
+        run.server.propagation().replicate_instead(run.command);
     }
   } else if (options.is(SetOptions::kPersist) && entry->deadline_ms != kNoDeadline) {
     run.data.set_deadline(*entry, kNoDeadline);

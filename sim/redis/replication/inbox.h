@@ -20,6 +20,7 @@ struct Message {
     snapshot,  // +FULLRESYNC and the whole dataset.
   };
   Kind kind = Kind::effects;
+  SimTime departure{};  // When the message leaves the master's output buffer.
   SimTime arrival{};
   std::string replid;       // Set for `resume` and `snapshot`.
   std::int64_t offset = 0;  // The replication offset of the snapshot.
@@ -38,10 +39,11 @@ class Inbox {
  public:
   bool empty() const { return first_ == end_; }
   Message& front() { return messages_[first_]; }
-  Message& add(Message::Kind kind, SimTime arrival) {
+  Message& add(Message::Kind kind, SimTime departure, SimTime arrival) {
     if (end_ == messages_.size()) messages_.emplace_back();
     Message& message = messages_[end_++];
     message.kind = kind;
+    message.departure = departure;
     message.arrival = arrival;
     message.count = 0;
     return message;
@@ -51,6 +53,12 @@ class Inbox {
     if (++first_ == end_) clear();
   }
   void clear() { first_ = end_ = 0; }
+  // Drops the first message that has not left the master by `now`, and all later ones.
+  void drop_unsent(SimTime now) {
+    for (std::size_t i = first_; i < end_; ++i) {
+      if (messages_[i].departure > now) end_ = i;
+    }
+  }
   bool has_handshake() const {
     for (std::size_t i = first_; i < end_; ++i) {
       if (messages_[i].kind != Message::Kind::effects) return true;

@@ -48,6 +48,12 @@ void Propagation::feed_by_target(std::span<const Effect> effects, bool atomic) {
   }
 }
 
+void Propagation::replicate_instead(const Command& command) {
+  if (!wanted()) return;
+  effects_[used_ - 1].targets &= kToAof;
+  publish(command);
+}
+
 void Propagation::publish(const Command& command) {
   if (replicas_ == nullptr || (targets_ & kToReplicas) == 0) return;
   add_in(database_) = command;

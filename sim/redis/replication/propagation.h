@@ -62,6 +62,8 @@ class Propagation {
     effect.targets = kToAll;
     return effect.command;
   }
+  // Sends `command` to the replicas in place of the last effect, which still goes to the AOF.
+  void replicate_instead(const Command& command);
   // The effects of a suspended script, saved while other commands run.
   struct PendingEffects {
     std::vector<Effect> effects = {};

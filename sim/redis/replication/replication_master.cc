@@ -79,10 +79,12 @@ Message& Replication::message_to(ReplicaState& state, Message::Kind kind) {
   Instance& receiver = state.replica->server_;
   const Duration delay =
       server_.host().replication_delay(server_.options().node, receiver.options().node);
+  const SimTime departure =
+      server_.kernel().now() + server_.host().replication_lag(receiver.options().node);
   // Under `appendfsync always`, replicas get a write only after its fsync, as the client does.
-  const SimTime arrival = server_.kernel().now() + server_.disk().pending_fsync_time() + delay;
+  const SimTime arrival = departure + server_.disk().pending_fsync_time() + delay;
   state.last_arrival = std::max(state.last_arrival, arrival);
-  return state.replica->inbox_.add(kind, state.last_arrival);
+  return state.replica->inbox_.add(kind, departure, state.last_arrival);
 }
 
 void Replication::start_feeding() {

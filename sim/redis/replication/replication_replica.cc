@@ -110,7 +110,8 @@ void Replication::lose_link(bool keep_in_flight) {
   acks_.clear();
   ack_due_.stop(server_.kernel());
   ack_timer_.stop(server_.kernel());
-  if (keep_in_flight && !inbox_.has_handshake()) return;
+  inbox_.drop_unsent(server_.kernel().now());
+  if (keep_in_flight && !inbox_.empty() && !inbox_.has_handshake()) return;
   inbox_.clear();
   inbox_timer_.stop(server_.kernel());
 }

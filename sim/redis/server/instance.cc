@@ -110,6 +110,21 @@ void Instance::receive(SessionId session, const Command& command) {
   dispatch(session, command);
 }
 
+Reply Instance::administer(const Command& command) {
+  if (!running_ || paused_ || slow_.suspended) return Reply::error("the server does not respond");
+  const CommandSpec* spec =
+      sentinel_ == nullptr ? find_command(command) : find_sentinel_command(command);
+  HOLDFAST_CHECK(spec != nullptr);
+  const SessionId id = open_session(0);
+  sessions_[id].modes = cluster_ ? std::uint32_t{kAsking} : 0U;
+  Reply result;
+  const Admission admission = admit(id, *spec, command, result);
+  if (admission == Admission::runs) execute(id, *spec, command, result);
+  end_session(id);
+  wait_for_disk();
+  return admission == Admission::held ? Reply::error("the server has paused writes") : result;
+}
+
 void Instance::dispatch(SessionId id, const Command& command) {
   Session& session = sessions_[id];
   if (session.blocked) {
@@ -321,7 +336,9 @@ bool Instance::call_from_script(const Command& command, bool read_only, Reply& r
     return fail_by(barred_from_scripts(command[0]) ? texts.not_allowed : texts.unknown_command);
   }
   if (!has_valid_arity(*spec, command.size())) return fail_by(texts.wrong_arity);
-  if ((spec->flags & kNoScript) != 0 && !scripts_unrestricted_) return fail_by(texts.not_allowed);
+  const bool exempt =
+      scripts_unrestricted_ || (version_->wait_in_scripts && spec->name.starts_with("wait"));
+  if ((spec->flags & kNoScript) != 0 && !exempt) return fail_by(texts.not_allowed);
   if (read_only && (spec->flags & (kWrites | kMayReplicate)) != 0) {
     return fail("ERR Write commands are not allowed from read-only scripts.");
   }
@@ -332,6 +349,7 @@ bool Instance::call_from_script(const Command& command, bool read_only, Reply& r
   if ((spec->flags & kWrites) != 0) scripts_.note_write();
   Execution execution{*this, data_, *spec, command, result};
   execution.in_script = true;
+  for_each_key(*spec, command, [this](std::string_view key) { capture_observed_key(key); });
   spec->run(execution);
   notify_command_ended(execution);
   if (monitors_.any()) monitors_.ran(execution);

@@ -98,6 +98,7 @@ class Instance {
   SessionId open_session(history::ActorId client);
   void close_session(SessionId session);
   void receive(SessionId session, const Command& command);
+  Reply administer(const Command& command);
   std::size_t queued_commands(SessionId session) {
     return sessions_[session].queued_commands.size() + sessions_.arrivals();
   }

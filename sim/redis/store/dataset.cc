@@ -76,6 +76,7 @@ void Dataset::resume_command(const SuspendedCommand& suspended) {
 ServerObserver::Key Dataset::describe(const Entry& entry, std::string_view value) const {
   ServerObserver::Key key{node_, entry.watch, value,          actor_,
                           -1,    entry.name,  entry.database, only_field(entry.value)};
+  key.content = &entry.value;
   if (entry.present() && entry.deadline_ms != kNoDeadline) {
     const auto end = expiry_time(entry.deadline_ms);
     key.deadline = end ? end->time_since_epoch().count() : -2;

@@ -39,6 +39,8 @@ struct Value {
     sorted.clear();
   }
   std::size_t elements() const;  // Returns the size of a collection, or 0 for a string.
+  // Returns a string, or a collection's members, field values and scores separated by spaces.
+  std::string flatten() const;
   void copy_from(const Value& other);
   bool equals(const Value& other) const;
 };

@@ -8,6 +8,8 @@
 #include "lockcore/src/io/reply_conversion.h"
 #include "lockcore/src/io/sigpipe_guard.h"
 #include "lockcore/src/io/socket_options.h"
+#include "lockcore/src/io/tls.h"
+#include "lockcore/src/redis/server_connection.h"
 
 namespace holdfast::live {
 namespace {
@@ -20,23 +22,44 @@ timeval to_timeval(Duration duration) {
 
 }  // namespace
 
-CommandConnection::CommandConnection(std::string host, std::uint16_t port)
-    : host_(std::move(host)), port_(port), context_(nullptr, redisFree) {}
+CommandConnection::CommandConnection(Endpoint server)
+    : server_(std::move(server)), context_(nullptr, redisFree) {}
+
+bool CommandConnection::connect(Duration timeout) {
+  const timeval limit = to_timeval(timeout);
+  const char* const host = server_.host.c_str();
+  context_.reset(server_.port == 0 ? redisConnectUnixWithTimeout(host, limit)
+                                   : redisConnectWithTimeout(host, server_.port, limit));
+  if (!context_ || context_->err != 0) {
+    last_error_ = context_ ? context_->errstr : "out of memory";
+    return false;
+  }
+  detail::set_socket_options(context_->fd);
+  redisSetTimeout(context_.get(), limit);
+  // On a blocking socket, begin() completes the TLS handshake.
+  if (server_.tls && !detail::make_tls_context({})->begin(*context_, server_.host, last_error_)) {
+    return false;
+  }
+  for (const Command& command : handshake_commands(server_)) {
+    const auto reply = exchange(command);
+    if (reply && reply->is_error()) last_error_ = shorten_error(reply->text);
+    if (!reply || reply->is_error()) return false;
+  }
+  return true;
+}
 
 std::optional<Reply> CommandConnection::try_call(const Command& command, Duration timeout) {
   const detail::SigpipeGuard no_sigpipe;
-  const timeval limit = to_timeval(timeout);
-  if (!context_) {
-    redisContext* const connected = redisConnectWithTimeout(host_.c_str(), port_, limit);
-    if (connected == nullptr || connected->err != 0) {
-      last_error_ = connected == nullptr ? "out of memory" : connected->errstr;
-      redisFree(connected);
-      return std::nullopt;
-    }
-    detail::set_socket_options(connected->fd);
-    context_.reset(connected);
+  std::optional<Reply> reply;
+  if (context_ || connect(timeout)) {
+    redisSetTimeout(context_.get(), to_timeval(timeout));
+    reply = exchange(command);
   }
-  redisSetTimeout(context_.get(), limit);
+  if (!reply) disconnect();
+  return reply;
+}
+
+std::optional<Reply> CommandConnection::exchange(const Command& command) {
   std::vector<const char*> arguments;
   std::vector<std::size_t> lengths;
   for (std::size_t i = 0; i < command.size(); ++i) {
@@ -47,7 +70,6 @@ std::optional<Reply> CommandConnection::try_call(const Command& command, Duratio
       context_.get(), static_cast<int>(arguments.size()), arguments.data(), lengths.data()));
   if (answer == nullptr) {
     last_error_ = context_->errstr;
-    disconnect();
     return std::nullopt;
   }
   Reply reply = detail::convert(*answer);

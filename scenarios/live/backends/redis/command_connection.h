@@ -8,6 +8,7 @@
 #include <string>
 #include <string_view>
 
+#include <holdfast/env.h>
 #include <holdfast/redis_client.h>
 #include <holdfast/time.h>
 
@@ -17,7 +18,11 @@ namespace holdfast::live {
 
 class CommandConnection {
  public:
-  CommandConnection(std::string host, std::uint16_t port);
+  // If `port` is 0, `host` is the path of a Unix socket.
+  CommandConnection(const std::string& host, std::uint16_t port)
+      : CommandConnection(Endpoint{host, host, port}) {}
+  // Uses the server's credentials, database and TLS setting.
+  explicit CommandConnection(Endpoint server);
 
   // Sends `command`, connecting first if necessary, and returns the reply (possibly an error
   // reply). Returns nothing and disconnects if the server is unreachable or does not reply within
@@ -27,9 +32,14 @@ class CommandConnection {
   const std::string& last_error() const noexcept { return last_error_; }
   void disconnect() { context_.reset(); }
 
+  // Returns the hiredis context, for reading pushed messages, or null if there is no connection.
+  redisContext* context() const noexcept { return context_.get(); }
+
  private:
-  std::string host_;
-  std::uint16_t port_;
+  bool connect(Duration timeout);
+  std::optional<Reply> exchange(const Command& command);
+
+  Endpoint server_;
   std::unique_ptr<redisContext, void (*)(redisContext*)> context_;
   std::string last_error_;
 };

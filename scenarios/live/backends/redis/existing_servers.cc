@@ -31,13 +31,17 @@ std::string new_prefix() {
 }
 
 // Returns why `fault` cannot be injected with --redis, or an empty string if it can.
-std::string unsupported_reason(const Scenario& scenario, const FaultSpec& fault) {
+std::string unsupported_reason(const Scenario& scenario, const FaultSpec& fault, bool tls) {
+  if (tls && fault.is<scenario::DropReply>())
+    return "replies cannot be dropped from a TLS connection; use redis:// or a partition";
   if (is_client(scenario, fault.target) && !fault.is<scenario::ClockChange>()) return {};
   return "this fault targets a server; with --redis, faults can target only clients and their "
          "links";
 }
 
 void validate_servers(const Scenario& scenario, std::vector<ParseError>& errors) {
+  if (scenario.cluster)
+    errors.push_back({scenario.cluster->origin, "Redis Cluster is not supported with --redis"});
   for (const auto& server : scenario.servers) {
     if (!server.replica_of.empty()) {
       errors.push_back({server.origin, "replicas are not supported with --redis"});
@@ -59,7 +63,7 @@ void validate_protocol(const Scenario& scenario, std::vector<ParseError>& errors
       const bool named = std::any_of(step.send.begin(), step.send.end(), [](const auto& word) {
         return word.find("$key") != std::string::npos;
       });
-      if (named || step.send.empty()) continue;
+      if (named || step.send.empty() || step.send[0] == "SELECT") continue;
       errors.push_back(
           {protocol.origin, "the protocol's command " + step.send[0] +
                                 " does not use $key, which --redis needs to prefix the keys"});
@@ -67,7 +71,7 @@ void validate_protocol(const Scenario& scenario, std::vector<ParseError>& errors
   }
 }
 
-void validate_addresses(const Scenario& scenario, const std::vector<ServerAddress>& addresses,
+void validate_addresses(const Scenario& scenario, const std::vector<Endpoint>& addresses,
                         std::vector<ParseError>& errors) {
   const std::size_t nodes = scenario.lock.nodes.size();
   if (addresses.size() != nodes && addresses.size() != nodes + 1) {
@@ -88,8 +92,8 @@ std::int64_t number(const std::string& text) {
 void delete_keys(CommandConnection& commands, const std::string& prefix) {
   std::string cursor = "0";
   do {
-    const auto scanned =
-        commands.try_call({"SCAN", cursor, "MATCH", prefix + "*", "COUNT", "1000"}, kReplyTimeout);
+    const auto scanned = commands.try_call(
+        {"SCAN", cursor, "MATCH", "*" + prefix + "*", "COUNT", "1000"}, kReplyTimeout);
     if (!scanned || scanned->elements.size() != 2) return;
     cursor = scanned->elements[0].text;
     for (const Reply& key : scanned->elements[1].elements) {
@@ -101,13 +105,14 @@ void delete_keys(CommandConnection& commands, const std::string& prefix) {
 }  // namespace
 
 std::vector<ParseError> validate_for_existing_servers(const Scenario& scenario,
-                                                      const std::vector<ServerAddress>& addresses) {
+                                                      const std::vector<Endpoint>& addresses) {
   std::vector<ParseError> errors;
   validate_addresses(scenario, addresses, errors);
   validate_servers(scenario, errors);
   validate_protocol(scenario, errors);
+  const bool tls = std::ranges::any_of(addresses, &Endpoint::tls);
   for (const FaultSpec& fault : scenario.faults) {
-    const ParseError error{fault.origin, unsupported_reason(scenario, fault)};
+    const ParseError error{fault.origin, unsupported_reason(scenario, fault, tls)};
     // A promotion that restarts the old master expands to two faults. Report it only once.
     const bool duplicate = !errors.empty() && errors.back().text() == error.text();
     if (!error.message.empty() && !duplicate) errors.push_back(error);
@@ -140,9 +145,8 @@ ClockReading read_clock(CommandConnection& server) {
   return best;
 }
 
-ExistingServers::ExistingServers(const Scenario& scenario,
-                                 const std::vector<ServerAddress>& addresses)
-    : key_prefix_(new_prefix()) {
+ExistingServers::ExistingServers(const Scenario& scenario, const std::vector<Endpoint>& addresses)
+    : key_prefix_(new_prefix()), other_databases_(scenario.lock.protocol.has_value()) {
   for (std::size_t i = 0; i < scenario.lock.nodes.size(); ++i) {
     add_server(scenario.lock.nodes[i], addresses.at(i));
   }
@@ -150,20 +154,28 @@ ExistingServers::ExistingServers(const Scenario& scenario,
 }
 
 ExistingServers::~ExistingServers() {
-  for (const Server& server : servers_) delete_keys(*server.commands, key_prefix_);
+  for (const Server& server : servers_) {
+    delete_keys(*server.commands, key_prefix_);
+    for (int database = 0; other_databases_; ++database) {
+      const auto reply =
+          server.commands->try_call({"SELECT", std::to_string(database)}, kReplyTimeout);
+      if (!reply || reply->is_error()) break;
+      delete_keys(*server.commands, key_prefix_);
+    }
+  }
 }
 
-void ExistingServers::add_server(std::string name, const ServerAddress& address) {
+void ExistingServers::add_server(std::string name, const Endpoint& address) {
   Server server{std::move(name), address, resolve(address), {}, {}};
-  server.commands = std::make_unique<CommandConnection>(address.host, address.port);
+  server.commands = std::make_unique<CommandConnection>(address);
   const auto call = [&](const Command& command) {
     auto reply = server.commands->try_call(command, kReplyTimeout);
     if (!reply) {
-      throw EnvironmentFailure("cannot reach the Redis server at " + address.text() + ": " +
+      throw EnvironmentFailure("cannot reach the Redis server at " + address.name + ": " +
                                server.commands->last_error());
     }
     if (reply->is_error()) {
-      throw EnvironmentFailure("the Redis server at " + address.text() +
+      throw EnvironmentFailure("the Redis server at " + address.name +
                                " replied with an error: " + reply->text);
     }
     return *std::move(reply);
@@ -171,7 +183,7 @@ void ExistingServers::add_server(std::string name, const ServerAddress& address)
   call({"PING"});
   const Reply role = call({"ROLE"});
   if (role.elements.empty() || role.elements[0].text != "master") {
-    throw EnvironmentFailure("the Redis server at " + address.text() + " is not a master");
+    throw EnvironmentFailure("the Redis server at " + address.name + " is not a master");
   }
   server.clock = read_clock(*server.commands);
   servers_.push_back(std::move(server));

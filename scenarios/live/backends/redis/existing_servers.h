@@ -16,7 +16,7 @@ namespace holdfast::live {
 // Returns an error for each part of `scenario` that cannot run on `addresses`: server faults, clock
 // skew, replicas, Sentinels, protocol commands without $key, or a different number of nodes.
 std::vector<scenario::ParseError> validate_for_existing_servers(
-    const scenario::Scenario& scenario, const std::vector<ServerAddress>& addresses);
+    const scenario::Scenario& scenario, const std::vector<Endpoint>& addresses);
 
 // A server's wall clock minus the host's CLOCK_BOOTTIME, accurate to within `error`. It is used to
 // convert MONITOR timestamps to host time.
@@ -34,15 +34,15 @@ class ExistingServers {
  public:
   struct Server {
     std::string name;  // The node name in the scenario.
-    ServerAddress address;
+    Endpoint address;
     SocketAddress socket;
     ClockReading clock;
     std::unique_ptr<CommandConnection> commands;
   };
 
   // Checks each server with PING, ROLE and TIME. Throws EnvironmentFailure if a server is
-  // unreachable, requires a password, or is not a master.
-  ExistingServers(const scenario::Scenario& scenario, const std::vector<ServerAddress>& addresses);
+  // unreachable, rejects the credentials, or is not a master.
+  ExistingServers(const scenario::Scenario& scenario, const std::vector<Endpoint>& addresses);
   // Deletes all keys with this run's prefix from the servers that are still reachable.
   ~ExistingServers();
   ExistingServers(const ExistingServers&) = delete;
@@ -53,9 +53,10 @@ class ExistingServers {
   const std::vector<Server>& all() const { return servers_; }
 
  private:
-  void add_server(std::string name, const ServerAddress& address);
+  void add_server(std::string name, const Endpoint& address);
 
   std::string key_prefix_;
+  bool other_databases_;  // The lock may have selected any database.
   std::vector<Server> servers_;
 };
 

@@ -1,257 +1,217 @@
 #include "scenarios/live/backends/redis/key_tracker.h"
 
 #include <algorithm>
-#include <charconv>
 #include <chrono>
-#include <optional>
+#include <set>
+
+#include "sim/redis/text/letter_case.h"
 
 namespace holdfast::live {
 
 using history::Event;
 using history::Kind;
-using std::chrono::milliseconds;
+using sim::Mirror;
 
 namespace {
 
-std::string upper(std::string text) {
-  std::transform(text.begin(), text.end(), text.begin(),
-                 [](unsigned char c) { return static_cast<char>(std::toupper(c)); });
-  return text;
+constexpr std::string_view kSnapshotScript = R"(
+local out = {}
+for db = 0, 15 do
+  if redis.pcall('SELECT', db).err then break end
+  for _, key in ipairs(redis.call('KEYS', '*')) do
+    local function add(command, ...) out[#out + 1] = {db, command, key, ...} end
+    local kind, ttl = redis.call('TYPE', key).ok, redis.call('PTTL', key)
+    if kind == 'string' then add('SET', redis.call('GET', key)) end
+    if kind == 'hash' then add('HSET', unpack(redis.call('HGETALL', key))) end
+    if kind == 'set' then add('SADD', unpack(redis.call('SMEMBERS', key))) end
+    if kind == 'list' then add('RPUSH', unpack(redis.call('LRANGE', key, 0, -1))) end
+    for _, member in ipairs(kind == 'zset' and redis.call('ZRANGE', key, 0, -1) or {}) do
+      add('ZADD', redis.call('ZSCORE', key, member), member)
+    end
+    if ttl >= 0 then add('PEXPIRE', string.format('%d', ttl)) end
+  end
+end
+return out)";
+
+Command command_of(const MonitorLine& line) {
+  Command command;
+  for (const std::string& argument : line.arguments) command.add(argument);
+  return command;
 }
 
-std::optional<std::int64_t> parse_integer(const std::string& text) {
-  std::int64_t value = 0;
-  const auto [stop, error] = std::from_chars(text.data(), text.data() + text.size(), value);
-  if (error != std::errc() || stop != text.data() + text.size()) return std::nullopt;
-  return value;
-}
-
-std::int64_t in_ms(WallInstant wall) {
-  return std::chrono::floor<milliseconds>(wall).time_since_epoch().count();
-}
-
-// Converts the argument of an expiry command or SET option to an absolute time in milliseconds.
-std::optional<std::int64_t> deadline(const std::string& word, const std::string& argument,
-                                     std::int64_t now_ms) {
-  const auto value = parse_integer(argument);
-  if (!value) return std::nullopt;
-  if (word == "PX" || word == "PEXPIRE" || word == "PSETEX") return now_ms + *value;
-  if (word == "EX" || word == "EXPIRE" || word == "SETEX") return now_ms + *value * 1000;
-  if (word == "PXAT" || word == "PEXPIREAT") return value;
-  if (word == "EXAT" || word == "EXPIREAT") return *value * 1000;
-  return std::nullopt;
+// Returns when a key expires: strictly after its deadline, as in Redis's keyIsExpired(). A missing
+// or huge TTL gives a time in the next century, which does not overflow.
+WallInstant expiry_of(const Mirror::Content& key) {
+  constexpr std::int64_t kNeverMs = 4'500'000'000'000;
+  const std::int64_t deadline =
+      key.deadline_ms < 0 ? kNeverMs : std::min(key.deadline_ms, kNeverMs);
+  return WallInstant(std::chrono::milliseconds(deadline + 1));
 }
 
 }  // namespace
 
-void KeyTracker::write(Event event, Instant at, const std::string& key, const std::string& value,
-                       history::ActorId actor) {
-  event.actor = actor;
-  event.node = node_;
-  event.resource = static_cast<history::ResourceId>(names_.resources.find(key));
-  event.token = value.empty() ? 0 : names_.tokens.intern(value);
+KeySnapshot take_snapshot(RedisProcess& server, history::DropCause drop_cause) {
+  server.call({"READONLY"});  // Allows reads on a cluster replica. Other servers reject it.
+  return {server.call({"EVAL", kSnapshotScript, "0"}), host_now(), drop_cause};
+}
+
+void KeyTracker::write(Event event, Instant at, const Name& name) {
+  event.node = source_.node;
+  event.resource = ids_.key_id(name.first, name.second);
+  if (event.resource == 0) return;
+  event.token = ids_.value_id(keys_.at(name).content.text);
   history_.add(at, event);
-  if (event.kind != Kind::key_expired) current_.changed = true;
 }
 
-// A key expires when the clock is strictly past its deadline, as in Redis's keyIsExpired().
-bool KeyTracker::exists(const std::string& key, std::int64_t now_ms) const {
-  const auto found = keys_.find(key);
-  if (found == keys_.end()) return false;
-  return found->second.deadline_ms < 0 || now_ms <= found->second.deadline_ms;
+// Records that a key expired at its deadline, or at the current command if that is earlier.
+void KeyTracker::expire(const Name& name) {
+  const auto key = keys_.find(name);
+  if (key == keys_.end()) return;
+  const auto at = source_.times.host_time_at(expiry_of(key->second.content), key->second.since);
+  write({.kind = Kind::key_expired}, std::min(at.value_or(at_), at_), name);
+  keys_.erase(key);
 }
 
-history::Nanos KeyTracker::host_deadline(std::int64_t deadline_ms, Instant at,
-                                         const ClockTimeline& times) const {
-  if (deadline_ms < 0) return -1;
-  const auto when = times.at_present_rate(WallInstant(milliseconds(deadline_ms + 1)), at);
-  return when ? history_.since_start(*when) : -2;
-}
-
-void KeyTracker::expire_by(const std::string& key, Instant now, const ClockTimeline& times) {
-  const auto found = keys_.find(key);
-  if (found == keys_.end() || found->second.deadline_ms < 0) return;
-  const auto expiry = times.host_time_at(WallInstant(milliseconds(found->second.deadline_ms + 1)),
-                                         found->second.since);
-  if (!expiry || *expiry > now) return;
-  write({.kind = Kind::key_expired}, *expiry, key, found->second.value, 0);
-  keys_.erase(found);
-}
-
-// Expires `key` if a command at server time `now_ms` found it expired. This uses the MONITOR
-// timestamp because the time of a clock fault is known only approximately, and a wrong guess would
-// attribute the key to the wrong owner.
-void KeyTracker::expire_on_access(const std::string& key, std::int64_t now_ms, Instant at,
-                                  const ClockTimeline& times) {
-  const auto found = keys_.find(key);
-  if (found == keys_.end()) return;
-  Key& held = found->second;
-  if (exists(key, now_ms)) {
-    held.since = at;
+// Uses the command's timestamp, because the host time of a clock fault is only approximate.
+void KeyTracker::expire_on_access(const Name& name, WallInstant now) {
+  const auto key = keys_.find(name);
+  if (key == keys_.end()) return;
+  const Duration left = expiry_of(key->second.content) - now;
+  if (!source_.notifies && std::chrono::abs(left) <= std::chrono::milliseconds(1)) {
+    evidence_.add_key_gap(
+        "a command ran just as its key expired; set the server's notify-keyspace-events to KA");
+  }
+  if (left > Duration::zero()) {
+    key->second.since = at_;
     return;
   }
-  const auto expiry =
-      times.host_time_at(WallInstant(milliseconds(held.deadline_ms + 1)), held.since);
-  write({.kind = Kind::key_expired}, std::min(expiry.value_or(at), at), key, held.value, 0);
-  keys_.erase(found);
+  expire(name);
+  if (!source_.notifies) mirror_.apply(name.first, {"DEL", name.second}, now);
 }
 
-void KeyTracker::store(const Command& command, const std::string& value, std::int64_t deadline_ms,
-                       const ClockTimeline& times) {
-  const std::string& key = command.arguments[1];
-  // The MONITOR timestamp and the time that Redis uses for expiry can differ by a millisecond. If a
-  // key is replaced in its last millisecond, assume that it had expired rather than that a valid
-  // lock was overwritten.
-  const auto before = keys_.find(key);
-  if (before != keys_.end() && before->second.value != value && before->second.deadline_ms >= 0 &&
-      before->second.deadline_ms <= command.now_ms) {
-    write({.kind = Kind::key_expired}, command.at, key, before->second.value, 0);
+void KeyTracker::expire_until(Instant end) {
+  at_ = end;
+  for (const auto& [name, key] : std::map(keys_)) {
+    if (key.content.deadline_ms < 0) continue;
+    const auto at = source_.times.host_time_at(expiry_of(key.content), key.since);
+    if (at && *at <= end) expire(name);
   }
-  keys_[key] = {value, deadline_ms, command.at};
-  write(Event{.kind = Kind::key_set}.set_deadline(host_deadline(deadline_ms, command.at, times)),
-        command.at, key, value, command.actor);
 }
 
-void KeyTracker::change_ttl(const Command& command, std::int64_t deadline_ms,
-                            const ClockTimeline& times) {
-  const std::string& key = command.arguments[1];
-  Key& held = keys_[key];
-  held.deadline_ms = deadline_ms;
-  held.since = command.at;
-  write(Event{.kind = Kind::key_ttl_changed}.set_deadline(
-            host_deadline(deadline_ms, command.at, times)),
-        command.at, key, held.value, command.actor);
-}
-
-void KeyTracker::remove(const Command& command) {
-  const std::string& key = command.arguments[1];
-  const auto found = keys_.find(key);
-  if (found == keys_.end()) return;
-  write({.kind = Kind::key_deleted}, command.at, key, found->second.value, command.actor);
-  keys_.erase(found);
-}
-
-void KeyTracker::execute_set(const Command& command, const ClockTimeline& times) {
-  const auto& arguments = command.arguments;
-  if (arguments.size() < 3) return;
-  const std::string& key = arguments[1];
-  std::int64_t until = -1;
-  bool only_new = false;
-  bool only_existing = false;
-  for (std::size_t i = 3; i < arguments.size(); ++i) {
-    const std::string word = upper(arguments[i]);
-    only_new = only_new || word == "NX";
-    only_existing = only_existing || word == "XX";
-    if (word == "KEEPTTL" && exists(key, command.now_ms)) until = keys_.at(key).deadline_ms;
-    if (i + 1 == arguments.size()) break;
-    if (const auto at = deadline(word, arguments[i + 1], command.now_ms)) until = *at;
-  }
-  const bool present = exists(key, command.now_ms);
-  if ((only_new && present) || (only_existing && !present)) return;
-  store(command, arguments[2], until, times);
-}
-
-void KeyTracker::execute(const Command& command, const ClockTimeline& times) {
-  const auto& arguments = command.arguments;
-  const std::string verb = upper(arguments[0]);
-  if (verb == "SET") return execute_set(command, times);
-  const bool present = exists(arguments[1], command.now_ms);
-  if (verb == "SETNX" && arguments.size() == 3) {
-    if (!present) store(command, arguments[2], -1, times);
+void KeyTracker::record_change(const Name& name, Mirror::Change change) {
+  const auto content = mirror_.find(name.first, name.second);
+  const bool existed = keys_.contains(name);
+  if (!content) {
+    if (existed) write({.kind = Kind::key_deleted, .actor = actor_}, at_, name);
+    keys_.erase(name);
     return;
   }
-  if (verb == "GETSET" && arguments.size() == 3) return store(command, arguments[2], -1, times);
-  if ((verb == "SETEX" || verb == "PSETEX") && arguments.size() == 4) {
-    const auto until = deadline(verb, arguments[2], command.now_ms);
-    return store(command, arguments[3], until.value_or(-1), times);
+  keys_[name] = {*content, at_};
+  history::Nanos deadline = history::kNoTtl;
+  if (content->deadline_ms >= 0) {
+    const auto when = source_.times.at_present_rate(expiry_of(*content), at_);
+    deadline = when ? history_.since_start(std::max(*when, at_)) : -2;  // -2 is a frozen clock.
   }
-  if (!present) return;
-  if (verb == "DEL" || verb == "UNLINK" || verb == "GETDEL") return remove(command);
-  if (verb == "PERSIST") return change_ttl(command, -1, times);
-  if (arguments.size() < 3) return;
-  if (const auto until = deadline(verb, arguments[2], command.now_ms)) {
-    if (*until < command.now_ms) return remove(command);
-    change_ttl(command, *until, times);
-  }
+  const Kind kind =
+      existed && change == Mirror::Change::ttl ? Kind::key_ttl_changed : Kind::key_set;
+  write(Event{.kind = kind, .actor = actor_}.set_deadline(deadline), at_, name);
 }
 
-// Records the current command after its effects, in the same order as the simulator does.
-void KeyTracker::close_command() {
-  if (current_.key.empty()) return;
-  write(Event{.kind = Kind::command_executed}.set_changed_key(current_.changed), current_.at,
-        current_.key, current_.token, current_.actor);
-  current_ = {};
-}
-
-void KeyTracker::open_command(const MonitorLine& line, std::size_t key_index, Instant at) {
-  if (actor_ == 0) return;
-  current_ = {line.arguments[key_index], {}, actor_, at, false};
-  for (std::size_t i = line.arguments.size(); i > key_index + 1 && current_.token.empty(); --i) {
-    if (names_.tokens.find(line.arguments[i - 1]) != 0) current_.token = line.arguments[i - 1];
+void KeyTracker::record_drops(history::DropCause cause) {
+  expire_until(at_);
+  for (const auto& [name, key] : std::map(keys_)) {
+    if (mirror_.find(name.first, name.second)) continue;
+    write(Event{.kind = Kind::key_dropped}.set_drop_cause(cause), at_, name);
+    keys_.erase(name);
   }
 }
 
-bool KeyTracker::is_lock(const std::string& key) const {
-  const auto resource = names_.resources.find(key);
-  return std::any_of(names_.setup.locks.begin(), names_.setup.locks.end(),
-                     [&](const auto& one) { return one.resource == resource; });
-}
-
-void KeyTracker::replay(const std::vector<MonitorLine>& lines, const ClockTimeline& times) {
-  for (const MonitorLine& line : lines) {
-    if (!line.in_script()) {
-      close_command();
-      actor_ = actor_of_(line.client);
+// Applies one command. A script checks expiry against the time at which it `started`.
+void KeyTracker::apply(const MonitorLine& line, WallInstant started) {
+  std::map<Name, std::string> notified;  // The last event of each key that the command changed.
+  for (const auto& [database, key, event] : line.notifications) {
+    if (event == "expired" || event == "evicted") {
+      mirror_.apply(database, {"DEL", key}, started);
+      event == "expired" ? expire({database, key}) : record_drops(history::DropCause::evict);
+    } else if (event != "keymiss" && ids_.key_id(database, key) != 0) {
+      notified[{database, key}] = event;
     }
-    if (line.arguments.empty()) continue;
-    const std::string verb = upper(line.arguments[0]);
-    if (verb == "FLUSHALL" || verb == "FLUSHDB") {
-      flush(times.host_before(line.server_time, line.arrived), times);
+  }
+  for (const std::string& word : line.arguments) expire_on_access({line.database, word}, started);
+  std::map<Name, std::string> changed;
+  for (const auto& [key, change] :
+       mirror_.apply(line.database, command_of(line), line.server_time)) {
+    const Name name{line.database, key};
+    const history::ResourceId id = ids_.key_id(line.database, key);
+    if (id == 0) continue;
+    accessed_[id] = accessed_[id] || change != Mirror::Change::none;
+    if (change == Mirror::Change::none) continue;
+    changed[name] = notified.contains(name) ? notified[name] : "";
+    // Unlike the mirror, a master deletes a key whose new deadline is in the past.
+    if (changed[name] == "del") mirror_.apply(line.database, {"DEL", key}, started);
+    record_change(name, change);
+  }
+  if (sim::redis::equals_lowercase(line.arguments[0].substr(0, 5), "flush")) {
+    record_drops(history::DropCause::flush);
+  }
+  if (!source_.notifies || changed == notified) return;
+  if (!notified.empty() && notified.begin()->second == "restore") needs_snapshot_ = true;
+  // A replica may apply commands between a resync and the snapshot, so compare only clients'
+  // writes.
+  if (actor_ != 0) {
+    evidence_.add_key_gap(
+        "the effect of " + line.arguments[0] +
+        " on the server is unknown; if its key is not the lock, set the protocol's \"stored_at\"");
+  }
+}
+
+void KeyTracker::replay(const std::vector<MonitorLine>& lines,
+                        std::optional<KeySnapshot> snapshot) {
+  for (auto next = lines.begin(); next != lines.end();) {
+    const MonitorLine& command = *next;
+    actor_ = source_.actor_of(command.client);
+    at_ = source_.times.host_before(command.server_time, command.arrived);
+    accessed_.clear();
+    do {
+      apply(*next++, command.server_time);
+    } while (next != lines.end() && next->in_script());
+    if (snapshot && command.arguments.size() > 1 && command.arguments[1] == kSnapshotScript) {
+      load(*snapshot);
+      snapshot.reset();
     }
-    if (line.arguments.size() < 2) continue;
-    const bool script = verb == "EVAL" || verb == "EVALSHA";
-    const std::size_t key_index = script ? 3 : 1;
-    if (line.arguments.size() <= key_index || !is_lock(line.arguments[key_index])) continue;
-    const Instant at = times.host_before(line.server_time, line.arrived);
-    expire_on_access(line.arguments[key_index], in_ms(line.server_time), at, times);
-    if (!line.in_script()) open_command(line, key_index, at);
-    if (!script) execute({line.arguments, actor_, at, in_ms(line.server_time)}, times);
+    if (actor_ == 0) continue;
+    for (const auto& [id, changed] : accessed_) {
+      Event event{
+          .kind = Kind::command_executed, .actor = actor_, .node = source_.node, .resource = id};
+      event.token = ids_.command_id(command_of(command));
+      history_.add(at_, event.set_changed_key(changed));
+    }
   }
-  close_command();
+  if (snapshot) {  // The server closed the connection first.
+    at_ = snapshot->at;
+    load(*snapshot);
+  }
+  if (needs_snapshot_) evidence_.add_key_gap("the value of a restored key is unknown");
 }
 
-void KeyTracker::record_snapshot(const std::string& key, const std::string& value,
-                                 std::int64_t ttl_ms, Instant at, const ClockTimeline& times,
-                                 history::DropCause drop_cause) {
-  expire_by(key, at, times);
-  const auto before = keys_.find(key);
-  if (value.empty()) {
-    if (before == keys_.end()) return;
-    write(Event{.kind = Kind::key_dropped}.set_drop_cause(drop_cause), at, key,
-          before->second.value, 0);
-    keys_.erase(before);
-    return;
+void KeyTracker::load(const KeySnapshot& snapshot) {
+  if (snapshot.commands.is_error()) {
+    return evidence_.add_key_gap("cannot read a server's keys: " + snapshot.commands.text);
   }
-  const std::int64_t until = ttl_ms < 0 ? -1 : in_ms(times.wall(at)) + ttl_ms;
-  keys_[key] = {value, until, at};
-  write(Event{.kind = Kind::key_set}.set_deadline(host_deadline(until, at, times)), at, key, value,
-        0);
-}
-
-void KeyTracker::flush(Instant at, const ClockTimeline& times) {
-  finish(at, times);  // Keys that had already expired do not count as flushed.
-  for (const auto& [key, held] : keys_) {
-    write(Event{.kind = Kind::key_dropped}.set_drop_cause(history::DropCause::flush), at, key,
-          held.value, 0);
+  actor_ = 0;
+  needs_snapshot_ = false;
+  const WallInstant now = source_.times.wall(snapshot.at);
+  mirror_.apply(0, {"FLUSHALL"}, now);
+  std::set<Name> loaded;
+  for (const Reply& row : snapshot.commands.elements) {
+    const auto database = static_cast<int>(row.elements[0].integer);
+    Command command;
+    for (std::size_t i = 1; i < row.elements.size(); ++i) command.add(row.elements[i].text);
+    mirror_.apply(database, command, now);
+    loaded.emplace(database, command[1]);
   }
-  keys_.clear();
-}
-
-void KeyTracker::finish(Instant end, const ClockTimeline& times) {
-  std::vector<std::string> left;
-  left.reserve(keys_.size());
-  for (const auto& [key, held] : keys_) left.push_back(key);
-  for (const auto& key : left) expire_by(key, end, times);
+  record_drops(snapshot.drop_cause);
+  for (const Name& name : loaded) record_change(name, Mirror::Change::value);
 }
 
 }  // namespace holdfast::live

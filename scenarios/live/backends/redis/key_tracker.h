@@ -1,82 +1,87 @@
-// KeyTracker reconstructs the history of one real server's lock keys by replaying MONITOR output.
-// It needs no replies: a command inside a script appears only if it ran, and the timestamp of a SET
-// NX shows whether the previous key had expired.
+// KeyTracker records the changes to one real server's keys.
+//
+// Keyspace notifications show which keys each command changed and which keys expired. They contain
+// no values or TTLs, so the commands from MONITOR are also applied to a sim::Mirror. If the mirror
+// disagrees with a notification, the tracker records a gap in the evidence. (Reading the
+// replication stream would add a replica, which min-replicas-to-write and Sentinel count.)
 #pragma once
 
 #include <functional>
 #include <map>
+#include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "reports/history/history.h"
 #include "scenarios/live/backends/redis/clock_timeline.h"
 #include "scenarios/live/backends/redis/monitor.h"
 #include "scenarios/live/live_history.h"
+#include "scenarios/runner/lock_keys.h"
+#include "sim/redis/mirror.h"
 
 namespace holdfast::live {
 
+// All keys of a server. MONITOR does not show the data that a restart or a resync loads.
+struct KeySnapshot {
+  Reply commands;  // Arrays of a database number and a command that recreates a part of the data.
+  Instant at;
+  history::DropCause drop_cause;  // Why a key may be missing.
+};
+KeySnapshot take_snapshot(RedisProcess& server, history::DropCause drop_cause);
+
 class KeyTracker {
  public:
-  // Maps a client address in MONITOR to a scenario client, or to 0 for the runner and replication.
-  using ActorOf = std::function<history::ActorId(const std::string& client)>;
+  struct Source {
+    history::NodeId node;
+    sim::RedisVersion version;
+    bool notifies;  // Without keyspace notifications, timestamps decide whether a key has expired.
+    const ClockTimeline& times;
+    // Maps a client address in MONITOR to a scenario client, or to 0 for the runner and
+    // replication.
+    std::function<history::ActorId(const std::string&)> actor_of;
+  };
 
-  KeyTracker(history::NodeId node, history::History& names, LiveHistory& history, ActorOf actor_of)
-      : node_(node), names_(names), history_(history), actor_of_(std::move(actor_of)) {}
+  KeyTracker(Source source, runner::LockKeys& ids, history::Evidence& evidence,
+             LiveHistory& history)
+      : source_(std::move(source)),
+        ids_(ids),
+        evidence_(evidence),
+        history_(history),
+        mirror_(source_.version) {}
 
-  // Replays consecutive lines from one MONITOR connection.
-  void replay(const std::vector<MonitorLine>& lines, const ClockTimeline& times);
-  // Records a key that was read after a restart or resync. An empty `value` means that the key does
-  // not exist. `ttl_ms` is the reply to PTTL.
-  void record_snapshot(const std::string& key, const std::string& value, std::int64_t ttl_ms,
-                       Instant at, const ClockTimeline& times, history::DropCause drop_cause);
+  // Replays consecutive lines from one MONITOR connection, and a snapshot that was taken among
+  // them.
+  void replay(const std::vector<MonitorLine>& lines, std::optional<KeySnapshot> snapshot = {});
   // Records the expiry of every key whose TTL ran out by `end`.
-  void finish(Instant end, const ClockTimeline& times);
+  void expire_until(Instant end);
 
  private:
+  using Name = std::pair<int, std::string>;  // A database and a key.
   struct Key {
-    std::string value;
-    std::int64_t deadline_ms = -1;  // Expiry time on the server's wall clock, or -1 without a TTL.
-    Instant since{};                // The last time at which the key was known to exist.
+    sim::Mirror::Content content;
+    Instant since;  // The last time at which the key was known to exist.
   };
-  struct Command {
-    const std::vector<std::string>& arguments;
-    history::ActorId actor;
-    Instant at;
-    std::int64_t now_ms;
-  };
-  void open_command(const MonitorLine& line, std::size_t key_index, Instant at);
-  void close_command();
-  bool is_lock(const std::string& key) const;
-  void execute(const Command& command, const ClockTimeline& times);
-  void execute_set(const Command& command, const ClockTimeline& times);
-  void flush(Instant at, const ClockTimeline& times);
-  void expire_by(const std::string& key, Instant now, const ClockTimeline& times);
-  void expire_on_access(const std::string& key, std::int64_t now_ms, Instant at,
-                        const ClockTimeline& times);
-  bool exists(const std::string& key, std::int64_t now_ms) const;
-  void store(const Command& command, const std::string& value, std::int64_t deadline_ms,
-             const ClockTimeline& times);
-  void change_ttl(const Command& command, std::int64_t deadline_ms, const ClockTimeline& times);
-  void remove(const Command& command);
-  history::Nanos host_deadline(std::int64_t deadline_ms, Instant at,
-                               const ClockTimeline& times) const;
-  void write(history::Event event, Instant at, const std::string& key, const std::string& value,
-             history::ActorId actor);
 
-  history::NodeId node_;
-  history::History& names_;
+  void load(const KeySnapshot& snapshot);
+  void apply(const MonitorLine& line, WallInstant started);
+  void expire_on_access(const Name& name, WallInstant now);
+  void expire(const Name& name);
+  void record_change(const Name& name, sim::Mirror::Change change);
+  void record_drops(history::DropCause cause);
+  void write(history::Event event, Instant at, const Name& name);
+
+  Source source_;
+  runner::LockKeys& ids_;
+  history::Evidence& evidence_;
   LiveHistory& history_;
-  ActorOf actor_of_;
-  std::map<std::string, Key> keys_;
-  history::ActorId actor_ = 0;  // The client that sent the current command or script.
-  struct CurrentCommand {
-    std::string key;
-    std::string token;
-    history::ActorId actor = 0;
-    Instant at{};
-    bool changed = false;
-  };
-  CurrentCommand current_;  // The client command being replayed. It ends when the next one begins.
+  sim::Mirror mirror_;
+  std::map<Name, Key> keys_;     // The unexpired keys.
+  bool needs_snapshot_ = false;  // The mirror could not decode the payload of a RESTORE.
+  // The current command or script: its sender, its time, and whether it changed each of its keys.
+  history::ActorId actor_ = 0;
+  Instant at_{};
+  std::map<history::ResourceId, bool> accessed_;
 };
 
 }  // namespace holdfast::live

@@ -2,6 +2,7 @@
 
 #include <cstdlib>
 
+#include "scenarios/live/backends/redis/cluster_nodes.h"
 #include "scenarios/live/backends/redis/command_connection.h"
 
 namespace holdfast::live {
@@ -13,6 +14,7 @@ namespace {
 constexpr Duration kPeriod = 10ms;
 
 bool lacks_replicas(RedisProcess& server, int min_replicas) {
+  if (min_replicas == 0) return false;
   const std::string info = server.call({"INFO", "replication"}).text;
   const std::string good = info_field(info, "min_slaves_good_slaves");
   return info_field(info, "role") == "master" && std::atoi(good.c_str()) < min_replicas;
@@ -24,8 +26,8 @@ MinReplicasWatcher::MinReplicasWatcher(const scenario::Scenario& scenario, TestC
                                        LiveHistory& history, const history::History& names)
     : cluster_(cluster), history_(history), names_(names) {
   for (const auto& server : scenario.servers) {
-    if (server.min_replicas_to_write > 0) {
-      servers_.push_back({server.name, server.min_replicas_to_write});
+    if (server.min_replicas_to_write > 0 || scenario.cluster) {
+      servers_.push_back({server.name, server.min_replicas_to_write, scenario.cluster.has_value()});
     }
   }
 }
@@ -36,10 +38,11 @@ void MinReplicasWatcher::poll() {
   last_poll_ = now;
   for (Watched& server : servers_) {
     RedisProcess& process = cluster_.server(server.name);
-    if (!process.is_responsive() ||
-        lacks_replicas(process, server.min_replicas) == server.rejects_writes)
-      continue;
-    server.rejects_writes = !server.rejects_writes;
+    if (!process.is_responsive()) continue;
+    const bool rejects = lacks_replicas(process, server.min_replicas) ||
+                         (server.in_cluster && !is_cluster_up(process));
+    if (rejects == server.rejects_writes) continue;
+    server.rejects_writes = rejects;
     history::Event event;
     event.kind = history::Kind::node_impaired;
     event.node = static_cast<history::NodeId>(names_.nodes.find(server.name));

@@ -26,6 +26,7 @@ class MinReplicasWatcher {
   struct Watched {
     std::string name;
     int min_replicas = 0;
+    bool in_cluster = false;  // CLUSTERDOWN is recorded like NOREPLICAS.
     bool rejects_writes = false;
   };
 

@@ -1,19 +1,17 @@
 #include "scenarios/live/backends/redis/monitor.h"
 
-#include <fcntl.h>
-#include <poll.h>
-#include <sys/eventfd.h>
+#include <hiredis/hiredis.h>
 #include <sys/socket.h>
-#include <unistd.h>
 
-#include <array>
 #include <atomic>
-#include <cerrno>
+#include <charconv>
 #include <condition_variable>
 #include <mutex>
 #include <thread>
 #include <utility>
 
+#include "lockcore/src/io/reply_conversion.h"
+#include "lockcore/src/io/sigpipe_guard.h"
 #include "scenarios/live/environment_failure.h"
 #include "scenarios/live/fault_evidence.h"
 
@@ -23,6 +21,8 @@ namespace {
 using namespace std::chrono_literals;
 
 constexpr std::string_view kMarker = "holdfast-monitor-catch-up-";
+
+constexpr std::string_view kChannels = "__keyspace@*__:*";
 
 bool is_marker(const MonitorLine& line) {
   return line.arguments.size() == 2 && line.arguments[0] == "ECHO" &&
@@ -34,85 +34,63 @@ std::string new_marker() {
   return std::string(kMarker) + std::to_string(++number);
 }
 
-int connect_to(const std::string& name, const SocketAddress& address) {
-  const int fd = socket(address.storage.ss_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
-  if (fd < 0) fail_with_errno("socket");
-  if (connect(fd, address.get(), address.length) != 0) {
-    const int error = errno;
-    close(fd);
-    errno = error;
-    fail_with_errno("monitor: cannot connect to " + name);
-  }
-  return fd;
-}
-
 }  // namespace
 
 struct Monitor::State {
-  int socket = -1;
-  int stop = -1;  // An eventfd that stops the reader thread.
+  explicit State(const Endpoint& server) : connection(server) {}
+
+  CommandConnection connection;
   std::string key_prefix;
   std::thread reader;
 
   mutable std::mutex mutex;  // Guards the fields below.
   std::condition_variable changed;
-  bool confirmed = false;
+  bool subscribed = false;  // The server has replied to PSUBSCRIBE, possibly with an error.
   std::vector<MonitorLine> lines;
+  std::vector<KeyNotification> notifications;  // For the next line.
   std::string last_marker;
   std::optional<Instant> ended;
   std::string malformed;
 
   void read_all();
-  void take(std::string_view line, Instant arrived);
+  void take(const Reply& reply, Instant arrived);
   ~State() {
-    if (reader.joinable()) {
-      const std::uint64_t one = 1;
-      if (write(stop, &one, sizeof one) < 0) shutdown(socket, SHUT_RDWR);
-      reader.join();
-    }
-    close(socket);
-    close(stop);
+    if (!reader.joinable()) return;
+    shutdown(connection.context()->fd, SHUT_RDWR);
+    reader.join();
   }
 };
 
 // Runs on the reader thread, so that each line is timestamped as soon as it arrives.
 void Monitor::State::read_all() {
-  std::string unread;
-  std::array<char, 1 << 16> buffer;
-  for (;;) {
-    std::array<pollfd, 2> waiting = {{{socket, POLLIN, 0}, {stop, POLLIN, 0}}};
-    if (poll(waiting.data(), waiting.size(), -1) < 0 && errno != EINTR) break;
-    if (waiting[1].revents != 0) return;
-    if (waiting[0].revents == 0) continue;
-    const ssize_t got = recv(socket, buffer.data(), buffer.size(), 0);
-    const int error = got < 0 ? errno : 0;
-    const Instant arrived = host_now();
-    if (error == EINTR) continue;
-    if (got <= 0) break;
-    unread.append(buffer.data(), static_cast<std::size_t>(got));
-    std::size_t begin = 0;
-    for (auto end = unread.find("\r\n"); end != std::string::npos;
-         end = unread.find("\r\n", begin)) {
-      take(std::string_view(unread).substr(begin, end - begin), arrived);
-      begin = end + 2;
-    }
-    unread.erase(0, begin);
+  const detail::SigpipeGuard no_sigpipe;
+  void* reply = nullptr;
+  while (redisGetReply(connection.context(), &reply) == REDIS_OK) {
+    take(detail::convert(*static_cast<redisReply*>(reply)), host_now());
+    freeReplyObject(reply);
   }
   const std::lock_guard lock(mutex);
   ended = host_now();
   changed.notify_all();
 }
 
-void Monitor::State::take(std::string_view line, Instant arrived) {
+void Monitor::State::take(const Reply& reply, Instant arrived) {
   const std::lock_guard lock(mutex);
-  if (!confirmed) {
-    confirmed = line == "+OK";
-    if (!confirmed) malformed = line;
-  } else if (auto parsed = parse_monitor_line(line.substr(line.empty() ? 0 : 1))) {
+  const std::string& line = reply.text;
+  if (reply.elements.size() == 4) {  // "pmessage", the pattern, the channel and the event.
+    const std::string& channel = reply.elements[2].text;
+    KeyNotification one{0, channel.substr(channel.find(':') + 1), reply.elements[3].text};
+    std::from_chars(&channel[channel.find('@') + 1], &channel.back(), one.database);
+    if (strip_key_prefix(one.key, key_prefix)) notifications.push_back(std::move(one));
+  } else if (reply.type != Reply::Type::status) {
+    subscribed = true;
+    if (reply.is_error()) malformed = line;
+  } else if (auto parsed = parse_monitor_line(line)) {
     parsed->arrived = arrived;
     if (is_marker(*parsed)) {
       last_marker = parsed->arguments[1];
-    } else if (key_prefix.empty() || strip_key_prefix(*parsed, key_prefix)) {
+    } else if (parsed->arguments.back() != kChannels && strip_key_prefix(*parsed, key_prefix)) {
+      parsed->notifications = std::exchange(notifications, {});
       lines.push_back(*std::move(parsed));
     }
   } else if (malformed.empty()) {
@@ -122,27 +100,25 @@ void Monitor::State::take(std::string_view line, Instant arrived) {
 }
 
 Monitor::Monitor(const RedisProcess& server)
-    : Monitor(server.name(), SocketAddress::loopback(server.port()), {}) {}
+    : Monitor(Endpoint{server.name(), "127.0.0.1", server.port()}, {}) {}
 
-Monitor::Monitor(const std::string& name, const SocketAddress& server, std::string key_prefix)
-    : state_(std::make_unique<State>()) {
+Monitor::Monitor(const Endpoint& server, std::string key_prefix)
+    : state_(std::make_unique<State>(server)) {
   state_->key_prefix = std::move(key_prefix);
-  state_->socket = connect_to(name, server);
-  state_->stop = eventfd(0, EFD_CLOEXEC);
-  if (state_->stop < 0) fail_with_errno("eventfd");
-  constexpr std::string_view kCommand = "MONITOR\r\n";
-  if (send(state_->socket, kCommand.data(), kCommand.size(), MSG_NOSIGNAL) < 0) {
-    fail_with_errno("monitor of " + name);
+  CommandConnection& connection = state_->connection;
+  const auto reply = connection.try_call({"MONITOR"}, 5s);
+  if (!reply || !reply->is_ok()) {
+    throw EnvironmentFailure("redis-server " + server.name + " refuses MONITOR: " +
+                             (reply ? reply->text : connection.last_error()));
   }
+  redisSetTimeout(connection.context(), timeval{});
+  redisAppendCommand(connection.context(), "PSUBSCRIBE %s", std::string(kChannels).c_str());
   state_->reader = std::thread([state = state_.get()] { state->read_all(); });
   std::unique_lock lock(state_->mutex);
-  const auto finished = [this] {
-    return state_->confirmed || state_->ended || !state_->malformed.empty();
-  };
-  if (!state_->changed.wait_for(lock, 5s, finished) || !state_->confirmed) {
-    const std::string why = state_->malformed.empty() ? "no reply" : state_->malformed;
-    lock.unlock();
-    throw EnvironmentFailure("redis-server " + name + " refuses MONITOR: " + why);
+  state_->changed.wait_for(lock, 5s, [this] { return state_->subscribed || state_->ended; });
+  if (!state_->subscribed || !state_->malformed.empty()) {
+    throw EnvironmentFailure("redis-server " + server.name + " refuses PSUBSCRIBE: " +
+                             (state_->subscribed ? state_->malformed : "no reply"));
   }
 }
 

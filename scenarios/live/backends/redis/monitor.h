@@ -1,7 +1,8 @@
 // Monitor records the commands that a real server executes, in order, using MONITOR.
 //
 // Commands called by a script appear after the script's own line. MONITOR does not show replies,
-// key expiry or administrative commands.
+// key expiry or administrative commands. The same connection subscribes to keyspace notifications,
+// so that they arrive in order: each one precedes the line of the command that caused it.
 #pragma once
 
 #include <cstdint>
@@ -15,9 +16,14 @@
 
 #include "scenarios/live/backends/redis/command_connection.h"
 #include "scenarios/live/backends/redis/redis_process.h"
-#include "scenarios/live/network/server_address.h"
 
 namespace holdfast::live {
+
+struct KeyNotification {
+  int database = 0;
+  std::string key;
+  std::string event;  // For example, "set", "hincrby" or "expired".
+};
 
 struct MonitorLine {
   Instant arrived{};          // Host time when the line was read. The command ran earlier.
@@ -25,6 +31,7 @@ struct MonitorLine {
   int database = 0;
   std::string client;  // "127.0.0.1:5000", "unix:PATH", or "lua" for a command inside a script
   std::vector<std::string> arguments;
+  std::vector<KeyNotification> notifications;  // Those received since the previous line.
 
   bool in_script() const noexcept { return client == "lua"; }
 };
@@ -33,8 +40,9 @@ struct MonitorLine {
 // leading '+' and the CRLF. Returns nothing if the line is malformed.
 std::optional<MonitorLine> parse_monitor_line(std::string_view line);
 
-// Removes `prefix` from every argument that starts with it. Returns false if no argument does.
+// Removes `prefix` from every argument that contains it. Returns false if no argument does.
 bool strip_key_prefix(MonitorLine& line, std::string_view prefix);
+bool strip_key_prefix(std::string& word, std::string_view prefix);
 
 class Monitor {
  public:
@@ -42,7 +50,7 @@ class Monitor {
   // not reconnect after a restart. Throws EnvironmentFailure.
   explicit Monitor(const RedisProcess& server);
   // Monitors a shared server. Records only commands that use `key_prefix`, with the prefix removed.
-  Monitor(const std::string& name, const SocketAddress& server, std::string key_prefix);
+  Monitor(const Endpoint& server, std::string key_prefix);
   ~Monitor();
   Monitor(const Monitor&) = delete;
   Monitor& operator=(const Monitor&) = delete;

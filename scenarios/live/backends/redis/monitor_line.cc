@@ -102,13 +102,15 @@ std::optional<MonitorLine> parse_monitor_line(std::string_view line) {
   return result;
 }
 
+bool strip_key_prefix(std::string& word, std::string_view prefix) {
+  const std::size_t at = word.find(prefix);
+  if (at != std::string::npos) word.erase(at, prefix.size());
+  return at != std::string::npos;
+}
+
 bool strip_key_prefix(MonitorLine& line, std::string_view prefix) {
   bool found = false;
-  for (std::string& argument : line.arguments) {
-    if (!argument.starts_with(prefix)) continue;
-    argument.erase(0, prefix.size());
-    found = true;
-  }
+  for (std::string& argument : line.arguments) found = strip_key_prefix(argument, prefix) || found;
   return found;
 }
 

@@ -206,6 +206,9 @@ void RedisProcess::wait_for_replicas(int count, Duration timeout) {
   // Put a command into the replication stream. Otherwise a replica's acknowledgement of the
   // snapshot would satisfy WAIT before the stream has started.
   call({"PUBLISH", "holdfast:in-step", ""});
+  // A cluster node does not replicate PUBLISH, but it replicates a flush even if it has no keys.
+  if (info("cluster", "cluster_enabled") == "1" && call({"DBSIZE"}).is_integer(0))
+    call({"FLUSHALL"});
   call({"PING"});  // WAIT uses the replication offset as of this connection's last command.
   const Reply reply =
       call({"WAIT", std::to_string(count), std::to_string(milliseconds)}, timeout + 2s);

@@ -18,10 +18,13 @@ constexpr Duration kRolePollInterval = 5ms;
 
 RoleWatcher::RoleWatcher(const scenario::Scenario& scenario, TestCluster& cluster,
                          LiveHistory& history, const history::History& names)
-    : cluster_(cluster), history_(history), names_(names) {
+    : is_redis_cluster_(scenario.cluster.has_value()),
+      cluster_(cluster),
+      history_(history),
+      names_(names) {
   for (const auto& master : scenario.servers) {
     const auto& sentinels = master.monitor.sentinels;
-    if (sentinels.empty()) continue;
+    if (is_redis_cluster_ ? !master.replica_of.empty() : sentinels.empty()) continue;
     masters_.emplace(master.name, master.name);
     servers_.push_back({master.name, master.name, {}});
     for (const auto& replica : scenario.servers) {
@@ -54,7 +57,9 @@ void RoleWatcher::poll() {
 }
 
 void RoleWatcher::poll_server(Watched& server) {
-  if (const auto ended = cluster_.monitor_ended_at(server.name)) {
+  if (is_redis_cluster_) {
+    update_cluster_role(server);
+  } else if (const auto ended = cluster_.monitor_ended_at(server.name)) {
     cluster_.stop_monitor(server.name);
     cluster_.start_monitor(server.name);
     const std::string master = cluster_.master_of(server.name);
@@ -84,9 +89,25 @@ void RoleWatcher::update_role(Watched& server, const std::string& master, Instan
   if (!changed || masters_.at(server.address) == server.name) cluster_.open_to_clients(server.name);
 }
 
+void RoleWatcher::update_cluster_role(Watched& server) {
+  const std::string master = cluster_.master_of(server.name);
+  // A restarted replica reports the master role until its first cron run.
+  if (master.empty() && !server.master.empty() &&
+      cluster_.server(server.name).call({"CLUSTER", "NODES"}).text.find("myself,slave") !=
+          std::string::npos)
+    return;
+  if (std::exchange(server.master, master) == master) return;
+  server.syncing = !master.empty();
+  const Instant now = host_now();
+  if (!master.empty()) return node_event(Kind::node_demoted, now, server.name, master);
+  node_event(Kind::node_promoted, now, server.name, {});
+  node_event(Kind::master_changed, now, server.name, server.address);
+}
+
 void RoleWatcher::restarted(const std::string& server) {
   Watched* const watched = find(server);
-  if (watched == nullptr) return cluster_.open_to_clients(server);
+  if (watched != nullptr) watched->syncing = !watched->master.empty();
+  if (watched == nullptr || is_redis_cluster_) return cluster_.open_to_clients(server);
   update_role(*watched, cluster_.master_of(server), host_now());
 }
 

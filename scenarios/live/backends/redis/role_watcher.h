@@ -3,6 +3,8 @@
 //
 // Clients may connect to a promoted server only after MONITOR is attached again and the failover is
 // recorded. A grant therefore never appears in the history before the failover that explains it.
+//
+// Redis Cluster nodes keep their connections when they change roles, so the watcher polls ROLE.
 #pragma once
 
 #include <map>
@@ -20,7 +22,7 @@ namespace holdfast::live {
 
 class RoleWatcher {
  public:
-  // `cluster` must be newly started. The watcher does nothing if there are no Sentinels.
+  // `cluster` must be newly started. The watcher does nothing without Sentinel or Cluster.
   RoleWatcher(const scenario::Scenario& scenario, TestCluster& cluster, LiveHistory& history,
               const history::History& names);
 
@@ -45,10 +47,12 @@ class RoleWatcher {
   Watched* find(const std::string& server);  // Null if no Sentinel monitors the server.
   void poll_server(Watched& server);
   void update_role(Watched& server, const std::string& master, Instant since);
+  void update_cluster_role(Watched& server);
   void poll_sentinel(SentinelView& view);
   void node_event(history::Kind kind, Instant at, const std::string& server,
                   const std::string& other);
 
+  const bool is_redis_cluster_;
   TestCluster& cluster_;
   LiveHistory& history_;
   const history::History& names_;

@@ -7,8 +7,9 @@
 #include <filesystem>
 #include <fstream>
 #include <sstream>
-#include <vector>
+#include <utility>
 
+#include "scenarios/live/backends/redis/command_connection.h"
 #include "scenarios/live/environment_failure.h"
 #include "scenarios/live/process/child_process.h"
 #include "scenarios/live/process/temporary_folder.h"
@@ -18,16 +19,8 @@ namespace {
 
 namespace fs = std::filesystem;
 
-std::string on_path(const std::string& name) {
-  const char* const configured = getenv("PATH");  // NOLINT(concurrency-mt-unsafe): never modified
-  std::istringstream folders(configured == nullptr ? "" : configured);
-  for (std::string folder; std::getline(folders, folder, ':');) {
-    const fs::path candidate = fs::path(folder) / name;
-    if (fs::is_regular_file(candidate) && access(candidate.c_str(), X_OK) == 0) {
-      return candidate.string();
-    }
-  }
-  return {};
+bool is_executable(const fs::path& path) {
+  return access(path.c_str(), X_OK) == 0 && fs::is_regular_file(path);
 }
 
 // Parses the output of --version: "Redis server v=7.0.15 sha=00000000:0 ...".
@@ -53,14 +46,42 @@ void read_version(ServerBinary& binary) {
 
 }  // namespace
 
-ServerBinary find_server_binary() {
+std::string find_program(const std::string& name) {
+  if (name.find('/') != std::string::npos)
+    return is_executable(name) ? fs::absolute(name).string() : "";
+  const char* const configured = getenv("PATH");  // NOLINT(concurrency-mt-unsafe): never modified
+  std::istringstream folders(configured == nullptr ? "" : configured);
+  for (std::string folder; std::getline(folders, folder, ':');) {
+    if (is_executable(fs::path(folder) / name)) return fs::path(folder) / name;
+  }
+  return {};
+}
+
+ServerVersion parse_server_version(std::string_view info) {
+  using enum scenario::RedisVersion;
+  const std::string valkey = info_field(info, "valkey_version");
+  const std::string number = valkey.empty() ? info_field(info, "redis_version") : valkey;
+  ServerVersion version{(valkey.empty() ? "Redis " : "Valkey ") + number, redis_6_2};
+  std::pair release{0, 0};
+  if (std::sscanf(number.c_str(), "%d.%d", &release.first, &release.second) != 2)
+    return {"an unknown version", redis_7_0};
+  if (release.first >= 7) version.family = redis_7_0;
+  if (release >= std::pair{7, 2}) version.family = redis_7_2;
+  if (release >= std::pair{8, 4}) version.family = redis_8_4;
+  if (!valkey.empty() && release.first >= 8)
+    version.family = release.first == 8 ? valkey_8 : valkey_9;
+  return version;
+}
+
+ServerBinary find_server_binary(const std::string& preferred) {
   ServerBinary binary;
-  binary.path = on_path("redis-server");
-  if (binary.path.empty()) binary.path = on_path("redis-check-rdb");
+  for (const char* name : {preferred.c_str(), "redis-server", "valkey-server", "redis-check-rdb"}) {
+    if (binary.path.empty()) binary.path = find_program(name);
+  }
   if (binary.path.empty()) {
     throw EnvironmentFailure(
         "no redis-server on the PATH: install it (Debian: redis-tools is enough and starts no "
-        "service)");
+        "service) or use --redis-server");
   }
   read_version(binary);
   return binary;

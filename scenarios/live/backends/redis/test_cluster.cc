@@ -5,6 +5,7 @@
 #include <chrono>
 
 #include "scenarios/format/enum_names.h"
+#include "scenarios/live/backends/redis/cluster_nodes.h"
 #include "scenarios/live/backends/redis/key_tracker.h"
 #include "scenarios/live/environment_failure.h"
 #include "scenarios/workload/guarded_resource.h"
@@ -25,6 +26,36 @@ constexpr Duration kSyncTimeout = 10s;
 Duration wall_minus_host() {
   const auto wall = std::chrono::system_clock::now().time_since_epoch();
   return std::chrono::duration_cast<Duration>(wall) - host_now().time_since_epoch();
+}
+
+std::string preferred_program(const scenario::Scenario& scenario) {
+  const auto is_valkey = [](const ServerSpec& spec) {
+    return spec.version >= scenario::RedisVersion::valkey_8;
+  };
+  return std::ranges::any_of(scenario.servers, is_valkey) ? "valkey-server" : "";
+}
+
+// Returns true if the server publishes all keyspace events. Holdfast never reconfigures a user's
+// server.
+bool has_notifications(CommandConnection& server) {
+  const auto reply = server.try_call({"CONFIG", "GET", "notify-keyspace-events"}, kSyncTimeout);
+  if (!reply || reply->elements.size() != 2) return false;
+  const std::string& classes = reply->elements[1].text;
+  return classes.find('K') != classes.npos && classes.find('A') != classes.npos;
+}
+
+void join_cluster(const scenario::Scenario& scenario, const ServerSpec& spec, const Mesh& mesh,
+                  RedisOptions& options) {
+  const auto index = [&](const std::string& name) {
+    return static_cast<std::size_t>(find_server(scenario, name) - scenario.servers.data());
+  };
+  std::vector<ClusterMember> members;
+  for (const ServerSpec& server : scenario.servers) {
+    members.push_back({mesh.port(server.name), mesh.bus_port(server.name)});
+    if (!server.replica_of.empty()) members.back().master = index(server.replica_of);
+  }
+  mesh.add_to(spec.name, options.environment);
+  configure_for_cluster(members, index(spec.name), scenario.cluster->node_timeout, options);
 }
 
 bool has_clock_skew(const scenario::Scenario& scenario, const ServerSpec& spec) {
@@ -48,19 +79,14 @@ struct TestCluster::Server {
   std::unique_ptr<Monitor> monitor;
   ProxyLink* replication = nullptr;
   std::optional<ClockTimeline> times;
-  bool closed = false;  // Client connections are refused.
+  sim::RedisVersion version = {};
+  bool notifies = true;  // Keyspace notifications are on.
+  bool closed = false;   // Client connections are refused.
 
-  // The observations form a sequence of segments, each holding MONITOR lines or a key snapshot.
-  struct KeySnapshot {
-    std::string key;
-    std::string value;
-    std::int64_t ttl_ms;
-    Instant at;
-    history::DropCause drop_cause;
-  };
+  // The observations form a sequence of segments, each with MONITOR lines and at most one snapshot.
   struct Segment {
     std::vector<MonitorLine> lines;
-    std::vector<KeySnapshot> found;
+    std::optional<KeySnapshot> snapshot;
   };
   std::vector<Segment> segments;
 };
@@ -82,17 +108,25 @@ TestCluster::TestCluster(const scenario::Scenario& scenario, history::History& n
     server->commands = one.commands.get();
     server->address = one.socket;
     server->clock_reading = one.clock;
+    server->notifies = has_notifications(*one.commands);
+    identify(*server,
+             one.commands->try_call({"INFO", "server"}, kSyncTimeout).value_or(Reply()).text);
     server->times.emplace(one.clock.wall_minus_host);
-    server->monitor =
-        std::make_unique<Monitor>(one.address.text(), one.socket, servers.key_prefix());
+    server->monitor = std::make_unique<Monitor>(one.address, servers.key_prefix());
     servers_.push_back(std::move(server));
   }
   for (const auto& client : scenario.clients) open_links(client.name);
 }
 
-TestCluster::TestCluster(const scenario::Scenario& scenario, history::History& names)
-    : TestCluster(scenario, names, find_server_binary()) {
-  if (!scenario.sentinels.empty()) make_mesh();
+TestCluster::TestCluster(const scenario::Scenario& scenario, history::History& names,
+                         const std::string& program)
+    : TestCluster(scenario, names,
+                  find_server_binary(program.empty() ? preferred_program(scenario) : program)) {
+  if (scenario.cluster && binary_->major < 7) {
+    throw EnvironmentFailure("a live cluster requires Redis 7.0 or later, but " + binary_->path +
+                             " is " + binary_->version);
+  }
+  if (scenario.cluster || !scenario.sentinels.empty()) make_mesh();
   for (const bool replicas : {false, true}) {
     for (const ServerSpec& spec : scenario.servers) {
       if (spec.replica_of.empty() != replicas) start_server(spec, has_clock_skew(scenario, spec));
@@ -100,13 +134,14 @@ TestCluster::TestCluster(const scenario::Scenario& scenario, history::History& n
   }
   start_server(scenario.guarded_server, has_clock_skew(scenario, scenario.guarded_server));
   for (const ServerSpec& spec : scenario.servers) {
+    if (scenario.cluster) wait_for_cluster(server(spec.name));
     const auto replicas =
         std::count_if(scenario.servers.begin(), scenario.servers.end(),
                       [&](const auto& one) { return one.replica_of == spec.name; });
     if (replicas > 0) server(spec.name).wait_for_replicas(static_cast<int>(replicas), kSyncTimeout);
   }
   for (const auto& client : scenario.clients) open_links(client.name);
-  if (mesh_ == nullptr) return;
+  if (scenario.sentinels.empty()) return;
   for (const ServerSpec& spec : scenario.servers) {
     if (!spec.replica_of.empty()) close_to_clients(spec.name);
   }
@@ -122,24 +157,26 @@ TestCluster::~TestCluster() {
 void TestCluster::make_mesh() {
   mesh_ = std::make_unique<Mesh>(*proxy_, folder_.path());
   for (const ServerSpec& spec : scenario_.servers) {
-    mesh_->add_server(spec.name, Traffic::replication);
+    mesh_->add_server(spec.name, Traffic::replication, scenario_.cluster.has_value());
   }
   for (const auto& name : scenario_.sentinels) mesh_->add_server(name, Traffic::commands);
   for (const auto& client : scenario_.clients) mesh_->add_client(client.name);
   mesh_->link_all();
 }
 
-void TestCluster::check_version(const ServerSpec& spec) const {
-  if (!spec.version) return;
-  const std::string wanted = scenario::version_names().word(*spec.version);
-  const ServerBinary& binary = binary_.value();
-  if (wanted == std::to_string(binary.major) + "." + std::to_string(binary.minor)) return;
-  throw EnvironmentFailure(spec.name + " requires Redis " + wanted + ", but " + binary.path +
-                           " is " + binary.version);
+void TestCluster::identify(Server& server, std::string_view info) {
+  const ServerVersion version = parse_server_version(info);
+  server.version = static_cast<sim::RedisVersion>(version.family);
+  std::string& all = names_.setup.server;
+  if (all.find(version.text) == all.npos) all += (all.empty() ? "" : ", ") + version.text;
+  const ServerSpec* const spec = find_server(scenario_, server.name);
+  if (spec == nullptr || !spec->version || *spec->version == version.family) return;
+  throw EnvironmentFailure(server.name + " requires version " +
+                           scenario::version_names().word(*spec->version) + ", but the server is " +
+                           version.text + "; select another with --redis-server");
 }
 
 void TestCluster::start_server(const ServerSpec& spec, bool needs_clock_shim) {
-  check_version(spec);
   auto one = std::make_unique<Server>();
   one->name = spec.name;
   one->replica_of = spec.replica_of;
@@ -159,7 +196,9 @@ void TestCluster::start_server(const ServerSpec& spec, bool needs_clock_shim) {
     options.environment = one->clock->environment();
   }
   const bool meshed = mesh_ != nullptr && mesh_->port(spec.name) != 0;
-  if (meshed) {
+  if (meshed && scenario_.cluster) {
+    join_cluster(scenario_, spec, *mesh_, options);
+  } else if (meshed) {
     configure_for_sentinel(spec, *mesh_, options);
     if (!spec.replica_of.empty()) one->replication = &mesh_->link(spec.name, spec.replica_of);
   } else if (!spec.replica_of.empty()) {
@@ -167,7 +206,9 @@ void TestCluster::start_server(const ServerSpec& spec, bool needs_clock_shim) {
                                      server(spec.replica_of).port(), Traffic::replication);
     options.replica_of = MasterAddress{"127.0.0.1", one->replication->port()};
   }
+  options.extra.insert(options.extra.end(), {"--notify-keyspace-events", "KA"});
   one->process = std::make_unique<RedisProcess>(binary_.value(), options);
+  identify(*one, one->process->call({"INFO", "server"}).text);
   one->address = SocketAddress::loopback(one->process->port());
   one->monitor = std::make_unique<Monitor>(*one->process);
   servers_.push_back(std::move(one));
@@ -342,19 +383,15 @@ void TestCluster::start_monitor(const std::string& name) {
 
 void TestCluster::snapshot_keys(const std::string& name, history::DropCause drop_cause) {
   Server& one = find(name);
-  if (one.monitor) {
-    // Close the current segment, so that the snapshot is ordered after the commands seen so far.
-    one.monitor->catch_up(*one.process, kSyncTimeout);
-    one.segments.push_back({one.monitor->take(), {}});
-  }
-  Server::Segment segment;
-  for (const auto& lock : names_.setup.locks) {
-    const std::string& key = names_.resources[lock.resource];
-    const Reply value = one.process->call({"GET", key});
-    const Reply ttl = one.process->call({"PTTL", key});
-    segment.found.push_back({key, value.text, ttl.integer, host_now(), drop_cause});
-  }
-  one.segments.push_back(std::move(segment));
+  const auto allow_reads_when_down = [&](const char* value) {
+    if (scenario_.cluster)
+      one.process->call({"CONFIG", "SET", "cluster-allow-reads-when-down", value});
+  };
+  allow_reads_when_down("yes");
+  KeySnapshot snapshot = take_snapshot(*one.process, drop_cause);
+  allow_reads_when_down("no");
+  one.monitor->catch_up(*one.process, kSyncTimeout);
+  one.segments.push_back({one.monitor->take(), std::move(snapshot)});
 }
 
 void TestCluster::step_clock(const std::string& name, Duration by) {
@@ -426,7 +463,7 @@ void TestCluster::record_accesses(const std::vector<MonitorLine>& lines, const C
   }
 }
 
-void TestCluster::record_server_events(LiveHistory& history, Instant end) {
+void TestCluster::record_server_events(LiveHistory& history, runner::LockKeys& ids, Instant end) {
   bool complete = all_seen_;
   for (auto& one : servers_) {
     if (!one->monitor) continue;
@@ -448,18 +485,13 @@ void TestCluster::record_server_events(LiveHistory& history, Instant end) {
       continue;
     }
     const auto node = static_cast<history::NodeId>(names_.nodes.find(one->name));
-    KeyTracker keys(node, names_, history,
-                    [this](const std::string& client) { return actor_of(client); });
-    for (const auto& segment : one->segments) {
-      keys.replay(segment.lines, *one->times);
-      for (const auto& found : segment.found) {
-        keys.record_snapshot(found.key, found.value, found.ttl_ms, found.at, *one->times,
-                             found.drop_cause);
-      }
-    }
-    keys.finish(end, *one->times);
+    const auto sender = [this](const std::string& client) { return actor_of(client); };
+    KeyTracker keys({node, one->version, one->notifies, *one->times, sender}, ids,
+                    names_.setup.evidence, history);
+    for (const auto& segment : one->segments) keys.replay(segment.lines, segment.snapshot);
+    keys.expire_until(end);
   }
-  names_.setup.evidence.server_keys = complete;
+  if (!complete) names_.setup.evidence.add_key_gap("MONITOR missed some commands; run again");
   names_.setup.evidence.resource = complete;
 }
 

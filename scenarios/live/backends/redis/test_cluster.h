@@ -22,6 +22,7 @@
 #include "scenarios/live/network/proxy.h"
 #include "scenarios/live/process/host_shim.h"
 #include "scenarios/live/process/temporary_folder.h"
+#include "scenarios/runner/lock_keys.h"
 
 namespace holdfast::live {
 
@@ -29,7 +30,8 @@ class TestCluster {
  public:
   // Starts the servers, waits for the replicas to synchronize, then starts the Sentinels. The
   // scenario's durations must already be scaled. Throws EnvironmentFailure.
-  TestCluster(const scenario::Scenario& scenario, history::History& names);
+  TestCluster(const scenario::Scenario& scenario, history::History& names,
+              const std::string& program = {});
   // Uses `servers`, which must outlive this object. Throws EnvironmentFailure.
   TestCluster(const scenario::Scenario& scenario, history::History& names,
               const ExistingServers& servers);
@@ -39,6 +41,7 @@ class TestCluster {
 
   RedisProcess& server(const std::string& name);       // Also finds Sentinels.
   Sentinels* sentinels() { return sentinels_.get(); }  // Null if there are no Sentinels.
+  Mesh* mesh() { return mesh_.get(); }                 // Null without Sentinels or a cluster.
   bool is_sentinel(const std::string& name);
   // Returns the port on which a server or Sentinel listens (not a proxy port).
   std::uint16_t port(const std::string& name);
@@ -87,7 +90,7 @@ class TestCluster {
   std::optional<std::string> unexpected_exit();
 
   // Adds the servers' key changes and resource accesses to `history`. Call after all clients exit.
-  void record_server_events(LiveHistory& history, Instant end);
+  void record_server_events(LiveHistory& history, runner::LockKeys& ids, Instant end);
 
  private:
   struct Server;
@@ -99,7 +102,8 @@ class TestCluster {
   struct Link;
   Link& find_link(const std::string& client, const std::string& address);
   bool is_open(const Link& link) const;
-  void check_version(const scenario::ServerSpec& spec) const;
+  // Records the version in the reply to INFO server. Throws if the scenario requires another one.
+  void identify(Server& server, std::string_view info);
   void start_server(const scenario::ServerSpec& spec, bool needs_clock_shim);
   void open_links(const std::string& client);
   void record_accesses(const std::vector<MonitorLine>& lines, const ClockTimeline& times,
@@ -112,7 +116,7 @@ class TestCluster {
   TemporaryFolder folder_;
   std::optional<ServerBinary> binary_;  // Empty when existing servers are used.
   std::unique_ptr<Proxy> proxy_;
-  std::unique_ptr<Mesh> mesh_;  // Null if there are no Sentinels.
+  std::unique_ptr<Mesh> mesh_;
   std::vector<std::unique_ptr<Server>> servers_;
   std::unique_ptr<Sentinels> sentinels_;
   struct Link {

@@ -1,0 +1,17 @@
+// Keeps the checker's view of which Redis Cluster node serves a lock in line with the evidence.
+#pragma once
+
+#include "reports/history/history.h"
+#include "scenarios/format/model.h"
+
+namespace holdfast::runner {
+
+// Adds the routing changes that the key events of a finished run prove, and removes later records
+// of the same changes. Does nothing without a cluster.
+// - A replica that executes a client's write has been promoted. A live run polls the roles, so it
+//   records the promotion slightly too late.
+// - A master that accepts a lock's key from a client or from a migration serves the key's slot. A
+//   failover can undo an open migration, and a protocol may store its lock in another slot.
+void follow_cluster_routing(const scenario::Scenario& scenario, history::History& history);
+
+}  // namespace holdfast::runner
