@@ -8,7 +8,9 @@
 #include <vector>
 
 #include "reports/check/checker.h"
+#include "reports/explain/mechanism.h"
 #include "reports/history/history.h"
+#include "reports/tested_fix.h"
 
 namespace holdfast::report {
 
@@ -33,13 +35,19 @@ struct Explanation {
   struct Also {
     check::Invariant invariant = check::Invariant::mutual_exclusion;
     std::string sentence;
+    Cause cause = {};  // The decisive step, which may be one of `causes`. Its text may be empty.
   };
   std::vector<Also> also = {};
+  Mechanism mechanism = Mechanism::other;
 };
 
-// The numbers (from 1) of the faults that are not needed to reproduce a violation. This is nullopt
-// unless the run was replayed without each fault, which is only possible in simulation.
-using RedundantFaults = std::optional<std::vector<std::uint32_t>>;
+// What is not needed to reproduce a violation. Both lists are sorted.
+struct Redundancy {
+  std::vector<std::uint32_t> faults = {};  // Fault numbers, from 1.
+  std::vector<std::uint32_t> clocks = {};  // The event indices of initial clock offsets and drifts.
+};
+// This is nullopt unless the run was replayed without each fault, which requires a simulation.
+using RedundantFaults = std::optional<Redundancy>;
 
 // Explains the violation of `focus`. If `focus` is unset or was not violated, explains the most
 // severe violation instead.
@@ -57,6 +65,7 @@ struct ViolationRun {
   RedundantFaults redundant_faults = {};
   Explanation explanation;
   std::string html_path = {};  // Empty until the HTML page has been written.
+  std::vector<TestedFix> fixes = {};
 };
 
 struct InvariantCount {
@@ -77,6 +86,7 @@ struct KindCount {
 
 struct ScenarioResult {
   std::string name, description, file, world;
+  std::string server = {};  // See history::Setup::server.
   std::vector<std::string> source;
   std::uint64_t first_seed = 1, runs = 0, checked = 0, vacuous = 0, out_of_budget = 0;
   std::uint64_t environment_failures = 0;

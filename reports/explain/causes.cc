@@ -74,6 +74,8 @@ void add_aftermath(Chain& chain, const Record& record, const Grant& first, const
     if (write.accepted)
       late += fmt::format(", after {}'s", actor_name(record.history, second.actor));
     chain.add(write.late, late_write_weight, late);
+    if (first.section_end < second.returned)
+      chain.mark_decisive(Mechanism::delayed_write, write.late);
     to = write.late;
   }
   for (EventIndex i = second.returned; i < to; ++i) {
@@ -129,10 +131,10 @@ std::vector<NodeId> add_stale_master_keys(Chain& chain, const Record& record, co
   for (const NodeId master : masters) names.push_back(node_name(record.history, master));
   for (const StoredKey& stored : record.keys) {
     if (stored.grant != grant.id || stored.set >= grant.returned) continue;
-    chain.add(stored.set, weight::kKeyLoss,
-              fmt::format("{} stored {}'s key, though {} was the master by then",
-                          node_name(record.history, stored.node),
-                          actor_name(record.history, grant.actor), listed(names)));
+    chain.add_decisive(Mechanism::lost_in_failover, stored.set,
+                       fmt::format("{} stored {}'s key, though {} was the master by then",
+                                   node_name(record.history, stored.node),
+                                   actor_name(record.history, grant.actor), listed(names)));
   }
   add_sentinel_partitions(chain, record, grant.actor, grant.returned);
   return masters;
@@ -161,12 +163,51 @@ void add_hung_access(Chain& chain, const Record& record, const Grant& holder, Ev
                 actor_name(record.history, record.event(entered).actor) + " acquired the lock");
 }
 
+// Explains a grant that had too few votes, or needed those of servers within their restart delay.
+void add_invalid_quorum(Chain& chain, const Record& record, const Grant& grant) {
+  const history::LockSetup* lock = record.lock(grant.resource);
+  if (lock == nullptr || !grant.acquired || !record.history.setup.evidence.server_keys) return;
+  const std::vector<NodeId> nodes = voters(record, grant);
+  if (nodes.size() < lock->quorum && chain.mechanism() == Mechanism::other) {
+    chain.mark_decisive(Mechanism::granted_without_quorum, grant.returned);
+  }
+  const auto restart_of = [&](NodeId node) {
+    return recent_restart(record, *lock, node, record.event(grant.returned).at);
+  };
+  if (std::ranges::count(nodes, kNoEvent, restart_of) >= std::ptrdiff_t{lock->quorum}) return;
+  for (const NodeId node : nodes) {
+    const EventIndex restart = restart_of(node);
+    const StoredKey* vote = record.held_at(node, grant.resource, grant.returned);
+    if (restart == kNoEvent || vote == nullptr || vote->set < restart) continue;
+    std::string_view why;
+    for (const Kind kind : {Kind::clock_stepped, Kind::clock_rate}) {
+      const EventIndex clock = record.previous({kind, 0, node}, vote->set);
+      if (clock == kNoEvent || record.event(clock).clock_change() <= 0) continue;
+      if (chain.is_unnecessary(clock) || (kind == Kind::clock_stepped && clock < restart)) continue;
+      chain.add_effect(clock, weight::kFault);
+      why = ": the clock error had inflated its uptime";
+    }
+    chain.add(
+        vote->set, weight::kKeyLoss,
+        fmt::format("{} voted for {} only {} into its restart delay of {}{}",
+                    node_name(record.history, node), actor_name(record.history, grant.actor),
+                    span(vote->from - record.event(restart).at), span(lock->restart_delay), why));
+  }
+}
+
 }  // namespace
 
 EventIndex index_after(const Record& record, history::Nanos at) {
-  EventIndex index = 0;
-  while (index < record.history.events.size() && record.event(index).at <= at) ++index;
-  return index;
+  const auto& events = record.history.events;
+  return static_cast<EventIndex>(std::ranges::upper_bound(events, at, {}, &Event::at) -
+                                 events.begin());
+}
+
+EventIndex recent_restart(const Record& record, const history::LockSetup& lock, NodeId node,
+                          history::Nanos now) {
+  const EventIndex start = record.previous({Kind::node_started, 0, node}, index_after(record, now));
+  if (start == kNoEvent || record.event(start).incarnation() <= 1) return kNoEvent;
+  return now - record.event(start).at < lock.restart_delay ? start : kNoEvent;
 }
 
 EventIndex violation_index(const Record& record, const Witness& witness) {
@@ -211,6 +252,10 @@ void trace_two_holders(Chain& chain, const Record& record, const Witness& witnes
   if (nodes.empty()) nodes = add_stale_master_keys(chain, record, *second);
   add_key_loss(chain, record, *first, nodes, second->returned);
   add_delayed_acquire(chain, record, *second);
+  add_invalid_quorum(chain, record, *first);
+  add_invalid_quorum(chain, record, *second);
+  if (first->resource != second->resource)
+    chain.mark_decisive(Mechanism::different_locks, second->returned);
   add_effects(chain, record, {{first->actor}, {}, first->called, second->returned},
               weight::kIndirect);
   if (first->window_end != kNoEvent && first->window_end < second->returned) {

@@ -12,6 +12,11 @@ EventIndex index_after(const Record& record, history::Nanos at);
 // Returns the first index after both the start of the violation and all of the witness's events.
 EventIndex violation_index(const Record& record, const check::Witness& witness);
 
+// Returns the node's last restart if the lock's restart delay had not passed at `now`, or else
+// kNoEvent.
+EventIndex recent_restart(const Record& record, const history::LockSetup& lock,
+                          history::NodeId node, history::Nanos now);
+
 // Adds the grant's acquire and the end of its lease. For a failed acquire, adds only the call.
 void add_acquired(Chain& chain, const Record& record, const Grant& grant, int weight);
 // Adds the acquires of two holders, the loss of the first holder's key, and any late write.

@@ -3,11 +3,10 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <cstdlib>
-#include <initializer_list>
-#include <string_view>
+#include <map>
 #include <tuple>
 
+#include "reports/explain/effects.h"
 #include "reports/explain/text.h"
 
 namespace holdfast::report {
@@ -16,44 +15,14 @@ namespace {
 using history::Event;
 using history::Kind;
 
-// In a live run, different processes log a fault and its effect. The effect may therefore appear up
-// to this much earlier than the fault.
-constexpr history::Nanos kLogSkew = 50'000'000;
-
-bool is_name_character(char c) {
-  return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '_' ||
-         c == '-';
-}
-
-// Returns true if `text` contains `name` as a whole word.
-bool contains_word(const std::string& text, const std::string& name) {
-  if (name.empty() || name == "?") return false;
-  for (std::size_t at = text.find(name); at != std::string::npos; at = text.find(name, at + 1)) {
-    const std::size_t end = at + name.size();
-    const bool begins = at == 0 || !is_name_character(text[at - 1]);
-    const bool ends = end == text.size() || !is_name_character(text[end]);
-    if (begins && ends) return true;
-  }
-  return false;
-}
-
 // Describes an effect. For a pause, includes its end: "A was paused until 17.100 s".
 std::string effect_text(const Record& record, EventIndex index) {
   const Event& e = record.event(index);
   std::string text = describe(record.history, e);
-  Kind ended = Kind::none;
-  if (e.kind == Kind::process_paused) ended = Kind::process_resumed;
-  if (e.kind == Kind::node_paused) ended = Kind::node_resumed;
-  if (ended == Kind::none) return text;
-  for (EventIndex i = index; i < record.history.events.size(); ++i) {
-    const Event& later = record.event(i);
-    const bool same_scope = !later.is(Kind::process_resumed) || ended != later.kind ||
-                            later.pause_scope() == e.pause_scope();
-    if (later.kind == ended && same_scope && later.actor == e.actor && later.node == e.node) {
-      return fmt::format("{} until {}", text, seconds(later.at));
-    }
-  }
-  return text + " and never resumed";
+  if (!e.is(Kind::process_paused, Kind::node_paused)) return text;
+  const EventIndex end = end_of_effect(record, index);
+  return text +
+         (end == kNoEvent ? " and never resumed" : " until " + seconds(record.event(end).at));
 }
 
 // Identical effects on several targets are merged if they are less than 100 ms apart.
@@ -85,9 +54,10 @@ std::string predicate_of(const Record& record, EventIndex index, const std::stri
 
 // Formats fault numbers as "F1, F2 and F5".
 std::string numbered(const std::vector<std::uint32_t>& faults) {
-  std::vector<std::string> names;
-  names.reserve(faults.size());
-  for (const std::uint32_t fault : faults) names.push_back(fmt::format("F{}", fault));
+  constexpr std::size_t kMaxListed = 12;
+  std::vector<std::string> names(std::min(faults.size(), kMaxListed));
+  for (std::size_t i = 0; i < names.size(); ++i) names[i] = fmt::format("F{}", faults[i]);
+  if (faults.size() > kMaxListed) names.push_back(grouped(faults.size() - kMaxListed) + " more");
   return listed(names);
 }
 
@@ -100,13 +70,6 @@ std::string labelled_faults(const Record& record, const std::string& what,
   std::string text = what + fault_name(record.history, faults.front());
   if (faults.size() > 1) text += "; " + fault_name(record.history, faults.back());
   return text;
-}
-
-// Returns the first two words of a fault's description, which are used to group similar faults.
-std::string kind_of_fault(const Record& record, std::uint32_t fault) {
-  if (fault >= record.history.fault_text.size()) return "";
-  const std::string& text = record.history.fault_text[fault];
-  return text.substr(0, text.find(' ', text.find(' ') + 1));
 }
 
 std::string plural(const std::string& predicate) {
@@ -122,74 +85,7 @@ std::string target_of(const Record& record, EventIndex index) {
   return e.node != 0 ? node : actor_name(record.history, e.actor);
 }
 
-// Returns true if a fault with this description can produce the effect. For example, a promotion by
-// Sentinel must not be attributed to a clock fault on the same server.
-// The prefixes must match the descriptions in scenarios/format/fault_kinds.cc.
-bool can_cause(const std::string& fault, Kind effect) {
-  const auto begins = [&fault](std::initializer_list<std::string_view> words) {
-    return std::any_of(words.begin(), words.end(),
-                       [&fault](std::string_view word) { return fault.starts_with(word); });
-  };
-  switch (effect) {
-    case Kind::node_promoted:
-      return begins({"promote "});
-    case Kind::node_demoted:
-      return fault.find(" as a replica of ") != std::string::npos;
-    case Kind::node_crashed:
-    case Kind::process_crashed:
-      return begins({"crash ", "cut the power ", "restart "});
-    case Kind::node_paused:
-    case Kind::process_paused:
-      return begins({"pause "});
-    case Kind::clock_stepped:
-    case Kind::clock_rate:
-      return fault.find("the clock") != std::string::npos;
-    default:
-      return true;
-  }
-}
-
 }  // namespace
-
-bool fault_mentions(const Record& record, std::int64_t fault, const std::string& name) {
-  const auto& texts = record.history.fault_text;
-  const bool known = fault > 0 && static_cast<std::size_t>(fault) < texts.size();
-  return known && contains_word(texts[static_cast<std::size_t>(fault)], name);
-}
-
-std::uint32_t fault_behind(const Record& record, EventIndex effect) {
-  const Event& e = record.event(effect);
-  std::vector<std::string> involved = {actor_name(record.history, e.actor),
-                                       node_name(record.history, e.node)};
-  for (const history::NodeSetup& node : record.history.setup.nodes) {
-    if (e.kind == Kind::replication_held && node.node == e.node) {
-      involved.push_back(node_name(record.history, node.replica_of));
-    }
-  }
-  std::uint32_t found = 0;
-  // Candidates are ranked by matching names, then by distance in time, then by distance in the
-  // history.
-  std::tuple<std::int64_t, history::Nanos, std::int64_t> nearest;
-  for (EventIndex i = 0; i < record.history.events.size(); ++i) {
-    const Event& fault = record.event(i);
-    if (fault.kind != Kind::fault_fired || fault.at > e.at + kLogSkew || fault.fault_number() <= 0)
-      continue;
-    if (static_cast<std::size_t>(fault.fault_number()) >= record.history.fault_text.size())
-      continue;
-    const std::string& text =
-        record.history.fault_text[static_cast<std::size_t>(fault.fault_number())];
-    if (!can_cause(text, e.kind)) continue;
-    const std::int64_t named =
-        std::count_if(involved.begin(), involved.end(),
-                      [&text](const std::string& name) { return contains_word(text, name); });
-    const std::tuple distance{-named, std::abs(fault.at - e.at),
-                              std::abs(std::int64_t{i} - std::int64_t{effect})};
-    if (named == 0 || (found != 0 && distance >= nearest)) continue;
-    found = static_cast<std::uint32_t>(fault.fault_number());
-    nearest = distance;
-  }
-  return found;
-}
 
 void Chain::add(Step step) {
   for (Step& known : steps_) {
@@ -201,8 +97,34 @@ void Chain::add(Step step) {
     known.weight = weight;
     return;
   }
+  const Event& added = record_.event(step.event);
   steps_.push_back(std::move(step));
+  if (added.is(Kind::fault_fired)) return;
+  // Limit repetitions, or recurring faults and renewals would crowd out all other steps.
+  constexpr std::size_t kMaxRepetitions = 2;
+  std::vector<std::pair<int, EventIndex>> alike;
+  for (const Step& known : steps_) {
+    const Event& e = record_.event(known.event);
+    const bool same = e.kind == added.kind && e.actor == added.actor && e.node == added.node;
+    if (same && known.event != decisive_) alike.emplace_back(known.weight, known.event);
+  }
+  if (alike.size() <= kMaxRepetitions) return;
+  steps_.erase(std::ranges::find(steps_, std::ranges::min(alike).second, &Step::event));
 }
+
+void Chain::add_decisive(Mechanism mechanism, EventIndex event, std::string text, int weight) {
+  mark_decisive(mechanism, event);
+  add(event, weight, std::move(text));
+}
+
+void Chain::mark_decisive(Mechanism mechanism, EventIndex event) {
+  rely_on(event);
+  if (mechanism < mechanism_) return;
+  mechanism_ = mechanism;
+  decisive_ = event;
+}
+
+void Chain::rely_on(EventIndex effect) { relied_on_.insert(fault_behind(record_, effect)); }
 
 void Chain::add(EventIndex event, int weight, std::string text) {
   if (event == kNoEvent || event >= record_.history.events.size()) return;
@@ -216,8 +138,8 @@ void Chain::add(EventIndex event, int weight) {
 
 void Chain::add_effect(EventIndex effect, int weight) {
   if (effect == kNoEvent || effect >= record_.history.events.size()) return;
+  if (is_unnecessary(effect) || end_of_effect(record_, effect) < since_) return;
   const std::uint32_t fault = fault_behind(record_, effect);
-  if (is_redundant(fault)) return;
   Step step{effect, weight, effect_text(record_, effect)};
   if (fault != 0) step.faults.push_back(fault);
   step.names_faults = true;
@@ -227,26 +149,17 @@ void Chain::add_effect(EventIndex effect, int weight) {
 }
 
 void Chain::add_effects(const std::vector<EventIndex>& effects, int weight, std::string text) {
-  if (effects.empty()) return;
-  if (std::all_of(effects.begin(), effects.end(), [this](EventIndex effect) {
-        return is_redundant(fault_behind(record_, effect));
-      })) {
-    return;
-  }
-  Step step{effects.front(), weight, std::move(text)};
+  if (std::ranges::all_of(effects, [this](EventIndex i) { return is_unnecessary(i); })) return;
+  std::vector<std::uint32_t> faults;
   for (const EventIndex effect : effects) {
-    const std::uint32_t fault = fault_behind(record_, effect);
-    if (fault == 0 || is_redundant(fault)) continue;
-    if (contains(step.faults, fault)) continue;
-    step.faults.push_back(fault);
+    if (const std::uint32_t fault = fault_behind(record_, effect)) faults.push_back(fault);
   }
-  std::sort(step.faults.begin(), step.faults.end());
-  step.names_faults = true;
-  add(std::move(step));
+  add_caused_by(faults, effects.front(), weight, std::move(text));
 }
 
 void Chain::add_caused_by(const std::vector<std::uint32_t>& faults, EventIndex event, int weight,
                           std::string text) {
+  relied_on_.insert(faults.begin(), faults.end());
   Step step{event, weight, std::move(text), faults, true};
   std::erase_if(step.faults, [this](std::uint32_t fault) { return is_redundant(fault); });
   std::sort(step.faults.begin(), step.faults.end());
@@ -255,34 +168,45 @@ void Chain::add_caused_by(const std::vector<std::uint32_t>& faults, EventIndex e
 }
 
 bool Chain::is_redundant(std::uint32_t fault) const {
-  return redundant_faults_ && std::find(redundant_faults_->begin(), redundant_faults_->end(),
-                                        fault) != redundant_faults_->end();
+  return redundant_faults_ && std::ranges::binary_search(redundant_faults_->faults, fault);
+}
+
+bool Chain::is_unnecessary(EventIndex effect) const {
+  return is_redundant(fault_behind(record_, effect)) ||
+         (redundant_faults_ && std::ranges::binary_search(redundant_faults_->clocks, effect));
 }
 
 void Chain::dismiss(EventIndex effect) {
   if (redundant_faults_) return;  // Replay results take precedence over this heuristic.
   if (const std::uint32_t fault = fault_behind(record_, effect); fault != 0) {
-    dismissed_.push_back(fault);
+    dismissed_.insert(fault);
   }
 }
 
 void Chain::add_remaining_faults(EventIndex violation, EventIndex end) {
+  if (redundant_faults_) {
+    for (const EventIndex clock : initial_clocks(record_)) add_effect(clock, weight::kIndirect);
+  }
+  std::map<std::uint32_t, std::vector<EventIndex>> injections;
   for (EventIndex i = 0; i < end && i < record_.history.events.size(); ++i) {
     const Event& e = record_.event(i);
     if (e.kind != Kind::fault_fired || e.fault_number() <= 0) continue;
-    const auto fault = static_cast<std::uint32_t>(e.fault_number());
-    const bool known = std::any_of(steps_.begin(), steps_.end(), [fault](const Step& step) {
-      return contains(step.faults, fault);
-    });
-    const bool dismissed = contains(dismissed_, fault);
-    if (known || dismissed) continue;
-    if (!redundant_faults_ || is_redundant(fault) || i >= violation) {
-      dismissed_.push_back(fault);
+    injections[static_cast<std::uint32_t>(e.fault_number())].push_back(i);
+  }
+  for (const Step& step : steps_) {
+    for (const std::uint32_t fault : step.faults) injections.erase(fault);
+  }
+  for (const auto& [fault, events] : injections) {
+    const EventIndex i = events.front();
+    // Removing a recurring fault shifts the whole run, so a replay does not prove it necessary.
+    if (!redundant_faults_ || is_redundant(fault) || i >= violation || events.size() > 1) {
+      dismissed_.insert(fault);
       continue;
     }
+    const Event& e = record_.event(i);
     Step step{i, weight::kUnexplainedFault, describe(record_.history, e), {fault}};
     step.targets.push_back(fmt::format("F{}", fault));
-    step.predicate = kind_of_fault(record_, fault);
+    step.predicate = std::to_string(static_cast<int>(e.symptom()));
     add(std::move(step));
   }
 }
@@ -294,6 +218,11 @@ std::string Chain::full_text(const Step& step) const {
     return fmt::format("{} ({})", step.text, fault_name(record_.history, step.faults.front()));
   }
   return fmt::format("{} ({})", step.text, numbered(step.faults));
+}
+
+Cause Chain::cause(const Step& step) const {
+  const std::uint32_t fault = step.faults.empty() ? 0 : step.faults.front();
+  return {record_.event(step.event).at, full_text(step), step.event, fault};
 }
 
 // Returns the steps in event order, with similar ones merged.
@@ -338,7 +267,7 @@ std::vector<Chain::Step> Chain::merged() const {
 // Lists the faults that were dismissed or whose steps were dropped.
 std::string Chain::other_faults(const std::vector<Step>& dropped,
                                 const std::vector<Step>& kept) const {
-  std::vector<std::uint32_t> faults = dismissed_;
+  std::vector<std::uint32_t> faults(dismissed_.begin(), dismissed_.end());
   for (const Step& step : dropped) {
     if (step.weight <= weight::kContext) continue;
     faults.insert(faults.end(), step.faults.begin(), step.faults.end());
@@ -351,7 +280,9 @@ std::string Chain::other_faults(const std::vector<Step>& dropped,
   faults.erase(std::unique(faults.begin(), faults.end()), faults.end());
   std::vector<std::uint32_t> redundant = faults;
   std::erase_if(faults, [this](std::uint32_t fault) { return is_redundant(fault); });
-  std::erase_if(redundant, [this](std::uint32_t fault) { return !is_redundant(fault); });
+  std::erase_if(redundant, [this](std::uint32_t fault) {
+    return !is_redundant(fault) || relied_on_.contains(fault);
+  });
   const std::string others = labelled_faults(record_, "other faults: ", faults);
   const std::string redundant_faults =
       labelled_faults(record_, "not needed for the violation: ", redundant);
@@ -360,6 +291,9 @@ std::string Chain::other_faults(const std::vector<Step>& dropped,
 
 Chain::Result Chain::build() const {
   std::vector<Step> kept = merged();
+  for (Step& step : kept) {
+    if (step.event == decisive_) step.weight = weight::kViolation + 1;
+  }
   std::sort(kept.begin(), kept.end(), [](const Step& a, const Step& b) {
     return a.weight != b.weight ? a.weight > b.weight : a.event < b.event;
   });
@@ -368,6 +302,7 @@ Chain::Result Chain::build() const {
   const std::size_t most = std::min(kept.size(), std::clamp(count, kMinSteps, kMaxSteps));
   const std::vector<Step> dropped(kept.begin() + static_cast<std::ptrdiff_t>(most), kept.end());
   kept.resize(most);
+  Result result{{}, other_faults(dropped, kept), kept.empty() ? Cause() : cause(kept.front())};
   // A clock change is recorded after the expiry that it causes. Show the cause first.
   const auto order = [this](const Step& step) {
     const Event& e = record_.event(step.event);
@@ -376,12 +311,8 @@ Chain::Result Chain::build() const {
   };
   std::sort(kept.begin(), kept.end(),
             [&order](const Step& a, const Step& b) { return order(a) < order(b); });
-  Result result{{}, other_faults(dropped, kept)};
   result.causes.reserve(kept.size());
-  for (const Step& step : kept) {
-    const std::uint32_t fault = step.faults.empty() ? 0 : step.faults.front();
-    result.causes.push_back({record_.event(step.event).at, full_text(step), step.event, fault});
-  }
+  for (const Step& step : kept) result.causes.push_back(cause(step));
   return result;
 }
 

@@ -1,6 +1,7 @@
 // Collects the steps that led to a violation and selects the most important ones.
 #pragma once
 
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -29,8 +30,10 @@ class Chain {
   static constexpr std::size_t kMinSteps = 3;
   static constexpr std::size_t kMaxSteps = 7;
 
-  explicit Chain(const Record& record, RedundantFaults redundant_faults = std::nullopt)
-      : record_(record), redundant_faults_(std::move(redundant_faults)) {}
+  // Effects that ended before the event `since` are ignored.
+  explicit Chain(const Record& record, RedundantFaults redundant_faults = std::nullopt,
+                 EventIndex since = 0)
+      : record_(record), redundant_faults_(std::move(redundant_faults)), since_(since) {}
 
   // Adds a step. If the event already has one, keeps the text that names a fault or, failing that,
   // the text with the higher weight.
@@ -46,15 +49,26 @@ class Chain {
                      std::string text);
   // Marks the fault behind `effect` as irrelevant, so that it is listed under "other faults".
   void dismiss(EventIndex effect);
+  // Notes that some text blames `effect`, so that its fault is never called unnecessary.
+  void rely_on(EventIndex effect);
+  // Returns true if a replay reproduced the violation without the cause of `effect`.
+  bool is_unnecessary(EventIndex effect) const;
+  // Adds a step that decided the violation. Of several, the one with the highest mechanism counts.
+  void add_decisive(Mechanism mechanism, EventIndex event, std::string text,
+                    int weight = weight::kKeyLoss);
+  // Marks an existing step in the same way.
+  void mark_decisive(Mechanism mechanism, EventIndex event);
+  Mechanism mechanism() const { return mechanism_; }
 
-  // Accounts for the faults injected before `end` that no step mentions. Such a fault becomes a
-  // step if it precedes `violation` and replays showed it to be necessary. The rest are listed
-  // separately.
+  // Accounts for the initial clocks and the faults before `end` that no step mentions. Each becomes
+  // a step if it precedes `violation` and replays showed it to be necessary. The remaining faults
+  // are listed separately.
   void add_remaining_faults(EventIndex violation, EventIndex end);
 
   struct Result {
     std::vector<Cause> causes;
     std::string other_faults;  // Lists the faults that `causes` does not mention.
+    Cause decisive = {};       // Defaults to the most important step.
   };
   // Merges similar steps and returns the kMaxSteps most important ones in chronological order.
   Result build() const;
@@ -73,21 +87,18 @@ class Chain {
   void add(Step step);
   std::vector<Step> merged() const;
   std::string full_text(const Step& step) const;
+  Cause cause(const Step& step) const;
   std::string other_faults(const std::vector<Step>& dropped, const std::vector<Step>& kept) const;
 
   bool is_redundant(std::uint32_t fault) const;
 
   const Record& record_;
   RedundantFaults redundant_faults_;
+  EventIndex since_;
   std::vector<Step> steps_;
-  std::vector<std::uint32_t> dismissed_;
+  std::set<std::uint32_t> dismissed_, relied_on_;
+  Mechanism mechanism_ = Mechanism::other;
+  EventIndex decisive_ = kNoEvent;
 };
-
-// Returns the number of the fault that most likely caused `effect`, or 0. Prefers the fault whose
-// description names most of the clients and servers involved, and then the one closest in time.
-std::uint32_t fault_behind(const Record& record, EventIndex effect);
-
-// Returns true if the fault's description mentions this client or server.
-bool fault_mentions(const Record& record, std::int64_t fault, const std::string& name);
 
 }  // namespace holdfast::report

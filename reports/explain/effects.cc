@@ -1,6 +1,8 @@
 #include "reports/explain/effects.h"
 
 #include <algorithm>
+#include <cstdlib>
+#include <utility>
 
 namespace holdfast::report {
 namespace {
@@ -40,6 +42,8 @@ Kind ending_kind(Kind effect) {
       return Kind::node_started;
     case Kind::link_down:
       return Kind::link_up;
+    case Kind::fault_fired:
+      return Kind::fault_ended;
     case Kind::replication_held:
       return Kind::replication_resumed;
     case Kind::clock_rate:
@@ -50,19 +54,82 @@ Kind ending_kind(Kind effect) {
   }
 }
 
+// Returns the symptoms of the faults that can produce the effect.
+std::vector<history::Symptom> symptoms_behind(const Event& effect) {
+  using enum history::Symptom;
+  switch (effect.kind) {
+    case Kind::process_paused:
+    case Kind::node_paused:
+      return {paused};
+    case Kind::process_crashed:
+    case Kind::node_crashed:
+    case Kind::node_started:
+      return {crashed, started};
+    case Kind::node_promoted:
+      return {promoted};
+    case Kind::node_demoted:
+      return {started};
+    case Kind::clock_stepped:
+    case Kind::clock_rate:
+      return {clock_changed};
+    case Kind::link_down:
+    case Kind::replication_held:
+      return {partitioned};
+    case Kind::node_impaired:
+      return {effect.delay_only() ? slow_replies : failed_replies};
+    case Kind::key_dropped:
+      if (effect.drop_cause() == history::DropCause::restart) return {crashed, started};
+      if (effect.drop_cause() == history::DropCause::resync) return {};
+      return {none};
+    default:
+      return {};
+  }
+}
+
 }  // namespace
 
 EventIndex end_of_effect(const Record& record, EventIndex begin) {
   const Event& from = record.event(begin);
-  const Kind end = ending_kind(from.kind);
-  if (end == Kind::none) return kNoEvent;
-  for (EventIndex i = begin + 1; i < record.history.events.size(); ++i) {
-    const Event& e = record.event(i);
-    const bool same_scope =
-        e.kind != end || end != Kind::process_resumed || e.pause_scope() == from.pause_scope();
-    if (e.kind == end && same_scope && e.actor == from.actor && e.node == from.node) return i;
+  StateChange end{ending_kind(from.kind), from.actor, from.node};
+  if (from.is(Kind::process_paused)) end.detail = static_cast<std::int64_t>(from.pause_scope());
+  if (from.is(Kind::fault_fired)) end.detail = from.fault_number();
+  return record.next(end, begin);
+}
+
+bool is_active(const Record& record, const StateChange& effect, EventIndex index) {
+  const EventIndex begin = record.previous(effect, index);
+  return begin != kNoEvent && end_of_effect(record, begin) > index;
+}
+
+std::uint32_t fault_behind(const Record& record, EventIndex effect) {
+  // In a live run, different processes log a fault and its effect, so the effect may come first.
+  constexpr history::Nanos kLogSkew = 50'000'000;
+  const bool live = record.history.setup.world != "sim";
+  const Event& e = record.event(effect);
+  const auto distance = [&](EventIndex i) {
+    return std::pair(std::abs(record.event(i).at - e.at), std::abs(std::int64_t{i} - effect));
+  };
+  EventIndex nearest = kNoEvent;
+  for (const history::Symptom symptom : symptoms_behind(e)) {
+    StateChange fired{Kind::fault_fired, e.actor, e.node, static_cast<std::int64_t>(symptom)};
+    if (e.is(Kind::key_dropped)) fired.actor = 0;
+    for (const EventIndex i :
+         {record.previous(fired, effect), live ? record.next(fired, effect) : kNoEvent}) {
+      if (i == kNoEvent || record.event(i).at > e.at + kLogSkew) continue;
+      if (e.is(Kind::node_demoted) && record.event(i).peer() != e.master()) continue;
+      if (nearest == kNoEvent || distance(i) < distance(nearest)) nearest = i;
+    }
   }
-  return kNoEvent;
+  return nearest == kNoEvent ? 0 : static_cast<std::uint32_t>(record.event(nearest).fault_number());
+}
+
+std::vector<EventIndex> initial_clocks(const Record& record) {
+  std::vector<EventIndex> clocks;
+  for (EventIndex i = 0; i < record.history.events.size() && record.event(i).at == 0; ++i) {
+    const bool clock = record.event(i).is(Kind::clock_stepped, Kind::clock_rate);
+    if (clock && fault_behind(record, i) == 0) clocks.push_back(i);
+  }
+  return clocks;
 }
 
 void add_effects(Chain& chain, const Record& record, const EffectFilter& filter, int weight) {

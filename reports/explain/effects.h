@@ -26,4 +26,13 @@ void dismiss_effects_on_servers(Chain& chain, const Record& record, EventIndex e
 // Returns the event that ends the effect started by `begin`, or kNoEvent.
 EventIndex end_of_effect(const Record& record, EventIndex begin);
 
+// Returns true if a matching effect began before `index` and had not ended by then.
+bool is_active(const Record& record, const StateChange& effect, EventIndex index);
+
+// Returns the number of the latest fault with the symptom and the target of `effect`, or 0.
+std::uint32_t fault_behind(const Record& record, EventIndex effect);
+
+// Returns the events that give a clock its initial offset or drift.
+std::vector<EventIndex> initial_clocks(const Record& record);
+
 }  // namespace holdfast::report

@@ -46,16 +46,15 @@ std::string describe_process(const History& h, const Event& e) {
   }
 }
 
-// A client that runs a protocol file cannot distinguish a taken lock from any other unexpected
-// reply.
-std::string why_not_acquired(const History& h, const Event& e) {
-  const auto& locks = h.setup.locks;
-  const bool uses_protocol = std::any_of(locks.begin(), locks.end(), [&e](const auto& lock) {
-    return lock.resource == e.resource && lock.belief != history::Belief::handle;
-  });
-  if (e.acquire_outcome() == history::AcquireOutcome::taken && uses_protocol)
+// A client that runs a protocol file knows only whether a reply was the expected one.
+bool uses_protocol(const History& h) {
+  return !h.setup.locks.empty() && h.setup.locks.front().belief != history::Belief::handle;
+}
+
+std::string_view why_not_acquired(const History& h, const Event& e) {
+  if (e.acquire_outcome() == history::AcquireOutcome::taken && uses_protocol(h))
     return "taken, or the reply did not match the protocol file";
-  return std::string(acquire_outcome_name(e.acquire_outcome()));
+  return acquire_outcome_name(e.acquire_outcome());
 }
 
 std::string describe_acquire(const History& h, const Event& e) {
@@ -111,6 +110,9 @@ std::string describe_lease(const History& h, const Event& e) {
       return fmt::format("{} sent {} of {}", client, e.cleanup() ? "the cleanup" : "the release",
                          lock);
     case Kind::release_returned:
+      if (e.release_outcome() == history::ReleaseOutcome::not_owner && uses_protocol(h)) {
+        return fmt::format("{}'s release of {} got an unexpected reply", client, lock);
+      }
       return fmt::format("{}'s release of {} returned: {}", client, lock,
                          release_outcome_name(e.release_outcome()));
     case Kind::section_left:
@@ -212,6 +214,8 @@ std::string describe_node(const History& h, const Event& e) {
       return fmt::format("{} was promoted to master", node);
     case Kind::node_demoted:
       return fmt::format("{} became a replica of {}", node, node_name(h, e.master()));
+    case Kind::slot_moved:
+      return fmt::format("the slot of {} moved to {}", h.resources[e.resource], node);
     case Kind::master_changed:
       return fmt::format("clients of {} were redirected to {}", node_name(h, e.address()), node);
     case Kind::node_impaired:

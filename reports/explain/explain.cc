@@ -58,10 +58,14 @@ std::string full_blame_text(const Record& record, const check::CheckResult& chec
   return text;
 }
 
-// Traces the invariant's own causes, then adds the witness's events and any remaining faults.
-Chain::Result causes(const Record& record, Invariant invariant, const Witness& witness,
-                     const RedundantFaults& redundant_faults) {
-  Chain chain(record, redundant_faults);
+// Traces the invariant's own causes, then adds the witness's events and any error replies.
+Chain trace_violation(const Record& record, Invariant invariant, const Witness& witness,
+                      const RedundantFaults& redundant_faults) {
+  EventIndex since = kNoEvent;
+  for (const history::GrantId id : {witness.first_grant, witness.second_grant}) {
+    if (const Grant* grant = record.grant(id)) since = std::min(since, grant->called);
+  }
+  Chain chain(record, redundant_faults, since == kNoEvent ? 0 : since);
   const Explainer entry = explainer(invariant);
   for (const Tracer trace : entry.tracers) trace(chain, record, witness);
   for (const EventIndex index : witness.events) {
@@ -73,22 +77,77 @@ Chain::Result causes(const Record& record, Invariant invariant, const Witness& w
     chain.add(index, weight);
     add_effects(chain, record, {{e.actor}, {e.node}, index, index + 1}, weight);
   }
-  chain.add_remaining_faults(index_after(record, witness.overlap.begin),
-                             violation_index(record, witness));
-  return chain.build();
+  const EventIndex end = index_after(record, witness.overlap.begin);
+  for (EventIndex i = since; i < end; ++i) {
+    const history::Event& e = record.event(i);
+    if (e.note != 0 && e.grant == witness.first_grant) chain.add(i, weight::kAcquire);
+  }
+  return chain;
 }
 
-void add_also(const Record& record, const check::CheckResult& check_result,
+// Describes the other violated invariants. `chain` learns which faults their steps blame.
+void add_also(const Record& record, const check::CheckResult& check_result, Chain& chain,
               Explanation& explanation) {
+  const Cause decisive = chain.build().decisive;
   for (const Invariant invariant : check::kBySeverity) {
-    const check::Finding& finding = check_result[invariant];
-    if (invariant == explanation.invariant || finding.witnesses.empty()) continue;
-    explanation.also.push_back({invariant, explainer(invariant).summarize(
-                                               record, primary_witness(check_result, invariant))});
+    if (invariant == explanation.invariant || check_result[invariant].witnesses.empty()) continue;
+    const Witness& witness = primary_witness(check_result, invariant);
+    const Chain other = trace_violation(record, invariant, witness, std::nullopt);
+    const Chain::Result steps = other.build();
+    // Prefer the main chain's version of a shared step, because replays have confirmed it.
+    const bool shared =
+        steps.decisive.event == decisive.event && is_similar(other.mechanism(), chain.mechanism());
+    const Cause& cause = shared ? decisive : steps.decisive;
+    for (const Cause& step : steps.causes) {
+      if (!shared) chain.rely_on(step.event);
+    }
+    explanation.also.push_back({invariant, explainer(invariant).summarize(record, witness), cause});
   }
 }
 
 }  // namespace
+
+std::string_view name(Mechanism mechanism) {
+  constexpr auto kNames = std::to_array<std::string_view>({"other",
+                                                           "expired-during-work",
+                                                           "expired-during-outage",
+                                                           "expired-during-pause",
+                                                           "expired-during-acquire",
+                                                           "client-clock",
+                                                           "server-clock",
+                                                           "evicted",
+                                                           "lost-in-restart",
+                                                           "lost-in-failover",
+                                                           "short-ttl",
+                                                           "deleted-by-owner",
+                                                           "overwritten-by-non-owner",
+                                                           "deleted-by-non-owner",
+                                                           "extended-by-non-owner",
+                                                           "granted-without-quorum",
+                                                           "different-locks",
+                                                           "delayed-write",
+                                                           "key-left-behind",
+                                                           "key-without-ttl",
+                                                           "long-ttl",
+                                                           "acquire-ran-twice"});
+  static_assert(kNames.size() == static_cast<std::size_t>(Mechanism::acquire_ran_twice) + 1);
+  return kNames[static_cast<std::size_t>(mechanism)];
+}
+
+Mechanism mechanism(const history::History& history, Invariant invariant, const Witness& witness) {
+  const Record record(history);
+  return trace_violation(record, invariant, witness, std::nullopt).mechanism();
+}
+
+std::string also_text(const Explanation& explanation, const Explanation::Also& also) {
+  if (also.cause.text.empty()) return also.sentence;
+  const auto& causes = explanation.causes;
+  const auto step = std::ranges::find(causes, also.cause.event, &Cause::event);
+  if (step != causes.end() && step->text == also.cause.text)
+    return fmt::format("{} (cause {})", also.sentence, step - causes.begin() + 1);
+  return fmt::format("{} (cause: at {} {})", also.sentence, seconds(also.cause.at),
+                     also.cause.text);
+}
 
 const Witness& primary_witness(const check::CheckResult& check_result, Invariant invariant) {
   const auto& witnesses = check_result[invariant].witnesses;
@@ -163,10 +222,14 @@ Explanation explain(const history::History& history, const check::CheckResult& c
   if (explainer(explanation.invariant).has_blame) {
     explanation.blame_text = full_blame_text(record, check_result, witness);
   }
-  Chain::Result result = causes(record, explanation.invariant, witness, redundant_faults);
+  Chain chain = trace_violation(record, explanation.invariant, witness, redundant_faults);
+  chain.add_remaining_faults(index_after(record, witness.overlap.begin),
+                             violation_index(record, witness));
+  add_also(record, check_result, chain, explanation);
+  explanation.mechanism = chain.mechanism();
+  Chain::Result result = chain.build();
   explanation.causes = std::move(result.causes);
   explanation.other_faults = std::move(result.other_faults);
-  add_also(record, check_result, explanation);
   return explanation;
 }
 

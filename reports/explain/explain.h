@@ -5,7 +5,7 @@
 #include <array>
 #include <string_view>
 
-#include "reports/check/checker.h"
+#include "reports/report.h"
 
 namespace holdfast::report {
 
@@ -21,6 +21,9 @@ std::size_t most_severe(const check::CheckResult& check_result);
 // overlap. The invariant must have a witness.
 const check::Witness& primary_witness(const check::CheckResult& check_result,
                                       check::Invariant invariant);
+
+// Describes another violation of the run, and its decisive step.
+std::string also_text(const Explanation& explanation, const Explanation::Also& also);
 
 // Describes a class of overlap in one sentence. Returns "" for Blame::none.
 std::string_view blame_text(check::Blame blame);

@@ -37,12 +37,8 @@ NodeId master_before(const Record& record, EventIndex promoted) {
 }
 
 bool is_paused_or_down(const Record& record, NodeId node, EventIndex at) {
-  for (EventIndex i = 0; i < at; ++i) {
-    const Event& e = record.event(i);
-    const bool stops = e.kind == Kind::node_crashed || e.kind == Kind::node_paused;
-    if (stops && e.node == node && end_of_effect(record, i) > at) return true;
-  }
-  return false;
+  return is_active(record, {Kind::node_crashed, 0, node}, at) ||
+         is_active(record, {Kind::node_paused, 0, node}, at);
 }
 
 // The Sentinels that could not reach a running master, and the responsible faults.
@@ -54,19 +50,13 @@ struct IsolatedMaster {
 IsolatedMaster find_isolated_master(const Record& record, EventIndex promoted) {
   IsolatedMaster found{master_before(record, promoted)};
   if (found.master == 0 || is_paused_or_down(record, found.master, promoted)) return found;
-  const std::string master = node_name(record.history, found.master);
   for (EventIndex i = 0; i < promoted; ++i) {
     const Event& e = record.event(i);
-    if (e.kind != Kind::fault_fired || !fault_mentions(record, e.fault_number(), master)) continue;
-    for (std::uint32_t id = 1; id < record.history.nodes.size(); ++id) {
-      const auto node = static_cast<NodeId>(id);
-      const std::string name = node_name(record.history, node);
-      if (!is_sentinel(record, node) || !fault_mentions(record, e.fault_number(), name)) continue;
-      found.faults.push_back(static_cast<std::uint32_t>(e.fault_number()));
-      if (!contains(found.sentinels, name)) {
-        found.sentinels.push_back(name);
-      }
-    }
+    if (!e.is(Kind::fault_fired) || e.peer() != found.master || !is_sentinel(record, e.node))
+      continue;
+    found.faults.push_back(static_cast<std::uint32_t>(e.fault_number()));
+    const std::string name = node_name(record.history, e.node);
+    if (!contains(found.sentinels, name)) found.sentinels.push_back(name);
   }
   std::sort(found.sentinels.begin(), found.sentinels.end());
   return found;
@@ -76,15 +66,13 @@ std::string describe_sentinels(const std::vector<std::string>& names) {
   return fmt::format("Sentinel{} {}", names.size() == 1 ? "" : "s", listed(names));
 }
 
-// Returns true if the replication stall at `held` lasted until one of `nodes` was promoted.
-bool held_until_promotion(const Record& record, const std::vector<NodeId>& nodes, EventIndex held) {
-  for (EventIndex i = held; i < record.history.events.size(); ++i) {
-    const Event& e = record.event(i);
-    if (e.kind == Kind::replication_resumed && e.node == record.event(held).node) return false;
-    const bool of_lock = contains(nodes, e.node);
-    if (e.kind == Kind::node_promoted && of_lock) return true;
-  }
-  return true;
+// Returns the first promotion of one of `nodes` after `index`, or kNoEvent.
+EventIndex next_promotion(const Record& record, const std::vector<NodeId>& nodes,
+                          EventIndex index) {
+  EventIndex first = kNoEvent;
+  for (const NodeId node : nodes)
+    first = std::min(first, record.next({Kind::node_promoted, 0, node}, index));
+  return first;
 }
 
 // Names what a demoted master loses in its resync: "key", "last renewals" or "".
@@ -120,36 +108,23 @@ bool stops(const Event& e) {
          e.kind == Kind::replication_held;
 }
 
-bool was_held(const Record& record, NodeId replica, EventIndex at) {
-  for (EventIndex i = 0; i < at; ++i) {
-    const Event& e = record.event(i);
-    const bool held = e.kind == Kind::replication_held && e.node == replica;
-    if (held && end_of_effect(record, i) > at) return true;
-  }
-  return false;
-}
-
 // Returns true if a replica's pause affected the promotion of one of `masters`. For a manual
 // promotion only the promoted replica matters, whereas Sentinel could have chosen any replica. The
 // pause is irrelevant if replication was stalled anyway.
 bool missing_at_promotion(const Record& record, const std::vector<NodeId>& masters,
                           EventIndex pause) {
   const NodeId replica = record.event(pause).node;
-  const EventIndex over = std::min<EventIndex>(
-      end_of_effect(record, pause), static_cast<EventIndex>(record.history.events.size()));
-  for (EventIndex i = pause; i < over; ++i) {
-    const Event& e = record.event(i);
-    if (e.kind != Kind::node_promoted || !contains(masters, e.node)) continue;
-    const bool chosen = e.node == replica || fault_behind(record, i) == 0;
-    return chosen && !was_held(record, replica, i);
-  }
-  return false;
+  const EventIndex promoted = next_promotion(record, masters, pause);
+  if (promoted >= end_of_effect(record, pause)) return false;
+  const bool chosen = record.event(promoted).node == replica || fault_behind(record, promoted) == 0;
+  return chosen && !is_active(record, {Kind::replication_held, 0, replica}, promoted);
 }
 
 }  // namespace
 
 void add_promotion(Chain& chain, const Record& record, EventIndex promoted, int weight,
                    std::string text) {
+  if (promoted == kNoEvent) return;
   if (text.empty()) text = describe(record.history, record.event(promoted));
   if (fault_behind(record, promoted) == 0) {
     const IsolatedMaster why = find_isolated_master(record, promoted);
@@ -165,13 +140,13 @@ void add_promotion(Chain& chain, const Record& record, EventIndex promoted, int 
 void add_failover(Chain& chain, const Record& record, const std::vector<NodeId>& nodes,
                   EventIndex index) {
   std::vector<NodeId> old;
-  for (EventIndex i = 0; i < index; ++i) {
-    const Event& e = record.event(i);
-    if (!contains(nodes, e.node)) continue;
-    if (e.kind == Kind::node_promoted) add_promotion(chain, record, i, weight::kIndirect);
-    if (e.kind != Kind::master_changed) continue;
-    chain.add(i, weight::kContext);
-    old.push_back(e.address());
+  for (const NodeId node : nodes) {
+    add_promotion(chain, record, record.previous({Kind::node_promoted, 0, node}, index),
+                  weight::kIndirect);
+    const EventIndex changed = record.previous({Kind::master_changed, 0, node}, index);
+    if (changed == kNoEvent) continue;
+    chain.add(changed, weight::kContext);
+    old.push_back(record.event(changed).address());
   }
   // Every lagging replica is a cause, because an up-to-date one could have been promoted with the
   // key.
@@ -183,9 +158,9 @@ void add_failover(Chain& chain, const Record& record, const std::vector<NodeId>&
     const bool of_replica = std::any_of(servers.begin(), servers.end(), [&](const auto& server) {
       return server.node == e.node && is_old(server.replica_of);
     });
-    const bool missed =
-        (e.kind == Kind::replication_held && held_until_promotion(record, nodes, i)) ||
-        (e.kind == Kind::node_paused && missing_at_promotion(record, nodes, i));
+    const bool missed = (e.kind == Kind::replication_held &&
+                         next_promotion(record, nodes, i) <= end_of_effect(record, i)) ||
+                        (e.kind == Kind::node_paused && missing_at_promotion(record, nodes, i));
     if ((of_replica && missed) || (died && is_old(e.node))) chain.add_effect(i, weight::kFault);
   }
 }
@@ -194,7 +169,7 @@ void add_demotions(Chain& chain, const Record& record, const Grant& grant, Event
   const history::LockSetup* lock = record.lock(grant.resource);
   for (EventIndex i = grant.returned; i < index && lock != nullptr; ++i) {
     const Event& e = record.event(i);
-    if (e.kind != Kind::node_demoted) continue;
+    if (e.kind != Kind::node_demoted || record.next({e.kind, 0, e.node}, i) < index) continue;
     const std::vector<NodeId> masters = record.masters(*lock, i);
     if (!contains(masters, e.node)) continue;
     const std::string lost = lost_in_resync(record, grant, i);
@@ -204,11 +179,9 @@ void add_demotions(Chain& chain, const Record& record, const Grant& grant, Event
         fmt::format("{}: the resync from {} discarded {}'s {}", describe(record.history, e),
                     node_name(record.history, e.master()), actor_name(record.history, grant.actor),
                     lost));
-    for (EventIndex before = 0; before < i; ++before) {
-      const Event& promoted = record.event(before);
-      if (promoted.kind != Kind::node_promoted || promoted.node != e.node) continue;
-      add_promotion(chain, record, before, weight::kFault);
-    }
+    chain.mark_decisive(Mechanism::lost_in_failover, i);
+    add_promotion(chain, record, record.previous({Kind::node_promoted, 0, e.node}, i),
+                  weight::kFault);
   }
 }
 
@@ -217,8 +190,8 @@ std::vector<EventIndex> sentinel_partitions(const Record& record, history::Actor
   std::vector<EventIndex> partitions;
   for (EventIndex i = 0; i < index; ++i) {
     const Event& e = record.event(i);
-    const bool describe_link = e.kind == Kind::link_down || e.kind == Kind::link_up;
-    if (!describe_link || e.actor != client || !is_sentinel(record, e.node)) continue;
+    const bool on_link = e.kind == Kind::link_down || e.kind == Kind::link_up;
+    if (!on_link || e.actor != client || !is_sentinel(record, e.node)) continue;
     std::erase_if(partitions, [&](EventIndex cut) { return record.event(cut).node == e.node; });
     if (e.kind == Kind::link_down) partitions.push_back(i);
   }

@@ -14,8 +14,8 @@ namespace holdfast::report {
 void add_promotion(Chain& chain, const Record& record, EventIndex promoted, int weight,
                    std::string text = "");
 
-// Adds each failover to one of `nodes` before `index`, including the old master's failure and any
-// stalled replication.
+// Adds the last failover to each of `nodes` before `index`, including the old master's failure and
+// any stalled replication.
 void add_failover(Chain& chain, const Record& record, const std::vector<history::NodeId>& nodes,
                   EventIndex index);
 

@@ -3,11 +3,14 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <map>
+#include <set>
 
 #include "reports/explain/causes.h"
 #include "reports/explain/effects.h"
 #include "reports/explain/key_loss.h"
 #include "reports/explain/late_writes.h"
+#include "reports/explain/leftover_keys.h"
 #include "reports/explain/text.h"
 
 namespace holdfast::report {
@@ -175,9 +178,23 @@ void trace_lost_quorum(Chain& chain, const Record& record, const Witness& witnes
   const EventIndex index = index_after(record, witness.overlap.begin);
   const history::LockSetup* lock = record.lock(grant->resource);
   if (lock != nullptr) add_key_loss(chain, record, *grant, record.masters(*lock, index), index);
+  add_effects(chain, record, {{grant->actor}, {}, grant->called, index}, weight::kIndirect);
   if (grant->last_renewed != kNoEvent && grant->last_renewed < index) {
     chain.add(grant->last_renewed, weight::kContext);
   }
+}
+
+// Returns the first other holder that acquired the lock after `change`, while the owner of the
+// changed key was still in its critical section, or null.
+const Grant* next_holder(const Record& record, const Witness& witness, EventIndex change) {
+  const Grant* owner = record.grant(witness.second_grant);
+  if (owner == nullptr || !owner->acquired) return nullptr;
+  for (EventIndex i = change; i < owner->section_end && i < record.history.events.size(); ++i) {
+    const Event& e = record.event(i);
+    if (!e.is(Kind::acquire_returned) || e.resource != owner->resource) continue;
+    if (e.acquired() && e.actor != owner->actor) return record.grant(e.grant);
+  }
+  return nullptr;
 }
 
 std::string summarize_non_owner_write(const Record& record, const Witness& witness) {
@@ -202,42 +219,52 @@ std::string summarize_non_owner_write(const Record& record, const Witness& witne
       if (witness.second_actor == 0) owner = actor_name(record.history, held->actor);
     }
   }
+  if (const Grant* next = next_holder(record, witness, index)) {
+    since += fmt::format("; {} then acquired the lock while {} was still in its critical section",
+                         actor_name(record.history, next->actor), owner);
+  }
   return fmt::format("At {} {} {} the key {} on {}, owned by {}{}", seconds(at), a, did,
                      lock_name(record, witness), node_name(record.history, node), owner, since);
 }
 
 void trace_non_owner_write(Chain& chain, const Record& record, const Witness& witness) {
   const Grant* victim = record.grant(witness.second_grant);
-  EventIndex change = kNoEvent;
-  for (const std::uint32_t index : witness.events) {
-    if (index >= record.history.events.size()) continue;
-    const Kind kind = record.event(index).kind;
-    if (kind == Kind::key_deleted || kind == Kind::key_ttl_changed || kind == Kind::key_set) {
-      change = index;
-    }
-  }
+  const EventIndex change =
+      witness_event(record, witness, Kind::key_deleted, Kind::key_ttl_changed, Kind::key_set);
   if (victim != nullptr) {
     add_acquired(chain, record, *victim, weight::kAcquire);
     if (change != kNoEvent) {
       add_key_loss(chain, record, *victim, {record.event(change).node}, change + 1);
     }
   }
-  chain.add(change, weight::kViolation);
+  if (const Grant* next = next_holder(record, witness, change))
+    chain.add(next->returned, weight::kAcquire);
   const Grant* writer = record.grant(witness.first_grant);
-  if (writer != nullptr) add_acquired(chain, record, *writer, weight::kIndirect);
+  if (writer == nullptr || change == kNoEvent) return;
+  add_acquired(chain, record, *writer, weight::kIndirect);
+  const Event& e = record.event(change);
+  if (!e.is(Kind::key_ttl_changed)) return;
+  if (writer->acquired) add_key_loss(chain, record, *writer, {e.node}, change);
+  chain.add_decisive(
+      Mechanism::extended_by_non_owner, change,
+      fmt::format("{} changed the TTL of {}'s key on {}", actor_name(record.history, e.actor),
+                  actor_name(record.history, witness.second_actor),
+                  node_name(record.history, e.node)),
+      weight::kViolation);
 }
 
 // Returns true if the same key is recorded again later. A live run does this when it promotes a
 // replica.
 bool was_set_again(const Record& record, const StoredKey& stored, EventIndex before) {
-  return std::any_of(record.keys.begin(), record.keys.end(), [&](const StoredKey& later) {
+  return std::any_of(&stored, record.keys.data() + record.keys.size(), [&](const StoredKey& later) {
     return later.node == stored.node && later.grant == stored.grant && later.set > stored.set &&
            later.set < before;
   });
 }
 
 std::string summarize_validity(const Record& record, const Witness& witness) {
-  const EventIndex index = witness_event(record, witness, Kind::validity_checked);
+  const EventIndex index =
+      witness_event(record, witness, Kind::validity_checked, Kind::valid_until);
   const std::string client = actor_name(record.history, witness.first_actor);
   const std::string lock = lock_name(record, witness);
   if (index == kNoEvent) {
@@ -266,11 +293,14 @@ std::string summarize_validity(const Record& record, const Witness& witness) {
                         node_name(record.history, stored.node), seconds(deadline->deadline),
                         asked ? "" : " (no longer the master)");
   }
+  if (setup != nullptr && setup->belief == history::Belief::ttl_from_reply) {
+    kept += "; the client counts the TTL from the reply instead of the request";
+  }
   return fmt::format(
       "At {} {}'s {} on {} was considered valid until {}, longer than a quorum of servers would "
       "keep its key{}",
-      seconds(e.at), client, e.renewal() ? "renewal" : "lease", lock, seconds(e.validity_end()),
-      kept);
+      seconds(e.at), client, e.is(Kind::validity_checked) && e.renewal() ? "renewal" : "lease",
+      lock, seconds(e.validity_end()), kept);
 }
 
 // Adds the time at which the key was due to expire on each master.
@@ -287,8 +317,8 @@ void trace_key_deadlines(Chain& chain, const Record& record, const Witness& witn
       const std::string took = kept.event == stored.set
                                    ? fmt::format("{} stored {}'s key, due to expire", node, client)
                                    : fmt::format("{} changed {}'s key to expire", node, client);
-      chain.add(kept.event, weight::kKeyLoss,
-                fmt::format("{} at {}", took, seconds(kept.deadline)));
+      chain.add_decisive(Mechanism::other, kept.event,
+                         fmt::format("{} at {}", took, seconds(kept.deadline)));
     }
   }
 }
@@ -298,9 +328,9 @@ std::string summarize_loss_notification(const Record& record, const Witness& wit
   const std::string client = actor_name(record.history, witness.first_actor);
   const std::string lock = lock_name(record, witness);
   const Grant* grant = first_grant(record, witness);
-  const std::string ended = grant != nullptr && grant->window_end != kNoEvent
-                                ? seconds(record.event(grant->window_end).at)
-                                : seconds(witness.first.end);
+  const bool expired = grant != nullptr && grant->window_end < held;
+  const std::string ended =
+      seconds(expired ? record.event(grant->window_end).at : witness.first.end);
   if (held != kNoEvent) {
     return fmt::format("At {} {}'s held() returned true for {}, although its lease had ended at {}",
                        seconds(record.event(held).at), client, lock, ended);
@@ -332,79 +362,16 @@ std::string summarize_zombie_renewal(const Record& record, const Witness& witnes
                      lock_name(record, witness), after);
 }
 
-std::string summarize_leak(const Record& record, const Witness& witness) {
-  const std::string node = node_name(record.history, witness.node);
-  const std::string lock = lock_name(record, witness);
-  const std::string client = actor_name(record.history, witness.first_actor);
-  const StoredKey* kept = nullptr;
+// Describes the attempts during a wait that stored a key without acquiring the lock, or returns "".
+std::string split_votes(const Record& record, history::ResourceId lock, check::Interval wait) {
+  std::set<std::string> clients;
   for (const StoredKey& stored : record.keys) {
-    if (stored.node != witness.node || stored.resource != witness.resource) continue;
-    if (witness.first_actor != 0 && stored.actor != witness.first_actor) continue;
-    if (stored.from <= witness.overlap.begin && stored.until >= witness.overlap.begin) {
-      kept = &stored;
-    }
+    if (stored.resource != lock || stored.from < wait.begin || stored.until >= wait.end) continue;
+    clients.insert(actor_name(record.history, stored.actor));
   }
-  const bool without_ttl = kept != nullptr && kept->deadlines.back().deadline == -1;
-  if (without_ttl) {
-    return fmt::format(
-        "At {} {} held {} with {}'s token and no TTL: the key would never expire{}",
-        seconds(witness.overlap.begin), node, lock, client,
-        kept->end == kNoEvent
-            ? fmt::format("; still present at the end of the run, {}", seconds(record.end))
-            : "");
-  }
-  return fmt::format(
-      "At {} {} still held {} with {}'s token, after {} had released or abandoned the lock{}",
-      seconds(witness.overlap.begin), node, lock, client, client,
-      kept != nullptr && kept->end != kNoEvent
-          ? fmt::format("; the key was removed at {}", seconds(kept->until))
-          : "");
-}
-
-std::string stored_key_text(const Record& record, const StoredKey& stored) {
-  const std::string node = node_name(record.history, stored.node);
-  const std::string client = actor_name(record.history, stored.actor);
-  const history::Nanos deadline = stored.deadlines.front().deadline;
-  const std::string until =
-      deadline < 0 ? std::string("without TTL") : "to expire at " + seconds(deadline);
-  // A key without an actor was loaded from disk or replicated from a master.
-  const bool by_client = record.event(stored.set).actor != 0;
-  return fmt::format("{} {} {}'s key, {}", node, by_client ? "stored" : "loaded or replicated",
-                     client, until);
-}
-
-// Adds the keys that block a waiter or that should have been deleted.
-void trace_leftover_keys(Chain& chain, const Record& record, const Witness& witness) {
-  const EventIndex violation = violation_index(record, witness);
-  const Grant* grant = record.grant(witness.first_grant);
-  const history::ResourceId lock = grant != nullptr ? grant->resource : witness.resource;
-  for (const StoredKey& stored : record.keys) {
-    if (stored.resource != lock || stored.set >= violation) continue;
-    if (stored.end != kNoEvent && stored.end < violation) continue;
-    if (witness.node != 0 && stored.node != witness.node) continue;
-    chain.add(stored.set, weight::kViolation, stored_key_text(record, stored));
-    EffectFilter filter{{stored.actor}, {stored.node}, 0, violation};
-    add_effects(chain, record, filter, weight::kFault);
-    if (stored.deadlines.back().deadline >= 0) continue;
-    // A key without a TTL stays forever if its owner crashes, so a later crash is also a cause.
-    for (EventIndex i = violation; i < record.history.events.size(); ++i) {
-      const Event& e = record.event(i);
-      if (e.kind == Kind::process_crashed && e.actor == stored.actor) {
-        chain.add_effect(i, weight::kFault);
-      }
-    }
-  }
-}
-
-// Returns true if the node restarted so recently that the lock excludes it from the quorum.
-bool has_no_vote(const Record& record, const history::LockSetup& lock, history::NodeId node,
-                 EventIndex index, history::Nanos now) {
-  for (EventIndex i = 0; i < index; ++i) {
-    const Event& e = record.event(i);
-    const bool restarted = e.kind == Kind::node_started && e.node == node && e.incarnation() > 1;
-    if (restarted && now - e.at < lock.restart_delay) return true;
-  }
-  return false;
+  if (clients.size() < 2) return "";
+  return fmt::format("; {} split the votes, so that no attempt reached a quorum",
+                     listed({clients.begin(), clients.end()}));
 }
 
 std::string summarize_progress(const Record& record, const Witness& witness) {
@@ -418,13 +385,14 @@ std::string summarize_progress(const Record& record, const Witness& witness) {
                      seconds(witness.overlap.end), text);
   const history::LockSetup* setup = grant == nullptr ? nullptr : record.lock(grant->resource);
   if (setup == nullptr) return text;
+  const std::string split = split_votes(record, grant->resource, witness.overlap);
   const EventIndex index = index_after(record, witness.overlap.end - 1);
   std::vector<std::string> nodes, without_vote;
   std::string whose;
   for (const history::NodeId node : record.masters(*setup, index)) {
     const StoredKey* held = record.held_at(node, grant->resource, index);
-    if (held == nullptr) {
-      if (has_no_vote(record, *setup, node, index, witness.overlap.end)) {
+    if (held == nullptr || (!split.empty() && held->from > witness.overlap.begin)) {
+      if (recent_restart(record, *setup, node, witness.overlap.end) != kNoEvent) {
         without_vote.push_back(node_name(record.history, node));
       }
       continue;
@@ -433,8 +401,11 @@ std::string summarize_progress(const Record& record, const Witness& witness) {
     whose = fmt::format("{}'s token{}", actor_name(record.history, held->actor),
                         held->deadlines.back().deadline == -1 ? " without TTL" : "");
   }
-  text += nodes.empty() ? "; no key was blocking it"
-                        : fmt::format("; blocked by {} on {}", whose, listed(nodes));
+  if (!nodes.empty()) {
+    text += fmt::format("; blocked by {} on {}", whose, listed(nodes));
+  } else {
+    text += split.empty() || setup->quorum == 1 ? "; no key was blocking it" : split;
+  }
   if (without_vote.empty()) return text;
   return fmt::format("{}; free, but excluded from the quorum for {} after a restart: {}", text,
                      span(setup->restart_delay), listed(without_vote));
@@ -570,19 +541,13 @@ std::string summarize_sum(const Record& record, const Witness& witness) {
 // Adds each client crash, together with that client's last accepted write.
 void trace_partial_updates(Chain& chain, const Record& record, const Witness& witness) {
   const EventIndex violation = violation_index(record, witness);
+  std::map<history::ActorId, EventIndex> last_write;
   for (EventIndex i = 0; i < violation; ++i) {
     const Event& e = record.event(i);
-    if (e.kind != Kind::process_crashed) continue;
-    for (EventIndex write = i; write-- > 0;) {
-      const Event& last = record.event(write);
-      if (last.actor != e.actor || last.kind != Kind::access_executed ||
-          !last.is_accepted_write()) {
-        continue;
-      }
-      chain.add(write, weight::kIndirect);
-      chain.add_effect(i, weight::kFault);
-      break;
-    }
+    if (e.is(Kind::access_executed) && e.is_accepted_write()) last_write[e.actor] = i;
+    if (!e.is(Kind::process_crashed) || !last_write.contains(e.actor)) continue;
+    chain.add(last_write[e.actor], weight::kIndirect);
+    chain.add_effects({i}, weight::kFault, describe(record.history, e));
   }
 }
 
@@ -644,7 +609,7 @@ Explainer explainer(Invariant invariant) {
     case Invariant::progress:
       return {summarize_progress, {trace_client, trace_leftover_keys}};
     case Invariant::loss_notification:
-      return {summarize_loss_notification, {trace_client}};
+      return {summarize_loss_notification, {trace_lost_quorum, trace_client}};
     case Invariant::validity:
       return {summarize_validity, {trace_key_deadlines, trace_client}};
     case Invariant::bounded_calls:

@@ -28,10 +28,13 @@ bool is_clock(const Event& e) {
 // Returns true if the deadline moved because the server's clock changed, not because of a command.
 bool moved_by_clock(const Record& record, EventIndex index) {
   const Event& change = record.event(index);
-  return std::any_of(record.history.events.begin(), record.history.events.end(),
-                     [&change](const Event& e) {
-                       return is_clock(e) && e.node == change.node && e.at == change.at;
-                     });
+  for (const Kind kind : {Kind::clock_stepped, Kind::clock_rate}) {
+    const StateChange clock{kind, 0, change.node};
+    for (const EventIndex i : {record.previous(clock, index), record.next(clock, index)}) {
+      if (i != kNoEvent && record.event(i).at == change.at) return true;
+    }
+  }
+  return false;
 }
 
 bool has_clock_fault(const Record& record, EventIndex before) {
@@ -143,36 +146,29 @@ std::vector<std::string> names(const Record& record, const std::vector<NodeId>& 
   return texts;
 }
 
-bool paused_between(const Record& record, history::ActorId actor, history::Nanos from,
-                    history::Nanos to, bool watchdog, EventIndex& pause) {
-  bool paused = false;
-  for (EventIndex i = 0; i < record.history.events.size(); ++i) {
+// Returns the client's longest pause that overlaps [from, to), or kNoEvent.
+EventIndex longest_pause(const Record& record, history::ActorId actor, EventIndex from,
+                         EventIndex to, bool watchdog) {
+  EventIndex longest = kNoEvent;
+  history::Nanos longest_overlap = 0;
+  for (EventIndex i = 0; i < to; ++i) {
     const Event& e = record.event(i);
-    if (e.actor != actor) continue;
-    if (e.at >= to) break;
-    if (e.kind == Kind::process_paused) {
-      // The watchdog keeps renewing while only the application thread is paused.
-      if (watchdog && e.pause_scope() == history::PauseScope::caller) continue;
-      paused = true;
-      pause = i;
-    } else if (e.kind == Kind::process_resumed && e.at <= from) {
-      paused = false;
-    }
+    if (!e.is(Kind::process_paused) || e.actor != actor) continue;
+    // The watchdog keeps renewing while only the application thread is paused.
+    if (watchdog && e.pause_scope() == history::PauseScope::caller) continue;
+    const EventIndex crash = record.next({Kind::process_crashed, actor}, i);
+    const EventIndex end = std::min({end_of_effect(record, i), crash, to});
+    const history::Nanos overlap = record.event(end).at - record.event(std::max(i, from)).at;
+    if (overlap <= longest_overlap) continue;
+    longest = i;
+    longest_overlap = overlap;
   }
-  return paused;
-}
-
-bool resumes_before(const Record& record, EventIndex pause, EventIndex end) {
-  for (EventIndex i = pause; i < end; ++i) {
-    const Event& e = record.event(i);
-    if (e.kind == Kind::process_resumed && e.actor == record.event(pause).actor) return true;
-  }
-  return false;
+  return longest;
 }
 
 bool reached_max_hold(const Record& record, const Grant& grant, EventIndex before) {
   return grant.loss_notified < before &&
-         loss_reason_name(record.event(grant.loss_notified).loss_reason()) == "max_hold";
+         record.event(grant.loss_notified).loss_reason() == history::LossReason::max_hold;
 }
 
 // Returns the clock faults that put these servers ahead of the server that set the key's deadline.
@@ -216,14 +212,6 @@ void add_clocks(Chain& chain, const Record& record, const std::vector<EventIndex
                                     : fmt::format("drifted by {}", rate(first.drift_ppm()))));
 }
 
-history::Nanos ttl_of(const Record& record, const Grant& grant) {
-  const history::LockSetup* lock = record.lock(grant.resource);
-  const bool has_call =
-      grant.called != kNoEvent && record.event(grant.called).is(Kind::acquire_called);
-  const history::Nanos own = has_call ? record.event(grant.called).ttl_override() : 0;
-  return own > 0 || lock == nullptr ? own : lock->ttl;
-}
-
 // Returns how long before the end of its TTL the key expired, or 0 if it expired on time.
 history::Nanos early_by(const Record& record, const Grant& grant, const KeyLoss& loss) {
   const history::Nanos ttl = ttl_of(record, grant);
@@ -248,15 +236,21 @@ bool expired_normally(const Record& record, const Grant& grant, const KeyLoss& l
   return !tried_to_renew(record, grant, command + 1, loss.event);
 }
 
-// Returns true if the owner's wall clock was behind when the key was set. This matters only for
-// absolute deadlines (PXAT).
-bool was_behind(const Record& record, history::ActorId owner, EventIndex set) {
-  history::Nanos offset = 0;
-  for (EventIndex i = 0; i < set; ++i) {
-    const Event& e = record.event(i);
-    if (e.kind == Kind::clock_stepped && e.actor == owner) offset += e.clock_step();
+// Adds the offsets and jumps of a client's wall clock before `end`, if together they put the clock
+// ahead (`sign` 1) or behind (`sign` -1). Returns the size of that error, or 0.
+history::Nanos add_wall_clock(Chain& chain, const Record& record, history::ActorId client, int sign,
+                              EventIndex end) {
+  const StateChange step{Kind::clock_stepped, client};
+  std::vector<EventIndex> steps;
+  history::Nanos error = 0;
+  for (EventIndex i = record.previous(step, end); i != kNoEvent; i = record.previous(step, i)) {
+    if (chain.is_unnecessary(i)) continue;
+    error += sign * record.event(i).clock_step();
+    steps.push_back(i);
   }
-  return offset < 0;
+  if (error <= 0) return 0;
+  for (const EventIndex i : steps) chain.add_effect(i, weight::kFault);
+  return error;
 }
 
 void add_early_expiry(Chain& chain, const Record& record, const Grant& grant, const KeyLoss& loss,
@@ -270,20 +264,15 @@ void add_early_expiry(Chain& chain, const Record& record, const Grant& grant, co
     add_clocks(chain, record, clocks);
     const char* whose =
         loss.nodes.size() > 1 ? "the servers' own clocks" : "the server's own clock";
-    chain.add(loss.event, weight::kKeyLoss,
-              fmt::format("{}'s key expired on {} by {}, {}", client, where, whose, when));
+    chain.add_decisive(Mechanism::server_clock, loss.event,
+                       fmt::format("{}'s key expired on {} by {}, {}", client, where, whose, when));
     return;
   }
-  const EventIndex set = loss.held.front()->set;
-  const bool behind = was_behind(record, grant.actor, set);
-  for (EventIndex i = 0; behind && i < set; ++i) {
-    const Event& e = record.event(i);
-    if (e.kind == Kind::clock_stepped && e.actor == grant.actor)
-      chain.add_effect(i, weight::kFault);
-  }
-  chain.add(loss.event, weight::kKeyLoss,
-            fmt::format("{}'s key expired on {}, {}: {} had set that deadline{}", client, where,
-                        when, client, behind ? " using its own clock" : ""));
+  // The client's clock matters for an absolute deadline (PXAT).
+  const bool behind = add_wall_clock(chain, record, grant.actor, -1, loss.held.front()->set) > 0;
+  chain.add_decisive(behind ? Mechanism::client_clock : Mechanism::short_ttl, loss.event,
+                     fmt::format("{}'s key expired on {}, {}: {} had set that deadline{}", client,
+                                 where, when, client, behind ? " using its own clock" : ""));
 }
 
 // Adds the drift that made the owner's clock so slow that the validity window outlasted the key.
@@ -298,7 +287,9 @@ void add_slow_clock(Chain& chain, const Record& record, const Grant& grant, Even
     if (end_of_effect(record, i) < grant.returned) continue;
     // Ignore drift that is too small to explain at least half of the difference.
     const bool enough = lock->ttl / 1'000'000 * -e.drift_ppm() * 2 > beyond;
-    if (enough) chain.add_effect(i, weight::kFault);
+    if (!enough) continue;
+    chain.add_effect(i, weight::kFault);
+    chain.mark_decisive(Mechanism::client_clock, expired);
   }
 }
 
@@ -309,26 +300,34 @@ void add_expiry(Chain& chain, const Record& record, const Grant& grant, const Ke
   }
   const StoredKey& held = *loss.held.front();
   const history::LockSetup* lock = record.lock(grant.resource);
-  const Event& end = record.event(loss.event);
   const std::string client = actor_name(record.history, grant.actor);
   const TtlCommand command = last_ttl_command(record, held);
-  EventIndex pause = kNoEvent;
   const bool watchdog = lock == nullptr || lock->watchdog;
-  const bool paused = paused_between(record, grant.actor, command.at, end.at, watchdog, pause);
+  const bool renewing = !expired_normally(record, grant, loss);
+  const EventIndex pause = longest_pause(record, grant.actor, command.event, loss.event, watchdog);
+  const bool paused = pause != kNoEvent && !chain.is_unnecessary(pause);
+  Mechanism how = renewing ? Mechanism::expired_during_outage : Mechanism::expired_during_work;
   std::string why =
       watchdog ? fmt::format("; no {}renewal had reached it", command.renewed ? "later " : "")
                : "; no watchdog renewed it";
   if (reached_max_hold(record, grant, loss.event)) {
     why = "; max_hold had ended its renewals";
-  } else if (paused && (watchdog || !resumes_before(record, pause, loss.event))) {
+  } else if (record.next({Kind::process_crashed, grant.actor}, held.set) < loss.event) {
+    why = fmt::format("; {} had crashed", client);
+  } else if (paused && ((watchdog && !renewing) || end_of_effect(record, pause) > loss.event)) {
+    how = Mechanism::expired_during_pause;
     const char* alone =
         record.event(pause).pause_scope() == history::PauseScope::watchdog ? "'s watchdog" : "";
     why = watchdog ? fmt::format("; {}{} was paused and could not renew it", client, alone)
                    : fmt::format("; no watchdog renewed it, and {} was paused", client);
     chain.add_effect(pause, weight::kFault);
   }
+  if (grant.acquired && loss.event < grant.returned) {
+    how = Mechanism::expired_during_acquire;
+    why = ", before the acquire had returned";
+  }
   EffectFilter filter{{grant.actor}, {}, std::min(held.set, command.event), loss.event};
-  if (expired_normally(record, grant, loss)) {
+  if (!renewing) {
     add_slow_clock(chain, record, grant, loss.event);
   } else {
     // A client that cannot reach Sentinel never contacts the new master, so faults on that link are
@@ -345,9 +344,9 @@ void add_expiry(Chain& chain, const Record& record, const Grant& grant, const Ke
   }
   const history::Nanos whole = ttl_of(record, grant);
   const std::string ttl = whole > 0 ? " of " + span(whole) : "";
-  chain.add(loss.event, weight::kKeyLoss,
-            fmt::format("{}'s key expired on {} at the end of its TTL{}{}", client,
-                        listed(names(record, loss.nodes)), ttl, why));
+  chain.add_decisive(how, loss.event,
+                     fmt::format("{}'s key expired on {} at the end of its TTL{}{}", client,
+                                 listed(names(record, loss.nodes)), ttl, why));
 }
 
 // Explains a key that a command deleted or overwrote.
@@ -366,13 +365,22 @@ void add_removal(Chain& chain, const Record& record, const Grant& grant, const K
                                            cleanup ? " while cleaning up an earlier attempt" : ""));
     const bool released = grant.release_called != kNoEvent && grant.release_called < loss.event;
     if (released) chain.add(grant.release_called, weight::kIndirect);
+    if (!released) chain.mark_decisive(Mechanism::deleted_by_owner, loss.event);
     return;
   }
-  chain.add(loss.event, weight::kViolation,
-            fmt::format("{} {} {}'s key on {}", by, did, owner, where));
+  std::string text = fmt::format("{} {} {}'s key on {}", by, did, owner, where);
+  const Grant* writer = record.grant_before(end.actor, end.resource, loss.event);
+  if (writer != nullptr && loss.event < writer->returned) {
+    // An acquire that compares a stored timestamp with its own clock may consider the key stale.
+    const history::Nanos ahead = add_wall_clock(chain, record, end.actor, 1, loss.event);
+    const history::Nanos skew = ahead + add_wall_clock(chain, record, grant.actor, -1, loss.event);
+    if (skew > 0) text += fmt::format("; {}'s clock was ahead of {}'s", by, owner);
+  }
+  chain.add_decisive(loss.kind == Kind::key_set ? Mechanism::overwritten_by_non_owner
+                                                : Mechanism::deleted_by_non_owner,
+                     loss.event, text, weight::kViolation);
   // Explain why the other client changed a key that it did not own. Usually its own key had
   // expired.
-  const Grant* writer = record.grant_before(end.actor, end.resource, loss.event);
   if (writer == nullptr) return;
   if (writer->release_called != kNoEvent && writer->release_called < loss.event) {
     chain.add(writer->release_called, weight::kIndirect);
@@ -414,16 +422,24 @@ EventIndex restart_without(const Record& record, const KeyLoss& loss) {
 void add_drop(Chain& chain, const Record& record, const Grant& grant, const KeyLoss& loss) {
   const Event& end = record.event(loss.event);
   EffectFilter filter{{}, loss.nodes, loss.held.front()->set, loss.event};
-  for (const StoredKey* held : loss.held) filter.to = std::max(filter.to, held->end);
+  for (const StoredKey* held : loss.held) {
+    filter.to = std::max(filter.to, held->end);
+    chain.rely_on(held->end);
+  }
   add_effects(chain, record, filter, weight::kFault);
   const bool restart = end.drop_cause() == history::DropCause::restart;
   if (const EventIndex again = restart ? restart_without(record, loss) : kNoEvent;
       again != kNoEvent) {
-    chain.add(again, weight::kKeyLoss,
-              fmt::format("{} restarted without {}'s key", listed(names(record, loss.nodes)),
-                          actor_name(record.history, grant.actor)));
+    chain.add_decisive(
+        Mechanism::lost_in_restart, again,
+        fmt::format("{} restarted without {}'s key", listed(names(record, loss.nodes)),
+                    actor_name(record.history, grant.actor)));
     return;
   }
+  const bool failover = end.drop_cause() == history::DropCause::resync ||
+                        end.drop_cause() == history::DropCause::failover;
+  const Mechanism otherwise = restart ? Mechanism::lost_in_restart : Mechanism::evicted;
+  chain.mark_decisive(failover ? Mechanism::lost_in_failover : otherwise, loss.event);
   chain.add_effects(
       {loss.event}, weight::kKeyLoss,
       fmt::format("{}'s key was lost on {} due to {}", actor_name(record.history, grant.actor),
@@ -437,8 +453,8 @@ bool add_old_master(Chain& chain, const Record& record, const Grant& grant, Even
                                  [&](const StoredKey& one) { return one.grant == grant.id; });
   if (held == record.keys.end() || held->set < promoted) return false;
   add_promotion(chain, record, promoted, weight::kFault);
-  chain.add(
-      held->set, weight::kKeyLoss,
+  chain.add_decisive(
+      Mechanism::lost_in_failover, held->set,
       fmt::format("{} stored {}'s key, though {} had been master since {}",
                   node_name(record.history, held->node), actor_name(record.history, grant.actor),
                   node_name(record.history, record.event(promoted).node),
@@ -457,14 +473,16 @@ void add_never_stored(Chain& chain, const Record& record, const Grant& grant, co
   for (EventIndex i = 0; i < index; ++i) {
     const Event& e = record.event(i);
     if (!contains(loss.nodes, e.node)) continue;
-    if (e.kind == Kind::node_promoted) {
+    if (e.kind == Kind::node_promoted && record.next({e.kind, 0, e.node}, i) >= index) {
       std::erase(left_out, e.node);
       if (add_old_master(chain, record, grant, i)) continue;
+      chain.mark_decisive(Mechanism::lost_in_failover, i);
       add_promotion(chain, record, i, weight::kFault,
                     fmt::format("{} became master without {}'s key, which had never reached it",
                                 node_name(record.history, e.node), client));
     }
-    if (e.kind == Kind::link_down && e.actor == grant.actor) {
+    if (e.kind == Kind::link_down && e.actor == grant.actor &&
+        end_of_effect(record, i) > grant.called) {
       partitions.push_back(i);
       if (!contains(unreachable, e.node)) {
         unreachable.push_back(e.node);
@@ -492,14 +510,26 @@ EventIndex master_moved(const Record& record, const Grant& grant, EventIndex bef
 
 }  // namespace
 
+history::Nanos ttl_of(const Record& record, const Grant& grant) {
+  const history::LockSetup* lock = record.lock(grant.resource);
+  const bool has_call =
+      grant.called != kNoEvent && record.event(grant.called).is(Kind::acquire_called);
+  const history::Nanos own = has_call ? record.event(grant.called).ttl_override() : 0;
+  return own > 0 || lock == nullptr ? own : lock->ttl;
+}
+
 void add_key_loss(Chain& chain, const Record& record, const Grant& grant,
                   const std::vector<NodeId>& nodes, EventIndex index) {
-  const std::vector<KeyLoss> ended = key_losses(record, grant, nodes, index);
-  const bool all_expired =
-      !ended.empty() && std::all_of(ended.begin(), ended.end(), [&](const KeyLoss& one) {
-        return expired_normally(record, grant, one);
-      });
-  if (all_expired) {
+  if (!record.history.setup.evidence.server_keys) return;
+  std::vector<KeyLoss> ended = key_losses(record, grant, nodes, index);
+  const auto on_time = [&](const KeyLoss& one) { return expired_normally(record, grant, one); };
+  if (std::ranges::any_of(ended, on_time)) {
+    // The TTL had run out, so it does not matter that other servers lacked the key even earlier.
+    std::erase_if(ended, [](const KeyLoss& one) {
+      return one.kind == Kind::none || one.kind == Kind::key_dropped;
+    });
+  }
+  if (!ended.empty() && std::ranges::all_of(ended, on_time)) {
     dismiss_effects_on_servers(chain, record, index);
   } else {
     add_failover(chain, record, nodes, index);

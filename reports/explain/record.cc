@@ -54,61 +54,35 @@ bool removes_key(const Event& e) {
          e.kind == Kind::key_dropped || e.kind == Kind::key_set;
 }
 
-class KeyReader {
- public:
-  KeyReader(const Record& record, std::vector<StoredKey>& keys) : record_(record), keys_(keys) {}
+// Returns the checker's view of the key that the event set or changed, or null.
+const check::KeySpan* span_opened_by(const Record& record, EventIndex index) {
+  const auto& spans = record.timeline.key_spans;
+  const auto found =
+      std::ranges::lower_bound(spans.begin() + 1, spans.end(), index, {}, &check::KeySpan::opened);
+  return found == spans.end() || found->opened != index ? nullptr : &*found;
+}
 
-  void read(EventIndex index) {
-    const Event& e = record_.event(index);
-    StoredKey* open = find_open(e.node, e.resource);
-    if (open != nullptr && removes_key(e)) {
-      open->end = index;
-      open->until = e.at;
-    }
-    if (e.kind == Kind::key_set || e.kind == Kind::key_revived) {
-      begin(index);
-    } else if (e.kind == Kind::key_ttl_changed && open != nullptr) {
-      open->deadlines.push_back({index, e.at, e.deadline()});
-    }
-  }
+StoredKey::Deadline deadline_set_by(const Record& record, EventIndex index) {
+  const Event& e = record.event(index);
+  const check::KeySpan* checked = span_opened_by(record, index);
+  const bool unknown = e.kind == Kind::key_revived && e.deadline() == 0;
+  return {index, e.at, unknown ? e.at : e.deadline(), checked != nullptr && checked->exceeds_lease};
+}
 
- private:
-  StoredKey* find_open(history::NodeId node, history::ResourceId resource) {
-    for (auto it = keys_.rbegin(); it != keys_.rend(); ++it) {
-      if (it->node == node && it->resource == resource) {
-        return it->end == kNoEvent ? &*it : nullptr;
-      }
-    }
-    return nullptr;
-  }
-
-  void begin(EventIndex index) {
-    const Event& e = record_.event(index);
-    StoredKey stored{.node = e.node, .resource = e.resource, .token = e.token, .actor = e.actor};
-    stored.set = index;
-    stored.from = e.at;
-    stored.until = record_.end;
-    find_owner(stored, index);
-    const bool revived = e.kind == Kind::key_revived;
-    stored.deadlines.push_back({index, e.at, revived && e.deadline() == 0 ? e.at : e.deadline()});
-    keys_.push_back(stored);
-  }
-
-  // Copies the key's owner from the checker's timeline, which also knows the owners of replicated
-  // keys.
-  void find_owner(StoredKey& stored, EventIndex index) {
-    const auto& checked = record_.timeline.key_spans;
-    const auto found =
-        std::lower_bound(checked.begin() + 1, checked.end(), index,
-                         [](const check::KeySpan& one, EventIndex at) { return one.opened < at; });
-    if (found == checked.end() || found->opened != index) return;
-    stored.actor = found->setter;
-    if (found->grant != 0) stored.grant = record_.timeline.grants[found->grant].id;
-  }
-
-  const Record& record_;
-  std::vector<StoredKey>& keys_;
-};
+StoredKey new_key(const Record& record, EventIndex index) {
+  const Event& e = record.event(index);
+  StoredKey stored{.node = e.node, .resource = e.resource, .token = e.token, .actor = e.actor};
+  stored.set = index;
+  stored.from = e.at;
+  stored.until = record.end;
+  stored.deadlines.push_back(deadline_set_by(record, index));
+  // The checker also knows the owners of replicated keys.
+  const check::KeySpan* found = span_opened_by(record, index);
+  if (found == nullptr) return stored;
+  stored.actor = found->setter;
+  if (found->grant != 0) stored.grant = record.timeline.grants[found->grant].id;
+  return stored;
+}
 
 }  // namespace
 
@@ -116,18 +90,65 @@ Record::Record(const history::History& from) : history(from) {
   if (!history.events.empty()) end = history.events.back().at;
   timeline.build(history);
   grants = read_grants(history, timeline);
-  KeyReader reader(*this, keys);
+  for (std::size_t i = 0; i < grants.size(); ++i) grant_positions_.emplace(grants[i].id, i);
   for (EventIndex i = 0; i < history.events.size(); ++i) {
     const Kind kind = history.events[i].kind;
-    if (kind >= Kind::key_set && kind <= Kind::key_dropped) reader.read(i);
+    if (kind >= Kind::key_set && kind <= Kind::key_dropped) read_key(i);
+    if (kind <= Kind::process_crashed || kind >= Kind::node_started) read_state_change(i);
   }
 }
 
+void Record::read_key(EventIndex index) {
+  const Event& e = event(index);
+  std::vector<std::size_t>& positions = key_positions_[{e.node, e.resource}];
+  if (!positions.empty() && keys[positions.back()].end == kNoEvent) {
+    StoredKey& open = keys[positions.back()];
+    // An owner that rewrites its key, for example to update a hold count, keeps the same key.
+    const bool rewritten = e.is(Kind::key_set) && e.actor != 0 && e.actor == open.actor &&
+                           e.token == open.token && new_key(*this, index).grant == open.grant;
+    if (rewritten || e.is(Kind::key_ttl_changed))
+      return open.deadlines.push_back(deadline_set_by(*this, index));
+    if (removes_key(e)) {
+      open.end = index;
+      open.until = e.at;
+    }
+  }
+  if (!e.is(Kind::key_set, Kind::key_revived)) return;
+  positions.push_back(keys.size());
+  keys.push_back(new_key(*this, index));
+}
+
+void Record::read_state_change(EventIndex index) {
+  const Event& e = event(index);
+  StateChange change{e.kind, e.actor, e.node};
+  if (e.is(Kind::process_paused, Kind::process_resumed)) {
+    change.detail = static_cast<std::int64_t>(e.pause_scope());
+  }
+  if (e.is(Kind::master_changed, Kind::slot_moved)) master_changes_.push_back(index);
+  if (e.is(Kind::fault_ended)) change.detail = e.fault_number();
+  if (e.is(Kind::fault_fired)) {
+    change.detail = static_cast<std::int64_t>(e.symptom());
+    const bool on_link = e.peer() != 0 && e.symptom() != history::Symptom::started;
+    if (on_link) changes_.emplace(StateChange{e.kind, 0, e.peer(), change.detail}, index);
+  }
+  changes_.emplace(change, index);
+}
+
+EventIndex Record::previous(const StateChange& change, EventIndex index) const {
+  auto found = changes_.lower_bound({change, index});
+  if (found == changes_.begin()) return kNoEvent;
+  --found;
+  return found->first == change ? found->second : kNoEvent;
+}
+
+EventIndex Record::next(const StateChange& change, EventIndex index) const {
+  const auto found = changes_.upper_bound({change, index});
+  return found != changes_.end() && found->first == change ? found->second : kNoEvent;
+}
+
 const Grant* Record::grant(history::GrantId id) const {
-  if (id == 0) return nullptr;
-  const auto it = std::find_if(grants.begin(), grants.end(),
-                               [id](const Grant& grant) { return grant.id == id; });
-  return it == grants.end() ? nullptr : &*it;
+  const auto found = grant_positions_.find(id);
+  return id == 0 || found == grant_positions_.end() ? nullptr : &grants[found->second];
 }
 
 const Grant* Record::grant_before(history::ActorId actor, history::ResourceId lock,
@@ -142,20 +163,20 @@ const Grant* Record::grant_before(history::ActorId actor, history::ResourceId lo
 }
 
 const history::LockSetup* Record::lock(history::ResourceId resource) const {
-  for (const history::LockSetup& setup : history.setup.locks) {
-    if (setup.resource == resource) return &setup;
-  }
-  return nullptr;
+  const check::LockIndex index = timeline.lock_of(resource);
+  return index == check::kNoLock ? nullptr : &history.setup.locks[index];
 }
 
 std::vector<history::NodeId> Record::masters(const history::LockSetup& lock,
                                              EventIndex index) const {
-  std::vector<history::NodeId> nodes = lock.nodes;
-  for (EventIndex i = 0; i < index && i < history.events.size(); ++i) {
-    const Event& e = history.events[i];
-    if (e.kind != Kind::master_changed) continue;
+  std::vector<history::NodeId> nodes = lock.nodes, addresses = lock.nodes;
+  for (const EventIndex i : master_changes_) {
+    if (i >= index) break;
+    const Event& e = event(i);
+    if (e.is(Kind::slot_moved) && e.resource == lock.resource)
+      addresses.assign(nodes.size(), e.address());
     for (std::size_t at = 0; at < nodes.size(); ++at) {
-      if (lock.nodes[at] == e.address()) nodes[at] = e.node;
+      if (addresses[at] == e.address()) nodes[at] = e.node;
     }
   }
   return nodes;
@@ -163,22 +184,20 @@ std::vector<history::NodeId> Record::masters(const history::LockSetup& lock,
 
 bool Record::was_master(const history::LockSetup& lock, history::NodeId node,
                         EventIndex index) const {
-  const auto of_lock = [&lock](auto id) { return contains(lock.nodes, id); };
-  if (of_lock(node)) return true;
-  for (EventIndex i = 0; i < index && i < history.events.size(); ++i) {
-    const Event& e = history.events[i];
-    if (e.kind == Kind::master_changed && e.node == node && of_lock(e.address())) return true;
-  }
-  return false;
+  if (contains(lock.nodes, node) || contains(masters(lock, index), node)) return true;
+  const EventIndex changed = previous({Kind::master_changed, 0, node}, index);
+  return changed != kNoEvent && contains(lock.nodes, event(changed).address());
 }
 
 const StoredKey* Record::held_at(history::NodeId node, history::ResourceId lock,
                                  EventIndex index) const {
-  for (auto it = keys.rbegin(); it != keys.rend(); ++it) {
-    if (it->node != node || it->resource != lock || it->set >= index) continue;
-    return it->end == kNoEvent || it->end >= index ? &*it : nullptr;
-  }
-  return nullptr;
+  const auto found = key_positions_.find({node, lock});
+  if (found == key_positions_.end()) return nullptr;
+  const auto later = std::ranges::partition_point(
+      found->second, [&](std::size_t i) { return keys[i].set < index; });
+  if (later == found->second.begin()) return nullptr;
+  const StoredKey& last = keys[*(later - 1)];
+  return last.end >= index ? &last : nullptr;
 }
 
 }  // namespace holdfast::report

@@ -3,6 +3,9 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <map>
+#include <set>
+#include <utility>
 #include <vector>
 
 #include "reports/check/timeline.h"
@@ -55,8 +58,19 @@ struct StoredKey {
     EventIndex event = kNoEvent;
     history::Nanos at = 0;
     history::Nanos deadline = -1;
+    bool exceeds_lease = false;
   };
   std::vector<Deadline> deadlines = {};
+};
+
+// Selects the events of one kind that changed the state of a process, link, clock or fault.
+struct StateChange {
+  history::Kind kind = history::Kind::none;
+  history::ActorId actor = 0;
+  history::NodeId node = 0;
+  // The scope of a client's pause, the symptom of fault_fired, or the number of fault_ended.
+  std::int64_t detail = 0;
+  friend auto operator<=>(const StateChange&, const StateChange&) = default;
 };
 
 struct Record {
@@ -80,6 +94,19 @@ struct Record {
   bool was_master(const history::LockSetup& lock, history::NodeId node, EventIndex index) const;
   // Returns the lock's key on `node` just before `index`, or null if there was none.
   const StoredKey* held_at(history::NodeId node, history::ResourceId lock, EventIndex index) const;
+  // Return the nearest matching event before or after `index`, or kNoEvent, in logarithmic time.
+  EventIndex previous(const StateChange& change, EventIndex index) const;
+  EventIndex next(const StateChange& change, EventIndex index) const;
+
+ private:
+  void read_key(EventIndex index);
+  void read_state_change(EventIndex index);
+
+  std::map<history::GrantId, std::size_t> grant_positions_;
+  std::map<std::pair<history::NodeId, history::ResourceId>, std::vector<std::size_t>>
+      key_positions_;
+  std::set<std::pair<StateChange, EventIndex>> changes_;
+  std::vector<EventIndex> master_changes_;
 };
 
 }  // namespace holdfast::report

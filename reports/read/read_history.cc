@@ -47,7 +47,7 @@ void read_duration(const Json& json, const char* key, history::Nanos& to) {
 
 LockSetup read_lock(const Json& json, const History& history) {
   expect_only(json, {"lock", "nodes", "quorum", "ttl", "request_timeout", "poll", "replicas",
-                     "restart_delay", "watchdog", "belief", "guards", "group"});
+                     "restart_delay", "min_hold", "watchdog", "belief", "guards", "group"});
   LockSetup lock;
   read_name(json, "lock", history.resources, lock.resource);
   read_names(json, "nodes", history.nodes, lock.nodes);
@@ -58,6 +58,7 @@ LockSetup read_lock(const Json& json, const History& history) {
   read_duration(json, "poll", lock.poll);
   read_field(json, "replicas", lock.replicas);
   read_duration(json, "restart_delay", lock.restart_delay);
+  read_duration(json, "min_hold", lock.min_hold);
   read_field(json, "watchdog", lock.watchdog);
   read_names(json, "guards", history.resources, lock.guards);
   read_field(json, "group", lock.group);
@@ -96,12 +97,13 @@ void read_workloads(const Json& json, History& history) {
 }
 
 void read_setup(const Json& json, History& history) {
-  expect_only(json,
-              {"scenario", "world", "seed", "until", "scale", "slack", "locks", "nodes", "guarded",
-               "workloads", "low_latency", "clients", "fault_count", "unconditional", "evidence"});
+  expect_only(json, {"scenario", "world", "server", "seed", "until", "scale", "slack", "locks",
+                     "nodes", "guarded", "workloads", "low_latency", "replicas_lag", "clients",
+                     "fault_count", "unconditional", "evidence"});
   Setup& setup = history.setup;
   read_field(json, "scenario", setup.scenario);
   read_field(json, "world", setup.world);
+  read_field(json, "server", setup.server);
   read_field(json, "seed", setup.seed);
   read_field(json, "until", setup.until);
   read_field(json, "scale", setup.scale);
@@ -113,6 +115,7 @@ void read_setup(const Json& json, History& history) {
   read_names(json, "guarded", history.resources, setup.guarded);
   read_workloads(json, history);
   read_field(json, "low_latency", setup.low_latency);
+  read_field(json, "replicas_lag", setup.replicas_lag);
   read_names(json, "clients", history.actors, setup.clients);
   read_field(json, "fault_count", setup.fault_count);
   for (const Json& one : array_field(json, "unconditional")) {
@@ -120,7 +123,8 @@ void read_setup(const Json& json, History& history) {
     setup.fault_unconditional.push_back(one.get<bool>());
   }
   if (const Json* evidence = find_field(json, "evidence")) {
-    expect_only(*evidence, {"server_keys", "handle", "resource"});
+    expect_only(*evidence, {"server_keys", "key_gap", "handle", "resource"});
+    read_field(*evidence, "key_gap", setup.evidence.key_gap);
     read_field(*evidence, "server_keys", setup.evidence.server_keys);
     read_field(*evidence, "handle", setup.evidence.handle);
     read_field(*evidence, "resource", setup.evidence.resource);

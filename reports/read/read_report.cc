@@ -102,6 +102,30 @@ history::History read_history_file(const fs::path& path) {
   return std::move(std::get<history::History>(result));
 }
 
+std::vector<std::uint32_t> read_numbers(const Json& json, const char* key) {
+  std::vector<std::uint32_t> numbers;
+  for (const Json& number : array_field(json, key)) {
+    if (!number.is_number_unsigned())
+      throw FormatError("\"" + std::string(key) + "\" is not an array of numbers");
+    numbers.push_back(number.get<std::uint32_t>());
+  }
+  std::ranges::sort(numbers);
+  return numbers;
+}
+
+TestedFix read_fix(const Json& json) {
+  TestedFix fix;
+  std::string outcome;
+  read_required(json, "name", fix.name);
+  read_required(json, "change", fix.change);
+  read_required(json, "outcome", outcome);
+  read_required(json, "detail", fix.detail);
+  const auto found = std::ranges::find(kFixOutcomeNames, std::string_view(outcome));
+  if (found == kFixOutcomeNames.end()) throw FormatError("unknown outcome \"" + outcome + "\"");
+  fix.outcome = static_cast<FixOutcome>(found - kFixOutcomeNames.begin());
+  return fix;
+}
+
 ViolationRun read_violation(const Json& json, const fs::path& dir) {
   ViolationRun run;
   read_required(json, "seed", run.seed);
@@ -123,12 +147,11 @@ ViolationRun read_violation(const Json& json, const fs::path& dir) {
     read_field(*explanation, "invariant", focus);
   }
   if (find_field(json, "redundant_faults") != nullptr) {
-    run.redundant_faults.emplace();
-    for (const Json& fault : array_field(json, "redundant_faults")) {
-      if (!fault.is_number_unsigned())
-        throw FormatError("\"redundant_faults\" is not an array of fault numbers");
-      run.redundant_faults->push_back(fault.get<std::uint32_t>());
-    }
+    run.redundant_faults = {read_numbers(json, "redundant_faults"),
+                            read_numbers(json, "redundant_clocks")};
+  }
+  if (find_field(json, "fixes") != nullptr) {
+    for_each_object(json, "fixes", [&](const Json& one) { run.fixes.push_back(read_fix(one)); });
   }
   const std::size_t invariant = check::find_invariant(focus);
   std::optional<check::Invariant> about;
@@ -141,6 +164,7 @@ ScenarioResult read_scenario(const Json& json, const fs::path& dir) {
   ScenarioResult result;
   read_required(json, "name", result.name);
   read_required(json, "world", result.world);
+  read_field(json, "server", result.server);
   read_required(json, "description", result.description);
   read_required(json, "file", result.file);
   for (const Json& source : array_field(json, "source")) {

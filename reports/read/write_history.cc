@@ -50,6 +50,7 @@ OrderedJson lock_json(const LockSetup& lock, const History& history) {
   json["poll"] = lock.poll;
   json["replicas"] = lock.replicas;
   if (lock.restart_delay != 0) json["restart_delay"] = lock.restart_delay;
+  if (lock.min_hold != 0) json["min_hold"] = lock.min_hold;
   json["watchdog"] = lock.watchdog;
   json["belief"] = kBeliefNames[static_cast<std::size_t>(lock.belief)];
   json["guards"] = named(lock.guards, history.resources);
@@ -62,6 +63,7 @@ OrderedJson setup_json(const History& history) {
   OrderedJson json;
   json["scenario"] = setup.scenario;
   json["world"] = setup.world;
+  if (!setup.server.empty()) json["server"] = setup.server;
   json["seed"] = setup.seed;
   json["until"] = setup.until;
   json["scale"] = setup.scale;
@@ -86,12 +88,14 @@ OrderedJson setup_json(const History& history) {
     }
   }
   if (setup.low_latency) json["low_latency"] = true;
+  if (setup.replicas_lag) json["replicas_lag"] = true;
   json["clients"] = named(setup.clients, history.actors);
   json["fault_count"] = setup.fault_count;
   json["unconditional"] = setup.fault_unconditional;
   json["evidence"] = {{"server_keys", setup.evidence.server_keys},
                       {"handle", setup.evidence.handle},
                       {"resource", setup.evidence.resource}};
+  if (!setup.evidence.server_keys) json["evidence"]["key_gap"] = setup.evidence.key_gap;
   return json;
 }
 

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "reports/explain/explain.h"
 #include "reports/explain/text.h"
 #include "reports/render/escape.h"
 #include "reports/render/html_parts.h"
@@ -51,7 +52,8 @@ std::string facts(const ScenarioResult& scenario, const ViolationRun& run) {
   }
   for (const Explanation::Also& also : why.also) {
     out += fmt::format("<dt>Also violated</dt><dd><b>{}</b>: {}</dd>\n",
-                       escape_markup(check::name(also.invariant)), escape_markup(also.sentence));
+                       escape_markup(check::name(also.invariant)),
+                       escape_markup(also_text(why, also)));
   }
   if (!run.reproduce.empty()) {
     const auto [label, note] = rerun_hint(scenario, run);
@@ -82,6 +84,34 @@ std::string chain(const Explanation& why) {
   out += "</ol>";
   if (!why.other_faults.empty()) out += fmt::format("<p>{}</p>", prose(why.other_faults));
   return out + "</section>\n";
+}
+
+std::string fixes_table(const std::vector<TestedFix>& fixes) {
+  if (fixes.empty()) return "";
+  std::string out =
+      "<h2>Tested fixes</h2>\n<div class=\"table\"><table>\n"
+      "<thead><tr><th>fix</th><th>change</th><th>outcome</th><th>details</th></tr></"
+      "thead><tbody>\n";
+  for (const TestedFix& fix : fixes) {
+    out += fmt::format("<tr><td>{}</td><td><code>{}</code></td><td>{}</td><td>{}</td></tr>\n",
+                       escape_markup(fix.name), escape_markup(fix.change), name(fix.outcome),
+                       escape_markup(fix.detail));
+  }
+  return out + "</tbody></table></div>\n";
+}
+
+// Removes the picture's links to events that the page does not list.
+void unlink_omitted_events(Picture& picture, const Excerpt& rows) {
+  const auto unlink = [&rows](auto& shapes) {
+    for (auto& shape : shapes) {
+      if (!rows.contains(shape.event)) shape.event = kNoEvent;
+    }
+  };
+  for (Lane& lane : picture.lanes) {
+    unlink(lane.bars);
+    unlink(lane.wedges);
+    unlink(lane.marks);
+  }
 }
 
 std::string legend() {
@@ -116,19 +146,22 @@ std::string legend() {
 std::string render_html(const ScenarioResult& scenario, const ViolationRun& run,
                         std::string_view scenario_text) {
   const Record record(run.history);
-  const Picture picture = make_picture(record, run.check_result, run.explanation);
+  const Excerpt rows = excerpt(run);
+  Picture picture = make_picture(record, run.check_result, run.explanation);
+  unlink_omitted_events(picture, rows);
   std::string body = fmt::format(
       "<main>\n<p class=\"over\"><b>VIOLATED</b> &#160; {} &#160;&#183;&#160; {} "
       "&#160;&#183;&#160; seed {} &#160;&#183;&#160; <a href=\"index.html\">all "
       "scenarios</a></p>\n",
       escape_markup(scenario.name),
-      scenario.world == "sim" ? "simulated" : escape_markup(scenario.world), run.seed);
+      scenario.world == "sim" ? "simulated" : escape_markup(world_text(scenario)), run.seed);
   body += fmt::format("<h1>{}</h1>\n", prose(run.explanation.sentence));
   body += fmt::format("<div class=\"first\">\n{}{}</div>\n", facts(scenario, run),
                       chain(run.explanation));
   body += fmt::format("<figure>\n{}</figure>\n{}", draw_svg(picture), legend());
-  body += html_events(record, run.explanation);
-  body += html_lock_history(record);
+  body += fixes_table(run.fixes);
+  body += html_events(record, run, rows);
+  body += html_lock_history(record, rows);
   body += html_metrics(record, violation_at(run));
   body += html_findings(run.check_result);
   body += html_setup(record, run);

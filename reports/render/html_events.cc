@@ -8,6 +8,7 @@
 #include "reports/history/kind_names.h"
 #include "reports/render/escape.h"
 #include "reports/render/html_parts.h"
+#include "reports/render/outcome.h"
 
 namespace holdfast::report {
 namespace {
@@ -107,20 +108,26 @@ std::string key_row(const Record& record, const StoredKey& stored, bool first) {
 
 }  // namespace
 
-std::string html_events(const Record& record, const Explanation& explanation) {
-  std::string out = fmt::format("<h2>Events</h2>\n{}", filter_form(record));
+std::string html_events(const Record& record, const ViolationRun& run, const Excerpt& rows) {
+  std::string out = "<h2>Events</h2>\n";
+  if (rows.size() < record.history.events.size()) {
+    out += fmt::format(
+        "<p>This page lists the {} events around the violation and its causes. The <a "
+        "href=\"{}\">full history</a> has {}.</p>\n",
+        grouped(rows.size()), escape_markup(history_file(run)),
+        grouped(record.history.events.size()));
+  }
+  out += filter_form(record);
   out +=
       "<div class=\"table\"><table id=\"events\">\n"
       "<thead><tr><th class=\"number\">#</th><th class=\"number\">time "
       "(s)</th><th>client</th><th>server</th><th>kind</th><th>description</th><th></th></tr></"
       "thead>\n<tbody>\n";
-  for (EventIndex i = 0; i < record.history.events.size(); ++i) {
-    out += event_row(record, explanation, i);
-  }
+  for (const EventIndex i : rows) out += event_row(record, run.explanation, i);
   return out + "</tbody></table></div>\n";
 }
 
-std::string html_lock_history(const Record& record) {
+std::string html_lock_history(const Record& record, const Excerpt& rows) {
   if (record.keys.empty()) return "";
   std::string out =
       "<details open><summary>Lock keys</summary>\n"
@@ -130,8 +137,9 @@ std::string html_lock_history(const Record& record) {
       "class=\"number\">until</th><th "
       "class=\"number\">renewals</th><th>outcome</th></tr></thead>\n<tbody>\n";
   std::vector<const StoredKey*> rest;
-  rest.reserve(record.keys.size());
-  for (const StoredKey& stored : record.keys) rest.push_back(&stored);
+  for (const StoredKey& stored : record.keys) {
+    if (rows.contains(stored.set)) rest.push_back(&stored);
+  }
   while (!rest.empty()) {
     const StoredKey& head = *rest.front();
     bool first = true;

@@ -68,7 +68,7 @@ std::string row(const ScenarioResult& scenario) {
       "class=\"mark\">{}</td><td>{}</td><td>{}</td><td>{}</td><td>{}</td><td>{}{}{}</td><td "
       "class=\"number\">{:.1f} s</td></tr>\n",
       scenario.met ? "ok" : fmt::format("<span class=\"bad\">{}</span>", mark(scenario)),
-      escape_markup(scenario.name), escape_markup(scenario.world),
+      escape_markup(scenario.name), escape_markup(world_text(scenario)),
       escape_markup(scenario.description), escape_markup(scenario.expectation_text), verdict,
       violations(scenario), invariants(scenario), scenario.seconds);
 }

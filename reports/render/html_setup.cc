@@ -1,6 +1,10 @@
 // Renders the tables of invariants and of the run's configuration.
 #include <fmt/format.h>
 
+#include <algorithm>
+#include <map>
+
+#include "reports/explain/explain.h"
 #include "reports/explain/text.h"
 #include "reports/render/escape.h"
 #include "reports/render/html_parts.h"
@@ -78,17 +82,23 @@ std::string lock_row(const Record& record, const history::LockSetup& lock) {
       lock.replicas, guards.empty() ? "none" : escape_markup(listed(guards)));
 }
 
-std::string faults(const Record& record) {
+std::string faults(const Record& record, const Explanation& explanation) {
+  constexpr std::size_t kMaxRows = 100;  // Beyond this, only causes are listed.
   if (record.history.fault_text.size() <= 1) return "";
   std::string out =
       "<table><thead><tr><th>fault</th><th>description</th><th>injected "
       "at</th></tr></thead><tbody>\n";
+  std::map<std::size_t, std::vector<Nanos>> injections;
+  for (const Event& e : record.history.events) {
+    if (e.is(Kind::fault_fired))
+      injections[static_cast<std::size_t>(e.fault_number())].push_back(e.at);
+  }
   for (std::size_t i = 1; i < record.history.fault_text.size(); ++i) {
-    std::string fired;
-    for (const Event& e : record.history.events) {
-      if (e.kind != Kind::fault_fired || e.fault_number() != static_cast<std::int64_t>(i)) continue;
-      fired += (fired.empty() ? "" : ", ") + seconds(e.at);
-    }
+    if (i > kMaxRows && std::ranges::count(explanation.causes, i, &Cause::fault) == 0) continue;
+    const std::vector<Nanos>& times = injections[i];
+    std::string fired = times.empty() ? "" : seconds(times.front());
+    if (times.size() > 1)
+      fired += fmt::format(" to {}, {} times", seconds(times.back()), grouped(times.size()));
     out += fmt::format("<tr><td>F{}</td><td>{}</td><td>{}</td></tr>\n", i,
                        escape_markup(record.history.fault_text[i]),
                        fired.empty() ? "<span class=\"quiet\">not in this run</span>" : fired);
@@ -100,7 +110,8 @@ std::string faults(const Record& record) {
 
 Nanos violation_at(const ViolationRun& run) {
   const check::Finding& finding = run.check_result[run.explanation.invariant];
-  if (!finding.witnesses.empty()) return finding.witnesses.front().overlap.begin;
+  if (!finding.witnesses.empty())
+    return primary_witness(run.check_result, run.explanation.invariant).overlap.begin;
   return run.history.events.empty() ? 0 : run.history.events.back().at;
 }
 
@@ -137,7 +148,8 @@ std::string html_setup(const Record& record, const ViolationRun& run) {
       "<table><thead><tr><th>lock</th><th>servers</th><th>quorum</th><th>TTL</th><th>watchdog</"
       "th><th>request timeout</th><th>WAIT replicas</th><th>guards</th></tr></thead><tbody>\n";
   for (const history::LockSetup& lock : setup.locks) out += lock_row(record, lock);
-  out += "</tbody></table>\n" + servers(record, violation_at(run)) + faults(record);
+  out +=
+      "</tbody></table>\n" + servers(record, violation_at(run)) + faults(record, run.explanation);
   std::vector<std::string> clients;
   clients.reserve(setup.clients.size());
   for (const history::ActorId actor : setup.clients) {

@@ -9,6 +9,7 @@
 #include "reports/history/kind_names.h"
 #include "reports/metrics_timeline.h"
 #include "reports/render/escape.h"
+#include "reports/render/excerpt.h"
 #include "reports/render/outcome.h"
 
 namespace holdfast::report {
@@ -75,8 +76,10 @@ OrderedJson check_result_json(const History& h, const check::CheckResult& check_
   return json;
 }
 
-OrderedJson event_json(const History& h, const history::Event& e) {
+OrderedJson event_json(const History& h, EventIndex index) {
+  const history::Event& e = h.events[index];
   OrderedJson json;
+  json["index"] = index;
   json["at_ns"] = e.at;
   json["kind"] = history::kind_name(e.kind);
   if (e.actor != 0) json["client"] = name_or_null(h.actors, e.actor);
@@ -91,27 +94,30 @@ OrderedJson event_json(const History& h, const history::Event& e) {
   return json;
 }
 
+OrderedJson cause_json(const Cause& cause) {
+  OrderedJson json;
+  json["at_ns"] = cause.at;
+  json["text"] = valid_utf8(cause.text);
+  json["event"] = cause.event;
+  if (cause.fault != 0) json["fault"] = cause.fault;
+  return json;
+}
+
 OrderedJson explanation_json(const Explanation& why) {
   OrderedJson json;
   json["sentence"] = valid_utf8(why.sentence);
   json["invariant"] = check::name(why.invariant);
   json["definition"] = check::definition(why.invariant);
   json["blame"] = valid_utf8(why.blame_text);
-  OrderedJson causes = OrderedJson::array();
-  for (const Cause& cause : why.causes) {
-    OrderedJson one;
-    one["at_ns"] = cause.at;
-    one["text"] = valid_utf8(cause.text);
-    one["event"] = cause.event;
-    if (cause.fault != 0) one["fault"] = cause.fault;
-    causes.push_back(std::move(one));
-  }
-  json["causes"] = std::move(causes);
+  json["mechanism"] = name(why.mechanism);
+  json["causes"] = OrderedJson::array();
+  for (const Cause& cause : why.causes) json["causes"].push_back(cause_json(cause));
   if (!why.other_faults.empty()) json["other_faults"] = why.other_faults;
   json["also"] = OrderedJson::array();
   for (const Explanation::Also& also : why.also) {
-    json["also"].push_back(
-        {{"invariant", check::name(also.invariant)}, {"sentence", valid_utf8(also.sentence)}});
+    json["also"].push_back({{"invariant", check::name(also.invariant)},
+                            {"sentence", valid_utf8(also.sentence)},
+                            {"cause", cause_json(also.cause)}});
   }
   return json;
 }
@@ -140,7 +146,16 @@ OrderedJson violation_json(const ViolationRun& run) {
   json["rerun_identical"] = run.rerun_identical;
   json["page"] = valid_utf8(run.html_path);
   json["history"] = valid_utf8(history_file(run));
-  if (run.redundant_faults) json["redundant_faults"] = *run.redundant_faults;
+  if (run.redundant_faults) {
+    json["redundant_faults"] = run.redundant_faults->faults;
+    json["redundant_clocks"] = run.redundant_faults->clocks;
+  }
+  for (const TestedFix& fix : run.fixes) {
+    json["fixes"].push_back({{"name", fix.name},
+                             {"change", fix.change},
+                             {"outcome", name(fix.outcome)},
+                             {"detail", valid_utf8(fix.detail)}});
+  }
   json["explanation"] = explanation_json(run.explanation);
   json["check_result"] = check_result_json(run.history, run.check_result);
   OrderedJson faults = OrderedJson::array();
@@ -153,7 +168,8 @@ OrderedJson violation_json(const ViolationRun& run) {
     if (!bucket.empty()) json["metrics"].push_back(metrics_json(bucket));
   }
   OrderedJson events = OrderedJson::array();
-  for (const history::Event& e : run.history.events) events.push_back(event_json(run.history, e));
+  for (const EventIndex index : excerpt(run)) events.push_back(event_json(run.history, index));
+  json["event_count"] = run.history.events.size();
   json["events"] = std::move(events);
   return json;
 }
@@ -162,6 +178,7 @@ OrderedJson scenario_json(const ScenarioResult& s) {
   OrderedJson json;
   json["name"] = valid_utf8(s.name);
   json["world"] = valid_utf8(s.world);
+  if (!s.server.empty()) json["server"] = valid_utf8(s.server);
   json["description"] = valid_utf8(s.description);
   json["file"] = valid_utf8(s.file);
   json["source"] = OrderedJson::array();

@@ -73,6 +73,10 @@ std::string test_case(const ScenarioResult& scenario) {
       "    <testcase name=\"{}\" classname=\"holdfast.{}\" file=\"{}\" time=\"{:.3f}\">\n",
       escape_markup(scenario.name), escape_markup(scenario.world), escape_markup(scenario.file),
       scenario.seconds);
+  if (!scenario.server.empty()) {
+    out += fmt::format("      <properties><property name=\"server\" value=\"{}\"/></properties>\n",
+                       escape_markup(scenario.server));
+  }
   const char* tag = is_error(scenario) ? "error" : (is_failure(scenario) ? "failure" : nullptr);
   if (tag != nullptr) {
     out += fmt::format("      <{} message=\"{}\" type=\"{}\">{}</{}>\n", tag,

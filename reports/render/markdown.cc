@@ -32,7 +32,7 @@ std::string table(const Report& report) {
       "|---|---|---|---|---|---|---:|\n";
   for (const ScenarioResult& s : report.scenarios) {
     out += fmt::format("| {} | {} | {} | {} | {} | {} | {:.1f} s |\n",
-                       s.met ? "ok" : fmt::format("**{}**", mark(s)), md(s.name), md(s.world),
+                       s.met ? "ok" : fmt::format("**{}**", mark(s)), md(s.name), md(world_text(s)),
                        md(s.description), md(s.expectation_text), md(full_verdict(s)), s.seconds);
   }
   return out;
@@ -41,7 +41,7 @@ std::string table(const Report& report) {
 std::string violation(const ScenarioResult& scenario, const ViolationRun& run) {
   const Explanation& why = run.explanation;
   std::string out = fmt::format("### {} ({}, seed {})\n\n**{}**\n\n", md(scenario.name),
-                                md(scenario.world), run.seed, md(why.sentence));
+                                md(world_text(scenario)), run.seed, md(why.sentence));
   out += fmt::format("- Invariant: {}: {}\n", code(check::name(why.invariant)),
                      md(check::definition(why.invariant)));
   if (!why.blame_text.empty()) out += fmt::format("- Diagnosis: {}\n", md(why.blame_text));

@@ -43,6 +43,10 @@ std::string interruption(const Report& report) {
                      report.requested == 1 ? "" : "s");
 }
 
+std::string world_text(const ScenarioResult& scenario) {
+  return scenario.server.empty() ? scenario.world : scenario.world + " on " + scenario.server;
+}
+
 RerunHint rerun_hint(const ScenarioResult& scenario, const ViolationRun& run) {
   if (scenario.world != "sim") {
     return {"run again", "live runs are not deterministic, so the result may differ"};

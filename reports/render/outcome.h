@@ -11,6 +11,9 @@ namespace holdfast::report {
 // Returns "ok", "NOT MET" or, for an interrupted scenario, "stopped".
 std::string_view mark(const ScenarioResult& scenario);
 
+// Returns "sim" or, for example, "live on Redis 7.0.15".
+std::string world_text(const ScenarioResult& scenario);
+
 // Returns the verdict, followed by the reasons for any failure or retry.
 std::string full_verdict(const ScenarioResult& scenario);
 

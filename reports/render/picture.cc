@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "reports/explain/explain.h"
 #include "reports/explain/invariants.h"
 #include "reports/explain/text.h"
 
@@ -50,9 +51,7 @@ Highlight highlight(const Picture& picture, const Record& record, const check::W
 
 // Returns the time range that covers the violation and its causes, plus a margin.
 check::Interval shown(const Record& record, const Explanation& explanation,
-                      const std::vector<check::Witness>& witnesses) {
-  if (witnesses.empty()) return {0, std::max<Nanos>(record.end, 1)};
-  const check::Witness& witness = witnesses.front();
+                      const check::Witness& witness) {
   Nanos from = std::min(witness.first.begin, witness.overlap.begin);
   Nanos to = std::max(witness.overlap.end, witness.overlap.begin);
   for (const Cause& cause : explanation.causes) {
@@ -69,6 +68,22 @@ check::Interval shown(const Record& record, const Explanation& explanation,
   window.end = std::max(std::min(window.end, record.end), to);
   if (window.end <= window.begin) window.end = window.begin + 1'000'000;
   return window;
+}
+
+// Narrows a time range around `focus` until few enough shapes remain to be told apart.
+check::Interval narrowed(const Record& record, check::Interval range, Nanos focus) {
+  constexpr std::ptrdiff_t kMaxEventsPerSide = 400;
+  using enum history::Kind;
+  std::vector<Nanos> drawn;
+  for (const history::Event& e : record.history.events) {
+    const bool has_shape =
+        e.is(acquire_returned, access_executed, key_set, key_ttl_changed, fault_fired);
+    if (has_shape && e.at >= range.begin && e.at <= range.end) drawn.push_back(e.at);
+  }
+  const auto middle = std::ranges::lower_bound(drawn, focus);
+  if (middle - drawn.begin() > kMaxEventsPerSide) range.begin = *(middle - kMaxEventsPerSide);
+  if (drawn.end() - middle > kMaxEventsPerSide) range.end = *(middle + kMaxEventsPerSide);
+  return range;
 }
 
 std::vector<Nanos> interest(const Picture& picture) {
@@ -103,12 +118,13 @@ void clip(Picture& picture) {
   const auto outside = [&window](const auto& thing) {
     return thing.to < window.begin || thing.from > window.end;
   };
+  const auto hidden = [&window](const Mark& mark) {
+    return mark.at < window.begin || mark.at > window.end;
+  };
   for (Lane& lane : picture.lanes) {
     std::erase_if(lane.bars, outside);
     std::erase_if(lane.wedges, outside);
-    std::erase_if(lane.marks, [&window](const Mark& mark) {
-      return mark.at < window.begin || mark.at > window.end;
-    });
+    std::erase_if(lane.marks, hidden);
     for (Bar& bar : lane.bars) {
       bar.from = std::max(bar.from, window.begin);
       bar.to = std::min(bar.to, window.end);
@@ -118,6 +134,7 @@ void clip(Picture& picture) {
       wedge.to = std::min(wedge.to, window.end);
     }
   }
+  std::erase_if(picture.causes, hidden);
   for (Highlight& light : picture.highlights) {
     light.from = std::clamp(light.from, window.begin, window.end);
     light.to = std::clamp(light.to, window.begin, window.end);
@@ -130,15 +147,20 @@ Picture make_picture(const Record& record, const check::CheckResult& check_resul
                      const Explanation& explanation) {
   Picture picture;
   picture.run_end = record.end;
+  picture.shown = {0, std::max<Nanos>(record.end, 1)};
+  const check::Witness* witness = nullptr;
+  if (!check_result[explanation.invariant].witnesses.empty()) {
+    witness = &primary_witness(check_result, explanation.invariant);
+    picture.shown = narrowed(record, shown(record, explanation, *witness), witness->overlap.begin);
+  }
   picture.lanes.push_back(fault_lane(record));
-  const std::vector<Lane> clients = client_lanes(record);
+  const std::vector<Lane> clients = client_lanes(record, picture.shown);
   picture.lanes.insert(picture.lanes.end(), clients.begin(), clients.end());
-  for (Lane& lane : resource_lanes(record, picture.lanes)) picture.lanes.push_back(std::move(lane));
-  for (Lane& lane : server_lanes(record)) picture.lanes.push_back(std::move(lane));
-  const check::Finding& finding = check_result[explanation.invariant];
-  if (finding.state == check::State::violated && !finding.witnesses.empty()) {
-    picture.highlights.push_back(
-        highlight(picture, record, finding.witnesses.front(), explanation.invariant));
+  for (Lane& lane : resource_lanes(record, picture.shown, picture.lanes))
+    picture.lanes.push_back(std::move(lane));
+  for (Lane& lane : server_lanes(record, picture.shown)) picture.lanes.push_back(std::move(lane));
+  if (witness != nullptr) {
+    picture.highlights.push_back(highlight(picture, record, *witness, explanation.invariant));
   }
   int number = 0;
   for (const Cause& cause : explanation.causes) {
@@ -148,7 +170,6 @@ Picture make_picture(const Record& record, const check::CheckResult& check_resul
                               .tooltip = cause.text,
                               .event = cause.event});
   }
-  picture.shown = shown(record, explanation, finding.witnesses);
   clip(picture);
   picture.interest = interest(picture);
   return picture;

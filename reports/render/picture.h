@@ -101,10 +101,11 @@ struct Picture {
 Picture make_picture(const Record& record, const check::CheckResult& check_result,
                      const Explanation& explanation);
 
-// These build the lanes for make_picture().
-std::vector<Lane> client_lanes(const Record& record);
-std::vector<Lane> resource_lanes(const Record& record, const std::vector<Lane>& clients);
-std::vector<Lane> server_lanes(const Record& record);
+// These build the lanes for make_picture(). They may skip what is outside `shown`.
+std::vector<Lane> client_lanes(const Record& record, check::Interval shown);
+std::vector<Lane> resource_lanes(const Record& record, check::Interval shown,
+                                 const std::vector<Lane>& clients);
+std::vector<Lane> server_lanes(const Record& record, check::Interval shown);
 Lane fault_lane(const Record& record);
 // Returns a client's colour index, which is its position (from 1) in the scenario file. Returns 0
 // for other actors.

@@ -2,8 +2,11 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <span>
 #include <string>
 
+#include "reports/explain/causes.h"
+#include "reports/explain/key_loss.h"
 #include "reports/explain/text.h"
 #include "reports/render/picture.h"
 
@@ -44,7 +47,10 @@ void add_backed(Lane& lane, const Record& record, const Grant& grant) {
     }
     since = kNoEvent;
   };
-  for (const check::CellChange& change : timeline.changes) {
+  const auto first = std::ranges::lower_bound(
+      timeline.changes, std::min(grant.called, grant.returned), {}, &check::CellChange::event);
+  for (const check::CellChange& change : std::span(first, timeline.changes.end())) {
+    if (since == kNoEvent && change.at > std::max(grant.section.end, grant.window.end)) break;
     if (timeline.lock_of_cell(change.cell) != lock) continue;
     votes[change.cell - timeline.first_cell(lock)] =
         change.span != 0 && timeline.backs(timeline.key_spans[change.span], index);
@@ -55,13 +61,17 @@ void add_backed(Lane& lane, const Record& record, const Grant& grant) {
   if (since != kNoEvent) ends(record.end);
 }
 
-void add_grant(Lane& lane, const Record& record, const Grant& grant) {
+void add_grant(Lane& lane, const Record& record, const Grant& grant, check::Interval shown) {
+  const EventIndex crash = record.next({Kind::process_crashed, grant.actor}, grant.called);
+  const EventIndex returned = std::min(grant.returned, crash);
+  const Nanos to = returned == kNoEvent ? record.end : record.event(returned).at;
+  const Nanos from = grant.called == kNoEvent ? to : record.event(grant.called).at;
+  // The key may outlast the critical section by one TTL.
+  if (from > shown.end || std::max(to, grant.section.end) + ttl_of(record, grant) < shown.begin)
+    return;
   const std::string lock = resource_name(record.history, grant.resource);
-  if (grant.called != kNoEvent) {
-    const Nanos to = grant.returned == kNoEvent ? record.end : record.event(grant.returned).at;
-    add_bar(lane, BarKind::waiting, {record.event(grant.called).at, to}, "waiting for " + lock,
-            grant.called);
-  }
+  if (grant.called != kNoEvent)
+    add_bar(lane, BarKind::waiting, {from, to}, "waiting for " + lock, grant.called);
   if (!grant.acquired || grant.nested) return;
   add_bar(lane, BarKind::section, grant.section,
           grant.fencing == 0 ? fmt::format("holding {}", lock)
@@ -157,13 +167,13 @@ int colour_of(const history::History& history, history::ActorId actor) {
   return static_cast<int>(it - clients.begin()) + 1;
 }
 
-std::vector<Lane> client_lanes(const Record& record) {
+std::vector<Lane> client_lanes(const Record& record, check::Interval shown) {
   std::vector<Lane> lanes;
   for (const history::ActorId actor : record.history.setup.clients) {
     Lane lane{.kind = LaneKind::client, .title = actor_name(record.history, actor)};
     lane.colour = colour_of(record.history, actor);
     for (const Grant& grant : record.grants) {
-      if (grant.id != 0 && grant.actor == actor) add_grant(lane, record, grant);
+      if (grant.id != 0 && grant.actor == actor) add_grant(lane, record, grant, shown);
     }
     add_process_states(lane, record, actor);
     lanes.push_back(std::move(lane));
@@ -171,12 +181,14 @@ std::vector<Lane> client_lanes(const Record& record) {
   return lanes;
 }
 
-std::vector<Lane> resource_lanes(const Record& record, const std::vector<Lane>& clients) {
+std::vector<Lane> resource_lanes(const Record& record, check::Interval shown,
+                                 const std::vector<Lane>& clients) {
   std::vector<Lane> lanes;
   for (const history::ResourceId resource : record.history.setup.guarded) {
     Lane lane{.kind = LaneKind::resource, .title = resource_name(record.history, resource)};
     lane.subtitle = "guarded resource";
-    for (EventIndex i = 0; i < record.history.events.size(); ++i) {
+    const EventIndex end = index_after(record, shown.end);
+    for (EventIndex i = index_after(record, shown.begin - 1); i < end; ++i) {
       const Event& e = record.event(i);
       if (e.kind != Kind::access_executed || e.resource != resource) continue;
       lane.marks.push_back(access_mark(record, i, clients));

@@ -2,9 +2,12 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <map>
 #include <string>
 #include <tuple>
 
+#include "reports/explain/causes.h"
+#include "reports/explain/effects.h"
 #include "reports/explain/text.h"
 #include "reports/render/picture.h"
 
@@ -17,20 +20,9 @@ using history::Nanos;
 using history::NodeId;
 using history::ResourceId;
 
-std::vector<ResourceId> locks_on(const Record& record, NodeId node) {
-  std::vector<ResourceId> locks;
-  for (const StoredKey& stored : record.keys) {
-    if (stored.node != node) continue;
-    if (!contains(locks, stored.resource)) {
-      locks.push_back(stored.resource);
-    }
-  }
-  return locks;
-}
-
-void add_keys(Lane& lane, const Record& record, NodeId node, ResourceId lock) {
-  for (const StoredKey& stored : record.keys) {
-    if (stored.node != node || stored.resource != lock) continue;
+void add_keys(Lane& lane, const Record& record, const std::vector<const StoredKey*>& keys) {
+  for (const StoredKey* key : keys) {
+    const StoredKey& stored = *key;
     Wedge wedge{
         .from = stored.from, .to = stored.until, .colour = colour_of(record.history, stored.actor)};
     wedge.deadlines = stored.deadlines;
@@ -42,7 +34,7 @@ void add_keys(Lane& lane, const Record& record, NodeId node, ResourceId lock) {
                                   ? "; still present at the end of the run"
                                   : "; then: " + describe(record.history, record.event(stored.end));
     wedge.tooltip = fmt::format("{} held {} with {}'s token {} from {} to {}{}", lane.title,
-                                resource_name(record.history, lock), client_name,
+                                resource_name(record.history, stored.resource), client_name,
                                 token_name(record.history, stored.token), seconds(stored.from),
                                 seconds(stored.until), ended);
     wedge.event = stored.set;
@@ -52,12 +44,9 @@ void add_keys(Lane& lane, const Record& record, NodeId node, ResourceId lock) {
 
 // Returns true if the client deleted its own key.
 bool own_key(const Record& record, const Event& deletion) {
-  for (const StoredKey& stored : record.keys) {
-    if (stored.end != kNoEvent && &record.event(stored.end) == &deletion) {
-      return stored.actor == deletion.actor;
-    }
-  }
-  return false;
+  const auto index = static_cast<EventIndex>(&deletion - record.history.events.data());
+  const StoredKey* stored = record.held_at(deletion.node, deletion.resource, index);
+  return stored != nullptr && stored->actor == deletion.actor;
 }
 
 // Sets `kind` and returns true if the event is shown as a mark on a server's lane.
@@ -108,8 +97,10 @@ std::string mark_label(const Record& record, const Event& e) {
   }
 }
 
-void add_marks(Lane& lane, const Record& record, NodeId node, ResourceId lock) {
-  for (EventIndex i = 0; i < record.history.events.size(); ++i) {
+void add_marks(Lane& lane, const Record& record, NodeId node, ResourceId lock,
+               check::Interval shown) {
+  const EventIndex end = index_after(record, shown.end);
+  for (EventIndex i = index_after(record, shown.begin - 1); i < end; ++i) {
     const Event& e = record.event(i);
     if (e.node != node || (e.resource != 0 && lock != 0 && e.resource != lock)) continue;
     MarkKind kind = MarkKind::cause;
@@ -163,13 +154,9 @@ void add_partitions(Lane& lane, const Record& record, NodeId node) {
     const Event& cut = record.event(i);
     if (cut.kind != Kind::link_down || cut.node != node) continue;
     Bar bar{.kind = BarKind::link, .from = cut.at, .to = record.end};
-    for (EventIndex later = i + 1; later < record.history.events.size(); ++later) {
-      const Event& e = record.event(later);
-      const bool same = e.actor == cut.actor && e.node == node;
-      if (!same || (e.kind != Kind::link_up && e.kind != Kind::link_down)) continue;
-      bar.to = e.at;
-      break;
-    }
+    const EventIndex end =
+        std::min(end_of_effect(record, i), record.next({cut.kind, cut.actor, node}, i));
+    if (end != kNoEvent) bar.to = record.event(end).at;
     bar.label = actor_name(record.history, cut.actor) + " partitioned";
     bar.tooltip = fmt::format("{}: {} to {}", describe(record.history, cut), seconds(bar.from),
                               seconds(bar.to));
@@ -180,22 +167,27 @@ void add_partitions(Lane& lane, const Record& record, NodeId node) {
 
 }  // namespace
 
-std::vector<Lane> server_lanes(const Record& record) {
+std::vector<Lane> server_lanes(const Record& record, check::Interval shown) {
   std::vector<Lane> lanes;
   for (const history::NodeSetup& setup : record.history.setup.nodes) {
     if (setup.guarded) continue;
-    std::vector<ResourceId> locks = locks_on(record, setup.node);
-    if (locks.empty()) locks.push_back(0);
-    for (const ResourceId lock : locks) {
-      Lane lane{.kind = LaneKind::server, .title = node_name(record.history, setup.node)};
-      if (setup.replica_of != 0) {
-        lane.subtitle = "replica of " + node_name(record.history, setup.replica_of);
-      }
+    Lane server{.kind = LaneKind::server, .title = node_name(record.history, setup.node)};
+    if (setup.replica_of != 0)
+      server.subtitle = "replica of " + node_name(record.history, setup.replica_of);
+    add_states(server, record, setup.node);
+    add_partitions(server, record, setup.node);
+    std::map<ResourceId, std::vector<const StoredKey*>> locks;
+    for (const StoredKey& stored : record.keys) {
+      if (stored.node != setup.node || stored.until < shown.begin || stored.from > shown.end)
+        continue;
+      locks[stored.resource].push_back(&stored);
+    }
+    if (locks.empty()) locks.emplace();
+    for (const auto& [lock, keys] : locks) {
+      Lane lane = server;
       if (locks.size() > 1) lane.subtitle = resource_name(record.history, lock);
-      if (lock != 0) add_keys(lane, record, setup.node, lock);
-      add_states(lane, record, setup.node);
-      add_partitions(lane, record, setup.node);
-      add_marks(lane, record, setup.node, lock);
+      add_keys(lane, record, keys);
+      add_marks(lane, record, setup.node, lock, shown);
       lanes.push_back(std::move(lane));
     }
   }
@@ -212,15 +204,13 @@ Lane fault_lane(const Record& record) {
         fmt::format("{} at {}", fault_name(record.history, e.fault_number()), seconds(e.at));
     lane.marks.push_back(
         {.kind = MarkKind::fault, .at = e.at, .label = label, .tooltip = tooltip, .event = i});
-    for (EventIndex later = i; later < record.history.events.size(); ++later) {
-      const Event& end = record.event(later);
-      if (end.kind != Kind::fault_ended || end.fault_number() != e.fault_number()) continue;
+    if (const EventIndex ended = end_of_effect(record, i); ended != kNoEvent) {
+      const Event& end = record.event(ended);
       Bar bar{.kind = BarKind::fault, .from = e.at, .to = end.at};
       bar.label = label;
       bar.tooltip = fmt::format("{}, until {}", tooltip, seconds(end.at));
       bar.event = i;
       lane.bars.push_back(std::move(bar));
-      break;
     }
   }
   // The order of simultaneous faults depends on the seed, so sort them by number.

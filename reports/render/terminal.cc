@@ -36,11 +36,12 @@ std::string short_verdict(const ScenarioResult& scenario) {
 }  // namespace
 
 std::string render_line(const ScenarioResult& scenario, std::size_t name_width, bool colour) {
-  return fmt::format("{}  {}  {:<4} {:>10} {:>5.1f} s  {}{}\n",
+  return fmt::format("{}  {}  {:<4} {:>10} {:>5.1f} s  {}{}{}\n",
                      painted(padded(mark(scenario), 7), scenario.met ? "32" : "1;31", colour),
                      padded(escape_terminal(scenario.name), name_width),
                      escape_terminal(scenario.world), run_count(scenario.runs), scenario.seconds,
-                     short_verdict(scenario), scenario.retry_reason.empty() ? "" : " (retried)");
+                     short_verdict(scenario), scenario.retry_reason.empty() ? "" : " (retried)",
+                     scenario.server.empty() ? "" : " [" + escape_terminal(scenario.server) + "]");
 }
 
 std::string render_details(const Report& report, bool colour) {
@@ -51,7 +52,7 @@ std::string render_details(const Report& report, bool colour) {
   for (const ScenarioResult& scenario : report.scenarios) {
     if (!single && (scenario.met || scenario.interrupted)) continue;
     const auto title =
-        fmt::format("{} ({}): {}", scenario.name, scenario.world, scenario.description);
+        fmt::format("{} ({}): {}", scenario.name, world_text(scenario), scenario.description);
     out += painted(escape_terminal(title), scenario.met ? "1" : "1;31", colour) + "\n";
     out += "  expect: " + escape_terminal(scenario.expectation_text) + "\n";
     out += "  result: " + escape_terminal(full_verdict(scenario)) + "\n";

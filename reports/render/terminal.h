@@ -21,8 +21,8 @@ std::string render_details(const Report& report, bool colour);
 // Renders the number of expectations met and the path of the index page.
 std::string render_summary(const Report& report);
 
-// Explains a violation in at most kViolationLines lines, wrapped at `columns` characters (at least
-// 60). Commands and paths are not wrapped, so that they can be copied.
+// Explains a violation in at most kViolationLines lines, plus the run's other violations and the
+// tested fixes. Wraps at `columns` characters (at least 60), except for commands and paths.
 std::string render_violation(const ScenarioResult& scenario, const ViolationRun& run, bool colour,
                              std::size_t columns = kTerminalColumns);
 

@@ -1,8 +1,10 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <utility>
 #include <vector>
 
+#include "reports/explain/explain.h"
 #include "reports/explain/text.h"
 #include "reports/render/escape.h"
 #include "reports/render/outcome.h"
@@ -53,6 +55,20 @@ Lines cause_lines(const std::vector<Cause>& causes, std::size_t columns, std::si
   return lines;
 }
 
+void append_fixes(Lines& lines, const std::vector<TestedFix>& fixes, std::size_t columns) {
+  std::string_view label = "fixes";
+  std::vector<std::string> useless;
+  for (const TestedFix& fix : fixes) {
+    if (fix.outcome == FixOutcome::still_violated && fix.detail.empty()) {
+      useless.push_back(fix.name);
+    } else {
+      append_labelled(lines, std::exchange(label, ""), fix.text(), columns);
+    }
+  }
+  if (!useless.empty())
+    append_labelled(lines, label, "tested without success: " + listed(useless), columns);
+}
+
 }  // namespace
 
 std::string render_violation(const ScenarioResult& scenario, const ViolationRun& run, bool colour,
@@ -61,8 +77,8 @@ std::string render_violation(const ScenarioResult& scenario, const ViolationRun&
   const Explanation& why = run.explanation;
   Lines head;
   for (const std::string& line :
-       wrap(escape_terminal(
-                fmt::format("VIOLATED  {} ({}, seed {})", scenario.name, scenario.world, run.seed)),
+       wrap(escape_terminal(fmt::format("VIOLATED  {} ({}, seed {})", scenario.name,
+                                        world_text(scenario), run.seed)),
             columns)) {
     head.push_back(painted(line, "1;31", colour));
   }
@@ -73,11 +89,6 @@ std::string render_violation(const ScenarioResult& scenario, const ViolationRun&
       head, "invariant",
       fmt::format("{}: {}", check::name(why.invariant), check::definition(why.invariant)), columns);
   if (!why.blame_text.empty()) append_labelled(head, "diagnosis", why.blame_text, columns);
-  std::vector<std::string> also;
-  also.reserve(why.also.size());
-  for (const auto& one : why.also) also.emplace_back(check::name(one.invariant));
-  if (!also.empty())
-    append_labelled(head, "also", "violated in this run: " + listed(also), columns);
   Lines tail;
   const auto [label, note] = rerun_hint(scenario, run);
   append_unwrapped(tail, label, run.reproduce);
@@ -97,6 +108,12 @@ std::string render_violation(const ScenarioResult& scenario, const ViolationRun&
                  causes.begin() + static_cast<std::ptrdiff_t>(std::min(max_lines, causes.size())));
     if (!why.other_faults.empty()) lines.push_back("     " + escape_terminal(why.other_faults));
   }
+  for (const Explanation::Also& also : why.also) {
+    append_labelled(lines, "also",
+                    fmt::format("{}: {}", check::name(also.invariant), also_text(why, also)),
+                    columns);
+  }
+  append_fixes(lines, run.fixes, columns);
   lines.insert(lines.end(), tail.begin(), tail.end());
   std::string out;
   for (std::string& line : lines) {

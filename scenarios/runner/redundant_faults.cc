@@ -2,15 +2,21 @@
 
 #include <algorithm>
 #include <cstdlib>
+#include <map>
+#include <set>
+#include <span>
 #include <string>
 #include <utility>
 
+#include "reports/explain/effects.h"
 #include "reports/explain/explain.h"
+#include "scenarios/format/trigger.h"
 #include "scenarios/runner/sim_run.h"
 
 namespace holdfast::runner {
 
 using check::Witness;
+using report::Redundancy;
 using scenario::FaultSpec;
 using scenario::Scenario;
 
@@ -50,97 +56,138 @@ bool is_same_violation(const Scenario& scenario, const Witness& one, const Witne
          one.blame == other.blame;
 }
 
-bool contains(const std::vector<std::size_t>& faults, std::size_t fault) {
-  return std::find(faults.begin(), faults.end(), fault) != faults.end();
+// Removes the initial offset or drift that `clock` records. Ids count from 1 in file order.
+void correct_clock(Scenario& scenario, const history::Event& clock) {
+  const auto correct = [&clock](Duration& offset, std::int64_t& ppm) {
+    if (clock.is(history::Kind::clock_stepped)) offset = {};
+    if (clock.is(history::Kind::clock_rate)) ppm = 0;
+  };
+  if (clock.actor != 0) {
+    scenario::ClientSpec& client = scenario.clients[clock.actor - 1U];
+    return correct(client.wall_offset, client.clock_ppm);
+  }
+  scenario::ServerSpec& server = scenario.servers[clock.node - 1U];
+  correct(server.clock_offset, server.clock_ppm);
 }
 
-struct InjectedFaults {
-  std::vector<std::vector<std::size_t>> before;  // Groups of faults, in injection order.
-  std::vector<std::size_t> after;
-};
-InjectedFaults injected_faults(const Scenario& scenario, const history::History& history,
-                               history::Nanos violation) {
-  InjectedFaults all;
-  auto& groups = all.before;
-  for (const history::Event& event : history.events) {
-    if (event.kind != history::Kind::fault_fired) continue;
-    const auto index = static_cast<std::size_t>(event.fault_number() - 1);
-    if (event.at > violation) {
-      all.after.push_back(index);
-      continue;
-    }
-    const FaultSpec& fault = scenario.faults[index];
-    const auto group = std::find_if(groups.begin(), groups.end(), [&](const auto& one) {
-      const FaultSpec& first = scenario.faults[one.front()];
-      if (first.same_kind(fault) && first.when == fault.when) return true;
+// Removes ranges of suspects, latest first, and bisects a range if the violation depends on it.
+// Finding k causes among n suspects takes O(k log n) replays.
+class CauseSearch {
+ public:
+  CauseSearch(const Scenario& scenario, const report::ViolationRun& run, check::Invariant invariant)
+      : scenario_(scenario),
+        run_(run),
+        invariant_(invariant),
+        violation_(report::primary_witness(run.check_result, invariant)),
+        mechanism_(report::mechanism(run.history, invariant, violation_)),
+        replays_left_(
+            std::clamp<std::uint64_t>(kReplayEvents / (run.history.kernel_events + 1), 4, 200)) {
+    for (const auto& lock : run.history.setup.locks) poll_ = std::min(poll_, lock.poll);
+    for (const auto clock : report::initial_clocks(report::Record(run.history)))
+      suspects_.push_back({.clocks = {clock}});
+    group_faults();
+  }
+
+  report::RedundantFaults result() {
+    if (!remove(suspects_)) return std::nullopt;
+    return redundant_;
+  }
+
+ private:
+  static constexpr std::uint64_t kReplayEvents = 10'000'000;  // Kernel events for all replays.
+
+  void group_faults() {
+    std::map<std::pair<std::size_t, std::string>, std::size_t> by_trigger;
+    std::map<std::string, std::size_t> last_crash;
+    std::set<std::uint32_t> seen;
+    for (const history::Event& event : run_.history.events) {
+      if (!event.is(history::Kind::fault_fired)) continue;
+      const auto number = static_cast<std::uint32_t>(event.fault_number());
+      if (!seen.insert(number).second) continue;
+      if (event.at > violation_.overlap.begin) {
+        later_.push_back(number - 1);
+        continue;
+      }
+      const FaultSpec& fault = scenario_.faults[number - 1];
+      const std::pair trigger(fault.effect.index(), describe_trigger(fault.when, ""));
       // Group a restart with the preceding crash. On its own it would kill a running server.
-      return fault.is<scenario::Restart>() &&
-             std::any_of(one.begin(), one.end(), [&](std::size_t earlier) {
-               const FaultSpec& crash = scenario.faults[earlier];
-               return crash.is<scenario::Crash>() && crash.target == fault.target;
-             });
-    });
-    if (group == groups.end()) {
-      groups.push_back({index});
-    } else if (!contains(*group, index)) {
-      group->push_back(index);
+      const std::size_t group =
+          fault.is<scenario::Restart>() && last_crash.contains(fault.target)
+              ? last_crash[fault.target]
+              : by_trigger.try_emplace(trigger, suspects_.size()).first->second;
+      if (group == suspects_.size()) suspects_.emplace_back();
+      suspects_[group].faults.push_back(number);
+      if (fault.is<scenario::Crash>()) last_crash[fault.target] = group;
     }
   }
-  return all;
-}
 
-// Returns true if a fault in `group` stopped a master whose replica is promoted by a required
-// fault.
-bool precedes_promotion(const Scenario& scenario, const std::vector<std::size_t>& group,
-                        const std::vector<std::size_t>& redundant) {
-  for (std::size_t i = 0; i < scenario.faults.size(); ++i) {
-    const FaultSpec& promotion = scenario.faults[i];
-    if (!promotion.is<scenario::Promote>() || contains(redundant, i)) continue;
-    const std::string& master = first_master(scenario, promotion.target);
-    if (std::any_of(group.begin(), group.end(), [&](std::size_t index) {
-          const FaultSpec& fault = scenario.faults[index];
-          const bool stops = fault.is<scenario::Crash>() || fault.is<scenario::Pause>();
-          return stops && fault.target == master;
-        })) {
+  // Returns false if the replays ran out.
+  bool remove(std::span<const Redundancy> range) {
+    if (range.empty()) return true;
+    if (replays_left_ == 0) return false;
+    --replays_left_;
+    Redundancy without = redundant_;
+    for (const Redundancy& one : range) {
+      without.faults.insert(without.faults.end(), one.faults.begin(), one.faults.end());
+      without.clocks.insert(without.clocks.end(), one.clocks.begin(), one.clocks.end());
+    }
+    std::ranges::sort(without.faults);
+    std::ranges::sort(without.clocks);
+    if (!removes_reason_for_promotion(without.faults) && reproduces(without)) {
+      redundant_ = std::move(without);
       return true;
     }
+    const std::size_t half = range.size() / 2;
+    return half == 0 || (remove(range.subspan(half)) && remove(range.first(half)));
   }
-  return false;
-}
+
+  // Returns true if a removed fault stops a master whose replica is still promoted.
+  bool removes_reason_for_promotion(const std::vector<std::uint32_t>& removed) const {
+    std::set<std::string> masters;
+    for (std::uint32_t i = 0; i < scenario_.faults.size(); ++i) {
+      const FaultSpec& fault = scenario_.faults[i];
+      if (!fault.is<scenario::Promote>() || std::ranges::binary_search(removed, i + 1)) continue;
+      masters.insert(first_master(scenario_, fault.target));
+    }
+    return std::ranges::any_of(removed, [&](std::uint32_t number) {
+      const FaultSpec& fault = scenario_.faults[number - 1];
+      return fault.is<scenario::Crash, scenario::Pause>() && masters.contains(fault.target);
+    });
+  }
+
+  bool reproduces(const Redundancy& without) const {
+    Scenario variant = scenario_;
+    for (const std::uint32_t clock : without.clocks)
+      correct_clock(variant, run_.history.events[clock]);
+    std::vector<std::size_t> omitted = later_;
+    for (const std::uint32_t number : without.faults) omitted.push_back(number - 1);
+    SimRun replay(variant);
+    const auto& witnesses = replay.run(run_.seed, omitted)[invariant_].witnesses;
+    return std::ranges::any_of(witnesses, [&](const Witness& one) {
+      return is_same_violation(scenario_, one, violation_, poll_) &&
+             is_similar(report::mechanism(replay.history(), invariant_, one), mechanism_);
+    });
+  }
+
+  const Scenario& scenario_;
+  const report::ViolationRun& run_;
+  check::Invariant invariant_;
+  const Witness& violation_;
+  report::Mechanism mechanism_;
+  std::uint64_t replays_left_;
+  history::Nanos poll_ = 1'000'000'000;  // The retry interval, but at most 1 s.
+  std::vector<Redundancy> suspects_;     // In chronological order. Each is removed as a whole.
+  std::vector<std::size_t>
+      later_;  // The indices of the faults that first fired after the violation.
+  Redundancy redundant_;
+};
 
 }  // namespace
 
-std::vector<std::uint32_t> redundant_faults(const Scenario& scenario,
-                                            const report::ViolationRun& run,
-                                            check::Invariant invariant) {
-  if (run.check_result[invariant].witnesses.empty()) return {};
-  const Witness& violation = report::primary_witness(run.check_result, invariant);
-  constexpr history::Nanos kMaxRetryInterval = 1'000'000'000;
-  history::Nanos poll = kMaxRetryInterval;
-  for (const auto& lock : run.history.setup.locks) poll = std::min(poll, lock.poll);
-  SimRun replay(scenario);
-  std::vector<std::size_t> redundant;
-  const InjectedFaults faults = injected_faults(scenario, run.history, violation.overlap.begin);
-  for (auto group = faults.before.rbegin(); group != faults.before.rend(); ++group) {
-    if (precedes_promotion(scenario, *group, redundant)) continue;
-    std::vector<std::size_t> without = redundant;
-    without.insert(without.end(), group->begin(), group->end());
-    const std::size_t candidates = without.size();
-    without.insert(without.end(), faults.after.begin(), faults.after.end());
-    const auto& witnesses = replay.run(run.seed, without)[invariant].witnesses;
-    if (std::any_of(witnesses.begin(), witnesses.end(), [&](const Witness& one) {
-          return is_same_violation(scenario, one, violation, poll);
-        })) {
-      without.resize(candidates);
-      redundant = std::move(without);
-    }
-  }
-  std::vector<std::uint32_t> numbers;
-  numbers.reserve(redundant.size());
-  for (const std::size_t fault : redundant)
-    numbers.push_back(static_cast<std::uint32_t>(fault + 1));
-  std::sort(numbers.begin(), numbers.end());
-  return numbers;
+report::RedundantFaults redundant_faults(const Scenario& scenario, const report::ViolationRun& run,
+                                         check::Invariant invariant) {
+  if (run.check_result[invariant].witnesses.empty()) return std::nullopt;
+  return CauseSearch(scenario, run, invariant).result();
 }
 
 }  // namespace holdfast::runner

@@ -64,7 +64,7 @@ bool covers(const report::ViolationRun& run, const Example& example) {
 std::vector<report::ViolationRun> witness_runs(
     const report::ScenarioResult& result,
     const std::function<report::ViolationRun(std::uint64_t seed)>& record,
-    const std::function<std::vector<std::uint32_t>(const report::ViolationRun&, Invariant)>&
+    const std::function<report::RedundantFaults(const report::ViolationRun&, Invariant)>&
         redundant) {
   std::vector<report::ViolationRun> runs;
   for (const Example& example : examples(result)) {
@@ -72,12 +72,9 @@ std::vector<report::ViolationRun> witness_runs(
                                    [&](const auto& run) { return covers(run, example); });
     if (shown || runs.size() == kMaxWitnessRuns) continue;
     report::ViolationRun run = record(example.seed);
-    run.explanation = report::explain(run.history, run.check_result, example.focus);
-    if (redundant) {
-      run.redundant_faults = redundant(run, run.explanation.invariant);
-      run.explanation =
-          report::explain(run.history, run.check_result, example.focus, run.redundant_faults);
-    }
+    if (redundant) run.redundant_faults = redundant(run, example.focus);
+    run.explanation =
+        report::explain(run.history, run.check_result, example.focus, run.redundant_faults);
     runs.push_back(std::move(run));
   }
   return runs;

@@ -18,7 +18,7 @@ inline constexpr std::size_t kMaxWitnessRuns = 5;
 std::vector<report::ViolationRun> witness_runs(
     const report::ScenarioResult& result,
     const std::function<report::ViolationRun(std::uint64_t seed)>& record,
-    const std::function<std::vector<std::uint32_t>(const report::ViolationRun&, check::Invariant)>&
+    const std::function<report::RedundantFaults(const report::ViolationRun&, check::Invariant)>&
         redundant = {});
 
 }  // namespace holdfast::runner

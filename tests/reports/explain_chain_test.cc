@@ -49,7 +49,7 @@ TEST(Chain, MergesSimilarUnexplainedFaults) {
   fault(h, "pause n5 for 1 s");
   for (int i = 1; i <= 4; ++i) inject_fault(h, i, 1'000);
   const Record record(h.history);
-  Chain chain(record, std::vector<std::uint32_t>());  // No fault is redundant.
+  Chain chain(record, Redundancy());  // No fault is redundant.
   chain.add_remaining_faults(kNoEvent, kNoEvent);
   const Chain::Result result = chain.build();
   ASSERT_EQ(result.causes.size(), 2U);
@@ -73,7 +73,7 @@ TEST(Chain, UnexplainedFaultIsCauseOnlyIfReplayNeedsIt) {
   EXPECT_EQ(text_of(live.causes), "");
   EXPECT_EQ(live.other_faults,
             "other faults: F1: delay traffic between C and guarded by 50 ms; F2: flush n2");
-  const Chain::Result simulated = result(std::vector<std::uint32_t>{1});
+  const Chain::Result simulated = result(Redundancy{.faults = {1}});
   EXPECT_EQ(text_of(simulated.causes), "fault F2: flush n2\n");
   EXPECT_EQ(simulated.other_faults,
             "not needed for the violation: F1: delay traffic between C and guarded by 50 ms");

@@ -37,7 +37,7 @@ TEST(Page, PictureAndTextAgreeOnLossOfQuorum) {
     EXPECT_EQ(cause.text.find("B "), std::string::npos);
   const Record record(run.history);
   std::vector<history::Nanos> ends;
-  const std::vector<Lane> lanes = client_lanes(record);
+  const std::vector<Lane> lanes = client_lanes(record, {0, INT64_MAX});
   for (const Bar& bar : lanes.front().bars) {
     if (bar.kind == BarKind::backed) ends.push_back(bar.to);
   }

@@ -363,7 +363,9 @@ TEST(ExplainSentence, NonOwnerWriteNamesWriterAndOwner) {
   Witness witness = of(h, "A", "B", 15'000, 15'000);
   witness.events = {first_event(h, Kind::key_deleted)};
   const Explanation why = explained_as(h, Invariant::non_owner_write, witness);
-  EXPECT_EQ(why.sentence, "At 15.000 s A deleted the key jobs/42 on n1, owned by B since 10.150 s");
+  EXPECT_EQ(why.sentence,
+            "At 15.000 s A deleted the key jobs/42 on n1, owned by B since 10.150 s; C then "
+            "acquired the lock while B was still in its critical section");
   EXPECT_NE(text_of(why.causes).find("F1: pause A for 10 s"), std::string::npos);
 }
 
@@ -378,7 +380,8 @@ TEST(ExplainSentence, LeakDistinguishesMissingTtlFromLeftoverKey) {
   witness.events = {first_event(h, Kind::key_set)};
   const Explanation why = explained_as(h, Invariant::leak, witness);
   EXPECT_EQ(why.sentence,
-            "At 0.351 s n1 held jobs/42 with A's token and no TTL: the key would never expire; "
+            "At 0.351 s n1 held jobs/42 with A's token and no TTL, so Redis itself would not free "
+            "the lock; "
             "still present at the end of the run, 30.000 s");
   EXPECT_NE(text_of(why.causes).find("A crashed (F1: crash A when it hits protocol_step)"),
             std::string::npos)

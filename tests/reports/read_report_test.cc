@@ -42,6 +42,7 @@ Report finished_run() {
   first.invariants[0].first_violated_seed = 0;
   ViolationRun& run = first.violations[0];
   run.explanation = explain(run.history, run.check_result, check::Invariant::stale_write);
+  run.fixes = {{"WAIT", "replicas: 1", FixOutcome::blocks_lock, "acquisitions drop from 2 to 0"}};
   report.interrupted = true;
   return report;
 }

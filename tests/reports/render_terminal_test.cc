@@ -129,10 +129,11 @@ TEST(TerminalViolation, MatchesGoldenFile) {
   expect_golden("violation.txt", render_violation(result, run, false));
 }
 
-TEST(TerminalViolation, NeverTakesMoreThanTwentyFiveLines) {
+TEST(TerminalViolation, OneViolationTakesAtMostTwentyFiveLines) {
   ScenarioResult result = result_of(clock_step(), "description");
   ViolationRun& run = result.violations.front();
   EXPECT_LE(lines_of(render_violation(result, run, false)).size(), kViolationLines);
+  run.explanation.also.clear();
   for (Cause& cause : run.explanation.causes) cause.text = std::string(2'000, 'x');
   run.explanation.sentence = std::string(9'000, 's');
   result.name = std::string(4'000, 'n');

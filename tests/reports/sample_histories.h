@@ -1,6 +1,9 @@
 // Hand-written histories of typical violations, for testing explanations and renderers.
 #pragma once
 
+#include <cctype>
+#include <map>
+#include <sstream>
 #include <string>
 #include <utility>
 
@@ -38,8 +41,25 @@ inline void fault(HistoryBuilder& h, const std::string& text) {
   h.setup().fault_count += 1;
   h.setup().fault_unconditional.push_back(true);
 }
+// Fires a fault. Its description doubles as the notation for its symptom and targets.
 inline void inject_fault(HistoryBuilder& h, std::int64_t index, std::int64_t at_ms) {
-  h.at(at_ms).happens(Kind::fault_fired, index);
+  using enum history::Symptom;
+  const std::map<std::string, history::Symptom> symptoms = {
+      {"pause", paused},       {"crash", crashed},      {"promote", promoted},
+      {"step", clock_changed}, {"cut", partitioned},    {"hold", partitioned},
+      {"refuse", partitioned}, {"delay", slow_replies}, {"flush", none}};
+  std::istringstream words(h.history.fault_text.at(static_cast<std::size_t>(index)));
+  std::string word;
+  words >> word;
+  history::Event event{.kind = Kind::fault_fired};
+  event.set_fault_number(index).set_symptom(symptoms.at(word));
+  while (words >> word && word != "after") {
+    if (std::isupper(word[0]) != 0) event.actor = h.actor(word);
+    if (word != "guarded" && (std::islower(word[0]) == 0 || std::isdigit(word[1]) == 0)) continue;
+    if (event.node != 0) event.set_peer(h.node(word));
+    if (event.node == 0) event.node = h.node(word);
+  }
+  h.at(at_ms).add(event);
 }
 
 // Adds a successful acquire. `token` is the fencing token, or 0 for none.
@@ -88,7 +108,9 @@ inline HistoryBuilder gc_pause(bool fenced = false) {
   h.at_ns(10'200 * kMs + 200'000).key(Kind::key_expired, "n1", "", "A1:1");
   acquires(h, "B", "B1:2", 10'900, {}, fenced ? 8 : 0);
   access(h, "B", 2, fenced ? 8 : 0, kAcceptedWrite, 10'902);
-  h.at(17'202).does(Kind::process_resumed, "A").happens(Kind::fault_ended, 1);
+  h.at(17'202)
+      .does(Kind::process_resumed, "A")
+      .add(history::Event{.kind = Kind::fault_ended, .actor = h.actor("A")}.set_fault_number(1));
   h.at(17'202).does(Kind::loss_notified, "A", 0);
   access(h, "A", 3, fenced ? 7 : 0, fenced ? kRefusedWrite : kAcceptedWrite, 17'202);
   h.at(17'204).releases("A").at(17'205).released("A", 1);
@@ -145,7 +167,9 @@ inline HistoryBuilder bare_del() {
   h.at(10'150).calls("B", 1'000);
   acquires(h, "B", "B1:1", 10'150);
   access(h, "B", 2, 0, kAcceptedWrite, 10'152);
-  h.at(15'000).does(Kind::process_resumed, "A").happens(Kind::fault_ended, 1);
+  h.at(15'000)
+      .does(Kind::process_resumed, "A")
+      .add(history::Event{.kind = Kind::fault_ended, .actor = h.actor("A")}.set_fault_number(1));
   h.does(Kind::release_sent, "A", 0, 0, "A1:1");
   h.at_ns(15'000 * kMs + 200'000).key(Kind::key_deleted, "n1", "A", "B1:1");
   h.at(15'001).released("A");

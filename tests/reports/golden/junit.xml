@@ -9,7 +9,7 @@ seed 7: At 1.000 s two clients held jobs/42: A (since 0.000 s) and B (since 1.00
 lock safety violation: both clients had a valid lease at the same time
 also lease-exclusion: At 1.000 s two clients had a valid lease on jobs/42: A (since 0.000 s) and B (since 1.000 s); overlap 1 s
 also quorum-backed: From 1.000 s until 2.000 s A believed that it held jobs/42, but n1, the current master, did not hold its key
-also non-owner-write: At 1.000 s B overwrote the key jobs/42 on n1, owned by A since 0.000 s
+also non-owner-write: At 1.000 s B overwrote the key jobs/42 on n1, owned by A since 0.000 s; B then acquired the lock while A was still in its critical section
   1. 0.000 s: A acquired jobs/42
   2. 1.000 s: B overwrote A&#39;s key on n1
   3. 1.000 s: B acquired jobs/42 while A was still in its critical section

@@ -31,7 +31,7 @@ std::vector<std::uint32_t> redundant(const std::string& faults) {
   const auto& scenario = std::get<scenario::Scenario>(parsed);
   const report::ViolationRun run = record_violation(scenario, 1, "");
   EXPECT_EQ(run.check_result[Invariant::mutual_exclusion].state, check::State::violated);
-  return redundant_faults(scenario, run, Invariant::mutual_exclusion);
+  return redundant_faults(scenario, run, Invariant::mutual_exclusion).value().faults;
 }
 
 using Faults = std::vector<std::uint32_t>;
@@ -46,7 +46,7 @@ TEST(RedundantFaults, HandlesScenarioWithoutLocks) {
   const auto& scenario = std::get<scenario::Scenario>(parsed);
   const report::ViolationRun run = record_violation(scenario, 1, "");
   EXPECT_EQ(run.check_result[Invariant::lost_update].state, check::State::violated);
-  EXPECT_EQ(redundant_faults(scenario, run, Invariant::lost_update), (Faults{}));
+  EXPECT_EQ(redundant_faults(scenario, run, Invariant::lost_update).value().faults, (Faults{}));
 }
 
 // Without the pause, other clients hold the lock during the flush, but the violation is the same.
@@ -62,7 +62,8 @@ TEST(RedundantFaults, IdenticalClientsAreInterchangeable) {
                                            "turns.json");
   const auto& scenario = std::get<scenario::Scenario>(parsed);
   const report::ViolationRun run = record_violation(scenario, 1, "");
-  EXPECT_EQ(redundant_faults(scenario, run, Invariant::mutual_exclusion), (Faults{1}));
+  EXPECT_EQ(redundant_faults(scenario, run, Invariant::mutual_exclusion).value().faults,
+            (Faults{1}));
 }
 
 // Without A's pause, B and C overlap at the same time, which is a different violation.
@@ -80,7 +81,8 @@ TEST(RedundantFaults, DifferentClientsMeanDifferentViolation) {
                                            "pairs.json");
   const auto& scenario = std::get<scenario::Scenario>(parsed);
   const report::ViolationRun run = record_violation(scenario, 1, "");
-  EXPECT_EQ(redundant_faults(scenario, run, Invariant::mutual_exclusion), (Faults{}));
+  EXPECT_EQ(redundant_faults(scenario, run, Invariant::mutual_exclusion).value().faults,
+            (Faults{}));
 }
 
 TEST(RedundantFaults, ListsUnrelatedFaultButNotLaterFault) {

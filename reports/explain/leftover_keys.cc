@@ -1,0 +1,131 @@
+#include "reports/explain/leftover_keys.h"
+
+#include <fmt/format.h>
+
+#include "reports/explain/causes.h"
+#include "reports/explain/effects.h"
+#include "reports/explain/key_loss.h"
+#include "reports/explain/text.h"
+
+namespace holdfast::report {
+namespace {
+
+using history::Event;
+using history::Kind;
+
+// Returns the key's deadline just before `end` if it exceeds the lease, or else null.
+const StoredKey::Deadline* excessive_ttl(const Record& record, const StoredKey& stored,
+                                         EventIndex end) {
+  const auto later =
+      std::ranges::lower_bound(stored.deadlines, end, {}, &StoredKey::Deadline::event);
+  const StoredKey::Deadline& last = *(later - 1);
+  return last.exceeds_lease && record.grant(stored.grant) != nullptr ? &last : nullptr;
+}
+
+std::string excess_text(const Record& record, const StoredKey& stored,
+                        const StoredKey::Deadline& set) {
+  return fmt::format("a TTL of {}, although the lease is {}", span(set.deadline - set.at),
+                     span(ttl_of(record, *record.grant(stored.grant))));
+}
+
+// Adds an acquire that ran twice on the key's server, and a release that did not remove the key.
+void add_owner_commands(Chain& chain, const Record& record, const StoredKey& stored,
+                        const Grant& owner, EventIndex end) {
+  const std::string node = node_name(record.history, stored.node);
+  const std::string client = actor_name(record.history, owner.actor);
+  int attempts = 0, commands = 0, changes = 0;
+  bool acquiring = true;
+  for (EventIndex i = owner.called; i < end; ++i) {
+    const Event& e = record.event(i);
+    if (e.actor != owner.actor || e.resource != owner.resource) continue;
+    if (e.is(Kind::acquire_called) && i > owner.release_called) return;
+    if (e.is(Kind::attempt_sent)) ++attempts;
+    if (i > owner.returned && e.is(Kind::renewal_sent, Kind::release_called, Kind::acquire_called))
+      acquiring = false;
+    if (e.node != stored.node) continue;
+    if (e.is(Kind::key_deleted)) changes = -1;  // The deleting command is counted next.
+    if (!e.is(Kind::command_executed)) continue;
+    ++commands;
+    if (e.changed_key()) ++changes;
+    // With more commands than attempts, two changes may be the steps of a single attempt.
+    if (acquiring && e.changed_key() && changes == 2 && commands <= attempts) {
+      chain.add_decisive(
+          Mechanism::acquire_ran_twice, i,
+          fmt::format("{}'s acquire ran twice on {}: {} retried an attempt that also took effect",
+                      client, node, client));
+    } else if (i > owner.release_called && i > stored.set) {
+      chain.add_decisive(Mechanism::key_left_behind, i,
+                         fmt::format("{} ran {}'s release, which {}", node, client,
+                                     e.changed_key() ? "changed the key but did not delete it"
+                                                     : "deleted nothing"));
+    }
+  }
+}
+
+void add_leftover_key(Chain& chain, const Record& record, const StoredKey& stored, EventIndex end) {
+  const std::string node = node_name(record.history, stored.node);
+  const std::string client = actor_name(record.history, stored.actor);
+  const history::Nanos deadline = stored.deadlines.front().deadline;
+  const bool expires = stored.deadlines.back().deadline >= 0;
+  const char* verb = record.event(stored.set).actor != 0 ? "stored" : "loaded or replicated";
+  const StoredKey::Deadline* excess = excessive_ttl(record, stored, end);
+  if (excess != nullptr) {
+    chain.add_decisive(
+        Mechanism::long_ttl, excess->event,
+        fmt::format("{} gave its key on {} {}", client, node, excess_text(record, stored, *excess)),
+        weight::kViolation);
+  }
+  std::string expiry = expires ? "" : ", without TTL";  // A later command may have added the TTL.
+  if (deadline >= 0) expiry = ", to expire at " + seconds(deadline);
+  chain.add_decisive(expires ? Mechanism::key_left_behind : Mechanism::key_without_ttl, stored.set,
+                     fmt::format("{} {} {}'s key{}", node, verb, client, expiry),
+                     weight::kViolation);
+  if (const Grant* owner = record.grant(stored.grant))
+    add_owner_commands(chain, record, stored, *owner, end);
+  add_effects(chain, record, {{stored.actor}, {stored.node}, 0, end}, weight::kFault);
+  // Only the owner would have removed such a key in time, so even a later crash is a cause.
+  const EventIndex crash = record.next({Kind::process_crashed, stored.actor}, stored.set);
+  if ((!expires || excess != nullptr) && crash < stored.end)
+    chain.add_effect(crash, weight::kFault);
+}
+
+}  // namespace
+
+std::string summarize_leak(const Record& record, const check::Witness& witness) {
+  const std::string client = actor_name(record.history, witness.first_actor);
+  const EventIndex index = index_after(record, witness.overlap.begin);
+  const StoredKey* kept = record.held_at(witness.node, witness.resource, index);
+  const std::string head = fmt::format("At {} {}", seconds(witness.overlap.begin),
+                                       node_name(record.history, witness.node));
+  const std::string held = fmt::format("held {} with {}'s token",
+                                       resource_name(record.history, witness.resource), client);
+  const std::string removed = kept != nullptr && kept->end != kNoEvent
+                                  ? "; the key was removed at " + seconds(kept->until)
+                                  : "";
+  if (kept != nullptr && kept->deadlines.back().deadline == history::kNoTtl) {
+    return fmt::format("{} {} and no TTL, so Redis itself would not free the lock{}", head, held,
+                       removed.empty()
+                           ? "; still present at the end of the run, " + seconds(record.end)
+                           : removed);
+  }
+  if (const auto* excess = kept == nullptr ? nullptr : excessive_ttl(record, *kept, index)) {
+    return fmt::format("{} {} and {}{}", head, held, excess_text(record, *kept, *excess), removed);
+  }
+  return fmt::format("{} still {}, after {} had released or abandoned the lock{}", head, held,
+                     client, removed);
+}
+
+void trace_leftover_keys(Chain& chain, const Record& record, const check::Witness& witness) {
+  const EventIndex index = index_after(record, witness.overlap.begin);
+  const Grant* grant = record.grant(witness.first_grant);
+  const history::ResourceId lock = grant != nullptr ? grant->resource : witness.resource;
+  for (const history::NodeSetup& node : record.history.setup.nodes) {
+    if (witness.node != 0 && node.node != witness.node) continue;
+    // A key that blocks a waiter is still there at the end of the wait.
+    const EventIndex end = witness.node != 0 ? index : index_after(record, witness.overlap.end - 1);
+    if (const StoredKey* stored = record.held_at(node.node, lock, end))
+      add_leftover_key(chain, record, *stored, end);
+  }
+}
+
+}  // namespace holdfast::report

@@ -1,0 +1,38 @@
+// The result of rerunning a violation with one change to the lock or its servers.
+#pragma once
+
+#include <array>
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+namespace holdfast::report {
+
+enum class FixOutcome : std::uint8_t {
+  prevents,
+  moves_window,  // The violation returns with other timing, such as a longer pause.
+  blocks_lock,   // The violation disappears only because clients no longer get the lock.
+  inconclusive,  // The rerun did not test the change, for example because a fault did not fire.
+  still_violated,
+};
+inline constexpr std::array<std::string_view, 5> kFixOutcomeNames = {
+    "prevents it", "only moves the window", "only blocks the lock", "inconclusive",
+    "does not prevent it"};
+inline std::string_view name(FixOutcome outcome) {
+  return kFixOutcomeNames[static_cast<std::size_t>(outcome)];
+}
+
+struct TestedFix {
+  std::string name;    // For example, "longer TTL".
+  std::string change;  // The changed settings, such as "ttl: 30s".
+  FixOutcome outcome = FixOutcome::inconclusive;
+  std::string detail = {};  // Qualifies the outcome. May be empty.
+
+  // Returns all of the above in one line.
+  std::string text() const {
+    return name + " (" + change + "): " + std::string(report::name(outcome)) +
+           (detail.empty() ? "" : "; ") + detail;
+  }
+};
+
+}  // namespace holdfast::report

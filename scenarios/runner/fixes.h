@@ -1,0 +1,31 @@
+// Tests the usual remedies against a violation, by simulating it again with one change at a time.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "reports/check/registry.h"
+#include "reports/tested_fix.h"
+#include "scenarios/format/model.h"
+
+namespace holdfast::runner {
+
+struct Fix {
+  std::string name, change;  // As in report::TestedFix.
+  // The changed scenario. It has no `requires`, and its `text` is empty.
+  scenario::Scenario scenario;
+};
+
+// Returns the fixes that the scenario supports and does not use yet, out of: fencing, watchdog,
+// longer TTL, WAIT, AOF always, restart delay, drift allowance and Redlock. The selection depends
+// on the servers, the lock and the guarded resources, but not on the faults.
+std::vector<Fix> applicable_fixes(const scenario::Scenario& scenario);
+
+// Tests each of applicable_fixes(scenario), in that order, against the violation of `invariant`
+// that `seed` must produce. A fix prevents the violation only if the invariant is checked and
+// holds, the same faults take effect, and the clients still get the lock and finish.
+std::vector<report::TestedFix> test_fixes(const scenario::Scenario& scenario, std::uint64_t seed,
+                                          check::Invariant invariant);
+
+}  // namespace holdfast::runner
