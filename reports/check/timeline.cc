@@ -1,6 +1,7 @@
 #include "reports/check/timeline.h"
 
 #include <algorithm>
+#include <span>
 
 namespace holdfast::check {
 
@@ -146,10 +147,13 @@ NodeId Timeline::address_of(NodeId node) const {
 void Timeline::prepare_locks(const Setup& setup) {
   first_cell_.clear();
   lock_of_cell_.clear();
+  cell_addresses_.clear();
+  has_migrations_ = false;
   for (std::size_t lock = 0; lock < locks_; ++lock) {
     const LockSetup& entry = setup.locks[lock];
     if (entry.resource < lock_of_.size()) lock_of_[entry.resource] = static_cast<LockIndex>(lock);
     first_cell_.push_back(static_cast<std::uint32_t>(lock_of_cell_.size()));
+    cell_addresses_.insert(cell_addresses_.end(), entry.nodes.begin(), entry.nodes.end());
     lock_of_cell_.insert(lock_of_cell_.end(), entry.nodes.size(), static_cast<LockIndex>(lock));
   }
 }
@@ -496,11 +500,15 @@ KeySpanIndex Timeline::original_of(const Event& copy, LockIndex lock) {
     for (NodeId node = 1; node < nodes_; ++node) {
       const auto found = originals_.find({lock, copy.token, node, deadline});
       if (found == originals_.end() || node == copy.node) continue;
-      if (address_of(node) == address_of(copy.node)) latest = std::max(latest, found->second);
+      if (has_migrations_ || address_of(node) == address_of(copy.node))
+        latest = std::max(latest, found->second);
     }
-    if (latest != 0) break;
+    if (latest != 0) return latest;
+    // The node may have loaded its own key from disk.
+    const auto own = originals_.find({lock, copy.token, copy.node, deadline});
+    if (own != originals_.end()) return own->second;
   }
-  return latest;
+  return 0;
 }
 
 // Returns true if the owner's latest TTL, by the node's clock, exceeds its lease by more than a
@@ -594,7 +602,8 @@ void Timeline::replace_deadline(NodeId node, LockIndex lock, Nanos deadline, Mom
 
 bool Timeline::publish(NodeId node, LockIndex lock, Moment now) {
   bool shown = false;
-  const auto& addresses = history_->setup.locks[lock].nodes;
+  const auto addresses = std::span(cell_addresses_)
+                             .subspan(first_cell_[lock], history_->setup.locks[lock].nodes.size());
   for (std::size_t i = 0; i < addresses.size(); ++i) {
     if (addresses[i] >= nodes_ || node_at_[addresses[i]] != node) continue;
     changes.push_back({now.at, now.event, first_cell_[lock] + static_cast<std::uint32_t>(i),
@@ -629,7 +638,8 @@ void Timeline::on_node(const Event& event, Moment now) {
       had_disruption = true;
       break;
     case Kind::master_changed:
-      on_master_changed(event, now);
+    case Kind::slot_moved:
+      event.is(Kind::slot_moved) ? on_slot_moved(event, now) : on_master_changed(event, now);
       had_disruption = true;
       break;
     case Kind::clock_rate:
@@ -681,13 +691,24 @@ void Timeline::forget_valid_until(ActorId actor) {
   dated_[actor].clear();
 }
 
+void Timeline::on_slot_moved(const Event& event, Moment now) {
+  const LockIndex lock = lock_of(event.resource);
+  if (lock == kNoLock || history_->setup.locks[lock].nodes.size() != 1 || event.address() >= nodes_)
+    return;
+  has_migrations_ = true;
+  cell_addresses_[first_cell_[lock]] = event.address();
+  publish(node_at_[event.address()], lock, now);
+}
+
 void Timeline::on_master_changed(const Event& event, Moment now) {
   const NodeId address = event.address();
   if (event.node == 0 || event.node >= nodes_ || address == 0 || address >= nodes_) return;
   node_at_[address] = event.node;
   for (std::size_t at = 0; at < locks_; ++at) {
     const auto lock = static_cast<LockIndex>(at);
-    const auto& addresses = history_->setup.locks[lock].nodes;
+    const auto addresses =
+        std::span(cell_addresses_)
+            .subspan(first_cell_[lock], history_->setup.locks[lock].nodes.size());
     for (std::size_t i = 0; i < addresses.size(); ++i) {
       if (addresses[i] != address) continue;
       changes.push_back({now.at, now.event, first_cell_[lock] + static_cast<std::uint32_t>(i),

@@ -271,6 +271,7 @@ class Timeline {
   void on_key_dropped(const Event& event, Moment now, LockIndex lock);
   void on_node(const Event& event, Moment now);
   void on_master_changed(const Event& event, Moment now);
+  void on_slot_moved(const Event& event, Moment now);
   void forget_valid_until(ActorId actor);
   KeyState& cell(NodeId node, LockIndex lock) { return key_states_[node * locks_ + lock]; }
   void open(KeySpan span, Moment now);
@@ -299,7 +300,9 @@ class Timeline {
   KeySpanIndex indexed_spans_ = 0;
   std::vector<std::uint32_t> first_cell_;  // Indexed by lock.
   std::vector<LockIndex> lock_of_cell_;
-  std::vector<NodeId> node_at_;  // The node that currently serves each address.
+  std::vector<NodeId> node_at_;         // The node that currently serves each address.
+  std::vector<NodeId> cell_addresses_;  // The address of each cell. A slot migration changes it.
+  bool has_migrations_ = false;
   std::vector<Actor> actors_;
   std::vector<Token> tokens_;
   std::vector<KeyState> key_states_;

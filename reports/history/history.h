@@ -111,6 +111,7 @@ struct Setup {
   Nanos slack = 0;                        // The tolerance that live runs add to time bounds.
   // True if network latency alone cannot cause a timeout, so an uncontended acquire must succeed.
   bool low_latency = false;
+  bool replicas_lag = false;  // WAIT can time out although no event shows a fault.
   Evidence evidence;
   friend bool operator==(const Setup&, const Setup&) = default;
 };

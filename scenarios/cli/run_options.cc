@@ -1,33 +1,17 @@
 #include "scenarios/cli/run_options.h"
 
 #include <array>
-#include <charconv>
 #include <utility>
 
 #include "scenarios/cli/parse_arguments.h"
+#include "scenarios/cli/sharding.h"
+#include "scenarios/live/backends/redis/server_binary.h"
 
 namespace holdfast::cli {
 
 namespace po = boost::program_options;
 
 namespace {
-
-constexpr std::uint64_t kMaxJobs = 1024;
-
-// A non-negative integer option. Boost's own parser would accept "-1" as 18446744073709551615.
-struct Count {
-  std::uint64_t value = 0;
-};
-
-// Parses a Count. Boost.Program_options finds this function by argument-dependent lookup.
-void validate(boost::any& result, const std::vector<std::string>& texts, Count*, int) {
-  const std::string& text = po::validators::get_single_string(texts);
-  Count count;
-  const char* const end = text.data() + text.size();
-  const auto [stop, error] = std::from_chars(text.data(), end, count.value);
-  if (error != std::errc() || stop != end) throw po::invalid_option_value(text);
-  result = count;
-}
 
 po::options_description run_options_description() {
   po::options_description options(
@@ -38,6 +22,7 @@ po::options_description run_options_description() {
   auto add = options.add_options();
   add("world", po::value<std::string>()->default_value("sim"),
       "sim (simulated), live (real Redis) or both");
+  add("set", po::value<Arguments>(), kSetHelp);
   add("seeds", po::value<Count>(), "runs per scenario (default: 1000 sim, 1 live)");
   add("seed", po::value<Count>(), "first random seed (default: 1)");
   add("jobs", po::value<Count>(), "parallel jobs (default: one per core; 3 live)");
@@ -48,23 +33,52 @@ po::options_description run_options_description() {
   add("scale", po::value<double>(),
       "live: multiply durations by this factor (0.1 is ten times faster)");
   add("redis", po::value<std::string>()->default_value(""),
-      "live: use existing servers (host:port,...); supports only client and client-link faults");
-  add("explain", po::bool_switch(), "print the explanation of each violation");
+      "live: use existing servers (host:port or redis://user:password@host:port/db, separated by "
+      "commas); the default password is $REDISCLI_AUTH");
+  add("max-events", po::value<Count>(),
+      "stop a simulated run after this many events (default: 10000000)");
+  add("shard", po::value<std::string>(), kShardHelp);
+  add("redis-server", po::value<std::string>(),
+      "live: the server program (default: redis-server or valkey-server on the PATH)");
+  add("explain", po::bool_switch(), "explain each violation and test fixes against it");
   add("help", "print this help");
   return options;
 }
 
 // Describes the first server that is listed twice. A duplicate would get two quorum votes, or store
 // both the lock and the guarded data.
-std::optional<std::string> find_duplicate_endpoint(
-    const std::vector<live::ServerAddress>& servers) {
+std::optional<std::string> find_duplicate_endpoint(const std::vector<Endpoint>& servers) {
   for (std::size_t i = 0; i < servers.size(); ++i) {
     for (std::size_t j = 0; j < i; ++j) {
-      if (servers[i].text() == servers[j].text()) return servers[i].text() + " twice";
-      if (live::same_server(servers[i], servers[j])) {
-        return servers[j].text() + " and " + servers[i].text() + ", which are the same server";
+      if (servers[i].name == servers[j].name) return servers[i].name + " twice";
+      if (live::same_address(servers[i], servers[j])) {
+        return servers[j].name + " and " + servers[i].name + ", which are the same server";
       }
     }
+  }
+  return std::nullopt;
+}
+
+// Reads --redis and --redis-server. Returns an error message if they are invalid.
+std::optional<std::string> read_servers(const po::variables_map& values, RunOptions& options) {
+  const bool existing = !values["redis"].defaulted();
+  if (values.count("redis-server")) {
+    if (!options.live) return "--redis-server needs --world live or both";
+    if (existing) return "--redis starts no server; remove --redis or --redis-server";
+    options.redis_server = values["redis-server"].as<std::string>();
+    if (live::find_program(options.redis_server).empty()) {
+      return "--redis-server " + options.redis_server + ": expected the path of an executable file";
+    }
+  }
+  if (!existing) return std::nullopt;
+  if (!options.live) return "--redis needs --world live or both";
+  auto addresses = live::parse_server_addresses(values["redis"].as<std::string>());
+  if (const auto* problem = std::get_if<std::string>(&addresses)) return "--redis " + *problem;
+  options.redis = std::get<std::vector<Endpoint>>(std::move(addresses));
+  if (const auto twice = find_duplicate_endpoint(options.redis)) return "--redis lists " + *twice;
+  const char* const password = std::getenv("REDISCLI_AUTH");
+  for (Endpoint& server : options.redis) {
+    if (password != nullptr && server.password.empty()) server.password = password;
   }
   return std::nullopt;
 }
@@ -73,6 +87,9 @@ std::variant<RunOptions, int> read(ParsedArguments parsed) {
   const po::variables_map& values = parsed.values;
   RunOptions options;
   options.paths = std::move(parsed.positional);
+  const auto overrides = read_overrides(values);
+  if (!overrides) return kBadInput;
+  options.overrides = *overrides;
   const auto world = values["world"].as<std::string>();
   if (world != "sim" && world != "live" && world != "both") {
     return bad_input("--world " + world + ": expected sim, live or both");
@@ -109,18 +126,10 @@ std::variant<RunOptions, int> read(ParsedArguments parsed) {
       return bad_input("--scale: expected a number above 0 and up to 1");
     }
   }
-  const auto redis = values["redis"].as<std::string>();
-  if (!values["redis"].defaulted()) {
-    if (!options.live) return bad_input("--redis needs --world live or both");
-    auto addresses = live::parse_server_addresses(redis);
-    if (const auto* problem = std::get_if<std::string>(&addresses)) {
-      return bad_input("--redis " + *problem);
-    }
-    options.redis = std::get<std::vector<live::ServerAddress>>(std::move(addresses));
-    if (const auto twice = find_duplicate_endpoint(options.redis)) {
-      return bad_input("--redis lists " + *twice);
-    }
-  }
+  if (const auto problem = read_servers(values, options)) return bad_input(*problem);
+  if (values.count("max-events")) options.max_events = values["max-events"].as<Count>().value;
+  if (options.max_events == 0U) return bad_input("--max-events 0: expected at least 1");
+  if (values.count("shard") && options.live) return bad_input("--shard needs --world sim");
   options.explain = values["explain"].as<bool>();
   return options;
 }

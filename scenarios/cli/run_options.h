@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <variant>
@@ -16,6 +17,7 @@ inline constexpr std::uint64_t kDefaultSeeds = 1000;  // For simulated runs.
 
 struct RunOptions {
   std::vector<std::string> paths;
+  std::map<std::string, std::string> overrides = {};  // From --set.
   bool sim = true;
   bool live = false;
   std::optional<std::uint64_t> seeds = {};  // Defaults to kDefaultSeeds, or 1 for live runs.
@@ -24,8 +26,10 @@ struct RunOptions {
   std::string out = {};                     // The report folder.
   std::string junit = {};
   std::string json = {};
-  std::vector<live::ServerAddress> redis = {};  // Existing servers for live runs.
-  std::optional<double> scale = {};             // Overrides the scenario's live_scale.
+  std::vector<Endpoint> redis = {};              // Existing servers for live runs.
+  std::string redis_server = {};                 // The server program for live runs.
+  std::optional<double> scale = {};              // Overrides the scenario's live_scale.
+  std::optional<std::uint64_t> max_events = {};  // Overrides Scenario::max_events.
   bool explain = false;
 };
 

@@ -9,11 +9,15 @@
 #include <utility>
 #include <vector>
 
+#include "scenarios/cli/batch_json.h"
 #include "scenarios/cli/command_line.h"
 #include "scenarios/cli/protocol_smoke_test.h"
+#include "scenarios/format/overrides.h"
 #include "scenarios/live/live_run.h"
 #include "scenarios/runner/batch.h"
 #include "scenarios/runner/expectations.h"
+#include "scenarios/runner/fixes.h"
+#include "scenarios/runner/negative_controls.h"
 #include "scenarios/runner/redundant_faults.h"
 #include "scenarios/runner/witness_runs.h"
 
@@ -29,11 +33,14 @@ double seconds_since(std::chrono::steady_clock::time_point start) {
 }
 
 std::string command(const Scenario& scenario) {
-  return fmt::format("{} run {}", program_name, scenario.file);
+  return fmt::format("{} run {}", program_name,
+                     scenario.file + scenario::as_options(scenario.overrides));
 }
 
 std::string reproduce_simulated(const Scenario& scenario, std::uint64_t seed) {
-  return fmt::format("{} --seed {} --seeds 1 --explain", command(scenario), seed);
+  const bool default_budget = scenario.max_events == Scenario().max_events;
+  return fmt::format("{} --seed {} --seeds 1{} --explain", command(scenario), seed,
+                     default_budget ? "" : fmt::format(" --max-events {}", scenario.max_events));
 }
 
 // Returns the command that repeats a live run. It has no seed, because live runs are not
@@ -42,8 +49,11 @@ std::string live_rerun_command(const Scenario& scenario, const RunOptions& optio
   std::string text = command(scenario) + " --world live";
   if (options.scale) text += fmt::format(" --scale {}", *options.scale);
   for (std::size_t i = 0; i < options.redis.size(); ++i) {
-    text += (i == 0 ? " --redis " : ",") + options.redis[i].text();
+    Endpoint server = options.redis[i];
+    server.password.clear();  // The reader supplies it through REDISCLI_AUTH.
+    text += (i == 0 ? " --redis " : ",") + live::to_url(server);
   }
+  if (!options.redis_server.empty()) text += " --redis-server " + options.redis_server;
   return text + " --explain";
 }
 
@@ -54,19 +64,28 @@ void mark_interrupted(report::ScenarioResult& result) {
   result.verdict_text = result.runs == 0 ? "interrupted" : "interrupted; " + result.verdict_text;
 }
 
+// Fails an otherwise passing scenario if one of its negative controls is not caught.
+void check_controls(const Scenario& scenario, report::ScenarioResult& result) {
+  if (!result.met || scenario.negative_controls.empty()) return;
+  result.not_met_reason = runner::uncaught_control(scenario, scenario.seeds, interrupted);
+  result.met = result.not_met_reason.empty();
+  if (!result.met && interrupted) mark_interrupted(result);
+}
+
 // Distributes the seeds round-robin over worker threads. The result does not depend on the number
 // of workers.
-BatchResult run_on_workers(const Scenario& scenario, const RunOptions& options) {
-  const std::uint64_t seeds = options.seeds.value_or(kDefaultSeeds);
+BatchResult run_on_workers(const Scenario& scenario, const RunOptions& options, Shard shard) {
+  const std::uint64_t seeds = shard.share_of(options.seeds.value_or(scenario.seeds));
   unsigned jobs =
       options.jobs > 0 ? options.jobs : std::max(1U, std::thread::hardware_concurrency());
   jobs = static_cast<unsigned>(std::min<std::uint64_t>(jobs, seeds));
   std::vector<BatchResult> batches(jobs);
   std::vector<std::thread> workers;
   for (unsigned job = 0; job < jobs; ++job) {
-    const std::uint64_t count = seeds / jobs + (job < seeds % jobs ? 1 : 0);
+    const std::uint64_t count = Shard{job, jobs}.share_of(seeds);
     workers.emplace_back([&, job, count] {
-      batches[job] = runner::run_seeds(scenario, options.seed + job, count, jobs, interrupted);
+      const std::uint64_t first = options.seed + shard.index + job * shard.count;
+      batches[job] = runner::run_seeds(scenario, first, count, jobs * shard.count, interrupted);
     });
   }
   for (auto& worker : workers) worker.join();
@@ -154,9 +173,17 @@ live::LiveResult run_live_with_retries(const Scenario& scenario, const live::Liv
 
 }  // namespace
 
-report::ScenarioResult run_simulated(const Scenario& scenario, const RunOptions& options) {
+nlohmann::json simulate_shard(const Scenario& scenario, const RunOptions& options, Shard shard) {
   const auto start = std::chrono::steady_clock::now();
-  const BatchResult batch = run_on_workers(scenario, options);
+  const BatchResult batch = run_on_workers(scenario, options, shard);
+  return {{"batch", batch}, {"seconds", seconds_since(start)}};
+}
+
+report::ScenarioResult combine_shards(const Scenario& scenario, const RunOptions& options,
+                                      const Sharding::Partials& shards) {
+  const auto start = std::chrono::steady_clock::now();
+  BatchResult batch;
+  for (const auto& shard : shards) batch.add(shard.at("batch").get<BatchResult>());
   auto result = runner::conclude(scenario, "sim", options.seed, batch);
   explain_no_grants(scenario, result);
   result.violations = runner::witness_runs(
@@ -167,8 +194,14 @@ report::ScenarioResult run_simulated(const Scenario& scenario, const RunOptions&
       [&](const report::ViolationRun& run, check::Invariant invariant) {
         return runner::redundant_faults(scenario, run, invariant);
       });
-  if (batch.statistics.runs < options.seeds.value_or(kDefaultSeeds)) mark_interrupted(result);
+  for (report::ViolationRun& run : result.violations) {
+    if (!options.explain || interrupted) break;
+    run.fixes = runner::test_fixes(scenario, run.seed, run.explanation.invariant);
+  }
+  if (batch.statistics.runs < options.seeds.value_or(scenario.seeds)) mark_interrupted(result);
+  check_controls(scenario, result);
   result.seconds = seconds_since(start);
+  for (const auto& shard : shards) result.seconds += shard.at("seconds").get<double>();
   return result;
 }
 
@@ -177,6 +210,8 @@ report::ScenarioResult run_live(const Scenario& scenario, const RunOptions& opti
   live::LiveOptions live_options;
   live_options.scale = options.scale.value_or(scenario.live_scale.value_or(1.0));
   live_options.redis = options.redis;
+  live_options.redis_server = options.redis_server;
+  std::string server;
   BatchResult batch;
   LiveRecords records;
   std::string first_failure;
@@ -187,10 +222,12 @@ report::ScenarioResult run_live(const Scenario& scenario, const RunOptions& opti
     // Ctrl-C also kills the servers and clients, so ignore the resulting failure.
     if (!one.environment_failure.empty() && interrupted) break;
     batch.add(one.history, one.check_result);
+    if (server.empty()) server = one.history.setup.server;
     if (!one.environment_failure.empty()) batch.environment_failure = one.environment_failure;
     records.keep(std::move(one), live_rerun_command(scenario, options));
   }
   auto result = runner::conclude(scenario, "live", options.seed, batch);
+  result.server = server;
   explain_no_grants(scenario, result);
   result.violations =
       runner::witness_runs(result, [&](std::uint64_t seed) { return records.take(seed); });
@@ -198,6 +235,7 @@ report::ScenarioResult run_live(const Scenario& scenario, const RunOptions& opti
                             result.vacuous_reason.starts_with(first_failure);
   if (!same_failure) result.retry_reason = first_failure;
   if (batch.statistics.runs < seeds) mark_interrupted(result);
+  if (!options.sim || !scenario.sim) check_controls(scenario, result);
   result.seconds = seconds_since(start);
   return result;
 }

@@ -8,10 +8,11 @@ namespace keys {
 const ObjectKeys scenario{
     "scenario",
     "a scenario file",
-    {"$schema", "holdfast",          "name",          "description", "source",
-     "worlds",  "servers",           "cluster",       "network",     "guarded",
-     "lock",    "clients",           "abort_on_loss", "faults",      "requires",
-     "until",   "negative_controls", "expect",        "min_checked", "live_scale"},
+    {"$schema",   "holdfast",          "name",          "description", "source",
+     "worlds",    "servers",           "cluster",       "network",     "guarded",
+     "lock",      "clients",           "abort_on_loss", "faults",      "requires",
+     "until",     "negative_controls", "expect",        "min_checked", "seeds",
+     "live_scale"},
     {"holdfast", "name", "description", "servers", "lock", "clients"}};
 const ObjectKeys server{
     "server",
@@ -21,7 +22,13 @@ const ObjectKeys server{
     {}};
 const ObjectKeys cluster{"cluster", "the cluster", {"node_timeout"}, {}};
 const ObjectKeys clock{"clock", "a clock", {"offset", "rate_ppm"}, {}};
-const ObjectKeys network{"network", "the network", {"latency"}, {}};
+const ObjectKeys network{"network", "the network", {"latency", "replication_lag"}, {}};
+const ObjectKeys distribution{"distribution",
+                              "a distribution",
+                              {"uniform", "exponential", "lognormal", "samples", "max"},
+                              {}};
+const ObjectKeys lognormal{
+    "lognormal", "a log-normal distribution", {"median", "p90", "p95", "p99", "p999", "p9999"}, {}};
 const ObjectKeys latency{"latency", "a latency", {"median", "p99"}, {}};
 const ObjectKeys guarded{"guarded", "a guarded resource", {"fencing", "start", "checked_by"}, {}};
 const ObjectKeys lock{"lock",
@@ -52,15 +59,23 @@ const ObjectKeys lock{"lock",
                        "unavailable_timeout",
                        "cleanup_budget"},
                       {}};
-const ObjectKeys client{"client", "a client", {"abort_on_loss", "clock", "steps"}, {"steps"}};
+const ObjectKeys client{
+    "client", "a client", {"abort_on_loss", "clock", "count", "distinct_keys", "steps"}, {"steps"}};
 const ObjectKeys negative_control{
-    "negative_control", "a negative control", {"name", "set", "mutant", "violates"}, {"name"}};
+    "negative_control", "a negative control", {"name", "set", "violates"}, {"name", "violates"}};
 
 const ObjectKeys protocol{"protocol",
                           "a protocol file",
-                          {"$schema", "holdfast-protocol", "name", "description", "source", "lease",
-                           "believes", "token", "quorum", "sequential", "check_elapsed", "clock",
-                           "cleanup_tries", "acquire", "renew", "every", "release"},
+                          {"$schema",    "holdfast-protocol",
+                           "name",       "description",
+                           "source",     "lease",
+                           "believes",   "token",
+                           "stored_at",  "quorum",
+                           "sequential", "check_elapsed",
+                           "clock",      "cleanup_tries",
+                           "acquire",    "renew",
+                           "every",      "renew_after_error",
+                           "reconnect",  "release"},
                           {"holdfast-protocol", "name", "believes", "acquire", "release"}};
 const ObjectKeys command{"command", "a protocol step", {"send", "expect"}, {"send"}};
 const ObjectKeys script{
@@ -93,8 +108,9 @@ const ObjectKeys on_point{
 std::vector<DefinedKeys> all_object_keys() {
   using namespace keys;
   std::vector<DefinedKeys> all;
-  for (const ObjectKeys* object : {&scenario, &server, &cluster, &clock, &network, &latency,
-                                   &guarded, &lock, &client, &negative_control, &on_point}) {
+  for (const ObjectKeys* object :
+       {&scenario, &server, &cluster, &clock, &network, &latency, &guarded, &lock, &client,
+        &negative_control, &on_point, &distribution, &lognormal}) {
     all.push_back({false, object});
   }
   for (const Kind& kind : steps) all.push_back({false, &kind.object});

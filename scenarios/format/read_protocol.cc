@@ -1,8 +1,12 @@
 // Reads lock protocols. See scenarios/docs/protocols.md.
 #include <fmt/format.h>
 
+#include <algorithm>
+#include <cctype>
+
 #include "scenarios/format/fields.h"
 #include "scenarios/format/nearest_name.h"
+#include "scenarios/format/protocol_variables.h"
 #include "scenarios/format/read.h"
 
 namespace holdfast::scenario {
@@ -10,17 +14,34 @@ namespace {
 
 constexpr std::int64_t kMaxCleanupTries = 10;
 
-const std::vector<std::string>& variables() {
-  static const std::vector<std::string> names{"$key", "$token", "$lease_ms", "$lease_s",
-                                              "$lease_end_ms"};
-  return names;
+// Rejects unknown $variables, which would otherwise be sent to the server literally.
+void check_variables(std::string_view text, const Origin& origin, Errors& errors) {
+  const auto is_letter = [](unsigned char c) { return std::isalpha(c) != 0; };
+  for (auto at = text.find('$'); at < text.size(); at = text.find('$', at + 1)) {
+    std::string_view rest = text.substr(at);
+    if (take_variable(rest) && (rest.empty() || !is_letter(static_cast<unsigned char>(rest[0]))))
+      continue;
+    rest = text.substr(at + 1);
+    const auto end = std::ranges::find_if_not(
+        rest, [&](unsigned char c) { return is_letter(c) || c == '_' || c == '{'; });
+    if (end == rest.begin()) continue;
+    check_known('$' + std::string(rest.begin(), end),
+                {kVariableNames.begin(), kVariableNames.end()}, "protocol variable", origin,
+                errors);
+  }
 }
 
-// Rejects unknown $variables, which would otherwise be sent to the server literally.
-void check_variables(const std::vector<std::string>& arguments, const Value& step, Errors& errors) {
-  for (const std::string& argument : arguments) {
-    if (!argument.starts_with('$')) continue;
-    check_known(argument, variables(), "protocol variable", step.origin, errors);
+// Checks the variables of a step. Lua source has its own uses for "$" and is sent unchanged.
+void check_variables(const ProtocolStep& step, const Origin& origin, Errors& errors) {
+  for (std::size_t i = 0; i < step.send.size(); ++i) {
+    if (i != 1 || (step.send[0] != "EVAL" && step.send[0] != "eval")) {
+      check_variables(step.send[i], origin, errors);
+      continue;
+    }
+    for (const std::string_view name : kVariableNames) {
+      if (step.send[i].find(name) == std::string::npos) continue;
+      errors.add(origin, fmt::format("a script cannot contain {}; pass it in KEYS or ARGV", name));
+    }
   }
 }
 
@@ -32,8 +53,7 @@ ProtocolStep read_script(const Value& value, Errors& errors) {
   fields.read("script", script);
   fields.read("keys", keys);
   fields.read("args", args);
-  check_variables(keys, value, errors);
-  check_variables(args, value, errors);
+
   ProtocolStep step;
   step.send = {"EVAL", script, std::to_string(keys.size())};
   step.send.insert(step.send.end(), keys.begin(), keys.end());
@@ -48,7 +68,7 @@ ProtocolStep read_command(const Value& value, Errors& errors) {
   if (fields.has("send") && step.send.empty()) {
     fields.error("send", "\"send\" must be a command, as in [\"SET\", \"$key\", \"$token\"]");
   }
-  check_variables(step.send, value, errors);
+
   return step;
 }
 
@@ -57,9 +77,7 @@ std::optional<std::string> read_expected_reply(const Value& step, Errors& errors
   if (expect == nullptr) return std::nullopt;
   switch (expect->type) {
     case Value::Type::string:
-      if (expect->text.starts_with('$')) {
-        check_known(expect->text, variables(), "protocol variable", expect->origin, errors);
-      }
+      check_variables(expect->text, expect->origin, errors);
       return expect->text;
     case Value::Type::integer:
       return std::to_string(expect->integer);
@@ -86,6 +104,7 @@ std::vector<ProtocolStep> read_steps(Fields& fields, std::string_view key, Error
   for (const Value& item : value->items) {
     ProtocolStep step =
         item.find("script") != nullptr ? read_script(item, errors) : read_command(item, errors);
+    check_variables(step, item.origin, errors);
     step.expect = read_expected_reply(item, errors);
     steps.push_back(std::move(step));
   }
@@ -93,14 +112,22 @@ std::vector<ProtocolStep> read_steps(Fields& fields, std::string_view key, Error
 }
 
 void check_protocol(Fields& fields, const Protocol& protocol) {
+  const std::string& key = protocol.stored_at;
+  if (fields.has("stored_at") &&
+      (key.find("$key") == key.npos || key.find('$') != key.rfind('$'))) {
+    fields.error("stored_at", fmt::format("\"stored_at\" is \"{}\"; it must contain $key as its "
+                                          "only variable, as in \"lock:$key\"",
+                                          key));
+  }
   if (protocol.sequential && !protocol.quorum) {
     fields.error("sequential", "\"sequential\" requires \"quorum\": true");
   }
   if (fields.has("renew") && !fields.has("every")) {
     fields.error("renew", "\"renew\" needs \"every\", the time between two renewals");
   }
-  if (fields.has("every") && !fields.has("renew")) {
-    fields.error("every", "\"every\" requires \"renew\"");
+  for (const std::string_view option : {"every", "renew_after_error"}) {
+    if (!fields.has(option) || fields.has("renew")) continue;
+    fields.error(option, fmt::format("\"{}\" requires \"renew\"", option));
   }
 }
 
@@ -122,12 +149,15 @@ Protocol read_protocol(const Value& value, Errors& errors) {
   fields.read("lease", protocol.lease, LowerBound::above_zero);
   fields.read("believes", protocol.validity_rule, validity_rule_names());
   fields.read("token", protocol.token, token_kind_names());
+  fields.read("stored_at", protocol.stored_at);
   fields.read("quorum", protocol.quorum);
   fields.read("sequential", protocol.sequential);
   fields.read("check_elapsed", protocol.check_elapsed);
   fields.read("clock", protocol.clock, protocol_clock_names());
   fields.read("cleanup_tries", cleanup_tries, 0, kMaxCleanupTries);
   fields.read("every", protocol.every, LowerBound::above_zero);
+  fields.read("renew_after_error", protocol.renew_after_error);
+  fields.read("reconnect", protocol.reconnect);
   protocol.cleanup_tries = static_cast<int>(cleanup_tries);
   protocol.acquire = read_steps(fields, "acquire", errors);
   protocol.renew = read_steps(fields, "renew", errors);

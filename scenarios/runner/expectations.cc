@@ -9,6 +9,7 @@
 #include "reports/explain/explain.h"
 #include "reports/explain/text.h"
 #include "scenarios/format/enum_names.h"
+#include "scenarios/format/overrides.h"
 #include "scenarios/runner/verdict_text.h"
 
 namespace holdfast::runner {
@@ -141,6 +142,20 @@ InvariantCount count_of(const Scenario& scenario, Invariant invariant, const Bat
   return count;
 }
 
+// Returns true for a fault with a `probability`, or the first fault of a trace, if it or the whole
+// trace took effect in no run.
+bool lacks_required_effect(const Scenario& scenario, std::size_t index,
+                           const RunStatistics& statistics) {
+  const scenario::FaultSpec& fault = scenario.faults[index];
+  if (!fault.in_trace)
+    return fault.when.probability_ppm && !statistics.random_faults.contains(index);
+  for (std::size_t i = 0; i < scenario.faults.size(); ++i) {
+    const bool same_trace = scenario.faults[i].in_trace && scenario.faults[i].same_kind(fault);
+    if (same_trace && (i < index || statistics.random_faults.contains(i))) return false;
+  }
+  return true;
+}
+
 void evaluate_expectations(const Scenario& scenario, const BatchResult& batch,
                            ScenarioResult& result) {
   const RunStatistics& statistics = batch.statistics;
@@ -155,13 +170,15 @@ void evaluate_expectations(const Scenario& scenario, const BatchResult& batch,
         fmt::format("only {} of {} runs checked", statistics.checked, statistics.runs);
     if (statistics.vacuous > 0) why += ": " + batch.vacuous_reason;
     if (statistics.out_of_budget > 0)
-      why += fmt::format(", {} out of budget", statistics.out_of_budget);
+      why += fmt::format(
+          ", {} out of budget (more than {} events, or a loop in which no time passes; shorten the "
+          "scenario or raise --max-events)",
+          statistics.out_of_budget, grouped(scenario.max_events));
     fail(why);
   }
   for (std::size_t i = 0; i < scenario.faults.size(); ++i) {
-    const bool is_random = scenario.faults[i].when.probability_ppm.has_value();
-    if (!is_random || statistics.checked == 0 || statistics.runs_violated > 0) continue;
-    if (statistics.random_faults.contains(i)) continue;
+    if (statistics.checked == 0 || statistics.runs_violated > 0) break;
+    if (!lacks_required_effect(scenario, i, statistics)) continue;
     fail(fmt::format("fault {} ({}) took effect in no run", i + 1, scenario.faults[i].describe()));
   }
   Mismatches mismatches;
@@ -197,6 +214,9 @@ ScenarioResult conclude(const Scenario& scenario, const std::string& world,
   ScenarioResult result;
   result.name = scenario.name;
   result.description = scenario.description;
+  if (!scenario.overrides.empty()) {
+    result.description += fmt::format(" (with{})", scenario::as_options(scenario.overrides));
+  }
   result.file = scenario.file;
   result.source = scenario.source;
   result.text = scenario.text;
@@ -216,6 +236,12 @@ ScenarioResult conclude(const Scenario& scenario, const std::string& world,
   evaluate_expectations(scenario, batch, result);
   result.kinds = kinds_of(statistics);
   result.verdict_text = verdict_text(scenario, result, statistics);
+  // These two invariants have the same reason only if the evidence about keys has a gap.
+  const std::string& gap =
+      batch.not_checked_reasons[static_cast<std::size_t>(Invariant::quorum_backed)];
+  if (!gap.empty() && gap == batch.not_checked_reasons[static_cast<std::size_t>(Invariant::leak)]) {
+    result.verdict_text += "; lock keys not checked: " + gap;
+  }
   return result;
 }
 

@@ -1,6 +1,7 @@
 #include "scenarios/runner/history_writer.h"
 
 #include "scenarios/workload/guarded_resource.h"
+#include "sim/redis/store/value.h"
 
 namespace holdfast::runner {
 
@@ -9,8 +10,8 @@ using history::Kind;
 
 namespace {
 
-// A watch id is a resource id. This bit is set if the key is the resource's access log.
-constexpr std::uint16_t kLogBit = 0x8000;
+// A watch id comes from LockKeys, or is a resource id with this bit for the resource's access log.
+constexpr std::uint16_t kLogBit = LockKeys::kMaxKeyId + 1;
 
 history::ResourceId resource_of(std::uint16_t watch) {
   return static_cast<history::ResourceId>(watch & ~kLogBit);
@@ -19,19 +20,18 @@ bool is_log(std::uint16_t watch) { return (watch & kLogBit) != 0; }
 
 }  // namespace
 
-HistoryWriter::HistoryWriter(history::History& history) : history_(history) {
-  for (const auto& lock : history.setup.locks) {
-    watched_.push_back({history.resources[lock.resource], lock.resource});
-  }
+HistoryWriter::HistoryWriter(history::History& history, const scenario::LockSpec& lock)
+    : history_(history), keys_(lock, history) {
   for (const auto guarded : history.setup.guarded) {
-    watched_.push_back({workload::log_key(history.resources[guarded]),
-                        static_cast<std::uint16_t>(guarded | kLogBit)});
+    logs_.push_back({workload::log_key(history.resources[guarded]),
+                     static_cast<std::uint16_t>(guarded | kLogBit)});
   }
 }
 
 void HistoryWriter::begin(sim::Kernel& kernel) {
   kernel_ = &kernel;
   history_.clear_run();
+  keys_.reset();
   history_.tokens.truncate(1);  // Token ids must not depend on earlier runs.
   announced_master_.assign(history_.nodes.size(), 0);
 }
@@ -43,10 +43,11 @@ void HistoryWriter::write(Event event) {
   history_.events.push_back(event);
 }
 
-std::uint16_t HistoryWriter::watch(history::NodeId node, std::string_view key) {
-  const bool guarded = node == history_.setup.nodes.back().node;
-  for (const auto& one : watched_) {
-    if (one.key == key && is_log(one.watch) == guarded) return one.watch;
+std::uint16_t HistoryWriter::watch_in_database(history::NodeId node, int database,
+                                               std::string_view key) {
+  if (node != history_.setup.nodes.back().node) return keys_.key_id(database, key);
+  for (const auto& one : logs_) {
+    if (one.key == key) return one.watch;
   }
   return 0;
 }
@@ -74,7 +75,8 @@ void HistoryWriter::write_key(const Key& key, Event event) {
   event.actor = key.actor;
   event.node = key.node;
   event.resource = resource_of(key.watch);
-  event.token = token(key.value);
+  event.token =
+      key.value.empty() ? keys_.value_id(key.content->flatten()) : keys_.value_id(key.value);
   write(event);
 }
 
@@ -107,10 +109,7 @@ void HistoryWriter::command_executed(const Key& key, const Command& command, boo
   Event event{.kind = Kind::command_executed, .actor = key.actor, .node = key.node};
   event.resource = resource_of(key.watch);
   event.set_changed_key(changed);
-  // Identify the grant by looking for a known token among the command's arguments.
-  for (std::size_t i = command.size(); i > 1 && event.token == 0; --i) {
-    event.token = history_.tokens.find(command[i - 1]);
-  }
+  event.token = keys_.command_id(command);
   write(event);
 }
 

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "reports/history/history.h"
+#include "scenarios/runner/lock_keys.h"
 #include "scenarios/workload/recorder.h"
 #include "sim/core/kernel.h"
 #include "sim/redis/server.h"
@@ -16,10 +17,11 @@ namespace holdfast::runner {
 class HistoryWriter final : public sim::ServerObserver {
  public:
   // `history` must have been initialized by init_history().
-  explicit HistoryWriter(history::History& history);
+  explicit HistoryWriter(history::History& history, const scenario::LockSpec& lock = {});
 
   // Starts a new run. Each event that follows is also mixed into the kernel's fingerprint.
   void begin(sim::Kernel& kernel);
+  void finish() { keys_.resolve(); }  // Call it after the last event.
   void write(history::Event event);
   history::TokenId token(std::string_view value) { return history_.tokens.intern(value); }
   history::ResourceId resource(std::string_view name) const {
@@ -27,7 +29,8 @@ class HistoryWriter final : public sim::ServerObserver {
   }
 
   // sim::ServerObserver
-  std::uint16_t watch(history::NodeId node, std::string_view key) override;
+  std::uint16_t watch_in_database(history::NodeId node, int database,
+                                  std::string_view key) override;
   void key_set(const Key& key, std::string_view previous) override;
   void key_ttl_changed(const Key& key) override;
   void key_deleted(const Key& key) override;
@@ -49,7 +52,8 @@ class HistoryWriter final : public sim::ServerObserver {
 
   history::History& history_;
   sim::Kernel* kernel_ = nullptr;
-  std::vector<Watched> watched_;
+  LockKeys keys_;
+  std::vector<Watched> logs_;
   std::vector<history::NodeId>
       announced_master_;  // The announced master of each address, or 0 if unchanged.
 };

@@ -8,13 +8,16 @@
 
 #include "scenarios/faults/fault_scheduler.h"
 #include "scenarios/faults/sim_injector.h"
+#include "scenarios/format/distribution.h"
 #include "scenarios/format/requires.h"
+#include "scenarios/runner/cluster_routing.h"
 #include "scenarios/runner/history_setup.h"
 #include "scenarios/runner/history_writer.h"
 #include "scenarios/runner/topology.h"
 #include "scenarios/workload/client_program.h"
 #include "scenarios/workload/guarded_resource.h"
 #include "scenarios/workload/observer_bridge.h"
+#include "sim/core/network.h"
 #include "sim/world.h"
 
 namespace holdfast::runner {
@@ -31,6 +34,8 @@ static_assert(
 
 constexpr std::uint32_t kValidUntilAction = 0x0a11d;
 constexpr std::uint32_t kSettledAction = 0x0e2d;
+// A loop iteration in which no time passes costs this many events, so that a busy loop stops early.
+constexpr std::uint64_t kInstantIterationCost = 100;
 // The initial uptime exceeds any TTL, so that no server is excluded as recently restarted.
 constexpr Duration kInitialUptime = std::chrono::days(400);
 
@@ -63,6 +68,9 @@ sim::WorldPlan world_plan(const Scenario& scenario, const history::History& name
                             spec.wall_offset, spec.clock_ppm});
   }
   plan.latency = {scenario.latency.median, scenario.latency.p99};
+  if (const scenario::Distribution* const lag = scenario.replication_lag.get()) {
+    plan.replication_lag = [lag](std::uint64_t bits) { return lag->draw(bits); };
+  }
   return plan;
 }
 
@@ -71,7 +79,7 @@ sim::WorldPlan world_plan(const Scenario& scenario, const history::History& name
 struct SimRun::Impl final : sim::ProcessHooks, faults::FaultHost {
   explicit Impl(const Scenario& one)
       : scenario(one),
-        writer((init_history(one, "sim", history), history)),
+        writer((init_history(one, "sim", history), history), one.lock),
         plan(world_plan(one, history)),
         world(writer, *this),
         injector(one, history, world),
@@ -93,7 +101,18 @@ struct SimRun::Impl final : sim::ProcessHooks, faults::FaultHost {
     Client(Impl& owner, std::size_t place)
         : run(owner), index(place), actor(static_cast<history::ActorId>(place + 1)) {}
 
-    history::Nanos record(Event event, std::string_view resource, std::string_view token) override {
+    bool count_iteration(bool took_time) override {
+      if (!took_time) ++run.instant_iterations;
+      if (!run.is_out_of_budget()) return true;
+      run.world.kernel().stop();
+      return false;
+    }
+    history::Nanos record_with_note(Event event, std::string_view resource, std::string_view token,
+                                    std::string_view note) override {
+      if (!note.empty()) {
+        if (run.history.notes.back() != note) run.history.notes.emplace_back(note);
+        event.note = static_cast<std::uint32_t>(run.history.notes.size() - 1);
+      }
       event.actor = actor;
       event.resource = run.writer.resource(resource);
       event.token = run.writer.token(token);
@@ -179,6 +198,9 @@ struct SimRun::Impl final : sim::ProcessHooks, faults::FaultHost {
   // -- sim::ProcessHooks
   sim::FailpointAction at_failpoint(history::ActorId actor, Failpoint point,
                                     std::uint64_t nth) override {
+    if (failpoint_observer) {
+      failpoint_observer({history.actors[actor], point, nth}, now().time_since_epoch().count());
+    }
     const faults::Triggered triggered = scheduler.on_failpoint(actor, point, nth, now());
     if (triggered.crashes_client) return sim::FailpointAction::crash;
     return triggered.pauses_client ? sim::FailpointAction::pause : sim::FailpointAction::proceed;
@@ -220,6 +242,10 @@ struct SimRun::Impl final : sim::ProcessHooks, faults::FaultHost {
   void close() {
     if (--open == 0) world.kernel().after(settle(), {&Impl::settled, this, 0, kSettledAction});
   }
+  // Covers the work that clients do without returning to the kernel, which counts its own events.
+  bool is_out_of_budget() const {
+    return history.events.size() + kInstantIterationCost * instant_iterations > scenario.max_events;
+  }
   sim::Duration settle() const {
     return 4 * workload::request_timeout(scenario.lock.options) + std::chrono::seconds(1);
   }
@@ -238,16 +264,21 @@ struct SimRun::Impl final : sim::ProcessHooks, faults::FaultHost {
       record(Event{.kind = Kind::node_started, .node = node.node}.set_incarnation(1));
     }
     for (const Event& skew : clocks_at_start(scenario, history)) record(skew);
+    instant_iterations = 0;
     injector.reset();
     scheduler.start(now(), seed, without);
     for (auto& client : clients) client->begin();
     const sim::SimTime until(scenario.until);
-    const auto end = world.kernel().run(until, kEventBudget);
+    const auto end = world.kernel().run(until, scenario.max_events);
     auto reason = history::RunEnd::clients_done;
     if (end == sim::Kernel::End::until) reason = history::RunEnd::time_limit;
-    if (end == sim::Kernel::End::out_of_budget) reason = history::RunEnd::out_of_budget;
+    if (end == sim::Kernel::End::out_of_budget || is_out_of_budget()) {
+      reason = history::RunEnd::out_of_budget;
+    }
     scheduler.finish();
     record(Event{.kind = Kind::run_ended}.set_run_end(reason));
+    writer.finish();
+    follow_cluster_routing(scenario, history);
     history.fingerprint = world.kernel().fingerprint();
     history.kernel_events = world.kernel().events();
     return checker.check(history, unmet_requires());
@@ -271,7 +302,9 @@ struct SimRun::Impl final : sim::ProcessHooks, faults::FaultHost {
   std::vector<std::unique_ptr<Client>> clients;
   std::vector<scenario::Fact> facts;  // The scenario's `requires`, already validated by the parser.
   check::Checker checker;
+  FailpointObserver failpoint_observer;
   std::int64_t open = 0;
+  std::uint64_t instant_iterations = 0;
 };
 
 SimRun::SimRun(const Scenario& scenario) : impl_(std::make_unique<Impl>(scenario)) {}
@@ -279,6 +312,21 @@ SimRun::~SimRun() = default;
 const check::CheckResult& SimRun::run(std::uint64_t seed, const std::vector<std::size_t>& without) {
   return impl_->run(seed, without);
 }
+void SimRun::observe_failpoints(FailpointObserver observer) {
+  impl_->failpoint_observer = std::move(observer);
+}
 const history::History& SimRun::history() const { return impl_->history; }
+
+std::uint64_t SimRun::client_commands() const {
+  std::uint64_t commands = 0;
+  for (const history::NodeSetup& server : history().setup.nodes) {
+    if (server.guarded) continue;
+    commands += impl_->world.traffic(0, server.node).requests;
+    for (const sim::NodePlan& peer : impl_->plan.nodes) {
+      commands -= impl_->world.traffic(sim::node_actor(peer.server.node), server.node).requests;
+    }
+  }
+  return commands;
+}
 
 }  // namespace holdfast::runner

@@ -30,6 +30,30 @@ TEST_F(RedisVersions, InfoAndHelloReportTheVersion) {
   EXPECT_EQ(run("HELLO").find("[server valkey version 8.1.1 "), 0U);
 }
 
+TEST_F(RedisVersions, ScriptMayCallWaitSince72AndDoesNotBlock) {
+  constexpr auto kScript = "return redis.call('WAIT', 1, 0)";
+  EXPECT_NE(run("EVAL", kScript, "0").find("not allowed"), std::string::npos);
+  for (const auto version : {RedisVersion::redis_7_2, RedisVersion::valkey_9}) {
+    use_version(version);
+    EXPECT_EQ(run("EVAL", kScript, "0"), ":0");
+  }
+}
+
+TEST_F(RedisVersions, Redis62ReplicatesRelativeTtls) {
+  use_version(RedisVersion::redis_6_2);
+  add(2, Persistence::none).replicate_from(node(1));
+  node(2).step_wall(milliseconds(60'000));
+  at_ms(10);
+  run("SET", "a", "v", "NX", "EX", "5");
+  run("PSETEX", "b", "5000", "v");
+  run("SET", "c", "v");
+  run("EVAL", "return redis.call('PEXPIRE', 'c', 5000)", "0");
+  run("SET", "absolute", "v", "PXAT", std::to_string(kEpochMs + 5000));
+  at_ms(1011);
+  for (const char* key : {"a", "b", "c"}) EXPECT_EQ(on(2, Command{"PTTL", key}), ":4000") << key;
+  EXPECT_EQ(on(2, Command{"GET", "absolute"}), "nil");
+}
+
 TEST_F(RedisVersions, NewerCommandsAndOptionsAreRejectedByOlderVersions) {
   use_version(RedisVersion::redis_6_2);
   run("SET", "k", "v");

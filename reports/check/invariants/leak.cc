@@ -9,8 +9,7 @@
 //    progress. This also applies if the owner has crashed or cannot reach the node, because nothing
 //    else would free the lock. Time does not count while the node is down.
 // 3. No client gives its key a TTL that exceeds the declared lease by more than one request
-// timeout,
-//    unless it corrects the TTL before the acquire returns.
+//    timeout, unless it corrects the TTL before the acquire returns.
 //
 // Keys on replicas, keys with an unknown owner and fencing counters are ignored.
 //
@@ -111,7 +110,11 @@ Nanos held_until(const CheckContext& context, const KeySpan& span) {
 // Checks rule 2 for one interval without a call in progress. Returns true on a violation.
 bool check_idle_interval(CheckContext& context, const KeySpan& span, Moment since, Nanos until) {
   const Nanos to = std::min(held_until(context, span), until);
-  const Nanos from = std::max(span.from, since.at) + grace_period(context, span.lock);
+  // A successful acquire on a single node leaves no command in flight that a busy host could delay.
+  const history::LockSetup& lock = context.lock(span.lock);
+  const bool settled = context.grant(span.grant).acquired && lock.nodes.size() == 1;
+  const Nanos from = std::max(span.from, since.at) +
+                     (settled ? lock.request_timeout : grace_period(context, span.lock));
   if (from >= to) return false;
   report_leak(context, span, {from, to}, since.event);
   return true;

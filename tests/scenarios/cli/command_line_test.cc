@@ -66,9 +66,7 @@ TEST(BadInput, OneBadFileAmongGoodOnesMeansThatNothingIsRun) {
 TEST(BadInput, UnknownCommands) {
   const Sandbox sandbox;
   expect_refused(sandbox, {"frobnicate"}, "unknown command 'frobnicate'");
-  for (const char* planned : {"check", "replay", "explore", "sweep", "merge"}) {
-    expect_refused(sandbox, {planned, "x"}, "the command '" + std::string(planned) + "' is not");
-  }
+
   expect_refused(sandbox, {"live-client"}, "is an internal command");
 }
 
@@ -104,8 +102,9 @@ TEST(BadInput, OptionsThatContradictEachOtherOrTheFile) {
   const std::string good = catalogue("gc-pause");
   sandbox.write("sim.json", changed("gc-pause", "[\"sim\", \"live\"]", "[\"sim\"]"));
   expect_refused(sandbox, {"run", good, "--redis", "127.0.0.1:1"}, "--redis needs --world live");
-  expect_refused(sandbox, {"run", good, "--world", "live", "--redis", "one"}, "expected host:port");
-  expect_refused(sandbox, {"run", good, "--world", "live", "--redis", ""}, "expected host:port");
+  expect_refused(sandbox, {"run", good, "--world", "live", "--redis", "unix:/x"},
+                 "expected host:port");
+  expect_refused(sandbox, {"run", good, "--world", "live", "--redis", ""}, "the host is missing");
   expect_refused(sandbox, {"run", good, "--world", "live", "--redis", "a:1,a:1"},
                  "--redis lists a:1 twice");
   expect_refused(sandbox, {"run", good, "--world", "live", "--redis", "127.0.0.1:1,127.1:1"},
@@ -207,6 +206,14 @@ TEST(ExitCode, IsThreeWithoutARedisServerAndTheSimulatedPartStillReports) {
   EXPECT_TRUE(sandbox.tmp_is_empty());
 }
 
+TEST(ExitCode, IsTwoIfServerProgramIsMissing) {
+  const Sandbox sandbox;
+  const Outcome outcome =
+      run_program(sandbox, {"run", "gc-pause", "--world", "live", "--redis-server", "./missing"});
+  EXPECT_EQ(outcome.code, 2);
+  EXPECT_TRUE(has_text(outcome.err, "--redis-server ./missing: expected")) << outcome.err;
+}
+
 TEST(ExitCode, IsThreeOnRedisVersionMismatch) {
   const Sandbox sandbox;
   sandbox.write("new.json", changed("gc-pause", "\"n1\": { ", "\"n1\": { \"version\": \"8.4\", "));
@@ -214,7 +221,7 @@ TEST(ExitCode, IsThreeOnRedisVersionMismatch) {
       run_program(sandbox, {"run", "new.json", "--world", "both", "--seeds", "2"});
   EXPECT_EQ(outcome.code, 3);
   EXPECT_TRUE(has_text(outcome.out, "violated in 2 of 2")) << outcome.out;
-  EXPECT_TRUE(has_text(outcome.out, "n1 requires Redis 8.4, but ")) << outcome.out;
+  EXPECT_TRUE(has_text(outcome.out, "n1 requires version 8.4, but ")) << outcome.out;
 }
 
 // The run would never finish, so the paths must be checked before it starts.

@@ -21,7 +21,7 @@ using holdfast::test::catalogue;
 using holdfast::test::Outcome;
 using holdfast::test::run_program;
 using holdfast::test::Sandbox;
-using Addresses = std::vector<ServerAddress>;
+using Addresses = std::vector<Endpoint>;
 
 Addresses addresses(std::string_view text) {
   return std::get<Addresses>(parse_server_addresses(text));
@@ -39,11 +39,15 @@ scenario::Scenario parsed(const std::string& text) {
 std::string at(const RedisProcess& server) { return "127.0.0.1:" + std::to_string(server.port()); }
 
 TEST(ServerAddresses, ParsesHostPortLists) {
-  const Addresses expected{{"127.0.0.1", 6379}, {"redis.example", 1}, {"::1", 65535}};
-  EXPECT_EQ(addresses("127.0.0.1:6379,redis.example:1,[::1]:65535"), expected);
-  EXPECT_EQ(expected[2].text(), "[::1]:65535");
-  for (const char* bad : {"", ",", "host", ":1", "host:", "host:0", "host:65536", "host:1x",
-                          "host:-1", "::1:6379", "a:1,", "a:1,,b:2"}) {
+  const Addresses list =
+      addresses("127.0.0.1:6379,redis://u:a%2C%FF@redis.example:1/2,[::1]:65535");
+  ASSERT_EQ(list.size(), 3u);
+  EXPECT_EQ(list[1].name, "redis.example:1");
+  EXPECT_EQ(to_url(list[1]), "redis://u:a%2C%FF@redis.example:1/2");
+  EXPECT_EQ(list[2].host, "::1");
+  EXPECT_EQ(to_url(list[2]), "[::1]:65535");
+  for (const char* bad : {"", ",", "sentinel://a/m", ":1", "host:", "host:0", "host:65536",
+                          "host:1x", "host:-1", "::1:6379", "a:1,", "a:1,,b:2"}) {
     EXPECT_TRUE(std::holds_alternative<std::string>(parse_server_addresses(bad))) << bad;
   }
 }
@@ -123,7 +127,7 @@ TEST(ExistingServers, ReportsEachErrorOnce) {
 TEST(ExistingServers, DetectsAliasesOfOneServer) {
   const auto same = [](const std::string& text) {
     const auto two = addresses(text);
-    return same_server(two[0], two[1]);
+    return same_address(two[0], two[1]);
   };
   EXPECT_TRUE(same("a:1,a:1"));
   EXPECT_TRUE(same("127.0.0.1:1,127.1:1"));

@@ -4,6 +4,8 @@
 
 #include <string>
 
+#include "tests/scenarios/live/one_redis.h"
+
 namespace holdfast::live {
 namespace {
 
@@ -33,20 +35,30 @@ class KeyTrackerTest : public testing::Test {
     lines_.push_back(std::move(line));
   }
 
+  // Adds keyspace notifications to the last line.
+  void notify(const std::vector<std::string>& events) {
+    notifies_ = true;
+    for (const auto& event : events) lines_.back().notifications.push_back({0, "lock", event});
+  }
+
   // Replays the lines and returns the events as text, such as "set A ta @1000" (time in ms).
   std::vector<std::string> events_until(Duration end) {
     LiveHistory live(history_, Instant());
-    KeyTracker keys(1, history_, live, [](const std::string& client) -> history::ActorId {
-      return client == "a" ? 1 : client == "b" ? 2 : 0;
-    });
-    keys.replay(lines_, times_);
-    keys.finish(Instant(end), times_);
+    runner::LockKeys ids({}, history_);
+    const auto actor_of = [](const std::string& client) -> history::ActorId {
+      return client == "operator" ? 0 : client == "b" ? 2 : 1;
+    };
+    KeyTracker keys({1, sim::RedisVersion::redis_8_4, notifies_, times_, actor_of}, ids,
+                    history_.setup.evidence, live);
+    keys.replay(lines_, snapshot_);
+    keys.expire_until(Instant(end));
     live.finish(Instant(end), history::RunEnd::clients_done);
     std::vector<std::string> words;
     for (const auto& event : history_.events) {
       if (event.kind == Kind::run_ended) continue;
       words.push_back(word(event.kind) + " " + history_.actors[event.actor] + " " +
-                      history_.tokens[event.token] + " @" + std::to_string(event.at / 1'000'000));
+                      (event.is(Kind::command_executed) ? "" : history_.tokens[event.token]) +
+                      " @" + std::to_string(event.at / 1'000'000));
     }
     return words;
   }
@@ -61,6 +73,8 @@ class KeyTrackerTest : public testing::Test {
   history::History history_;
   ClockTimeline times_{kServerWallMinusHost};
   std::vector<MonitorLine> lines_;
+  std::optional<KeySnapshot> snapshot_;
+  bool notifies_ = false;
 };
 
 using Words = std::vector<std::string>;
@@ -79,17 +93,69 @@ TEST_F(KeyTrackerTest, SetNxOnExpiredKeySucceeds) {
                                          "set B tb @1502", "executed B  @1502"}));
 }
 
-TEST_F(KeyTrackerTest, KeyStillExistsAtItsDeadline) {
+TEST_F(KeyTrackerTest, CommandAtTheDeadlineNeedsNotifications) {
   see("a", 1s, {"SET", "lock", "ta", "NX", "PX", "500"});
   see("b", 1500ms, {"SET", "lock", "tb", "NX", "PX", "500"});
   EXPECT_EQ(events_until(1500ms).back(), "executed B  @1500");
+  EXPECT_FALSE(history_.setup.evidence.server_keys);
+}
+
+TEST_F(KeyTrackerTest, SetNxWithoutNotificationFailedDespiteLateTimestamp) {
+  see("a", 1s, {"SET", "lock", "ta", "NX", "PX", "500"});
+  notify({"set", "expire"});
+  see("b", 1502ms, {"SET", "lock", "tb", "NX", "PX", "500"});
+  EXPECT_EQ(events_until(2s), (Words{"set A ta @1000", "executed A  @1000", "expired  ta @1501",
+                                     "executed B  @1502"}));
+  EXPECT_TRUE(history_.setup.evidence.server_keys);
+}
+
+TEST_F(KeyTrackerTest, ChangeByUnknownCommandIsAGap) {
+  see("a", 1s, {"CAD", "lock", "ta"});
+  notify({"del"});
+  events_until(2s);
+  EXPECT_TRUE(history_.setup.evidence.key_gap.starts_with("the effect of CAD"));
+}
+
+TEST_F(KeyTrackerTest, FollowsConditionalCommands) {
+  see("a", 1s, {"SET", "lock", "ta"});
+  notify({"set"});
+  see("b", 2s, {"DELEX", "lock", "IFEQ", "tb"});
+  see("b", 3s, {"SET", "lock", "tb", "IFEQ", "tb"});
+  see("a", 4s, {"DELEX", "lock", "IFEQ", "ta"});
+  notify({"del"});
+  EXPECT_EQ(events_until(5s),
+            (Words{"set A ta @1000", "executed A  @1000", "executed B  @2000", "executed B  @3000",
+                   "deleted A ta @4000", "executed A  @4000"}));
+  EXPECT_TRUE(history_.setup.evidence.server_keys);
+}
+
+TEST_F(KeyTrackerTest, SnapshotOfRealServerIsOrderedAmongCommands) {
+  const test::Servers servers;
+  const auto server = servers.start("n1");
+  server->call({"CONFIG", "SET", "notify-keyspace-events", "KA"});
+  server->call({"SELECT", "3"});
+  server->call({"HSET", "lock", "ta", "1"});
+  Monitor monitor(*server);
+  snapshot_ = take_snapshot(*server, history::DropCause::restart);
+  server->call({"HINCRBY", "lock", "ta", "1"});
+  server->call({"PEXPIRE", "lock", "0"});
+  ASSERT_TRUE(monitor.catch_up(*server, 5s));
+  lines_ = monitor.lines();
+  notifies_ = true;
+  Words changes;
+  for (const auto& event : events_until(host_now().time_since_epoch())) {
+    if (!event.starts_with("executed")) changes.push_back(event.substr(0, event.find("  @")));
+  }
+  EXPECT_EQ(changes, (Words{"set  ta 1", "set A ta 2", "deleted A ta 2"}));
+  EXPECT_TRUE(history_.setup.evidence.server_keys);
 }
 
 // The time that Redis uses for expiry can differ from the MONITOR timestamp by a millisecond.
-TEST_F(KeyTrackerTest, ScriptWriteInLastMillisecondImpliesExpiry) {
+TEST_F(KeyTrackerTest, NotificationDecidesExpiryInLastMillisecond) {
   see("a", 1s, {"SET", "lock", "ta", "NX", "PX", "500"});
-  see("b", 1500ms, {"EVALSHA", "abc", "1", "lock", "tb"});
-  see("lua", 1500ms, {"SET", "lock", "tb", "PX", "500"});
+  notify({"set", "expire"});
+  see("b", 1500ms, {"SET", "lock", "tb", "NX", "PX", "500"});
+  notify({"expired", "set", "expire"});
   EXPECT_EQ(events_until(1600ms), (Words{"set A ta @1000", "executed A  @1000", "expired  ta @1500",
                                          "set B tb @1500", "executed B  @1500"}));
 }
@@ -110,7 +176,7 @@ TEST_F(KeyTrackerTest, ScriptCommandsAreAttributedToTheCaller) {
   see("lua", 3s, {"get", "lock"});
   see("lua", 3s, {"del", "lock"});
   EXPECT_EQ(events_until(4s), (Words{"set A ta @1000", "executed A  @1000", "executed B  @2000",
-                                     "deleted A ta @3000", "executed A ta @3000"}));
+                                     "deleted A ta @3000", "executed A  @3000"}));
 }
 
 TEST_F(KeyTrackerTest, AnExtensionMovesTheExpiry) {
@@ -167,11 +233,8 @@ TEST_F(KeyTrackerTest, ExpiryIsDecidedByMonitorTimestamps) {
 
 TEST_F(KeyTrackerTest, KeyMissingAfterRestartIsDropped) {
   see("a", 1s, {"SET", "lock", "ta", "NX", "PX", "5000"});
-  LiveHistory live(history_, Instant());
-  KeyTracker keys(1, history_, live, [](const std::string&) -> history::ActorId { return 1; });
-  keys.replay(lines_, times_);
-  keys.record_snapshot("lock", "", -2, Instant(2s), times_, history::DropCause::restart);
-  live.finish(Instant(3s), history::RunEnd::clients_done);
+  snapshot_ = KeySnapshot{{}, Instant(2s), history::DropCause::restart};
+  events_until(3s);
   const auto& last = history_.events[history_.events.size() - 2];
   EXPECT_EQ(last.kind, Kind::key_dropped);
   EXPECT_EQ(last.drop_cause(), history::DropCause::restart);

@@ -101,7 +101,8 @@ TEST_F(RoleWatcherTest, OldMasterRejoinsAsReplica) {
       10s));
   cluster_->stop_sentinels();
   poll_until([] { return false; }, 50ms);
-  cluster_->record_server_events(*record_, host_now());
+  runner::LockKeys keys(scenario_.lock, names_);
+  cluster_->record_server_events(*record_, keys, host_now());
   EXPECT_EQ(role_changes(),
             (std::vector<std::string>{"n1r promoted", "n1 is n1r", "n1 follows n1r"}));
   EXPECT_TRUE(names_.setup.evidence.server_keys);
