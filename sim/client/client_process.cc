@@ -76,7 +76,7 @@ void ClientProcess::crash_now() {
 void ClientProcess::tear_down() noexcept {
   scope_.clear();
   for (const auto& weak : clients_) {
-    if (const auto client = weak.lock()) client->close();
+    if (const auto client = weak.lock()) client->shut_down();
   }
   clients_.clear();
   shared_.clear();

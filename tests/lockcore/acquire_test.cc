@@ -210,6 +210,7 @@ TEST(Acquire, ShortPauseBeforeValidityCheckSucceeds) {
 
 TEST(Acquire, LostReplyTriggersCleanup) {
   LockFixture fixture(1);
+  fixture.keep_stalled_connections();
   fixture.world.drop_replies(kA, 1, 1, false);
   fixture.start_client(fixture.a, plan_of(lease_of(10s)));
   fixture.run(5s);
@@ -251,7 +252,8 @@ TEST(Acquire, DelayedCleanupKeepsKeyOfNextAttempt) {
     ASSERT_TRUE(fixture.a.use(1).ok());
     const std::string won = fixture.a.all(Kind::acquired).at(1).token;
     EXPECT_FALSE(won.ends_with(":1"));
-    EXPECT_EQ(fixture.executed_count("release", kA), 1 + fixture.a.count(Kind::release_sent) - 1);
+    // A release runs more than once if the client has replaced the delayed connection.
+    EXPECT_GE(fixture.executed_count("release", kA), fixture.a.count(Kind::release_sent));
     EXPECT_GE(fixture.a.count(Kind::release_sent), 2u);
     EXPECT_TRUE(fixture.holds(1, won));
   }

@@ -145,6 +145,10 @@ class LockFixture : sim::ServerObserver, sim::ProcessHooks {
     world.reset(plan, seed);
   }
 
+  // Makes clients keep a silent connection, so that one delayed command holds back all later ones.
+  void keep_stalled_connections() {
+    for (Endpoint& endpoint : endpoints_) endpoint.replace_stalled = false;
+  }
   // Starts the client's process with `plan`.
   void start_client(Client& client, UsePlan plan) {
     world.process(client.actor_).start([this, &client, plan](Env& env) {

@@ -130,6 +130,7 @@ TEST(Repair, DetectsOtherOwnerDuringGap) {
 // Here the repair is delayed past the renewal at 9 s, and B acquires after that renewal.
 TEST(Repair, DetectsOtherOwnerAfterNextRenewal) {
   LockFixture fixture(3);
+  fixture.keep_stalled_connections();
   UsePlan of_a = repair_plan(true);
   of_a.options.fencing = true;
   fixture.start_client(fixture.a, of_a);
@@ -151,9 +152,26 @@ TEST(Repair, DetectsOtherOwnerAfterNextRenewal) {
   EXPECT_EQ(fixture.a.all(Kind::lost)[0].loss, LossReason::quorum_lost);
 }
 
+// The repair is delayed until 8 s. The client replaces that connection and releases at 7 s.
+TEST(Repair, ASetThatAReplacedConnectionDeliversIsReleased) {
+  LockFixture fixture(3);
+  UsePlan plan = repair_plan(true, 7s);
+  plan.options.fencing = true;
+  delay_repair_of_n1(fixture);
+  fixture.start_client(fixture.a, plan);
+  flush_at(fixture, 5s, kN1);
+  fixture.run(7900ms);
+  const std::size_t before = fixture.executed_count("acquire", kA);
+  EXPECT_EQ(fixture.a.use().released, ReleaseOutcome::released);
+  fixture.run(9s);
+  EXPECT_EQ(fixture.executed_count("acquire", kA), before + 1);
+  EXPECT_FALSE(fixture.holds(kN1, fixture.a.all(Kind::repair_sent).at(0).token));
+}
+
 // The repair is delayed until 8 s, but max_hold ends the lease at 6.5 s.
 TEST(Repair, ASetThatArrivesAfterTheLossIsReleased) {
   LockFixture fixture(3);
+  fixture.keep_stalled_connections();
   UsePlan plan = repair_plan(true, 60s);
   plan.options.fencing = true;
   plan.options.max_hold = 6500ms;

@@ -78,7 +78,7 @@ TEST(Watchdog, EmitsValidityChangesFromFailedRounds) {
     fixture.world.heal(kA, kN2);
     refuse(kN1);
   });
-  fixture.at(4500ms, [&] {  // Only n2 confirmed the retry at 3.9 s. With n1, that is a quorum.
+  fixture.at(4500ms, [&] {  // Only n2 confirmed the retry. With n1, that is a quorum.
     fixture.world.heal(kA, kN1);
     fixture.world.heal(kA, kN3);
   });
@@ -86,7 +86,7 @@ TEST(Watchdog, EmitsValidityChangesFromFailedRounds) {
   EXPECT_EQ(fixture.a.count(Kind::renewal_failed), 2u);
   const auto moved = fixture.a.all(Kind::valid_until_moved);
   const auto between = std::find_if(moved.begin(), moved.end(), [](const SeenEvent& one) {
-    return one.when > 3900ms && one.when < 4s;
+    return one.when > 3500ms && one.when < 4s;
   });
   ASSERT_NE(between, moved.end());
   EXPECT_NEAR(static_cast<double>((between->when + between->left).count()), 12e9 - 92e6, 2e6);

@@ -33,7 +33,7 @@ struct EventLoop::State final : TransportHost {
   detail::LoopCore core;
   std::map<std::string, Endpoint> names;
   std::map<ConnectionKey, std::shared_ptr<ServerConnection>> shared;
-  std::vector<std::weak_ptr<ServerConnection>> exclusive;
+  std::vector<std::weak_ptr<ServerConnection>> connections;
   std::function<bool(Failpoint)> on_failpoint;
   Credentials login;
   Credentials sentinel_login;
@@ -68,7 +68,10 @@ std::shared_ptr<ServerConnection> EventLoop::State::open(const Endpoint& endpoin
   if (address.user.empty() && address.password.empty()) {
     std::tie(address.user, address.password) = endpoint.is_sentinel ? sentinel_login : login;
   }
-  return std::make_shared<ServerConnection>(env, *this, std::move(address));
+  auto connection = std::make_shared<ServerConnection>(env, *this, std::move(address));
+  std::erase_if(connections, [](const auto& weak) { return weak.expired(); });
+  connections.push_back(connection);
+  return connection;
 }
 
 std::shared_ptr<Transport> EventLoop::State::open_transport(const Endpoint& endpoint,
@@ -89,9 +92,8 @@ void EventLoop::destroy_tasks() noexcept { state_->scope.clear(); }
 
 EventLoop::~EventLoop() {
   destroy_tasks();
-  for (const auto& entry : state_->shared) entry.second->close();
-  for (const auto& weak : state_->exclusive) {
-    if (const auto connection = weak.lock()) connection->close();
+  for (const auto& weak : state_->connections) {
+    if (const auto connection = weak.lock()) connection->shut_down();
   }
 }
 
@@ -138,13 +140,7 @@ void EventLoop::random(std::span<std::byte> out) {
 }
 
 std::shared_ptr<RedisClient> EventLoop::connect(const Endpoint& endpoint, Role role) {
-  if (role != Role::commands) {
-    auto& exclusive = state_->exclusive;
-    std::erase_if(exclusive, [](const auto& connection) { return connection.expired(); });
-    auto connection = state_->open(endpoint);
-    exclusive.push_back(connection);
-    return connection;
-  }
+  if (role != Role::commands) return state_->open(endpoint);
   const Endpoint address = state_->resolve(endpoint);
   State::ConnectionKey by(address.host, address.port, address.unix_path, address.tls, address.user,
                           address.database, address.replace_stalled);

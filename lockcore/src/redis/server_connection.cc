@@ -150,12 +150,12 @@ void ServerConnection::on_socket_timer(Socket& socket) {
 
 // Destroys the socket. If it is the current one, fails its requests and reconnects.
 void ServerConnection::drop(Socket& socket, const std::string& why) {
+  const auto self = shared_from_this();  // A listener or the socket may hold the last reference.
   if (&socket == candidate_.get()) return candidate_.reset();
   if (&socket != socket_.get()) {
     std::erase_if(retired_, [&socket](const auto& one) { return one.get() == &socket; });
     return;
   }
-  const auto self = shared_from_this();  // A listener may hold the last reference.
   const Instant now = env_.now();
   // Keep the back-off if the socket did not last: a server at maxclients accepts, then closes.
   if (is_up() && now - socket.since > kMaxReconnectDelay) backoff_ = {};
@@ -178,9 +178,14 @@ void ServerConnection::close() noexcept {
   env_.disarm(reconnect_);
   const std::size_t unwritten = socket_ ? socket_->transport->unwritten() : 0;
   socket_ = candidate_ = nullptr;
-  retired_.clear();
   if (!sent_.empty()) fail_all(sent_, unwritten, "connection lost: closed");
   if (!queued_.empty()) fail_all(queued_, kAllUnwritten, "connection closed");
+}
+
+void ServerConnection::shut_down() noexcept {
+  const auto self = shared_from_this();
+  close();
+  retired_.clear();
 }
 
 // -- Replacing a stalled socket
@@ -205,6 +210,7 @@ void ServerConnection::replace_socket() {
   fail_all(sent_, 0, "connection lost: it stalled and was replaced");
   if (closed_) return;
   socket_->state = Socket::State::retired;
+  socket_->keep_alive = self;
   socket_->set_timer(env_.now() + kRetiredLifetime);
   if (retired_.size() == kMaxRetired) retired_.erase(retired_.begin());
   retired_.push_back(std::exchange(socket_, std::move(candidate_)));

@@ -32,7 +32,7 @@ std::string shorten_error(const std::string& text);
 class ServerConnection final : public RedisClient,
                                public std::enable_shared_from_this<ServerConnection> {
  public:
-  // Starts connecting. The connection must be closed before `env` or `host` is destroyed.
+  // Starts connecting. Call shut_down() before `env` or `host` is destroyed.
   ServerConnection(Env& env, TransportHost& host, Endpoint endpoint);
   ~ServerConnection() override { close(); }
 
@@ -42,7 +42,11 @@ class ServerConnection final : public RedisClient,
   void abandon(Exchange& exchange) noexcept override;
   std::uint64_t generation() const noexcept override { return generation_; }
   bool is_unresponsive() const noexcept override { return unresponsive_; }
+  // Leaves replaced sockets open for the rest of their minute, even if the last user is gone. Redis
+  // would otherwise execute a late acquire, but discard the release that is queued behind its WAIT.
   void close() noexcept override;
+  // Like close(), but also closes the replaced sockets.
+  void shut_down() noexcept;
   void listen(PushListener* listener) noexcept override { listener_ = listener; }
   void send_pubsub(Command command) override;
   bool closed() const noexcept { return closed_; }
@@ -62,6 +66,7 @@ class ServerConnection final : public RedisClient,
     const char* pending_step() const;
 
     ServerConnection& owner;
+    std::shared_ptr<ServerConnection> keep_alive;  // Set once the socket is retired.
     const std::shared_ptr<Transport> transport;
     Timer timer;  // Ends the current state. Not armed while the socket is up.
     State state = State::connecting;

@@ -223,6 +223,15 @@ TEST_P(ConnectionContract, ReleaseFollowsLateCommandsOnEveryStalledSocket) {
   EXPECT_EQ(late_->text, "");
 }
 
+TEST_P(ConnectionContract, ReleaseBehindAStalledWaitOutlivesTheConnection) {
+  stall_with({"WAIT", "1", "50"});
+  EXPECT_EQ(call({"INCR", "n"}, kLong, kRelease), "1");
+  client_->close();
+  open();
+  bed_->heal(false);
+  EXPECT_TRUE(eventually([this] { return call({"GET", "n"}) == "2"; }));
+}
+
 TEST_P(ConnectionContract, StalledSocketIsKeptIfTheEndpointForbidsReplacement) {
   endpoint_.replace_stalled = false;
   open();
