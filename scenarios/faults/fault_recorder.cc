@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "lockcore/src/redis/hash_slot.h"
 #include "scenarios/format/fault_kinds.h"
 
 namespace holdfast::faults {
@@ -12,6 +13,12 @@ using history::NodeId;
 using scenario::Symptom;
 
 namespace {
+
+history::Nanos round_trip_delay(const ResolvedFault& fault) {
+  const auto* const delay = fault.as<scenario::Delay>();
+  if (delay == nullptr || fault.link != LinkType::client) return history::kUnknownDelay;
+  return delay->by.count() * (delay->direction == scenario::Direction::both ? 2 : 1);
+}
 
 // Returns an event that names the client and the node that the fault affects.
 Event event_for(const ResolvedFault& fault, Kind kind) {
@@ -55,7 +62,8 @@ void FaultRecorder::symptom(const ResolvedFault& fault, bool begins, Observation
     case Symptom::disconnected:
       return record(event(Kind::connection_lost), seen);
     case Symptom::slow_replies:
-      return record(event(Kind::node_impaired).set_impaired(begins).set_delay_only(true), seen);
+      return record(
+          event(Kind::node_impaired).set_impaired(begins).set_delay(round_trip_delay(fault)), seen);
     case Symptom::failed_replies:
       return record(event(Kind::node_impaired).set_impaired(begins), seen);
   }
@@ -66,8 +74,8 @@ void FaultRecorder::partition(const ResolvedFault& fault, bool begins, Observati
   if (fault.link == LinkType::client) {
     if (!begins) return record(event_for(fault, Kind::link_up), seen);
     const auto mode = std::get<scenario::Partition>(fault.effect).mode;
-    const auto failure = mode == scenario::PartitionMode::hold ? history::LinkFailure::hold
-                                                               : history::LinkFailure::refuse;
+    const auto failure = mode != scenario::PartitionMode::refuse ? history::LinkFailure::hold
+                                                                 : history::LinkFailure::refuse;
     return record(event_for(fault, Kind::link_down).set_link_failure(failure), seen);
   }
   NodeId master = fault.target_node;
@@ -83,14 +91,37 @@ void FaultRecorder::demoted(NodeId node, std::string_view master, Observation se
   record(Event{.kind = Kind::node_demoted, .node = node}.set_master(id), seen);
 }
 
+void FaultRecorder::slot_moved(std::string_view key, std::string_view address, NodeId node) {
+  const auto id = static_cast<NodeId>(names_.nodes.find(address));
+  for (const history::LockSetup& lock : names_.setup.locks) {
+    if (slot_of(names_.resources[lock.resource]) != slot_of(key)) continue;
+    record(Event{.kind = Kind::slot_moved, .node = node, .resource = lock.resource}.set_address(id),
+           {});
+  }
+}
+
 void FaultRecorder::redirected(std::string_view address, NodeId node) {
   const auto id = static_cast<NodeId>(names_.nodes.find(address));
   record(Event{.kind = Kind::master_changed, .node = node}.set_address(id), {});
 }
 
-void FaultRecorder::progress(Kind kind, std::size_t number, Observation seen,
-                             std::string_view note) {
-  record(Event{.kind = kind}.set_fault_number(static_cast<std::int64_t>(number)), seen, note);
+void FaultRecorder::fired(const ResolvedFault& fault, Observation seen) {
+  Event event = event_for(fault, Kind::fault_fired).set_symptom(kind_of(fault).symptom);
+  if (fault.target_node != 0) event.set_peer(fault.peer_node);
+  if (const auto* restart = fault.as<scenario::Restart>()) {
+    event.set_peer(static_cast<NodeId>(names_.nodes.find(restart->replica_of)));
+  }
+  record(event.set_fault_number(static_cast<std::int64_t>(fault.number)), seen);
+}
+
+void FaultRecorder::verified(std::size_t number, std::string_view note) {
+  Event event{.kind = Kind::fault_verified};
+  record(event.set_fault_number(static_cast<std::int64_t>(number)), {}, note);
+}
+
+void FaultRecorder::expired(const ResolvedFault& fault) {
+  Event event = event_for(fault, Kind::fault_ended);
+  record(event.set_fault_number(static_cast<std::int64_t>(fault.number)), {});
 }
 
 }  // namespace holdfast::faults

@@ -31,12 +31,12 @@ class FaultRecorder {
   void demoted(history::NodeId node, std::string_view master, Observation seen = {});
   // Records that clients who connect to the server named `address` now reach `node`.
   void redirected(std::string_view address, history::NodeId node);
-  // Records fault_fired, fault_verified or fault_ended.
-  void progress(history::Kind kind, std::size_t number, Observation seen = {},
-                std::string_view note = {});
-  void verified(std::size_t number, std::string_view note = {}) {
-    progress(history::Kind::fault_verified, number, {}, note);
-  }
+  // Records that the locks in the slot of `key` moved to `node`, the master at `address`.
+  void slot_moved(std::string_view key, std::string_view address, history::NodeId node);
+  // Record fault_fired, fault_verified and fault_ended.
+  void fired(const ResolvedFault& fault, Observation seen);
+  void verified(std::size_t number, std::string_view note = {});
+  void expired(const ResolvedFault& fault);
 
  private:
   void symptom(const ResolvedFault& fault, bool begins, Observation seen);
