@@ -24,7 +24,8 @@ class TestedFixes : public testing::Test {
       "lock": { "ttl": "2s", "watchdog": false, "retry": "100ms", "wait": "10s" },
       "clients": {
         "A": [ { "acquire": "k" }, { "work": "1s" }, { "write": "db" }, { "release": "k" } ],
-        "B": [ { "sleep": "500ms" }, { "acquire": "k" }, { "write": "db" }, { "release": "k" } ] } })",
+        "B": [ { "sleep": "500ms" }, { "acquire": "k" }, { "write": "db" }, { "release": "k" } ]
+      } })",
                                              "f.json", set);
     ASSERT_EQ(parsed.index(), 0U) << std::get<1>(parsed).front().text();
     SimRun run(std::get<0>(parsed));
