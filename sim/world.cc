@@ -25,6 +25,15 @@ struct World::Impl final : ClientProcess::Directory {
     Duration replication_delay(history::NodeId, history::NodeId) override {
       return impl.latency.draw(replication);
     }
+    // The lag changes once per second. The stream is ordered, so with one draw per message a busy
+    // replica would always lag by the worst recent draw.
+    Duration replication_lag(history::NodeId replica) override {
+      if (!impl.plan.replication_lag) return {};
+      const auto second = impl.kernel.now().time_since_epoch() / std::chrono::seconds(1);
+      Random random(server.options().seed, Purpose::replication_lag,
+                    static_cast<std::uint64_t>(second) << 16 | replica);
+      return impl.plan.replication_lag(random.next());
+    }
     RedisServer* find_server(const NodeAddress& address) override {
       for (std::size_t i = 0; i < impl.servers.size(); ++i) {
         RedisServer& candidate = impl.nodes[i]->server;
@@ -48,10 +57,7 @@ struct World::Impl final : ClientProcess::Directory {
     }
     return 0;
   }
-  std::span<const history::NodeId> cluster(history::NodeId address) const override {
-    if (plan.nodes[address - 1U].server.cluster == nullptr) return {};
-    return cluster_nodes;
-  }
+
   ClientProcess& process(history::ActorId actor) {
     for (std::size_t i = 0; i < plan.clients.size(); ++i) {
       if (plan.clients[i].actor == actor) return *processes[i];
@@ -71,7 +77,7 @@ struct World::Impl final : ClientProcess::Directory {
   std::vector<std::unique_ptr<Host>> nodes;
   std::vector<std::unique_ptr<ClientProcess>> processes;
   std::vector<Node*> servers;
-  std::vector<history::NodeId> cluster_nodes;
+
   std::vector<history::ActorId> actors;
 };
 
@@ -96,7 +102,6 @@ void World::Impl::reset_processes(std::uint64_t seed) {
     processes.push_back(std::make_unique<ClientProcess>(kernel, network, *this, hooks));
   }
   actors.clear();
-  cluster_nodes.clear();
   for (std::size_t i = 0; i < plan.clients.size(); ++i) {
     const ClientPlan& client = plan.clients[i];
     // Give each monotonic clock its own origin, to expose code that compares them across hosts.
@@ -107,7 +112,6 @@ void World::Impl::reset_processes(std::uint64_t seed) {
   }
   for (std::size_t i = 0; i < plan.nodes.size(); ++i) {
     const ServerOptions& server = plan.nodes[i].server;
-    if (server.cluster != nullptr) cluster_nodes.push_back(static_cast<history::NodeId>(i + 1));
     if (server.sentinel.monitors.empty() && server.cluster == nullptr) continue;
     actors.push_back(node_actor(static_cast<history::NodeId>(i + 1)));
   }

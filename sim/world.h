@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -34,6 +35,8 @@ struct WorldPlan {
   std::vector<NodePlan> nodes;
   std::vector<ClientPlan> clients;
   Latency latency;
+  // Maps 64 random bits to an extra delay of a replication stream. May be empty.
+  std::function<Duration(std::uint64_t)> replication_lag;
   // The Unix time at simulation time zero. It is constant so that runs do not depend on the date.
   Duration wall_epoch = std::chrono::seconds(1'700'000'000);
 };

@@ -1,10 +1,22 @@
 #include "scenarios/cli/parse_arguments.h"
 
+#include <charconv>
 #include <iostream>
+
+#include "scenarios/format/overrides.h"
 
 namespace holdfast::cli {
 
 namespace po = boost::program_options;
+
+void validate(boost::any& result, const std::vector<std::string>& texts, Count*, int) {
+  const std::string& text = po::validators::get_single_string(texts);
+  Count count;
+  const char* const end = text.data() + text.size();
+  const auto [stop, error] = std::from_chars(text.data(), end, count.value);
+  if (error != std::errc() || stop != end) throw po::invalid_option_value(text);
+  result = count;
+}
 
 std::variant<ParsedArguments, int> parse_arguments(const std::string& command,
                                                    const Arguments& arguments,
@@ -30,6 +42,20 @@ std::variant<ParsedArguments, int> parse_arguments(const std::string& command,
     parsed.positional = parsed.values["positional"].as<std::vector<std::string>>();
   }
   return parsed;
+}
+
+std::optional<std::map<std::string, std::string>> read_overrides(const po::variables_map& values) {
+  std::map<std::string, std::string> overrides;
+  if (values.count("set") == 0) return overrides;
+  for (const std::string& assignment : values["set"].as<Arguments>()) {
+    const auto parsed = scenario::parse_override(assignment);
+    if (parsed && overrides.insert(*parsed).second) continue;
+    bad_input("--set " + assignment +
+              (parsed ? ": this path is already set; remove one"
+                      : ": expected PATH=VALUE, as in lock.ttl=20s"));
+    return std::nullopt;
+  }
+  return overrides;
 }
 
 }  // namespace holdfast::cli

@@ -2,6 +2,9 @@
 #pragma once
 
 #include <boost/program_options.hpp>
+#include <cstdint>
+#include <map>
+#include <optional>
 #include <string>
 #include <variant>
 #include <vector>
@@ -9,6 +12,16 @@
 #include "scenarios/cli/command_line.h"
 
 namespace holdfast::cli {
+
+inline constexpr std::uint64_t kMaxJobs = 1024;
+
+// A non-negative integer option. Boost's own parser would accept "-1" as 18446744073709551615.
+struct Count {
+  std::uint64_t value = 0;
+};
+
+// Parses a Count. Boost.Program_options finds this function by argument-dependent lookup.
+void validate(boost::any& result, const std::vector<std::string>& texts, Count*, int);
 
 struct ParsedArguments {
   boost::program_options::variables_map values;
@@ -20,5 +33,12 @@ struct ParsedArguments {
 std::variant<ParsedArguments, int> parse_arguments(
     const std::string& command, const Arguments& arguments,
     const boost::program_options::options_description& options);
+
+inline constexpr const char* kSetHelp =
+    "PATH=VALUE: override a value of the scenario, as in lock.ttl=20s; may be repeated";
+
+// Returns the overrides of all --set options for parse_file(), or nullopt after printing an error.
+std::optional<std::map<std::string, std::string>> read_overrides(
+    const boost::program_options::variables_map& values);
 
 }  // namespace holdfast::cli

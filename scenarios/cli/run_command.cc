@@ -19,6 +19,8 @@
 #include "scenarios/format/scale.h"
 #include "scenarios/live/backends/redis/existing_servers.h"
 #include "scenarios/runner/expected_milestones.h"
+#include "scenarios/runner/negative_controls.h"
+#include "scenarios/runner/sim_run.h"
 
 namespace holdfast::cli {
 
@@ -27,11 +29,14 @@ using scenario::Scenario;
 namespace {
 
 // Parses all files and prints their errors and warnings. Returns nullopt if any file is invalid.
-std::optional<std::vector<Scenario>> parse_all(const std::vector<std::string>& files) {
+std::optional<std::vector<Scenario>> parse_all(const std::vector<std::string>& files,
+                                               const RunOptions& options) {
   std::vector<Scenario> scenarios;
   bool failed = false;
   for (const auto& file : files) {
-    auto result = scenario::parse_file(file);
+    const auto worlds = options.live || options.overrides.empty() ? scenario::Worlds::as_written
+                                                                  : scenario::Worlds::sim_only;
+    auto result = scenario::parse_file(file, options.overrides, worlds);
     if (auto* errors = std::get_if<std::vector<scenario::ParseError>>(&result)) {
       for (const auto& error : *errors) std::fprintf(stderr, "%s\n", error.text().c_str());
       failed = true;
@@ -46,10 +51,15 @@ std::optional<std::vector<Scenario>> parse_all(const std::vector<std::string>& f
   return scenarios;
 }
 
-// Returns an error if the requested time scale would change what a live run of the scenario tests.
+// Returns an error if the requested time scale would change what a live run of the scenario tests,
+// or if the run would record too many events.
 std::optional<std::string> check_live_scale(const Scenario& scenario, const RunOptions& options) {
   const double scale = options.scale.value_or(scenario.live_scale.value_or(1.0));
   if (const auto refused = scenario::validate_scale(scenario, scale)) return refused->text();
+  if (runner::SimRun(scenario).run(1).verdict == check::RunVerdict::out_of_budget) {
+    return scenario.file +
+           ": the scenario exceeds the event budget; shorten its loops or raise --max-events";
+  }
   if (scale >= 1) return std::nullopt;
   const auto lost = runner::milestone_lost_at_scale(scenario, scale);
   if (!lost) return std::nullopt;
@@ -66,6 +76,13 @@ bool validate_scenarios(const std::vector<Scenario>& scenarios, const RunOptions
   bool any = false;
   for (const auto& scenario : scenarios) {
     any = any || (options.sim && scenario.sim) || (options.live && scenario.live);
+    for (const auto& control : scenario.negative_controls) {
+      const auto parsed = runner::parse_control(scenario, control);
+      if (const auto* errors = std::get_if<std::vector<scenario::ParseError>>(&parsed)) {
+        std::fprintf(stderr, "%s\n", errors->front().text().c_str());
+        good = false;
+      }
+    }
     if (!options.live || !scenario.live) continue;
     if (!options.redis.empty()) {
       for (const auto& error : live::validate_for_existing_servers(scenario, options.redis)) {
@@ -121,7 +138,9 @@ void run_all_live(const Scenarios& wanted, const RunOptions& options, std::size_
   }
 }
 
-report::Report run_all(const std::vector<Scenario>& scenarios, const RunOptions& options) {
+// During a merge, each of the `saved` shards is an array with one result per simulated scenario.
+report::Report run_all(const std::vector<Scenario>& scenarios, const RunOptions& options,
+                       const Sharding::Partials& saved) {
   const Scenarios simulated = of_world(scenarios, options.sim, &Scenario::sim);
   const Scenarios live = of_world(scenarios, options.live, &Scenario::live);
   report::Report report;
@@ -131,7 +150,10 @@ report::Report run_all(const std::vector<Scenario>& scenarios, const RunOptions&
   for (const auto& scenario : scenarios) name_width = std::max(name_width, scenario.name.size());
   for (const Scenario* scenario : simulated) {
     if (interrupted) break;
-    report.scenarios.push_back(run_simulated(*scenario, options));
+    Sharding::Partials shards;
+    for (const auto& shard : saved) shards.push_back(shard.at(report.scenarios.size()));
+    if (saved.empty()) shards.push_back(simulate_shard(*scenario, options, Shard()));
+    report.scenarios.push_back(combine_shards(*scenario, options, shards));
     print_line(report.scenarios.back(), name_width);
   }
   run_all_live(live, options, name_width, report.scenarios);
@@ -174,20 +196,33 @@ int write_results(report::Report& report, const RunOptions& options) {
 
 }  // namespace
 
-int run_command(const Arguments& arguments) {
+int run_command(const Arguments& arguments, const Sharding& sharding) {
   const auto parsed = parse_run_options(arguments);
   if (const int* code = std::get_if<int>(&parsed)) return *code;
   const auto& options = std::get<RunOptions>(parsed);
   std::string problem;
   const auto files = scenario_files(options.paths, problem);
   if (!problem.empty()) return bad_input(problem);
-  const auto scenarios = parse_all(files);
-  if (!scenarios || !validate_scenarios(*scenarios, options)) return kBadInput;
+  auto scenarios = parse_all(files, options);
+  if (!scenarios) return kBadInput;
+  for (Scenario& one : *scenarios) one.max_events = options.max_events.value_or(one.max_events);
+  if (!validate_scenarios(*scenarios, options)) return kBadInput;
   if (const auto refused = check_outputs(options)) {
     std::fprintf(stderr, "holdfast: %s\n", refused->c_str());
     return kEnvironmentFailure;
   }
-  report::Report report = run_all(*scenarios, options);
+  std::variant<Sharding::Partials, int> saved;
+  if (sharding.is_sharded()) {
+    saved = sharding.collect(*scenarios, options.out, [&](Shard shard) {
+      nlohmann::json results;
+      for (const Scenario& one : *scenarios) {
+        if (one.sim) results.push_back(simulate_shard(one, options, shard));
+      }
+      return results;
+    });
+  }
+  if (const int* code = std::get_if<int>(&saved)) return *code;
+  report::Report report = run_all(*scenarios, options, std::get<Sharding::Partials>(saved));
   return write_results(report, options);
 }
 

@@ -57,7 +57,8 @@ sim::LinkPartition ActiveFaults::partition(const FaultSpec& fault,
   for_each<scenario::Partition>(fault, [&](const auto& other) {
     if (skip_replication_only && other.replication_only) return;
     const bool holds = other.mode == scenario::PartitionMode::hold;
-    if (!holds) combined.refuses = true;
+    if (other.mode == scenario::PartitionMode::refuse) combined.refuses = true;
+    if (other.mode == scenario::PartitionMode::stall) combined.stalls = true;
     if (holds && other.direction != Direction::to_client) combined.holds_to_server = true;
     if (holds && other.direction != Direction::to_server) combined.holds_to_client = true;
   });

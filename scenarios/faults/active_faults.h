@@ -23,6 +23,7 @@ enum class LinkType : std::uint8_t {
 // A fault whose names are resolved to history ids. An id is 0 if it does not apply.
 struct ResolvedFault : scenario::FaultSpec {
   std::size_t number = 0;  // Counts from 1. 0 marks a crash or restart implied by another fault.
+  std::size_t id = 0;  // Counts from 1. Unlike `number`, it differs among the members of a group.
   history::ActorId target_client = 0, peer_client = 0;
   history::NodeId target_node = 0, peer_node = 0;
   LinkType link = LinkType::none;

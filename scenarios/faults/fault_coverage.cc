@@ -24,6 +24,7 @@ bool same_group(const FaultSpec& a, const FaultSpec& b) {
 }  // namespace
 
 bool FaultCoverage::needs_tracking(const FaultSpec& fault) const {
+  if (fault.when.every) return false;
   const bool on_client = client(fault.target) != 0;
   if (fault.is<Pause>()) {
     if (!on_client) return is_standalone(scenario_, fault.target);

@@ -14,6 +14,8 @@ class FaultRecorder;
 
 // The Action::kind of fault timers. It is hashed into the fingerprint of a simulated run.
 inline constexpr std::uint32_t kFaultAction = 0x0fa17;
+// The Action::kind of the next occurrence of a recurring fault. A run need not wait for it.
+inline constexpr std::uint32_t kRecurrenceAction = 0x0fa18;
 
 // Provides the clock, timers and history of a run.
 class FaultHost {

@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "scenarios/format/distribution.h"
 #include "scenarios/format/fault_kinds.h"
-#include "sim/core/random.h"
 
 namespace holdfast::faults {
 
@@ -27,6 +27,7 @@ LinkType link_type(const scenario::Scenario& scenario, const ResolvedFault& faul
 
 // Returns true if the fault leaves nothing to heal.
 bool is_instantaneous(const FaultSpec& fault) {
+  if (fault.is<scenario::Failover, scenario::MigrateSlot>()) return !fault.duration;
   return fault
       .is<Crash, Restart, scenario::Reset, scenario::Promote, scenario::Evict, scenario::Flush>();
 }
@@ -54,12 +55,24 @@ FaultScheduler::FaultScheduler(const scenario::Scenario& scenario, const history
   injector.active_ = &active_;
   injector.recorder_ = &recorder_;
   for (const FaultSpec& spec : scenario.faults) add(spec);
+  // The first member of each group was added above. The others share its number.
+  for (std::size_t i = 0; i < scenario.faults.size(); ++i) {
+    const auto& group = scenario.faults[i].group;
+    for (std::size_t member = 1; group && member < group->members.size(); ++member) {
+      FaultSpec spec = scenario.faults[i];
+      spec.target = group->members[member].first;
+      if (!group->peer.empty()) spec.peer = group->members[member].second;
+      add(spec).number = i + 1;
+    }
+  }
 }
 
 ResolvedFault& FaultScheduler::add(const FaultSpec& spec) {
   ResolvedFault& fault = faults_.emplace_back();
   static_cast<FaultSpec&>(fault) = spec;
-  fault.number = faults_.size();
+  fault.number = fault.id = faults_.size();
+  if (spec.when.on) at_failpoints_.push_back(fault.id);
+  timings_.emplace_back();
   fault.target_client = static_cast<history::ActorId>(names_.actors.find(spec.target));
   fault.peer_client = static_cast<history::ActorId>(names_.actors.find(spec.peer));
   fault.target_node = static_cast<history::NodeId>(names_.nodes.find(spec.target));
@@ -69,26 +82,34 @@ ResolvedFault& FaultScheduler::add(const FaultSpec& spec) {
 }
 
 bool FaultScheduler::is_enabled(const ResolvedFault& fault) const {
-  return std::ranges::count(omitted_, fault.number - 1) == 0 && injector_.supports(fault);
+  return !std::ranges::binary_search(omitted_, fault.number - 1) && injector_.supports(fault);
 }
 
 template <void (FaultScheduler::*step)(const ResolvedFault&)>
-void FaultScheduler::schedule(const ResolvedFault& fault, Instant at) {
-  const auto run = [](void* self, std::uint64_t number) {
+void FaultScheduler::schedule(const ResolvedFault& fault, Instant at, std::uint32_t kind) {
+  const auto run = [](void* self, std::uint64_t id) {
     auto& scheduler = *static_cast<FaultScheduler*>(self);
-    (scheduler.*step)(scheduler.faults_[number - 1]);
+    (scheduler.*step)(scheduler.faults_[id - 1]);
   };
-  host_.set_timer(at, {run, this, fault.number, kFaultAction});
+  host_.set_timer(at, {run, this, fault.id, kind});
+}
+
+// Draws from the fault's own stream. The result is positive, so that time always advances.
+Duration FaultScheduler::draw(const ResolvedFault& fault,
+                              const scenario::Distribution& distribution) {
+  return std::max(distribution.draw(timings_[fault.id - 1].random.next()), Duration(1));
 }
 
 void FaultScheduler::start(Instant origin, std::uint64_t seed,
                            const std::vector<std::size_t>& omitted) {
   omitted_ = omitted;
+  std::ranges::sort(omitted_);
   active_.clear();
   recorder_.reset();
   sim::Random random(seed, sim::Purpose::faults);
   for (const ResolvedFault& fault : faults_) {
     const scenario::Trigger& when = fault.when;
+    timings_[fault.id - 1] = {sim::Random(seed, sim::Purpose::fault_timing, fault.id)};
     if (!when.at) continue;
     Instant at = origin + *when.at;
     if (when.probability_ppm) {
@@ -99,6 +120,10 @@ void FaultScheduler::start(Instant origin, std::uint64_t seed,
       if (!fires) continue;
     }
     if (!is_enabled(fault)) continue;
+    if (when.every) {
+      schedule<&FaultScheduler::recur>(fault, at + draw(fault, *when.every), kRecurrenceAction);
+      continue;
+    }
     host_.fault_scheduled();
     schedule<&FaultScheduler::fire>(fault, at);
   }
@@ -107,7 +132,8 @@ void FaultScheduler::start(Instant origin, std::uint64_t seed,
 Triggered FaultScheduler::on_failpoint(history::ActorId client, Failpoint point, std::uint64_t nth,
                                        Instant at) {
   Triggered triggered;
-  for (const ResolvedFault& fault : faults_) {
+  for (const std::size_t id : at_failpoints_) {
+    const ResolvedFault& fault = faults_[id - 1];
     const auto& on = fault.when.on;
     if (!on || on->point != point || on->nth != nth) continue;
     if (on->client != names_.actors[client] || !is_enabled(fault)) continue;
@@ -116,7 +142,7 @@ Triggered FaultScheduler::on_failpoint(history::ActorId client, Failpoint point,
     host_.fault_scheduled();
     if (fault.is_self_injected()) {
       (fault.is<Crash>() ? triggered.crashes_client : triggered.pauses_client) = true;
-      recorder_.progress(Kind::fault_fired, fault.number, {.at = at});
+      recorder_.fired(fault, {.at = at});
       if (fault.is<Crash>()) active_.remove_pauses(fault.target);
       active_.add(fault);
       injector_.await_self_injection(fault, at);
@@ -138,7 +164,7 @@ Triggered FaultScheduler::on_failpoint(history::ActorId client, Failpoint point,
 
 void FaultScheduler::fire(const ResolvedFault& fault) {
   const Instant now = host_.now();
-  recorder_.progress(Kind::fault_fired, fault.number, {.at = now});
+  recorder_.fired(fault, {.at = now});
   if (fault.target_client != 0 && host_.has_finished(fault.target_client)) {
     return host_.fault_completed();
   }
@@ -147,14 +173,27 @@ void FaultScheduler::fire(const ResolvedFault& fault) {
   schedule_recovery(fault, now);
 }
 
+void FaultScheduler::recur(const ResolvedFault& fault) {
+  const auto has_finished = [this](history::ActorId client) { return host_.has_finished(client); };
+  const auto& clients = names_.setup.clients;
+  if (!clients.empty() && std::ranges::all_of(clients, has_finished)) return;
+  const Instant now = host_.now();
+  schedule<&FaultScheduler::recur>(fault, now + draw(fault, *fault.when.every), kRecurrenceAction);
+  if (timings_[fault.id - 1].awaits_recovery) return;
+  active_.remove(fault);  // Clock steps and dropped replies are never healed.
+  host_.fault_scheduled();
+  fire(fault);
+}
+
 Injection FaultScheduler::inject_now(const FaultSpec& spec, std::string label) {
   const Support support = injector_.supports(spec);
   if (!support) return {Outcome::no_effect, support.reason};
   ResolvedFault& fault = add(spec);
   fault.when = {};
+  fault.random_duration = nullptr;
   fault.label = std::move(label);
   const Instant now = host_.now();
-  recorder_.progress(Kind::fault_fired, fault.number, {.at = now});
+  recorder_.fired(fault, {.at = now});
   Injection result = inject(fault);
   if (result.outcome == Outcome::no_effect) return result;
   host_.fault_scheduled();
@@ -180,17 +219,19 @@ Injection FaultScheduler::inject(const ResolvedFault& fault) {
 }
 
 void FaultScheduler::schedule_recovery(const ResolvedFault& fault, Instant fired_at) {
-  if (const auto downtime = fault.restart_after()) {
-    HOLDFAST_CHECK(!fault.duration);
-    schedule<&FaultScheduler::restart_after_crash>(fault, fired_at + *downtime);
-  } else if (fault.duration) {
-    schedule<&FaultScheduler::expire>(fault, fired_at + *fault.duration);
+  auto duration = fault.is<Crash>() ? fault.restart_after() : fault.duration;
+  if (!duration) return host_.fault_completed();
+  if (fault.random_duration) duration = draw(fault, *fault.random_duration);
+  timings_[fault.id - 1].awaits_recovery = true;
+  if (fault.is<Crash>()) {
+    schedule<&FaultScheduler::restart_after_crash>(fault, fired_at + *duration);
   } else {
-    host_.fault_completed();
+    schedule<&FaultScheduler::expire>(fault, fired_at + *duration);
   }
 }
 
 void FaultScheduler::restart_after_crash(const ResolvedFault& fault) {
+  timings_[fault.id - 1].awaits_recovery = false;
   if (injector_.is_running(fault)) {
     host_.log(fault, "restart skipped: already running");
   } else {
@@ -201,9 +242,10 @@ void FaultScheduler::restart_after_crash(const ResolvedFault& fault) {
 }
 
 void FaultScheduler::expire(const ResolvedFault& fault) {
+  timings_[fault.id - 1].awaits_recovery = false;
   injector_.verify(fault);
   heal(fault);
-  recorder_.progress(Kind::fault_ended, fault.number);
+  recorder_.expired(fault);
   host_.log(fault, "ended");
   host_.fault_completed();
 }

@@ -11,6 +11,7 @@
 
 #include "scenarios/faults/fault_injector.h"
 #include "scenarios/faults/fault_recorder.h"
+#include "sim/core/random.h"
 
 namespace holdfast::faults {
 
@@ -47,13 +48,15 @@ class FaultScheduler {
   ResolvedFault& add(const scenario::FaultSpec& spec);
   bool is_enabled(const ResolvedFault& fault) const;
   template <void (FaultScheduler::*step)(const ResolvedFault&)>
-  void schedule(const ResolvedFault& fault, Instant at);
+  void schedule(const ResolvedFault& fault, Instant at, std::uint32_t kind = kFaultAction);
+  Duration draw(const ResolvedFault& fault, const scenario::Distribution& distribution);
   void schedule_recovery(const ResolvedFault& fault, Instant fired_at);
   Injection inject(const ResolvedFault& fault);
   void heal(const ResolvedFault& fault);
 
   // Timer callbacks.
   void fire(const ResolvedFault& fault);
+  void recur(const ResolvedFault& fault);
   void expire(const ResolvedFault& fault);
   void restart_after_crash(const ResolvedFault& fault);
   void drained(const ResolvedFault& fault) { recorder_.ended(fault); }
@@ -64,7 +67,13 @@ class FaultScheduler {
   FaultHost& host_;
   ActiveFaults active_;
   FaultRecorder recorder_;
-  std::deque<ResolvedFault> faults_;  // Indexed by number - 1. A deque keeps addresses stable.
+  std::deque<ResolvedFault> faults_;        // Indexed by id - 1. A deque keeps addresses stable.
+  std::vector<std::size_t> at_failpoints_;  // The ids of the faults that a failpoint triggers.
+  struct Timing {
+    sim::Random random = {};
+    bool awaits_recovery = false;  // The latest occurrence has not ended yet.
+  };
+  std::vector<Timing> timings_;  // Parallel to faults_.
   std::vector<std::size_t> omitted_;
 };
 

@@ -3,6 +3,7 @@
 #include <chrono>
 #include <variant>
 
+#include "scenarios/faults/administrator.h"
 #include "scenarios/faults/fault_recorder.h"
 #include "scenarios/format/fault_kinds.h"
 #include "sim/core/network.h"
@@ -19,8 +20,8 @@ constexpr Duration kReconnectPollInterval = std::chrono::milliseconds(10);
 
 static_assert(static_cast<int>(Direction::to_client) ==
               static_cast<int>(sim::Direction::to_client));
-static_assert(static_cast<int>(PartitionMode::refuse) ==
-              static_cast<int>(sim::PartitionMode::refuse));
+static_assert(static_cast<int>(PartitionMode::stall) ==
+              static_cast<int>(sim::PartitionMode::stall));
 
 Injection verified_if(bool observed) {
   return {observed ? Outcome::verified : Outcome::unverified};
@@ -51,13 +52,13 @@ struct SimNodeInjector::Mechanism {
   // Returns a kernel action that calls `step` for this fault.
   template <void (Mechanism::*step)()>
   sim::Action callback() {
-    if (injector.awaited_.size() <= fault.number) injector.awaited_.resize(fault.number + 1);
-    injector.awaited_[fault.number] = &fault;
-    const auto run = [](void* self, std::uint64_t number) {
+    if (injector.awaited_.size() <= fault.id) injector.awaited_.resize(fault.id + 1);
+    injector.awaited_[fault.id] = &fault;
+    const auto run = [](void* self, std::uint64_t id) {
       auto& owner = *static_cast<SimNodeInjector*>(self);
-      (Mechanism{owner, *owner.awaited_[number]}.*step)();
+      (Mechanism{owner, *owner.awaited_[id]}.*step)();
     };
-    return {run, &injector, fault.number, kFaultAction};
+    return {run, &injector, fault.id, kFaultAction};
   }
   void record_verified() { recorder.verified(fault.number); }
   void record_ended() { recorder.ended(fault); }
@@ -73,7 +74,7 @@ struct SimNodeInjector::Mechanism {
     }
   }
 
-  void heal(const OneOf<Crash, Restart, Reset, DropReply, Promote, Evict, Flush> auto&) {}
+  void heal(const OneOf<Crash, Restart, Reset, DropReply, Promote, Evict, Flush, Failover> auto&) {}
 
   Injection inject(const Pause&) {
     if (!target().paused()) target().pause();
@@ -198,6 +199,18 @@ struct SimNodeInjector::Mechanism {
     return verified_if(target().is_master());
   }
 
+  Administrator administrator() {
+    const auto call = [this](const std::string& node, const Command& command) {
+      return injector.server(static_cast<NodeId>(injector.names_.nodes.find(node)))
+          .administer(command);
+    };
+    return {injector.scenario_, fault, active, recorder, call};
+  }
+  Injection inject(const OneOf<Failover, MigrateSlot> auto& kind) {
+    return administrator().inject(kind);
+  }
+  void heal(const MigrateSlot& migration) { administrator().heal(migration); }
+
   Injection inject(const Evict& evict) {
     const std::size_t before = target().unexpired_keys();
     target().evict(evict.key);
@@ -269,26 +282,27 @@ void SimInjector::heal(const ResolvedFault& fault) {
 Injection SimInjector::change_client(const ResolvedFault& fault, bool begins) {
   sim::Process& process = world_.process(fault.target_client);
   Injection result;
-  const Overloaded change{[&](const Pause& pause) {
-                            begins ? process.pause(pause.thread) : process.resume(pause.thread);
-                          },
-                          [&](const Crash&) {
-                            if (begins) process.crash();
-                          },
-                          [&](const Restart&) { process.restart(); },
-                          [&](const ClockChange& clock) {
-                            if (clock.mode == ClockChange::Mode::step) {
-                              process.step_wall(begins ? clock.step : -clock.step);
-                            } else if (clock.mode == ClockChange::Mode::freeze) {
-                              process.freeze_monotonic(active().is_clock_frozen(fault));
-                            } else {
-                              process.set_rate(active().drift_ppm(fault));
-                            }
-                            begins ? recorder().began(fault) : recorder().ended(fault);
-                            result = clock_result(clock);
-                          },
-                          [](const OneOf<Partition, Reset, Delay, DropReply, Promote, Evict, Flush,
-                                         ErrorReply, SlowFsync> auto&) { HOLDFAST_UNREACHABLE(); }};
+  const Overloaded change{
+      [&](const Pause& pause) {
+        begins ? process.pause(pause.thread) : process.resume(pause.thread);
+      },
+      [&](const Crash&) {
+        if (begins) process.crash();
+      },
+      [&](const Restart&) { process.restart(); },
+      [&](const ClockChange& clock) {
+        if (clock.mode == ClockChange::Mode::step) {
+          process.step_wall(begins ? clock.step : -clock.step);
+        } else if (clock.mode == ClockChange::Mode::freeze) {
+          process.freeze_monotonic(active().is_clock_frozen(fault));
+        } else {
+          process.set_rate(active().drift_ppm(fault));
+        }
+        begins ? recorder().began(fault) : recorder().ended(fault);
+        result = clock_result(clock);
+      },
+      [](const OneOf<Partition, Reset, Delay, DropReply, Promote, Evict, Flush, Failover,
+                     MigrateSlot, ErrorReply, SlowFsync> auto&) { HOLDFAST_UNREACHABLE(); }};
   std::visit(change, fault.effect);
   return result;
 }

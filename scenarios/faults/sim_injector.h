@@ -34,7 +34,7 @@ class SimNodeInjector : public FaultInjector {
   const history::History& names_;
 
  private:
-  std::vector<const ResolvedFault*> awaited_;  // Faults that have a callback, indexed by number.
+  std::vector<const ResolvedFault*> awaited_;  // Faults that have a callback, indexed by id.
 };
 
 // Adds faults on simulated client processes, and detects faults without effect.

@@ -14,7 +14,8 @@ bool is_protocol_or_report(const std::string& file) {
   const auto json = nlohmann::json::parse(read_text_file(file).value_or(""), nullptr,
                                           /*allow_exceptions=*/false, /*ignore_comments=*/true);
   return !json.contains("holdfast") &&
-         (json.contains("holdfast-protocol") || json.contains("holdfast_report"));
+         (json.contains("holdfast-protocol") || json.contains("holdfast_report") ||
+          json.contains("holdfast_shard"));
 }
 
 }  // namespace

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "scenarios/format/distribution.h"
 #include "scenarios/format/fault_kinds.h"
 #include "scenarios/format/read.h"
 #include "scenarios/format/scale.h"
@@ -21,12 +22,12 @@ void check_chains(const Scenario& scenario, Errors& errors) {
 }
 
 // Limits the number of processes, because each pair of them needs its own proxy link.
-void check_sentinels(const Scenario& scenario, Errors& errors) {
+void check_mesh_size(const Scenario& scenario, Errors& errors) {
   constexpr std::size_t kMaxProcesses = 24;
   const std::size_t processes = scenario.servers.size() + scenario.sentinels.size();
-  if (scenario.sentinels.empty() || processes <= kMaxProcesses) return;
+  if (processes <= kMaxProcesses) return;
   for (const ServerSpec& server : scenario.servers) {
-    if (server.monitor.sentinels.empty()) continue;
+    if (server.monitor.sentinels.empty() && !scenario.cluster) continue;
     errors.add(server.origin,
                fmt::format("a live run supports at most {} servers and sentinels, not {}",
                            kMaxProcesses, processes));
@@ -38,12 +39,18 @@ void check_sentinels(const Scenario& scenario, Errors& errors) {
 
 void check_live(const Value& document, const Scenario& scenario, Errors& errors) {
   if (!scenario.live) return;
-  if (scenario.cluster) {
-    errors.add(scenario.cluster->origin,
-               "Redis Cluster is not supported in live mode; remove \"live\" from \"worlds\"");
+  if (scenario.replication_lag) {
+    errors.add(scenario.replication_lag->origin,
+               "\"replication_lag\" is not supported in live mode; use a recurring partition "
+               "between the master and the replica, or remove \"live\" from \"worlds\"");
+  }
+  if (constexpr std::size_t kMaxLiveClients = 64; scenario.clients.size() > kMaxLiveClients) {
+    errors.add(scenario.clients[kMaxLiveClients].origin,
+               fmt::format("a live run supports at most {} clients, not {}", kMaxLiveClients,
+                           scenario.clients.size()));
   }
   check_chains(scenario, errors);
-  check_sentinels(scenario, errors);
+  check_mesh_size(scenario, errors);
   if (scenario.lock.algorithm == LockSpec::Algorithm::redlock &&
       !scenario.lock.options.durable_nodes) {
     errors.add(scenario.lock.origin,

@@ -30,8 +30,8 @@ class LockCheck {
     } else {
       check_replicas();
       check_watchdog();
-      check_holds();
     }
+    check_ranges();
     check_guarded();
   }
 
@@ -75,8 +75,8 @@ class LockCheck {
   void check_protocol() {
     for (const std::string_view key :
          {"drift_ppm", "drift_fixed", "min_validity", "replicas", "confirm_renewals", "fencing",
-          "max_hold", "min_hold", "durable_nodes", "longest_ttl", "wake", "reentrant",
-          "unavailable_timeout", "cleanup_budget"}) {
+          "max_hold", "durable_nodes", "longest_ttl", "wake", "unavailable_timeout",
+          "cleanup_budget"}) {
       if (!has(key)) continue;
       errors_.add(
           at(key),
@@ -136,8 +136,9 @@ class LockCheck {
     }
   }
 
-  void check_holds() {
-    const LockOptions& options = lock_.options;
+  void check_ranges() {
+    LockOptions options = lock_.options;
+    if (lock_.protocol) options.request_timeout.reset();  // Other libraries may wait past the TTL.
     if (options.max_hold && *options.max_hold < options.min_hold) {
       errors_.add(at("min_hold"), fmt::format("\"min_hold\" ({}) must not exceed \"max_hold\" ({})",
                                               duration_literal(options.min_hold),
@@ -148,6 +149,10 @@ class LockCheck {
       const std::string reason = validate_options("key", options, lock_.nodes.size());
       // The message starts with the name of the offending option.
       if (!reason.empty()) errors_.add(at(reason.substr(0, reason.find(' '))), reason);
+    }
+    if (errors_.empty() && has("longest_ttl") &&
+        options.durable_nodes.value_or(lock_.nodes.size() == 1)) {
+      errors_.add(at("longest_ttl"), "\"longest_ttl\" requires \"durable_nodes\": false");
     }
   }
 

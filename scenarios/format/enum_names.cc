@@ -78,7 +78,8 @@ const EnumNames<Step::OnFailure>& on_failure_names() {
 
 const EnumNames<PartitionMode>& partition_mode_names() {
   static const EnumNames<PartitionMode> words{{"hold", PartitionMode::hold},
-                                              {"refuse", PartitionMode::refuse}};
+                                              {"refuse", PartitionMode::refuse},
+                                              {"stall", PartitionMode::stall}};
   return words;
 }
 

@@ -3,6 +3,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <array>
 #include <chrono>
 #include <cstdlib>
@@ -10,6 +11,7 @@
 
 #include <holdfast/detail/assert.h>
 
+#include "scenarios/format/distribution.h"
 #include "scenarios/format/duration.h"
 #include "scenarios/format/read.h"
 #include "scenarios/format/trigger.h"
@@ -23,7 +25,7 @@ constexpr bool kZeroHeals = true;
 // `definition` names the object in scenario.schema.json, and `noun` names it in errors.
 ObjectKeys fault_keys(std::string_view definition, std::string_view noun,
                       std::vector<std::string_view> own) {
-  own.insert(own.end(), {"at", "on", "after", "probability", "within"});
+  own.insert(own.end(), {"at", "on", "after", "probability", "within", "every"});
   return {definition, noun, own, {own.front()}};
 }
 
@@ -77,6 +79,14 @@ const std::array<FaultKind, std::variant_size_v<Fault>> kFaultKinds = std::to_ar
     {SlowFsync{}, FaultTarget::server, Symptom::slow_replies,
      fault_keys("fault_slow_fsync", "a slow_fsync fault", {"slow_fsync", "by", "for"}),
      {{"slow-fsync n1 2s [for 5s]", "set the duration of each fsync; 0 heals", "by", kZeroHeals}}},
+    {Failover{}, FaultTarget::node, Symptom::promoted,
+     fault_keys("fault_failover", "a failover fault", {"failover", "mode", "master"}),
+     {{"manual-failover n1r [mode force] [master n1]", "send CLUSTER or SENTINEL FAILOVER"}},
+     kNeedsRunningTarget},
+    {MigrateSlot{}, FaultTarget::server, Symptom::failed_replies,
+     fault_keys("fault_migrate_to", "a migrate_to fault", {"migrate_to", "key", "for"}),
+     {{"migrate-to n1 KEY [for 5s]", "move the key's cluster slot to this master", "key"}},
+     kNeedsRunningTarget},
 });
 // clang-format on
 
@@ -123,7 +133,9 @@ struct FaultOptionReader {
 
   void operator()(Crash& crash) {
     fields.read("power_loss", crash.power_loss);
-    fields.read("restart_after", crash.restart_after, LowerBound::zero);
+    read_random_duration(fields, "restart_after", LowerBound::zero, crash.restart_after,
+                         fault.random_duration);
+    reject_if(!crash.restart_after, "every", "needs a process that returns; add \"restart_after\"");
     read_persistence(crash.persistence, crash.power_loss);
     reject_if(on_other_process, "power_loss", "applies only to Redis servers");
     reject_if(!crash.restart_after, "persistence", "applies to the restart; add \"restart_after\"");
@@ -179,8 +191,12 @@ struct FaultOptionReader {
   void operator()(Partition& partition) {
     fields.read("mode", partition.mode, partition_mode_names());
     fields.read("direction", partition.direction, direction_names());
-    reject_if(partition.mode == PartitionMode::refuse && partition.direction != Direction::both,
-              "direction", "requires \"mode\": \"hold\"; \"refuse\" blocks both directions");
+    reject_if(partition.mode != PartitionMode::hold && partition.direction != Direction::both,
+              "direction",
+              fmt::format("requires \"mode\": \"hold\"; \"{}\" blocks both directions",
+                          partition_mode_names().word(partition.mode)));
+    reject_if(partition.mode == PartitionMode::stall && !is_client(scenario, fault.target), "mode",
+              "can be \"stall\" only on the link of a scenario's client; use \"hold\"");
     reject_if(server != nullptr, "direction", "is not supported between two servers; remove it");
   }
 
@@ -198,14 +214,43 @@ struct FaultOptionReader {
   }
 
   void operator()(Promote& promote) {
+    reject_if(true, "every", "cannot repeat a promotion; use \"sentinels\" and a recurring crash");
     reject_if(from_file && server != nullptr && server->replica_of.empty(), "promote",
               fmt::format("must name a replica, but \"{}\" is a master", fault.target));
     reject_if(from_file && scenario.cluster, "promote",
-              "is not supported in Redis Cluster, which elects its masters; crash, pause or "
-              "partition the master instead");
+              "is not supported in Redis Cluster, which elects its masters; use \"failover\", or "
+              "crash the master");
     fields.read("old_master_returns_after", promote.old_master_returns_after, LowerBound::zero);
     reject_if(fields.has("probability"), "old_master_returns_after",
               "cannot be combined with \"probability\"; add a separate restart fault");
+  }
+
+  void operator()(Failover& failover) {
+    fields.read("mode", failover.mode);
+    fields.read("master", failover.master);
+    reject_if(!scenario.cluster, "mode", "applies only to Redis Cluster");
+    reject_if(failover.mode != "force" && failover.mode != "takeover", "mode",
+              "must be \"force\" or \"takeover\"; remove it for a failover that loses no write");
+    reject_if(scenario.cluster.has_value(), "master", "applies only to Sentinel");
+    if (fault.target.empty() || (scenario.cluster && !on_guarded)) return;
+    std::vector<std::string> monitored;
+    for (const ServerSpec& one : scenario.servers) {
+      if (std::ranges::count(one.monitor.sentinels, fault.target) > 0)
+        monitored.push_back(one.name);
+    }
+    reject_if(monitored.empty(), "failover",
+              "must name a Sentinel or a Redis Cluster replica; otherwise use \"promote\"");
+    if (monitored.empty()) return;
+    if (monitored.size() > 1) require("master");
+    if (!fields.has("master")) failover.master = monitored[0];
+    reject_if(std::ranges::count(monitored, failover.master) == 0, "master",
+              fmt::format("must be monitored by {}, like \"{}\"", fault.target, monitored[0]));
+  }
+
+  void operator()(MigrateSlot& migration) {
+    require("key");
+    fields.read("key", migration.key);
+    reject_if(!scenario.cluster, "migrate_to", "applies only to Redis Cluster; add \"cluster\"");
   }
 
   void operator()(Evict& evict) {
@@ -217,6 +262,9 @@ struct FaultOptionReader {
     require("text");
     fields.read("text", error.text);
     reject_if(error.text.starts_with('-'), "text", "must not start with '-'; the server adds it");
+    reject_if(
+        from_file && (error.text.starts_with("MOVED ") || error.text.starts_with("ASK ")), "text",
+        "must not be a redirect, which clients would follow; use \"migrate_to\" in a cluster");
     fields.read("writes_only", error.writes_only);
     fields.read("client", fault.peer);
     if (fault.peer.empty()) return;
@@ -230,10 +278,11 @@ struct FaultOptionReader {
   }
 };
 
-// Describes each kind. reports/explain recognizes a kind by the first words of this text.
+// Describes each kind.
 struct FaultDescriber {
   const std::string& target;
   const std::string& peer;
+  const RandomDuration& random_duration;
 
   std::string link(Direction direction) const {
     if (direction == Direction::to_server) return fmt::format("from {} to {}", target, peer);
@@ -252,8 +301,9 @@ struct FaultDescriber {
   std::string operator()(const Crash& crash) const {
     std::string text = (crash.power_loss ? "cut the power of " : "crash ") + target;
     if (!crash.restart_after) return text;
-    return fmt::format("{} and restart it{} {} later,", text, with(crash.persistence),
-                       display_duration(*crash.restart_after));
+    return fmt::format(
+        "{} and restart it{} {} later,", text, with(crash.persistence),
+        random_duration ? random_duration->describe() : display_duration(*crash.restart_after));
   }
   std::string operator()(const Restart& restart) const {
     return fmt::format("restart {}{}{}{}", target, with(restart.persistence),
@@ -272,6 +322,9 @@ struct FaultDescriber {
                        clock.rate_ppm < 0 ? "slow" : "fast");
   }
   std::string operator()(const Partition& partition) const {
+    if (partition.mode == PartitionMode::stall) {
+      return "stall the open connections " + link(Direction::both);
+    }
     const bool holds = partition.mode == PartitionMode::hold;
     return (holds ? "hold back traffic " : "refuse connections ") + link(partition.direction);
   }
@@ -288,6 +341,14 @@ struct FaultDescriber {
                        drop.then_reset ? "reset" : "all later replies on");
   }
   std::string operator()(const Promote&) const { return "promote " + target + " to master"; }
+  std::string operator()(const Failover& failover) const {
+    if (!failover.master.empty())
+      return fmt::format("fail over {} through {}", failover.master, target);
+    return "fail over to " + target + (failover.mode.empty() ? "" : " by " + failover.mode);
+  }
+  std::string operator()(const MigrateSlot& migration) const {
+    return "migrate the slot of " + migration.key + " to " + target;
+  }
   std::string operator()(const Evict& evict) const {
     return "evict " + evict.key + " from " + target;
   }
@@ -314,16 +375,23 @@ const FaultKind& kind_of(const FaultSpec& fault) {
 
 void read_fault_options(FaultSpec& fault, Fields& fields, const Scenario& scenario,
                         FaultSource source) {
-  fields.read("for", fault.duration, LowerBound::above_zero);
+  read_random_duration(fields, "for", LowerBound::above_zero, fault.duration,
+                       fault.random_duration);
   std::visit(FaultOptionReader{fault, fields, scenario, source == FaultSource::file}, fault.effect);
+  const bool lasts =
+      std::ranges::count(kind_of(fault).object.keys, "for") > 0 && !fields.has("step");
+  if (fields.has("every") && lasts && !fault.duration) {
+    fields.error("every", "\"every\" needs a fault that ends; add \"for\"");
+  }
 }
 
 const Duration* magnitude(const Fault& effect) {
   using Result = const Duration*;
-  const Overloaded find{[](const ClockChange& clock) { return &clock.step; },
-                        [](const OneOf<Delay, SlowFsync> auto& slow) { return &slow.by; },
-                        [](const OneOf<Pause, Crash, Restart, Partition, Reset, DropReply, Promote,
-                                       Evict, Flush, ErrorReply> auto&) { return Result{}; }};
+  const Overloaded find{
+      [](const ClockChange& clock) { return &clock.step; },
+      [](const OneOf<Delay, SlowFsync> auto& slow) { return &slow.by; },
+      [](const OneOf<Pause, Crash, Restart, Partition, Reset, DropReply, Promote, Evict, Flush,
+                     Failover, MigrateSlot, ErrorReply> auto&) { return Result{}; }};
   return std::visit(find, effect);
 }
 
@@ -338,9 +406,8 @@ std::string live_limitation(const Scenario& scenario, const FaultSpec& fault) {
       },
       [](const ErrorReply&) { return "error faults"; },
       [](const SlowFsync&) { return "slow_fsync faults"; },
-      [](const OneOf<Restart, Partition, Reset, Delay, DropReply, Evict, Flush> auto&) {
-        return "";
-      }};
+      [](const OneOf<Restart, Partition, Reset, Delay, DropReply, Evict, Flush, Failover,
+                     MigrateSlot> auto&) { return ""; }};
   const std::string unsupported = std::visit(find, fault.effect);
   return unsupported.empty() ? "" : unsupported + " are not supported in live mode";
 }
@@ -359,8 +426,13 @@ bool FaultSpec::is_self_injected() const {
 }
 
 std::string FaultSpec::describe() const {
-  std::string text = std::visit(FaultDescriber{target, peer}, effect);
-  if (duration) {
+  std::string text = std::visit(
+      FaultDescriber{group ? group->target : target,
+                     group && !group->peer.empty() ? group->peer : peer, random_duration},
+      effect);
+  if (duration && random_duration) {
+    text += " for " + random_duration->describe();
+  } else if (duration) {
     // The duration of a slew is computed, so round it: 240 s instead of 240000960.003 us.
     using Centiseconds = std::chrono::duration<std::int64_t, std::centi>;
     const bool rounded = is<ClockChange>() && *duration > std::chrono::seconds(1);

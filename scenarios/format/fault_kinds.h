@@ -10,6 +10,7 @@
 #include <utility>
 #include <vector>
 
+#include "reports/history/event.h"
 #include "scenarios/format/fields.h"
 #include "scenarios/format/model.h"
 
@@ -33,19 +34,7 @@ enum class FaultTarget : std::uint8_t {
   link,     // Two connected processes.
 };
 
-// How a fault appears in the history. The checker sees only this, not the fault's kind.
-enum class Symptom : std::uint8_t {
-  none,
-  paused,
-  crashed,
-  started,
-  promoted,
-  clock_changed,
-  partitioned,
-  disconnected,
-  slow_replies,
-  failed_replies
-};
+using history::Symptom;
 
 // One `holdfast fault` command: VERB NODE [ARGUMENT] [OPTIONS].
 struct CommandForm {

@@ -17,7 +17,7 @@ struct ObjectKeys {
 namespace keys {
 
 extern const ObjectKeys scenario, server, cluster, clock, network, latency, guarded, lock, client,
-    negative_control;
+    negative_control, distribution, lognormal;
 extern const ObjectKeys protocol, command, script;
 
 // A kind of step. `word` is the key that identifies it, such as "acquire".

@@ -3,10 +3,13 @@
 
 #include <chrono>
 #include <cstdint>
+#include <limits>
 #include <map>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <variant>
 #include <vector>
 
@@ -27,6 +30,9 @@ struct ParseError {
   std::string message;
   std::string text() const;  // Returns "file:line:column: message".
 };
+
+struct Distribution;  // See distribution.h.
+using RandomDuration = std::shared_ptr<const Distribution>;
 
 enum class Persistence : std::uint8_t { none, rdb, aof_no, aof_everysec, aof_always };
 
@@ -87,7 +93,7 @@ struct GuardedSpec {
 // One command of a lock protocol. The client waits for the reply or the request timeout, and hits
 // Failpoint::protocol_step before the next command.
 struct ProtocolStep {
-  // The arguments, which may be variables such as $key. The parser turns a script step into EVAL.
+  // The arguments, which may contain variables such as $key. A script step becomes EVAL.
   std::vector<std::string> send;
   // The required reply, such as "OK", "1", "nil" or "$token". If unset, any non-error reply passes.
   std::optional<std::string> expect = {};
@@ -109,6 +115,8 @@ struct Protocol {
   Duration lease{};  // Equal to LockOptions::ttl after parsing.
   ValidityRule validity_rule = ValidityRule::until_release;
   TokenKind token = TokenKind::random;
+  std::string stored_at =
+      {};                   // The server key of a lock, such as "lock:$key". Empty means inferred.
   bool quorum = false;      // Sends each step to all nodes and requires a majority.
   bool sequential = false;  // Contacts the nodes one by one instead of in parallel.
   // Fails an attempt that took `lease` or longer.
@@ -118,7 +126,9 @@ struct Protocol {
   // reply. Zero disables the cleanup.
   int cleanup_tries = 0;
   std::vector<ProtocolStep> acquire, renew, release;
-  Duration every{};  // The renewal interval, or zero for no renewals.
+  Duration every{};               // The renewal interval, or zero for no renewals.
+  bool renew_after_error = true;  // Keeps renewing after an error reply or a timeout.
+  bool reconnect = true;          // Sets Endpoint::replace_stalled.
   Origin origin = {};
 };
 
@@ -129,12 +139,13 @@ struct LockSpec {
   // Unlike the library, scenarios poll by default, so that their timing follows from `retry`.
   LockOptions options = {.wake = Wake::poll};
   std::optional<Protocol> protocol = {};
-  bool reentrant = false;                // Clients use ReentrantLock.
+  bool reentrant = false;                // A holder may acquire its lock again.
   std::vector<std::string> guards = {};  // The protected resources. Empty means all.
   Origin origin = {};
 };
 
 struct Step {
+  static constexpr int kForever = std::numeric_limits<int>::max();  // A value of `times`.
   enum class Kind : std::uint8_t {
     acquire,
     release,
@@ -164,8 +175,9 @@ struct Step {
   std::optional<std::int64_t> add = {};
   std::optional<std::int64_t> if_above = {};  // Writes only if the value last read exceeds this.
   OnFailure on_failure = OnFailure::stop;
-  int times = 1;                 // Used by repeat steps.
-  std::vector<Step> steps = {};  // Used by repeat steps.
+  int times = 1;                        // Used by repeat steps.
+  std::vector<Step> steps = {};         // Used by repeat steps.
+  RandomDuration random_duration = {};  // If set, replaces `duration`, which holds its median.
   Origin origin = {};
 };
 
@@ -176,6 +188,7 @@ struct ClientSpec {
   Duration wall_offset{};
   std::int64_t clock_ppm = 0;  // The rate error of all the client's clocks.
   std::vector<Step> steps;
+  std::string group = {};  // The entry of "clients" whose "count" created this client, or empty.
   Origin origin = {};
 };
 
@@ -193,10 +206,11 @@ struct Trigger {
   // If set, the fault fires with this probability, at a uniformly random time in [at, at + within).
   std::optional<std::uint32_t> probability_ppm = {};
   Duration within{};
+  RandomDuration every = {};  // If set, the fault recurs at these intervals, counted from `at`.
   friend bool operator==(const Trigger&, const Trigger&) = default;
 };
 
-enum class PartitionMode : std::uint8_t { hold, refuse };
+enum class PartitionMode : std::uint8_t { hold, refuse, stall };
 enum class Direction : std::uint8_t { both, to_server, to_client };
 
 // The fault kinds. scenarios/docs/faults.md describes them and explains how to add one.
@@ -247,11 +261,24 @@ struct ErrorReply {
 struct SlowFsync {
   Duration by{};
 };
+struct Failover {
+  std::string mode = {};    // For Redis Cluster: "force", "takeover", or empty to lose no write.
+  std::string master = {};  // For Sentinel: the master name.
+};
+struct MigrateSlot {
+  std::string key = {};  // Selects the slot.
+};
 using Fault = std::variant<Pause, Crash, Restart, ClockChange, Partition, Reset, Delay, DropReply,
-                           Promote, Evict, Flush, ErrorReply, SlowFsync>;
+                           Promote, Evict, Flush, ErrorReply, SlowFsync, Failover, MigrateSlot>;
 
 // The most restarts of one client in a run. Grant ids have four bits for the incarnation.
 inline constexpr int kMaxClientRestarts = 15;
+
+// The processes or links on which a fault recurs, each on its own schedule.
+struct FaultGroup {
+  std::string target = {}, peer = {};  // For descriptions, such as "each worker".
+  std::vector<std::pair<std::string, std::string>> members = {};  // Each target and peer.
+};
 
 // A fault with its target and timing.
 struct FaultSpec {
@@ -264,6 +291,14 @@ struct FaultSpec {
   Trigger when = {};
   std::optional<Duration> duration = {};  // If absent, the fault lasts until the run ends.
   Origin origin = {};
+  // If set, replaces `duration` or Crash::restart_after, which holds its median.
+  RandomDuration random_duration = {};
+  // If set, `target` and `peer` are those of the group's first member.
+  std::shared_ptr<const FaultGroup> group = {};
+  bool in_trace = false;  // One of a long list of timed faults of this kind.
+
+  // Returns true if a run counts even when this fault has no effect.
+  bool is_optional() const { return when.probability_ppm || when.every || in_trace; }
 
   template <class... Kinds>
   bool is() const {
@@ -299,10 +334,10 @@ enum class Expectation : std::uint8_t {
 };
 
 // A variant of the scenario that must violate an invariant. It applies the overrides in `set` (see
-// overrides.h), runs on a mutant of the lock library, or is the scenario as written.
+// overrides.h). Without them, it is the scenario as written.
 struct NegativeControl {
   std::string name;
-  std::string mutant = {};
+
   std::map<std::string, std::string> set = {};
   std::vector<std::string> violates = {};  // The invariants that must be violated.
   Origin origin = {};
@@ -317,6 +352,7 @@ struct Scenario {
   std::vector<std::string> sentinels = {};  // The names of all sentinels, without duplicates.
   std::optional<ClusterSpec> cluster = {};
   LatencySpec latency;
+  RandomDuration replication_lag = {};  // Added to the latency from a master to its replicas.
   std::vector<GuardedSpec> guarded;
   // Stores the guarded resources. It uses an AOF if any fault crashes or restarts it.
   ServerSpec guarded_server = {.name = "guarded"};
@@ -325,13 +361,18 @@ struct Scenario {
   std::vector<FaultSpec> faults;
   std::vector<RequiredFact> required_facts;
   Duration until = std::chrono::seconds(120);
+  // A simulated run with more events than this stops with the verdict "out of budget".
+  std::uint64_t max_events = 10'000'000;
   std::vector<NegativeControl> negative_controls;
   std::map<std::string, Expectation> expect;  // Invariants that are not listed must hold.
   double min_checked = 0.9;                   // The fraction of runs that must be checked.
+  std::uint64_t seeds = 1000;                 // The default --seeds for simulated runs.
   std::optional<double> live_scale = {};      // The default --scale for live runs.
   std::string file = {};
-  std::string text = {};                  // The file's contents, for reports.
-  std::vector<ParseError> warnings = {};  // Valid but probably unintended constructs.
+  std::string text = {};                         // The file's contents, for reports.
+  std::vector<std::string> included_files = {};  // The paths of other files that the parser read.
+  std::map<std::string, std::string> overrides = {};  // Applied to `text`. See overrides.h.
+  std::vector<ParseError> warnings = {};              // Valid but probably unintended constructs.
 };
 
 // Returns the server with this name, which may be "guarded", or null.

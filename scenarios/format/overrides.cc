@@ -2,6 +2,8 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
+#include <cctype>
 #include <charconv>
 #include <string_view>
 #include <utility>
@@ -125,6 +127,42 @@ class Override {
 };
 
 }  // namespace
+
+std::optional<std::pair<std::string, std::string>> parse_override(std::string_view assignment) {
+  const std::size_t equals = assignment.find('=');
+  if (equals == 0 || equals >= assignment.size() - 1) return std::nullopt;
+  std::string pointer(assignment.substr(0, equals));
+  if (!pointer.starts_with('/')) {
+    pointer = '/' + pointer;
+    std::ranges::replace(pointer, '.', '/');
+  }
+  const std::string value(assignment.substr(equals + 1));
+  // Malformed JSON is passed on, so that apply_overrides() reports its syntax error.
+  Errors ignored;
+  const bool is_json = value.find_first_of("{[\"") == 0 || read_document(value, "", ignored);
+  return std::pair(pointer, is_json ? value : '"' + value + '"');
+}
+
+std::string as_options(const std::map<std::string, std::string>& set) {
+  const auto needs_no_quotes = [](char c) {
+    return std::isalnum(static_cast<unsigned char>(c)) != 0 || c == '.' || c == '=' || c == '_' ||
+           c == '-';
+  };
+  std::string options;
+  for (const auto& [pointer, json] : set) {
+    std::string word = pointer.substr(1) + '=' + json;
+    std::ranges::replace(word, '/', '.');
+    std::erase(word, '"');
+    if (!std::ranges::all_of(word, needs_no_quotes) ||
+        parse_override(word) != std::pair(pointer, json)) {
+      word = "'";
+      for (const char c : pointer + '=' + json) word += c == '\'' ? "'\\''" : std::string(1, c);
+      word += '\'';
+    }
+    options += " --set " + word;
+  }
+  return options;
+}
 
 void apply_overrides(const std::map<std::string, std::string>& set, Value& document,
                      Errors& errors) {

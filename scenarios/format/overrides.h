@@ -1,8 +1,11 @@
-// Edits a document before validation, as the "set" of a negative control does.
+// Edits a document before validation, for --set and for the "set" of a negative control.
 #pragma once
 
 #include <map>
+#include <optional>
 #include <string>
+#include <string_view>
+#include <utility>
 
 #include "scenarios/format/document.h"
 #include "scenarios/format/errors.h"
@@ -14,5 +17,12 @@ namespace holdfast::scenario {
 // in a new value are reported with the file name "set POINTER".
 void apply_overrides(const std::map<std::string, std::string>& set, Value& document,
                      Errors& errors);
+
+// Converts "lock.ttl=20s" to a JSON pointer and JSON text. The path may also be a JSON pointer. A
+// value that is not JSON is a string. Returns nullopt if the path or the value is missing.
+std::optional<std::pair<std::string, std::string>> parse_override(std::string_view assignment);
+
+// Returns the shell arguments that apply `set`, each after a space: " --set lock.ttl=20s".
+std::string as_options(const std::map<std::string, std::string>& set);
 
 }  // namespace holdfast::scenario

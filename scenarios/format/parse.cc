@@ -4,6 +4,7 @@
 
 #include <utility>
 
+#include "scenarios/format/distribution.h"
 #include "scenarios/format/document.h"
 #include "scenarios/format/errors.h"
 #include "scenarios/format/fields.h"
@@ -50,6 +51,9 @@ void read_head(Fields& fields, Scenario& scenario) {
   fields.read("source", scenario.source);
   fields.read("until", scenario.until, LowerBound::above_zero);
   fields.read("min_checked", scenario.min_checked, 0, 1);
+  auto seeds = static_cast<std::int64_t>(scenario.seeds);
+  fields.read("seeds", seeds, 1, 1'000'000);
+  scenario.seeds = static_cast<std::uint64_t>(seeds);
   if (fields.has("live_scale")) {
     double scale = 1;
     fields.read("live_scale", scale, kMinScale, kMaxScale);
@@ -83,6 +87,16 @@ void extend_default_time_limit(Scenario& scenario) {
   scenario.until = std::max(scenario.until, all);
 }
 
+// Reports endless loops in a scenario that does not say when the run ends.
+void require_finite_steps(const std::vector<Step>& steps, Errors& errors) {
+  for (const Step& step : steps) {
+    require_finite_steps(step.steps, errors);
+    if (step.times != Step::kForever) continue;
+    errors.add(step.origin,
+               "\"repeat\": \"forever\" needs a time limit; set \"until\" in the scenario");
+  }
+}
+
 void read_sections(Fields& fields, const std::string& folder, Scenario& scenario, Errors& errors) {
   bool abort_on_loss = false;
   fields.read("abort_on_loss", abort_on_loss);
@@ -97,6 +111,9 @@ void read_sections(Fields& fields, const std::string& folder, Scenario& scenario
   if (!fields.has("until")) extend_default_time_limit(scenario);
   if (const Value* value = fields.find("faults")) read_faults(*value, scenario, errors);
   if (!fields.has("until")) extend_default_time_limit(scenario);
+  for (const ClientSpec& client : scenario.clients) {
+    if (!fields.has("until")) require_finite_steps(client.steps, errors);
+  }
   if (const Value* value = fields.find("requires")) read_requires(*value, scenario, errors);
   if (const Value* value = fields.find("negative_controls"))
     read_negative_controls(*value, scenario, errors);
@@ -105,16 +122,17 @@ void read_sections(Fields& fields, const std::string& folder, Scenario& scenario
 
 }  // namespace
 
-ParseResult parse_file(const std::string& path, const std::map<std::string, std::string>& set) {
+ParseResult parse_file(const std::string& path, const std::map<std::string, std::string>& set,
+                       Worlds worlds) {
   const auto text = read_text_file(path);
   if (!text) {
     return std::vector<ParseError>{{Origin{path, 0, 0}, "the file cannot be read"}};
   }
-  return parse_text(*text, path, set);
+  return parse_text(*text, path, set, worlds);
 }
 
 ParseResult parse_text(std::string_view text, const std::string& file,
-                       const std::map<std::string, std::string>& set) {
+                       const std::map<std::string, std::string>& set, Worlds worlds) {
   Errors errors;
   auto document = read_document(text, file, errors);
   if (!document) return errors.sorted();
@@ -128,12 +146,20 @@ ParseResult parse_text(std::string_view text, const std::string& file,
   Scenario scenario;
   scenario.file = file;
   scenario.text = text;
+  scenario.overrides = set;
+  const std::size_t earlier_errors = errors.size();
+  include_sample_files(*document, scenario, errors);
+  if (errors.size() > earlier_errors) return errors.sorted();
   Fields fields(*document, keys::scenario, errors);
   if (fields.is_object()) {
     read_head(fields, scenario);
     read_sections(fields, folder_of(file), scenario, errors);
     if (errors.empty()) check_cluster(scenario, errors);
-    if (errors.empty()) check_live(*document, scenario, errors);
+    if (worlds == Worlds::sim_only) {
+      scenario.live = false;
+    } else if (errors.empty()) {
+      check_live(*document, scenario, errors);
+    }
   }
   if (!errors.empty()) return errors.sorted();
   for (GuardedSpec& guarded : scenario.guarded) {
@@ -141,6 +167,25 @@ ParseResult parse_text(std::string_view text, const std::string& file,
   }
   scenario.warnings = warnings_of(scenario);
   return scenario;
+}
+
+ParseResult parse_workload(Scenario base, std::string_view text) {
+  static const ObjectKeys workload{
+      "", "a workload", {"abort_on_loss", "clients", "faults", "until"}, {"clients"}};
+  Errors errors;
+  const auto document = read_document(text, base.file, errors);
+  if (!document) return errors.sorted();
+  base.clients.clear();
+  base.faults.clear();
+  base.text.clear();
+  base.warnings.clear();
+  base.until = Scenario().until;
+  Fields fields(*document, workload, errors);
+  fields.read("until", base.until, LowerBound::above_zero);
+  read_sections(fields, "", base, errors);
+  if (!errors.empty()) return errors.sorted();
+  for (GuardedSpec& guarded : base.guarded) guarded.guarded_by = guarding_keys(base, guarded.name);
+  return base;
 }
 
 }  // namespace holdfast::scenario

@@ -104,8 +104,16 @@ std::optional<FaultCommand> parse_fault_command(const Command& command, const Sc
   const bool has_arrow = command.size() > 2 && command[2] == "->";
   for (const FaultKind& kind : fault_kinds()) {
     for (const CommandForm& form : kind.commands) {
-      if (form.usage.find(" -> ") != std::string::npos && !has_arrow) continue;
-      if (form.verb() == command[0]) return parse_form(command, kind, form, scenario);
+      if (form.verb() != command[0]) continue;
+      if (has_arrow || form.usage.find(" -> ") == std::string::npos) {
+        return parse_form(command, kind, form, scenario);
+      }
+      if (command.size() > 2 &&
+          (find_server(scenario, command[2]) || is_sentinel(scenario, command[2]))) {
+        return FaultCommand{
+            .error = fmt::format("two nodes need an arrow between them; write '{} {} -> {}'",
+                                 command[0], command[1], command[2])};
+      }
     }
   }
   return std::nullopt;

@@ -2,9 +2,11 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <set>
 
 #include <holdfast/lock.h>
 
+#include "scenarios/format/distribution.h"
 #include "scenarios/format/duration.h"
 #include "scenarios/format/fields.h"
 #include "scenarios/format/nearest_name.h"
@@ -14,6 +16,7 @@ namespace holdfast::scenario {
 namespace {
 
 constexpr std::int64_t kMaxRepeats = 1'000'000;
+constexpr std::int64_t kMaxClients = 1000;
 
 std::vector<std::string> step_names() {
   std::vector<std::string> words;
@@ -35,6 +38,9 @@ class StepReader {
       return steps;
     }
     for (const Value& item : value.items) {
+      if (!steps.empty() && steps.back().times == Step::kForever) {
+        errors_.add(item.origin, "a step after \"repeat\": \"forever\" never runs; remove it");
+      }
       if (auto step = read_step(item)) steps.push_back(std::move(*step));
     }
     return steps;
@@ -47,6 +53,7 @@ class StepReader {
     Fields fields(value, kind->object, errors_);
     Step step;
     step.origin = value.origin;
+    if (endless_) step.on_failure = Step::OnFailure::skip;
     static const EnumNames<Step::Kind> kinds{{"acquire", Step::Kind::acquire},
                                              {"release", Step::Kind::release},
                                              {"acquire_all", Step::Kind::acquire_all},
@@ -125,12 +132,17 @@ class StepReader {
         if (step.kind == Step::Kind::read) read_.push_back(step.target);
         return;
       case Step::Kind::work:
-      case Step::Kind::sleep:
-        fields.read(word, step.duration, LowerBound::zero);
+      case Step::Kind::sleep: {
+        std::optional<Duration> duration;
+        read_random_duration(fields, word, LowerBound::zero, duration, step.random_duration);
+        step.duration = *duration;
         return;
+      }
       case Step::Kind::repeat: {
-        std::int64_t times = 1;
-        fields.read(word, times, 1, kMaxRepeats);
+        const bool forever = fields.find(word)->text == "forever";
+        std::int64_t times = forever ? Step::kForever : 1;
+        if (!forever) fields.read(word, times, 1, kMaxRepeats);
+        endless_ = endless_ || forever;
         step.times = static_cast<int>(times);
         if (const Value* inner = fields.find("steps")) step.steps = read(*inner);
         return;
@@ -158,9 +170,6 @@ class StepReader {
     } else if (lock.reentrant) {
       fields.error(
           word, "\"acquire_all\" is not supported with \"reentrant\"; acquire the keys separately");
-    } else if (scenario_.cluster) {
-      fields.error(
-          word, "\"acquire_all\" is not supported with \"cluster\"; acquire the keys separately");
     }
   }
 
@@ -222,13 +231,44 @@ class StepReader {
 
   const Scenario& scenario_;
   Errors& errors_;
+  bool endless_ = false;  // The step is inside a "forever" loop.
   std::vector<std::string> locks_;
   std::vector<std::string> sets_;  // The targets of earlier acquire_all steps.
   std::vector<std::string> read_;  // The resources of earlier read steps.
 };
 
-ClientSpec read_client(const Member& member, bool abort_on_loss, const Scenario& scenario,
-                       Errors& errors) {
+void append_to_keys(std::vector<Step>& steps, const std::string& suffix) {
+  for (Step& step : steps) {
+    const bool names_resource = step.kind == Step::Kind::read || step.kind == Step::Kind::write;
+    if (!names_resource && !step.target.empty()) step.target += suffix;
+    for (std::string& key : step.keys) key += suffix;
+    append_to_keys(step.steps, suffix);
+  }
+}
+
+// Returns the numbered copies of `client` that "count" asks for, or else the client itself.
+std::vector<ClientSpec> expand_count(const ClientSpec& client, Fields& fields) {
+  std::int64_t count = 1;
+  std::int64_t distinct_keys = 0;
+  fields.read("count", count, 1, kMaxClients);
+  if (!fields.has("count")) {
+    if (fields.has("distinct_keys"))
+      fields.error("distinct_keys", "\"distinct_keys\" requires the key \"count\"");
+    return {client};
+  }
+  fields.read("distinct_keys", distinct_keys, 1, count);
+  std::vector<ClientSpec> copies;
+  for (std::int64_t i = 0; i < count; ++i) {
+    ClientSpec& copy = copies.emplace_back(client);
+    copy.group = client.name;
+    copy.name += std::to_string(i + 1);
+    if (distinct_keys > 0) append_to_keys(copy.steps, fmt::format(":{}", i % distinct_keys + 1));
+  }
+  return copies;
+}
+
+std::vector<ClientSpec> read_client(const Member& member, bool abort_on_loss,
+                                    const Scenario& scenario, Errors& errors) {
   ClientSpec client;
   client.name = member.key;
   client.origin = member.origin;
@@ -243,27 +283,38 @@ ClientSpec read_client(const Member& member, bool abort_on_loss, const Scenario&
       read_clock(*clock, client.wall_offset, client.clock_ppm, errors);
     }
     if (const Value* value = fields.find("steps")) client.steps = steps.read(*value);
+    return expand_count(client, fields);
   } else {
     errors.add(member.value.origin,
                fmt::format("client \"{}\" must be an array of steps or an object, not {}",
                            member.key, describe(member.value)));
   }
-  return client;
+  return {client};
 }
 
 }  // namespace
 
 void read_clients(const Value& clients, bool abort_on_loss, Scenario& scenario, Errors& errors) {
   if (!check_named_members(clients, "clients", 1, errors)) return;
+  std::set<std::string> names;
+  const auto claim = [&](const std::string& name, const Origin& origin) {
+    std::string_view owner = names.insert(name).second ? "" : "client";
+    if (find_server(scenario, name) != nullptr) owner = "server";
+    if (is_sentinel(scenario, name)) owner = "sentinel";
+    if (owner.empty()) return;
+    errors.add(origin,
+               fmt::format("\"{}\" is already the name of a {}; rename the client", name, owner));
+  };
   for (const Member& member : clients.members) {
-    const auto& sentinels = scenario.sentinels;
-    const bool sentinel =
-        std::find(sentinels.begin(), sentinels.end(), member.key) != sentinels.end();
-    if (sentinel || find_server(scenario, member.key) != nullptr) {
-      errors.add(member.origin, fmt::format("\"{}\" is already the name of a {}; rename the client",
-                                            member.key, sentinel ? "sentinel" : "server"));
+    claim(member.key, member.origin);
+    for (ClientSpec& client : read_client(member, abort_on_loss, scenario, errors)) {
+      if (!client.group.empty()) claim(client.name, member.origin);
+      scenario.clients.push_back(std::move(client));
     }
-    scenario.clients.push_back(read_client(member, abort_on_loss, scenario, errors));
+  }
+  if (std::ssize(scenario.clients) > kMaxClients) {
+    errors.add(clients.origin, fmt::format("a scenario can have at most {} clients, not {}",
+                                           kMaxClients, scenario.clients.size()));
   }
 }
 

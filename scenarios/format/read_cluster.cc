@@ -38,6 +38,11 @@ void read_cluster(const Value& cluster, Scenario& scenario, Errors& errors) {
 
 void check_cluster(const Scenario& scenario, Errors& errors) {
   if (!scenario.cluster) return;
+  if (scenario.lock.options.durable_nodes == false) {
+    errors.add(scenario.lock.origin,
+               "\"durable_nodes\": false cannot protect keys that move between the servers of a "
+               "cluster; remove it");
+  }
   if (scenario.lock.nodes.size() != 1) {
     errors.add(scenario.lock.origin,
                "with \"cluster\", \"nodes\" must list exactly one seed node; clients follow "

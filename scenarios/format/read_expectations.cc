@@ -32,19 +32,15 @@ NegativeControl read_negative_control(const Value& value, const Scenario& scenar
                                       Errors& errors) {
   NegativeControl control;
   control.origin = value.origin;
-  if (value.type == Value::Type::string) {  // A string is shorthand for a mutant.
-    control.name = value.text;
-    control.mutant = value.text;
-    if (control.name.empty())
-      errors.add(value.origin,
-                 "a negative control must not be an empty string; give the name of a mutant");
-    return control;
-  }
+
   Fields fields(value, keys::negative_control, errors);
   fields.read("name", control.name);
-  fields.read("mutant", control.mutant);
+
   fields.read("violates", control.violates);
   const Value* violates = fields.find("violates");
+  if (violates != nullptr && violates->type == Value::Type::array && violates->items.empty()) {
+    fields.error("violates", "\"violates\" must list at least one invariant");
+  }
   for (std::size_t i = 0; violates != nullptr && i < control.violates.size(); ++i) {
     check_invariant(control.violates[i], scenario, violates->items[i].origin, errors);
   }

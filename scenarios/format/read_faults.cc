@@ -1,6 +1,9 @@
 // Reads the "faults" array and validates fault targets. fault_kinds.cc reads the other keys.
 #include <fmt/format.h>
 
+#include <map>
+#include <set>
+#include <tuple>
 #include <utility>
 
 #include "scenarios/format/fault_kinds.h"
@@ -29,11 +32,7 @@ const FaultKind* find_fault_kind(const Value& value, Errors& errors) {
   const std::string nearest = nearest_name(first, names);
   std::string message = "a fault must be one of " + join(names);
   if (!nearest.empty()) message += fmt::format("; did you mean \"{}\"?", nearest);
-  if (first == "failover") {
-    message =
-        "\"failover\" is not a fault; \"crash\" the master, then either \"promote\" a replica or "
-        "let \"sentinels\" do it";
-  }
+
   errors.add(value.members.empty() ? value.origin : value.members.front().origin, message);
   return nullptr;
 }
@@ -41,6 +40,13 @@ const FaultKind* find_fault_kind(const Value& value, Errors& errors) {
 bool check_fault_target(const Value& name, FaultTarget type, const Scenario& scenario,
                         Errors& errors) {
   if (!string_of(name, "the target of a fault", errors)) return false;
+  if (std::ranges::count(scenario.clients, name.text, &ClientSpec::group) > 0) {
+    errors.add(
+        name.origin,
+        fmt::format("\"{0}\" has a \"count\"; use \"each {0}\" or one client, such as \"{0}1\"",
+                    name.text));
+    return false;
+  }
   std::vector<std::string> known = server_names(scenario);
   if (type == FaultTarget::server)
     return check_known(name.text, known, "server", name.origin, errors);
@@ -99,6 +105,70 @@ void check_restart_limit(const FaultSpec& fault, const Scenario& scenario, Error
           fault.target, kMaxClientRestarts));
 }
 
+// Returns the processes that a target such as "each server" or "each worker" stands for. Any
+// other name stands for itself.
+std::vector<std::string> expand_target(const std::string& name, const Scenario& scenario) {
+  std::vector<std::string> names;
+  if (name == "each server") names = server_names(scenario);
+  if (name == "each sentinel") names = scenario.sentinels;
+  for (const ClientSpec& client : scenario.clients) {
+    if (name == "each client" || name == "each " + client.group) names.push_back(client.name);
+  }
+  if (names.empty()) names.push_back(name);
+  return names;
+}
+
+// Reads a target that may stand for several processes or links, and validates each of them.
+FaultSpec read_fault_targets(const FaultKind& kind, Fields& fields, const Scenario& scenario) {
+  const Value& written = *fields.find(kind.name());
+  const bool is_link = written.items.size() == 2;
+  FaultGroup group{is_link ? written.items[0].text : written.text,
+                   is_link ? written.items[1].text : ""};
+  const std::vector<std::string> targets = expand_target(group.target, scenario);
+  const std::vector<std::string> peers = expand_target(group.peer, scenario);
+  if (targets.front() == group.target && peers.front() == group.peer) {
+    return read_fault_target(kind, fields, scenario, FaultSource::file);
+  }
+  const std::size_t earlier_errors = fields.errors().size();
+  Value copy = fields.value();
+  std::erase_if(copy.members, [&](const Member& member) { return member.key != kind.name(); });
+  Value& names = copy.members.front().value;
+  Fields member_fields(copy, kind.object, fields.errors());
+  FaultSpec fault;
+  for (const std::string& target : targets) {
+    for (const std::string& peer : peers) {
+      (is_link ? names.items[0] : names).text = target;
+      if (is_link) names.items[1].text = peer;
+      fault = read_fault_target(kind, member_fields, scenario, FaultSource::file);
+      if (fields.errors().size() > earlier_errors) return fault;
+      group.members.emplace_back(fault.target, fault.peer);
+    }
+  }
+  if (!fields.has("every")) {
+    fields.error(kind.name(),
+                 "a target with \"each\" requires \"every\"; name one process instead");
+  }
+  std::tie(fault.target, fault.peer) = group.members.front();
+  if (fault.target != targets.front()) std::swap(group.target, group.peer);
+  fault.group = std::make_shared<const FaultGroup>(std::move(group));
+  return fault;
+}
+
+// Marks long lists of timed faults, which are recorded from production instead of placed by hand.
+void mark_traces(std::vector<FaultSpec>& faults) {
+  constexpr std::size_t kMinTraceTimes = 10;
+  const auto is_timed = [](const FaultSpec& fault) {
+    return fault.when.at && !fault.is_optional();
+  };
+  std::map<std::size_t, std::set<Duration>> times;  // By kind.
+  for (const FaultSpec& fault : faults) {
+    if (is_timed(fault)) times[fault.effect.index()].insert(*fault.when.at);
+  }
+  for (FaultSpec& fault : faults) {
+    fault.in_trace = is_timed(fault) && times[fault.effect.index()].size() >= kMinTraceTimes;
+  }
+}
+
 // Expands "old_master_returns_after" to a restart of the old master as a replica.
 void add_old_master_restart(FaultSpec fault, Scenario& scenario) {
   const auto delay = std::get<Promote>(fault.effect).old_master_returns_after;
@@ -151,7 +221,7 @@ void read_faults(const Value& faults, Scenario& scenario, Errors& errors) {
     const FaultKind* const kind = find_fault_kind(value, errors);
     if (kind == nullptr) continue;
     Fields fields(value, kind->object, errors);
-    FaultSpec fault = read_fault_target(*kind, fields, scenario, FaultSource::file);
+    FaultSpec fault = read_fault_targets(*kind, fields, scenario);
     read_fault_options(fault, fields, scenario, FaultSource::file);
     fault.when = read_trigger(fields, scenario);
     // The guarded resources must survive a crash, unless the fault sets "persistence".
@@ -162,6 +232,7 @@ void read_faults(const Value& faults, Scenario& scenario, Errors& errors) {
     check_restart_limit(fault, scenario, errors);
     if (fault.is<Promote>()) add_old_master_restart(std::move(fault), scenario);
   }
+  mark_traces(scenario.faults);
 }
 
 }  // namespace holdfast::scenario

@@ -163,6 +163,7 @@ void reconcile_protocol(Fields& fields, LockSpec& lock) {
     options.ttl = protocol.lease;
   }
   protocol.lease = options.ttl;
+  if (!fields.has("reentrant")) lock.reentrant = protocol.token == TokenKind::process;
   const bool renews = !protocol.renew.empty();
   if (!fields.has("watchdog")) options.watchdog = renews;
   if (options.watchdog && !renews) {
@@ -195,6 +196,9 @@ void read_lock(const Value& value, const std::string& folder, Scenario& scenario
   read_options(fields, lock.options);
   fields.read("reentrant", lock.reentrant);
   if (lock.protocol) reconcile_protocol(fields, lock);
+  if (lock.protocol && fields.find("protocol")->type == Value::Type::string) {
+    scenario.included_files.push_back(lock.protocol->origin.file);
+  }
   read_guards(fields, scenario);
   check_lock_options(value, scenario, errors);
 }

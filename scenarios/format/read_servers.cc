@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "scenarios/format/distribution.h"
 #include "scenarios/format/fields.h"
 #include "scenarios/format/read.h"
 
@@ -161,6 +162,11 @@ void read_servers(const Value& servers, Scenario& scenario, Errors& errors) {
 
 void read_network(const Value& network, Scenario& scenario, Errors& errors) {
   Fields fields(network, keys::network, errors);
+  scenario.replication_lag = read_distribution(fields, "replication_lag", LowerBound::zero);
+  const auto is_master = [](const ServerSpec& server) { return server.replica_of.empty(); };
+  if (scenario.replication_lag && std::ranges::all_of(scenario.servers, is_master)) {
+    fields.error("replication_lag", "\"replication_lag\" needs a server with \"replica_of\"");
+  }
   const Value* latency = fields.find("latency");
   if (latency == nullptr) return;
   Fields inner(*latency, keys::latency, errors);

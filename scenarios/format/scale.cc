@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <cmath>
 
+#include "scenarios/format/distribution.h"
 #include "scenarios/format/duration.h"
 #include "scenarios/format/fault_kinds.h"
 
@@ -25,6 +26,13 @@ void scale_in_place(std::optional<Duration>& duration, double scale) {
   if (duration) *duration = times(*duration, scale);
 }
 
+void scale_in_place(RandomDuration& random, double scale) {
+  if (!random) return;
+  auto copy = std::make_shared<Distribution>(*random);
+  copy->scale *= scale;
+  random = std::move(copy);
+}
+
 // Leaves short delays unchanged, because they only express the order of events.
 void scale_if_long(Duration& duration, double scale) {
   if (duration > kShortestWindow) scale_in_place(duration, scale);
@@ -33,6 +41,7 @@ void scale_if_long(Duration& duration, double scale) {
 void scale_steps(std::vector<Step>& steps, double scale) {
   for (Step& step : steps) {
     scale_in_place(step.duration, scale);
+    scale_in_place(step.random_duration, scale);
     scale_in_place(step.wait, scale);
     scale_in_place(step.ttl, scale);
     scale_steps(step.steps, scale);
@@ -58,7 +67,9 @@ void scale_fault(FaultSpec& fault, double scale) {
   scale_in_place(fault.when.at, scale);
   scale_if_long(fault.when.after, scale);
   scale_in_place(fault.when.within, scale);
+  scale_in_place(fault.when.every, scale);
   scale_in_place(fault.duration, scale);
+  scale_in_place(fault.random_duration, scale);
   if (fault.restart_after()) scale_if_long(*std::get<Crash>(fault.effect).restart_after, scale);
   if (Duration* amount = magnitude(fault.effect)) scale_in_place(*amount, scale);
 }
@@ -74,6 +85,7 @@ class ShortestWindow {
     for (const ServerSpec& server : scenario.servers) {
       if (!server.monitor.sentinels.empty()) take(server.monitor.down_after, server.origin);
     }
+    if (scenario.cluster) take(scenario.cluster->node_timeout, scenario.cluster->origin);
     for (const ClientSpec& client : scenario.clients) take(client.steps);
   }
   Duration length() const { return length_; }
@@ -110,7 +122,9 @@ Duration shortest_ttl(const std::vector<Step>& steps) {
 bool counts_in_seconds(const Protocol& protocol) {
   for (const auto* steps : {&protocol.acquire, &protocol.renew, &protocol.release}) {
     for (const ProtocolStep& step : *steps) {
-      if (std::find(step.send.begin(), step.send.end(), "$lease_s") != step.send.end()) return true;
+      for (const std::string& word : step.send) {
+        if (word.find("$lease_s") != std::string::npos) return true;
+      }
     }
   }
   return false;
@@ -129,6 +143,7 @@ Scenario scaled(const Scenario& scenario, double scale) {
     scale_steps(client.steps, scale);
   }
   for (FaultSpec& fault : result.faults) scale_fault(fault, scale);
+  if (result.cluster) scale_in_place(result.cluster->node_timeout, scale);
   scale_in_place(result.until, scale);
   return result;
 }

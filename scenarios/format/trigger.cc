@@ -2,8 +2,10 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <cmath>
 
+#include "scenarios/format/distribution.h"
 #include "scenarios/format/duration.h"
 
 namespace holdfast::scenario {
@@ -30,6 +32,12 @@ Trigger::OnFailpoint read_failpoint_trigger(const Value& value, const Scenario& 
   if (on.point == Failpoint::protocol_step &&
       scenario.lock.algorithm != LockSpec::Algorithm::protocol) {
     fields.error("point", "failpoint \"protocol_step\" requires a lock with a \"protocol\"");
+  }
+  if (const auto& protocol = scenario.lock.protocol;
+      protocol && on.point == Failpoint::protocol_step &&
+      std::max({protocol->acquire.size(), protocol->renew.size(), protocol->release.size()}) == 1) {
+    fields.error("point",
+                 "failpoint \"protocol_step\" requires a protocol with two steps in a row");
   }
   const bool renews = on.point == Failpoint::before_renew || on.point == Failpoint::renewed;
   if (renews && !scenario.lock.options.watchdog) {
@@ -63,7 +71,19 @@ Trigger read_trigger(Fields& fault, const Scenario& scenario) {
     trigger.probability_ppm = static_cast<std::uint32_t>(std::lround(probability * 1e6));
     trigger.at = trigger.at.value_or(Duration::zero());
   }
-  if (trigger.at && trigger.on) {
+  if (fault.has("every")) {
+    trigger.every = read_distribution(fault, "every", LowerBound::above_zero);
+    trigger.at = trigger.at.value_or(Duration::zero());
+    if (trigger.on || trigger.probability_ppm) {
+      fault.error("every",
+                  "\"every\" cannot be combined with \"on\" or \"probability\"; use one trigger");
+    } else if (trigger.every && *trigger.at + trigger.every->draw(0) >= scenario.until) {
+      fault.error(
+          "every",
+          fmt::format("\"every\" ({}) never fires before the run ends ({}); increase \"until\"",
+                      trigger.every->describe(), duration_literal(scenario.until)));
+    }
+  } else if (trigger.at && trigger.on) {
     fault.error("on", "\"on\" cannot be combined with \"at\" or \"probability\"; use one trigger");
   } else if (!trigger.at && !trigger.on) {
     fault.error("at", "the fault has no trigger; add \"at\", \"on\" or \"probability\"");
@@ -83,6 +103,10 @@ std::string describe_trigger(const Trigger& when, std::string_view subject) {
   if (when.probability_ppm) {
     return fmt::format("in {:.4g} % of the runs, between {} and {}", *when.probability_ppm / 1e4,
                        display_duration(at), display_duration(at + when.within));
+  }
+  if (when.every) {
+    const std::string start = at > Duration::zero() ? " from " + display_duration(at) : "";
+    return "at intervals of " + when.every->describe() + start;
   }
   if (!when.on) return "at " + display_duration(at);
   const auto& [client, point, nth] = *when.on;

@@ -176,6 +176,17 @@ void warn_of_non_durable_nodes(const Scenario& scenario, std::vector<ParseError>
   }
 }
 
+// Warns if a client wants to abort on a loss that its protocol can never detect.
+void warn_of_undetectable_loss(const Scenario& scenario, std::vector<ParseError>& warnings) {
+  const auto& protocol = scenario.lock.protocol;
+  if (!protocol || protocol->validity_rule != ValidityRule::until_release) return;
+  const auto client = std::ranges::find_if(scenario.clients, &ClientSpec::abort_on_loss);
+  if (client == scenario.clients.end() || !protocol->renew.empty()) return;
+  warnings.push_back(warning(client->origin,
+                             "\"abort_on_loss\" never aborts, because the protocol cannot detect a "
+                             "loss; change its \"believes\" or add \"renew\""));
+}
+
 }  // namespace
 
 std::vector<ParseError> warnings_of(const Scenario& scenario) {
@@ -190,6 +201,7 @@ std::vector<ParseError> warnings_of(const Scenario& scenario) {
   }
   warn_of_different_locks(scenario, warnings);
   warn_of_no_lock(scenario, warnings);
+  warn_of_undetectable_loss(scenario, warnings);
   warn_of_non_durable_nodes(scenario, warnings);
   return warnings;
 }

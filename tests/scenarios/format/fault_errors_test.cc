@@ -37,13 +37,16 @@ TEST(FaultErrors, PointAtTheFault) {
   EXPECT_EQ(
       errors_of(changed("\"pause\": \"A\"", "\"pawse\": \"A\"")),
       Texts{"8:15: a fault must be one of pause, crash, restart, clock, partition, reset, delay, "
-            "drop_reply, promote, evict, flush, error, slow_fsync; did you mean \"pause\"?"});
+            "drop_reply, promote, evict, flush, error, slow_fsync, failover, migrate_to; did you "
+            "mean \"pause\"?"});
 }
 
 TEST(FaultErrors, ExplainHowToCauseAFailover) {
   EXPECT_EQ(with_fault(R"({ "failover": "n1r", "at": "1s" })"),
-            Texts{"\"failover\" is not a fault; \"crash\" the master, then either \"promote\" a "
-                  "replica or let \"sentinels\" do it"});
+            Texts{"\"failover\" must name a Sentinel or a Redis Cluster replica; otherwise use "
+                  "\"promote\""});
+  EXPECT_EQ(with_fault(R"({ "migrate_to": "n1", "key": "k", "at": "1s" })"),
+            Texts{"\"migrate_to\" applies only to Redis Cluster; add \"cluster\""});
 }
 
 TEST(FaultTriggers, RejectInconsistentKeys) {
@@ -86,7 +89,7 @@ TEST(FaultTriggers, RejectUnreachableFailpoints) {
 TEST(Faults, RejectInvalidOptions) {
   EXPECT_EQ(with_fault(R"({ "crash": "A", "at": "1s", "for": "2s" })"),
             Texts{"unknown key \"for\" in a crash fault; expected one of: crash, power_loss, "
-                  "restart_after, persistence, at, on, after, probability, within"});
+                  "restart_after, persistence, at, on, after, probability, within, every"});
   EXPECT_EQ(with_fault(R"({ "crash": "A", "at": "1s", "power_loss": true })"),
             Texts{"\"power_loss\" applies only to Redis servers"});
   EXPECT_EQ(with_fault(R"({ "crash": "n1", "at": "1s", "persistence": "none" })"),

@@ -1,0 +1,76 @@
+// End-to-end tests of `holdfast sweep` and --set.
+#include <gtest/gtest.h>
+
+#include <algorithm>
+
+#include "tests/scenarios/cli/started_program.h"
+
+namespace holdfast::test {
+namespace {
+
+const std::string kPausedWorkers =
+    HOLDFAST_SOURCE_DIR "/tests/scenarios/regressions/workloads/recurring-short-pauses.json";
+
+TEST(SweepCommand, ResultsAreIdenticalForAnyJobsAndShards) {
+  const Sandbox sandbox;
+  const auto sweep = [&](const std::string& out, const std::string& option) {
+    const Outcome outcome =
+        run_program(sandbox, {"sweep", kPausedWorkers, "--vary", "faults.0.for=100ms,3s", "--set",
+                              "faults.0.pause=worker1", "--set", "until=9s", "--seeds", "10",
+                              "--out", out, option});
+    EXPECT_EQ(outcome.code, 0) << outcome.err;
+    return outcome.out;
+  };
+  EXPECT_TRUE(has_text(sweep("one", "--jobs=1"), "missed by 3s"));
+  sweep("three", "--jobs=3");
+  for (const char* shard : {"--shard=3/3", "--shard=1/3", "--shard=2/3"}) sweep("shards", shard);
+  EXPECT_EQ(run_program(sandbox, {"merge", "shards", "--out", "merged"}).code, 0);
+  for (const char* file : {"sweep.csv", "sweep.html"}) {
+    const std::string expected = contents(sandbox.work() / "one" / file);
+    EXPECT_TRUE(has_text(expected, "faults.0.for"));
+    EXPECT_EQ(contents(sandbox.work() / "three" / file), expected);
+    EXPECT_EQ(contents(sandbox.work() / "merged" / file), expected);
+  }
+}
+
+TEST(SweepCommand, BadInputGivesOneErrorBeforeAnythingRuns) {
+  const Sandbox sandbox;
+  sandbox.write("bad.txt", "10ms\n12\n13\n");
+  const auto refused = [&](const std::string& vary, const std::string& option, const char* words) {
+    const Outcome outcome = run_program(sandbox, {"sweep", kPausedWorkers, "--vary", vary, option});
+    EXPECT_EQ(outcome.code, 2) << words;
+    EXPECT_TRUE(has_text(outcome.err, words)) << outcome.err;
+    EXPECT_EQ(std::ranges::count(outcome.err, '\n'), 1) << outcome.err;
+    EXPECT_FALSE(fs::exists(sandbox.work() / "reports-out"));
+  };
+  refused("lock.ttl=9s..2s", "--jobs=1", "the start (9s) must be below the end (2s)");
+  refused("lock.tll=2s..9s", "--jobs=1", "did you mean \"ttl\"?");
+  refused("lock.ttl=2s,soon", "--jobs=1", "(with lock.ttl=soon)");
+  refused("lock.ttl=2s", "--seeds=1", "--seeds 1: expected 2 to");
+  refused("lock.ttl=2s", "--target=nan", "--target nan: expected");
+  refused("lock.ttl=2s", "--invariant=laek", "no such invariant");
+  refused("lock.ttl=2s", "--set=lock.ttl=3s", "both --set and --vary");
+  refused("lock.ttl=2s", "--set=until", "expected PATH=VALUE");
+  refused("lock.ttl=2s", "--set=faults.0.for.samples=" + (sandbox.work() / "bad.txt").string(),
+          "bad.txt:2:1: ");
+}
+
+// The client processes parse the file themselves, and would not find a fourth worker in it.
+TEST(SetOption, ReachesLiveClients) {
+  const Sandbox sandbox;
+  const Outcome outcome =
+      run_program(sandbox, {"run", kPausedWorkers, "--world", "live", "--set",
+                            "clients.worker.count=4", "--set", "requires.0=worker4 acquired"});
+  EXPECT_EQ(outcome.code, 0) << outcome.out << outcome.err;
+}
+
+// The scenario's live_scale would make this TTL too short, which must not stop a simulation.
+TEST(SetOption, IsPartOfTheCommandThatReproducesAViolation) {
+  const Sandbox sandbox;
+  run_program(sandbox, {"run", "gc-pause", "--seeds", "1", "--set", "lock.ttl=9s"});
+  EXPECT_TRUE(has_text(contents(sandbox.work() / "reports-out/report.json"),
+                       "gc-pause.json --set lock.ttl=9s --seed 1"));
+}
+
+}  // namespace
+}  // namespace holdfast::test
