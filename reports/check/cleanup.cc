@@ -100,6 +100,9 @@ bool Cleanup::is_excused(const KeySpan& key, Nanos due) {
   for (const EventIndex index : timeline.disruptions_from(grant.called.event)) {
     const Event& event = context_.event(index);
     if (event.at > due) break;
+    // The redirect of a release may arrive after its timeout.
+    if (event.is(Kind::slot_moved) && timeline.lock_of(event.resource) == key.lock && may_be_lost)
+      return true;
     if (event.is(Kind::master_changed) && event.address() == timeline.address_of(key.node))
       return true;
     if (event.node != key.node || (event.actor != grant.actor && event.actor != 0)) continue;

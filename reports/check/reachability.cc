@@ -13,11 +13,14 @@ void Reachability::reset(const history::History& history) {
   nodes_ = history.nodes.size();
   paused_.assign(history.actors.size(), 0);
   down_.assign(nodes_, 0);
+  restarted_.assign(nodes_, -1);
+  clock_behind_.assign(nodes_, 0);
   stalled_.clear();
   links_.assign(history.actors.size() * nodes_, Link());
   max_delay_ = history.setup.locks.empty() ? 0 : history.setup.locks[0].request_timeout / 2;
   undiscovered_.assign(links_.size(), 0);
   master_.assign(nodes_, 0);
+  moved_to_.clear();
   node_at_.resize(nodes_);
   for (std::size_t node = 0; node < nodes_; ++node) node_at_[node] = static_cast<NodeId>(node);
   for (const auto& node : history.setup.nodes) {
@@ -42,7 +45,11 @@ bool Reachability::apply(const Event& event) {
       return set(paused_[event.actor], 7, false);
     case Kind::node_crashed:
       return set(down_[event.node], kCrashed, true);
+    case Kind::clock_stepped:
+    case Kind::clock_rate:
+      return event.clock_change() < 0 && set(clock_behind_[event.node], 1, true);
     case Kind::node_started:
+      if (event.incarnation() > 1) restarted_[event.node] = event.at;
       return set(down_[event.node], kCrashed | kPaused, false);
     case Kind::node_paused:
       return set(down_[event.node], kPaused, true);
@@ -90,8 +97,10 @@ bool Reachability::apply_role(const Event& event) {
       }
       return true;
     case Kind::master_changed:
+    case Kind::slot_moved:
       if (event.address() > 0 && event.address() < nodes_) {
-        node_at_[event.address()] = event.node;
+        if (event.is(Kind::master_changed)) node_at_[event.address()] = event.node;
+        if (event.is(Kind::slot_moved)) moved_to_[event.resource] = event.address();
       }
       for (std::size_t at = event.node; at < undiscovered_.size(); at += nodes_)
         undiscovered_[at] = 1;

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <vector>
 
 #include "reports/check/timeline.h"
@@ -26,10 +27,18 @@ class Reachability {
     const Link& link = links_[actor * nodes_ + node];
     return !link.partitioned && link.delay <= max_delay_;
   }
+  // Returns true if the node has restarted, and its clock may show less than `uptime` since then.
+  bool restarted_within(NodeId node, Nanos uptime, Nanos now) const {
+    return restarted_[node] >= 0 && (now - restarted_[node] < uptime || clock_behind_[node] != 0);
+  }
   bool is_master(NodeId node) const { return master_[node] == 0; }
   // Returns the number of replicas that follow `master` without delay.
   int replicas(NodeId master) const;
-  NodeId node_at(NodeId address) const { return node_at_[address]; }
+  // Returns the node that currently serves the lock's address number `index`.
+  NodeId node_at(const history::LockSetup& lock, std::size_t index) const {
+    const auto moved = moved_to_.find(lock.resource);
+    return node_at_[moved == moved_to_.end() ? lock.nodes[index] : moved->second];
+  }
 
  private:
   bool set(std::uint8_t& flags, std::uint8_t flag, bool on);
@@ -55,8 +64,11 @@ class Reachability {
   };
   std::vector<Link> links_;  // Indexed by actor (0 for all) and node.
   Nanos max_delay_ = 0;
-  std::vector<NodeId> master_;   // The master of each node, or 0 if the node is a master.
-  std::vector<NodeId> node_at_;  // The node that currently serves each address.
+  std::vector<Nanos> restarted_;  // When each node last restarted, or -1.
+  std::vector<std::uint8_t> clock_behind_;
+  std::vector<NodeId> master_;             // The master of each node, or 0 if the node is a master.
+  std::vector<NodeId> node_at_;            // The node that currently serves each address.
+  std::map<ResourceId, NodeId> moved_to_;  // The address of each lock whose slot has migrated.
   // Indexed like links_. Set while the client has not yet reached a new master.
   std::vector<std::uint8_t> undiscovered_;
 };

@@ -1,15 +1,15 @@
 #!/usr/bin/env bash
-# Usage: run.sh [kernel] [locks] [serve]
+# Usage: run.sh [kernel] [locks] [explore] [serve]
 # Installs missing packages, then builds and runs the named benchmarks (default: all).
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 source scenarios/packages.sh
 parts=("$@")
-if [ "${#parts[@]}" = 0 ]; then parts=(kernel locks serve); fi
+if [ "${#parts[@]}" = 0 ]; then parts=(kernel locks explore serve); fi
 for part in "${parts[@]}"; do
   case "$part" in
-    kernel | locks | serve) ;;
-    *) echo "usage: tests/bench/run.sh [kernel] [locks] [serve]" >&2; exit 2 ;;
+    kernel | locks | explore | serve) ;;
+    *) echo "usage: tests/bench/run.sh [kernel] [locks] [explore] [serve]" >&2; exit 2 ;;
   esac
 done
 
@@ -31,6 +31,10 @@ for part in "${parts[@]}"; do
     locks)
       quietly cmake --build build/bench --target holdfast_lock_bench
       build/bench/tests/bench/holdfast_lock_bench || status=1
+      ;;
+    explore)
+      quietly cmake --build build/bench --target holdfast
+      python3 tests/bench/explore_scaling.py build/bench/holdfast || status=1
       ;;
     serve)
       quietly cmake --build build/bench --target holdfast

@@ -18,7 +18,8 @@ namespace {
 
 constexpr auto kOnePause = R"([{"pause": "w1", "for": "2s",
     "on": {"client": "w1", "point": "before_write", "nth": 50}}])";
-constexpr auto kRecurringFaults = R"([{"pause": "w", "every": {"exponential": "10s"}, "for": "2s"},
+constexpr auto kRecurringFaults =
+    R"([{"pause": "each w", "every": {"exponential": "20s"}, "for": "2s"},
     {"reset": ["w1", "n1"], "every": "1s"}])";
 
 void BM_Scaling(benchmark::State& state, int clients, int keys, const std::string& faults) {

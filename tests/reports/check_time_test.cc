@@ -111,6 +111,16 @@ TEST(Progress, KeyWithoutTtlExcusesOneLeaseDuration) {
   }
 }
 
+TEST(Progress, BoundIncludesRestartDelay) {
+  for (const std::int64_t until : {15'000, 25'000}) {
+    HistoryBuilder h;
+    h.lock().restart_delay = 10'000 * kMs;
+    h.at(0).at_node(Kind::node_crashed, "n1").at(500).at_node(Kind::node_started, "n1", 0, 2);
+    waits(h, until);
+    EXPECT_EQ(state(h.ends(until).check(), kProgress), until == 15'000 ? kNoGrant : "violated");
+  }
+}
+
 TEST(Progress, OnlyLongDelaysExcuseWait) {
   for (const int delays : {1, 2}) {
     HistoryBuilder h;

@@ -92,7 +92,13 @@ void check_leftover(CheckContext& context, Cleanup& cleanup, const KeySpan& span
   }
   if (from >= span.to) return;
   from = std::max(from, cleanup.last_command(span).at);
-  from = cleanup.execution_deadline(grant, span.node, {from, span.to});
+  // Once the only node has executed the release and replied, its reachability no longer matters.
+  const bool confirmed = grant.release_outcome == history::ReleaseOutcome::released &&
+                         context.lock(span.lock).nodes.size() == 1 &&
+                         span.opened < grant.release_returned.event &&
+                         grant.release_sent.before(cleanup.last_command(span));
+  from = confirmed ? std::max(from, grant.release_returned.at) + grace
+                   : cleanup.execution_deadline(grant, span.node, {from, span.to});
   if (from >= span.to || cleanup.is_excused(span, from)) return;
   report_leak(context, span, {from, span.to}, end.event);
 }

@@ -3,7 +3,8 @@
 //
 // The bound is one retry interval plus three rounds. A round is one retry interval plus two request
 // timeouts. With short rounds, the bound still allows for one reconnect and one round. A lock that
-// uses WAIT gets two more seconds, so that replicas can reconnect and resynchronize.
+// uses WAIT gets two more seconds, so that replicas can reconnect and resynchronize. If the quorum
+// needs a node that has just restarted, the bound also includes the lock's restart delay.
 //
 // Each pending acquire call has a timer that follows the client's own clock. The timer runs while
 // no client is within its validity window and a quorum of addresses is available to the waiter. An
@@ -36,6 +37,7 @@ namespace {
 constexpr Nanos kRounds = 3;
 constexpr Nanos kReconnect = 250'000'000;
 constexpr Nanos kReplicaResync = 2'000'000'000;
+constexpr Nanos kUptimeError = 2'000'000'000;  // Redis reports its uptime in whole seconds.
 constexpr Nanos kNever = std::numeric_limits<Nanos>::max();
 constexpr Nanos kTooFewReplicas = kNever - 1;
 constexpr Nanos kUnknown = kNever - 2;
@@ -47,6 +49,7 @@ struct Waiter {
   Nanos last_attempt = -1;   // When the latest attempt was sent.
   std::uint64_t served = 0;  // Bit set of addresses that executed its commands after `since`.
   bool no_ttl = false;       // A key without a proper TTL blocked it after `since`.
+  bool restarted = false;    // It needed a node in its restart delay after `since`.
   bool reported = false;     // A violation was already reported for this wait.
 };
 
@@ -66,6 +69,8 @@ class Progress {
     const Nanos rounds = std::max(kRounds * round_, kReconnect + round_);
     bound_ = setup_.poll + rounds + context.history.setup.slack;
     if (setup_.replicas > 0) bound_ += kReplicaResync;
+    if (setup_.restart_delay > 0)
+      restart_delay_ = setup_.restart_delay + setup_.restart_delay / 50 + kUptimeError;
   }
 
   // Returns false if no client requested the lock. Fills `events` if it is empty and needed.
@@ -108,7 +113,7 @@ class Progress {
   std::vector<LockIndex> group_;  // This lock and those that are acquired together with it.
   std::multimap<ActorId, Waiter> waiters_;
   std::vector<Interval> gaps_;  // The only periods in which a timer can expire, latest first.
-  Nanos round_ = 0, bound_ = 0, lease_ = 0;
+  Nanos round_ = 0, bound_ = 0, lease_ = 0, restart_delay_ = 0;
   Nanos free_since_ = 0;
   Nanos next_due_ = kNever;    // No waiter becomes overdue before this time.
   EventIndex applied_ = 0;     // The event that was applied last.
@@ -193,7 +198,8 @@ void Progress::replay(const std::vector<EventIndex>& events) {
 // Returns the true time at which the waiter's timer expires.
 Nanos Progress::due(const Waiter& waiter) const {
   const Nanos since = waiter.since + (waiter.no_ttl ? lease_ : 0);
-  return timeline_.client_deadline(context_.grant(waiter.grant).actor, since, bound_);
+  return timeline_.client_deadline(context_.grant(waiter.grant).actor, since,
+                                   bound_ + (waiter.restarted ? restart_delay_ : 0));
 }
 
 // Reports each waiter whose timer expired before `now`.
@@ -227,14 +233,14 @@ void Progress::apply(EventIndex index) {
   applied_ = index;
   const bool reach_changed = reach_.apply(event);
   changed_ = changed_ || freed || reach_changed || !changes.empty();
-  if (event.is(Kind::master_changed)) stop_timers();
+  if (event.is(Kind::master_changed, Kind::slot_moved)) stop_timers();
   if (!event.is(Kind::command_executed)) return apply_actor(event);
   for (auto& [actor, waiter] : waiters_of(event.actor)) {
     if (reach_changed) waiter.since = -1;
     if (waiter.since < 0 || timeline_.lock_of(event.resource) != lock_) continue;
     const std::uint64_t before = waiter.served;
     for (std::uint32_t slot = 0; slot < setup_.nodes.size() && slot < 64; ++slot) {
-      if (reach_.node_at(setup_.nodes[slot]) == event.node) waiter.served |= 1ULL << slot;
+      if (reach_.node_at(setup_, slot) == event.node) waiter.served |= 1ULL << slot;
     }
     if (waiter.served != before) next_due_ = std::min(next_due_, due(waiter));
   }
@@ -289,7 +295,7 @@ bool Progress::is_leftover(const KeySpan& span, Nanos now) const {
 
 bool Progress::is_available(const Waiter& waiter, LockIndex lock, std::uint32_t slot, Nanos now,
                             bool& no_ttl) const {
-  const NodeId node = reach_.node_at(context_.lock(lock).nodes[slot]);
+  const NodeId node = reach_.node_at(context_.lock(lock), slot);
   if (!reach_.reaches(context_.grant(waiter.grant).actor, node) || !reach_.is_master(node)) {
     return false;
   }
@@ -323,11 +329,13 @@ void Progress::assess(Nanos now) {
 }
 
 void Progress::assess_one(Waiter& waiter, Nanos now) {
-  std::uint32_t open = 0, no_ttl = 0;
+  std::uint32_t open = 0, no_ttl = 0, restarted = 0;
   if (is_free() && reach_.runs(context_.grant(waiter.grant).actor)) {
     for (std::uint32_t slot = 0; slot < setup_.nodes.size(); ++slot) {
       bool without_ttl = false;
-      if (is_available(waiter, lock_, slot, now, without_ttl)) ++open;
+      if (!is_available(waiter, lock_, slot, now, without_ttl)) continue;
+      ++open;
+      if (reach_.restarted_within(reach_.node_at(setup_, slot), restart_delay_, now)) ++restarted;
       if (without_ttl) ++no_ttl;
     }
   }
@@ -340,6 +348,7 @@ void Progress::assess_one(Waiter& waiter, Nanos now) {
     next_due_ = std::min(next_due_, due(waiter));
   }
   waiter.no_ttl = waiter.no_ttl || open - no_ttl < setup_.quorum;
+  waiter.restarted = waiter.restarted || open - restarted < setup_.quorum;
 }
 
 // Handles a wait that ended without the lock. A long one makes the check inconclusive.
@@ -354,7 +363,7 @@ std::string Progress::inconclusive_reason(const Waiter& waiter, Nanos since, Nan
   const ActorId actor = context_.grant(waiter.grant).actor;
   std::vector<Nanos> open;
   for (std::uint32_t slot = 0; slot < setup_.nodes.size(); ++slot) {
-    const NodeId node = reach_.node_at(setup_.nodes[slot]);
+    const NodeId node = reach_.node_at(setup_, slot);
     const KeySpanIndex held = cells_[first_cell_ + slot];
     const bool reached = reach_.runs(actor) && reach_.reaches(actor, node);
     bool no_ttl = false;
@@ -405,6 +414,9 @@ void check_progress(CheckContext& context) {
   EventsByLock events;
   const auto locks = static_cast<LockIndex>(context.history.setup.locks.size());
   for (LockIndex lock = 0; lock < locks; ++lock) {
+    if (context.history.setup.replicas_lag && context.lock(lock).replicas > 0) {
+      return context.finish("replication lag can make WAIT time out");
+    }
     Progress progress(context, lock);
     asked = progress.check(events) || asked;
     if (reason.empty()) reason = progress.reason();
