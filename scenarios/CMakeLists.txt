@@ -7,6 +7,7 @@ file(GLOB format_sources CONFIGURE_DEPENDS format/*.cc)
 holdfast_library(holdfast_format ${format_sources})
 target_link_libraries(holdfast_format PUBLIC holdfast_lockcore holdfast_check
   PRIVATE nlohmann_json::nlohmann_json fmt::fmt)
+target_compile_options(holdfast_format PRIVATE -ffp-contract=off)  # See format/distribution.cc.
 target_compile_definitions(holdfast_format PRIVATE HOLDFAST_PROTOCOLS="${CMAKE_CURRENT_SOURCE_DIR}/protocols")
 
 # The fault scheduler and the simulator's injector.
@@ -22,6 +23,17 @@ file(GLOB runner_sources CONFIGURE_DEPENDS runner/*.cc)
 holdfast_library(holdfast_runner ${runner_sources})
 target_link_libraries(holdfast_runner PUBLIC holdfast_workload holdfast_faults holdfast_reports
   PRIVATE fmt::fmt)
+
+# `holdfast sweep`: rates, percentiles and their charts.
+file(GLOB sweep_sources CONFIGURE_DEPENDS sweep/*.cc)
+holdfast_library(holdfast_sweep ${sweep_sources})
+target_link_libraries(holdfast_sweep PUBLIC holdfast_runner PRIVATE Boost::headers fmt::fmt)
+
+# `holdfast explore`: the search for faults, and shrinking.
+file(GLOB explore_sources CONFIGURE_DEPENDS explore/*.cc)
+holdfast_library(holdfast_explore ${explore_sources})
+target_link_libraries(holdfast_explore PUBLIC holdfast_runner
+  PRIVATE nlohmann_json::nlohmann_json fmt::fmt)
 
 # Live runs against real redis-server processes.
 file(GLOB_RECURSE live_sources CONFIGURE_DEPENDS live/*.cc)
@@ -53,7 +65,7 @@ add_executable(holdfast ${cli_sources})
 holdfast_group_sources(holdfast)
 set_target_properties(holdfast PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR})
 target_link_libraries(holdfast PRIVATE holdfast_warnings holdfast_runner holdfast_live holdfast_serve
-  Boost::program_options fmt::fmt)
+  holdfast_explore holdfast_sweep Boost::program_options nlohmann_json::nlohmann_json fmt::fmt)
 target_compile_definitions(holdfast PRIVATE HOLDFAST_VERSION="${PROJECT_VERSION}"
   HOLDFAST_CATALOGUE="${CMAKE_CURRENT_SOURCE_DIR}/catalogue")
 add_dependencies(holdfast holdfast_clock_shim holdfast_host_shim)

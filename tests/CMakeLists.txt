@@ -79,6 +79,11 @@ holdfast_command_test("lockcore: the README's SQL rejects stale fencing tokens" 
   ${python} tests/lockcore/fenced_sql_test.py lockcore/README.md)
 holdfast_tests(lockcore/io live holdfast_hiredis
   LONG DeadHost.* LockTimeouts.* RefusedChannels.* *.LockGivesUp*)
+if(HOLDFAST_SANITIZE STREQUAL thread)
+  target_sources(holdfast_io_test PRIVATE support/tsan_close.cc)
+endif()
+holdfast_tests(lockcore/cluster live holdfast_live LONG RealClusterFaults.*)
+holdfast_tests(lockcore/transports live holdfast_live)
 get_target_property(has_tls holdfast_hiredis HOLDFAST_TLS)
 if(has_tls)
   find_package(OpenSSL REQUIRED)
@@ -99,17 +104,25 @@ holdfast_tests(reports/browser long holdfast_reports)
 holdfast_tests(scenarios/format unit holdfast_format)
 holdfast_command_test("format: shipped files match the JSON schemas" unit
   ${python} tests/scenarios/format/schema_validation_test.py)
-holdfast_tests(scenarios/runner unit holdfast_runner)
+holdfast_tests(scenarios/runner unit holdfast_runner fmt::fmt)
+holdfast_tests(scenarios/sweep unit holdfast_sweep)
+holdfast_tests(scenarios/explore unit holdfast_explore)
 holdfast_tests(scenarios/faults live holdfast_serve holdfast_live)
 holdfast_tests(scenarios/live live holdfast_live LONG LiveSentinels.* RoleWatcherTest.*)
 holdfast_tests(scenarios/serve live holdfast_serve holdfast_live Hiredis::Hiredis)
-holdfast_tests(scenarios/cli live holdfast_live LONG LiveRun.*)
+holdfast_tests(scenarios/cli live holdfast_live LONG LiveRun.* ExploreCommand.Confirms*)
 foreach(name faults live serve cli)
   add_dependencies(holdfast_${name}_test holdfast)
 endforeach()
 holdfast_command_test("catalogue: a sample meets its expectations on real Redis" live
   holdfast run gc-pause gc-pause-fenced failover-loses-lock fast-server-clock redlock5-clock-step
     --world live --out ${CMAKE_CURRENT_BINARY_DIR}/live-sample)
+holdfast_command_test("regressions: every scenario meets its expectations in simulation" unit
+  holdfast run tests/scenarios/regressions --seeds 20 --out ${CMAKE_CURRENT_BINARY_DIR}/regressions)
+holdfast_command_test("regressions: every scenario meets its expectations on real Redis" long
+  holdfast run tests/scenarios/regressions --world live --out ${CMAKE_CURRENT_BINARY_DIR}/live-regressions)
+holdfast_command_test("cli: --redis accepts URLs and never reveals the password" live
+  bash tests/scenarios/cli/redis_url_test.sh $<TARGET_FILE:holdfast> $<IF:$<BOOL:${has_tls}>,rediss,redis>)
 set(name "catalogue: every scenario meets its expectations on real Redis")
 holdfast_command_test(${name} long
   holdfast run scenarios/catalogue --world live --out ${CMAKE_CURRENT_BINARY_DIR}/live-catalogue)
@@ -122,8 +135,7 @@ target_compile_definitions(holdfast_fingerprints PRIVATE HOLDFAST_SOURCE_DIR="${
 file(GLOB random_sources CONFIGURE_DEPENDS system/random/*.cc)
 list(FILTER random_sources EXCLUDE REGEX "_(test|main)\\.cc$")
 holdfast_library(holdfast_random_runs ${random_sources})
-target_link_libraries(holdfast_random_runs PUBLIC holdfast_runner)
-target_compile_definitions(holdfast_random_runs PRIVATE HOLDFAST_SOURCE_DIR="${PROJECT_SOURCE_DIR}")
+target_link_libraries(holdfast_random_runs PUBLIC holdfast_explore)
 holdfast_tests(system/random unit holdfast_random_runs LONG *.EveryOmittedGuarantee*)
 add_executable(holdfast_random system/random/random_main.cc)
 target_link_libraries(holdfast_random PRIVATE holdfast_warnings holdfast_random_runs)

@@ -16,7 +16,11 @@ inline constexpr int kInterrupted = 130;
 
 using Arguments = std::vector<std::string>;
 
-int run_command(const Arguments& arguments);
+class Sharding;
+
+int run_command(const Arguments& arguments, const Sharding& sharding);
+int sweep_command(const Arguments& arguments, const Sharding& sharding);
+int explore_command(const Arguments& arguments, const Sharding& sharding);
 int list_command(const Arguments& arguments);
 int new_command(const Arguments& arguments);
 int report_command(const Arguments& arguments);

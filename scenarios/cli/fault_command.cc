@@ -1,11 +1,10 @@
 // `holdfast fault` injects a fault into a running `holdfast serve`.
-#include <charconv>
 #include <chrono>
 #include <cstdio>
 
 #include "scenarios/cli/command_line.h"
 #include "scenarios/live/backends/redis/command_connection.h"
-#include "scenarios/serve/control_file.h"
+#include "scenarios/serve/control_path.h"
 #include "scenarios/serve/fault_command_handler.h"
 #include "sim/redis/text/split_words.h"
 
@@ -16,36 +15,33 @@ constexpr auto kReplyTimeout = std::chrono::seconds(10);
 
 int print_fault_help() {
   std::printf(
-      "usage: holdfast fault [--control PORT] 'FAULT'\n"
+      "usage: holdfast fault [--control PATH] 'FAULT'\n"
       "Injects a fault into a `holdfast serve` process on this machine.\n\n%s\n"
       "example: holdfast fault 'clock n1 +10s'\n",
       serve::FaultCommandHandler::help().c_str());
   return kOk;
 }
 
-// Returns the control port of the only running `holdfast serve`. Otherwise prints an error and
-// returns 0.
-std::uint16_t find_port() {
+// Returns the control socket of the only running `holdfast serve`. Otherwise prints an error and
+// returns "".
+std::string find_control_socket() {
   const auto served = serve::running_services();
-  if (served.size() == 1) return served.front().control_port;
+  if (served.size() == 1) return served.front();
   if (served.empty()) {
     bad_input(
-        "fault: no `holdfast serve` is running for this user; start one or pass --control PORT");
-    return 0;
+        "fault: no `holdfast serve` is running for this user; start one or pass --control PATH");
+    return {};
   }
   bad_input("fault: several `holdfast serve` processes are running; choose one:");
-  for (const auto& one : served) {
-    std::fprintf(stderr, "  --control %u  %s (process %d)\n", one.control_port,
-                 one.scenario.c_str(), one.process);
-  }
-  return 0;
+  for (const auto& path : served) std::fprintf(stderr, "  --control %s\n", path.c_str());
+  return {};
 }
 
-int send_fault(std::uint16_t port, const Command& words) {
-  live::CommandConnection connection("127.0.0.1", port);
+int send_fault(const std::string& path, const Command& words) {
+  live::CommandConnection connection(path, 0);
   const auto reply = connection.try_call(words, kReplyTimeout);
   if (!reply) {
-    std::fprintf(stderr, "holdfast: fault: control port %u: %s\n", port,
+    std::fprintf(stderr, "holdfast: fault: control socket %s: %s\n", path.c_str(),
                  connection.last_error().c_str());
     return kEnvironmentFailure;
   }
@@ -62,13 +58,9 @@ int send_fault(std::uint16_t port, const Command& words) {
 
 int fault_command(const Arguments& arguments) {
   Arguments words = arguments;
-  std::uint16_t port = 0;
+  std::string path;
   if (words.size() >= 2 && words[0] == "--control") {
-    const std::string& text = words[1];
-    const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), port);
-    if (error != std::errc() || end != text.data() + text.size() || port == 0) {
-      return bad_input("fault: --control " + text + ": expected a port");
-    }
+    path = words[1];
     words.erase(words.begin(), words.begin() + 2);
   }
   if (words.empty()) return bad_input("fault: no fault given; see holdfast fault --help");
@@ -82,8 +74,8 @@ int fault_command(const Arguments& arguments) {
   if (command.empty()) return bad_input("fault: no fault given; see holdfast fault --help");
   // Help does not need a running server.
   if (command.size() == 1 && command[0] == "help") return print_fault_help();
-  if (port == 0) port = find_port();
-  return port == 0 ? kBadInput : send_fault(port, command);
+  if (path.empty()) path = find_control_socket();
+  return path.empty() ? kBadInput : send_fault(path, command);
 }
 
 }  // namespace holdfast::cli

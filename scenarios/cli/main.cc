@@ -10,8 +10,11 @@
 #include <string>
 #include <string_view>
 #include <system_error>
+#include <variant>
 
 #include "scenarios/cli/command_line.h"
+#include "scenarios/cli/parse_arguments.h"
+#include "scenarios/cli/sharding.h"
 
 namespace holdfast::cli {
 
@@ -19,27 +22,65 @@ std::atomic<bool> interrupted{false};
 std::string program_name = "holdfast";
 
 int bad_input(const std::string& message) {
-  std::fprintf(stderr, "holdfast: %s\n", message.c_str());
+  // Errors quote misplaced arguments, which may be URLs with credentials.
+  std::string text = message;
+  const std::size_t first = text.find("://");
+  const std::size_t last = text.rfind('@');
+  if (last != text.npos && first < last) text.replace(first, last - first, "://***");
+  std::fprintf(stderr, "holdfast: %s\n", text.c_str());
   return kBadInput;
 }
 
 namespace {
 
+using PlainCommand = int (*)(const Arguments&);
+using ShardedCommand = int (*)(const Arguments&, const Sharding&);
+
+int merge_command(const Arguments& arguments);
+
 struct CommandRow {
   std::string_view name;
-  int (*run)(const Arguments&);
+  std::variant<PlainCommand, ShardedCommand> run;
   std::string_view what;
 };
 
 constexpr std::array kCommands{
+    CommandRow{"explore", explore_command, "search for the faults that break a lock"},
     CommandRow{"run", run_command, "run scenarios and check their invariants"},
+    CommandRow{"sweep", sweep_command, "measure violation rates and costs as one setting varies"},
+    CommandRow{"merge", merge_command, "combine the results of a command that ran with --shard"},
     CommandRow{"list", list_command, "list the catalogue of scenarios by topic"},
     CommandRow{"new", new_command, "print a commented starter scenario"},
     CommandRow{"report", report_command, "regenerate the reports of a finished run"},
     CommandRow{"serve", serve_command, "expose a scenario's simulated servers to any Redis client"},
     CommandRow{"fault", fault_command, "inject a fault into a running `holdfast serve`"},
 };
-constexpr std::array<std::string_view, 5> kPlanned{"check", "replay", "explore", "sweep", "merge"};
+
+// Calls the command that wrote the shards again, with their results.
+int merge_command(const Arguments& arguments) {
+  namespace po = boost::program_options;
+  po::options_description options(
+      "usage: holdfast merge DIR... [options]\n"
+      "Combines the shards of run, explore or sweep in these folders. Reports and exit code are\n"
+      "those of the unsharded command. Use the shards' working directory and "
+      "executable.\n\noptions");
+  auto add = options.add_options();
+  add("out", po::value<std::string>(), "folder for the reports (default: the first DIR)");
+  add("help", "print this help");
+  const auto parsed = parse_arguments("merge", arguments, options);
+  if (const int* code = std::get_if<int>(&parsed)) return *code;
+  const auto& [values, folders] = std::get<ParsedArguments>(parsed);
+  const auto sharding = Sharding::from_folders(folders);
+  if (!sharding) return kBadInput;
+  const std::string& name = sharding->command().at(0);
+  Arguments original{"--out",
+                     values.contains("out") ? values["out"].as<std::string>() : folders[0]};
+  original.insert(original.end(), sharding->command().begin() + 1, sharding->command().end());
+  for (const auto& row : kCommands) {
+    if (row.name == name) return std::get<ShardedCommand>(row.run)(original, *sharding);
+  }
+  return bad_input("merge: the shards name the unknown command '" + name + "'");
+}
 
 void print_help() {
   std::printf(
@@ -59,11 +100,10 @@ extern "C" void on_signal(int) { interrupted.store(true); }
 int dispatch(const std::string& command, const Arguments& rest) {
   if (command == "live-client") return live_client_command(rest);
   for (const auto& row : kCommands) {
-    if (row.name == command) return row.run(rest);
-  }
-  for (const auto planned : kPlanned) {
-    if (planned == command)
-      return bad_input("the command '" + command + "' is not implemented yet");
+    if (row.name != command) continue;
+    if (const auto* plain = std::get_if<PlainCommand>(&row.run)) return (*plain)(rest);
+    const auto sharding = Sharding::from_arguments(command, rest);
+    return sharding ? std::get<ShardedCommand>(row.run)(rest, *sharding) : kBadInput;
   }
   return bad_input("unknown command '" + command + "'; see holdfast --help");
 }

@@ -1,15 +1,21 @@
 // Runs all seeds of one scenario in one world and evaluates the expectations. After SIGINT or
-// SIGTERM, both functions return early with ScenarioResult::interrupted set.
+// SIGTERM, the functions return early, with ScenarioResult::interrupted set.
 #pragma once
 
 #include "reports/report.h"
 #include "scenarios/cli/run_options.h"
+#include "scenarios/cli/sharding.h"
 #include "scenarios/format/model.h"
 
 namespace holdfast::cli {
 
-// Simulates the seeds on `options.jobs` threads and records an example of each violation.
-report::ScenarioResult run_simulated(const scenario::Scenario& scenario, const RunOptions& options);
+// Simulates the shard's seeds on `options.jobs` threads and returns their statistics.
+nlohmann::json simulate_shard(const scenario::Scenario& scenario, const RunOptions& options,
+                              Shard shard);
+
+// Combines the results of simulate_shard() and records an example of each violation.
+report::ScenarioResult combine_shards(const scenario::Scenario& scenario, const RunOptions& options,
+                                      const Sharding::Partials& shards);
 
 // Runs the seeds one after another on real servers and records an example of each violation.
 report::ScenarioResult run_live(const scenario::Scenario& scenario, const RunOptions& options);

@@ -6,8 +6,9 @@
 #include <system_error>
 
 #include "scenarios/cli/parse_arguments.h"
+#include "scenarios/format/distribution.h"
 #include "scenarios/format/parse.h"
-#include "scenarios/serve/control_file.h"
+#include "scenarios/serve/control_path.h"
 #include "scenarios/serve/service.h"
 
 namespace holdfast::cli {
@@ -29,8 +30,8 @@ po::options_description serve_options_description() {
   auto add = options.add_options();
   add("port", po::value<int>()->default_value(0),
       "first of consecutive server ports (0: any free ports)");
-  add("control", po::value<int>()->default_value(0),
-      "port for `holdfast fault` (0: any free port)");
+  add("control", po::value<std::string>(),
+      "path of the Unix socket for `holdfast fault` (default: in the user's runtime directory)");
   add("scale", po::value<double>()->default_value(1.0),
       "multiply the scenario's durations by this factor (0.1 injects faults ten times sooner)");
   add("seed", po::value<int>()->default_value(1), "random seed");
@@ -76,7 +77,7 @@ void print_event(const std::string& line) {
 int serve(const scenario::Scenario& scenario, const serve::ServiceOptions& options) {
   detail::LoopCore core;
   serve::Service service(core, scenario, options, print_event);
-  const serve::ControlFile file(service.control_port(), scenario.name);
+
   const StopOnSignal until(core);
   for (const auto& line : service.startup_lines()) print_event(line);
   core.run([] { return interrupted.load(); });
@@ -87,7 +88,8 @@ int serve(const scenario::Scenario& scenario, const serve::ServiceOptions& optio
 
 int serve_file(const std::string& file, const po::variables_map& values) {
   const int port = values["port"].as<int>();
-  const int control = values["control"].as<int>();
+  const std::string control = values.contains("control") ? values["control"].as<std::string>()
+                                                         : serve::default_control_path();
   const double scale = values["scale"].as<double>();
   auto parsed = scenario::parse_file(file);
   if (const auto* errors = std::get_if<std::vector<scenario::ParseError>>(&parsed)) {
@@ -95,18 +97,26 @@ int serve_file(const std::string& file, const po::variables_map& values) {
     return kBadInput;
   }
   const auto& scenario = std::get<scenario::Scenario>(parsed);
+  if (const auto& lag = scenario.replication_lag) {
+    const scenario::ParseError error{
+        lag->origin, "serve does not support \"replication_lag\"; use the hold fault"};
+    return bad_input(error.text());
+  }
   const int most = 65536 - static_cast<int>(scenario.servers.size() + scenario.sentinels.size());
   if (port < 0 || port > most) {
     return bad_input("serve: --port: expected 0 to " + std::to_string(most));
   }
-  if (control < 0 || control > 65535) return bad_input("serve: --control: expected 0 to 65535");
+  if (control.find_first_not_of("0123456789") == std::string::npos) {
+    return bad_input(
+        "serve: --control: expected the path of a Unix socket, such as ./control.sock");
+  }
   if (!(scale > 0 && scale <= 1)) {
     return bad_input("serve: --scale: expected a number above 0 and up to 1");
   }
   serve::ServiceOptions options;
   options.frontend.port = static_cast<std::uint16_t>(port);
   options.frontend.seed = static_cast<std::uint64_t>(values["seed"].as<int>());
-  options.control = static_cast<std::uint16_t>(control);
+  options.control = control;
   options.scale = scale;
   options.out = values["out"].as<std::string>();
   return serve(scenario, options);

@@ -77,7 +77,10 @@ Deployment deployment_of(const Scenario& scenario) {
   }
   if (replicas > 0) {
     const LockOptions& options = scenario.lock.options;
-    const bool confirmed = options.replicas >= replicas && options.confirm_renewals;
+    // No WAIT covers the keys that a slot migration moves.
+    const bool confirmed =
+        options.replicas >= replicas && options.confirm_renewals &&
+        std::ranges::none_of(scenario.faults, &FaultSpec::is<scenario::MigrateSlot>);
     return confirmed ? Deployment::confirmed : Deployment::replicas;
   }
   // Without a restart delay, Redlock guarantees no more than one server does.
@@ -104,10 +107,7 @@ FaultClasses fault_classes(const Scenario& scenario, const history::History& his
   const bool failed_over = std::ranges::any_of(history.events, [](const history::Event& event) {
     return event.is(history::Kind::node_promoted, history::Kind::node_demoted);
   });
-  // Replicas know nothing of an open migration, and no WAIT covers the keys that it moves.
-  const bool migrated =
-      std::ranges::count(history.events, history::Kind::slot_moved, &history::Event::kind) > 0;
-  if (failed_over && migrated) add_class(classes, FaultClass::keys_lost);
+
   if (failed_over) {
     add_class(classes, skewed ? FaultClass::failover_with_skew : FaultClass::failover);
   }

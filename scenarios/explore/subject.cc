@@ -94,7 +94,7 @@ std::variant<Subject, std::vector<scenario::ParseError>> parse_subject(
       set["/" + item.key()] = item.value().dump();
     }
   }
-  auto parsed = scenario::parse_text(text, file, set);
+  auto parsed = scenario::parse_text(text, file, set, scenario::Worlds::sim_only);
   if (auto* problems = std::get_if<std::vector<scenario::ParseError>>(&parsed)) return *problems;
 
   model = std::get<scenario::Scenario>(std::move(parsed));

@@ -85,6 +85,7 @@ history::LockSetup lock_setup(const Scenario& scenario, const std::string& key,
   if (!scenario.lock.protocol && !options.durable_nodes.value_or(lock.nodes.size() == 1)) {
     lock.restart_delay = options.longest_ttl.value_or(options.ttl).count();
   }
+  if (scenario.lock.protocol) lock.min_hold = options.min_hold.count();
   lock.watchdog = options.watchdog;
   lock.belief = belief(scenario);
   for (const auto& guarded : scenario.guarded) {
@@ -101,8 +102,8 @@ history::LockSetup lock_setup(const Scenario& scenario, const std::string& key,
 bool has_low_latency(const Scenario& scenario, const std::string& world) {
   const Duration longest =
       scenario.latency.median + 2 * (scenario.latency.p99 - scenario.latency.median);
-  return world == "sim" && scenario.sentinels.empty() && !scenario.cluster &&
-         8 * longest < workload::request_timeout(scenario.lock.options);
+  return world == "sim" && !scenario.replication_lag && scenario.sentinels.empty() &&
+         !scenario.cluster && 8 * longest < workload::request_timeout(scenario.lock.options);
 }
 
 void describe_nodes(const Scenario& scenario, History& history) {
@@ -148,6 +149,7 @@ std::vector<Endpoint> addresses(const Scenario& scenario) {
   for (const auto& name : scenario.lock.nodes) {
     Endpoint& endpoint = endpoints.emplace_back(Endpoint{name});
     for (const auto& server : scenario.servers) {
+      if (scenario.cluster && server.name != name) endpoint.cluster_seeds.push_back({server.name});
       if (server.name != name) continue;
       for (const auto& sentinel : server.monitor.sentinels) {
         endpoint.sentinels.push_back({.name = sentinel, .is_sentinel = true});
@@ -179,10 +181,11 @@ void init_history(const Scenario& scenario, const std::string& world, History& h
   for (const auto& client : scenario.clients) {
     setup.clients.push_back(static_cast<history::ActorId>(history.actors.intern(client.name)));
   }
+  setup.replicas_lag = scenario.replication_lag != nullptr;
   setup.low_latency = has_low_latency(scenario, world);
   setup.fault_count = static_cast<std::uint32_t>(scenario.faults.size());
   for (const auto& fault : scenario.faults) {
-    setup.fault_unconditional.push_back(!fault.when.probability_ppm);
+    setup.fault_unconditional.push_back(!fault.is_optional());
     history.fault_text.push_back(fault.describe());
   }
 }

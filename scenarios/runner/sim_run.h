@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <vector>
 
@@ -11,9 +12,6 @@
 #include "scenarios/format/model.h"
 
 namespace holdfast::runner {
-
-// A run that exceeds this number of kernel events stops with the verdict "out of budget".
-inline constexpr std::uint64_t kEventBudget = 10'000'000;
 
 class SimRun {
  public:
@@ -27,6 +25,13 @@ class SimRun {
   // call. `without` lists the indices (from 0) of faults to omit.
   const check::CheckResult& run(std::uint64_t seed, const std::vector<std::size_t>& without = {});
   const history::History& history() const;
+
+  // Reports every failpoint hit of later runs. The history has only those that trigger a fault.
+  using FailpointObserver =
+      std::function<void(const scenario::Trigger::OnFailpoint&, history::Nanos at)>;
+  void observe_failpoints(FailpointObserver observer);
+  // Returns how many commands from clients reached the scenario's servers in the last run.
+  std::uint64_t client_commands() const;
 
  private:
   struct Impl;

@@ -108,7 +108,7 @@ std::shared_ptr<const ClusterLayout> cluster_layout(const Scenario& scenario,
 
 const ServerSpec& server_of(const Scenario& scenario, std::string_view key) {
   const auto all = masters(scenario);
-  const sim::redis::Slot slot = sim::redis::slot_of(key);
+  const sim::redis::Slot slot = slot_of(key);
   std::size_t part = 0;
   while (slot > sim::redis::even_slot_range(part, all.size()).last) ++part;
   return *all[part];

@@ -66,11 +66,11 @@ std::string counted_text(const std::map<std::string, std::uint64_t>& counts, std
   return text;
 }
 
-// Reports how often each fault with a `probability` took effect.
+// Reports how often each fault with `probability` or `every` took effect.
 std::string random_faults_text(const Scenario& scenario, const RunStatistics& statistics) {
   std::string text;
   for (std::size_t i = 0; i < scenario.faults.size(); ++i) {
-    if (!scenario.faults[i].when.probability_ppm) continue;
+    if (!scenario.faults[i].is_optional() || scenario.faults[i].in_trace) continue;
     const auto found = statistics.random_faults.find(i);
     text += fmt::format("; F{} took effect in {} of {} runs", i + 1,
                         grouped(found == statistics.random_faults.end() ? 0 : found->second),

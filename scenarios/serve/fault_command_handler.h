@@ -1,4 +1,4 @@
-// Executes the commands of the control port and of `holdfast fault`, such as "pause n1 5s".
+// Executes the commands of the control socket and of `holdfast fault`, such as "pause n1 5s".
 #pragma once
 
 #include <functional>

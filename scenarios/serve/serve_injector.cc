@@ -44,28 +44,29 @@ void ServeInjector::heal(const ResolvedFault& fault) {
 void ServeInjector::update_port(const ResolvedFault& fault, bool begins) {
   using namespace scenario;
   Listener& port = frontend_.listener(fault.peer_node);
-  const Overloaded update{[&](const Partition&) {
-                            if (!begins) recorder().ended(fault);
-                            const sim::LinkPartition partition = active().partition(fault);
-                            port.to_server.held = partition.holds_to_server;
-                            port.to_client.held = partition.holds_to_client;
-                            port.refused = partition.refuses;
-                            if (port.refused) frontend_.reset_connections(port);
-                          },
-                          [&](const Reset&) {
-                            if (begins) frontend_.reset_connections(port);
-                          },
-                          [&](const Delay&) {
-                            port.to_server.delay = active().delay(fault, Direction::to_server);
-                            port.to_client.delay = active().delay(fault, Direction::to_client);
-                          },
-                          [&](const DropReply& drop) {
-                            if (!begins) recorder().ended(fault);
-                            port.replies_to_drop = begins ? drop.count : 0;
-                            port.then_reset = drop.then_reset;
-                          },
-                          [](const OneOf<Pause, Crash, Restart, ClockChange, Promote, Evict, Flush,
-                                         ErrorReply, SlowFsync> auto&) { HOLDFAST_UNREACHABLE(); }};
+  const Overloaded update{
+      [&](const Partition&) {
+        if (!begins) recorder().ended(fault);
+        const sim::LinkPartition partition = active().partition(fault);
+        port.to_server.held = partition.holds_to_server;
+        port.to_client.held = partition.holds_to_client;
+        port.refused = partition.refuses;
+        if (port.refused) frontend_.reset_connections(port);
+      },
+      [&](const Reset&) {
+        if (begins) frontend_.reset_connections(port);
+      },
+      [&](const Delay&) {
+        port.to_server.delay = active().delay(fault, Direction::to_server);
+        port.to_client.delay = active().delay(fault, Direction::to_client);
+      },
+      [&](const DropReply& drop) {
+        if (!begins) recorder().ended(fault);
+        port.replies_to_drop = begins ? drop.count : 0;
+        port.then_reset = drop.then_reset;
+      },
+      [](const OneOf<Pause, Crash, Restart, ClockChange, Promote, Evict, Flush, Failover,
+                     MigrateSlot, ErrorReply, SlowFsync> auto&) { HOLDFAST_UNREACHABLE(); }};
   std::visit(update, fault.effect);
 }
 
@@ -80,9 +81,7 @@ Injection ServeInjector::promote(const ResolvedFault& fault) {
   }
   if (scenario_.cluster) {
     if (replica.paused()) return {Outcome::no_effect, fault.target + " is paused; resume it first"};
-    const sim::SessionId session = replica.open_session(0);
-    replica.receive(session, Command{"CLUSTER", "FAILOVER", "TAKEOVER"});
-    replica.close_session(session);
+    replica.administer({"CLUSTER", "FAILOVER", "TAKEOVER"});
     return {};
   }
   recorder().began(fault);

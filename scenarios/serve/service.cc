@@ -44,10 +44,9 @@ Service::Service(detail::LoopCore& core, const scenario::Scenario& scenario,
   if (!options.out.empty()) {
     record_ = std::make_unique<TrafficRecord>(options.out, scenario_, frontend_.cluster());
   }
-  if (options.control) {
-    control_ = std::make_unique<ControlPort>(
-        *core.uv(), *options.control,
-        [this](const Command& command) { return run_fault(command); });
+  if (!options.control.empty()) {
+    control_ = std::make_unique<ControlSocket>(
+        *core.uv(), options.control, [this](const Command& command) { return run_fault(command); });
   }
   scheduler_.start(now(), options.frontend.seed);
 }
@@ -63,7 +62,7 @@ std::vector<std::string> Service::startup_lines() {
     lines.push_back(fmt::format("{} 127.0.0.1:{}", frontend_.cluster().name(node),
                                 frontend_.listener(node).port()));
   }
-  if (control_) lines.push_back(fmt::format("control 127.0.0.1:{}", control_->port()));
+  if (control_) lines.push_back("control " + control_->path());
   for (std::size_t i = 0; i < scenario_.faults.size(); ++i) {
     const scenario::FaultSpec& fault = scenario_.faults[i];
     std::string reason = injector_.supports(fault).reason;

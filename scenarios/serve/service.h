@@ -1,4 +1,4 @@
-// Service assembles `holdfast serve`: the nodes' ports, the fault scheduler, the control port,
+// Service assembles `holdfast serve`: the nodes' ports, the fault scheduler, the control socket,
 // overlap detection and the traffic record.
 #pragma once
 
@@ -6,11 +6,10 @@
 #include <functional>
 #include <map>
 #include <memory>
-#include <optional>
 #include <string>
 #include <vector>
 
-#include "scenarios/serve/control_port.h"
+#include "scenarios/serve/control_socket.h"
 #include "scenarios/serve/fault_command_handler.h"
 #include "scenarios/serve/lock_monitor.h"
 #include "scenarios/serve/tcp_frontend.h"
@@ -20,9 +19,9 @@ namespace holdfast::serve {
 
 struct ServiceOptions {
   FrontendOptions frontend;
-  std::optional<std::uint16_t> control = {};  // The control port, if any. 0 picks a free port.
-  double scale = 1.0;                         // Multiplies the scenario's durations.
-  std::string out = {};                       // The directory for traffic.jsonl, if any.
+  std::string control = {};  // The path of the control socket, if any.
+  double scale = 1.0;        // Multiplies the scenario's durations.
+  std::string out = {};      // The directory for traffic.jsonl, if any.
 };
 
 class Service final : TrafficObserver, faults::FaultHost {
@@ -35,8 +34,7 @@ class Service final : TrafficObserver, faults::FaultHost {
   Service& operator=(const Service&) = delete;
 
   TcpFrontend& frontend() { return frontend_; }
-  std::uint16_t control_port() const { return control_ ? control_->port() : std::uint16_t{0}; }
-  // Executes a control port command.
+  // Executes a command of the control socket.
   Reply run_fault(const Command& command);
   // Lists the ports, and the scenario's faults that will be skipped.
   std::vector<std::string> startup_lines();
@@ -79,7 +77,7 @@ class Service final : TrafficObserver, faults::FaultHost {
   ServeInjector injector_;
   faults::FaultScheduler scheduler_;
   FaultCommandHandler commands_;
-  std::unique_ptr<ControlPort> control_;
+  std::unique_ptr<ControlSocket> control_;
 };
 
 }  // namespace holdfast::serve

@@ -1,6 +1,7 @@
 #include "scenarios/workload/client_program.h"
 
 #include <algorithm>
+#include <map>
 #include <memory>
 #include <optional>
 #include <span>
@@ -8,6 +9,7 @@
 #include <utility>
 
 #include "lockcore/src/async/quorum.h"
+#include "scenarios/format/distribution.h"
 #include "scenarios/format/guarding_keys.h"
 #include "scenarios/workload/guarded_resource.h"
 #include "scenarios/workload/known_values.h"
@@ -39,8 +41,8 @@ class ClientProgram::Interpreter {
       : env_(env),
         setup_(std::move(setup)),
         bridge_(setup_.recorder, setup_.scenario.lock.options, setup_.actor, setup_.incarnation),
-        driver_(make_lock_driver(env_, setup_.scenario.lock, setup_.nodes, setup_.client.name,
-                                 bridge_)) {
+        driver_(
+            make_lock_driver(env_, setup_.scenario.lock, setup_.nodes, setup_.client, bridge_)) {
     bridge_.set_round_trips(driver_->round_trips());
   }
 
@@ -83,13 +85,17 @@ class ClientProgram::Interpreter {
                            lease.token());
   }
 
-  void record_not_acquired(history::GrantId grant, std::string_view key, AcquireOutcome outcome) {
+  void record_not_acquired(history::GrantId grant, std::string_view key, AcquireOutcome outcome,
+                           std::string_view text = {}) {
     Event event{.kind = Kind::acquire_returned, .grant = grant};
-    record(event.set_acquire_outcome(static_cast<history::AcquireOutcome>(outcome)), key);
+    event.set_acquire_outcome(static_cast<history::AcquireOutcome>(outcome));
+    const bool has_error = outcome == AcquireOutcome::refused || is_redis_error(text);
+    setup_.recorder.record_with_note(event, key, {}, has_error ? text : "");
   }
 
-  history::Nanos record_held_called(const HeldLock& held) {
-    return record({.kind = Kind::held_called, .grant = held.grant}, held.lease->key());
+  history::Nanos record_held_called(const HeldLock& held, bool requested = false) {
+    Event event{.kind = Kind::held_called, .grant = held.grant};
+    return record(event.set_requested(requested), held.lease->key());
   }
 
   void record_held_returned(const HeldLock& held, bool result, history::Nanos called_at) {
@@ -155,15 +161,26 @@ class ClientProgram::Interpreter {
     return repeat(step);
   }
 
+  Duration draw_duration(const Step& step) {
+    if (!step.random_duration) return step.duration;
+    std::uint64_t bits = 0;
+    env_.random(std::as_writable_bytes(std::span(&bits, 1)));
+    return step.random_duration->draw(bits);
+  }
+
   Task<Flow> sleep(const Step& step) {
-    co_await Sleep(env_, env_.now() + step.duration);
+    co_await Sleep(env_, env_.now() + draw_duration(step));
     co_return Flow::next;
   }
 
   Task<Flow> repeat(const Step& step) {
     Flow flow = Flow::next;
     for (int i = 0; i < step.times; ++i) {
+      const Instant iteration_start = env_.now();
       flow = co_await run_steps(step.steps, flow);
+      if (!setup_.recorder.count_iteration(env_.now() > iteration_start)) {
+        co_await Sleep(env_, env_.now());
+      }
       if (flow == Flow::next) continue;
       // Keep iterating if the loop contains the release, or if it reacquires a lock that no step
       // releases.
@@ -186,23 +203,23 @@ class ClientProgram::Interpreter {
   }
 
   Task<Flow> acquire(const Step& step) {
-    const auto own = find(step.target);
-    if (own != held_.end() && driver_->reentrancy_depth(*own->lease) > 0) {
-      co_return co_await acquire_again(step, *own);
-    }
     LockOptions options = setup_.scenario.lock.options;
     options.wait = step.wait.value_or(options.wait);
     options.ttl = step.ttl.value_or(options.ttl);
+    const auto own = find(step.target);
+    if (own != held_.end() && driver_->reentrancy_depth(*own->lease) > 0) {
+      co_return co_await acquire_again(step, *own, options);
+    }
     bridge_.expect(options.wait, step.ttl);
     const history::GrantId grant = bridge_.grant(++acquisitions_);
     AcquireResult result = co_await driver_->acquire(step.target, options);
     if (!result.lease) {
-      record_not_acquired(grant, step.target, result.outcome);
+      record_not_acquired(grant, step.target, result.outcome, result.text);
       co_return on_failed(step);
     }
     HOLDFAST_CHECK(result.lease->acquisition() == acquisitions_);
+    hold({result.lease, grant});
     record_acquired(grant, *result.lease);
-    hold({std::move(result.lease), grant});
     co_return poll_held(held_.back()) || !setup_.client.abort_on_loss ? Flow::next
                                                                       : on_lost(held_.back());
   }
@@ -214,12 +231,15 @@ class ClientProgram::Interpreter {
   }
 
   // Reenters a held lock. This creates no grant, so the history records it as a held() call.
-  Task<Flow> acquire_again(const Step& step, HeldLock& outer) {
+  Task<Flow> acquire_again(const Step& step, HeldLock& outer, LockOptions options) {
     const history::Nanos called_at = record_held_called(outer);
-    const AcquireResult result = co_await driver_->reenter(*outer.lease);
-    record_held_returned(outer, result.lease != nullptr, called_at);
+    const AcquireResult result = co_await driver_->reenter(outer.lease, options);
+    // The lock library reenters exactly if the lease is valid. A protocol asks the server instead.
+    const bool valid =
+        setup_.scenario.lock.protocol ? driver_->held(*outer.lease) : result.lease != nullptr;
+    record_held_returned(outer, valid, called_at);
     if (result.lease) co_return Flow::next;
-    if (!setup_.client.abort_on_loss) co_return on_failed(step);
+    if (valid || !setup_.client.abort_on_loss) co_return on_failed(step);
     const Flow flow = on_lost(outer);
     ++releases_to_skip_;  // Include the release that matches this step.
     co_return flow;
@@ -227,7 +247,12 @@ class ClientProgram::Interpreter {
 
   Task<Flow> release(const Step& step) {
     const auto held = find(step.target);
-    if (held == held_.end()) co_return Flow::next;
+    if (held == held_.end()) {
+      if (const auto replaced = replaced_.extract(step.target)) {
+        co_await driver_->release(*replaced.mapped());
+      }
+      co_return Flow::next;
+    }
     const std::shared_ptr<Lease> lease = held->lease;
     if (driver_->reentrancy_depth(*lease) <= 1) {
       leave_section(*held);
@@ -321,7 +346,7 @@ class ClientProgram::Interpreter {
 
   // Performs work that needs running time. A pause postpones its end by the length of the pause.
   Task<Flow> work(const Step& step) {
-    Instant until = env_.now() + step.duration;
+    Instant until = env_.now() + draw_duration(step);
     Duration paused = setup_.recorder.paused_time();
     setup_.recorder.set_working(true);
     bool gone = false;
@@ -347,13 +372,14 @@ class ClientProgram::Interpreter {
 
   Task<Flow> check_held(const Step& step) {
     const auto held = find(step.target);
-    const bool gone = held != held_.end() && !poll_held(*held);
+    const bool gone = held != held_.end() && !poll_held(*held, step.kind == Step::Kind::check_held);
     co_return gone&& setup_.client.abort_on_loss ? on_lost(*held) : Flow::next;
   }
 
   // Calls held() and records the call and its result.
-  bool poll_held(HeldLock& held) {
-    const history::Nanos called_at = record_held_called(held);
+  bool poll_held(HeldLock& held, bool requested = false) {
+    const history::Nanos called_at =
+        record_held_called(held, requested || setup_.client.abort_on_loss);
     const bool result = driver_->held(*held.lease);
     record_held_returned(held, result, called_at);
     return result;
@@ -389,6 +415,7 @@ class ClientProgram::Interpreter {
     const auto before = find(held.lease->key());
     if (before != held_.end()) {
       leave_section(*before);
+      if (driver_->releases_replaced_leases()) replaced_.emplace(held.lease->key(), before->lease);
       held_.erase(before);
     }
     held_.push_back(std::move(held));
@@ -456,6 +483,8 @@ class ClientProgram::Interpreter {
   std::unique_ptr<LockDriver> driver_;
   KnownValues values_{setup_.scenario, setup_.actor};
   std::vector<HeldLock> held_;
+  std::multimap<std::string, std::shared_ptr<Lease>>
+      replaced_;                   // Unreleased earlier leases, by key.
   std::vector<Credential> ended_;  // The last ended grant of each key, most recent last.
   std::string skip_key_;
   int releases_to_skip_ = 0;

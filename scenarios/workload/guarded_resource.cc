@@ -54,6 +54,7 @@ std::string log_key(std::string_view resource) { return std::string(resource) + 
 
 Task<AccessResult> access_resource(Env& env, Endpoint server, std::string resource, Access access,
                                    Instant deadline) {
+  server.replace_stalled = false;  // A client's accesses must execute in order.
   auto client = env.connect(server, Role::commands);
   Command by_sha1 = access_command("EVALSHA", kAccessSha1, resource, access);
   CallResult result = co_await Call(*client, std::move(by_sha1), deadline);

@@ -32,8 +32,8 @@ class LockCoreDriver final : public LockDriver {
     const auto found = reentrant_.find(lease.acquisition());
     return found == reentrant_.end() ? 0 : found->second->depth();
   }
-  Task<AcquireResult> reenter(Lease& lease) override {
-    return reentrant_.at(lease.acquisition())->acquire(std::stop_token());
+  Task<AcquireResult> reenter(std::shared_ptr<Lease> lease, LockOptions /*options*/) override {
+    return reentrant_.at(lease->acquisition())->acquire(std::stop_token());
   }
   Task<AcquireAllResult> acquire_all(const std::vector<std::string>& keys,
                                      const LockOptions& options) override {
@@ -61,9 +61,12 @@ class LockCoreDriver final : public LockDriver {
 
 std::unique_ptr<LockDriver> make_lock_driver(Env& env, const scenario::LockSpec& lock,
                                              const std::vector<Endpoint>& nodes,
-                                             const std::string& client_name, Observer& observer) {
+                                             const scenario::ClientSpec& client,
+                                             Observer& observer) {
   if (lock.protocol) {
-    return std::make_unique<ProtocolDriver>(env, nodes, *lock.protocol, client_name, observer);
+    std::vector<Endpoint> endpoints = nodes;
+    for (Endpoint& node : endpoints) node.replace_stalled = lock.protocol->reconnect;
+    return std::make_unique<ProtocolDriver>(env, std::move(endpoints), lock, client, observer);
   }
   return std::make_unique<LockCoreDriver>(env, lock, nodes, observer);
 }

@@ -42,8 +42,12 @@ class LockDriver {
 
   // Returns the number of release() calls that free a reentrant lease, or 0 for any other lease.
   virtual int reentrancy_depth(const Lease& /*lease*/) const { return 0; }
-  // Acquires a reentrant lease again. Fails if the lease has been lost.
-  virtual Task<AcquireResult> reenter(Lease& /*lease*/) { HOLDFAST_UNREACHABLE(); }
+  // Returns true if a lease is still released after the client has acquired its key anew.
+  virtual bool releases_replaced_leases() const { return false; }
+  // Acquires a reentrant lease again. On success, the result contains `lease`.
+  virtual Task<AcquireResult> reenter(std::shared_ptr<Lease> /*lease*/, LockOptions /*options*/) {
+    HOLDFAST_UNREACHABLE();
+  }
   // Acquires all of the keys or none.
   virtual Task<AcquireAllResult> acquire_all(const std::vector<std::string>& /*keys*/,
                                              const LockOptions& /*options*/) {
@@ -51,9 +55,10 @@ class LockDriver {
   }
 };
 
-// Creates the driver for `lock`. `env`, `lock` and `observer` must outlive it.
+// Creates the driver for `lock`. `env`, `lock`, `client` and `observer` must outlive it.
 std::unique_ptr<LockDriver> make_lock_driver(Env& env, const scenario::LockSpec& lock,
                                              const std::vector<Endpoint>& nodes,
-                                             const std::string& client_name, Observer& observer);
+                                             const scenario::ClientSpec& client,
+                                             Observer& observer);
 
 }  // namespace holdfast::workload

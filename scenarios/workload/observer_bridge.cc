@@ -34,7 +34,8 @@ Duration ObserverBridge::release_bound() const {
 
 void ObserverBridge::record(const LockEvent& source, Event entry) {
   entry.grant = grant(source.acquisition);
-  recorder_.record(entry, source.key, source.token);
+  const bool has_error = entry.is(Kind::renewal_failed) || is_redis_error(source.text);
+  recorder_.record_with_note(entry, source.key, source.token, has_error ? source.text : "");
 }
 
 void ObserverBridge::update_valid_until(const LockEvent& event) {
@@ -47,6 +48,7 @@ void ObserverBridge::update_valid_until(const LockEvent& event) {
 void ObserverBridge::begin_all(Duration wait, std::size_t keys) {
   const Duration one_attempt = acquire_bound(Duration::zero());
   wait_ = wait + static_cast<int>(keys) * one_attempt + release_bound();
+  ttl_ = Duration::zero();
   in_acquire_all_ = true;
 }
 

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 #include <array>
-#include <optional>
+#include <cctype>
 #include <utility>
 
 #include "scenarios/workload/observer_bridge.h"
@@ -29,7 +29,7 @@ std::string token_for_call(ProtocolContext& context) {
     case TokenKind::constant:
       return "1";
     case TokenKind::process:
-      return context.process_token;
+      return context.client.name;
     default:
       return random_token(context.env);
   }
@@ -47,47 +47,57 @@ Duration retry_delay(Env& env, const LockOptions& options) {
 }
 
 // Releases any keys that a failed attempt has set. Retries while there is no reply.
-Task<void> clean_up(std::shared_ptr<ProtocolContext> context, ProtocolArgs args) {
+Task<void> clean_up(std::shared_ptr<ProtocolContext> context, ProtocolArgs args,
+                    std::uint64_t acquisition) {
   for (int i = 0; i < context->protocol.cleanup_tries; ++i) {
+    LockEvent event{LockEvent::Kind::release_sent, acquisition, context->env.now(), args.key,
+                    args.token};
+    event.cleanup = true;
+    context->observer.on_event(event);
     const StepResult end = co_await run_steps(context, context->protocol.release, args);
-    if (end != StepResult::unknown) co_return;
+    if (end.all_replied) co_return;
   }
 }
 
-struct Attempt {
-  AcquireOutcome outcome = AcquireOutcome::taken;
-  std::shared_ptr<ProtocolLease> lease = nullptr;
-};
-
-Task<Attempt> attempt(std::shared_ptr<ProtocolContext> context, ProtocolArgs args,
-                      std::uint64_t acquisition) {
-  const Instant sent = context->env.now();
-  const Duration started = clock_of(*context);
-  LockEvent event{LockEvent::Kind::attempt_sent, acquisition, sent, args.key};
-  event.token = args.token;
-  context->observer.on_event(event);
-  const StepResult end = co_await run_steps(context, context->protocol.acquire, args);
-  Attempt result;
-  result.outcome = end == StepResult::unknown ? AcquireOutcome::unreachable : AcquireOutcome::taken;
-  if (end != StepResult::done) co_return result;
-  co_await HitFailpoint(context->env, Failpoint::quorum_counted);
-  if (context->protocol.check_elapsed && clock_of(*context) - started >= args.lease) {
-    result.outcome = AcquireOutcome::too_late;
-    co_return result;
+// Returns how long a lease must be held before its release is sent. Release steps that set a TTL
+// keep the key for min_hold themselves, as ShedLock's do.
+Duration release_delay(const Protocol& protocol, Duration min_hold) {
+  if (min_hold == Duration::zero()) return min_hold;
+  for (const scenario::ProtocolStep& step : protocol.release) {
+    for (std::string word : step.send) {
+      for (char& c : word) c = static_cast<char>(std::toupper(static_cast<unsigned char>(c)));
+      if (word.find("EXPIRE") != word.npos || word.find("PX") != word.npos) return {};
+    }
   }
-  result.outcome = AcquireOutcome::acquired;
-  result.lease = std::make_shared<ProtocolLease>(context, std::move(args), acquisition, sent);
+  return min_hold;
+}
+
+// Runs the acquire steps once. The result has no lease yet.
+Task<AcquireResult> attempt(std::shared_ptr<ProtocolContext> context, ProtocolArgs args) {
+  const Duration started = clock_of(*context);
+  const StepResult end = co_await run_steps(context, context->protocol.acquire, args);
+  AcquireResult result{.outcome = AcquireOutcome::unreachable, .text = end.error};
+  if (end.status == StepStatus::refused) result.outcome = AcquireOutcome::taken;
+  if (end.status == StepStatus::error) result.outcome = AcquireOutcome::refused;
+  if (end.status != StepStatus::done) co_return result;
+  co_await HitFailpoint(context->env, Failpoint::quorum_counted);
+  const bool late = context->protocol.check_elapsed && clock_of(*context) - started >= args.lease;
+  result.outcome = late ? AcquireOutcome::too_late : AcquireOutcome::acquired;
   co_return result;
 }
 
 }  // namespace
 
-ProtocolDriver::ProtocolDriver(Env& env, std::vector<Endpoint> nodes, const Protocol& protocol,
-                               std::string process_token, Observer& observer)
-    : context_(std::make_shared<ProtocolContext>(
-          ProtocolContext{env, std::move(nodes), protocol, std::move(process_token), observer})) {}
+ProtocolDriver::ProtocolDriver(Env& env, std::vector<Endpoint> nodes,
+                               const scenario::LockSpec& lock, const scenario::ClientSpec& client,
+                               Observer& observer)
+    : lock_(lock),
+      context_(std::make_shared<ProtocolContext>(
+          ProtocolContext{env, std::move(nodes), *lock.protocol, client, observer})) {}
 
-bool ProtocolDriver::has_watchdog() const { return !context_->protocol.renew.empty(); }
+int ProtocolDriver::reentrancy_depth(const Lease& lease) const {
+  return lock_.reentrant ? static_cast<const ProtocolLease&>(lease).depth() : 0;
+}
 
 RoundTrips ProtocolDriver::round_trips() const {
   const Protocol& protocol = context_->protocol;
@@ -97,27 +107,50 @@ RoundTrips ProtocolDriver::round_trips() const {
 }
 
 Task<AcquireResult> ProtocolDriver::acquire(std::string key, LockOptions options) {
+  context_->observer.on_event(
+      {LockEvent::Kind::acquire_called, ++context_->acquisitions, context_->env.now(), key});
+  return run_attempts(std::move(key), options, nullptr);
+}
+
+Task<AcquireResult> ProtocolDriver::reenter(std::shared_ptr<Lease> lease, LockOptions options) {
+  return run_attempts(lease->key(), options, std::static_pointer_cast<ProtocolLease>(lease));
+}
+
+Task<AcquireResult> ProtocolDriver::run_attempts(std::string key, LockOptions options,
+                                                 std::shared_ptr<ProtocolLease> outer) {
   const auto context = context_;
   Env& env = context->env;
-  const std::uint64_t acquisition = ++context->acquisitions;
-  ProtocolArgs args{key, {}, context->protocol.lease, request_timeout(options)};
-  if (args.lease == Duration::zero()) args.lease = options.ttl;
-  context->observer.on_event({LockEvent::Kind::acquire_called, acquisition, env.now(), key});
+  ProtocolArgs args{key, {}, options.ttl, request_timeout(options)};
   const Duration give_up = clock_of(*context) + options.wait;
-  AcquireResult result;
+  std::string error;  // The latest error reply. A later attempt may fail only as its consequence.
   for (;;) {
+    const Instant sent = env.now();
     const bool keep = context->protocol.token == TokenKind::per_call && !args.token.empty();
-    if (!keep) args.token = token_for_call(*context);
-    Attempt latest = co_await attempt(context, args, acquisition);
-    result.outcome = latest.outcome;
-    if (latest.lease) {
-      if (latest.lease->can_expire()) latest.lease->emit(LockEvent::Kind::acquired);
-      start_renewing(latest.lease);
-      co_await HitFailpoint(env, Failpoint::acquired);
-      result.lease = std::move(latest.lease);
+    if (!keep) args.token = outer ? outer->token() : token_for_call(*context);
+    const LockEvent event{LockEvent::Kind::attempt_sent, context->acquisitions, sent, key,
+                          args.token};
+    if (!outer) context->observer.on_event(event);
+    AcquireResult result = co_await attempt(context, args);
+    if (result.outcome == AcquireOutcome::acquired && outer) {
+      outer->reenter(sent);
+      result.lease = outer;
       co_return result;
     }
-    if (context->protocol.cleanup_tries > 0) env.spawn(clean_up(context, args), ThreadRole::caller);
+    if (result.outcome == AcquireOutcome::acquired) {
+      const auto lease =
+          std::make_shared<ProtocolLease>(context, args, context->acquisitions, sent,
+                                          release_delay(context->protocol, options.min_hold));
+      if (options.watchdog) env.spawn(ProtocolLease::keep_renewing(lease), ThreadRole::watchdog);
+      co_await HitFailpoint(env, Failpoint::acquired);
+      result.lease = lease;
+      co_return result;
+    }
+    if (!result.text.empty()) error = result.text;
+    result.text = error;
+    if (context->protocol.cleanup_tries > 0) {
+      const std::uint64_t acquisition = outer ? outer->acquisition() : context->acquisitions;
+      env.spawn(clean_up(context, args, acquisition), ThreadRole::caller);
+    }
     const Duration pause = retry_delay(env, options);
     if (clock_of(*context) + pause > give_up) co_return result;
     co_await Sleep(env, env.now() + pause);

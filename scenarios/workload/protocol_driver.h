@@ -11,20 +11,27 @@
 namespace holdfast::workload {
 
 struct ProtocolContext;
+class ProtocolLease;
 
 class ProtocolDriver final : public LockDriver {
  public:
-  // `process_token` is used if the protocol sets "token": "process". The references must outlive
-  // the driver.
-  ProtocolDriver(Env& env, std::vector<Endpoint> nodes, const scenario::Protocol& protocol,
-                 std::string process_token, Observer& observer);
+  // `lock` must have a protocol. The references must outlive the driver.
+  ProtocolDriver(Env& env, std::vector<Endpoint> nodes, const scenario::LockSpec& lock,
+                 const scenario::ClientSpec& client, Observer& observer);
 
-  // Uses only the options ttl, wait, retry, retry_jitter and request_timeout.
   Task<AcquireResult> acquire(std::string key, LockOptions options) override;
-  bool has_watchdog() const override;
+  bool has_watchdog() const override { return lock_.options.watchdog; }
+  int reentrancy_depth(const Lease& lease) const override;
+  Task<AcquireResult> reenter(std::shared_ptr<Lease> lease, LockOptions options) override;
+  bool releases_replaced_leases() const override { return true; }
   RoundTrips round_trips() const override;
 
  private:
+  // Runs the acquire steps until they succeed or the wait ends. Reenters `outer` unless it is null.
+  Task<AcquireResult> run_attempts(std::string key, LockOptions options,
+                                   std::shared_ptr<ProtocolLease> outer);
+
+  const scenario::LockSpec& lock_;
   std::shared_ptr<ProtocolContext> context_;
 };
 

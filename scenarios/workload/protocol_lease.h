@@ -1,4 +1,7 @@
 // A lease acquired through a protocol file. The file's `believes` key defines its validity window.
+//
+// Only a client with abort_on_loss listens for a loss. Its lease also ends when a renewal is
+// refused, and its watchdog stops when the lease ends.
 #pragma once
 
 #include <memory>
@@ -7,26 +10,23 @@
 
 #include <holdfast/lock.h>
 
+#include "lockcore/src/async/signal.h"
 #include "scenarios/workload/protocol_steps.h"
 
 namespace holdfast::workload {
 
 class ProtocolLease final : public Lease {
  public:
-  // `sent` is when the first acquire command was sent.
+  // `sent` is when the first acquire command was sent. release() waits for the rest of `min_hold`.
   ProtocolLease(std::shared_ptr<ProtocolContext> context, ProtocolArgs args,
-                std::uint64_t acquisition, Instant sent);
+                std::uint64_t acquisition, Instant sent, Duration min_hold);
 
-  // Updates valid_until after the successful reply to an acquire or renewal sent at `sent`.
-  void update_validity(Instant sent);
-  // Returns true if the validity window can time out, and false if only a release ends it.
-  bool can_expire() const;
-  bool open() const { return !released_; }
-  const ProtocolArgs& args() const { return args_; }
-  ProtocolContext& context() const { return *context_; }
-  void emit(LockEvent::Kind kind) const;
-  // Runs the protocol's renew steps once.
-  Task<StepResult> renew();
+  // Renews the lease periodically until it is released or a renewal is refused.
+  static Task<void> keep_renewing(std::shared_ptr<ProtocolLease> lease);
+  // Counts a successful nested acquire that was sent at `sent`.
+  void reenter(Instant sent);
+  // Returns the number of release() calls that end the lease.
+  int depth() const { return depth_; }
 
   bool held() override;
   Instant valid_until() const override { return valid_until_; }
@@ -35,25 +35,30 @@ class ProtocolLease final : public Lease {
   const std::string& token() const override { return args_.token; }
   std::uint64_t acquisition() const override { return acquisition_; }
   std::stop_token lost() const override { return lost_.get_token(); }
-  std::optional<LossReason> loss() const override { return std::nullopt; }
+  std::optional<LossReason> loss() const override { return loss_; }
   Task<bool> wait_lost_until(Instant until) override;
   Task<bool> extend() override;
   Task<ReleaseOutcome> release() override;
 
  private:
+  // Updates valid_until after the successful reply to an acquire or renewal sent at `sent`.
+  void update_validity(Instant sent, bool renewal);
+  // Runs the protocol's renew steps once.
+  Task<StepStatus> renew(ThreadRole thread);
+  bool should_renew();
+  void end(LossReason reason);
   LockEvent event(LockEvent::Kind kind) const;
+  void emit(LockEvent::Kind kind) const;
 
   std::shared_ptr<ProtocolContext> context_;
   ProtocolArgs args_;
   std::uint64_t acquisition_;
   Instant valid_until_{Duration::max()};
   std::stop_source lost_;
-  bool released_ = false;
-  bool expired_ = false;
+  Signal ended_;
+  Instant earliest_release_;
+  std::optional<LossReason> loss_;
+  int depth_ = 1;
 };
-
-// Starts a watchdog that renews the lease periodically until it is released or a renewal is
-// refused.
-void start_renewing(const std::shared_ptr<ProtocolLease>& lease);
 
 }  // namespace holdfast::workload

@@ -1,5 +1,6 @@
 #include "scenarios/workload/protocol_steps.h"
 
+#include <algorithm>
 #include <array>
 #include <optional>
 #include <string_view>
@@ -8,6 +9,8 @@
 #include <holdfast/redis_client.h>
 
 #include "lockcore/src/async/quorum.h"
+#include "lockcore/src/redis/scripts.h"
+#include "scenarios/format/protocol_variables.h"
 
 namespace holdfast::workload {
 
@@ -15,21 +18,35 @@ using scenario::ProtocolStep;
 
 namespace {
 
-std::string substitute(const std::string& argument, const ProtocolArgs& args) {
-  if (argument == "$key") return args.key;
-  if (argument == "$token") return args.token;
-  using std::chrono::duration_cast;
-  if (argument == "$lease_ms") {
-    return std::to_string(duration_cast<std::chrono::milliseconds>(args.lease).count());
+std::string value_of(scenario::Variable variable, const ProtocolArgs& args) {
+  using namespace std::chrono_literals;
+  switch (variable) {
+    case scenario::Variable::key:
+      return args.key;
+    case scenario::Variable::token:
+      return args.token;
+    case scenario::Variable::lease_ms:
+      return std::to_string(args.lease / 1ms);
+    case scenario::Variable::lease_s:
+      return std::to_string(args.lease / 1s);
+    case scenario::Variable::lease_end_ms:
+      break;
   }
-  if (argument == "$lease_s") {
-    return std::to_string(duration_cast<std::chrono::seconds>(args.lease).count());
+  return std::to_string(args.lease_end.time_since_epoch() / 1ms);
+}
+
+std::string substitute(std::string_view text, const ProtocolArgs& args) {
+  std::string result;
+  while (!text.empty()) {
+    if (const auto variable = scenario::take_variable(text)) {
+      result += value_of(*variable, args);
+    } else {
+      const std::string_view literal = text.substr(0, text.find('$', 1));
+      result += literal;
+      text.remove_prefix(literal.size());
+    }
   }
-  if (argument == "$lease_end_ms") {
-    const Duration since_1970 = args.lease_end.time_since_epoch();
-    return std::to_string(duration_cast<std::chrono::milliseconds>(since_1970).count());
-  }
-  return argument;
+  return result;
 }
 
 }  // namespace
@@ -63,12 +80,12 @@ namespace {
 
 StepResult classify_reply(const CallResult& result, const ProtocolStep& step,
                           const ProtocolArgs& args) {
-  if (result.status == ExecutionStatus::maybe_executed) return StepResult::unknown;
-  // Only an error from Redis is a refusal. A connection error reveals nothing about the key.
-  if (!result.answered()) {
-    return is_redis_error(result.reply.text) ? StepResult::refused : StepResult::unknown;
+  if (result.answered()) {
+    return {reply_mismatch(step, args, result.reply).empty() ? StepStatus::done
+                                                             : StepStatus::refused};
   }
-  return reply_mismatch(step, args, result.reply).empty() ? StepResult::done : StepResult::refused;
+  if (is_redis_error(result.reply.text)) return {StepStatus::error, result.reply.text};
+  return {StepStatus::unknown};
 }
 
 Task<Vote<StepResult>> send_to_node(std::shared_ptr<ProtocolContext> context, std::size_t node,
@@ -77,51 +94,62 @@ Task<Vote<StepResult>> send_to_node(std::shared_ptr<ProtocolContext> context, st
   Command command = build_command(step, args);
   RedisClient& client = context->connection(node);
   const Instant deadline = context->env.now() + args.request_timeout;
-  const CallResult result = co_await Call(client, std::move(command), deadline);
-  if (suggests_failover(result)) client.rediscover_master();
+  const Replication no_wait{};
+  const LateReply no_listener;
+  const WriteResult written =
+      co_await write(client, std::move(command), no_wait, deadline, no_listener);
   Vote<StepResult> vote;
-  vote.value = classify_reply(result, step, args);
-  vote.yes = vote.value == StepResult::done;
+  vote.value = classify_reply(written.result, step, args);
+  vote.yes = vote.value.status == StepStatus::done;
   co_return vote;
 }
 
-StepResult majority_result(std::size_t yes, std::size_t unknown, std::size_t nodes) {
-  if (yes > nodes / 2) return StepResult::done;
-  return unknown > 0 ? StepResult::unknown : StepResult::refused;
-}
-
-// Sends the step to one node at a time and waits for each reply.
-Task<StepResult> send_sequentially(std::shared_ptr<ProtocolContext> context,
-                                   const ProtocolStep& step, ProtocolArgs args) {
-  const std::size_t nodes = context->protocol.quorum ? context->nodes.size() : 1;
-  std::size_t yes = 0;
-  std::size_t unknown = 0;
-  for (std::size_t node = 0; node < nodes; ++node) {
-    const Vote<StepResult> vote = co_await send_to_node(context, node, step, args);
-    if (vote.yes) ++yes;
-    if (vote.value == StepResult::unknown) ++unknown;
+// Combines the nodes' results. A step counts as refused only if the refusals alone rule out a
+// quorum.
+StepResult majority_result(const Tally<StepResult>& tally) {
+  if (tally.reached()) return {};
+  const auto refusals =
+      tally.count_if([](const StepResult& one) { return one.status == StepStatus::refused; });
+  StepResult result{refusals > tally.spare() ? StepStatus::refused : StepStatus::error};
+  for (const auto& vote : tally.votes) {
+    if (vote && result.error.empty()) result.error = vote->value.error;
+    if (!vote || vote->value.status == StepStatus::unknown) result.all_replied = false;
   }
-  co_return majority_result(yes, unknown, nodes);
+  if (result.status == StepStatus::error && result.error.empty())
+    result.status = StepStatus::unknown;
+  return result;
 }
 
-Task<StepResult> send_in_parallel(std::shared_ptr<ProtocolContext> context,
-                                  const ProtocolStep& step, ProtocolArgs args) {
-  const std::size_t nodes = context->nodes.size();
+// Sends the step to the nodes from `first` to before `end` at once, and waits for their majority.
+Task<Tally<StepResult>> send_to_nodes(const std::shared_ptr<ProtocolContext>& context,
+                                      const ProtocolStep& step, const ProtocolArgs& args,
+                                      std::size_t first, std::size_t end) {
   Children<StepResult> children;
-  for (std::size_t node = 0; node < nodes; ++node) {
+  for (std::size_t node = first; node < end; ++node) {
     children.push_back(send_to_node(context, node, step, args));
   }
-  Env& env = context->env;
-  const Instant deadline = env.now() + args.request_timeout;
-  const std::optional<Failpoint> no_point;
-  const std::size_t need = nodes / 2 + 1;
-  const Tally<StepResult> tally =
-      co_await quorum(env, ThreadRole::caller, std::move(children), need, deadline, no_point);
-  std::size_t unknown = tally.open();
-  for (const auto& vote : tally.votes) {
-    if (vote && vote->value == StepResult::unknown) ++unknown;
+  std::optional<Failpoint> sent;
+  if (first == 0 && &step == context->protocol.acquire.data()) sent = Failpoint::acquire_sent;
+  const Instant far_future = context->env.now() + std::chrono::days(365);  // Each call times out.
+  return quorum(context->env, args.thread, std::move(children), (end - first) / 2 + 1, far_future,
+                sent);
+}
+
+Task<StepResult> send_step(std::shared_ptr<ProtocolContext> context, const ProtocolStep& step,
+                           ProtocolArgs args) {
+  const std::size_t nodes = context->protocol.quorum ? context->nodes.size() : 1;
+  Tally<StepResult> tally;
+  if (!context->protocol.sequential) {
+    tally = co_await send_to_nodes(context, step, args, 0, nodes);
+    co_return majority_result(tally);
   }
-  co_return majority_result(tally.yes, unknown, nodes);
+  tally.need = nodes / 2 + 1;
+  for (std::size_t node = 0; node < nodes; ++node) {
+    const Tally<StepResult> one = co_await send_to_nodes(context, step, args, node, node + 1);
+    tally.votes.push_back(one.votes.front());
+    tally.yes += one.yes;
+  }
+  co_return majority_result(tally);
 }
 
 }  // namespace
@@ -140,21 +168,15 @@ std::string random_token(Env& env) {
 
 Task<StepResult> run_steps(std::shared_ptr<ProtocolContext> context,
                            const std::vector<ProtocolStep>& steps, ProtocolArgs args) {
-  const bool parallel = context->protocol.quorum && !context->protocol.sequential;
   for (std::size_t i = 0; i < steps.size(); ++i) {
     if (i > 0) {
       co_await HitFailpoint(context->env, Failpoint::protocol_step);
     }
     const ProtocolStep& step = steps[i];
-    StepResult end = StepResult::unknown;
-    if (parallel) {
-      end = co_await send_in_parallel(context, step, args);
-    } else {
-      end = co_await send_sequentially(context, step, args);
-    }
-    if (end != StepResult::done) co_return end;
+    StepResult end = co_await send_step(context, step, args);
+    if (end.status != StepStatus::done) co_return end;
   }
-  co_return StepResult::done;
+  co_return StepResult();
 }
 
 }  // namespace holdfast::workload

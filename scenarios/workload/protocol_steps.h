@@ -21,7 +21,7 @@ struct ProtocolContext {
   Env& env;
   std::vector<Endpoint> nodes;
   const scenario::Protocol& protocol;
-  std::string process_token;
+  const scenario::ClientSpec& client;
   Observer& observer;
   std::uint64_t acquisitions = 0;
   Connector connector = Connector(env, nodes);
@@ -36,7 +36,8 @@ struct ProtocolArgs {
   std::string token;
   Duration lease{};
   Duration request_timeout{};
-  WallInstant lease_end{};  // The client's wall clock at sending time, plus `lease`.
+  ThreadRole thread = ThreadRole::caller;  // The thread that sends the commands.
+  WallInstant lease_end{};                 // The client's wall clock at sending time, plus `lease`.
 };
 
 // Builds the step's command, replacing placeholders such as $key, $token and $lease_ms.
@@ -47,15 +48,22 @@ Command build_command(const scenario::ProtocolStep& step, const ProtocolArgs& ar
 std::string reply_mismatch(const scenario::ProtocolStep& step, const ProtocolArgs& args,
                            const Reply& reply);
 
-enum class StepResult : std::uint8_t {
+enum class StepStatus : std::uint8_t {
   done,
   refused,  // A reply differed from the expected one.
+  error,    // Redis replied with an error.
   unknown,  // A command got no reply.
+};
+
+struct StepResult {
+  StepStatus status = StepStatus::done;
+  std::string error = {};   // The text of an error reply, if there was one.
+  bool all_replied = true;  // False if the step failed and some node had not replied.
 };
 
 // Runs `steps` in order until one fails, hitting the protocol_step failpoint between steps. Each
 // step goes to the first node. With "quorum", it goes to all nodes and needs a majority. `steps`
-// must belong to the context's protocol.
+// must belong to the context's protocol. Hits acquire_sent after submitting the first acquire step.
 Task<StepResult> run_steps(std::shared_ptr<ProtocolContext> context,
                            const std::vector<scenario::ProtocolStep>& steps, ProtocolArgs args);
 

@@ -131,6 +131,8 @@ Findings layering_violations(const SourceFile& file) {
       {"sim/core/", std::regex(R"(#include "sim/(?!core/))")},
       {"scenarios/faults/", std::regex(R"(#include "scenarios/(runner|live|serve|cli)/)")},
       {"scenarios/runner/", std::regex(R"(#include "scenarios/(live|serve|cli)/)")},
+      {"scenarios/sweep/", std::regex(R"(#include "scenarios/(live|serve|cli)/)")},
+      {"scenarios/explore/", std::regex(R"(#include "scenarios/(live|serve|cli)/)")},
       {"reports/history/", std::regex(R"(#include (<nlohmann|<fmt|"reports/(?!history/)))")},
       {"reports/check/", std::regex(R"(#include (<nlohmann|<fmt|"reports/(?!history/|check/)))")},
       {"sim/", std::regex(R"(#include "(reports/(?!history/)|scenarios|tests)/?)")},

@@ -114,7 +114,8 @@ TEST(Fencing, CounterKeyHasNoTtl) {
   LockFixture fixture(1);
   fixture.start_client(fixture.a, plan_of(2));
   std::vector<Reply> replies;
-  const std::vector<Command> commands = {{"GET", "jobs/42:fence{jobs/42}"}, {"PTTL", "jobs/42:fence{jobs/42}"}};
+  const std::vector<Command> commands = {{"GET", "jobs/42:fence{jobs/42}"},
+                                         {"PTTL", "jobs/42:fence{jobs/42}"}};
   fixture.world.process(kB).start([&](Env& env) { return ask(env, commands, replies); });
   fixture.run();
   ASSERT_EQ(replies.size(), 2u);

@@ -6,7 +6,6 @@ namespace holdfast::sim {
 namespace {
 
 using redis::ClusterLayout;
-using redis::slot_of;
 
 // n1 to n3 are masters and n4 replicates n1. Slots: a is 15495 (n3), b 3300 (n1), c 7365 (n2).
 class RedisCluster : public RedisFixture {

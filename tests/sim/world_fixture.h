@@ -92,6 +92,7 @@ struct WorldFixture : ServerObserver, ProcessHooks {
                              Command command, Duration timeout) {
     Endpoint endpoint;
     endpoint.name = node;
+    endpoint.replace_stalled = false;  // The tests observe the network, not the client's recovery.
     const auto client = env.connect(endpoint, Role::commands);
     const Instant deadline = env.now() + timeout;
     const CallResult result = co_await Call(*client, command, deadline);

@@ -8,7 +8,6 @@
 #include <utility>
 #include <vector>
 
-#include "sim/redis/cluster/layout.h"
 #include "tests/sim/world_fixture.h"
 
 namespace holdfast::sim {
@@ -340,43 +339,6 @@ TEST(World, StartsReplicasThatFollowTheirMaster) {
   fixture.run(2s);
   EXPECT_EQ(fixture.log, Log{"set: OK"});
   EXPECT_TRUE(fixture.holds(kN2, "k", "a"));
-}
-
-// Returns a cluster of two masters. Slot 3300, which holds key b, starts on n1.
-WorldPlan plan_of_a_cluster() {
-  WorldPlan plan = WorldFixture::default_plan();
-  const auto layout = std::make_shared<redis::ClusterLayout>();
-  for (std::size_t i = 0; i < plan.nodes.size(); ++i) {
-    layout->nodes.push_back({.node = static_cast<history::NodeId>(i + 1),
-                             .host = plan.nodes[i].server.name,
-                             .port = 6379,
-                             .slots = {redis::even_slot_range(i, plan.nodes.size())}});
-  }
-  for (NodePlan& node : plan.nodes) node.server.cluster = layout;
-  return plan;
-}
-
-TEST(World, ClusterClientFollowsAskRedirect) {
-  WorldFixture fixture(1, plan_of_a_cluster());
-  fixture.start_both();
-  fixture.call_at(1s, kB, "n1", "n1", {"CLUSTER", "MYID"}, 1s);
-  fixture.call_at(2s, kB, "n2", "n2", {"CLUSTER", "MYID"}, 1s);
-  fixture.at_time(3s, [&] {
-    ASSERT_EQ(fixture.log.size(), 2U);
-    const std::string first = fixture.log[0].substr(4);
-    const std::string second = fixture.log[1].substr(4);
-    fixture.call_at(4s, kB, "out", "n1", {"CLUSTER", "SETSLOT", "3300", "MIGRATING", second}, 1s);
-    fixture.call_at(4s, kB, "in", "n2", {"CLUSTER", "SETSLOT", "3300", "IMPORTING", first}, 1s);
-  });
-  fixture.call_at(5s, kA, "b", "n1", {"SET", "b", "a", "NX"}, 1s);
-  fixture.call_at(6s, kA, "b again", "n1", {"SET", "b", "a", "NX"}, 1s);
-  fixture.call_at(7s, kA, "stays", "n1", {"SET", "{b}", "a"}, 1s);
-  fixture.run(8s);
-  ASSERT_EQ(fixture.log.size(), 7U);
-  EXPECT_EQ(Log(fixture.log.begin() + 4, fixture.log.end()),
-            (Log{"b: OK", "b again: nil", "stays: OK"}));
-  EXPECT_TRUE(fixture.holds(kN2, "b", "a"));
-  EXPECT_FALSE(fixture.holds(kN1, "b", "a"));
 }
 
 }  // namespace

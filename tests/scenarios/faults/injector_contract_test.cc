@@ -211,6 +211,8 @@ TEST_P(InjectorContract, EveryKindHasItsOwnEffectOrIsSkipped) {
   std::string faults;
   int second = 0;
   for (const auto& kind : scenario::fault_kinds()) {
+    // These need Sentinels or a cluster. All worlds share their code, and the catalogue runs them.
+    if (kind.name() == "failover" || kind.name() == "migrate_to") continue;
     if (kind.name() == "promote") continue;  // It would reroute the client, and has its own test.
     faults += (faults.empty() ? "{\"" : ",{\"") + std::string(kind.name()) +
               "\":" + cases.at(kind.name()).arguments + ",\"at\":\"" + std::to_string(++second) +

@@ -150,11 +150,10 @@ TEST(LockOptions, AlgorithmAndProtocolMustAgree) {
 TEST(ProtocolLocks, RejectLibraryOnlyOptions) {
   for (const std::string option :
        {"drift_ppm", "drift_fixed", "min_validity", "replicas", "confirm_renewals", "fencing",
-        "max_hold", "min_hold", "durable_nodes", "longest_ttl", "reentrant", "unavailable_timeout",
-        "cleanup_budget"}) {
+        "max_hold", "durable_nodes", "longest_ttl", "unavailable_timeout", "cleanup_budget"}) {
     const bool number = option == "drift_ppm" || option == "replicas";
-    const bool word = option == "confirm_renewals" || option == "fencing" ||
-                      option == "durable_nodes" || option == "reentrant";
+    const bool word =
+        option == "confirm_renewals" || option == "fencing" || option == "durable_nodes";
     const std::string value = number ? "1" : word ? "false" : "\"1s\"";
     EXPECT_EQ(with_lock(protocol_lock(", \"" + option + "\": " + value)),
               at_lock("\"" + option + "\" is not supported with \"protocol\"; remove one of them"));

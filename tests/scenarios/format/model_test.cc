@@ -89,16 +89,14 @@ TEST(Model, RoundsSlewDurationInDescription) {
 
 TEST(Model, StoresNegativeControlOverridesAsJson) {
   const Scenario scenario = scenario_of(
-      good_file(),
-      {{"/negative_controls",
-        R"([ "no-fencing", { "name": "x", "set": { "/lock/ttl": "1s", "/lock/replicas": null },
+      good_file(), {{"/negative_controls",
+                     R"([ { "name": "x", "set": { "/lock/ttl": "1s", "/lock/replicas": null },
                                      "violates": [ "lease-exclusion" ] } ])"}});
-  ASSERT_EQ(scenario.negative_controls.size(), 2U);
-  EXPECT_EQ(scenario.negative_controls[0].mutant, "no-fencing");
+  ASSERT_EQ(scenario.negative_controls.size(), 1U);
   EXPECT_EQ(
-      scenario.negative_controls[1].set,
+      scenario.negative_controls[0].set,
       (std::map<std::string, std::string>{{"/lock/ttl", "\"1s\""}, {"/lock/replicas", "null"}}));
-  EXPECT_EQ(scenario.negative_controls[1].violates, Texts{"lease-exclusion"});
+  EXPECT_EQ(scenario.negative_controls[0].violates, Texts{"lease-exclusion"});
 }
 
 TEST(NegativeControls, RejectUnknownInvariantsAndInvalidPointers) {
@@ -109,7 +107,8 @@ TEST(NegativeControls, RejectUnknownInvariantsAndInvalidPointers) {
             "\"lease-exclusion\"?"});
   EXPECT_EQ(
       errors_of(good_file(),
-                {{"/negative_controls", R"([ { "name": "x", "set": { "lock": 1 } } ])"}}),
+                {{"/negative_controls",
+                  R"([ { "name": "x", "set": { "lock": 1 }, "violates": ["leak"] } ])"}}),
       Texts{"set /negative_controls:1:1: \"lock\" is not a JSON pointer; expected a path as in "
             "\"/lock/watchdog\""});
 }

@@ -48,7 +48,7 @@ TEST(Readme, ListsKeysOfEachFault) {
   ASSERT_NE(text.find(head), std::string::npos);
   const auto table = table_under(head, text);
   std::map<std::string, Words> wanted;
-  const Words when{"at", "on", "after", "probability", "within"};
+  const Words when{"at", "on", "after", "probability", "within", "every"};
   for (const auto& kind : fault_kinds()) {
     Words& own = wanted[std::string(kind.name())];
     for (const std::string_view key : kind.object.keys) {

@@ -36,6 +36,7 @@ class SchemaValidation(unittest.TestCase):
         for kind, folder, minimum in (
             ("scenario", "scenarios/catalogue", 100),
             ("scenario", "tests/bench/workloads", 2),
+            ("scenario", "scenarios/sweep/examples", 4),
             ("protocol", "scenarios/protocols", 10),
         ):
             files = sorted((ROOT / folder).rglob("*.json"))

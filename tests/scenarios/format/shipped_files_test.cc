@@ -42,12 +42,16 @@ TEST(Catalogue, ListsSubfoldersInSortedOrder) {
 }
 
 TEST(Catalogue, ScenariosAndNegativeControlsParse) {
+  const std::string mutants =
+      read_text_file(HOLDFAST_SOURCE_DIR "/tests/system/mutants/scenarios.json").value();
   for (const std::string& file : all_files()) {
     const Scenario scenario = read(file);
     EXPECT_EQ(scenario.name, stem(file)) << file;
     EXPECT_FALSE(scenario.source.empty()) << file << " has no source";
     EXPECT_FALSE(scenario.required_facts.empty()) << file << " requires nothing";
-    EXPECT_FALSE(scenario.negative_controls.empty()) << file << " has no negative control";
+    const bool has_mutant = mutants.find(R"("scenario": ")" + scenario.name + '"') != mutants.npos;
+    EXPECT_TRUE(has_mutant || !scenario.negative_controls.empty())
+        << file << " has neither a negative control nor a mutant";
     for (const NegativeControl& control : scenario.negative_controls) {
       read(file, control.set);
       EXPECT_FALSE(control.violates.empty()) << file << ": " << control.name;
@@ -94,7 +98,7 @@ TEST(Catalogue, UnmodifiedControlMatchesExpectations) {
   for (const std::string& file : all_files()) {
     const Scenario scenario = read(file);
     for (const NegativeControl& control : scenario.negative_controls) {
-      if (!control.set.empty() || !control.mutant.empty()) continue;
+      if (!control.set.empty()) continue;
       Texts expected;
       for (const auto& [invariant, expectation] : scenario.expect) {
         if (expectation == Expectation::violated) expected.push_back(invariant);

@@ -8,25 +8,24 @@
 #include <string>
 #include <vector>
 
-#include "reports/check/checker.h"
 #include "scenarios/format/catalogue_files.h"
 #include "scenarios/format/parse.h"
 #include "scenarios/runner/batch.h"
 #include "scenarios/runner/expectations.h"
+#include "scenarios/runner/negative_controls.h"
 #include "scenarios/runner/sim_run.h"
 
 namespace holdfast {
 namespace {
 
-using scenario::NegativeControl;
 using scenario::Scenario;
 
 std::vector<std::string> catalogue() {
   return scenario::catalogue_files(HOLDFAST_SOURCE_DIR "/scenarios/catalogue");
 }
 
-Scenario parse(const std::string& file, const std::map<std::string, std::string>& set = {}) {
-  auto parsed = scenario::parse_file(file, set);
+Scenario parse(const std::string& file) {
+  auto parsed = scenario::parse_file(file);
   if (auto* errors = std::get_if<std::vector<scenario::ParseError>>(&parsed)) {
     ADD_FAILURE() << errors->front().text();
     return {};
@@ -53,22 +52,9 @@ TEST_P(Catalogue, MeetsItsExpectationsInTheSimulatedWorld) {
 
 TEST_P(Catalogue, NegativeControlsFail) {
   const Scenario scenario = parse(GetParam());
-  EXPECT_FALSE(scenario.negative_controls.empty()) << "the scenario has no negative control";
+
   const std::atomic<bool> stop{false};
-  for (const NegativeControl& control : scenario.negative_controls) {
-    if (!control.mutant.empty()) continue;  // tests/system/mutants covers these.
-    const Scenario broken = parse(GetParam(), control.set);
-    const auto batch = runner::run_seeds(broken, 1, 50, 1, stop);
-    EXPECT_FALSE(control.violates.empty()) << control.name;
-    for (const auto& invariant : control.violates) {
-      const std::size_t index = check::find_invariant(invariant);
-      ASSERT_LT(index, check::kInvariants) << invariant;
-      EXPECT_GT(batch.statistics.invariants[index].violated, 0U)
-          << control.name << " must violate " << invariant << "; checked "
-          << batch.statistics.checked << " of " << batch.statistics.runs << "; "
-          << batch.vacuous_reason;
-    }
-  }
+  EXPECT_EQ(runner::uncaught_control(scenario, 50, stop), "");
 }
 
 TEST_P(Catalogue, IsAPureFunctionOfScenarioAndSeed) {

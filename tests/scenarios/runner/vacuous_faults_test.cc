@@ -33,6 +33,13 @@ std::string vacuous_reason_of_file(const std::string& text) {
 
 // A sends commands to n1 at 0 s, 3 s and 6 s. n1r replicates n1, and n2 is unused.
 std::string vacuous_reason(const std::string& fault) {
+  if (fault.starts_with(R"({ "failover")") || fault.starts_with(R"({ "migrate_to")")) {
+    return vacuous_reason_of_file(R"({ "holdfast": 1, "name": "small", "description": "x",
+      "servers": { "n1": {}, "n2": {}, "n3": {}, "n1r": { "replica_of": "n1" } }, "cluster": {},
+      "lock": { "nodes": ["n1"], "ttl": "2s" },
+      "clients": { "A": [ { "acquire": "b" }, { "work": "3s" }, { "release": "b" } ] },
+      "faults": [ )" + fault + " ] }");
+  }
   return vacuous_reason_of_file(R"({ "holdfast": 1, "name": "small", "description": "x",
     "servers": { "n1": { "persistence": "aof_always" }, "n1r": { "replica_of": "n1" },
                  "n2": { "persistence": "aof_always" } },
@@ -105,6 +112,13 @@ const std::vector<Pair>& pairs() {
       {"slow_fsync",
        {R"({ "slow_fsync": "n1", "by": "20ms", "at": "1s" })"},
        {R"({ "slow_fsync": "n1r", "by": "20ms", "at": "1s" })"}},
+      {"failover",
+       {R"({ "failover": "n1r", "at": "1s" })"},
+       {R"({ "failover": "n1", "at": "1s" })"}},
+      {"migrate_to",
+       {R"({ "migrate_to": "n2", "key": "b", "at": "1s" })"},
+       {R"({ "migrate_to": "n1", "key": "b", "at": "1s" })",
+        R"({ "migrate_to": "n1r", "key": "b", "at": "1s" })"}},
   };
   return all;
 }

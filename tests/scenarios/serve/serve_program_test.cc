@@ -1,5 +1,7 @@
 // Tests `holdfast serve` and `holdfast fault` as separate processes, with redis-cli as the client.
 #include <gtest/gtest.h>
+#include <sys/socket.h>
+#include <sys/un.h>
 
 #include <array>
 #include <chrono>
@@ -30,9 +32,17 @@ class ServeProgram : public testing::Test {
     arguments.insert(arguments.begin(), "serve");
     std::filesystem::remove(place_.path("out"));  // Discard the previous run's output.
     program_ = std::make_unique<StartedProgram>(place_, arguments);
-    ASSERT_TRUE(program_->reaches([this] { return port("control") != 0; })) << output();
+    ASSERT_TRUE(program_->reaches([this] { return !control().empty(); })) << output();
   }
   std::string output() const { return contents(place_.path("out")); }
+  // Returns the path of the control socket, or "" if the program has not printed it yet.
+  std::string control() const {
+    const std::string text = output();
+    const std::string label = "\ncontrol ";
+    const auto at = text.find(label);
+    if (at == std::string::npos) return {};
+    return text.substr(at + label.size(), text.find('\n', at + 1) - at - label.size());
+  }
   std::uint16_t port(const std::string& node) const {
     const std::string text = "\n" + output();
     const std::string line = "\n" + node + " 127.0.0.1:";
@@ -156,17 +166,49 @@ TEST_F(ServeProgram, FaultHelpNeedsNoServer) {
 
 TEST_F(ServeProgram, ControlOptionSelectsAmongSeveralServers) {
   serve({catalogue("gc-pause")});
-  const std::string control = std::to_string(port("control"));
+
   Sandbox second;
   StartedProgram other(second, {"serve", catalogue("bare-del")});
   ASSERT_TRUE(other.reaches(
       [&] { return contents(second.path("out")).find("control ") != std::string::npos; }));
   const Outcome which = fault({"status"});
   EXPECT_EQ(which.code, 2);
-  EXPECT_NE(which.err.find("--control " + control), std::string::npos) << which.err;
-  EXPECT_EQ(fault({"--control", control, "pause n1 5s"}).out, "OK\n");
+  EXPECT_NE(which.err.find("--control " + control()), std::string::npos) << which.err;
+  EXPECT_EQ(fault({"--control", control(), "pause n1 5s"}).out, "OK\n");
   other.interrupt();
   EXPECT_EQ(other.wait().code, 0);
+}
+
+TEST_F(ServeProgram, ControlSocketIsPrivateAndIsRemovedOnExit) {
+  namespace fs = std::filesystem;
+  const std::string path = place_.work() / "control";
+  serve({catalogue("gc-pause"), "--control", path});
+  EXPECT_EQ(fs::status(path).permissions(), fs::perms::owner_read | fs::perms::owner_write);
+  EXPECT_EQ(run_program(other_place_, {"serve", "gc-pause", "--control", path}).code, 3);
+  EXPECT_EQ(fault({"--control", path, "flush n1"}).out, "OK\n");
+  interrupt();
+  EXPECT_FALSE(fs::exists(path));
+}
+
+TEST_F(ServeProgram, ControlSocketDoesNotExecuteTheBodyOfAnHttpRequest) {
+  serve({catalogue("gc-pause")});
+  sockaddr_un address{.sun_family = AF_UNIX, .sun_path = {}};
+  control().copy(address.sun_path, sizeof address.sun_path - 1);
+  const int client = socket(AF_UNIX, SOCK_STREAM, 0);
+  ASSERT_EQ(connect(client, reinterpret_cast<sockaddr*>(&address), sizeof address), 0);
+  const std::string request = "POST / HTTP/1.1\r\nHost: localhost\r\n\r\ncrash n1\r\n";
+  EXPECT_EQ(::write(client, request.data(), request.size()), std::ssize(request));
+  char byte = 0;
+  EXPECT_EQ(::read(client, &byte, 1), 0);
+  close(client);
+  EXPECT_EQ(redis_cli("ping"), "PONG\n");
+}
+
+TEST_F(ServeProgram, PartitionOfTwoNodesNeedsAnArrow) {
+  serve({catalogue("failover-loses-lock")});
+  const Outcome outcome = fault({"partition", "n1", "n1r"});
+  EXPECT_EQ(outcome.code, 2);
+  EXPECT_NE(outcome.err.find("write 'partition n1 -> n1r'"), std::string::npos) << outcome.err;
 }
 
 TEST_F(ServeProgram, ListensOnTheRequestedPort) {
@@ -194,7 +236,7 @@ TEST_F(ServeProgram, RejectsInvalidArguments) {
       {{"serve", catalogue("gc-pause"), "--speed", "2"}, "--speed"},
       {{"fault"}, "no fault given"},
       {{"fault", "status"}, "no `holdfast serve`"},
-      {{"fault", "--control", "x", "status"}, "expected a port"},
+      {{"serve", catalogue("gc-pause"), "--control", "7000"}, "expected the path of a Unix socket"},
       {{"fault", "error n1 \"x"}, "unbalanced quotes"},
   };
   for (const auto& [arguments, why] : rows) {

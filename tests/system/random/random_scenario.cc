@@ -84,7 +84,8 @@ class Generator {
     if (draw_.one_in(5)) text += R"(, "reentrant": true)";
     if (replicas_ > 0) text += fmt::format(R"(, "replicas": {})", replicas_);
     if (replicas_ > 0 && watchdog_ && draw_.one_in(6)) text += R"(, "confirm_renewals": false)";
-    if (draw_.coin()) text += fmt::format(R"(, "longest_ttl": "{}ms")", ttl_);
+    if (draw_.coin() && nodes_ > 1 && !durable_)
+      text += fmt::format(R"(, "longest_ttl": "{}ms")", ttl_);
     if (watchdog_ && draw_.one_in(4)) {
       text += fmt::format(R"(, "max_hold": "{}ms")", draw_.between(ttl_ / 2, 3 * ttl_));
     } else if (draw_.one_in(6)) {

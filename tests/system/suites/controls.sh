@@ -30,4 +30,4 @@ fails served 0 false
 fails served 1 true
 lock='redis-cli set lock $RANDOM nx px 9000'
 fails served 0 bash -c "$lock; redis-cli flushall; $lock; sleep 0.3"
-fails served 0 bash -c "redis-cli -p 7000 crash n1; redis-cli -e ping"
+fails served 0 bash -c 'redis-cli -s "$CONTROL" crash n1; redis-cli -e ping'

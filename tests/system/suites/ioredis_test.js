@@ -55,7 +55,7 @@ for (const name of ['ioredis', 'ioredis-5']) {
       assert.strictEqual(await redis.publish('news', 'first'), 1);
       assert.strictEqual(await first, 'news');
       const again = new Promise((resolve) => subscriber.once('ready', resolve));
-      await connect({ port: 7000, enableReadyCheck: false }).call('reset', 'n1');
+      await connect({ path: process.env.CONTROL, enableReadyCheck: false }).call('reset', 'n1');
       await again;
       const second = received('second');
       while (await redis.publish('news', 'second') === 0);

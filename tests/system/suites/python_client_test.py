@@ -1,11 +1,12 @@
 """redis-py's pub/sub, pipelines, transactions and scripts against a served node."""
 
+import os
 import unittest
 
 import redis
 from redis.exceptions import ResponseError, WatchError
 
-control = redis.Redis(port=7000, decode_responses=True)
+control = redis.Redis(unix_socket_path=os.environ["CONTROL"], decode_responses=True)
 
 
 class ClientTest(unittest.TestCase):

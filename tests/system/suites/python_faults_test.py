@@ -11,7 +11,7 @@ from redis.exceptions import LockNotOwnedError, ReadOnlyError, ResponseError
 from redis.exceptions import ConnectionError as Disconnected
 from redis.exceptions import TimeoutError as TimedOut
 
-control = redis.Redis(port=7000, decode_responses=True)
+control = redis.Redis(unix_socket_path=os.environ["CONTROL"], decode_responses=True)
 
 
 def inject(command):

@@ -1,5 +1,6 @@
 """Tests redis-py's Lock against a served node. The `advance` command skips ahead in time."""
 
+import os
 import threading
 import time
 import unittest
@@ -7,7 +8,7 @@ import unittest
 import redis
 from redis.exceptions import LockError, LockNotOwnedError
 
-control = redis.Redis(port=7000, decode_responses=True)
+control = redis.Redis(unix_socket_path=os.environ["CONTROL"], decode_responses=True)
 
 
 def advance(how_long):

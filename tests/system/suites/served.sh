@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # served.sh HOLDFAST SCENARIO EXIT_CODE COMMAND...
-# Runs COMMAND while `holdfast serve SCENARIO` listens on ports 6379, 6380, ... with control port
-# 7000. Private network and PID namespaces keep these ports free and leave no process behind.
-# COMMAND can use $HOLDFAST (the executable) and $SERVE_LOG (the file with its output).
+# Runs COMMAND while `holdfast serve SCENARIO` listens on ports 6379, 6380, ...
+# Private network and PID namespaces keep these ports free and leave no process behind.
+# COMMAND can use $HOLDFAST (the executable), $SERVE_LOG (its output) and $CONTROL (its control socket).
 # Succeeds if COMMAND succeeds and `serve` exits with EXIT_CODE (1 means a possible overlap).
 set -euo pipefail
 
@@ -19,13 +19,15 @@ folder=$(mktemp -d)
 trap 'rm -rf "$folder"' EXIT
 export XDG_RUNTIME_DIR=$folder SERVE_LOG=$folder/serve.log
 
-"$HOLDFAST" serve "$scenario" --port 6379 --control 7000 >"$SERVE_LOG" 2>&1 &
+"$HOLDFAST" serve "$scenario" --port 6379 >"$SERVE_LOG" 2>&1 &
 serve=$!
 until grep -q '^control' "$SERVE_LOG"; do
   kill -0 "$serve" || { cat "$SERVE_LOG" >&2; exit 3; }
   sleep 0.02
 done
 
+CONTROL=$(sed -n 's/^control //p' "$SERVE_LOG")
+export CONTROL
 failed=0
 "$@" || failed=$?
 kill -INT "$serve"

@@ -1,21 +1,35 @@
-#include "scenarios/serve/control_port.h"
+#include "scenarios/serve/control_socket.h"
+
+#include <sys/stat.h>
+#include <sys/un.h>
 
 #include <array>
+#include <cerrno>
 #include <memory>
+#include <system_error>
 #include <utility>
 
 #include "scenarios/serve/reply_writer.h"
 #include "scenarios/serve/request_parser.h"
 
 namespace holdfast::serve {
+namespace {
+
+// Closes and deletes a listening socket. libuv also removes its file.
+void close_pipe(uv_pipe_t* pipe) {
+  uv_close(reinterpret_cast<uv_handle_t*>(pipe),
+           [](uv_handle_t* handle) { delete reinterpret_cast<uv_pipe_t*>(handle); });
+}
+
+}  // namespace
 
 // One control connection. It deletes itself when its socket has closed.
-class ControlPort::Session {
+class ControlSocket::Session {
  public:
-  Session(ControlPort& port, uv_stream_t* listener) : port_(&port) {
-    uv_tcp_init(&port.loop_, &socket_);
+  Session(ControlSocket& owner, uv_stream_t* listener) : owner_(&owner) {
+    uv_pipe_init(&owner.loop_, &socket_, 0);
     socket_.data = this;
-    port.sessions_.insert(this);
+    owner.sessions_.insert(this);
     if (uv_accept(listener, stream()) != 0) {
       close();
     } else {
@@ -24,7 +38,7 @@ class ControlPort::Session {
   }
 
   void detach() {
-    port_ = nullptr;
+    owner_ = nullptr;
     close();
   }
 
@@ -46,7 +60,9 @@ class ControlPort::Session {
     for (;;) {
       switch (parser_.next(command)) {
         case RequestParser::Result::command:
-          write(port_->handler_(command));
+          // Do not execute the body of an HTTP request as inline commands.
+          if (command.size() == 3 && command[2].starts_with("HTTP/")) return close();
+          write(owner_->handler_(command));
           break;
         case RequestParser::Result::need_more:
           return;
@@ -69,30 +85,41 @@ class ControlPort::Session {
   }
   void close() {
     if (uv_is_closing(reinterpret_cast<uv_handle_t*>(&socket_)) != 0) return;
-    if (port_ != nullptr) port_->sessions_.erase(this);
+    if (owner_ != nullptr) owner_->sessions_.erase(this);
     uv_close(reinterpret_cast<uv_handle_t*>(&socket_), [](uv_handle_t* handle) {
       const std::unique_ptr<Session> freed(static_cast<Session*>(handle->data));
     });
   }
 
-  ControlPort* port_;
-  uv_tcp_t socket_{};
+  ControlSocket* owner_;
+  uv_pipe_t socket_{};
   RequestParser parser_;
   std::array<char, 4096> bytes_{};
 };
 
-ControlPort::ControlPort(uv_loop_t& loop, std::uint16_t port, Handler handler)
+ControlSocket::ControlSocket(uv_loop_t& loop, std::string path, Handler handler)
     : loop_(loop),
       handler_(std::move(handler)),
-      listener_(loop, "control", 0, port,
-                [this](uv_stream_t* listener) { on_connection(listener); }) {}
-
-ControlPort::~ControlPort() {
-  for (Session* session : std::exchange(sessions_, {})) session->detach();
+      path_(std::move(path)),
+      listener_(new uv_pipe_t, close_pipe) {
+  uv_pipe_init(&loop_, listener_.get(), 0);
+  listener_->data = this;
+  const auto on_connection = [](uv_stream_t* listener, int status) {
+    if (status == 0) new Session(*static_cast<ControlSocket*>(listener->data), listener);
+  };
+  // No client can connect between bind and listen, so the mode is set in time.
+  const bool fits = path_.size() < sizeof(sockaddr_un::sun_path);
+  int status = fits ? uv_pipe_bind(listener_.get(), path_.c_str()) : UV_ENAMETOOLONG;
+  if (status == 0 && chmod(path_.c_str(), S_IRUSR | S_IWUSR) != 0) status = -errno;
+  if (status == 0)
+    status = uv_listen(reinterpret_cast<uv_stream_t*>(listener_.get()), SOMAXCONN, on_connection);
+  if (status != 0)
+    throw std::system_error(-status, std::generic_category(),
+                            "cannot create the control socket " + path_);
 }
 
-void ControlPort::on_connection(uv_stream_t* listener) {
-  new Session(*this, listener);  // Deletes itself.
+ControlSocket::~ControlSocket() {
+  for (Session* session : std::exchange(sessions_, {})) session->detach();
 }
 
 }  // namespace holdfast::serve

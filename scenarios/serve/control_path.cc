@@ -1,4 +1,4 @@
-#include "scenarios/serve/control_file.h"
+#include "scenarios/serve/control_path.h"
 
 #include <signal.h>
 #include <sys/stat.h>
@@ -7,7 +7,7 @@
 #include <algorithm>
 #include <cerrno>
 #include <cstdlib>
-#include <fstream>
+#include <filesystem>
 
 namespace holdfast::serve {
 namespace {
@@ -31,35 +31,28 @@ fs::path runtime_folder() {
 
 }  // namespace
 
-ControlFile::ControlFile(std::uint16_t control_port, const std::string& scenario) {
+std::string default_control_path() {
   const fs::path folder = runtime_folder();
-  if (folder.empty()) return;
-  path_ = folder / (std::string(kPrefix) + std::to_string(getpid()));
-  std::ofstream(path_) << control_port << ' ' << scenario << '\n';
+  if (folder.empty()) return {};
+  const fs::path path = folder / (std::string(kPrefix) + std::to_string(getpid()));
+  unlink(path.c_str());  // A killed process may have had the same id.
+  return path;
 }
 
-ControlFile::~ControlFile() {
-  std::error_code error;
-  if (!path_.empty()) fs::remove(path_, error);
-}
-
-std::vector<RunningService> running_services() {
-  std::vector<RunningService> found;
+std::vector<std::string> running_services() {
+  std::vector<std::string> found;
   std::error_code error;
   for (const auto& entry : fs::directory_iterator(runtime_folder(), error)) {
     const std::string name = entry.path().filename();
     if (!name.starts_with(kPrefix)) continue;
-    RunningService service;
-    service.process = std::atoi(name.c_str() + kPrefix.size());
-    if (service.process <= 0 || (kill(service.process, 0) != 0 && errno == ESRCH)) {
+    const int process = std::atoi(name.c_str() + kPrefix.size());
+    if (process <= 0 || (kill(process, 0) != 0 && errno == ESRCH)) {
       fs::remove(entry.path(), error);
       continue;
     }
-    std::ifstream file(entry.path());
-    if (file >> service.control_port >> service.scenario) found.push_back(service);
+    found.push_back(entry.path());
   }
-  std::sort(found.begin(), found.end(),
-            [](const RunningService& a, const RunningService& b) { return a.process < b.process; });
+  std::sort(found.begin(), found.end());
   return found;
 }
 

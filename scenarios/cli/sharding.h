@@ -1,0 +1,80 @@
+// Divides the runs of `run`, `explore` or `sweep` among machines.
+//
+// A command first computes a partial result for its share of the runs, and then combines partial
+// results and reports them. With --shard, it saves its partial result and exits. `holdfast merge`
+// calls the same command again, which then receives the saved results instead of computing one.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <nlohmann/json.hpp>
+#include <optional>
+#include <span>
+#include <string>
+#include <variant>
+#include <vector>
+
+#include "scenarios/cli/command_line.h"
+#include "scenarios/format/model.h"
+
+namespace holdfast::cli {
+
+inline constexpr const char* kShardHelp = "K/N: do part K (1 to N) of the runs; see holdfast merge";
+
+// The runs numbered index, index + count, index + 2 * count, and so on, counted from 0.
+struct Shard {
+  std::uint64_t index = 0;
+  std::uint64_t count = 1;
+
+  // Returns how many of the first `runs` runs belong to this shard. The result may be zero.
+  std::uint64_t share_of(std::uint64_t runs) const {
+    return runs / count + (index < runs % count ? 1 : 0);
+  }
+};
+
+class Sharding {
+ public:
+  using Partials = std::vector<nlohmann::json>;
+
+  // Reads --shard from a command's arguments. Prints an error and returns nullopt if it is invalid.
+  static std::optional<Sharding> from_arguments(const std::string& command,
+                                                const Arguments& arguments);
+  // Reads the shard files in `folders`. Prints every problem and returns nullopt unless the files
+  // are one complete set.
+  static std::optional<Sharding> from_folders(const std::vector<std::string>& folders);
+
+  // Returns true with --shard and during a merge. The command must then reject options that make
+  // its runs irreproducible, such as a time budget.
+  bool is_sharded() const { return shard_ || !partials_.empty(); }
+
+  // Returns the partial results to combine, in shard order, or the code with which to exit:
+  // - Without sharding, returns the result of `compute` for all runs.
+  // - With --shard, saves the result of `compute` in the folder `out` and returns an exit code.
+  // - During a merge, returns the saved results, or kBadInput if `inputs` have changed.
+  // Throws if the shard file cannot be written. An interrupted shard is not saved.
+  std::variant<Partials, int> collect(std::span<const scenario::Scenario> inputs,
+                                      const std::string& out,
+                                      const std::function<nlohmann::json(Shard)>& compute) const;
+
+  // Returns the command's name and arguments, without --shard, --jobs and --out.
+  const Arguments& command() const { return command_; }
+
+ private:
+  Arguments command_;
+  std::optional<Shard> shard_;
+  Partials partials_;
+  std::size_t saved_inputs_ = 0;  // The hash of the inputs from which `partials_` were computed.
+};
+
+}  // namespace holdfast::cli
+
+// Stores an empty std::optional as null.
+template <class T>
+struct nlohmann::adl_serializer<std::optional<T>> {
+  static void to_json(json& out, const std::optional<T>& value) {
+    out = value ? json(*value) : json();
+  }
+  static void from_json(const json& in, std::optional<T>& value) {
+    value = in.is_null() ? std::nullopt : std::optional<T>(in.get<T>());
+  }
+};

@@ -1,0 +1,32 @@
+// Creates the ioredis clients of the shipped drivers. Options that are not set keep their defaults.
+"use strict";
+
+const Redis = require("ioredis");
+
+const OPTIONS = {
+  autoResendUnfulfilledCommands: "boolean",
+  commandTimeout: "number",
+  connectTimeout: "number",
+  enableOfflineQueue: "boolean",
+  failoverDetector: "boolean",
+  maxRetriesPerRequest: "number",
+  socketTimeout: "number",
+};
+
+/** Returns the part of describe() that is common to all libraries on ioredis. */
+exports.describe = (library, libraryOptions) => ({
+  packages: [library, "ioredis"],
+  sentinel: true,
+  options: { ...OPTIONS, ...libraryOptions },
+  fixes: [{ commandTimeout: 250 }, { enableOfflineQueue: false }],
+});
+
+/** Returns one client for each node. */
+exports.connect = ({ nodes, options }) => {
+  const settings = Object.fromEntries(Object.entries(options).filter(([name]) => name in OPTIONS));
+  return nodes.map(({ host, port, master, sentinels }) => {
+    const address = sentinels ? { name: master, sentinels } : { host, port };
+    // Without a listener, ioredis logs every failed reconnect.
+    return new Redis({ ...settings, ...address }).on("error", () => {});
+  });
+};

@@ -1,0 +1,24 @@
+// node-redlock 4 on ioredis.
+"use strict";
+
+const Redlock = require("redlock-4");
+const ioredis = require("../adapters/ioredis");
+const { OPTIONS, retryCount, settingsOf, withDeadline } = require("../adapters/redlock");
+
+exports.describe = () => ({
+  ...ioredis.describe("redlock-4", OPTIONS),
+  claim: "deadline",
+  key: "$key",
+  extend: true,
+  multipleNodes: true,
+});
+
+exports.connect = (config) => {
+  const clients = ioredis.connect(config);
+  const redlock = new Redlock(clients, settingsOf(config));
+  return async ({ key, ttlMs, waitMs }) => {
+    // lockWithOptions() ignores a retryCount of 0, so each acquire has its own instance.
+    const settings = { ...settingsOf(config), retryCount: retryCount(config, waitMs) };
+    return withDeadline(redlock, await new Redlock(clients, settings).lock(key, ttlMs));
+  };
+};

@@ -1,0 +1,75 @@
+// Translates between the `hello` messages and a driver's describe().
+"use strict";
+
+const fs = require("node:fs");
+const { createRequire } = require("node:module");
+const path = require("node:path");
+
+/** Returns a new copy of the configuration that describe() and connect() receive. */
+function configOf(hello) {
+  return {
+    ttlMs: hello.ttl_ms,
+    retryMs: hello.retry_ms,
+    watchdog: hello.watchdog,
+    nodeCount: hello.node_count,
+    sentinel: hello.sentinel,
+    options: structuredClone(hello.options ?? {}),
+  };
+}
+
+// Searches the folders directly, because `exports` often hides package.json from require().
+function nameAndVersion(file, dependency) {
+  const manifest = createRequire(file)
+    .resolve.paths(dependency)
+    .map((folder) => path.join(folder, dependency, "package.json"))
+    .find(fs.existsSync);
+  if (!manifest)
+    throw new Error(`describe() lists the package ${dependency}, which is not installed`);
+  const { name, version } = JSON.parse(fs.readFileSync(manifest, "utf8"));
+  return [name, version];
+}
+
+function findUnsupported(description, config) {
+  if (config.nodeCount > 1 && !description.multipleNodes) {
+    return `this driver uses one node, but the lock has ${config.nodeCount}; set "nodes" to one server`;
+  }
+  if (config.watchdog && !description.watchdog) {
+    return 'this driver has no automatic renewal; remove "watchdog"';
+  }
+  if (config.sentinel && !description.sentinel) {
+    return 'this driver does not support Sentinel; remove "sentinels"';
+  }
+  for (const [name, type] of Object.entries(description.options ?? {})) {
+    const value = config.options[name];
+    if (value !== undefined && typeof value !== type) {
+      return `the option ${name} must be a ${type}, not ${JSON.stringify(value)}`;
+    }
+  }
+  return description.unsupported;
+}
+
+/** Returns the reply to `hello`. Throws if the exports of `file` are not a driver. */
+function replyToHello(driver, file, hello) {
+  if (typeof driver.describe !== "function" || typeof driver.connect !== "function") {
+    throw new Error(`${file} must export the functions describe and connect`);
+  }
+  const config = configOf(hello);
+  const description = driver.describe(config);
+  const message = findUnsupported(description, config);
+  if (message) return { type: "unsupported", message };
+
+  const { claim, key, extend, fixes, options = {}, packages = [] } = description;
+  return {
+    type: "hello",
+    protocol: hello.protocol,
+    worlds: ["sim", "live"],
+    claim,
+    key,
+    extend,
+    fixes,
+    options: Object.keys(options),
+    versions: Object.fromEntries(packages.map((name) => nameAndVersion(file, name))),
+  };
+}
+
+module.exports = { configOf, replyToHello };

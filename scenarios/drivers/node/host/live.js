@@ -1,0 +1,27 @@
+// Runs a driver with real time and real sockets.
+"use strict";
+
+const { configOf, replyToHello } = require("./handshake");
+const { Session, reportUncaughtErrors } = require("./session");
+
+function serve(channel, file, hello) {
+  const send = (message) => channel.send([message]);
+  const fail = (error) => channel.fail(error);
+  const crash = (message) => {
+    send({ type: "crash", message });
+    process.exit(1);
+  };
+
+  const driver = require(file);
+  send(replyToHello(driver, file, hello));
+  reportUncaughtErrors(crash, fail);
+
+  let session;
+  async function handle(message) {
+    if (message.type === "start") session = new Session(driver, configOf(hello), message, send);
+    else await session.call(message);
+  }
+  channel.listen((message) => handle(message).catch(fail));
+}
+
+module.exports = { serve };

@@ -1,0 +1,18 @@
+// Runs a driver file under the wire protocol of docs/drivers.md.
+"use strict";
+
+const { Channel } = require("./channel");
+
+const PROTOCOL = 1;
+const channel = new Channel(3);
+
+async function main(file) {
+  const hello = channel.receive();
+  if (hello.protocol !== PROTOCOL) {
+    throw new Error(`protocol ${hello.protocol} is not supported; this host speaks ${PROTOCOL}`);
+  }
+  const { serve } = require(hello.world === "sim" ? "../runtime/simulation" : "./live");
+  await serve(channel, file, hello);
+}
+
+main(process.argv[2]).catch((error) => channel.fail(error));

@@ -1,0 +1,109 @@
+// Maps the calls of one client to a driver, in both worlds.
+"use strict";
+
+/** A mistake in the driver, as opposed to an error that its library reports. */
+class DriverError extends Error {}
+
+function isDriverFailure(error) {
+  return (
+    error instanceof DriverError ||
+    error instanceof ReferenceError ||
+    /MODULE_NOT_FOUND|DYNAMIC_IMPORT/.test(error?.code)
+  );
+}
+
+/** Routes uncaught errors to `crash(text)`, or to `fail(error)` if the driver is at fault. */
+function reportUncaughtErrors(crash, fail) {
+  process.on("uncaughtException", (error) => {
+    const handledByApplication = process.listenerCount("uncaughtException") > 1;
+    if (isDriverFailure(error)) fail(error);
+    else if (!handledByApplication) crash(String(error));
+  });
+}
+
+// Date.now() rounds down, so subtracting it would overstate the deadline by up to 1 ms.
+function validMs(lock) {
+  return lock.expiresAt ? lock.expiresAt() - (Date.now() + 1) : undefined;
+}
+
+class Session {
+  #send;
+  #acquire;
+  #locks = new Map();
+
+  /** Connects the driver and sends `started`. Throws if connect() throws synchronously. */
+  constructor(driver, config, { client, nodes }, send) {
+    this.#send = send;
+    this.#acquire = driver.connect({ ...config, client, nodes });
+    send({ type: "started" });
+  }
+
+  /** Runs a call and sends its `return`. Rejects only if the driver is at fault. */
+  async call(message) {
+    let result;
+    try {
+      result = await this.#dispatch(message);
+    } catch (error) {
+      if (isDriverFailure(error)) throw error;
+      result = { ok: false, error: String(error) };
+    }
+    const { afterReturn, ...fields } = result;
+    this.#send({ type: "return", id: message.id, ...fields });
+    afterReturn?.();
+  }
+
+  async #dispatch(message) {
+    const lock = this.#locks.get(message.lock);
+    switch (message.type) {
+      case "acquire":
+        return this.#acquireLock(message);
+      case "held":
+        return lock.held ? { ok: Boolean(await lock.held()) } : {};
+      case "extend": {
+        if (!lock.extend)
+          throw new DriverError("describe() sets extend, but the lock has no extend()");
+        const ok = Boolean((await lock.extend(message.ttl_ms)) ?? true);
+        return { ok, valid_ms: ok ? validMs(lock) : undefined };
+      }
+      case "release":
+        this.#locks.delete(message.lock);
+        return { ok: Boolean((await lock.release()) ?? true) };
+      default:
+        throw new DriverError(`unknown message type: ${message.type}`);
+    }
+  }
+
+  async #acquireLock({ id, key, ttl_ms: ttlMs, wait_ms: waitMs }) {
+    const acquire = await this.#acquire;
+    if (typeof acquire !== "function")
+      throw new DriverError("connect() must return the acquire function");
+
+    let lost = false;
+    const onLost = () => {
+      lost = true;
+      if (this.#locks.has(id)) this.#send({ type: "lost", lock: id });
+    };
+    const onRenewed = () => {
+      if (this.#locks.has(id)) this.#send({ type: "renewed", lock: id, valid_ms: validMs(lock) });
+    };
+    const lock = await acquire({ key, ttlMs, waitMs, onLost, onRenewed });
+    if (!lock) return { ok: false };
+    if (typeof lock.release !== "function") {
+      throw new DriverError("acquire must return null, or an object with a release function");
+    }
+    // Holdfast learns of the lock from the `return`, so an earlier loss is sent after that.
+    const afterReturn = () => {
+      this.#locks.set(id, lock);
+      if (lost) onLost();
+    };
+    return {
+      ok: true,
+      token: lock.token,
+      fencing_token: lock.fencingToken,
+      valid_ms: validMs(lock),
+      afterReturn,
+    };
+  }
+}
+
+module.exports = { Session, reportUncaughtErrors };

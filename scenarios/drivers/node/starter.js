@@ -1,0 +1,36 @@
+// A Holdfast driver. Replace tryLock() and unlock() with your own code, or require() it.
+// scenarios/drivers/node/README.md describes this file.
+"use strict";
+
+const { randomUUID } = require("node:crypto");
+const { setTimeout: sleep } = require("node:timers/promises");
+const Redis = require("ioredis");
+
+async function tryLock(redis, key, ttlMs) {
+  const token = randomUUID();
+  return (await redis.set(key, token, "PX", ttlMs, "NX")) ? token : null;
+}
+
+// This has a bug for `holdfast explore` to find: the key can change owners between GET and DEL.
+async function unlock(redis, key, token) {
+  if ((await redis.get(key)) !== token) return false;
+  return (await redis.del(key)) === 1;
+}
+
+// "none" means that the lock does not report how long it is valid.
+exports.describe = () => ({ claim: "none", packages: ["ioredis"] });
+
+// Called once for each client. Returns its acquire function.
+exports.connect = ({ nodes: [{ host, port }], retryMs }) => {
+  const redis = new Redis({ host, port, commandTimeout: 250 }).on("error", () => {});
+
+  return async ({ key, ttlMs, waitMs }) => {
+    const deadline = performance.now() + waitMs;
+    for (;;) {
+      const token = await tryLock(redis, key, ttlMs);
+      if (token) return { token, release: () => unlock(redis, key, token) };
+      if (performance.now() >= deadline) return null;
+      await sleep(retryMs);
+    }
+  };
+};

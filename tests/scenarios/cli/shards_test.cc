@@ -1,0 +1,104 @@
+// Tests --shard and `holdfast merge`. tests/system/slurm runs them on a real scheduler.
+#include <gtest/gtest.h>
+
+#include <nlohmann/json.hpp>
+
+#include "tests/scenarios/cli/started_program.h"
+
+namespace holdfast::test {
+namespace {
+
+class Shards : public testing::Test {
+ protected:
+  Shards() {
+    sandbox_.write("mine.json", contents(HOLDFAST_SOURCE_DIR "/scenarios/protocols/bare-del.json"));
+    sandbox_.write("s.json", R"({
+      "holdfast": 1, "name": "s", "description": "Only some seeds fail",
+      "servers": { "n1": {} }, "lock": { "protocol": "mine", "ttl": "1s", "wait": "5s" },
+      "clients": { "A": [ { "acquire": "k" }, { "work": "500ms" }, { "release": "k" } ],
+                   "B": [ { "acquire": "k" }, { "work": "500ms" }, { "release": "k" } ] },
+      "faults": [ { "pause": "A", "for": "1s", "probability": 0.5, "within": "1s" } ] })");
+  }
+  Outcome run(const std::vector<std::string>& arguments) {
+    return run_program(sandbox_, arguments);
+  }
+  void shard(const std::string& which, const std::string& out, const std::string& seeds = "1") {
+    const Outcome outcome =
+        run({"run", "s.json", "gc-pause", "--seeds", seeds, "--shard", which, "--out", out});
+    ASSERT_EQ(outcome.code, 0) << outcome.err;
+  }
+  void expect_rejected(const std::vector<std::string>& arguments, const std::string& words) {
+    const Outcome outcome = run(arguments);
+    EXPECT_EQ(outcome.code, 2);
+    EXPECT_TRUE(has_text(outcome.err, words)) << outcome.err;
+    EXPECT_FALSE(fs::exists(sandbox_.work() / "a/report.json"));
+  }
+  nlohmann::json report_without_times() {
+    auto report = nlohmann::json::parse(contents(sandbox_.work() / "a/report.json"));
+    for (auto& scenario : report.at("scenarios")) scenario.erase("seconds");
+    return report;
+  }
+
+  Sandbox sandbox_;
+};
+
+TEST_F(Shards, MergedReportAndExitCodeEqualThoseOfOneRun) {
+  ASSERT_EQ(run({"run", "s.json", "gc-pause", "--seeds", "41", "--out", "a"}).code, 1);
+  const auto whole = report_without_times();
+  fs::remove_all(sandbox_.work() / "a");
+  shard("3/3", "a", "41");
+  shard("1/3", "b", "41");
+  shard("2/3", "b", "41");
+  EXPECT_EQ(run({"merge", "a", "b"}).code, 1);
+  EXPECT_EQ(report_without_times(), whole);
+}
+
+TEST_F(Shards, MergeRejectsMissingAndDuplicateShards) {
+  expect_rejected({"merge", "a"}, "a has no shard-K-of-N.json");
+  shard("2/3", "a");
+  expect_rejected({"merge", "a"}, "missing shards: 1,3 (of 3)");
+  shard("2/3", "b");
+  expect_rejected({"merge", "a", "b"}, "b/shard-2-of-3.json is a duplicate of a/");
+}
+
+TEST_F(Shards, MergeRejectsShardsOfDifferentRuns) {
+  shard("1/2", "a");
+  shard("2/3", "count");
+  expect_rejected({"merge", "a", "count"}, "the shard counts differ");
+  shard("2/2", "seeds", "2");
+  expect_rejected({"merge", "a", "seeds"}, "the commands differ");
+  shard("2/2", "before");
+  sandbox_.write("mine.json", contents(HOLDFAST_SOURCE_DIR "/scenarios/protocols/set-nx-px.json"));
+  expect_rejected({"merge", "a", "before"}, "the input files have changed");
+  shard("2/2", "after");
+  expect_rejected({"merge", "a", "after"}, "the input files differ");
+}
+
+TEST_F(Shards, MergeRejectsTruncatedAndModifiedFiles) {
+  shard("1/1", "a");
+  const std::string name = "a/shard-1-of-1.json";
+  std::string text = contents(sandbox_.work() / name);
+  sandbox_.write(name, text.substr(0, text.size() / 2));
+  expect_rejected({"merge", "a"}, name + " is incomplete or damaged");
+  sandbox_.write(name, text.replace(text.find("\"held\":1"), 8, "\"held\":2"));
+  expect_rejected({"merge", "a"}, name + " is incomplete or damaged");
+}
+
+TEST_F(Shards, InterruptedShardIsNotSaved) {
+  StartedProgram program(
+      sandbox_, {"run", "s.json", "--seeds", "1000000000", "--shard", "1/2", "--out", "a"});
+  ASSERT_TRUE(program.reaches([&] { return program.threads() > 1; }));
+  program.send(SIGTERM);
+  EXPECT_EQ(program.wait().code, 130);
+  EXPECT_TRUE(fs::is_empty(sandbox_.work() / "a"));
+}
+
+TEST_F(Shards, RejectsInvalidOptions) {
+  for (const char* value : {"0/4", "5/4", "1", "1/", "1/4x", "1/99999999999999999999"}) {
+    expect_rejected({"run", "s.json", "--shard", value}, "expected K/N");
+  }
+  expect_rejected({"run", "gc-pause", "--shard", "1/2", "--world", "live"}, "needs --world sim");
+}
+
+}  // namespace
+}  // namespace holdfast::test
