@@ -42,7 +42,7 @@ for (const [source, expected] of [
   });
 }
 
-test("a deadline is never overstated, and extend moves it", async (t) => {
+test("a deadline is exact within a millisecond, and extend moves it", async (t) => {
   const acquire = () => {
     let deadline = Date.now() + 100;
     return {
@@ -53,9 +53,9 @@ test("a deadline is never overstated, and extend moves it", async (t) => {
   };
   const driver = new DriverProcess(t, driverSource(acquire));
   await driver.hello();
-  assert.equal((await driver.acquire())[0].valid_ms, 99);
-  const [extended] = await driver.step({ type: "extend", lock: 1, ttl_ms: 500, now: 999 });
-  assert.equal(extended.valid_ms, 499);
+  assert.equal((await driver.acquire())[0].valid_ms, 100);
+  const [extended] = await driver.step({ type: "extend", lock: 1, ttl_ms: 500, now: 750 });
+  assert.equal(extended.valid_ms, 499.25);
 });
 
 test("a loss during the acquire is sent after its return", async (t) => {

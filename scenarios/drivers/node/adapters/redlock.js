@@ -20,7 +20,6 @@ function withDeadline(redlock, lock) {
   return {
     token: lock.value,
     expiresAt: () => lock.expiration,
-    held: () => lock.expiration > Date.now(),
     extend: async (ttlMs) => (lock = await redlock.extend(lock, ttlMs)),
     release: () => redlock.release(lock),
   };

@@ -26,7 +26,7 @@ function nameAndVersion(file, dependency) {
   if (!manifest)
     throw new Error(`describe() lists the package ${dependency}, which is not installed`);
   const { name, version } = JSON.parse(fs.readFileSync(manifest, "utf8"));
-  return [name, version];
+  return [name, version?.replace(/^v/, "")];
 }
 
 function findUnsupported(description, config) {

@@ -16,9 +16,10 @@ function serve(channel, file, hello) {
   send(replyToHello(driver, file, hello));
   reportUncaughtErrors(crash, fail);
 
+  const world = { send, wallMs: Date.now };
   let session;
   async function handle(message) {
-    if (message.type === "start") session = new Session(driver, configOf(hello), message, send);
+    if (message.type === "start") session = new Session(driver, configOf(hello), message, world);
     else await session.call(message);
   }
   channel.listen((message) => handle(message).catch(fail));

@@ -21,18 +21,15 @@ function reportUncaughtErrors(crash, fail) {
   });
 }
 
-// Date.now() rounds down, so subtracting it would overstate the deadline by up to 1 ms.
-function validMs(lock) {
-  return lock.expiresAt ? lock.expiresAt() - (Date.now() + 1) : undefined;
-}
-
 class Session {
+  #wallMs;
   #send;
   #acquire;
   #locks = new Map();
 
-  /** Connects the driver and sends `started`. Throws if connect() throws synchronously. */
-  constructor(driver, config, { client, nodes }, send) {
+  /** Connects the driver and sends `started`. `wallMs()` reads the client's wall clock. */
+  constructor(driver, config, { client, nodes }, { send, wallMs }) {
+    this.#wallMs = wallMs;
     this.#send = send;
     this.#acquire = driver.connect({ ...config, client, nodes });
     send({ type: "started" });
@@ -52,6 +49,10 @@ class Session {
     afterReturn?.();
   }
 
+  #validMs(lock) {
+    return lock.expiresAt ? lock.expiresAt() - this.#wallMs() : undefined;
+  }
+
   async #dispatch(message) {
     const lock = this.#locks.get(message.lock);
     switch (message.type) {
@@ -63,7 +64,7 @@ class Session {
         if (!lock.extend)
           throw new DriverError("describe() sets extend, but the lock has no extend()");
         const ok = Boolean((await lock.extend(message.ttl_ms)) ?? true);
-        return { ok, valid_ms: ok ? validMs(lock) : undefined };
+        return { ok, valid_ms: ok ? this.#validMs(lock) : undefined };
       }
       case "release":
         this.#locks.delete(message.lock);
@@ -84,7 +85,8 @@ class Session {
       if (this.#locks.has(id)) this.#send({ type: "lost", lock: id });
     };
     const onRenewed = () => {
-      if (this.#locks.has(id)) this.#send({ type: "renewed", lock: id, valid_ms: validMs(lock) });
+      if (this.#locks.has(id))
+        this.#send({ type: "renewed", lock: id, valid_ms: this.#validMs(lock) });
     };
     const lock = await acquire({ key, ttlMs, waitMs, onLost, onRenewed });
     if (!lock) return { ok: false };
@@ -100,7 +102,7 @@ class Session {
       ok: true,
       token: lock.token,
       fencing_token: lock.fencingToken,
-      valid_ms: validMs(lock),
+      valid_ms: this.#validMs(lock),
       afterReturn,
     };
   }

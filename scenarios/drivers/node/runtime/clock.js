@@ -19,6 +19,11 @@ class Clock {
     this.#reads = 0;
   }
 
+  /** The wall clock with the fraction of a millisecond that Date.now() drops. */
+  get wallMs() {
+    return this.#wall / 1000;
+  }
+
   /** Makes the current time the start of the process. */
   reset() {
     this.#origin = { now: this.now, wall: this.#wall };
@@ -36,7 +41,7 @@ class Clock {
       }
       return time;
     };
-    const wallMs = () => Math.floor(read(this.#wall) / 1000);
+    const wallMs = () => Math.floor(read(this.wallMs));
 
     Date.now = wallMs;
     globalThis.Date = new Proxy(Date, {

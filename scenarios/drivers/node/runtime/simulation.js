@@ -81,8 +81,8 @@ class Simulation {
 
   #start(start) {
     try {
-      const send = (message) => this.#send(message);
-      this.#session = new Session(this.#reload(start), configOf(this.#hello), start, send);
+      const world = { send: (message) => this.#send(message), wallMs: () => this.#clock.wallMs };
+      this.#session = new Session(this.#reload(start), configOf(this.#hello), start, world);
     } catch (error) {
       this.#fail(error);
     }
