@@ -1,0 +1,48 @@
+<?php
+
+// Symfony Lock with its RedisStore on phpredis. getRemainingLifetime() is its deadline.
+
+declare(strict_types=1);
+
+namespace Holdfast;
+
+use Symfony\Component\Lock\Key;
+use Symfony\Component\Lock\LockFactory;
+use Symfony\Component\Lock\Store\RedisStore;
+
+if (!extension_loaded('redis') || !@include_once 'Symfony/Component/Lock/autoload.php') {
+    throw new \Error('phpredis or Symfony Lock is not installed; run scenarios/drivers/install.sh php');
+}
+
+return new Driver(
+    claim: 'deadline',
+    key: '$key',
+    extend: true,
+    versions: [
+        // The component has no version constant.
+        'symfony/lock' => strtok(exec('dpkg-query -W -f=\'${Version}\' php-symfony-lock'), '+-') ?: 'unknown',
+        'phpredis' => phpversion('redis'),
+    ],
+    options: ['read_timeout', 'initialTtl'],
+    connect: function (string $host, int $port, array $options) {
+        $redis = new \Redis();
+        $redis->connect($host, $port, 0, null, 0, $options['read_timeout'] ?? 0);
+        $store = new RedisStore($redis, ...array_intersect_key($options, ['initialTtl' => true]));
+        $factory = new LockFactory($store);
+
+        return function (string $name, float $ttl) use ($factory) {
+            $key = new Key($name);
+            $lock = $factory->createLockFromKey($key, $ttl, autoRelease: false);
+            if (!$lock->acquire()) {
+                return null;
+            }
+            return new Lease(
+                release: $lock->release(...),
+                token: $key->getState(RedisStore::class),
+                held: $lock->isAcquired(...),
+                extend: $lock->refresh(...),
+                remaining: $lock->getRemainingLifetime(...),
+            );
+        };
+    },
+);

@@ -1,0 +1,130 @@
+<?php
+
+// Maps the messages of one client to a driver.
+
+declare(strict_types=1);
+
+namespace Holdfast;
+
+final class Session
+{
+    private const PROTOCOL = 1;
+
+    private array $options;
+    private float $retryMs;
+    private array $node;
+    private ?\Closure $tryAcquire = null;
+    /** @var array<int, Lease> */
+    private array $leases = [];
+
+    public function __construct(private readonly Driver $driver)
+    {
+    }
+
+    /** Returns the reply to a message. Throws an \Error if the driver is at fault. */
+    public function reply(array $message): array
+    {
+        return match ($message['type']) {
+            'hello' => $this->hello($message),
+            'start' => $this->start($message),
+            default => ['type' => 'return', 'id' => $message['id'], ...$this->call($message)],
+        };
+    }
+
+    private function hello(array $hello): array
+    {
+        $this->options = $hello['options'] ?? [];
+        $this->retryMs = $hello['retry_ms'];
+        if ($reason = $this->findUnsupported($hello)) {
+            return ['type' => 'unsupported', 'message' => $reason];
+        }
+        return [
+            'type' => 'hello',
+            'protocol' => self::PROTOCOL,
+            'worlds' => ['live'],
+            'claim' => $this->driver->claim,
+            'key' => $this->driver->key,
+            'extend' => $this->driver->extend,
+            'versions' => (object) $this->driver->versions,
+            'options' => $this->driver->options,
+        ];
+    }
+
+    private function findUnsupported(array $hello): ?string
+    {
+        foreach (array_intersect_key($this->options, array_flip($this->driver->options)) as $name => $value) {
+            if (!(is_int($value) || is_float($value)) || $value <= 0) {
+                return "the option $name must be a positive number, not " . json_encode($value);
+            }
+        }
+        return match (true) {
+            $hello['node_count'] > 1 =>
+                "this driver uses one node, but the lock has {$hello['node_count']}; set \"nodes\" to one server",
+            $hello['watchdog'] => 'this driver has no automatic renewal; remove "watchdog"',
+            $hello['sentinel'] => 'this driver does not support Sentinel; remove "sentinels"',
+            default => null,
+        };
+    }
+
+    private function start(array $start): array
+    {
+        $this->node = $start['nodes'][0];
+        return ['type' => 'started'];
+    }
+
+    private function call(array $call): array
+    {
+        try {
+            return match ($call['type']) {
+                'acquire' => $this->acquire($call),
+                'extend' => self::extend($this->leases[$call['lock']], $call['ttl_ms'] / 1000),
+                'held' => self::held($this->leases[$call['lock']]),
+                'release' => $this->release($call['lock']),
+            };
+        } catch (\Exception $error) {
+            // The next acquire connects again, as the next request of a PHP application would.
+            $this->tryAcquire = null;
+            return ['ok' => false, 'error' => $error::class . ': ' . $error->getMessage()];
+        }
+    }
+
+    private function acquire(array $call): array
+    {
+        $deadline = hrtime(true) + $call['wait_ms'] * 1e6;
+        $this->tryAcquire ??= ($this->driver->connect)($this->node['host'], $this->node['port'], $this->options);
+        while (!($lease = ($this->tryAcquire)($call['key'], $call['ttl_ms'] / 1000))) {
+            $leftUs = ($deadline - hrtime(true)) / 1000;
+            if ($leftUs <= 0) {
+                return ['ok' => false];
+            }
+            usleep((int) min($this->retryMs * 1000, $leftUs));
+        }
+        $this->leases[$call['id']] = $lease;
+        // JSON cannot carry a binary token. Without it, the invariants about keys are not checked.
+        $token = json_encode($lease->token) === false ? null : $lease->token;
+        return ['ok' => true, 'valid_ms' => self::validMs($lease), 'token' => $token];
+    }
+
+    private function release(int $lock): array
+    {
+        $lease = $this->leases[$lock];
+        unset($this->leases[$lock]);
+        return ['ok' => (bool) (($lease->release)() ?? true)];
+    }
+
+    private static function extend(Lease $lease, float $ttl): array
+    {
+        $ok = (bool) (($lease->extend)($ttl) ?? true);
+        return ['ok' => $ok, 'valid_ms' => $ok ? self::validMs($lease) : null];
+    }
+
+    private static function held(Lease $lease): array
+    {
+        return $lease->held ? ['ok' => (bool) ($lease->held)()] : [];
+    }
+
+    private static function validMs(Lease $lease): ?float
+    {
+        return $lease->remaining ? ($lease->remaining)() * 1000 : null;
+    }
+}

@@ -1,0 +1,28 @@
+<?php
+
+// Runs the driver file that is named on the command line, in live runs only.
+
+declare(strict_types=1);
+
+namespace Holdfast;
+
+require __DIR__ . '/Driver.php';
+require __DIR__ . '/Lease.php';
+require __DIR__ . '/Session.php';
+
+$channel = fopen('php://fd/3', 'r+');
+// PHP would otherwise stop reading after default_socket_timeout.
+stream_set_timeout($channel, -1);
+$send = fn (array $message) => fwrite($channel, json_encode($message, JSON_INVALID_UTF8_SUBSTITUTE) . "\n");
+
+try {
+    // The function keeps the driver's variables out of this scope.
+    $session = new Session((fn () => require $argv[1])());
+    while (($line = fgets($channel)) !== false) {
+        $send($session->reply(json_decode($line, true, flags: JSON_THROW_ON_ERROR)));
+    }
+} catch (\Throwable $error) {
+    fwrite(STDERR, "$error\n");
+    $send(['type' => 'error', 'message' => $error->getMessage()]);
+    exit(1);
+}

@@ -1,0 +1,75 @@
+"""The types that a driver file uses. All durations are in seconds."""
+
+from dataclasses import dataclass, field
+from typing import Callable, Optional, Sequence, Union
+
+
+@dataclass
+class Config:
+    """The scenario's lock settings. `client` and `nodes` are set only for connect()."""
+
+    ttl: float
+    retry: float
+    watchdog: bool
+    node_count: int
+    sentinel: bool
+    options: dict
+    client: Optional[str] = None
+    # Each node has "host" and "port", or "master" and a list of "sentinels".
+    nodes: Sequence[dict] = ()
+
+
+@dataclass
+class Description:
+    """The result of describe(). Holdfast rejects scenarios that need an undeclared feature."""
+
+    # "none", "deadline" or "until_lost".
+    claim: str
+    # The server key, such as "lock:$key". None infers it. False means that there is none.
+    key: Union[str, bool, None] = None
+    # The distributions whose versions appear in reports.
+    packages: Sequence[str] = ()
+    # Maps the name of each accepted option to bool, int, float or str.
+    options: dict = field(default_factory=dict)
+    # Sets of options that Holdfast tries as fixes.
+    fixes: Sequence[dict] = ()
+    extend: bool = False
+    watchdog: bool = False
+    sentinel: bool = False
+    multiple_nodes: bool = False
+    # Any other reason to reject this Config.
+    unsupported: Optional[str] = None
+
+
+@dataclass
+class Request:
+    """The argument of an acquire. Any thread may call the callbacks."""
+
+    key: str
+    ttl: float
+    # How long to retry. 0 means one attempt.
+    wait: float
+    # Reports that the library has notified the application of a loss.
+    on_lost: Callable[[], None]
+    # Reports that the library has moved its deadline in the background.
+    on_renewed: Callable[[], None]
+
+
+@dataclass
+class Lease:
+    """An acquired lock. `release` and `extend` fail by raising, or by returning False or 0."""
+
+    release: Callable[[], object]
+    # The value that identifies the owner on the server.
+    token: Union[str, bytes, None] = None
+    # Returns whether the library considers the lock held.
+    held: Optional[Callable[[], bool]] = None
+    # Resets the lease to the given TTL.
+    extend: Optional[Callable[[float], object]] = None
+    # Returns the time until the library's deadline. Required for the claim "deadline".
+    remaining: Optional[Callable[[], float]] = None
+    fencing_token: Optional[int] = None
+
+
+class DriverError(Exception):
+    """A mistake in the driver, as opposed to an error that its library reports."""

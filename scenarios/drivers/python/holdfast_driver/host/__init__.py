@@ -1,0 +1,1 @@
+"""The driver protocol, as far as it is common to both worlds, and the live host."""

@@ -1,0 +1,160 @@
+"""Maps the calls of one client to a driver, in both worlds."""
+
+import threading
+from collections.abc import Awaitable
+
+from .. import DriverError, Lease, Request
+from .channel import error_text
+
+
+def is_driver_failure(error):
+    """Returns whether `error` is a mistake in the code that no fault can explain."""
+    mistakes = (DriverError, ImportError, NameError, SyntaxError)
+    return isinstance(error, mistakes) and not isinstance(error, UnboundLocalError)
+
+
+def _invoke(name, function, *arguments):
+    try:
+        result = function(*arguments)
+    except TypeError as error:
+        if error.__traceback__.tb_next is None:
+            raise DriverError(f"cannot call the driver's {name} function: {error}") from None
+        raise
+    if isinstance(result, Awaitable):
+        raise DriverError(f"{name} returned an awaitable, but drivers cannot be asyncio functions")
+    return result
+
+
+def _succeeded(result):
+    return result is None or bool(result)
+
+
+def _valid_ms(lease):
+    return _invoke("remaining", lease.remaining) * 1000 if lease.remaining else None
+
+
+def _token_text(token):
+    if isinstance(token, bytes):
+        try:
+            return token.decode()
+        except UnicodeDecodeError:
+            return None  # JSON cannot carry it, so the invariants about keys are not checked.
+    return None if token is None else str(token)
+
+
+class Session:
+    """One client. Use it from one thread, because libraries keep tokens in thread-locals."""
+
+    def __init__(self, driver, module, start, send):
+        self._description = driver.description
+        self._config = driver.config(start["client"], start["nodes"])
+        self._module = module
+        self._send = send
+        self._acquire_function = None
+        self._leases = {}
+        self._lost = set()
+        # Orders the notifications of other threads after the `return` of their acquire.
+        self._notifying = threading.RLock()
+
+    def serve(self, next_call):
+        """Connects and answers calls. Raises on a driver failure, an exit or an interrupt."""
+        self._send("started")
+        self._attempt(self._connect)  # After a failure, the next acquire connects again.
+        while True:
+            self._answer(next_call())
+
+    def _answer(self, call):
+        handlers = {
+            "acquire": self._acquire,
+            "extend": self._extend,
+            "held": self._held,
+            "release": self._release,
+        }
+        result = self._attempt(handlers[call["type"]], call)
+        lease = result.pop("lease", None)
+        with self._notifying:
+            self._send("return", id=call["id"], **result)
+            if lease:
+                self._leases[call["id"]] = lease
+                if call["id"] in self._lost:
+                    self._on_lost(call["id"])
+
+    @staticmethod
+    def _attempt(function, *arguments):
+        try:
+            return function(*arguments)
+        except Exception as error:
+            if is_driver_failure(error):
+                raise
+            return {"ok": False, "error": error_text(error)}
+
+    def _connect(self):
+        try:
+            self._acquire_function = _invoke("connect", self._module.connect, self._config)
+        except (AttributeError, LookupError, TypeError, ValueError) as error:
+            raise DriverError(f"connect() raised {error_text(error)}") from error
+        if not callable(self._acquire_function):
+            raise DriverError("connect() must return the acquire function")
+
+    def _acquire(self, call):
+        if not self._acquire_function:
+            self._connect()
+        request = Request(
+            key=call["key"],
+            ttl=call["ttl_ms"] / 1000,
+            wait=call["wait_ms"] / 1000,
+            on_lost=lambda: self._on_lost(call["id"]),
+            on_renewed=lambda: self._on_renewed(call["id"]),
+        )
+        lease = _invoke("acquire", self._acquire_function, request)
+        if not lease:
+            return {"ok": False}
+        if not isinstance(lease, Lease):
+            raise DriverError(f"acquire must return a Lease or None, not {lease!r}")
+        if self._description.claim == "deadline" and not lease.remaining:
+            raise DriverError('the claim "deadline" requires Lease(remaining=...)')
+        return {
+            "ok": True,
+            "lease": lease,
+            "token": _token_text(lease.token),
+            "fencing_token": lease.fencing_token,
+            "valid_ms": _valid_ms(lease),
+        }
+
+    def _extend(self, call):
+        lease = self._leases[call["lock"]]
+        if not _succeeded(_invoke("extend", lease.extend, call["ttl_ms"] / 1000)):
+            return {"ok": False}
+        return {"ok": True, "valid_ms": _valid_ms(lease)}
+
+    def _held(self, call):
+        lease = self._leases[call["lock"]]
+        return {"ok": bool(_invoke("held", lease.held))} if lease.held else {}
+
+    def _release(self, call):
+        with self._notifying:
+            lease = self._leases.pop(call["lock"])
+        return {"ok": _succeeded(_invoke("release", lease.release))}
+
+    def _on_lost(self, lock):
+        with self._notifying:
+            self._lost.add(lock)
+            if lock in self._leases:
+                self._send("lost", lock=lock)
+
+    def _on_renewed(self, lock):
+        with self._notifying:
+            if lock in self._leases and self._leases[lock].remaining:
+                self._send("renewed", lock=lock, valid_ms=_valid_ms(self._leases[lock]))
+
+
+def report_thread_failures(fail):
+    """Passes driver failures in background threads to `fail`. Other errors end only the thread."""
+    print_error = threading.excepthook
+
+    def excepthook(arguments):
+        if is_driver_failure(arguments.exc_value):
+            fail(arguments.exc_value)
+        print_error(arguments)
+
+    threading.excepthook = excepthook

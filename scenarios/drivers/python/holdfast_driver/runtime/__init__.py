@@ -1,0 +1,1 @@
+"""The deterministic runtime. simulation.py assembles the other modules."""

@@ -1,0 +1,18 @@
+#!/bin/sh
+# Runs the driver file $1, with the packages of install.sh unless HOLDFAST_PYTHON names an interpreter.
+here=${0%/*}
+python=${HOLDFAST_PYTHON:-/usr/bin/python3}
+if ! command -v "$python" >/dev/null; then
+  echo "$python was not found; run ${here%/*}/install.sh python, or set HOLDFAST_PYTHON" >&2
+  exit 127
+fi
+if [ -z "$HOLDFAST_PYTHON" ]; then
+  if [ ! -d "$here/packages" ]; then
+    echo "the Python packages are not installed; run ${here%/*}/install.sh python, or set HOLDFAST_PYTHON" >&2
+    exit 127
+  fi
+  export PYTHONPATH="${PYTHONPATH:+$PYTHONPATH:}$here/packages"
+fi
+# The order of a set of strings must be the same in every process.
+export PYTHONHASHSEED=0
+exec "$python" "$here/run_driver.py" "$1"

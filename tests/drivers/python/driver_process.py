@@ -1,0 +1,89 @@
+"""Plays Holdfast's side of the protocol against a real driver process."""
+
+import contextlib
+import json
+import os
+import signal
+import socket
+import subprocess
+import tempfile
+import textwrap
+import unittest
+from pathlib import Path
+
+DRIVERS = Path(__file__).resolve().parents[3] / "scenarios/drivers"
+EPOCH_US = 1_700_000_000_000_000
+HELLO = dict(protocol=1, ttl_ms=1000, retry_ms=10, watchdog=False, node_count=1, sentinel=False)
+
+
+class DriverProcess:
+    def __init__(self, path, environment):
+        self._socket, theirs = socket.socketpair()
+        self._socket.settimeout(120)
+        launcher = DRIVERS / {".py": "python", ".php": "php"}[path.suffix] / "launch.sh"
+        with theirs:
+            self.process = subprocess.Popen(
+                ["sh", "-c", 'exec sh "$0" "$1" 3<&0 </dev/null >/dev/null 2>&1', launcher, path],
+                stdin=theirs,
+                env={**os.environ, **environment},
+                start_new_session=True,
+            )
+        self._lines = self._socket.makefile()
+        self.now = 0
+        self.next = None
+
+    def send(self, kind, **fields):
+        self._socket.sendall(json.dumps({"type": kind, **fields}).encode() + b"\n")
+
+    def receive(self):
+        message = json.loads(self._lines.readline())
+        return {name: value for name, value in message.items() if value is not None}
+
+    def request(self, kind, **fields):
+        self.send(kind, **fields)
+        return self.receive()
+
+    def hello(self, world, **fields):
+        return self.request("hello", **{**HELLO, "world": world, **fields})
+
+    def step(self, kind, **fields):
+        """Runs one simulation step and returns its messages."""
+        self.send(kind, now=self.now, wall=EPOCH_US + self.now, **fields)
+        messages = []
+        while (message := self.receive())["type"] != "idle":
+            messages.append(message)
+            if message["type"] == "error":
+                break
+        self.next = message.get("next")
+        return messages
+
+    def disconnect(self):
+        self._lines.close()
+        self._socket.close()
+
+    def kill(self):
+        if self.process.returncode is None:
+            with contextlib.suppress(ProcessLookupError):
+                os.killpg(self.process.pid, signal.SIGKILL)
+        self.disconnect()
+        self.process.wait()
+
+
+class DriverTest(unittest.TestCase):
+    def setUp(self):
+        self.folder = Path(self.enterContext(tempfile.TemporaryDirectory()))
+
+    def write(self, name, source):
+        path = self.folder / name
+        path.parent.mkdir(parents=True, exist_ok=True)
+        path.write_text(textwrap.dedent(source))
+        return path
+
+    def launch(self, source, name="driver.py", **environment):
+        driver = DriverProcess(self.write(name, source), environment)
+        self.addCleanup(driver.kill)
+        return driver
+
+    def assert_message(self, message, kind, text):
+        self.assertEqual(message["type"], kind, message)
+        self.assertIn(text, message["message"])
