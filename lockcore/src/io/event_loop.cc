@@ -25,9 +25,9 @@ namespace holdfast {
 
 struct EventLoop::State final : TransportHost {
   using Credentials = std::pair<std::string, std::string>;  // User and password.
-  // Command connections are shared per (host, port, Unix path, TLS, user, database, stall policy).
+  // Command connections are shared per (host, port, Unix path, TLS, login, database, stall policy).
   using ConnectionKey =
-      std::tuple<std::string, std::uint16_t, std::string, bool, std::string, int, bool>;
+      std::tuple<std::string, std::uint16_t, std::string, bool, Credentials, int, bool>;
 
   Env& env;
   detail::LoopCore core;
@@ -142,8 +142,9 @@ void EventLoop::random(std::span<std::byte> out) {
 std::shared_ptr<RedisClient> EventLoop::connect(const Endpoint& endpoint, Role role) {
   if (role != Role::commands) return state_->open(endpoint);
   const Endpoint address = state_->resolve(endpoint);
-  State::ConnectionKey by(address.host, address.port, address.unix_path, address.tls, address.user,
-                          address.database, address.replace_stalled);
+  State::ConnectionKey by(address.host, address.port, address.unix_path, address.tls,
+                          State::Credentials(address.user, address.password), address.database,
+                          address.replace_stalled);
   const auto found = state_->shared.find(by);
   if (found != state_->shared.end() && !found->second->closed()) return found->second;
   auto connection = state_->open(endpoint);

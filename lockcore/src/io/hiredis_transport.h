@@ -41,6 +41,7 @@ class HiredisTransport final : public Transport,
   void send(std::span<Command> commands) override;
   void close() noexcept override;
   std::size_t unwritten() const noexcept override { return unwritten_.size(); }
+  bool is_resolving() const noexcept override { return lookup_ != nullptr; }
   const char* pending_step() const noexcept override;
   void before_sleep() override { shared_from_this()->write(); }
 

@@ -29,7 +29,8 @@ bool is_refusal(const NodeReply& reply) {
 // lock key or its counter holds unrelated data.
 bool is_permanent_failure(const NodeReply& reply) {
   const std::string& text = reply.text;
-  if (text == kClusterInQuorum || text == kClusterNotDurable || text.starts_with("CROSSSLOT "))
+  if (text == kClusterInQuorum || text == kClusterNotDurable || text == kNotACluster ||
+      text.starts_with("CROSSSLOT "))
     return true;
   if (!is_script_error(reply)) return reply.kind == ReplyKind::refused && is_permanent_error(text);
   return is_access_denied(text) || text.find("WRONGTYPE ") != text.npos ||

@@ -5,6 +5,7 @@
 #include <holdfast/server_load.h>
 
 #include "lockcore/src/lock/client_context.h"
+#include "lockcore/src/redis/cluster_connection.h"
 #include "lockcore/src/redis/info_text.h"
 
 namespace holdfast {
@@ -24,6 +25,8 @@ Task<void> watch_node(std::shared_ptr<ClientContext> context, std::size_t node, 
     const Instant next = env.now() + every;
     const Instant deadline = env.now() + std::min<Duration>(every, std::chrono::seconds(1));
     const std::shared_ptr<Link> link = context->shared_link(node);
+    // Always ask the same cluster node, or the counter would mix the totals of several servers.
+    if (ClusterConnection* const cluster = link->client->as_cluster()) cluster->select(0);
     Command query = {"INFO", "cpu"};
     const std::uint64_t call_id = link->begin_call();
     const CallResult result = co_await Call(*link->client, std::move(query), deadline);

@@ -115,9 +115,10 @@ bool was_never_sent(const CallResult& result) {
 bool is_noscript(const CallResult& result) {
   if (result.status != ExecutionStatus::not_executed) return false;
   const std::string& text = result.reply.text;
-  // An ACL may allow EVAL but not EVALSHA.
-  return text.starts_with("NOSCRIPT") ||
-         (text.starts_with("NOPERM") && text.ends_with("'evalsha' command"));
+  if (text.starts_with("NOSCRIPT")) return true;
+  // An ACL or rename-command may disable only EVALSHA. The wording depends on the Redis version.
+  return is_access_denied(text) &&
+         (text.find("'evalsha'") != text.npos || text.find("EVALSHA") != text.npos);
 }
 
 Command as_evalsha(const ScriptCall& call) { return build("EVALSHA", call.script->sha1, call); }
@@ -175,6 +176,13 @@ Task<WriteResult> write_to_cluster(ClusterConnection& cluster, Command command,
   SlotMap& slots = cluster.slots();
   if (slots.needs_discovery()) {
     co_await slots.discover(deadline);
+  }
+  if (slots.has_standalone_seeds() && during_discovery == DuringDiscovery::wait) {
+    slots.refresh();
+    WriteResult refused;
+    refused.result = {ExecutionStatus::not_executed, Reply::error(kNotACluster)};
+    refused.complete = true;
+    co_return refused;
   }
   std::optional<SlotMap::Route> route = SlotMap::Route{cluster.route(command)};
   for (int redirects = 0;; ++redirects) {

@@ -145,6 +145,8 @@ void ServerConnection::establish() {
 
 void ServerConnection::on_socket_timer(Socket& socket) {
   if (socket.state == Socket::State::verified) return replace_socket();
+  // If the first name server is down, every lookup takes five seconds.
+  if (socket.transport->is_resolving()) return socket.set_timer(env_.now() + kConnectTimeout);
   drop(socket, socket.pending_step());
 }
 

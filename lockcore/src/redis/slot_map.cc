@@ -60,6 +60,7 @@ Task<void> SlotMap::query(std::shared_ptr<SlotMap> self, Server server, Instant 
     self->loaded_at_ = started;
     self->load(result.reply, server);
   }
+  if (result.reply.text.ends_with("cluster support disabled")) self->cluster_disabled_ = true;
   self->discovered_ = true;
   self->replied_.notify();
 }

@@ -23,6 +23,10 @@ namespace holdfast {
 // Returns true for errors that only cluster nodes send, such as MOVED and CLUSTERDOWN.
 bool is_cluster_error(std::string_view text);
 
+inline constexpr std::string_view kNotACluster =
+    "ERR cluster:// lists a server that has cluster support disabled; for Redlock, list each "
+    "server as a separate node";
+
 class SlotMap : public std::enable_shared_from_this<SlotMap> {
  public:
   using Server = std::uint32_t;  // Identifies a cluster node for the lifetime of the map.
@@ -43,6 +47,11 @@ class SlotMap : public std::enable_shared_from_this<SlotMap> {
   void refresh();
   // Returns true if this is a cluster and no node has replied to a refresh yet.
   bool needs_discovery() const noexcept { return is_cluster() && !discovered_; }
+  // Returns true if several seeds were listed, but they are not cluster nodes. Clients that list
+  // them in different orders would lock on different servers.
+  bool has_standalone_seeds() const noexcept {
+    return seeds_ > 1 && cluster_disabled_ && loaded_at_ == Instant::min();
+  }
   // Refreshes the map. Waits for a reply for at most half of the time until `deadline`.
   Task<void> discover(Instant deadline);
   // Applies a cluster error that `from` sent for `key`. Returns where to resend the command, or
@@ -63,6 +72,7 @@ class SlotMap : public std::enable_shared_from_this<SlotMap> {
   Instant next_refresh_ = Instant::min();
   Instant loaded_at_ = Instant::min();  // When the refresh that produced the map started.
   bool discovered_ = false;
+  bool cluster_disabled_ = false;
   Signal replied_{env_};
 };
 

@@ -36,6 +36,8 @@ class Transport {
   virtual void close() noexcept = 0;
   // Returns how many of the latest commands were certainly not written in full.
   virtual std::size_t unwritten() const noexcept { return 0; }
+  // Returns true while the host name is being resolved. The resolver has its own timeout.
+  virtual bool is_resolving() const noexcept { return false; }
   // Describes what delays ready(), for error messages.
   virtual const char* pending_step() const noexcept { return "connection timed out"; }
 };

@@ -5,6 +5,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <atomic>
 #include <functional>
 #include <future>
 #include <thread>
@@ -127,6 +128,20 @@ TEST(RealCluster, HeldLockSurvivesEveryStepOfAMigration) {
   EXPECT_EQ(lock.release(), ReleaseOutcome::released);
   ASSERT_TRUE(rival.try_lock());
   EXPECT_EQ(rival.fencing_token(), 2);
+}
+
+TEST(RealClusterFaults, LoadIsAlwaysReadFromTheSeed) {
+  struct Loads final : Observer {
+    void on_event(const LockEvent&) override {}
+    void on_node_load(const NodeLoad&) override { ++count; }
+    std::atomic<int> count = 0;
+  } loads;
+  RealCluster cluster(0);
+  Client client({.nodes = {cluster.address(1)}, .observer = &loads, .load_every = 1s});
+  ASSERT_TRUE(Lock(client, kKey, kPlain).try_lock());
+  cluster.nodes[0].call({"ACL", "SETUSER", "default", "-info"});
+  const int before = loads.count;
+  EXPECT_TRUE(eventually([&] { return loads.count > before; }));
 }
 
 TEST(RealClusterFaults, OneAttemptOutlastsTryagain) {

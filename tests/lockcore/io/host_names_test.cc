@@ -38,6 +38,10 @@ extern "C" int getaddrinfo(const char* host, const char* service, const addrinfo
     ++lookups;
     while (!may_finish) std::this_thread::sleep_for(std::chrono::milliseconds(1));
   }
+  if (name == "slow.test") {
+    std::this_thread::sleep_for(std::chrono::milliseconds(2200));
+    return system("127.0.0.1", service, wanted, found);
+  }
   if (name.ends_with(".test")) return EAI_AGAIN;
   return system(host, service, wanted, found);
 }
@@ -64,6 +68,16 @@ TEST(HostNames, ErrorNamesTheUnresolvableHost) {
   EXPECT_FALSE(lock.try_lock());
   EXPECT_EQ(lock.last_outcome(), AcquireOutcome::unreachable);
   EXPECT_NE(lock.last_text().find("'nowhere.test'"), std::string::npos) << lock.last_text();
+}
+
+TEST(HostNames, LookupMayOutlastTheConnectTimeout) {
+  LiveServer redis;
+  Client client({.nodes = {"redis://slow.test:" + std::to_string(redis.port()) + "/7"}});
+  EXPECT_FALSE(Lock(client, "k").try_lock());
+  ASSERT_TRUE(test::becomes_true([&] {
+    return test::query(redis, {"CLIENT", "LIST"}).text.find("db=7") != std::string::npos;
+  }));
+  EXPECT_TRUE(Lock(client, "k", relaxed_options()).try_lock());
 }
 
 TEST(HostNames, SlowLookupDoesNotDelayOtherNodes) {

@@ -61,6 +61,25 @@ TEST(RedisUrl, EachNodeHasItsOwnPassword) {
   EXPECT_TRUE(lock.try_lock()) << lock.last_text();
 }
 
+TEST(RedisUrl, ConnectionIsNotSharedAcrossPasswords) {
+  const LiveServer redis;
+  EventLoop loop;
+  Endpoint endpoint = redis.by_port();
+  endpoint.password = "old";
+  const auto first = loop.connect(endpoint, Role::commands);
+  EXPECT_EQ(loop.connect(endpoint, Role::commands), first);
+  endpoint.password = "new";
+  EXPECT_NE(loop.connect(endpoint, Role::commands), first);
+}
+
+TEST(RedisUrl, ClusterOfStandaloneServersIsAnError) {
+  const LiveServer one;
+  const LiveServer two;
+  EXPECT_PRED_FORMAT2(IsSubstring, "cluster support disabled",
+                      lock_failure({"cluster://" + one.address() + "," + two.address()}));
+  EXPECT_EQ(query(one, {"DBSIZE"}).integer, 0);
+}
+
 TEST(RedisUrl, MissingDatabaseIsAnError) {
   const LiveServer redis;
   EXPECT_PRED_FORMAT2(IsSubstring, "DB index",
@@ -136,10 +155,12 @@ TEST(Acl, DocumentedRulesAllowFencingAndWakeUps) {
   std::thread waiter([&] {
     Lock lock(second, "lock:a", options);
     EXPECT_TRUE(lock.try_lock_for(30s)) << lock.last_text();
-    EXPECT_EQ(lock.fencing_token(), 2);
+    EXPECT_GE(lock.fencing_token(), 2);
   });
   EXPECT_TRUE(becomes_true([&] { return !query(redis, {"PUBSUB", "CHANNELS"}).elements.empty(); }));
   EXPECT_EQ(holder.release(), ReleaseOutcome::released);
+  EXPECT_TRUE(holder.try_lock_for(30s));  // Yields to the waiter, which needs WATCH.
+  holder.unlock();
   waiter.join();
   for (const Reply& denied : query(redis, {"ACL", "LOG"}).elements) {
     ADD_FAILURE() << "denied: " << denied.elements.at(7).text;
@@ -167,13 +188,16 @@ TEST(Acl, NoKeyIsWrittenIfScriptsAreDenied) {
 }
 
 TEST(Acl, FallsBackToEvalIfEvalshaIsDenied) {
-  const LiveServer redis;
-  query(redis, {"ACL", "SETUSER", "default", "-evalsha"});
-  Client client({.nodes = {redis.address()}});
-  Lock lock(client, "lock:a", relaxed_options());
-  for (int i = 0; i < 3; ++i) {
-    ASSERT_TRUE(lock.try_lock()) << lock.last_text();
-    EXPECT_EQ(lock.release(), ReleaseOutcome::released) << lock.last_text();
+  const LiveServer denied;
+  query(denied, {"ACL", "SETUSER", "default", "-evalsha"});
+  const LiveServer renamed({"--rename-command", "EVALSHA", "HIDDEN"});
+  for (const LiveServer* redis : {&denied, &renamed}) {
+    Client client({.nodes = {redis->address()}});
+    Lock lock(client, "lock:a", relaxed_options());
+    for (int i = 0; i < 3; ++i) {
+      ASSERT_TRUE(lock.try_lock()) << lock.last_text();
+      EXPECT_EQ(lock.release(), ReleaseOutcome::released) << lock.last_text();
+    }
   }
 }
 
