@@ -154,9 +154,12 @@ TEST(Progress, AttemptKeyBecomesLeftoverAfterOneRound) {
     }
     EXPECT_EQ(state(h.ends(ms).check(), kProgress), ms == 12'000 ? kNoGrant : "violated");
   }
-  HistoryBuilder lockstep({"n1", "n2"});  // Livelock: each waiter always gets one node.
+}
+
+// Builds a history in which each of two waiters gets one of two nodes in every round.
+void split_votes(HistoryBuilder& lockstep, std::int64_t until) {
   lockstep.at(0).calls("A").calls("B");
-  for (std::int64_t ms = 0; ms < 12'000; ms += 500) {
+  for (std::int64_t ms = 0; ms < until; ms += 500) {
     const std::string a = "a" + std::to_string(ms), b = "b" + std::to_string(ms);
     lockstep.at(ms).sends("A", a).sends("B", b);
     lockstep.sets("A", a, 10'000, {"n1"}).sets("B", b, 10'000, {"n2"});
@@ -167,7 +170,21 @@ TEST(Progress, AttemptKeyBecomesLeftoverAfterOneRound) {
     lockstep.at(ms + 10).key(Kind::key_deleted, "n1", "A", a);
     lockstep.key(Kind::key_deleted, "n2", "B", b);
   }
-  EXPECT_EQ(state(lockstep.ends(12'000).check(), kProgress), "violated");
+}
+
+TEST(Progress, UnresolvedSplitVoteIsViolation) {
+  HistoryBuilder h({"n1", "n2"});
+  split_votes(h, 12'000);
+  EXPECT_EQ(state(h.ends(12'000).check(), kProgress), "violated");
+}
+
+TEST(Progress, SplitVoteThatResolvesHasLongerBound) {
+  for (const std::int64_t ms : {12'000, 120'000}) {
+    HistoryBuilder h({"n1", "n2"});
+    split_votes(h, ms);
+    h.at(ms).acquires("C", "c1", 10'000);
+    EXPECT_EQ(state(h.ends(ms + 1).check(), kProgress) == "violated", ms == 120'000);
+  }
 }
 
 TEST(Progress, NotCheckedIfQuorumIsUnreachable) {

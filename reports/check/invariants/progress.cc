@@ -6,6 +6,10 @@
 // uses WAIT gets two more seconds, so that replicas can reconnect and resynchronize. If the quorum
 // needs a node that has just restarted, the bound also includes the lock's restart delay.
 //
+// Random retry delays resolve a split vote only with some probability per round. A waiter that
+// competes with other attempts for a quorum therefore gets ten times the bound. If its wait ends
+// before any client has acquired the lock, the plain bound applies.
+//
 // Each pending acquire call has a timer that follows the client's own clock. The timer runs while
 // no client is within its validity window and a quorum of addresses is available to the waiter. An
 // address is available if:
@@ -35,6 +39,7 @@ namespace holdfast::check {
 namespace {
 
 constexpr Nanos kRounds = 3;
+constexpr Nanos kSplitVoteFactor = 10;
 constexpr Nanos kReconnect = 250'000'000;
 constexpr Nanos kReplicaResync = 2'000'000'000;
 constexpr Nanos kUptimeError = 2'000'000'000;  // Redis reports its uptime in whole seconds.
@@ -50,6 +55,7 @@ struct Waiter {
   std::uint64_t served = 0;  // Bit set of addresses that executed its commands after `since`.
   bool no_ttl = false;       // A key without a proper TTL blocked it after `since`.
   bool restarted = false;    // It needed a node in its restart delay after `since`.
+  bool split = false;        // Another waiter's attempt took one of several nodes after `since`.
   bool reported = false;     // A violation was already reported for this wait.
 };
 
@@ -90,6 +96,8 @@ class Progress {
   Nanos due(const Waiter& waiter) const;
   void replay(const std::vector<EventIndex>& events);
   void report_overdue(Nanos now);
+  bool was_served(const Waiter& waiter) const;
+  bool has_rival_vote(const Waiter& waiter, std::uint32_t slot) const;
   void apply(EventIndex index);
   void apply_actor(const Event& event);
   void assess(Nanos now);
@@ -99,7 +107,7 @@ class Progress {
   bool is_available(const Waiter& waiter, LockIndex lock, std::uint32_t slot, Nanos now,
                     bool& no_ttl) const;
   bool is_leftover(const KeySpan& span, Nanos now) const;
-  void on_wait_abandoned(const Waiter& waiter, Nanos now);
+  void on_wait_abandoned(Waiter waiter, Nanos now);
   std::string inconclusive_reason(const Waiter& waiter, Nanos since, Nanos now) const;
   void witness(const Waiter& waiter, Nanos due);
 
@@ -198,8 +206,23 @@ void Progress::replay(const std::vector<EventIndex>& events) {
 // Returns the true time at which the waiter's timer expires.
 Nanos Progress::due(const Waiter& waiter) const {
   const Nanos since = waiter.since + (waiter.no_ttl ? lease_ : 0);
+  const Nanos bound = waiter.split ? kSplitVoteFactor * bound_ : bound_;
   return timeline_.client_deadline(context_.grant(waiter.grant).actor, since,
-                                   bound_ + (waiter.restarted ? restart_delay_ : 0));
+                                   bound + (waiter.restarted ? restart_delay_ : 0));
+}
+
+// Returns false if the waiter has made attempts, but they did not execute on a quorum.
+bool Progress::was_served(const Waiter& waiter) const {
+  const auto served = static_cast<std::uint32_t>(std::popcount(waiter.served));
+  return waiter.last_attempt < waiter.since || served >= std::min(setup_.quorum, 64U);
+}
+
+// Returns true if another client's pending acquire has its key on this node of a quorum lock.
+bool Progress::has_rival_vote(const Waiter& waiter, std::uint32_t slot) const {
+  const GrantIndex rival = timeline_.key_spans[cells_[first_cell_ + slot]].grant;
+  const Grant& grant = context_.grant(rival);
+  return setup_.quorum > 1 && rival != 0 && rival != waiter.grant &&
+         applied_ < std::min(grant.returned.event, grant.crashed.event);
 }
 
 // Reports each waiter whose timer expired before `now`.
@@ -215,8 +238,7 @@ void Progress::report_overdue(Nanos now) {
       next_due = std::min(next_due, due(waiter));
       continue;
     }
-    const auto served = static_cast<std::uint32_t>(std::popcount(waiter.served));
-    if (waiter.last_attempt >= waiter.since && served < std::min(setup_.quorum, 64U)) continue;
+    if (!was_served(waiter)) continue;
     waiter.reported = true;
     witness(waiter, due(waiter));
   }
@@ -288,6 +310,8 @@ bool Progress::is_leftover(const KeySpan& span, Nanos now) const {
       owner.lock == lock_ && applied_ < std::min(owner.returned.event, owner.crashed.event);
   const bool connected = reach_.runs(owner.actor) && reach_.reaches(owner.actor, span.node);
   if (waiting && connected && now - span.from < round_) return false;
+  // The watchdog renews a granted lease even if the caller is paused before acquire returns.
+  if (applied_ < owner.returned.event && !reach_.runs(owner.actor)) return true;
   const bool prolonged = context_.event(span.opened).kind == Kind::key_ttl_changed &&
                          context_.event(span.opened).actor != 0;
   return !prolonged || span.from <= free_since_ + lease_;
@@ -330,6 +354,7 @@ void Progress::assess(Nanos now) {
 
 void Progress::assess_one(Waiter& waiter, Nanos now) {
   std::uint32_t open = 0, no_ttl = 0, restarted = 0;
+  bool split = false;
   if (is_free() && reach_.runs(context_.grant(waiter.grant).actor)) {
     for (std::uint32_t slot = 0; slot < setup_.nodes.size(); ++slot) {
       bool without_ttl = false;
@@ -337,6 +362,7 @@ void Progress::assess_one(Waiter& waiter, Nanos now) {
       ++open;
       if (reach_.restarted_within(reach_.node_at(setup_, slot), restart_delay_, now)) ++restarted;
       if (without_ttl) ++no_ttl;
+      split = split || has_rival_vote(waiter, slot);
     }
   }
   if (open < setup_.quorum || !is_group_available(waiter, now)) {
@@ -347,13 +373,19 @@ void Progress::assess_one(Waiter& waiter, Nanos now) {
     waiter = {.grant = waiter.grant, .since = now, .last_attempt = waiter.last_attempt};
     next_due_ = std::min(next_due_, due(waiter));
   }
+  waiter.split = waiter.split || split;
   waiter.no_ttl = waiter.no_ttl || open - no_ttl < setup_.quorum;
   waiter.restarted = waiter.restarted || open - restarted < setup_.quorum;
 }
 
 // Handles a wait that ended without the lock. A long one makes the check inconclusive.
-void Progress::on_wait_abandoned(const Waiter& waiter, Nanos now) {
+void Progress::on_wait_abandoned(Waiter waiter, Nanos now) {
   if (waiter.reported || !is_free()) return;
+  if (waiter.split) {
+    assess_one(waiter, now);  // The key of an attempt may have become a leftover.
+    waiter.split = false;
+    if (waiter.since >= 0 && now > due(waiter) && was_served(waiter)) return witness(waiter, now);
+  }
   const Nanos since = std::max(context_.grant(waiter.grant).called.at, free_since_);
   if (now - since > lease_ + bound_) reason_ = inconclusive_reason(waiter, since, now);
 }

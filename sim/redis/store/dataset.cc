@@ -78,7 +78,9 @@ ServerObserver::Key Dataset::describe(const Entry& entry, std::string_view value
                           -1,    entry.name,  entry.database, only_field(entry.value)};
   key.content = &entry.value;
   if (entry.present() && entry.deadline_ms != kNoDeadline) {
-    const auto end = expiry_time(entry.deadline_ms);
+    // A deadline that would overflow is reported as one in the next century, not as unknown.
+    constexpr std::int64_t kLatestDeadlineMs = 4'500'000'000'000;
+    const auto end = expiry_time(std::min(entry.deadline_ms, kLatestDeadlineMs));
     key.deadline = end ? end->time_since_epoch().count() : -2;
   }
   return key;
