@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "lockcore/src/redis/hash_slot.h"
+#include "lockcore/src/redis/info_text.h"
 #include "scenarios/faults/fault_recorder.h"
 
 namespace holdfast::faults {
@@ -24,11 +25,28 @@ std::string find_slot_owner(const Administrator& admin, const std::string& key) 
   return owners.size() == 1 ? owners[0] : std::string();
 }
 
+// Returns the command that recreates a collection, without its key. Returns nil for other types.
+constexpr std::string_view kReadCollection = R"(
+local kind = redis.call('TYPE', KEYS[1]).ok
+if kind == 'hash' then return {'HSET', unpack(redis.call('HGETALL', KEYS[1]))} end
+if kind == 'set' then return {'SADD', unpack(redis.call('SMEMBERS', KEYS[1]))} end
+if kind == 'list' then return {'RPUSH', unpack(redis.call('LRANGE', KEYS[1], 0, -1))} end
+if kind ~= 'zset' then return nil end
+local flat = redis.call('ZRANGE', KEYS[1], 0, -1, 'WITHSCORES')
+for i = 1, #flat, 2 do flat[i], flat[i + 1] = flat[i + 1], flat[i] end
+return {'ZADD', unpack(flat)})";
+
+// Takes the TTL in milliseconds, followed by the result of kReadCollection.
+constexpr std::string_view kWriteCollection = R"(
+redis.call('DEL', KEYS[1])
+redis.call(ARGV[2], KEYS[1], unpack(ARGV, 3))
+return redis.call('PEXPIRE', KEYS[1], ARGV[1]))";
+
 // Copies a key with its remaining TTL to the fault's target, unless the key has expired.
 Reply copy_to_target(const Administrator& admin, const std::string& source,
                      const std::string& key) {
   const std::int64_t left = admin.call(source, {"PTTL", key}).integer;
-  // A live run can read the value of a SET from MONITOR, but not every payload of a RESTORE.
+  // A live run can read plain writes from MONITOR, but not every payload of a RESTORE.
   const bool is_string = admin.call(source, {"TYPE", key}).text == "string";
   Reply value = admin.call(source, {is_string ? "GET" : "DUMP", key});
   if (value.type != Reply::Type::bulk) return value;
@@ -36,6 +54,12 @@ Reply copy_to_target(const Administrator& admin, const std::string& source,
   Command copy = {"SET", key, value.text};
   if (left >= 0) copy.add("PX").add(ttl);
   if (!is_string) copy = {"RESTORE", key, ttl, value.text, "REPLACE"};
+  // A key without a TTL may have per-field TTLs, which only RESTORE preserves.
+  if (!is_string && left >= 0) {
+    const Reply words = admin.call(source, {"EVAL", kReadCollection, "1", key});
+    if (!words.elements.empty()) copy = {"EVAL", kWriteCollection, "1", key, ttl};
+    for (const Reply& word : words.elements) copy.add(word.text);
+  }
   admin.call(admin.fault.target, {"ASKING"});
   return admin.call(admin.fault.target, copy);
 }
@@ -60,6 +84,13 @@ Injection Administrator::inject(const scenario::MigrateSlot& migration) const {
   if (active.partition({.target = source, .peer = target}).any()) {
     return {Outcome::no_effect, source + " cannot reach " + target};
   }
+  // A target with a stale epoch would later lose the slot again, and delete its keys.
+  const auto epoch = [this](const std::string& node) {
+    return std::string(
+        info_field(call(node, {"CLUSTER", "INFO"}).text, "cluster_current_epoch").value_or(""));
+  };
+  if (epoch(source) != epoch(target))
+    return {Outcome::no_effect, source + " and " + target + " disagree about the cluster's epoch"};
   const auto id = [this](const std::string& node) { return call(node, {"CLUSTER", "MYID"}).text; };
   Reply reply = call(target, {"CLUSTER", "SETSLOT", slot, "IMPORTING", id(source)});
   const Command open_source = {"CLUSTER", "SETSLOT", slot, "MIGRATING", id(target)};

@@ -130,8 +130,9 @@ void Cluster::set_owner(Slot slot, MemberId to) {
 void Cluster::bump_epoch() {
   std::uint64_t newest = std::max<std::uint64_t>(map_.epoch, 1);
   map_.each_known([&](MemberId id) { newest = std::max(newest, map_[id].config_epoch); });
-  if (map_.own().config_epoch == newest) return;
-  map_.own().config_epoch = map_.epoch = newest + 1;
+  if (map_.own().config_epoch != newest) map_.own().config_epoch = map_.epoch = newest + 1;
+  // A master announces an imported slot at once. A replica does so in take_over().
+  if (map_.own().is_master()) broadcast(message(BusKind::pong));
 }
 
 // Forgets all other nodes and all slots. A replica becomes an empty master.
