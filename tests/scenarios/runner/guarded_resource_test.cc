@@ -23,11 +23,11 @@ TEST(GuardedResource, ParsesLogEntry) {
 
 // The entry still identifies the client, which lost-update needs for reads outside the lock.
 TEST(GuardedResource, AccessWithoutLockHasNoGrant) {
-  const auto access = parse_logged_access("r1 33554432 0 0");
+  const auto access = parse_logged_access("r1 2 0 0");
   ASSERT_TRUE(access);
   EXPECT_EQ(access->actor, 2U);
   EXPECT_EQ(access->grant, 0U);
-  EXPECT_EQ(parse_logged_access("r1 33554433 0 0")->actor, 2U);
+  EXPECT_EQ(parse_logged_access("r1 1099511693314 0 0")->actor, 2U);
 }
 
 TEST(GuardedResource, RejectsMalformedEntries) {
