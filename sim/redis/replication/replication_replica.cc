@@ -73,7 +73,11 @@ void Replication::connect() {
   Kernel& kernel = server_.kernel();
   const Duration delay =
       server_.host().replication_delay(server_.options().node, master_->server_.options().node);
-  kernel.after(delay, {&Replication::on_sync, this, epoch_, kSyncArrives});
+  // A replica that was attached before the run began gets every write as a command. A snapshot
+  // would turn a relative TTL into an absolute one.
+  const bool attached = initial_contact_ && kernel.now() == SimTime{};
+  kernel.after(attached ? Duration::zero() : delay,
+               {&Replication::on_sync, this, epoch_, kSyncArrives});
 }
 
 void Replication::on_sync(void* self, std::uint64_t epoch) {
