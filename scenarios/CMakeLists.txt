@@ -15,13 +15,20 @@ file(GLOB faults_sources CONFIGURE_DEPENDS faults/*.cc)
 holdfast_library(holdfast_faults ${faults_sources})
 target_link_libraries(holdfast_faults PUBLIC holdfast_format holdfast_history holdfast_sim)
 
+# Child processes, RESP bytes, and the drivers that run other lock libraries with both.
+file(GLOB driver_sources CONFIGURE_DEPENDS process/*.cc resp/*.cc driver/*.cc)
+holdfast_library(holdfast_driver ${driver_sources})
+target_link_libraries(holdfast_driver PUBLIC holdfast_workload holdfast_sim nlohmann_json::nlohmann_json
+  PRIVATE Boost::headers fmt::fmt)
+target_compile_definitions(holdfast_driver PRIVATE HOLDFAST_DRIVERS="${CMAKE_CURRENT_SOURCE_DIR}/drivers")
+
 # The client workload, which simulated and live runs share, and the runner for simulations.
 file(GLOB workload_sources CONFIGURE_DEPENDS workload/*.cc)
 holdfast_library(holdfast_workload ${workload_sources})
 target_link_libraries(holdfast_workload PUBLIC holdfast_format holdfast_lockcore holdfast_history)
 file(GLOB runner_sources CONFIGURE_DEPENDS runner/*.cc)
 holdfast_library(holdfast_runner ${runner_sources})
-target_link_libraries(holdfast_runner PUBLIC holdfast_workload holdfast_faults holdfast_reports
+target_link_libraries(holdfast_runner PUBLIC holdfast_driver holdfast_faults holdfast_reports
   PRIVATE fmt::fmt)
 
 # `holdfast sweep`: rates, percentiles and their charts.
@@ -33,6 +40,12 @@ target_link_libraries(holdfast_sweep PUBLIC holdfast_runner PRIVATE Boost::heade
 file(GLOB explore_sources CONFIGURE_DEPENDS explore/*.cc)
 holdfast_library(holdfast_explore ${explore_sources})
 target_link_libraries(holdfast_explore PUBLIC holdfast_runner
+  PRIVATE nlohmann_json::nlohmann_json fmt::fmt)
+
+# `holdfast compare`: the lock-by-fault matrix.
+file(GLOB compare_sources CONFIGURE_DEPENDS compare/*.cc)
+holdfast_library(holdfast_compare ${compare_sources})
+target_link_libraries(holdfast_compare PUBLIC holdfast_explore
   PRIVATE nlohmann_json::nlohmann_json fmt::fmt)
 
 # Live runs against real redis-server processes.
@@ -57,7 +70,7 @@ endforeach()
 file(GLOB serve_sources CONFIGURE_DEPENDS serve/*.cc)
 holdfast_library(holdfast_serve ${serve_sources})
 add_library(holdfast::serve ALIAS holdfast_serve)
-target_link_libraries(holdfast_serve PUBLIC holdfast_faults holdfast_hiredis
+target_link_libraries(holdfast_serve PUBLIC holdfast_driver holdfast_faults holdfast_hiredis
   PkgConfig::LIBUV PRIVATE holdfast_runner nlohmann_json::nlohmann_json fmt::fmt)
 
 file(GLOB cli_sources CONFIGURE_DEPENDS cli/*.cc)
@@ -65,7 +78,7 @@ add_executable(holdfast ${cli_sources})
 holdfast_group_sources(holdfast)
 set_target_properties(holdfast PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR})
 target_link_libraries(holdfast PRIVATE holdfast_warnings holdfast_runner holdfast_live holdfast_serve
-  holdfast_explore holdfast_sweep Boost::program_options nlohmann_json::nlohmann_json fmt::fmt)
+  holdfast_compare holdfast_explore holdfast_sweep Boost::program_options nlohmann_json::nlohmann_json fmt::fmt)
 target_compile_definitions(holdfast PRIVATE HOLDFAST_VERSION="${PROJECT_VERSION}"
   HOLDFAST_CATALOGUE="${CMAKE_CURRENT_SOURCE_DIR}/catalogue")
 add_dependencies(holdfast holdfast_clock_shim holdfast_host_shim)

@@ -31,6 +31,7 @@ enum class Invariant : std::uint8_t {
   oversold,
   sum,
   runs_once,
+  library_crash,
 };
 
 // A check function calls add_violation() for each violation that it finds, and then finish().
@@ -52,6 +53,7 @@ void check_lost_update(CheckContext& context);
 void check_oversold(CheckContext& context);
 void check_sum(CheckContext& context);
 void check_runs_once(CheckContext& context);
+void check_library_crash(CheckContext& context);
 
 // What a history must contain for an invariant to be checked. See history::Evidence.
 enum Requirement : std::uint8_t {
@@ -60,6 +62,7 @@ enum Requirement : std::uint8_t {
   kLeaseEvents = 2,
   kAccessLog = 4,
   kDeclaration = 8,  // A guarded resource must list the invariant in `checked_by`.
+  kRequests = 16,    // Every client records its attempts and renewals, which a driver does not.
 };
 
 struct InvariantInfo {
@@ -99,13 +102,15 @@ inline constexpr auto kRegistry = std::to_array<InvariantInfo>({
     {Invariant::truthful_outcome, "truthful-outcome", check_truthful_outcome,
      kServerKeys | kLeaseEvents,
      "the result of acquire or release was true at some instant during the call"},
+    {Invariant::library_crash, "library-crash", check_library_crash, kClientEvents,
+     "the lock library never ends the application with an uncaught error"},
     {Invariant::loss_notification, "loss-notification", check_loss_notification, kClientEvents,
      "when a lease ends, the client is notified and held() returns false"},
-    {Invariant::zombie_renewal, "zombie-renewal", check_zombie_renewal, kClientEvents,
+    {Invariant::zombie_renewal, "zombie-renewal", check_zombie_renewal, kRequests,
      "a lease is not renewed after a release, a loss notification or a crash"},
     {Invariant::leak, "leak", check_leak, kServerKeys,
      "a release or failed acquire leaves no key behind, and no key is set to outlast its lease"},
-    {Invariant::progress, "progress", check_progress, kServerKeys,
+    {Invariant::progress, "progress", check_progress, kServerKeys | kRequests,
      "while the lock is free and reachable, some waiter acquires it within a time bound"},
     {Invariant::bounded_calls, "bounded-calls", check_bounded_calls, kClientEvents,
      "every acquire and release returns within its time bound"},

@@ -246,7 +246,10 @@ GrantIndex Timeline::grant_for(const Event& event) {
   grant.lock = lock;
   grant.outer = index;
   grant.previous_of_actor = actor.last_grant;
-  const Belief belief = history_->setup.locks[lock].belief;
+  const history::DriverSetup* const driver = history_->setup.driver_of(event.actor);
+  grant.by_driver = driver != nullptr;
+  const Belief belief = driver != nullptr ? driver->belief : history_->setup.locks[lock].belief;
+  grant.belief = belief;
   grant.window_known =
       belief == Belief::handle ? history_->setup.evidence.handle : belief != Belief::not_checked;
   grant.lease = history_->setup.locks[lock].ttl;
@@ -367,7 +370,7 @@ void Timeline::on_acquired(GrantIndex index, const Event& event, Moment now) {
   acquired.push_back(index);
   of_lock[grant.lock].acquired.push_back(index);
   grant.section = grant.window = {now.at, now.at};
-  grant.section_open = true;
+  grant.section_open = history_->setup.world != "serve";  // A server sees only leases.
   grant.window_open = !grant.window_ended;
   if (grant.window_ended) grant.window_end = now.event;
 }
@@ -389,7 +392,7 @@ void Timeline::on_lease(const Event& event, Moment now) {
       if (grant.valid_until < 0) dated_[grant.actor].push_back(index);
       grant.valid_until = event.validity_end();
       // These locks record no validity_checked events, and compute the time as they report it.
-      const Belief belief = history_->setup.locks[grant.lock].belief;
+      const Belief belief = grant.belief;
       const bool computed = belief == Belief::ttl_from_send || belief == Belief::ttl_from_reply;
       if (computed && !grant.window_ended) validity_checks.push_back(now.event);
       break;

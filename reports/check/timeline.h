@@ -72,6 +72,8 @@ struct Grant {
   GrantIndex previous_of_actor = 0;  // The same client's previous acquire call.
   TokenId token = 0;                 // The token of the successful attempt.
   bool acquired = false;
+  bool by_driver = false;  // See history::DriverSetup.
+  history::Belief belief = history::Belief::handle;
   bool window_known = false;  // The history records when the validity window ends.
   bool section_open = false, window_open = false, window_ended = false;
   std::optional<history::AcquireOutcome> acquire_outcome;  // Empty until the call returns.

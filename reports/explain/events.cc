@@ -52,6 +52,7 @@ bool uses_protocol(const History& h) {
 }
 
 std::string_view why_not_acquired(const History& h, const Event& e) {
+  if (h.setup.driver_of(e.actor) != nullptr) return "the library gave up";
   if (e.acquire_outcome() == history::AcquireOutcome::taken && uses_protocol(h))
     return "taken, or the reply did not match the protocol file";
   return acquire_outcome_name(e.acquire_outcome());
@@ -83,6 +84,8 @@ std::string describe_acquire(const History& h, const Event& e) {
     case Kind::valid_until_reached:
       return fmt::format("{}'s lease on {} ended according to the client's clock", client, lock);
     case Kind::loss_notified:
+      if (h.setup.driver_of(e.actor) != nullptr)
+        return fmt::format("{}'s library reported the loss of {}", client, lock);
       return fmt::format("{} was notified that it had lost {} ({})", client, lock,
                          loss_reason_name(e.loss_reason()));
     case Kind::held_called:

@@ -426,6 +426,16 @@ std::string summarize_bounded_calls(const Record& record, const Witness& witness
                      seconds(e.at), span(e.call_bound()), seconds(witness.overlap.begin));
 }
 
+std::string summarize_library_crash(const Record& record, const Witness& witness) {
+  const EventIndex crash = witness_event(record, witness, Kind::process_crashed);
+  const auto& notes = record.history.notes;
+  const std::size_t note = crash == kNoEvent ? 0 : record.event(crash).note;
+  return fmt::format("At {} {}'s lock library crashed the application{}",
+                     seconds(witness.overlap.begin),
+                     actor_name(record.history, witness.first_actor),
+                     note != 0 && note < notes.size() ? ": " + notes[note] : "");
+}
+
 std::string with_token(const Record& record, const Grant* grant, history::ActorId actor) {
   return fmt::format("{} had token {}", actor_name(record.history, actor),
                      grant == nullptr ? 0 : grant->fencing);
@@ -614,6 +624,8 @@ Explainer explainer(Invariant invariant) {
       return {summarize_validity, {trace_key_deadlines, trace_client}};
     case Invariant::bounded_calls:
       return {summarize_bounded_calls, {trace_client}};
+    case Invariant::library_crash:
+      return {summarize_library_crash, {trace_client}};
     case Invariant::token_order:
       return {summarize_token_order, {trace_overlap}, {.second = true}};
     case Invariant::truthful_outcome:

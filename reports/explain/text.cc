@@ -48,9 +48,9 @@ constexpr std::array<std::string_view, 4> kReleaseOutcomes = {"released", "alrea
                                                               "not_owner", "unknown"};
 constexpr std::array<std::string_view, 5> kLossReasons = {"expired", "stolen", "quorum_lost",
                                                           "max_hold", "released"};
-constexpr std::array<std::string_view, 10> kFailpoints = {
-    "acquire_sent", "quorum_counted", "acquired",       "before_write", "before_read",
-    "before_renew", "renewed",        "before_release", "released",     "protocol_step"};
+constexpr std::array<std::string_view, 11> kFailpoints = {
+    "acquire_sent", "quorum_counted", "acquired", "before_write",  "before_read", "before_renew",
+    "renewed",      "before_release", "released", "protocol_step", "command_sent"};
 constexpr std::array<std::string_view, 7> kDropCauses = {
     "", "a flush", "an eviction", "a crash", "a resync", "a failover", "an operator's delete"};
 

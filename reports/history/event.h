@@ -168,6 +168,8 @@ struct Event {
   // Incarnations, failpoint hits, attempts and faults are numbered from 1.
   HOLDFAST_EVENT_FIELD(std::int64_t, incarnation, raw_b, process_started, node_started)
   HOLDFAST_EVENT_FIELD(PauseScope, pause_scope, raw_a, process_paused, process_resumed)
+  // The lock library ended the process, not a fault. `note` has the error.
+  HOLDFAST_EVENT_FIELD(bool, uncaught_error, raw_a, process_crashed)
   // The number of locks that the client's watchdog keeps renewing after the last step.
   HOLDFAST_EVENT_FIELD(std::int64_t, renewed_locks, raw_a, client_done)
   // The numeric value of a holdfast::Failpoint.

@@ -93,6 +93,16 @@ struct NodeSetup {
   friend bool operator==(const NodeSetup&, const NodeSetup&) = default;
 };
 
+// A client whose lock is an external library. Its history has calls, results, deadlines and losses,
+// but not the library's attempts, cleanup or background requests.
+struct DriverSetup {
+  ActorId client = 0;
+  Belief belief = Belief::not_checked;  // Replaces LockSetup::belief.
+  std::string stored_at = {};           // The declared key, such as "lock:$key", or empty.
+  std::string description = {};         // The driver's name, versions and options.
+  friend bool operator==(const DriverSetup&, const DriverSetup&) = default;
+};
+
 struct Setup {
   std::string scenario;
   std::string world;  // "sim" or "live"
@@ -113,6 +123,14 @@ struct Setup {
   bool low_latency = false;
   bool replicas_lag = false;  // WAIT can time out although no event shows a fault.
   Evidence evidence;
+  std::vector<DriverSetup> drivers = {};
+
+  const DriverSetup* driver_of(ActorId client) const {
+    for (const DriverSetup& driver : drivers) {
+      if (driver.client == client) return &driver;
+    }
+    return nullptr;
+  }
   friend bool operator==(const Setup&, const Setup&) = default;
 };
 

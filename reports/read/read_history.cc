@@ -45,6 +45,14 @@ void read_duration(const Json& json, const char* key, history::Nanos& to) {
   }
 }
 
+history::Belief read_belief(const Json& json) {
+  std::string belief(kBeliefNames[0]);
+  read_field(json, "belief", belief);
+  const auto word = std::find(kBeliefNames.begin(), kBeliefNames.end(), belief);
+  if (word == kBeliefNames.end()) throw FormatError("unknown belief \"" + belief + "\"");
+  return static_cast<history::Belief>(word - kBeliefNames.begin());
+}
+
 LockSetup read_lock(const Json& json, const History& history) {
   expect_only(json, {"lock", "nodes", "quorum", "ttl", "request_timeout", "poll", "replicas",
                      "restart_delay", "min_hold", "watchdog", "belief", "guards", "group"});
@@ -62,11 +70,7 @@ LockSetup read_lock(const Json& json, const History& history) {
   read_field(json, "watchdog", lock.watchdog);
   read_names(json, "guards", history.resources, lock.guards);
   read_field(json, "group", lock.group);
-  std::string belief(kBeliefNames[0]);
-  read_field(json, "belief", belief);
-  const auto word = std::find(kBeliefNames.begin(), kBeliefNames.end(), belief);
-  if (word == kBeliefNames.end()) throw FormatError("unknown belief \"" + belief + "\"");
-  lock.belief = static_cast<history::Belief>(word - kBeliefNames.begin());
+  lock.belief = read_belief(json);
   if (lock.resource == 0) throw FormatError("a lock is missing its name field \"lock\"");
   return lock;
 }
@@ -99,7 +103,7 @@ void read_workloads(const Json& json, History& history) {
 void read_setup(const Json& json, History& history) {
   expect_only(json, {"scenario", "world", "server", "seed", "until", "scale", "slack", "locks",
                      "nodes", "guarded", "workloads", "low_latency", "replicas_lag", "clients",
-                     "fault_count", "unconditional", "evidence"});
+                     "fault_count", "unconditional", "drivers", "evidence"});
   Setup& setup = history.setup;
   read_field(json, "scenario", setup.scenario);
   read_field(json, "world", setup.world);
@@ -117,6 +121,14 @@ void read_setup(const Json& json, History& history) {
   read_field(json, "low_latency", setup.low_latency);
   read_field(json, "replicas_lag", setup.replicas_lag);
   read_names(json, "clients", history.actors, setup.clients);
+  for (const Json& one : array_field(json, "drivers")) {
+    expect_only(one, {"client", "belief", "stored_at", "description"});
+    history::DriverSetup& driver = setup.drivers.emplace_back();
+    read_name(one, "client", history.actors, driver.client);
+    driver.belief = read_belief(one);
+    read_field(one, "stored_at", driver.stored_at);
+    read_field(one, "description", driver.description);
+  }
   read_field(json, "fault_count", setup.fault_count);
   for (const Json& one : array_field(json, "unconditional")) {
     if (!one.is_boolean()) throw FormatError("\"unconditional\" is not an array of booleans");

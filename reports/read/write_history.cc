@@ -90,6 +90,12 @@ OrderedJson setup_json(const History& history) {
   if (setup.low_latency) json["low_latency"] = true;
   if (setup.replicas_lag) json["replicas_lag"] = true;
   json["clients"] = named(setup.clients, history.actors);
+  for (const history::DriverSetup& driver : setup.drivers) {
+    json["drivers"].push_back({{"client", history.actors[driver.client]},
+                               {"belief", kBeliefNames[static_cast<std::size_t>(driver.belief)]},
+                               {"stored_at", driver.stored_at},
+                               {"description", driver.description}});
+  }
   json["fault_count"] = setup.fault_count;
   json["unconditional"] = setup.fault_unconditional;
   json["evidence"] = {{"server_keys", setup.evidence.server_keys},

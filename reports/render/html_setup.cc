@@ -74,12 +74,15 @@ std::string lock_row(const Record& record, const history::LockSetup& lock) {
   for (const history::ResourceId guard : lock.guards) {
     guards.push_back(resource_name(record.history, guard));
   }
-  return fmt::format(
-      "<tr><td>{}</td><td>{}</td><td>{}</td><td>{}</td><td>{}</td><td>{}</td><td>{}</td><td>{}</td>"
-      "</tr>\n",
-      escape_markup(resource_name(record.history, lock.resource)), escape_markup(listed(nodes)),
-      lock.quorum, span(lock.ttl), lock.watchdog ? "on" : "off", span(lock.request_timeout),
-      lock.replicas, guards.empty() ? "none" : escape_markup(listed(guards)));
+  const std::string options =
+      record.history.setup.world == "serve"
+          ? "<td colspan=\"4\">unknown</td>"
+          : fmt::format("<td>{}</td><td>{}</td><td>{}</td><td>{}</td>",
+                        lock.watchdog ? "on" : "off", span(lock.request_timeout), lock.replicas,
+                        guards.empty() ? "none" : escape_markup(listed(guards)));
+  return fmt::format("<tr><td>{}</td><td>{}</td><td>{}</td><td>{}</td>{}</tr>\n",
+                     escape_markup(resource_name(record.history, lock.resource)),
+                     escape_markup(listed(nodes)), lock.quorum, span(lock.ttl), options);
 }
 
 std::string faults(const Record& record, const Explanation& explanation) {
@@ -154,6 +157,8 @@ std::string html_setup(const Record& record, const ViolationRun& run) {
   clients.reserve(setup.clients.size());
   for (const history::ActorId actor : setup.clients) {
     clients.push_back(actor_name(record.history, actor));
+    if (const auto* driver = setup.driver_of(actor))
+      clients.back() += " (" + driver->description + ")";
   }
   out += fmt::format(
       "<p>Clients: {}. World: {}. Seed: {}. Time limit: {}{}.</p>\n",

@@ -12,6 +12,7 @@
 #include "reports/explain/text.h"
 #include "scenarios/cli/explore_options.h"
 #include "scenarios/cli/output_paths.h"
+#include "scenarios/cli/parse_arguments.h"
 #include "scenarios/cli/run_scenario.h"
 #include "scenarios/cli/sharding.h"
 #include "scenarios/explore/placements.h"
@@ -63,7 +64,7 @@ class SearchProgress {
 bool confirm_live(const explore::Subject& subject, explore::Finding& finding) {
   const scenario::LockSpec& lock = subject.scenario.lock;
   std::map<std::string, std::string> set{{"/worlds", R"(["live"])"}};
-  if (!lock.options.request_timeout) {
+  if (!lock.options.request_timeout && !lock.driver) {
     set["/lock/request_timeout"] =
         fmt::format(R"("{}ns")", workload::request_timeout(lock.options).count());
   }
@@ -106,8 +107,8 @@ int print_findings(const ExploreOptions& options, const explore::SearchResult& r
   if (!findings.empty()) {
     text += fmt::format(
         "Each is a scenario in {0}. To see the first step by step:\n  {1} run {0}/{2}.json "
-        "--explain\n",
-        folder, program_name, findings.front().name);
+        "--explain{3}\n",
+        folder, program_name, findings.front().name, allow_exec_option());
   }
   std::fputs(text.c_str(), stdout);
   return untested || bugs > 0 || (limits > 0 && options.strict) ? kNotMet : kOk;
@@ -168,10 +169,11 @@ int explore_command(const Arguments& arguments, const Sharding& sharding) {
   if (const auto problem = check_folder_writable(folder)) return bad_input("--out: " + *problem);
   print_search_plan(options);
 
-  // The last quarter of a time budget is for shrinking and for testing fixes.
+  // The last quarter of a time budget is for shrinking and for testing fixes. Drivers need half.
   const auto start = steady_clock::now();
   const auto deadline = options.time ? start + *options.time : steady_clock::time_point::max();
-  const auto search_end = deadline - options.time.value_or(Duration()) / 4;
+  const auto search_end = deadline - options.time.value_or(Duration()) /
+                                         (uses_drivers(options.subject.scenario) ? 2 : 4);
   const auto compute = [&](Shard shard) {
     SearchProgress progress;
     explore::SearchOptions share = options.search;

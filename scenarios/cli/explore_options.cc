@@ -40,6 +40,7 @@ po::options_description explore_options_description() {
   add("confirm-live", po::bool_switch(), "replay the findings on real Redis");
   add("seed", po::value<Count>(), "swarm: the random seed (default: 1)");
   add("set", po::value<Arguments>(), kSetHelp);
+  add("allow-exec", kAllowExecHelp);
   add("jobs", po::value<Count>(), "parallel jobs (default: one per core)");
   add("shard", po::value<std::string>(), kShardHelp);
   add("out", po::value<std::string>()->default_value("reports-out"), "folder for findings/");

@@ -15,6 +15,7 @@
 #include "scenarios/cli/command_line.h"
 #include "scenarios/cli/parse_arguments.h"
 #include "scenarios/cli/sharding.h"
+#include "scenarios/driver/description.h"
 
 namespace holdfast::cli {
 
@@ -48,6 +49,7 @@ constexpr std::array kCommands{
     CommandRow{"explore", explore_command, "search for the faults that break a lock"},
     CommandRow{"run", run_command, "run scenarios and check their invariants"},
     CommandRow{"sweep", sweep_command, "measure violation rates and costs as one setting varies"},
+    CommandRow{"compare", compare_command, "run several locks through the same faults"},
     CommandRow{"merge", merge_command, "combine the results of a command that ran with --shard"},
     CommandRow{"list", list_command, "list the catalogue of scenarios by topic"},
     CommandRow{"new", new_command, "print a commented starter scenario"},
@@ -66,6 +68,7 @@ int merge_command(const Arguments& arguments) {
       "executable.\n\noptions");
   auto add = options.add_options();
   add("out", po::value<std::string>(), "folder for the reports (default: the first DIR)");
+  add("allow-exec", kAllowExecHelp);
   add("help", "print this help");
   const auto parsed = parse_arguments("merge", arguments, options);
   if (const int* code = std::get_if<int>(&parsed)) return *code;
@@ -139,7 +142,8 @@ int run(const Arguments& all) {
     return dispatch(all[0], Arguments(all.begin() + 1, all.end()));
   } catch (const std::exception& error) {
     std::fprintf(stderr, "holdfast: %s\n", error.what());
-    return kEnvironmentFailure;
+    const auto* const failure = dynamic_cast<const driver::Failure*>(&error);
+    return failure != nullptr ? failure->exit_code : kEnvironmentFailure;
   }
 }
 

@@ -2,7 +2,9 @@
 
 #include <charconv>
 #include <iostream>
+#include <utility>
 
+#include "scenarios/driver/description.h"
 #include "scenarios/format/overrides.h"
 
 namespace holdfast::cli {
@@ -41,8 +43,13 @@ std::variant<ParsedArguments, int> parse_arguments(const std::string& command,
   if (parsed.values.count("positional") != 0) {
     parsed.positional = parsed.values["positional"].as<std::vector<std::string>>();
   }
+  // Only the user's own command line counts, not the one that `merge` then reads from a file.
+  static bool from_user = true;
+  if (std::exchange(from_user, false) && parsed.values.contains("allow-exec")) driver::allow_exec();
   return parsed;
 }
+
+const char* allow_exec_option() { return driver::is_exec_allowed() ? " --allow-exec" : ""; }
 
 std::optional<std::map<std::string, std::string>> read_overrides(const po::variables_map& values) {
   std::map<std::string, std::string> overrides;

@@ -34,6 +34,12 @@ std::variant<ParsedArguments, int> parse_arguments(
     const std::string& command, const Arguments& arguments,
     const boost::program_options::options_description& options);
 
+inline constexpr const char* kAllowExecHelp =
+    "let the scenario run drivers that are not shipped, with your permissions";
+
+// Returns " --allow-exec" if the user passed that option, or "".
+const char* allow_exec_option();
+
 inline constexpr const char* kSetHelp =
     "PATH=VALUE: override a value of the scenario, as in lock.ttl=20s; may be repeated";
 

@@ -3,8 +3,8 @@
 
 #include <algorithm>
 #include <cstdio>
+#include <future>
 #include <mutex>
-#include <thread>
 #include <utility>
 
 #include "reports/render/json.h"
@@ -15,6 +15,7 @@
 #include "scenarios/cli/print_report.h"
 #include "scenarios/cli/run_options.h"
 #include "scenarios/cli/run_scenario.h"
+#include "scenarios/driver/description.h"
 #include "scenarios/format/parse.h"
 #include "scenarios/format/scale.h"
 #include "scenarios/live/backends/redis/existing_servers.h"
@@ -56,6 +57,7 @@ std::optional<std::vector<Scenario>> parse_all(const std::vector<std::string>& f
 std::optional<std::string> check_live_scale(const Scenario& scenario, const RunOptions& options) {
   const double scale = options.scale.value_or(scenario.live_scale.value_or(1.0));
   if (const auto refused = scenario::validate_scale(scenario, scale)) return refused->text();
+  if (uses_drivers(scenario) && !scenario.sim) return std::nullopt;
   if (runner::SimRun(scenario).run(1).verdict == check::RunVerdict::out_of_budget) {
     return scenario.file +
            ": the scenario exceeds the event budget; shorten its loops or raise --max-events";
@@ -75,12 +77,18 @@ bool validate_scenarios(const std::vector<Scenario>& scenarios, const RunOptions
   bool good = true;
   bool any = false;
   for (const auto& scenario : scenarios) {
-    any = any || (options.sim && scenario.sim) || (options.live && scenario.live);
+    const bool runs = (options.sim && scenario.sim) || (options.live && scenario.live);
+    any = any || runs;
+    if (runs) driver::check_drivers(scenario);
     for (const auto& control : scenario.negative_controls) {
       const auto parsed = runner::parse_control(scenario, control);
       if (const auto* errors = std::get_if<std::vector<scenario::ParseError>>(&parsed)) {
         std::fprintf(stderr, "%s\n", errors->front().text().c_str());
         good = false;
+      } else if (runs) {
+        Scenario variant = std::get<Scenario>(parsed);
+        variant.sim = true;  // Controls are always simulated.
+        driver::check_drivers(variant);
       }
     }
     if (!options.live || !scenario.live) continue;
@@ -129,10 +137,9 @@ void run_all_live(const Scenarios& wanted, const RunOptions& options, std::size_
     }
   };
   const unsigned jobs = options.jobs > 0 ? options.jobs : 3;
-  std::vector<std::thread> workers;
-  workers.reserve(jobs);
-  for (unsigned job = 0; job < jobs; ++job) workers.emplace_back(work);
-  for (auto& worker : workers) worker.join();
+  std::vector<std::future<void>> workers(jobs);
+  for (auto& worker : workers) worker = std::async(std::launch::async, work);
+  for (auto& worker : workers) worker.get();
   for (auto& result : done) {
     if (result) results.push_back(std::move(*result));
   }

@@ -5,12 +5,14 @@
 #include <algorithm>
 #include <array>
 #include <chrono>
+#include <future>
 #include <thread>
 #include <utility>
 #include <vector>
 
 #include "scenarios/cli/batch_json.h"
 #include "scenarios/cli/command_line.h"
+#include "scenarios/cli/parse_arguments.h"
 #include "scenarios/cli/protocol_smoke_test.h"
 #include "scenarios/format/overrides.h"
 #include "scenarios/live/live_run.h"
@@ -33,8 +35,9 @@ double seconds_since(std::chrono::steady_clock::time_point start) {
 }
 
 std::string command(const Scenario& scenario) {
-  return fmt::format("{} run {}", program_name,
-                     scenario.file + scenario::as_options(scenario.overrides));
+  return fmt::format(
+      "{} run {}", program_name,
+      scenario.file + scenario::as_options(scenario.overrides) + allow_exec_option());
 }
 
 std::string reproduce_simulated(const Scenario& scenario, std::uint64_t seed) {
@@ -80,15 +83,15 @@ BatchResult run_on_workers(const Scenario& scenario, const RunOptions& options, 
       options.jobs > 0 ? options.jobs : std::max(1U, std::thread::hardware_concurrency());
   jobs = static_cast<unsigned>(std::min<std::uint64_t>(jobs, seeds));
   std::vector<BatchResult> batches(jobs);
-  std::vector<std::thread> workers;
+  std::vector<std::future<void>> workers;
   for (unsigned job = 0; job < jobs; ++job) {
     const std::uint64_t count = Shard{job, jobs}.share_of(seeds);
-    workers.emplace_back([&, job, count] {
+    workers.emplace_back() = std::async(std::launch::async, [&, job, count] {
       const std::uint64_t first = options.seed + shard.index + job * shard.count;
       batches[job] = runner::run_seeds(scenario, first, count, jobs * shard.count, interrupted);
     });
   }
-  for (auto& worker : workers) worker.join();
+  for (auto& worker : workers) worker.get();
   BatchResult all;
   for (const auto& batch : batches) all.add(batch);
   return all;
@@ -196,7 +199,8 @@ report::ScenarioResult combine_shards(const Scenario& scenario, const RunOptions
       });
   for (report::ViolationRun& run : result.violations) {
     if (!options.explain || interrupted) break;
-    run.fixes = runner::test_fixes(scenario, run.seed, run.explanation.invariant);
+    run.fixes = runner::test_fixes(scenario, run.seed, run.explanation.invariant,
+                                   [] { return interrupted.load(); });
   }
   if (batch.statistics.runs < options.seeds.value_or(scenario.seeds)) mark_interrupted(result);
   check_controls(scenario, result);

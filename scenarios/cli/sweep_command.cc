@@ -52,6 +52,7 @@ po::options_description sweep_options() {
   add("vary", po::value<std::string>(),
       "PATH=A,B,C, PATH=FROM..TO (in steps of 1, 2, 5, 10, ...) or PATH=FROM..TO:STEP");
   add("set", po::value<Arguments>(), kSetHelp);
+  add("allow-exec", kAllowExecHelp);
   add("invariant", po::value<std::string>(), "what to count (default: mutual-exclusion)");
   add("target", value_between("target", 1e-9, 1e9), "acceptable violations per day (default: 1)");
   add("seeds", value_between("seeds", 2, 1'000'000)->default_value(100), "runs per value");

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 #include <bit>
+#include <set>
 
 #include "reports/explain/explain.h"
 #include "reports/explain/mechanism.h"
@@ -34,6 +35,7 @@ constexpr std::array<LimitText, kLimitCount> kLimitTexts{{
     {"client-clock", "A client's monotonic clock stops or drifts"},
     {"abandoned-key", "A failed request leaves its key until the TTL ends"},
     {"split-vote", "Waiters retry so fast that they keep splitting the vote"},
+    {"no-timeout", "A call outlasts its wait time while a server is slow or unreachable"},
 }};
 
 // Covers two rounds of Sentinel's hello messages and one address lookup by the client.
@@ -68,7 +70,7 @@ struct Classifier {
   const history::LockSetup& lock = history.setup.locks.front();  // All locks share their options.
   FaultClasses classes = fault_classes(scenario, history);
   // The lock tracks its leases, and so claims to check validity, notice losses and clean up.
-  bool is_managed = !scenario.lock.protocol;
+  bool is_managed = !scenario.lock.protocol && history.setup.drivers.empty();
   // Nothing could have made a request fail or a renewal come late.
   bool is_undisturbed = scenario.faults.empty() && !scenario.replication_lag &&
                         8 * (2 * scenario.latency.p99 - scenario.latency.median).count() <
@@ -79,6 +81,10 @@ struct Classifier {
   }
   Mechanism mechanism(Invariant invariant) const {
     return report::mechanism(history, invariant, witness(invariant));
+  }
+  bool any_witness(Invariant invariant, bool (Classifier::*test)(const Witness&) const) const {
+    return std::ranges::any_of(result[invariant].witnesses,
+                               [&](const Witness& one) { return (this->*test)(one); });
   }
   bool has_client_pause() const {
     return std::ranges::any_of(history.events,
@@ -127,11 +133,23 @@ struct Classifier {
     });
   }
 
-  // Returns true if acquire returned a lease that it had already reported as lost.
+  // Returns true if a multi-key acquire succeeded although one of its leases had been reported as
+  // lost before its last request.
   bool granted_lost_lease(const Witness& overlap) const {
-    if (has_client_pause()) return false;
+    bool lost = false;
+    for (const Event& event : history.events) {
+      if (event.at >= overlap.second.begin) break;
+      if (event.is(Kind::loss_notified) && event.grant == overlap.second_grant) lost = true;
+      if (lost && event.is(Kind::attempt_sent) && event.actor == overlap.second_actor) return true;
+    }
+    return false;
+  }
+
+  // Returns true if a nested release freed the lock during the outer critical section.
+  bool released_early(const Witness& overlap) const {
+    if (!scenario.lock.reentrant || scenario.lock.options.max_hold) return false;
     return std::ranges::any_of(history.events, [&](const Event& event) {
-      return event.is(Kind::loss_notified) && event.grant == overlap.second_grant &&
+      return event.is(Kind::release_called) && event.grant == overlap.first_grant &&
              event.at < overlap.second.begin;
     });
   }
@@ -151,18 +169,74 @@ struct Classifier {
     return others | just(renews ? Limit::outage : Limit::long_work);
   }
 
+  const history::DriverSetup* driver_of(Invariant invariant) const {
+    return history.setup.driver_of(witness(invariant).first_actor);
+  }
+
+  // Returns true if a key of the witness's grant had expired before its acquire returned.
+  bool granted_after_expiry(const Witness& found) const {
+    std::set<history::TokenId> expired;
+    return std::ranges::any_of(history.events, [&](const Event& event) {
+      if (event.is(Kind::key_expired)) expired.insert(event.token);
+      if (event.is(Kind::key_set)) expired.erase(event.token);
+      return event.is(Kind::acquire_returned) && event.grant == found.first_grant &&
+             expired.contains(event.token);
+    });
+  }
+
+  // A library that claims to report losses can do so unless it is paused or a clock is wrong.
+  Limits unreported_loss() const {
+    return voiding(&Guarantees::quorum_backed) |
+           (has_client_pause() ? just(Limit::pause) : Limits());
+  }
+
+  // A library may count retries instead of time, and may wait for a server without a timeout.
+  Limits slow_call() const {
+    const bool hindered = 8 * scenario.latency.p99 > scenario.lock.options.retry ||
+                          std::ranges::any_of(history.events, [](const Event& event) {
+                            return event.is(Kind::link_down, Kind::node_paused, Kind::node_crashed,
+                                            Kind::node_impaired, Kind::master_changed);
+                          });
+    if (hindered) return just(Limit::no_timeout);
+    return classes[static_cast<std::size_t>(FaultClass::client_clock)] ? just(Limit::client_clock)
+                                                                       : Limits();
+  }
+
+  // Explains an overlap for a library that states no deadline.
+  Limits unclaimed_overlap(const Witness& overlap, Mechanism cause) const {
+    if (cause != Mechanism::other) {
+      return is_expiry(cause) || cause == Mechanism::different_locks
+                 ? outlived(cause)
+                 : voiding(&Guarantees::lease_exclusion);
+    }
+    if (scenario.faults.empty() && overlap.overlap.begin < overlap.first.begin + lock.ttl / 2)
+      return voiding(&Guarantees::lease_exclusion);
+    return outlived(Mechanism::expired_during_pause);
+  }
+
   // Explains a validity window that was not exclusive or not backed by a key.
   Limits invalid_window(Invariant invariant, bool Guarantees::* guarantee) const {
-    if (lock.belief == history::Belief::until_release) {  // The lock does not track its expiry.
+    const history::DriverSetup* const driver = driver_of(invariant);
+    if ((driver != nullptr ? driver->belief : lock.belief) ==
+        history::Belief::until_release) {  // The lock does not track its expiry.
       const Mechanism cause = mechanism(invariant);
+      // A library that learns of the expiry from its next renewal is not yet at fault.
+      const check::Interval unaware = witness(invariant).overlap;
+      const bool overdue =
+          unaware.end - unaware.begin > lock.ttl || granted_after_expiry(witness(invariant));
+      if (driver != nullptr && overdue) return unreported_loss();
+      if (driver != nullptr && cause == Mechanism::other)
+        return unclaimed_overlap(witness(invariant), cause);
       if (is_expiry(cause) || cause == Mechanism::other) return outlived(cause);
     }
     Limits limits = voiding(guarantee);
     if (!is_managed) return limits;
-    if (invariant == Invariant::lease_exclusion && ignored_key_loss(witness(invariant))) {
+    if (invariant == Invariant::lease_exclusion &&
+        any_witness(invariant, &Classifier::ignored_key_loss)) {
       limits &= ~just(Limit::eviction);
     }
-    if (invariant == Invariant::quorum_backed && ignored_failover(witness(invariant))) {
+    if (invariant == Invariant::quorum_backed &&
+        any_witness(invariant, &Classifier::ignored_failover)) {
       limits &= ~just(Limit::failover);
     }
     return limits;
@@ -173,7 +247,11 @@ struct Classifier {
     if (witness(invariant).blame == check::Blame::lock_unsafe) {
       return invalid_window(invariant, &Guarantees::lease_exclusion);
     }
-    if (is_managed && granted_lost_lease(witness(invariant))) return {};
+    if (!history.setup.drivers.empty() && witness(invariant).blame == check::Blame::none)
+      return unclaimed_overlap(witness(invariant), mechanism(invariant));
+    if (is_managed && (any_witness(invariant, &Classifier::granted_lost_lease) ||
+                       any_witness(invariant, &Classifier::released_early)))
+      return {};
     return outlived(mechanism(invariant));
   }
 
@@ -205,9 +283,12 @@ struct Classifier {
     switch (invariant) {
       case Invariant::non_owner_write:
       case Invariant::zombie_renewal:
-      case Invariant::loss_notification:
-      case Invariant::bounded_calls:
+      case Invariant::library_crash:
         return {};
+      case Invariant::loss_notification:
+        return driver_of(invariant) != nullptr ? unreported_loss() : Limits();
+      case Invariant::bounded_calls:
+        return driver_of(invariant) != nullptr ? slow_call() : Limits();
       case Invariant::mutual_exclusion:
         return overlapping_sections();
       case Invariant::lease_exclusion:
@@ -235,10 +316,19 @@ struct Classifier {
   }
 
   std::string bug_name(Invariant invariant) const {
+    // How the lease ended does not matter if the lock reacts to that wrongly.
+    if (is_managed &&
+        (invariant == Invariant::loss_notification || invariant == Invariant::zombie_renewal)) {
+      return std::string(check::name(invariant));
+    }
     const Mechanism cause = mechanism(invariant);
+    if (driver_of(invariant) != nullptr && (is_expiry(cause) || invariant == Invariant::validity)) {
+      if (granted_after_expiry(witness(invariant))) return "granted-after-expiry";
+      if (invariant == Invariant::validity) return "wrong-deadline";
+    }
     // What the holder was doing at the time does not distinguish bugs.
     if (is_expiry(cause) || (cause == Mechanism::other && invariant == Invariant::validity))
-      return "expired-while-held";
+      return "held-without-key";
     return std::string(cause == Mechanism::other ? check::name(invariant) : report::name(cause));
   }
 };

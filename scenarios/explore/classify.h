@@ -30,8 +30,9 @@ enum class Limit : std::uint8_t {
   client_clock,
   abandoned_key,
   split_vote,
+  no_timeout,
 };
-inline constexpr std::size_t kLimitCount = 11;
+inline constexpr std::size_t kLimitCount = 12;
 
 struct Violation {
   check::Invariant invariant = check::Invariant::mutual_exclusion;

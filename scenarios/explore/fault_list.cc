@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "scenarios/format/enum_names.h"
 #include "scenarios/runner/topology.h"
 #include "scenarios/workload/observer_bridge.h"
 
@@ -50,6 +51,9 @@ Trigger FaultList::at_failpoint(std::string_view name) {
   const bool has_gaps = protocol && (protocol->acquire.size() > 1 || protocol->renew.size() > 1 ||
                                      protocol->release.size() > 1);
   if (has_gaps && draw.one_in(3)) point = "protocol_step";
+  if (has_driver(scenario, name) &&
+      !scenario::is_driver_failpoint(scenario::failpoint_names().find(point).value()))
+    point = "command_sent";
   const std::int64_t after = draw.one_in(3) ? span() : 0;
   return {random_hit(draw, name, point), after};
 }
@@ -77,7 +81,8 @@ std::int64_t FaultList::span() {
   const std::int64_t failover = failover_ms(scenario);
   if (failover > 0 && draw.one_in(3)) return draw.between(failover / 2, 2 * failover);
   if (draw.one_in(8)) return draw.length(workload.active_ms);
-  if (!draw.one_in(4)) return draw.span(ttl);
+  if (draw.one_in(4)) return draw.between(ttl, 2 * ttl);
+  if (!draw.one_in(3)) return draw.span(ttl);
   return draw.between(1, 1 + 3 * to_ms(holdfast::workload::request_timeout(scenario.lock.options)));
 }
 

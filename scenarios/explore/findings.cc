@@ -21,8 +21,6 @@ namespace {
 using Json = nlohmann::ordered_json;
 using scenario::Scenario;
 
-constexpr std::uint64_t kSeedsPerFinding = 10;
-
 // Returns the expectations that the scenario meets, as keys of a scenario file.
 Json observed_expectations(const Scenario& scenario, std::uint64_t seeds) {
   const std::atomic<bool> never{false};
@@ -65,7 +63,8 @@ void search_again(const Subject& fixed, const Scenario& found, const Violation& 
 
 void add_tested_fixes(const Subject& subject, const Scenario& found, const SearchOptions& options,
                       Finding& finding) {
-  finding.fixes = runner::test_fixes(found, kTrialSeed, finding.violation.invariant);
+  finding.fixes =
+      runner::test_fixes(found, finding.seed, finding.violation.invariant, options.should_stop);
   for (runner::Fix& fix : runner::applicable_fixes(subject.scenario)) {
     const auto tested = std::ranges::find(finding.fixes, fix.name, &report::TestedFix::name);
     if (tested == finding.fixes.end() || tested->outcome != report::FixOutcome::prevents) continue;
@@ -78,13 +77,13 @@ void complete_finding(const Subject& subject, const SearchOptions& options, Find
   const auto found = subject.parse(finding.trial);
   HOLDFAST_CHECK(found.has_value());
   const Violation& violation = finding.violation;
-  const report::ViolationRun run = runner::record_violation(*found, kTrialSeed, "");
+  const report::ViolationRun run = runner::record_violation(*found, finding.seed, "");
   finding.explanation = report::explain(run.history, run.check_result, violation.invariant);
   finding.name = scenario::stem(subject.scenario.file) + "-" + violation.group;
   finding.clients = found->clients.size();
   for (const auto& fault : found->faults) finding.faults.push_back(fault.describe());
   const bool has_time = !options.should_stop();
-  Json keys = observed_expectations(*found, has_time ? kSeedsPerFinding : 1);
+  Json keys = observed_expectations(*found, has_time ? kSeedsPerFinding : finding.seed);
   keys["name"] = finding.name;
   keys["description"] = violation.is_bug()
                             ? fmt::format("A bug that violates {}", name(violation.invariant))

@@ -19,7 +19,8 @@ namespace {
 void pause_client(FaultList& faults) {
   const std::string target = faults.client();
   std::string_view thread;
-  if (faults.scenario.lock.options.watchdog && faults.draw.one_in(3)) {
+  if (faults.scenario.lock.options.watchdog && !has_driver(faults.scenario, target) &&
+      faults.draw.one_in(3)) {
     thread = faults.draw.word({R"(, "thread": "caller")", R"(, "thread": "watchdog")"});
   }
   faults.add_lasting(fmt::format(R"("pause": "{}"{})", target, thread), target);
@@ -160,19 +161,26 @@ void partition_replica(FaultList& faults) {
   faults.add_lasting(fmt::format(R"("partition": ["{}", "{}"], "mode": "{}")", replica->replica_of,
                                  replica->name, faults.draw.word({"hold", "refuse"})));
 }
-// Partitions a node from some or all of the Sentinels or cluster nodes that monitor it.
+// Partitions a node, and sometimes a client with it, from some or all of the Sentinels or cluster
+// nodes that monitor it.
 void partition_monitors(FaultList& faults) {
   const auto monitors =
       faults.scenario.cluster ? server_names(faults.scenario) : faults.scenario.sentinels;
   if (monitors.empty()) return;
   const std::string node = faults.draw.one_in(4) ? faults.draw.name(monitors) : faults.server();
   const Trigger when = faults.random_trigger();
-  const std::int64_t duration = faults.span();
-  const bool all = faults.draw.coin();
+  const std::int64_t duration = faults.draw.coin() ? failover_ms(faults.scenario) : faults.span();
+  const bool all = !faults.draw.one_in(3);
+  const std::string_view mode = faults.draw.one_in(3) ? "hold" : "refuse";
+  std::vector<std::string> side{node};
+  if (faults.draw.coin()) side.push_back(faults.client());
   for (const std::string& monitor : monitors) {
     if (monitor == node || (!all && faults.draw.coin())) continue;
-    faults.add(fmt::format(R"("partition": ["{}", "{}"], "for": "{}ms")", monitor, node, duration),
-               when);
+    for (const std::string& end : side) {
+      faults.add(fmt::format(R"("partition": ["{}", "{}"], "mode": "{}", "for": "{}ms")", end,
+                             monitor, mode, duration),
+                 when);
+    }
   }
 }
 void promote_replica(FaultList& faults) {
@@ -187,6 +195,7 @@ void promote_replica(FaultList& faults) {
 // Replaces a master. The replica may lag, and the lock holder may be paused so that it cannot renew
 // on the new master.
 void fail_over(FaultList& faults) {
+  if (failover_ms(faults.scenario) > 0 && faults.draw.one_in(3)) return partition_monitors(faults);
   const auto* replica = faults.replica();
   if (replica == nullptr) return;
   Draw& draw = faults.draw;
@@ -196,7 +205,7 @@ void fail_over(FaultList& faults) {
   const std::int64_t automatic = failover_ms(faults.scenario);
   std::int64_t later = 0;
   if (!draw.one_in(3)) {
-    later = draw.between(1, faults.ttl);
+    later = draw.between(1, 2 * faults.ttl);
     faults.add(fmt::format(R"("partition": ["{}", "{}"], "mode": "hold", "for": "{}ms")", master,
                            replica->name, later + automatic + 1'000),
                when);
@@ -284,14 +293,15 @@ struct Generator {
   void (*add)(FaultList&);
   // Faults that can void a guarantee are rarer, so that most trials still test the guarantees.
   std::uint64_t rarity = 1;
+  bool restarts_servers = false;  // Redlock survives that, so it need not be rare there.
 };
 constexpr auto kGenerators = std::to_array<Generator>({
     {pause_client},
     {crash_client},
     {pause_server},
-    {crash_server, 3},
-    {restart_server, 3},
-    {fail_power, 3},
+    {crash_server, 3, true},
+    {restart_server, 3, true},
+    {fail_power, 3, true},
     {disturb_other_node},
     {error_reply},
     {slow_fsync},
@@ -323,10 +333,11 @@ std::string random_trial(const Subject& subject, const FaultFilter& filter, std:
                                              : random_workload(subject.scenario, draw);
   FaultList faults{draw, subject.scenario, workload, filter};
   faults.burst = faults.random_trigger();
+  const bool majority = deployment_of(subject.scenario) == Deployment::majority;
   std::int64_t wanted = draw.pick<10>({0, 1, 1, 2, 2, 2, 3, 4, 6, 9});
   for (int attempt = 0; attempt < 100 && wanted > 0; ++attempt) {
     const Generator& generator = kGenerators[draw.below(kGenerators.size())];
-    if (!draw.one_in(generator.rarity)) continue;
+    if (!(majority && generator.restarts_servers) && !draw.one_in(generator.rarity)) continue;
     const std::size_t before = faults.added.size();
     for (int count = draw.few(12); count > 0; --count) generator.add(faults);
     if (faults.added.size() > before) --wanted;

@@ -68,7 +68,7 @@ class Shrinker {
       simplify(Path("/clients"));
       simplify(Path());
     }
-    return {best_.dump(), violation_, !stopped_};
+    return {best_.dump(), violation_, !stopped_, seed_};
   }
 
  private:
@@ -77,16 +77,26 @@ class Shrinker {
     const auto scenario = subject_.parse(candidate.dump());
     if (!scenario) return false;
     runner::SimRun run(*scenario);
-    const auto found =
-        classify(*scenario, run.history(), run.run(kTrialSeed), violation_.invariant);
-    if (!found || (found->limits & ~violation_.limits).any()) return false;
-    if (violation_.is_bug() && found->group != violation_.group) return false;
-    const bool robust = run.run(kTrialSeed + 1)[found->invariant].state == check::State::violated &&
-                        run.run(kTrialSeed + 2)[found->invariant].state == check::State::violated;
+    const auto reproduce = [&](std::uint64_t with) -> std::optional<Violation> {
+      auto one = classify(*scenario, run.history(), run.run(with), violation_.invariant);
+      if (!one || (one->limits & ~violation_.limits).any()) return std::nullopt;
+      return violation_.is_bug() && one->group != violation_.group ? std::nullopt : one;
+    };
+    std::uint64_t seed = seed_;
+    auto found = reproduce(seed);
+    // Removing a client changes the random latencies of the others, so a race may need a new seed.
+    if (!found && scenario->clients.size() < size_.second) {
+      for (seed = 0; !found && seed < kSeedsPerFinding && !should_stop_();)
+        found = reproduce(++seed);
+    }
+    if (!found) return false;
+    const bool robust = run.run(seed + 1)[found->invariant].state == check::State::violated &&
+                        run.run(seed + 2)[found->invariant].state == check::State::violated;
     const auto size = std::pair(scenario->faults.size(), scenario->clients.size());
     if (robust_ && !robust && size == size_) return false;
     robust_ = robust;
     size_ = size;
+    seed_ = seed;
     violation_ = *found;
     best_ = std::move(candidate);
     return true;
@@ -121,7 +131,7 @@ class Shrinker {
       trial["clients"].erase(name);
       if (!scenario || scenario->faults.size() != trial["faults"].size()) return;
       runner::SimRun run(*scenario);
-      run.run(kTrialSeed);
+      run.run(seed_);
       for (const history::Event& event : run.history().events) {
         if (!event.is(history::Kind::fault_fired)) continue;
         Json& fault = trial["faults"][static_cast<std::size_t>(event.fault_number() - 1)];
@@ -196,6 +206,7 @@ class Shrinker {
   Violation violation_;
   Json best_;
   std::pair<std::size_t, std::size_t> size_;  // The numbers of faults and clients in `best_`.
+  std::uint64_t seed_ = kTrialSeed;
   bool robust_ = false, stopped_ = false;
 };
 

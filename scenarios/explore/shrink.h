@@ -7,10 +7,14 @@
 
 namespace holdfast::explore {
 
+// A finding's violation occurs with one of the seeds from 1 to this.
+inline constexpr std::uint64_t kSeedsPerFinding = 10;
+
 struct Shrunk {
   std::string trial;
   Violation violation;
   bool complete = false;  // No single further simplification keeps the violation.
+  std::uint64_t seed = kTrialSeed;
 };
 
 // Removes faults, clients, steps and options, and rounds numbers, while the violation remains. A

@@ -42,6 +42,20 @@ Json default_keys(const Json& document, const std::string& file) {
   return keys;
 }
 
+// Makes the paths of drivers absolute, because findings are saved in another folder.
+void relocate_drivers(const scenario::Scenario& model, Json& document) {
+  const auto relocate = [](const scenario::DriverSpec& driver, Json& lock) {
+    if (!driver.file.empty()) lock["driver"] = driver.file;
+    if (!driver.command.empty()) lock["driver"] = driver.command;
+  };
+  if (model.lock.driver) relocate(*model.lock.driver, document["lock"]);
+  for (const scenario::ClientSpec& client : model.clients) {
+    if (client.driver)
+      relocate(*client.driver,
+               document["clients"][client.group.empty() ? client.name : client.group]["lock"]);
+  }
+}
+
 // Runs the file's clients without faults, to learn their keys and how long they are active.
 Workload measure_workload(const scenario::Scenario& scenario, const Json& document) {
   runner::SimRun run(scenario);
@@ -87,7 +101,7 @@ std::variant<Subject, std::vector<scenario::ParseError>> parse_subject(
   model.file = file;
   include_sample_files(*located, model, errors);
   if (!errors.empty()) return errors.sorted();
-  const Json document = Json::parse(scenario::to_json(*located));
+  Json document = Json::parse(scenario::to_json(*located));
   Json setup = default_keys(document, file);
   for (const auto& item : setup.items()) {
     if (document.is_object() && !document.contains(item.key())) {
@@ -98,6 +112,7 @@ std::variant<Subject, std::vector<scenario::ParseError>> parse_subject(
   if (auto* problems = std::get_if<std::vector<scenario::ParseError>>(&parsed)) return *problems;
 
   model = std::get<scenario::Scenario>(std::move(parsed));
+  relocate_drivers(model, document);
   model.faults.clear();
   model.required_facts.clear();
   model.negative_controls.clear();

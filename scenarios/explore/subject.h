@@ -14,7 +14,7 @@
 
 namespace holdfast::explore {
 
-// Every trial is simulated with this seed, so its text alone determines the run.
+// The search simulates every trial with this seed, so its text alone determines the run.
 inline constexpr std::uint64_t kTrialSeed = 1;
 
 struct Subject {

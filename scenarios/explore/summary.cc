@@ -110,7 +110,8 @@ std::string render_coverage(const SearchResult& result, const SearchOptions& opt
   std::vector<std::string> missed;
   for (const check::InvariantInfo& invariant : check::kRegistry) {
     const bool wanted = options.invariant ? options.invariant == invariant.id
-                                          : !invariant.needs(check::kDeclaration);
+                                          : !invariant.needs(check::kDeclaration) &&
+                                                invariant.id != check::Invariant::library_crash;
     if (wanted && !result.checked.contains(std::string(invariant.name))) {
       missed.emplace_back(invariant.name);
     }

@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <nlohmann/json.hpp>
 
+#include "scenarios/driver/description.h"
 #include "scenarios/format/duration.h"
 
 namespace holdfast::explore {
@@ -24,13 +25,16 @@ std::string access_step(const Scenario& scenario, std::string_view verb) {
 std::string single_key_steps(const Scenario& scenario, Draw& draw) {
   const scenario::LockSpec& lock = scenario.lock;
   std::string steps;
-  const bool can_extend = !lock.protocol || !lock.protocol->renew.empty();
+  const bool can_extend = lock.driver ? driver::describe(scenario, lock).extend
+                                      : !lock.protocol || !lock.protocol->renew.empty();
   if (can_extend && draw.one_in(lock.options.watchdog ? 6 : 2)) {
     steps = fmt::format(R"({{ "extend": "job" }}, {{ "work": "{}ms" }}, )",
                         draw.span(to_ms(lock.options.ttl)));
   }
+  if (lock.driver && draw.coin()) steps += R"({ "check_held": "job" }, )";
   if (lock.reentrant) {
     steps += R"({ "acquire": "job", "on_failure": "skip" }, { "release": "job" }, )";
+    steps += fmt::format(R"({{ "work": "{}ms" }}, )", draw.length(to_ms(lock.options.ttl)));
   }
   return steps;
 }
@@ -46,10 +50,11 @@ std::string random_steps(const Scenario& scenario, const Workload& workload, Dra
     acquire = R"("acquire_all": )" + Json(keys).dump();
     release = R"("release_all": )" + Json(keys).dump();
   } else if (keys.size() > 1 && draw.coin()) {  // Competes for a key that guards no resource.
-    const std::int64_t work = draw.span(ttl);
+    const std::int64_t work = draw.between(ttl / 2, ttl);
     return fmt::format(R"([ {{ "sleep": "{1}ms" }}, {{ "acquire": "{0}", "wait": "{3}ms" }},
-        {{ "work": "{2}ms" }}, {{ "release": "{0}" }} ])",
-                       keys.back(), draw.span(ttl), work, 3 * ttl);
+        {{ "repeat": 2, "steps": [ {{ "work": "{2}ms" }}, {{ "extend": "{0}" }} ] }},
+        {{ "release": "{0}" }} ])",
+                       keys.back(), draw.length(ttl), work, 3 * ttl);
   } else {
     inner = single_key_steps(scenario, draw);
     if (scenario.lock.options.longest_ttl && draw.one_in(3)) {
@@ -122,12 +127,12 @@ Workload random_workload(const Scenario& scenario, Draw& draw) {
   const bool reports_loss =
       !lock.protocol || lock.protocol->validity_rule != scenario::ValidityRule::until_release;
   workload.abort_on_loss = reports_loss && draw.coin();
-  workload.active_ms = to_ms(lock.options.ttl) * draw.pick<4>({2, 4, 8, 24});
-  workload.active_ms += failover_ms(scenario) * draw.between(1, 4);
+  workload.active_ms = to_ms(lock.options.ttl) * draw.pick<8>({2, 2, 3, 3, 4, 4, 8, 24});
+  workload.active_ms += failover_ms(scenario) * draw.between(2, 5);
   workload.until_ms = 20 * workload.active_ms;
-  if (!lock.protocol && !lock.reentrant && draw.one_in(4)) {
+  if (lock.is_built_in() && !lock.reentrant && draw.one_in(3)) {
     const bool one_script = lock.nodes.size() == 1 && !scenario.cluster;
-    const std::int64_t keys = one_script && draw.one_in(8) ? draw.between(3, 32) : 2;
+    const std::int64_t keys = one_script && draw.one_in(16) ? draw.between(3, 32) : 2;
     for (std::int64_t i = 2; i <= keys; ++i) workload.keys.push_back(fmt::format("job{}", i));
   }
   std::vector<std::string> clients;

@@ -25,6 +25,7 @@ class LockCheck {
   void run() {
     check_ttl();
     check_nodes();
+    if (lock_.driver) return;  // The driver validates the rest.
     if (lock_.algorithm == Algorithm::protocol) {
       check_protocol();
     } else {
@@ -62,7 +63,7 @@ class LockCheck {
       errors_.add(at("nodes"),
                   "algorithm \"redlock\" needs more than one node; list three or five independent "
                   "servers, or use algorithm \"single\"");
-    } else if (count > 1 && !quorum) {
+    } else if (count > 1 && !quorum && !lock_.driver) {
       const std::string what = lock_.algorithm == Algorithm::protocol
                                    ? "a protocol without \"quorum\""
                                    : "algorithm \"single\"";

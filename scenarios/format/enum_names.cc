@@ -27,7 +27,8 @@ const EnumNames<Failpoint>& failpoint_names() {
       {"acquired", Failpoint::acquired},         {"before_write", Failpoint::before_write},
       {"before_read", Failpoint::before_read},   {"before_renew", Failpoint::before_renew},
       {"renewed", Failpoint::renewed},           {"before_release", Failpoint::before_release},
-      {"released", Failpoint::released},         {"protocol_step", Failpoint::protocol_step}};
+      {"released", Failpoint::released},         {"protocol_step", Failpoint::protocol_step},
+      {"command_sent", Failpoint::command_sent}};
   return words;
 }
 

@@ -35,6 +35,8 @@ const ObjectKeys lock{"lock",
                       "the lock",
                       {"algorithm",
                        "protocol",
+                       "driver",
+                       "options",
                        "nodes",
                        "ttl",
                        "watchdog",
@@ -59,8 +61,12 @@ const ObjectKeys lock{"lock",
                        "unavailable_timeout",
                        "cleanup_budget"},
                       {}};
-const ObjectKeys client{
-    "client", "a client", {"abort_on_loss", "clock", "count", "distinct_keys", "steps"}, {"steps"}};
+const ObjectKeys client{"client",
+                        "a client",
+                        {"abort_on_loss", "clock", "count", "distinct_keys", "lock", "steps"},
+                        {"steps"}};
+const ObjectKeys client_lock{
+    "client_lock", "a client's lock", {"driver", "options", "watchdog"}, {"driver"}};
 const ObjectKeys negative_control{
     "negative_control", "a negative control", {"name", "set", "violates"}, {"name", "violates"}};
 
@@ -110,7 +116,7 @@ std::vector<DefinedKeys> all_object_keys() {
   std::vector<DefinedKeys> all;
   for (const ObjectKeys* object :
        {&scenario, &server, &cluster, &clock, &network, &latency, &guarded, &lock, &client,
-        &negative_control, &on_point, &distribution, &lognormal}) {
+        &client_lock, &negative_control, &on_point, &distribution, &lognormal}) {
     all.push_back({false, object});
   }
   for (const Kind& kind : steps) all.push_back({false, &kind.object});

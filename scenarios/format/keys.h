@@ -28,6 +28,7 @@ struct Kind {
 extern const std::vector<Kind> steps;
 extern const ObjectKeys on_point;
 
+extern const ObjectKeys client_lock;
 }  // namespace keys
 
 // An object's keys, and whether it occurs in protocol files or in scenario files.

@@ -15,6 +15,35 @@ std::vector<std::string> names_of(const std::vector<Spec>& specs) {
 
 }  // namespace
 
+const DriverSpec* driver_of(const Scenario& scenario, const ClientSpec& client) {
+  const auto& driver = client.driver ? client.driver : scenario.lock.driver;
+  return driver ? &*driver : nullptr;
+}
+
+bool has_driver(const Scenario& scenario, std::string_view client) {
+  return scenario.lock.driver || std::ranges::any_of(scenario.clients, [&](const ClientSpec& one) {
+           return one.driver && one.name == client;
+         });
+}
+
+bool uses_drivers(const Scenario& scenario) {
+  return scenario.lock.driver || std::ranges::any_of(scenario.clients, [](const ClientSpec& one) {
+           return one.driver.has_value();
+         });
+}
+
+bool is_driver_failpoint(Failpoint point) {
+  using enum Failpoint;
+  return point == command_sent || point == acquired || point == before_read ||
+         point == before_write || point == before_release || point == released;
+}
+
+std::string_view driver_language(std::string_view file) {
+  if (file.ends_with(".js") || file.ends_with(".cjs")) return "node";
+  if (file.ends_with(".py")) return "python";
+  return file.ends_with(".php") ? "php" : "";
+}
+
 std::vector<std::string> server_names(const Scenario& scenario) {
   return names_of(scenario.servers);
 }

@@ -132,6 +132,17 @@ struct Protocol {
   Origin origin = {};
 };
 
+// A lock library in a child process. With neither `file` nor `command`, the driver is a shipped
+// one.
+struct DriverSpec {
+  std::string name = {};                  // As written in the scenario.
+  std::string file = {};                  // An absolute path.
+  std::vector<std::string> command = {};  // Works in any directory.
+  std::string options = "{}";             // A JSON object.
+  std::optional<bool> watchdog = {};      // Overrides LockOptions::watchdog.
+  Origin origin = {};
+};
+
 struct LockSpec {
   enum class Algorithm : std::uint8_t { single, redlock, protocol };
   Algorithm algorithm = Algorithm::single;
@@ -142,6 +153,9 @@ struct LockSpec {
   bool reentrant = false;                // A holder may acquire its lock again.
   std::vector<std::string> guards = {};  // The protected resources. Empty means all.
   Origin origin = {};
+  std::optional<DriverSpec> driver = {};  // If set, replaces `algorithm`.
+
+  bool is_built_in() const { return !protocol && !driver; }
 };
 
 struct Step {
@@ -190,6 +204,7 @@ struct ClientSpec {
   std::vector<Step> steps;
   std::string group = {};  // The entry of "clients" whose "count" created this client, or empty.
   Origin origin = {};
+  std::optional<DriverSpec> driver = {};  // If set, replaces the scenario's lock for this client.
 };
 
 // Says when a fault is injected. Exactly one of `at` and `on` is set in a scenario's faults.
@@ -383,6 +398,14 @@ bool is_sentinel(const Scenario& scenario, std::string_view name);
 const std::string& first_master(const Scenario& scenario, const std::string& server);
 // Returns true if any client, server or sentinel can connect to `server`.
 bool is_used(const Scenario& scenario, const std::string& server);
+
+// Returns the client's own driver, or else the scenario's, or null.
+const DriverSpec* driver_of(const Scenario& scenario, const ClientSpec& client);
+bool has_driver(const Scenario& scenario, std::string_view client);
+bool uses_drivers(const Scenario& scenario);
+bool is_driver_failpoint(Failpoint point);
+// Returns "node", "python" or "php" according to the file's extension, or "".
+std::string_view driver_language(std::string_view file);
 
 std::vector<std::string> server_names(const Scenario& scenario);
 std::vector<std::string> client_names(const Scenario& scenario);

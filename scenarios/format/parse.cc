@@ -18,6 +18,7 @@ namespace {
 
 constexpr double kMinScale = 0.001;
 constexpr double kMaxScale = 1000;
+constexpr std::uint64_t kDriverSeeds = 100;
 
 void read_worlds(Fields& fields, Scenario& scenario) {
   const Value* value = fields.find("worlds");
@@ -118,6 +119,7 @@ void read_sections(Fields& fields, const std::string& folder, Scenario& scenario
   if (const Value* value = fields.find("negative_controls"))
     read_negative_controls(*value, scenario, errors);
   if (const Value* value = fields.find("expect")) read_expect(*value, scenario, errors);
+  if (errors.empty()) check_driver_features(scenario, errors);
 }
 
 }  // namespace
@@ -154,6 +156,7 @@ ParseResult parse_text(std::string_view text, const std::string& file,
   if (fields.is_object()) {
     read_head(fields, scenario);
     read_sections(fields, folder_of(file), scenario, errors);
+    if (uses_drivers(scenario) && !fields.has("seeds")) scenario.seeds = kDriverSeeds;
     if (errors.empty()) check_cluster(scenario, errors);
     if (worlds == Worlds::sim_only) {
       scenario.live = false;

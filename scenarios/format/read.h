@@ -27,6 +27,11 @@ void read_expect(const Value& expect, Scenario& scenario, Errors& errors);
 // Reads a protocol file or an inline protocol.
 Protocol read_protocol(const Value& protocol, Errors& errors);
 
+// Reads "driver" and "options" from the "lock" of the scenario or of a client.
+std::optional<DriverSpec> read_driver(const Value& lock, const Scenario& scenario, Errors& errors);
+// Rejects what drivers cannot do, and adds their files to Scenario::included_files.
+void check_driver_features(Scenario& scenario, Errors& errors);
+
 // These checks span several sections. The Value argument supplies the error positions.
 void check_lock_options(const Value& lock, const Scenario& scenario, Errors& errors);
 void check_cluster(const Scenario& scenario, Errors& errors);

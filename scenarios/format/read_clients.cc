@@ -282,6 +282,12 @@ std::vector<ClientSpec> read_client(const Member& member, bool abort_on_loss,
     if (const Value* clock = fields.find("clock")) {
       read_clock(*clock, client.wall_offset, client.clock_ppm, errors);
     }
+    if (const Value* lock = fields.find("lock")) {
+      Fields own(*lock, keys::client_lock, errors);
+      client.driver = read_driver(*lock, scenario, errors);
+      if (client.driver && (own.has("watchdog") || !scenario.lock.driver))
+        own.read("watchdog", client.driver->watchdog.emplace());
+    }
     if (const Value* value = fields.find("steps")) client.steps = steps.read(*value);
     return expand_count(client, fields);
   } else {

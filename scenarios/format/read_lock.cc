@@ -192,6 +192,8 @@ void read_lock(const Value& value, const std::string& folder, Scenario& scenario
   LockSpec& lock = scenario.lock;
   lock.origin = value.origin;
   read_algorithm(fields, folder, lock);
+  lock.driver = read_driver(value, scenario, errors);
+  if (lock.driver) lock.options.watchdog = false;
   read_nodes(fields, scenario);
   read_options(fields, lock.options);
   fields.read("reentrant", lock.reentrant);

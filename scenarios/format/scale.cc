@@ -150,7 +150,7 @@ Scenario scaled(const Scenario& scenario, double scale) {
 
 std::optional<ParseError> validate_scale(const Scenario& scenario, double scale) {
   const LockSpec& lock = scenario.lock;
-  if (!lock.options.request_timeout) {
+  if (!lock.options.request_timeout && !lock.driver) {
     return ParseError{
         lock.origin,
         "a live run needs an explicit \"request_timeout\" in \"lock\", such as \"250ms\""};

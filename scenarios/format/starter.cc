@@ -64,8 +64,13 @@ constexpr std::string_view kRest = R"(",
 
 }  // namespace
 
-std::string starter_scenario(std::string_view name) {
-  return std::string(kHead) + std::string(name) + std::string(kRest);
+std::string starter_scenario(std::string_view name, std::string_view driver) {
+  std::string text = std::string(kHead) + std::string(name) + std::string(kRest);
+  if (driver.empty()) return text;
+  const std::size_t lock = text.find("\"lock\": {");
+  return text.replace(
+      lock, text.find('}', lock) - lock,
+      R"("lock": { "driver": ")" + std::string(driver) + R"(", "ttl": "10s", "retry": "100ms" )");
 }
 
 }  // namespace holdfast::scenario

@@ -8,6 +8,7 @@ namespace holdfast::scenario {
 
 // Returns a commented, runnable scenario. `name` may contain only letters, digits, '.', '-' and
 // '_'.
-std::string starter_scenario(std::string_view name);
+// If `driver` is not empty, the scenario uses that driver instead of the built-in lock.
+std::string starter_scenario(std::string_view name, std::string_view driver = {});
 
 }  // namespace holdfast::scenario

@@ -7,7 +7,7 @@
 #include "scenarios/faults/administrator.h"
 #include "scenarios/faults/fault_recorder.h"
 #include "scenarios/format/fault_kinds.h"
-#include "scenarios/live/environment_failure.h"
+#include "scenarios/process/environment_failure.h"
 
 namespace holdfast::live {
 

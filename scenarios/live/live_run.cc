@@ -1,15 +1,18 @@
 #include "scenarios/live/live_run.h"
 
 #include <poll.h>
+#include <signal.h>
 
 #include <algorithm>
 #include <chrono>
 #include <map>
 #include <memory>
 #include <optional>
+#include <thread>
 #include <vector>
 
 #include "reports/explain/text.h"
+#include "scenarios/driver/simulated_driver.h"
 #include "scenarios/faults/fault_scheduler.h"
 #include "scenarios/format/requires.h"
 #include "scenarios/format/scale.h"
@@ -18,11 +21,12 @@
 #include "scenarios/live/backends/redis/role_watcher.h"
 #include "scenarios/live/backends/redis/test_cluster.h"
 #include "scenarios/live/client/client_process.h"
-#include "scenarios/live/environment_failure.h"
 #include "scenarios/live/host_stall.h"
 #include "scenarios/live/live_history.h"
 #include "scenarios/live/live_injector.h"
 #include "scenarios/live/process/stall_detector.h"
+#include "scenarios/process/environment_failure.h"
+#include "scenarios/resp/request_parser.h"
 #include "scenarios/runner/cluster_routing.h"
 #include "scenarios/runner/expected_milestones.h"
 #include "scenarios/runner/history_setup.h"
@@ -59,7 +63,7 @@ class LiveRun final : faults::FaultHost {
         interrupted_(interrupted),
         cluster_(existing == nullptr ? TestCluster(scenario, history, options.redis_server)
                                      : TestCluster(scenario, history, *existing)),
-        start_(host_now() + kWarmUp),
+        start_(load_drivers() + kWarmUp),
         record_(history, start_),
         roles_(scenario, cluster_, record_, history),
         replicas_(scenario, cluster_, record_, history),
@@ -83,7 +87,10 @@ class LiveRun final : faults::FaultHost {
     scheduler_.start(start_, options_.seed);
     const bool fault_at_start = timers_.contains(start_);
     const Instant first = fault_at_start ? start_ + kAfterFirstFaults : start_;
-    for (const auto& client : scenario_.clients) start_client(client.name, first);
+    for (const auto& client : scenario_.clients) {
+      has_driver(scenario_, client.name) ? latest_incarnation(client.name).start_at(first)
+                                         : start_client(client.name, first);
+    }
     const history::RunEnd how = loop();
     injector_.poll();
     stall_ = host_.longest_stall();
@@ -152,6 +159,62 @@ class LiveRun final : faults::FaultHost {
                                                        cluster_.environment(name)));
   }
 
+  // Starts the clients with drivers, which can take seconds. Returns the time when all are ready.
+  Instant load_drivers() {
+    for (const auto& client : scenario_.clients) {
+      if (!has_driver(scenario_, client.name)) continue;
+      watch_commands(client.name);
+      start_client(client.name, Instant());
+    }
+    for (const auto& client : clients_) {
+      while (client->lines().empty() && !interrupted_) {
+        if (const auto how = client->unexpected_exit()) throw ProcessDied(*how);
+        std::this_thread::sleep_for(kProcessPollInterval);
+      }
+    }
+    return host_now();
+  }
+
+  // A live driver owns its sockets, so the proxy detects Failpoint::command_sent.
+  void watch_commands(const std::string& client) {
+    const auto gate = std::make_shared<RequestGate>();
+    for (const auto& fault : scenario_.faults) {
+      const auto& on = fault.when.on;
+      if (on && on->client == client && on->point == Failpoint::command_sent)
+        gate->stops.insert(on->nth);
+    }
+    if (gate->stops.empty()) return;
+    gate->matches = [&names = history_](std::string_view request) {
+      RequestParser parser;
+      parser.append(request);
+      Command command;
+      return parser.next(command) == RequestParser::Result::command &&
+             driver::names_a_lock(command, names);
+    };
+    for (const auto& address : cluster_.addresses(client)) {
+      if (address.name != scenario_.guarded_server.name)
+        cluster_.link(client, address.name).set_gate(gate);
+    }
+    gates_[client] = gate;
+  }
+
+  // Injects the faults that wait for the gate's next stop, and lets the requests pass.
+  void open_gate(ClientProcess& client, RequestGate& gate) {
+    std::this_thread::sleep_for(
+        kProcessPollInterval);  // The library may be writing to other nodes.
+    const scenario::Trigger::OnFailpoint hit{client.name(), Failpoint::command_sent,
+                                             *gate.stops.upper_bound(gate.handled)};
+    if (client.process().running()) {
+      for (const auto& fault : scenario_.faults) {
+        if (fault.when.on == hit && fault.is_self_injected())
+          kill(-client.process().pid(), fault.is<scenario::Crash>() ? SIGKILL : SIGSTOP);
+      }
+      scheduler_.on_failpoint(client.actor(), hit.point, hit.nth, host_now());
+      run_timers(host_now());
+    }
+    gate.handled = hit.nth;
+  }
+
   // Runs until all clients have finished or the scenario's time limit is reached, and returns
   // which.
   history::RunEnd loop() {
@@ -164,6 +227,9 @@ class LiveRun final : faults::FaultHost {
       wait_for_events(until);
       const bool expired = host_now() >= until;  // If so, all earlier lines are in the pipes.
       read_lines();
+      for (const auto& [client, gate] : gates_) {
+        while (gate->is_closed()) open_gate(latest_incarnation(client), *gate);
+      }
       if (const auto how = cluster_.unexpected_exit()) throw ProcessDied(*how);
       for (auto& client : clients_) {
         if (const auto how = client->unexpected_exit()) throw ProcessDied(*how);
@@ -228,12 +294,13 @@ class LiveRun final : faults::FaultHost {
   TestCluster cluster_;
   StallDetector host_;
   Duration stall_{};
-  Instant start_;
+  std::vector<std::unique_ptr<ClientProcess>> clients_;
+  std::map<history::ActorId, FailpointHits> failpoint_hits_;
+  std::map<std::string, std::shared_ptr<RequestGate>> gates_;  // By client.
+  Instant start_;  // Its initializer uses the members above.
   LiveHistory record_;
   RoleWatcher roles_;
   MinReplicasWatcher replicas_;
-  std::vector<std::unique_ptr<ClientProcess>> clients_;
-  std::map<history::ActorId, FailpointHits> failpoint_hits_;
   std::multimap<Instant, sim::Action> timers_;
   LiveInjector injector_;
   faults::FaultScheduler scheduler_;

@@ -47,6 +47,7 @@ report::ViolationRun record_violation(const scenario::Scenario& scenario, std::u
   SimRun run(scenario);
   violation.check_result = run.run(seed);
   violation.history = run.history();
+  run.replay_in_new_processes();
   // Repeat the run in a new world. Equal fingerprints confirm that it is deterministic.
   SimRun again(scenario);
   again.run(seed);

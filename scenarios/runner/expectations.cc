@@ -106,6 +106,8 @@ bool is_checked_enough(const Scenario& scenario, const RunStatistics::Count& cou
 
 // Returns true for a workload invariant that no guarded resource declares.
 bool is_undeclared(const Scenario& scenario, Invariant invariant) {
+  if (invariant == check::Invariant::library_crash)
+    return !uses_drivers(scenario) && !scenario.expect.contains("library-crash");
   if (!check::info(invariant).needs(check::kDeclaration)) return false;
   return std::ranges::none_of(scenario.guarded, [&](const auto& guarded) {
     return std::ranges::count(guarded.checked_by, name(invariant)) > 0;

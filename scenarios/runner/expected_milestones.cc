@@ -64,6 +64,7 @@ std::map<Promotion, std::string> promotions(const Scenario& scenario,
 }
 
 Milestones sample_milestones(const Scenario& scenario) {
+  if (uses_drivers(scenario) && !scenario.sim) return {};
   SimRun run(scenario);
   Milestones sampled;
   for (int seed = 1; seed <= kSeeds; ++seed) {

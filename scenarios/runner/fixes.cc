@@ -5,12 +5,14 @@
 #include <algorithm>
 #include <array>
 #include <map>
+#include <nlohmann/json.hpp>
 #include <set>
 #include <utility>
 
 #include "reports/explain/explain.h"
 #include "reports/explain/record.h"
 #include "reports/explain/text.h"
+#include "scenarios/driver/description.h"
 #include "scenarios/format/duration.h"
 #include "scenarios/format/scale.h"
 #include "scenarios/runner/sim_run.h"
@@ -45,7 +47,9 @@ void scale_step_ttls(std::vector<scenario::Step>& steps, int numerator, int deno
 
 std::string use_fencing(Scenario& scenario) {
   const auto fenced = [](const auto& resource) { return resource.fencing && resource.fence_reads; };
-  if (scenario.lock.protocol || std::ranges::all_of(scenario.guarded, fenced)) return "";
+  if (scenario.lock.protocol || uses_drivers(scenario) ||
+      std::ranges::all_of(scenario.guarded, fenced))
+    return "";
   scenario.lock.options.fencing = true;
   for (auto& resource : scenario.guarded) resource.fencing = resource.fence_reads = true;
   return "on reads and writes";
@@ -75,7 +79,7 @@ std::string use_wait(Scenario& scenario) {
   scenario::LockSpec& lock = scenario.lock;
   const auto replicas =
       std::ranges::count(scenario.servers, lock.nodes.front(), &ServerSpec::replica_of);
-  if (lock.nodes.size() > 1 || replicas == 0) return "";
+  if (lock.nodes.size() > 1 || replicas == 0 || lock.driver) return "";
   if (lock.protocol) {
     if (scenario.cluster || acquire_mentions(*lock.protocol, "WAIT")) return "";
     // A step expects one exact reply, so it must wait for all replicas.
@@ -105,7 +109,7 @@ std::string use_aof_always(Scenario& scenario) {
 
 std::string use_restart_delay(Scenario& scenario) {
   scenario::LockSpec& lock = scenario.lock;
-  if (lock.protocol || scenario.cluster ||
+  if (!lock.is_built_in() || scenario.cluster ||
       !lock.options.durable_nodes.value_or(lock.nodes.size() == 1))
     return "";
   lock.options.durable_nodes = false;
@@ -113,7 +117,7 @@ std::string use_restart_delay(Scenario& scenario) {
 }
 
 std::string use_drift_allowance(Scenario& scenario) {
-  if (scenario.lock.protocol) return "";
+  if (!scenario.lock.is_built_in()) return "";
   std::int64_t& ppm = scenario.lock.options.drift_ppm;
   ppm = std::max<std::int64_t>(2 * ppm, 100'000);
   return fmt::format("drift_ppm: {}", ppm);
@@ -155,6 +159,31 @@ constexpr auto kRemedies = std::to_array<Remedy>({
     {"drift allowance", use_drift_allowance},
     {"Redlock", use_redlock},
 });
+
+// Adds the options that the driver of the scenario's lock proposes.
+void add_driver_fixes(const Scenario& scenario, std::vector<Fix>& fixes) {
+  if (!scenario.lock.driver) return;
+  const auto options = nlohmann::json::parse(scenario.lock.driver->options);
+  for (const std::string& change : driver::describe(scenario, scenario.lock).fixes) {
+    nlohmann::json changed = options;
+    changed.update(nlohmann::json::parse(change));
+    if (changed == options) continue;
+    Fix fix{change, "driver options", scenario};
+    fix.scenario.lock.driver->options = changed.dump();
+    fix.scenario.required_facts.clear();
+    fixes.push_back(std::move(fix));
+  }
+}
+
+bool drivers_reject(const Fix& fix) {
+  try {
+    driver::check_drivers(fix.scenario);
+    return false;
+  } catch (const driver::Failure& failure) {
+    if (failure.exit_code != driver::Failure::kRejected) throw;
+    return true;
+  }
+}
 
 // Returns the numbers of the faults that fired by `end` and took effect.
 std::set<std::int64_t> effective_faults(const history::History& history, history::Nanos end) {
@@ -198,8 +227,9 @@ class FixTrial {
     finished_ = run.history().events.back().run_end() == history::RunEnd::clients_done;
     // Any change shifts the timing, and can hide a race by chance. Use enough seeds to rule that
     // out.
-    const auto max_seeds = std::clamp<std::uint64_t>(
-        kEventsPerFix / (run.history().kernel_events + 1), kMinViolations, kMaxSeeds);
+    const auto max_seeds =
+        std::clamp<std::uint64_t>(kEventsPerFix / (run.history().kernel_events + 1), kMinViolations,
+                                  uses_drivers(scenario) ? kMaxSeeds / 10 : kMaxSeeds);
     for (; seeds_ < max_seeds && violations_ < kEnoughViolations; ++seeds_) {
       if (recurs(run, seed + seeds_)) ++violations_;
     }
@@ -311,25 +341,29 @@ class FixTrial {
 
 std::vector<Fix> applicable_fixes(const Scenario& scenario) {
   std::vector<Fix> fixes;
+  add_driver_fixes(scenario, fixes);
   for (const Remedy& remedy : kRemedies) {
     Fix fix{remedy.name, "", scenario};
     fix.change = remedy.apply(fix.scenario);
     if (fix.change.empty()) continue;
     const scenario::LockSpec& lock = fix.scenario.lock;
-    if (!lock.protocol && !validate_options("key", lock.options, lock.nodes.size()).empty())
+    if (lock.is_built_in() && !validate_options("key", lock.options, lock.nodes.size()).empty())
       continue;
     fix.scenario.required_facts.clear();
     fix.scenario.text.clear();
     fixes.push_back(std::move(fix));
   }
+  std::erase_if(fixes, drivers_reject);
   return fixes;
 }
 
 std::vector<report::TestedFix> test_fixes(const Scenario& scenario, std::uint64_t seed,
-                                          check::Invariant invariant) {
+                                          check::Invariant invariant,
+                                          const std::function<bool()>& should_stop) {
   const FixTrial trial(scenario, seed, invariant);
   std::vector<report::TestedFix> results;
   for (Fix& fix : applicable_fixes(scenario)) {
+    if (should_stop && should_stop()) break;
     const auto [outcome, detail] = trial.test(std::move(fix.scenario));
     results.push_back({fix.name, fix.change, outcome, detail});
   }

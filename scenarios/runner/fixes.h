@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <string>
 #include <vector>
 
@@ -25,7 +26,9 @@ std::vector<Fix> applicable_fixes(const scenario::Scenario& scenario);
 // Tests each of applicable_fixes(scenario), in that order, against the violation of `invariant`
 // that `seed` must produce. A fix prevents the violation only if the invariant is checked and
 // holds, the same faults take effect, and the clients still get the lock and finish.
+// Skips the remaining fixes once `should_stop`, if set, returns true.
 std::vector<report::TestedFix> test_fixes(const scenario::Scenario& scenario, std::uint64_t seed,
-                                          check::Invariant invariant);
+                                          check::Invariant invariant,
+                                          const std::function<bool()>& should_stop = {});
 
 }  // namespace holdfast::runner

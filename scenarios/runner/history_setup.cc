@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "scenarios/driver/description.h"
 #include "scenarios/runner/topology.h"
 #include "scenarios/workload/guarded_resource.h"
 #include "scenarios/workload/observer_bridge.h"
@@ -49,7 +50,21 @@ void join_locks(const std::vector<Step>& steps, History& history) {
   }
 }
 
+history::DriverSetup driver_setup(const Scenario& scenario, const scenario::DriverSpec& spec,
+                                  history::ActorId client) {
+  const driver::Description& declared = driver::describe(scenario, spec);
+  history::DriverSetup setup{client, history::Belief::not_checked, declared.key,
+                             "driver " + spec.name};
+  if (declared.claim == driver::Claim::deadline) setup.belief = history::Belief::ttl_from_send;
+  if (declared.claim == driver::Claim::until_lost) setup.belief = history::Belief::until_release;
+  for (const auto& [package, version] : declared.versions)
+    setup.description.append(", ").append(package).append(" ").append(version);
+  if (spec.options != "{}") setup.description += ", options " + spec.options;
+  return setup;
+}
+
 history::Belief belief(const Scenario& scenario) {
+  if (scenario.lock.driver) return driver_setup(scenario, *scenario.lock.driver, 0).belief;
   if (!scenario.lock.protocol) return history::Belief::handle;
   switch (scenario.lock.protocol->validity_rule) {
     case scenario::ValidityRule::ttl_from_send:
@@ -82,7 +97,7 @@ history::LockSetup lock_setup(const Scenario& scenario, const std::string& key,
   const auto jitter_ppm = static_cast<std::int64_t>(options.retry_jitter * 1'000'000.0);
   lock.poll = options.retry.count() + options.retry.count() / 1'000'000 * jitter_ppm;
   lock.replicas = options.replicas;
-  if (!scenario.lock.protocol && !options.durable_nodes.value_or(lock.nodes.size() == 1)) {
+  if (scenario.lock.is_built_in() && !options.durable_nodes.value_or(lock.nodes.size() == 1)) {
     lock.restart_delay = options.longest_ttl.value_or(options.ttl).count();
   }
   if (scenario.lock.protocol) lock.min_hold = options.min_hold.count();
@@ -160,6 +175,7 @@ std::vector<Endpoint> addresses(const Scenario& scenario) {
 }
 
 void init_history(const Scenario& scenario, const std::string& world, History& history) {
+  driver::check_drivers(scenario);
   history::Setup& setup = history.setup;
   setup = {};
   setup.scenario = scenario.name;
@@ -180,6 +196,8 @@ void init_history(const Scenario& scenario, const std::string& world, History& h
   for (const auto& client : scenario.clients) join_locks(client.steps, history);
   for (const auto& client : scenario.clients) {
     setup.clients.push_back(static_cast<history::ActorId>(history.actors.intern(client.name)));
+    if (const auto* spec = driver_of(scenario, client))
+      setup.drivers.push_back(driver_setup(scenario, *spec, setup.clients.back()));
   }
   setup.replicas_lag = scenario.replication_lag != nullptr;
   setup.low_latency = has_low_latency(scenario, world);

@@ -60,6 +60,7 @@ class LockKeys::Resolver {
   }
 
   void run() {
+    check_driver_tokens();
     survey_keys();
     for (const auto& lock : history_.setup.locks) choose_key(lock.resource);
     resolved_.reserve(history_.events.size());
@@ -78,7 +79,8 @@ class LockKeys::Resolver {
   struct Key {
     ResourceId lock = 0;  // The lock on whose behalf a client first wrote the key.
     bool has_tokens = false;
-    bool is_counter = true;  // Always a number without a TTL, like a fencing counter.
+    bool is_counter = true;    // Always a number without a TTL, like a fencing counter.
+    bool release_only = true;  // Written only by releases, like a list that wakes waiters.
     bool chosen = false;
   };
   // A client's latest acquire attempt for one lock.
@@ -121,11 +123,35 @@ class LockKeys::Resolver {
     return {entry.substr(0, entry.find(' ')), entry.substr(entry.find(' ') + 1)};
   }
 
+  bool has_driver(const Event& event) const {
+    return history_.setup.driver_of(event.actor) != nullptr;
+  }
+  // A driver reports no attempts, so its whole call counts as one.
+  bool starts_attempt(const Event& event) const {
+    return event.is(Kind::attempt_sent) || (event.is(Kind::acquire_called) && has_driver(event));
+  }
+
+  void check_driver_tokens() {
+    if (history_.setup.drivers.empty()) return;
+    std::set<TokenId> stored;
+    for (const Event& event : history_.events) {
+      if (event.is(Kind::key_set)) stored.insert(owners_[event.token]);
+    }
+    for (const Event& event : history_.events) {
+      if (!event.is(Kind::acquire_returned) || !event.acquired() || !has_driver(event)) continue;
+      if (event.token == 0 || !stored.contains(event.token))
+        add_gap(event.resource, "was acquired, but no key holds a token that the driver reported");
+    }
+  }
+
   void survey_keys() {
     std::vector<ResourceId> lock_of_token(history_.tokens.size());
     std::vector<Event> last_attempt(history_.actors.size());
+    std::vector<bool> releasing(history_.actors.size());
     for (const Event& event : history_.events) {
-      if (event.is(Kind::attempt_sent)) {
+      if (event.is(Kind::acquire_called, Kind::release_called))
+        releasing[event.actor] = event.is(Kind::release_called);
+      if (starts_attempt(event)) {
         lock_of_token[event.token] = event.resource;
         last_attempt[event.actor] = event;
       }
@@ -135,9 +161,10 @@ class LockKeys::Resolver {
       const TokenId owner = owners_[event.token];
       if (key.lock == 0) key.lock = source_.lock_stored_at(location(event.resource).second);
       const Event& attempt = last_attempt[event.actor];
-      const bool delayed = owner != 0 && owner != attempt.token;
+      const bool delayed = owner != 0 && owner != attempt.token && !has_driver(event);
       if (key.lock == 0) key.lock = delayed ? lock_of_token[owner] : attempt.resource;
       key.has_tokens = key.has_tokens || owner != 0;
+      key.release_only = key.release_only && releasing[event.actor] && owner == 0;
       key.is_counter =
           key.is_counter && event.deadline() == history::kNoTtl &&
           source_.values_[event.token].find_first_not_of(kDecimalDigits) == std::string::npos;
@@ -149,10 +176,12 @@ class LockKeys::Resolver {
     for (ResourceId id = 1; id < keys_.size(); ++id) {
       if (keys_[id].lock == lock) found.push_back(id);
     }
-    const auto is_counter = [this](ResourceId id) { return keys_[id].is_counter; };
+    const auto is_auxiliary = [this](ResourceId id) {
+      return keys_[id].is_counter || keys_[id].release_only;
+    };
     if (std::ranges::any_of(found,
-                            [&](auto id) { return keys_[id].has_tokens && !is_counter(id); })) {
-      std::erase_if(found, is_counter);
+                            [&](auto id) { return keys_[id].has_tokens && !is_auxiliary(id); })) {
+      std::erase_if(found, is_auxiliary);
     }
     if (found.size() == 1) {
       keys_[found[0]].chosen = true;
@@ -169,9 +198,9 @@ class LockKeys::Resolver {
   }
 
   void follow_client(const Event& event) {
-    if (!event.is(Kind::attempt_sent, Kind::renewal_sent, Kind::acquire_returned)) return;
+    if (!starts_attempt(event) && !event.is(Kind::renewal_sent, Kind::acquire_returned)) return;
     Attempt& attempt = attempts_[{event.actor, event.resource}];
-    if (event.is(Kind::attempt_sent)) attempt = {event.token, event.grant, event.at, true};
+    if (starts_attempt(event)) attempt = {event.token, event.grant, event.at, true};
     if (event.is(Kind::renewal_sent)) attempt.sent = event.at;
     if (event.is(Kind::acquire_returned)) attempt.pending = false;
   }
@@ -201,6 +230,11 @@ class LockKeys::Resolver {
   void translate_write(Event event, const Key& key, Copy& copy) {
     const TokenId value = std::exchange(event.token, owners_[event.token]);
     const Attempt& attempt = attempts_[{event.actor, key.lock}];
+    // A driver does not report the tokens of failed attempts.
+    if (event.token == 0 &&
+        (event.actor == 0 ? !history_.setup.drivers.empty() : has_driver(event) && !copy.exists)) {
+      event.token = history_.tokens.intern(source_.values_[value]);
+    }
     copy.unclear = key.has_tokens && event.token == 0;
     if (copy.unclear) return;
     if (!key.has_tokens) {  // The key belongs to the client that wrote it.
@@ -264,6 +298,12 @@ class LockKeys::Resolver {
 
 LockKeys::LockKeys(const scenario::LockSpec& lock, history::History& history) : history_(history) {
   if (lock.protocol) stored_at_ = lock.protocol->stored_at;
+  const auto& drivers = history.setup.drivers;
+  if (!drivers.empty()) {  // Infer the key unless all clients declare the same one.
+    const auto agreeing =
+        std::ranges::count(drivers, drivers[0].stored_at, &history::DriverSetup::stored_at);
+    stored_at_ = agreeing == std::ssize(history.setup.clients) ? drivers[0].stored_at : "";
+  }
   for (const auto& one : history.setup.locks) {
     std::string key = stored_at_ && !stored_at_->empty() ? *stored_at_ : "$key";
     locks_[key.replace(key.find("$key"), 4, history.resources[one.resource])] = one.resource;

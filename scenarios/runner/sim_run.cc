@@ -6,6 +6,8 @@
 #include <variant>
 #include <vector>
 
+#include "scenarios/driver/driver_process.h"
+#include "scenarios/driver/simulated_driver.h"
 #include "scenarios/faults/fault_scheduler.h"
 #include "scenarios/faults/sim_injector.h"
 #include "scenarios/format/distribution.h"
@@ -170,6 +172,9 @@ struct SimRun::Impl final : sim::ProcessHooks, faults::FaultHost {
                                   ++incarnation,
                                   run.endpoints,
                                   {std::string(workload::kGuardedServer)}};
+      if (driver_of(run.scenario, setup.client) != nullptr) {
+        setup.external_lock = driver::simulate_driver(run.drivers, run.world.process(actor), setup);
+      }
       // It is safe to replace the previous incarnation, because its coroutines were destroyed.
       running.emplace(env, std::move(setup));
       return running->run();
@@ -219,8 +224,10 @@ struct SimRun::Impl final : sim::ProcessHooks, faults::FaultHost {
         Event{.kind = Kind::process_resumed, .actor = actor}.set_pause_scope(pause_scope(thread)));
   }
   void crashed(history::ActorId actor) override {
-    record({.kind = Kind::process_crashed, .actor = actor});
     auto& client = *clients[actor - 1U];
+    const std::string error = std::exchange(drivers.uncaught_error, {});
+    client.record_with_note(Event{.kind = Kind::process_crashed}.set_uncaught_error(!error.empty()),
+                            {}, {}, error.substr(0, error.find('\n')));
     client.watches.clear();
     client.finish();
   }
@@ -281,7 +288,19 @@ struct SimRun::Impl final : sim::ProcessHooks, faults::FaultHost {
     follow_cluster_routing(scenario, history);
     history.fingerprint = world.kernel().fingerprint();
     history.kernel_events = world.kernel().events();
+    if (!history.setup.drivers.empty()) world.end_processes();  // Frees the drivers for other runs.
+    if (drivers.failure) std::rethrow_exception(std::exchange(drivers.failure, nullptr));
     return checker.check(history, unmet_requires());
+  }
+
+  // Returns true if no earlier run of a scenario with this name violated one of these invariants.
+  bool is_new_violation(const check::CheckResult& result) const {
+    bool is_new = false;
+    for (const check::InvariantInfo& invariant : check::kRegistry) {
+      if (result[invariant.id].state != check::State::violated) continue;
+      is_new |= driver::note_first_occurrence(scenario.name + " " + std::string(invariant.name));
+    }
+    return is_new;
   }
 
   std::string_view unmet_requires() {
@@ -296,6 +315,7 @@ struct SimRun::Impl final : sim::ProcessHooks, faults::FaultHost {
   HistoryWriter writer;
   sim::WorldPlan plan;
   sim::World world;
+  driver::Simulation drivers{world.kernel(), history};
   faults::SimInjector injector;
   faults::FaultScheduler scheduler;
   std::vector<Endpoint> endpoints;
@@ -310,7 +330,25 @@ struct SimRun::Impl final : sim::ProcessHooks, faults::FaultHost {
 SimRun::SimRun(const Scenario& scenario) : impl_(std::make_unique<Impl>(scenario)) {}
 SimRun::~SimRun() = default;
 const check::CheckResult& SimRun::run(std::uint64_t seed, const std::vector<std::size_t>& without) {
-  return impl_->run(seed, without);
+  const check::CheckResult& result = impl_->run(seed, without);
+  if (!history().setup.drivers.empty() && impl_->is_new_violation(result))
+    replay_in_new_processes(without);
+  return result;
+}
+
+void SimRun::replay_in_new_processes(const std::vector<std::size_t>& without) {
+  const history::Setup& setup = history().setup;
+  if (setup.drivers.empty()) return;
+  driver::end_idle_processes();
+  const Scenario& scenario = impl_->scenario;
+  const auto again = std::make_unique<Impl>(scenario);
+  again->run(setup.seed, without);
+  if (again->history.fingerprint == history().fingerprint) return;
+  throw driver::Failure(*driver_of(scenario, scenario.clients[setup.drivers[0].client - 1U]),
+                        driver::Failure::kBroken,
+                        "is not deterministic: seed " + std::to_string(setup.seed) +
+                            " ran differently in new processes; avoid files, process ids and "
+                            "native code in the scenario's drivers, or use --world live");
 }
 void SimRun::observe_failpoints(FailpointObserver observer) {
   impl_->failpoint_observer = std::move(observer);

@@ -25,6 +25,9 @@ class SimRun {
   // call. `without` lists the indices (from 0) of faults to omit.
   const check::CheckResult& run(std::uint64_t seed, const std::vector<std::size_t>& without = {});
   const history::History& history() const;
+  // Throws driver::Failure unless new driver processes repeat the last run exactly. run() does this
+  // for the first violation of each invariant, and also throws if a driver fails.
+  void replay_in_new_processes(const std::vector<std::size_t>& without = {});
 
   // Reports every failpoint hit of later runs. The history has only those that trigger a fault.
   using FailpointObserver =

@@ -6,7 +6,7 @@
 #include <array>
 #include <utility>
 
-#include "scenarios/serve/reply_writer.h"
+#include "scenarios/resp/reply_writer.h"
 
 namespace holdfast::serve {
 namespace {

@@ -11,10 +11,10 @@
 
 #include <holdfast/redis_client.h>
 
+#include "scenarios/resp/request_parser.h"
 #include "scenarios/serve/cluster.h"
 #include "scenarios/serve/delay_line.h"
 #include "scenarios/serve/listener.h"
-#include "scenarios/serve/request_parser.h"
 
 namespace holdfast::serve {
 

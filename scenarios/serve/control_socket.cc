@@ -9,8 +9,8 @@
 #include <system_error>
 #include <utility>
 
-#include "scenarios/serve/reply_writer.h"
-#include "scenarios/serve/request_parser.h"
+#include "scenarios/resp/reply_writer.h"
+#include "scenarios/resp/request_parser.h"
 
 namespace holdfast::serve {
 namespace {

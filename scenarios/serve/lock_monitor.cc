@@ -1,7 +1,5 @@
 #include "scenarios/serve/lock_monitor.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <set>
 #include <utility>
@@ -10,6 +8,9 @@
 #include "sim/redis/text/letter_case.h"
 
 namespace holdfast::serve {
+
+using history::Event;
+using history::Kind;
 namespace {
 
 // Returns the value of a string, or the only field of a hash (as in Redisson's lock).
@@ -40,8 +41,8 @@ void LockMonitor::attach(TcpFrontend& frontend) {
   patterns_.resize(frontend.cluster().size());
 }
 
-OverlapDetector& LockMonitor::detector(int database) {
-  return detectors_.try_emplace(database, quorum_).first->second;
+LeaseTracker& LockMonitor::tracker(int database) {
+  return trackers_.try_emplace(database, quorum_).first->second;
 }
 
 // -- Commands
@@ -49,7 +50,7 @@ OverlapDetector& LockMonitor::detector(int database) {
 // Watches a key only if it has a lease, or if the running command could acquire it.
 std::uint16_t LockMonitor::watch_in_database(NodeId node, int database, std::string_view key) {
   if (frontend_ == nullptr || node > patterns_.size()) return 0;
-  return patterns_[node - 1U].may_acquire() || detector(database).is_tracked(key) ? 1 : 0;
+  return patterns_[node - 1U].may_acquire() || tracker(database).is_tracked(key) ? 1 : 0;
 }
 
 void LockMonitor::command_begins(NodeId node, const Command& command) {
@@ -74,8 +75,8 @@ void LockMonitor::command_ended(const Ended& ended) {
 
 // Detects a DEL, UNLINK, EXPIRE or PEXPIRE that found its lock key missing.
 void LockMonitor::detect_missing_key(const Ended& ended) {
-  const auto found = detectors_.find(ended.database);
-  if (found == detectors_.end()) return;
+  const auto found = trackers_.find(ended.database);
+  if (found == trackers_.end()) return;
   const Command& command = ended.command;
   const auto is = [&command](std::string_view word) {
     return sim::redis::equals_lowercase(command[0], word);
@@ -100,7 +101,7 @@ void LockMonitor::detect_stale_token(const Ended& ended) {
   const auto keys = sim::redis::parse_integer(command[2]);
   if (!keys || *keys < 1 || *keys > static_cast<std::int64_t>(command.size()) - 3) return;
   const std::size_t first_argument = 3 + static_cast<std::size_t>(*keys);
-  const OverlapDetector& leases = detector(ended.database);
+  const LeaseTracker& leases = tracker(ended.database);
   for (std::size_t i = 3; i < first_argument; ++i) {
     if (!is_serving_master(ended.node) || !leases.is_tracked(command[i])) continue;
     for (std::size_t at = first_argument; at < command.size(); ++at) {
@@ -140,9 +141,10 @@ void LockMonitor::note(const Key& key, std::string_view holder, KeyChange::Kind 
 // Overwriting a held lock is assumed to be the holder changing its own token. Overwriting any other
 // value is not an acquisition.
 void LockMonitor::key_set(const Key& key, std::string_view previous) {
+  record(key, Event{.kind = Kind::key_set}.set_deadline(key.deadline));
   if (key.actor == 0 || frontend_ == nullptr) return;
   const std::string_view holder = holder_of(key);
-  const OverlapDetector& leases = detector(key.database);
+  const LeaseTracker& leases = tracker(key.database);
   const auto is_active = [&](std::string_view token) {
     return leases.is_active(root(key.node), key.name, token, now());
   };
@@ -154,47 +156,44 @@ void LockMonitor::key_set(const Key& key, std::string_view previous) {
   if (previous.empty() || had_lock) note(key, holder, KeyChange::Kind::set, had_lock);
 }
 void LockMonitor::key_ttl_changed(const Key& key) {
+  record(key, Event{.kind = Kind::key_ttl_changed}.set_deadline(key.deadline));
   note(key, holder_of(key), KeyChange::Kind::ttl);
 }
 void LockMonitor::key_deleted(const Key& key) {
+  record(key, {.kind = Kind::key_deleted});
   note(key, holder_of(key), KeyChange::Kind::deleted);
 }
 
-void LockMonitor::lost(const Key& key, const std::string& reason) {
-  if (!is_serving_master(key.node)) return;
-  without_ttl_.erase({root(key.node), {key.database, std::string(key.name)}});
-  detector(key.database).lost(root(key.node), key.name, holder_of(key), now(), reason);
+void LockMonitor::key_revived(const Key& key) {
+  record(key, Event{.kind = Kind::key_revived}.set_deadline(key.deadline));
 }
-
-void LockMonitor::key_expired(const Key& key) {
-  if (frontend_ == nullptr) return;
-  lost(key, "it expired by the clock of " + frontend_->cluster().name(key.node));
-}
-
+void LockMonitor::key_expired(const Key& key) { lost(key, {.kind = Kind::key_expired}); }
 void LockMonitor::key_dropped(const Key& key, history::DropCause cause) {
-  if (frontend_ == nullptr) return;
-  const std::string& node = frontend_->cluster().name(key.node);
-  switch (cause) {
-    case history::DropCause::flush:
-      return lost(key, node + " was flushed");
-    case history::DropCause::evict:
-      return lost(key, node + " evicted it");
-    case history::DropCause::restart:
-      return lost(key, node + " went down");
-    default:
-      return lost(key, node + " lost it in a full resync");
-  }
+  lost(key, Event{.kind = Kind::key_dropped}.set_drop_cause(cause));
 }
 
-void LockMonitor::promoted(NodeId node) {
-  const sim::RedisServer& server = frontend_->cluster().server(node);
-  for (auto& [database, leases] : detectors_) {
-    for (const InferredLease& lease : leases.active_leases(root(node), now())) {
-      if (server.is_held_by(lease.token, database, lease.key)) continue;
-      leases.lost(lease.master, lease.key, lease.token, now(),
-                  frontend_->cluster().name(node) + " did not have it when it was promoted");
+void LockMonitor::lost(const Key& key, const Event& event) {
+  record(key, event);
+  if (frontend_ == nullptr || !is_serving_master(key.node)) return;
+  without_ttl_.erase({root(key.node), {key.database, std::string(key.name)}});
+}
+
+void LockMonitor::record(const Key& key, Event event) {
+  constexpr std::size_t kMaxRecordedValue =
+      1024;  // Scripts also write large values that are not tokens.
+  if (frontend_ == nullptr || holder_of(key).size() > kMaxRecordedValue) return;
+  event.at = now();
+  event.actor = key.actor;
+  event.node = key.node;
+  history_.add_key_event({{key.database, std::string(key.name)}, std::string(holder_of(key))},
+                         event);
+  history_.prune([this](const LeaseHistory::KeyValue& old) {
+    for (NodeId node = 1; node <= patterns_.size(); ++node) {
+      if (tracker(old.first.database).is_active(node, old.first.key, old.second, now()))
+        return true;
     }
-  }
+    return false;
+  });
 }
 
 // -- Replies
@@ -227,7 +226,7 @@ void LockMonitor::on_late_delivery(const Connection& client, NodeId) {
   if (found->second.empty()) delayed_grants_.erase(found);
   for (InferredLease& lease : leases) {
     lease.granted_at = now();
-    OverlapDetector& target = detector(lease.database);
+    LeaseTracker& target = tracker(lease.database);
     if (lease.renews) {
       report(target.renewed(lease));
     } else {
@@ -245,7 +244,7 @@ void LockMonitor::on_disconnect(const Connection& client, NodeId node) {
   if (const auto late = delayed_grants_.extract(client.number())) {
     for (const auto& leases : late.mapped()) {
       for (const InferredLease& lease : leases) {
-        if (!lease.renews) detector(lease.database).reply_dropped(lease);
+        if (!lease.renews) tracker(lease.database).reply_dropped(lease);
       }
     }
   }
@@ -255,24 +254,25 @@ void LockMonitor::on_disconnect(const Connection& client, NodeId node) {
 
 void LockMonitor::apply_all(std::vector<KeyChange> changes, ClientNumber client, NodeId node,
                             Delivery delivery) {
+  for (const KeyChange& change : changes)
+    history_.attribute({change.name, change.holder}, node, client);
   drop_reverted_changes(changes);
   for (const KeyChange& change : changes) apply(change, client, node, delivery);
 }
 
-void LockMonitor::note_acquired(const InferredLease& lease,
-                                const std::optional<PossibleOverlap>& overlap) {
-  if (detector(lease.database).completes_quorum(lease)) ++acquisitions_;
-  report(overlap);
+void LockMonitor::note_acquired(const InferredLease& lease, const Holders& holders) {
+  if (tracker(lease.database).completes_quorum(lease)) ++acquisitions_;
+  report(holders);
 }
 
-void LockMonitor::report(const std::optional<PossibleOverlap>& overlap) {
-  if (overlap) report_(*overlap);
+void LockMonitor::report(const Holders& holders) {
+  if (const auto overlap = history_.check(holders)) report_(*overlap);
 }
 
 // A renewal extends the lease only when its reply reaches the client.
 void LockMonitor::renew(InferredLease lease, Delivery delivery) {
   if (lease.until < 0) lease.until = kNoExpiry;  // PERSIST removed the TTL.
-  if (delivery == Delivery::delivered) return report(detector(lease.database).renewed(lease));
+  if (delivery == Delivery::delivered) return report(tracker(lease.database).renewed(lease));
   if (delivery == Delivery::dropped) return;
   lease.renews = true;
   delayed_grants_[lease.client].back().push_back(std::move(lease));
@@ -281,15 +281,14 @@ void LockMonitor::renew(InferredLease lease, Delivery delivery) {
 void LockMonitor::apply(const KeyChange& change, ClientNumber client, NodeId node,
                         Delivery delivery) {
   const std::string& key = change.name.key;
-  OverlapDetector& leases = detector(change.name.database);
-  const InferredLease lease{
-      root(node), key, change.holder,       client, now(), change.until, false,
-      {},         0,   change.name.database};
+  LeaseTracker& leases = tracker(change.name.database);
+  InferredLease lease{root(node), key, change.holder, client, now(), change.until};
+  lease.database = change.name.database;
   const std::pair place(lease.master, change.name);
   switch (change.kind) {
     case KeyChange::Kind::deleted:
       without_ttl_.erase(place);
-      return leases.deleted(lease.master, key, change.holder, client, now());
+      return leases.deleted(lease.master, key, change.holder, client);
     case KeyChange::Kind::released:
       without_ttl_.erase(place);
       return leases.released(lease.master, key, change.holder, client);
@@ -320,30 +319,6 @@ void LockMonitor::apply(const KeyChange& change, ClientNumber client, NodeId nod
   expected.granted_at = kNotDelivered;
   leases.reply_delayed(expected);
   delayed_grants_[client].back().push_back(std::move(expected));
-}
-
-std::string describe(const PossibleOverlap& overlap) {
-  const auto seconds = [](Nanos time) { return static_cast<double>(time) / 1e9; };
-  const auto tokens = [](const InferredLease& lease) {
-    return lease.token.size() > 16 ? lease.token.substr(0, 16) + "..." : lease.token;
-  };
-  const InferredLease& first = overlap.first;
-  const InferredLease& second = overlap.second;
-  const std::string database =
-      first.database == 0 ? "" : fmt::format(" (database {})", first.database);
-  const std::string end =
-      first.until == kNoExpiry ? "its release" : fmt::format("{:.3f} s", seconds(first.until));
-  std::string text = fmt::format(
-      "possible overlap of {}{}: client {} acquired it at {:.3f} s until {} (value {}), and client "
-      "{} acquired it at {:.3f} s (value {})",
-      first.key, database, first.client, seconds(first.granted_at), end, tokens(first),
-      second.client, seconds(second.granted_at), tokens(second));
-  const char* before = "; ";
-  for (const Loss& loss : overlap.losses) {
-    text +=
-        fmt::format("{}at {:.3f} s {}", std::exchange(before, ", "), seconds(loss.at), loss.reason);
-  }
-  return text;
 }
 
 }  // namespace holdfast::serve

@@ -1,5 +1,6 @@
 // LockMonitor infers leases from client traffic. It pairs the key changes that LockPatternDetector
-// recognizes with the replies that clients receive, and passes them to OverlapDetector.
+// recognizes with the replies that clients receive, and passes them to LeaseTracker.
+// LeaseHistory checks each new holder.
 #pragma once
 
 #include <cstdint>
@@ -13,8 +14,8 @@
 #include <utility>
 #include <vector>
 
+#include "scenarios/serve/lease_history.h"
 #include "scenarios/serve/lock_pattern_detector.h"
-#include "scenarios/serve/overlap_detector.h"
 #include "scenarios/serve/tcp_frontend.h"
 
 namespace holdfast::serve {
@@ -28,12 +29,14 @@ class LockMonitor final : public sim::ServerObserver, public TrafficObserver {
   using Changed = std::function<void(history::Kind, NodeId node, NodeId other)>;
 
   LockMonitor(std::size_t quorum, Report report, Changed changed)
-      : quorum_(quorum), report_(std::move(report)), changed_(std::move(changed)) {}
+      : quorum_(quorum),
+        history_(quorum),
+        report_(std::move(report)),
+        changed_(std::move(changed)) {}
   // Must be called before any client connects.
   void attach(TcpFrontend& frontend);
 
-  // Marks the active leases that the new master lacks as lost.
-  void promoted(NodeId node);
+  LeaseHistory& lease_history() { return history_; }
   std::uint64_t acquisitions() const { return acquisitions_; }
 
   // -- TrafficObserver
@@ -62,7 +65,7 @@ class LockMonitor final : public sim::ServerObserver, public TrafficObserver {
   void key_ttl_changed(const Key& key) override;
   void key_deleted(const Key& key) override;
   void key_expired(const Key& key) override;
-  void key_revived(const Key&) override {}
+  void key_revived(const Key& key) override;
   void key_dropped(const Key& key, history::DropCause cause) override;
   void list_appended(const Key&, std::string_view) override {}
   void command_executed(const Key&, const Command&, bool) override {}
@@ -80,7 +83,7 @@ class LockMonitor final : public sim::ServerObserver, public TrafficObserver {
     ClientNumber client = 0;
   };
 
-  OverlapDetector& detector(int database);
+  LeaseTracker& tracker(int database);
   void note(const Key& key, std::string_view holder, KeyChange::Kind kind,
             bool replaces_token = false);
   void detect_stale_token(const Ended& ended);
@@ -88,11 +91,12 @@ class LockMonitor final : public sim::ServerObserver, public TrafficObserver {
   void apply_all(std::vector<KeyChange> changes, ClientNumber client, NodeId node,
                  Delivery delivery);
   void renew(InferredLease lease, Delivery delivery);
-  void report(const std::optional<PossibleOverlap>& overlap);
+  void report(const Holders& holders);
   void apply(const KeyChange& change, ClientNumber client, NodeId node, Delivery delivery);
-  void note_acquired(const InferredLease& lease, const std::optional<PossibleOverlap>& overlap);
+  void note_acquired(const InferredLease& lease, const Holders& holders);
   Nanos expected_expiry(const Key& key) const;
-  void lost(const Key& key, const std::string& reason);
+  void record(const Key& key, history::Event event);
+  void lost(const Key& key, const history::Event& event);
   Nanos now() const { return frontend_->kernel().now().time_since_epoch().count(); }
   NodeId root(NodeId node) const { return frontend_->cluster().root(node); }
   // Returns true if the node is a master that clients can reach through some port.
@@ -103,7 +107,8 @@ class LockMonitor final : public sim::ServerObserver, public TrafficObserver {
 
   TcpFrontend* frontend_ = nullptr;
   std::size_t quorum_;
-  std::map<int, OverlapDetector> detectors_;  // By database.
+  LeaseHistory history_;
+  std::map<int, LeaseTracker> trackers_;  // By database.
   Report report_;
   Changed changed_;
   std::vector<LockPatternDetector> patterns_;  // Indexed by node id - 1.
@@ -114,8 +119,5 @@ class LockMonitor final : public sim::ServerObserver, public TrafficObserver {
   std::map<std::pair<NodeId, KeyName>, WithoutTtl> without_ttl_;
   std::uint64_t acquisitions_ = 0;
 };
-
-// Returns one line that starts with "possible overlap". Times are seconds since the start.
-std::string describe(const PossibleOverlap& overlap);
 
 }  // namespace holdfast::serve

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "scenarios/serve/overlap_detector.h"
+#include "scenarios/serve/lease_tracker.h"
 #include "sim/redis/text/letter_case.h"
 
 namespace holdfast::serve {

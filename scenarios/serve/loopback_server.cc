@@ -109,7 +109,7 @@ void LoopbackServer::advance(Duration by) { fault("advance " + scenario::duratio
 std::vector<std::string> LoopbackServer::possible_overlaps() {
   return state_->on_thread<std::vector<std::string>>([&] {
     std::vector<std::string> lines;
-    for (const auto& overlap : state_->service->overlaps()) lines.push_back(describe(overlap));
+    for (const auto& overlap : state_->service->overlaps()) lines.push_back(overlap.describe());
     return lines;
   });
 }

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "scenarios/format/scale.h"
+#include "scenarios/runner/history_setup.h"
 #include "scenarios/serve/pluralize.h"
 
 namespace holdfast::serve {
@@ -20,6 +21,12 @@ std::size_t quorum(const scenario::Scenario& scenario) {
 history::History node_ids(const scenario::Scenario& scenario) {
   history::History names;
   for (const std::string& name : node_names(scenario)) names.nodes.intern(name);
+  for (const scenario::ServerSpec& server : scenario.servers) {
+    names.setup.nodes.push_back({static_cast<NodeId>(names.nodes.find(server.name)),
+                                 static_cast<NodeId>(names.nodes.find(server.replica_of))});
+  }
+  for (const auto& fault : scenario.faults) names.fault_text.push_back(fault.describe());
+  names.setup.scenario = scenario.name;
   return names;
 }
 
@@ -41,6 +48,11 @@ Service::Service(detail::LoopCore& core, const scenario::Scenario& scenario,
       commands_(scenario_, frontend_, injector_, scheduler_,
                 [this](const std::string& text) { log_fault(text); }) {
   locks_.attach(frontend_);
+  names_.setup.seed = options.frontend.seed;
+  locks_.lease_history().base() = names_;
+  for (const history::Event& clock : runner::clocks_at_start(scenario_, names_)) {
+    if (clock.node != 0) locks_.lease_history().add_node_event(clock);
+  }
   if (!options.out.empty()) {
     record_ = std::make_unique<TrafficRecord>(options.out, scenario_, frontend_.cluster());
   }
@@ -80,13 +92,10 @@ std::vector<std::string> Service::summary() const {
   lines.push_back(fmt::format("served {:.3f} s: {}, {}, {}", seconds,
                               pluralize(frontend_.commands(), "command"),
                               pluralize(acquisitions(), "lock acquisition"),
-                              pluralize(overlaps_.size(), "possible overlap")));
-  constexpr std::size_t kMax = 20;
-  for (std::size_t i = 0; i < overlaps_.size() && i < kMax; ++i) {
-    lines.push_back("  " + describe(overlaps_[i]));
-  }
-  if (overlaps_.size() > kMax) {
-    lines.push_back(fmt::format("  and {} more", overlaps_.size() - kMax));
+                              pluralize(overlap_count_, "possible overlap")));
+  for (const PossibleOverlap& overlap : overlaps_) lines.push_back("  " + overlap.describe());
+  if (overlap_count_ > overlaps_.size()) {
+    lines.push_back(fmt::format("  and {} more", overlap_count_ - overlaps_.size()));
   }
   if (!overlaps_.empty()) {
     lines.emplace_back(
@@ -99,7 +108,30 @@ std::vector<std::string> Service::summary() const {
   return lines;
 }
 
+report::ScenarioResult Service::result() const {
+  report::ScenarioResult run;
+  run.name = scenario_.name;
+  run.description = "External clients on the servers of this scenario";
+  run.file = scenario_.file;
+  run.world = "serve";
+  run.first_seed = names_.setup.seed;
+  run.runs = run.checked = 1;
+  run.grants = acquisitions();
+  run.seconds = std::chrono::duration<double>(frontend_.elapsed()).count();
+  run.expectation_text = "no possible overlap";
+  run.verdict_text = pluralize(overlap_count_, "possible overlap") + " in " +
+                     pluralize(acquisitions(), "lock acquisition");
+  run.met = overlaps_.empty();
+  for (const PossibleOverlap& overlap : overlaps_) run.violations.push_back(overlap.run);
+  return run;
+}
+
 void Service::log(const faults::ResolvedFault& fault, std::string_view status) {
+  std::vector<std::string>& texts = locks_.lease_history().base().fault_text;
+  if (fault.number >= texts.size()) {
+    texts.resize(fault.number);
+    texts.push_back(fault.title());
+  }
   log_fault(status.empty() ? fault.title() : fmt::format("{}: {}", fault.title(), status));
 }
 
@@ -137,15 +169,20 @@ void Service::on_role_change(history::Kind kind, NodeId node, NodeId other) {
 }
 
 void Service::on_overlap(const PossibleOverlap& overlap) {
-  overlaps_.push_back(overlap);
+  constexpr std::uint64_t kMaxKept = 20;
+  if (++overlap_count_ <= kMaxKept) overlaps_.push_back(overlap);
   if (record_) record_->add_overlap(overlap);
-  print_(describe(overlap));
+  print_(overlap.describe());
 }
 
 void Service::record(const history::Event& event, Instant /*at*/, std::string_view /*note*/) {
-  using history::Kind;
-  if (event.is(Kind::fault_fired, Kind::fault_verified, Kind::fault_ended)) return;  // See log().
-  if (event.is(Kind::node_promoted)) locks_.promoted(event.node);
+  history::Event timed = event;
+  timed.at = now().time_since_epoch().count();
+  locks_.lease_history().add_node_event(timed);
+  if (event.is(history::Kind::fault_fired, history::Kind::fault_verified,
+               history::Kind::fault_ended))
+    return;  // See log().
+
   if (record_) record_->add_event(event);
 }
 void Service::on_connect(const Connection& client, NodeId node) {

@@ -42,6 +42,9 @@ class Service final : TrafficObserver, faults::FaultHost {
   std::vector<std::string> summary() const;
   // Returns false if writing the traffic record has failed.
   bool flush_record() const { return !record_ || record_->flush(); }
+  // Returns the run so far, for report::write_reports().
+  report::ScenarioResult result() const;
+  // Returns the first 20 possible overlaps. Later ones are only printed, logged and counted.
   const std::vector<PossibleOverlap>& overlaps() const { return overlaps_; }
   std::uint64_t acquisitions() const { return locks_.acquisitions(); }
 
@@ -71,6 +74,7 @@ class Service final : TrafficObserver, faults::FaultHost {
   LockMonitor locks_;
   std::map<NodeId, NodeId> announced_;  // The master that Sentinels announce, by initial master.
   std::vector<PossibleOverlap> overlaps_;
+  std::uint64_t overlap_count_ = 0;
   std::unique_ptr<TrafficRecord> record_;
   TcpFrontend frontend_;
   history::History names_;

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <filesystem>
 #include <nlohmann/json.hpp>
@@ -103,11 +104,9 @@ void TrafficRecord::add_overlap(const PossibleOverlap& overlap) {
               {"first_until", overlap.first.until},
               {"second_client", overlap.second.client},
               {"second_value", bytes_to_json(overlap.second.token)},
-              {"until", overlap.until}};
+              {"until", std::min(overlap.first.until, overlap.second.until)}};
   if (overlap.first.database != 0) fields["database"] = overlap.first.database;
-  std::string causes;
-  for (const Loss& loss : overlap.losses) causes += (causes.empty() ? "" : "; ") + loss.reason;
-  if (!causes.empty()) fields["lost"] = causes;
+  fields["causes"] = bytes_to_json(overlap.causes());
   write("possible_overlap", overlap.first.master, fields);
 }
 

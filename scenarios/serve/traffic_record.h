@@ -7,7 +7,7 @@
 #include <string>
 #include <string_view>
 
-#include "scenarios/serve/overlap_detector.h"
+#include "scenarios/serve/lease_history.h"
 #include "scenarios/serve/tcp_frontend.h"
 
 namespace holdfast::serve {

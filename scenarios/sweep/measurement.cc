@@ -28,7 +28,7 @@ class HistoryScanner {
   void scan(const Event& event) {
     switch (event.kind) {
       case Kind::acquire_called:
-        calls_[event.grant] = {event.actor, event.at, event.at};
+        calls_[event.grant] = {event.actor, event.at, INT64_MAX};  // A driver reports no attempts.
         return;
       case Kind::attempt_sent:
         if (calls_.contains(event.grant)) calls_[event.grant].attempted = event.at;

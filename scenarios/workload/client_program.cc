@@ -41,8 +41,9 @@ class ClientProgram::Interpreter {
       : env_(env),
         setup_(std::move(setup)),
         bridge_(setup_.recorder, setup_.scenario.lock.options, setup_.actor, setup_.incarnation),
-        driver_(
-            make_lock_driver(env_, setup_.scenario.lock, setup_.nodes, setup_.client, bridge_)) {
+        driver_(setup_.external_lock ? setup_.external_lock
+                                     : make_lock_driver(env_, setup_.scenario.lock, setup_.nodes,
+                                                        setup_.client, bridge_)) {
     bridge_.set_round_trips(driver_->round_trips());
   }
 
@@ -372,14 +373,21 @@ class ClientProgram::Interpreter {
 
   Task<Flow> check_held(const Step& step) {
     const auto held = find(step.target);
-    const bool gone = held != held_.end() && !poll_held(*held, step.kind == Step::Kind::check_held);
-    co_return gone&& setup_.client.abort_on_loss ? on_lost(*held) : Flow::next;
+    if (held == held_.end()) co_return Flow::next;
+    bool result = false;
+    if (step.kind == Step::Kind::check_held) {
+      const history::Nanos called_at = record_held_called(*held, true);
+      result = co_await driver_->ask_held(*held->lease);
+      record_held_returned(*held, result, called_at);
+    } else {
+      result = poll_held(*held);
+    }
+    co_return !result && setup_.client.abort_on_loss ? on_lost(*held) : Flow::next;
   }
 
   // Calls held() and records the call and its result.
-  bool poll_held(HeldLock& held, bool requested = false) {
-    const history::Nanos called_at =
-        record_held_called(held, requested || setup_.client.abort_on_loss);
+  bool poll_held(HeldLock& held) {
+    const history::Nanos called_at = record_held_called(held, setup_.client.abort_on_loss);
     const bool result = driver_->held(*held.lease);
     record_held_returned(held, result, called_at);
     return result;
@@ -480,7 +488,7 @@ class ClientProgram::Interpreter {
   Env& env_;
   ClientSetup setup_;
   ObserverBridge bridge_;
-  std::unique_ptr<LockDriver> driver_;
+  std::shared_ptr<LockDriver> driver_;
   KnownValues values_{setup_.scenario, setup_.actor};
   std::vector<HeldLock> held_;
   std::multimap<std::string, std::shared_ptr<Lease>>

@@ -13,6 +13,8 @@
 
 namespace holdfast::workload {
 
+class LockDriver;
+
 struct ClientSetup {
   const scenario::Scenario& scenario;
   const scenario::ClientSpec& client;
@@ -21,6 +23,7 @@ struct ClientSetup {
   std::uint32_t incarnation = 1;
   std::vector<Endpoint> nodes;  // The lock's addresses, in the order of the scenario file.
   Endpoint guarded;             // The server that stores the guarded resources.
+  std::shared_ptr<LockDriver> external_lock = nullptr;  // Set if the client uses a driver process.
 };
 
 class ClientProgram {

@@ -33,6 +33,8 @@ class LockDriver {
   virtual Task<bool> extend(Lease& lease) { return lease.extend(); }
   virtual Task<ReleaseOutcome> release(Lease& lease) { return lease.release(); }
   virtual bool held(Lease& lease) { return lease.held(); }
+  // Like held(), for a check_held step. A library may ask its server.
+  virtual Task<bool> ask_held(Lease& lease) { co_return held(lease); }
 
   // Returns true if the lock renews its leases in the background.
   virtual bool has_watchdog() const = 0;

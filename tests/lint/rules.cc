@@ -86,9 +86,9 @@ Findings bad_awaits(const SourceFile& file) {
 }
 
 Findings nondeterminism(const SourceFile& file) {
-  static constexpr std::array<std::string_view, 6> kExemptFolders{
-      "lockcore/src/io/",   "scenarios/live/", "scenarios/serve/",
-      "scenarios/explore/", "scenarios/cli/",  "tests/"};
+  static constexpr std::array<std::string_view, 8> kExemptFolders{
+      "lockcore/src/io/",   "scenarios/live/",    "scenarios/serve/", "scenarios/driver/",
+      "scenarios/process/", "scenarios/explore/", "scenarios/cli/",   "tests/"};
   static const std::regex tokens(
       R"(\b(system_clock|steady_clock|high_resolution_clock)\s*::\s*now|\brandom_device\b)"
       R"(|\bmt19937|\bstd::(uniform_|normal_|exponential_)\w+|\bclock_gettime\b|\bgettimeofday\b)"
@@ -131,7 +131,9 @@ Findings layering_violations(const SourceFile& file) {
       {"sim/core/", std::regex(R"(#include "sim/(?!core/))")},
       {"scenarios/faults/", std::regex(R"(#include "scenarios/(runner|live|serve|cli)/)")},
       {"scenarios/runner/", std::regex(R"(#include "scenarios/(live|serve|cli)/)")},
+      {"scenarios/driver/", std::regex(R"(#include "scenarios/(runner|live|serve|cli)/)")},
       {"scenarios/sweep/", std::regex(R"(#include "scenarios/(live|serve|cli)/)")},
+      {"scenarios/compare/", std::regex(R"(#include "scenarios/(live|serve|cli)/)")},
       {"scenarios/explore/", std::regex(R"(#include "scenarios/(live|serve|cli)/)")},
       {"reports/history/", std::regex(R"(#include (<nlohmann|<fmt|"reports/(?!history/)))")},
       {"reports/check/", std::regex(R"(#include (<nlohmann|<fmt|"reports/(?!history/|check/)))")},

@@ -59,6 +59,7 @@ enum class Failpoint : std::uint8_t {
   before_release,  // release() was called but has not sent anything.
   released,        // release() is about to return.
   protocol_step,   // Between two steps of a lock defined by a protocol file.
+  command_sent,    // Another library, run by a driver, has sent a command that names a lock.
 };
 
 // The logical thread that a coroutine runs on. A scenario can pause each thread separately.

@@ -6,6 +6,7 @@
 //
 // Not checked if no call had a bound.
 #include <cstdint>
+#include <map>
 
 #include "reports/check/context.h"
 
@@ -45,9 +46,26 @@ bool check_call(CheckContext& context, GrantIndex index, const Call& call) {
   return true;
 }
 
+// A driver's extend and held calls can block, too. Their bound is the lease.
+void check_lease_calls(CheckContext& context) {
+  std::map<GrantIndex, Moment> pending;
+  for (EventIndex i = 0; i < context.history.events.size(); ++i) {
+    const Event& event = context.event(i);
+    const GrantIndex index = context.timeline.find(event.actor, event.grant);
+    if (!context.grant(index).by_driver) continue;
+    if (event.is(Kind::renewal_sent, Kind::held_called)) pending[index] = {event.at, i};
+    if (!event.is(Kind::renewed, Kind::renewal_failed, Kind::held_returned)) continue;
+    if (const auto call = pending.extract(index))
+      check_call(context, index, {call.mapped(), {event.at, i}, context.grant(index).lease});
+  }
+  for (const auto& [index, called] : pending)
+    check_call(context, index, {called, {}, context.grant(index).lease});
+}
+
 }  // namespace
 
 void check_bounded_calls(CheckContext& context) {
+  if (!context.history.setup.drivers.empty()) check_lease_calls(context);
   bool any = false;
   const auto count = static_cast<GrantIndex>(context.timeline.grants.size());
   for (GrantIndex i = 1; i < count; ++i) {

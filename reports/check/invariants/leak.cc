@@ -67,10 +67,32 @@ struct Leftovers {
   }
 };
 
+// Checks rule 1 without knowing whether a cleanup was sent. That is possible only if nothing has
+// disturbed the run since the client's last command executed on the node.
+void check_driver_leftover(CheckContext& context, Cleanup& cleanup, const KeySpan& span,
+                           Leftovers& leftovers) {
+  const Grant& grant = context.grant(span.grant);
+  const Moment end = grant.acquired ? grant.release_returned : grant.returned;
+  const Moment last = cleanup.last_command(span);
+  if (!end.happened() || !last.happened() || last.at < span.from) return;
+  const auto later = context.timeline.disruptions_from(last.event);
+  if (!later.empty() && later.front() < span.closed) return;
+  leftovers.add(context, span, end);
+  if (grant.acquired && grant.release_outcome != history::ReleaseOutcome::released &&
+      context.timeline.had_disruption)
+    return;
+  const Nanos from =
+      cleanup.execution_deadline(grant, span.node, {std::max(end.at, last.at), span.to});
+  const bool removed = span.closed != kNoEvent && context.event(span.closed).actor == grant.actor;
+  if (from < span.to && !removed && !cleanup.is_excused(span, from))
+    report_leak(context, span, {from, span.to}, end.event);
+}
+
 // Checks rule 1.
 void check_leftover(CheckContext& context, Cleanup& cleanup, const KeySpan& span,
                     Leftovers& leftovers) {
   const Grant& grant = context.grant(span.grant);
+  if (grant.by_driver) return check_driver_leftover(context, cleanup, span, leftovers);
   const bool failed = grant.returned.happened() && !grant.acquired;
   const Moment end = failed ? grant.returned : grant.release_called;
   const Nanos grace = grace_period(context, span.lock);
@@ -129,6 +151,8 @@ bool check_idle_interval(CheckContext& context, const KeySpan& span, Moment sinc
 // Checks rule 3. Returns true on a violation.
 bool check_long_ttl(CheckContext& context, const KeySpan& span) {
   const Grant& grant = context.grant(span.grant);
+  constexpr Nanos kRounding = 1'000'000'000;  // Some libraries count whole seconds.
+  if (grant.by_driver && span.deadline - span.from <= grant.lease + kRounding) return false;
   if (!span.exceeds_lease || context.event(span.opened).actor != grant.actor) return false;
   const Moment idle = grant.returned.happened() ? grant.returned : grant.crashed;
   if (!idle.happened() || span.to <= std::max(span.from, idle.at)) return false;

@@ -22,11 +22,14 @@ constexpr Nanos kNotificationDelay = 1'000'000;
 Moment lease_end(const CheckContext& context, const Grant& grant, const Event& result,
                  bool requested) {
   if (!grant.acquired || !grant.window_known) return {};
-  if (context.lock(grant.lock).belief != Belief::until_release)
+  if (grant.belief != Belief::until_release && !grant.by_driver)
     return {grant.window.end, grant.window_end};
   const bool elapsed = result.called_at() > grant.confirmed_at + grant.lease;
   if (!requested || !elapsed || !context.history.setup.evidence.server_keys) return {};
   const KeySpan& key = context.timeline.key_spans[grant.last_key];
+  // Only the server shows when a driver's library last renewed. Its reply needed time to arrive.
+  const Nanos due = key.from + grant.lease + context.lock(grant.lock).request_timeout;
+  if (grant.by_driver && result.called_at() <= due) return {};
   return {key.to, key.closed};
 }
 
@@ -68,8 +71,7 @@ bool check_notification(CheckContext& context, GrantIndex index) {
   const Nanos runs = context.timeline.running_from(grant.actor, grant.window.end, grace_period);
   const Nanos due = runs + grace_period;
   if (grant.lost.happened() && grant.lost.at <= due) return true;
-  if (context.lock(grant.lock).belief != Belief::handle || due >= context.timeline.end)
-    return false;
+  if (grant.belief != Belief::handle || due >= context.timeline.end) return false;
   if (grant.release_called.happened() && grant.release_called.at <= due) return false;
   if (grant.crashed.happened() && grant.crashed.at <= due) return false;
   Witness& witness = context.add_violation(index, 0);

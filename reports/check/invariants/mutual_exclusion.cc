@@ -17,7 +17,7 @@ namespace {
 
 // Classifies an overlap. Validity windows are only comparable if they belong to the same lock.
 Blame blame_of(const Grant& a, const Grant& b) {
-  if (a.lock != b.lock || !a.window_known) return Blame::none;
+  if (a.lock != b.lock || !a.window_known || !b.window_known) return Blame::none;
   return overlap(a.window, b.window) ? Blame::lock_unsafe : Blame::application_outlived_lease;
 }
 

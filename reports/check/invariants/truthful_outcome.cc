@@ -9,7 +9,7 @@
 // is set. Ambiguous cases favour the lock: a node counts if it held another token at any instant of
 // the call, even as a replica. Setup::slack widens the call on both sides.
 //
-// Not checked for protocol files, or if no call returned one of these results.
+// Not checked for protocol files and drivers, or if no call returned one of these results.
 #include <algorithm>
 
 #include "reports/check/context.h"
@@ -163,7 +163,7 @@ void check_truthful_outcome(CheckContext& context) {
   const auto count = static_cast<GrantIndex>(context.timeline.grants.size());
   for (GrantIndex i = 1; i < count; ++i) {
     const Grant& grant = context.grant(i);
-    if (grant.outer != i || context.lock(grant.lock).belief != history::Belief::handle) continue;
+    if (grant.outer != i || grant.belief != history::Belief::handle) continue;
     checked = outcomes.acquire(i) || checked;
     checked = outcomes.release(i) || checked;
   }

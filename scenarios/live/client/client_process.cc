@@ -7,7 +7,8 @@
 #include <cerrno>
 #include <utility>
 
-#include "scenarios/live/environment_failure.h"
+#include "scenarios/format/file_text.h"
+#include "scenarios/process/environment_failure.h"
 
 namespace holdfast::live {
 
@@ -41,7 +42,7 @@ void write_all(int descriptor, const std::string& text) {
 
 ClientProcess::ClientProcess(const ClientConfig& config, const std::filesystem::path& log,
                              std::vector<std::pair<std::string, std::string>> environment)
-    : name_(config.client), actor_(config.actor), incarnation_(config.incarnation) {
+    : log_(log), name_(config.client), actor_(config.actor), incarnation_(config.incarnation) {
   const Pipe to_client = make_pipe();
   const Pipe from_client = make_pipe();
   SpawnOptions plan;
@@ -49,6 +50,7 @@ ClientProcess::ClientProcess(const ClientConfig& config, const std::filesystem::
   plan.arguments = {"holdfast", "live-client", std::to_string(kEventsDescriptor)};
   plan.environment = std::move(environment);
   plan.output = log;
+  plan.group = ProcessGroup::signalled;  // Includes the client's driver.
   plan.descriptors = {{to_client.read, STDIN_FILENO}, {from_client.write, kEventsDescriptor}};
   stdin_ = to_client.write;
   events_ = from_client.read;
@@ -97,6 +99,7 @@ std::vector<ClientLine> ClientProcess::lines() {
       done_at_ = host_now();
       holds_locks_ = line->event().renewed_locks() > 0;
     }
+    if (line->kind == history::Kind::process_crashed) expect_kill();  // Its library has crashed.
     lines.push_back(*line);
     begin = end + 1;
   }
@@ -107,7 +110,13 @@ std::vector<ClientLine> ClientProcess::lines() {
 std::optional<std::string> ClientProcess::unexpected_exit() {
   if (kill_expected_ || events_ >= 0 || child_->running()) return std::nullopt;
   if (done() && child_->exit_code() == 0) return std::nullopt;
-  return "client " + name_ + " exited unexpectedly: " + child_->exit_description();
+  const std::string output = scenario::read_text_file(log_).value_or("");
+  return "client " + name_ + " exited unexpectedly: " + child_->exit_description() +
+         (output.empty() ? "" : "\n" + output);
+}
+
+void ClientProcess::start_at(Instant start) {
+  write_all(stdin_, std::to_string(start.time_since_epoch().count()) + "\n");
 }
 
 void ClientProcess::acknowledge() { write_all(stdin_, "\n"); }

@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "scenarios/live/client/client_protocol.h"
-#include "scenarios/live/process/child_process.h"
+#include "scenarios/process/child_process.h"
 
 namespace holdfast::live {
 
@@ -32,6 +32,8 @@ class ClientProcess {
   std::vector<ClientLine> lines();
   // Resumes a client that is waiting at a failpoint.
   void acknowledge();
+  // Sends the start time to a client whose configuration had none.
+  void start_at(Instant start);
 
   ChildProcess& process() { return *child_; }
   // Records that a fault is about to kill the process, so that its exit is not an error.
@@ -47,6 +49,7 @@ class ClientProcess {
   std::optional<Instant> done_at() const { return done_at_; }
 
  private:
+  std::filesystem::path log_;
   std::string name_;
   history::ActorId actor_;
   std::uint32_t incarnation_;

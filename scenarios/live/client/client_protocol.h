@@ -50,7 +50,9 @@ struct ClientConfig {
   std::string client;
   history::ActorId actor = 0;
   std::uint32_t incarnation = 1;
-  std::int64_t start_at = 0;  // When to run the first step (CLOCK_BOOTTIME, nanoseconds).
+  // When to run the first step (CLOCK_BOOTTIME, nanoseconds). If this is 0, the client writes a
+  // line of Kind::none when it is ready, and reads the time from standard input.
+  std::int64_t start_at = 0;
   std::string key_prefix = {};
   struct Address {
     std::string name;

@@ -27,6 +27,7 @@ class DriftingClient final : public RedisClient {
   void abandon(Exchange& exchange) noexcept override { host_->abandon(exchange); }
   std::uint64_t generation() const noexcept override { return host_->generation(); }
   bool is_unresponsive() const noexcept override { return host_->is_unresponsive(); }
+  bool is_disconnected() const noexcept override { return host_->is_disconnected(); }
   void close() noexcept override { host_->close(); }
   void listen(PushListener* listener) noexcept override { host_->listen(listener); }
   void send_pubsub(Command command) override { host_->send_pubsub(std::move(command)); }

@@ -19,6 +19,7 @@
 #include "scenarios/live/client/client_protocol.h"
 #include "scenarios/live/client/drifting_env.h"
 #include "scenarios/live/client/key_prefix.h"
+#include "scenarios/live/client/live_driver.h"
 #include "scenarios/runner/history_setup.h"
 #include "scenarios/workload/client_program.h"
 #include "scenarios/workload/guarded_resource.h"
@@ -154,7 +155,7 @@ class FailpointHandler {
     hit.set_failpoint(static_cast<std::int64_t>(point)).set_hit_count(nth);
     recorder_.record(hit, {}, {});
     if (signal_to_self != 0) {
-      raise(signal_to_self);
+      kill(-getpid(), signal_to_self);  // Includes the driver.
     } else if (triggers_fault) {
       char acknowledged = 0;
       const auto got = read(STDIN_FILENO, &acknowledged, 1);
@@ -227,8 +228,13 @@ int run_live_client(int events) {
   LineRecorder recorder(loop, *env, *pauses, events, config->key_prefix);
   FailpointHandler watch(scenario, *config, recorder);
   loop.on_failpoint([&](Failpoint point) { return watch.hit_failpoint(point); });
-  const Instant start{Duration(config->start_at)};
-  workload::ClientProgram program(*env, client_setup(scenario, *spec, *config, recorder));
+  workload::ClientSetup setup = client_setup(scenario, *spec, *config, recorder);
+  if (driver_of(scenario, *spec) != nullptr)
+    setup.external_lock = start_live_driver(*env, setup, *config);
+  if (config->start_at == 0) recorder.record({}, {}, {});
+  const Instant start{
+      Duration(config->start_at != 0 ? config->start_at : std::stoll(read_line(STDIN_FILENO)))};
+  workload::ClientProgram program(*env, std::move(setup));
   const Duration linger = 4 * workload::request_timeout(scenario.lock.options);
   loop.run(start_on_time(loop, program, start, linger));
   return 0;

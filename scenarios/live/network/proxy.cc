@@ -15,8 +15,8 @@
 
 #include "lockcore/src/io/loop_core.h"
 #include "lockcore/src/io/sigpipe_guard.h"
-#include "scenarios/live/environment_failure.h"
 #include "scenarios/live/network/proxy_pipe.h"
+#include "scenarios/process/environment_failure.h"
 
 namespace holdfast::live {
 namespace {
@@ -101,6 +101,9 @@ class Link final : public ProxyLink {
     return change("delays", [this, direction, extra] {
       for (auto* flow : flows(direction)) flow->delay = extra;
     });
+  }
+  void set_gate(std::shared_ptr<RequestGate> gate) override {
+    on_thread([this, &gate] { state_.gate = std::move(gate); });
   }
   void drop_replies(std::uint32_t count, bool then_reset) override {
     on_thread([this, count, then_reset] {

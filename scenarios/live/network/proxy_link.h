@@ -2,12 +2,16 @@
 // methods are thread-safe and have taken effect when they return.
 #pragma once
 
+#include <atomic>
 #include <cstdint>
+#include <functional>
+#include <memory>
 #include <set>
 #include <string>
+#include <string_view>
 
 #include "scenarios/format/model.h"
-#include "scenarios/live/fault_evidence.h"
+#include "scenarios/process/fault_evidence.h"
 
 namespace holdfast::live {
 
@@ -36,6 +40,19 @@ struct LinkCounters {
   std::uint64_t muted = 0;        // Open connections that have lost a reply.
 };
 
+// Counts certain requests on several links, and can hold all their requests for a fault's
+// injection.
+struct RequestGate {
+  std::function<bool(std::string_view)> matches;  // Runs on the proxy's thread.
+  std::set<std::uint64_t> stops;  // The gate closes at these counts, until `handled` reaches them.
+  std::atomic<std::uint64_t> count{0}, handled{0};
+
+  bool is_closed() const {
+    const auto next = stops.upper_bound(handled);
+    return next != stops.end() && *next <= count;
+  }
+};
+
 class ProxyLink {
  public:
   virtual ~ProxyLink() = default;
@@ -62,6 +79,8 @@ class ProxyLink {
   virtual void drop_replies(std::uint32_t count, bool then_reset) = 0;
   // Resets open connections and forwards new ones to `port`.
   virtual FaultEvidence retarget(std::uint16_t port) = 0;
+
+  virtual void set_gate(std::shared_ptr<RequestGate> gate) = 0;
 
   virtual LinkCounters counters() const = 0;
   // Returns the source ports of the link's upstream connections. MONITOR shows them as client

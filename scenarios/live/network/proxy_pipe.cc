@@ -104,6 +104,8 @@ void ProxyPipe::received(Stream& stream, std::string_view bytes) {
     if (length == RespScanner::kMalformed) stream.framed = false;
     if (length == 0 || length == RespScanner::kMalformed) break;
     begin += length;
+    if (&stream == &to_server_ && link_.gate && link_.gate->matches(rest.substr(0, length)))
+      ++link_.gate->count;
     if (!drop_reply(stream)) enqueue(stream, {std::string(rest.substr(0, length))});
   }
   if (closing_) return;
@@ -151,8 +153,11 @@ void ProxyPipe::pump(Stream& stream) {
   auto& core = *link_.core;
   stream.timer.cancel();
   while (!closing_ && !stalled_ && !stream.rules->held && stream.ready && !stream.queue.empty()) {
-    if (stream.queue.front().due > host_now()) {
-      stream.timer.set(core, stream.queue.front().due, [this, &stream] { pump(stream); });
+    const bool gated = &stream == &to_server_ && link_.gate && link_.gate->is_closed();
+    const Instant due =
+        gated ? host_now() + std::chrono::milliseconds(1) : stream.queue.front().due;
+    if (gated || due > host_now()) {
+      stream.timer.set(core, due, [this, &stream] { pump(stream); });
       return;
     }
     Message message = std::move(stream.queue.front());

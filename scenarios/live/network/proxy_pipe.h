@@ -34,6 +34,7 @@ struct LinkState {
   std::uint32_t drop = 0;  // Replies that are still to be dropped.
   bool then_reset = false;
   LinkCounters counters;
+  std::shared_ptr<RequestGate> gate;  // May be null.
   std::set<ProxyPipe*> pipes;
   std::set<std::uint16_t> source_ports;
   // Called when a connection to the target fails or closes, since the target may be down.

@@ -4,8 +4,8 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "scenarios/live/environment_failure.h"
 #include "scenarios/live/network/server_address.h"
+#include "scenarios/process/environment_failure.h"
 
 namespace holdfast::live {
 

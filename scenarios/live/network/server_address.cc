@@ -8,7 +8,7 @@
 #include <stdexcept>
 
 #include "lockcore/src/io/node_list.h"
-#include "scenarios/live/environment_failure.h"
+#include "scenarios/process/environment_failure.h"
 
 namespace holdfast::live {
 namespace {

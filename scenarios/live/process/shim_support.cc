@@ -4,7 +4,7 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
-#include "scenarios/live/environment_failure.h"
+#include "scenarios/process/environment_failure.h"
 
 namespace holdfast::live {
 

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <chrono>
 
-#include "scenarios/live/fault_evidence.h"
+#include "scenarios/process/fault_evidence.h"
 
 namespace holdfast::live {
 

@@ -13,7 +13,7 @@
 #include <string_view>
 #include <system_error>
 
-#include "scenarios/live/environment_failure.h"
+#include "scenarios/process/environment_failure.h"
 
 namespace holdfast::live {
 namespace {

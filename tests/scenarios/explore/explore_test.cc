@@ -35,7 +35,7 @@ Subject with_protocol(const std::string& name, const std::string& patch = "{}") 
   if (protocol.contains("every")) protocol["every"] = "700ms";
   protocol.merge_patch(Json::parse(patch));
   return example(protocol.contains("quorum") ? "redlock" : "single",
-                 {{"/lock", Json({{"protocol", protocol}}).dump()}});
+                 {{"/lock", Json({{"protocol", protocol}, {"request_timeout", "250ms"}}).dump()}});
 }
 
 std::optional<Shrunk> first_bug(const Subject& subject, std::uint64_t runs) {
@@ -96,7 +96,9 @@ TEST(Classify, SeparatesBugsFromLimitsInTheCatalogue) {
 
 TEST(Swarm, FindsAndShrinksTheBugOfEveryBrokenProtocol) {
   for (const std::string& file : scenario::json_files(kScenarios + "protocols")) {
-    if (scenario::stem(file) != "set-nx-px") expect_small_bug(with_protocol(scenario::stem(file)));
+    const std::string name = scenario::stem(file);
+    if (name != "set-nx-px" && !name.starts_with("redisson-model"))
+      expect_small_bug(with_protocol(name));
   }
 }
 

@@ -1,5 +1,5 @@
 // Tests starting, pausing and killing child processes.
-#include "scenarios/live/process/child_process.h"
+#include "scenarios/process/child_process.h"
 
 #include <gtest/gtest.h>
 #include <signal.h>
@@ -11,8 +11,8 @@
 #include <fstream>
 #include <string>
 
-#include "scenarios/live/environment_failure.h"
 #include "scenarios/live/process/temporary_folder.h"
+#include "scenarios/process/environment_failure.h"
 
 namespace holdfast::live {
 namespace {

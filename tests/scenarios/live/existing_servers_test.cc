@@ -9,8 +9,8 @@
 #include "scenarios/live/backends/redis/monitor.h"
 #include "scenarios/live/backends/redis/redis_process.h"
 #include "scenarios/live/client/key_prefix.h"
-#include "scenarios/live/environment_failure.h"
 #include "scenarios/live/network/server_address.h"
+#include "scenarios/process/environment_failure.h"
 #include "tests/scenarios/cli/started_program.h"
 #include "tests/scenarios/live/one_redis.h"
 

@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "scenarios/live/backends/redis/server_clock.h"
-#include "scenarios/live/environment_failure.h"
+#include "scenarios/process/environment_failure.h"
 #include "tests/scenarios/live/one_redis.h"
 
 namespace holdfast::live {

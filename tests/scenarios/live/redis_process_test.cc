@@ -12,7 +12,7 @@
 #include <string>
 
 #include "scenarios/live/backends/redis/command_connection.h"
-#include "scenarios/live/environment_failure.h"
+#include "scenarios/process/environment_failure.h"
 #include "tests/scenarios/live/one_redis.h"
 
 namespace holdfast::live {

@@ -8,7 +8,7 @@
 #include <memory>
 #include <string>
 
-#include "scenarios/live/environment_failure.h"
+#include "scenarios/process/environment_failure.h"
 #include "tests/scenarios/live/one_redis.h"
 
 namespace holdfast::live {

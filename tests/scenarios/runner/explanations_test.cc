@@ -103,6 +103,11 @@ TEST_F(Explanations, NamesAcquireThatRanTwice) {
   }
 }
 
+TEST_F(Explanations, NamesWaiterThatExtendsTheBlockingKey) {
+  explain("explanations/waiter-extends-key", {});
+  EXPECT_TRUE(says("B extended A's key on n1"));
+}
+
 TEST_F(Explanations, NamesTtlAboveLease) {
   explain("verdicts/renewal-in-wrong-unit", {});
   EXPECT_TRUE(says("although the lease is 2 s"));

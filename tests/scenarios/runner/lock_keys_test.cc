@@ -78,6 +78,11 @@ TEST(LockKeys, FencingCounterIsNotALock) {
   EXPECT_EQ(key_gap_of(kSetJob + "redis.call('INCR', 'job') return 1", kDeleteJob), "");
 }
 
+TEST(LockKeys, WakeUpListIsNotALock) {
+  const std::string signal = "redis.call('LPUSH', 'signal', 1) redis.call('EXPIRE', 'signal', 1) ";
+  EXPECT_EQ(key_gap_of(kSetJob + "return 1", signal + kDeleteJob), "");
+}
+
 TEST(LockKeys, SecondKeyNeedsADeclaration) {
   const std::string acquire = kSetJob + "redis.call('SET', 'last-owner', ARGV[1]) return 1";
   EXPECT_EQ(key_gap_of(acquire, kDeleteJob),

@@ -31,7 +31,7 @@ TEST(PossibleOverlap, IsReportedAfterAFailoverThatLostTheWrite) {
   const std::string text = overlaps(server);
   EXPECT_NE(text.find("possible overlap of jobs/42: client 1 acquired it"), std::string::npos)
       << text;
-  EXPECT_NE(text.find("n1r did not have it when it was promoted"), std::string::npos) << text;
+  EXPECT_NE(text.find("n1r became master without client 1's key"), std::string::npos) << text;
 }
 
 TEST(PossibleOverlap, IsNotReportedWhenTheReplicaHadTheLock) {
@@ -71,7 +71,7 @@ TEST(PossibleOverlap, IsReportedAfterAClockStep) {
   server.fault("clock n1 +11s");
   ASSERT_EQ(b.acquire(kKey, kTokenOfB), "OK");
   const std::string text = overlaps(server);
-  EXPECT_NE(text.find("it expired by the clock of n1"), std::string::npos) << text;
+  EXPECT_NE(text.find("expired on n1 by the server's own clock"), std::string::npos) << text;
 }
 
 TEST(PossibleOverlap, IsReportedWhenALateDelRemovesAnotherClientsKey) {
@@ -84,7 +84,7 @@ TEST(PossibleOverlap, IsReportedWhenALateDelRemovesAnotherClientsKey) {
   ASSERT_EQ(b.acquire(kKey, kTokenOfB), "OK");
   ASSERT_EQ(a.call({"DEL", kKey}), ":1");
   ASSERT_EQ(c.acquire(kKey, "c-0123456789abcdef"), "OK");
-  EXPECT_NE(overlaps(server).find("client 1 deleted the key"), std::string::npos);
+  EXPECT_NE(overlaps(server).find("client 1 deleted client 2's key"), std::string::npos);
 }
 
 TEST(PossibleOverlap, ScriptRenewalExtendsTheLease) {
@@ -101,7 +101,7 @@ TEST(PossibleOverlap, ScriptRenewalExtendsTheLease) {
   ASSERT_EQ(b.acquire(kKey, kTokenOfB), "(nil)");
   server.fault("flush n1");
   ASSERT_EQ(b.acquire(kKey, kTokenOfB), "OK");
-  EXPECT_NE(overlaps(server).find("n1 was flushed"), std::string::npos);
+  EXPECT_NE(overlaps(server).find("lost on n1 due to a flush"), std::string::npos);
 }
 
 TEST(PossibleOverlap, DroppedReplyGrantsNoLease) {
@@ -131,7 +131,7 @@ TEST(PossibleOverlap, DelayedReplyGrantsTheLeaseOnArrival) {
   ASSERT_EQ(a.read(5), "+OK\r\n");
   server.fault("flush n1");
   ASSERT_EQ(b.acquire(kKey, kTokenOfB), "OK");
-  EXPECT_NE(overlaps(server).find("n1 was flushed"), std::string::npos);
+  EXPECT_NE(overlaps(server).find("lost on n1 due to a flush"), std::string::npos);
 }
 
 TEST(PossibleOverlap, DelayedGrantTracksRenewalsAndDeletions) {
@@ -191,7 +191,7 @@ TEST(PossibleOverlap, TracksAPromotedReplicaOnItsOwnPort) {
     }
     ASSERT_EQ(b.acquire(kKey, kTokenOfB), "OK");
     const std::string text = overlaps(server);
-    EXPECT_EQ(text.find("n1r was flushed") == std::string::npos, learns_of_loss) << text;
+    EXPECT_EQ(text.find("lost on n1r due to a flush") == std::string::npos, learns_of_loss) << text;
   }
 }
 
@@ -307,6 +307,40 @@ TEST(PossibleOverlap, MultiKeyAndTransactionalDelEndLostLeases) {
   a.call({"EXEC"});
   for (const char* key : {kKey, "other", "third"}) ASSERT_EQ(b.acquire(key, kTokenOfB), "OK");
   EXPECT_EQ(overlaps(server), "");
+}
+
+TEST(PossibleOverlap, IsExplainedAfterManyRenewalsAndOtherLocks) {
+  LoopbackServer server;
+  Client a(server.port());
+  Client b(server.port());
+  ASSERT_EQ(a.acquire(kKey, kTokenOfA, "600000"), "OK");
+  for (int i = 0; i < 200; ++i) ASSERT_EQ(a.call({"PEXPIRE", kKey, "600000"}), ":1");
+  b.call(
+      {"EVAL",
+       "for i = 1, 12000 do redis.call('set', 'k', i, 'NX', 'PX', 99) redis.call('del', 'k') end",
+       "0"});
+  server.fault("flush n1");
+  ASSERT_EQ(b.acquire(kKey, kTokenOfB), "OK");
+  EXPECT_NE(overlaps(server).find("lost on n1 due to a flush"), std::string::npos)
+      << overlaps(server);
+}
+
+TEST(PossibleOverlap, ExplainsHowAQuorumLostTheKey) {
+  LoopbackServer server(R"({ "holdfast": 1, "name": "three", "description": "three masters",
+    "servers": { "n1": {}, "n2": {}, "n3": {} }, "lock": { "algorithm": "redlock" },
+    "clients": { "A": [ { "acquire": "job" } ] } })");
+  const auto acquire = [&](const char* node, const char* token) {
+    EXPECT_EQ(Client(server.port(node)).acquire(kKey, token), "OK");
+  };
+  for (const char* node : {"n1", "n2", "n3"}) acquire(node, kTokenOfA);
+  server.fault("restart n2");
+  acquire("n2", kTokenOfB);
+  EXPECT_EQ(overlaps(server), "");
+  server.fault("flush n3");
+  acquire("n3", kTokenOfB);
+  const std::string text = overlaps(server);
+  EXPECT_NE(text.find("n2 restarted without client 1's key"), std::string::npos) << text;
+  EXPECT_NE(text.find("lost on n3 due to a flush"), std::string::npos) << text;
 }
 
 TEST(PossibleOverlap, IsNotWordedAsAViolation) {

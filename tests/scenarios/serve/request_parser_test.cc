@@ -1,4 +1,4 @@
-#include "scenarios/serve/request_parser.h"
+#include "scenarios/resp/request_parser.h"
 
 #include <gtest/gtest.h>
 

@@ -99,6 +99,12 @@ TEST_F(ServeProgram, RedisCliObservesInjectedFaults) {
   EXPECT_NE(record.find(R"("kind":"clock_stepped","node":"n1","a":11000000000)"), std::string::npos)
       << record;
   EXPECT_NE(record.find(R"("kind":"possible_overlap")"), std::string::npos) << record;
+  const std::string page =
+      contents(place_.work() / "record" / "failover-loses-lock-serve-seed-1.html");
+  for (const char* text :
+       {"POSSIBLE OVERLAP", "<svg", "expired on n1", "not checked: the clients"}) {
+    EXPECT_NE(page.find(text), std::string::npos) << text;
+  }
   EXPECT_TRUE(place_.tmp_is_empty());
 }
 

@@ -6,7 +6,7 @@
 
 #include <holdfast/detail/assert.h>
 
-#include "scenarios/serve/request_parser.h"
+#include "scenarios/resp/request_parser.h"
 
 namespace holdfast::serve {
 namespace {

@@ -6,7 +6,7 @@
 #include <fstream>
 #include <thread>
 
-#include "scenarios/live/environment_failure.h"
+#include "scenarios/process/environment_failure.h"
 #include "sim/redis/cluster/slots.h"
 
 namespace holdfast::live {

@@ -8,8 +8,9 @@
 #include <charconv>
 #include <utility>
 
-#include "scenarios/live/environment_failure.h"
-#include "scenarios/live/fault_evidence.h"
+#include "lockcore/src/redis/slot_map.h"
+#include "scenarios/process/environment_failure.h"
+#include "scenarios/process/fault_evidence.h"
 #include "scenarios/workload/guarded_resource.h"
 
 namespace holdfast::live {
@@ -56,6 +57,8 @@ void validate_servers(const Scenario& scenario, std::vector<ParseError>& errors)
 }
 
 void validate_protocol(const Scenario& scenario, std::vector<ParseError>& errors) {
+  if (uses_drivers(scenario))
+    errors.push_back({scenario.lock.origin, "drivers are not supported with --redis"});
   if (!scenario.lock.protocol) return;
   const auto& protocol = *scenario.lock.protocol;
   for (const auto* steps : {&protocol.acquire, &protocol.renew, &protocol.release}) {
@@ -87,6 +90,14 @@ std::int64_t number(const std::string& text) {
   std::int64_t value = 0;
   std::from_chars(text.data(), text.data() + text.size(), value);
   return value;
+}
+
+// Also tries `key`, because an ACL may deny INFO.
+bool is_cluster_node(CommandConnection& commands, const std::string& key) {
+  const auto info = commands.try_call({"INFO", "cluster"}, kReplyTimeout);
+  if (info && info->text.find("cluster_enabled:1") != std::string::npos) return true;
+  const auto value = commands.try_call({"GET", key}, kReplyTimeout);
+  return value && is_cluster_error(value->text);
 }
 
 void delete_keys(CommandConnection& commands, const std::string& prefix) {
@@ -181,6 +192,12 @@ void ExistingServers::add_server(std::string name, const Endpoint& address) {
     return *std::move(reply);
   };
   call({"PING"});
+  // Redirects would take the clients to nodes without fault injection or monitoring.
+  if (is_cluster_node(*server.commands, key_prefix_)) {
+    throw EnvironmentFailure("the Redis server at " + address.name +
+                             " is a Redis Cluster node; give --redis a standalone server, or run a "
+                             "cluster scenario without --redis");
+  }
   const Reply role = call({"ROLE"});
   if (role.elements.empty() || role.elements[0].text != "master") {
     throw EnvironmentFailure("the Redis server at " + address.name + " is not a master");

@@ -12,8 +12,8 @@
 
 #include "lockcore/src/io/reply_conversion.h"
 #include "lockcore/src/io/sigpipe_guard.h"
-#include "scenarios/live/environment_failure.h"
-#include "scenarios/live/fault_evidence.h"
+#include "scenarios/process/environment_failure.h"
+#include "scenarios/process/fault_evidence.h"
 
 namespace holdfast::live {
 namespace {

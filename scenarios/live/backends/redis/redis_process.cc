@@ -9,8 +9,8 @@
 #include <thread>
 #include <utility>
 
-#include "scenarios/live/environment_failure.h"
 #include "scenarios/live/network/reserved_port.h"
+#include "scenarios/process/environment_failure.h"
 
 namespace holdfast::live {
 namespace {

@@ -17,8 +17,8 @@
 #include "scenarios/format/model.h"
 #include "scenarios/live/backends/redis/command_connection.h"
 #include "scenarios/live/backends/redis/server_binary.h"
-#include "scenarios/live/fault_evidence.h"
-#include "scenarios/live/process/child_process.h"
+#include "scenarios/process/child_process.h"
+#include "scenarios/process/fault_evidence.h"
 
 namespace holdfast::live {
 

@@ -8,7 +8,7 @@
 
 #include <holdfast/detail/assert.h>
 
-#include "scenarios/live/environment_failure.h"
+#include "scenarios/process/environment_failure.h"
 
 namespace holdfast::live {
 

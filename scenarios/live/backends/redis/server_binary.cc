@@ -10,9 +10,9 @@
 #include <utility>
 
 #include "scenarios/live/backends/redis/command_connection.h"
-#include "scenarios/live/environment_failure.h"
-#include "scenarios/live/process/child_process.h"
 #include "scenarios/live/process/temporary_folder.h"
+#include "scenarios/process/child_process.h"
+#include "scenarios/process/environment_failure.h"
 
 namespace holdfast::live {
 namespace {

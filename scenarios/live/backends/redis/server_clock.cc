@@ -5,9 +5,9 @@
 
 #include <string>
 
-#include "scenarios/live/environment_failure.h"
 #include "scenarios/live/process/shim_support.h"
 #include "scenarios/live/shim/clock_page.h"
+#include "scenarios/process/environment_failure.h"
 
 namespace holdfast::live {
 namespace {

@@ -14,7 +14,7 @@
 #include <holdfast/time.h>
 
 #include "scenarios/live/backends/redis/redis_process.h"
-#include "scenarios/live/fault_evidence.h"
+#include "scenarios/process/fault_evidence.h"
 
 struct holdfast_clock_page;
 

@@ -7,7 +7,7 @@
 #include "scenarios/format/enum_names.h"
 #include "scenarios/live/backends/redis/cluster_nodes.h"
 #include "scenarios/live/backends/redis/key_tracker.h"
-#include "scenarios/live/environment_failure.h"
+#include "scenarios/process/environment_failure.h"
 #include "scenarios/workload/guarded_resource.h"
 #include "scenarios/workload/recorder.h"
 

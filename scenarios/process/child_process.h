@@ -4,6 +4,7 @@
 
 #include <sys/types.h>
 
+#include <cstdint>
 #include <filesystem>
 #include <optional>
 #include <string>
@@ -12,9 +13,15 @@
 
 #include <holdfast/time.h>
 
-#include "scenarios/live/fault_evidence.h"
+#include "scenarios/process/fault_evidence.h"
 
 namespace holdfast::live {
+
+enum class ProcessGroup : std::uint8_t {
+  own,
+  signalled,  // Like `own`, but every signal goes to the whole group, which ends with its leader.
+  inherited,
+};
 
 struct SpawnOptions {
   std::string program;                 // Path of the executable.
@@ -25,6 +32,7 @@ struct SpawnOptions {
   std::filesystem::path output = {};
   // Descriptors to pass on, as {number in the parent, number in the child}.
   std::vector<std::pair<int, int>> descriptors = {};
+  ProcessGroup group = ProcessGroup::own;
 };
 
 class ChildProcess {
@@ -60,6 +68,7 @@ class ChildProcess {
   void send(int signal);
 
   pid_t pid_ = -1;
+  bool signals_group_;
   std::optional<int> status_;  // The waitpid() status, once the process has exited.
 };
 

@@ -1,8 +1,8 @@
-#include "scenarios/serve/reply_writer.h"
+#include "scenarios/resp/reply_writer.h"
 
 #include "sim/redis/text/integer_text.h"
 
-namespace holdfast::serve {
+namespace holdfast {
 namespace {
 
 void write_number(std::string& out, char type, std::int64_t value) {
@@ -74,4 +74,4 @@ void write_reply(std::string& out, const Reply& reply) {
   }
 }
 
-}  // namespace holdfast::serve
+}  // namespace holdfast

@@ -1,8 +1,6 @@
-// Finds times at which two clients were both granted the same lock. A server cannot see whether a
-// client still uses its lock, so the result is only a possible overlap.
+// Tracks which clients have reason to believe that they hold each lock.
 #pragma once
 
-#include <compare>
 #include <cstdint>
 #include <deque>
 #include <limits>
@@ -29,11 +27,10 @@ struct InferredLease {
   history::NodeId master = 0;  // The initial master of the replication group.
   std::string key, token;
   ClientNumber client = 0;
-  Nanos granted_at = 0;          // When the reply reached the client, or kNotDelivered.
-  Nanos until = 0;               // When the latest requested TTL ends.
-  bool relinquished = false;     // The client released the lock or learned of its loss.
-  std::string loss_reason = {};  // Why the server lost the key early, if it did.
-  Nanos lost_at = 0;
+  Nanos granted_at = 0;            // When the reply reached the client, or kNotDelivered.
+  Nanos until = 0;                 // When the latest requested TTL ends.
+  bool relinquished = false;       // The client released the lock or learned of its loss.
+  Nanos ttl = until - granted_at;  // The TTL of the acquisition.
   int database = 0;
   bool renews = false;   // This entry is a renewal, not an acquisition.
   bool stopped = false;  // The holder's last action was a release on some master.
@@ -42,37 +39,27 @@ struct InferredLease {
   bool is_held(Nanos now) const { return is_active(now) && granted_at <= now; }
 };
 
-// An event that made a server lose a lock key early.
-struct Loss {
-  Nanos at = 0;
-  std::string reason;
-};
-
-struct PossibleOverlap {
-  InferredLease first, second;  // In the order in which they were granted.
-  Nanos until = 0;              // The end of the overlap, which starts at the second grant.
-  // How the masters that granted `second` lost `first`, in chronological order.
-  std::vector<Loss> losses{};
-};
+// The current holders of a lock, one lease each, with the period in which the holder has a quorum.
+// The last one has just become a holder. The list is empty if there is no new holder.
+using Holders = std::vector<InferredLease>;
 
 // Tracks the leases of one database.
-class OverlapDetector {
+class LeaseTracker {
  public:
   // A client holds a lock while `quorum` masters grant it. With a quorum of 1, equal keys on
   // different masters are independent locks.
-  explicit OverlapDetector(std::size_t quorum) : quorum_(quorum) {}
+  explicit LeaseTracker(std::size_t quorum) : quorum_(quorum) {}
 
-  // Adds an acquisition. Returns an overlap if it exceeds the drift allowance of 1 % of the TTL
-  // plus 2 ms. Each overlap between two holders is returned once.
-  std::optional<PossibleOverlap> acquired(const InferredLease& lease);
+  // Adds an acquisition.
+  Holders acquired(const InferredLease& lease);
   // Track an acquisition whose reply is delayed. It counts only once the reply is delivered.
   void reply_delayed(const InferredLease& lease) { leases_[lease.key].push_back(lease); }
-  std::optional<PossibleOverlap> reply_delivered(const InferredLease& lease);
+  Holders reply_delivered(const InferredLease& lease);
   void reply_dropped(const InferredLease& lease);
   // Returns true if this lease is the one that gave its holder a quorum.
   bool completes_quorum(const InferredLease& lease) const;
-  // Extends a lease. Renewing a lease that had already ended can start a new overlap.
-  std::optional<PossibleOverlap> renewed(const InferredLease& lease);
+  // Extends a lease. Renewing a lease that had already ended makes its client a holder again.
+  Holders renewed(const InferredLease& lease);
   // Records a release by token. The holder is assumed to have stopped, even if other masters still
   // have the key.
   void released(history::NodeId master, std::string_view key, std::string_view token,
@@ -86,45 +73,33 @@ class OverlapDetector {
   // has an open lease, the delete ends that lease, and any other holder loses its key. Otherwise
   // the delete counts as a release by the holder, which may use several connections.
   void deleted(history::NodeId master, std::string_view key, std::string_view held,
-               ClientNumber client, Nanos now);
+               ClientNumber client);
   // Stops tracking a key that turned out to allow several holders.
   void forget(history::NodeId master, std::string_view key);
-  // Records that the key disappeared without a release.
-  void lost(history::NodeId master, std::string_view key, std::string_view token, Nanos now,
-            const std::string& reason);
 
   // Returns true if the key has a current or recent lease.
   bool is_tracked(std::string_view key) const { return leases_.find(key) != leases_.end(); }
   bool is_active(history::NodeId master, std::string_view key, std::string_view token,
                  Nanos now) const;
-  std::vector<InferredLease> active_leases(history::NodeId master, Nanos now) const;
 
  private:
   using Leases = std::deque<InferredLease>;
 
-  std::optional<PossibleOverlap> overlap(const Leases& leases, const InferredLease& newest);
+  Holders holders(const Leases& leases, const InferredLease& newest) const;
   InferredLease* find_delayed(const InferredLease& lease);
   static void set_stopped(Leases& leases, std::string_view token, bool stopped);
   // Returns the current leases of the holder of `subject`, by master.
   std::map<history::NodeId, const InferredLease*> leases_of_holder(const Leases& leases,
                                                                    const InferredLease& subject,
                                                                    Nanos now) const;
-  // Returns when the holder of `subject` loses its quorum, or `now` if it has none.
-  Nanos quorum_end(const Leases& leases, const InferredLease& subject, Nanos now) const;
-  std::vector<Loss> losses(const Leases& leases, const InferredLease& first,
-                           const InferredLease& second) const;
-  bool check_already_reported(const InferredLease& first, const InferredLease& second, Nanos until);
-  void forget_reported(std::string_view key, const std::string& holder);
+  // Combines the leases of the holder of `subject`, or returns nullopt if they are not a quorum.
+  std::optional<InferredLease> quorum_lease(const Leases& leases, const InferredLease& subject,
+                                            Nanos now) const;
   void prune(Nanos now);
 
   std::size_t quorum_;
   std::map<std::string, Leases, std::less<>> leases_;  // By key, oldest first.
   std::size_t added_since_prune_ = 0;
-  struct Pair {
-    std::string key, first, second;  // The key and its two holders.
-    friend auto operator<=>(const Pair&, const Pair&) = default;
-  };
-  std::map<Pair, Nanos> reported_;  // The end of each reported overlap.
 };
 
 }  // namespace holdfast::serve

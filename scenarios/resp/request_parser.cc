@@ -1,4 +1,4 @@
-#include "scenarios/serve/request_parser.h"
+#include "scenarios/resp/request_parser.h"
 
 #include <algorithm>
 #include <limits>
@@ -7,7 +7,7 @@
 #include "sim/redis/text/integer_text.h"
 #include "sim/redis/text/split_words.h"
 
-namespace holdfast::serve {
+namespace holdfast {
 namespace {
 
 constexpr std::size_t kNotFound = std::string_view::npos;
@@ -147,4 +147,4 @@ RequestParser::Step RequestParser::read_inline() {
   return Step::done;
 }
 
-}  // namespace holdfast::serve
+}  // namespace holdfast

@@ -5,9 +5,9 @@
 
 #include <holdfast/redis_client.h>
 
-namespace holdfast::serve {
+namespace holdfast {
 
 // Appends `reply` to `out`. The server has already converted RESP3 types for RESP2 clients.
 void write_reply(std::string& out, const Reply& reply);
 
-}  // namespace holdfast::serve
+}  // namespace holdfast

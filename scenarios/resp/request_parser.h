@@ -11,7 +11,7 @@
 
 #include "sim/redis/clients/client_limits.h"
 
-namespace holdfast::serve {
+namespace holdfast {
 
 class RequestParser {
  public:
@@ -55,4 +55,4 @@ class RequestParser {
   std::string error_;
 };
 
-}  // namespace holdfast::serve
+}  // namespace holdfast

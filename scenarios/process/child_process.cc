@@ -1,4 +1,4 @@
-#include "scenarios/live/process/child_process.h"
+#include "scenarios/process/child_process.h"
 
 #include <fcntl.h>
 #include <linux/close_range.h>
@@ -14,7 +14,7 @@
 #include <string_view>
 #include <thread>
 
-#include "scenarios/live/environment_failure.h"
+#include "scenarios/process/environment_failure.h"
 
 namespace holdfast::live {
 namespace {
@@ -72,6 +72,7 @@ struct ExecArguments {
   const std::vector<std::pair<int, int>>* descriptors;
   pid_t parent;
   int report;  // The child writes errno to this pipe if exec fails.
+  ProcessGroup group;
 };
 
 [[noreturn]] void exec_child(const ExecArguments& launch) {
@@ -84,7 +85,7 @@ struct ExecArguments {
   sigemptyset(&none);
   pthread_sigmask(SIG_SETMASK, &none, nullptr);
   for (const int number : {SIGINT, SIGTERM, SIGPIPE, SIGHUP}) signal(number, SIG_DFL);
-  setpgid(0, 0);
+  if (launch.group != ProcessGroup::inherited) setpgid(0, 0);
   if (prctl(PR_SET_PDEATHSIG, SIGKILL) != 0) give_up();
   if (getppid() != launch.parent) _exit(125);  // The parent died before prctl() took effect.
 
@@ -104,7 +105,8 @@ struct ExecArguments {
 
 }  // namespace
 
-ChildProcess::ChildProcess(const SpawnOptions& options) {
+ChildProcess::ChildProcess(const SpawnOptions& options)
+    : signals_group_(options.group == ProcessGroup::signalled) {
   std::vector<std::string> arguments = options.arguments;
   std::vector<std::string> environment = environment_with(options.environment);
   const std::vector<char*> argv = pointers(arguments);
@@ -122,7 +124,8 @@ ChildProcess::ChildProcess(const SpawnOptions& options) {
                              output.c_str(),
                              &descriptors,
                              getpid(),
-                             report_end};
+                             report_end,
+                             options.group};
   pid_ = fork();
   if (pid_ == 0) exec_child(launch);
   const int fork_error = errno;
@@ -142,7 +145,7 @@ ChildProcess::ChildProcess(const SpawnOptions& options) {
 
 ChildProcess::~ChildProcess() {
   if (!running()) return;
-  kill(pid_, SIGKILL);
+  kill(signals_group_ ? -pid_ : pid_, SIGKILL);
   while (waitpid(pid_, nullptr, 0) < 0 && errno == EINTR) {
   }
 }
@@ -151,6 +154,7 @@ bool ChildProcess::running() {
   if (status_.has_value() || pid_ <= 0) return false;
   int status = 0;
   if (waitpid(pid_, &status, WNOHANG) == pid_) status_ = status;
+  if (status_ && signals_group_) kill(-pid_, SIGKILL);
   return !status_.has_value();
 }
 
@@ -196,7 +200,7 @@ bool ChildProcess::wait_for_stop(Duration timeout) const {
 }
 
 void ChildProcess::send(int signal) {
-  if (running() && kill(pid_, signal) == 0) return;
+  if (running() && kill(signals_group_ ? -pid_ : pid_, signal) == 0) return;
   throw ProcessDied("process " + std::to_string(pid_) +
                     " exited unexpectedly: " + exit_description());
 }
@@ -221,7 +225,7 @@ FaultEvidence ChildProcess::cont() {
 
 FaultEvidence ChildProcess::kill_hard() {
   const Instant begun = host_now();
-  if (running()) kill(pid_, SIGKILL);
+  if (running()) kill(signals_group_ ? -pid_ : pid_, SIGKILL);
   if (!wait_for_exit(kSignalTimeout)) {
     throw EnvironmentFailure("process " + std::to_string(pid_) + " did not exit after SIGKILL");
   }

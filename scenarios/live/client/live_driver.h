@@ -1,0 +1,18 @@
+// Runs a client's driver in real time. The driver joins the client's process group, so that a pause
+// or crash affects both.
+#pragma once
+
+#include <memory>
+
+#include "scenarios/live/client/client_protocol.h"
+#include "scenarios/workload/client_program.h"
+
+namespace holdfast::live {
+
+// Starts the driver, waits until it is ready and returns its lock. Throws driver::Failure. A later
+// failure ends the process with exit code 3.
+std::shared_ptr<workload::LockDriver> start_live_driver(Env& env,
+                                                        const workload::ClientSetup& setup,
+                                                        const ClientConfig& config);
+
+}  // namespace holdfast::live

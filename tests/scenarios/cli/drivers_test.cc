@@ -1,0 +1,167 @@
+// Tests how the program treats untrusted and misbehaving drivers. tests/drivers has real libraries.
+#include <gtest/gtest.h>
+
+#include <chrono>
+#include <nlohmann/json.hpp>
+
+#include "tests/scenarios/cli/started_program.h"
+
+namespace holdfast::test {
+namespace {
+
+class FakeDriver : public testing::Test {
+ protected:
+  FakeDriver() { set_behaviour(""); }
+
+  void TearDown() override {
+    unsetenv("HOLDFAST_DRIVER_TIMEOUT");
+    std::ifstream pids(sandbox_.work() / "pids");
+    for (std::string pid; pids >> pid;) {
+      const auto runs = [&] { return fs::exists("/proc/" + pid + "/cwd"); };
+      for (int i = 0; i < 500 && runs(); ++i)
+        std::this_thread::sleep_for(std::chrono::milliseconds(10));
+      EXPECT_FALSE(runs()) << "process " << pid << " was left behind";
+    }
+  }
+
+  void set_behaviour(const std::string& shell) {
+    scenario_["lock"]["driver"] = {"sh", HOLDFAST_SOURCE_DIR "/tests/scenarios/cli/fake_driver.sh",
+                                   shell + " "};
+  }
+  void on(const std::string& type, const std::string& shell) {
+    set_behaviour("if [ $type = " + type + " ]; then " + shell + "; fi");
+  }
+  void expect(const std::vector<std::string>& arguments, int code, const std::string& words) {
+    sandbox_.write("s.json", scenario_.dump(1));
+    const Outcome outcome = run_program(sandbox_, arguments);
+    const std::string output = outcome.out + outcome.err;
+    EXPECT_EQ(outcome.code, code) << output;
+    EXPECT_TRUE(has_text(output, words)) << words << " is missing from " << output;
+    EXPECT_FALSE(code > 1 && has_text(output, "violated as")) << output;
+  }
+  void expect_run(const std::string& world, int code, const std::string& words) {
+    scenario_["worlds"] = {world};
+    expect({"run", "s.json", "--allow-exec", "--world", world}, code, words);
+  }
+
+  const Sandbox sandbox_;
+  nlohmann::json scenario_ = nlohmann::json::parse(R"({
+    "holdfast": 1, "name": "s", "description": "Two holders", "seeds": 1, "until": "2s",
+    "servers": { "n1": {} }, "lock": { "ttl": "1s", "wait": "0s" },
+    "clients": {
+      "A": { "steps": [{ "acquire": "k" }, { "work": "300ms" }, { "check_held": "k" }, { "release": "k" }] },
+      "B": { "steps": [{ "acquire": "k" }, { "work": "300ms" }, { "release": "k" }] } },
+    "expect": { "mutual-exclusion": "violated" } })");
+};
+
+TEST_F(FakeDriver, DoesNotStartWithoutPermission) {
+  expect({"run", "s.json"}, 2, "pass --allow-exec");
+  expect({"explore", "s.json"}, 2, "pass --allow-exec");
+  expect({"sweep", "s.json", "--vary", "lock.ttl=1s,2s"}, 2, "pass --allow-exec");
+  scenario_["negative_controls"][0] = {{"name", "hidden"},
+                                       {"set", {{"/lock/driver", scenario_["lock"]["driver"]}}},
+                                       {"violates", {"leak"}}};
+  scenario_["lock"].erase("driver");
+  expect({"run", "s.json"}, 2, "pass --allow-exec");
+  scenario_["lock"]["driver"] = "../starter";
+  expect({"run", "s.json"}, 2, "is unknown");
+  EXPECT_FALSE(sandbox_.files().contains("pids"));
+}
+
+TEST_F(FakeDriver, ShardFileCannotGrantPermission) {
+  expect({"run", "s.json", "--allow-exec", "--shard=1/1", "--out=shards"}, 0, "shard 1");
+  expect({"merge", "shards"}, 2, "pass --allow-exec");
+  expect({"merge", "shards", "--allow-exec"}, 0, "violated as expected");
+}
+
+TEST_F(FakeDriver, OnlyItsClaimIsChecked) {
+  expect_run("sim", 0, "violated as expected");
+  set_behaviour("claim=until_lost");
+  expect_run("sim", 1, "unexpected violation: lease-exclusion");
+  scenario_["expect"]["lease-exclusion"] = "violated";
+  expect_run("sim", 0, "violated as expected");  // Without a token, the keys are not checked.
+  expect({"report", "reports-out"}, 0, "");
+}
+
+TEST_F(FakeDriver, CompetesWithTheBuiltInLockAndReceivesItsSettings) {
+  scenario_["clients"]["B"]["lock"] = {
+      {"driver", scenario_["lock"]["driver"]}, {"options", {{"size", 7}}}, {"watchdog", true}};
+  scenario_["lock"].erase("driver");
+  expect_run("sim", 0, "violated as expected");
+  const std::string messages = contents(sandbox_.work() / "messages");
+  for (const char* part : {R"("size":7)", R"("watchdog":true)", R"("client":"B")"})
+    EXPECT_TRUE(has_text(messages, part)) << part;
+  EXPECT_FALSE(has_text(messages, R"("client":"A")"));
+}
+
+TEST_F(FakeDriver, UnsupportedSettingsAreRejected) {
+  const auto rejected = [&](const char* setting, const char* words) {
+    expect({"run", "s.json", "--allow-exec", "--set", setting}, 2, words);
+  };
+  rejected(R"(lock.options={"sise":1})", "has no option \"sise\"");
+  rejected("lock.drift_ppm=5", "\"drift_ppm\" is not supported");
+  rejected("lock.driver=missing.py", "does not exist");
+  rejected(R"(clients.A.steps.1={"extend":"k"})", "does not implement \"extend\"");
+  rejected(R"(faults=[{"crash":"A","on":{"client":"A","point":"acquire_sent"}}])", "never hits");
+}
+
+TEST_F(FakeDriver, FailureGivesItsStderrAndNoVerdict) {
+  scenario_["lock"]["driver"] = {"no-such-interpreter"};
+  expect_run("sim", 3, "exit 127");
+  set_behaviour("version=2");
+  expect_run("sim", 3, "expected protocol version 1");
+  for (const char* world : {"sim", "live"}) {
+    on("start", "echo $((6 * 7)) packages >&2; exit 1");
+    expect_run(world, 3, "42 packages");
+    on("release", "sleep 60 & echo $! >>pids; say nonsense");
+    expect_run(world, 3, "broke the protocol");
+  }
+  on("release", "id=99");
+  expect_run("sim", 3, "no such call");
+  on("release", R"(say '{"type":"connect","socket":1,"host":"example.com"}')");
+  expect_run("sim", 3, "can reach only the nodes");
+}
+
+TEST_F(FakeDriver, HangingProcessIsKilled) {
+  setenv("HOLDFAST_DRIVER_TIMEOUT", "300ms", 1);
+  on("acquire", "sleep 60 & echo $! >>pids; wait");
+  expect_run("sim", 3, "did not reply within 300ms");
+}
+
+TEST_F(FakeDriver, UnrepeatableViolationIsNotReported) {
+  set_behaviour("token=$$");
+  expect_run("sim", 3, "is not deterministic");
+}
+
+TEST_F(FakeDriver, LibraryCrashIsAFinding) {
+  scenario_["expect"]["library-crash"] = "violated";
+  for (const char* crash : {"exit 1", R"(say '{"type":"crash","message":"oops"}')"}) {
+    on("release", crash);
+    for (const char* world : {"sim", "live"}) expect_run(world, 0, "library-crash");
+  }
+}
+
+TEST_F(FakeDriver, CallThatNeverReturnsIsAFinding) {
+  scenario_["expect"]["bounded-calls"] = "violated";
+  for (const char* call : {"held", "release"}) {
+    on(call, "idle; continue");
+    expect_run("sim", 0, "bounded-calls");
+  }
+}
+
+TEST_F(FakeDriver, ExploreSavesAFindingThatRunsFromItsOwnFolder) {
+  fs::copy_file(scenario_["lock"]["driver"][1].get<std::string>(), sandbox_.work() / "local.sh");
+  scenario_["lock"]["driver"] = {"sh", "local.sh"};
+  expect({"explore", "s.json", "--allow-exec", "--budget=4runs", "--max-faults=0", "--jobs=1"}, 1,
+         "1 implementation bug");
+  expect({"run", "reports-out/findings", "--allow-exec"}, 0, "violated as expected");
+}
+
+TEST_F(FakeDriver, StarterDoesNotOverwriteFiles) {
+  expect({"new", "mine", "--driver", "node"}, 0, "mine.js");
+  expect({"run", "mine.json"}, 2, "pass --allow-exec");
+  expect({"new", "mine", "--driver", "python"}, 2, "already exists");
+}
+
+}  // namespace
+}  // namespace holdfast::test
