@@ -30,6 +30,10 @@ const Witness* lost_backing(const check::CheckResult& check_result, history::Gra
 // notification.
 std::string full_blame_text(const Record& record, const check::CheckResult& check_result,
                             const Witness& pair) {
+  if (record.history.setup.world == "serve") {
+    return "possible overlap: the leases are inferred from server traffic and shown to the end of "
+           "their TTLs; a client may have stopped using its lock earlier";
+  }
   std::string text(blame_text(check_result.blame));
   const Grant* holder = record.grant(pair.first_grant);
   const Grant* other = record.grant(pair.second_grant);

@@ -109,6 +109,7 @@ bool is_same_loss(const Record& record, const KeyLoss& loss, const StoredKey* he
   if (held == nullptr || loss.kind == Kind::none) return held == nullptr && loss.held.empty();
   const Event& a = record.event(loss.event);
   const Event& b = record.event(held->end);
+  if (a.is(Kind::key_dropped) && a.kind == b.kind && a.drop_cause() != b.drop_cause()) return false;
   return a.kind == b.kind && a.actor == b.actor && b.at - a.at < kSameLossWindow &&
          a.at - b.at < kSameLossWindow;
 }

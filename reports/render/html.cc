@@ -150,10 +150,10 @@ std::string render_html(const ScenarioResult& scenario, const ViolationRun& run,
   Picture picture = make_picture(record, run.check_result, run.explanation);
   unlink_omitted_events(picture, rows);
   std::string body = fmt::format(
-      "<main>\n<p class=\"over\"><b>VIOLATED</b> &#160; {} &#160;&#183;&#160; {} "
+      "<main>\n<p class=\"over\"><b>{}</b> &#160; {} &#160;&#183;&#160; {} "
       "&#160;&#183;&#160; seed {} &#160;&#183;&#160; <a href=\"index.html\">all "
       "scenarios</a></p>\n",
-      escape_markup(scenario.name),
+      scenario.world == "serve" ? "POSSIBLE OVERLAP" : "VIOLATED", escape_markup(scenario.name),
       scenario.world == "sim" ? "simulated" : escape_markup(world_text(scenario)), run.seed);
   body += fmt::format("<h1>{}</h1>\n", prose(run.explanation.sentence));
   body += fmt::format("<div class=\"first\">\n{}{}</div>\n", facts(scenario, run),

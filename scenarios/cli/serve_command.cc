@@ -5,6 +5,7 @@
 #include <cstdio>
 #include <system_error>
 
+#include "reports/render/write.h"
 #include "scenarios/cli/parse_arguments.h"
 #include "scenarios/format/distribution.h"
 #include "scenarios/format/parse.h"
@@ -36,7 +37,7 @@ po::options_description serve_options_description() {
       "multiply the scenario's durations by this factor (0.1 injects faults ten times sooner)");
   add("seed", po::value<int>()->default_value(1), "random seed");
   add("out", po::value<std::string>()->default_value(""),
-      "log all commands and replies to traffic.jsonl in this folder");
+      "folder for the HTML report and for traffic.jsonl, a log of all commands and replies");
   add("help", "print this help");
   return options;
 }
@@ -82,6 +83,12 @@ int serve(const scenario::Scenario& scenario, const serve::ServiceOptions& optio
   for (const auto& line : service.startup_lines()) print_event(line);
   core.run([] { return interrupted.load(); });
   for (const auto& line : service.summary()) print_event(line);
+  if (!options.out.empty()) {
+    report::Report report{HOLDFAST_VERSION, {service.result()}};
+    const auto problem = report::write_reports(report, options.out);
+    print_event(problem.value_or("report: " + report.index_path));
+    if (problem) return kEnvironmentFailure;
+  }
   if (!service.flush_record()) return kEnvironmentFailure;
   return service.overlaps().empty() ? kOk : kNotMet;
 }
