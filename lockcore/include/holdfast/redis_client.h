@@ -245,6 +245,8 @@ class RedisClient {
   virtual std::uint64_t generation() const noexcept = 0;
   // Returns true if a call has timed out, and there has been no reply or reconnect since.
   virtual bool is_unresponsive() const noexcept { return false; }
+  // Returns true if this client has one fixed server and no established connection to it.
+  virtual bool is_disconnected() const noexcept { return false; }
   // Closes the connection and discards unsent commands.
   virtual void close() noexcept = 0;
   // Asks the Sentinels or the cluster for the master again. Does nothing for a fixed address.

@@ -41,6 +41,13 @@ std::string required_access(const LeaseState& lease) {
   return text + ")";
 }
 
+// Extends `error` if the node closed the connection and has never replied to INFO.
+void add_proxy_hint(const Endpoint& node, const Link& link, std::string& error) {
+  if (!node.probe || link.identified_at != Instant() || link.client->generation() == 0) return;
+  if (!error.ends_with("Server closed the connection")) return;
+  error += " (if this is a proxy without INFO, such as twemproxy, set probe_servers = false)";
+}
+
 Command acquire_all_command(const LeaseStates& leases, std::string_view verb,
                             std::string_view script) {
   const bool fencing = leases[0]->options.fencing;
@@ -164,6 +171,8 @@ Task<Vote<NodeReply>> Round::request_vote(std::shared_ptr<Round> round, std::siz
   if (written_in_time) link.end_call(call_id);
   update_script_cache(link, round->kind_, written.result);
   vote.value = round->parse(std::move(written));
+  if (!lease.context->is_cluster())
+    add_proxy_hint(lease.context->endpoints()[node], link, vote.value.text);
   Instant now = lease.env().now();
   const Duration round_trip = now - sent;
   if (written_in_time) link.round_trip = round_trip;

@@ -169,12 +169,19 @@ Task<WriteResult> write_to_server(RedisClient& client, Command command, bool ask
   co_return written;
 }
 
+// Starts connecting to the command's master if necessary. Returns true if that master may have been
+// replaced since the last refresh: a dead node sends no MOVED, so the call would time out.
+bool check_for_stale_route(ClusterConnection& cluster, const Command& command) {
+  return cluster.slots().is_cluster() && routing_key(command) &&
+         cluster.select(cluster.route(command))->is_disconnected() && !cluster.slots().is_fresh();
+}
+
 // A redirected command has not executed, so resending it is safe.
 Task<WriteResult> write_to_cluster(ClusterConnection& cluster, Command command,
                                    Replication replication, Instant deadline, LateReply late,
                                    DuringDiscovery during_discovery) {
   SlotMap& slots = cluster.slots();
-  if (slots.needs_discovery()) {
+  if (slots.needs_discovery() || check_for_stale_route(cluster, command)) {
     co_await slots.discover(deadline);
   }
   if (slots.has_standalone_seeds() && during_discovery == DuringDiscovery::wait) {

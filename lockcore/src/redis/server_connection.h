@@ -42,6 +42,7 @@ class ServerConnection final : public RedisClient,
   void abandon(Exchange& exchange) noexcept override;
   std::uint64_t generation() const noexcept override { return generation_; }
   bool is_unresponsive() const noexcept override { return unresponsive_; }
+  bool is_disconnected() const noexcept override { return !is_up(); }
   // Leaves replaced sockets open for the rest of their minute, even if the last user is gone. Redis
   // would otherwise execute a late acquire, but discard the release that is queued behind its WAIT.
   void close() noexcept override;

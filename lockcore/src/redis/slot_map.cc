@@ -38,11 +38,15 @@ void SlotMap::refresh() {
   const Instant now = env_.now();
   if (now < next_refresh_) return;
   next_refresh_ = now + kMinRefreshInterval;
-  const std::size_t count = discovered_ ? std::min(kNodesPerRefresh, members_.size()) : seeds_;
+  const std::size_t count = replied_at_ ? std::min(kNodesPerRefresh, members_.size()) : seeds_;
   for (std::size_t i = 0; i < count; ++i) {
     const Server server = members_[next_member_++ % members_.size()];
     env_.spawn(query(shared_from_this(), server, now), ThreadRole::either);
   }
+}
+
+bool SlotMap::is_fresh() const {
+  return replied_at_ && env_.now() < *replied_at_ + kMinRefreshInterval;
 }
 
 Task<void> SlotMap::discover(Instant deadline) {
@@ -61,7 +65,7 @@ Task<void> SlotMap::query(std::shared_ptr<SlotMap> self, Server server, Instant 
     self->load(result.reply, server);
   }
   if (result.reply.text.ends_with("cluster support disabled")) self->cluster_disabled_ = true;
-  self->discovered_ = true;
+  self->replied_at_ = self->env_.now();
   self->replied_.notify();
 }
 

@@ -46,7 +46,9 @@ class SlotMap : public std::enable_shared_from_this<SlotMap> {
   // Switches to cluster mode and reloads the map in the background, at most ten times per second.
   void refresh();
   // Returns true if this is a cluster and no node has replied to a refresh yet.
-  bool needs_discovery() const noexcept { return is_cluster() && !discovered_; }
+  bool needs_discovery() const noexcept { return is_cluster() && !replied_at_; }
+  // Returns true if a node replied to a refresh within the minimum interval between refreshes.
+  bool is_fresh() const;
   // Returns true if several seeds were listed, but they are not cluster nodes. Clients that list
   // them in different orders would lock on different servers.
   bool has_standalone_seeds() const noexcept {
@@ -71,7 +73,7 @@ class SlotMap : public std::enable_shared_from_this<SlotMap> {
   std::vector<Server> owners_;  // Indexed by slot. Empty for a standalone server.
   Instant next_refresh_ = Instant::min();
   Instant loaded_at_ = Instant::min();  // When the refresh that produced the map started.
-  bool discovered_ = false;
+  std::optional<Instant> replied_at_;   // When a node last replied to a refresh.
   bool cluster_disabled_ = false;
   Signal replied_{env_};
 };

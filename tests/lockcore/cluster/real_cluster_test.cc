@@ -202,6 +202,27 @@ TEST(RealClusterFaults, WaitRunsOnTheNodeThatWrote) {
   EXPECT_EQ(lock.last_outcome(), AcquireOutcome::no_replica_ack) << lock.last_text();
 }
 
+TEST(RealClusterFaults, FirstCallOfAnIdleClientReachesTheNewMaster) {
+  RealCluster cluster(1, 1s);
+  Client holder({.nodes = {cluster.url()}});
+  Client same_shard({.nodes = {cluster.url()}});
+  Client other_shard({.nodes = {cluster.address(1)}});
+  ASSERT_TRUE(Lock(same_shard, kKey, kPlain).try_lock());
+  ASSERT_TRUE(Lock(other_shard, "c", kPlain).try_lock());
+  Lock lock(holder, kKey, {.ttl = 1h, .request_timeout = 2s, .replicas = 1});
+  ASSERT_TRUE(lock.try_lock_for(10s));
+  cluster.nodes[0].kill_hard();
+  ASSERT_TRUE(eventually([&] {
+    const auto redirects = [&](std::size_t node) {
+      return cluster.nodes[node].call({"GET", kKey}).text.ends_with(cluster.address(3));
+    };
+    return redirects(1) && redirects(2) && !cluster.nodes[3].call({"GET", kKey}).is_error();
+  }));
+  EXPECT_EQ(lock.release(), ReleaseOutcome::released);
+  EXPECT_TRUE(Lock(same_shard, kKey, kPlain).try_lock());
+  EXPECT_TRUE(Lock(other_shard, kKey, kPlain).try_lock());
+}
+
 TEST(RealClusterFaults, HeldLockSurvivesTheCrashOfItsMasterAndOnlySeed) {
   RealCluster cluster(1, 1s);
   Client client({.nodes = {cluster.address(0)}});

@@ -244,7 +244,9 @@ TEST(Twemproxy, LockWorksOnlyWithoutProbes) {
     EXPECT_TRUE(rival.try_lock()) << rival.last_text();
   }
   Client probing({.nodes = {proxy.address}});
-  EXPECT_FALSE(Lock(probing, "lock:b").try_lock());
+  Lock lock(probing, "lock:b", relaxed_options());
+  EXPECT_FALSE(lock.try_lock());
+  EXPECT_NE(lock.last_text().find("probe_servers = false"), std::string::npos) << lock.last_text();
 }
 
 }  // namespace
