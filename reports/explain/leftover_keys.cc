@@ -62,6 +62,22 @@ void add_owner_commands(Chain& chain, const Record& record, const StoredKey& sto
   }
 }
 
+// Adds the last extension of the key before `end`, if a client other than its owner made it.
+void add_foreign_extension(Chain& chain, const Record& record, const StoredKey& stored,
+                           EventIndex end) {
+  const auto last =
+      std::ranges::lower_bound(stored.deadlines, end, {}, &StoredKey::Deadline::event) - 1;
+  if (last == stored.deadlines.begin() || last->deadline <= (last - 1)->deadline) return;
+  const history::ActorId writer = record.event(last->event).actor;
+  if (writer == 0 || writer == stored.actor) return;
+  chain.add_decisive(
+      Mechanism::key_left_behind, last->event,
+      fmt::format("{} extended {}'s key on {} until {}", actor_name(record.history, writer),
+                  actor_name(record.history, stored.actor), node_name(record.history, stored.node),
+                  seconds(last->deadline)),
+      weight::kViolation);
+}
+
 void add_leftover_key(Chain& chain, const Record& record, const StoredKey& stored, EventIndex end) {
   const std::string node = node_name(record.history, stored.node);
   const std::string client = actor_name(record.history, stored.actor);
@@ -80,6 +96,7 @@ void add_leftover_key(Chain& chain, const Record& record, const StoredKey& store
   chain.add_decisive(expires ? Mechanism::key_left_behind : Mechanism::key_without_ttl, stored.set,
                      fmt::format("{} {} {}'s key{}", node, verb, client, expiry),
                      weight::kViolation);
+  add_foreign_extension(chain, record, stored, end);
   if (const Grant* owner = record.grant(stored.grant))
     add_owner_commands(chain, record, stored, *owner, end);
   add_effects(chain, record, {{stored.actor}, {stored.node}, 0, end}, weight::kFault);
