@@ -53,6 +53,8 @@ def _install_datetime():
             return type.__instancecheck__(real if cls is Datetime else cls, value)
 
     class Datetime(real, metaclass=AcceptsRealInstances):
+        __slots__ = ()  # C extensions check the size of this type.
+
         @classmethod
         def now(cls, tz=None):
             return cls.fromtimestamp(time.time(), tz)

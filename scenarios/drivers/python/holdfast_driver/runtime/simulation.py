@@ -1,7 +1,9 @@
 """Imports a driver under the runtime, and forks one process for each run."""
 
 import collections
+import functools
 import gc
+import importlib
 import itertools
 import os
 from os import _exit
@@ -81,10 +83,20 @@ class Simulation:
         _exit(0)
 
 
+def _warm_up():
+    """Does once what common libraries would otherwise repeat in each run."""
+    importlib.import_module("secrets")
+    # The first call draws a random name, which would make its caller's package a per-run import.
+    importlib.import_module("tempfile").gettempdir()
+    metadata = importlib.import_module("importlib.metadata")
+    metadata.version = functools.cache(metadata.version)
+
+
 def serve(channel, path, hello):
     """Serves any number of runs. Does not return."""
     gc.disable()
     simulation = Simulation(channel)
+    _warm_up()
     driver = DriverFile(path, hello)
     driver.handshake(driver.load(), channel.send)
     simulation.modules.unload_per_run_modules()

@@ -1,6 +1,7 @@
 """Replaces socket.socket and name resolution."""
 
 import errno
+import functools
 import itertools
 import os
 import socket
@@ -12,10 +13,11 @@ from .network import Connection
 # Far above any real descriptor, so that a system call on a simulated one fails.
 _descriptors = itertools.count(1 << 30)
 by_descriptor = weakref.WeakValueDictionary()
+_strerror = functools.cache(os.strerror)
 
 
 def _os_error(code):
-    return OSError(code, os.strerror(code))
+    return OSError(code, _strerror(code))
 
 
 class Socket:
