@@ -2,6 +2,7 @@
 #   unit  runs in one process, in simulated time, and is never retried
 #   live  starts real servers or other programs
 #   long  is too slow for the default run
+#   drivers  needs the packages of scenarios/drivers/install.sh, and is never retried
 if(HOLDFAST_BENCH)
   add_subdirectory(bench)
 endif()
@@ -45,7 +46,9 @@ function(holdfast_tests folder label)
   holdfast_group_sources(${target})
   target_compile_definitions(${target} PRIVATE
     HOLDFAST_SOURCE_DIR="${PROJECT_SOURCE_DIR}" HOLDFAST_BINARY_DIR="${CMAKE_BINARY_DIR}")
-  if(NOT label STREQUAL long)
+  set(timeout 600)
+  if(label MATCHES "unit|live")
+    set(timeout 120)
     add_dependencies(holdfast_fast_tests ${target})
   endif()
 
@@ -60,7 +63,7 @@ function(holdfast_tests folder label)
   endif()
   list(JOIN arg_LONG ":" long_filter)
   gtest_discover_tests(${target} DISCOVERY_MODE PRE_TEST TEST_PREFIX "${name}: "
-    TEST_FILTER "*-${long_filter}" PROPERTIES TIMEOUT 120 LABELS ${label})
+    TEST_FILTER "*-${long_filter}" PROPERTIES TIMEOUT ${timeout} LABELS ${label})
   if(arg_LONG)
     gtest_discover_tests(${target} DISCOVERY_MODE PRE_TEST TEST_PREFIX "${name}: "
       TEST_FILTER "${long_filter}" PROPERTIES TIMEOUT 300 LABELS long)
@@ -130,6 +133,16 @@ set_tests_properties(${name} PROPERTIES PROCESSORS 2 COST 1000)  # The longest t
 add_executable(holdfast_fingerprints scenarios/runner/fingerprints.cc)
 target_link_libraries(holdfast_fingerprints PRIVATE holdfast_warnings holdfast_runner)
 target_compile_definitions(holdfast_fingerprints PRIVATE HOLDFAST_SOURCE_DIR="${PROJECT_SOURCE_DIR}")
+
+# Real lock libraries.
+holdfast_tests(drivers drivers holdfast_explore)
+foreach(world sim live)
+  holdfast_command_test("libraries: every ${world} scenario meets its expectations" drivers
+    holdfast run scenarios/libraries --world ${world} --out ${CMAKE_CURRENT_BINARY_DIR}/libraries-${world})
+endforeach()
+holdfast_command_test("libraries: the documented matrix is current" drivers
+  bash scenarios/compare/update_docs.sh $<TARGET_FILE:holdfast> --check)
+set_tests_properties("libraries: every live scenario meets its expectations" PROPERTIES RUN_SERIAL ON)
 
 # The lock core under random faults.
 file(GLOB random_sources CONFIGURE_DEPENDS system/random/*.cc)

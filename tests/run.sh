@@ -14,6 +14,7 @@ usage: tests/run.sh [STAGE...]
   --determinism compare simulation fingerprints across compilers, optimization levels and threads
   --tidy        clang-format and clang-tidy
   --servers     the live catalogue on Redis 8 and Valkey 9 (needs micromamba)
+  --drivers     the Node.js and Python runtimes, and real lock libraries (needs micromamba)
   --tls         the lock library with hiredis 1.x and TLS
   --slurm       sharded commands on a private Slurm cluster (needs root or sudo)
   --fuzz        each libFuzzer target for ten seconds
@@ -79,6 +80,14 @@ stage_servers() {
   return "$status"
 }
 
+stage_drivers() {
+  bash scenarios/drivers/install.sh
+  bash tests/drivers/node/run.sh
+  bash tests/drivers/python/run.sh
+  build release holdfast holdfast_drivers_test
+  run_tests release drivers
+}
+
 stage_determinism() { bash tests/scenarios/runner/fingerprint_matrix.sh; }
 stage_tidy() { bash tests/lint/clang_tidy.sh; }
 stage_tls() { bash tests/lockcore/io/tls/run.sh; }
@@ -99,7 +108,7 @@ stage_builds() {
 stages=()
 for option in "${@:---fast}"; do
   if [ "$option" = --all ]; then
-    stages+=(fast long sanitizers determinism tidy servers tls slurm fuzz builds)
+    stages+=(fast long sanitizers determinism tidy servers drivers tls slurm fuzz builds)
   elif [[ $option == --* ]] && declare -F "stage_${option#--}" >/dev/null; then
     stages+=("${option#--}")
   elif [ "$option" = --help ]; then

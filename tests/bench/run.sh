@@ -1,15 +1,15 @@
 #!/usr/bin/env bash
-# Usage: run.sh [kernel] [locks] [explore] [serve]
+# Usage: run.sh [kernel] [locks] [explore] [serve] [drivers]
 # Installs missing packages, then builds and runs the named benchmarks (default: all).
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 source scenarios/packages.sh
 parts=("$@")
-if [ "${#parts[@]}" = 0 ]; then parts=(kernel locks explore serve); fi
+if [ "${#parts[@]}" = 0 ]; then parts=(kernel locks explore serve drivers); fi
 for part in "${parts[@]}"; do
   case "$part" in
-    kernel | locks | explore | serve) ;;
-    *) echo "usage: tests/bench/run.sh [kernel] [locks] [explore] [serve]" >&2; exit 2 ;;
+    kernel | locks | explore | serve | drivers) ;;
+    *) echo "usage: tests/bench/run.sh [kernel] [locks] [explore] [serve] [drivers]" >&2; exit 2 ;;
   esac
 done
 
@@ -39,6 +39,11 @@ for part in "${parts[@]}"; do
     serve)
       quietly cmake --build build/bench --target holdfast
       bash tests/bench/serve_throughput.sh build/bench/holdfast
+      ;;
+    drivers)
+      bash scenarios/drivers/install.sh node python
+      quietly cmake --build build/bench --target holdfast
+      python3 tests/bench/driver_runs.py build/bench/holdfast || status=1
       ;;
   esac
 done

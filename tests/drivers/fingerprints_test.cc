@@ -1,0 +1,112 @@
+// Checks that a run with real libraries depends only on its seed, although driver processes are
+// reused. HOLDFAST_DRIVER_SEEDS sets the number of seeds for each driver (default: 100).
+#include <gtest/gtest.h>
+
+#include <algorithm>
+#include <cstdlib>
+#include <filesystem>
+#include <nlohmann/json.hpp>
+#include <string>
+#include <vector>
+
+#include "scenarios/driver/description.h"
+#include "scenarios/explore/random_faults.h"
+#include "scenarios/runner/sim_run.h"
+
+namespace holdfast::driver {
+namespace {
+
+namespace fs = std::filesystem;
+
+std::vector<std::string> simulated_drivers() {
+  std::vector<std::string> names = {HOLDFAST_SOURCE_DIR "/tests/drivers/node/node_redis_driver.js"};
+  for (const char* folder : {"node/drivers", "python/drivers"}) {
+    for (const auto& entry : fs::directory_iterator(drivers_folder() / folder)) {
+      if (entry.is_regular_file()) names.push_back(entry.path().stem().string());
+    }
+  }
+  std::ranges::sort(names);
+  return names;
+}
+
+// Returns each combination of servers and watchdog that the driver supports.
+std::vector<explore::Subject> supported_subjects(const std::string& name) {
+  const auto topologies = nlohmann::json::parse(R"([
+      { "n1": {} },
+      { "n1": {}, "n2": {}, "n3": {} },
+      { "n1": { "sentinels": 3, "down_after": "1s" }, "n1r": { "replica_of": "n1" } } ])");
+  std::vector<explore::Subject> subjects;
+  for (const auto& servers : topologies) {
+    for (const bool watchdog : {false, true}) {
+      const nlohmann::json file = {
+          {"servers", servers},
+          {"lock", {{"driver", name}, {"ttl", "2s"}, {"watchdog", watchdog}}}};
+      try {
+        auto subject = std::get<explore::Subject>(explore::parse_subject(file.dump(), "test.json"));
+        check_drivers(subject.scenario);
+        subjects.push_back(std::move(subject));
+      } catch (const Failure& failure) {
+        if (failure.exit_code != Failure::kRejected) throw;
+      }
+    }
+  }
+  return subjects;
+}
+
+class DriverFingerprints : public testing::TestWithParam<std::string> {
+ protected:
+  // Runs the seeds from `first` up to `end` forwards and backwards, each with its own random
+  // faults.
+  void compare_orders(const explore::Subject& subject, std::uint64_t first, std::uint64_t end) {
+    std::vector<std::uint64_t> forwards;
+    for (std::uint64_t seed = first; seed < end; ++seed)
+      forwards.push_back(fingerprint(subject, seed));
+    for (std::uint64_t seed = end; seed-- > first;) {
+      EXPECT_EQ(fingerprint(subject, seed), forwards[seed - first])
+          << "seed " << seed << " of " << subject.file_text(trial(subject, seed));
+    }
+  }
+
+  std::uint64_t runs_with_grant_and_fault_ = 0;
+
+ private:
+  static std::string trial(const explore::Subject& subject, std::uint64_t seed) {
+    return explore::random_trial(subject, {}, seed, 0);
+  }
+
+  std::uint64_t fingerprint(const explore::Subject& subject, std::uint64_t seed) {
+    const scenario::Scenario model = subject.parse(trial(subject, seed)).value();
+    runner::SimRun run(model);
+    run.run(seed);
+    const auto has = [&](history::Kind kind) {
+      return std::ranges::count(run.history().events, kind, &history::Event::kind) > 0;
+    };
+    if (has(history::Kind::release_called) && has(history::Kind::fault_fired))
+      ++runs_with_grant_and_fault_;
+    return run.history().fingerprint;
+  }
+};
+
+TEST_P(DriverFingerprints, DoNotDependOnEarlierRuns) {
+  allow_exec();
+  const char* const setting = std::getenv("HOLDFAST_DRIVER_SEEDS");
+  const std::uint64_t seeds = setting != nullptr ? std::stoull(setting) : 100;
+  const auto subjects = supported_subjects(GetParam());
+  for (std::size_t i = 0; i < subjects.size(); ++i) {
+    compare_orders(subjects[i], 1 + seeds * i / subjects.size(),
+                   1 + seeds * (i + 1) / subjects.size());
+  }
+  EXPECT_GE(runs_with_grant_and_fault_, seeds) << "most runs did not exercise the library";
+}
+
+std::string driver_test_name(const testing::TestParamInfo<std::string>& test) {
+  std::string name = fs::path(test.param).stem().string();
+  std::ranges::replace(name, '-', '_');
+  return name;
+}
+
+INSTANTIATE_TEST_SUITE_P(All, DriverFingerprints, testing::ValuesIn(simulated_drivers()),
+                         driver_test_name);
+
+}  // namespace
+}  // namespace holdfast::driver

@@ -1,0 +1,47 @@
+// Checks that the search finds known library bugs from the fault-free scenarios in explore/.
+#include <gtest/gtest.h>
+
+#include <iostream>
+#include <optional>
+#include <string>
+
+#include "scenarios/explore/shrink.h"
+#include "scenarios/format/file_text.h"
+
+namespace holdfast::explore {
+namespace {
+
+void expect_rediscovery(const std::string& name, const std::string& group) {
+  const std::string file = HOLDFAST_SOURCE_DIR "/tests/drivers/explore/" + name + ".json";
+  const auto subject =
+      std::get<Subject>(parse_subject(scenario::read_text_file(file).value(), file));
+
+  bool found = false;
+  SearchOptions options{.runs = 2'000};
+  options.should_stop = [&] { return found; };
+  options.on_run = [&](const std::optional<Violation>& violation) {
+    found = found || (violation && violation->group == group);
+  };
+  const SearchResult result = search(subject, options);
+  ASSERT_TRUE(found);
+
+  const Shrunk shrunk = shrink(subject, result.examples.at(group), [] { return false; });
+  std::cout << "found in run " << result.runs << ": " << subject.file_text(shrunk.trial);
+  EXPECT_EQ(shrunk.violation.group, group);
+  EXPECT_FALSE(subject.parse(shrunk.trial).value().faults.empty());
+}
+
+TEST(Rediscovery, RedlockMutexWaitsForOneNodeUntilItsKeysExpire) {
+  expect_rediscovery("redis-semaphore-redlock", "bug-granted-after-expiry");
+}
+
+TEST(Rediscovery, Redlock5ReturnsAnExpiredLock) {
+  expect_rediscovery("redlock5", "bug-granted-after-expiry");
+}
+
+TEST(Rediscovery, Redlock5DoesNotNotifyAPartitionedHolder) {
+  expect_rediscovery("redlock5-using", "bug-held-without-key");
+}
+
+}  // namespace
+}  // namespace holdfast::explore
