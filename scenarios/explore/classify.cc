@@ -109,6 +109,13 @@ struct Classifier {
     const bool only_key_loss = std::ranges::all_of(
         scenario.faults, &scenario::FaultSpec::is<scenario::Evict, scenario::Flush>);
     if (!only_key_loss || !history.setup.low_latency) return false;
+    if (!is_managed) {  // A protocol may use up its validity window, but must not extend it.
+      // A nested acquire also extends the window, and cannot know that the key was lost.
+      return scenario.lock.protocol && !scenario.lock.reentrant &&
+             lock.belief == history::Belief::ttl_from_send &&
+             overlap.second.begin > overlap.first.begin + lock.request_timeout &&
+             overlap.first.end > overlap.second.begin + lock.ttl;
+    }
     return std::ranges::any_of(history.events, [&](const Event& event) {
       return event.is(Kind::renewal_sent) && event.grant == overlap.first_grant &&
              event.at > overlap.second.begin && event.at + lock.request_timeout < overlap.first.end;
@@ -230,12 +237,11 @@ struct Classifier {
       if (is_expiry(cause) || cause == Mechanism::other) return outlived(cause);
     }
     Limits limits = voiding(guarantee);
-    if (!is_managed) return limits;
     if (invariant == Invariant::lease_exclusion &&
         any_witness(invariant, &Classifier::ignored_key_loss)) {
       limits &= ~just(Limit::eviction);
     }
-    if (invariant == Invariant::quorum_backed &&
+    if (is_managed && invariant == Invariant::quorum_backed &&
         any_witness(invariant, &Classifier::ignored_failover)) {
       limits &= ~just(Limit::failover);
     }
@@ -316,6 +322,9 @@ struct Classifier {
   }
 
   std::string bug_name(Invariant invariant) const {
+    if (invariant == Invariant::lease_exclusion && !scenario.faults.empty() &&
+        any_witness(invariant, &Classifier::ignored_key_loss))
+      return "renewal-ignores-lost-key";
     // How the lease ended does not matter if the lock reacts to that wrongly.
     if (is_managed &&
         (invariant == Invariant::loss_notification || invariant == Invariant::zombie_renewal)) {

@@ -14,6 +14,7 @@
 #include "scenarios/format/file_text.h"
 #include "scenarios/runner/batch.h"
 #include "scenarios/runner/fixes.h"
+#include "scenarios/runner/sim_run.h"
 
 namespace holdfast::explore {
 namespace {
@@ -61,6 +62,32 @@ void search_again(const Subject& fixed, const Scenario& found, const Violation& 
   }
 }
 
+// Repeats the faults that took the key from the lock's server on the masters that a fix adds.
+// A short random search rarely hits a quorum of them during one lease.
+void repeat_on_added_masters(const Scenario& found, const Finding& finding,
+                             report::TestedFix& fix) {
+  if (finding.violation.limits[static_cast<std::size_t>(Limit::failover)]) return;
+  for (runner::Fix& changed : runner::applicable_fixes(found)) {
+    const std::vector<std::string>& nodes = changed.scenario.lock.nodes;
+    if (changed.name != fix.name || nodes == found.lock.nodes) continue;
+    for (const scenario::FaultSpec& fault : found.faults) {
+      const bool loses_keys = fault.is<scenario::Evict, scenario::Flush, scenario::ClockChange,
+                                       scenario::Crash, scenario::Restart>();
+      if (!loses_keys || fault.target != nodes.front()) continue;
+      for (std::size_t i = 1; i < nodes.size(); ++i)
+        changed.scenario.faults.emplace_back(fault).target = nodes[i];
+    }
+    runner::SimRun run(changed.scenario);
+    for (std::uint64_t i = 0; i < kSeedsPerFinding; ++i) {
+      if (run.run(finding.seed + i)[finding.violation.invariant].state != check::State::violated)
+        continue;
+      fix.outcome = report::FixOutcome::moves_window;
+      fix.detail = "it returns if the same faults also hit the added masters";
+      return;
+    }
+  }
+}
+
 void add_tested_fixes(const Subject& subject, const Scenario& found, const SearchOptions& options,
                       Finding& finding) {
   finding.fixes =
@@ -70,6 +97,8 @@ void add_tested_fixes(const Subject& subject, const Scenario& found, const Searc
     if (tested == finding.fixes.end() || tested->outcome != report::FixOutcome::prevents) continue;
     const Subject fixed{.scenario = std::move(fix.scenario), .workload = subject.workload};
     search_again(fixed, found, finding.violation, options, *tested);
+    if (tested->outcome != report::FixOutcome::moves_window)
+      repeat_on_added_masters(found, finding, *tested);
   }
 }
 

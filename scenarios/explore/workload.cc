@@ -40,7 +40,8 @@ std::string single_key_steps(const Scenario& scenario, Draw& draw) {
 }
 
 // Work lasts about one TTL and waiters wait longer, so that clients contend when a lease expires.
-std::string random_steps(const Scenario& scenario, const Workload& workload, Draw& draw) {
+std::string random_steps(const Scenario& scenario, const Workload& workload, bool start_at_once,
+                         Draw& draw) {
   const std::int64_t ttl = to_ms(scenario.lock.options.ttl);
   std::string acquire = R"("acquire": "job")";
   std::string release = R"("release": "job")";
@@ -64,7 +65,7 @@ std::string random_steps(const Scenario& scenario, const Workload& workload, Dra
   const std::int64_t work = draw.coin() ? draw.span(ttl) : draw.between(ttl / 2, 2 * ttl);
   const std::int64_t wait = draw.coin() ? draw.span(ttl) : draw.between(ttl, 4 * ttl);
   const std::int64_t rest = draw.length(draw.one_in(4) ? workload.active_ms : ttl);
-  const std::int64_t start = draw.length(2 * ttl);
+  const std::int64_t start = start_at_once ? 0 : draw.length(2 * ttl);
   const std::int64_t most = 1 + workload.active_ms / (work + rest + ttl / 2);
   return fmt::format(R"([ {{ "sleep": "{}ms" }}, {{ "repeat": {}, "steps": [
       {{ {}, "wait": "{}ms", "on_failure": "skip" }}, {}{{ "work": "{}ms" }}, {}{}{{ {} }},
@@ -135,10 +136,13 @@ Workload random_workload(const Scenario& scenario, Draw& draw) {
     const std::int64_t keys = one_script && draw.one_in(16) ? draw.between(3, 32) : 2;
     for (std::int64_t i = 2; i <= keys; ++i) workload.keys.push_back(fmt::format("job{}", i));
   }
+  // Simultaneous attempts split the vote, which shows whether a protocol cleans up.
+  const bool start_at_once = lock.protocol && lock.protocol->quorum && draw.one_in(3);
   std::vector<std::string> clients;
   for (std::int64_t i = 0, count = draw.between(2, 4); i < count; ++i) {
     const std::string& name = workload.names.emplace_back(1, static_cast<char>('A' + i));
-    clients.push_back(fmt::format(R"("{}": {})", name, random_steps(scenario, workload, draw)));
+    clients.push_back(
+        fmt::format(R"("{}": {})", name, random_steps(scenario, workload, start_at_once, draw)));
   }
   workload.clients = fmt::format("{{ {} }}", fmt::join(clients, ",\n"));
   return workload;

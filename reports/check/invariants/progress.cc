@@ -93,6 +93,7 @@ class Progress {
     return std::ranges::subrange(first, last);
   }
   void stop_timers();
+  void excuse_lookups(const Event& change);
   Nanos due(const Waiter& waiter) const;
   void replay(const std::vector<EventIndex>& events);
   void report_overdue(Nanos now);
@@ -256,7 +257,10 @@ void Progress::apply(EventIndex index) {
   const bool reach_changed = reach_.apply(event);
   changed_ = changed_ || freed || reach_changed || !changes.empty();
   if (event.is(Kind::master_changed, Kind::slot_moved)) stop_timers();
-  if (!event.is(Kind::command_executed)) return apply_actor(event);
+  if (!event.is(Kind::command_executed)) {
+    if (reach_changed && timing_) excuse_lookups(event);
+    return apply_actor(event);
+  }
   for (auto& [actor, waiter] : waiters_of(event.actor)) {
     if (reach_changed) waiter.since = -1;
     if (waiter.since < 0 || timeline_.lock_of(event.resource) != lock_) continue;
@@ -296,6 +300,17 @@ void Progress::stop_timers() {
     waiter = {.grant = waiter.grant, .last_attempt = waiter.last_attempt};
 }
 
+// Restarts the timers of waiters that may need the changed node, such as a Sentinel or a cluster's
+// seed node, to find the master.
+void Progress::excuse_lookups(const Event& change) {
+  for (std::uint32_t slot = 0; slot < setup_.nodes.size(); ++slot) {
+    if (change.node == 0 || change.node == reach_.node_at(setup_, slot)) return;
+  }
+  for (auto& [actor, waiter] : waiters_) {
+    if ((change.actor == 0 || change.actor == actor) && !was_served(waiter)) waiter.since = -1;
+  }
+}
+
 void Progress::on_acquired(GrantIndex grant, Nanos now) {
   stop_timers();
   free_since_ = now;
@@ -314,7 +329,11 @@ bool Progress::is_leftover(const KeySpan& span, Nanos now) const {
   if (applied_ < owner.returned.event && !reach_.runs(owner.actor)) return true;
   const bool prolonged = context_.event(span.opened).kind == Kind::key_ttl_changed &&
                          context_.event(span.opened).actor != 0;
-  return !prolonged || span.from <= free_since_ + lease_;
+  if (!prolonged || span.from <= free_since_ + lease_) return true;
+  // The first TTL of a key is part of the acquire, as in HSET followed by PEXPIRE.
+  const auto writes =
+      std::ranges::equal_range(timeline_.key_writes, span.opened, {}, &KeyWrite::event);
+  return !writes.empty() && timeline_.key_spans[writes.front().previous].deadline == kNoTtl;
 }
 
 bool Progress::is_available(const Waiter& waiter, LockIndex lock, std::uint32_t slot, Nanos now,

@@ -105,13 +105,23 @@ TEST(Swarm, FindsAndShrinksTheBugOfEveryBrokenProtocol) {
 TEST(Swarm, FindsBugsThatNoShippedProtocolHas) {
   for (const std::string& patch : std::vector<std::string>{
            renewal("3s"), renewal("700ms", "$lease_s"), R"({ "token": "constant" })",
-           R"({ "quorum": true })",  // Failed attempts keep their votes.
+           R"({ "quorum": true, "check_elapsed": true })",  // Failed attempts keep their votes.
            R"({ "acquire": [ { "send": ["SET", "$key", "$token", "NX", "EX", "$lease_ms"],
                                "expect": "OK" } ] })",
            R"({ "acquire": [ { "send": ["EXISTS", "$key"], "expect": 0 },
                              { "send": ["SET", "$key", "$token", "PX", "$lease_ms"] } ] })"}) {
     expect_small_bug(with_protocol("set-nx-px", patch));
   }
+}
+
+TEST(Swarm, BlamesOnlyARenewalThatIgnoresItsReply) {
+  const SearchOptions options{.filter = {{"evict"}}, .runs = 100};
+  const std::string bug = "bug-renewal-ignores-lost-key";
+  Json patch = Json::parse(renewal("700ms"));
+  patch["believes"] = "ttl_from_send";
+  EXPECT_FALSE(search(with_protocol("set-nx-px", patch.dump()), options).examples.contains(bug));
+  patch["renew"][0].erase("expect");
+  EXPECT_TRUE(search(with_protocol("set-nx-px", patch.dump()), options).examples.contains(bug));
 }
 
 TEST(Swarm, BlamesNoCorrectProtocol) {
@@ -152,11 +162,12 @@ TEST(Exhaustive, FindsTheGapBetweenTwoCommands) {
 }
 
 TEST(Exhaustive, FindsAViolationThatNeedsTwoFaults) {
-  SearchOptions options{.exhaustive = true, .filter = {{"flush"}, 1}, .runs = 1'000};
+  SearchOptions options{.exhaustive = true, .filter = {{"flush"}, 1}, .runs = 2'000};
+  const Subject subject = example("redlock", {{"/lock/retry", "\"1s\""}});
   options.invariant = check::Invariant::lease_exclusion;
-  EXPECT_TRUE(search(example("redlock"), options).examples.empty());
+  EXPECT_TRUE(search(subject, options).examples.empty());
   options.filter.max_faults = 2;
-  const SearchResult result = search(example("redlock"), options);
+  const SearchResult result = search(subject, options);
   EXPECT_TRUE(result.examples.contains("limit-eviction"));
   EXPECT_EQ(result.incomplete_depth, 2U);
 }
@@ -175,6 +186,16 @@ TEST(Findings, ANewSearchExposesAFixThatOnlyPreventsOneRun) {
   EXPECT_EQ(fixes["AOF always"].outcome, report::FixOutcome::prevents);
   EXPECT_EQ(fixes["Redlock"].outcome, report::FixOutcome::moves_window);
   EXPECT_TRUE(fixes["Redlock"].detail.starts_with("a new search")) << fixes["Redlock"].detail;
+}
+
+TEST(Findings, RedlockDoesNotPreventEvictionEvenIfTheNewSearchMissesIt) {
+  const auto findings = findings_of(
+      with_protocol("set-nx-px"),
+      {.filter = {{"evict"}, 1}, .invariant = check::Invariant::quorum_backed, .runs = 30});
+  ASSERT_EQ(findings.size(), 1U);
+  const report::TestedFix& fix = findings[0].fixes.back();
+  EXPECT_EQ(fix.name, "Redlock");
+  EXPECT_EQ(fix.outcome, report::FixOutcome::moves_window) << fix.detail;
 }
 
 TEST(Findings, MeetTheirExpectationsEvenWithoutTimeToShrink) {

@@ -95,7 +95,7 @@ TEST(RandomFaults, AreTheSameOnEveryCompiler) {
   for (std::uint64_t seed = 1; seed <= 1'000; ++seed) {
     sum = text_hash(random_scenario(seed, std::nullopt), sum);
   }
-  EXPECT_EQ(sum, 8'926'653'244'484'693'957U);
+  EXPECT_EQ(sum, 8'419'974'893'353'751'872U);
 }
 
 }  // namespace

@@ -54,6 +54,22 @@ bool is_only_cause(const Conditions& one, const Row& row, const CheckedGuarantee
   return one.has(row.fault_class) && guarantees(one, row.fault_class).*part.guarantees;
 }
 
+// Returns the kinds of faults that a counterexample for the class needs.
+explore::FaultFilter filter_for(FaultClass fault_class) {
+  switch (fault_class) {
+    case FaultClass::restart_without_keys:
+      return {{"crash", "restart"}};
+    case FaultClass::failover:
+      return {{"promote", "partition"}};
+    case FaultClass::failover_with_skew:
+      return {{"promote", "partition", "clock"}};
+    case FaultClass::keys_lost:
+      return {{"flush"}};
+    default:
+      return {{"clock"}};
+  }
+}
+
 void record_coverage(Outcome& outcome, const Conditions& one,
                      const check::CheckResult& check_result) {
   for (const Row& row : kGuaranteeTable) {
@@ -103,8 +119,13 @@ Outcome run_random(std::uint64_t first, std::uint64_t count,
 std::uint64_t find_counterexample(const Row& row, Deployment servers,
                                   const CheckedGuarantee& part) {
   for (std::uint64_t seed = 1; seed <= 100'000; ++seed) {
-    const scenario::Scenario scenario = parsed(random_scenario(seed, std::nullopt));
+    scenario::Scenario scenario =
+        parsed(random_scenario(seed, std::nullopt, filter_for(row.fault_class)));
     if (explore::deployment_of(scenario) != servers) continue;
+    if (row.fault_class ==
+        FaultClass::failover_with_skew) {  // The result of hours of slight drift.
+      scenario.servers.back().clock_offset = scenario.lock.options.ttl / 2;
+    }
     runner::SimRun run(scenario);
     if (run.run(seed)[part.invariant].state != State::violated) continue;
     if (is_only_cause(Conditions(scenario, run.history()), row, part)) return seed;

@@ -115,14 +115,15 @@ class Generator {
 
 }  // namespace
 
-std::string random_scenario(std::uint64_t seed, const std::optional<std::string>& protocol) {
+std::string random_scenario(std::uint64_t seed, const std::optional<std::string>& protocol,
+                            const explore::FaultFilter& filter) {
   const std::string setup = Generator(seed, protocol).make();
   const auto parsed = explore::parse_subject(setup, fmt::format("random-{}.json", seed));
   if (const auto* errors = std::get_if<std::vector<scenario::ParseError>>(&parsed)) {
     throw std::logic_error(errors->front().text() + "\n" + setup);
   }
   const auto& subject = std::get<explore::Subject>(parsed);
-  return subject.file_text(random_trial(subject, {}, seed, 1));
+  return subject.file_text(random_trial(subject, filter, seed, 1));
 }
 
 }  // namespace holdfast::random
