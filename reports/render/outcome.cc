@@ -48,6 +48,7 @@ std::string world_text(const ScenarioResult& scenario) {
 }
 
 RerunHint rerun_hint(const ScenarioResult& scenario, const ViolationRun& run) {
+  if (scenario.world == "serve") return {};
   if (scenario.world != "sim") {
     return {"run again", "live runs are not deterministic, so the result may differ"};
   }

@@ -21,6 +21,7 @@ class Sharding;
 int run_command(const Arguments& arguments, const Sharding& sharding);
 int sweep_command(const Arguments& arguments, const Sharding& sharding);
 int explore_command(const Arguments& arguments, const Sharding& sharding);
+int compare_command(const Arguments& arguments);
 int list_command(const Arguments& arguments);
 int new_command(const Arguments& arguments);
 int report_command(const Arguments& arguments);

@@ -122,6 +122,11 @@ report::ScenarioResult Service::result() const {
   run.verdict_text = pluralize(overlap_count_, "possible overlap") + " in " +
                      pluralize(acquisitions(), "lock acquisition");
   run.met = overlaps_.empty();
+  if (!run.met)
+    run.invariants.push_back({.invariant = check::Invariant::lease_exclusion,
+                              .expected = "holds",
+                              .violated = 1,
+                              .met = false});
   for (const PossibleOverlap& overlap : overlaps_) run.violations.push_back(overlap.run);
   return run;
 }

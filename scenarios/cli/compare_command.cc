@@ -1,0 +1,179 @@
+// `holdfast compare` runs several locks through the standard faults.
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <array>
+#include <cstdio>
+#include <filesystem>
+#include <stdexcept>
+
+#include "reports/render/escape.h"
+#include "reports/render/write.h"
+#include "scenarios/cli/output_paths.h"
+#include "scenarios/cli/parse_arguments.h"
+#include "scenarios/cli/run_scenario.h"
+#include "scenarios/compare/matrix.h"
+#include "scenarios/driver/description.h"
+#include "scenarios/format/document.h"
+#include "scenarios/format/file_text.h"
+#include "scenarios/format/overrides.h"
+#include "scenarios/format/parse.h"
+
+namespace holdfast::cli {
+
+namespace po = boost::program_options;
+
+namespace {
+
+po::options_description compare_options_description() {
+  po::options_description options(
+      "usage: holdfast compare [LOCK...] [options]\n"
+      "Runs each lock through the standard faults and prints a matrix. LOCK is a standard lock's\n"
+      "name, or a scenario file whose lock is used. The default is all standard locks that can be\n"
+      "simulated; scenarios/drivers/install.sh installs their libraries.\n\n"
+      "example: holdfast compare holdfast set-nx-px my-scenario.json\n\noptions");
+  auto add = options.add_options();
+  add("fault", po::value<Arguments>()->default_value({}, "all"),
+      "run only this fault; may be repeated");
+  add("seeds", po::value<Count>()->default_value({5}, "5"), "simulated runs per cell");
+  add("out", po::value<std::string>()->default_value("reports-out"), "folder for compare/");
+  add("allow-exec", kAllowExecHelp);
+  add("help", "print this help");
+  return options;
+}
+
+// Returns false after printing an error if `name` is not in `known`.
+bool is_standard(std::string_view kind, const std::string& name, const Arguments& known) {
+  if (std::ranges::count(known, name) > 0) return true;
+  bad_input(fmt::format("compare: unknown {0} \"{1}\"; the standard {0}s are {2}", kind, name,
+                        fmt::join(known, ", ")));
+  return false;
+}
+
+std::optional<scenario::Scenario> value_or_print(scenario::ParseResult parsed) {
+  if (auto* scenario = std::get_if<scenario::Scenario>(&parsed)) return std::move(*scenario);
+  bad_input("compare: " + std::get<1>(parsed).front().text());
+  return std::nullopt;
+}
+
+// Describes a lock by its effective options and, for a driver, its claim and versions.
+std::string lock_setup_text(const scenario::Scenario& cell) {
+  scenario::Errors errors;
+  scenario::Value document = scenario::read_document(cell.text, cell.file, errors).value();
+  scenario::apply_overrides(cell.overrides, document, errors);
+  std::string text = fmt::format("{}. World: {}. Masters: {}. Options: {}.", cell.description,
+                                 cell.sim ? "sim" : "live", cell.lock.nodes.size(),
+                                 to_json(*document.find("lock")));
+  if (!cell.lock.driver) return text + " Version: holdfast " HOLDFAST_VERSION ".";
+  const driver::Description& declared = driver::describe(cell, cell.lock);
+  constexpr std::array kClaims = {"none", "valid until a deadline", "held until reported lost"};
+  Arguments versions;
+  for (const auto& [name, version] : declared.versions)
+    versions.push_back(fmt::format("{} {}", name, version));
+  return fmt::format("{} Claim: {}. Versions: {}.", text,
+                     kClaims[static_cast<std::size_t>(declared.claim)], fmt::join(versions, ", "));
+}
+
+// Adds a row with the scenario of each cell. Returns false after printing an error.
+bool add_lock_row(compare::Matrix& matrix, const scenario::Scenario& lock) {
+  compare::LockRow row{report::file_name(lock.name), lock.description};
+  if (std::ranges::count(matrix.locks, row.name, &compare::LockRow::name) > 0) {
+    bad_input(fmt::format(R"(compare: two locks are called "{}"; change "name" in {})", row.name,
+                          lock.file));
+    return false;
+  }
+  for (const compare::StandardFault& fault : matrix.faults) {
+    compare::Cell& cell = row.cells.emplace_back();
+    const auto overrides = compare::overrides_for(fault, lock);
+    if (overrides.empty()) continue;
+    const auto worlds = lock.sim ? scenario::Worlds::sim_only : scenario::Worlds::as_written;
+    cell.scenario = value_or_print(scenario::parse_file(lock.file, overrides, worlds));
+    if (!cell.scenario) return false;
+    driver::check_drivers(*cell.scenario);
+    row.setup = lock_setup_text(*cell.scenario);
+    cell.scenario->name = row.name + "." + fault.name;
+    cell.scenario->description = fault.description;
+  }
+  matrix.locks.push_back(std::move(row));
+  return true;
+}
+
+// Returns the matrix without verdicts, or nullopt after printing an error.
+std::optional<compare::Matrix> plan_matrix(const Arguments& locks, const Arguments& faults) {
+  const std::string folder = std::filesystem::proximate(HOLDFAST_CATALOGUE "/../compare");
+  compare::Matrix matrix;
+  Arguments known;
+  for (const auto& fault : compare::read_standard_faults(folder + "/faults.json")) {
+    known.push_back(fault.name);
+    if (faults.empty() || std::ranges::count(faults, fault.name) > 0)
+      matrix.faults.push_back(fault);
+  }
+  for (const std::string& name : faults) {
+    if (!is_standard("fault", name, known)) return std::nullopt;
+  }
+  known = scenario::json_files(folder + "/locks/");
+  std::ranges::transform(known, known.begin(), scenario::stem);
+  std::ranges::sort(known);
+  for (const std::string& name : locks.empty() ? known : locks) {
+    const bool is_file = name.ends_with(".json");
+    if (!is_file && !is_standard("lock", name, known)) return std::nullopt;
+    const auto lock = value_or_print(
+        scenario::parse_file(is_file ? name : fmt::format("{}/locks/{}.json", folder, name)));
+    if (lock && locks.empty() && !lock->sim) continue;
+    if (!lock || !add_lock_row(matrix, *lock)) return std::nullopt;
+  }
+  return matrix;
+}
+
+void throw_if(const std::optional<std::string>& problem) {
+  if (problem) throw std::runtime_error(*problem);
+}
+
+// Runs a cell as `holdfast run` would, and writes its reports to a subfolder of `out`.
+void run_cell(compare::Cell& cell, std::uint64_t seeds, const std::string& out) {
+  if (!cell.scenario) return;
+  const scenario::Scenario& scenario = *cell.scenario;
+  // One job, because starting more driver processes would cost more than the few seeds do.
+  const RunOptions options{.paths = {}, .seeds = seeds, .jobs = 1};
+  report::Report report{HOLDFAST_VERSION, {}};
+  report::ScenarioResult& result = report.scenarios.emplace_back(
+      scenario.sim
+          ? combine_shards(scenario, options,
+                           Sharding::Partials(1, simulate_shard(scenario, options, Shard())))
+          : run_live(scenario, options));
+  if (interrupted) return;
+  if (result.environment_failures > 0) throw std::runtime_error(result.environment_failure);
+  compare::evaluate(cell, result);
+  throw_if(report::write_reports(report, out + scenario.name));
+  cell.page = (result.violations.empty() ? report.index_path : result.violations.front().html_path)
+                  .substr(out.size());
+}
+
+}  // namespace
+
+int compare_command(const Arguments& arguments) {
+  const auto parsed = parse_arguments("compare", arguments, compare_options_description());
+  if (const int* code = std::get_if<int>(&parsed)) return *code;
+  const auto& [values, locks] = std::get<ParsedArguments>(parsed);
+  auto matrix = plan_matrix(locks, values["fault"].as<Arguments>());
+  if (!matrix) return kBadInput;
+  matrix->seeds = values["seeds"].as<Count>().value;
+  if (matrix->seeds == 0) return bad_input("compare: --seeds 0: expected at least 1");
+  const std::string out = std::filesystem::path(values["out"].as<std::string>()) / "compare/";
+  if (const auto problem = check_folder_writable(out)) return bad_input(*problem);
+  for (compare::LockRow& row : matrix->locks) {
+    fmt::print(stderr, "running {}\n", row.name);
+    for (compare::Cell& cell : row.cells) {
+      run_cell(cell, matrix->seeds, out);
+      if (interrupted) return kInterrupted;
+    }
+  }
+  throw_if(write_file(out + "matrix.md", compare::render_markdown(*matrix)));
+  throw_if(write_file(out + "index.html", compare::render_html(*matrix)));
+  fmt::print("{}\nversions, options and fixes: {}index.html\n", compare::render_terminal(*matrix),
+             out);
+  return kOk;
+}
+
+}  // namespace holdfast::cli
