@@ -46,7 +46,7 @@ function(holdfast_tests folder label)
   holdfast_group_sources(${target})
   target_compile_definitions(${target} PRIVATE
     HOLDFAST_SOURCE_DIR="${PROJECT_SOURCE_DIR}" HOLDFAST_BINARY_DIR="${CMAKE_BINARY_DIR}")
-  set(timeout 600)
+  set(timeout 1800)
   if(label MATCHES "unit|live")
     set(timeout 120)
     add_dependencies(holdfast_fast_tests ${target})

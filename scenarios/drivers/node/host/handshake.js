@@ -63,6 +63,7 @@ function replyToHello(driver, file, hello) {
     type: "hello",
     protocol: hello.protocol,
     worlds: ["sim", "live"],
+    timers_first: true,
     claim,
     key,
     extend,
