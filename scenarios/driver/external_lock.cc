@@ -24,8 +24,11 @@ Json start_message(const workload::ClientSetup& setup, std::uint32_t seed,
 
 class ExternalLock::ExternalLease final : public Lease {
  public:
-  ExternalLease(ExternalLock& lock, std::string key, Duration ttl)
-      : lock_(lock), key_(std::move(key)), ttl_(ttl) {}
+  ExternalLease(ExternalLock& lock, std::string key, const LockOptions& options)
+      : lock_(lock),
+        key_(std::move(key)),
+        ttl_(options.ttl),
+        call_bound_(options.wait + options.ttl) {}
 
   bool held() override { return !loss_ && lock_.env_.now() < valid_until_; }
   Instant valid_until() const override { return valid_until_; }
@@ -57,7 +60,7 @@ class ExternalLock::ExternalLease final : public Lease {
   }
 
   Task<ReleaseOutcome> release() override {
-    record(Event{.kind = Kind::release_called}.set_call_bound(ttl_.count()));
+    record(Event{.kind = Kind::release_called}.set_call_bound(call_bound_.count()));
     end(LossReason::released);
     co_await HitFailpoint(lock_.env_, Failpoint::before_release);
     lock_.begin_call(Operation::release, *this);
@@ -108,6 +111,7 @@ class ExternalLock::ExternalLease final : public Lease {
       workload::grant_id(lock_.setup_.actor, lock_.setup_.incarnation, acquisition_);
   std::string key_, token_;
   Duration ttl_;
+  Duration call_bound_;  // Includes the wait, because a library may retry every call like acquire.
   std::int64_t fencing_token_ = 0;
   Instant valid_until_ = Instant::max();
   std::optional<LossReason> loss_;
@@ -124,10 +128,9 @@ bool ExternalLock::has_watchdog() const {
 }
 
 Task<AcquireResult> ExternalLock::acquire(std::string key, LockOptions options) {
-  const auto lease = std::make_shared<ExternalLease>(*this, std::move(key), options.ttl);
+  const auto lease = std::make_shared<ExternalLease>(*this, std::move(key), options);
   leases_[lease->id_] = lease;
-  lease->record(
-      Event{.kind = Kind::acquire_called}.set_call_bound((options.wait + options.ttl).count()));
+  lease->record(Event{.kind = Kind::acquire_called}.set_call_bound(lease->call_bound_.count()));
   begin_call(Operation::acquire, *lease, options.wait);
   co_await await_return();
   if (!ok_)

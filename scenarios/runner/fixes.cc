@@ -126,6 +126,8 @@ std::string use_drift_allowance(Scenario& scenario) {
 std::string use_redlock(Scenario& scenario) {
   scenario::LockSpec& lock = scenario.lock;
   if (scenario.cluster || lock.nodes.size() > 1) return "";
+  // The added masters have no replicas that could acknowledge a WAIT step.
+  if (lock.protocol && acquire_mentions(*lock.protocol, "WAIT")) return "";
   const ServerSpec first = *find_server(scenario, lock.nodes.front());
   for (int number = 2; lock.nodes.size() < 3; ++number) {
     const std::string name = fmt::format("n{}", number);
@@ -251,7 +253,12 @@ class FixTrial {
     if (!fewer.empty() && became_unavailable(run.history()))
       return {FixOutcome::blocks_lock, fewer};
     if (!gap.empty()) return {FixOutcome::inconclusive, gap};
-    if (after[invariant_].state == State::not_checked) {
+    // A library's delay can be what made the clients contend. quorum-backed needs no contention.
+    constexpr auto kBacked = check::Invariant::quorum_backed;
+    const bool now_backed = uses_drivers(fixed) && fewer.empty() &&
+                            before_[kBacked].state == State::violated &&
+                            after[kBacked].state == State::held;
+    if (after[invariant_].state == State::not_checked && !now_backed) {
       return {FixOutcome::inconclusive, "the invariant is not checked: " + after[invariant_].why};
     }
     for (std::uint64_t i = 1; i < seeds_; ++i) {

@@ -46,7 +46,7 @@ bool check_call(CheckContext& context, GrantIndex index, const Call& call) {
   return true;
 }
 
-// A driver's extend and held calls can block, too. Their bound is the lease.
+// A driver's extend and held calls can block, too. They have the bound of the acquire.
 void check_lease_calls(CheckContext& context) {
   std::map<GrantIndex, Moment> pending;
   for (EventIndex i = 0; i < context.history.events.size(); ++i) {
@@ -56,10 +56,11 @@ void check_lease_calls(CheckContext& context) {
     if (event.is(Kind::renewal_sent, Kind::held_called)) pending[index] = {event.at, i};
     if (!event.is(Kind::renewed, Kind::renewal_failed, Kind::held_returned)) continue;
     if (const auto call = pending.extract(index))
-      check_call(context, index, {call.mapped(), {event.at, i}, context.grant(index).lease});
+      check_call(context, index,
+                 {call.mapped(), {event.at, i}, context.grant(index).acquire_bound});
   }
   for (const auto& [index, called] : pending)
-    check_call(context, index, {called, {}, context.grant(index).lease});
+    check_call(context, index, {called, {}, context.grant(index).acquire_bound});
 }
 
 }  // namespace

@@ -49,7 +49,8 @@ class FakeDriver : public testing::Test {
     "holdfast": 1, "name": "s", "description": "Two holders", "seeds": 1, "until": "2s",
     "servers": { "n1": {} }, "lock": { "ttl": "1s", "wait": "0s" },
     "clients": {
-      "A": { "steps": [{ "acquire": "k" }, { "work": "300ms" }, { "check_held": "k" }, { "release": "k" }] },
+      "A": { "steps": [{ "acquire": "k" }, { "work": "300ms" }, { "check_held": "k" },
+                       { "release": "k" }] },
       "B": { "steps": [{ "acquire": "k" }, { "work": "300ms" }, { "release": "k" }] } },
     "expect": { "mutual-exclusion": "violated" } })");
 };

@@ -64,6 +64,7 @@ TEST(Catalogue, HasAScenarioForEachOptionOfTheLock) {
   for (const std::string& file : catalogue_files(kCatalogue)) all += read_text_file(file).value();
   for (const std::string_view key : keys::lock.keys) {
     if (key == "guards") continue;  // This key configures the checker, not the lock.
+    if (key == "driver" || key == "options") continue;  // See scenarios/libraries.
     EXPECT_NE(all.find("\"" + std::string(key) + "\": "), std::string::npos) << key;
   }
 }
