@@ -42,6 +42,8 @@ if [ -n "$missing" ]; then
   echo "job $array: shards $missing of $shards"
   dependency=(--dependency="afterany:$array")  # After a failure, the merge lists the missing shards.
 fi
-merge=$(submit "${1@Q} merge ${out@Q}" \
+allow_exec=  # The merge does not trust this option in a shard file.
+if [[ " $* " == *" --allow-exec "* ]]; then allow_exec=--allow-exec; fi
+merge=$(submit "${1@Q} merge ${out@Q} $allow_exec" \
   --job-name=holdfast-merge --output="$out/merge.log" "${dependency[@]}")
 echo "job $merge: merge, with its output in $out/merge.log"

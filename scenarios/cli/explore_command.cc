@@ -96,8 +96,12 @@ int print_findings(const ExploreOptions& options, const explore::SearchResult& r
   const auto bugs = std::ranges::count_if(
       findings, [](const explore::Finding& finding) { return finding.violation.is_bug(); });
   const auto limits = std::ssize(findings) - bugs;
-  const bool untested = findings.empty() && (result.grants == 0 || result.checked.empty());
-  if (untested) {
+  const bool none_finished = result.unfinished == result.runs;
+  const bool untested =
+      findings.empty() && (none_finished || result.grants == 0 || result.checked.empty());
+  if (untested && none_finished) {
+    text += "\nNothing was tested: no run finished.\n";
+  } else if (untested) {
     text += result.grants == 0 ? "\nNothing was tested: no client acquired the lock.\n"
                                : "\nNothing was tested: no run could check the invariant.\n";
   } else {
@@ -149,6 +153,13 @@ void print_search_plan(const ExploreOptions& options) {
               subject.workload ? "the file's clients" : "generated clients");
   if (!subject.ignored.empty()) {
     std::printf("The search replaces the file's %s.\n", report::listed(subject.ignored).c_str());
+  }
+  const LockOptions& lock = subject.scenario.lock.options;
+  if (const auto retries = lock.ttl / lock.retry; retries > 1'000) {
+    fmt::print(
+        "Runs are slow, because a waiter retries {} times per TTL. Lower lock.ttl or raise "
+        "lock.retry with --set.\n",
+        retries);
   }
   if (options.search.exhaustive) {
     std::printf("At every command and failpoint of a CLIENT, it tries these faults:\n");

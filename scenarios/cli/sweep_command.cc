@@ -78,6 +78,8 @@ int load_variants(const std::string& file, const po::variables_map& values, swee
     if (!overrides.insert(scenario::parse_override(assignment).value()).second) {
       return bad_input("both --set and --vary name " + sweep.parameter.path + "; remove one");
     }
+    if (overrides.contains("/seeds"))
+      return bad_input("sweep does not read \"seeds\"; use --seeds");
     auto parsed = scenario::parse_file(file, overrides, scenario::Worlds::sim_only);
     if (const auto* errors = std::get_if<std::vector<scenario::ParseError>>(&parsed)) {
       for (const auto& error : *errors)
@@ -119,6 +121,10 @@ int plan_sweep(const ParsedArguments& parsed, sweep::Sweep& sweep) {
                        scenario::suggestion(name, scenario::invariant_names()));
     }
     sweep.invariant = static_cast<check::Invariant>(found);
+  }
+  sweep.run_options = allow_exec_option();
+  if (values.contains("max-events")) {
+    sweep.run_options += fmt::format(" --max-events {}", values["max-events"].as<std::int64_t>());
   }
   return load_variants(files.front(), values, sweep);
 }
@@ -170,7 +176,7 @@ int sweep_command(const Arguments& arguments, const Sharding& sharding) {
     if (problem) fmt::print(stderr, "holdfast: {}\n", *problem);
     return problem.has_value();
   };
-  if (failed(check_folder_writable(out))) return kEnvironmentFailure;
+  if (const auto problem = check_folder_writable(out)) return bad_input("--out: " + *problem);
 
   const std::size_t rows = sweep.scenarios.size();
   const auto partials = sharding.collect(sweep.scenarios, out, [&](Shard shard) {

@@ -109,6 +109,11 @@ RandomDuration read_distribution(Fields& fields, std::string_view key, LowerBoun
     fields.read(key, distribution.values.emplace_back(), min);
   }
   if (fields.errors().size() > earlier_errors) return nullptr;
+  if (min == LowerBound::above_zero && distribution.values.back() == Duration::zero()) {
+    fields.errors().add(value->origin,
+                        fmt::format("\"{}\" is always zero; give a duration above zero", key));
+    return nullptr;
+  }
   return std::make_shared<const Distribution>(std::move(distribution));
 }
 

@@ -18,6 +18,7 @@ struct Sweep {
   std::vector<Measurement> measurements;      // One per value.
   check::Invariant invariant = check::Invariant::mutual_exclusion;
   std::optional<double> target;  // The acceptable violations per day, if the user gave any.
+  std::string run_options;       // What `holdfast run` needs to replay a run. Starts with a space.
 };
 
 enum class Unit : std::uint8_t { count, number, rate, seconds };

@@ -57,6 +57,14 @@ TEST_F(ExploreCommand, DesignLimitsFailOnlyOnRequest) {
   EXPECT_TRUE(has_text(untested.out, "Nothing was tested")) << untested.out;
 }
 
+// The generated runs would be longer than a scenario may be.
+TEST_F(ExploreCommand, FailsIfNoRunFinishes) {
+  const Outcome outcome = explore("--budget 3runs --set lock.ttl=8000h");
+  EXPECT_EQ(outcome.code, 1);
+  EXPECT_TRUE(has_text(outcome.out, "Lower lock.ttl")) << outcome.out;
+  EXPECT_TRUE(has_text(outcome.out, "no run finished")) << outcome.out;
+}
+
 TEST_F(ExploreCommand, VariesTheTimingOfTheFilesOwnClients) {
   sandbox.write("lock.json", contents(catalogue("bare-del")));
   const Outcome found = explore("--budget 100runs --invariant non-owner-write");

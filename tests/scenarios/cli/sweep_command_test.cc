@@ -33,6 +33,13 @@ TEST(SweepCommand, ResultsAreIdenticalForAnyJobsAndShards) {
   }
 }
 
+TEST(SweepCommand, ReplayCommandKeepsTheOptionsOfTheRuns) {
+  const Sandbox sandbox;
+  const Outcome outcome = run_program(sandbox, {"sweep", "gc-pause", "--vary=lock.ttl=9s",
+                                                "--seeds=2", "--allow-exec", "--max-events=99999"});
+  EXPECT_TRUE(has_text(outcome.out, " --allow-exec --max-events 99999 --seed 1")) << outcome.out;
+}
+
 TEST(SweepCommand, BadInputGivesOneErrorBeforeAnythingRuns) {
   const Sandbox sandbox;
   sandbox.write("bad.txt", "10ms\n12\n13\n");
@@ -50,6 +57,9 @@ TEST(SweepCommand, BadInputGivesOneErrorBeforeAnythingRuns) {
   refused("lock.ttl=2s", "--target=nan", "--target nan: expected");
   refused("lock.ttl=2s", "--invariant=laek", "no such invariant");
   refused("lock.ttl=2s", "--set=lock.ttl=3s", "both --set and --vary");
+  refused("lock.ttl=2s", "--out=bad.txt", "--out: cannot create");
+  refused("lock.ttl=2s", "--set=seeds=5", "use --seeds");
+  refused("lock.ttl=2s", R"(--set=faults.0.every={"samples":["0s"]})", "is always zero");
   refused("lock.ttl=2s", "--set=until", "expected PATH=VALUE");
   refused("lock.ttl=2s", "--set=faults.0.for.samples=" + (sandbox.work() / "bad.txt").string(),
           "bad.txt:2:1: ");
