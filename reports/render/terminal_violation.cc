@@ -77,8 +77,9 @@ std::string render_violation(const ScenarioResult& scenario, const ViolationRun&
   const Explanation& why = run.explanation;
   Lines head;
   for (const std::string& line :
-       wrap(escape_terminal(fmt::format("VIOLATED  {} ({}, seed {})", scenario.name,
-                                        world_text(scenario), run.seed)),
+       wrap(escape_terminal(fmt::format("{}  {} ({}, seed {})",
+                                        scenario.world == "serve" ? "POSSIBLE OVERLAP" : "VIOLATED",
+                                        scenario.name, world_text(scenario), run.seed)),
             columns)) {
     head.push_back(painted(line, "1;31", colour));
   }

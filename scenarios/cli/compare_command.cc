@@ -144,6 +144,7 @@ void run_cell(compare::Cell& cell, std::uint64_t seeds, const std::string& out) 
           : run_live(scenario, options));
   if (interrupted) return;
   if (result.environment_failures > 0) throw std::runtime_error(result.environment_failure);
+  result.description = scenario.description;  // Omit the long list of overrides.
   compare::evaluate(cell, result);
   throw_if(report::write_reports(report, out + scenario.name));
   cell.page = (result.violations.empty() ? report.index_path : result.violations.front().html_path)
