@@ -39,6 +39,11 @@ std::string single_key_steps(const Scenario& scenario, Draw& draw) {
   return steps;
 }
 
+LockOptions with_half_ttl(LockOptions options) {
+  options.ttl /= 2;
+  return options;
+}
+
 // Work lasts about one TTL and waiters wait longer, so that clients contend when a lease expires.
 std::string random_steps(const Scenario& scenario, const Workload& workload, bool start_at_once,
                          Draw& draw) {
@@ -58,7 +63,13 @@ std::string random_steps(const Scenario& scenario, const Workload& workload, boo
                        keys.back(), draw.length(ttl), work, 3 * ttl);
   } else {
     inner = single_key_steps(scenario, draw);
-    if (scenario.lock.options.longest_ttl && draw.one_in(3)) {
+    // A restart delay is safe with mixed TTLs only if every client knows the longest.
+    const LockOptions& options = scenario.lock.options;
+    const bool durable = options.durable_nodes.value_or(scenario.lock.nodes.size() == 1);
+    const bool may_shorten =
+        scenario.lock.is_built_in() && (durable || options.longest_ttl) &&
+        validate_options("job", with_half_ttl(options), scenario.lock.nodes.size()).empty();
+    if (may_shorten && draw.one_in(3)) {
       acquire += fmt::format(R"(, "ttl": "{}ms")", draw.between(ttl / 2, ttl));
     }
   }

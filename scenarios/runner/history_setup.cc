@@ -1,6 +1,8 @@
 #include "scenarios/runner/history_setup.h"
 
 #include <algorithm>
+#include <boost/algorithm/string/predicate.hpp>
+#include <charconv>
 
 #include "scenarios/driver/description.h"
 #include "scenarios/runner/topology.h"
@@ -76,6 +78,17 @@ history::Belief belief(const Scenario& scenario) {
   }
 }
 
+// Returns the number of replicas in the WAIT step of an acquire, or 0 if there is no such step.
+int awaited_replicas(const scenario::Protocol& protocol) {
+  int replicas = 0;
+  for (const scenario::ProtocolStep& step : protocol.acquire) {
+    if (step.send.size() < 2 || !boost::iequals(step.send[0], "WAIT")) continue;
+    const std::string& count = step.send[1];
+    std::from_chars(count.data(), count.data() + count.size(), replicas);
+  }
+  return replicas;
+}
+
 history::LockSetup lock_setup(const Scenario& scenario, const std::string& key,
                               const History& history) {
   const LockOptions& options = scenario.lock.options;
@@ -96,7 +109,8 @@ history::LockSetup lock_setup(const Scenario& scenario, const std::string& key,
   lock.request_timeout = workload::request_timeout(options).count();
   const auto jitter_ppm = static_cast<std::int64_t>(options.retry_jitter * 1'000'000.0);
   lock.poll = options.retry.count() + options.retry.count() / 1'000'000 * jitter_ppm;
-  lock.replicas = options.replicas;
+  lock.replicas =
+      scenario.lock.protocol ? awaited_replicas(*scenario.lock.protocol) : options.replicas;
   if (scenario.lock.is_built_in() && !options.durable_nodes.value_or(lock.nodes.size() == 1)) {
     lock.restart_delay = options.longest_ttl.value_or(options.ttl).count();
   }

@@ -80,6 +80,8 @@ void check_ttl_changes(CheckContext& context) {
     const Event& event = context.event(write.event);
     const GrantIndex owner = context.timeline.key_spans[write.previous].grant;
     if (event.kind != Kind::key_ttl_changed || owner == 0) continue;
+    // The first TTL of a key is part of the acquire, as in HSET followed by PEXPIRE.
+    if (context.timeline.key_spans[write.previous].deadline == kNoTtl) continue;
     const std::size_t nth = ++changes[owner * nodes + event.node];
     if (context.workspace.flags[owner] != 0 && context.has_enough_witnesses()) continue;
     const Grant& grant = context.grant(owner);
