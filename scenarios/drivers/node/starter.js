@@ -22,7 +22,7 @@ exports.describe = () => ({ claim: "none", packages: ["ioredis"] });
 
 // Called once for each client. Returns its acquire function.
 exports.connect = ({ nodes: [{ host, port }], retryMs }) => {
-  const redis = new Redis({ host, port, commandTimeout: 250 }).on("error", () => {});
+  const redis = new Redis({ host, port }).on("error", () => {});
 
   return async ({ key, ttlMs, waitMs }) => {
     const deadline = performance.now() + waitMs;
