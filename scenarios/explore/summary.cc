@@ -82,7 +82,7 @@ std::string render_findings(const std::vector<Finding>& findings) {
   if (!limits.empty())
     text += "\nDesign limits, which a correct lock of this kind shares:\n" + limits;
   if (!std::ranges::all_of(findings, &Finding::complete)) {
-    text += "\nTime ran out before every finding was shrunk and its fixes were tested.\n";
+    text += "\nThe search ended before every finding was shrunk and its fixes were tested.\n";
   }
   return text;
 }

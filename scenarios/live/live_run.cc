@@ -17,9 +17,9 @@
 #include "scenarios/format/requires.h"
 #include "scenarios/format/scale.h"
 #include "scenarios/live/backends/redis/existing_servers.h"
-#include "scenarios/live/backends/redis/min_replicas_watcher.h"
 #include "scenarios/live/backends/redis/role_watcher.h"
 #include "scenarios/live/backends/redis/test_cluster.h"
+#include "scenarios/live/backends/redis/write_outage_watcher.h"
 #include "scenarios/live/client/client_process.h"
 #include "scenarios/live/host_stall.h"
 #include "scenarios/live/live_history.h"
@@ -66,7 +66,7 @@ class LiveRun final : faults::FaultHost {
         start_(load_drivers() + kWarmUp),
         record_(history, start_),
         roles_(scenario, cluster_, record_, history),
-        replicas_(scenario, cluster_, record_, history),
+        write_outages_(scenario, cluster_, record_, history),
         injector_(scenario, cluster_,
                   {[this](const std::string& name) -> auto& { return latest_incarnation(name); },
                    [this](const std::string& name) { start_client(name, host_now()); },
@@ -223,7 +223,7 @@ class LiveRun final : faults::FaultHost {
       injector_.poll();
       run_timers(host_now());
       roles_.poll();
-      if (existing_ == nullptr) replicas_.poll();
+      if (existing_ == nullptr) write_outages_.poll();
       wait_for_events(until);
       const bool expired = host_now() >= until;  // If so, all earlier lines are in the pipes.
       read_lines();
@@ -300,7 +300,7 @@ class LiveRun final : faults::FaultHost {
   Instant start_;  // Its initializer uses the members above.
   LiveHistory record_;
   RoleWatcher roles_;
-  MinReplicasWatcher replicas_;
+  WriteOutageWatcher write_outages_;
   std::multimap<Instant, sim::Action> timers_;
   LiveInjector injector_;
   faults::FaultScheduler scheduler_;

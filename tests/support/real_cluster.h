@@ -7,9 +7,9 @@
 
 #include "lockcore/src/redis/hash_slot.h"
 #include "scenarios/live/backends/redis/cluster_nodes.h"
-#include "scenarios/live/environment_failure.h"
 #include "scenarios/live/network/reserved_port.h"
 #include "scenarios/live/process/temporary_folder.h"
+#include "scenarios/process/environment_failure.h"
 
 namespace holdfast::test {
 

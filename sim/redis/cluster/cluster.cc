@@ -56,6 +56,8 @@ void Cluster::crash() {
   ++generation_;
   timer_.stop(server_.kernel());
   for (const auto& link : links_) link->close();
+  if (manual_.replica != kNoMember)
+    server_.observer().refuses_writes(server_.options().node, false);
   manual_ = {};
 }
 

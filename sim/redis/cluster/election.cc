@@ -155,6 +155,7 @@ void Cluster::pause_writes_for(MemberId replica) {
   manual_.end_ms = now_ms() + kManualFailoverMs;
   manual_.replica = replica;
   server_.client_pause().begin(ClientPause::Kind::writes, 2 * kManualFailoverMs);
+  server_.observer().refuses_writes(server_.options().node, true);
   ping(replica);
 }
 
@@ -173,7 +174,10 @@ void Cluster::check_manual_failover() {
 }
 
 void Cluster::end_manual_failover() {
-  if (manual_.replica != kNoMember) server_.client_pause().end();
+  if (manual_.replica != kNoMember) {
+    server_.observer().refuses_writes(server_.options().node, false);
+    server_.client_pause().end();
+  }
   manual_ = {};
 }
 

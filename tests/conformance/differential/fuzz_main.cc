@@ -12,8 +12,8 @@
 #include <stdexcept>
 #include <string>
 
-#include "scenarios/live/environment_failure.h"
-#include "scenarios/live/fault_evidence.h"
+#include "scenarios/process/environment_failure.h"
+#include "scenarios/process/fault_evidence.h"
 #include "tests/conformance/differential/compare.h"
 
 namespace holdfast::conformance {

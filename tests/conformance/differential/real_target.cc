@@ -3,8 +3,8 @@
 
 #include "scenarios/live/backends/redis/redis_process.h"
 #include "scenarios/live/backends/redis/server_clock.h"
-#include "scenarios/live/environment_failure.h"
 #include "scenarios/live/process/temporary_folder.h"
+#include "scenarios/process/environment_failure.h"
 #include "tests/conformance/differential/target.h"
 #include "tests/conformance/harness/command_text.h"
 #include "tests/conformance/harness/real_connection.h"

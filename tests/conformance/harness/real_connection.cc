@@ -10,8 +10,8 @@
 #include <array>
 #include <cerrno>
 
-#include "scenarios/live/fault_evidence.h"
 #include "scenarios/live/network/server_address.h"
+#include "scenarios/process/fault_evidence.h"
 
 namespace holdfast::conformance {
 namespace {

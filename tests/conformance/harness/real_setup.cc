@@ -4,7 +4,7 @@
 #include <functional>
 #include <string>
 
-#include "scenarios/live/environment_failure.h"
+#include "scenarios/process/environment_failure.h"
 #include "sim/redis/cluster/slots.h"
 
 namespace holdfast::conformance {

@@ -2,8 +2,8 @@
 
 #include <time.h>
 
-#include "scenarios/live/environment_failure.h"
-#include "scenarios/live/fault_evidence.h"
+#include "scenarios/process/environment_failure.h"
+#include "scenarios/process/fault_evidence.h"
 #include "tests/conformance/harness/command_text.h"
 #include "tests/conformance/harness/real_setup.h"
 

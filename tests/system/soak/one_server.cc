@@ -1,5 +1,5 @@
 #include "scenarios/live/backends/redis/redis_process.h"
-#include "scenarios/live/environment_failure.h"
+#include "scenarios/process/environment_failure.h"
 #include "tests/system/soak/topology.h"
 
 namespace holdfast::soak {

@@ -2,7 +2,7 @@
 
 #include <charconv>
 
-#include "scenarios/live/environment_failure.h"
+#include "scenarios/process/environment_failure.h"
 
 namespace holdfast::soak {
 namespace {

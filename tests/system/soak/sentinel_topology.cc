@@ -10,7 +10,7 @@
 #include "lockcore/src/redis/scripts.h"
 #include "scenarios/format/parse.h"
 #include "scenarios/live/backends/redis/sentinels.h"
-#include "scenarios/live/environment_failure.h"
+#include "scenarios/process/environment_failure.h"
 #include "tests/system/soak/replica_progress.h"
 #include "tests/system/soak/soaked_lock.h"
 #include "tests/system/soak/topology.h"

@@ -7,9 +7,9 @@
 #include <vector>
 
 #include "scenarios/live/backends/redis/redis_process.h"
-#include "scenarios/live/environment_failure.h"
-#include "scenarios/live/process/child_process.h"
 #include "scenarios/live/process/temporary_folder.h"
+#include "scenarios/process/child_process.h"
+#include "scenarios/process/environment_failure.h"
 #include "tests/system/soak/topology.h"
 
 namespace holdfast::soak {

@@ -11,7 +11,7 @@
 #include <string>
 #include <vector>
 
-#include "scenarios/live/environment_failure.h"
+#include "scenarios/process/environment_failure.h"
 #include "tests/system/soak/soak.h"
 #include "tests/system/soak/worker.h"
 

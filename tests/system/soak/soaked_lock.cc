@@ -6,7 +6,7 @@
 #include <holdfast/blocking_lock.h>
 
 #include "scenarios/live/backends/redis/command_connection.h"
-#include "scenarios/live/fault_evidence.h"
+#include "scenarios/process/fault_evidence.h"
 #include "tests/system/soak/worker.h"
 
 namespace holdfast::soak {

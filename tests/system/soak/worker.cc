@@ -12,8 +12,8 @@
 #include <random>
 #include <thread>
 
-#include "scenarios/live/environment_failure.h"
-#include "scenarios/live/fault_evidence.h"
+#include "scenarios/process/environment_failure.h"
+#include "scenarios/process/fault_evidence.h"
 #include "tests/system/soak/grant_record.h"
 #include "tests/system/soak/resource.h"
 #include "tests/system/soak/soaked_lock.h"

@@ -1,5 +1,5 @@
-// MinReplicasWatcher records when a master rejects writes because of min-replicas-to-write, so that
-// the checker does not blame the lock for failures during that time.
+// WriteOutageWatcher records when a master accepts no writes, so that the checker does not blame
+// the lock. The causes are min-replicas-to-write, CLUSTERDOWN and a manual cluster failover.
 #pragma once
 
 #include <string>
@@ -14,9 +14,9 @@
 
 namespace holdfast::live {
 
-class MinReplicasWatcher {
+class WriteOutageWatcher {
  public:
-  MinReplicasWatcher(const scenario::Scenario& scenario, TestCluster& cluster, LiveHistory& history,
+  WriteOutageWatcher(const scenario::Scenario& scenario, TestCluster& cluster, LiveHistory& history,
                      const history::History& names);
 
   // Call every few milliseconds.
@@ -26,14 +26,14 @@ class MinReplicasWatcher {
   struct Watched {
     std::string name;
     int min_replicas = 0;
-    bool in_cluster = false;  // CLUSTERDOWN is recorded like NOREPLICAS.
+    bool in_cluster = false;
     bool rejects_writes = false;
   };
 
   TestCluster& cluster_;
   LiveHistory& history_;
   const history::History& names_;
-  std::vector<Watched> servers_;  // The servers that set min-replicas-to-write.
+  std::vector<Watched> servers_;
   Instant last_poll_{};
 };
 

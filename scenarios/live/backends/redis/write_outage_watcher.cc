@@ -1,6 +1,7 @@
-#include "scenarios/live/backends/redis/min_replicas_watcher.h"
+#include "scenarios/live/backends/redis/write_outage_watcher.h"
 
 #include <cstdlib>
+#include <sstream>
 
 #include "scenarios/live/backends/redis/cluster_nodes.h"
 #include "scenarios/live/backends/redis/command_connection.h"
@@ -20,9 +21,19 @@ bool lacks_replicas(RedisProcess& server, int min_replicas) {
   return info_field(info, "role") == "master" && std::atoi(good.c_str()) < min_replicas;
 }
 
+// A manual failover pauses the master's writes for up to five seconds. In Redis 7, the only
+// sign of this is a blocked client whose command is not WAIT.
+bool has_paused_writes(RedisProcess& server) {
+  std::istringstream clients(server.call({"CLIENT", "LIST"}).text);
+  for (std::string line; std::getline(clients, line);) {
+    if (line.find(" flags=b") != line.npos && line.find(" cmd=wait") == line.npos) return true;
+  }
+  return false;
+}
+
 }  // namespace
 
-MinReplicasWatcher::MinReplicasWatcher(const scenario::Scenario& scenario, TestCluster& cluster,
+WriteOutageWatcher::WriteOutageWatcher(const scenario::Scenario& scenario, TestCluster& cluster,
                                        LiveHistory& history, const history::History& names)
     : cluster_(cluster), history_(history), names_(names) {
   for (const auto& server : scenario.servers) {
@@ -32,15 +43,16 @@ MinReplicasWatcher::MinReplicasWatcher(const scenario::Scenario& scenario, TestC
   }
 }
 
-void MinReplicasWatcher::poll() {
+void WriteOutageWatcher::poll() {
   const Instant now = host_now();
   if (now - last_poll_ < kPeriod) return;
   last_poll_ = now;
   for (Watched& server : servers_) {
     RedisProcess& process = cluster_.server(server.name);
     if (!process.is_responsive()) continue;
-    const bool rejects = lacks_replicas(process, server.min_replicas) ||
-                         (server.in_cluster && !is_cluster_up(process));
+    const bool rejects =
+        lacks_replicas(process, server.min_replicas) ||
+        (server.in_cluster && (!is_cluster_up(process) || has_paused_writes(process)));
     if (rejects == server.rejects_writes) continue;
     server.rejects_writes = rejects;
     history::Event event;
