@@ -52,9 +52,9 @@ stage_sanitizers() {
   install_missing clang-19 libclang-rt-19-dev llvm-19  # llvm-19 symbolizes the reports.
   local preset
   for preset in gcc-asan clang-asan; do
-    build "$preset" holdfast_{lockcore,io,sim,reports,format}_test
+    build "$preset" holdfast_{lockcore,io,transports,cluster,sim,reports,format}_test
     run_tests "$preset" unit -R '^(lockcore|sim|reports|format): shard'
-    run_tests "$preset" 'live|long' -R '^(io|tls):'
+    run_tests "$preset" 'live|long' -R '^(io|tls|transports|cluster):'
   done
   build tsan holdfast_{lockcore,io}_test
   run_tests tsan unit -R '^lockcore: shard'

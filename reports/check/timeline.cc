@@ -500,7 +500,7 @@ KeySpanIndex Timeline::original_of(const Event& copy, LockIndex lock) {
   }
   KeySpanIndex latest = 0;
   for (const auto deadline : {std::optional(copy.deadline()), std::optional<Nanos>()}) {
-    for (NodeId node = 1; node < nodes_; ++node) {
+    for (NodeId node = 1; node < static_cast<NodeId>(nodes_); ++node) {
       const auto found = originals_.find({lock, copy.token, node, deadline});
       if (found == originals_.end() || node == copy.node) continue;
       if (has_migrations_ || address_of(node) == address_of(copy.node))

@@ -238,9 +238,10 @@ bool expired_normally(const Record& record, const Grant& grant, const KeyLoss& l
 }
 
 // Adds the offsets and jumps of a client's wall clock before `end`, if together they put the clock
-// ahead (`sign` 1) or behind (`sign` -1). Returns the size of that error, or 0.
+// ahead (`sign` 1) or behind (`sign` -1). Returns the size of that error, or 0 if it is not above
+// `least`.
 history::Nanos add_wall_clock(Chain& chain, const Record& record, history::ActorId client, int sign,
-                              EventIndex end) {
+                              EventIndex end, history::Nanos least = 0) {
   const StateChange step{Kind::clock_stepped, client};
   std::vector<EventIndex> steps;
   history::Nanos error = 0;
@@ -249,7 +250,7 @@ history::Nanos add_wall_clock(Chain& chain, const Record& record, history::Actor
     error += sign * record.event(i).clock_step();
     steps.push_back(i);
   }
-  if (error <= 0) return 0;
+  if (error <= least) return 0;
   for (const EventIndex i : steps) chain.add_effect(i, weight::kFault);
   return error;
 }
@@ -270,7 +271,8 @@ void add_early_expiry(Chain& chain, const Record& record, const Grant& grant, co
     return;
   }
   // The client's clock matters for an absolute deadline (PXAT).
-  const bool behind = add_wall_clock(chain, record, grant.actor, -1, loss.held.front()->set) > 0;
+  const bool behind =
+      add_wall_clock(chain, record, grant.actor, -1, loss.held.front()->set, early / 2) > 0;
   chain.add_decisive(behind ? Mechanism::client_clock : Mechanism::short_ttl, loss.event,
                      fmt::format("{}'s key expired on {}, {}: {} had set that deadline{}", client,
                                  where, when, client, behind ? " using its own clock" : ""));

@@ -30,6 +30,13 @@ class ClusterRouting {
   void add(const Event& event) {
     if (event.is(Kind::key_set, Kind::key_ttl_changed, Kind::key_deleted)) infer_from(event);
     append(event);
+    if (!event.is(Kind::node_demoted)) return;
+    const Node& winner = nodes_[event.master()];
+    if (winner.is_master && masters_[winner.address] == event.node) {
+      append(
+          Event{.at = event.at, .kind = Kind::master_changed, .node = event.master()}.set_address(
+              winner.address));
+    }
   }
 
  private:

@@ -12,6 +12,9 @@ namespace holdfast::runner {
 //   records the promotion slightly too late.
 // - A master that accepts a lock's key from a client or from a migration serves the key's slot. A
 //   failover can undo an open migration, and a protocol may store its lock in another slot.
+// - A master that becomes the replica of its predecessor has lost its slots to it. This happens if
+// a
+//   migration raised the predecessor's epoch during the failover.
 void follow_cluster_routing(const scenario::Scenario& scenario, history::History& history);
 
 }  // namespace holdfast::runner

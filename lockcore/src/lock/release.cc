@@ -62,8 +62,10 @@ Task<CallResult> send_release(std::shared_ptr<LeaseState> lease, std::size_t nod
   if (lease->options.replicas > 0) {
     late.listener = std::make_shared<LateRelease>(link, call_id);
   }
-  // In a Redis Cluster, the script may have run on another node.
-  if (awaited == Awaited::yes && link->has_run(seen) && !lease->context->is_cluster()) {
+  // The script may have run on another cluster node, or on a server that is now restarting.
+  const bool cached =
+      link->has_run(seen) && !lease->context->is_cluster() && !client.is_disconnected();
+  if (awaited == Awaited::yes && cached) {
     written = co_await eval(client, call, no_wait, until, std::move(late), kAlwaysResend,
                             DuringDiscovery::send_in_order);
   } else {

@@ -33,6 +33,9 @@ class ClusterConnection final : public RedisClient {
   void abandon(Exchange& exchange) noexcept override { exchange.forwarded_to->abandon(exchange); }
   // Increases when any node reconnects, but not when a further node is used for the first time.
   std::uint64_t generation() const noexcept override;
+  bool is_disconnected() const noexcept override {
+    return clients_.empty() || clients_[selected_]->is_disconnected();
+  }
   void close() noexcept override;
   void rediscover_master() override;
   ClusterConnection* as_cluster() noexcept override { return this; }

@@ -41,6 +41,7 @@ class MasterConnection final : public RedisClient,
   void submit(Exchange& exchange) override;
   void abandon(Exchange& exchange) noexcept override;
   std::uint64_t generation() const noexcept override { return generation_; }
+  bool is_disconnected() const noexcept override { return !is_up(); }
   void close() noexcept override;
   void rediscover_master() override;
   void listen(PushListener* listener) noexcept override { listener_ = listener; }

@@ -201,7 +201,11 @@ void ServerConnection::suspect_stall(Instant replace_at) {
     return;
   }
   replace_at_ = candidate_ ? std::min(replace_at_, replace_at) : replace_at;
-  if (now < next_candidate_) return;
+  // Closing a stalled socket could discard a release. If this many stall, replacing does not help.
+  if (retired_.size() == kMaxRetired) {
+    std::erase_if(retired_, [](const auto& socket) { return socket->unanswered == 0; });
+  }
+  if (now < next_candidate_ || retired_.size() == kMaxRetired) return;
   candidate_backoff_ = std::clamp(2 * candidate_backoff_, kMaxReconnectDelay, kConnectTimeout);
   next_candidate_ = now + candidate_backoff_;
   candidate_ = detail::make_pooled<Socket>(*this);
@@ -214,7 +218,7 @@ void ServerConnection::replace_socket() {
   socket_->state = Socket::State::retired;
   socket_->keep_alive = self;
   socket_->set_timer(env_.now() + kRetiredLifetime);
-  if (retired_.size() == kMaxRetired) retired_.erase(retired_.begin());
+
   retired_.push_back(std::exchange(socket_, std::move(candidate_)));
   establish();
 }

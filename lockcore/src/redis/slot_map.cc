@@ -82,6 +82,13 @@ void SlotMap::load(const Reply& ranges, Server from) {
       const std::int64_t first = range.elements[0].integer;
       const std::int64_t last = range.elements[1].integer;
       if (i > 2 || first < 0 || first > last || last >= std::ssize(owners_)) continue;
+      // A deposed master claims its old slots until it learns of the failover. If the claim is
+      // true, the known owner will redirect the client, or another node will confirm it.
+      const Server known = owners_[static_cast<std::size_t>(first)];
+      if (replied_at_ && *server == from && known != from) {
+        const auto owner = env_.connect(servers_[known], Role::commands);
+        if (!owner->is_disconnected() && !owner->is_unresponsive()) continue;
+      }
       std::fill(owners_.begin() + first, owners_.begin() + last + 1, *server);
     }
   }

@@ -108,6 +108,7 @@ class Progress {
   bool is_available(const Waiter& waiter, LockIndex lock, std::uint32_t slot, Nanos now,
                     bool& no_ttl) const;
   bool is_leftover(const KeySpan& span, Nanos now) const;
+  bool reaches_group(ActorId actor) const;
   void on_wait_abandoned(Waiter waiter, Nanos now);
   std::string inconclusive_reason(const Waiter& waiter, Nanos since, Nanos now) const;
   void witness(const Waiter& waiter, Nanos due);
@@ -179,7 +180,7 @@ std::vector<EventIndex> Progress::relevant_events(EventsByLock& events) {
     }
   }
   std::vector<EventIndex> merged = timeline_.disruptions;
-  for (LockIndex lock = 0; lock < events.size(); ++lock) {
+  for (LockIndex lock = 0; lock < static_cast<LockIndex>(events.size()); ++lock) {
     if (lock != lock_ && (setup_.group == 0 || context_.lock(lock).group != setup_.group)) continue;
     group_.push_back(lock);
     std::vector<EventIndex> both;
@@ -318,6 +319,18 @@ void Progress::on_acquired(GrantIndex grant, Nanos now) {
   if (!holder.window.empty()) held_until_ = std::max(held_until_, holder.window_end);
 }
 
+// Returns true if the client can reach a quorum for every lock of the group.
+bool Progress::reaches_group(ActorId actor) const {
+  return std::ranges::all_of(group_, [&](LockIndex lock) {
+    const history::LockSetup& setup = context_.lock(lock);
+    std::uint32_t reached = 0;
+    for (std::uint32_t slot = 0; slot < setup.nodes.size(); ++slot) {
+      if (reach_.reaches(actor, reach_.node_at(setup, slot))) ++reached;
+    }
+    return reached >= setup.quorum;
+  });
+}
+
 // Returns true if the key is a leftover that waiters legitimately have to wait for.
 bool Progress::is_leftover(const KeySpan& span, Nanos now) const {
   const Grant& owner = context_.grant(span.grant);
@@ -327,6 +340,9 @@ bool Progress::is_leftover(const KeySpan& span, Nanos now) const {
   if (waiting && connected && now - span.from < round_) return false;
   // The watchdog renews a granted lease even if the caller is paused before acquire returns.
   if (applied_ < owner.returned.event && !reach_.runs(owner.actor)) return true;
+  // It also renews the first keys of a set while the server of the next key is unreachable.
+  if (applied_ < owner.returned.event && group_.size() > 1 && !reaches_group(owner.actor))
+    return true;
   const bool prolonged = context_.event(span.opened).kind == Kind::key_ttl_changed &&
                          context_.event(span.opened).actor != 0;
   if (!prolonged || span.from <= free_since_ + lease_) return true;

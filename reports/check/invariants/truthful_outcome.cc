@@ -89,7 +89,7 @@ class Outcomes {
       keys_.build();
     }
     std::size_t count = 0;
-    for (NodeId node = 1; node < context_.history.nodes.size(); ++node) {
+    for (NodeId node = 1; node < static_cast<NodeId>(context_.history.nodes.size()); ++node) {
       const std::uint32_t key = OverlapIndex::key_of(context_.grant(index).lock, node);
       if (keys_.overlaps(key, {call.begin - 1, call.end + 1}, index)) ++count;
     }

@@ -106,7 +106,11 @@ TEST_P(LockStress, AllCallsReturnAndNoKeyRemains) {
   stop = true;
   for (auto& thread : threads) thread.join();
   for (const auto& server : servers) {
-    const auto empty = [&] { return test::query(server, {"KEYS", "k*"}).elements.empty(); };
+    const auto empty = [&] {  // Only fencing counters may remain.
+      return std::ranges::all_of(
+          test::query(server, {"KEYS", "k*"}).elements,
+          [](const Reply& key) { return key.text.find(":fence") != std::string::npos; });
+    };
     EXPECT_TRUE(test::becomes_true(empty));
   }
 }

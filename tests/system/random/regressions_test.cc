@@ -51,6 +51,11 @@ TEST(RandomRegressions, InvariantsHold) {
                       Invariant::zombie_renewal},  // The key was flushed before its release.
            Regression{4008516,
                       Invariant::truthful_outcome},  // The lease expired before the release.
+           Regression{6782, Invariant::leak},   // A deposed cluster master claimed its old slots.
+           Regression{9811, Invariant::leak},   // A frozen clock stalled WAIT on five sockets.
+           Regression{19240, Invariant::leak},  // A migration undid a cluster failover.
+           Regression{28043, Invariant::progress},  // acquire_all could not reach its second shard.
+           Regression{55895, Invariant::leak},      // A queued EVALSHA reached a restarted server.
        }) {
     const std::string name = "random-" + std::to_string(found.seed) + ".json";
     const auto parsed =
