@@ -28,21 +28,24 @@ return 0
 )lua",
                               "ded970c88c4ce2b70df804d04613bbe82b31e0d4"};
 
+// The first 32 characters of a token identify the acquisition. A key that one of its earlier
+// attempts wrote late has no other owner, so it counts as absent. That attempt's cleanup deletes
+// it.
 const Script kReleaseScript = {R"lua(local held = redis.call('GET', KEYS[1])
 if held == ARGV[1] then return redis.call('DEL', KEYS[1]) end
-if held then return -1 end
+if held and held:sub(1, 32) ~= ARGV[1]:sub(1, 32) then return -1 end
 return 0
 )lua",
-                               "362ef267c1435f9f9e03ab1b78d088b2c34ee861"};
+                               "71f125eb1a4d01ec39ca00dbf3b4998681373f3c"};
 
 const Script kPublishingReleaseScript = {R"lua(local held = redis.call('GET', KEYS[1])
-if held ~= ARGV[1] then return held and -1 or 0 end
+if held ~= ARGV[1] then return held and held:sub(1, 32) ~= ARGV[1]:sub(1, 32) and -1 or 0 end
 redis.call('DEL', KEYS[1])
 local waiters = tonumber(redis.pcall('PUBSUB', 'NUMSUB', ARGV[2])[2])
 if waiters ~= 0 or not ARGV[3] then redis.pcall('PUBLISH', ARGV[2], '') end
 return 1 + (waiters or 0)
 )lua",
-                                         "bf17f306e80bb2bdefe94aeccf993677172c10a2"};
+                                         "02d4567a6e741ae933e24dd5fdc19be0df69c73b"};
 
 const Script kRaiseFenceScript = {R"lua(local held = redis.call('GET', KEYS[1])
 if held ~= ARGV[1] then return held and -1 or 0 end

@@ -56,6 +56,8 @@ TEST(RandomRegressions, InvariantsHold) {
            Regression{19240, Invariant::leak},  // A migration undid a cluster failover.
            Regression{28043, Invariant::progress},  // acquire_all could not reach its second shard.
            Regression{55895, Invariant::leak},      // A queued EVALSHA reached a restarted server.
+           // The release found a key that an earlier attempt of the same acquisition wrote late.
+           Regression{88460, Invariant::truthful_outcome},
        }) {
     const std::string name = "random-" + std::to_string(found.seed) + ".json";
     const auto parsed =
