@@ -269,7 +269,18 @@ void change_clock_speed(FaultList& faults, const std::string& target) {
       draw.coin() ? R"("freeze": true)" : fmt::format(R"("rate_ppm": {})", rate);
   faults.add_lasting(fmt::format(R"("clock": "{}", {})", target, how));
 }
+// Steps the clocks of most servers forward at once, as a faulty time source does.
+void step_server_clocks(FaultList& faults) {
+  const Trigger when = faults.while_holding(faults.client());
+  const std::int64_t by = std::min<std::int64_t>(faults.span(), 3'600'000);
+  for (const auto& server : faults.scenario.servers) {
+    if (faults.draw.one_in(4)) continue;
+    faults.add(fmt::format(R"("clock": "{}", "step": "{}ms")", server.name, by), when);
+  }
+}
 void disturb_server_clock(FaultList& faults) {
+  if (faults.scenario.lock.nodes.size() > 1 && faults.draw.one_in(3))
+    return step_server_clocks(faults);
   const bool sentinel = !faults.scenario.sentinels.empty() && faults.draw.one_in(3);
   const std::string target =
       sentinel ? faults.draw.name(faults.scenario.sentinels) : faults.server();

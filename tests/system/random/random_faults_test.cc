@@ -95,7 +95,7 @@ TEST(RandomFaults, AreTheSameOnEveryCompiler) {
   for (std::uint64_t seed = 1; seed <= 1'000; ++seed) {
     sum = text_hash(random_scenario(seed, std::nullopt), sum);
   }
-  EXPECT_EQ(sum, 1'656'076'599'638'353'090U);
+  EXPECT_EQ(sum, 18'383'181'141'619'661'838U);
 }
 
 }  // namespace

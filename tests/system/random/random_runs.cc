@@ -62,7 +62,7 @@ explore::FaultFilter filter_for(FaultClass fault_class) {
     case FaultClass::failover:
       return {{"promote", "partition"}};
     case FaultClass::failover_with_skew:
-      return {{"promote", "partition", "clock"}};
+      return {{"promote", "restart"}};  // WAIT needs the other servers back as replicas.
     case FaultClass::keys_lost:
       return {{"flush"}};
     default:
