@@ -83,7 +83,7 @@ inline constexpr auto kRegistry = std::to_array<InvariantInfo>({
      "no two clients have a valid lease on the same lock at the same time"},
     {Invariant::oversold, "oversold", check_oversold, kDeclaration | kAccessLog,
      "the resource accepts no more writes than there were items"},
-    {Invariant::lost_update, "lost-update", check_lost_update, kDeclaration | kAccessLog,
+    {Invariant::lost_update, "lost-update", check_lost_update, kDeclaration,
      "no client overwrites a value that has changed since the client read it"},
     {Invariant::sum, "sum", check_sum, kDeclaration | kAccessLog,
      "when all clients are done, the accounts add up to their initial total"},

@@ -108,7 +108,7 @@ void evaluate(Cell& cell, report::ScenarioResult& result) {
                                 result.runs, result.vacuous_reason.substr(kUnmet.size()));
       if (result.world == "sim") cell.fixes = fixes_for_stall(*cell.scenario, result.runs);
     } else {
-      cell.verdict = Verdict::not_checked;
+      cell.verdict = Verdict::unchecked;
       cell.detail = report::capitalized(report::full_verdict(result)) + ".";
     }
     return;

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -27,14 +28,15 @@ std::vector<StandardFault> read_standard_faults(const std::string& path);
 std::map<std::string, std::string> overrides_for(const StandardFault& fault,
                                                  const scenario::Scenario& scenario);
 
-enum class Verdict : std::uint8_t { ok, stall, limit, bug, not_checked, not_applicable };
+enum class Verdict : std::uint8_t { ok, stall, limit, fenced, bug, unexpected, unchecked, none };
 
 struct Cell {
   std::optional<scenario::Scenario> scenario = {};  // Empty if the fault does not apply.
-  Verdict verdict = Verdict::not_applicable;
+  Verdict verdict = Verdict::none;
   std::string detail = {};              // Explains a verdict other than ok.
   std::vector<std::string> fixes = {};  // The tested changes that prevent the violation.
   std::string page = {};                // The report, relative to the matrix's folder.
+  std::string figure = {};              // A measurement, which is shown instead of a verdict.
 };
 
 struct LockRow {
@@ -45,6 +47,7 @@ struct LockRow {
 
 struct Matrix {
   std::uint64_t seeds = 0;
+  bool alternatives = false;  // The cells are the files of scenarios/alternatives.
   std::vector<StandardFault> faults = {};
   std::vector<LockRow> locks = {};
 };
@@ -52,6 +55,14 @@ struct Matrix {
 // Sets the cell's verdict from the runs of its scenario. Moves the decisive violation to the front
 // of `result`, explains it and, if it was simulated, tests fixes for it.
 void evaluate(Cell& cell, report::ScenarioResult& result);
+
+// Like evaluate(), for one live run of a scenario that states its expectations.
+void evaluate_alternative(Cell& cell, const report::ScenarioResult& result,
+                          const history::History& run);
+
+// Fills in the figures that `run` measured. They are the last columns of alternatives.json.
+inline constexpr std::size_t kFigures = 4;
+void add_figures(const history::History& run, std::span<Cell, kFigures> cells);
 
 std::string render_terminal(const Matrix& matrix);
 std::string render_markdown(const Matrix& matrix);

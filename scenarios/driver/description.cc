@@ -6,16 +6,26 @@
 #include <mutex>
 
 #include "scenarios/driver/driver_process.h"
+#include "scenarios/format/file_text.h"
 
 namespace holdfast::driver {
 namespace {
 
 std::atomic<bool> exec_allowed{false};
 
-bool has_extend_step(const std::vector<scenario::Step>& steps) {
-  return std::ranges::any_of(steps, [](const scenario::Step& step) {
-    return step.kind == scenario::Step::Kind::extend || has_extend_step(step.steps);
+bool has_step(const std::vector<scenario::Step>& steps, scenario::Step::Kind kind) {
+  return std::ranges::any_of(steps, [kind](const scenario::Step& step) {
+    return step.kind == kind || has_step(step.steps, kind);
   });
+}
+
+// A store has no locks or fencing tokens, and clients with another driver would not see its data.
+bool suits_store(const scenario::Scenario& scenario, const scenario::DriverSpec* store) {
+  return std::ranges::none_of(scenario.guarded, &scenario::GuardedSpec::fencing) &&
+         std::ranges::all_of(scenario.clients, [&](const scenario::ClientSpec& client) {
+           return driver_of(scenario, client) == store &&
+                  !has_step(client.steps, scenario::Step::Kind::acquire);
+         });
 }
 
 }  // namespace
@@ -30,7 +40,8 @@ bool is_exec_allowed() { return exec_allowed; }
 
 std::filesystem::path drivers_folder() {
   const char* const folder = std::getenv("HOLDFAST_DRIVERS");  // NOLINT(concurrency-mt-unsafe)
-  return std::filesystem::absolute(folder != nullptr && *folder != 0 ? folder : HOLDFAST_DRIVERS);
+  if (folder == nullptr || *folder == 0) return scenario::data_path("drivers");
+  return std::filesystem::absolute(folder);
 }
 
 const Description& describe(const scenario::Scenario& scenario,
@@ -56,7 +67,11 @@ void check_drivers(const scenario::Scenario& scenario) {
       throw Failure(*driver, Failure::kRejected,
                     "cannot run live; remove \"live\" from \"worlds\"");
     }
-    if (!description.extend && has_extend_step(client.steps)) {
+    if (description.store && !suits_store(scenario, driver)) {
+      throw Failure(*driver, Failure::kRejected,
+                    R"(only reads and writes; remove "acquire", "fencing" and a client's "lock")");
+    }
+    if (!description.extend && has_step(client.steps, scenario::Step::Kind::extend)) {
       throw Failure(*driver, Failure::kRejected,
                     "does not implement \"extend\"; remove that step from " + client.name);
     }

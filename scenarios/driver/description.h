@@ -30,6 +30,7 @@ struct Description {
   std::string key = {};       // Such as "lock:$key". Empty if not declared.
   std::map<std::string, std::string> versions = {};
   std::vector<std::string> fixes = {};  // JSON objects of options.
+  bool store = false;                   // The driver keeps the guarded resources and has no lock.
 };
 
 // Permits drivers that are not shipped, for the rest of this process's life.

@@ -42,7 +42,7 @@ Duration reply_timeout() {
 // The name is only compared, so that it cannot select a file outside the shipped folders.
 std::string shipped_file(const scenario::DriverSpec& driver) {
   std::set<std::string> names;
-  for (const char* language : {"node", "python", "php"}) {
+  for (const char* language : {"node", "python", "php", "java"}) {
     std::error_code missing;
     for (const auto& entry :
          fs::directory_iterator(drivers_folder() / language / "drivers", missing)) {
@@ -53,7 +53,7 @@ std::string shipped_file(const scenario::DriverSpec& driver) {
   }
   throw Failure(
       driver, Failure::kRejected,
-      fmt::format("is unknown; use a .js, .py or .php file, a command in [ ], or one of: {}",
+      fmt::format("is unknown; use a .js, .py, .php or .java file, a command in [ ], or one of: {}",
                   fmt::join(names, ", ")));
 }
 
@@ -85,6 +85,7 @@ Launch::Launch(const scenario::Scenario& scenario, scenario::DriverSpec spec,
   hello = {{"type", "hello"},
            {"protocol", kProtocolVersion},
            {"world", world},
+           {"backend", scenario.backend},
            {"ttl_ms", to_milliseconds(lock.options.ttl)},
            {"retry_ms", to_milliseconds(lock.options.retry)},
            {"watchdog", driver.watchdog.value_or(lock.options.watchdog)},
@@ -140,10 +141,15 @@ void DriverProcess::read_description(const Json& hello) {
     if (description_.key.find("$key") == std::string::npos)
       reject_message("\"key\" must contain $key");
   }
+  description_.store = hello.value("store", false);
   description_.versions = hello.value("versions", description_.versions);
   for (const auto& fix : hello.value("fixes", std::vector<Json::object_t>()))
     description_.fixes.push_back(Json(fix).dump());
 
+  if (const std::string backend = hello.value("backend", "redis");
+      launch_.hello.at("backend") != backend) {
+    throw Failure(launch_.driver, Failure::kRejected, "requires \"backend\": \"" + backend + '"');
+  }
   if (launch_.hello.at("world") == "sim" && !description_.sim) {
     throw Failure(launch_.driver, Failure::kRejected,
                   "cannot be simulated; set \"worlds\": [\"live\"], remove any negative controls, "
@@ -172,6 +178,7 @@ std::optional<Json> DriverProcess::poll() {
   while (unread_.find('\n') == std::string::npos) {
     if (unread_.size() > kMaxLineLength) fail("sent a line of more than 1 MiB");
     std::array<char, 4096> buffer{};
+    // NOLINTNEXTLINE(clang-analyzer-unix.BlockInCriticalSection): the call does not block.
     const ssize_t count = recv(channel_.number, buffer.data(), buffer.size(), MSG_DONTWAIT);
     if (count < 0 && errno == EAGAIN) return std::nullopt;
     if (count <= 0) {
@@ -198,13 +205,17 @@ std::optional<Json> DriverProcess::poll() {
   return message;
 }
 
+void DriverProcess::wait_for_data(Duration limit) const {
+  pollfd channel{channel_.number, POLLIN, 0};
+  ::poll(&channel, 1, static_cast<int>(limit / 1ms));
+}
+
 // Counts short waits instead of reading a clock, so that a pause of this process is no timeout.
 Json DriverProcess::receive() {
   constexpr std::chrono::milliseconds kSlice = 20ms;
   for (Duration left = reply_timeout(); left > 0s; left -= kSlice) {
     if (auto message = poll()) return std::move(*message);
-    pollfd channel{channel_.number, POLLIN, 0};
-    ::poll(&channel, 1, kSlice.count());
+    wait_for_data(kSlice);
   }
   fail(fmt::format("did not reply within {}; if it is only slow, raise HOLDFAST_DRIVER_TIMEOUT",
                    scenario::duration_literal(reply_timeout())));

@@ -43,6 +43,7 @@ class DriverProcess {
   std::optional<Json> poll();
   // Like receive(), but the message must have this type.
   Json expect(const std::string& type);
+  void wait_for_data(Duration limit) const;
   void forget_stderr();
   // Throws Failure with the end of the driver's stderr.
   [[noreturn]] void fail(const std::string& problem) const;

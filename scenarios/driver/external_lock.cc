@@ -88,7 +88,7 @@ class ExternalLock::ExternalLease final : public Lease {
   }
 
   void move_deadline(const Json& message, Instant written) {
-    if (lock_.claim_ != Claim::deadline || loss_) return;
+    if (lock_.declared_.claim != Claim::deadline || loss_) return;
     constexpr double kMaxMilliseconds = 1e11;
     const double ms =
         std::clamp(message.at("valid_ms").get<double>(), -kMaxMilliseconds, kMaxMilliseconds);
@@ -118,9 +118,13 @@ class ExternalLock::ExternalLease final : public Lease {
   std::stop_source lost_;
 };
 
-ExternalLock::ExternalLock(Env& env, workload::ClientSetup setup, Claim claim,
+ExternalLock::ExternalLock(Env& env, workload::ClientSetup setup, Description declared,
                            std::function<void(Json)> send)
-    : env_(env), setup_(std::move(setup)), claim_(claim), send_(std::move(send)), changed_(env) {}
+    : env_(env),
+      setup_(std::move(setup)),
+      declared_(std::move(declared)),
+      send_(std::move(send)),
+      changed_(env) {}
 
 bool ExternalLock::has_watchdog() const {
   return driver_of(setup_.scenario, setup_.client)
@@ -148,6 +152,21 @@ Task<bool> ExternalLock::ask_held(Lease& lease) {
   co_return ok_;
 }
 
+Task<workload::AccessResult> ExternalLock::access(const std::string& resource,
+                                                  workload::Access access) {
+  pending_ = {Operation::access, nullptr};
+  const char* const type = access.write ? "write" : "read";
+  send_({{"type", type}, {"id", ++calls_}, {"key", resource}, {"value", access.value}});
+  co_await await_return();
+  if (!error_.empty()) co_return workload::AccessResult();
+  Event executed{.kind = Kind::access_executed};
+  setup_.recorder.record(executed.set_access(access.write, ok_).set_value(access.value), resource,
+                         {});
+  const auto outcome = ok_ ? history::AccessOutcome::accepted : history::AccessOutcome::refused;
+  co_return workload::AccessResult{outcome, value_.value_or(access.value),
+                                   !access.write && !value_};
+}
+
 void ExternalLock::begin_call(Operation operation, ExternalLease& lease, Duration wait) {
   constexpr std::array kNames = {"acquire", "extend", "held", "release"};
   Json call = {{"type", kNames[static_cast<std::size_t>(operation)]},
@@ -173,10 +192,13 @@ void ExternalLock::on_return(const Json& message, Instant written) {
   if (!pending_ || message.at("id") != calls_)
     throw std::invalid_argument("no such call is outstanding");
   const Operation operation = pending_->operation;
-  ExternalLease& lease = *pending_->lease;
-  ok_ = operation == Operation::held ? message.value("ok", lease.held())
+  ok_ = operation == Operation::held ? message.value("ok", pending_->lease->held())
                                      : message.at("ok").get<bool>();
   error_ = message.value("error", "");
+  value_.reset();
+  if (message.contains("value")) value_ = message.at("value").get<std::int64_t>();
+  if (operation == Operation::access) return pending_.reset();
+  ExternalLease& lease = *pending_->lease;
   if (ok_ && operation == Operation::acquire) {
     lease.token_ = message.value("token", "");
     if (lease.token_.find_first_of("\t\n") != std::string::npos)

@@ -26,7 +26,8 @@ Json start_message(const workload::ClientSetup& setup, std::uint32_t seed,
 class ExternalLock final : public workload::LockDriver {
  public:
   // `send` passes a call to the driver, and must not throw.
-  ExternalLock(Env& env, workload::ClientSetup setup, Claim claim, std::function<void(Json)> send);
+  ExternalLock(Env& env, workload::ClientSetup setup, Description declared,
+               std::function<void(Json)> send);
 
   // Handles `return`, `renewed` or `lost`. The driver wrote the message at `written` or later.
   // Throws std::exception if the message is invalid.
@@ -35,10 +36,13 @@ class ExternalLock final : public workload::LockDriver {
   Task<AcquireResult> acquire(std::string key, LockOptions options) override;
   Task<bool> ask_held(Lease& lease) override;
   bool has_watchdog() const override;
+  bool is_store() const override { return declared_.store; }
+  Task<workload::AccessResult> access(const std::string& resource,
+                                      workload::Access access) override;
 
  private:
   class ExternalLease;
-  enum class Operation : std::uint8_t { acquire, extend, held, release };
+  enum class Operation : std::uint8_t { acquire, extend, held, release, access };
   struct PendingCall {
     Operation operation;
     ExternalLease* lease;
@@ -49,7 +53,7 @@ class ExternalLock final : public workload::LockDriver {
 
   Env& env_;
   workload::ClientSetup setup_;
-  Claim claim_;
+  Description declared_;
   std::function<void(Json)> send_;
   Signal changed_;
   std::uint64_t calls_ = 0, acquisitions_ = 0;
@@ -57,6 +61,7 @@ class ExternalLock final : public workload::LockDriver {
   std::optional<PendingCall> pending_;
   bool ok_ = false;  // The result of the latest call.
   std::string error_;
+  std::optional<std::int64_t> value_;
 };
 
 }  // namespace holdfast::driver

@@ -4,8 +4,6 @@
 #include <boost/beast/core/detail/base64.hpp>
 #include <cctype>
 #include <deque>
-#include <mutex>
-#include <set>
 #include <utility>
 
 #include "scenarios/driver/external_lock.h"
@@ -36,15 +34,26 @@ std::string from_base64(const std::string& text) {
   return bytes;
 }
 
+bool contains_word(std::string_view text, std::string_view word) {
+  const auto is_boundary = [&](std::size_t i) {
+    return i >= text.size() || std::isalnum(static_cast<unsigned char>(text[i])) == 0;
+  };
+  for (std::size_t at = text.find(word); at != text.npos; at = text.find(word, at + 1)) {
+    if ((at == 0 || is_boundary(at - 1)) && is_boundary(at + word.size())) return true;
+  }
+  return false;
+}
+
 // The part of a driver that the client program uses, and that therefore outlives a crash.
 struct Mailbox {
-  Mailbox(Env& env, const workload::ClientSetup& setup, Claim claim)
-      : posted(env), lock(env, setup, claim, [this](Json call) { post(std::move(call)); }) {}
+  Mailbox(Env& env, const workload::ClientSetup& setup, const Description& declared)
+      : posted(env), lock(env, setup, declared, [this](Json call) { post(std::move(call)); }) {}
   void post(Json message) {
     steps.push_back(std::move(message));
     posted.notify();
   }
   std::deque<Json> steps;
+  std::string missing_command;  // An error reply that a real server might not have sent.
   Signal posted;
   ExternalLock lock;
 };
@@ -56,6 +65,8 @@ struct Socket final : TransportListener {
     mailbox.post({{"type", "connected"}, {"socket", id}});
   }
   void received(Reply&& reply) override {
+    for (const char* part : {"ERR unknown command", "command called from", "the simulated Redis"})
+      if (reply.is_error() && contains_word(reply.text, part)) mailbox.missing_command = reply.text;
     std::string bytes;
     write_reply(bytes, reply);
     mailbox.post({{"type", "data"}, {"socket", id}, {"bytes", to_base64(bytes)}});
@@ -79,7 +90,7 @@ class Session {
         client_(static_cast<sim::ClientProcess&>(client)),
         scenario_(setup.scenario),
         driver_(*driver_of(setup.scenario, setup.client)),
-        mailbox_(std::make_shared<Mailbox>(client_, setup, describe(scenario_, driver_).claim)) {
+        mailbox_(std::make_shared<Mailbox>(client_, setup, describe(scenario_, driver_))) {
     std::uint32_t seed = 0;
     client_.random(std::as_writable_bytes(std::span(&seed, 1)));
     mailbox_->post(start_message(
@@ -130,6 +141,10 @@ class Session {
 
   void step() {
     if (!process_) process_ = take_process(Launch(scenario_, driver_, "sim"));
+    if (!mailbox_->missing_command.empty())
+      process_->fail(
+          "sent a command that is not simulated; correct it, or set \"worlds\" to [\"live\"]: " +
+          mailbox_->missing_command);
     if (std::exchange(last_step_, simulation_.kernel.now()) != simulation_.kernel.now())
       messages_ = 0;
     if (mailbox_->steps.empty()) mailbox_->post({{"type", "timer"}});
@@ -185,7 +200,9 @@ class Session {
 
   void connect(int id, const std::string& host) {
     if (simulation_.history.nodes.find(host) == 0)
-      throw std::invalid_argument("a simulation can reach only the nodes given in \"start\"");
+      throw std::invalid_argument(
+          "a simulation can reach only the nodes given in \"start\"; use the host and port that "
+          "connect() receives");
     const auto [entry, added] = sockets_.try_emplace(id, *mailbox_, id);
     if (!added) throw std::invalid_argument("the socket is in use");
     entry->second.transport = client_.open_transport({host}, entry->second);
@@ -225,16 +242,6 @@ class Session {
   bool started_ = false;
 };
 
-bool contains_word(std::string_view text, std::string_view word) {
-  const auto is_boundary = [&](std::size_t i) {
-    return i >= text.size() || std::isalnum(static_cast<unsigned char>(text[i])) == 0;
-  };
-  for (std::size_t at = text.find(word); at != text.npos; at = text.find(word, at + 1)) {
-    if ((at == 0 || is_boundary(at - 1)) && is_boundary(at + word.size())) return true;
-  }
-  return false;
-}
-
 }  // namespace
 
 std::shared_ptr<workload::LockDriver> simulate_driver(Simulation& simulation, sim::Process& client,
@@ -255,13 +262,6 @@ bool names_a_lock(const Command& command, const history::History& history) {
     }
   }
   return false;
-}
-
-bool note_first_occurrence(const std::string& violation) {
-  static std::mutex mutex;
-  static std::set<std::string> seen;
-  const std::lock_guard lock(mutex);
-  return seen.insert(violation).second;
 }
 
 }  // namespace holdfast::driver

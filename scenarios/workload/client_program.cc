@@ -333,9 +333,7 @@ class ClientProgram::Interpreter {
     Event sent{.kind = access.write ? Kind::write_sent : Kind::read_sent, .grant = access.grant};
     if (access.write) sent.set_value(access.value);
     record(sent.set_fencing_token(access.fencing_token), step.target);
-    const Instant deadline = env_.now() + setup_.scenario.lock.options.ttl;
-    const AccessResult result =
-        co_await access_resource(env_, setup_.guarded, step.target, access, deadline);
+    const AccessResult result = co_await send_access(step.target, access);
     const std::int64_t seen = result.never_written ? values_.start(step.target) : result.value;
     Event returned{.kind = Kind::access_returned, .grant = access.grant};
     record(returned.set_access_outcome(result.outcome).set_value_read(seen), step.target);
@@ -343,6 +341,12 @@ class ClientProgram::Interpreter {
     if (!access.write) values_.store_read(step.target, accepted, seen);
     for (auto& held : held_) poll_held(held);
     co_return Flow::next;
+  }
+
+  Task<AccessResult> send_access(const std::string& resource, const Access& request) {
+    if (driver_->is_store()) return driver_->access(resource, request);
+    const Instant deadline = env_.now() + setup_.scenario.lock.options.ttl;
+    return access_resource(env_, setup_.guarded, resource, request, deadline);
   }
 
   // Performs work that needs running time. A pause postpones its end by the length of the pause.

@@ -10,6 +10,7 @@
 #include <holdfast/lock.h>
 
 #include "scenarios/format/model.h"
+#include "scenarios/workload/guarded_resource.h"
 
 namespace holdfast::workload {
 
@@ -47,7 +48,13 @@ class LockDriver {
   // Returns true if a lease is still released after the client has acquired its key anew.
   virtual bool releases_replaced_leases() const { return false; }
   // Acquires a reentrant lease again. On success, the result contains `lease`.
+  // NOLINTNEXTLINE(performance-unnecessary-value-param): overrides are coroutines.
   virtual Task<AcquireResult> reenter(std::shared_ptr<Lease> /*lease*/, LockOptions /*options*/) {
+    HOLDFAST_UNREACHABLE();
+  }
+  // A store keeps the guarded resources itself, and performs each read and write.
+  virtual bool is_store() const { return false; }
+  virtual Task<AccessResult> access(const std::string& /*resource*/, Access /*access*/) {
     HOLDFAST_UNREACHABLE();
   }
   // Acquires all of the keys or none.

@@ -60,6 +60,33 @@ TEST(LostUpdate, AllowsRefusedWritesAndFreshReads) {
   }
 }
 
+TEST(LostUpdate, ChecksCounterWithoutExecutionOrder) {
+  using enum history::AccessOutcome;
+  struct Update {
+    std::string client;
+    std::int64_t from, to;
+    history::AccessOutcome outcome = accepted;
+  };
+  const auto result_of = [](const std::vector<Update>& updates) {
+    HistoryBuilder h = declared({.invariants = {"lost-update"}});
+    h.setup().evidence.resource = false;
+    for (const auto& [client, from, to, outcome] : updates) {
+      h.does(Kind::read_sent, client).does(Kind::access_returned, client, 1, from);
+      h.does(Kind::write_sent, client, to);
+      h.does(Kind::access_returned, client, static_cast<std::int64_t>(outcome));
+    }
+    for (history::Event& event : h.history.events) event.resource = h.resource("stock");
+    h.ends(100);
+    return h.check()[Invariant::lost_update].state;
+  };
+  EXPECT_EQ(result_of({{"A", 0, 1}, {"B", 0, 5}}), check::State::violated);
+  EXPECT_EQ(result_of({{"A", 0, 1}, {"A", 0, 1}}), check::State::violated);
+  EXPECT_EQ(result_of({{"B", 1, 2}, {"A", 0, 1}}), check::State::held);
+  EXPECT_EQ(result_of({{"A", 0, 1}, {"B", 0, 1, refused}}), check::State::held);
+  EXPECT_EQ(result_of({{"A", 0, 1, unknown}, {"B", 0, 1}}), check::State::held);
+  EXPECT_EQ(result_of({{"A", 0, 1}, {"B", 1, 0}, {"A", 0, 1}}), check::State::not_checked);
+}
+
 TEST(LostUpdate, AllowsConsecutiveWritesByOneClient) {
   HistoryBuilder h = declared({.invariants = {"lost-update"}});
   holds(h, "A", 0);

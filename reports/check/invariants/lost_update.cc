@@ -4,8 +4,13 @@
 // Fencing only the writes does not guarantee this. Writes can be in token order and still overwrite
 // a value that the writer never read.
 //
+// Without the resource's execution order, only a counter is checked: each write must follow a read
+// and raise its value. No value can then recur, so two accepted writes must not start from the
+// same.
+//
 // Not checked if no client wrote after reading.
 #include <algorithm>
+#include <map>
 
 #include "reports/check/accesses.h"
 #include "reports/check/context.h"
@@ -40,12 +45,42 @@ bool check_resource(CheckContext& context, ResourceId resource) {
   return checked;
 }
 
+bool check_counter(CheckContext& context, ResourceId resource) {
+  std::map<history::ActorId, std::int64_t> read, writing;  // The values that the clients have read.
+  std::map<std::int64_t, EventIndex> raised_by;
+  EventIndex promoted = 0;
+  for (EventIndex i = 0; i < context.history.events.size(); ++i) {
+    const Event& event = context.event(i);
+    if (event.is(Kind::node_promoted)) promoted = i;
+    if (event.resource != resource) continue;
+    if (event.is(Kind::read_sent)) writing.erase(event.actor);
+    if (event.is(Kind::write_sent)) {
+      const auto base = read.extract(event.actor);
+      if (!base || event.value() <= base.mapped()) return false;
+      writing[event.actor] = base.mapped();
+    }
+    if (!event.is(Kind::access_returned)) continue;
+    if (event.access_outcome() != history::AccessOutcome::accepted) continue;
+    if (!writing.contains(event.actor)) {
+      read[event.actor] = event.value_read();
+    } else if (const auto [first, added] = raised_by.emplace(writing[event.actor], i); !added) {
+      Witness& witness = report_access(context, resource, {event.at, i}, 0, 0);
+      witness.second_actor = context.event(first->second).actor;
+      add_event(witness, first->second);
+      if (promoted > first->second) add_event(witness, promoted);
+    }
+  }
+  return !raised_by.empty();
+}
+
 }  // namespace
 
 void check_lost_update(CheckContext& context) {
+  const bool ordered = context.history.setup.evidence.resource;
   const bool checked = check_workloads(context, [&](const history::Workload& workload) {
-    return check_resource(context, workload.resource);
+    return (ordered ? check_resource : check_counter)(context, workload.resource);
   });
+  if (!ordered && !checked) return context.finish("no access log, and no counter was raised");
   context.finish(checked ? "" : "nothing was written after it had been read");
 }
 

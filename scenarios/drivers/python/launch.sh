@@ -1,17 +1,19 @@
 #!/bin/sh
 # Runs the driver file $1, with the packages of install.sh unless HOLDFAST_PYTHON names an interpreter.
 here=${0%/*}
+drivers=${here%/*}
+. "$drivers/state.sh"
 python=${HOLDFAST_PYTHON:-/usr/bin/python3}
 if ! command -v "$python" >/dev/null; then
   echo "$python was not found; run ${here%/*}/install.sh python, or set HOLDFAST_PYTHON" >&2
   exit 127
 fi
 if [ -z "$HOLDFAST_PYTHON" ]; then
-  if [ ! -d "$here/packages" ]; then
+  if [ ! -d "$state/python/packages" ]; then
     echo "the Python packages are not installed; run ${here%/*}/install.sh python, or set HOLDFAST_PYTHON" >&2
     exit 127
   fi
-  export PYTHONPATH="${PYTHONPATH:+$PYTHONPATH:}$here/packages"
+  export PYTHONPATH="${PYTHONPATH:+$PYTHONPATH:}$state/python/packages"
 fi
 # The order of a set of strings must be the same in every process.
 export PYTHONHASHSEED=0

@@ -78,6 +78,7 @@ ClientProcess::~ClientProcess() {
 std::vector<ClientLine> ClientProcess::lines() {
   std::array<char, 16384> buffer{};
   while (events_ >= 0) {
+    // NOLINTNEXTLINE(clang-analyzer-unix.BlockInCriticalSection): the pipe does not block.
     const auto count = read(events_, buffer.data(), buffer.size());
     if (count > 0) {
       unread_.append(buffer.data(), static_cast<std::size_t>(count));

@@ -1,5 +1,7 @@
 #include "scenarios/live/client/client_protocol.h"
 
+#include <fmt/format.h>
+
 #include <charconv>
 #include <nlohmann/json.hpp>
 
@@ -25,14 +27,9 @@ bool read_number(std::string_view& rest, Number& number) {
 }  // namespace
 
 std::string to_line(const ClientLine& line) {
-  std::string text = std::to_string(line.at);
-  for (const std::int64_t number :
-       {static_cast<std::int64_t>(line.kind), static_cast<std::int64_t>(line.grant), line.raw_a,
-        line.raw_b}) {
-    text += '\t';
-    text += std::to_string(number);
-  }
-  return text + '\t' + line.resource + '\t' + line.token + '\t' + line.note + '\n';
+  return fmt::format("{}\t{}\t{}\t{}\t{}\t{}\t{}\t{}\t{}\n", line.at,
+                     static_cast<unsigned>(line.kind), line.grant, line.raw_a, line.raw_b,
+                     line.raw_flag, line.resource, line.token, line.note);
 }
 
 std::optional<ClientLine> parse_client_line(std::string_view line) {
@@ -40,7 +37,7 @@ std::optional<ClientLine> parse_client_line(std::string_view line) {
   unsigned kind = 0;
   const bool numbers = read_number(line, parsed.at) && read_number(line, kind) &&
                        read_number(line, parsed.grant) && read_number(line, parsed.raw_a) &&
-                       read_number(line, parsed.raw_b);
+                       read_number(line, parsed.raw_b) && read_number(line, parsed.raw_flag);
   if (!numbers || kind > static_cast<unsigned>(history::Kind::run_ended)) return std::nullopt;
   parsed.kind = static_cast<history::Kind>(kind);
   parsed.resource = next_field(line);

@@ -25,10 +25,11 @@ struct ClientLine {
   std::string resource = {};
   std::string token = {};
   std::string note = {};
+  std::uint8_t raw_flag = 0;
 
   // Decodes the event, except for its time, actor, resource and token.
   history::Event event() const {
-    return {.kind = kind, .grant = grant, .raw_a = raw_a, .raw_b = raw_b};
+    return {.kind = kind, .raw_flag = raw_flag, .grant = grant, .raw_a = raw_a, .raw_b = raw_b};
   }
 };
 

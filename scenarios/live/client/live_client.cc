@@ -85,13 +85,13 @@ class LineRecorder final : public workload::Recorder {
   history::Nanos record_with_note(history::Event event, std::string_view resource,
                                   std::string_view token, std::string_view note) override {
     constexpr std::size_t kMaxNote = 1000;
-    ClientLine line;
-    line.at = loop_.now().time_since_epoch().count();
-    line.kind = event.kind;
-    line.grant = event.grant;
-    line.raw_a = event.raw_a;
-    line.raw_b = event.raw_b;
-    line.resource = resource;
+    ClientLine line{loop_.now().time_since_epoch().count(),
+                    event.kind,
+                    event.grant,
+                    event.raw_a,
+                    event.raw_b,
+                    std::string(resource)};
+    line.raw_flag = event.raw_flag;
     if (resource.starts_with(key_prefix_)) line.resource.erase(0, key_prefix_.size());
     line.token = token;
     line.note = note.substr(0, note.find('\n')).substr(0, kMaxNote);

@@ -31,8 +31,14 @@ struct LiveDriver {
         recorder(setup.recorder),
         process({setup.scenario, *driver_of(setup.scenario, setup.client), "live"},
                 ProcessGroup::inherited),
-        lock(loop, setup, process.description().claim,
-             [this](const Json& call) { exit_on_failure([&] { process.send(call); }); }) {}
+        lock(loop, setup, process.description(), [this](const Json& call) { send(call); }) {}
+
+  // Blocks briefly for the reply, so that polling does not add to the latency of a fast call.
+  void send(const Json& call) {
+    exit_on_failure([&] { process.send(call); });
+    process.wait_for_data(10 * kDriverPollInterval);
+    called.notify();
+  }
 
   // Dates each message to the previous read, so that a delay cannot prolong a validity window.
   void read_messages() {
@@ -55,7 +61,7 @@ struct LiveDriver {
   static Task<void> run(LiveDriver* self) {
     for (;;) {
       exit_on_failure([self] { self->read_messages(); });
-      co_await Sleep(self->env, self->env.now() + kDriverPollInterval);
+      co_await Wait(self->called, self->env.now() + kDriverPollInterval);
     }
   }
 
@@ -63,6 +69,7 @@ struct LiveDriver {
   workload::Recorder& recorder;
   driver::DriverProcess process;
   driver::ExternalLock lock;
+  Signal called{env};
   Instant last_read = env.now();
 };
 

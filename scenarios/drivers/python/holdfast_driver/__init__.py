@@ -39,6 +39,10 @@ class Description:
     multiple_nodes: bool = False
     # Any other reason to reject this Config.
     unsupported: Optional[str] = None
+    # The scenario's "backend".
+    backend: str = "redis"
+    # Whether connect() returns a Store instead of an acquire function.
+    store: bool = False
 
 
 @dataclass
@@ -69,6 +73,16 @@ class Lease:
     # Returns the time until the library's deadline. Required for the claim "deadline".
     remaining: Optional[Callable[[], float]] = None
     fencing_token: Optional[int] = None
+
+
+@dataclass
+class Store:
+    """Keeps the guarded resources, for optimistic locking. An exception is an unknown outcome."""
+
+    # Returns a resource's value, or None if it was never written.
+    read: Callable[[str], Optional[int]]
+    # Sets a resource's value. Returns False if the write was rejected.
+    write: Callable[[str, int], bool]
 
 
 class DriverError(Exception):

@@ -5,8 +5,9 @@ import traceback
 
 # These names keep the real functions after the runtime has replaced them.
 from _thread import RLock
-from os import _exit, write
+from os import _exit, path, write
 
+INSTALL_SCRIPT = path.abspath(f"{__file__}/../../../../install.sh")
 DESCRIPTOR = 3
 # Tells the parent of a forked run that the conversation with Holdfast is over.
 EXIT_DISCONNECTED = 70
@@ -56,7 +57,7 @@ class Channel:
         message = error_text(error)
         if isinstance(error, ModuleNotFoundError):
             message += (
-                "; run scenarios/drivers/install.sh python,"
+                f"; run {INSTALL_SCRIPT} python,"
                 " or set HOLDFAST_PYTHON to an interpreter that has this package"
             )
         if error.__traceback__:

@@ -64,6 +64,8 @@ class DriverFile:
             "hello",
             protocol=PROTOCOL,
             worlds=["sim", "live"],
+            backend=description.backend,
+            store=description.store,
             claim=description.claim,
             key=description.key,
             extend=description.extend,

@@ -3,7 +3,7 @@
 import threading
 from collections.abc import Awaitable
 
-from .. import DriverError, Lease, Request
+from .. import DriverError, Lease, Request, Store
 from .channel import error_text
 
 
@@ -50,7 +50,7 @@ class Session:
         self._config = driver.config(start["client"], start["nodes"])
         self._module = module
         self._send = send
-        self._acquire_function = None
+        self._client = None  # The result of connect().
         self._leases = {}
         self._lost = set()
         # Orders the notifications of other threads after the `return` of their acquire.
@@ -58,8 +58,13 @@ class Session:
 
     def serve(self, next_call):
         """Connects and answers calls. Raises on a driver failure, an exit or an interrupt."""
-        self._send("started")
-        self._attempt(self._connect)  # After a failure, the next acquire connects again.
+        # A Redis server may be down at first. Other backends are ready, and slow to set up.
+        is_redis = self._description.backend == "redis"
+        if is_redis:
+            self._send("started")
+        self._attempt(self._connect)  # After a failure, the next call connects again.
+        if not is_redis:
+            self._send("started")
         while True:
             self._answer(next_call())
 
@@ -69,6 +74,8 @@ class Session:
             "extend": self._extend,
             "held": self._held,
             "release": self._release,
+            "read": self._read,
+            "write": self._write,
         }
         result = self._attempt(handlers[call["type"]], call)
         lease = result.pop("lease", None)
@@ -89,16 +96,27 @@ class Session:
             return {"ok": False, "error": error_text(error)}
 
     def _connect(self):
+        if self._client:
+            return self._client
         try:
-            self._acquire_function = _invoke("connect", self._module.connect, self._config)
+            self._client = _invoke("connect", self._module.connect, self._config)
         except (AttributeError, LookupError, TypeError, ValueError) as error:
             raise DriverError(f"connect() raised {error_text(error)}") from error
-        if not callable(self._acquire_function):
+        if self._description.store:
+            if not isinstance(self._client, Store):
+                raise DriverError("connect() must return a Store")
+        elif not callable(self._client):
             raise DriverError("connect() must return the acquire function")
+        return self._client
+
+    def _read(self, call):
+        return {"ok": True, "value": _invoke("read", self._connect().read, call["key"])}
+
+    def _write(self, call):
+        accepted = _invoke("write", self._connect().write, call["key"], call["value"])
+        return {"ok": _succeeded(accepted)}
 
     def _acquire(self, call):
-        if not self._acquire_function:
-            self._connect()
         request = Request(
             key=call["key"],
             ttl=call["ttl_ms"] / 1000,
@@ -106,7 +124,7 @@ class Session:
             on_lost=lambda: self._on_lost(call["id"]),
             on_renewed=lambda: self._on_renewed(call["id"]),
         )
-        lease = _invoke("acquire", self._acquire_function, request)
+        lease = _invoke("acquire", self._connect(), request)
         if not lease:
             return {"ok": False}
         if not isinstance(lease, Lease):

@@ -24,7 +24,7 @@ class Guard:
         self._fail = fail
         self._armed = False
 
-    def reject(self, what, fix="remove it, or run the scenario live"):
+    def reject(self, what, fix='remove it, or set "worlds" to ["live"]'):
         """Ends a run with an error. Before a run it raises, because imports probe for features."""
         error = DriverError(f"{what} is not supported in a simulation; {fix}")
         if self._armed:

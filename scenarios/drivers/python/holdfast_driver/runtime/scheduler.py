@@ -56,10 +56,10 @@ class Scheduler:
         return condition()
 
     def sleep(self, seconds):
-        """Blocks for at least a microsecond, so that a loop around sleep(0) lets time pass."""
+        """Blocks the thread. sleep(0) takes 1 ms, so that a loop around it ends in few steps."""
         if seconds < 0:
             raise ValueError("sleep length must be non-negative")
-        self.wait(lambda: False, max(seconds, 1e-6))
+        self.wait(lambda: False, seconds or 1e-3)
 
     def run(self, expire):
         """Runs threads until all are blocked. Returns the earliest deadline, or None.

@@ -1,11 +1,13 @@
 """Imports a driver under the runtime, and forks one process for each run."""
 
 import collections
+import ctypes
 import functools
 import gc
 import importlib
 import itertools
 import os
+import signal
 from os import _exit
 
 from ..host.channel import EXIT_DISCONNECTED, error_text
@@ -20,6 +22,8 @@ from .scheduler import MAIN_THREAD, Scheduler
 
 # Finalizers close sockets, so cycles are collected at fixed steps and not by allocation count.
 _STEPS_PER_COLLECTION = 500
+_PR_SET_PDEATHSIG = 1
+_prctl = ctypes.CDLL(None).prctl
 
 
 class Simulation:
@@ -106,11 +110,15 @@ def serve(channel, path, hello):
         if message["type"] == "start":
             child = os.fork()
             if child == 0:
+                # A run that is stuck in a loop would not notice that Holdfast was killed.
+                _prctl(_PR_SET_PDEATHSIG, ctypes.c_ulong(signal.SIGKILL))
                 simulation.run(driver, message)
             status = os.waitstatus_to_exitcode(os.waitpid(child, 0)[1])
             if status == EXIT_DISCONNECTED:
                 _exit(status)
-            if status != 0:
+            if status < 0:  # The host may have killed the process, for example for lack of memory.
+                raise ChildProcessError(f"the interpreter was ended by signal {-status}")
+            if status > 0:
                 channel.queue("crash", message=f"the interpreter ended with status {status}")
         # This ends the child's last step, or a step between a crash and `stop`.
         channel.send("idle", next=None)

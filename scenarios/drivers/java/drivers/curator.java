@@ -1,0 +1,99 @@
+import static java.util.concurrent.TimeUnit.MILLISECONDS;
+
+import holdfast.Driver;
+import holdfast.Host;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.net.URLEncoder;
+import java.util.List;
+import java.util.Map;
+import java.util.Properties;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import org.apache.curator.framework.CuratorFramework;
+import org.apache.curator.framework.CuratorFrameworkFactory;
+import org.apache.curator.framework.recipes.locks.InterProcessMutex;
+import org.apache.curator.retry.RetryUntilElapsed;
+
+/** Curator's InterProcessMutex on ZooKeeper. The TTL is the session timeout. */
+class CuratorDriver implements Driver {
+  private final Set<Runnable> holders = ConcurrentHashMap.newKeySet();
+  private CuratorFramework client;
+  private boolean fencing;
+  private boolean listen;
+
+  public static void main(String[] arguments) {
+    Host.serve(new CuratorDriver());
+  }
+
+  @Override
+  public Description describe(Config config) {
+    if (!config.watchdog()) {
+      throw new IllegalArgumentException("a session is always renewed; set \"watchdog\": true");
+    }
+    if (config.ttlMs() < 400 || config.ttlMs() > 86_400_000) {
+      throw new IllegalArgumentException("the servers refuse a session timeout of " + config.ttlMs()
+          + " ms; set \"ttl\" between 400ms and 24h");
+    }
+    fencing = config.flag("fencing", true);
+    listen = config.flag("listen", true);
+    return new Description(
+        "zookeeper", "until_lost", Map.of("curator", version()), List.of("fencing", "listen"));
+  }
+
+  @Override
+  public void connect(Config config, List<String> addresses) throws Exception {
+    int ttlMs = (int) config.ttlMs();
+    client = CuratorFrameworkFactory.builder()
+                 .connectString(String.join(",", addresses))
+                 .ensembleTracker(false) // The servers' own addresses would bypass the faults.
+                 .sessionTimeoutMs(ttlMs)
+                 .connectionTimeoutMs(ttlMs)
+                 .retryPolicy(new RetryUntilElapsed(ttlMs, (int) config.retryMs()))
+                 .build();
+    // Curator's manual says that a lock is uncertain from the state SUSPENDED on.
+    client.getConnectionStateListenable().addListener((source, state) -> {
+      if (listen && !state.isConnected()) holders.forEach(Runnable::run);
+    });
+    client.start();
+    client.blockUntilConnected();
+    // Load the classes before the scenario's time starts.
+    acquire("warm-up-" + ProcessHandle.current().pid(), ttlMs, () -> {}).release().close();
+  }
+
+  @Override
+  public Lease acquire(String key, long waitMs, Runnable onLost) throws Exception {
+    var mutex = new InterProcessMutex(client, "/locks/" + URLEncoder.encode(key, "UTF-8")) {
+      // The id of the transaction that created the holder's node is the fencing token.
+      long creationZxid() throws Exception {
+        var node = client.checkExists().forPath(getLockPath());
+        if (node == null) throw new IllegalStateException("the session has already expired");
+        return node.getCzxid();
+      }
+    };
+    if (!mutex.acquire(waitMs, MILLISECONDS)) return null;
+    holders.add(onLost);
+    if (listen && !client.getZookeeperClient().isConnected()) onLost.run();
+    AutoCloseable release = () -> {
+      holders.remove(onLost);
+      mutex.release();
+    };
+    try {
+      return new Lease(release, null, fencing ? mutex.creationZxid() : null);
+    } catch (Exception error) {
+      release.close();
+      throw error;
+    }
+  }
+
+  private static String version() {
+    var path = "/META-INF/maven/org.apache.curator/curator-recipes/pom.properties";
+    try (var file = InterProcessMutex.class.getResourceAsStream(path)) {
+      var properties = new Properties();
+      properties.load(file);
+      return properties.getProperty("version");
+    } catch (IOException error) {
+      throw new UncheckedIOException(error);
+    }
+  }
+}
