@@ -126,6 +126,16 @@ void Timeline::prepare(const History& history) {
   first_fired.assign(setup.fault_unconditional.size() + 1, Moment());
   first_verified = first_fired;
   tokens_.assign(history.tokens.size(), Token());
+  if (!history.setup.drivers.empty()) {
+    // A driver reports its token after it has stored it, so find the reused tokens in advance.
+    std::map<std::pair<Kind, TokenId>, history::ActorId> users;
+    for (const Event& event : history.events) {
+      if (!event.is(Kind::key_set, Kind::acquire_returned) || event.actor == 0) continue;
+      const auto [user, is_first] = users.try_emplace({event.kind, event.token}, event.actor);
+      if (event.is(Kind::key_set) ? user->second != event.actor : !is_first)
+        register_token(event.token, kAmbiguous);
+    }
+  }
   key_states_.assign(nodes_ * locks_, KeyState());
   down_.assign(nodes_, 0);
   node_at_.resize(nodes_);
@@ -624,8 +634,12 @@ void Timeline::on_fault(const Event& event, Moment now) {
 }
 
 void Timeline::on_node(const Event& event, Moment now) {
-  if (event.kind >= Kind::node_started && event.kind <= Kind::node_impaired)
+  if (event.kind >= Kind::node_started && event.kind <= Kind::node_impaired) {
     disruptions.push_back(now.event);
+    had_disruption |= event.is(Kind::node_started)
+                          ? event.node < nodes_ && event.incarnation() > 1
+                          : !event.is(Kind::clock_stepped, Kind::clock_rate);
+  }
   switch (event.kind) {
     case Kind::node_started:
       if (event.node >= nodes_) break;
@@ -634,16 +648,13 @@ void Timeline::on_node(const Event& event, Moment now) {
         const auto lock = static_cast<LockIndex>(i);
         if (cell(event.node, lock).lost_at_restart) close(event.node, lock, now);
       }
-      had_disruption = had_disruption || event.incarnation() > 1;
       break;
     case Kind::node_crashed:
       if (event.node < nodes_) down_[event.node] = 1;
-      had_disruption = true;
       break;
     case Kind::master_changed:
     case Kind::slot_moved:
       event.is(Kind::slot_moved) ? on_slot_moved(event, now) : on_master_changed(event, now);
-      had_disruption = true;
       break;
     case Kind::clock_rate:
       if (event.actor != 0 && event.actor < actors_.size()) {
@@ -663,18 +674,6 @@ void Timeline::on_node(const Event& event, Moment now) {
         }
         replace_deadline(event.node, lock, kUnknownDeadline, now);
       }
-      break;
-    case Kind::node_paused:
-    case Kind::node_resumed:
-    case Kind::node_promoted:
-    case Kind::node_demoted:
-    case Kind::link_up:
-    case Kind::link_down:
-    case Kind::connection_lost:
-    case Kind::replication_held:
-    case Kind::replication_resumed:
-    case Kind::node_impaired:
-      had_disruption = true;
       break;
     case Kind::environment_failed:
       if (environment_failed == kNoEvent) environment_failed = now.event;

@@ -40,10 +40,8 @@ std::string acquired_text(const Record& record, const Grant& grant, const std::s
                                  resource_name(record.history, grant.resource));
   const history::LockSetup* lock = record.lock(grant.resource);
   if (lock != nullptr && lock->nodes.size() > 1) {
-    std::vector<std::string> names;
-    for (const NodeId node : voters(record, grant))
-      names.push_back(node_name(record.history, node));
-    if (!names.empty()) text += " on " + listed(names);
+    const std::vector<NodeId> nodes = voters(record, grant);
+    if (!nodes.empty()) text += " on " + listed_nodes(record.history, nodes);
   }
   if (grant.fencing != 0) text += fmt::format(" with token {}", grant.fencing);
   return text + tail;
@@ -126,15 +124,13 @@ std::vector<NodeId> add_stale_master_keys(Chain& chain, const Record& record, co
   const history::LockSetup* lock = record.lock(grant.resource);
   if (lock == nullptr) return {};
   std::vector<NodeId> masters = record.masters(*lock, grant.returned);
-  std::vector<std::string> names;
-  names.reserve(masters.size());
-  for (const NodeId master : masters) names.push_back(node_name(record.history, master));
   for (const StoredKey& stored : record.keys) {
     if (stored.grant != grant.id || stored.set >= grant.returned) continue;
-    chain.add_decisive(Mechanism::lost_in_failover, stored.set,
-                       fmt::format("{} stored {}'s key, though {} was the master by then",
-                                   node_name(record.history, stored.node),
-                                   actor_name(record.history, grant.actor), listed(names)));
+    chain.add_decisive(
+        Mechanism::lost_in_failover, stored.set,
+        fmt::format("{} stored {}'s key, though {} was the master by then",
+                    node_name(record.history, stored.node), actor_name(record.history, grant.actor),
+                    listed_nodes(record.history, masters)));
   }
   add_sentinel_partitions(chain, record, grant.actor, grant.returned);
   return masters;

@@ -53,10 +53,12 @@ std::string predicate_of(const Record& record, EventIndex index, const std::stri
 }
 
 // Formats fault numbers as "F1, F2 and F5".
-std::string numbered(const std::vector<std::uint32_t>& faults) {
+std::string numbered(const std::set<std::uint32_t>& faults) {
   constexpr std::size_t kMaxListed = 12;
-  std::vector<std::string> names(std::min(faults.size(), kMaxListed));
-  for (std::size_t i = 0; i < names.size(); ++i) names[i] = fmt::format("F{}", faults[i]);
+  std::vector<std::string> names;
+  for (const std::uint32_t fault : faults) {
+    if (names.size() < kMaxListed) names.push_back(fmt::format("F{}", fault));
+  }
   if (faults.size() > kMaxListed) names.push_back(grouped(faults.size() - kMaxListed) + " more");
   return listed(names);
 }
@@ -64,11 +66,11 @@ std::string numbered(const std::vector<std::uint32_t>& faults) {
 // Lists faults after a label. Descriptions are included for up to two faults. Returns "" for an
 // empty list.
 std::string labelled_faults(const Record& record, const std::string& what,
-                            const std::vector<std::uint32_t>& faults) {
+                            const std::set<std::uint32_t>& faults) {
   if (faults.empty()) return "";
   if (faults.size() > 2) return what + numbered(faults);
-  std::string text = what + fault_name(record.history, faults.front());
-  if (faults.size() > 1) text += "; " + fault_name(record.history, faults.back());
+  std::string text = what + fault_name(record.history, *faults.begin());
+  if (faults.size() > 1) text += "; " + fault_name(record.history, *faults.rbegin());
   return text;
 }
 
@@ -141,7 +143,7 @@ void Chain::add_effect(EventIndex effect, int weight) {
   if (is_unnecessary(effect) || end_of_effect(record_, effect) < since_) return;
   const std::uint32_t fault = fault_behind(record_, effect);
   Step step{effect, weight, effect_text(record_, effect)};
-  if (fault != 0) step.faults.push_back(fault);
+  if (fault != 0) step.faults.insert(fault);
   step.names_faults = true;
   step.predicate = predicate_of(record_, effect, step.text);
   step.targets.push_back(target_of(record_, effect));
@@ -150,20 +152,18 @@ void Chain::add_effect(EventIndex effect, int weight) {
 
 void Chain::add_effects(const std::vector<EventIndex>& effects, int weight, std::string text) {
   if (std::ranges::all_of(effects, [this](EventIndex i) { return is_unnecessary(i); })) return;
-  std::vector<std::uint32_t> faults;
+  std::set<std::uint32_t> faults;
   for (const EventIndex effect : effects) {
-    if (const std::uint32_t fault = fault_behind(record_, effect)) faults.push_back(fault);
+    if (const std::uint32_t fault = fault_behind(record_, effect)) faults.insert(fault);
   }
   add_caused_by(faults, effects.front(), weight, std::move(text));
 }
 
-void Chain::add_caused_by(const std::vector<std::uint32_t>& faults, EventIndex event, int weight,
+void Chain::add_caused_by(const std::set<std::uint32_t>& faults, EventIndex event, int weight,
                           std::string text) {
   relied_on_.insert(faults.begin(), faults.end());
   Step step{event, weight, std::move(text), faults, true};
   std::erase_if(step.faults, [this](std::uint32_t fault) { return is_redundant(fault); });
-  std::sort(step.faults.begin(), step.faults.end());
-  step.faults.erase(std::unique(step.faults.begin(), step.faults.end()), step.faults.end());
   add(std::move(step));
 }
 
@@ -215,13 +215,13 @@ void Chain::add_remaining_faults(EventIndex violation, EventIndex end) {
 std::string Chain::full_text(const Step& step) const {
   if (!step.names_faults || step.faults.empty()) return step.text;
   if (step.faults.size() == 1) {
-    return fmt::format("{} ({})", step.text, fault_name(record_.history, step.faults.front()));
+    return fmt::format("{} ({})", step.text, fault_name(record_.history, *step.faults.begin()));
   }
   return fmt::format("{} ({})", step.text, numbered(step.faults));
 }
 
 Cause Chain::cause(const Step& step) const {
-  const std::uint32_t fault = step.faults.empty() ? 0 : step.faults.front();
+  const std::uint32_t fault = step.faults.empty() ? 0 : *step.faults.begin();
   return {record_.event(step.event).at, full_text(step), step.event, fault};
 }
 
@@ -246,14 +246,10 @@ std::vector<Chain::Step> Chain::merged() const {
       same->targets.push_back(target);
     }
     same->weight = std::max(same->weight, step.weight);
-    for (const std::uint32_t fault : step.faults) {
-      auto& faults = same->faults;
-      if (!contains(faults, fault)) faults.push_back(fault);
-    }
-    std::sort(same->faults.begin(), same->faults.end());
+    same->faults.merge(step.faults);
     if (same->targets.size() > 1 && e.kind == Kind::fault_fired) {
       same->text = fmt::format("faults {}: {}, and similar", numbered(same->faults),
-                               record_.history.fault_text[same->faults.front()]);
+                               record_.history.fault_text[*same->faults.begin()]);
     } else if (same->targets.size() > 1) {
       const char* what = e.kind == Kind::link_down          ? "the links "
                          : e.kind == Kind::replication_held ? "replication to "
@@ -267,18 +263,14 @@ std::vector<Chain::Step> Chain::merged() const {
 // Lists the faults that were dismissed or whose steps were dropped.
 std::string Chain::other_faults(const std::vector<Step>& dropped,
                                 const std::vector<Step>& kept) const {
-  std::vector<std::uint32_t> faults(dismissed_.begin(), dismissed_.end());
+  std::set<std::uint32_t> faults = dismissed_;
   for (const Step& step : dropped) {
-    if (step.weight <= weight::kContext) continue;
-    faults.insert(faults.end(), step.faults.begin(), step.faults.end());
+    if (step.weight > weight::kContext) faults.insert(step.faults.begin(), step.faults.end());
   }
-  std::erase_if(faults, [&kept](std::uint32_t fault) {
-    return std::any_of(kept.begin(), kept.end(),
-                       [fault](const Step& one) { return contains(one.faults, fault); });
-  });
-  std::sort(faults.begin(), faults.end());
-  faults.erase(std::unique(faults.begin(), faults.end()), faults.end());
-  std::vector<std::uint32_t> redundant = faults;
+  for (const Step& step : kept) {
+    for (const std::uint32_t fault : step.faults) faults.erase(fault);
+  }
+  std::set<std::uint32_t> redundant = faults;
   std::erase_if(faults, [this](std::uint32_t fault) { return is_redundant(fault); });
   std::erase_if(redundant, [this](std::uint32_t fault) {
     return !is_redundant(fault) || relied_on_.contains(fault);
@@ -294,9 +286,7 @@ Chain::Result Chain::build() const {
   for (Step& step : kept) {
     if (step.event == decisive_) step.weight = weight::kViolation + 1;
   }
-  std::sort(kept.begin(), kept.end(), [](const Step& a, const Step& b) {
-    return a.weight != b.weight ? a.weight > b.weight : a.event < b.event;
-  });
+  std::ranges::sort(kept, {}, [](const Step& step) { return std::pair(-step.weight, step.event); });
   std::size_t count = 0;
   while (count < kept.size() && kept[count].weight > weight::kFiller) ++count;
   const std::size_t most = std::min(kept.size(), std::clamp(count, kMinSteps, kMaxSteps));
@@ -309,8 +299,7 @@ Chain::Result Chain::build() const {
     const bool clock = e.kind == Kind::clock_stepped || e.kind == Kind::clock_rate;
     return std::tuple{e.at, clock ? 0 : 1, step.event};
   };
-  std::sort(kept.begin(), kept.end(),
-            [&order](const Step& a, const Step& b) { return order(a) < order(b); });
+  std::ranges::sort(kept, {}, order);
   result.causes.reserve(kept.size());
   for (const Step& step : kept) result.causes.push_back(cause(step));
   return result;

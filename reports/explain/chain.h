@@ -45,7 +45,7 @@ class Chain {
   // Adds one step for several effects, at the time of the first.
   void add_effects(const std::vector<EventIndex>& effects, int weight, std::string text);
   // Adds a step that is attributed to the given faults.
-  void add_caused_by(const std::vector<std::uint32_t>& faults, EventIndex event, int weight,
+  void add_caused_by(const std::set<std::uint32_t>& faults, EventIndex event, int weight,
                      std::string text);
   // Marks the fault behind `effect` as irrelevant, so that it is listed under "other faults".
   void dismiss(EventIndex effect);
@@ -78,7 +78,7 @@ class Chain {
     EventIndex event = kNoEvent;
     int weight = 0;
     std::string text;
-    std::vector<std::uint32_t> faults = {};
+    std::set<std::uint32_t> faults = {};
     bool names_faults = false;  // If true, `faults` is appended to the text.
     // Steps that are close in time and have the same predicate are merged: "n1 and n2 crashed".
     std::vector<std::string> targets = {};

@@ -11,86 +11,50 @@ using history::Event;
 using history::Kind;
 
 bool is_effect(const Event& e) {
-  switch (e.kind) {
-    case Kind::process_paused:
-    case Kind::process_crashed:
-    case Kind::node_paused:
-    case Kind::node_crashed:
-    case Kind::node_promoted:
-    case Kind::link_down:
-    case Kind::clock_stepped:
-    case Kind::replication_held:
-      return true;
-    case Kind::clock_rate:
-      return e.drift_ppm() != 0;
-    case Kind::node_impaired:
-      return e.impaired();
-    default:
-      return false;
-  }
+  using enum Kind;
+  if (e.is(clock_rate)) return e.drift_ppm() != 0;
+  if (e.is(node_impaired)) return e.impaired();
+  return e.is(process_paused, process_crashed, node_paused, node_crashed, node_promoted, link_down,
+              clock_stepped, replication_held);
 }
 
-Kind ending_kind(Kind effect) {
-  switch (effect) {
-    case Kind::process_paused:
-      return Kind::process_resumed;
-    case Kind::process_crashed:
-      return Kind::process_started;
-    case Kind::node_paused:
-      return Kind::node_resumed;
-    case Kind::node_crashed:
-      return Kind::node_started;
-    case Kind::link_down:
-      return Kind::link_up;
-    case Kind::fault_fired:
-      return Kind::fault_ended;
-    case Kind::replication_held:
-      return Kind::replication_resumed;
-    case Kind::clock_rate:
-    case Kind::node_impaired:
-      return effect;  // The next event of the same kind replaces this one.
-    default:
-      return Kind::none;
-  }
-}
+// Each kind of effect, and the kind of event that ends or replaces it.
+constexpr std::pair<Kind, Kind> kEndings[] = {
+    {Kind::process_paused, Kind::process_resumed},
+    {Kind::process_crashed, Kind::process_started},
+    {Kind::node_paused, Kind::node_resumed},
+    {Kind::node_crashed, Kind::node_started},
+    {Kind::link_down, Kind::link_up},
+    {Kind::fault_fired, Kind::fault_ended},
+    {Kind::replication_held, Kind::replication_resumed},
+    {Kind::clock_rate, Kind::clock_rate},
+    {Kind::node_impaired, Kind::node_impaired},
+};
 
 // Returns the symptoms of the faults that can produce the effect.
 std::vector<history::Symptom> symptoms_behind(const Event& effect) {
   using enum history::Symptom;
-  switch (effect.kind) {
-    case Kind::process_paused:
-    case Kind::node_paused:
-      return {paused};
-    case Kind::process_crashed:
-    case Kind::node_crashed:
-    case Kind::node_started:
-      return {crashed, started};
-    case Kind::node_promoted:
-      return {promoted};
-    case Kind::node_demoted:
-      return {started};
-    case Kind::clock_stepped:
-    case Kind::clock_rate:
-      return {clock_changed};
-    case Kind::link_down:
-    case Kind::replication_held:
-      return {partitioned};
-    case Kind::node_impaired:
-      return {effect.delay_only() ? slow_replies : failed_replies};
-    case Kind::key_dropped:
-      if (effect.drop_cause() == history::DropCause::restart) return {crashed, started};
-      if (effect.drop_cause() == history::DropCause::resync) return {};
-      return {none};
-    default:
-      return {};
-  }
+  if (effect.is(Kind::process_paused, Kind::node_paused)) return {paused};
+  if (effect.is(Kind::process_crashed, Kind::node_crashed, Kind::node_started))
+    return {crashed, started};
+  if (effect.is(Kind::node_promoted)) return {promoted};
+  if (effect.is(Kind::node_demoted)) return {started};
+  if (effect.is(Kind::clock_stepped, Kind::clock_rate)) return {clock_changed};
+  if (effect.is(Kind::link_down, Kind::replication_held)) return {partitioned};
+  if (effect.is(Kind::node_impaired)) return {effect.delay_only() ? slow_replies : failed_replies};
+  if (!effect.is(Kind::key_dropped) || effect.drop_cause() == history::DropCause::resync) return {};
+  if (effect.drop_cause() == history::DropCause::restart) return {crashed, started};
+  return {none};
 }
 
 }  // namespace
 
 EventIndex end_of_effect(const Record& record, EventIndex begin) {
   const Event& from = record.event(begin);
-  StateChange end{ending_kind(from.kind), from.actor, from.node};
+  StateChange end{Kind::none, from.actor, from.node};
+  for (const auto& [effect, ending] : kEndings) {
+    if (from.is(effect)) end.kind = ending;
+  }
   if (from.is(Kind::process_paused)) end.detail = static_cast<std::int64_t>(from.pause_scope());
   if (from.is(Kind::fault_fired)) end.detail = from.fault_number();
   return record.next(end, begin);

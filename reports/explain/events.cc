@@ -13,6 +13,43 @@ using history::Event;
 using history::History;
 using history::Kind;
 
+// The sentences that need nothing but the names in the event.
+struct Sentence {
+  Kind kind;
+  std::string_view text;
+};
+constexpr Sentence kSentences[] = {
+    {Kind::process_crashed, "{client} crashed"},
+    {Kind::client_done, "{client} finished its steps"},
+    {Kind::acquire_called, "{client} called acquire on {lock}"},
+    {Kind::quorum_counted, "{client} reached a quorum for {lock}"},
+    {Kind::valid_until_reached, "{client}'s lease on {lock} ended according to the client's clock"},
+    {Kind::held_called, "{client} called held() on {lock}"},
+    {Kind::renewal_sent, "{client} sent a renewal of {lock}"},
+    {Kind::renewed, "{client}'s renewal of {lock} was confirmed"},
+    {Kind::renewal_failed, "{client}'s renewal of {lock} failed"},
+    {Kind::release_called, "{client} began to release {lock}"},
+    {Kind::section_left, "{client} left its critical section for {lock}"},
+    {Kind::node_paused, "{node} was paused"},
+    {Kind::node_resumed, "{node} resumed"},
+    {Kind::node_crashed, "{node} crashed"},
+    {Kind::node_promoted, "{node} was promoted to master"},
+    {Kind::slot_moved, "the slot of {lock} moved to {node}"},
+    {Kind::replication_held, "replication to {node} stalled"},
+    {Kind::replication_resumed, "replication to {node} resumed"},
+    {Kind::link_up, "the link between {client} and {node} was restored"},
+    {Kind::connection_lost, "a connection between {client} and {node} was lost"},
+    {Kind::environment_failed, "the environment failed"},
+};
+
+std::string describe_from_table(const History& h, const Event& e) {
+  const Sentence* const found = std::ranges::find(kSentences, e.kind, &Sentence::kind);
+  if (found == std::end(kSentences)) return "";
+  return fmt::format(fmt::runtime(found->text), fmt::arg("client", actor_name(h, e.actor)),
+                     fmt::arg("lock", resource_name(h, e.resource)),
+                     fmt::arg("node", node_name(h, e.node)));
+}
+
 std::string fencing(std::int64_t token) {
   return token == 0 ? std::string() : fmt::format(", fencing token {}", token);
 }
@@ -21,29 +58,6 @@ std::string scope_suffix(history::PauseScope scope) {
   if (scope == history::PauseScope::caller) return " (application thread only)";
   if (scope == history::PauseScope::watchdog) return " (watchdog thread only)";
   return "";
-}
-
-std::string describe_process(const History& h, const Event& e) {
-  const std::string client = actor_name(h, e.actor);
-  switch (e.kind) {
-    case Kind::process_started:
-      return e.incarnation() > 1
-                 ? fmt::format("{} restarted (incarnation {})", client, e.incarnation())
-                 : fmt::format("{} started", client);
-    case Kind::process_paused:
-      return fmt::format("{} was paused{}", client, scope_suffix(e.pause_scope()));
-    case Kind::process_resumed:
-      return fmt::format("{} resumed{}", client, scope_suffix(e.pause_scope()));
-    case Kind::process_crashed:
-      return fmt::format("{} crashed", client);
-    case Kind::client_done:
-      return fmt::format("{} finished its steps", client);
-    case Kind::failpoint_hit:
-      return fmt::format("{} hit failpoint {} (hit {})", client, failpoint_name(e.failpoint()),
-                         e.hit_count());
-    default:
-      return "";
-  }
 }
 
 // A client that runs a protocol file knows only whether a reply was the expected one.
@@ -58,19 +72,24 @@ std::string_view why_not_acquired(const History& h, const Event& e) {
   return acquire_outcome_name(e.acquire_outcome());
 }
 
-std::string describe_acquire(const History& h, const Event& e) {
+std::string describe_client(const History& h, const Event& e) {
   const std::string client = actor_name(h, e.actor);
   const std::string lock = resource_name(h, e.resource);
   switch (e.kind) {
-    case Kind::acquire_called:
-      return fmt::format("{} called acquire on {}", client, lock);
+    case Kind::process_started:
+      if (e.incarnation() <= 1) return client + " started";
+      return fmt::format("{} restarted (incarnation {})", client, e.incarnation());
+    case Kind::process_paused:
+      return client + " was paused" + scope_suffix(e.pause_scope());
+    case Kind::process_resumed:
+      return client + " resumed" + scope_suffix(e.pause_scope());
+    case Kind::failpoint_hit:
+      return fmt::format("{} hit failpoint {} (hit {})", client, failpoint_name(e.failpoint()),
+                         e.hit_count());
     case Kind::attempt_sent:
-      return e.attempt() == 0 ? fmt::format("{} tried to acquire {} with token {}", client, lock,
-                                            token_name(h, e.token))
-                              : fmt::format("{} tried to acquire {} with token {} (attempt {})",
-                                            client, lock, token_name(h, e.token), e.attempt());
-    case Kind::quorum_counted:
-      return fmt::format("{} reached a quorum for {}", client, lock);
+      return fmt::format("{} tried to acquire {} with token {}{}", client, lock,
+                         token_name(h, e.token),
+                         e.attempt() == 0 ? "" : fmt::format(" (attempt {})", e.attempt()));
     case Kind::validity_checked:
       return fmt::format("{} calculated that its {} on {} is valid until {}", client,
                          e.renewal() ? "renewal" : "lease", lock, seconds(e.validity_end()));
@@ -81,34 +100,13 @@ std::string describe_acquire(const History& h, const Event& e) {
     case Kind::valid_until:
       return fmt::format("{}'s lease on {} is valid until {}", client, lock,
                          seconds(e.validity_end()));
-    case Kind::valid_until_reached:
-      return fmt::format("{}'s lease on {} ended according to the client's clock", client, lock);
     case Kind::loss_notified:
       if (h.setup.driver_of(e.actor) != nullptr)
         return fmt::format("{}'s library reported the loss of {}", client, lock);
       return fmt::format("{} was notified that it had lost {} ({})", client, lock,
                          loss_reason_name(e.loss_reason()));
-    case Kind::held_called:
-      return fmt::format("{} called held() on {}", client, lock);
     case Kind::held_returned:
       return fmt::format("{}'s held() on {} returned {}", client, lock, e.held());
-    default:
-      return "";
-  }
-}
-
-std::string describe_lease(const History& h, const Event& e) {
-  const std::string client = actor_name(h, e.actor);
-  const std::string lock = resource_name(h, e.resource);
-  switch (e.kind) {
-    case Kind::renewal_sent:
-      return fmt::format("{} sent a renewal of {}", client, lock);
-    case Kind::renewed:
-      return fmt::format("{}'s renewal of {} was confirmed", client, lock);
-    case Kind::renewal_failed:
-      return fmt::format("{}'s renewal of {} failed", client, lock);
-    case Kind::release_called:
-      return fmt::format("{} began to release {}", client, lock);
     case Kind::release_sent:
       return fmt::format("{} sent {} of {}", client, e.cleanup() ? "the cleanup" : "the release",
                          lock);
@@ -118,8 +116,6 @@ std::string describe_lease(const History& h, const Event& e) {
       }
       return fmt::format("{}'s release of {} returned: {}", client, lock,
                          release_outcome_name(e.release_outcome()));
-    case Kind::section_left:
-      return fmt::format("{} left its critical section for {}", client, lock);
     default:
       return "";
   }
@@ -144,7 +140,8 @@ std::string describe_access(const History& h, const Event& e) {
     case Kind::access_executed: {
       const bool write = e.is_write();
       const std::string access = write ? fmt::format("write of value {}", e.value()) : "read";
-      if (!e.is_accepted()) {  // A stale fencing token is the only reason for a refusal.
+      if (!e.is_accepted()) {
+        if (e.fencing_token() == 0) return what + " refused " + client + "'s " + access;
         return fmt::format("{} refused {}'s {} with stale fencing token {}", what, client, access,
                            e.fencing_token());
       }
@@ -203,51 +200,23 @@ std::string impaired(const History& h, const Event& e) {
 
 std::string describe_node(const History& h, const Event& e) {
   const std::string node = node_name(h, e.node);
+  const std::string clock = e.node != 0 ? node : actor_name(h, e.actor);
   switch (e.kind) {
     case Kind::node_started:
-      return e.incarnation() > 1 ? fmt::format("{} restarted", node)
-                                 : fmt::format("{} started", node);
-    case Kind::node_paused:
-      return fmt::format("{} was paused", node);
-    case Kind::node_resumed:
-      return fmt::format("{} resumed", node);
-    case Kind::node_crashed:
-      return fmt::format("{} crashed", node);
-    case Kind::node_promoted:
-      return fmt::format("{} was promoted to master", node);
+      return node + (e.incarnation() > 1 ? " restarted" : " started");
     case Kind::node_demoted:
       return fmt::format("{} became a replica of {}", node, node_name(h, e.master()));
-    case Kind::slot_moved:
-      return fmt::format("the slot of {} moved to {}", h.resources[e.resource], node);
     case Kind::master_changed:
       return fmt::format("clients of {} were redirected to {}", node_name(h, e.address()), node);
     case Kind::node_impaired:
       return impaired(h, e);
-    case Kind::replication_held:
-      return fmt::format("replication to {} stalled", node);
-    case Kind::replication_resumed:
-      return fmt::format("replication to {} resumed", node);
-    default:
-      return "";
-  }
-}
-
-std::string describe_link(const History& h, const Event& e) {
-  const std::string link =
-      fmt::format("between {} and {}", actor_name(h, e.actor), node_name(h, e.node));
-  const std::string clock = e.node != 0 ? node_name(h, e.node) : actor_name(h, e.actor);
-  switch (e.kind) {
-    case Kind::link_up:
-      return fmt::format("the link {} was restored", link);
     case Kind::link_down:
       return fmt::format(
-          "the link {} {}", link,
+          "the link between {} and {} {}", actor_name(h, e.actor), node,
           e.link_failure() == history::LinkFailure::hold
               ? "stopped delivering data"
               : (e.link_failure() == history::LinkFailure::refuse ? "started refusing connections"
                                                                   : "was reset"));
-    case Kind::connection_lost:
-      return fmt::format("a connection {} was lost", link);
     case Kind::clock_stepped:
       return fmt::format("{}'s clock {} {}{}", clock,
                          e.at > 0 ? "jumped by" : "started with an offset of",
@@ -269,14 +238,11 @@ std::string describe_run(const History& h, const Event& e) {
       return fmt::format("F{} was verified to have taken effect", e.fault_number());
     case Kind::fault_ended:
       return fmt::format("F{} ended", e.fault_number());
-    case Kind::environment_failed:
-      return "the environment failed";
     case Kind::run_ended:
-      return e.run_end() == history::RunEnd::clients_done
-                 ? "the run ended: all clients finished"
-                 : (e.run_end() == history::RunEnd::time_limit
-                        ? "the run ended: time limit reached"
-                        : "the run ended: simulation budget exhausted");
+      if (e.run_end() == history::RunEnd::clients_done)
+        return "the run ended: all clients finished";
+      if (e.run_end() == history::RunEnd::time_limit) return "the run ended: time limit reached";
+      return "the run ended: simulation budget exhausted";
     default:
       return "";
   }
@@ -285,12 +251,10 @@ std::string describe_run(const History& h, const Event& e) {
 }  // namespace
 
 std::string describe(const History& history, const Event& event) {
-  using Describer = std::string (*)(const History&, const Event&);
-  constexpr Describer kDescribers[] = {describe_process, describe_acquire, describe_lease,
-                                       describe_access,  describe_key,     describe_node,
-                                       describe_link,    describe_run};
+  if (!history.setup.excerpt_of.empty()) return history.notes.at(event.note);
   std::string text;
-  for (const Describer describer : kDescribers) {
+  for (const auto describer : {describe_from_table, describe_client, describe_access, describe_key,
+                               describe_node, describe_run}) {
     text = describer(history, event);
     if (!text.empty()) break;
   }

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <set>
 #include <utility>
 
 #include "reports/explain/effects.h"
@@ -17,9 +18,7 @@ using history::NodeId;
 
 // Sentinels are the nodes that Setup::nodes does not list.
 bool is_sentinel(const Record& record, NodeId node) {
-  const auto& nodes = record.history.setup.nodes;
-  return std::none_of(nodes.begin(), nodes.end(),
-                      [node](const auto& one) { return one.node == node; });
+  return std::ranges::count(record.history.setup.nodes, node, &history::NodeSetup::node) == 0;
 }
 
 // Returns the master that the promoted replica replaces, or 0 if it is unknown.
@@ -44,8 +43,8 @@ bool is_paused_or_down(const Record& record, NodeId node, EventIndex at) {
 // The Sentinels that could not reach a running master, and the responsible faults.
 struct IsolatedMaster {
   NodeId master = 0;
-  std::vector<std::string> sentinels = {};
-  std::vector<std::uint32_t> faults = {};
+  std::set<std::string> sentinels = {};
+  std::set<std::uint32_t> faults = {};
 };
 IsolatedMaster find_isolated_master(const Record& record, EventIndex promoted) {
   IsolatedMaster found{master_before(record, promoted)};
@@ -54,16 +53,15 @@ IsolatedMaster find_isolated_master(const Record& record, EventIndex promoted) {
     const Event& e = record.event(i);
     if (!e.is(Kind::fault_fired) || e.peer() != found.master || !is_sentinel(record, e.node))
       continue;
-    found.faults.push_back(static_cast<std::uint32_t>(e.fault_number()));
-    const std::string name = node_name(record.history, e.node);
-    if (!contains(found.sentinels, name)) found.sentinels.push_back(name);
+    found.faults.insert(static_cast<std::uint32_t>(e.fault_number()));
+    found.sentinels.insert(node_name(record.history, e.node));
   }
-  std::sort(found.sentinels.begin(), found.sentinels.end());
   return found;
 }
 
-std::string describe_sentinels(const std::vector<std::string>& names) {
-  return fmt::format("Sentinel{} {}", names.size() == 1 ? "" : "s", listed(names));
+std::string describe_sentinels(const std::set<std::string>& names) {
+  return fmt::format("Sentinel{} {}", names.size() == 1 ? "" : "s",
+                     listed({names.begin(), names.end()}));
 }
 
 // Returns the first promotion of one of `nodes` after `index`, or kNoEvent.
@@ -101,11 +99,6 @@ std::string lost_in_resync(const Record& record, const Grant& grant, EventIndex 
   const bool dropped = end != nullptr && end->kind == Kind::key_dropped &&
                        end->drop_cause() == history::DropCause::resync;
   return dropped ? "key" : "";
-}
-
-bool stops(const Event& e) {
-  return e.kind == Kind::node_paused || e.kind == Kind::node_crashed ||
-         e.kind == Kind::replication_held;
 }
 
 // Returns true if a replica's pause affected the promotion of one of `masters`. For a manual
@@ -201,12 +194,10 @@ std::vector<EventIndex> sentinel_partitions(const Record& record, history::Actor
 void add_sentinel_partitions(Chain& chain, const Record& record, history::ActorId client,
                              EventIndex index) {
   const std::vector<EventIndex> partitions = sentinel_partitions(record, client, index);
-  std::vector<std::string> sentinels;
-  sentinels.reserve(partitions.size());
+  std::set<std::string> sentinels;
   for (const EventIndex cut : partitions) {
-    sentinels.push_back(node_name(record.history, record.event(cut).node));
+    sentinels.insert(node_name(record.history, record.event(cut).node));
   }
-  std::sort(sentinels.begin(), sentinels.end());
   chain.add_effects(partitions, weight::kFault,
                     fmt::format("{} could not reach {} to discover the new master",
                                 actor_name(record.history, client), describe_sentinels(sentinels)));
@@ -224,7 +215,8 @@ std::vector<EventIndex> replica_outages(const Record& record, const Grant& grant
   std::vector<NodeId> paused;
   for (EventIndex i = 0; i < end; ++i) {
     const Event& e = record.event(i);
-    if (!stops(e) || !contains(replicas, e.node) || end_of_effect(record, i) < end) continue;
+    if (!e.is(Kind::node_paused, Kind::node_crashed, Kind::replication_held)) continue;
+    if (!contains(replicas, e.node) || end_of_effect(record, i) < end) continue;
     found.push_back(i);
     if (!contains(paused, e.node)) paused.push_back(e.node);
   }

@@ -26,18 +26,13 @@ template <typename... Kinds>
 EventIndex witness_event(const Record& record, const Witness& witness, Kinds... kinds) {
   for (auto it = witness.events.rbegin(); it != witness.events.rend(); ++it) {
     if (*it >= record.history.events.size()) continue;
-    const Kind kind = record.event(*it).kind;
-    if (((kind == kinds) || ...)) return *it;
+    if (record.event(*it).is(kinds...)) return *it;
   }
   return kNoEvent;
 }
 
-const Grant* first_grant(const Record& record, const Witness& witness) {
-  return record.grant(witness.first_grant);
-}
-
 std::string lock_name(const Record& record, const Witness& witness) {
-  const Grant* grant = first_grant(record, witness);
+  const Grant* grant = record.grant(witness.first_grant);
   const bool known = grant != nullptr && grant->resource != 0;
   return resource_name(record.history, known ? grant->resource : witness.resource);
 }
@@ -149,7 +144,7 @@ void trace_stale_write(Chain& chain, const Record& record, const Witness& witnes
 
 std::string summarize_quorum_backed(const Record& record, const Witness& witness) {
   const std::string client = actor_name(record.history, witness.first_actor);
-  const Grant* grant = first_grant(record, witness);
+  const Grant* grant = record.grant(witness.first_grant);
   const history::LockSetup* lock = grant == nullptr ? nullptr : record.lock(grant->resource);
   const std::string tail =
       fmt::format("From {} until {} {} believed that it held {}", seconds(witness.overlap.begin),
@@ -327,7 +322,7 @@ std::string summarize_loss_notification(const Record& record, const Witness& wit
   const EventIndex held = witness_event(record, witness, Kind::held_returned);
   const std::string client = actor_name(record.history, witness.first_actor);
   const std::string lock = lock_name(record, witness);
-  const Grant* grant = first_grant(record, witness);
+  const Grant* grant = record.grant(witness.first_grant);
   const bool expired = grant != nullptr && grant->window_end < held;
   const std::string ended =
       seconds(expired ? record.event(grant->window_end).at : witness.first.end);
@@ -343,7 +338,7 @@ std::string summarize_loss_notification(const Record& record, const Witness& wit
 std::string summarize_zombie_renewal(const Record& record, const Witness& witness) {
   const EventIndex sent =
       witness_event(record, witness, Kind::renewal_sent, Kind::key_ttl_changed, Kind::key_set);
-  const Grant* grant = first_grant(record, witness);
+  const Grant* grant = record.grant(witness.first_grant);
   std::string after;
   if (grant != nullptr && grant->release_called != kNoEvent) {
     after = fmt::format("it had begun to release it at {}",
@@ -375,7 +370,7 @@ std::string split_votes(const Record& record, history::ResourceId lock, check::I
 }
 
 std::string summarize_progress(const Record& record, const Witness& witness) {
-  const Grant* grant = first_grant(record, witness);
+  const Grant* grant = record.grant(witness.first_grant);
   const std::string lock = lock_name(record, witness);
   std::string text =
       fmt::format("{} waited {} for {} and no client acquired it, although no lease was valid",
@@ -442,7 +437,7 @@ std::string with_token(const Record& record, const Grant* grant, history::ActorI
 }
 
 std::string summarize_token_order(const Record& record, const Witness& witness) {
-  const Grant* first = first_grant(record, witness);
+  const Grant* first = record.grant(witness.first_grant);
   const Grant* second = record.grant(witness.second_grant);
   const std::string lock = lock_name(record, witness);
   if (first != nullptr && second != nullptr && first->fencing == second->fencing) {
@@ -473,10 +468,13 @@ std::string summarize_truthful_outcome(const Record& record, const Witness& witn
 
 std::string summarize_lost_update(const Record& record, const Witness& witness) {
   const std::string client = actor_name(record.history, witness.first_actor);
-  return fmt::format("At {} {} overwrote {}, which {} had changed since {} had read it",
-                     seconds(witness.overlap.begin), client,
-                     resource_name(record.history, witness.resource),
-                     actor_name(record.history, witness.second_actor), client);
+  return fmt::format(
+      fmt::runtime(
+          record.history.setup.evidence.resource
+              ? "At {} {} overwrote {}, which {} had changed since {} had read it"
+              : "At {} {} updated {} from the same value as {} had, so one update was lost"),
+      seconds(witness.overlap.begin), client, resource_name(record.history, witness.resource),
+      actor_name(record.history, witness.second_actor), client);
 }
 
 // Traces the overlap of two writers, ordered by when they acquired the lock.
@@ -506,19 +504,13 @@ void trace_unlocked_read(Chain& chain, const Record& record, const Witness& witn
   }
 }
 
-const history::Workload* workload_of(const Record& record, const Witness& witness) {
-  for (const history::Workload& workload : record.history.setup.workloads) {
-    if (workload.resource == witness.resource) return &workload;
-  }
-  return nullptr;
-}
-
 std::string summarize_oversold(const Record& record, const Witness& witness) {
-  const history::Workload* stock = workload_of(record, witness);
+  const auto& workloads = record.history.setup.workloads;
+  const auto stock = std::ranges::find(workloads, witness.resource, &history::Workload::resource);
   return fmt::format(
       "At {} {} sold an item from {}, which was already sold out (initial quantity: {})",
       seconds(witness.overlap.begin), actor_name(record.history, witness.first_actor),
-      resource_name(record.history, witness.resource), stock == nullptr ? 0 : stock->start);
+      resource_name(record.history, witness.resource), stock == workloads.end() ? 0 : stock->start);
 }
 
 // Returns the value of the account after its last accepted write.
@@ -584,14 +576,9 @@ Explainer explainer(Invariant invariant) {
   constexpr HighlightedLanes kWriters{.second = true, .resource = true};
   switch (invariant) {
     case Invariant::mutual_exclusion:
-      return {.summarize = summarize_mutual_exclusion,
-              .tracers = {trace_overlap},
-              .lanes = {.second = true},
-              .label = "overlap",
-              .has_blame = true,
-              .last_event_weight = weight::kFiller};
     case Invariant::lease_exclusion:
-      return {.summarize = summarize_lease_exclusion,
+      return {.summarize = invariant == Invariant::mutual_exclusion ? summarize_mutual_exclusion
+                                                                    : summarize_lease_exclusion,
               .tracers = {trace_overlap},
               .lanes = {.second = true},
               .label = "overlap",

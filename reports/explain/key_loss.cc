@@ -21,10 +21,6 @@ using history::NodeId;
 constexpr history::Nanos kDeadlineTolerance = 100'000'000;
 constexpr std::int64_t kOrdinaryPpm = 1'000;
 
-bool is_clock(const Event& e) {
-  return e.kind == Kind::clock_stepped || e.kind == Kind::clock_rate;
-}
-
 // Returns true if the deadline moved because the server's clock changed, not because of a command.
 bool moved_by_clock(const Record& record, EventIndex index) {
   const Event& change = record.event(index);
@@ -41,7 +37,7 @@ bool has_clock_fault(const Record& record, EventIndex before) {
   const auto begin = record.history.events.begin();
   return std::any_of(begin, begin + before, [](const Event& e) {
     const bool drifts = e.kind == Kind::clock_rate && std::abs(e.drift_ppm()) <= kOrdinaryPpm;
-    return is_clock(e) && e.node != 0 && !drifts;
+    return e.is(Kind::clock_stepped, Kind::clock_rate) && e.node != 0 && !drifts;
   });
 }
 
@@ -76,10 +72,19 @@ TtlCommand last_ttl_command(const Record& record, const StoredKey& held) {
   return command;
 }
 
-// Returns true if the owner sent a renewal in [from, to), whether or not it succeeded.
+// Returns true if the owner sent a renewal in [from, to), whether or not it succeeded. A library's
+// watchdog does not report its attempts, so it is assumed to have tried during an outage.
 bool tried_to_renew(const Record& record, const Grant& grant, EventIndex from, EventIndex to) {
-  for (EventIndex i = from; i < to && i < record.history.events.size(); ++i) {
+  const history::LockSetup* lock = record.lock(grant.resource);
+  const bool unreported = lock != nullptr && lock->watchdog &&
+                          std::max(from, grant.returned) < to &&
+                          record.history.setup.driver_of(grant.actor) != nullptr;
+  for (EventIndex i = unreported ? 0 : from; i < to && i < record.history.events.size(); ++i) {
     const Event& e = record.event(i);
+    const bool outage = e.is(Kind::node_paused, Kind::node_crashed, Kind::node_impaired) ||
+                        (e.is(Kind::link_down) && e.actor == grant.actor);
+    if (unreported && outage && end_of_effect(record, i) > from) return true;
+    if (i < from) continue;
     if (e.kind == Kind::renewal_sent && e.grant == grant.id) return true;
     const bool is_grant_key = e.actor == grant.actor && e.resource == grant.resource;
     if (e.kind == Kind::key_ttl_changed && is_grant_key) return true;
@@ -123,28 +128,15 @@ std::vector<KeyLoss> key_losses(const Record& record, const Grant& grant,
     if (held != nullptr && (held->end == kNoEvent || held->end > index)) continue;
     auto it = std::find_if(all.begin(), all.end(),
                            [&](const KeyLoss& e) { return is_same_loss(record, e, held); });
-    if (it == all.end()) {
-      all.push_back({});
-      it = all.end() - 1;
-      if (held != nullptr) {
-        it->kind = record.event(held->end).kind;
-        it->event = held->end;
-      }
-    }
+    if (it == all.end()) it = all.emplace(all.end());
     it->nodes.push_back(node);
     if (held != nullptr) {
+      it->kind = record.event(held->end).kind;
       it->held.push_back(held);
       it->event = std::min(it->event, held->end);
     }
   }
   return all;
-}
-
-std::vector<std::string> names(const Record& record, const std::vector<NodeId>& nodes) {
-  std::vector<std::string> texts;
-  texts.reserve(nodes.size());
-  for (const NodeId node : nodes) texts.push_back(node_name(record.history, node));
-  return texts;
 }
 
 // Returns the client's longest pause that overlaps [from, to), or kNoEvent.
@@ -195,19 +187,16 @@ void add_clocks(Chain& chain, const Record& record, const std::vector<EventIndex
     if (!contains(nodes, node)) nodes.push_back(node);
   }
   std::sort(nodes.begin(), nodes.end());
-  const auto same = [&record](EventIndex a, EventIndex b) {
-    return record.event(a).kind == record.event(b).kind &&
-           record.event(a).clock_change() == record.event(b).clock_change();
-  };
-  const bool all_same = std::all_of(clocks.begin(), clocks.end(),
-                                    [&](EventIndex i) { return same(i, clocks.front()); });
+  const Event& first = record.event(clocks.front());
+  const bool all_same = std::ranges::all_of(clocks, [&](EventIndex i) {
+    return record.event(i).is(first.kind) && record.event(i).clock_change() == first.clock_change();
+  });
   if (nodes.size() < 2 || !all_same) {
     for (const EventIndex i : clocks) chain.add_effect(i, weight::kFault);
     return;
   }
-  const Event& first = record.event(clocks.front());
   chain.add_effects(clocks, weight::kFault,
-                    fmt::format("the clocks of {} {}", listed(names(record, nodes)),
+                    fmt::format("the clocks of {} {}", listed_nodes(record.history, nodes),
                                 first.kind == Kind::clock_stepped
                                     ? fmt::format("jumped by +{}", span(first.clock_step()))
                                     : fmt::format("drifted by {}", rate(first.drift_ppm()))));
@@ -260,7 +249,7 @@ void add_early_expiry(Chain& chain, const Record& record, const Grant& grant, co
   const std::string client = actor_name(record.history, grant.actor);
   const std::string when =
       fmt::format("{} before the end of its TTL of {}", span(early), span(ttl_of(record, grant)));
-  const std::string where = listed(names(record, loss.nodes));
+  const std::string where = listed_nodes(record.history, loss.nodes);
   const std::vector<EventIndex> clocks = clocks_ahead(record, loss);
   if (!clocks.empty()) {
     add_clocks(chain, record, clocks);
@@ -349,7 +338,7 @@ void add_expiry(Chain& chain, const Record& record, const Grant& grant, const Ke
   const std::string ttl = whole > 0 ? " of " + span(whole) : "";
   chain.add_decisive(how, loss.event,
                      fmt::format("{}'s key expired on {} at the end of its TTL{}{}", client,
-                                 listed(names(record, loss.nodes)), ttl, why));
+                                 listed_nodes(record.history, loss.nodes), ttl, why));
 }
 
 // Explains a key that a command deleted or overwrote.
@@ -358,7 +347,7 @@ void add_removal(Chain& chain, const Record& record, const Grant& grant, const K
   const std::string owner = actor_name(record.history, grant.actor);
   const std::string by = actor_name(record.history, end.actor);
   const std::string did = loss.kind == Kind::key_set ? "overwrote" : "deleted";
-  const std::string where = listed(names(record, loss.nodes));
+  const std::string where = listed_nodes(record.history, loss.nodes);
   if (end.actor == grant.actor || end.actor == 0) {
     // A deletion before the acquire returned is the delayed cleanup of an earlier attempt.
     const bool cleanup = grant.returned != kNoEvent && loss.event < grant.returned;
@@ -405,16 +394,13 @@ void add_removal(Chain& chain, const Record& record, const Grant& grant, const K
 // restart on.
 EventIndex restart_without(const Record& record, const KeyLoss& loss) {
   const NodeId node = record.event(loss.event).node;
-  const auto started = [&](EventIndex i) {
-    return record.event(i).kind == Kind::node_started && record.event(i).node == node;
-  };
   bool down = false;
   EventIndex last = kNoEvent;
   for (EventIndex i = loss.held.front()->set; i < record.history.events.size(); ++i) {
     if (i == loss.event && last != kNoEvent && !down) return last;
     const Event& e = record.event(i);
     if (e.kind == Kind::node_crashed && e.node == node) down = true;
-    if (!started(i)) continue;
+    if (e.kind != Kind::node_started || e.node != node) continue;
     if (i > loss.event) return i;
     down = false;
     last = i;
@@ -435,7 +421,7 @@ void add_drop(Chain& chain, const Record& record, const Grant& grant, const KeyL
       again != kNoEvent) {
     chain.add_decisive(
         Mechanism::lost_in_restart, again,
-        fmt::format("{} restarted without {}'s key", listed(names(record, loss.nodes)),
+        fmt::format("{} restarted without {}'s key", listed_nodes(record.history, loss.nodes),
                     actor_name(record.history, grant.actor)));
     return;
   }
@@ -446,14 +432,13 @@ void add_drop(Chain& chain, const Record& record, const Grant& grant, const KeyL
   chain.add_effects(
       {loss.event}, weight::kKeyLoss,
       fmt::format("{}'s key was lost on {} due to {}", actor_name(record.history, grant.actor),
-                  listed(names(record, loss.nodes)), drop_cause_name(end.drop_cause())));
+                  listed_nodes(record.history, loss.nodes), drop_cause_name(end.drop_cause())));
 }
 
 // Explains a key that was written to the old master after a replica had been promoted. Returns
 // false and adds nothing if the key was written before the promotion.
 bool add_old_master(Chain& chain, const Record& record, const Grant& grant, EventIndex promoted) {
-  const auto held = std::find_if(record.keys.begin(), record.keys.end(),
-                                 [&](const StoredKey& one) { return one.grant == grant.id; });
+  const auto held = std::ranges::find(record.keys, grant.id, &StoredKey::grant);
   if (held == record.keys.end() || held->set < promoted) return false;
   add_promotion(chain, record, promoted, weight::kFault);
   chain.add_decisive(
@@ -495,7 +480,7 @@ void add_never_stored(Chain& chain, const Record& record, const Grant& grant, co
   std::sort(unreachable.begin(), unreachable.end());
   chain.add_effects(
       partitions, weight::kIndirect,
-      fmt::format("{} was partitioned from {}", client, listed(names(record, unreachable))));
+      fmt::format("{} was partitioned from {}", client, listed_nodes(record.history, unreachable)));
   add_effects(chain, record, {{}, left_out, 0, index}, weight::kContext);
 }
 
@@ -523,7 +508,14 @@ history::Nanos ttl_of(const Record& record, const Grant& grant) {
 
 void add_key_loss(Chain& chain, const Record& record, const Grant& grant,
                   const std::vector<NodeId>& nodes, EventIndex index) {
-  if (!record.history.setup.evidence.server_keys) return;
+  if (!record.history.setup.evidence.server_keys) {
+    // The loss was not observed, so show the faults on the lock servers and the holder's links.
+    EffectFilter filter{{grant.actor}, {}, 0, index, grant.called};
+    for (const history::NodeSetup& node : record.history.setup.nodes) {
+      if (!node.guarded) filter.nodes.push_back(node.node);
+    }
+    return add_effects(chain, record, filter, weight::kFault);
+  }
   std::vector<KeyLoss> ended = key_losses(record, grant, nodes, index);
   const auto on_time = [&](const KeyLoss& one) { return expired_normally(record, grant, one); };
   if (std::ranges::any_of(ended, on_time)) {

@@ -15,17 +15,9 @@ std::string trimmed(Nanos value, Nanos unit, int digits, std::string_view suffix
   Nanos step = unit;
   for (int i = 0; i < digits; ++i) step /= 10;
   const Nanos rounded = (value + step / 2) / step * step;
-  std::string text = fmt::format("{}", rounded / unit);
-  Nanos rest = rounded % unit;
-  if (rest != 0) {
-    std::string decimals;
-    for (int i = 0; i < digits && rest != 0; ++i) {
-      rest *= 10;
-      decimals += static_cast<char>('0' + rest / unit);
-      rest %= unit;
-    }
-    text += "." + decimals;
-  }
+  std::string text = fmt::format("{}.{:0{}}", rounded / unit, rounded % unit / step, digits);
+  text.erase(text.find_last_not_of('0') + 1);
+  if (text.back() == '.') text.pop_back();
   return fmt::format("{} {}", text, suffix);
 }
 
@@ -84,6 +76,10 @@ std::string grouped(std::uint64_t count) {
   return digits;
 }
 
+std::string counted(std::uint64_t count, std::string_view noun) {
+  return fmt::format("{} {}{}", grouped(count), noun, count == 1 ? "" : "s");
+}
+
 std::string rate(std::int64_t ppm) {
   const std::int64_t size = ppm < 0 ? -ppm : ppm;
   constexpr std::int64_t kPercent = 10'000;
@@ -110,6 +106,13 @@ std::string node_name(const history::History& history, history::NodeId node) {
 
 std::string resource_name(const history::History& history, history::ResourceId resource) {
   return named(history.resources, resource);
+}
+
+std::string listed_nodes(const history::History& history,
+                         const std::vector<history::NodeId>& nodes) {
+  std::vector<std::string> names(nodes.size());
+  for (std::size_t i = 0; i < nodes.size(); ++i) names[i] = node_name(history, nodes[i]);
+  return listed(names);
 }
 
 std::string token_name(const history::History& history, history::TokenId token) {

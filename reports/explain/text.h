@@ -19,6 +19,8 @@ std::string exact_seconds(history::Nanos at);
 std::string span(history::Nanos length);
 // Formats a count with thousands separators: "1,000".
 std::string grouped(std::uint64_t count);
+// Formats a count with its noun: "1 key", "2,000 keys".
+std::string counted(std::uint64_t count, std::string_view noun);
 // Formats a clock drift: "+25 %", "-500 ppm".
 std::string rate(std::int64_t ppm);
 // Joins names as in "n1, n2 and n3".
@@ -28,6 +30,8 @@ std::string listed(const std::vector<std::string>& names);
 std::string actor_name(const history::History& history, history::ActorId actor);
 std::string node_name(const history::History& history, history::NodeId node);
 std::string resource_name(const history::History& history, history::ResourceId resource);
+std::string listed_nodes(const history::History& history,
+                         const std::vector<history::NodeId>& nodes);
 // Returns a lock token, truncated to 12 bytes.
 std::string token_name(const history::History& history, history::TokenId token);
 // Returns "F2: pause A for 15 s", or just "F2" if the fault has no description.

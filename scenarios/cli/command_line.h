@@ -3,6 +3,7 @@
 #pragma once
 
 #include <atomic>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -22,6 +23,7 @@ int run_command(const Arguments& arguments, const Sharding& sharding);
 int sweep_command(const Arguments& arguments, const Sharding& sharding);
 int explore_command(const Arguments& arguments, const Sharding& sharding);
 int compare_command(const Arguments& arguments);
+int check_command(const Arguments& arguments);
 int list_command(const Arguments& arguments);
 int new_command(const Arguments& arguments);
 int report_command(const Arguments& arguments);
@@ -35,13 +37,21 @@ extern std::string program_name;
 // Set by SIGINT and SIGTERM. Long-running work polls this flag.
 extern std::atomic<bool> interrupted;
 
-// Prints an error to stderr and returns kBadInput.
-int bad_input(const std::string& message);
+// Thrown to end the command once the reason has been printed.
+struct Exit {
+  int code;
+};
+
+// Prints `problem`, if there is one, to stderr. Returns true if there is.
+bool print_error(const std::optional<std::string>& problem);
+// Prints an error and throws Exit{kBadInput}.
+[[noreturn]] void bad_input(const std::string& message);
+// Prints `problem`, if there is one, and throws Exit{kEnvironmentFailure}.
+void exit_on_error(const std::optional<std::string>& problem);
 
 // Expands each argument to scenario files. An argument is a file, a folder (searched recursively)
 // or, if no such path exists, the name of a catalogue scenario. No arguments means the whole
-// catalogue. Sets `problem` on failure.
-std::vector<std::string> scenario_files(const std::vector<std::string>& paths,
-                                        std::string& problem);
+// catalogue. Throws Exit if an argument matches nothing.
+std::vector<std::string> scenario_files(const std::vector<std::string>& paths);
 
 }  // namespace holdfast::cli

@@ -22,8 +22,6 @@
 
 namespace holdfast::cli {
 
-namespace po = boost::program_options;
-
 namespace {
 
 po::options_description compare_options_description() {
@@ -34,27 +32,25 @@ po::options_description compare_options_description() {
       "simulated; scenarios/drivers/install.sh installs their libraries.\n\n"
       "example: holdfast compare holdfast set-nx-px my-scenario.json\n\noptions");
   auto add = options.add_options();
+  add("alternatives", "compare Redis with etcd, ZooKeeper and PostgreSQL, on real servers");
   add("fault", po::value<Arguments>()->default_value({}, "all"),
       "run only this fault; may be repeated");
   add("seeds", po::value<Count>()->default_value({5}, "5"), "simulated runs per cell");
   add("out", po::value<std::string>()->default_value("reports-out"), "folder for compare/");
   add("allow-exec", kAllowExecHelp);
-  add("help", "print this help");
   return options;
 }
 
-// Returns false after printing an error if `name` is not in `known`.
-bool is_standard(std::string_view kind, const std::string& name, const Arguments& known) {
-  if (std::ranges::count(known, name) > 0) return true;
+// Throws Exit if `name` is not in `known`.
+void require_standard(std::string_view kind, const std::string& name, const Arguments& known) {
+  if (std::ranges::count(known, name) > 0) return;
   bad_input(fmt::format("compare: unknown {0} \"{1}\"; the standard {0}s are {2}", kind, name,
                         fmt::join(known, ", ")));
-  return false;
 }
 
-std::optional<scenario::Scenario> value_or_print(scenario::ParseResult parsed) {
+scenario::Scenario value_or_exit(scenario::ParseResult parsed) {
   if (auto* scenario = std::get_if<scenario::Scenario>(&parsed)) return std::move(*scenario);
   bad_input("compare: " + std::get<1>(parsed).front().text());
-  return std::nullopt;
 }
 
 // Describes a lock by its effective options and, for a driver, its claim and versions.
@@ -62,9 +58,9 @@ std::string lock_setup_text(const scenario::Scenario& cell) {
   scenario::Errors errors;
   scenario::Value document = scenario::read_document(cell.text, cell.file, errors).value();
   scenario::apply_overrides(cell.overrides, document, errors);
-  std::string text = fmt::format("{}. World: {}. Masters: {}. Options: {}.", cell.description,
-                                 cell.sim ? "sim" : "live", cell.lock.nodes.size(),
-                                 to_json(*document.find("lock")));
+  std::string text = fmt::format("{}. World: {}. {}: {}. Options: {}.", cell.description,
+                                 cell.sim ? "sim" : "live", cell.is_redis() ? "Masters" : "Nodes",
+                                 cell.lock.nodes.size(), to_json(*document.find("lock")));
   if (!cell.lock.driver) return text + " Version: holdfast " HOLDFAST_VERSION ".";
   const driver::Description& declared = driver::describe(cell, cell.lock);
   constexpr std::array kClaims = {"none", "valid until a deadline", "held until reported lost"};
@@ -75,78 +71,83 @@ std::string lock_setup_text(const scenario::Scenario& cell) {
                      kClaims[static_cast<std::size_t>(declared.claim)], fmt::join(versions, ", "));
 }
 
-// Adds a row with the scenario of each cell. Returns false after printing an error.
-bool add_lock_row(compare::Matrix& matrix, const scenario::Scenario& lock) {
+// Adds a row with the scenario of each cell.
+void add_lock_row(compare::Matrix& matrix, const scenario::Scenario& lock) {
   compare::LockRow row{report::file_name(lock.name), lock.description};
+  if (matrix.alternatives) row.name = std::filesystem::path(lock.file).parent_path().filename();
   if (std::ranges::count(matrix.locks, row.name, &compare::LockRow::name) > 0) {
     bad_input(fmt::format(R"(compare: two locks are called "{}"; change "name" in {})", row.name,
                           lock.file));
-    return false;
   }
   for (const compare::StandardFault& fault : matrix.faults) {
     compare::Cell& cell = row.cells.emplace_back();
     const auto overrides = compare::overrides_for(fault, lock);
-    if (overrides.empty()) continue;
+    const std::string file =
+        matrix.alternatives ? scenario::folder_of(lock.file) + fault.name + ".json" : lock.file;
+    if (matrix.alternatives ? !scenario::is_file(file) : overrides.empty()) continue;
     const auto worlds = lock.sim ? scenario::Worlds::sim_only : scenario::Worlds::as_written;
-    cell.scenario = value_or_print(scenario::parse_file(lock.file, overrides, worlds));
-    if (!cell.scenario) return false;
+    cell.scenario = value_or_exit(scenario::parse_file(file, overrides, worlds));
     driver::check_drivers(*cell.scenario);
-    row.setup = lock_setup_text(*cell.scenario);
+    row.setup = lock_setup_text(matrix.alternatives ? lock : *cell.scenario);
     cell.scenario->name = row.name + "." + fault.name;
     cell.scenario->description = fault.description;
   }
   matrix.locks.push_back(std::move(row));
-  return true;
 }
 
-// Returns the matrix without verdicts, or nullopt after printing an error.
-std::optional<compare::Matrix> plan_matrix(const Arguments& locks, const Arguments& faults) {
-  const std::string folder = std::filesystem::proximate(HOLDFAST_CATALOGUE "/../compare");
-  compare::Matrix matrix;
+// Returns the matrix without verdicts.
+compare::Matrix plan_matrix(const Arguments& locks, const Arguments& faults, bool alternatives) {
+  const std::string folder = std::filesystem::proximate(scenario::data_path("compare"));
+  const std::string rows =
+      std::filesystem::proximate(folder + (alternatives ? "/../alternatives" : "/locks"));
+  compare::Matrix matrix{.alternatives = alternatives};
+  const auto columns = compare::read_standard_faults(
+      folder + (alternatives ? "/alternatives.json" : "/faults.json"));
   Arguments known;
-  for (const auto& fault : compare::read_standard_faults(folder + "/faults.json")) {
-    known.push_back(fault.name);
-    if (faults.empty() || std::ranges::count(faults, fault.name) > 0)
+  for (const compare::StandardFault& fault : columns) {
+    const bool is_figure = alternatives && known.size() + compare::kFigures == columns.size();
+    if (!is_figure) known.push_back(fault.name);
+    if (is_figure || faults.empty() || std::ranges::count(faults, fault.name) > 0)
       matrix.faults.push_back(fault);
   }
-  for (const std::string& name : faults) {
-    if (!is_standard("fault", name, known)) return std::nullopt;
-  }
-  known = scenario::json_files(folder + "/locks/");
-  std::ranges::transform(known, known.begin(), scenario::stem);
+  for (const std::string& name : faults) require_standard("fault", name, known);
+  known.clear();
+  for (const auto& row : std::filesystem::directory_iterator(rows))
+    known.push_back(row.path().stem());
   std::ranges::sort(known);
   for (const std::string& name : locks.empty() ? known : locks) {
-    const bool is_file = name.ends_with(".json");
-    if (!is_file && !is_standard("lock", name, known)) return std::nullopt;
-    const auto lock = value_or_print(
-        scenario::parse_file(is_file ? name : fmt::format("{}/locks/{}.json", folder, name)));
-    if (lock && locks.empty() && !lock->sim) continue;
-    if (!lock || !add_lock_row(matrix, *lock)) return std::nullopt;
+    const bool is_file = !alternatives && name.ends_with(".json");
+    if (!is_file) require_standard("lock", name, known);
+    const auto file = fmt::format("{}/{}{}.json", rows, name, alternatives ? "/no-fault" : "");
+    const auto lock = value_or_exit(scenario::parse_file(is_file ? name : file));
+    if (!locks.empty() || lock.sim || alternatives) add_lock_row(matrix, lock);
   }
   return matrix;
 }
 
-void throw_if(const std::optional<std::string>& problem) {
-  if (problem) throw std::runtime_error(*problem);
-}
-
 // Runs a cell as `holdfast run` would, and writes its reports to a subfolder of `out`.
-void run_cell(compare::Cell& cell, std::uint64_t seeds, const std::string& out) {
+void run_cell(const compare::Matrix& matrix, compare::LockRow& row, compare::Cell& cell,
+              const std::string& out) {
   if (!cell.scenario) return;
   const scenario::Scenario& scenario = *cell.scenario;
   // One job, because starting more driver processes would cost more than the few seeds do.
-  const RunOptions options{.paths = {}, .seeds = seeds, .jobs = 1};
+  const RunOptions options{.paths = {}, .seeds = matrix.seeds, .jobs = 1};
+  history::History run;
   report::Report report{HOLDFAST_VERSION, {}};
   report::ScenarioResult& result = report.scenarios.emplace_back(
       scenario.sim
           ? combine_shards(scenario, options,
                            Sharding::Partials(1, simulate_shard(scenario, options, Shard())))
-          : run_live(scenario, options));
+          : run_live(scenario, options, &run));
   if (interrupted) return;
   if (result.environment_failures > 0) throw std::runtime_error(result.environment_failure);
   result.description = scenario.description;  // Omit the long list of overrides.
-  compare::evaluate(cell, result);
-  throw_if(report::write_reports(report, out + scenario.name));
+  matrix.alternatives ? evaluate_alternative(cell, result, run) : evaluate(cell, result);
+  if (matrix.alternatives && result.met)
+    add_figures(run, std::span(row.cells).last<compare::kFigures>());
+  if (row.setup.find(result.server) == std::string::npos)
+    row.setup += " Server: " + result.server + ".";
+  exit_on_error(report::write_reports(report, out + scenario.name));
   cell.page = (result.violations.empty() ? report.index_path : result.violations.front().html_path)
                   .substr(out.size());
 }
@@ -154,25 +155,24 @@ void run_cell(compare::Cell& cell, std::uint64_t seeds, const std::string& out) 
 }  // namespace
 
 int compare_command(const Arguments& arguments) {
-  const auto parsed = parse_arguments("compare", arguments, compare_options_description());
-  if (const int* code = std::get_if<int>(&parsed)) return *code;
-  const auto& [values, locks] = std::get<ParsedArguments>(parsed);
-  auto matrix = plan_matrix(locks, values["fault"].as<Arguments>());
-  if (!matrix) return kBadInput;
-  matrix->seeds = values["seeds"].as<Count>().value;
-  if (matrix->seeds == 0) return bad_input("compare: --seeds 0: expected at least 1");
+  const auto [values, locks] = parse_arguments("compare", arguments, compare_options_description());
+  auto matrix =
+      plan_matrix(locks, values["fault"].as<Arguments>(), values.contains("alternatives"));
+  if (matrix.alternatives && !values["seeds"].defaulted())
+    bad_input("compare: --alternatives runs each cell once, live; remove --seeds");
+  matrix.seeds = *read_count(values, "seeds", 1);
   const std::string out = std::filesystem::path(values["out"].as<std::string>()) / "compare/";
-  if (const auto problem = check_folder_writable(out)) return bad_input(*problem);
-  for (compare::LockRow& row : matrix->locks) {
+  if (const auto problem = check_folder_writable(out)) bad_input(*problem);
+  for (compare::LockRow& row : matrix.locks) {
     fmt::print(stderr, "running {}\n", row.name);
     for (compare::Cell& cell : row.cells) {
-      run_cell(cell, matrix->seeds, out);
+      run_cell(matrix, row, cell, out);
       if (interrupted) return kInterrupted;
     }
   }
-  throw_if(write_file(out + "matrix.md", compare::render_markdown(*matrix)));
-  throw_if(write_file(out + "index.html", compare::render_html(*matrix)));
-  fmt::print("{}\nversions, options and fixes: {}index.html\n", compare::render_terminal(*matrix),
+  exit_on_error(write_file(out + "matrix.md", compare::render_markdown(matrix)));
+  exit_on_error(write_file(out + "index.html", compare::render_html(matrix)));
+  fmt::print("{}\nversions, options and fixes: {}index.html\n", compare::render_terminal(matrix),
              out);
   return kOk;
 }

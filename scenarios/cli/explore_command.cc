@@ -102,8 +102,9 @@ int print_findings(const ExploreOptions& options, const explore::SearchResult& r
   if (untested && none_finished) {
     text += "\nNothing was tested: no run finished.\n";
   } else if (untested) {
-    text += result.grants == 0 ? "\nNothing was tested: no client acquired the lock.\n"
-                               : "\nNothing was tested: no run could check the invariant.\n";
+    text += result.grants == 0
+                ? "\nNothing was tested: no client acquired the lock. `run` shows why.\n"
+                : "\nNothing was tested: no run could check the invariant.\n";
   } else {
     text += fmt::format("\nFound {} implementation bug{} and {} design limit{}.\n", bugs,
                         bugs == 1 ? "" : "s", limits, limits == 1 ? "" : "s");
@@ -114,8 +115,28 @@ int print_findings(const ExploreOptions& options, const explore::SearchResult& r
         "--explain{3}\n",
         folder, program_name, findings.front().name, allow_exec_option());
   }
+  bool failed = untested;
+  for (const explore::Finding& finding : findings) {
+    const bool known = options.baseline && !is_new(finding, *options.baseline);
+    if (options.baseline) text += (known ? "known  " : "NEW    ") + finding.name + "\n";
+    if (!known && (finding.violation.is_bug() || options.strict)) failed = true;
+  }
   std::fputs(text.c_str(), stdout);
-  return untested || bugs > 0 || (limits > 0 && options.strict) ? kNotMet : kOk;
+  return failed ? kNotMet : kOk;
+}
+
+// Writes the HTML pages and prints the path of their index. Returns the first error.
+std::optional<std::string> write_pages(const ExploreOptions& options,
+                                       const explore::SearchResult& result,
+                                       const std::vector<explore::Finding>& findings) {
+  const std::filesystem::path folder = std::filesystem::path(options.out) / "explore";
+  if (auto problem = check_folder_writable(folder)) return problem;
+  const std::string& subject = options.subject.scenario.name;
+  for (const auto& [file, page] : render_pages(subject, findings, result, options.search)) {
+    if (auto problem = write_file(folder / file, page)) return problem;
+  }
+  fmt::print("report: {}/index.html\n", folder.string());
+  return std::nullopt;
 }
 
 // Shrinks, saves and prints the findings. Returns the exit code.
@@ -129,12 +150,13 @@ int conclude_search(const ExploreOptions& options, const explore::SearchResult& 
   const SearchProgress progress;
   progress.show("shrinking the findings and testing fixes");
   auto findings = make_findings(options.subject, result, search);
+  archive_findings(options.subject, folder);
   bool failed = false;
-  for (const explore::Finding& finding : findings) {
-    if (const auto problem = write_file(folder + "/" + finding.name + ".json", finding.text)) {
-      std::fprintf(stderr, "holdfast: %s\n", problem->c_str());
-      failed = true;
-    }
+  for (explore::Finding& finding : findings) {
+    const std::string file = folder + "/" + finding.name + ".json";
+    finding.run.reproduce =
+        fmt::format("{} run {} --explain{}", program_name, file, allow_exec_option());
+    failed |= print_error(write_file(file, finding.text));
   }
   for (explore::Finding& finding : findings) {
     if (!options.confirm_live || was_interrupted || interrupted) break;
@@ -143,6 +165,7 @@ int conclude_search(const ExploreOptions& options, const explore::SearchResult& 
   }
   progress.show("");
   const int code = print_findings(options, result, findings, folder);
+  failed |= print_error(write_pages(options, result, findings));
   if (was_interrupted || interrupted) return kInterrupted;
   return failed ? kEnvironmentFailure : code;
 }
@@ -173,11 +196,9 @@ void print_search_plan(const ExploreOptions& options) {
 }  // namespace
 
 int explore_command(const Arguments& arguments, const Sharding& sharding) {
-  const auto parsed = parse_explore_options(arguments, sharding.is_sharded());
-  if (const int* code = std::get_if<int>(&parsed)) return *code;
-  const auto& options = std::get<ExploreOptions>(parsed);
+  const auto options = parse_explore_options(arguments, sharding.is_sharded());
   const std::string folder = std::filesystem::path(options.out) / "findings";
-  if (const auto problem = check_folder_writable(folder)) return bad_input("--out: " + *problem);
+  if (const auto problem = check_folder_writable(folder)) bad_input("--out: " + *problem);
   print_search_plan(options);
 
   // The last quarter of a time budget is for shrinking and for testing fixes. Drivers need half.
@@ -197,9 +218,8 @@ int explore_command(const Arguments& arguments, const Sharding& sharding) {
     return partial;
   };
   const auto partials = sharding.collect({&options.subject.scenario, 1}, options.out, compute);
-  if (const int* code = std::get_if<int>(&partials)) return *code;
   explore::SearchResult result;
-  for (const auto& partial : std::get<Sharding::Partials>(partials)) {
+  for (const auto& partial : partials) {
     result.add(partial.get<explore::SearchResult>());
   }
   return conclude_search(options, result, deadline, folder);

@@ -3,10 +3,9 @@
 
 #include <optional>
 #include <string>
-#include <variant>
 
 #include "scenarios/cli/command_line.h"
-#include "scenarios/explore/search.h"
+#include "scenarios/explore/baseline.h"
 
 namespace holdfast::cli {
 
@@ -15,11 +14,12 @@ struct ExploreOptions {
   explore::SearchOptions search;
   std::optional<Duration> time;  // The budget, unless it is a number of runs.
   std::string out;
+  std::optional<explore::Baseline> baseline;
   bool strict = false;  // Design limits also set exit code 1.
   bool confirm_live = false;
 };
 
-// Returns the options and the parsed file, or an exit code after printing the help or an error.
-std::variant<ExploreOptions, int> parse_explore_options(const Arguments& arguments, bool sharded);
+// Returns the options and the parsed file. Throws Exit after printing the help or an error.
+ExploreOptions parse_explore_options(const Arguments& arguments, bool sharded);
 
 }  // namespace holdfast::cli

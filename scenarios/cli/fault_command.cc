@@ -22,32 +22,26 @@ int print_fault_help() {
   return kOk;
 }
 
-// Returns the control socket of the only running `holdfast serve`. Otherwise prints an error and
-// returns "".
+// Returns the control socket of the only running `holdfast serve`. Otherwise throws Exit.
 std::string find_control_socket() {
   const auto served = serve::running_services();
   if (served.size() == 1) return served.front();
   if (served.empty()) {
     bad_input(
         "fault: no `holdfast serve` is running for this user; start one or pass --control PATH");
-    return {};
   }
-  bad_input("fault: several `holdfast serve` processes are running; choose one:");
+  print_error("fault: several `holdfast serve` processes are running; choose one:");
   for (const auto& path : served) std::fprintf(stderr, "  --control %s\n", path.c_str());
-  return {};
+  throw Exit{kBadInput};
 }
 
 int send_fault(const std::string& path, const Command& words) {
   live::CommandConnection connection(path, 0);
   const auto reply = connection.try_call(words, kReplyTimeout);
-  if (!reply) {
-    std::fprintf(stderr, "holdfast: fault: control socket %s: %s\n", path.c_str(),
-                 connection.last_error().c_str());
-    return kEnvironmentFailure;
-  }
+  if (!reply) exit_on_error("fault: control socket " + path + ": " + connection.last_error());
   if (reply->is_error()) {
     const bool code = reply->text.starts_with("ERR ");
-    return bad_input("fault: " + reply->text.substr(code ? 4 : 0));
+    bad_input("fault: " + reply->text.substr(code ? 4 : 0));
   }
   std::fputs(reply->text.c_str(), stdout);
   if (reply->text.empty() || reply->text.back() != '\n') std::fputs("\n", stdout);
@@ -63,19 +57,18 @@ int fault_command(const Arguments& arguments) {
     path = words[1];
     words.erase(words.begin(), words.begin() + 2);
   }
-  if (words.empty()) return bad_input("fault: no fault given; see holdfast fault --help");
+  if (words.empty()) bad_input("fault: no fault given; see holdfast fault --help");
   if (words[0] == "--help" || words[0] == "-h") return print_fault_help();
   Command command;
   if (words.size() > 1) {
     for (const auto& word : words) command.add(word);
   } else if (!sim::redis::split_words(words[0], command)) {
-    return bad_input("fault: unbalanced quotes in: " + words[0]);
+    bad_input("fault: unbalanced quotes in: " + words[0]);
   }
-  if (command.empty()) return bad_input("fault: no fault given; see holdfast fault --help");
+  if (command.empty()) bad_input("fault: no fault given; see holdfast fault --help");
   // Help does not need a running server.
   if (command.size() == 1 && command[0] == "help") return print_fault_help();
-  if (path.empty()) path = find_control_socket();
-  return path.empty() ? kBadInput : send_fault(path, command);
+  return send_fault(path.empty() ? find_control_socket() : path, command);
 }
 
 }  // namespace holdfast::cli

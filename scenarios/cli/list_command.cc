@@ -1,45 +1,34 @@
 // `holdfast list` prints scenarios, grouped by topic folder.
-#include <fmt/format.h>
-
 #include <cstdio>
 #include <filesystem>
 #include <map>
 
 #include "scenarios/cli/command_line.h"
+#include "scenarios/cli/parse_arguments.h"
+#include "scenarios/format/nearest_name.h"
 #include "scenarios/format/parse.h"
 
 namespace holdfast::cli {
 
 using scenario::Expectation;
+using scenario::join;
 using scenario::Scenario;
 
 namespace {
 
-// Explains one prefix of the ids in a scenario's `source` list.
-struct SourcePrefix {
-  std::string_view prefix, meaning;
-};
-constexpr SourcePrefix kSourcePrefixes[] = {
-    {"KLEPP", "Martin Kleppmann, How to do distributed locking (2016)"},
-    {"ANTIREZ", "Salvatore Sanfilippo, Is Redlock safe? (2016)"},
-    {"DOCS", "Redis's documentation, Distributed Locks with Redis"},
-    {"F", "a bug reported in a lock library or in code that uses one"},
-    {"conformance", "measured behaviour of Redis 7.0.15 (a case in tests/conformance)"},
-    {"A", "a claim or example from one of three tutorials on Redis locks"},
-};
+constexpr const char* kListHelp = R"(usage: holdfast list [SCENARIO...]
+Lists scenarios by topic. SCENARIO is a file, a folder or a catalogue name; the default
+is the whole catalogue. For a single scenario, also prints expectations and sources.
 
-void print_source_prefixes() {
-  std::puts("\nsource prefixes (scenarios/catalogue/README.md lists every id):");
-  for (const SourcePrefix& origin : kSourcePrefixes) {
-    std::puts(fmt::format("    {:<12}{}", origin.prefix, origin.meaning).c_str());
-  }
-}
+example: holdfast list gc-pause
 
-std::string joined(const std::vector<std::string>& words) {
-  std::string text;
-  for (const auto& word : words) text += (text.empty() ? "" : ", ") + word;
-  return text;
-}
+source prefixes (scenarios/catalogue/README.md lists every id):
+    KLEPP       Martin Kleppmann, How to do distributed locking (2016)
+    ANTIREZ     Salvatore Sanfilippo, Is Redlock safe? (2016)
+    DOCS        Redis's documentation, Distributed Locks with Redis
+    F           a bug reported in a lock library or in code that uses one
+    conformance measured behaviour of Redis 7.0.15 (a case in tests/conformance)
+    A           a claim or example from one of three tutorials on Redis locks)";
 
 void print_details(const Scenario& scenario) {
   std::vector<std::string> broken;
@@ -51,9 +40,9 @@ void print_details(const Scenario& scenario) {
   std::vector<std::string> worlds;
   if (scenario.sim) worlds.emplace_back("sim");
   if (scenario.live) worlds.emplace_back("live");
-  std::printf("    expects %s\n", broken.empty() ? "all invariants hold" : joined(broken).c_str());
-  std::printf("    source  %s\n", joined(scenario.source).c_str());
-  std::printf("    worlds  %s\n", joined(worlds).c_str());
+  std::printf("    expects %s\n", broken.empty() ? "all invariants hold" : join(broken).c_str());
+  std::printf("    source  %s\n", join(scenario.source).c_str());
+  std::printf("    worlds  %s\n", join(worlds).c_str());
   std::printf("    file    %s\n", scenario.file.c_str());
 }
 
@@ -62,27 +51,18 @@ void print_details(const Scenario& scenario) {
 int list_command(const Arguments& arguments) {
   for (const auto& argument : arguments) {
     if (argument == "--help") {
-      std::puts(
-          "usage: holdfast list [SCENARIO...]\n"
-          "Lists scenarios by topic. SCENARIO is a file, a folder or a catalogue name; the "
-          "default\n"
-          "is the whole catalogue. For a single scenario, also prints expectations and sources.\n\n"
-          "example: holdfast list gc-pause");
-      print_source_prefixes();
+      std::puts(kListHelp);
       return kOk;
     }
-    if (argument.starts_with("-")) return bad_input("list: unknown option " + argument);
+    if (argument.starts_with("-")) bad_input("list: unknown option " + argument);
   }
-  std::string problem;
-  const auto files = scenario_files(arguments, problem);
-  if (!problem.empty()) return bad_input(problem);
+  const auto files = scenario_files(arguments);
   bool failed = false;
   std::map<std::string, std::vector<Scenario>> topics;
   for (const auto& file : files) {
     const auto result = scenario::parse_file(file);
     if (const auto* errors = std::get_if<std::vector<scenario::ParseError>>(&result)) {
-      for (const auto& error : *errors) std::fprintf(stderr, "%s\n", error.text().c_str());
-      failed = true;
+      failed |= print_all(*errors);
     } else {
       const auto folder = std::filesystem::absolute(file).lexically_normal().parent_path();
       topics[folder.filename()].push_back(std::get<Scenario>(result));

@@ -8,7 +8,7 @@ namespace holdfast::cli {
 
 int live_client_command(const Arguments& arguments) {
   if (arguments.size() != 1)
-    return bad_input("live-client is an internal command; use holdfast run --world live");
+    bad_input("live-client is an internal command; use holdfast run --world live");
   return live::run_live_client(std::atoi(arguments[0].c_str()));
 }
 

@@ -22,14 +22,24 @@ namespace holdfast::cli {
 std::atomic<bool> interrupted{false};
 std::string program_name = "holdfast";
 
-int bad_input(const std::string& message) {
+bool print_error(const std::optional<std::string>& problem) {
+  if (!problem) return false;
   // Errors quote misplaced arguments, which may be URLs with credentials.
-  std::string text = message;
+  std::string text = *problem;
   const std::size_t first = text.find("://");
   const std::size_t last = text.rfind('@');
   if (last != text.npos && first < last) text.replace(first, last - first, "://***");
   std::fprintf(stderr, "holdfast: %s\n", text.c_str());
-  return kBadInput;
+  return true;
+}
+
+void bad_input(const std::string& message) {
+  print_error(message);
+  throw Exit{kBadInput};
+}
+
+void exit_on_error(const std::optional<std::string>& problem) {
+  if (print_error(problem)) throw Exit{kEnvironmentFailure};
 }
 
 namespace {
@@ -50,6 +60,7 @@ constexpr std::array kCommands{
     CommandRow{"run", run_command, "run scenarios and check their invariants"},
     CommandRow{"sweep", sweep_command, "measure violation rates and costs as one setting varies"},
     CommandRow{"compare", compare_command, "run several locks through the same faults"},
+    CommandRow{"check", check_command, "check a production lock log or a Jepsen history"},
     CommandRow{"merge", merge_command, "combine the results of a command that ran with --shard"},
     CommandRow{"list", list_command, "list the catalogue of scenarios by topic"},
     CommandRow{"new", new_command, "print a commented starter scenario"},
@@ -60,7 +71,6 @@ constexpr std::array kCommands{
 
 // Calls the command that wrote the shards again, with their results.
 int merge_command(const Arguments& arguments) {
-  namespace po = boost::program_options;
   po::options_description options(
       "usage: holdfast merge DIR... [options]\n"
       "Combines the shards of run, explore or sweep in these folders. Reports and exit code are\n"
@@ -69,20 +79,16 @@ int merge_command(const Arguments& arguments) {
   auto add = options.add_options();
   add("out", po::value<std::string>(), "folder for the reports (default: the first DIR)");
   add("allow-exec", kAllowExecHelp);
-  add("help", "print this help");
-  const auto parsed = parse_arguments("merge", arguments, options);
-  if (const int* code = std::get_if<int>(&parsed)) return *code;
-  const auto& [values, folders] = std::get<ParsedArguments>(parsed);
+  const auto [values, folders] = parse_arguments("merge", arguments, options);
   const auto sharding = Sharding::from_folders(folders);
-  if (!sharding) return kBadInput;
-  const std::string& name = sharding->command().at(0);
+  const std::string& name = sharding.command().at(0);
   Arguments original{"--out",
                      values.contains("out") ? values["out"].as<std::string>() : folders[0]};
-  original.insert(original.end(), sharding->command().begin() + 1, sharding->command().end());
+  original.insert(original.end(), sharding.command().begin() + 1, sharding.command().end());
   for (const auto& row : kCommands) {
-    if (row.name == name) return std::get<ShardedCommand>(row.run)(original, *sharding);
+    if (row.name == name) return std::get<ShardedCommand>(row.run)(original, sharding);
   }
-  return bad_input("merge: the shards name the unknown command '" + name + "'");
+  bad_input("merge: the shards name the unknown command '" + name + "'");
 }
 
 void print_help() {
@@ -105,10 +111,9 @@ int dispatch(const std::string& command, const Arguments& rest) {
   for (const auto& row : kCommands) {
     if (row.name != command) continue;
     if (const auto* plain = std::get_if<PlainCommand>(&row.run)) return (*plain)(rest);
-    const auto sharding = Sharding::from_arguments(command, rest);
-    return sharding ? std::get<ShardedCommand>(row.run)(rest, *sharding) : kBadInput;
+    return std::get<ShardedCommand>(row.run)(rest, Sharding::from_arguments(command, rest));
   }
-  return bad_input("unknown command '" + command + "'; see holdfast --help");
+  bad_input("unknown command '" + command + "'; see holdfast --help");
 }
 
 // Flushes stdout and turns a write error into exit code 3. A closed pipe, as in `holdfast list |
@@ -140,6 +145,8 @@ int run(const Arguments& all) {
   }
   try {
     return dispatch(all[0], Arguments(all.begin() + 1, all.end()));
+  } catch (const Exit& exit) {
+    return exit.code;
   } catch (const std::exception& error) {
     std::fprintf(stderr, "holdfast: %s\n", error.what());
     const auto* const failure = dynamic_cast<const driver::Failure*>(&error);

@@ -1,47 +1,46 @@
 #include "scenarios/cli/parse_arguments.h"
 
-#include <charconv>
+#include <fmt/format.h>
+
+#include <algorithm>
 #include <iostream>
+#include <thread>
 #include <utility>
 
 #include "scenarios/driver/description.h"
+#include "scenarios/format/duration.h"
+#include "scenarios/format/enum_names.h"
+#include "scenarios/format/nearest_name.h"
 #include "scenarios/format/overrides.h"
 
 namespace holdfast::cli {
 
-namespace po = boost::program_options;
-
 void validate(boost::any& result, const std::vector<std::string>& texts, Count*, int) {
   const std::string& text = po::validators::get_single_string(texts);
-  Count count;
-  const char* const end = text.data() + text.size();
-  const auto [stop, error] = std::from_chars(text.data(), end, count.value);
-  if (error != std::errc() || stop != end) throw po::invalid_option_value(text);
-  result = count;
+  const auto count = scenario::parse_number<std::uint64_t>(text);
+  if (!count) throw po::invalid_option_value(text);
+  result = Count{*count};
 }
 
-std::variant<ParsedArguments, int> parse_arguments(const std::string& command,
-                                                   const Arguments& arguments,
-                                                   const po::options_description& options) {
+ParsedArguments parse_arguments(const std::string& command, const Arguments& arguments,
+                                po::options_description options) {
+  options.add_options()("help", "print this help");
+  ParsedArguments parsed;
   po::options_description all;
-  all.add(options).add_options()("positional", po::value<std::vector<std::string>>());
+  all.add(options).add_options()("positional", po::value(&parsed.positional));
   po::positional_options_description positional;
   positional.add("positional", -1);
-  ParsedArguments parsed;
   try {
     po::store(po::command_line_parser(arguments).options(all).positional(positional).run(),
               parsed.values);
     po::notify(parsed.values);
   } catch (const po::error& error) {
-    return bad_input(command + ": " + error.what() + "; holdfast " + command +
-                     " --help lists the options");
+    bad_input(command + ": " + error.what() + "; holdfast " + command +
+              " --help lists the options");
   }
   if (parsed.values.count("help") != 0) {
     std::cout << options;
-    return kOk;
-  }
-  if (parsed.values.count("positional") != 0) {
-    parsed.positional = parsed.values["positional"].as<std::vector<std::string>>();
+    throw Exit{kOk};
   }
   // Only the user's own command line counts, not the one that `merge` then reads from a file.
   static bool from_user = true;
@@ -51,7 +50,41 @@ std::variant<ParsedArguments, int> parse_arguments(const std::string& command,
 
 const char* allow_exec_option() { return driver::is_exec_allowed() ? " --allow-exec" : ""; }
 
-std::optional<std::map<std::string, std::string>> read_overrides(const po::variables_map& values) {
+std::optional<std::uint64_t> read_count(const po::variables_map& values, const std::string& name,
+                                        std::uint64_t min, std::uint64_t max) {
+  if (!values.contains(name)) return std::nullopt;
+  const std::uint64_t count = values[name].as<Count>().value;
+  if (count >= min && count <= max) return count;
+  if (max == UINT64_MAX) bad_input(fmt::format("--{} {}: expected at least {}", name, count, min));
+  bad_input(fmt::format("--{} {}: expected {} to {}", name, count, min, max));
+}
+
+unsigned read_jobs(const po::variables_map& values) {
+  const auto jobs = read_count(values, "jobs", 1, 1024);
+  return jobs ? static_cast<unsigned>(*jobs) : std::max(1U, std::thread::hardware_concurrency());
+}
+
+std::string read_path(const po::variables_map& values, const std::string& name) {
+  const auto& path = values[name].as<std::string>();
+  if (path.empty() && !values[name].defaulted()) bad_input("--" + name + ": expected a path");
+  return path;
+}
+
+std::optional<check::Invariant> read_invariant(const po::variables_map& values) {
+  if (!values.contains("invariant")) return std::nullopt;
+  const auto& name = values["invariant"].as<std::string>();
+  const std::size_t found = check::find_invariant(name);
+  if (found < check::kInvariants) return static_cast<check::Invariant>(found);
+  bad_input("--invariant " + name + ": no such invariant" +
+            scenario::suggestion(name, scenario::invariant_names()));
+}
+
+bool print_all(const std::vector<scenario::ParseError>& messages) {
+  for (const auto& message : messages) std::cerr << message.text() << '\n';
+  return !messages.empty();
+}
+
+std::map<std::string, std::string> read_overrides(const po::variables_map& values) {
   std::map<std::string, std::string> overrides;
   if (values.count("set") == 0) return overrides;
   for (const std::string& assignment : values["set"].as<Arguments>()) {
@@ -60,7 +93,6 @@ std::optional<std::map<std::string, std::string>> read_overrides(const po::varia
     bad_input("--set " + assignment +
               (parsed ? ": this path is already set; remove one"
                       : ": expected PATH=VALUE, as in lock.ttl=20s"));
-    return std::nullopt;
   }
   return overrides;
 }

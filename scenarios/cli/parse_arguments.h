@@ -9,11 +9,13 @@
 #include <variant>
 #include <vector>
 
+#include "reports/check/registry.h"
 #include "scenarios/cli/command_line.h"
+#include "scenarios/format/parse.h"
 
 namespace holdfast::cli {
 
-inline constexpr std::uint64_t kMaxJobs = 1024;
+namespace po = boost::program_options;
 
 // A non-negative integer option. Boost's own parser would accept "-1" as 18446744073709551615.
 struct Count {
@@ -24,15 +26,25 @@ struct Count {
 void validate(boost::any& result, const std::vector<std::string>& texts, Count*, int);
 
 struct ParsedArguments {
-  boost::program_options::variables_map values;
+  po::variables_map values;
   std::vector<std::string> positional;
 };
 
-// Returns the parsed arguments, or an exit code after printing the help text or an error. `options`
-// must define --help.
-std::variant<ParsedArguments, int> parse_arguments(
-    const std::string& command, const Arguments& arguments,
-    const boost::program_options::options_description& options);
+// Adds --help to `options` and parses the arguments. This function and the read_ functions throw
+// Exit after printing the help text or an error.
+ParsedArguments parse_arguments(const std::string& command, const Arguments& arguments,
+                                po::options_description options);
+
+// Returns a Count option, which must lie in [min, max], or nullopt if it is absent.
+std::optional<std::uint64_t> read_count(const po::variables_map& values, const std::string& name,
+                                        std::uint64_t min = 0, std::uint64_t max = UINT64_MAX);
+unsigned read_jobs(const po::variables_map& values);  // The default is one per core.
+// Returns a path option that has a default. Only the default may be empty.
+std::string read_path(const po::variables_map& values, const std::string& name);
+std::optional<check::Invariant> read_invariant(const po::variables_map& values);
+
+// Prints errors or warnings to stderr. Returns true if there are any.
+bool print_all(const std::vector<scenario::ParseError>& messages);
 
 inline constexpr const char* kAllowExecHelp =
     "let the scenario run drivers that are not shipped, with your permissions";
@@ -43,8 +55,7 @@ const char* allow_exec_option();
 inline constexpr const char* kSetHelp =
     "PATH=VALUE: override a value of the scenario, as in lock.ttl=20s; may be repeated";
 
-// Returns the overrides of all --set options for parse_file(), or nullopt after printing an error.
-std::optional<std::map<std::string, std::string>> read_overrides(
-    const boost::program_options::variables_map& values);
+// Returns the overrides of all --set options for parse_file().
+std::map<std::string, std::string> read_overrides(const po::variables_map& values);
 
 }  // namespace holdfast::cli

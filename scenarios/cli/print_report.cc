@@ -3,12 +3,12 @@
 #include <sys/ioctl.h>
 #include <unistd.h>
 
-#include <charconv>
 #include <cstdio>
 #include <cstdlib>
 #include <string_view>
 
 #include "reports/render/terminal.h"
+#include "scenarios/format/duration.h"
 
 namespace holdfast::cli {
 namespace {
@@ -17,11 +17,8 @@ namespace {
 std::size_t terminal_columns() {
   if (isatty(STDOUT_FILENO) == 0) return report::kTerminalColumns;
   if (const char* text = std::getenv("COLUMNS")) {  // NOLINT(concurrency-mt-unsafe): one thread
-    const std::string_view digits(text);
-    std::size_t columns = 0;
-    const auto [end, error] =
-        std::from_chars(digits.data(), digits.data() + digits.size(), columns);
-    if (error == std::errc() && end == digits.data() + digits.size() && columns > 0) return columns;
+    if (const auto columns = scenario::parse_number<std::size_t>(text); columns > 0U)
+      return *columns;
   }
   winsize size{};
   if (ioctl(STDOUT_FILENO, TIOCGWINSZ, &size) == 0 && size.ws_col > 0) return size.ws_col;
@@ -42,13 +39,15 @@ void print_line(const report::ScenarioResult& result, std::size_t name_width) {
   std::fflush(stdout);
 }
 
+void print_violations(const report::ScenarioResult& result) {
+  for (const auto& violation : result.violations)
+    print(render_violation(result, violation, use_colour(), terminal_columns()) + "\n");
+}
+
 void print_report(const report::Report& report, bool explain) {
   print("\n" + render_details(report, use_colour()));
   for (const auto& result : report.scenarios) {
-    if (!explain) break;
-    for (const auto& violation : result.violations) {
-      print(render_violation(result, violation, use_colour(), terminal_columns()) + "\n");
-    }
+    if (explain) print_violations(result);
   }
   print(render_summary(report));
 }

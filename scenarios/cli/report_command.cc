@@ -1,6 +1,5 @@
 // `holdfast report` regenerates the reports of a finished run.
 #include <algorithm>
-#include <cstdio>
 
 #include "reports/read/read_report.h"
 #include "reports/render/write.h"
@@ -8,8 +7,6 @@
 #include "scenarios/cli/print_report.h"
 
 namespace holdfast::cli {
-
-namespace po = boost::program_options;
 
 namespace {
 
@@ -22,38 +19,31 @@ po::options_description report_options_description() {
   auto add = options.add_options();
   add("out", po::value<std::string>()->default_value(""), "output folder (default: DIR)");
   add("explain", po::bool_switch(), "print the explanation of each violation");
-  add("help", "print this help");
   return options;
 }
 
 int regenerate(const std::string& dir, const std::string& out, bool explain) {
   auto read = report::read_report(dir);
   if (const auto* error = std::get_if<report::ReportError>(&read)) {
-    return bad_input("report: " + error->text());
+    bad_input("report: " + error->text());
   }
   auto& report = std::get<report::Report>(read);
-  const auto problem = report::write_reports(report, out.empty() ? dir : out);
-  if (problem) std::fprintf(stderr, "holdfast: %s\n", problem->c_str());
+  const bool failed = print_error(report::write_reports(report, out.empty() ? dir : out));
   std::size_t name_width = 0;
   for (const auto& result : report.scenarios) name_width = std::max(name_width, result.name.size());
   for (const auto& result : report.scenarios) print_line(result, name_width);
   print_report(report, explain);
-  return problem ? kEnvironmentFailure : kOk;
+  return failed ? kEnvironmentFailure : kOk;
 }
 
 }  // namespace
 
 int report_command(const Arguments& arguments) {
-  auto parsed = parse_arguments("report", arguments, report_options_description());
-  if (const int* code = std::get_if<int>(&parsed)) return *code;
-  const auto& [values, dirs] = std::get<ParsedArguments>(parsed);
+  const auto [values, dirs] = parse_arguments("report", arguments, report_options_description());
   if (dirs.size() != 1) {
-    return bad_input("report: expected one folder; holdfast report --help shows an example");
+    bad_input("report: expected one folder; holdfast report --help shows an example");
   }
-  if (values["out"].as<std::string>().empty() && !values["out"].defaulted()) {
-    return bad_input("report: --out: expected a path");
-  }
-  return regenerate(dirs[0], values["out"].as<std::string>(), values["explain"].as<bool>());
+  return regenerate(dirs[0], read_path(values, "out"), values["explain"].as<bool>());
 }
 
 }  // namespace holdfast::cli

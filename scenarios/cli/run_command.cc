@@ -3,7 +3,6 @@
 
 #include <algorithm>
 #include <cstdio>
-#include <future>
 #include <mutex>
 #include <utility>
 
@@ -12,10 +11,12 @@
 #include "reports/render/write.h"
 #include "scenarios/cli/command_line.h"
 #include "scenarios/cli/output_paths.h"
+#include "scenarios/cli/parse_arguments.h"
 #include "scenarios/cli/print_report.h"
 #include "scenarios/cli/run_options.h"
 #include "scenarios/cli/run_scenario.h"
 #include "scenarios/driver/description.h"
+#include "scenarios/explore/search.h"
 #include "scenarios/format/parse.h"
 #include "scenarios/format/scale.h"
 #include "scenarios/live/backends/redis/existing_servers.h"
@@ -29,9 +30,8 @@ using scenario::Scenario;
 
 namespace {
 
-// Parses all files and prints their errors and warnings. Returns nullopt if any file is invalid.
-std::optional<std::vector<Scenario>> parse_all(const std::vector<std::string>& files,
-                                               const RunOptions& options) {
+// Parses all files and prints their errors and warnings. Throws Exit if any file is invalid.
+std::vector<Scenario> parse_all(const std::vector<std::string>& files, const RunOptions& options) {
   std::vector<Scenario> scenarios;
   bool failed = false;
   for (const auto& file : files) {
@@ -39,16 +39,13 @@ std::optional<std::vector<Scenario>> parse_all(const std::vector<std::string>& f
                                                                   : scenario::Worlds::sim_only;
     auto result = scenario::parse_file(file, options.overrides, worlds);
     if (auto* errors = std::get_if<std::vector<scenario::ParseError>>(&result)) {
-      for (const auto& error : *errors) std::fprintf(stderr, "%s\n", error.text().c_str());
-      failed = true;
+      failed |= print_all(*errors);
     } else {
-      for (const auto& warning : std::get<Scenario>(result).warnings) {
-        std::fprintf(stderr, "%s\n", warning.text().c_str());
-      }
+      print_all(std::get<Scenario>(result).warnings);
       scenarios.push_back(std::move(std::get<Scenario>(result)));
     }
   }
-  if (failed) return std::nullopt;
+  if (failed) throw Exit{kBadInput};
   return scenarios;
 }
 
@@ -93,10 +90,7 @@ bool validate_scenarios(const std::vector<Scenario>& scenarios, const RunOptions
     }
     if (!options.live || !scenario.live) continue;
     if (!options.redis.empty()) {
-      for (const auto& error : live::validate_for_existing_servers(scenario, options.redis)) {
-        std::fprintf(stderr, "%s\n", error.text().c_str());
-        good = false;
-      }
+      good &= !print_all(live::validate_for_existing_servers(scenario, options.redis));
     }
     if (const auto refused = check_live_scale(scenario, options)) {
       std::fprintf(stderr, "%s\n", refused->c_str());
@@ -106,40 +100,24 @@ bool validate_scenarios(const std::vector<Scenario>& scenarios, const RunOptions
   if (any) return good;
   bad_input(fmt::format("nothing to run: no scenario lists \"{}\" in \"worlds\"; use --world {}",
                         options.live ? "live" : "sim", options.live ? "sim" : "live"));
-  return false;
 }
 
 using Scenarios = std::vector<const Scenario*>;
-using World = bool Scenario::*;
-
-Scenarios of_world(const std::vector<Scenario>& scenarios, bool wanted, World world) {
-  Scenarios of;
-  for (const auto& scenario : scenarios) {
-    if (wanted && scenario.*world) of.push_back(&scenario);
-  }
-  return of;
-}
 
 // Runs live scenarios concurrently and prints their results in order. Each needs only about 3 % of
 // a core, so the default is three at a time.
 void run_all_live(const Scenarios& wanted, const RunOptions& options, std::size_t name_width,
                   std::vector<report::ScenarioResult>& results) {
   std::vector<std::optional<report::ScenarioResult>> done(wanted.size());
-  std::atomic<std::size_t> next{0};
   std::mutex mutex;  // Guards `done` and `printed`.
   std::size_t printed = 0;
-  const auto work = [&] {
-    for (std::size_t i = next++; i < wanted.size() && !interrupted; i = next++) {
-      report::ScenarioResult result = run_live(*wanted[i], options);
-      const std::lock_guard lock(mutex);
-      done[i] = std::move(result);
-      while (printed < done.size() && done[printed]) print_line(*done[printed++], name_width);
-    }
-  };
-  const unsigned jobs = options.jobs > 0 ? options.jobs : 3;
-  std::vector<std::future<void>> workers(jobs);
-  for (auto& worker : workers) worker = std::async(std::launch::async, work);
-  for (auto& worker : workers) worker.get();
+  explore::for_each_index(wanted.size(), options.jobs > 0 ? options.jobs : 3, [&](std::size_t i) {
+    if (interrupted) return;
+    report::ScenarioResult result = run_live(*wanted[i], options);
+    const std::lock_guard lock(mutex);
+    done[i] = std::move(result);
+    while (printed < done.size() && done[printed]) print_line(*done[printed++], name_width);
+  });
   for (auto& result : done) {
     if (result) results.push_back(std::move(*result));
   }
@@ -148,8 +126,11 @@ void run_all_live(const Scenarios& wanted, const RunOptions& options, std::size_
 // During a merge, each of the `saved` shards is an array with one result per simulated scenario.
 report::Report run_all(const std::vector<Scenario>& scenarios, const RunOptions& options,
                        const Sharding::Partials& saved) {
-  const Scenarios simulated = of_world(scenarios, options.sim, &Scenario::sim);
-  const Scenarios live = of_world(scenarios, options.live, &Scenario::live);
+  Scenarios simulated, live;
+  for (const Scenario& scenario : scenarios) {
+    if (options.sim && scenario.sim) simulated.push_back(&scenario);
+    if (options.live && scenario.live) live.push_back(&scenario);
+  }
   report::Report report;
   report.program_version = HOLDFAST_VERSION;
   report.requested = simulated.size() + live.size();
@@ -168,15 +149,6 @@ report::Report run_all(const std::vector<Scenario>& scenarios, const RunOptions&
   return report;
 }
 
-// Checks the output paths before any scenario runs. Returns the first error.
-std::optional<std::string> check_outputs(const RunOptions& options) {
-  auto refused = check_folder_writable(options.out);
-  for (const std::string& file : {options.junit, options.json}) {
-    if (!refused && !file.empty()) refused = check_file_writable(file);
-  }
-  return refused;
-}
-
 int exit_code(const report::Report& report, bool write_failed) {
   if (report.interrupted) return kInterrupted;
   int code = write_failed ? kEnvironmentFailure : kOk;
@@ -188,15 +160,10 @@ int exit_code(const report::Report& report, bool write_failed) {
 }
 
 int write_results(report::Report& report, const RunOptions& options) {
-  bool failed = false;
-  const auto print_error = [&failed](const std::optional<std::string>& problem) {
-    if (!problem) return;
-    std::fprintf(stderr, "holdfast: %s\n", problem->c_str());
-    failed = true;
-  };
-  print_error(report::write_reports(report, options.out));
-  if (!options.junit.empty()) print_error(write_file(options.junit, render_junit(report)));
-  if (!options.json.empty()) print_error(write_file(options.json, render_json(report)));
+  bool failed = print_error(report::write_reports(report, options.out));
+  if (!options.junit.empty())
+    failed |= print_error(write_file(options.junit, render_junit(report)));
+  if (!options.json.empty()) failed |= print_error(write_file(options.json, render_json(report)));
   print_report(report, options.explain);
   return exit_code(report, failed);
 }
@@ -204,32 +171,26 @@ int write_results(report::Report& report, const RunOptions& options) {
 }  // namespace
 
 int run_command(const Arguments& arguments, const Sharding& sharding) {
-  const auto parsed = parse_run_options(arguments);
-  if (const int* code = std::get_if<int>(&parsed)) return *code;
-  const auto& options = std::get<RunOptions>(parsed);
-  std::string problem;
-  const auto files = scenario_files(options.paths, problem);
-  if (!problem.empty()) return bad_input(problem);
+  const auto options = parse_run_options(arguments);
+  const auto files = scenario_files(options.paths);
   auto scenarios = parse_all(files, options);
-  if (!scenarios) return kBadInput;
-  for (Scenario& one : *scenarios) one.max_events = options.max_events.value_or(one.max_events);
-  if (!validate_scenarios(*scenarios, options)) return kBadInput;
-  if (const auto refused = check_outputs(options)) {
-    std::fprintf(stderr, "holdfast: %s\n", refused->c_str());
-    return kEnvironmentFailure;
+  for (Scenario& one : scenarios) one.max_events = options.max_events.value_or(one.max_events);
+  if (!validate_scenarios(scenarios, options)) return kBadInput;
+  exit_on_error(check_folder_writable(options.out));
+  for (const std::string& file : {options.junit, options.json}) {
+    if (!file.empty()) exit_on_error(check_file_writable(file));
   }
-  std::variant<Sharding::Partials, int> saved;
+  Sharding::Partials saved;
   if (sharding.is_sharded()) {
-    saved = sharding.collect(*scenarios, options.out, [&](Shard shard) {
+    saved = sharding.collect(scenarios, options.out, [&](Shard shard) {
       nlohmann::json results;
-      for (const Scenario& one : *scenarios) {
+      for (const Scenario& one : scenarios) {
         if (one.sim) results.push_back(simulate_shard(one, options, shard));
       }
       return results;
     });
   }
-  if (const int* code = std::get_if<int>(&saved)) return *code;
-  report::Report report = run_all(*scenarios, options, std::get<Sharding::Partials>(saved));
+  report::Report report = run_all(scenarios, options, saved);
   return write_results(report, options);
 }
 

@@ -1,6 +1,5 @@
 #include "scenarios/cli/run_options.h"
 
-#include <array>
 #include <utility>
 
 #include "scenarios/cli/parse_arguments.h"
@@ -8,8 +7,6 @@
 #include "scenarios/live/backends/redis/server_binary.h"
 
 namespace holdfast::cli {
-
-namespace po = boost::program_options;
 
 namespace {
 
@@ -42,7 +39,8 @@ po::options_description run_options_description() {
   add("redis-server", po::value<std::string>(),
       "live: the server program (default: redis-server or valkey-server on the PATH)");
   add("explain", po::bool_switch(), "explain each violation and test fixes against it");
-  add("help", "print this help");
+  add("trace", po::bool_switch(),
+      "write the timeline of the first run as HTML and as Chrome trace JSON");
   return options;
 }
 
@@ -77,6 +75,7 @@ std::optional<std::string> read_servers(const po::variables_map& values, RunOpti
   if (const auto* problem = std::get_if<std::string>(&addresses)) return "--redis " + *problem;
   options.redis = std::get<std::vector<Endpoint>>(std::move(addresses));
   if (const auto twice = find_duplicate_endpoint(options.redis)) return "--redis lists " + *twice;
+  // NOLINTNEXTLINE(concurrency-mt-unsafe): no thread changes the environment.
   const char* const password = std::getenv("REDISCLI_AUTH");
   for (Endpoint& server : options.redis) {
     if (password != nullptr && server.password.empty()) server.password = password;
@@ -84,63 +83,41 @@ std::optional<std::string> read_servers(const po::variables_map& values, RunOpti
   return std::nullopt;
 }
 
-std::variant<RunOptions, int> read(ParsedArguments parsed) {
-  const po::variables_map& values = parsed.values;
-  RunOptions options;
-  options.paths = std::move(parsed.positional);
-  const auto overrides = read_overrides(values);
-  if (!overrides) return kBadInput;
-  options.overrides = *overrides;
+}  // namespace
+
+RunOptions parse_run_options(const Arguments& arguments) {
+  const auto [values, paths] = parse_arguments("run", arguments, run_options_description());
+  RunOptions options{paths, read_overrides(values)};
   const auto world = values["world"].as<std::string>();
   if (world != "sim" && world != "live" && world != "both") {
-    return bad_input("--world " + world + ": expected sim, live or both");
+    bad_input("--world " + world + ": expected sim, live or both");
   }
   options.sim = world != "live";
   options.live = world != "sim";
-  if (values.count("seeds")) options.seeds = values["seeds"].as<Count>().value;
-  if (options.seeds == 0U) return bad_input("--seeds 0: expected at least 1");
-  if (values.count("seed")) options.seed = values["seed"].as<Count>().value;
+  options.seeds = read_count(values, "seeds", 1);
+  options.seed = read_count(values, "seed").value_or(options.seed);
   const std::uint64_t more = options.seeds.value_or(options.sim ? kDefaultSeeds : 1) - 1;
   if (options.seed + more < more) {
-    return bad_input("--seed " + std::to_string(options.seed) +
-                     ": the last seed would exceed 2^64 - 1; use a smaller value");
+    bad_input("--seed " + std::to_string(options.seed) +
+              ": the last seed would exceed 2^64 - 1; use a smaller value");
   }
-  if (values.count("jobs")) {
-    const std::uint64_t jobs = values["jobs"].as<Count>().value;
-    if (jobs == 0 || jobs > kMaxJobs) {
-      return bad_input("--jobs: expected 1 to " + std::to_string(kMaxJobs));
-    }
-    options.jobs = static_cast<unsigned>(jobs);
-  }
-  const std::array<std::pair<const char*, std::string*>, 3> paths{
-      {{"out", &options.out}, {"junit", &options.junit}, {"json", &options.json}}};
-  for (const auto& [name, path] : paths) {
-    *path = values[name].as<std::string>();
-    if (path->empty() && !values[name].defaulted()) {
-      return bad_input("--" + std::string(name) + ": expected a path");
-    }
-  }
+  if (values.count("jobs")) options.jobs = read_jobs(values);
+  options.out = read_path(values, "out");
+  options.junit = read_path(values, "junit");
+  options.json = read_path(values, "json");
   if (values.count("scale")) {
-    if (!options.live) return bad_input("--scale needs --world live or both");
+    if (!options.live) bad_input("--scale needs --world live or both");
     options.scale = values["scale"].as<double>();
     if (!(*options.scale > 0 && *options.scale <= 1)) {
-      return bad_input("--scale: expected a number above 0 and up to 1");
+      bad_input("--scale: expected a number above 0 and up to 1");
     }
   }
-  if (const auto problem = read_servers(values, options)) return bad_input(*problem);
-  if (values.count("max-events")) options.max_events = values["max-events"].as<Count>().value;
-  if (options.max_events == 0U) return bad_input("--max-events 0: expected at least 1");
-  if (values.count("shard") && options.live) return bad_input("--shard needs --world sim");
+  if (const auto problem = read_servers(values, options)) bad_input(*problem);
+  options.max_events = read_count(values, "max-events", 1);
+  if (values.count("shard") && options.live) bad_input("--shard needs --world sim");
   options.explain = values["explain"].as<bool>();
+  options.trace = values["trace"].as<bool>();
   return options;
-}
-
-}  // namespace
-
-std::variant<RunOptions, int> parse_run_options(const Arguments& arguments) {
-  auto parsed = parse_arguments("run", arguments, run_options_description());
-  if (const int* code = std::get_if<int>(&parsed)) return *code;
-  return read(std::get<ParsedArguments>(std::move(parsed)));
 }
 
 }  // namespace holdfast::cli

@@ -5,7 +5,6 @@
 #include <map>
 #include <optional>
 #include <string>
-#include <variant>
 #include <vector>
 
 #include "scenarios/cli/command_line.h"
@@ -31,9 +30,10 @@ struct RunOptions {
   std::optional<double> scale = {};              // Overrides the scenario's live_scale.
   std::optional<std::uint64_t> max_events = {};  // Overrides Scenario::max_events.
   bool explain = false;
+  bool trace = false;
 };
 
-// Returns the options, or an exit code after printing the help text or an error.
-std::variant<RunOptions, int> parse_run_options(const Arguments& arguments);
+// Returns the options. Throws Exit after printing the help text or an error.
+RunOptions parse_run_options(const Arguments& arguments);
 
 }  // namespace holdfast::cli

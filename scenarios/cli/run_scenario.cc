@@ -5,7 +5,6 @@
 #include <algorithm>
 #include <array>
 #include <chrono>
-#include <future>
 #include <thread>
 #include <utility>
 #include <vector>
@@ -14,6 +13,7 @@
 #include "scenarios/cli/command_line.h"
 #include "scenarios/cli/parse_arguments.h"
 #include "scenarios/cli/protocol_smoke_test.h"
+#include "scenarios/explore/search.h"
 #include "scenarios/format/overrides.h"
 #include "scenarios/live/live_run.h"
 #include "scenarios/runner/batch.h"
@@ -83,18 +83,31 @@ BatchResult run_on_workers(const Scenario& scenario, const RunOptions& options, 
       options.jobs > 0 ? options.jobs : std::max(1U, std::thread::hardware_concurrency());
   jobs = static_cast<unsigned>(std::min<std::uint64_t>(jobs, seeds));
   std::vector<BatchResult> batches(jobs);
-  std::vector<std::future<void>> workers;
-  for (unsigned job = 0; job < jobs; ++job) {
+  explore::for_each_index(jobs, jobs, [&](std::size_t job) {
     const std::uint64_t count = Shard{job, jobs}.share_of(seeds);
-    workers.emplace_back() = std::async(std::launch::async, [&, job, count] {
-      const std::uint64_t first = options.seed + shard.index + job * shard.count;
-      batches[job] = runner::run_seeds(scenario, first, count, jobs * shard.count, interrupted);
-    });
-  }
-  for (auto& worker : workers) worker.get();
+    const std::uint64_t first = options.seed + shard.index + job * shard.count;
+    batches[job] = runner::run_seeds(scenario, first, count, jobs * shard.count, interrupted);
+  });
   BatchResult all;
   for (const auto& batch : batches) all.add(batch);
   return all;
+}
+
+report::ViolationRun live_record(live::LiveResult one, std::string reproduce) {
+  report::ViolationRun run;
+  run.seed = one.history.setup.seed;
+  run.reproduce = std::move(reproduce);
+  run.history = std::move(one.history);
+  run.check_result = std::move(one.check_result);
+  return run;
+}
+
+report::ViolationRun as_trace(report::ViolationRun run) {
+  run.is_trace = true;
+  run.reproduce += " --trace";
+  if (run.explanation.sentence.empty())
+    run.explanation = report::explain(run.history, run.check_result);
+  return run;
 }
 
 // Keeps the first run for each violated invariant and each class of overlap, because live runs
@@ -109,17 +122,10 @@ class LiveRecords {
       const bool violated = one.check_result.findings[i].state == check::State::violated;
       if (violated && !std::exchange(invariants_[i], true)) is_new = true;
     }
-    if (!is_new) return;
-    report::ViolationRun run;
-    run.seed = one.history.setup.seed;
-    run.reproduce = std::move(reproduce);
-    run.history = std::move(one.history);
-    run.check_result = std::move(one.check_result);
-    runs_.push_back(std::move(run));
+    if (is_new) runs_.push_back(live_record(std::move(one), std::move(reproduce)));
   }
   report::ViolationRun take(std::uint64_t seed) {
-    const auto found = std::find_if(runs_.begin(), runs_.end(),
-                                    [seed](const auto& run) { return run.seed == seed; });
+    const auto found = std::ranges::find(runs_, seed, &report::ViolationRun::seed);
     HOLDFAST_CHECK(found != runs_.end());
     return std::move(*found);
   }
@@ -189,18 +195,22 @@ report::ScenarioResult combine_shards(const Scenario& scenario, const RunOptions
   for (const auto& shard : shards) batch.add(shard.at("batch").get<BatchResult>());
   auto result = runner::conclude(scenario, "sim", options.seed, batch);
   explain_no_grants(scenario, result);
+  const auto record = [&](std::uint64_t seed) {
+    return runner::record_violation(scenario, seed, reproduce_simulated(scenario, seed));
+  };
   result.violations = runner::witness_runs(
-      result,
-      [&](std::uint64_t seed) {
-        return runner::record_violation(scenario, seed, reproduce_simulated(scenario, seed));
-      },
-      [&](const report::ViolationRun& run, check::Invariant invariant) {
+      result, record, [&](const report::ViolationRun& run, check::Invariant invariant) {
         return runner::redundant_faults(scenario, run, invariant);
       });
   for (report::ViolationRun& run : result.violations) {
     if (!options.explain || interrupted) break;
     run.fixes = runner::test_fixes(scenario, run.seed, run.explanation.invariant,
                                    [] { return interrupted.load(); });
+  }
+  if (options.trace && !interrupted) {
+    const auto known =
+        std::ranges::find(result.violations, options.seed, &report::ViolationRun::seed);
+    result.traces = {as_trace(known == result.violations.end() ? record(options.seed) : *known)};
   }
   if (batch.statistics.runs < options.seeds.value_or(scenario.seeds)) mark_interrupted(result);
   check_controls(scenario, result);
@@ -209,7 +219,8 @@ report::ScenarioResult combine_shards(const Scenario& scenario, const RunOptions
   return result;
 }
 
-report::ScenarioResult run_live(const Scenario& scenario, const RunOptions& options) {
+report::ScenarioResult run_live(const Scenario& scenario, const RunOptions& options,
+                                history::History* last) {
   const auto start = std::chrono::steady_clock::now();
   live::LiveOptions live_options;
   live_options.scale = options.scale.value_or(scenario.live_scale.value_or(1.0));
@@ -218,6 +229,7 @@ report::ScenarioResult run_live(const Scenario& scenario, const RunOptions& opti
   std::string server;
   BatchResult batch;
   LiveRecords records;
+  std::vector<report::ViolationRun> traces;
   std::string first_failure;
   const std::uint64_t seeds = options.seeds && !options.sim ? *options.seeds : 1;
   for (std::uint64_t i = 0; i < seeds && !interrupted; ++i) {
@@ -226,12 +238,16 @@ report::ScenarioResult run_live(const Scenario& scenario, const RunOptions& opti
     // Ctrl-C also kills the servers and clients, so ignore the resulting failure.
     if (!one.environment_failure.empty() && interrupted) break;
     batch.add(one.history, one.check_result);
+    if (last != nullptr) *last = one.history;
     if (server.empty()) server = one.history.setup.server;
     if (!one.environment_failure.empty()) batch.environment_failure = one.environment_failure;
+    if (options.trace && i == 0 && one.environment_failure.empty())
+      traces = {as_trace(live_record(one, live_rerun_command(scenario, options)))};
     records.keep(std::move(one), live_rerun_command(scenario, options));
   }
   auto result = runner::conclude(scenario, "live", options.seed, batch);
   result.server = server;
+  result.traces = std::move(traces);
   explain_no_grants(scenario, result);
   result.violations =
       runner::witness_runs(result, [&](std::uint64_t seed) { return records.take(seed); });

@@ -2,6 +2,7 @@
 
 #include "scenarios/cli/command_line.h"
 #include "scenarios/format/catalogue_files.h"
+#include "scenarios/format/file_text.h"
 #include "scenarios/format/nearest_name.h"
 
 namespace holdfast::cli {
@@ -10,8 +11,11 @@ namespace {
 namespace fs = std::filesystem;
 
 std::string unknown_scenario(const std::string& name) {
+  const std::string folder = scenario::data_path("catalogue");
+  if (!fs::exists(folder))
+    return name + ": no such file, and " + folder + " is missing; reinstall or set HOLDFAST_DATA";
   std::vector<std::string> names;
-  for (const std::string& file : scenario::catalogue_files(HOLDFAST_CATALOGUE)) {
+  for (const std::string& file : scenario::catalogue_files(folder)) {
     names.push_back(fs::path(file).stem());
   }
   const std::string nearest = scenario::nearest_name(fs::path(name).stem().string(), names);
@@ -21,9 +25,10 @@ std::string unknown_scenario(const std::string& name) {
 
 // Reports quote scenario paths, so use a relative path if the catalogue is below this directory.
 std::string catalogue_folder() {
+  const std::string folder = scenario::data_path("catalogue");
   std::error_code error;
-  const std::string relative = fs::relative(HOLDFAST_CATALOGUE, error);
-  return relative.empty() || relative.starts_with("..") ? HOLDFAST_CATALOGUE : relative;
+  const std::string relative = fs::relative(folder, error);
+  return relative.empty() || relative.starts_with("..") ? folder : relative;
 }
 
 // Returns the catalogue scenario called `name`, or all scenarios of the topic `name`.
@@ -37,8 +42,7 @@ std::vector<std::string> catalogue_matches(const std::string& name) {
 
 }  // namespace
 
-std::vector<std::string> scenario_files(const std::vector<std::string>& paths,
-                                        std::string& problem) {
+std::vector<std::string> scenario_files(const std::vector<std::string>& paths) {
   std::vector<std::string> files;
   for (const std::string& path : paths.empty() ? Arguments{catalogue_folder()} : paths) {
     std::error_code error;
@@ -46,11 +50,8 @@ std::vector<std::string> scenario_files(const std::vector<std::string>& paths,
     auto found = scenario::catalogue_files(path);
     if (!is_folder && fs::exists(path, error)) found = {path};
     if (!is_folder && found.empty()) found = catalogue_matches(path);
-    if (found.empty()) {
-      problem = is_folder ? path + ": no scenario files (*.json) can be read in this folder"
-                          : unknown_scenario(path);
-      return {};
-    }
+    if (found.empty() && !is_folder) bad_input(unknown_scenario(path));
+    if (found.empty()) bad_input(path + ": no scenario files (*.json) can be read in this folder");
     files.insert(files.end(), found.begin(), found.end());
   }
   return files;

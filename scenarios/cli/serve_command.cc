@@ -14,8 +14,6 @@
 
 namespace holdfast::cli {
 
-namespace po = boost::program_options;
-
 namespace {
 
 po::options_description serve_options_description() {
@@ -38,7 +36,6 @@ po::options_description serve_options_description() {
   add("seed", po::value<int>()->default_value(1), "random seed");
   add("out", po::value<std::string>()->default_value(""),
       "folder for the HTML report and for traffic.jsonl, a log of all commands and replies");
-  add("help", "print this help");
   return options;
 }
 
@@ -98,27 +95,26 @@ int serve_file(const std::string& file, const po::variables_map& values) {
   const std::string control = values.contains("control") ? values["control"].as<std::string>()
                                                          : serve::default_control_path();
   const double scale = values["scale"].as<double>();
-  auto parsed = scenario::parse_file(file);
+  auto parsed = scenario::parse_file(file, {}, scenario::Worlds::sim_only);
   if (const auto* errors = std::get_if<std::vector<scenario::ParseError>>(&parsed)) {
-    for (const auto& error : *errors) std::fprintf(stderr, "%s\n", error.text().c_str());
+    print_all(*errors);
     return kBadInput;
   }
   const auto& scenario = std::get<scenario::Scenario>(parsed);
   if (const auto& lag = scenario.replication_lag) {
     const scenario::ParseError error{
         lag->origin, "serve does not support \"replication_lag\"; use the hold fault"};
-    return bad_input(error.text());
+    bad_input(error.text());
   }
   const int most = 65536 - static_cast<int>(scenario.servers.size() + scenario.sentinels.size());
   if (port < 0 || port > most) {
-    return bad_input("serve: --port: expected 0 to " + std::to_string(most));
+    bad_input("serve: --port: expected 0 to " + std::to_string(most));
   }
   if (control.find_first_not_of("0123456789") == std::string::npos) {
-    return bad_input(
-        "serve: --control: expected the path of a Unix socket, such as ./control.sock");
+    bad_input("serve: --control: expected the path of a Unix socket, such as ./control.sock");
   }
   if (!(scale > 0 && scale <= 1)) {
-    return bad_input("serve: --scale: expected a number above 0 and up to 1");
+    bad_input("serve: --scale: expected a number above 0 and up to 1");
   }
   serve::ServiceOptions options;
   options.frontend.port = static_cast<std::uint16_t>(port);
@@ -132,13 +128,9 @@ int serve_file(const std::string& file, const po::variables_map& values) {
 }  // namespace
 
 int serve_command(const Arguments& arguments) {
-  const auto parsed = parse_arguments("serve", arguments, serve_options_description());
-  if (const int* code = std::get_if<int>(&parsed)) return *code;
-  const auto& [values, names] = std::get<ParsedArguments>(parsed);
-  std::string problem;
-  const auto files = names.empty() ? Arguments() : scenario_files(names, problem);
-  if (!problem.empty()) return bad_input(problem);
-  if (files.size() != 1) return bad_input("serve: expected one scenario file or catalogue name");
+  const auto [values, names] = parse_arguments("serve", arguments, serve_options_description());
+  const auto files = names.empty() ? Arguments() : scenario_files(names);
+  if (files.size() != 1) bad_input("serve: expected one scenario file or catalogue name");
   return serve_file(files.front(), values);
 }
 

@@ -4,18 +4,16 @@
 #include <fmt/ranges.h>
 #include <unistd.h>
 
-#include <charconv>
 #include <filesystem>
 #include <map>
 #include <stdexcept>
 
 #include "scenarios/cli/output_paths.h"
 #include "scenarios/cli/parse_arguments.h"
+#include "scenarios/format/duration.h"
 #include "scenarios/format/file_text.h"
 
 namespace holdfast::cli {
-
-namespace po = boost::program_options;
 
 namespace {
 
@@ -51,25 +49,16 @@ std::size_t inputs_hash(std::span<const scenario::Scenario> inputs) {
   return hash_of(all);
 }
 
-// Returns zero unless all of `text` is a number.
-std::uint64_t number_or_zero(std::string_view text) {
-  std::uint64_t number = 0;
-  const char* const end = text.data() + text.size();
-  return std::from_chars(text.data(), end, number).ptr == end ? number : 0;
-}
-
 // Writes under a temporary name first, so that a killed job leaves no partial shard file.
-int save_shard(const ShardFile& shard, const std::string& folder) {
+void save_shard(const ShardFile& shard, const std::string& folder) {
   nlohmann::json json = shard;
   json["checksum"] = hash_of(json.dump());
   const std::string path =
       fmt::format("{}/shard-{}-of-{}.json", folder, shard.holdfast_shard, shard.of);
   const std::string temporary = fmt::format("{}.{}.tmp", path, getpid());
-  if (const auto error = write_file(temporary, json.dump() + '\n'))
-    throw std::runtime_error(*error);
+  exit_on_error(write_file(temporary, json.dump() + '\n'));
   std::filesystem::rename(temporary, path);
   fmt::print("shard {} of {}: {}\n", shard.holdfast_shard, shard.of, path);
-  return kOk;
 }
 
 // Returns nullopt if the file is unreadable, truncated or modified.
@@ -119,8 +108,7 @@ struct ShardSet {
 
 }  // namespace
 
-std::optional<Sharding> Sharding::from_arguments(const std::string& command,
-                                                 const Arguments& arguments) {
+Sharding Sharding::from_arguments(const std::string& command, const Arguments& arguments) {
   po::options_description per_machine;
   for (const char* name : {"shard", "jobs", "out"})
     per_machine.add_options()(name, po::value<std::string>());
@@ -138,24 +126,20 @@ std::optional<Sharding> Sharding::from_arguments(const std::string& command,
   if (!values.contains("shard")) return sharding;
   const std::string_view text = values["shard"].as<std::string>();
   const std::size_t slash = text.find('/');
-  const std::uint64_t number = number_or_zero(text.substr(0, slash));
-  const std::uint64_t count = slash == text.npos ? 0 : number_or_zero(text.substr(slash + 1));
-  if (number == 0 || number > count || count > kMaxShards) {
+  const auto number = scenario::parse_number<std::uint64_t>(text.substr(0, slash)).value_or(0);
+  const auto count = scenario::parse_number<std::uint64_t>(text.substr(slash + 1)).value_or(0);
+  if (slash == text.npos || number == 0 || number > count || count > kMaxShards) {
     bad_input(fmt::format("--shard {}: expected K/N with 1 <= K <= N <= {}, such as 2/4", text,
                           kMaxShards));
-    return std::nullopt;
   }
   sharding.shard_ = Shard{number - 1, count};
   return sharding;
 }
 
-std::optional<Sharding> Sharding::from_folders(const std::vector<std::string>& folders) {
+Sharding Sharding::from_folders(const std::vector<std::string>& folders) {
   ShardSet shards;
   bool failed = false;
-  const auto fail = [&failed](const std::string& message) {
-    bad_input("merge: " + message);
-    failed = true;
-  };
+  const auto fail = [&failed](const std::string& text) { failed = print_error("merge: " + text); };
   if (folders.empty()) fail("expected the --out folders of the shards");
   for (const std::string& folder : folders) {
     auto files = scenario::json_files(folder);
@@ -167,7 +151,7 @@ std::optional<Sharding> Sharding::from_folders(const std::vector<std::string>& f
       if (!problem.empty()) fail(fmt::format("{} {}", file, problem));
     }
   }
-  if (failed) return std::nullopt;
+  if (failed) throw Exit{kBadInput};
   const ShardFile& first = shards.by_number.begin()->second.second;
   Sharding sharding;
   sharding.command_ = first.command;
@@ -179,26 +163,27 @@ std::optional<Sharding> Sharding::from_folders(const std::vector<std::string>& f
   for (auto& entry : shards.by_number)
     sharding.partials_.push_back(std::move(entry.second.second.result));
   if (missing.empty()) return sharding;
-  fail(fmt::format("missing shards: {0} (of {1}); run each with '{2} --shard K/{1}'",
-                   fmt::join(missing, ","), first.of, fmt::join(first.command, " ")));
-  return std::nullopt;
+  bad_input(fmt::format("merge: missing shards: {0} (of {1}); run each with '{2} --shard K/{1}'",
+                        fmt::join(missing, ","), first.of, fmt::join(first.command, " ")));
 }
 
-std::variant<Sharding::Partials, int> Sharding::collect(
-    std::span<const scenario::Scenario> inputs, const std::string& out,
-    const std::function<nlohmann::json(Shard)>& compute) const {
+Sharding::Partials Sharding::collect(std::span<const scenario::Scenario> inputs,
+                                     const std::string& out,
+                                     const std::function<nlohmann::json(Shard)>& compute) const {
   if (!is_sharded()) return Partials(1, compute(Shard()));
   const std::size_t hash = inputs_hash(inputs);
   if (!shard_) {
     if (hash == saved_inputs_) return partials_;
-    return bad_input(
+    bad_input(
         "merge: the input files have changed since the shards ran; restore them or rerun the "
         "shards");
   }
-  if (const auto error = check_folder_writable(out)) throw std::runtime_error(*error);
+  exit_on_error(check_folder_writable(out));
   const ShardFile file{shard_->index + 1, shard_->count, command_,
                        program_hash(),    hash,          compute(*shard_)};
-  return interrupted ? kInterrupted : save_shard(file, out);
+  if (interrupted) throw Exit{kInterrupted};
+  save_shard(file, out);
+  throw Exit{kOk};
 }
 
 }  // namespace holdfast::cli

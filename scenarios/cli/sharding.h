@@ -11,7 +11,6 @@
 #include <optional>
 #include <span>
 #include <string>
-#include <variant>
 #include <vector>
 
 #include "scenarios/cli/command_line.h"
@@ -36,25 +35,23 @@ class Sharding {
  public:
   using Partials = std::vector<nlohmann::json>;
 
-  // Reads --shard from a command's arguments. Prints an error and returns nullopt if it is invalid.
-  static std::optional<Sharding> from_arguments(const std::string& command,
-                                                const Arguments& arguments);
-  // Reads the shard files in `folders`. Prints every problem and returns nullopt unless the files
+  // Reads --shard from a command's arguments. Prints an error and throws Exit if it is invalid.
+  static Sharding from_arguments(const std::string& command, const Arguments& arguments);
+  // Reads the shard files in `folders`. Prints every problem and throws Exit unless the files
   // are one complete set.
-  static std::optional<Sharding> from_folders(const std::vector<std::string>& folders);
+  static Sharding from_folders(const std::vector<std::string>& folders);
 
   // Returns true with --shard and during a merge. The command must then reject options that make
   // its runs irreproducible, such as a time budget.
   bool is_sharded() const { return shard_ || !partials_.empty(); }
 
-  // Returns the partial results to combine, in shard order, or the code with which to exit:
+  // Returns the partial results to combine, in shard order:
   // - Without sharding, returns the result of `compute` for all runs.
-  // - With --shard, saves the result of `compute` in the folder `out` and returns an exit code.
-  // - During a merge, returns the saved results, or kBadInput if `inputs` have changed.
+  // - With --shard, saves the result of `compute` in the folder `out` and throws Exit.
+  // - During a merge, returns the saved results, or throws Exit if `inputs` have changed.
   // Throws if the shard file cannot be written. An interrupted shard is not saved.
-  std::variant<Partials, int> collect(std::span<const scenario::Scenario> inputs,
-                                      const std::string& out,
-                                      const std::function<nlohmann::json(Shard)>& compute) const;
+  Partials collect(std::span<const scenario::Scenario> inputs, const std::string& out,
+                   const std::function<nlohmann::json(Shard)>& compute) const;
 
   // Returns the command's name and arguments, without --shard, --jobs and --out.
   const Arguments& command() const { return command_; }

@@ -5,13 +5,10 @@
 #include <algorithm>
 #include <cstdio>
 #include <future>
-#include <thread>
 
 #include "scenarios/cli/output_paths.h"
 #include "scenarios/cli/parse_arguments.h"
 #include "scenarios/cli/sharding.h"
-#include "scenarios/format/enum_names.h"
-#include "scenarios/format/nearest_name.h"
 #include "scenarios/format/overrides.h"
 #include "scenarios/format/parse.h"
 #include "scenarios/sweep/table.h"
@@ -29,18 +26,7 @@ NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(Measurement, runs, waits, holder_recovery, se
 
 namespace holdfast::cli {
 
-namespace po = boost::program_options;
-
 namespace {
-
-// Declares a numeric option that must lie in [min, max].
-template <class Number>
-po::typed_value<Number>* value_between(const char* name, Number min, Number max) {
-  return po::value<Number>()->notifier([=](Number value) {
-    if (value >= min && value <= max) return;
-    throw po::error(fmt::format("--{} {}: expected {} to {}", name, value, min, max));
-  });
-}
 
 po::options_description sweep_options() {
   po::options_description options(
@@ -54,88 +40,70 @@ po::options_description sweep_options() {
   add("set", po::value<Arguments>(), kSetHelp);
   add("allow-exec", kAllowExecHelp);
   add("invariant", po::value<std::string>(), "what to count (default: mutual-exclusion)");
-  add("target", value_between("target", 1e-9, 1e9), "acceptable violations per day (default: 1)");
-  add("seeds", value_between("seeds", 2, 1'000'000)->default_value(100), "runs per value");
-  add("seed", value_between<std::int64_t>("seed", 0, INT64_MAX)->default_value(1),
-      "first random seed");
-  add("jobs", value_between("jobs", 1, int{kMaxJobs}), "parallel jobs (default: one per core)");
-  add("max-events", value_between<std::int64_t>("max-events", 1, 4'000'000'000),
-      "the event budget of each run");
+  add("target", po::value<double>(), "acceptable violations per day (default: 1)");
+  add("seeds", po::value<Count>()->default_value({100}, "100"), "runs per value");
+  add("seed", po::value<Count>()->default_value({1}, "1"), "first random seed");
+  add("jobs", po::value<Count>(), "parallel jobs (default: one per core)");
+  add("max-events", po::value<Count>(), "the event budget of each run");
   add("shard", po::value<std::string>(), kShardHelp);
   add("out", po::value<std::string>()->default_value("reports-out"),
       "folder for sweep.csv and sweep.html");
-  add("help", "print this help");
   return options;
 }
 
 // Parses the scenario once per value. Prints the errors of the first invalid one.
-int load_variants(const std::string& file, const po::variables_map& values, sweep::Sweep& sweep) {
+void load_variants(const std::string& file, const po::variables_map& values, sweep::Sweep& sweep) {
+  const auto max_events = read_count(values, "max-events", 1, 4'000'000'000);
+  if (max_events) sweep.run_options += fmt::format(" --max-events {}", *max_events);
   const auto fixed = read_overrides(values);
-  if (!fixed) return kBadInput;
   for (const std::string& value : sweep.parameter.values) {
     const std::string assignment = sweep.parameter.path + '=' + value;
-    auto overrides = *fixed;
+    auto overrides = fixed;
     if (!overrides.insert(scenario::parse_override(assignment).value()).second) {
-      return bad_input("both --set and --vary name " + sweep.parameter.path + "; remove one");
+      bad_input("both --set and --vary name " + sweep.parameter.path + "; remove one");
     }
-    if (overrides.contains("/seeds"))
-      return bad_input("sweep does not read \"seeds\"; use --seeds");
+    if (overrides.contains("/seeds")) bad_input("sweep does not read \"seeds\"; use --seeds");
     auto parsed = scenario::parse_file(file, overrides, scenario::Worlds::sim_only);
     if (const auto* errors = std::get_if<std::vector<scenario::ParseError>>(&parsed)) {
       for (const auto& error : *errors)
         fmt::print(stderr, "{} (with {})\n", error.text(), assignment);
-      return kBadInput;
+      throw Exit{kBadInput};
     }
     auto& variant = sweep.scenarios.emplace_back(std::get<scenario::Scenario>(std::move(parsed)));
-    if (!variant.sim) return bad_input(file + ": sweep only simulates; add \"sim\" to \"worlds\"");
-    if (values.contains("max-events")) {
-      variant.max_events = static_cast<std::uint64_t>(values["max-events"].as<std::int64_t>());
-    }
+    if (!variant.sim) bad_input(file + ": sweep only simulates; add \"sim\" to \"worlds\"");
+    variant.max_events = max_events.value_or(variant.max_events);
   }
-  for (const auto& warning : sweep.scenarios.back().warnings)
-    fmt::print(stderr, "{}\n", warning.text());
-  return kOk;
+  print_all(sweep.scenarios.back().warnings);
 }
 
-int plan_sweep(const ParsedArguments& parsed, sweep::Sweep& sweep) {
+sweep::Sweep plan_sweep(const ParsedArguments& parsed) {
   const po::variables_map& values = parsed.values;
-  std::string problem;
-  const auto files = scenario_files(parsed.positional, problem);
-  if (!problem.empty()) return bad_input(problem);
+  sweep::Sweep sweep;
+  const auto files = scenario_files(parsed.positional);
   if (files.size() != 1 || !values.contains("vary")) {
-    return bad_input("sweep: expected one scenario and --vary; see holdfast sweep --help");
+    bad_input("sweep: expected one scenario and --vary; see holdfast sweep --help");
   }
-  if (values["out"].as<std::string>().empty()) return bad_input("--out: expected a path");
   const auto& vary = values["vary"].as<std::string>();
   const auto parameter = sweep::parse_parameter(vary);
   if (const auto* error = std::get_if<std::string>(&parameter)) {
-    return bad_input("--vary " + vary + ": " + *error);
+    bad_input("--vary " + vary + ": " + *error);
   }
   sweep.parameter = std::get<sweep::Parameter>(parameter);
   if (values.contains("target")) sweep.target = values["target"].as<double>();
-  if (values.contains("invariant")) {
-    const auto& name = values["invariant"].as<std::string>();
-    const std::size_t found = check::find_invariant(name);
-    if (found == check::kInvariants) {
-      return bad_input("--invariant " + name + ": no such invariant" +
-                       scenario::suggestion(name, scenario::invariant_names()));
-    }
-    sweep.invariant = static_cast<check::Invariant>(found);
-  }
+  if (sweep.target && !(sweep.target >= 1e-9 && sweep.target <= 1e9))
+    bad_input(fmt::format("--target {}: expected 1e-9 to 1e9", *sweep.target));
+  sweep.invariant = read_invariant(values).value_or(sweep.invariant);
   sweep.run_options = allow_exec_option();
-  if (values.contains("max-events")) {
-    sweep.run_options += fmt::format(" --max-events {}", values["max-events"].as<std::int64_t>());
-  }
-  return load_variants(files.front(), values, sweep);
+  load_variants(files.front(), values, sweep);
+  return sweep;
 }
 
 // Runs the shard's seeds for the value in `row`. All values use the same seeds.
 sweep::Measurement measure_row(const sweep::Sweep& sweep, std::size_t row, Shard shard,
                                const po::variables_map& values) {
-  const auto first = static_cast<std::uint64_t>(values["seed"].as<std::int64_t>()) + shard.index;
-  const std::uint64_t runs = shard.share_of(static_cast<std::uint64_t>(values["seeds"].as<int>()));
-  const unsigned jobs = values.contains("jobs") ? static_cast<unsigned>(values["jobs"].as<int>())
-                                                : std::max(1U, std::thread::hardware_concurrency());
+  const std::uint64_t first = *read_count(values, "seed", 0, INT64_MAX) + shard.index;
+  const std::uint64_t runs = shard.share_of(*read_count(values, "seeds", 2, 1'000'000));
+  const unsigned jobs = read_jobs(values);
   std::atomic<std::uint64_t> next{0};
   const auto work = [&] {
     sweep::Measurement part;
@@ -166,17 +134,10 @@ sweep::Measurement measure_row(const sweep::Sweep& sweep, std::size_t row, Shard
 
 int sweep_command(const Arguments& arguments, const Sharding& sharding) {
   const auto parsed = parse_arguments("sweep", arguments, sweep_options());
-  if (const int* code = std::get_if<int>(&parsed)) return *code;
-  sweep::Sweep sweep;
-  if (const int code = plan_sweep(std::get<ParsedArguments>(parsed), sweep); code != kOk)
-    return code;
-  const po::variables_map& values = std::get<ParsedArguments>(parsed).values;
-  const auto& out = values["out"].as<std::string>();
-  const auto failed = [](const std::optional<std::string>& problem) {
-    if (problem) fmt::print(stderr, "holdfast: {}\n", *problem);
-    return problem.has_value();
-  };
-  if (const auto problem = check_folder_writable(out)) return bad_input("--out: " + *problem);
+  const po::variables_map& values = parsed.values;
+  const std::string out = read_path(values, "out");
+  sweep::Sweep sweep = plan_sweep(parsed);
+  if (const auto problem = check_folder_writable(out)) bad_input("--out: " + *problem);
 
   const std::size_t rows = sweep.scenarios.size();
   const auto partials = sharding.collect(sweep.scenarios, out, [&](Shard shard) {
@@ -185,9 +146,8 @@ int sweep_command(const Arguments& arguments, const Sharding& sharding) {
       partial[row] = measure_row(sweep, row, shard, values);
     return partial;
   });
-  if (const int* code = std::get_if<int>(&partials)) return *code;
   sweep.measurements.resize(rows);
-  for (const nlohmann::json& partial : std::get<Sharding::Partials>(partials)) {
+  for (const nlohmann::json& partial : partials) {
     for (std::size_t row = 0; row < rows; ++row)
       sweep.measurements[row].add(partial.at(row).get<sweep::Measurement>());
   }
@@ -195,10 +155,8 @@ int sweep_command(const Arguments& arguments, const Sharding& sharding) {
   sweep::Table table = tabulate(sweep, program_name);
   if (interrupted) table.notes.emplace_back("Interrupted: these are the results so far.");
   std::fputs(render_text(table).c_str(), stdout);
-  if (failed(write_file(out + "/sweep.csv", render_csv(table))) ||
-      failed(write_file(out + "/sweep.html", render_html(table, sweep.scenarios.front().text)))) {
-    return kEnvironmentFailure;
-  }
+  exit_on_error(write_file(out + "/sweep.csv", render_csv(table)));
+  exit_on_error(write_file(out + "/sweep.html", render_html(table, sweep.scenarios.front().text)));
   std::printf("report: %s/sweep.html\n", out.c_str());
   return interrupted ? kInterrupted : kOk;
 }

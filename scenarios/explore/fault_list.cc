@@ -52,7 +52,7 @@ Trigger FaultList::at_failpoint(std::string_view name) {
                                      protocol->release.size() > 1);
   if (has_gaps && draw.one_in(3)) point = "protocol_step";
   if (has_driver(scenario, name) &&
-      !scenario::is_driver_failpoint(scenario::failpoint_names().find(point).value()))
+      !scenario::is_driver_failpoint(scenario::kFailpointNames.find(point).value()))
     point = "command_sent";
   const std::int64_t after = draw.one_in(3) ? span() : 0;
   return {random_hit(draw, name, point), after};

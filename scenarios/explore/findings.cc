@@ -106,7 +106,8 @@ void complete_finding(const Subject& subject, const SearchOptions& options, Find
   const auto found = subject.parse(finding.trial);
   HOLDFAST_CHECK(found.has_value());
   const Violation& violation = finding.violation;
-  const report::ViolationRun run = runner::record_violation(*found, finding.seed, "");
+  finding.run = runner::record_violation(*found, finding.seed, "");
+  const report::ViolationRun& run = finding.run;
   finding.explanation = report::explain(run.history, run.check_result, violation.invariant);
   finding.name = scenario::stem(subject.scenario.file) + "-" + violation.group;
   finding.clients = found->clients.size();
@@ -129,20 +130,12 @@ void complete_finding(const Subject& subject, const SearchOptions& options, Find
   finding.text += subject.file_text(finding.trial, keys.dump());
 }
 
-// Starts work(0) to work(count - 1) in that order, on up to `jobs` threads.
-void for_each_index(std::size_t count, unsigned jobs,
-                    const std::function<void(std::size_t)>& work) {
-  std::atomic<std::size_t> next{0};
-  run_jobs(jobs, [&](unsigned) {
-    for (std::size_t i = next++; i < count; i = next++) work(i);
-  });
-}
-
 }  // namespace
 
 std::vector<Finding> make_findings(const Subject& subject, const SearchResult& result,
                                    const SearchOptions& options) {
   std::vector<Example> examples;  // The groups of bugs sort first.
+  examples.reserve(result.examples.size());
   for (const auto& [group, example] : result.examples) examples.push_back(example);
   std::vector<Finding> findings(examples.size());
   for_each_index(examples.size(), options.jobs, [&](std::size_t i) {

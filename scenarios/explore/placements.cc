@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <compare>
+#include <nlohmann/json.hpp>
 #include <set>
 
 #include "scenarios/format/duration.h"
@@ -27,7 +28,7 @@ std::set<Place> places_of(const scenario::Scenario& scenario) {
   run.observe_failpoints([&](const scenario::Trigger::OnFailpoint& hit, history::Nanos at) {
     places.insert({at, hit.client,
                    fmt::format(R"("on": {{ "client": "{}", "point": "{}", "nth": {} }})",
-                               hit.client, scenario::failpoint_names().word(hit.point), hit.nth)});
+                               hit.client, scenario::kFailpointNames.word(hit.point), hit.nth)});
   });
   run.run(kTrialSeed);
   for (const history::Event& event : history.events) {
@@ -108,6 +109,17 @@ std::vector<std::string> fault_menu(const Subject& subject, const FaultFilter& f
 bool for_each_placement(const Subject& subject, const FaultFilter& filter, std::size_t count,
                         const std::function<bool(const std::string&)>& visit) {
   return Placer{subject, visit, fault_menu(subject, filter)}.place(count, 0);
+}
+
+std::vector<std::string> client_interruptions(const Subject& subject, const FaultFilter& filter) {
+  std::vector<std::string> trials;
+  for_each_placement(subject, filter, 1, [&](const std::string& trial) {
+    const auto fault = nlohmann::json::parse(trial)["faults"][0];
+    const std::string target = fault.value("pause", fault.value("crash", ""));
+    if (fault.contains("on") && is_client(subject.scenario, target)) trials.push_back(trial);
+    return trials.size() < 200;
+  });
+  return trials;
 }
 
 }  // namespace holdfast::explore

@@ -1,6 +1,7 @@
 #include "scenarios/explore/search.h"
 
 #include <algorithm>
+#include <atomic>
 #include <future>
 #include <vector>
 
@@ -50,14 +51,22 @@ void run_trial(const Subject& subject, const SearchOptions& options, const std::
   options.on_run(violation);
 }
 
-SearchResult run_share(const Subject& subject, const SearchOptions& options, unsigned job) {
+SearchResult run_share(const Subject& subject, const SearchOptions& options, std::size_t job) {
   SearchResult result;
   const std::uint64_t stride = options.stride * options.jobs;
   std::uint64_t next = options.first + job * options.stride;
   if (!options.exhaustive) {
+    // Drivers are too slow to hit a narrow race by chance, so placed and random trials alternate.
+    std::vector<std::string> placed;
+    if (uses_drivers(subject.scenario) && options.filter.max_faults > 0)
+      placed = client_interruptions(subject, options.filter);
     for (; next < options.runs && !options.should_stop(); next += stride) {
-      run_trial(subject, options, random_trial(subject, options.filter, options.seed, next), next,
-                result);
+      const std::uint64_t used = std::min<std::uint64_t>(next / 2, placed.size());
+      const std::string trial =
+          next % 2 == 1 && used < placed.size()
+              ? placed[used]
+              : random_trial(subject, options.filter, options.seed, next - used);
+      run_trial(subject, options, trial, next, result);
     }
     return result;
   }
@@ -93,18 +102,23 @@ void SearchResult::add(const SearchResult& other) {
 
 SearchResult search(const Subject& subject, const SearchOptions& options) {
   std::vector<SearchResult> shares(options.jobs);
-  run_jobs(options.jobs, [&](unsigned job) { shares[job] = run_share(subject, options, job); });
+  for_each_index(options.jobs, options.jobs,
+                 [&](std::size_t job) { shares[job] = run_share(subject, options, job); });
   SearchResult all;
   for (const SearchResult& share : shares) all.add(share);
   return all;
 }
 
-void run_jobs(unsigned jobs, const std::function<void(unsigned)>& work) {
+void for_each_index(std::size_t count, unsigned jobs,
+                    const std::function<void(std::size_t)>& work) {
+  std::atomic<std::size_t> next{0};
+  const auto take_work = [&] {
+    for (std::size_t i = next++; i < count; i = next++) work(i);
+  };
   std::vector<std::future<void>> others;
-  for (unsigned job = 1; job < jobs; ++job) {
-    others.push_back(std::async(std::launch::async, work, job));
-  }
-  work(0);
+  for (unsigned job = 1; job < jobs && job < count; ++job)
+    others.push_back(std::async(std::launch::async, take_work));
+  take_work();
   for (auto& other : others) other.get();
 }
 

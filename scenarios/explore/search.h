@@ -55,7 +55,8 @@ struct SearchResult {
 
 SearchResult search(const Subject& subject, const SearchOptions& options);
 
-// Calls work(0) to work(jobs - 1) concurrently. Waits for all, and rethrows the first exception.
-void run_jobs(unsigned jobs, const std::function<void(unsigned job)>& work);
+// Starts work(0) to work(count - 1) in that order, on up to `jobs` threads including the caller's.
+// Waits for all, and rethrows the first exception.
+void for_each_index(std::size_t count, unsigned jobs, const std::function<void(std::size_t)>& work);
 
 }  // namespace holdfast::explore

@@ -7,16 +7,15 @@
 #include <utility>
 
 #include "reports/explain/text.h"
+#include "reports/render/html.h"
+#include "reports/render/markup.h"
 #include "reports/render/wrap.h"
 
 namespace holdfast::explore {
 namespace {
 
+using report::counted;
 using report::FixOutcome;
-
-std::string counted(std::uint64_t count, std::string_view noun) {
-  return fmt::format("{} {}{}", report::grouped(count), noun, count == 1 ? "" : "s");
-}
 
 // Returns `text` wrapped in a column beside `label`, or "" if it is empty.
 std::string row(std::string_view label, const std::string& text) {
@@ -46,6 +45,40 @@ std::string fixes_text(const Finding& finding) {
   return fmt::format("{}", fmt::join(sentences, " "));
 }
 
+std::string title_of(const Violation& violation) {
+  return violation.group.substr(violation.group.find('-') + 1);
+}
+
+std::string finding_page(const Finding& finding) {
+  report::ScenarioResult result;
+  result.name = finding.name;
+  result.world = "sim";
+  result.met = true;
+  result.description =
+      finding.violation.is_bug() ? "An implementation bug" : finding.violation.limit_text();
+  report::ViolationRun run = finding.run;
+  run.explanation = finding.explanation;
+  run.fixes = finding.fixes;
+  return report::render_html(result, run, finding.text);
+}
+
+report::Html finding_row(const Finding& finding, const std::string& page) {
+  const bool is_bug = finding.violation.is_bug();
+  report::Html faults;
+  for (const std::string& fault : finding.faults) faults += report::html("<p>{}</p>", fault);
+  return report::html_template(
+      "finding.html",
+      {{"kind", is_bug ? "bug" : "limit"},
+       {"badge", report::html_badge(is_bug ? "bad" : "warn", is_bug ? "bug" : "design limit")},
+       {"page", page},
+       {"title", title_of(finding.violation)},
+       {"sentence", finding.explanation.sentence},
+       {"live", finding.live},
+       {"clients", counted(finding.clients, "client")},
+       {"faults", faults},
+       {"fixes", fixes_text(finding)}});
+}
+
 std::string render_bug(const Finding& bug, std::string_view title) {
   const check::Invariant invariant = bug.violation.invariant;
   std::string text = fmt::format("\nBUG: {}\n", title);
@@ -69,7 +102,7 @@ std::string render_findings(const std::vector<Finding>& findings) {
   std::string limits;
   for (const Finding& finding : findings) {
     const Violation& violation = finding.violation;
-    const std::string title = violation.group.substr(violation.group.find('-') + 1);
+    const std::string title = title_of(violation);
     if (violation.is_bug()) {
       text += render_bug(finding, title);
       continue;
@@ -121,6 +154,36 @@ std::string render_coverage(const SearchResult& result, const SearchOptions& opt
                           missed.empty() ? "" : "; not checked: ", fmt::join(missed, ", ")));
   if (result.unfinished == 0) return text;
   return text + row("unfinished", counted(result.unfinished, "run") + " (invalid or too long)");
+}
+
+std::map<std::string, std::string> render_pages(const std::string& subject,
+                                                const std::vector<Finding>& findings,
+                                                const SearchResult& result,
+                                                const SearchOptions& options) {
+  std::map<std::string, std::string> pages;
+  report::Html rows;
+  std::size_t bugs = 0;
+  for (const Finding& finding : findings) {
+    const std::string page = report::file_name(finding.name) + ".html";
+    pages[page] = finding_page(finding);
+    rows += finding_row(finding, page);
+    if (finding.violation.is_bug()) ++bugs;
+  }
+  const std::size_t limits = findings.size() - bugs;
+  std::string headline = fmt::format("Found {} and {}", counted(bugs, "implementation bug"),
+                                     counted(limits, "design limit"));
+  if (findings.empty() && (result.grants == 0 || result.checked.empty()))
+    headline = "Nothing was tested";
+  pages["index.html"] = report::html_page(subject + ": exploration", "explore.html",
+                                          {{"name", subject},
+                                           {"headline", headline},
+                                           {"bugs", report::grouped(bugs)},
+                                           {"limits", report::grouped(limits)},
+                                           {"runs", report::grouped(result.runs)},
+                                           {"grants", report::grouped(result.grants)},
+                                           {"findings", rows},
+                                           {"coverage", render_coverage(result, options)}});
+  return pages;
 }
 
 }  // namespace holdfast::explore

@@ -1,8 +1,4 @@
 // Rejects features that live runs do not support.
-#include <fmt/format.h>
-
-#include <algorithm>
-
 #include "scenarios/format/distribution.h"
 #include "scenarios/format/fault_kinds.h"
 #include "scenarios/format/read.h"
@@ -15,9 +11,10 @@ void check_chains(const Scenario& scenario, Errors& errors) {
   for (const ServerSpec& server : scenario.servers) {
     const ServerSpec* const master = find_server(scenario, server.replica_of);
     if (master == nullptr || master->replica_of.empty()) continue;
-    errors.add(server.origin, fmt::format("{} is a chained replica, which is not supported in live "
-                                          "mode; remove \"live\" from \"worlds\"",
-                                          server.name));
+    errors.add(server.origin,
+               "{} is a chained replica, which is not supported in live "
+               "mode; remove \"live\" from \"worlds\"",
+               server.name);
   }
 }
 
@@ -28,9 +25,8 @@ void check_mesh_size(const Scenario& scenario, Errors& errors) {
   if (processes <= kMaxProcesses) return;
   for (const ServerSpec& server : scenario.servers) {
     if (server.monitor.sentinels.empty() && !scenario.cluster) continue;
-    errors.add(server.origin,
-               fmt::format("a live run supports at most {} servers and sentinels, not {}",
-                           kMaxProcesses, processes));
+    errors.add(server.origin, "a live run supports at most {} servers and sentinels, not {}",
+               kMaxProcesses, processes);
     return;
   }
 }
@@ -46,8 +42,8 @@ void check_live(const Value& document, const Scenario& scenario, Errors& errors)
   }
   if (constexpr std::size_t kMaxLiveClients = 64; scenario.clients.size() > kMaxLiveClients) {
     errors.add(scenario.clients[kMaxLiveClients].origin,
-               fmt::format("a live run supports at most {} clients, not {}", kMaxLiveClients,
-                           scenario.clients.size()));
+               "a live run supports at most {} clients, not {}", kMaxLiveClients,
+               scenario.clients.size());
   }
   check_chains(scenario, errors);
   check_mesh_size(scenario, errors);

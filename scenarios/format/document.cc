@@ -2,10 +2,9 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <limits>
 #include <nlohmann/json.hpp>
-
-#include "scenarios/format/text_cursor.h"
 
 namespace holdfast::scenario {
 namespace {
@@ -13,6 +12,55 @@ namespace {
 using Json = nlohmann::json;
 
 constexpr std::size_t kMaxDepth = 32;
+
+// Tracks the line and column of each token in a JSON text. Tokens are strings, numbers, literals
+// and brackets. Columns count UTF-8 code points, not bytes.
+class TextCursor {
+ public:
+  TextCursor(std::string_view text, const std::string& file) : rest_(text), origin_{file, 1, 1} {
+    if (rest_.starts_with("\xEF\xBB\xBF")) rest_.remove_prefix(3);  // A byte order mark.
+  }
+
+  // Returns the position of the next token, or of the end of the text.
+  Origin next_token() {
+    for (;;) {
+      skip(rest_.find_first_not_of(" \t\r\n,:"));
+      if (!rest_.starts_with("//") && !rest_.starts_with("/*")) return origin_;
+      const std::string_view end = rest_[1] == '/' ? "\n" : "*/";
+      skip(rest_.find(end, 2));
+      skip(end.size());
+    }
+  }
+
+  // Returns that position and consumes the token.
+  Origin take_token() {
+    Origin start = next_token();
+    if (rest_.starts_with('"')) {
+      std::size_t end = 1;
+      while (end < rest_.size() && rest_[end] != '"') end += rest_[end] == '\\' ? 2U : 1U;
+      skip(end + 1);
+    } else {  // A bracket, a number or a literal.
+      skip(std::max({std::size_t{1}, rest_.find_first_not_of("+-.0123456789eE"),
+                     rest_.find_first_not_of("abcdefghijklmnopqrstuvwxyz")}));
+    }
+    return start;
+  }
+
+ private:
+  void skip(std::size_t bytes) {
+    for (; bytes > 0 && !rest_.empty(); --bytes, rest_.remove_prefix(1)) {
+      if (rest_[0] == '\n') {
+        ++origin_.line;
+        origin_.column = 1;
+      } else if ((static_cast<unsigned char>(rest_[0]) & 0xC0U) != 0x80U) {
+        ++origin_.column;
+      }
+    }
+  }
+
+  std::string_view rest_;
+  Origin origin_;
+};
 
 // Builds the Value tree from SAX events. The parser does not report positions, so a TextCursor
 // advances by one token for each event.
@@ -22,11 +70,9 @@ class TreeBuilder final : public Json::json_sax_t {
       : cursor_(text, file), errors_(errors) {}
 
   bool null() override { return take(Value::Type::null); }
-  bool boolean(bool value) override {
-    return take(Value::Type::boolean) && set(&Value::boolean, value);
-  }
+  bool boolean(bool value) override { return take(Value::Type::boolean, &Value::boolean, value); }
   bool number_integer(number_integer_t value) override {
-    return take(Value::Type::integer) && set(&Value::integer, value);
+    return take(Value::Type::integer, &Value::integer, value);
   }
   bool number_unsigned(number_unsigned_t value) override {
     if (value > static_cast<std::uint64_t>(std::numeric_limits<std::int64_t>::max())) {
@@ -36,11 +82,9 @@ class TreeBuilder final : public Json::json_sax_t {
     return number_integer(static_cast<std::int64_t>(value));
   }
   bool number_float(number_float_t value, const string_t&) override {
-    return take(Value::Type::real) && set(&Value::real, value);
+    return take(Value::Type::real, &Value::real, value);
   }
-  bool string(string_t& value) override {
-    return take(Value::Type::string) && set(&Value::text, value);
-  }
+  bool string(string_t& value) override { return take(Value::Type::string, &Value::text, value); }
   bool binary(binary_t&) override { return false; }
 
   bool start_object(std::size_t) override { return open(Value::Type::object); }
@@ -53,8 +97,8 @@ class TreeBuilder final : public Json::json_sax_t {
     Value& object = *open_.back();
     for (const Member& member : object.members) {
       if (member.key != key) continue;
-      errors_.add(at, fmt::format("duplicate key \"{}\"; first given at line {}, column {}", key,
-                                  member.origin.line, member.origin.column));
+      errors_.add(at, "duplicate key \"{}\"; first given at line {}, column {}", key,
+                  member.origin.line, member.origin.column);
       break;
     }
     object.members.push_back({key, at, Value()});
@@ -70,7 +114,7 @@ class TreeBuilder final : public Json::json_sax_t {
       const auto colon = what.find(": ", place);
       if (colon != std::string_view::npos) what.remove_prefix(colon + 2);
     }
-    errors_.add(cursor_.next_token(), fmt::format("invalid JSON: {}{}", what, likely_cause(what)));
+    errors_.add(cursor_.next_token(), "invalid JSON: {}{}", what, likely_cause(what));
     return false;
   }
 
@@ -105,13 +149,14 @@ class TreeBuilder final : public Json::json_sax_t {
     return true;
   }
   template <typename Field, typename T>
-  bool set(Field field, const T& value) {
+  bool take(Value::Type type, Field field, const T& value) {
+    take(type);
     latest_->*field = value;
     return true;
   }
   bool open(Value::Type type) {
     if (open_.size() == kMaxDepth) {
-      errors_.add(cursor_.next_token(), fmt::format("nested deeper than {} levels", kMaxDepth));
+      errors_.add(cursor_.next_token(), "nested deeper than {} levels", kMaxDepth);
       return false;
     }
     take(type);
@@ -131,43 +176,6 @@ class TreeBuilder final : public Json::json_sax_t {
   std::vector<Value*> open_;
   Value* latest_ = nullptr;
 };
-
-void write_json(const Value& value, std::string& out) {
-  switch (value.type) {
-    case Value::Type::null:
-      out += "null";
-      return;
-    case Value::Type::boolean:
-      out += value.boolean ? "true" : "false";
-      return;
-    case Value::Type::integer:
-      out += std::to_string(value.integer);
-      return;
-    case Value::Type::real:
-      out += Json(value.real).dump();
-      return;
-    case Value::Type::string:
-      out += Json(value.text).dump();
-      return;
-    case Value::Type::array:
-      out += '[';
-      for (const Value& item : value.items) {
-        if (&item != &value.items.front()) out += ',';
-        write_json(item, out);
-      }
-      out += ']';
-      return;
-    case Value::Type::object:
-      out += '{';
-      for (const Member& member : value.members) {
-        if (&member != &value.members.front()) out += ',';
-        out += Json(member.key).dump() + ':';
-        write_json(member.value, out);
-      }
-      out += '}';
-      return;
-  }
-}
 
 }  // namespace
 
@@ -194,28 +202,26 @@ std::optional<Value> read_document(std::string_view text, const std::string& fil
 }
 
 std::string to_json(const Value& value) {
-  std::string out;
-  write_json(value, out);
-  return out;
+  using enum Value::Type;
+  if (value.type == null) return "null";
+  if (value.type == boolean) return fmt::to_string(value.boolean);
+  if (value.type == integer) return fmt::to_string(value.integer);
+  if (value.type == real) return Json(value.real).dump();
+  if (value.type == string) return Json(value.text).dump();
+  std::string parts;
+  for (const Value& item : value.items) parts += to_json(item) + ',';
+  for (const Member& one : value.members)
+    parts += Json(one.key).dump() + ':' + to_json(one.value) + ',';
+  if (!parts.empty()) parts.pop_back();
+  return value.type == array ? '[' + parts + ']' : '{' + parts + '}';
 }
 
 std::string describe(const Value& value) {
-  switch (value.type) {
-    case Value::Type::null:
-      return "null";
-    case Value::Type::boolean:
-      return value.boolean ? "true" : "false";
-    case Value::Type::integer:
-    case Value::Type::real:
-      return "the number " + to_json(value);
-    case Value::Type::string:
-      return fmt::format("the string \"{}\"", value.text);
-    case Value::Type::array:
-      return "an array";
-    case Value::Type::object:
-      return "an object";
-  }
-  return {};
+  using enum Value::Type;
+  if (value.type == array) return "an array";
+  if (value.type == object) return "an object";
+  if (value.type == string) return fmt::format("the string \"{}\"", value.text);
+  return (value.type == integer || value.type == real ? "the number " : "") + to_json(value);
 }
 
 }  // namespace holdfast::scenario

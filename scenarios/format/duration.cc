@@ -1,5 +1,6 @@
 #include "scenarios/format/duration.h"
 
+#include <algorithm>
 #include <array>
 #include <cstdint>
 
@@ -17,21 +18,10 @@ constexpr std::array<Unit, 6> kUnits{{{"h", 3'600'000'000'000},
                                       {"us", 1'000},
                                       {"ns", 1}}};
 
-bool is_digit(char c) { return c >= '0' && c <= '9'; }
-
-const Unit* find_unit(std::string_view name) {
-  for (const Unit& unit : kUnits) {
-    if (unit.name == name) return &unit;
-  }
-  return nullptr;
-}
-
 // Removes the leading digits from `text` and returns them.
 std::string_view take_digits(std::string_view& text) {
-  std::size_t count = 0;
-  while (count < text.size() && is_digit(text[count])) ++count;
-  const std::string_view digits = text.substr(0, count);
-  text.remove_prefix(count);
+  const std::string_view digits = text.substr(0, text.find_first_not_of("0123456789"));
+  text.remove_prefix(digits.size());
   return digits;
 }
 
@@ -59,14 +49,9 @@ std::string with_unit(Duration duration, std::string_view gap) {
   return text.append(gap).append(unit.name);
 }
 
-}  // namespace
-
-std::optional<Duration> parse_duration(std::string_view text) {
-  bool negative = false;
-  if (text.starts_with('-') || text.starts_with('+')) {
-    negative = text.front() == '-';
-    text.remove_prefix(1);
-  }
+// Returns the absolute value of a duration. The result is inexact above kMaxDuration.
+std::optional<Duration> parse_magnitude(std::string_view text) {
+  if (text.starts_with('-') || text.starts_with('+')) text.remove_prefix(1);
   const std::string_view whole = take_digits(text);
   std::string_view decimals;
   if (!whole.empty() && text.starts_with('.')) {
@@ -74,15 +59,12 @@ std::optional<Duration> parse_duration(std::string_view text) {
     decimals = take_digits(text);
     if (decimals.empty()) return std::nullopt;
   }
-  const Unit* unit = find_unit(text);
-  if (whole.empty() || unit == nullptr) return std::nullopt;
+  const auto unit = std::ranges::find(kUnits, text, &Unit::name);
+  if (whole.empty() || unit == kUnits.end()) return std::nullopt;
 
-  std::int64_t nanos = 0;
-  for (const char digit : whole) {
-    nanos = nanos * 10 + (digit - '0');
-    if (nanos > kMaxDuration.count() / unit->nanos) return std::nullopt;
-  }
-  nanos *= unit->nanos;
+  const auto units = parse_number<std::int64_t>(whole);
+  if (!units || *units > kMaxDuration.count() / unit->nanos) return Duration::max();
+  std::int64_t nanos = *units * unit->nanos;
   std::int64_t place = unit->nanos;
   for (const char digit : decimals) {
     // Reject digits that are finer than one nanosecond.
@@ -90,27 +72,18 @@ std::optional<Duration> parse_duration(std::string_view text) {
     place /= 10;
     nanos += (digit - '0') * place;
   }
-  if (nanos > kMaxDuration.count()) return std::nullopt;
-  return Duration(negative ? -nanos : nanos);
+  return Duration(nanos);
 }
 
-bool is_too_long(std::string_view text) {
-  if (text.starts_with('-') || text.starts_with('+')) text.remove_prefix(1);
-  std::string_view whole = take_digits(text);
-  if (whole.empty()) return false;
-  if (text.starts_with('.')) {
-    text.remove_prefix(1);
-    if (take_digits(text).empty()) return false;
-  }
-  const Unit* unit = find_unit(text);
-  if (unit == nullptr) return false;
-  const std::int64_t max = kMaxDuration.count() / unit->nanos;
-  std::int64_t units = 0;
-  for (; !whole.empty() && units <= max; whole.remove_prefix(1)) {
-    units = units * 10 + (whole.front() - '0');
-  }
-  return units >= max;
+}  // namespace
+
+std::optional<Duration> parse_duration(std::string_view text) {
+  const auto length = parse_magnitude(text);
+  if (!length || *length > kMaxDuration) return std::nullopt;
+  return text.starts_with('-') ? -*length : *length;
 }
+
+bool is_too_long(std::string_view text) { return parse_magnitude(text) > kMaxDuration; }
 
 std::string display_duration(Duration duration) { return with_unit(duration, " "); }
 

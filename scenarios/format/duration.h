@@ -1,6 +1,7 @@
-// Parses and formats the durations in scenario files.
+// Parses and formats the durations and numbers in scenario files and options.
 #pragma once
 
+#include <charconv>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -11,6 +12,14 @@ namespace holdfast::scenario {
 
 // The upper limit for a duration in a file. It keeps sums of durations from overflowing.
 inline constexpr Duration kMaxDuration = std::chrono::hours(366 * 24);
+
+// Returns nullopt unless all of `text` is a decimal number in the range of `Integer`.
+template <class Integer>
+std::optional<Integer> parse_number(std::string_view text) {
+  Integer number = 0;
+  const auto [end, error] = std::from_chars(text.begin(), text.end(), number);
+  return error == std::errc() && end == text.end() ? std::optional(number) : std::nullopt;
+}
 
 // Parses a duration such as "250ms", "1.5s" or "-3s". The units are ns, us, ms, s, m and h. Returns
 // nullopt if the text is malformed, finer than 1 ns or longer than kMaxDuration.

@@ -2,6 +2,8 @@
 #pragma once
 
 #include <algorithm>
+#include <array>
+#include <initializer_list>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -14,47 +16,52 @@
 
 namespace holdfast::scenario {
 
+// Lists the names in the order of the enumerators, which must count from 0.
 template <typename Enum>
 class EnumNames {
  public:
-  EnumNames(std::initializer_list<std::pair<std::string_view, Enum>> pairs) {
-    for (const auto& [word, value] : pairs) {
-      words_.emplace_back(word);
-      values_.push_back(value);
-    }
+  constexpr EnumNames(std::initializer_list<std::string_view> words) : size_(words.size()) {
+    std::copy(words.begin(), words.end(), words_.begin());
   }
-  const std::vector<std::string>& words() const { return words_; }
-  Enum value(std::size_t index) const { return values_[index]; }
+  std::vector<std::string> words() const { return {words_.begin(), words_.begin() + size_}; }
+  std::string word(Enum value) const {
+    return std::string(words_[static_cast<std::size_t>(value)]);
+  }
   std::optional<Enum> find(std::string_view word) const {
-    const auto found = std::find(words_.begin(), words_.end(), word);
-    if (found == words_.end()) return std::nullopt;
-    return values_[static_cast<std::size_t>(found - words_.begin())];
-  }
-  const std::string& word(Enum value) const {
-    const auto found = std::find(values_.begin(), values_.end(), value);
-    return words_[static_cast<std::size_t>(found - values_.begin())];
+    for (std::size_t i = 0; i < size_; ++i) {
+      if (words_[i] == word) return static_cast<Enum>(i);
+    }
+    return std::nullopt;
   }
 
  private:
-  std::vector<std::string> words_;
-  std::vector<Enum> values_;
+  std::array<std::string_view, 16> words_{};
+  std::size_t size_;
 };
 
-const EnumNames<Persistence>& persistence_names();
-const EnumNames<RedisVersion>& version_names();
-const EnumNames<Failpoint>& failpoint_names();
-const EnumNames<ThreadRole>& thread_role_names();
-const EnumNames<LockSpec::Algorithm>& algorithm_names();
-const EnumNames<Wake>& wake_names();
-const EnumNames<ValidityRule>& validity_rule_names();
-const EnumNames<TokenKind>& token_kind_names();
-const EnumNames<ProtocolClock>& protocol_clock_names();
-const EnumNames<Step::OnFailure>& on_failure_names();
-const EnumNames<PartitionMode>& partition_mode_names();
-const EnumNames<Direction>& direction_names();
-const EnumNames<Expectation>& expectation_names();
-const EnumNames<AcquireOutcome>& acquire_outcome_names();
-const EnumNames<ReleaseOutcome>& release_outcome_names();
+inline constexpr EnumNames<Persistence> kPersistenceNames{"none", "rdb", "aof_no", "aof_everysec",
+                                                          "aof_always"};
+inline constexpr EnumNames<RedisVersion> kVersionNames{"6.2", "7.0",      "7.2",
+                                                       "8.4", "valkey-8", "valkey-9"};
+inline constexpr EnumNames<Failpoint> kFailpointNames{
+    "acquire_sent", "quorum_counted", "acquired", "before_write",  "before_read", "before_renew",
+    "renewed",      "before_release", "released", "protocol_step", "command_sent"};
+inline constexpr EnumNames<ThreadRole> kThreadRoleNames{"caller", "watchdog"};
+inline constexpr EnumNames<LockSpec::Algorithm> kAlgorithmNames{"single", "redlock", "protocol"};
+inline constexpr EnumNames<Wake> kWakeNames{"poll", "publish"};
+inline constexpr EnumNames<ValidityRule> kValidityRuleNames{"until_release", "ttl_from_send",
+                                                            "ttl_from_reply"};
+inline constexpr EnumNames<TokenKind> kTokenKindNames{"random", "per_call", "constant", "process"};
+inline constexpr EnumNames<ProtocolClock> kProtocolClockNames{"monotonic", "wall"};
+inline constexpr EnumNames<Step::OnFailure> kOnFailureNames{"stop", "skip"};
+inline constexpr EnumNames<PartitionMode> kPartitionModeNames{"hold", "refuse", "stall"};
+inline constexpr EnumNames<Direction> kDirectionNames{"both", "to_server", "to_client"};
+inline constexpr EnumNames<Expectation> kExpectationNames{"holds", "violated", "can-be-violated"};
+inline constexpr EnumNames<AcquireOutcome> kAcquireOutcomeNames{
+    "acquired",    "taken",   "too_late",  "no_replica_ack",
+    "unreachable", "refused", "cancelled", "invalid"};
+inline constexpr EnumNames<ReleaseOutcome> kReleaseOutcomeNames{"released", "already_expired",
+                                                                "not_owner", "unknown"};
 
 // Returns the invariant names that "expect" and "violates" accept.
 std::vector<std::string> invariant_names();

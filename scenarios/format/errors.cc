@@ -6,11 +6,8 @@
 namespace holdfast::scenario {
 
 std::string ParseError::text() const {
-  std::string text = origin.file;
-  if (origin.line > 0) {
-    text += ':' + std::to_string(origin.line) + ':' + std::to_string(origin.column);
-  }
-  return text + ": " + message;
+  if (origin.line <= 0) return origin.file + ": " + message;
+  return fmt::format("{}:{}:{}: {}", origin.file, origin.line, origin.column, message);
 }
 
 std::vector<ParseError> Errors::sorted() const {
@@ -18,10 +15,8 @@ std::vector<ParseError> Errors::sorted() const {
     return std::tie(error.origin.file, error.origin.line, error.origin.column, error.message);
   };
   std::vector<ParseError> sorted = list_;
-  std::sort(sorted.begin(), sorted.end(),
-            [&](const ParseError& a, const ParseError& b) { return key(a) < key(b); });
-  auto same = [&](const ParseError& a, const ParseError& b) { return key(a) == key(b); };
-  sorted.erase(std::unique(sorted.begin(), sorted.end(), same), sorted.end());
+  std::ranges::sort(sorted, {}, key);
+  sorted.erase(std::ranges::unique(sorted, {}, key).begin(), sorted.end());
   return sorted;
 }
 

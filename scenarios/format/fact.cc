@@ -2,8 +2,9 @@
 
 #include <fmt/format.h>
 
-#include <algorithm>
-#include <charconv>
+#include <sstream>
+#include <stdexcept>
+#include <utility>
 
 #include "scenarios/format/duration.h"
 #include "scenarios/format/enum_names.h"
@@ -12,191 +13,106 @@
 namespace holdfast::scenario {
 namespace {
 
-const EnumNames<FactEvent>& event_names() {
-  static const EnumNames<FactEvent> words{
-      {"acquired", FactEvent::acquired},   {"failed", FactEvent::failed},
-      {"renewed", FactEvent::renewed},     {"lost", FactEvent::lost},
-      {"released", FactEvent::released},   {"left", FactEvent::left},
-      {"wrote", FactEvent::wrote},         {"was refused", FactEvent::was_refused},
-      {"read", FactEvent::read},           {"executed", FactEvent::executed},
-      {"deleted", FactEvent::deleted},     {"expired", FactEvent::expired},
-      {"paused", FactEvent::paused},       {"crashed", FactEvent::crashed},
-      {"restarted", FactEvent::restarted}, {"promoted", FactEvent::promoted}};
-  return words;
-}
+constexpr EnumNames<FactEvent> kEventNames{
+    "acquired", "failed",   "renewed", "lost",    "released", "left",    "wrote",     "was refused",
+    "read",     "executed", "deleted", "expired", "paused",   "crashed", "restarted", "promoted"};
+constexpr EnumNames<Fact::State> kStateNames{"paused", "crashed", "inside", "holding"};
 
-const EnumNames<Fact::State>& state_names() {
-  static const EnumNames<Fact::State> words{{"paused", Fact::State::paused},
-                                            {"crashed", Fact::State::crashed},
-                                            {"inside", Fact::State::inside},
-                                            {"holding", Fact::State::holding}};
-  return words;
-}
-
-std::vector<std::string> split(std::string_view text) {
-  std::vector<std::string> words;
-  std::string word;
-  for (const char c : text) {
-    if (c != ' ') {
-      word += c;
-    } else if (!word.empty()) {
-      words.push_back(std::move(word));
-      word.clear();
-    }
-  }
-  if (!word.empty()) words.push_back(std::move(word));
-  return words;
-}
-
-// A recursive-descent parser that stops at the first error.
+// A recursive-descent parser that throws std::invalid_argument at the first error.
 class FactParser {
  public:
-  explicit FactParser(std::string_view text) : words_(split(text)) {}
+  explicit FactParser(const std::string& text) : rest_(text) { take(); }
 
-  std::variant<Fact, std::string> parse() {
+  Fact parse() {
     Fact fact;
-    if (words_.empty()) return std::string("a \"requires\" entry must not be empty");
+    if (next_.empty()) fail("a \"requires\" entry must not be empty");
     fact.pattern.subject = take();
     fact.never = take_if("never");
     parse_event(fact.pattern);
-    if (error_.empty()) parse_times(fact);
-    if (error_.empty()) parse_relation(fact);
-    if (error_.empty() && !done()) {
-      fail(
-          fmt::format("unexpected word \"{}\"; expected \"at least N times\", \"while\", "
-                      "\"before\", \"after\" or the end",
-                      words_[next_]));
+    if (take_if("at")) parse_times(fact);
+    if (take_if("while")) {
+      parse_state(fact);
+    } else if (next_ == "before" || next_ == "after") {
+      parse_order(fact);
     }
-    if (!error_.empty()) return error_;
-    return fact;
+    if (next_.empty()) return fact;
+    fail(
+        fmt::format("unexpected word \"{}\"; expected \"at least N times\", \"while\", "
+                    "\"before\", \"after\" or the end",
+                    next_));
   }
 
  private:
-  bool done() const { return next_ == words_.size(); }
-  std::string_view peek(std::size_t ahead = 0) const {
-    return next_ + ahead < words_.size() ? std::string_view(words_[next_ + ahead])
-                                         : std::string_view();
+  [[noreturn]] static void fail(const std::string& message) {
+    throw std::invalid_argument(message);
   }
-  std::string take() { return done() ? std::string() : words_[next_++]; }
-  bool take_if(std::string_view word) {
-    if (peek() != word) return false;
-    ++next_;
-    return true;
+  std::string take() {
+    std::string word = std::exchange(next_, {});
+    rest_ >> next_;
+    return word;
   }
-  void fail(std::string message) {
-    if (error_.empty()) error_ = std::move(message);
+  bool take_if(std::string_view word) { return next_ == word && take() == word; }
+  template <typename Enum>
+  Enum take_one_of(const EnumNames<Enum>& names, std::string_view kind,
+                   std::string_view context = "") {
+    const std::string word = take_if("was") ? "was " + take() : take();
+    if (const auto value = names.find(word)) return *value;
+    fail(
+        fmt::format("unknown {} \"{}\"{}{}", kind, word, context, suggestion(word, names.words())));
   }
 
   void parse_event(FactPattern& pattern) {
-    std::string word = take();
-    if (word == "was") word += ' ' + take();
-
-    const auto event = event_names().find(word);
-    if (!event) {
-      fail(fmt::format("unknown event \"{}\" for \"{}\"{}", word, pattern.subject,
-                       suggestion(word, event_names().words())));
-      return;
-    }
-    pattern.event = *event;
-    if (*event == FactEvent::failed) parse_outcomes(pattern, acquire_outcome_names());
-    if (*event == FactEvent::released) parse_outcomes(pattern, release_outcome_names());
+    pattern.event = take_one_of(kEventNames, "event", " for \"" + pattern.subject + '"');
+    if (pattern.event == FactEvent::failed) parse_outcomes(pattern, kAcquireOutcomeNames);
+    if (pattern.event == FactEvent::released) parse_outcomes(pattern, kReleaseOutcomeNames);
   }
 
-  template <typename Outcome>
-  void parse_outcomes(FactPattern& pattern, const EnumNames<Outcome>& words) {
-    static const std::vector<std::string> kClauseKeywords{"at", "while", "before", "after"};
-    if (done() ||
-        std::find(kClauseKeywords.begin(), kClauseKeywords.end(), peek()) != kClauseKeywords.end())
-      return;
+  void parse_outcomes(FactPattern& pattern, const auto& names) {
+    for (const std::string_view end : {"", "at", "while", "before", "after"}) {
+      if (next_ == end) return;
+    }
     do {
-      const std::string word = take();
-      const auto outcome = words.find(word);
-      if (!outcome) {
-        fail(fmt::format("unknown outcome \"{}\"{}", word, suggestion(word, words.words())));
-        return;
-      }
-      pattern.outcomes.push_back(static_cast<std::int64_t>(*outcome));
+      pattern.outcomes.push_back(static_cast<std::int64_t>(take_one_of(names, "outcome")));
     } while (take_if("or"));
   }
 
   void parse_times(Fact& fact) {
-    if (peek() != "at") return;
-    const std::string number(peek(2));
-    std::uint64_t times = 0;
-    const auto [end, error] = std::from_chars(number.data(), number.data() + number.size(), times);
-    const bool whole = error == std::errc() && end == number.data() + number.size() && times > 0;
-    const bool unit = peek(3) == "times" || (times == 1 && peek(3) == "time");
-    if (peek(1) != "least" || !whole || !unit) {
+    fact.times = take_if("least") ? parse_number<std::uint64_t>(take()).value_or(0) : 0;
+    const bool has_unit = take_if("times") || (fact.times == 1 && take_if("time"));
+    if (fact.times == 0 || !has_unit)
       fail("expected \"at least N times\", where N is a positive integer");
-      return;
-    }
     if (fact.never) fail("\"never\" cannot be combined with \"at least\"");
-    fact.times = times;
-    next_ += 4;
   }
 
-  void parse_relation(Fact& fact) {
-    if (take_if("while")) {
-      fact.relation = Fact::Relation::during;
-      parse_state(fact);
-      return;
-    }
-    const bool before = take_if("before");
-    if (!before && !take_if("after")) return;
-    fact.relation = before ? Fact::Relation::before : Fact::Relation::after;
-    if (done()) {
-      fail("\"before\" and \"after\" need a duration (10s) or an event (B wrote)");
-      return;
-    }
-    fact.time = parse_duration(peek());
-    if (fact.time) {
-      ++next_;
-      return;
-    }
-    fact.reference.emplace();
-    fact.reference->subject = take();
-    if (done()) {
-      fail(fmt::format("\"{}\" is not a duration (10s) or an event (B wrote)",
-                       fact.reference->subject));
-      return;
-    }
-    parse_event(*fact.reference);
+  void parse_order(Fact& fact) {
+    fact.relation = take() == "before" ? Fact::Relation::before : Fact::Relation::after;
+    const std::string word = take();
+    if (word.empty()) fail("\"before\" and \"after\" need a duration (10s) or an event (B wrote)");
+    fact.time = parse_duration(word);
+    if (fact.time) return;
+    if (next_.empty()) fail('"' + word + "\" is not a duration (10s) or an event (B wrote)");
+    parse_event(fact.reference.emplace(FactPattern{word}));
   }
 
   void parse_state(Fact& fact) {
+    fact.relation = Fact::Relation::during;
     fact.other = take();
-    if (fact.other.empty() || !take_if("is")) {
-      fail("expected \"while NAME is STATE\"");
-      return;
-    }
-    const std::string word = take();
-    const auto state = state_names().find(word);
-    if (state) {
-      fact.state = *state;
-    } else {
-      fail(fmt::format("unknown state \"{}\"{}", word, suggestion(word, state_names().words())));
-    }
+    if (!take_if("is")) fail("expected \"while NAME is STATE\"");
+    fact.state = take_one_of(kStateNames, "state");
   }
 
-  std::vector<std::string> words_;
-  std::size_t next_ = 0;
-  std::string error_;
+  std::istringstream rest_;
+  std::string next_;  // The next word, or empty at the end.
 };
 
 }  // namespace
 
-bool is_client_event(FactEvent event) {
-  return event != FactEvent::executed && event != FactEvent::deleted &&
-         event != FactEvent::expired && event != FactEvent::promoted;
-}
-
-bool is_server_event(FactEvent event) {
-  return !is_client_event(event) || event == FactEvent::paused || event == FactEvent::crashed ||
-         event == FactEvent::restarted;
-}
-
 std::variant<Fact, std::string> parse_fact(std::string_view text) {
-  return FactParser(text).parse();
+  try {
+    return FactParser(std::string(text)).parse();
+  } catch (const std::invalid_argument& error) {
+    return std::string(error.what());
+  }
 }
 
 }  // namespace holdfast::scenario

@@ -52,9 +52,6 @@ struct Fact {
   std::optional<FactPattern> reference = {};  // Set for "before/after NAME EVENT".
 };
 
-bool is_client_event(FactEvent event);
-bool is_server_event(FactEvent event);
-
 // Returns the parsed fact or an error message. Does not check that the names exist.
 std::variant<Fact, std::string> parse_fact(std::string_view text);
 

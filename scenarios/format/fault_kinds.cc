@@ -106,13 +106,13 @@ struct FaultOptionReader {
 
   void require(std::string_view key) {
     if (fields.has(key)) return;
-    fields.error(key, fmt::format("\"{}\" requires the key \"{}\"", kind_of(fault).name(), key));
+    fields.error(key, "\"{}\" requires the key \"{}\"", kind_of(fault).name(), key);
   }
   void reject_if(bool invalid, std::string_view key, std::string_view reason) {
-    if (invalid && fields.has(key)) fields.error(key, fmt::format("\"{}\" {}", key, reason));
+    if (invalid && fields.has(key)) fields.error(key, "\"{}\" {}", key, reason);
   }
   void read_persistence(std::optional<Persistence>& persistence, bool power_loss) {
-    fields.read("persistence", persistence, persistence_names());
+    fields.read("persistence", persistence, kPersistenceNames);
     reject_if(on_other_process, "persistence", "applies only to Redis servers");
     const bool loses_data = power_loss || (persistence && persistence != Persistence::aof_always);
     for (const GuardedSpec& resource : scenario.guarded) {
@@ -126,7 +126,7 @@ struct FaultOptionReader {
   void operator()(OneOf<Reset, Flush> auto&) {}
 
   void operator()(Pause& pause) {
-    fields.read("thread", pause.thread, thread_role_names());
+    fields.read("thread", pause.thread, kThreadRoleNames);
     reject_if(server != nullptr || is_sentinel(scenario, fault.target), "thread",
               "applies only to clients");
   }
@@ -189,12 +189,12 @@ struct FaultOptionReader {
   }
 
   void operator()(Partition& partition) {
-    fields.read("mode", partition.mode, partition_mode_names());
-    fields.read("direction", partition.direction, direction_names());
+    fields.read("mode", partition.mode, kPartitionModeNames);
+    fields.read("direction", partition.direction, kDirectionNames);
     reject_if(partition.mode != PartitionMode::hold && partition.direction != Direction::both,
               "direction",
               fmt::format("requires \"mode\": \"hold\"; \"{}\" blocks both directions",
-                          partition_mode_names().word(partition.mode)));
+                          kPartitionModeNames.word(partition.mode)));
     reject_if(partition.mode == PartitionMode::stall && !is_client(scenario, fault.target), "mode",
               "can be \"stall\" only on the link of a scenario's client; use \"hold\"");
     reject_if(server != nullptr, "direction", "is not supported between two servers; remove it");
@@ -203,13 +203,11 @@ struct FaultOptionReader {
   void operator()(Delay& delay) {
     require("by");
     fields.read("by", delay.by, LowerBound::above_zero);
-    fields.read("direction", delay.direction, direction_names());
+    fields.read("direction", delay.direction, kDirectionNames);
   }
 
   void operator()(DropReply& drop) {
-    std::int64_t count = 1;
-    fields.read("count", count, 1, kMaxDroppedReplies);
-    drop.count = static_cast<std::uint32_t>(count);
+    fields.read("count", drop.count, 1, kMaxDroppedReplies);
     fields.read("reset", drop.then_reset);
   }
 
@@ -291,12 +289,12 @@ struct FaultDescriber {
   }
   static std::string with(std::optional<Persistence> persistence) {
     if (persistence == Persistence::none) return " without persistence";
-    return persistence ? " with persistence " + persistence_names().word(*persistence) : "";
+    return persistence ? " with persistence " + kPersistenceNames.word(*persistence) : "";
   }
 
   std::string operator()(const Pause& pause) const {
     if (!pause.thread) return "pause " + target;
-    return fmt::format("pause the {} of {}", thread_role_names().word(*pause.thread), target);
+    return fmt::format("pause the {} of {}", kThreadRoleNames.word(*pause.thread), target);
   }
   std::string operator()(const Crash& crash) const {
     std::string text = (crash.power_loss ? "cut the power of " : "crash ") + target;

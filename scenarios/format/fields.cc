@@ -3,41 +3,29 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <cctype>
 
 #include "scenarios/format/duration.h"
 #include "scenarios/format/nearest_name.h"
-#include "scenarios/format/option_synonyms.h"
 
 namespace holdfast::scenario {
 namespace {
 
 using namespace std::chrono_literals;
 
-std::vector<std::string> quoted(const std::vector<std::string>& words) {
-  std::vector<std::string> out;
-  out.reserve(words.size());
-  for (const std::string& word : words) out.push_back('"' + word + '"');
-  return out;
-}
-
 // Returns a hint that lists the objects in which `key` is valid, if there are at most three.
 std::string misplaced_key_hint(std::string_view key, const ObjectKeys& keys) {
   constexpr std::size_t kMax = 3;
   const auto all = all_object_keys();
-  const bool protocol_file = std::any_of(all.begin(), all.end(), [&](const DefinedKeys& one) {
-    return one.protocol_file && one.object->name == keys.name;
-  });
-  std::string locations;
-  std::size_t count = 0;
-  for (const DefinedKeys& one : all) {
-    const auto& known = one.object->keys;
-    if (one.protocol_file != protocol_file) continue;
-    if (std::find(known.begin(), known.end(), key) == known.end()) continue;
-    locations += fmt::format("{}{}", locations.empty() ? "" : " or ", one.object->what);
-    ++count;
+  const auto own = std::ranges::find(all, &keys, &DefinedKeys::object);
+  const bool protocol_file = own != all.end() && own->protocol_file;
+  std::vector<std::string_view> locations;
+  for (const auto& [in_protocol, object] : all) {
+    if (in_protocol == protocol_file && std::ranges::count(object->keys, key) > 0)
+      locations.push_back(object->what);
   }
-  if (count == 0 || count > kMax) return "";
-  return fmt::format("; it belongs in {}", locations);
+  if (locations.empty() || locations.size() > kMax) return "";
+  return fmt::format("; it belongs in {}", fmt::join(locations, " or "));
 }
 
 // Returns a hint for an unknown key, which may be misplaced, misspelled or another library's name
@@ -56,23 +44,18 @@ void check_keys(const Value& object, const ObjectKeys& keys, Errors& errors) {
   const std::vector<std::string> known(keys.keys.begin(), keys.keys.end());
   for (const Member& member : object.members) {
     if (std::find(known.begin(), known.end(), member.key) != known.end()) continue;
-    errors.add(member.origin, fmt::format("unknown key \"{}\" in {}{}", member.key, keys.what,
-                                          unknown_key_hint(member.key, keys, known)));
+    errors.add(member.origin, "unknown key \"{}\" in {}{}", member.key, keys.what,
+               unknown_key_hint(member.key, keys, known));
   }
   for (const std::string_view key : keys.required) {
     if (object.find(key) != nullptr) continue;
-    errors.add(object.origin, fmt::format("\"{}\" is missing in {}", key, keys.what));
+    errors.add(object.origin, "\"{}\" is missing in {}", key, keys.what);
   }
 }
 
-bool is_letter(char c) { return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z'); }
-bool is_name_digit(char c) { return c >= '0' && c <= '9'; }
-
 bool is_valid_name(std::string_view name) {
-  return !name.empty() && is_letter(name.front()) &&
-         std::all_of(name.begin(), name.end(), [](char c) {
-           return is_letter(c) || is_name_digit(c) || c == '-' || c == '_';
-         });
+  const auto allowed = [](unsigned char c) { return std::isalnum(c) != 0 || c == '-' || c == '_'; };
+  return name.find_first_not_of("0123456789-_") == 0 && std::ranges::all_of(name, allowed);
 }
 
 }  // namespace
@@ -82,8 +65,7 @@ Fields::Fields(const Value& value, const ObjectKeys& keys, Errors& errors)
   if (is_object()) {
     check_keys(value, keys, errors);
   } else {
-    errors.add(value.origin,
-               fmt::format("{} must be an object, not {}", keys.what, describe(value)));
+    errors.add(value.origin, "{} must be an object, not {}", keys.what, describe(value));
   }
 }
 
@@ -102,7 +84,7 @@ void Fields::read(std::string_view key, bool& out) {
   if (find(key)->type == Value::Type::boolean) {
     out = find(key)->boolean;
   } else {
-    error(key, fmt::format("\"{}\" must be true or false, not {}", key, describe(*find(key))));
+    error(key, "\"{}\" must be true or false, not {}", key, describe(*find(key)));
   }
 }
 
@@ -115,7 +97,7 @@ void Fields::read(std::string_view key, std::int64_t& out, std::int64_t min, std
   }
   const std::string range =
       min == max ? fmt::format("{}", min) : fmt::format("a whole number from {} to {}", min, max);
-  error(key, fmt::format("\"{}\" must be {}, not {}", key, range, describe(value)));
+  error(key, "\"{}\" must be {}, not {}", key, range, describe(value));
 }
 
 void Fields::read(std::string_view key, double& out, double min, double max) {
@@ -127,79 +109,89 @@ void Fields::read(std::string_view key, double& out, double min, double max) {
     out = number;
     return;
   }
-  error(key, fmt::format("\"{}\" must be a number from {} to {}, not {}", key, min, max,
-                         describe(value)));
+  error(key, "\"{}\" must be a number from {} to {}, not {}", key, min, max, describe(value));
 }
 
 void Fields::read(std::string_view key, Duration& out, LowerBound min) {
   if (!has(key)) return;
-  if (auto duration = duration_of(*find(key), fmt::format("\"{}\"", key), min, errors_)) {
-    out = *duration;
-  }
+  out = duration_of(*find(key), fmt::format("\"{}\"", key), min, errors_).value_or(out);
 }
 
 void Fields::read(std::string_view key, std::optional<Duration>& out, LowerBound min) {
-  if (!has(key)) return;
-  Duration duration{};
-  read(key, duration, min);
-  out = duration;
+  if (has(key)) read(key, out.emplace(), min);
 }
 
 void Fields::read(std::string_view key, std::vector<std::string>& out) {
   if (has(key)) out = strings_of(*find(key), fmt::format("\"{}\"", key), errors_);
 }
 
-std::optional<std::size_t> Fields::read_enum(std::string_view key, const Value& value,
-                                             const std::vector<std::string>& words) {
-  const auto text = string_of(value, fmt::format("\"{}\"", key), errors_);
-  if (!text) return std::nullopt;
-  const auto found = std::find(words.begin(), words.end(), *text);
-  if (found != words.end()) return static_cast<std::size_t>(found - words.begin());
-  error(key, fmt::format("\"{}\" must be one of {}, not \"{}\"", key, join(quoted(words)), *text));
-  return std::nullopt;
+void Fields::read(std::string_view key, std::vector<std::string>& out,
+                  const std::vector<std::string>& known, std::string_view kind) {
+  if (!has(key)) return;
+  read(key, out);
+  for (const Value& name : find(key)->items) {
+    if (!name.text.empty()) check_known(name.text, known, kind, name.origin, errors_);
+  }
+}
+
+bool check_choice(const Value& value, std::string_view key, const std::vector<std::string>& words,
+                  Errors& errors) {
+  if (std::ranges::count(words, value.text) > 0) return true;
+  if (!string_of(value, fmt::format("\"{}\"", key), errors)) return false;
+  errors.add(value.origin, R"("{}" must be one of "{}", not "{}")", key, fmt::join(words, "\", \""),
+             value.text);
+  return false;
+}
+
+bool check_array(const Value& value, std::string_view what, Errors& errors) {
+  if (value.type == Value::Type::array) return true;
+  errors.add(value.origin, "{} must be an array, not {}", what, describe(value));
+  return false;
+}
+
+void report_unknown_kind(const Value& value, std::string_view noun,
+                         const std::vector<std::string>& kinds, Errors& errors) {
+  if (value.type != Value::Type::object)
+    return errors.add(value.origin, "{} must be an object, not {}", noun, describe(value));
+  const bool empty = value.members.empty();
+  const std::string nearest = nearest_name(empty ? "" : value.members.front().key, kinds);
+  errors.add(empty ? value.origin : value.members.front().origin, "{} must be one of {}{}", noun,
+             join(kinds), nearest.empty() ? "" : "; did you mean \"" + nearest + "\"?");
 }
 
 std::optional<std::string> string_of(const Value& value, std::string_view what, Errors& errors) {
   if (value.type == Value::Type::string && !value.text.empty()) return value.text;
   if (value.type == Value::Type::string) {
-    errors.add(value.origin, fmt::format("{} must not be empty", what));
+    errors.add(value.origin, "{} must not be empty", what);
   } else {
-    errors.add(value.origin, fmt::format("{} must be a string, not {}", what, describe(value)));
+    errors.add(value.origin, "{} must be a string, not {}", what, describe(value));
   }
   return std::nullopt;
 }
 
 std::optional<Duration> duration_of(const Value& value, std::string_view what, LowerBound min,
                                     Errors& errors) {
-  const auto duration =
-      value.type == Value::Type::string ? parse_duration(value.text) : std::nullopt;
-  if (!duration && value.type == Value::Type::string && is_too_long(value.text)) {
-    errors.add(value.origin, fmt::format("{} is too long ({}); the maximum is {}h", what,
-                                         value.text, kMaxDuration / 1h));
-    return std::nullopt;
+  const auto duration = parse_duration(value.text);
+  if (!duration && is_too_long(value.text)) {
+    errors.add(value.origin, "{} is too long ({}); the maximum is {}h", what, value.text,
+               kMaxDuration / 1h);
+  } else if (!duration) {
+    errors.add(value.origin, "{} must be a duration, not {}; expected {}", what, describe(value),
+               kDurationSyntax);
+  } else if (min == LowerBound::zero && *duration < 0s) {
+    errors.add(value.origin, "{} must be 0s or longer, not {}", what, value.text);
+  } else if (min == LowerBound::above_zero && *duration <= 0s) {
+    errors.add(value.origin, "{} must be longer than 0s, not {}", what, value.text);
+  } else {
+    return duration;
   }
-  if (!duration) {
-    errors.add(value.origin, fmt::format("{} must be a duration, not {}; expected {}", what,
-                                         describe(value), kDurationSyntax));
-    return std::nullopt;
-  }
-  const Duration zero = Duration::zero();
-  if (min == LowerBound::zero && *duration < zero) {
-    errors.add(value.origin, fmt::format("{} must be 0s or longer, not {}", what, value.text));
-    return std::nullopt;
-  }
-  if (min == LowerBound::above_zero && *duration <= zero) {
-    errors.add(value.origin, fmt::format("{} must be longer than 0s, not {}", what, value.text));
-    return std::nullopt;
-  }
-  return duration;
+  return std::nullopt;
 }
 
 std::vector<std::string> strings_of(const Value& value, std::string_view what, Errors& errors) {
   std::vector<std::string> out;
   if (value.type != Value::Type::array) {
-    errors.add(value.origin,
-               fmt::format("{} must be an array of strings, not {}", what, describe(value)));
+    errors.add(value.origin, "{} must be an array of strings, not {}", what, describe(value));
     return out;
   }
   for (const Value& item : value.items) {
@@ -211,18 +203,19 @@ std::vector<std::string> strings_of(const Value& value, std::string_view what, E
 bool check_named_members(const Value& object, std::string_view what, std::size_t min,
                          Errors& errors) {
   if (object.type != Value::Type::object) {
-    errors.add(object.origin, fmt::format("\"{}\" must be an object keyed by name, not {}", what,
-                                          describe(object)));
+    errors.add(object.origin, "\"{}\" must be an object keyed by name, not {}", what,
+               describe(object));
     return false;
   }
   if (object.members.size() < min) {
-    errors.add(object.origin, fmt::format("\"{}\" must not be empty", what));
+    errors.add(object.origin, "\"{}\" must not be empty", what);
   }
   for (const Member& member : object.members) {
     if (is_valid_name(member.key)) continue;
-    errors.add(member.origin, fmt::format("\"{}\" is not a valid name; start with a letter and use "
-                                          "only letters, digits, '-' and '_'",
-                                          member.key));
+    errors.add(member.origin,
+               "\"{}\" is not a valid name; start with a letter and use "
+               "only letters, digits, '-' and '_'",
+               member.key);
   }
   return true;
 }
@@ -230,7 +223,7 @@ bool check_named_members(const Value& object, std::string_view what, std::size_t
 bool check_known(std::string_view name, const std::vector<std::string>& known,
                  std::string_view kind, const Origin& origin, Errors& errors) {
   if (std::find(known.begin(), known.end(), name) != known.end()) return true;
-  errors.add(origin, fmt::format("no {} is named \"{}\"{}", kind, name, suggestion(name, known)));
+  errors.add(origin, "no {} is named \"{}\"{}", kind, name, suggestion(name, known));
   return false;
 }
 

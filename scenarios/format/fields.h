@@ -1,6 +1,7 @@
 // Reads typed members of a JSON object and reports errors with their positions.
 #pragma once
 
+#include <concepts>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -17,6 +18,10 @@
 namespace holdfast::scenario {
 
 enum class LowerBound : std::uint8_t { any, zero, above_zero };
+
+// Returns true if the value of `key` is one of `words`. Otherwise reports an error.
+bool check_choice(const Value& value, std::string_view key, const std::vector<std::string>& words,
+                  Errors& errors);
 
 class Fields {
  public:
@@ -35,33 +40,36 @@ class Fields {
   void read(std::string_view key, std::string& out);
   void read(std::string_view key, bool& out);
   void read(std::string_view key, std::int64_t& out, std::int64_t min, std::int64_t max);
+  template <std::integral Integer>
+  void read(std::string_view key, Integer& out, std::int64_t min, std::int64_t max) {
+    auto wide = static_cast<std::int64_t>(out);
+    read(key, wide, min, max);
+    out = static_cast<Integer>(wide);
+  }
   void read(std::string_view key, double& out, double min, double max);
   void read(std::string_view key, Duration& out, LowerBound min);
   void read(std::string_view key, std::optional<Duration>& out, LowerBound min);
   void read(std::string_view key, std::vector<std::string>& out);
+  // Also calls check_known() for each name.
+  void read(std::string_view key, std::vector<std::string>& out,
+            const std::vector<std::string>& known, std::string_view kind);
   template <typename Enum>
-  void read(std::string_view key, Enum& out, const EnumNames<Enum>& names) {
-    const Value* value = find(key);
-    if (value == nullptr) return;
-    if (const auto index = read_enum(key, *value, names.words())) out = names.value(*index);
-  }
-  template <typename Enum>
-  void read(std::string_view key, std::optional<Enum>& out, const EnumNames<Enum>& names) {
-    if (!has(key)) return;
-    Enum value = {};
-    read(key, value, names);
-    out = value;
+  void read(std::string_view key, auto& out, const EnumNames<Enum>& names) {
+    if (has(key) && check_choice(*find(key), key, names.words(), errors_))
+      out = *names.find(find(key)->text);
   }
 
   void error(std::string_view key, std::string message) {
     errors_.add(origin(key), std::move(message));
   }
+  template <class First, class... Rest>
+  void error(std::string_view key, fmt::format_string<First, Rest...> format, First&& first,
+             Rest&&... rest) {
+    error(key, fmt::vformat(format, fmt::make_format_args(first, rest...)));
+  }
   Errors& errors() { return errors_; }
 
  private:
-  std::optional<std::size_t> read_enum(std::string_view key, const Value& value,
-                                       const std::vector<std::string>& words);
-
   const Value& value_;
   Errors& errors_;
 };
@@ -72,6 +80,11 @@ std::optional<Duration> duration_of(const Value& value, std::string_view what, L
                                     Errors& errors);
 std::vector<std::string> strings_of(const Value& value, std::string_view what, Errors& errors);
 
+// Returns true if `value` is an array. Otherwise reports an error.
+bool check_array(const Value& value, std::string_view what, Errors& errors);
+// Reports a `noun`, such as "a step", that is not an object with one of `kinds` as a key.
+void report_unknown_kind(const Value& value, std::string_view noun,
+                         const std::vector<std::string>& kinds, Errors& errors);
 // Checks that `object`, the section `what`, has at least `min` members and that their keys are
 // valid names. Returns false if it is not an object.
 bool check_named_members(const Value& object, std::string_view what, std::size_t min,

@@ -30,45 +30,8 @@ struct KeySets {
   Keys guards() const { return always.empty() ? sometimes : Keys{always.front()}; }
 };
 
-// Walks one client's steps and records the keys held at each access to a resource.
-class HeldKeyTracker {
- public:
-  HeldKeyTracker(const Scenario& scenario, const std::string& resource, KeySets& found)
-      : reentrant_(scenario.lock.reentrant), resource_(resource), found_(found) {}
-
-  void follow(const std::vector<Step>& steps) {
-    for (const Step& step : steps) {
-      for (const std::string& key : acquired_keys(step)) {
-        if (reentrant_ || !has(held_, key)) held_.push_back(key);
-      }
-      if (step.kind == Step::Kind::release) release(step.target);
-      if (step.kind == Step::Kind::release_all) {
-        for (const std::string& key : step.keys) release(key);
-      }
-      const bool accesses = step.kind == Step::Kind::write || step.kind == Step::Kind::read;
-      if (accesses && step.target == resource_) found_.merge(held_);
-      // Two iterations are enough to see keys that a loop carries over.
-      for (int round = 0; round < std::min(step.times, 2); ++round) follow(step.steps);
-    }
-  }
-
- private:
-  void release(const std::string& key) {
-    const auto last = std::find(held_.rbegin(), held_.rend(), key);
-    if (last != held_.rend()) held_.erase(std::next(last).base());
-  }
-
-  bool reentrant_;
-  const std::string& resource_;
-  KeySets& found_;
-  Keys held_;
-};
-
-void collect(const std::vector<Step>& steps, Keys& taken) {
-  for (const Step& step : steps) {
-    for (const std::string& key : acquired_keys(step)) add(taken, key);
-    collect(step.steps, taken);
-  }
+void flatten(const std::vector<Step>& steps, std::vector<const Step*>& all) {
+  for (const Step& step : steps) flatten(all.emplace_back(&step)->steps, all);
 }
 
 }  // namespace
@@ -79,15 +42,48 @@ std::vector<std::string> acquired_keys(const Step& step) {
   return {};
 }
 
+std::vector<const Step*> all_steps(const std::vector<Step>& steps) {
+  std::vector<const Step*> all;
+  flatten(steps, all);
+  return all;
+}
+
+std::vector<const Step*> all_steps(const Scenario& scenario) {
+  std::vector<const Step*> all;
+  for (const ClientSpec& client : scenario.clients) flatten(client.steps, all);
+  return all;
+}
+
+void follow_held_keys(const std::vector<Step>& steps, bool reentrant, Keys& held,
+                      const std::function<void(const Step&)>& visit) {
+  const auto release = [&held](const std::string& key) {
+    const auto last = std::find(held.rbegin(), held.rend(), key);
+    if (last != held.rend()) held.erase(std::next(last).base());
+  };
+  for (const Step& step : steps) {
+    visit(step);
+    for (const std::string& key : acquired_keys(step)) {
+      if (reentrant || !has(held, key)) held.push_back(key);
+    }
+    if (step.kind == Step::Kind::release) release(step.target);
+    if (step.kind == Step::Kind::release_all) std::ranges::for_each(step.keys, release);
+    for (int round = 0; round < std::min(step.times, 2); ++round)
+      follow_held_keys(step.steps, reentrant, held, visit);
+  }
+}
+
 std::vector<std::string> guarding_keys(const Scenario& scenario, const std::string& resource) {
   const Keys& guarded = scenario.lock.guards;
   if (!guarded.empty() && !has(guarded, resource)) return {};
   KeySets at_accesses;
   KeySets ever;
   for (const ClientSpec& client : scenario.clients) {
-    HeldKeyTracker(scenario, resource, at_accesses).follow(client.steps);
-    Keys taken;
-    collect(client.steps, taken);
+    Keys held, taken;
+    follow_held_keys(client.steps, scenario.lock.reentrant, held, [&](const Step& step) {
+      for (const std::string& key : acquired_keys(step)) add(taken, key);
+      const bool accesses = step.kind == Step::Kind::write || step.kind == Step::Kind::read;
+      if (accesses && step.target == resource) at_accesses.merge(held);
+    });
     ever.merge(taken);
   }
   return at_accesses.sometimes.empty() ? ever.guards() : at_accesses.guards();

@@ -1,6 +1,7 @@
-// Infers from the clients' steps which lock keys protect a resource.
+// Walks the clients' steps, and infers which lock keys protect a resource.
 #pragma once
 
+#include <functional>
 #include <string>
 #include <vector>
 
@@ -16,5 +17,15 @@ std::vector<std::string> guarding_keys(const Scenario& scenario, const std::stri
 
 // Returns the keys that a step acquires.
 std::vector<std::string> acquired_keys(const Step& step);
+
+// Return the steps of one client or of all clients, including nested steps, in file order.
+std::vector<const Step*> all_steps(const std::vector<Step>& steps);
+std::vector<const Step*> all_steps(const Scenario& scenario);
+
+// Calls `visit` before each step and then updates `held`, the keys in acquisition order. Follows a
+// loop twice, which is enough to see the keys that it carries over.
+void follow_held_keys(const std::vector<Step>& steps, bool reentrant,
+                      std::vector<std::string>& held,
+                      const std::function<void(const Step&)>& visit);
 
 }  // namespace holdfast::scenario

@@ -8,18 +8,17 @@ namespace keys {
 const ObjectKeys scenario{
     "scenario",
     "a scenario file",
-    {"$schema",   "holdfast",          "name",          "description", "source",
-     "worlds",    "servers",           "cluster",       "network",     "guarded",
-     "lock",      "clients",           "abort_on_loss", "faults",      "requires",
-     "until",     "negative_controls", "expect",        "min_checked", "seeds",
-     "live_scale"},
+    {"$schema", "holdfast",      "name",    "description", "source",  "worlds",
+     "backend", "servers",       "cluster", "network",     "guarded", "lock",
+     "clients", "abort_on_loss", "faults",  "requires",    "until",   "negative_controls",
+     "expect",  "min_checked",   "seeds",   "live_scale"},
     {"holdfast", "name", "description", "servers", "lock", "clients"}};
-const ObjectKeys server{
-    "server",
-    "a server",
-    {"version", "persistence", "replica_of", "clock", "sentinels", "quorum", "down_after",
-     "failover_timeout", "parallel_syncs", "min_replicas_to_write", "min_replicas_max_lag"},
-    {}};
+const ObjectKeys server{"server",
+                        "a server",
+                        {"version", "persistence", "replica_of", "clock", "sentinels", "quorum",
+                         "down_after", "failover_timeout", "parallel_syncs",
+                         "min_replicas_to_write", "min_replicas_max_lag", "synchronous"},
+                        {}};
 const ObjectKeys cluster{"cluster", "the cluster", {"node_timeout"}, {}};
 const ObjectKeys clock{"clock", "a clock", {"offset", "rate_ppm"}, {}};
 const ObjectKeys network{"network", "the network", {"latency", "replication_lag"}, {}};
@@ -87,23 +86,21 @@ const ObjectKeys command{"command", "a protocol step", {"send", "expect"}, {"sen
 const ObjectKeys script{
     "script", "a protocol step with a script", {"script", "keys", "args", "expect"}, {"script"}};
 
-const std::vector<Kind> steps{
-    {"acquire",
-     {"step_acquire", "an acquire step", {"acquire", "wait", "ttl", "on_failure"}, {"acquire"}}},
-    {"release", {"step_release", "a release step", {"release"}, {"release"}}},
-    {"acquire_all",
-     {"step_acquire_all",
-      "an acquire_all step",
-      {"acquire_all", "wait", "on_failure"},
-      {"acquire_all"}}},
-    {"release_all", {"step_release_all", "a release_all step", {"release_all"}, {"release_all"}}},
-    {"extend", {"step_extend", "an extend step", {"extend"}, {"extend"}}},
-    {"write", {"step_write", "a write step", {"write", "value", "add", "if_above"}, {"write"}}},
-    {"read", {"step_read", "a read step", {"read"}, {"read"}}},
-    {"work", {"step_work", "a work step", {"work"}, {"work"}}},
-    {"sleep", {"step_sleep", "a sleep step", {"sleep"}, {"sleep"}}},
-    {"check_held", {"step_check_held", "a check_held step", {"check_held"}, {"check_held"}}},
-    {"repeat", {"step_repeat", "a repeat step", {"repeat", "steps"}, {"repeat", "steps"}}},
+const std::vector<ObjectKeys> steps{
+    {"step_acquire", "an acquire step", {"acquire", "wait", "ttl", "on_failure"}, {"acquire"}},
+    {"step_release", "a release step", {"release"}, {"release"}},
+    {"step_acquire_all",
+     "an acquire_all step",
+     {"acquire_all", "wait", "on_failure"},
+     {"acquire_all"}},
+    {"step_release_all", "a release_all step", {"release_all"}, {"release_all"}},
+    {"step_extend", "an extend step", {"extend"}, {"extend"}},
+    {"step_write", "a write step", {"write", "value", "add", "if_above"}, {"write"}},
+    {"step_read", "a read step", {"read"}, {"read"}},
+    {"step_work", "a work step", {"work"}, {"work"}},
+    {"step_sleep", "a sleep step", {"sleep"}, {"sleep"}},
+    {"step_check_held", "a check_held step", {"check_held"}, {"check_held"}},
+    {"step_repeat", "a repeat step", {"repeat", "steps"}, {"repeat", "steps"}},
 };
 
 const ObjectKeys on_point{
@@ -119,7 +116,7 @@ std::vector<DefinedKeys> all_object_keys() {
         &client_lock, &negative_control, &on_point, &distribution, &lognormal}) {
     all.push_back({false, object});
   }
-  for (const Kind& kind : steps) all.push_back({false, &kind.object});
+  for (const ObjectKeys& step : steps) all.push_back({false, &step});
   for (const FaultKind& kind : fault_kinds()) all.push_back({false, &kind.object});
   for (const ObjectKeys* object : {&protocol, &command, &script}) all.push_back({true, object});
   return all;

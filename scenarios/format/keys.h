@@ -20,12 +20,8 @@ extern const ObjectKeys scenario, server, cluster, clock, network, latency, guar
     negative_control, distribution, lognormal;
 extern const ObjectKeys protocol, command, script;
 
-// A kind of step. `word` is the key that identifies it, such as "acquire".
-struct Kind {
-  std::string_view word;
-  ObjectKeys object;
-};
-extern const std::vector<Kind> steps;
+// Indexed by Step::Kind. The first key names the kind.
+extern const std::vector<ObjectKeys> steps;
 extern const ObjectKeys on_point;
 
 extern const ObjectKeys client_lock;

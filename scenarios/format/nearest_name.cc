@@ -1,6 +1,9 @@
 #include "scenarios/format/nearest_name.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
+#include <utility>
 
 namespace holdfast::scenario {
 
@@ -44,13 +47,34 @@ std::string suggestion(std::string_view name, const std::vector<std::string>& kn
   return "; expected one of: " + join(once);
 }
 
-std::string join(const std::vector<std::string>& names) {
-  std::string text;
-  for (const std::string& name : names) {
-    if (!text.empty()) text += ", ";
-    text += name;
+std::string_view equivalent_lock_option(std::string_view foreign) {
+  // In priority order, so that "blocking_timeout" maps to "wait", not "ttl".
+  static const std::pair<std::string_view, std::vector<std::string_view>> synonyms[] = {
+      {"replicas", {"replicas", "replica", "slaves"}},
+      {"fencing", {"fencing", "fence"}},
+      {"drift_ppm", {"drift"}},
+      {"request_timeout", {"command", "socket", "request", "connection"}},
+      {"watchdog", {"watchdog", "renew", "renewal", "extend", "extension", "refresh", "heartbeat"}},
+      {"wait", {"wait", "blocking", "block", "acquire"}},
+      {"retry", {"retry", "delay", "interval", "sleep", "backoff"}},
+      {"ttl", {"ttl", "lease", "expire", "expires", "expiry", "expiration", "timeout"}},
+  };
+  // Split a camelCase, snake_case or kebab-case name into lowercase words.
+  std::vector<std::string> words(1);
+  for (const char c : foreign) {
+    const bool capital = c >= 'A' && c <= 'Z';
+    const bool gap = c == '_' || c == '-' || c == ' ';
+    if (capital || gap) words.emplace_back();
+    if (!gap) words.back() += capital ? static_cast<char>(c - 'A' + 'a') : c;
   }
-  return text;
+  for (const auto& [option, names] : synonyms) {
+    if (std::ranges::find_first_of(words, names) != words.end()) return option;
+  }
+  return {};
+}
+
+std::string join(const std::vector<std::string>& names) {
+  return fmt::to_string(fmt::join(names, ", "));
 }
 
 }  // namespace holdfast::scenario

@@ -17,6 +17,9 @@ std::string nearest_name(std::string_view name, const std::vector<std::string>& 
 // Returns a suffix for an error message that suggests the nearest name or lists all known names.
 std::string suggestion(std::string_view name, const std::vector<std::string>& known);
 
+// Returns the lock option for another library's option ("ttl" for "leaseTime"), or an empty string.
+std::string_view equivalent_lock_option(std::string_view foreign);
+
 // Joins the names with ", ".
 std::string join(const std::vector<std::string>& names);
 

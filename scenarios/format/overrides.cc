@@ -1,13 +1,12 @@
 #include "scenarios/format/overrides.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <cctype>
-#include <charconv>
 #include <string_view>
 #include <utility>
 #include <vector>
+
+#include "scenarios/format/duration.h"
 
 namespace holdfast::scenario {
 namespace {
@@ -15,17 +14,14 @@ namespace {
 // Splits and unescapes a JSON pointer: "/lock/a~1b" becomes {"lock", "a/b"}.
 std::vector<std::string> split_pointer(std::string_view pointer) {
   std::vector<std::string> parts;
-  std::size_t at = 0;
-  while (at < pointer.size()) {
-    const auto next = std::min(pointer.find('/', at + 1), pointer.size());
-    std::string part;
-    for (std::size_t i = at + 1; i < next; ++i) {
-      const bool escaped = pointer[i] == '~' && i + 1 < next;
-      if (escaped) ++i;
-      part += !escaped ? pointer[i] : pointer[i] == '1' ? '/' : '~';
+  for (std::size_t i = 0; i < pointer.size(); ++i) {
+    if (pointer[i] == '/') {
+      parts.emplace_back();
+    } else if (pointer[i] == '~' && i + 1 < pointer.size() && pointer[i + 1] != '/') {
+      parts.back() += pointer[++i] == '1' ? '/' : '~';
+    } else {
+      parts.back() += pointer[i];
     }
-    parts.push_back(std::move(part));
-    at = next;
   }
   return parts;
 }
@@ -68,9 +64,7 @@ class Override {
     }
     if (!check_object(parent, name)) return nullptr;
     if (Value* existing = parent.find(name)) return existing;
-    Value made;
-    made.type = Value::Type::object;
-    made.origin = origin_;
+    Value made{.type = Value::Type::object, .members = {}, .origin = origin_};
     return &parent.members.emplace_back(Member{name, origin_, std::move(made)}).value;
   }
 
@@ -93,7 +87,7 @@ class Override {
     if (!check_object(parent, name)) return;
     if (removes) {
       if (parent.find(name) == nullptr) {
-        errors_.add(origin_, fmt::format("cannot remove \"{}\": the key does not exist", name));
+        errors_.add(origin_, "cannot remove \"{}\": the key does not exist", name);
       }
       std::erase_if(parent.members, [&](const Member& member) { return member.key == name; });
     } else if (Value* existing = parent.find(name)) {
@@ -104,19 +98,16 @@ class Override {
   }
 
   std::optional<std::size_t> find_index(const Value& array, const std::string& name) {
-    std::size_t index = 0;
-    const auto [end, error] = std::from_chars(name.data(), name.data() + name.size(), index);
-    if (error == std::errc() && end == name.data() + name.size() && index < array.items.size()) {
-      return index;
-    }
-    errors_.add(origin_, fmt::format("\"{}\" is not an index of an array with {} elements", name,
-                                     array.items.size()));
+    const auto index = parse_number<std::size_t>(name);
+    if (index && *index < array.items.size()) return index;
+    errors_.add(origin_, "\"{}\" is not an index of an array with {} elements", name,
+                array.items.size());
     return std::nullopt;
   }
 
   bool check_object(const Value& parent, const std::string& name) {
     if (parent.type == Value::Type::object) return true;
-    errors_.add(origin_, fmt::format("\"{}\" cannot be set in {}", name, describe(parent)));
+    errors_.add(origin_, "\"{}\" cannot be set in {}", name, describe(parent));
     return false;
   }
 

@@ -1,9 +1,5 @@
 #include "scenarios/format/parse.h"
 
-#include <fmt/format.h>
-
-#include <utility>
-
 #include "scenarios/format/distribution.h"
 #include "scenarios/format/document.h"
 #include "scenarios/format/errors.h"
@@ -31,15 +27,31 @@ void read_worlds(Fields& fields, Scenario& scenario) {
     } else if (worlds[i] == "live" && !scenario.live) {
       scenario.live = true;
     } else {
-      fields.errors().add(
-          value->items[i].origin,
-          fmt::format("unknown or duplicate world \"{}\"; expected \"sim\" or \"live\"",
-                      worlds[i]));
+      fields.errors().add(value->items[i].origin,
+                          "unknown or duplicate world \"{}\"; expected \"sim\" or \"live\"",
+                          worlds[i]);
     }
   }
   if (value->type == Value::Type::array && value->items.empty()) {
     fields.error("worlds", "\"worlds\" must name \"sim\", \"live\" or both");
   }
+}
+
+// Returns false if the backend is unknown or cannot run this kind of scenario.
+bool read_backend(Fields& fields, Scenario& scenario, Worlds worlds) {
+  fields.read("backend", scenario.backend);
+  if (scenario.is_redis()) return true;
+  if (!check_known(scenario.backend, {"redis", "etcd", "zookeeper", "postgresql"}, "backend",
+                   fields.origin("backend"), fields.errors()))
+    return false;
+  if (scenario.sim || worlds == Worlds::sim_only) {
+    fields.error(
+        "backend",
+        scenario.backend + " cannot be simulated; use \"worlds\": [\"live\"] and run --world live");
+  } else if (fields.has("lock") && fields.find("lock")->find("driver") == nullptr) {
+    fields.error("lock", "a lock on " + scenario.backend + " requires the key \"driver\"");
+  }
+  return fields.errors().empty();
 }
 
 void read_head(Fields& fields, Scenario& scenario) {
@@ -52,14 +64,9 @@ void read_head(Fields& fields, Scenario& scenario) {
   fields.read("source", scenario.source);
   fields.read("until", scenario.until, LowerBound::above_zero);
   fields.read("min_checked", scenario.min_checked, 0, 1);
-  auto seeds = static_cast<std::int64_t>(scenario.seeds);
-  fields.read("seeds", seeds, 1, 1'000'000);
-  scenario.seeds = static_cast<std::uint64_t>(seeds);
-  if (fields.has("live_scale")) {
-    double scale = 1;
-    fields.read("live_scale", scale, kMinScale, kMaxScale);
-    scenario.live_scale = scale;
-  }
+  fields.read("seeds", scenario.seeds, 1, 1'000'000);
+  if (fields.has("live_scale"))
+    fields.read("live_scale", scenario.live_scale.emplace(1), kMinScale, kMaxScale);
   read_worlds(fields, scenario);
 }
 
@@ -88,16 +95,6 @@ void extend_default_time_limit(Scenario& scenario) {
   scenario.until = std::max(scenario.until, all);
 }
 
-// Reports endless loops in a scenario that does not say when the run ends.
-void require_finite_steps(const std::vector<Step>& steps, Errors& errors) {
-  for (const Step& step : steps) {
-    require_finite_steps(step.steps, errors);
-    if (step.times != Step::kForever) continue;
-    errors.add(step.origin,
-               "\"repeat\": \"forever\" needs a time limit; set \"until\" in the scenario");
-  }
-}
-
 void read_sections(Fields& fields, const std::string& folder, Scenario& scenario, Errors& errors) {
   bool abort_on_loss = false;
   fields.read("abort_on_loss", abort_on_loss);
@@ -112,8 +109,10 @@ void read_sections(Fields& fields, const std::string& folder, Scenario& scenario
   if (!fields.has("until")) extend_default_time_limit(scenario);
   if (const Value* value = fields.find("faults")) read_faults(*value, scenario, errors);
   if (!fields.has("until")) extend_default_time_limit(scenario);
-  for (const ClientSpec& client : scenario.clients) {
-    if (!fields.has("until")) require_finite_steps(client.steps, errors);
+  for (const Step* step : all_steps(scenario)) {
+    if (step->times != Step::kForever || fields.has("until")) continue;
+    errors.add(step->origin,
+               "\"repeat\": \"forever\" needs a time limit; set \"until\" in the scenario");
   }
   if (const Value* value = fields.find("requires")) read_requires(*value, scenario, errors);
   if (const Value* value = fields.find("negative_controls"))
@@ -155,8 +154,10 @@ ParseResult parse_text(std::string_view text, const std::string& file,
   Fields fields(*document, keys::scenario, errors);
   if (fields.is_object()) {
     read_head(fields, scenario);
+    if (!read_backend(fields, scenario, worlds)) return errors.sorted();
     read_sections(fields, folder_of(file), scenario, errors);
     if (uses_drivers(scenario) && !fields.has("seeds")) scenario.seeds = kDriverSeeds;
+    if (errors.empty()) check_backend(*document, scenario, errors);
     if (errors.empty()) check_cluster(scenario, errors);
     if (worlds == Worlds::sim_only) {
       scenario.live = false;

@@ -40,7 +40,7 @@ class CommandTranslator {
     char* end = nullptr;
     double number = std::strtod(word.c_str(), &end);
     if (*end != '\0' || !std::isfinite(number)) {
-      return errors_.add({}, fmt::format("expected a number, not '{}'", word));
+      return errors_.add({}, "expected a number, not '{}'", word);
     }
     if (form_.argument == "rate_ppm") number = std::round((number - 1) * 1e6);
     set(form_.argument, json(fmt::format("{}", number)));
@@ -54,7 +54,7 @@ class CommandTranslator {
     if (allows("[" + word + " ")) return set(key, text(take("a value after " + word)));
     if (word.starts_with("to-") && allows(word)) return set("direction", text(key));
     if (allows("[for ") && object_.find("for") == nullptr) return set("for", text(word));
-    errors_.add({}, fmt::format("unexpected '{}'", word));
+    errors_.add({}, "unexpected '{}'", word);
   }
 
   bool allows(std::string_view part) const { return form_.usage.find(part) != std::string::npos; }
@@ -64,7 +64,7 @@ class CommandTranslator {
     return {};
   }
   void set(std::string_view key, const Value& value) {
-    if (object_.find(key) != nullptr) errors_.add({}, fmt::format("\"{}\" is given twice", key));
+    if (object_.find(key) != nullptr) errors_.add({}, "\"{}\" is given twice", key);
     object_.members.push_back({std::string(key), {}, value});
   }
   Value json(std::string_view source) {

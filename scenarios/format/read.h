@@ -8,6 +8,7 @@
 
 #include "scenarios/format/document.h"
 #include "scenarios/format/errors.h"
+#include "scenarios/format/fields.h"
 #include "scenarios/format/model.h"
 
 namespace holdfast::scenario {
@@ -32,9 +33,10 @@ std::optional<DriverSpec> read_driver(const Value& lock, const Scenario& scenari
 // Rejects what drivers cannot do, and adds their files to Scenario::included_files.
 void check_driver_features(Scenario& scenario, Errors& errors);
 
-// These checks span several sections. The Value argument supplies the error positions.
-void check_lock_options(const Value& lock, const Scenario& scenario, Errors& errors);
+// These checks span several sections. `lock` and `document` supply the error positions.
+void check_lock_options(Fields& lock, const Scenario& scenario);
 void check_cluster(const Scenario& scenario, Errors& errors);
+void check_backend(const Value& document, const Scenario& scenario, Errors& errors);
 void check_live(const Value& document, const Scenario& scenario, Errors& errors);
 
 // Returns the warnings for a valid scenario.

@@ -21,7 +21,7 @@ constexpr std::int64_t kMaxClients = 1000;
 std::vector<std::string> step_names() {
   std::vector<std::string> words;
   words.reserve(keys::steps.size());
-  for (const keys::Kind& kind : keys::steps) words.emplace_back(kind.word);
+  for (const ObjectKeys& kind : keys::steps) words.emplace_back(kind.keys.front());
   return words;
 }
 
@@ -32,11 +32,7 @@ class StepReader {
 
   std::vector<Step> read(const Value& value) {
     std::vector<Step> steps;
-    if (value.type != Value::Type::array) {
-      errors_.add(value.origin,
-                  fmt::format("the steps of a client must be an array, not {}", describe(value)));
-      return steps;
-    }
+    if (!check_array(value, "the steps of a client", errors_)) return steps;
     for (const Value& item : value.items) {
       if (!steps.empty() && steps.back().times == Step::kForever) {
         errors_.add(item.origin, "a step after \"repeat\": \"forever\" never runs; remove it");
@@ -48,42 +44,17 @@ class StepReader {
 
  private:
   std::optional<Step> read_step(const Value& value) {
-    const keys::Kind* kind = find_kind(value);
-    if (kind == nullptr) return std::nullopt;
-    Fields fields(value, kind->object, errors_);
-    Step step;
-    step.origin = value.origin;
-    if (endless_) step.on_failure = Step::OnFailure::skip;
-    static const EnumNames<Step::Kind> kinds{{"acquire", Step::Kind::acquire},
-                                             {"release", Step::Kind::release},
-                                             {"acquire_all", Step::Kind::acquire_all},
-                                             {"release_all", Step::Kind::release_all},
-                                             {"extend", Step::Kind::extend},
-                                             {"write", Step::Kind::write},
-                                             {"read", Step::Kind::read},
-                                             {"work", Step::Kind::work},
-                                             {"sleep", Step::Kind::sleep},
-                                             {"check_held", Step::Kind::check_held},
-                                             {"repeat", Step::Kind::repeat}};
-    step.kind = *kinds.find(kind->word);
-    read_fields(step, fields, kind->word);
-    return step;
-  }
-
-  const keys::Kind* find_kind(const Value& value) {
-    if (value.type != Value::Type::object) {
-      errors_.add(value.origin, fmt::format("a step must be an object, not {}", describe(value)));
-      return nullptr;
+    for (std::size_t i = 0; i < keys::steps.size(); ++i) {
+      const std::string_view word = keys::steps[i].keys.front();
+      if (value.find(word) == nullptr) continue;
+      Fields fields(value, keys::steps[i], errors_);
+      Step step{.kind = static_cast<Step::Kind>(i), .origin = value.origin};
+      if (endless_) step.on_failure = Step::OnFailure::skip;
+      read_fields(step, fields, word);
+      return step;
     }
-    for (const keys::Kind& kind : keys::steps) {
-      if (value.find(kind.word) != nullptr) return &kind;
-    }
-    const std::string first = value.members.empty() ? "" : value.members.front().key;
-    const std::string nearest = nearest_name(first, step_names());
-    errors_.add(value.members.empty() ? value.origin : value.members.front().origin,
-                fmt::format("a step must be one of {}{}", join(step_names()),
-                            nearest.empty() ? "" : fmt::format("; did you mean \"{}\"?", nearest)));
-    return nullptr;
+    report_unknown_kind(value, "a step", step_names(), errors_);
+    return std::nullopt;
   }
 
   void read_fields(Step& step, Fields& fields, std::string_view word) {
@@ -93,13 +64,13 @@ class StepReader {
         fields.read("wait", step.wait, LowerBound::zero);
         fields.read("ttl", step.ttl, LowerBound::above_zero);
         if (step.ttl) check_ttl(*step.ttl, fields);
-        fields.read("on_failure", step.on_failure, on_failure_names());
+        fields.read("on_failure", step.on_failure, kOnFailureNames);
         locks_.push_back(step.target);
         return;
       case Step::Kind::acquire_all:
         read_keys(step, fields, word);
         fields.read("wait", step.wait, LowerBound::zero);
-        fields.read("on_failure", step.on_failure, on_failure_names());
+        fields.read("on_failure", step.on_failure, kOnFailureNames);
         check_acquire_all_supported(fields, word);
         locks_.insert(locks_.end(), step.keys.begin(), step.keys.end());
         sets_.push_back(step.target);
@@ -140,10 +111,9 @@ class StepReader {
       }
       case Step::Kind::repeat: {
         const bool forever = fields.find(word)->text == "forever";
-        std::int64_t times = forever ? Step::kForever : 1;
-        if (!forever) fields.read(word, times, 1, kMaxRepeats);
+        step.times = forever ? Step::kForever : 1;
+        if (!forever) fields.read(word, step.times, 1, kMaxRepeats);
         endless_ = endless_ || forever;
-        step.times = static_cast<int>(times);
         if (const Value* inner = fields.find("steps")) step.steps = read(*inner);
         return;
       }
@@ -157,9 +127,9 @@ class StepReader {
     std::sort(sorted.begin(), sorted.end());
     const auto twice = std::adjacent_find(sorted.begin(), sorted.end());
     if (twice != sorted.end()) {
-      fields.error(word, fmt::format("\"{}\" names \"{}\" twice", word, *twice));
+      fields.error(word, "\"{}\" names \"{}\" twice", word, *twice);
     }
-    if (step.keys.empty()) fields.error(word, fmt::format("\"{}\" needs at least one key", word));
+    if (step.keys.empty()) fields.error(word, "\"{}\" needs at least one key", word);
     for (const std::string& key : sorted) step.target += key + '\n';
   }
 
@@ -183,9 +153,8 @@ class StepReader {
       fields.error("ttl",
                    "a per-step \"ttl\" is not supported with \"protocol\"; remove one of them");
     } else if (ttl > lock.options.ttl) {
-      fields.error("ttl",
-                   fmt::format("the step's \"ttl\" ({}) must not exceed the lock's \"ttl\" ({})",
-                               duration_literal(ttl), duration_literal(lock.options.ttl)));
+      fields.error("ttl", "the step's \"ttl\" ({}) must not exceed the lock's \"ttl\" ({})",
+                   duration_literal(ttl), duration_literal(lock.options.ttl));
     } else if (std::string reason = validate_options("key", options, lock.nodes.size());
                !reason.empty()) {
       fields.error("ttl", std::move(reason));
@@ -195,9 +164,8 @@ class StepReader {
   void check_may_extend(Fields& fields, std::string_view word) {
     const auto& protocol = scenario_.lock.protocol;
     if (!protocol || !protocol->renew.empty()) return;
-    fields.error(word,
-                 fmt::format("\"extend\" requires \"renew\" steps; add them to protocol \"{}\"",
-                             protocol->name));
+    fields.error(word, "\"extend\" requires \"renew\" steps; add them to protocol \"{}\"",
+                 protocol->name);
   }
 
   void read_value(Step& step, Fields& fields) {
@@ -212,21 +180,21 @@ class StepReader {
     if (fields.has("if_above")) step.if_above = read("if_above");
     if (step.add && step.value)
       fields.error("add", "a write step accepts \"value\" or \"add\", not both");
-    std::string target;
-    if (const Value* name = fields.find("write")) target = name->text;
+    const std::string& target = fields.find("write")->text;
     const bool reads = std::find(read_.begin(), read_.end(), target) != read_.end();
     for (const std::string_view key : {std::string_view("add"), std::string_view("if_above")}) {
       if (!fields.has(key) || reads) continue;
-      fields.error(key, fmt::format("\"{}\" needs a value that this client has read: put a read of "
-                                    "\"{}\" before it",
-                                    key, target));
+      fields.error(key,
+                   "\"{}\" needs a value that this client has read: put a read of "
+                   "\"{}\" before it",
+                   key, target);
     }
   }
 
   void check_acquired(const std::string& key, std::string_view word, Fields& fields) {
     if (key.empty() || std::find(locks_.begin(), locks_.end(), key) != locks_.end()) return;
-    fields.error(word, fmt::format("{} of \"{}\", which this client has not acquired before{}",
-                                   word, key, suggestion(key, locks_)));
+    fields.error(word, "{} of \"{}\", which this client has not acquired before{}", word, key,
+                 suggestion(key, locks_));
   }
 
   const Scenario& scenario_;
@@ -291,9 +259,8 @@ std::vector<ClientSpec> read_client(const Member& member, bool abort_on_loss,
     if (const Value* value = fields.find("steps")) client.steps = steps.read(*value);
     return expand_count(client, fields);
   } else {
-    errors.add(member.value.origin,
-               fmt::format("client \"{}\" must be an array of steps or an object, not {}",
-                           member.key, describe(member.value)));
+    errors.add(member.value.origin, "client \"{}\" must be an array of steps or an object, not {}",
+               member.key, describe(member.value));
   }
   return {client};
 }
@@ -308,8 +275,7 @@ void read_clients(const Value& clients, bool abort_on_loss, Scenario& scenario, 
     if (find_server(scenario, name) != nullptr) owner = "server";
     if (is_sentinel(scenario, name)) owner = "sentinel";
     if (owner.empty()) return;
-    errors.add(origin,
-               fmt::format("\"{}\" is already the name of a {}; rename the client", name, owner));
+    errors.add(origin, "\"{}\" is already the name of a {}; rename the client", name, owner);
   };
   for (const Member& member : clients.members) {
     claim(member.key, member.origin);
@@ -319,8 +285,8 @@ void read_clients(const Value& clients, bool abort_on_loss, Scenario& scenario, 
     }
   }
   if (std::ssize(scenario.clients) > kMaxClients) {
-    errors.add(clients.origin, fmt::format("a scenario can have at most {} clients, not {}",
-                                           kMaxClients, scenario.clients.size()));
+    errors.add(clients.origin, "a scenario can have at most {} clients, not {}", kMaxClients,
+               scenario.clients.size());
   }
 }
 

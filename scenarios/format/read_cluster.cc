@@ -1,6 +1,4 @@
 // Reads and validates the Redis Cluster settings.
-#include <fmt/format.h>
-
 #include <algorithm>
 
 #include "scenarios/format/fields.h"
@@ -22,12 +20,10 @@ void read_cluster(const Value& cluster, Scenario& scenario, Errors& errors) {
   if (spec.node_timeout > Duration::zero() && spec.node_timeout < kShortestTimeout) {
     fields.error("node_timeout", "\"node_timeout\" must be at least 100ms");
   }
-  const auto masters =
-      std::count_if(scenario.servers.begin(), scenario.servers.end(),
-                    [](const ServerSpec& server) { return server.replica_of.empty(); });
+  const auto masters = std::ranges::count(scenario.servers, std::string(), &ServerSpec::replica_of);
   if (masters < kMinMasters) {
-    errors.add(cluster.origin,
-               fmt::format("a cluster needs at least 3 masters, but \"servers\" has {}", masters));
+    errors.add(cluster.origin, "a cluster needs at least 3 masters, but \"servers\" has {}",
+               masters);
   }
   for (const ServerSpec& server : scenario.servers) {
     if (server.monitor.sentinels.empty()) continue;

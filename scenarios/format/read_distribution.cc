@@ -80,7 +80,7 @@ void read_shape(const Value& value, Distribution& distribution, Errors& errors) 
 void include_sample_file(Value& name, Scenario& scenario, Errors& errors) {
   const std::string path = (name.text.starts_with('/') ? "" : folder_of(scenario.file)) + name.text;
   const auto text = read_text_file(path);
-  if (!text) return errors.add(name.origin, fmt::format("cannot read the sample file {}", path));
+  if (!text) return errors.add(name.origin, "cannot read the sample file {}", path);
   scenario.included_files.push_back(path);
   name.type = Value::Type::array;
   std::istringstream lines(*text);
@@ -110,8 +110,7 @@ RandomDuration read_distribution(Fields& fields, std::string_view key, LowerBoun
   }
   if (fields.errors().size() > earlier_errors) return nullptr;
   if (min == LowerBound::above_zero && distribution.values.back() == Duration::zero()) {
-    fields.errors().add(value->origin,
-                        fmt::format("\"{}\" is always zero; give a duration above zero", key));
+    fields.errors().add(value->origin, "\"{}\" is always zero; give a duration above zero", key);
     return nullptr;
   }
   return std::make_shared<const Distribution>(std::move(distribution));

@@ -1,6 +1,4 @@
 // Reads the keys that select a driver, and rejects the features that drivers lack.
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <filesystem>
 #include <set>
@@ -15,8 +13,7 @@ namespace {
 constexpr std::size_t kMaxDriverClients = 32;
 
 void reject_for_driver(const Origin& origin, std::string_view feature, Errors& errors) {
-  errors.add(origin,
-             fmt::format("{} is not supported with \"driver\"; remove one of them", feature));
+  errors.add(origin, "{} is not supported with \"driver\"; remove one of them", feature);
 }
 
 void check_driver_steps(const std::vector<Step>& steps, Errors& errors) {
@@ -40,9 +37,8 @@ void check_driver_fault(const Scenario& scenario, const FaultSpec& fault, Errors
     if (on->point == Failpoint::command_sent)
       errors.add(fault.origin, "failpoint \"command_sent\" requires a lock with a \"driver\"");
   } else if (!is_driver_failpoint(on->point)) {
-    errors.add(fault.origin,
-               fmt::format("a driver never hits failpoint \"{}\"; use \"command_sent\"",
-                           failpoint_names().word(on->point)));
+    errors.add(fault.origin, "a driver never hits failpoint \"{}\"; use \"command_sent\"",
+               kFailpointNames.word(on->point));
   }
 }
 
@@ -81,7 +77,7 @@ std::optional<DriverSpec> read_driver(const Value& lock, const Scenario& scenari
   if (driver_language(driver.name).empty()) return driver;
   driver.file = folder / driver.name;
   if (!is_file(driver.file))
-    errors.add(value->origin, fmt::format("the driver file \"{}\" does not exist", driver.file));
+    errors.add(value->origin, "the driver file \"{}\" does not exist", driver.file);
   return driver;
 }
 
@@ -100,8 +96,8 @@ void check_driver_features(Scenario& scenario, Errors& errors) {
       reject_for_driver(client.origin, "a client's \"clock\" in live mode", errors);
     }
     if (processes++ == kMaxDriverClients) {
-      errors.add(client.origin, fmt::format("at most {} clients can use a driver; remove some",
-                                            kMaxDriverClients));
+      errors.add(client.origin, "at most {} clients can use a driver; remove some",
+                 kMaxDriverClients);
     }
   }
 }

@@ -7,7 +7,6 @@
 #include <utility>
 
 #include "scenarios/format/fault_kinds.h"
-#include "scenarios/format/nearest_name.h"
 #include "scenarios/format/read.h"
 #include "scenarios/format/trigger.h"
 
@@ -15,10 +14,6 @@ namespace holdfast::scenario {
 namespace {
 
 const FaultKind* find_fault_kind(const Value& value, Errors& errors) {
-  if (value.type != Value::Type::object) {
-    errors.add(value.origin, fmt::format("a fault must be an object, not {}", describe(value)));
-    return nullptr;
-  }
   for (const Member& member : value.members) {
     // "reset" is both a kind and an option of drop_reply.
     if (member.key == "reset" && value.find("drop_reply") != nullptr) continue;
@@ -28,12 +23,7 @@ const FaultKind* find_fault_kind(const Value& value, Errors& errors) {
   }
   std::vector<std::string> names;
   for (const FaultKind& kind : fault_kinds()) names.emplace_back(kind.name());
-  const std::string first = value.members.empty() ? "" : value.members.front().key;
-  const std::string nearest = nearest_name(first, names);
-  std::string message = "a fault must be one of " + join(names);
-  if (!nearest.empty()) message += fmt::format("; did you mean \"{}\"?", nearest);
-
-  errors.add(value.members.empty() ? value.origin : value.members.front().origin, message);
+  report_unknown_kind(value, "a fault", names, errors);
   return nullptr;
 }
 
@@ -41,10 +31,9 @@ bool check_fault_target(const Value& name, FaultTarget type, const Scenario& sce
                         Errors& errors) {
   if (!string_of(name, "the target of a fault", errors)) return false;
   if (std::ranges::count(scenario.clients, name.text, &ClientSpec::group) > 0) {
-    errors.add(
-        name.origin,
-        fmt::format("\"{0}\" has a \"count\"; use \"each {0}\" or one client, such as \"{0}1\"",
-                    name.text));
+    errors.add(name.origin,
+               "\"{0}\" has a \"count\"; use \"each {0}\" or one client, such as \"{0}1\"",
+               name.text);
     return false;
   }
   std::vector<std::string> known = server_names(scenario);
@@ -98,11 +87,9 @@ void check_restart_limit(const FaultSpec& fault, const Scenario& scenario, Error
     return other.target == fault.target && other.restart_after();
   });
   if (restarts != kMaxClientRestarts + 1) return;
-  errors.add(
-      fault.origin,
-      fmt::format(
-          "client \"{}\" is restarted more than {} times; spread the crashes over more clients",
-          fault.target, kMaxClientRestarts));
+  errors.add(fault.origin,
+             "client \"{}\" is restarted more than {} times; spread the crashes over more clients",
+             fault.target, kMaxClientRestarts);
 }
 
 // Returns the processes that a target such as "each server" or "each worker" stands for. Any
@@ -190,7 +177,10 @@ FaultSpec read_fault_target(const FaultKind& kind, Fields& fields, const Scenari
     return check_fault_target(name, type, scenario, fields.errors()) ? name.text : "";
   };
   if (kind.target != FaultTarget::link) {
-    fault.target = read_name(value, kind.target);
+    fault.on_leader = !scenario.is_redis() && value.text == "leader" && !fault.is<Promote>() &&
+                      !is_client(scenario, value.text) &&
+                      find_server(scenario, value.text) == nullptr;
+    fault.target = fault.on_leader ? "the leader" : read_name(value, kind.target);
   } else if (value.items.size() == 2) {
     fault.target = read_name(value.items[0], FaultTarget::process);
     fault.peer = read_name(value.items[1], FaultTarget::process);
@@ -199,10 +189,8 @@ FaultSpec read_fault_target(const FaultKind& kind, Fields& fields, const Scenari
     const std::string error = link_error(fault, scenario, source);
     if (!error.empty()) fields.error(kind.name(), error);
   } else if (source == FaultSource::file) {
-    fields.error(
-        kind.name(),
-        fmt::format("\"{}\" must name the two ends of a link, as in [\"A\", \"n1\"]{}", kind.name(),
-                    value.type == Value::Type::array ? "" : ", not " + describe(value)));
+    fields.error(kind.name(), "\"{}\" must name the two ends of a link, as in [\"A\", \"n1\"]{}",
+                 kind.name(), value.type == Value::Type::array ? "" : ", not " + describe(value));
   } else if (value.items.empty()) {  // "n1" means the links of all its clients.
     fault.peer = read_name(value, FaultTarget::node);
   } else {  // ["n1r"] means its replication link.
@@ -213,10 +201,7 @@ FaultSpec read_fault_target(const FaultKind& kind, Fields& fields, const Scenari
 }
 
 void read_faults(const Value& faults, Scenario& scenario, Errors& errors) {
-  if (faults.type != Value::Type::array) {
-    errors.add(faults.origin, fmt::format("\"faults\" must be an array, not {}", describe(faults)));
-    return;
-  }
+  if (!check_array(faults, "\"faults\"", errors)) return;
   for (const Value& value : faults.items) {
     const FaultKind* const kind = find_fault_kind(value, errors);
     if (kind == nullptr) continue;

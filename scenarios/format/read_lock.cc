@@ -18,23 +18,15 @@ using Algorithm = LockSpec::Algorithm;
 constexpr std::int64_t kMaxReplicas = 100;
 constexpr std::int64_t kMaxDriftPpm = 999'999;
 
-bool is_scenario(const Value& document) { return document.find("holdfast") != nullptr; }
-
-// Returns the names of the protocol files in a directory.
-std::set<std::string> protocols_in(const std::string& place) {
-  std::set<std::string> names;
-  for (const std::string& file : json_files(place)) {
-    Errors ignored;
-    const auto text = read_text_file(file);
-    const auto document = text ? read_document(*text, file, ignored) : std::nullopt;
-    if (document && document->find("holdfast-protocol") != nullptr) names.insert(stem(file));
-  }
-  return names;
-}
-
 std::string no_such_file(const std::string& name, const std::vector<std::string>& locations) {
   std::set<std::string> all;  // The search path may contain a directory twice.
-  for (const std::string& place : locations) all.merge(protocols_in(place));
+  for (const std::string& place : locations) {
+    for (const std::string& file : json_files(place)) {
+      Errors ignored;
+      const auto document = read_document(read_text_file(file).value_or(""), file, ignored);
+      if (document && document->find("holdfast-protocol") != nullptr) all.insert(stem(file));
+    }
+  }
   const std::vector<std::string> known(all.begin(), all.end());
   const std::string looked =
       fmt::format("\"{}{}.json\" or \"{}{}.json\"", locations[0], name, locations[1], name);
@@ -53,18 +45,18 @@ std::optional<Protocol> load_protocol(const Value& value, const std::string& fol
   const auto name = string_of(value, "\"protocol\"", errors);
   if (!name) return std::nullopt;
   const std::vector<std::string> locations{folder, folder + "../protocols/",
-                                           HOLDFAST_PROTOCOLS "/"};
+                                           data_path("protocols") + "/"};
   for (const std::string& place : locations) {
     const std::string path = place + *name + ".json";
     if (!is_file(path)) continue;
     const auto text = read_text_file(path);
     if (!text) {
-      errors.add(value.origin, fmt::format("the protocol file \"{}\" cannot be read", path));
+      errors.add(value.origin, "the protocol file \"{}\" cannot be read", path);
       return std::nullopt;
     }
     Errors file_errors;
     const auto document = read_document(*text, path, file_errors);
-    if (document && is_scenario(*document)) continue;
+    if (document && document->find("holdfast") != nullptr) continue;
     errors.add(file_errors);
     return document ? std::optional(read_protocol(*document, errors)) : std::nullopt;
   }
@@ -73,7 +65,7 @@ std::optional<Protocol> load_protocol(const Value& value, const std::string& fol
 }
 
 void read_algorithm(Fields& fields, const std::string& folder, LockSpec& lock) {
-  fields.read("algorithm", lock.algorithm, algorithm_names());
+  fields.read("algorithm", lock.algorithm, kAlgorithmNames);
   const Value* protocol = fields.find("protocol");
   if (protocol == nullptr) {
     if (lock.algorithm == Algorithm::protocol) {
@@ -106,18 +98,16 @@ void read_nodes(Fields& fields, Scenario& scenario) {
     if (server == nullptr) {
       check_known(names[i], server_names(scenario), "server", origin, fields.errors());
     } else if (!server->replica_of.empty()) {
-      fields.errors().add(
-          origin, fmt::format("\"{}\" is a replica; \"nodes\" must list masters", names[i]));
+      fields.errors().add(origin, "\"{}\" is a replica; \"nodes\" must list masters", names[i]);
     } else if (std::find(lock.nodes.begin(), lock.nodes.end(), names[i]) != lock.nodes.end()) {
-      fields.errors().add(
-          origin, fmt::format("\"{}\" appears twice in \"nodes\"; remove the duplicate", names[i]));
+      fields.errors().add(origin, "\"{}\" appears twice in \"nodes\"; remove the duplicate",
+                          names[i]);
     }
     lock.nodes.push_back(names[i]);
   }
 }
 
 void read_options(Fields& fields, LockOptions& options) {
-  std::int64_t replicas = 0;
   fields.read("ttl", options.ttl, LowerBound::above_zero);
   fields.read("watchdog", options.watchdog);
   if (const Value* wait = fields.find("wait");
@@ -130,12 +120,12 @@ void read_options(Fields& fields, LockOptions& options) {
   }
   fields.read("retry", options.retry, LowerBound::above_zero);
   fields.read("retry_jitter", options.retry_jitter, 0, 1);
-  fields.read("wake", options.wake, wake_names());
+  fields.read("wake", options.wake, kWakeNames);
   fields.read("request_timeout", options.request_timeout, LowerBound::above_zero);
   fields.read("drift_ppm", options.drift_ppm, 0, kMaxDriftPpm);
   fields.read("drift_fixed", options.drift_fixed, LowerBound::zero);
   fields.read("min_validity", options.min_validity, LowerBound::zero);
-  fields.read("replicas", replicas, 0, kMaxReplicas);
+  fields.read("replicas", options.replicas, 0, kMaxReplicas);
   fields.read("confirm_renewals", options.confirm_renewals);
   fields.read("fencing", options.fencing);
   fields.read("max_hold", options.max_hold, LowerBound::above_zero);
@@ -143,7 +133,6 @@ void read_options(Fields& fields, LockOptions& options) {
   fields.read("longest_ttl", options.longest_ttl, LowerBound::above_zero);
   fields.read("unavailable_timeout", options.unavailable_timeout, LowerBound::zero);
   fields.read("cleanup_budget", options.cleanup_budget, LowerBound::above_zero);
-  options.replicas = static_cast<int>(replicas);
   if (fields.has("repair")) fields.read("repair", options.repair.emplace());
   if (fields.has("durable_nodes")) fields.read("durable_nodes", options.durable_nodes.emplace());
 }
@@ -156,9 +145,8 @@ void reconcile_protocol(Fields& fields, LockSpec& lock) {
     if (fields.has("ttl") && options.ttl != protocol.lease) {
       fields.error(
           "ttl",
-          fmt::format(
-              "\"ttl\" ({}) differs from the \"lease\" ({}) of protocol \"{}\"; remove one of them",
-              duration_literal(options.ttl), duration_literal(protocol.lease), protocol.name));
+          "\"ttl\" ({}) differs from the \"lease\" ({}) of protocol \"{}\"; remove one of them",
+          duration_literal(options.ttl), duration_literal(protocol.lease), protocol.name);
     }
     options.ttl = protocol.lease;
   }
@@ -167,20 +155,9 @@ void reconcile_protocol(Fields& fields, LockSpec& lock) {
   const bool renews = !protocol.renew.empty();
   if (!fields.has("watchdog")) options.watchdog = renews;
   if (options.watchdog && !renews) {
-    fields.error(
-        "watchdog",
-        fmt::format("\"watchdog\": true requires \"renew\" steps; add them to protocol \"{}\"",
-                    protocol.name));
-  }
-}
-
-void read_guards(Fields& fields, Scenario& scenario) {
-  fields.read("guards", scenario.lock.guards);
-  const Value* value = fields.find("guards");
-  if (value == nullptr || value->items.size() != scenario.lock.guards.size()) return;
-  for (std::size_t i = 0; i < value->items.size(); ++i) {
-    check_known(scenario.lock.guards[i], guarded_names(scenario), "guarded resource",
-                value->items[i].origin, fields.errors());
+    fields.error("watchdog",
+                 "\"watchdog\": true requires \"renew\" steps; add them to protocol \"{}\"",
+                 protocol.name);
   }
 }
 
@@ -201,8 +178,8 @@ void read_lock(const Value& value, const std::string& folder, Scenario& scenario
   if (lock.protocol && fields.find("protocol")->type == Value::Type::string) {
     scenario.included_files.push_back(lock.protocol->origin.file);
   }
-  read_guards(fields, scenario);
-  check_lock_options(value, scenario, errors);
+  fields.read("guards", lock.guards, guarded_names(scenario), "guarded resource");
+  check_lock_options(fields, scenario);
 }
 
 }  // namespace holdfast::scenario

@@ -1,11 +1,8 @@
 // Reads lock protocols. See scenarios/docs/protocols.md.
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <cctype>
 
 #include "scenarios/format/fields.h"
-#include "scenarios/format/nearest_name.h"
 #include "scenarios/format/protocol_variables.h"
 #include "scenarios/format/read.h"
 
@@ -40,7 +37,7 @@ void check_variables(const ProtocolStep& step, const Origin& origin, Errors& err
     }
     for (const std::string_view name : kVariableNames) {
       if (step.send[i].find(name) == std::string::npos) continue;
-      errors.add(origin, fmt::format("a script cannot contain {}; pass it in KEYS or ARGV", name));
+      errors.add(origin, "a script cannot contain {}; pass it in KEYS or ARGV", name);
     }
   }
 }
@@ -75,20 +72,14 @@ ProtocolStep read_command(const Value& value, Errors& errors) {
 std::optional<std::string> read_expected_reply(const Value& step, Errors& errors) {
   const Value* expect = step.find("expect");
   if (expect == nullptr) return std::nullopt;
-  switch (expect->type) {
-    case Value::Type::string:
-      check_variables(expect->text, expect->origin, errors);
-      return expect->text;
-    case Value::Type::integer:
-      return std::to_string(expect->integer);
-    case Value::Type::null:
-      return "nil";
-    default:
-      errors.add(expect->origin,
-                 fmt::format("\"expect\" must be a string, an integer or null, not {}",
-                             describe(*expect)));
-      return std::nullopt;
+  if (expect->type == Value::Type::null) return "nil";
+  if (expect->type == Value::Type::integer) return std::to_string(expect->integer);
+  if (expect->type != Value::Type::string) {
+    errors.add(expect->origin, "\"expect\" must be a string, an integer or null, not {}",
+               describe(*expect));
   }
+  check_variables(expect->text, expect->origin, errors);
+  return expect->text;
 }
 
 std::vector<ProtocolStep> read_steps(Fields& fields, std::string_view key, Errors& errors) {
@@ -96,9 +87,8 @@ std::vector<ProtocolStep> read_steps(Fields& fields, std::string_view key, Error
   const Value* value = fields.find(key);
   if (value == nullptr) return steps;
   if (value->type != Value::Type::array || value->items.empty()) {
-    errors.add(value->origin,
-               fmt::format("\"{}\" must be an array of at least one step, not {}", key,
-                           value->type == Value::Type::array ? "an empty one" : describe(*value)));
+    errors.add(value->origin, "\"{}\" must be an array of at least one step, not {}", key,
+               value->type == Value::Type::array ? "an empty one" : describe(*value));
     return steps;
   }
   for (const Value& item : value->items) {
@@ -115,9 +105,10 @@ void check_protocol(Fields& fields, const Protocol& protocol) {
   const std::string& key = protocol.stored_at;
   if (fields.has("stored_at") &&
       (key.find("$key") == key.npos || key.find('$') != key.rfind('$'))) {
-    fields.error("stored_at", fmt::format("\"stored_at\" is \"{}\"; it must contain $key as its "
-                                          "only variable, as in \"lock:$key\"",
-                                          key));
+    fields.error("stored_at",
+                 "\"stored_at\" is \"{}\"; it must contain $key as its "
+                 "only variable, as in \"lock:$key\"",
+                 key);
   }
   if (protocol.sequential && !protocol.quorum) {
     fields.error("sequential", "\"sequential\" requires \"quorum\": true");
@@ -127,7 +118,7 @@ void check_protocol(Fields& fields, const Protocol& protocol) {
   }
   for (const std::string_view option : {"every", "renew_after_error"}) {
     if (!fields.has(option) || fields.has("renew")) continue;
-    fields.error(option, fmt::format("\"{}\" requires \"renew\"", option));
+    fields.error(option, "\"{}\" requires \"renew\"", option);
   }
 }
 
@@ -138,7 +129,6 @@ Protocol read_protocol(const Value& value, Errors& errors) {
   Protocol protocol;
   protocol.origin = value.origin;
   std::int64_t version = 1;
-  std::int64_t cleanup_tries = 0;
   std::string text;
   std::vector<std::string> texts;
   fields.read("holdfast-protocol", version, 1, 1);
@@ -147,18 +137,17 @@ Protocol read_protocol(const Value& value, Errors& errors) {
   fields.read("$schema", text);
   fields.read("source", texts);
   fields.read("lease", protocol.lease, LowerBound::above_zero);
-  fields.read("believes", protocol.validity_rule, validity_rule_names());
-  fields.read("token", protocol.token, token_kind_names());
+  fields.read("believes", protocol.validity_rule, kValidityRuleNames);
+  fields.read("token", protocol.token, kTokenKindNames);
   fields.read("stored_at", protocol.stored_at);
   fields.read("quorum", protocol.quorum);
   fields.read("sequential", protocol.sequential);
   fields.read("check_elapsed", protocol.check_elapsed);
-  fields.read("clock", protocol.clock, protocol_clock_names());
-  fields.read("cleanup_tries", cleanup_tries, 0, kMaxCleanupTries);
+  fields.read("clock", protocol.clock, kProtocolClockNames);
+  fields.read("cleanup_tries", protocol.cleanup_tries, 0, kMaxCleanupTries);
   fields.read("every", protocol.every, LowerBound::above_zero);
   fields.read("renew_after_error", protocol.renew_after_error);
   fields.read("reconnect", protocol.reconnect);
-  protocol.cleanup_tries = static_cast<int>(cleanup_tries);
   protocol.acquire = read_steps(fields, "acquire", errors);
   protocol.renew = read_steps(fields, "renew", errors);
   protocol.release = read_steps(fields, "release", errors);

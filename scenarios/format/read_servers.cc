@@ -16,6 +16,7 @@ constexpr std::string_view kReservedServer = "guarded";
 constexpr std::int64_t kMaxMinReplicas = 99;
 constexpr std::int64_t kMaxSentinels = 99;
 constexpr std::int64_t kMaxParallelSyncs = 99;
+constexpr std::int64_t kMaxValue = 1'000'000'000;
 
 // Returns the sentinel names. A count N is shorthand for s1 to sN.
 std::vector<std::string> sentinels_of(Fields& fields) {
@@ -26,16 +27,14 @@ std::vector<std::string> sentinels_of(Fields& fields) {
     for (std::size_t i = 1; i < names.size(); ++i) {
       const auto end = names.begin() + static_cast<std::ptrdiff_t>(i);
       if (std::find(names.begin(), end, names[i]) == end) continue;
-      fields.errors().add(
-          value.items[i].origin,
-          fmt::format("\"{}\" appears twice in \"sentinels\"; remove the duplicate", names[i]));
+      fields.errors().add(value.items[i].origin,
+                          "\"{}\" appears twice in \"sentinels\"; remove the duplicate", names[i]);
     }
     return names;
   }
   if (value.type != Value::Type::integer && value.type != Value::Type::real) {
-    fields.error(
-        "sentinels",
-        fmt::format("\"sentinels\" must be a count or an array of names, not {}", describe(value)));
+    fields.error("sentinels", "\"sentinels\" must be a count or an array of names, not {}",
+                 describe(value));
     return {};
   }
   std::int64_t count = 0;
@@ -51,21 +50,18 @@ void read_monitor(Fields& fields, ServerSpec& server) {
     for (const std::string_view key :
          {"quorum", "down_after", "failover_timeout", "parallel_syncs"}) {
       if (fields.has(key)) {
-        fields.error(key, fmt::format("\"{}\" requires \"sentinels\" on the same server", key));
+        fields.error(key, "\"{}\" requires \"sentinels\" on the same server", key);
       }
     }
     return;
   }
   monitor.sentinels = sentinels_of(fields);
-  const auto count = static_cast<std::int64_t>(monitor.sentinels.size());
-  std::int64_t quorum = count / 2 + 1;
-  std::int64_t parallel = monitor.parallel_syncs;
-  fields.read("quorum", quorum, 1, std::max<std::int64_t>(count, 1));
-  fields.read("parallel_syncs", parallel, 1, kMaxParallelSyncs);
+  const auto count = static_cast<int>(monitor.sentinels.size());
+  monitor.quorum = count / 2 + 1;
+  fields.read("quorum", monitor.quorum, 1, std::max(count, 1));
+  fields.read("parallel_syncs", monitor.parallel_syncs, 1, kMaxParallelSyncs);
   fields.read("down_after", monitor.down_after, LowerBound::above_zero);
   fields.read("failover_timeout", monitor.failover_timeout, LowerBound::above_zero);
-  monitor.quorum = static_cast<int>(quorum);
-  monitor.parallel_syncs = static_cast<int>(parallel);
   if (!server.replica_of.empty()) {
     fields.error("sentinels", "a replica cannot have \"sentinels\"; move the key to its master");
   }
@@ -81,17 +77,15 @@ void collect_sentinels(const Value& servers, Scenario& scenario, Errors& errors)
       known.push_back(name);
       if (std::find(taken.begin(), taken.end(), name) == taken.end()) continue;
       errors.add(servers.members[i].value.find("sentinels")->origin,
-                 fmt::format("\"{}\" is already the name of a server; rename the sentinel", name));
+                 "\"{}\" is already the name of a server; rename the sentinel", name);
     }
   }
 }
 
 void read_min_replicas(Fields& fields, ServerSpec& server) {
-  std::int64_t replicas = server.min_replicas_to_write;
   Duration lag = server.min_replicas_max_lag;
-  fields.read("min_replicas_to_write", replicas, 0, kMaxMinReplicas);
+  fields.read("min_replicas_to_write", server.min_replicas_to_write, 0, kMaxMinReplicas);
   fields.read("min_replicas_max_lag", lag, LowerBound::above_zero);
-  server.min_replicas_to_write = static_cast<int>(replicas);
   server.min_replicas_max_lag = std::chrono::floor<std::chrono::seconds>(lag);
   if (server.min_replicas_max_lag != lag) {
     fields.error("min_replicas_max_lag", "\"min_replicas_max_lag\" must be whole seconds");
@@ -103,13 +97,14 @@ void read_min_replicas(Fields& fields, ServerSpec& server) {
 }
 
 ServerSpec read_server(const Member& member, Errors& errors) {
-  ServerSpec server;
-  server.name = member.key;
-  server.origin = member.origin;
+  ServerSpec server{.name = member.key, .origin = member.origin};
   Fields fields(member.value, keys::server, errors);
-  fields.read("version", server.version, version_names());
-  fields.read("persistence", server.persistence, persistence_names());
+  fields.read("version", server.version, kVersionNames);
+  fields.read("persistence", server.persistence, kPersistenceNames);
   fields.read("replica_of", server.replica_of);
+  fields.read("synchronous", server.synchronous);
+  if (fields.has("synchronous") && !fields.has("replica_of"))
+    fields.error("synchronous", "\"synchronous\" requires \"replica_of\" on the same server");
   if (const Value* clock = fields.find("clock")) {
     read_clock(*clock, server.clock_offset, server.clock_ppm, errors);
   }
@@ -133,8 +128,8 @@ void check_replica(const ServerSpec& server, const Value& value, const Scenario&
   const ServerSpec* above = find_server(scenario, server.replica_of);
   for (std::size_t i = 0; above != nullptr && i < scenario.servers.size(); ++i) {
     if (above->name == server.name) {
-      errors.add(written->origin, fmt::format("\"{}\" cannot be a replica of itself{}", server.name,
-                                              i == 0 ? "" : " through a chain of replicas"));
+      errors.add(written->origin, "\"{}\" cannot be a replica of itself{}", server.name,
+                 i == 0 ? "" : " through a chain of replicas");
       return;
     }
     above = find_server(scenario, above->replica_of);
@@ -177,26 +172,10 @@ void read_network(const Value& network, Scenario& scenario, Errors& errors) {
   }
 }
 
-namespace {
-
-constexpr std::int64_t kMaxValue = 1'000'000'000;
-
-void validate_checked_by(const GuardedSpec& resource, Fields& fields) {
-  const Value* words = fields.find("checked_by");
-  for (std::size_t i = 0; words != nullptr && i < resource.checked_by.size(); ++i) {
-    check_known(resource.checked_by[i], workload_invariant_names(), "application invariant",
-                words->items[i].origin, fields.errors());
-  }
-}
-
-}  // namespace
-
 void read_guarded(const Value& guarded, Scenario& scenario, Errors& errors) {
   if (!check_named_members(guarded, "guarded", 0, errors)) return;
   for (const Member& member : guarded.members) {
-    GuardedSpec resource;
-    resource.name = member.key;
-    resource.origin = member.origin;
+    GuardedSpec resource{.name = member.key, .origin = member.origin};
     Fields fields(member.value, keys::guarded, errors);
     const Value* fencing = fields.find("fencing");
     if (fencing != nullptr && fencing->type == Value::Type::string && fencing->text == "writes") {
@@ -205,13 +184,12 @@ void read_guarded(const Value& guarded, Scenario& scenario, Errors& errors) {
     } else if (fencing != nullptr && fencing->type == Value::Type::boolean) {
       resource.fencing = fencing->boolean;
     } else if (fencing != nullptr) {
-      errors.add(
-          fencing->origin,
-          fmt::format("\"fencing\" must be true, false or \"writes\", not {}", describe(*fencing)));
+      errors.add(fencing->origin, "\"fencing\" must be true, false or \"writes\", not {}",
+                 describe(*fencing));
     }
     fields.read("start", resource.start, -kMaxValue, kMaxValue);
-    fields.read("checked_by", resource.checked_by);
-    validate_checked_by(resource, fields);
+    fields.read("checked_by", resource.checked_by, workload_invariant_names(),
+                "application invariant");
     scenario.guarded.push_back(std::move(resource));
   }
 }

@@ -13,26 +13,44 @@ using history::Event;
 using history::History;
 using history::Kind;
 
+// The history events of a client and of a server that can match.
+struct FactKinds {
+  FactEvent event;
+  Kind client = Kind::none, server = Kind::none;
+};
+constexpr FactKinds kFactKinds[] = {
+    {FactEvent::acquired, Kind::acquire_returned},
+    {FactEvent::failed, Kind::acquire_returned},
+    {FactEvent::renewed, Kind::renewed},
+    {FactEvent::lost, Kind::loss_notified},
+    {FactEvent::released, Kind::release_returned},
+    {FactEvent::left, Kind::section_left},
+    {FactEvent::wrote, Kind::access_executed},
+    {FactEvent::was_refused, Kind::access_executed},
+    {FactEvent::read, Kind::access_executed},
+    {FactEvent::executed, Kind::none, Kind::command_executed},
+    {FactEvent::deleted, Kind::none, Kind::key_deleted},
+    {FactEvent::expired, Kind::none, Kind::key_expired},
+    {FactEvent::paused, Kind::process_paused, Kind::node_paused},
+    {FactEvent::crashed, Kind::process_crashed, Kind::node_crashed},
+    {FactEvent::restarted, Kind::process_started, Kind::node_started},
+    {FactEvent::promoted, Kind::none, Kind::node_promoted},
+};
+
 std::optional<std::string> check_subject(const std::string& subject, bool allows_client,
                                          bool allows_server, const Scenario& scenario,
                                          std::string_view what) {
-  std::vector<std::string> known = client_names(scenario);
-  const bool is_client = std::find(known.begin(), known.end(), subject) != known.end();
-  std::vector<std::string> servers = server_names(scenario);
-  if (!scenario.guarded.empty()) servers.push_back(scenario.guarded_server.name);
-  const bool is_server = std::find(servers.begin(), servers.end(), subject) != servers.end();
-  known.insert(known.end(), servers.begin(), servers.end());
-  if (!is_client && !is_server) {
-    return fmt::format("no client or server is named \"{}\"{}", subject,
-                       suggestion(subject, known));
-  }
-  if (is_client && !is_server && !allows_client) {
+  const bool client = is_client(scenario, subject);
+  const bool server = find_server(scenario, subject) != nullptr;
+  if ((client && allows_client) || (server && allows_server)) return std::nullopt;
+  if (client)
     return fmt::format("{} applies only to a server, but \"{}\" is a client", what, subject);
-  }
-  if (is_server && !is_client && !allows_server) {
+  if (server)
     return fmt::format("{} applies only to a client, but \"{}\" is a server", what, subject);
-  }
-  return std::nullopt;
+  std::vector<std::string> known = client_names(scenario);
+  for (const ServerSpec& one : scenario.servers) known.push_back(one.name);
+  if (!scenario.guarded.empty()) known.push_back(scenario.guarded_server.name);
+  return fmt::format("no client or server is named \"{}\"{}", subject, suggestion(subject, known));
 }
 
 std::string first_word(const std::string& text) {
@@ -41,8 +59,14 @@ std::string first_word(const std::string& text) {
 }
 
 std::optional<std::string> check_pattern(const FactPattern& pattern, const Scenario& scenario) {
-  return check_subject(pattern.subject, is_client_event(pattern.event),
-                       is_server_event(pattern.event), scenario, "this event");
+  const bool about_keys = pattern.event == FactEvent::executed ||
+                          pattern.event == FactEvent::deleted ||
+                          pattern.event == FactEvent::expired;
+  if (about_keys && !scenario.is_redis()) return "this event is observed only on Redis; remove it";
+  const auto [event, client, server] =
+      *std::ranges::find(kFactKinds, pattern.event, &FactKinds::event);
+  return check_subject(pattern.subject, client != Kind::none, server != Kind::none, scenario,
+                       "this event");
 }
 
 bool has_outcome(const FactPattern& pattern, auto outcome) {
@@ -51,69 +75,31 @@ bool has_outcome(const FactPattern& pattern, auto outcome) {
                    static_cast<std::int64_t>(outcome)) != pattern.outcomes.end();
 }
 
-// Matches the events of one history against a pattern.
-class Matcher {
- public:
-  Matcher(const FactPattern& pattern, const History& history)
-      : pattern_(pattern),
-        actor_(history.actors.find(pattern.subject)),
-        node_(history.nodes.find(pattern.subject)) {}
+// Checks the details of an event whose kind and subject match the pattern.
+bool has_details(const FactPattern& pattern, const Event& event) {
+  using enum FactEvent;
+  const FactEvent wanted = pattern.event;
+  if (wanted == acquired) return event.acquired();
+  if (wanted == failed) return !event.acquired() && has_outcome(pattern, event.acquire_outcome());
+  if (wanted == lost) return event.loss_reason() != history::LossReason::released;
+  if (wanted == released) return has_outcome(pattern, event.release_outcome());
+  if (wanted == wrote) return event.is_accepted_write();
+  if (wanted == read) return event.is_accepted() && !event.is_write();
+  if (wanted == was_refused) return !event.is_accepted();
+  return wanted != restarted || event.incarnation() > 1;
+}
 
-  bool matches(const Event& event) const {
-    switch (pattern_.event) {
-      case FactEvent::acquired:
-        return by_actor(event, Kind::acquire_returned) && event.acquired();
-      case FactEvent::failed:
-        return by_actor(event, Kind::acquire_returned) && !event.acquired() &&
-               has_outcome(pattern_, event.acquire_outcome());
-      case FactEvent::renewed:
-        return by_actor(event, Kind::renewed);
-      case FactEvent::lost:
-        return by_actor(event, Kind::loss_notified) &&
-               event.loss_reason() != history::LossReason::released;
-      case FactEvent::released:
-        return by_actor(event, Kind::release_returned) &&
-               has_outcome(pattern_, event.release_outcome());
-      case FactEvent::left:
-        return by_actor(event, Kind::section_left);
-      case FactEvent::wrote:
-        return accessed(event) && event.is_accepted_write();
-      case FactEvent::read:
-        return accessed(event) && event.is_accepted() && !event.is_write();
-      case FactEvent::was_refused:
-        return accessed(event) && !event.is_accepted();
-      case FactEvent::executed:
-        return at_node(event, Kind::command_executed);
-      case FactEvent::deleted:
-        return at_node(event, Kind::key_deleted);
-      case FactEvent::expired:
-        return at_node(event, Kind::key_expired);
-      case FactEvent::promoted:
-        return at_node(event, Kind::node_promoted);
-      case FactEvent::paused:
-        return by_actor(event, Kind::process_paused) || at_node(event, Kind::node_paused);
-      case FactEvent::crashed:
-        return by_actor(event, Kind::process_crashed) || at_node(event, Kind::node_crashed);
-      case FactEvent::restarted:
-        return (by_actor(event, Kind::process_started) || at_node(event, Kind::node_started)) &&
-               event.incarnation() > 1;
-    }
-    return false;
-  }
-
- private:
-  bool by_actor(const Event& event, Kind kind) const {
-    return actor_ != 0 && event.kind == kind && event.actor == actor_;
-  }
-  bool at_node(const Event& event, Kind kind) const {
-    return node_ != 0 && event.kind == kind && event.node == node_;
-  }
-  bool accessed(const Event& event) const { return by_actor(event, Kind::access_executed); }
-
-  const FactPattern& pattern_;
-  std::uint32_t actor_;
-  std::uint32_t node_;
-};
+// Returns a predicate that selects the pattern's events in this history.
+auto matcher(const FactPattern& pattern, const History& history) {
+  const FactKinds kinds = *std::ranges::find(kFactKinds, pattern.event, &FactKinds::event);
+  const std::uint32_t actor = history.actors.find(pattern.subject);
+  const std::uint32_t node = history.nodes.find(pattern.subject);
+  return [=, &pattern](const Event& event) {
+    const bool by_client = event.is(kinds.client) && actor != 0 && event.actor == actor;
+    const bool at_server = event.is(kinds.server) && node != 0 && event.node == node;
+    return (by_client || at_server) && has_details(pattern, event);
+  };
+}
 
 // Replays events to track the condition "while NAME is STATE".
 class StateTracker {
@@ -132,40 +118,25 @@ class StateTracker {
 
  private:
   void follow_client(const Event& event) {
-    switch (event.kind) {
-      case Kind::process_crashed:
-        in_state_ = state_ == Fact::State::crashed;
-        paused_scopes_.clear();
-        grants_.clear();
-        return;
-      case Kind::process_started:
-        if (state_ == Fact::State::crashed) in_state_ = false;
-        return;
-      case Kind::process_paused:
-        if (state_ == Fact::State::paused) paused_scopes_.push_back(event.pause_scope());
-        return;
-      case Kind::process_resumed:
-        std::erase(paused_scopes_, event.pause_scope());
-        return;
-      case Kind::acquire_returned:
-        if (event.acquired() && (state_ == Fact::State::inside || state_ == Fact::State::holding)) {
-          grants_.push_back(event.grant);
-        }
-        return;
-      case Kind::section_left:
-        if (state_ == Fact::State::inside) std::erase(grants_, event.grant);
-        return;
-      case Kind::held_returned:
-        if (state_ == Fact::State::holding && !event.held()) std::erase(grants_, event.grant);
-        return;
-      case Kind::release_called:
-      case Kind::loss_notified:
-      case Kind::valid_until_reached:
-        if (state_ == Fact::State::holding) std::erase(grants_, event.grant);
-        return;
-      default:
-        return;
+    if (event.is(Kind::process_crashed)) {
+      in_state_ = state_ == Fact::State::crashed;
+      paused_scopes_.clear();
+      grants_.clear();
+    } else if (state_ == Fact::State::crashed) {
+      if (event.is(Kind::process_started)) in_state_ = false;
+    } else if (state_ == Fact::State::paused) {
+      if (event.is(Kind::process_paused)) paused_scopes_.push_back(event.pause_scope());
+      if (event.is(Kind::process_resumed)) std::erase(paused_scopes_, event.pause_scope());
+    } else if (event.is(Kind::acquire_returned) && event.acquired()) {
+      grants_.push_back(event.grant);
+    } else if (state_ == Fact::State::inside ? event.is(Kind::section_left) : ends_lease(event)) {
+      std::erase(grants_, event.grant);
     }
+  }
+
+  static bool ends_lease(const Event& event) {
+    if (event.is(Kind::held_returned)) return !event.held();
+    return event.is(Kind::release_called, Kind::loss_notified, Kind::valid_until_reached);
   }
 
   void follow_server(const Event& event) {
@@ -183,47 +154,6 @@ class StateTracker {
   std::vector<history::PauseScope> paused_scopes_;
   std::vector<history::GrantId> grants_;  // The client's grants that are in the tracked state.
 };
-
-// Returns the history index that separates "before" from "after", or nullopt if the reference event
-// never occurred.
-std::optional<std::size_t> find_boundary(const Fact& fact, const History& history) {
-  const std::vector<Event>& events = history.events;
-  if (fact.time) {
-    const auto scaled =
-        static_cast<history::Nanos>(static_cast<double>(fact.time->count()) * history.setup.scale);
-    const auto first = std::find_if(events.begin(), events.end(),
-                                    [&](const Event& event) { return event.at >= scaled; });
-    return static_cast<std::size_t>(first - events.begin());
-  }
-  const Matcher reference(*fact.reference, history);
-  const auto first = std::find_if(events.begin(), events.end(),
-                                  [&](const Event& event) { return reference.matches(event); });
-  if (first == events.end()) return std::nullopt;
-  return static_cast<std::size_t>(first - events.begin());
-}
-
-std::uint64_t count_events(const Fact& fact, const History& history) {
-  const Matcher matcher(fact.pattern, history);
-  std::uint64_t count = 0;
-  if (fact.relation == Fact::Relation::during) {
-    StateTracker state(fact, history);
-    for (const Event& event : history.events) {
-      if (state.in_state() && matcher.matches(event)) ++count;
-      state.follow(event);
-    }
-    return count;
-  }
-  std::size_t begin = 0;
-  std::size_t end = history.events.size();
-  if (fact.relation != Fact::Relation::none) {
-    const std::size_t reference = find_boundary(fact, history).value_or(end);
-    (fact.relation == Fact::Relation::before ? end : begin) = reference;
-  }
-  for (std::size_t i = begin; i < end; ++i) {
-    if (matcher.matches(history.events[i])) ++count;
-  }
-  return count;
-}
 
 }  // namespace
 
@@ -254,9 +184,26 @@ bool occurred(const RequiredFact& require, const history::History& history) {
 }
 
 bool occurred(const Fact& fact, const history::History& history) {
-  // If the reference event never occurred, even a "never" fact is unsatisfied.
-  if (fact.reference && !find_boundary(fact, history)) return false;
-  const std::uint64_t count = count_events(fact, history);
+  auto begin = history.events.begin();
+  auto end = history.events.end();
+  auto& boundary = fact.relation == Fact::Relation::before ? end : begin;
+  if (fact.time) {
+    const auto scaled =
+        static_cast<history::Nanos>(static_cast<double>(fact.time->count()) * history.setup.scale);
+    boundary = std::find_if(begin, end, [&](const Event& event) { return event.at >= scaled; });
+  } else if (fact.reference) {
+    boundary = std::find_if(begin, end, matcher(*fact.reference, history));
+    // If the reference event never occurred, even a "never" fact is unsatisfied.
+    if (boundary == history.events.end()) return false;
+  }
+  const auto matches = matcher(fact.pattern, history);
+  const bool needs_state = fact.relation == Fact::Relation::during;
+  StateTracker state(fact, history);
+  std::uint64_t count = 0;
+  for (auto event = begin; event != end; ++event) {
+    if (matches(*event) && (!needs_state || state.in_state())) ++count;
+    if (needs_state) state.follow(*event);
+  }
   return fact.never ? count == 0 : count >= fact.times;
 }
 

@@ -4,10 +4,12 @@
 
 #include <algorithm>
 #include <cmath>
+#include <utility>
 
 #include "scenarios/format/distribution.h"
 #include "scenarios/format/duration.h"
 #include "scenarios/format/fault_kinds.h"
+#include "scenarios/format/guarding_keys.h"
 
 namespace holdfast::scenario {
 namespace {
@@ -75,45 +77,20 @@ void scale_fault(FaultSpec& fault, double scale) {
 }
 
 // Finds the shortest step, fault or Sentinel timeout that is longer than kShortestWindow.
-class ShortestWindow {
- public:
-  explicit ShortestWindow(const Scenario& scenario) {
-    for (const FaultSpec& fault : scenario.faults) {
-      take(fault.duration.value_or(Duration::zero()), fault.origin);
-      take(fault.restart_after().value_or(Duration::zero()), fault.origin);
-    }
-    for (const ServerSpec& server : scenario.servers) {
-      if (!server.monitor.sentinels.empty()) take(server.monitor.down_after, server.origin);
-    }
-    if (scenario.cluster) take(scenario.cluster->node_timeout, scenario.cluster->origin);
-    for (const ClientSpec& client : scenario.clients) take(client.steps);
+std::pair<Duration, Origin> shortest_window(const Scenario& scenario) {
+  std::pair<Duration, Origin> shortest{kMaxDuration, {}};
+  const auto take = [&](std::optional<Duration> length, const Origin& origin) {
+    if (length > kShortestWindow && length < shortest.first) shortest = {*length, origin};
+  };
+  for (const FaultSpec& fault : scenario.faults) {
+    take(fault.duration, fault.origin);
+    take(fault.restart_after(), fault.origin);
   }
-  Duration length() const { return length_; }
-  const Origin& origin() const { return origin_; }
-
- private:
-  void take(Duration duration, const Origin& origin) {
-    if (duration <= kShortestWindow || duration >= length_) return;
-    length_ = duration;
-    origin_ = origin;
+  for (const ServerSpec& server : scenario.servers) {
+    if (!server.monitor.sentinels.empty()) take(server.monitor.down_after, server.origin);
   }
-  void take(const std::vector<Step>& steps) {
-    for (const Step& step : steps) {
-      take(step.duration, step.origin);
-      take(step.steps);
-    }
-  }
-
-  Duration length_ = kMaxDuration;
-  Origin origin_ = {};
-};
-
-// Returns the shortest per-step TTL, or kMaxDuration if no step sets one.
-Duration shortest_ttl(const std::vector<Step>& steps) {
-  Duration shortest = kMaxDuration;
-  for (const Step& step : steps) {
-    shortest = std::min({shortest, step.ttl.value_or(shortest), shortest_ttl(step.steps)});
-  }
+  if (scenario.cluster) take(scenario.cluster->node_timeout, scenario.cluster->origin);
+  for (const Step* step : all_steps(scenario)) take(step->duration, step->origin);
   return shortest;
 }
 
@@ -157,9 +134,8 @@ std::optional<ParseError> validate_scale(const Scenario& scenario, double scale)
   }
   const Duration lease = times(lock.options.ttl, scale);
   Duration shortest = lock.options.ttl;
-  for (const ClientSpec& client : scenario.clients) {
-    shortest = std::min(shortest, shortest_ttl(client.steps));
-  }
+  for (const Step* step : all_steps(scenario))
+    shortest = std::min(shortest, step->ttl.value_or(shortest));
   if (times(shortest, scale) < kShortestLiveLease) {
     return ParseError{
         lock.origin,
@@ -174,14 +150,13 @@ std::optional<ParseError> validate_scale(const Scenario& scenario, double scale)
                                   "\"{}\" needs whole seconds; change the scale",
                                   scale, duration_literal(lease), lock.protocol->name)};
   }
-  const ShortestWindow window(scenario);
-  const Duration shrunk = times(window.length(), scale);
+  const auto [window, origin] = shortest_window(scenario);
+  const Duration shrunk = times(window, scale);
   if (shrunk < kShortestWindow) {
-    return ParseError{
-        window.origin(),
-        fmt::format("at scale {} the duration of {} becomes {}, below the minimum of "
-                    "100ms; use a larger scale",
-                    scale, duration_literal(window.length()), duration_literal(shrunk))};
+    return ParseError{origin,
+                      fmt::format("at scale {} the duration of {} becomes {}, below the minimum of "
+                                  "100ms; use a larger scale",
+                                  scale, duration_literal(window), duration_literal(shrunk))};
   }
   return std::nullopt;
 }

@@ -21,14 +21,12 @@ Trigger::OnFailpoint read_failpoint_trigger(const Value& value, const Scenario& 
   if (!on.client.empty()) {
     check_known(on.client, client_names(scenario), "client", fields.origin("client"), errors);
   }
-  std::int64_t nth = 1;
-  fields.read("nth", nth, 1, kMaxFailpointHits);
-  on.nth = static_cast<std::uint64_t>(nth);
+  fields.read("nth", on.nth, 1, kMaxFailpointHits);
   std::string name;
   fields.read("point", name);
   if (name.empty()) return on;
-  check_known(name, failpoint_names().words(), "failpoint", fields.origin("point"), errors);
-  on.point = failpoint_names().find(name).value_or(on.point);
+  check_known(name, kFailpointNames.words(), "failpoint", fields.origin("point"), errors);
+  on.point = kFailpointNames.find(name).value_or(on.point);
   if (on.point == Failpoint::protocol_step &&
       scenario.lock.algorithm != LockSpec::Algorithm::protocol) {
     fields.error("point", "failpoint \"protocol_step\" requires a lock with a \"protocol\"");
@@ -41,7 +39,7 @@ Trigger::OnFailpoint read_failpoint_trigger(const Value& value, const Scenario& 
   }
   const bool renews = on.point == Failpoint::before_renew || on.point == Failpoint::renewed;
   if (renews && !scenario.lock.options.watchdog) {
-    fields.error("point", fmt::format("failpoint \"{}\" requires a lock with a watchdog", name));
+    fields.error("point", "failpoint \"{}\" requires a lock with a watchdog", name);
   }
   return on;
 }
@@ -57,9 +55,8 @@ Trigger read_trigger(Fields& fault, const Scenario& scenario) {
   Trigger trigger;
   fault.read("at", trigger.at, LowerBound::zero);
   if (trigger.at && *trigger.at >= scenario.until) {
-    fault.error("at",
-                fmt::format("\"at\" ({}) must be before the run ends ({}); increase \"until\"",
-                            duration_literal(*trigger.at), duration_literal(scenario.until)));
+    fault.error("at", "\"at\" ({}) must be before the run ends ({}); increase \"until\"",
+                duration_literal(*trigger.at), duration_literal(scenario.until));
   }
   fault.read("after", trigger.after, LowerBound::zero);
   fault.read("within", trigger.within, LowerBound::above_zero);
@@ -78,10 +75,9 @@ Trigger read_trigger(Fields& fault, const Scenario& scenario) {
       fault.error("every",
                   "\"every\" cannot be combined with \"on\" or \"probability\"; use one trigger");
     } else if (trigger.every && *trigger.at + trigger.every->draw(0) >= scenario.until) {
-      fault.error(
-          "every",
-          fmt::format("\"every\" ({}) never fires before the run ends ({}); increase \"until\"",
-                      trigger.every->describe(), duration_literal(scenario.until)));
+      fault.error("every",
+                  "\"every\" ({}) never fires before the run ends ({}); increase \"until\"",
+                  trigger.every->describe(), duration_literal(scenario.until));
     }
   } else if (trigger.at && trigger.on) {
     fault.error("on", "\"on\" cannot be combined with \"at\" or \"probability\"; use one trigger");
@@ -90,7 +86,7 @@ Trigger read_trigger(Fields& fault, const Scenario& scenario) {
   }
   const auto needs = [&](std::string_view key, std::string_view other) {
     if (!fault.has(key) || fault.has(other)) return;
-    fault.error(key, fmt::format("\"{}\" requires the key \"{}\"", key, other));
+    fault.error(key, "\"{}\" requires the key \"{}\"", key, other);
   };
   needs("after", "on");
   needs("probability", "within");
@@ -113,7 +109,7 @@ std::string describe_trigger(const Trigger& when, std::string_view subject) {
   return fmt::format(
       "{} {} hits {}{}",
       when.after > Duration::zero() ? display_duration(when.after) + " after" : "when",
-      client == subject ? "it" : client, failpoint_names().word(point),
+      client == subject ? "it" : client, kFailpointNames.word(point),
       nth > 1 ? fmt::format(" ({}{} time)", nth, ordinal_suffix(nth)) : "");
 }
 

@@ -5,6 +5,7 @@
 #include <iterator>
 #include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "scenarios/format/guarding_keys.h"
@@ -19,41 +20,26 @@ ParseError warning(const Origin& origin, std::string_view message) {
   return {origin, fmt::format("warning: {}", message)};
 }
 
-// Finds the first step at which a client acquires a key that it already holds.
-class SelfDeadlockFinder {
- public:
-  explicit SelfDeadlockFinder(const ClientSpec& client) : client_(client) { walk(client.steps); }
-  const std::vector<ParseError>& found() const { return found_; }
-
- private:
-  void walk(const std::vector<Step>& steps) {
-    for (const Step& step : steps) {
-      for (const std::string& key : acquired_keys(step)) take(key, step.origin);
-      if (step.kind == Step::Kind::release) held_.erase(step.target);
-      if (step.kind == Step::Kind::release_all) {
-        for (const std::string& key : step.keys) held_.erase(key);
-      }
-      // Two iterations are enough to see keys that a loop carries over.
-      for (int round = 0; round < std::min(step.times, 2); ++round) walk(step.steps);
+// Warns about the first step at which a client acquires a key that it already holds.
+void warn_of_self_deadlock(const ClientSpec& client, std::vector<ParseError>& warnings) {
+  std::vector<std::string> held;
+  bool found = false;
+  follow_held_keys(client.steps, false, held, [&](const Step& step) {
+    for (const std::string& key : acquired_keys(step)) {
+      if (std::ranges::count(held, key) == 0 || std::exchange(found, true)) continue;
+      warnings.push_back(warning(
+          step.origin,
+          fmt::format("{} acquires \"{}\" while it holds it and will block on its own lock; "
+                      "release it first or set \"reentrant\": true in \"lock\"",
+                      client.name, key)));
     }
-  }
-  void take(const std::string& key, const Origin& origin) {
-    if (held_.insert(key).second) return;
-    if (!found_.empty()) return;
-    found_.push_back(warning(
-        origin, fmt::format("{} acquires \"{}\" while it holds it and will block on its own lock; "
-                            "release it first or set \"reentrant\": true in \"lock\"",
-                            client_.name, key)));
-  }
-
-  const ClientSpec& client_;
-  Names held_;
-  std::vector<ParseError> found_;
-};
+  });
+}
 
 // The lock keys and resources that one client uses.
 struct ClientUsage {
   Names keys, resources;
+  const Step* first_write = nullptr;
   Origin first;  // The position of the first acquire step.
 
   void add(const std::vector<Step>& steps) {
@@ -65,6 +51,7 @@ struct ClientUsage {
       if (step.kind == Step::Kind::write || step.kind == Step::Kind::read) {
         resources.insert(step.target);
       }
+      if (step.kind == Step::Kind::write && first_write == nullptr) first_write = &step;
       add(step.steps);
     }
   }
@@ -87,8 +74,7 @@ bool expects_overlap(const Scenario& scenario) {
 bool guard_together(const Scenario& scenario, const std::string& one, const std::string& other) {
   return std::any_of(scenario.guarded.begin(), scenario.guarded.end(), [&](const auto& guarded) {
     const auto& keys = guarded.guarded_by;
-    return std::count(keys.begin(), keys.end(), one) + std::count(keys.begin(), keys.end(), other) >
-           1;
+    return std::ranges::count(keys, one) + std::ranges::count(keys, other) > 1;
   });
 }
 
@@ -133,18 +119,11 @@ void warn_of_different_locks(const Scenario& scenario, std::vector<ParseError>& 
 
 // Warns about clients that write a resource and never acquire a lock.
 void warn_of_no_lock(const Scenario& scenario, std::vector<ParseError>& warnings) {
-  if (expects_overlap(scenario)) return;
-  const auto writes = [](const auto& self, const std::vector<Step>& steps) -> const Step* {
-    for (const Step& step : steps) {
-      if (step.kind == Step::Kind::write) return &step;
-      if (const Step* const inner = self(self, step.steps)) return inner;
-    }
-    return nullptr;
-  };
+  if (expects_overlap(scenario) || scenario.expect.contains("lost-update")) return;
   for (const ClientSpec& client : scenario.clients) {
     ClientUsage uses;
     uses.add(client.steps);
-    const Step* const write = writes(writes, client.steps);
+    const Step* const write = uses.first_write;
     if (write == nullptr || !uses.keys.empty()) continue;
     warnings.push_back(warning(
         write->origin, fmt::format("{} writes \"{}\" without holding a lock; add an acquire step",
@@ -159,8 +138,7 @@ void warn_of_non_durable_nodes(const Scenario& scenario, std::vector<ParseError>
       lock.algorithm == LockSpec::Algorithm::redlock && lock.options.durable_nodes.value_or(false);
   if (!trusted || expects_overlap(scenario)) return;
   for (const FaultSpec& fault : scenario.faults) {
-    const auto server = std::find_if(scenario.servers.begin(), scenario.servers.end(),
-                                     [&](const auto& one) { return one.name == fault.target; });
+    const auto server = std::ranges::find(scenario.servers, fault.target, &ServerSpec::name);
     const bool restarts_within_ttl =
         fault.restart_after() && *fault.restart_after() < lock.options.ttl;
     if (!restarts_within_ttl || server == scenario.servers.end()) continue;
@@ -194,10 +172,7 @@ std::vector<ParseError> warnings_of(const Scenario& scenario) {
   const LockSpec& lock = scenario.lock;
   // Without unlimited renewals the first lease expires, so acquiring again may be intentional.
   if (lock.options.watchdog && !lock.options.max_hold && !lock.reentrant) {
-    for (const ClientSpec& client : scenario.clients) {
-      const SelfDeadlockFinder finder(client);
-      warnings.insert(warnings.end(), finder.found().begin(), finder.found().end());
-    }
+    for (const ClientSpec& client : scenario.clients) warn_of_self_deadlock(client, warnings);
   }
   warn_of_different_locks(scenario, warnings);
   warn_of_no_lock(scenario, warnings);

@@ -122,7 +122,7 @@ InvariantCount count_of(const Scenario& scenario, Invariant invariant, const Bat
   const auto expected = found == scenario.expect.end() ? Expectation::holds : found->second;
   InvariantCount count;
   count.invariant = invariant;
-  count.expected = scenario::expectation_names().word(expected);
+  count.expected = scenario::kExpectationNames.word(expected);
   count.held = counted.held;
   count.violated = counted.violated;
   count.not_checked = counted.not_checked;
@@ -242,7 +242,7 @@ ScenarioResult conclude(const Scenario& scenario, const std::string& world,
   const std::string& gap =
       batch.not_checked_reasons[static_cast<std::size_t>(Invariant::quorum_backed)];
   if (!gap.empty() && gap == batch.not_checked_reasons[static_cast<std::size_t>(Invariant::leak)]) {
-    result.verdict_text += "; lock keys not checked: " + gap;
+    result.verdict_text += (scenario.is_redis() ? "; lock keys not checked: " : "; ") + gap;
   }
   return result;
 }

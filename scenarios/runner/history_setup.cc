@@ -3,8 +3,10 @@
 #include <algorithm>
 #include <boost/algorithm/string/predicate.hpp>
 #include <charconv>
+#include <utility>
 
 #include "scenarios/driver/description.h"
+#include "scenarios/format/guarding_keys.h"
 #include "scenarios/runner/topology.h"
 #include "scenarios/workload/guarded_resource.h"
 #include "scenarios/workload/observer_bridge.h"
@@ -17,38 +19,17 @@ using scenario::Step;
 
 namespace {
 
-void add(const std::string& key, std::vector<std::string>& keys) {
-  if (std::find(keys.begin(), keys.end(), key) == keys.end()) keys.push_back(key);
-}
-
-void collect_keys(const std::vector<Step>& steps, std::vector<std::string>& keys) {
-  for (const Step& step : steps) {
-    if (step.kind == Step::Kind::acquire) add(step.target, keys);
-    for (const std::string& key : step.keys) add(key, keys);
-    collect_keys(step.steps, keys);
-  }
-}
-
-// Assigns the same group to all locks that acquire_all steps connect.
-void join_locks(const std::vector<Step>& steps, History& history) {
-  const auto set_of = [&](const std::string& key) -> std::uint32_t& {
-    const auto resource = static_cast<history::ResourceId>(history.resources.find(key));
-    return std::find_if(history.setup.locks.begin(), history.setup.locks.end(),
-                        [&](const auto& lock) { return lock.resource == resource; })
-        ->group;
-  };
-  for (const Step& step : steps) {
-    for (std::size_t i = 1; i < step.keys.size(); ++i) {
-      std::uint32_t& first = set_of(step.keys[0]);
-      const std::uint32_t other = set_of(step.keys[i]);
-      if (first == 0) first = static_cast<std::uint32_t>(history.resources.find(step.keys[0]));
-      const std::uint32_t joined = first;
-      set_of(step.keys[i]) = joined;
-      for (auto& lock : history.setup.locks) {
-        if (other != 0 && lock.group == other) lock.group = joined;
-      }
+// Assigns the same group to the locks of a multi-key step and those already grouped with them.
+void join_locks(const std::vector<std::string>& keys, History& history) {
+  if (keys.size() < 2) return;
+  auto& locks = history.setup.locks;  // Indexed by resource id - 1.
+  const history::LockSetup& first = locks[history.resources.find(keys[0]) - 1];
+  const std::uint32_t joined = first.group != 0 ? first.group : first.resource;
+  for (const std::string& key : keys) {
+    const std::uint32_t other = std::exchange(locks[history.resources.find(key) - 1].group, joined);
+    for (auto& lock : locks) {
+      if (other != 0 && lock.group == other) lock.group = joined;
     }
-    join_locks(step.steps, history);
   }
 }
 
@@ -197,8 +178,12 @@ void init_history(const Scenario& scenario, const std::string& world, History& h
   setup.until = scenario.until.count();
   describe_nodes(scenario, history);
   std::vector<std::string> keys;
-  for (const auto& client : scenario.clients) collect_keys(client.steps, keys);
-  for (const auto& key : keys) history.resources.intern(key);
+  for (const Step* step : all_steps(scenario)) {
+    for (const std::string& key : acquired_keys(*step)) {
+      const bool is_new = history.resources.intern(key) > keys.size();
+      if (is_new) keys.push_back(key);
+    }
+  }
   for (const auto& guarded : scenario.guarded) {
     const auto resource = static_cast<history::ResourceId>(history.resources.intern(guarded.name));
     setup.guarded.push_back(resource);
@@ -207,11 +192,13 @@ void init_history(const Scenario& scenario, const std::string& world, History& h
     setup.workloads.push_back({resource, guarded.start, {names.begin(), names.end()}});
   }
   for (const auto& key : keys) setup.locks.push_back(lock_setup(scenario, key, history));
-  for (const auto& client : scenario.clients) join_locks(client.steps, history);
+  for (const Step* step : all_steps(scenario)) join_locks(step->keys, history);
   for (const auto& client : scenario.clients) {
     setup.clients.push_back(static_cast<history::ActorId>(history.actors.intern(client.name)));
-    if (const auto* spec = driver_of(scenario, client))
-      setup.drivers.push_back(driver_setup(scenario, *spec, setup.clients.back()));
+    const auto* const spec = driver_of(scenario, client);
+    if (spec == nullptr) continue;
+    setup.drivers.push_back(driver_setup(scenario, *spec, setup.clients.back()));
+    setup.evidence.resource = !driver::describe(scenario, *spec).store;  // A store has no log.
   }
   setup.replicas_lag = scenario.replication_lag != nullptr;
   setup.low_latency = has_low_latency(scenario, world);

@@ -1,6 +1,8 @@
 #include "scenarios/runner/sim_run.h"
 
+#include <mutex>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <variant>
@@ -19,6 +21,7 @@
 #include "scenarios/workload/client_program.h"
 #include "scenarios/workload/guarded_resource.h"
 #include "scenarios/workload/observer_bridge.h"
+#include "sim/core/message_log.h"
 #include "sim/core/network.h"
 #include "sim/world.h"
 
@@ -44,27 +47,18 @@ constexpr Duration kInitialUptime = std::chrono::days(400);
 sim::WorldPlan world_plan(const Scenario& scenario, const history::History& names) {
   sim::WorldPlan plan;
   const auto cluster = cluster_layout(scenario, address_by_name);
-  for (const auto& spec : scenario.servers) {
-    sim::NodePlan node;
-    node.server.name = spec.name;
-    node.server.node = static_cast<history::NodeId>(names.nodes.find(spec.name));
-    node.server.persistence = static_cast<sim::Persistence>(spec.persistence);
+  for (std::uint32_t id = 1; id < names.nodes.size(); ++id) {
+    sim::NodePlan& node = plan.nodes.emplace_back();
+    node.server =
+        node_options(scenario, names.nodes[id], static_cast<history::NodeId>(id), address_by_name);
+    if (id > scenario.servers.size()) continue;  // The guarded resources' server or a Sentinel.
+    const scenario::ServerSpec& spec = scenario.servers[id - 1];
     node.server.cluster = cluster;
     node.server.initial_uptime = kInitialUptime;
-    node.server.min_replicas_to_write = spec.min_replicas_to_write;
-    node.server.min_replicas_max_lag = spec.min_replicas_max_lag;
-    if (spec.version) node.server.version = static_cast<sim::RedisVersion>(*spec.version);
     node.replica_of = static_cast<history::NodeId>(names.nodes.find(spec.replica_of));
     node.wall_offset = spec.clock_offset;
     node.wall_ppm = spec.clock_ppm;
-    plan.nodes.push_back(std::move(node));
   }
-  sim::NodePlan guarded;
-  guarded.server.name = workload::kGuardedServer;
-  guarded.server.node = static_cast<history::NodeId>(names.nodes.find(workload::kGuardedServer));
-  guarded.server.persistence = static_cast<sim::Persistence>(scenario.guarded_server.persistence);
-  plan.nodes.push_back(std::move(guarded));
-  for (auto& sentinel : sentinel_plans(scenario, names)) plan.nodes.push_back(std::move(sentinel));
   for (const auto& spec : scenario.clients) {
     plan.clients.push_back({spec.name, static_cast<history::ActorId>(names.actors.find(spec.name)),
                             spec.wall_offset, spec.clock_ppm});
@@ -295,10 +289,13 @@ struct SimRun::Impl final : sim::ProcessHooks, faults::FaultHost {
 
   // Returns true if no earlier run of a scenario with this name violated one of these invariants.
   bool is_new_violation(const check::CheckResult& result) const {
+    static std::mutex mutex;
+    static std::set<std::pair<std::string, check::Invariant>> seen;
+    const std::lock_guard lock(mutex);
     bool is_new = false;
     for (const check::InvariantInfo& invariant : check::kRegistry) {
       if (result[invariant.id].state != check::State::violated) continue;
-      is_new |= driver::note_first_occurrence(scenario.name + " " + std::string(invariant.name));
+      is_new |= seen.emplace(scenario.name, invariant.id).second;
     }
     return is_new;
   }
@@ -314,6 +311,7 @@ struct SimRun::Impl final : sim::ProcessHooks, faults::FaultHost {
   history::History history;
   HistoryWriter writer;
   sim::WorldPlan plan;
+  std::optional<sim::MessageLog> message_log;
   sim::World world;
   driver::Simulation drivers{world.kernel(), history};
   faults::SimInjector injector;
@@ -336,6 +334,14 @@ const check::CheckResult& SimRun::run(std::uint64_t seed, const std::vector<std:
   return result;
 }
 
+std::vector<history::Message> SimRun::record_messages(std::uint64_t seed, history::Nanos focus) {
+  sim::Kernel& kernel = impl_->world.kernel();
+  kernel.set_message_log(&impl_->message_log.emplace(kernel, focus));
+  run(seed);
+  kernel.set_message_log(nullptr);
+  return impl_->message_log->finish(sim::LatencyTable(impl_->plan.latency).max());
+}
+
 void SimRun::replay_in_new_processes(const std::vector<std::size_t>& without) {
   const history::Setup& setup = history().setup;
   if (setup.drivers.empty()) return;
@@ -344,11 +350,12 @@ void SimRun::replay_in_new_processes(const std::vector<std::size_t>& without) {
   const auto again = std::make_unique<Impl>(scenario);
   again->run(setup.seed, without);
   if (again->history.fingerprint == history().fingerprint) return;
-  throw driver::Failure(*driver_of(scenario, scenario.clients[setup.drivers[0].client - 1U]),
-                        driver::Failure::kBroken,
-                        "is not deterministic: seed " + std::to_string(setup.seed) +
-                            " ran differently in new processes; avoid files, process ids and "
-                            "native code in the scenario's drivers, or use --world live");
+  throw driver::Failure(
+      *driver_of(scenario, scenario.clients[setup.drivers[0].client - 1U]),
+      driver::Failure::kBroken,
+      "is not deterministic: seed " + std::to_string(setup.seed) +
+          " ran differently in new processes; avoid files, process ids and "
+          "native code in the scenario's drivers, or set \"worlds\" to [\"live\"]");
 }
 void SimRun::observe_failpoints(FailpointObserver observer) {
   impl_->failpoint_observer = std::move(observer);

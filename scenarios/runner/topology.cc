@@ -17,11 +17,6 @@ namespace {
 constexpr std::uint16_t kPort = 6379;  // All simulated nodes use the same port.
 constexpr std::uint32_t kIdSalt = 0x5e471e1;
 
-bool is_monitoring(const std::string& sentinel, const ServerSpec& master) {
-  const auto& all = master.monitor.sentinels;
-  return std::find(all.begin(), all.end(), sentinel) != all.end();
-}
-
 std::string id_of(const Scenario& scenario, const std::string& sentinel) {
   const auto& all = scenario.sentinels;
   const auto place = std::find(all.begin(), all.end(), sentinel) - all.begin() + 1;
@@ -39,21 +34,17 @@ std::vector<const ServerSpec*> masters(const Scenario& scenario) {
 }
 
 MemberId member(const Scenario& scenario, const std::string& name) {
-  const auto found = std::find_if(scenario.servers.begin(), scenario.servers.end(),
-                                  [&](const ServerSpec& one) { return one.name == name; });
+  const auto found = std::ranges::find(scenario.servers, name, &ServerSpec::name);
   return static_cast<MemberId>(found - scenario.servers.begin());
 }
 
-}  // namespace
-
-sim::NodeAddress address_by_name(const std::string& name) { return {name, kPort}; }
-
+// Returns the equivalent of one Sentinel's sentinel.conf.
 sim::redis::SentinelOptions sentinel_options(const Scenario& scenario, const std::string& sentinel,
                                              const AddressOf& address) {
   sim::redis::SentinelOptions options;
   options.id = id_of(scenario, sentinel);
   for (const ServerSpec& master : scenario.servers) {
-    if (!is_monitoring(sentinel, master)) continue;
+    if (std::ranges::count(master.monitor.sentinels, sentinel) == 0) continue;
     sim::redis::MonitorOptions& monitor = options.monitors.emplace_back();
     monitor.name = master.name;
     monitor.master = address(master.name);
@@ -72,16 +63,24 @@ sim::redis::SentinelOptions sentinel_options(const Scenario& scenario, const std
   return options;
 }
 
-std::vector<sim::NodePlan> sentinel_plans(const Scenario& scenario, const history::History& names) {
-  std::vector<sim::NodePlan> plans;
-  for (const std::string& name : scenario.sentinels) {
-    sim::NodePlan& plan = plans.emplace_back();
-    plan.server.name = name;
-    plan.server.node = static_cast<history::NodeId>(names.nodes.find(name));
-    plan.server.port = kPort;
-    plan.server.sentinel = sentinel_options(scenario, name, address_by_name);
+}  // namespace
+
+sim::NodeAddress address_by_name(const std::string& name) { return {name, kPort}; }
+
+sim::ServerOptions node_options(const Scenario& scenario, const std::string& name,
+                                history::NodeId node, const AddressOf& address) {
+  sim::ServerOptions options;
+  options.name = name;
+  options.node = node;
+  if (is_sentinel(scenario, name)) {
+    options.sentinel = sentinel_options(scenario, name, address);
+  } else if (const ServerSpec* const spec = find_server(scenario, name)) {
+    options.persistence = static_cast<sim::Persistence>(spec->persistence);
+    options.min_replicas_to_write = spec->min_replicas_to_write;
+    options.min_replicas_max_lag = spec->min_replicas_max_lag;
+    if (spec->version) options.version = static_cast<sim::RedisVersion>(*spec->version);
   }
-  return plans;
+  return options;
 }
 
 std::shared_ptr<const ClusterLayout> cluster_layout(const Scenario& scenario,

@@ -20,13 +20,9 @@ using AddressOf = std::function<sim::NodeAddress(const std::string& name)>;
 // Returns the address in the simulated network, where a node's name is its host name.
 sim::NodeAddress address_by_name(const std::string& name);
 
-// Returns the equivalent of one Sentinel's sentinel.conf.
-sim::redis::SentinelOptions sentinel_options(const scenario::Scenario& scenario,
-                                             const std::string& sentinel, const AddressOf& address);
-
-// Returns a simulated node for each Sentinel.
-std::vector<sim::NodePlan> sentinel_plans(const scenario::Scenario& scenario,
-                                          const history::History& names);
+// Returns the configuration of the named server or Sentinel, without its address and cluster.
+sim::ServerOptions node_options(const scenario::Scenario& scenario, const std::string& name,
+                                history::NodeId node, const AddressOf& address);
 
 // Returns null if the scenario has no cluster. Nodes are numbered from 1 in file order.
 std::shared_ptr<const sim::redis::ClusterLayout> cluster_layout(const scenario::Scenario& scenario,

@@ -111,10 +111,9 @@ std::string verdict_text(const Scenario& scenario, const ScenarioResult& result,
                        grouped(statistics.runs));
   }
   return fmt::format(
-      "no violation in {} run{}, {} checked, {} contended grant{}{}{}{}{}{}", grouped(result.runs),
-      result.runs == 1 ? "" : "s", grouped(result.checked), grouped(result.contended_grants),
-      result.contended_grants == 1 ? "" : "s", random_faults_text(scenario, statistics),
-      unserved_text(statistics),
+      "no violation in {}, {} checked, {}{}{}{}{}{}", report::counted(result.runs, "run"),
+      grouped(result.checked), report::counted(result.contended_grants, "contended grant"),
+      random_faults_text(scenario, statistics), unserved_text(statistics),
       counted_text(statistics.timed_out,
                    "was still in its critical section when \"until\" ended the run", statistics),
       counted_text(statistics.down_without_failover, "crashed and no replica was promoted",
@@ -134,6 +133,7 @@ std::string vacuous_text(const history::History& history, const check::CheckResu
                                    });
     if (last != history.events.rend()) {
       text += fmt::format(": {}", report::acquire_outcome_name(last->acquire_outcome()));
+      if (last->note != 0) text += fmt::format(" [{}]", history.notes[last->note]);
     }
   }
   return text;

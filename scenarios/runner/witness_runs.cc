@@ -21,29 +21,22 @@ struct Example {
   bool expected = true;
 };
 
-const report::InvariantCount* count_of(const report::ScenarioResult& result, Invariant invariant) {
-  for (const auto& count : result.invariants) {
-    if (count.invariant == invariant) return &count;
-  }
-  return nullptr;
-}
-
-bool met(const report::ScenarioResult& result, Invariant invariant) {
-  const auto* count = count_of(result, invariant);
-  return count == nullptr || count->met;
-}
-
 std::vector<Example> examples(const report::ScenarioResult& result) {
+  const auto count_of = [&](Invariant invariant) {
+    return std::ranges::find(result.invariants, invariant, &report::InvariantCount::invariant);
+  };
+  const auto none = result.invariants.end();
   std::vector<Example> all;
   for (const auto& kind : result.kinds) {
     const bool sections_overlap = kind.blame != Blame::only_leases_overlap;
     const Invariant focus =
         sections_overlap ? Invariant::mutual_exclusion : Invariant::lease_exclusion;
-    all.push_back({focus, kind.blame, kind.first_seed, met(result, focus)});
+    all.push_back(
+        {focus, kind.blame, kind.first_seed, count_of(focus) == none || count_of(focus)->met});
   }
   for (const Invariant invariant : check::kBySeverity) {
-    const auto* count = count_of(result, invariant);
-    if (count == nullptr || !count->first_violated_seed) continue;
+    const auto count = count_of(invariant);
+    if (count == none || !count->first_violated_seed) continue;
     all.push_back({invariant, Blame::none, *count->first_violated_seed, count->met});
   }
   std::vector<Example> worst_first;

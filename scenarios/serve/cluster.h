@@ -11,6 +11,7 @@
 #include "reports/history/event.h"
 #include "scenarios/format/model.h"
 #include "sim/core/kernel.h"
+#include "sim/core/latency_table.h"
 #include "sim/core/network.h"
 #include "sim/redis/server.h"
 
@@ -44,23 +45,30 @@ class Cluster {
   Cluster(const Cluster&) = delete;
   Cluster& operator=(const Cluster&) = delete;
 
-  sim::Kernel& kernel();
+  sim::Kernel& kernel() { return kernel_; }
   sim::SimTime now() { return kernel().now(); }
-  Duration wall_epoch() const;
-  NodeId size() const;  // Node ids run from 1 to size(), in the order of node_names().
+  Duration wall_epoch() const { return wall_epoch_; }
+  // Node ids run from 1 to size(), in the order of node_names().
+  NodeId size() const { return static_cast<NodeId>(nodes_.size()); }
   NodeId find(std::string_view name) const;  // Returns 0 for an unknown name.
-  bool is_sentinel(NodeId node) const;
+  bool is_sentinel(NodeId node) const { return node > servers_; }
   const std::string& name(NodeId node) const;
   sim::RedisServer& server(NodeId node);
-  sim::Network& node_network();  // Carries Sentinel and cluster bus connections.
+  sim::Network& node_network() { return node_network_; }  // For Sentinels and the cluster bus.
   // Returns the initial master of the node's replication group. Clients connect to its port.
   NodeId root(NodeId node) const;
-  NodeId number(const sim::RedisServer& server) const;
+  NodeId number(const sim::RedisServer& server) const;  // Returns 0 for a server of no node.
 
  private:
   struct Node;
-  struct State;
-  std::unique_ptr<State> state_;
+
+  ClientNetwork& clients_;
+  sim::LatencyTable latency_;
+  Duration wall_epoch_;
+  std::size_t servers_;  // The number of nodes that are not Sentinels.
+  sim::Kernel kernel_;
+  sim::Network node_network_{kernel_};
+  std::vector<std::unique_ptr<Node>> nodes_;
 };
 
 }  // namespace holdfast::serve

@@ -47,10 +47,6 @@ class LockMonitor final : public sim::ServerObserver, public TrafficObserver {
   void on_late_delivery(const Connection& client, NodeId node) override;
   void on_disconnect(const Connection& client, NodeId node) override;
 
-  // -- sim::ServerObserver
-  std::uint16_t watch(NodeId node, std::string_view key) override {
-    return watch_in_database(node, 0, key);
-  }
   std::uint16_t watch_in_database(NodeId node, int database, std::string_view key) override;
   bool may_watch_later() const override { return true; }
   void role_changed(NodeId node, NodeId master) override {
@@ -67,8 +63,6 @@ class LockMonitor final : public sim::ServerObserver, public TrafficObserver {
   void key_expired(const Key& key) override;
   void key_revived(const Key& key) override;
   void key_dropped(const Key& key, history::DropCause cause) override;
-  void list_appended(const Key&, std::string_view) override {}
-  void command_executed(const Key&, const Command&, bool) override {}
   void command_begins(NodeId node, const Command& command) override;
   void command_ended(const Ended& ended) override;
 

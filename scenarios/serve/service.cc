@@ -41,7 +41,7 @@ Service::Service(detail::LoopCore& core, const scenario::Scenario& scenario,
           [this](history::Kind kind, NodeId node, NodeId other) {
             on_role_change(kind, node, other);
           }),
-      frontend_(core, scenario_, locks_, *this, options.frontend),
+      frontend_(core, scenario_, locks_, locks_, options.frontend),
       names_(node_ids(scenario_)),
       injector_(scenario_, names_, frontend_),
       scheduler_(scenario_, names_, injector_, *this),
@@ -55,6 +55,7 @@ Service::Service(detail::LoopCore& core, const scenario::Scenario& scenario,
   }
   if (!options.out.empty()) {
     record_ = std::make_unique<TrafficRecord>(options.out, scenario_, frontend_.cluster());
+    frontend_.observe(*record_);
   }
   if (!options.control.empty()) {
     control_ = std::make_unique<ControlSocket>(
@@ -189,26 +190,6 @@ void Service::record(const history::Event& event, Instant /*at*/, std::string_vi
     return;  // See log().
 
   if (record_) record_->add_event(event);
-}
-void Service::on_connect(const Connection& client, NodeId node) {
-  locks_.on_connect(client, node);
-  if (record_) record_->on_connect(client, node);
-}
-void Service::on_command(const Connection& client, NodeId node, const Command& command) {
-  if (record_) record_->on_command(client, node, command);
-}
-void Service::on_reply(const Connection& client, NodeId node, const Reply& reply,
-                       Delivery delivery) {
-  locks_.on_reply(client, node, reply, delivery);
-  if (record_) record_->on_reply(client, node, reply, delivery);
-}
-void Service::on_late_delivery(const Connection& client, NodeId node) {
-  locks_.on_late_delivery(client, node);
-  if (record_) record_->on_late_delivery(client, node);
-}
-void Service::on_disconnect(const Connection& client, NodeId node) {
-  locks_.on_disconnect(client, node);
-  if (record_) record_->on_disconnect(client, node);
 }
 
 }  // namespace holdfast::serve

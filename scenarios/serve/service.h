@@ -24,7 +24,7 @@ struct ServiceOptions {
   std::string out = {};      // The directory for traffic.jsonl, if any.
 };
 
-class Service final : TrafficObserver, faults::FaultHost {
+class Service final : faults::FaultHost {
  public:
   // `print` receives a line for each fault, role change and possible overlap. Throws
   // std::system_error if a port is in use or the record cannot be created.
@@ -49,13 +49,6 @@ class Service final : TrafficObserver, faults::FaultHost {
   std::uint64_t acquisitions() const { return locks_.acquisitions(); }
 
  private:
-  // -- TrafficObserver
-  void on_connect(const Connection& client, NodeId node) override;
-  void on_command(const Connection& client, NodeId node, const Command& command) override;
-  void on_reply(const Connection& client, NodeId node, const Reply& reply,
-                Delivery delivery) override;
-  void on_late_delivery(const Connection& client, NodeId node) override;
-  void on_disconnect(const Connection& client, NodeId node) override;
   // -- faults::FaultHost
   Instant now() override { return Instant(frontend_.kernel().now().time_since_epoch()); }
   void set_timer(Instant at, sim::Action action) override {

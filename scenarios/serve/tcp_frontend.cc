@@ -33,7 +33,7 @@ TcpFrontend::TcpFrontend(detail::LoopCore& core, const scenario::Scenario& scena
                          sim::ServerObserver& keys, TrafficObserver& traffic,
                          const FrontendOptions& options)
     : core_(core),
-      traffic_(traffic),
+      observers_{&traffic},
       listeners_(open_listeners(scenario, options.port)),
       started_(boottime_now()),
       cluster_(scenario, ports(), *this, keys, options.seed,
@@ -159,7 +159,7 @@ void TcpFrontend::on_connection(Listener& listener, uv_stream_t* socket) {
   client.session = server.open_session(1);
   sessions_[listener.node - 1U][client.session] = &client;
   ++open_;
-  traffic_.on_connect(client, listener.node);
+  for (auto* observer : observers_) observer->on_connect(client, listener.node);
   client.start();
 }
 
@@ -168,7 +168,7 @@ void TcpFrontend::end_session(Connection& client) {
   const NodeId node = client.listener().node;
   sessions_[node - 1U].erase(client.session);
   --open_;
-  traffic_.on_disconnect(client, node);
+  for (auto* observer : observers_) observer->on_disconnect(client, node);
   const SessionId session = std::exchange(client.session, 0);
   cluster_.server(node).close_session(session);
 }
@@ -182,7 +182,7 @@ void TcpFrontend::destroy(Connection& client) {
 void TcpFrontend::execute(Connection& client, const Command& command) {
   const NodeId node = client.listener().node;
   ++commands_;
-  traffic_.on_command(client, node, command);
+  for (auto* observer : observers_) observer->on_command(client, node, command);
   check_memory();
   cluster_.server(node).receive(client.session, command);
 }
@@ -223,25 +223,23 @@ void TcpFrontend::send_reply(NodeId node, SessionId session, Reply reply) {
   Connection* const found = find(node, session);
   if (found == nullptr) return;
   Connection& client = *found;
-  if (try_drop_reply(client)) return traffic_.on_reply(client, node, reply, Delivery::dropped);
-  const bool late = client.is_delayed();
-  client.reply(reply);
-  traffic_.on_reply(client, node, reply, late ? Delivery::delayed : Delivery::delivered);
-  if (late) client.report_delivery();
+  Delivery delivery = client.is_delayed() ? Delivery::delayed : Delivery::delivered;
+  if (try_drop_reply(client)) delivery = Delivery::dropped;
+  client.reply(reply);  // Does nothing after a dropped reply.
+  for (auto* observer : observers_) observer->on_reply(client, node, reply, delivery);
+  if (delivery == Delivery::delayed) client.report_delivery();
 }
 
 void TcpFrontend::delivered(const Connection& client) {
-  traffic_.on_late_delivery(client, client.listener().node);
+  for (auto* observer : observers_) observer->on_late_delivery(client, client.listener().node);
 }
 
 void TcpFrontend::send_push(NodeId node, SessionId session, Reply message) {
-  Connection* const found = find(node, session);
-  if (found != nullptr) found->push(message);
+  if (Connection* const found = find(node, session)) found->push(message);
 }
 
 void TcpFrontend::send_bytes(NodeId node, SessionId session, std::string_view bytes) {
-  Connection* const found = find(node, session);
-  if (found != nullptr) found->send(bytes);
+  if (Connection* const found = find(node, session)) found->send(bytes);
 }
 
 std::string TcpFrontend::client_address(NodeId node, SessionId session) {

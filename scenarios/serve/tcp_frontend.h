@@ -62,6 +62,9 @@ class TcpFrontend final : public ClientNetwork, public ConnectionOwner {
   // Skips ahead in time on all nodes.
   void skip(Duration by);
 
+  // Adds an observer, which must outlive the frontend.
+  void observe(TrafficObserver& traffic) { observers_.push_back(&traffic); }
+
   // Routes the port of `address_node` to `node`, and resets its connections.
   void redirect(NodeId address_node, NodeId node);
   void reset_connections(Listener& listener);
@@ -104,7 +107,7 @@ class TcpFrontend final : public ClientNetwork, public ConnectionOwner {
   void resume_throttled();
 
   detail::LoopCore& core_;
-  TrafficObserver& traffic_;
+  std::vector<TrafficObserver*> observers_;
   Listeners listeners_;
   Instant started_;  // Read before the wall clock, so that node clocks never lag behind the host's.
   Cluster cluster_;

@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <charconv>
 #include <cstdint>
 #include <optional>
 
@@ -16,14 +15,9 @@ namespace {
 constexpr std::size_t kMaxValues = 100;
 
 std::optional<std::int64_t> parse_amount(std::string_view text, bool is_duration) {
-  if (is_duration) {
-    const auto duration = scenario::parse_duration(text);
-    return duration ? std::optional(duration->count()) : std::nullopt;
-  }
-  std::int32_t number = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
-  if (error != std::errc() || end != text.data() + text.size()) return std::nullopt;
-  return number;
+  if (!is_duration) return scenario::parse_number<std::int32_t>(text);
+  const auto duration = scenario::parse_duration(text);
+  return duration ? std::optional(duration->count()) : std::nullopt;
 }
 
 // Returns the first of 1, 2, 5, 10, 20, ... above `amount`.

@@ -85,8 +85,8 @@ TEST(BadInput, InvalidOptions) {
   refused({"--seed", "1x"}, "'1x'");
   refused({"--seed", "18446744073709551615", "--seeds", "2"},
           "the last seed would exceed 2^64 - 1; use a smaller value");
-  refused({"--jobs", "0"}, "--jobs: expected 1 to 1024");
-  refused({"--jobs", "1025"}, "--jobs: expected 1 to 1024");
+  refused({"--jobs", "0"}, "--jobs 0: expected 1 to 1024");
+  refused({"--jobs", "1025"}, "--jobs 1025: expected 1 to 1024");
   for (const char* scale : {"0", "nan", "1.5"}) {
     refused({"--world", "live", "--scale", scale}, "--scale: expected a number above 0");
   }

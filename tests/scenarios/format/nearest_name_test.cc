@@ -2,8 +2,6 @@
 
 #include <gtest/gtest.h>
 
-#include "scenarios/format/option_synonyms.h"
-
 namespace holdfast::scenario {
 namespace {
 

@@ -82,21 +82,21 @@ TEST(Schema, EnumValuesMatchParser) {
   auto property = [&](const char* object, const char* key) {
     return defs.at(object).at("properties").at(key);
   };
-  EXPECT_EQ(words_of(property("server", "version")), as_set(version_names().words()));
-  EXPECT_EQ(words_of(property("server", "persistence")), as_set(persistence_names().words()));
-  EXPECT_EQ(words_of(property("lock", "algorithm")), as_set(algorithm_names().words()));
-  EXPECT_EQ(words_of(property("step_acquire", "on_failure")), as_set(on_failure_names().words()));
-  EXPECT_EQ(words_of(property("on_point", "point")), as_set(failpoint_names().words()));
-  EXPECT_EQ(words_of(property("fault_pause", "thread")), as_set(thread_role_names().words()));
-  EXPECT_EQ(words_of(property("fault_partition", "mode")), as_set(partition_mode_names().words()));
-  EXPECT_EQ(words_of(property("fault_partition", "direction")), as_set(direction_names().words()));
+  EXPECT_EQ(words_of(property("server", "version")), as_set(kVersionNames.words()));
+  EXPECT_EQ(words_of(property("server", "persistence")), as_set(kPersistenceNames.words()));
+  EXPECT_EQ(words_of(property("lock", "algorithm")), as_set(kAlgorithmNames.words()));
+  EXPECT_EQ(words_of(property("step_acquire", "on_failure")), as_set(kOnFailureNames.words()));
+  EXPECT_EQ(words_of(property("on_point", "point")), as_set(kFailpointNames.words()));
+  EXPECT_EQ(words_of(property("fault_pause", "thread")), as_set(kThreadRoleNames.words()));
+  EXPECT_EQ(words_of(property("fault_partition", "mode")), as_set(kPartitionModeNames.words()));
+  EXPECT_EQ(words_of(property("fault_partition", "direction")), as_set(kDirectionNames.words()));
   EXPECT_EQ(words_of(defs.at("invariant")), as_set(invariant_names()));
   EXPECT_EQ(words_of(schema(false).at("properties").at("expect").at("additionalProperties")),
-            as_set(expectation_names().words()));
+            as_set(kExpectationNames.words()));
   const Json protocol = schema(true).at("properties");
-  EXPECT_EQ(words_of(protocol.at("believes")), as_set(validity_rule_names().words()));
-  EXPECT_EQ(words_of(protocol.at("token")), as_set(token_kind_names().words()));
-  EXPECT_EQ(words_of(protocol.at("clock")), as_set(protocol_clock_names().words()));
+  EXPECT_EQ(words_of(protocol.at("believes")), as_set(kValidityRuleNames.words()));
+  EXPECT_EQ(words_of(protocol.at("token")), as_set(kTokenKindNames.words()));
+  EXPECT_EQ(words_of(protocol.at("clock")), as_set(kProtocolClockNames.words()));
 }
 
 // The error for an unknown event supplies the list of valid events.

@@ -81,7 +81,6 @@ struct TestCluster::Server {
   std::optional<ClockTimeline> times;
   sim::RedisVersion version = {};
   bool notifies = true;  // Keyspace notifications are on.
-  bool closed = false;   // Client connections are refused.
 
   // The observations form a sequence of segments, each with MONITOR lines and at most one snapshot.
   struct Segment {
@@ -96,8 +95,7 @@ TestCluster::TestCluster(const scenario::Scenario& scenario, history::History& n
     : scenario_(scenario),
       names_(names),
       wall_minus_host_(wall_minus_host()),
-      binary_(std::move(binary)),
-      proxy_(std::make_unique<Proxy>()) {}
+      binary_(std::move(binary)) {}
 
 TestCluster::TestCluster(const scenario::Scenario& scenario, history::History& names,
                          const ExistingServers& servers)
@@ -127,13 +125,14 @@ TestCluster::TestCluster(const scenario::Scenario& scenario, history::History& n
                              " is " + binary_->version);
   }
   if (scenario.cluster || !scenario.sentinels.empty()) make_mesh();
+  const auto lock_servers = scenario.is_redis() ? scenario.servers : std::vector<ServerSpec>();
   for (const bool replicas : {false, true}) {
-    for (const ServerSpec& spec : scenario.servers) {
+    for (const ServerSpec& spec : lock_servers) {
       if (spec.replica_of.empty() != replicas) start_server(spec, has_clock_skew(scenario, spec));
     }
   }
   start_server(scenario.guarded_server, has_clock_skew(scenario, scenario.guarded_server));
-  for (const ServerSpec& spec : scenario.servers) {
+  for (const ServerSpec& spec : lock_servers) {
     if (scenario.cluster) wait_for_cluster(server(spec.name));
     const auto replicas =
         std::count_if(scenario.servers.begin(), scenario.servers.end(),
@@ -157,7 +156,7 @@ TestCluster::~TestCluster() {
 void TestCluster::make_mesh() {
   mesh_ = std::make_unique<Mesh>(*proxy_, folder_.path());
   for (const ServerSpec& spec : scenario_.servers) {
-    mesh_->add_server(spec.name, Traffic::replication, scenario_.cluster.has_value());
+    mesh_->add_server(spec.name, Traffic::bytes, scenario_.cluster.has_value());
   }
   for (const auto& name : scenario_.sentinels) mesh_->add_server(name, Traffic::commands);
   for (const auto& client : scenario_.clients) mesh_->add_client(client.name);
@@ -167,12 +166,13 @@ void TestCluster::make_mesh() {
 void TestCluster::identify(Server& server, std::string_view info) {
   const ServerVersion version = parse_server_version(info);
   server.version = static_cast<sim::RedisVersion>(version.family);
+  if (!scenario_.is_redis()) return;  // Reports name the lock servers.
   std::string& all = names_.setup.server;
   if (all.find(version.text) == all.npos) all += (all.empty() ? "" : ", ") + version.text;
   const ServerSpec* const spec = find_server(scenario_, server.name);
   if (spec == nullptr || !spec->version || *spec->version == version.family) return;
   throw EnvironmentFailure(server.name + " requires version " +
-                           scenario::version_names().word(*spec->version) + ", but the server is " +
+                           scenario::kVersionNames.word(*spec->version) + ", but the server is " +
                            version.text + "; select another with --redis-server");
 }
 
@@ -203,7 +203,7 @@ void TestCluster::start_server(const ServerSpec& spec, bool needs_clock_shim) {
     if (!spec.replica_of.empty()) one->replication = &mesh_->link(spec.name, spec.replica_of);
   } else if (!spec.replica_of.empty()) {
     one->replication = &proxy_->open(spec.replica_of + "->" + spec.name,
-                                     server(spec.replica_of).port(), Traffic::replication);
+                                     server(spec.replica_of).port(), Traffic::bytes);
     options.replica_of = MasterAddress{"127.0.0.1", one->replication->port()};
   }
   options.extra.insert(options.extra.end(), {"--notify-keyspace-events", "KA"});
@@ -215,22 +215,21 @@ void TestCluster::start_server(const ServerSpec& spec, bool needs_clock_shim) {
 }
 
 void TestCluster::open_links(const std::string& client) {
-  const auto actor = static_cast<history::ActorId>(names_.actors.find(client));
   std::vector<std::string> reached;
   if (mesh_ == nullptr) {
-    reached = scenario_.lock.nodes;
+    if (scenario_.is_redis()) reached = scenario_.lock.nodes;
   } else {
     for (const auto& spec : scenario_.servers) {
-      links_.push_back({actor, client, spec.name, &mesh_->link(client, spec.name), spec.name});
+      links_.push_back({client, spec.name, &mesh_->link(client, spec.name), spec.name});
     }
     for (const auto& name : scenario_.sentinels) {
-      links_.push_back({actor, client, name, &mesh_->link(client, name), name});
+      links_.push_back({client, name, &mesh_->link(client, name), name});
     }
   }
   reached.emplace_back(workload::kGuardedServer);
   for (const auto& name : reached) {
     ProxyLink& link = proxy_->open(client + "->" + name, find(name).address, Traffic::commands);
-    links_.push_back({actor, client, name, &link, name});
+    links_.push_back({client, name, &link, name});
   }
 }
 
@@ -264,54 +263,6 @@ RedisProcess& TestCluster::server(const std::string& name) {
   return *one.process;
 }
 
-TestCluster::Link& TestCluster::find_link(const std::string& client, const std::string& address) {
-  for (auto& one : links_) {
-    if (one.client == client && one.address == address) return one;
-  }
-  throw EnvironmentFailure("client " + client + " has no link to " + address);
-}
-
-ProxyLink& TestCluster::link(const std::string& client, const std::string& address) {
-  return *find_link(client, address).link;
-}
-
-bool TestCluster::is_open(const Link& link) const {
-  const std::pair<std::string, std::string> pair{link.client, link.target};
-  const bool closed = std::any_of(servers_.begin(), servers_.end(), [&](const auto& one) {
-    return one->name == link.target && one->closed;
-  });
-  return !closed && !link.refused &&
-         std::find(blocked_.begin(), blocked_.end(), pair) == blocked_.end();
-}
-
-FaultEvidence TestCluster::refuse(const std::string& client, const std::string& address) {
-  Link& one = find_link(client, address);
-  one.refused = true;
-  return one.link->refuse();
-}
-
-FaultEvidence TestCluster::accept(const std::string& client, const std::string& address) {
-  Link& one = find_link(client, address);
-  one.refused = false;
-  if (is_open(one)) return one.link->accept();
-  const Instant now = host_now();
-  return {now, now, "the link stays closed because of another fault or a restart"};
-}
-
-void TestCluster::close_to_clients(const std::string& server) {
-  find(server).closed = true;
-  for (auto& one : links_) {
-    if (one.target == server) one.link->refuse();
-  }
-}
-
-void TestCluster::open_to_clients(const std::string& server) {
-  find(server).closed = false;
-  for (auto& one : links_) {
-    if (one.target == server && is_open(one)) one.link->accept();
-  }
-}
-
 ProxyLink& TestCluster::replication_link(const std::string& replica) {
   Server& one = find(replica);
   if (one.replication == nullptr) throw EnvironmentFailure(replica + " is not a replica");
@@ -319,12 +270,10 @@ ProxyLink& TestCluster::replication_link(const std::string& replica) {
 }
 
 std::vector<ClientConfig::Address> TestCluster::addresses(const std::string& client) {
-  std::vector<ClientConfig::Address> all;
-  for (const auto& one : links_) {
-    if (one.client != client) continue;
+  std::vector<ClientConfig::Address> all = Backend::addresses(client);
+  for (auto& one : all) {
     // In a mesh, clients use the real ports and the host shim redirects them to the proxy.
-    const std::uint16_t port = mesh_ == nullptr ? 0 : mesh_->port(one.address);
-    all.push_back({one.address, "127.0.0.1", port == 0 ? one.link->port() : port});
+    if (mesh_ != nullptr && mesh_->port(one.name) != 0) one.port = mesh_->port(one.name);
   }
   return all;
 }
@@ -333,29 +282,6 @@ HostShim::Environment TestCluster::environment(const std::string& client) const 
   HostShim::Environment environment;
   if (mesh_ != nullptr) mesh_->add_to(client, environment);
   return environment;
-}
-
-void TestCluster::redirect(const std::string& address, const std::string& replica) {
-  for (auto& one : links_) {
-    if (one.address != address) continue;
-    one.target = replica;
-    if (!is_open(one)) one.link->refuse();
-    one.link->retarget(server(replica).port());
-  }
-}
-
-bool TestCluster::is_address(const std::string& name) const {
-  return std::any_of(links_.begin(), links_.end(),
-                     [&](const Link& one) { return one.address == name; });
-}
-
-FaultEvidence TestCluster::block(const std::string& client, const std::string& server) {
-  const Instant begun = host_now();
-  blocked_.emplace_back(client, server);
-  for (auto& one : links_) {
-    if (one.client == client && one.target == server) one.link->refuse();
-  }
-  return {begun, host_now(), "no link of " + client + " leads to " + server};
 }
 
 void TestCluster::stop_monitor(const std::string& name) {
@@ -438,7 +364,8 @@ history::ActorId TestCluster::actor_of(const std::string& client_address) const 
   std::from_chars(client_address.data() + colon + 1, client_address.data() + client_address.size(),
                   port);
   for (const auto& one : links_) {
-    if (one.link->source_ports().contains(static_cast<std::uint16_t>(port))) return one.actor;
+    if (one.link->source_ports().contains(static_cast<std::uint16_t>(port)))
+      return static_cast<history::ActorId>(names_.actors.find(one.client));
   }
   return 0;
 }
@@ -492,7 +419,7 @@ void TestCluster::record_server_events(LiveHistory& history, runner::LockKeys& i
     keys.expire_until(end);
   }
   if (!complete) names_.setup.evidence.add_key_gap("MONITOR missed some commands; run again");
-  names_.setup.evidence.resource = complete;
+  names_.setup.evidence.resource &= complete;
 }
 
 }  // namespace holdfast::live

@@ -1,0 +1,67 @@
+// `holdfast check` checks a history that was recorded elsewhere.
+#include <fmt/format.h>
+
+#include <csignal>
+#include <filesystem>
+#include <fstream>
+
+#include "reports/read/check_history.h"
+#include "reports/render/escape.h"
+#include "reports/render/write.h"
+#include "scenarios/cli/parse_arguments.h"
+#include "scenarios/cli/print_report.h"
+#include "scenarios/format/duration.h"
+
+namespace holdfast::cli {
+
+int check_command(const Arguments& arguments) {
+  po::options_description options(
+      "usage: holdfast check HISTORY [options]\n"
+      "Checks a Holdfast history, a Jepsen mutex history in EDN, or a log of lines such as\n"
+      R"(  {"client":"A","lock":"jobs","event":"acquired","time":12.5,"fencing_token":7})"
+      "\nExit codes: 0 no violation, 1 violated, 2 malformed.\n\n"
+      "example: holdfast check locks.jsonl --clock-skew 50ms\n\noptions");
+  std::string out, skew_text;
+  auto add = options.add_options();
+  add("out", po::value(&out)->default_value("reports-out/check"), "folder for the reports");
+  add("clock-skew", po::value(&skew_text),
+      "largest difference between a log's clocks (default: 0s)");
+  const auto [values, files] = parse_arguments("check", arguments, options);
+  if (files.size() != 1) bad_input("check: expected one file; concatenate several logs");
+  std::optional<history::Nanos> skew;
+  if (values.contains("clock-skew"))
+    skew = scenario::parse_duration(skew_text).value_or(Duration(-1)).count();
+  if (skew && *skew < 0)
+    bad_input("check: --clock-skew " + skew_text + ": expected 0s or more, as in 50ms");
+  const std::filesystem::path path = files[0];
+  std::ifstream file(path, std::ios::binary);
+  if (!file) bad_input("check: cannot open " + files[0]);
+  std::error_code missing;
+  if (files[0].ends_with(".history.jsonl") &&
+      equivalent(absolute(path).parent_path(), out, missing))
+    bad_input("check: the new report would delete " + files[0] + "; choose another --out");
+
+  for (const int stop : {SIGINT, SIGTERM})
+    std::signal(stop, SIG_DFL);  // There are no partial results.
+  auto checked = report::check_history(file, skew);
+  if (const auto* error = std::get_if<report::HistoryError>(&checked))
+    bad_input(
+        fmt::format("{}:{}: {}", files[0], error->line, report::escape_terminal(error->message)));
+  report::Report report{HOLDFAST_VERSION, {}};
+  auto& result = report.scenarios.emplace_back(std::get<0>(std::move(checked)));
+  result.name = path.stem();
+  const auto problem = report::write_reports(report, out);
+  fmt::print("{}: {} ({})\n", files[0], result.verdict_text, result.description);
+  for (const report::InvariantCount& count : result.invariants) {
+    const char* state = count.violated > 0 ? "violated" : count.held > 0 ? "held" : "not checked: ";
+    fmt::print("  {:<18} {}{}\n", check::name(count.invariant), state,
+               report::escape_terminal(count.not_checked_reason));
+  }
+  fmt::print("\n");
+  print_violations(result);
+  if (problem) throw std::runtime_error(*problem);
+  fmt::print("report: {}\n", report.index_path);
+  return result.met ? kOk : kNotMet;
+}
+
+}  // namespace holdfast::cli
