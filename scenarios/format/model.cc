@@ -39,8 +39,10 @@ bool is_driver_failpoint(Failpoint point) {
 }
 
 std::string_view driver_language(std::string_view file) {
-  if (file.ends_with(".js") || file.ends_with(".cjs")) return "node";
+  for (const char* extension : {".js", ".cjs", ".mjs", ".ts"})
+    if (file.ends_with(extension)) return "node";
   if (file.ends_with(".py")) return "python";
+  if (file.ends_with(".java")) return "java";
   return file.ends_with(".php") ? "php" : "";
 }
 

@@ -1,4 +1,4 @@
-// A Holdfast driver. Replace tryLock() and unlock() with your own code, or require() it.
+// A Holdfast driver. Replace tryLock() and unlock() with your own code, or import it.
 // scenarios/drivers/node/README.md describes this file.
 "use strict";
 

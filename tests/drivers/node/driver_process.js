@@ -14,11 +14,14 @@ class DriverProcess {
   #lines;
   #now = 0;
 
-  /** Starts a driver file with this source. The process ends with the test `t`. */
-  constructor(t, source) {
+  /** Starts a driver file with this source, next to `files`. The process ends with the test `t`. */
+  constructor(t, source, files = {}) {
     const folder = fs.mkdtempSync(path.join(os.tmpdir(), "holdfast-node-"));
     const file = path.join(folder, "driver.js");
-    fs.writeFileSync(file, source);
+    for (const [name, text] of Object.entries({ "driver.js": source, ...files })) {
+      fs.mkdirSync(path.dirname(path.join(folder, name)), { recursive: true });
+      fs.writeFileSync(path.join(folder, name), text);
+    }
     this.child = spawn("sh", [LAUNCH, file], {
       stdio: ["ignore", "ignore", "pipe", "pipe"],
       timeout: 120_000,

@@ -32,7 +32,8 @@ for (const config of [
 
 for (const [source, expected] of [
   ["require('./missing')", /Cannot find module.*install/],
-  ["export const x = 1", /is an ES module/],
+  ["export const x = await 1", /driver.js:1.*move it into connect/],
+  ["import './missing'", /Could not resolve/],
   ["exports.x = 1", /must export/],
 ]) {
   test(`a driver that cannot be loaded is an error: ${source}`, async (t) => {
@@ -41,6 +42,39 @@ for (const [source, expected] of [
     assert.match(message, expected);
   });
 }
+
+const PROJECT = {
+  "package.json": '{ "type": "module" }',
+  "src/typed.ts":
+    "let n: number = 0; export default () => ++n; export const { url } = import.meta;",
+  "src/common.cjs": "let n = 0; module.exports = () => ++n;",
+  "node_modules/esm/package.json": '{ "type": "module", "exports": { "import": "./main.js" } }',
+  "node_modules/esm/main.js": "let n = 0; export default () => ++n;",
+};
+
+test("ES modules and TypeScript work in both worlds, with new state in each run", async (t) => {
+  const source = `import typed, { url } from "./src/typed.js";
+    import common from "./src/common.cjs";
+    export const describe = () => ({ claim: "none" });
+    export const connect = () => async () =>
+      ({ token: [typed(), common(), (await import("esm")).default(), url].join(), release() {} });`;
+  const expected = /^1,1,1,file:.*src.typed\.ts$/;
+  const simulated = new DriverProcess(t, source, PROJECT);
+  await simulated.hello();
+  for (const seed of [1, 2]) assert.match((await simulated.run(seed)).token, expected);
+
+  const live = new DriverProcess(t, source, PROJECT);
+  await live.hello({ world: "live" });
+  await live.request({ type: "start" });
+  assert.match((await live.request({ type: "acquire", id: 1 })).token, expected);
+});
+
+test("a CommonJS driver runs live in a project of ES modules, also with an import", async (t) => {
+  for (const first of ["", "import 'esm';"]) {
+    const driver = new DriverProcess(t, first + driverSource(null), PROJECT);
+    assert.equal((await driver.hello({ world: "live" })).type, "hello");
+  }
+});
 
 test("a deadline is exact within a millisecond, and extend moves it", async (t) => {
   const acquire = () => {
@@ -95,5 +129,18 @@ for (const world of ["sim", "live"]) {
     await driver.hello({ world });
     driver.child.stdio[3].end();
     assert.deepEqual(await once(driver.child, "exit"), [0, null]);
+  });
+}
+
+for (const [error, expected] of [
+  ["new Error('ECONNREFUSED')", "idle"],
+  ["new TypeError('x is not a function')", "error"],
+]) {
+  test(`a connect() that rejects with ${error} is not a library crash`, async (t) => {
+    const connected = `calls++ ? () => ({ release() {} }) : Promise.reject(${error})`;
+    const driver = new DriverProcess(t, `let calls = 0; ${driverSource(connected)}`);
+    await driver.hello();
+    assert.equal((await driver.step({ type: "start" })).at(-1).type, expected);
+    if (expected === "idle") assert.ok((await driver.step({ type: "acquire", id: 1 }))[0].ok);
   });
 }

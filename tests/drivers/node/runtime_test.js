@@ -165,6 +165,9 @@ for (const [expected, body] of Object.entries({
   "fs.writeFileSync": () => require("node:fs").writeFileSync(__filename, ""),
   "child_process.execSync": () => require("node:child_process").execSync("true"),
   "dynamic import": () => import("node:os"),
+  "reading /dev/urandom": () => require("node:fs").openSync("/dev/urandom"),
+  "reading /proc/uptime": () => require("node:fs").readFileSync("/proc/uptime", "utf8"),
+  "process.kill": () => process.kill(process.pid, 0),
   "busy wait": () => {
     while (performance.now() < 1);
   },

@@ -6,6 +6,8 @@ const { readSync, writeSync } = require("node:fs");
 const { Socket } = require("node:net");
 const { exit } = process;
 
+const installScript = require("node:path").resolve(__dirname, "../../install.sh");
+
 class Channel {
   #fd;
   #socket = null;
@@ -53,7 +55,7 @@ class Channel {
   fail(error) {
     let message = String(error?.message ?? error).split("\n")[0];
     if (error?.code === "MODULE_NOT_FOUND") {
-      message += "; install it next to the driver, or run scenarios/drivers/install.sh node";
+      message += `; install it next to the driver, or run ${installScript} node`;
     }
     try {
       writeSync(2, `${error?.stack ?? error}\n`);

@@ -58,11 +58,12 @@ function replyToHello(driver, file, hello) {
   const message = findUnsupported(description, config);
   if (message) return { type: "unsupported", message };
 
-  const { claim, key, extend, fixes, options = {}, packages = [] } = description;
+  const { backend, claim, key, extend, fixes, options = {}, packages = [] } = description;
   return {
     type: "hello",
     protocol: hello.protocol,
     worlds: ["sim", "live"],
+    backend,
     timers_first: true,
     claim,
     key,

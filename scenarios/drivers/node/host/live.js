@@ -1,8 +1,10 @@
 // Runs a driver with real time and real sockets.
 "use strict";
 
+const { createRequire } = require("node:module");
 const { configOf, replyToHello } = require("./handshake");
 const { Session, reportUncaughtErrors } = require("./session");
+const { compileDriver } = require("./source");
 
 function serve(channel, file, hello) {
   const send = (message) => channel.send([message]);
@@ -12,7 +14,9 @@ function serve(channel, file, hello) {
     process.exit(1);
   };
 
-  const driver = require(file);
+  const loaded = { exports: {}, require: createRequire(file) };
+  compileDriver(file)(loaded);
+  const driver = loaded.exports;
   send(replyToHello(driver, file, hello));
   reportUncaughtErrors(crash, fail);
 

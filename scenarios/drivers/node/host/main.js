@@ -1,6 +1,7 @@
 // Runs a driver file under the wire protocol of docs/drivers.md.
 "use strict";
 
+const { realpathSync } = require("node:fs");
 const { Channel } = require("./channel");
 
 const PROTOCOL = 1;
@@ -12,7 +13,7 @@ async function main(file) {
     throw new Error(`protocol ${hello.protocol} is not supported; this host speaks ${PROTOCOL}`);
   }
   const { serve } = require(hello.world === "sim" ? "../runtime/simulation" : "./live");
-  await serve(channel, file, hello);
+  await serve(channel, realpathSync(file), hello);
 }
 
 main(process.argv[2]).catch((error) => channel.fail(error));

@@ -24,6 +24,7 @@ function reportUncaughtErrors(crash, fail) {
 class Session {
   #wallMs;
   #send;
+  #connect;
   #acquire;
   #locks = new Map();
 
@@ -31,7 +32,15 @@ class Session {
   constructor(driver, config, { client, nodes }, { send, wallMs }) {
     this.#wallMs = wallMs;
     this.#send = send;
-    this.#acquire = driver.connect({ ...config, client, nodes });
+    this.#connect = () => {
+      this.#acquire = Promise.resolve(driver.connect({ ...config, client, nodes }));
+      this.#acquire.catch((error) => {
+        if (isDriverFailure(error)) throw error;
+        if (error instanceof TypeError) throw new DriverError(`connect() failed: ${error.stack}`);
+        this.#acquire = null; // A server may be down, so the next acquire connects again.
+      });
+    };
+    this.#connect();
     send({ type: "started" });
   }
 
@@ -75,6 +84,7 @@ class Session {
   }
 
   async #acquireLock({ id, key, ttl_ms: ttlMs, wait_ms: waitMs }) {
+    if (!this.#acquire) this.#connect();
     const acquire = await this.#acquire;
     if (typeof acquire !== "function")
       throw new DriverError("connect() must return the acquire function");
@@ -108,4 +118,4 @@ class Session {
   }
 }
 
-module.exports = { Session, reportUncaughtErrors };
+module.exports = { DriverError, Session, reportUncaughtErrors };

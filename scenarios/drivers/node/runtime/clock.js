@@ -35,7 +35,7 @@ class Clock {
       if (++this.#reads > MAX_READS_PER_STEP) {
         fail(
           new Error(
-            "busy wait: simulated time does not pass while code runs; wait with a timer, or use --world live",
+            'busy wait: simulated time does not pass while code runs; wait with a timer, or set "worlds" to ["live"]',
           ),
         );
       }

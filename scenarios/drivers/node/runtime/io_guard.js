@@ -15,6 +15,7 @@ const FORBIDDEN = [
   ["child_process", childProcess, /^(exec|spawn|fork)/],
   ["fs", fs, /^(writeFile|appendFile|copyFile|cp|mk.*|rm.*|rename|.*[^d]link|link|truncate)Sync$/],
   ["net.Server", require("node:net").Server.prototype, /^listen$/],
+  ["process", process, /^kill$/], // process.pid is simulated, and may belong to another process.
   ["Atomics", Atomics, /^wait/],
   ["globalThis", globalThis, /^fetch$/],
 ];
@@ -55,7 +56,9 @@ function makeHarmlessIoSynchronous() {
 /** Calls `fail(error)` for all later real I/O. The error's stack shows the caller. */
 function installIoGuard(fail) {
   const reject = (what) =>
-    fail(new Error(`${what} is not supported in a simulation; remove it, or use --world live`));
+    fail(
+      new Error(`${what} is not supported in a simulation; remove it, or set "worlds" to ["live"]`),
+    );
 
   makeHarmlessIoSynchronous();
   for (const [label, object, pattern] of FORBIDDEN) {
@@ -63,9 +66,14 @@ function installIoGuard(fail) {
       if (pattern.test(name)) object[name] = () => reject(`${label}.${name}`);
     }
   }
-  const { openSync } = fs;
-  fs.openSync = (file, flags, mode) =>
-    !flags || flags === "r" ? openSync(file, flags, mode) : reject(`writing to ${file}`);
+  for (const name of ["openSync", "readFileSync"]) {
+    const original = fs[name];
+    fs[name] = (file, ...args) => {
+      if (name === "openSync" && args[0] && args[0] !== "r") reject(`writing to ${file}`);
+      if (/^\/(dev|proc)\//.test(file)) reject(`reading ${file}`);
+      return original(file, ...args);
+    };
+  }
 
   createHook({
     init(id, type, trigger, resource) {

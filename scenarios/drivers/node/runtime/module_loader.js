@@ -2,44 +2,50 @@
 // the resolved paths and the compiled code, which are most of the cost of loading.
 "use strict";
 
-const fs = require("node:fs");
 const { createRequire, isBuiltin } = require("node:module");
-const path = require("node:path");
-const vm = require("node:vm");
-
-const PARAMETERS = ["module", "exports", "require", "__filename", "__dirname"];
+const { DriverError } = require("../host/session");
+const { compileCommonJs, compileDriver, needsConversion, readSource } = require("../host/source");
 
 function compile(filename) {
   if (filename.endsWith(".node")) {
-    throw new Error(`the native addon ${filename} cannot be simulated; use --world live`);
+    throw new Error(`the native addon ${filename} cannot be simulated; set "worlds" to ["live"]`);
   }
-  const source = fs.readFileSync(filename, "utf8").replace(/^\uFEFF/, "");
+  const source = readSource(filename);
   if (filename.endsWith(".json")) return (module) => (module.exports = JSON.parse(source));
   try {
-    return vm.compileFunction(source, PARAMETERS, { filename });
+    return compileCommonJs(filename, source);
   } catch (error) {
-    if (!/\b(import|export)\b/.test(error.message)) throw error;
-    throw new Error(
-      `${filename} is an ES module, which cannot be reloaded between runs; ` +
-        "convert it with: npx esbuild FILE --bundle --platform=node --outfile=driver.cjs",
-    );
+    if (!needsConversion(filename)) throw error;
+    const message =
+      `${filename} is not valid CommonJS (${error.message}); ` +
+      "load ES modules and TypeScript with an import statement in the driver";
+    throw new DriverError(message);
   }
 }
 
 class ModuleLoader {
   #compiled = new Map();
+  #file;
 
-  /** Evaluates `file` and its dependencies as if for the first time, and returns its exports. */
-  loadFresh(file) {
-    return this.#load(fs.realpathSync(file), {}, {});
+  /** Compiles the driver `file`. Call this before real I/O is forbidden. */
+  constructor(file) {
+    this.#file = file;
+    this.#add(file, compileDriver(file));
+  }
+
+  /** Evaluates the driver and its dependencies as if for the first time. Returns its exports. */
+  loadFresh() {
+    return this.#load(this.#file, {}, {});
+  }
+
+  #add(filename, body) {
+    const { resolve } = createRequire(filename);
+    this.#compiled.set(filename, { body, resolve, resolved: new Map() });
   }
 
   #load(filename, cache, parent) {
     if (cache[filename]) return cache[filename].exports;
-    if (!this.#compiled.has(filename)) {
-      const { resolve } = createRequire(filename);
-      this.#compiled.set(filename, { body: compile(filename), resolve, resolved: new Map() });
-    }
+    if (!this.#compiled.has(filename)) this.#add(filename, compile(filename));
     const { body, resolve, resolved } = this.#compiled.get(filename);
 
     const module = { id: filename, filename, parent, exports: {} };
@@ -52,14 +58,7 @@ class ModuleLoader {
 
     cache[filename] = module;
     try {
-      body.call(
-        module.exports,
-        module,
-        module.exports,
-        module.require,
-        filename,
-        path.dirname(filename),
-      );
+      body(module);
     } catch (error) {
       delete cache[filename];
       throw error;

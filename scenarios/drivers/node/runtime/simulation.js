@@ -19,7 +19,7 @@ class Simulation {
   #clock = new Clock();
   #loop = new EventLoop(this.#clock);
   #random = new Random();
-  #loader = new ModuleLoader();
+  #loader;
   #network;
   #restoreProcessState;
   #session;
@@ -31,6 +31,7 @@ class Simulation {
     this.#file = file;
     this.#hello = hello;
     this.#fail = fail;
+    this.#loader = new ModuleLoader(file);
     this.#network = new Network((message) => this.#send(message), fail);
 
     process.env.TZ = "UTC";
@@ -94,7 +95,7 @@ class Simulation {
     this.#loop.reset();
     this.#network.reset();
     this.#random.reset(start);
-    return this.#loader.loadFresh(this.#file);
+    return this.#loader.loadFresh();
   }
 
   #send(message) {

@@ -1,0 +1,56 @@
+// Prints a driver and the ES and TypeScript modules that it imports as one CommonJS module.
+// Node.js cannot evaluate an ES module twice, but every simulated run needs new module state.
+"use strict";
+
+const fs = require("node:fs");
+const path = require("node:path");
+const { pathToFileURL } = require("node:url");
+const { needsConversion } = require("./source");
+
+function setup(build) {
+  // CommonJS files stay outside the bundle, because they may read files next to them.
+  build.onResolve({ filter: /./ }, async ({ path: name, kind, resolveDir, pluginData: nested }) => {
+    if (nested) return undefined;
+    const found = await build.resolve(name, { kind, resolveDir, pluginData: true });
+    if (!found.path || found.external || needsConversion(found.path)) return undefined;
+    return { path: found.path, external: true };
+  });
+  // Each bundled file keeps its own location.
+  build.onLoad({ filter: /\.[cm]?[jt]s$/ }, ({ path: filename }) => {
+    const meta = { url: pathToFileURL(filename), filename, dirname: path.dirname(filename) };
+    const contents = fs
+      .readFileSync(filename, "utf8")
+      .replace(/(?<!["'`])\bimport\.meta\b/g, "__importMeta")
+      .replace(/^(#!.*)?/, () => `const __importMeta = ${JSON.stringify(meta)};`);
+    return { contents, loader: "default" };
+  });
+}
+
+async function bundle(file) {
+  const { outputFiles } = await require("esbuild").build({
+    entryPoints: [file],
+    bundle: true,
+    write: false,
+    format: "cjs",
+    platform: "node",
+    target: `node${process.versions.node}`,
+    supported: { "dynamic-import": false },
+    conditions: [], // Node.js does not know the condition "module".
+    nodePaths: process.env.NODE_PATH.split(path.delimiter),
+    keepNames: true,
+    banner: { js: '"use strict";' },
+    logLevel: "silent",
+    plugins: [{ name: "holdfast", setup }],
+  });
+  return outputFiles[0].text;
+}
+
+bundle(process.argv[2]).then(
+  (source) => process.stdout.write(JSON.stringify({ source })),
+  ({ message, code }) => {
+    const text = message
+      .replace(/^Build failed.*\n/, "")
+      .replace(/Top-level await.*/, "top-level await is not supported; move it into connect()");
+    process.stdout.write(JSON.stringify({ error: { message: text, code } }));
+  },
+);
