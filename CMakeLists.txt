@@ -69,7 +69,7 @@ endfunction()
 
 # Defines HOLDFAST_CHECK. It is separate so that the checker can use it without linking the lock core.
 add_library(holdfast_assert INTERFACE)
-target_include_directories(holdfast_assert INTERFACE ${PROJECT_SOURCE_DIR}/lockcore/include)
+target_include_directories(holdfast_assert INTERFACE $<BUILD_INTERFACE:${PROJECT_SOURCE_DIR}/lockcore/include>)
 
 list(APPEND CMAKE_MODULE_PATH ${PROJECT_SOURCE_DIR}/lockcore/package)
 

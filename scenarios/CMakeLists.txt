@@ -8,7 +8,6 @@ holdfast_library(holdfast_format ${format_sources})
 target_link_libraries(holdfast_format PUBLIC holdfast_lockcore holdfast_check
   PRIVATE nlohmann_json::nlohmann_json fmt::fmt)
 target_compile_options(holdfast_format PRIVATE -ffp-contract=off)  # See format/distribution.cc.
-target_compile_definitions(holdfast_format PRIVATE HOLDFAST_PROTOCOLS="${CMAKE_CURRENT_SOURCE_DIR}/protocols")
 
 # The fault scheduler and the simulator's injector.
 file(GLOB faults_sources CONFIGURE_DEPENDS faults/*.cc)
@@ -20,7 +19,6 @@ file(GLOB driver_sources CONFIGURE_DEPENDS process/*.cc resp/*.cc driver/*.cc)
 holdfast_library(holdfast_driver ${driver_sources})
 target_link_libraries(holdfast_driver PUBLIC holdfast_workload holdfast_sim nlohmann_json::nlohmann_json
   PRIVATE Boost::headers fmt::fmt)
-target_compile_definitions(holdfast_driver PRIVATE HOLDFAST_DRIVERS="${CMAKE_CURRENT_SOURCE_DIR}/drivers")
 
 # The client workload, which simulated and live runs share, and the runner for simulations.
 file(GLOB workload_sources CONFIGURE_DEPENDS workload/*.cc)
@@ -79,6 +77,7 @@ holdfast_group_sources(holdfast)
 set_target_properties(holdfast PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR})
 target_link_libraries(holdfast PRIVATE holdfast_warnings holdfast_runner holdfast_live holdfast_serve
   holdfast_compare holdfast_explore holdfast_sweep Boost::program_options nlohmann_json::nlohmann_json fmt::fmt)
-target_compile_definitions(holdfast PRIVATE HOLDFAST_VERSION="${PROJECT_VERSION}"
-  HOLDFAST_CATALOGUE="${CMAKE_CURRENT_SOURCE_DIR}/catalogue")
+target_compile_definitions(holdfast PRIVATE HOLDFAST_VERSION="${PROJECT_VERSION}")
 add_dependencies(holdfast holdfast_clock_shim holdfast_host_shim)
+
+include(package/install.cmake)

@@ -3,10 +3,17 @@
 # The Debian packages needed to build and run the program. The redis-server package is avoided because
 # it enables a service. redis-tools contains the same binary under the name redis-check-rdb.
 program_packages="g++ cmake ninja-build pkg-config libhiredis-dev libboost-program-options-dev
-  nlohmann-json3-dev libuv1-dev liblua5.1-0-dev libmd-dev libfmt-dev redis-tools"
+  nlohmann-json3-dev libuv1-dev liblua5.1-0-dev libmd-dev libfmt-dev node-d3-zoom redis-tools"
 
-# Installs those of the given packages that are missing. Returns 3 on failure.
+# Installs those of the given packages that are missing. Returns 3 on failure. Without apt, only lists
+# the packages; CMake or the program then reports what is missing.
 install_missing() {
+  if ! command -v apt-get >/dev/null; then
+    echo "This system has no apt. Holdfast needs its equivalents of these Debian packages:"
+    printf '  %s\n' "$@"
+    echo "Continuing with what is installed. See scenarios/docs/install.md."
+    return 0
+  fi
   local missing=()
   local package
   for package in "$@"; do

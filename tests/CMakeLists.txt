@@ -101,7 +101,8 @@ endif()
 holdfast_tests(sim unit holdfast_sim)
 add_subdirectory(conformance)
 holdfast_tests(reports unit holdfast_reports)
-holdfast_tests(reports/browser long holdfast_reports)
+holdfast_command_test("browser: the HTML pages work in Chromium" long
+  bash tests/reports/browser/run.sh $<TARGET_FILE:holdfast> ${CMAKE_CURRENT_BINARY_DIR}/browser)
 
 # Scenarios and the program.
 holdfast_tests(scenarios/format unit holdfast_format)
@@ -167,6 +168,11 @@ if(NOT HOLDFAST_SANITIZE)  # An unsanitized project cannot link sanitized librar
     bash tests/system/package/package_test.sh ${PROJECT_BINARY_DIR} ${PROJECT_SOURCE_DIR}
       ${CMAKE_CURRENT_BINARY_DIR}/package ${CMAKE_CXX_COMPILER})
 endif()
+
+holdfast_command_test("package: without apt, the set-up script lists what it needs" unit
+  bash tests/system/package/without_apt_test.sh)
+holdfast_command_test("docs: the commands of the README and tutorial print what is shown" long
+  ${python} tests/system/docs/commands_test.py $<TARGET_FILE:holdfast>)
 
 # The source rules and the test script.
 holdfast_tests(lint unit)

@@ -15,10 +15,15 @@ usage: tests/run.sh [STAGE...]
   --tidy        clang-format and clang-tidy
   --servers     the live catalogue on Redis 8 and Valkey 9 (needs micromamba)
   --drivers     the Node.js and Python runtimes, and real lock libraries (needs micromamba)
+  --alternatives
+                etcd, ZooKeeper and PostgreSQL locks; HOLDFAST_REPEAT=5 requires five equal tables
   --tls         the lock library with hiredis 1.x and TLS
   --slurm       sharded commands on a private Slurm cluster (needs root or sudo)
   --fuzz        each libFuzzer target for ten seconds
   --builds      build the benchmarks, and compile each source file separately
+  --ci          actionlint, and the shell steps of the GitHub workflows (needs micromamba)
+  --package     the Debian package, as an ordinary user in a clean Debian 12 root (needs root or sudo)
+  --readme      the README's two commands in a clean Debian 12 root (needs root or sudo)
   --all         all of the above
 TEXT
 }
@@ -40,7 +45,7 @@ stage_fast() {
 }
 
 stage_long() {
-  install_missing chromium python3-redis
+  install_missing make chromium python3-redis
   command -v node >/dev/null || install_missing nodejs
   command -v npm >/dev/null || install_missing npm
   build release all
@@ -88,6 +93,14 @@ stage_drivers() {
   run_tests release drivers
 }
 
+stage_alternatives() {
+  bash scenarios/drivers/servers/install.sh
+  bash scenarios/drivers/install.sh node python java
+  build release holdfast
+  bash tests/scenarios/backends/backends_test.sh build/release/holdfast
+  bash tests/scenarios/backends/alternatives_test.sh build/release/holdfast "${HOLDFAST_REPEAT:-1}"
+}
+
 stage_determinism() { bash tests/scenarios/runner/fingerprint_matrix.sh; }
 stage_tidy() { bash tests/lint/clang_tidy.sh; }
 stage_tls() { bash tests/lockcore/io/tls/run.sh; }
@@ -97,6 +110,25 @@ stage_slurm() {
   build release holdfast
   bash tests/system/slurm/run.sh build/release/holdfast
 }
+
+stage_ci() {
+  install_missing python3-yaml shellcheck
+  local prefix=$PWD/build/actionlint
+  [ -x "$prefix/bin/actionlint" ] ||
+    quietly micromamba create -y -p "$prefix" --override-channels -c conda-forge actionlint
+  build release holdfast
+  /usr/bin/python3 -B tests/system/ci/workflows_test.py build/release "$prefix/bin/actionlint"
+}
+
+stage_package() {
+  install_missing dpkg-dev file
+  build release holdfast
+  rm -f build/release/holdfast_*.deb
+  quietly cpack --config build/release/CPackConfig.cmake
+  bash tests/system/package/clean_root.sh package build/release/holdfast_*.deb
+}
+
+stage_readme() { bash tests/system/package/clean_root.sh readme; }
 
 stage_builds() {
   install_missing libbenchmark-dev libns3-dev
@@ -108,7 +140,7 @@ stage_builds() {
 stages=()
 for option in "${@:---fast}"; do
   if [ "$option" = --all ]; then
-    stages+=(fast long sanitizers determinism tidy servers drivers tls slurm fuzz builds)
+    stages+=(fast long sanitizers determinism tidy servers drivers alternatives tls slurm fuzz builds ci package readme)
   elif [[ $option == --* ]] && declare -F "stage_${option#--}" >/dev/null; then
     stages+=("${option#--}")
   elif [ "$option" = --help ]; then

@@ -5,7 +5,7 @@
 #include <string>
 
 #include "scenarios/cli/command_line.h"
-#include "scenarios/explore/baseline.h"
+#include "scenarios/explore/findings.h"
 
 namespace holdfast::cli {
 

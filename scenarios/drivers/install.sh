@@ -1,27 +1,31 @@
 #!/usr/bin/env bash
 # Installs the interpreters and the pinned lock libraries that the shipped drivers need.
 #
-# usage: scenarios/drivers/install.sh [node|python|php]...    (default: all)
+# usage: scenarios/drivers/install.sh [node|python|php|java]...    (default: all)
 set -euo pipefail
 cd "$(dirname "$0")"
 source ../packages.sh
+drivers=$PWD
+source ./state.sh
 
 install_node() {
   command -v node >/dev/null || install_missing nodejs
   command -v npm >/dev/null || install_missing npm
-  local installed=node/node_modules/.installed-lock.json
+  local installed=$state/node/node_modules/.installed-lock.json
   cmp -s node/package-lock.json "$installed" && return
-  echo "installing npm packages in $PWD/node"
-  (cd node && quietly npm ci --include=dev)
+  echo "installing npm packages in $state/node"
+  [ "$state" = "$drivers" ] || install -D -m 644 -t "$state/node" node/{package.json,package-lock.json,.npmrc}
+  (cd "$state/node" && quietly npm ci --include=dev)
   cp node/package-lock.json "$installed"
 }
 
 # Debian 12 fixes the version of tooz. The packages of requirements.txt are pure Python. They come
 # from conda-forge if micromamba is installed, and otherwise from pip.
 install_python() {
-  install_missing python3 python3-greenlet python3-tooz python3-distutils
-  cmp -s python/requirements.txt python/packages/requirements.txt && return
-  echo "installing Python packages in $PWD/python/packages"
+  install_missing python3 python3-greenlet python3-tooz python3-distutils python3-psycopg2
+  local target=$state/python/packages
+  cmp -s python/requirements.txt "$target/requirements.txt" && return
+  echo "installing Python packages in $target"
   staging=$(mktemp -d)
   trap 'rm -rf "$staging"' EXIT
   local packages=$staging/env/lib/python3.11/site-packages
@@ -34,10 +38,11 @@ install_python() {
     install_missing python3-pip
     quietly /usr/bin/python3 -m pip install --no-deps --target "$packages" -r python/requirements.txt
   fi
-  rm -rf python/packages
-  cp -RL "$packages" python/packages
-  /usr/bin/python3 -m compileall -q python/packages
-  cp python/requirements.txt python/packages/
+  rm -rf "$target"
+  mkdir -p "$state/python"
+  cp -RL "$packages" "$target"
+  /usr/bin/python3 -m compileall -q "$target"
+  cp python/requirements.txt "$target/"
 }
 
 # Debian 12 fixes the versions.
@@ -45,10 +50,19 @@ install_php() {
   install_missing php-cli php-redis php-symfony-lock
 }
 
-[ "$#" -gt 0 ] || set -- node python php
+install_java() {
+  command -v javac >/dev/null || install_missing default-jdk-headless
+  install_missing libcurator-recipes-java libgoogle-gson-java
+  source java/classpath.sh
+  cat java/*/*.java | cmp -s - "$classes/sources" && return
+  quietly javac --release 17 -proc:none -cp "$jars" -d "$classes" java/*/*.java
+  cat java/*/*.java >"$classes/sources"
+}
+
+[ "$#" -gt 0 ] || set -- node python php java
 for language in "$@"; do
-  if [[ ! $language =~ ^(node|python|php)$ ]]; then
-    echo "unknown language: $language; use node, python or php" >&2
+  if [[ ! $language =~ ^(node|python|php|java)$ ]]; then
+    echo "unknown language: $language; use node, python, php or java" >&2
     exit 2
   fi
 done

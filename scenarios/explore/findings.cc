@@ -4,12 +4,14 @@
 
 #include <algorithm>
 #include <atomic>
+#include <filesystem>
 #include <nlohmann/json.hpp>
 #include <set>
 #include <tuple>
 
 #include "reports/explain/text.h"
 #include "reports/render/wrap.h"
+#include "scenarios/format/catalogue_files.h"
 #include "scenarios/format/fault_kinds.h"
 #include "scenarios/format/file_text.h"
 #include "scenarios/runner/batch.h"
@@ -157,6 +159,44 @@ std::vector<Finding> make_findings(const Subject& subject, const SearchResult& r
   for_each_index(findings.size(), options.jobs,
                  [&](std::size_t i) { complete_finding(subject, per_fix, findings[i]); });
   return findings;
+}
+
+std::string read_baseline(const std::string& folder, Baseline& baseline) {
+  if (!std::filesystem::is_directory(folder)) return "expected a folder of findings";
+  for (const std::string& file : scenario::catalogue_files(folder)) {
+    try {
+      const auto json = Json::parse(scenario::read_text_file(file).value_or(""), nullptr,
+                                    /*allow_exceptions=*/true, /*ignore_comments=*/true);
+      const std::string name = json.at("name");
+      const auto expect = json.value("expect", Json::object());
+      for (const check::InvariantInfo& invariant : check::kRegistry) {
+        if (expect.value(std::string(invariant.name), "").ends_with("violated"))
+          baseline.emplace(name, invariant.id);
+      }
+    } catch (const Json::exception& error) {
+      return file + " is not a finding; repair or remove it: " + error.what();
+    }
+  }
+  return "";
+}
+
+bool is_new(const Finding& finding, const Baseline& baseline) {
+  return std::ranges::none_of(baseline, [&](const auto& entry) {
+    const Violation known{entry.second, finding.violation.limits};
+    return entry.first == finding.name &&
+           known.severity_rank() <= finding.violation.severity_rank();
+  });
+}
+
+void archive_findings(const Subject& subject, const std::string& folder) {
+  const std::string prefix = scenario::stem(subject.scenario.file);
+  const std::filesystem::path archive = folder + "/.previous";
+  for (const std::string& file : scenario::json_files(folder)) {
+    const std::string name = scenario::stem(file) + ".json";
+    if (!name.starts_with(prefix + "-bug-") && !name.starts_with(prefix + "-limit-")) continue;
+    std::filesystem::create_directories(archive);
+    std::filesystem::rename(file, archive / name);
+  }
 }
 
 }  // namespace holdfast::explore

@@ -1,12 +1,22 @@
 #include "scenarios/format/file_text.h"
 
 #include <algorithm>
+#include <cstdlib>
 #include <filesystem>
 #include <fstream>
 #include <sstream>
 #include <system_error>
 
 namespace holdfast::scenario {
+
+std::string data_path(const std::string& name) {
+  namespace fs = std::filesystem;
+  const char* const chosen = std::getenv("HOLDFAST_DATA");  // NOLINT(concurrency-mt-unsafe)
+  if (chosen != nullptr && *chosen != 0) return fs::absolute(chosen) / name;
+  fs::path prefix = fs::read_symlink("/proc/self/exe").parent_path();
+  if (!fs::exists(prefix / "share/holdfast")) prefix = prefix.parent_path();
+  return fs::weakly_canonical(prefix / "share/holdfast/scenarios" / name);
+}
 
 bool is_file(const std::string& path) {
   std::error_code error;

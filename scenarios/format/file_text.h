@@ -7,6 +7,9 @@
 
 namespace holdfast::scenario {
 
+// Returns the absolute path of shipped data, such as "catalogue". Looks in $HOLDFAST_DATA, or else
+// relative to the executable. The path does not exist if the installation is incomplete.
+std::string data_path(const std::string& name);
 bool is_file(const std::string& path);
 // Returns the file's contents, or nullopt if it cannot be read.
 std::optional<std::string> read_text_file(const std::string& path);

@@ -10,10 +10,13 @@ namespace holdfast::live {
 
 std::filesystem::path find_near_executable(const std::string& file) {
   const auto directory = std::filesystem::read_symlink("/proc/self/exe").parent_path();
-  for (const auto& folder : {directory, directory.parent_path()}) {
+  const auto installed = directory.parent_path() / "lib/holdfast";
+  if (installed.string().find_first_of(" :") != std::string::npos)
+    throw EnvironmentFailure("LD_PRELOAD allows no space or colon; move " + directory.string());
+  for (const auto& folder : {directory, installed, directory.parent_path()}) {
     if (std::filesystem::exists(folder / file)) return folder / file;
   }
-  throw EnvironmentFailure("cannot find " + file + " in " + directory.string());
+  throw EnvironmentFailure("cannot find " + file + " in " + installed.string());
 }
 
 void* map_shared_page(const std::filesystem::path& file, std::size_t size) {

@@ -7,7 +7,7 @@
 
 namespace holdfast::live {
 
-// Finds `file` in this executable's directory or its parent. Throws EnvironmentFailure.
+// Finds `file` in this executable's installation or build tree. Throws EnvironmentFailure.
 std::filesystem::path find_near_executable(const std::string& file);
 
 // Creates `file` with `size` zero bytes and maps it as shared memory. The caller must munmap() the

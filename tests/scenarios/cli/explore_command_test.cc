@@ -25,7 +25,7 @@ class ExploreCommand : public testing::Test {
   std::map<std::string, std::string> take_findings() const {
     std::map<std::string, std::string> texts;
     for (const auto& file : fs::directory_iterator(sandbox.work() / "reports-out/findings")) {
-      texts[file.path().filename()] = contents(file.path());
+      if (file.is_regular_file()) texts[file.path().filename()] = contents(file.path());
     }
     fs::remove_all(sandbox.work() / "reports-out");
     return texts;
@@ -55,6 +55,43 @@ TEST_F(ExploreCommand, DesignLimitsFailOnlyOnRequest) {
   const Outcome untested = explore(correct + "--invariant token-order");
   EXPECT_EQ(untested.code, 1);
   EXPECT_TRUE(has_text(untested.out, "Nothing was tested")) << untested.out;
+}
+
+TEST_F(ExploreCommand, BaselineAcceptsOnlyItsOwnFindings) {
+  const std::string search = "--budget 30runs --faults pause ";
+  const std::string bug = "lock-bug-deleted-by-non-owner";
+  ASSERT_EQ(explore(search + "--out known").code, 1);
+  const Outcome same = explore(search + "--baseline known --strict");
+  EXPECT_EQ(same.code, 0) << same.out << same.err;
+  EXPECT_TRUE(has_text(same.out, "known  " + bug)) << same.out;
+
+  // Neither a regression test for the fixed bug nor a milder violation accepts the bug.
+  sandbox.write("known/findings/" + bug + ".json", R"({ "name": "lock-bug-deleted-by-non-owner",
+    "expect": { "mutual-exclusion": "holds", "non-owner-write": "holds", "leak": "violated" } })");
+  const Outcome worse = explore(search + "--baseline known/findings");
+  EXPECT_EQ(worse.code, 1);
+  EXPECT_TRUE(has_text(worse.out, "NEW    " + bug)) << worse.out;
+}
+
+TEST_F(ExploreCommand, BaselineMustBeAnotherFolderOfFindings) {
+  fs::create_directories(sandbox.work() / "empty/findings");
+  for (const std::string folder : {"missing", "lock.json", ". --out ../out",
+                                   "empty/ --out empty/new", "empty/findings --out ./empty"}) {
+    const Outcome outcome = explore("--baseline " + folder);
+    EXPECT_EQ(outcome.code, 2) << folder;
+    EXPECT_TRUE(has_text(outcome.err, "--baseline ")) << outcome.err;
+  }
+}
+
+TEST_F(ExploreCommand, FixedBugLeavesTheOutputFolder) {
+  const std::string search = "--budget 30runs --faults pause --invariant non-owner-write ";
+  const fs::path folder = sandbox.work() / "known/findings";
+  ASSERT_EQ(explore(search + "--out known").code, 1);
+  fs::copy_file(catalogue("bare-del"), folder / "other-bug-leak.json");
+  ASSERT_EQ(explore(search + "--out known --set lock.protocol=set-nx-px").code, 0);
+  EXPECT_TRUE(fs::exists(folder / ".previous/lock-bug-deleted-by-non-owner.json"));
+  EXPECT_TRUE(fs::exists(folder / "other-bug-leak.json"));
+  EXPECT_EQ(explore(search + "--baseline known").code, 1);
 }
 
 // The generated runs would be longer than a scenario may be.

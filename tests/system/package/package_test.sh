@@ -9,7 +9,10 @@ mkdir -p "$work"
 prefix=$work/prefix
 cd "$work"
 
-cmake --install "$build" --prefix "$prefix" >install.log
+cmake --install "$build" --prefix "$work/original" >install.log
+mv original "$prefix"  # The installation must be relocatable.
+if grep -rIlF -e "$source/" -e "$build/" "$prefix"; then echo "these files name the build"; exit 1; fi
+bash "$source/tests/system/package/installed_test.sh" "$prefix"
 headers=$prefix/include
 cmake_flags=(-G Ninja "-DCMAKE_CXX_COMPILER=$compiler")
 if command -v ccache >/dev/null; then cmake_flags+=(-DCMAKE_CXX_COMPILER_LAUNCHER=ccache); fi
@@ -22,7 +25,7 @@ includes_dependency "$source" "$source/lockcore/src/io/loop_core.h" >/dev/null |
   { echo "the check is broken: it did not find libuv in loop_core.h"; exit 1; }
 while read -r header; do
   if includes_dependency "$headers" "$header"; then echo "$header includes a private dependency"; exit 1; fi
-done < <(find "$headers" -name '*.h')
+done < <(find "$headers/holdfast" -name '*.h')
 
 echo "== find_package"
 cmake -S "$source/tests/system/package" -B package "${cmake_flags[@]}" "-DCMAKE_PREFIX_PATH=$prefix" \
@@ -55,6 +58,17 @@ cmake -S "$source/tests/system/package" -B core "${cmake_flags[@]}" "-DCMAKE_PRE
   -DCONSUMER_COMPONENTS=lockcore >core.log
 cmake --build core --target core_consumer >>core.log || { cat core.log; exit 1; }
 [ ! -e core/consumer ] && core/core_consumer
+
+echo "== find_package of the simulator"
+cmake -S "$source/tests/system/package" -B sim "${cmake_flags[@]}" "-DCMAKE_PREFIX_PATH=$prefix" \
+  -DCONSUMER_COMPONENTS=sim >sim.log
+cmake --build sim --target sim_consumer >>sim.log || { cat sim.log; exit 1; }
+sim/sim_consumer
+
+echo "== ordinary Lua is rejected with instructions"
+cmake -S "$source" -B lua "${cmake_flags[@]}" \
+  "-DLUA51_CXX=$("$compiler" -print-file-name=liblua5.1.so)" >lua.log 2>&1 && exit 1
+grep -q 'make -C src' lua.log
 
 echo "== find_package of the Prometheus collector"
 if [ -e "$headers/holdfast/metrics_collector.h" ]; then

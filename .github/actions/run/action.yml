@@ -1,0 +1,94 @@
+name: Holdfast
+description: Runs a folder of lock scenarios and publishes the summary, JUnit XML and HTML reports
+
+inputs:
+  scenarios:
+    description: A scenario folder or file
+    required: true
+  world:
+    description: sim, live or both
+    default: sim
+  arguments:
+    description: More options for `holdfast run`, separated by white space
+    default: ""
+  drivers:
+    description: The driver languages to install, such as "node python"
+    default: ""
+  artifact:
+    description: The name of the artifact with the reports; must be unique in the workflow
+    default: holdfast-reports
+
+outputs:
+  reports:
+    description: The folder with the reports
+    value: ${{ steps.run.outputs.reports }}
+  junit:
+    description: The JUnit XML file
+    value: ${{ steps.run.outputs.reports }}/junit.xml
+
+runs:
+  using: composite
+  steps:
+    - name: Identify the build
+      id: build
+      shell: bash
+      run: |
+        cd "$GITHUB_ACTION_PATH/../../.."
+        hash=$(find CMake* lockcore reports scenarios sim -type f -print0 | sort -z |
+          xargs -0 sha256sum /etc/os-release | sha256sum)
+        key=holdfast-$(uname -m)-${hash:0:16}
+        printf '%s\n' "key=$key" "prefix=$RUNNER_TEMP/$key" >>"$GITHUB_OUTPUT"
+
+    - id: cache
+      uses: actions/cache/restore@v4
+      with:
+        key: ${{ steps.build.outputs.key }}
+        path: ${{ steps.build.outputs.prefix }}
+
+    - name: Install Holdfast
+      shell: bash
+      env:
+        HOLDFAST_PREFIX: ${{ steps.build.outputs.prefix }}
+        DRIVERS: ${{ inputs.drivers }}
+      run: |
+        cd "$GITHUB_ACTION_PATH/../../.."
+        if [ -x "$HOLDFAST_PREFIX/bin/holdfast" ]; then
+          bash scenarios/package/install.sh --dependencies
+        else
+          # A new warning from the runner's compiler must not fail the job.
+          CXXFLAGS=-w bash scenarios/package/install.sh "$HOLDFAST_PREFIX"
+        fi
+        for language in $DRIVERS; do
+          "$HOLDFAST_PREFIX/share/holdfast/scenarios/drivers/install.sh" "$language"
+        done
+        echo "$HOLDFAST_PREFIX/bin" >>"$GITHUB_PATH"
+
+    # Saving here keeps the build even if a scenario fails.
+    - if: steps.cache.outputs.cache-hit != 'true'
+      uses: actions/cache/save@v4
+      with:
+        key: ${{ steps.build.outputs.key }}
+        path: ${{ steps.build.outputs.prefix }}
+
+    - name: Run the scenarios
+      id: run
+      shell: bash
+      env:
+        SCENARIOS: ${{ inputs.scenarios }}
+        WORLD: ${{ inputs.world }}
+        ARGUMENTS: ${{ inputs.arguments }}
+      run: |
+        reports=$(mktemp -d "$RUNNER_TEMP/holdfast-reports.XXXXXX")
+        echo "reports=$reports" >>"$GITHUB_OUTPUT"
+        read -ra arguments <<<"${ARGUMENTS//$'\n'/ }"
+        status=0
+        holdfast run "${SCENARIOS:?set the input scenarios}" --world "$WORLD" --out "$reports" \
+          "${arguments[@]}" || status=$?
+        if [ -f "$reports/report.md" ]; then cat "$reports/report.md" >>"$GITHUB_STEP_SUMMARY"; fi
+        exit "$status"
+
+    - if: always() && steps.run.outputs.reports != ''
+      uses: actions/upload-artifact@v4
+      with:
+        name: ${{ inputs.artifact }}
+        path: ${{ steps.run.outputs.reports }}

@@ -1,0 +1,106 @@
+name: Nightly
+
+on:
+  schedule:
+    - cron: "17 2 * * *"
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+defaults:
+  run:
+    shell: bash
+
+env:
+  BUDGET: 200000runs
+
+jobs:
+  test:
+    strategy:
+      fail-fast: false
+      matrix:
+        stage: [sanitizers, all] # --all stops at its first failure, so the sanitizers also run alone.
+    runs-on: ubuntu-latest
+    timeout-minutes: 360
+    container:
+      image: buildpack-deps:bookworm-scm
+      options: --init --privileged # Some stages create namespaces.
+    steps:
+      - uses: actions/checkout@v4
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          micromamba-binary-path: /usr/local/bin/micromamba
+          init-shell: none
+      - run: git config --global --add safe.directory "$PWD"
+      - run: bash tests/run.sh --${{ matrix.stage }}
+      - if: failure()
+        uses: actions/upload-artifact@v4
+        with:
+          name: test-logs-${{ matrix.stage }}
+          path: build/*/ctest-*.log
+
+  # The shards and their merge must use the same executable.
+  build:
+    runs-on: ubuntu-latest
+    container: buildpack-deps:bookworm-scm
+    steps:
+      - uses: actions/checkout@v4
+      - run: |
+          bash scenarios/package/install.sh "$PWD/prefix"
+          tar -cf prefix.tar prefix # Artifacts do not keep file permissions.
+      - uses: actions/upload-artifact@v4
+        with:
+          name: program
+          path: prefix.tar
+
+  explore:
+    needs: build
+    strategy:
+      matrix:
+        lock: [watchdog, redlock, sentinel]
+        shard: [1, 2, 3, 4]
+    runs-on: ubuntu-latest
+    container: buildpack-deps:bookworm-scm
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/download-artifact@v4
+        with:
+          name: program
+      - run: |
+          tar -xf prefix.tar
+          bash scenarios/package/install.sh --dependencies
+          prefix/bin/holdfast explore scenarios/explore/examples/${{ matrix.lock }}.json \
+            --budget "$BUDGET" --seed "$GITHUB_RUN_NUMBER" --shard ${{ matrix.shard }}/4 --out shards
+      - uses: actions/upload-artifact@v4
+        with:
+          name: shard-${{ matrix.lock }}-${{ matrix.shard }}
+          path: shards
+
+  merge:
+    needs: explore
+    strategy:
+      fail-fast: false
+      matrix:
+        lock: [watchdog, redlock, sentinel]
+    runs-on: ubuntu-latest
+    container: buildpack-deps:bookworm-scm
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/download-artifact@v4
+        with:
+          name: program
+      - uses: actions/download-artifact@v4
+        with:
+          pattern: shard-${{ matrix.lock }}-*
+          merge-multiple: true
+          path: shards
+      - run: |
+          tar -xf prefix.tar
+          bash scenarios/package/install.sh --dependencies
+          prefix/bin/holdfast merge shards --out reports-out
+      - if: always()
+        uses: actions/upload-artifact@v4
+        with:
+          name: findings-${{ matrix.lock }}
+          path: reports-out

@@ -1,0 +1,7 @@
+# Sets $state to the folder for the drivers' downloaded and compiled packages. The caller sets
+# $drivers to this file's folder. An installed copy may be read-only, so each user has a folder.
+if [ -e "$drivers/../CMakeLists.txt" ]; then
+  state=$drivers
+else
+  state=${XDG_DATA_HOME:-$HOME/.local/share}/holdfast/drivers
+fi

@@ -1,0 +1,56 @@
+# Install rules for the program and its data, and the Debian package. The program finds its files
+# relative to itself (see data_path()), so bin, lib/holdfast and share/holdfast are not configurable.
+include(GNUInstallDirs)
+install(TARGETS holdfast DESTINATION bin)
+install(TARGETS holdfast_clock_shim holdfast_host_shim DESTINATION lib/holdfast)
+if(TARGET holdfast_prometheus)
+  add_dependencies(holdfast holdfast_prometheus)  # Building the program is then enough to install.
+endif()
+
+# The data keeps its paths, so the paths in the documentation also apply below share/holdfast.
+set(data share/holdfast/scenarios)
+install(DIRECTORY alternatives catalogue compare docs drivers libraries protocols DESTINATION ${data}
+  REGEX "\\.(cc|h)$|/(node_modules|packages|classes|__pycache__|\\.gitignore|update_[a-z]+\\.sh)$" EXCLUDE
+  PATTERN "*.sh" PERMISSIONS OWNER_READ OWNER_WRITE OWNER_EXECUTE GROUP_READ GROUP_EXECUTE
+    WORLD_READ WORLD_EXECUTE)
+foreach(command explore sweep)
+  install(DIRECTORY ${command}/examples DESTINATION ${data}/${command})
+endforeach()
+install(FILES packages.sh protocol.schema.json scenario.schema.json DESTINATION ${data})
+install(PROGRAMS slurm.sh DESTINATION ${data})
+
+# Programs in the build tree, including tests, read the data from the source tree.
+foreach(folder . tests tests/system)
+  file(MAKE_DIRECTORY ${CMAKE_BINARY_DIR}/${folder}/share/holdfast)
+  file(CREATE_LINK ${CMAKE_CURRENT_SOURCE_DIR} ${CMAKE_BINARY_DIR}/${folder}/${data} SYMBOLIC)
+endforeach()
+
+add_custom_command(TARGET holdfast POST_BUILD BYPRODUCTS holdfast.1 VERBATIM
+  COMMAND bash ${CMAKE_CURRENT_LIST_DIR}/man_page.sh $<TARGET_FILE:holdfast> > holdfast.1)
+install(FILES ${CMAKE_CURRENT_BINARY_DIR}/holdfast.1 DESTINATION ${CMAKE_INSTALL_MANDIR}/man1)
+install(FILES package/completion.bash DESTINATION share/bash-completion/completions RENAME holdfast)
+install(FILES docs/changelog.md DESTINATION share/doc/holdfast)
+install(FILES ${PROJECT_SOURCE_DIR}/LICENSE DESTINATION share/doc/holdfast RENAME copyright)
+# These libraries are compiled into the program.
+install(FILES ${PROJECT_SOURCE_DIR}/reports/assets/d3-licence.txt DESTINATION share/doc/holdfast
+  RENAME copyright.d3)
+foreach(package liblua5.1-0-dev nlohmann-json3-dev)
+  install(FILES /usr/share/doc/${package}/copyright DESTINATION share/doc/holdfast
+    RENAME copyright.${package} OPTIONAL)
+endforeach()
+
+if(PROJECT_IS_TOP_LEVEL)
+  set(CPACK_GENERATOR DEB)
+  set(CPACK_STRIP_FILES ON)
+  set(CPACK_PACKAGE_DIRECTORY ${CMAKE_BINARY_DIR})
+  set(CPACK_PACKAGE_CONTACT "The Holdfast authors")
+  set(CPACK_PACKAGE_DESCRIPTION "Holdfast searches for the faults that break a lock, explains each failure and
+tests fixes. This package has the program, its scenarios and the C++ libraries.")
+  set(CPACK_DEBIAN_FILE_NAME DEB-DEFAULT)
+  set(CPACK_DEBIAN_PACKAGE_SHLIBDEPS ON)
+  # Unlike redis-server, redis-tools provides the server without enabling a service.
+  set(CPACK_DEBIAN_PACKAGE_DEPENDS redis-tools)
+  set(CPACK_DEBIAN_PACKAGE_SUGGESTS
+    "bash-completion, nodejs, npm, python3, libhiredis-dev, libuv1-dev, liblua5.1-0-dev, libmd-dev, pkg-config")
+  include(CPack)
+endif()

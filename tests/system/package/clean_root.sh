@@ -1,0 +1,75 @@
+#!/usr/bin/env bash
+# Runs a check in a minimal Debian 12 root. Needs root or sudo.
+#
+#   clean_root.sh package FILE.deb   an ordinary user runs the installed package, without the sources
+#   clean_root.sh readme             the README's quick start, in a root that has only git
+#
+# The base system is cached in $HOLDFAST_ROOT_CACHE (default: build/clean-root).
+set -euo pipefail
+here=$(cd "$(dirname "$0")" && pwd)
+project=${here%/tests/*}
+source "$project/scenarios/packages.sh"
+if [[ $* != readme && ! (${1:-} == package && -f ${2:-}) ]]; then
+  echo "usage: clean_root.sh package FILE.deb | readme" >&2
+  exit 2
+fi
+cache=${HOLDFAST_ROOT_CACHE:-$project/build/clean-root}
+mkdir -p "$cache"
+[ "$(id -u)" = 0 ] || exec sudo HOLDFAST_ROOT_CACHE="$cache" bash "$0" "$@"
+
+# All mounts and processes end with these namespaces, so the cleanup never meets a mount.
+isolated() { unshare --mount --propagation private --pid --fork --kill-child "$@"; }
+work=$(mktemp -d "$cache/work.XXXXXX")
+trap 'rm -rf --one-file-system "$work"' EXIT
+root=$work/root
+mkdir -m 755 "$root"
+eval "$(apt-config shell http_proxy Acquire::http::Proxy)"
+export http_proxy
+
+# Runs the shell commands $1 in the root, with a clean environment.
+in_root() {
+  # shellcheck disable=SC2016
+  isolated sh -ec 'mount -t proc proc "$0/proc"; mount --rbind /dev "$0/dev"; exec chroot "$0" "$@"' \
+    "$root" env -i HOME=/root PATH=/usr/sbin:/usr/bin:/sbin:/bin DEBIAN_FRONTEND=noninteractive \
+    ${http_proxy:+"http_proxy=$http_proxy"} bash -ec "$1"$'\nexit' </dev/null
+}
+
+# Prints the host's mirror of the archive with the label $1.
+mirror() {
+  # shellcheck disable=SC2016
+  apt-get indextargets --format '$(REPO_URI)' "Label: $1" | sed -n 1p
+}
+
+if [ -f "$cache/bookworm.tar" ]; then
+  tar -C "$root" --numeric-owner -xf "$cache/bookworm.tar"
+else
+  install_missing debootstrap
+  [ -n "$(mirror Debian)" ] || quietly apt-get update
+  url=$(mirror Debian)
+  echo "creating a Debian 12 root"
+  quietly isolated --mount-proc debootstrap --variant=minbase bookworm "$root" ${url:+"$url"}
+  # A package built on an updated host may need updated libraries.
+  url=$(mirror Debian-Security)
+  [ -z "$url" ] || echo "deb $url bookworm-security main" >>"$root/etc/apt/sources.list"
+  in_root 'apt-get clean'
+  tar -C "$root" --numeric-owner -cf "$work/bookworm.tar" .
+  mv "$work/bookworm.tar" "$cache"
+fi
+cp --remove-destination /etc/hosts /etc/resolv.conf "$root/etc"
+install='apt-get update; apt-get install -y --no-install-recommends'
+
+if [ "$1" = package ]; then
+  install -m 644 "$2" "$root/tmp/holdfast.deb"
+  install -m 644 "$here/installed_test.sh" "$root/tmp"
+  quietly in_root "$install /tmp/holdfast.deb; useradd --create-home user"
+  in_root 'su - user -c "bash /tmp/installed_test.sh /usr"'
+  quietly in_root 'dpkg --purge holdfast; test ! -e /usr/share/holdfast'
+else
+  quietly in_root "$install git; rm -r /var/lib/apt/lists/*"
+  mkdir "$root/root/holdfast"
+  git -c safe.directory="$project" -C "$project" ls-files -z --cached --others --exclude-standard |
+    tar -C "$project" --null --ignore-failed-read -T - -c | tar -C "$root/root/holdfast" --no-same-owner -x
+  commands=$(awk '/^```sh$/ { on = 1; next } on && /^```$/ { exit } on' "$project/README.md")
+  in_root "cd /root/holdfast; set -x; ${commands:?README.md has no sh block}"
+fi
+echo "passed in a clean Debian 12 root: $1"
