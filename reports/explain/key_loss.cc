@@ -75,9 +75,7 @@ TtlCommand last_ttl_command(const Record& record, const StoredKey& held) {
 // Returns true if the owner sent a renewal in [from, to), whether or not it succeeded. A library's
 // watchdog does not report its attempts, so it is assumed to have tried during an outage.
 bool tried_to_renew(const Record& record, const Grant& grant, EventIndex from, EventIndex to) {
-  const history::LockSetup* lock = record.lock(grant.resource);
-  const bool unreported = lock != nullptr && lock->watchdog &&
-                          std::max(from, grant.returned) < to &&
+  const bool unreported = grant.lock->watchdog && std::max(from, grant.returned) < to &&
                           record.history.setup.driver_of(grant.actor) != nullptr;
   for (EventIndex i = unreported ? 0 : from; i < to && i < record.history.events.size(); ++i) {
     const Event& e = record.event(i);
@@ -246,7 +244,7 @@ history::Nanos add_wall_clock(Chain& chain, const Record& record, history::Actor
 
 void add_early_expiry(Chain& chain, const Record& record, const Grant& grant, const KeyLoss& loss,
                       history::Nanos early) {
-  const std::string client = actor_name(record.history, grant.actor);
+  const std::string client = record.actor(grant.actor);
   const std::string when =
       fmt::format("{} before the end of its TTL of {}", span(early), span(ttl_of(record, grant)));
   const std::string where = listed_nodes(record.history, loss.nodes);
@@ -269,16 +267,15 @@ void add_early_expiry(Chain& chain, const Record& record, const Grant& grant, co
 
 // Adds the drift that made the owner's clock so slow that the validity window outlasted the key.
 void add_slow_clock(Chain& chain, const Record& record, const Grant& grant, EventIndex expired) {
-  const history::LockSetup* lock = record.lock(grant.resource);
   const history::Nanos beyond = grant.window.end - record.event(expired).at;
-  if (lock == nullptr || lock->belief == history::Belief::until_release || beyond <= 0) return;
+  if (grant.lock->belief == history::Belief::until_release || beyond <= 0) return;
   for (EventIndex i = 0; i < expired; ++i) {
     const Event& e = record.event(i);
     if (e.kind != Kind::clock_rate || e.actor != grant.actor || e.actor == 0 || e.drift_ppm() >= 0)
       continue;
     if (end_of_effect(record, i) < grant.returned) continue;
     // Ignore drift that is too small to explain at least half of the difference.
-    const bool enough = lock->ttl / 1'000'000 * -e.drift_ppm() * 2 > beyond;
+    const bool enough = grant.lock->ttl / 1'000'000 * -e.drift_ppm() * 2 > beyond;
     if (!enough) continue;
     chain.add_effect(i, weight::kFault);
     chain.mark_decisive(Mechanism::client_clock, expired);
@@ -291,10 +288,9 @@ void add_expiry(Chain& chain, const Record& record, const Grant& grant, const Ke
     return add_early_expiry(chain, record, grant, loss, early);
   }
   const StoredKey& held = *loss.held.front();
-  const history::LockSetup* lock = record.lock(grant.resource);
-  const std::string client = actor_name(record.history, grant.actor);
+  const std::string client = record.actor(grant.actor);
   const TtlCommand command = last_ttl_command(record, held);
-  const bool watchdog = lock == nullptr || lock->watchdog;
+  const bool watchdog = grant.lock->watchdog;
   const bool renewing = !expired_normally(record, grant, loss);
   const EventIndex pause = longest_pause(record, grant.actor, command.event, loss.event, watchdog);
   const bool paused = pause != kNoEvent && !chain.is_unnecessary(pause);
@@ -326,7 +322,7 @@ void add_expiry(Chain& chain, const Record& record, const Grant& grant, const Ke
     // irrelevant.
     const bool misses_failover = !sentinel_partitions(record, grant.actor, loss.event).empty();
     for (const NodeId node : loss.nodes) {
-      const bool known = lock != nullptr && contains(lock->nodes, node);
+      const bool known = contains(grant.lock->nodes, node);
       if (known || !misses_failover) filter.nodes.push_back(node);
     }
   }
@@ -344,8 +340,8 @@ void add_expiry(Chain& chain, const Record& record, const Grant& grant, const Ke
 // Explains a key that a command deleted or overwrote.
 void add_removal(Chain& chain, const Record& record, const Grant& grant, const KeyLoss& loss) {
   const Event& end = record.event(loss.event);
-  const std::string owner = actor_name(record.history, grant.actor);
-  const std::string by = actor_name(record.history, end.actor);
+  const std::string owner = record.actor(grant.actor);
+  const std::string by = record.actor(end.actor);
   const std::string did = loss.kind == Kind::key_set ? "overwrote" : "deleted";
   const std::string where = listed_nodes(record.history, loss.nodes);
   if (end.actor == grant.actor || end.actor == 0) {
@@ -422,7 +418,7 @@ void add_drop(Chain& chain, const Record& record, const Grant& grant, const KeyL
     chain.add_decisive(
         Mechanism::lost_in_restart, again,
         fmt::format("{} restarted without {}'s key", listed_nodes(record.history, loss.nodes),
-                    actor_name(record.history, grant.actor)));
+                    record.actor(grant.actor)));
     return;
   }
   const bool failover = end.drop_cause() == history::DropCause::resync ||
@@ -431,7 +427,7 @@ void add_drop(Chain& chain, const Record& record, const Grant& grant, const KeyL
   chain.mark_decisive(failover ? Mechanism::lost_in_failover : otherwise, loss.event);
   chain.add_effects(
       {loss.event}, weight::kKeyLoss,
-      fmt::format("{}'s key was lost on {} due to {}", actor_name(record.history, grant.actor),
+      fmt::format("{}'s key was lost on {} due to {}", record.actor(grant.actor),
                   listed_nodes(record.history, loss.nodes), drop_cause_name(end.drop_cause())));
 }
 
@@ -443,9 +439,8 @@ bool add_old_master(Chain& chain, const Record& record, const Grant& grant, Even
   add_promotion(chain, record, promoted, weight::kFault);
   chain.add_decisive(
       Mechanism::lost_in_failover, held->set,
-      fmt::format("{} stored {}'s key, though {} had been master since {}",
-                  node_name(record.history, held->node), actor_name(record.history, grant.actor),
-                  node_name(record.history, record.event(promoted).node),
+      fmt::format("{} stored {}'s key, though {} had been master since {}", record.node(held->node),
+                  record.actor(grant.actor), record.node(record.event(promoted).node),
                   seconds(record.event(promoted).at)));
   return true;
 }
@@ -454,7 +449,7 @@ bool add_old_master(Chain& chain, const Record& record, const Grant& grant, Even
 // grant's quorum.
 void add_never_stored(Chain& chain, const Record& record, const Grant& grant, const KeyLoss& loss,
                       EventIndex index) {
-  const std::string client = actor_name(record.history, grant.actor);
+  const std::string client = record.actor(grant.actor);
   std::vector<NodeId> left_out = loss.nodes;
   std::vector<EventIndex> partitions;
   std::vector<NodeId> unreachable;
@@ -467,7 +462,7 @@ void add_never_stored(Chain& chain, const Record& record, const Grant& grant, co
       chain.mark_decisive(Mechanism::lost_in_failover, i);
       add_promotion(chain, record, i, weight::kFault,
                     fmt::format("{} became master without {}'s key, which had never reached it",
-                                node_name(record.history, e.node), client));
+                                record.node(e.node), client));
     }
     if (e.kind == Kind::link_down && e.actor == grant.actor &&
         end_of_effect(record, i) > grant.called) {
@@ -486,12 +481,11 @@ void add_never_stored(Chain& chain, const Record& record, const Grant& grant, co
 
 // Returns the last change of the lock's master between the acquire call and `before`, or kNoEvent.
 EventIndex master_moved(const Record& record, const Grant& grant, EventIndex before) {
-  const history::LockSetup* lock = record.lock(grant.resource);
   EventIndex moved = kNoEvent;
-  for (EventIndex i = grant.called; lock != nullptr && i < before; ++i) {
+  for (EventIndex i = grant.called; i < before; ++i) {
     const Event& e = record.event(i);
     if (e.kind != Kind::master_changed) continue;
-    if (contains(lock->nodes, e.address())) moved = i;
+    if (contains(grant.lock->nodes, e.address())) moved = i;
   }
   return moved;
 }
@@ -499,11 +493,10 @@ EventIndex master_moved(const Record& record, const Grant& grant, EventIndex bef
 }  // namespace
 
 history::Nanos ttl_of(const Record& record, const Grant& grant) {
-  const history::LockSetup* lock = record.lock(grant.resource);
   const bool has_call =
       grant.called != kNoEvent && record.event(grant.called).is(Kind::acquire_called);
   const history::Nanos own = has_call ? record.event(grant.called).ttl_override() : 0;
-  return own > 0 || lock == nullptr ? own : lock->ttl;
+  return own > 0 ? own : grant.lock->ttl;
 }
 
 void add_key_loss(Chain& chain, const Record& record, const Grant& grant,

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <sstream>
 #include <vector>
 
 #include "reports/explain/text.h"
@@ -55,9 +56,13 @@ std::string render_details(const Report& report, bool colour) {
         fmt::format("{} ({}): {}", scenario.name, world_text(scenario), scenario.description);
     out += painted(escape_terminal(title), scenario.met ? "1" : "1;31", colour) + "\n";
     out += "  expect: " + escape_terminal(scenario.expectation_text) + "\n";
-    out += "  result: " + escape_terminal(full_verdict(scenario)) + "\n";
+    std::istringstream verdict("result: " + full_verdict(scenario));  // May include a stack trace.
+    for (std::string line; std::getline(verdict, line);) out += "  " + escape_terminal(line) + "\n";
     for (const ViolationRun& run : scenario.violations) {
       if (!run.html_path.empty()) out += "  report: " + escape_terminal(run.html_path) + "\n";
+    }
+    for (const ViolationRun& run : scenario.traces) {
+      if (!run.html_path.empty()) out += "  trace:  " + escape_terminal(run.html_path) + "\n";
     }
     out += "\n";
   }

@@ -1,5 +1,7 @@
 """Tests the handshake and the calls of the live hosts for Python and PHP."""
 
+import contextlib
+
 from driver_process import DriverTest
 
 
@@ -106,3 +108,10 @@ class PhpHost(HostContract, DriverTest):
                 ),
             });
         """
+
+    def test_working_directory_cannot_replace_a_library(self):
+        library = "Symfony/Component/Lock/autoload.php"
+        self.write(f"untrusted/{library}", "<?php throw new Error('executed');")
+        with contextlib.chdir(self.folder / "untrusted"):
+            driver = self.launch(f"<?php require '{library}'; ?>{self.SOURCE}", self.NAME)
+        self.assertEqual(driver.hello("live")["type"], "hello")

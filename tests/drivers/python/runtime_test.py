@@ -66,6 +66,9 @@ class Time(RuntimeTest):
         expected = (3600, 1700003600, 3600e9, "23:13", "2023-11-14 23:13:20", "2023-11-14")
         self.assertEqual(self.evaluate(body), expected)
 
+    def test_yielding_lets_a_millisecond_pass(self):
+        self.assertEqual(self.evaluate("time.sleep(0); return time.monotonic()"), 0.001)
+
     def test_sleep_ends_late_after_a_pause(self):
         self.begin("time.sleep(1); return time.monotonic()")
         self.driver.now = 15_000_000
@@ -73,6 +76,14 @@ class Time(RuntimeTest):
 
 
 class Isolation(RuntimeTest):
+    def test_killed_run_is_not_a_library_crash(self):
+        self.assert_message(self.begin("signal.raise_signal(9)")[0], "error", "signal 9")
+
+    def test_run_ends_with_its_parent(self):
+        self.begin("time.sleep(1)")
+        self.driver.process.kill()
+        self.assertRaises(ValueError, self.driver.receive)  # The end of the stream is not JSON.
+
     def assert_depends_only_on_seed(self, body):
         first, other, again = (self.evaluate(body, seed) for seed in (1, 2, 1))
         self.assertIsInstance(first, tuple)
@@ -105,7 +116,7 @@ class Isolation(RuntimeTest):
         for body, text in [
             ("sys.exit(4)", "SystemExit: 4"),
             ("os._exit(0)", "SystemExit: 0"),
-            ("signal.raise_signal(9)", "status -9"),
+            ("import posix; posix._exit(5)", "status 5"),
             ("threading.Thread(target=_thread.interrupt_main).start()", "KeyboardInterrupt"),
         ]:
             self.assert_message(self.begin(body)[0], "crash", text)

@@ -113,7 +113,7 @@ TEST_F(FakeDriver, FailureGivesItsStderrAndNoVerdict) {
   expect_run("sim", 3, "expected protocol version 1");
   for (const char* world : {"sim", "live"}) {
     on("start", "echo $((6 * 7)) packages >&2; exit 1");
-    expect_run(world, 3, "42 packages");
+    expect_run(world, 3, "42 packages\n");
     on("release", "sleep 60 & echo $! >>pids; say nonsense");
     expect_run(world, 3, "broke the protocol");
   }
@@ -121,6 +121,25 @@ TEST_F(FakeDriver, FailureGivesItsStderrAndNoVerdict) {
   expect_run("sim", 3, "no such call");
   on("release", R"(say '{"type":"connect","socket":1,"host":"example.com"}')");
   expect_run("sim", 3, "can reach only the nodes");
+}
+
+TEST_F(FakeDriver, ExceptionInEveryAcquireIsShown) {
+  on("acquire", R"(say '{"type":"return","id":1,"ok":false,"error":"typo"}'; idle; continue)");
+  expect_run("sim", 1, "refused [typo]");
+}
+
+TEST_F(FakeDriver, CommandThatIsNotSimulatedGivesNoVerdict) {
+  const auto send = [this](const std::string& command) {
+    set_behaviour(R"(case $type in start) say '{"type":"connect","socket":1,"host":"n1"}' ;;
+      connected) say '{"type":"write","socket":1,"bytes":"'$(echo ")" +
+                  command + R"(" | base64)'"}' ;; esac)");
+  };
+  for (const char* command : {"XLEN log", "EVAL redis.call(ARGV[1]) 0 XLEN", "INFO errorstats"}) {
+    send(command);
+    expect_run("sim", 3, "is not simulated");
+  }
+  send("CLIENT SETINFO lib-name x");  // Clients try this and ignore the error.
+  expect_run("sim", 0, "violated as expected");
 }
 
 TEST_F(FakeDriver, HangingProcessIsKilled) {

@@ -1,0 +1,28 @@
+// Tests the explanations of violations by real libraries.
+#include <gtest/gtest.h>
+
+#include <string>
+
+#include "scenarios/format/parse.h"
+#include "scenarios/runner/batch.h"
+
+namespace holdfast::runner {
+namespace {
+
+report::Mechanism mechanism_under(const std::string& fault) {
+  const auto scenario = std::get<scenario::Scenario>(scenario::parse_file(
+      HOLDFAST_SOURCE_DIR "/scenarios/libraries/redlock5-partitioned-holder.json",
+      {{"/faults", "[" + fault + "]"}}));
+  const report::ViolationRun run = record_violation(scenario, 1, "");
+  return report::explain(run.history, run.check_result).mechanism;
+}
+
+TEST(LibraryWatchdog, ExpiryIsAttributedToWhatStoppedTheRenewals) {
+  EXPECT_EQ(mechanism_under(R"({ "partition": ["A", "n1"], "at": "2s" })"),
+            report::Mechanism::expired_during_outage);
+  EXPECT_EQ(mechanism_under(R"({ "pause": "A", "at": "2s", "for": "15s" })"),
+            report::Mechanism::expired_during_pause);
+}
+
+}  // namespace
+}  // namespace holdfast::runner
