@@ -88,7 +88,8 @@ void add_lock_row(compare::Matrix& matrix, const scenario::Scenario& lock) {
     const auto worlds = lock.sim ? scenario::Worlds::sim_only : scenario::Worlds::as_written;
     cell.scenario = value_or_exit(scenario::parse_file(file, overrides, worlds));
     driver::check_drivers(*cell.scenario);
-    row.setup = lock_setup_text(matrix.alternatives ? lock : *cell.scenario);
+    row.setup = matrix.alternatives ? "In no-fault: " + lock_setup_text(lock)
+                                    : lock_setup_text(*cell.scenario);
     cell.scenario->name = row.name + "." + fault.name;
     cell.scenario->description = fault.description;
   }

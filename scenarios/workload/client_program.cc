@@ -1,6 +1,7 @@
 #include "scenarios/workload/client_program.h"
 
 #include <algorithm>
+#include <charconv>
 #include <map>
 #include <memory>
 #include <optional>
@@ -12,7 +13,6 @@
 #include "scenarios/format/distribution.h"
 #include "scenarios/format/guarding_keys.h"
 #include "scenarios/workload/guarded_resource.h"
-#include "scenarios/workload/known_values.h"
 #include "scenarios/workload/lock_driver.h"
 #include "scenarios/workload/observer_bridge.h"
 
@@ -322,23 +322,27 @@ class ClientProgram::Interpreter {
     Access access;
     access.client = setup_.actor;
     access.write = step.kind == Step::Kind::write;
-    if (!values_.should_run(step)) co_return Flow::next;
+    const scenario::GuardedSpec& guarded = guarded_spec(step.target);
+    std::optional<std::int64_t>& last_read = last_read_[step.target];
+    if ((step.add || step.if_above) && !last_read) co_return Flow::next;
+    if (step.if_above && last_read <= step.if_above) co_return Flow::next;
     const Failpoint point = access.write ? Failpoint::before_write : Failpoint::before_read;
     co_await HitFailpoint(env_, point);
-    const Credential credential = credential_for(step.target, access.write);
+    const Credential credential = credential_for(guarded, access.write);
     access.grant = credential.grant;
     access.fencing_token = credential.fencing_token;
-    access.fenced = fenced(step);
-    if (access.write) access.value = values_.next(step);
+    access.fenced = guarded.fencing && (guarded.fence_reads || access.write);
+    if (access.write)
+      access.value = step.add ? last_read.value_or(0) + *step.add : next_value(step);
     Event sent{.kind = access.write ? Kind::write_sent : Kind::read_sent, .grant = access.grant};
     if (access.write) sent.set_value(access.value);
     record(sent.set_fencing_token(access.fencing_token), step.target);
     const AccessResult result = co_await send_access(step.target, access);
-    const std::int64_t seen = result.never_written ? values_.start(step.target) : result.value;
+    const std::int64_t seen = result.never_written ? guarded.start : result.value;
     Event returned{.kind = Kind::access_returned, .grant = access.grant};
     record(returned.set_access_outcome(result.outcome).set_value_read(seen), step.target);
     const bool accepted = result.outcome == history::AccessOutcome::accepted;
-    if (!access.write) values_.store_read(step.target, accepted, seen);
+    if (!access.write) last_read = accepted ? std::optional(seen) : std::nullopt;
     for (auto& held : held_) poll_held(held);
     co_return Flow::next;
   }
@@ -451,12 +455,9 @@ class ClientProgram::Interpreter {
 
   // Chooses the lock that guards `resource`, or else the most recently acquired one. A write after
   // release still uses the released grant, so that the checker can detect a stale write.
-  Credential credential_for(const std::string& resource, bool write) {
-    const auto guarded =
-        std::find_if(setup_.scenario.guarded.begin(), setup_.scenario.guarded.end(),
-                     [&resource](const auto& entry) { return entry.name == resource; });
-    if (guarded != setup_.scenario.guarded.end() && guarded->guarded_by.size() == 1) {
-      const std::string& key = guarded->guarded_by.front();
+  Credential credential_for(const scenario::GuardedSpec& guarded, bool write) {
+    if (guarded.guarded_by.size() == 1) {
+      const std::string& key = guarded.guarded_by.front();
       if (const auto held = find(key); held != held_.end()) return credential_of(*held);
       const auto left = std::find_if(ended_.begin(), ended_.end(),
                                      [&key](const Credential& entry) { return entry.key == key; });
@@ -481,19 +482,27 @@ class ClientProgram::Interpreter {
     co_return tally.reached();
   }
 
-  bool fenced(const Step& step) const {
-    for (const auto& guarded : setup_.scenario.guarded) {
-      if (guarded.name != step.target) continue;
-      return guarded.fencing && (guarded.fence_reads || step.kind == Step::Kind::write);
-    }
-    return false;
+  const scenario::GuardedSpec& guarded_spec(const std::string& name) const {
+    const auto found =
+        std::ranges::find(setup_.scenario.guarded, name, &scenario::GuardedSpec::name);
+    HOLDFAST_CHECK(found != setup_.scenario.guarded.end());
+    return *found;
+  }
+
+  // Returns the step's value. The default is 1000 times the client's id plus a counter.
+  std::int64_t next_value(const Step& step) {
+    std::int64_t value = std::int64_t{1000} * setup_.actor + ++writes_;
+    if (step.value)
+      std::from_chars(step.value->data(), step.value->data() + step.value->size(), value);
+    return value;
   }
 
   Env& env_;
   ClientSetup setup_;
   ObserverBridge bridge_;
   std::shared_ptr<LockDriver> driver_;
-  KnownValues values_{setup_.scenario, setup_.actor};
+  std::map<std::string, std::optional<std::int64_t>> last_read_;  // Empty after a failed read.
+  std::int64_t writes_ = 0;
   std::vector<HeldLock> held_;
   std::multimap<std::string, std::shared_ptr<Lease>>
       replaced_;                   // Unreleased earlier leases, by key.

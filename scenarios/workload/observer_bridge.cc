@@ -58,34 +58,15 @@ std::vector<ObserverBridge::Member> ObserverBridge::end_all() {
 }
 
 bool ObserverBridge::on_member_event(const LockEvent& event) {
-  switch (event.kind) {
-    case LockEvent::Kind::acquire_called:
-      members_.push_back({event.acquisition, std::string(event.key)});
-      return false;
-    case LockEvent::Kind::acquire_failed:
-      for (Member& member : members_) {
-        if (member.acquisition == event.acquisition) member.outcome = event.acquire_outcome;
-      }
-      return true;
-    default:
-      break;
-  }
-  const bool ours = std::any_of(members_.begin(), members_.end(), [&](const Member& member) {
-    return member.acquisition == event.acquisition;
-  });
-  if (!ours) return false;
-  switch (event.kind) {
-    case LockEvent::Kind::release_called:
-      recorder_.forget_valid_until(grant(event.acquisition));
-      return true;
-    case LockEvent::Kind::release_sent:
-      record(event, Event{.kind = Kind::release_sent}.set_cleanup(true));
-      return true;
-    case LockEvent::Kind::released:
-      return true;
-    default:
-      return false;
-  }
+  using enum LockEvent::Kind;
+  const LockEvent::Kind kind = event.kind;
+  if (kind == acquire_called) members_.push_back({event.acquisition, std::string(event.key)});
+  const auto member = std::ranges::find(members_, event.acquisition, &Member::acquisition);
+  if (member == members_.end()) return false;
+  if (kind == acquire_failed) member->outcome = event.acquire_outcome;
+  if (kind == release_called) recorder_.forget_valid_until(grant(event.acquisition));
+  if (kind == release_sent) record(event, Event{.kind = Kind::release_sent}.set_cleanup(true));
+  return kind == release_called || kind == release_sent || kind == released;
 }
 
 void ObserverBridge::on_event(const LockEvent& event) {
@@ -104,21 +85,13 @@ void ObserverBridge::on_event(const LockEvent& event) {
       return record(event, Event{.kind = Kind::validity_checked}
                                .set_validity_end(recorder_.true_time(event.valid_until))
                                .set_renewal(event.renewal));
-    case LockEvent::Kind::acquired:
-      return update_valid_until(event);
-    default:
-      return on_lease_event(event);
-  }
-}
-
-void ObserverBridge::on_lease_event(const LockEvent& event) {
-  switch (event.kind) {
     case LockEvent::Kind::renewal_sent:
     case LockEvent::Kind::repair_sent:  // A repair uses a new token.
       return record(event, {.kind = Kind::renewal_sent});
     case LockEvent::Kind::renewed:
       record(event, {.kind = Kind::renewed});
       [[fallthrough]];
+    case LockEvent::Kind::acquired:
     case LockEvent::Kind::valid_until_moved:
       return update_valid_until(event);
     case LockEvent::Kind::renewal_failed:

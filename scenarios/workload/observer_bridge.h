@@ -52,7 +52,6 @@ class ObserverBridge final : public Observer {
  private:
   // Returns true if the event is internal to the current acquire_all() and has been handled.
   bool on_member_event(const LockEvent& event);
-  void on_lease_event(const LockEvent& event);
   void update_valid_until(const LockEvent& event);
   // Records `entry` with the grant, key and token of `source`.
   void record(const LockEvent& source, history::Event entry);
