@@ -199,11 +199,12 @@ struct Classifier {
 
   // A library may count retries instead of time, and may wait for a server without a timeout.
   Limits slow_call() const {
-    const bool hindered = 8 * scenario.latency.p99 > scenario.lock.options.retry ||
-                          std::ranges::any_of(history.events, [](const Event& event) {
-                            return event.is(Kind::link_down, Kind::node_paused, Kind::node_crashed,
-                                            Kind::node_impaired, Kind::master_changed);
-                          });
+    const bool hindered =
+        8 * scenario.latency.p99 > scenario.lock.options.retry ||
+        std::ranges::any_of(history.events, [](const Event& event) {
+          return event.is(Kind::link_down, Kind::node_paused, Kind::node_crashed,
+                          Kind::node_impaired, Kind::master_changed, Kind::connection_lost);
+        });
     if (hindered) return just(Limit::no_timeout);
     return classes[static_cast<std::size_t>(FaultClass::client_clock)] ? just(Limit::client_clock)
                                                                        : Limits();
@@ -216,8 +217,9 @@ struct Classifier {
                  ? outlived(cause)
                  : voiding(&Guarantees::lease_exclusion);
     }
-    if (scenario.faults.empty() && overlap.overlap.begin < overlap.first.begin + lock.ttl / 2)
-      return voiding(&Guarantees::lease_exclusion);
+    const Limits lost = voiding(&Guarantees::lease_exclusion);
+    const Nanos held = overlap.overlap.begin - overlap.first.begin;
+    if (lost.any() ? held < lock.ttl : scenario.faults.empty() && held < lock.ttl / 2) return lost;
     return outlived(Mechanism::expired_during_pause);
   }
 

@@ -19,4 +19,7 @@ std::vector<std::string> fault_menu(const Subject& subject, const FaultFilter& f
 bool for_each_placement(const Subject& subject, const FaultFilter& filter, std::size_t count,
                         const std::function<bool(const std::string& trial)>& visit);
 
+// Returns up to 200 trials that pause or crash one client at one failpoint, earliest first.
+std::vector<std::string> client_interruptions(const Subject& subject, const FaultFilter& filter);
+
 }  // namespace holdfast::explore

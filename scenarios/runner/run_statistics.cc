@@ -4,6 +4,8 @@
 #include <set>
 #include <vector>
 
+#include "scenarios/runner/verdict_text.h"
+
 namespace holdfast::runner {
 
 using check::RunVerdict;
@@ -65,22 +67,6 @@ void keep_lowest(Seed& first, Seed seed) {
   if (seed && (!first || *seed < *first)) first = seed;
 }
 
-void count_finding(RunStatistics::Count& count, const check::Finding& finding, std::uint64_t seed) {
-  switch (finding.state) {
-    case State::held:
-      ++count.held;
-      return;
-    case State::violated:
-      ++count.violated;
-      keep_lowest(count.first_violated_seed, seed);
-      return;
-    case State::not_checked:
-      ++count.not_checked;
-      keep_lowest(count.first_not_checked_seed, seed);
-      return;
-  }
-}
-
 }  // namespace
 
 void RunStatistics::add(const history::History& history, const check::CheckResult& check_result) {
@@ -108,7 +94,10 @@ void RunStatistics::add(const history::History& history, const check::CheckResul
   grants += check_result.grants;
   contended_grants += check_result.contended_grants;
   for (const auto& [actor, lock] : check_result.unserved) {
-    ++unserved[{history.resources[lock], history.actors[actor]}];
+    std::string label = history.resources[lock];
+    if (check_result.grants == 0 && !history.setup.drivers.empty())  // Show the driver's exception.
+      label += last_acquire_text(history, actor, lock);
+    ++unserved[{label, history.actors[actor]}];
   }
   if (!check_result.unserved.empty()) {
     for (const auto node : dead_masters(history)) ++down_without_failover[history.nodes[node]];
@@ -124,7 +113,13 @@ void RunStatistics::add(const history::History& history, const check::CheckResul
   ++kind.runs;
   keep_lowest(kind.first_seed, seed);
   for (std::size_t i = 0; i < check::kInvariants; ++i) {
-    count_finding(invariants[i], check_result.findings[i], seed);
+    const State state = check_result.findings[i].state;
+    Count& count = invariants[i];
+    ++(state == State::held       ? count.held
+       : state == State::violated ? count.violated
+                                  : count.not_checked);
+    if (state == State::violated) keep_lowest(count.first_violated_seed, seed);
+    if (state == State::not_checked) keep_lowest(count.first_not_checked_seed, seed);
   }
 }
 

@@ -121,20 +121,22 @@ std::string verdict_text(const Scenario& scenario, const ScenarioResult& result,
       counted_text(statistics.promoted_with_key, "had the lock when it was promoted", statistics));
 }
 
+std::string last_acquire_text(const history::History& history, history::ActorId actor,
+                              history::ResourceId lock) {
+  const auto last = std::find_if(history.events.rbegin(), history.events.rend(), [&](auto& event) {
+    return event.is(history::Kind::acquire_returned) && event.actor == actor &&
+           event.resource == lock;
+  });
+  if (last == history.events.rend()) return "";
+  return fmt::format(": {}{}", report::acquire_outcome_name(last->acquire_outcome()),
+                     last->note == 0 ? "" : " [" + history.notes[last->note] + "]");
+}
+
 std::string vacuous_text(const history::History& history, const check::CheckResult& check_result) {
   std::string text = check_result.vacuous_reason;
   for (const auto& [actor, lock] : check_result.unserved) {
-    text +=
-        fmt::format("; {} never got the lock {}", history.actors[actor], history.resources[lock]);
-    const auto last = std::find_if(history.events.rbegin(), history.events.rend(),
-                                   [subject = actor, what = lock](const history::Event& e) {
-                                     return e.kind == history::Kind::acquire_returned &&
-                                            e.actor == subject && e.resource == what;
-                                   });
-    if (last != history.events.rend()) {
-      text += fmt::format(": {}", report::acquire_outcome_name(last->acquire_outcome()));
-      if (last->note != 0) text += fmt::format(" [{}]", history.notes[last->note]);
-    }
+    text += fmt::format("; {} never got the lock {}{}", history.actors[actor],
+                        history.resources[lock], last_acquire_text(history, actor, lock));
   }
   return text;
 }

@@ -19,4 +19,8 @@ std::string verdict_text(const scenario::Scenario& scenario, const report::Scena
 // Explains why a run was vacuous. Also lists clients that never got the lock, a common cause.
 std::string vacuous_text(const history::History& history, const check::CheckResult& check_result);
 
+// Returns how the client's last acquire of `lock` ended, as in ": refused [error]", or "".
+std::string last_acquire_text(const history::History& history, history::ActorId actor,
+                              history::ResourceId lock);
+
 }  // namespace holdfast::runner

@@ -1,0 +1,77 @@
+// Explores the kinds of locks that users write themselves.
+#include <gtest/gtest.h>
+
+#include <nlohmann/json.hpp>
+#include <string>
+
+#include "scenarios/driver/description.h"
+#include "scenarios/explore/search.h"
+#include "scenarios/format/starter.h"
+#include "scenarios/runner/sim_run.h"
+
+namespace holdfast::explore {
+namespace {
+
+// Runs reused_token.py with two contending clients. Returns the violation's group, or "".
+std::string group_with(const nlohmann::json& options, const std::string& fault = "") {
+  driver::allow_exec();
+  const auto subject = std::get<Subject>(parse_subject(
+      R"({ "servers": { "n1": {} }, "lock": { "driver": "reused_token.py", "ttl": "2s", "retry": "100ms" },
+        "clients": {
+          "A": [ { "repeat": 2, "steps": [ { "acquire": "k", "wait": "9s" }, { "work": "1s" },
+                                           { "release": "k" } ] } ],
+          "B": [ { "sleep": "100ms" }, { "acquire": "k", "wait": "9s" }, { "work": "1500ms" },
+                 { "release": "k" } ] } })",
+      HOLDFAST_SOURCE_DIR "/tests/drivers/explore/own.json", {{"/lock/options", options.dump()}}));
+  const auto scenario = subject.parse(subject.workload.value().trial({fault})).value();
+  runner::SimRun run(scenario);
+  const auto violation = classify(scenario, run.history(), run.run(kTrialSeed), {});
+  return violation ? violation->group : "";
+}
+
+TEST(OwnLock, ReusedTokenIsBlamedOnlyWhenAnotherClientsKeyIsDeleted) {
+  const std::string pause = R"({ "pause": "A", "at": "500ms", "for": "2s" })";
+  EXPECT_EQ(group_with({{"value", "1"}}), "");
+  EXPECT_EQ(group_with({{"value", "1"}}, pause), "bug-deleted-by-non-owner");
+  EXPECT_EQ(group_with({{"value", "worker-{}"}}), "");
+  EXPECT_EQ(group_with({{"value", "worker-{}"}}, pause), "limit-pause");
+}
+
+TEST(OwnLock, OverlapAfterAFlushIsAnEvictionEvenWithoutAToken) {
+  EXPECT_EQ(
+      group_with({{"value", "1"}, {"hide_token", true}}, R"({ "flush": "n1", "at": "500ms" })"),
+      "limit-eviction");
+}
+
+TEST(OwnLock, ReconnectBackoffAfterAResetIsNotABug) {
+  driver::allow_exec();
+  const auto subject = std::get<Subject>(parse_subject(
+      R"({ "servers": { "n1": {} }, "clients": { "A": [ { "acquire": "k", "wait": "0s" } ] },
+        "lock": { "driver": "reused_token.py", "ttl": "200ms", "retry": "100ms",
+                  "options": { "value": "{}" } } })",
+      HOLDFAST_SOURCE_DIR "/tests/drivers/explore/own.json"));
+  const SearchResult result = search(
+      subject,
+      {.exhaustive = true, .filter = {{"reset"}, 1}, .invariant = check::Invariant::bounded_calls});
+  EXPECT_TRUE(result.examples.contains("limit-no-timeout"));
+  EXPECT_FALSE(result.examples.contains("bug-bounded-calls"));
+}
+
+TEST(OwnLock, DefaultSearchFindsTheRaceInBothStarters) {
+  driver::allow_exec();
+  for (const char* starter : {"python/starter.py", "node/starter.js"}) {
+    const auto subject =
+        std::get<Subject>(parse_subject(scenario::starter_scenario("own", starter),
+                                        HOLDFAST_SOURCE_DIR "/scenarios/drivers/own.json"));
+    bool found = false;
+    SearchOptions options{.runs = 200, .should_stop = [&] { return found; }};
+    options.on_run = [&](const auto& violation) {
+      found = violation && violation->group == "bug-deleted-by-non-owner";
+    };
+    search(subject, options);
+    EXPECT_TRUE(found) << starter;
+  }
+}
+
+}  // namespace
+}  // namespace holdfast::explore
