@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <array>
 #include <cstddef>
 
@@ -63,7 +64,7 @@ std::string seconds(Nanos at) { return decimal_seconds(at, 1'000'000, 3) + " s";
 std::string exact_seconds(Nanos at) { return decimal_seconds(at, 1'000, 6); }
 
 std::string span(Nanos length) {
-  if (length < 0) return "-" + span(-length);
+  if (length < 0) return "-" + span(-std::max(length, -INT64_MAX));
   if (length < 1'000) return fmt::format("{} ns", length);
   if (length < 999'500) return trimmed(length, 1'000, length < 99'950 ? 1 : 0, "us");
   if (length < 999'500'000) return trimmed(length, 1'000'000, length < 99'950'000 ? 1 : 0, "ms");

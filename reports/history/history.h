@@ -124,6 +124,9 @@ struct Setup {
   bool replicas_lag = false;  // WAIT can time out although no event shows a fault.
   Evidence evidence;
   std::vector<DriverSetup> drivers = {};
+  // Set if the history is only the part of an external history that violates this invariant. Each
+  // event's note then describes the event.
+  std::string excerpt_of = {}, summary = {};
 
   const DriverSetup* driver_of(ActorId client) const {
     for (const DriverSetup& driver : drivers) {
@@ -134,13 +137,27 @@ struct Setup {
   friend bool operator==(const Setup&, const Setup&) = default;
 };
 
+// A command, a reply or a replicated write. Timelines show messages, and the checker ignores them.
+struct Message {
+  Nanos sent = 0;
+  Nanos arrived = -1;  // When it reached the host, or the replica applied it. -1 means never.
+  ActorId client = 0;
+  NodeId master = 0;  // Replaces `client` in a message to a replica.
+  NodeId node = 0;
+  bool is_reply = false;  // It goes from `node` to `client`.
+  bool overdue = false;   // It had not arrived after the network's longest normal latency.
+  std::string text = {};
+  friend bool operator==(const Message&, const Message&) = default;
+};
+
 struct History {
   Setup setup;
   Names actors, nodes, resources, tokens;
   std::vector<std::string> fault_text{std::string()};  // Descriptions, indexed by fault number.
   std::vector<std::string> notes{std::string()};
-  std::vector<Event> events;      // In chronological order.
-  std::uint64_t fingerprint = 0;  // A hash of the simulated run. 0 for live runs.
+  std::vector<Event> events;           // In chronological order.
+  std::vector<Message> messages = {};  // Only in simulated runs that are replayed for a report.
+  std::uint64_t fingerprint = 0;       // A hash of the simulated run. 0 for live runs.
   std::uint64_t kernel_events = 0;
 
   void clear_run();  // Removes the events but keeps the setup, the names and the capacity.

@@ -5,30 +5,26 @@
 //   {"at":1000000,"kind":"acquire_called","actor":"A","resource":"jobs/42","grant":1,"a":60000000}
 //
 // The header lists names in the order of their ids, starting at 1. Events refer to them by name.
-// Omitted fields are 0, except that `seq` defaults to the event's index. Times are in nanoseconds.
-// The writer replaces invalid UTF-8 with U+FFFD.
+// Omitted fields are 0, but `seq` defaults to the event's index and `quorum` to a majority. Times
+// are in nanoseconds. The writer replaces invalid UTF-8 with U+FFFD.
 #pragma once
 
-#include <cstddef>
 #include <iosfwd>
-#include <string>
-#include <variant>
 
 #include "reports/history/history.h"
 
 namespace holdfast::report {
 
-struct HistoryError {
-  std::size_t line = 0;  // Starts at 1.
-  std::string message;
-};
+// The limit of 73 years keeps sums of times and durations from overflowing.
+inline constexpr history::Nanos kLatestTime = std::int64_t{1} << 61;
+
+struct LineReader;
 
 // Writes a history. The caller must check the stream for errors.
 void write_history(std::ostream& out, const history::History& history);
 
-// Parses a history or returns the first error: invalid JSON, an unknown kind, field or name, a
-// number out of range, or events out of order. The header needs only the version, `setup.locks` and
-// the name tables.
-std::variant<history::History, HistoryError> read_history(std::istream& in);
+// Parses a history from the current line on. Throws FormatError for invalid JSON, an unknown kind,
+// field or name, a number out of range, or events out of order.
+history::History read_history(LineReader& lines);
 
 }  // namespace holdfast::report

@@ -1,73 +1,110 @@
-// Reads typed fields from a JSON object. A missing field leaves the output unchanged, and an
-// invalid one throws FormatError.
+// Reads lines of text and typed JSON fields. Invalid input throws FormatError.
 #pragma once
+
+#include <fmt/format.h>
 
 #include <concepts>
 #include <cstdint>
-#include <initializer_list>
-#include <limits>
+#include <istream>
 #include <nlohmann/json.hpp>
 #include <stdexcept>
 #include <string>
-#include <string_view>
-
-#include "reports/history/history.h"
+#include <utility>
 
 namespace holdfast::report {
 
 using Json = nlohmann::json;
 
-// Describes invalid input. The code that catches it adds the file position.
+// The code that catches this error adds the file position.
 struct FormatError : std::runtime_error {
-  using std::runtime_error::runtime_error;
+  template <typename... Args>
+  explicit FormatError(fmt::format_string<Args...> format, Args&&... args)
+      : std::runtime_error(fmt::format(format, std::forward<Args>(args)...)) {}
 };
 
-// Throws if the object has a field that is not in `known`.
-void expect_only(const Json& object, std::initializer_list<std::string_view> known);
+struct LineReader {
+  std::istream& in;
+  std::string text = {};
+  std::uint32_t number = 0;  // From 1.
 
-const Json* find_field(const Json& object, const char* key);   // Null if missing.
-const Json& array_field(const Json& object, const char* key);  // Empty if missing.
+  // Advances to the next line that is not blank. Returns false at the end of the input.
+  bool next() {
+    while (std::getline(in, text)) {
+      ++number;
+      if (text.find_first_not_of(" \t\r") != std::string::npos) return true;
+    }
+    if (in.bad()) throw FormatError("cannot be read");
+    text.clear();
+    return false;
+  }
+  Json json() const {
+    Json object = Json::parse(text, nullptr, false);
+    if (!object.is_object()) throw FormatError("expected one complete JSON object per line");
+    return object;
+  }
+};
 
-void read_field(const Json& object, const char* key, std::string& to);
-void read_field(const Json& object, const char* key, bool& to);
-void read_field(const Json& object, const char* key, double& to);
-
-// Reads an integer and checks that it fits into `to`.
-template <std::integral Number>
-void read_field(const Json& object, const char* key, Number& to) {
-  const Json* field = find_field(object, key);
-  if (field == nullptr) return;
-  const auto bad = [&] {
-    return FormatError("\"" + std::string(key) + "\" is not an integer or is out of range");
+// Converts `json` to a string, a boolean, a number or a container of those.
+template <typename Value>
+Value value_of(const Json& json, const char* key) {
+  const auto expect = [key](bool valid, const char* type) {
+    if (!valid) throw FormatError("\"{}\" is not {}", key, type);
   };
-  if (field->is_number_unsigned()) {
-    const auto value = field->get<std::uint64_t>();
-    if (value > static_cast<std::uint64_t>(std::numeric_limits<Number>::max())) throw bad();
-    to = static_cast<Number>(value);
-    return;
+  if constexpr (std::same_as<Value, std::string>) {
+    expect(json.is_string(), "a string");
+  } else if constexpr (std::same_as<Value, bool>) {
+    expect(json.is_boolean(), "true or false");
+  } else if constexpr (std::floating_point<Value>) {
+    expect(json.is_number(), "a number");
+  } else if constexpr (std::integral<Value>) {
+    expect(json.is_number_unsigned()
+               ? std::in_range<Value>(json.get<std::uint64_t>())
+               : json.is_number_integer() && std::in_range<Value>(json.get<std::int64_t>()),
+           "an integer or is out of range");
+  } else {
+    expect(json.is_array(), "an array");
+    for (const Json& element : json) value_of<typename Value::value_type>(element, key);
   }
-  if (!field->is_number_integer()) throw bad();
-  const auto value = field->get<std::int64_t>();  // The parser uses this type only for negatives.
-  if (std::is_unsigned_v<Number> ||
-      value < static_cast<std::int64_t>(std::numeric_limits<Number>::min())) {
-    throw bad();
-  }
-  to = static_cast<Number>(value);
+  return json.get<Value>();
 }
 
-// Returns the id of a name. Throws if `names` does not contain it.
-std::uint32_t id_of(const Json& value, const history::Names& names, const char* what);
-template <typename Id>
-void read_name(const Json& object, const char* key, const history::Names& names, Id& to) {
-  const Json* field = find_field(object, key);
-  if (field != nullptr) to = static_cast<Id>(id_of(*field, names, key));
+inline const Json& required_field(const Json& object, const char* key) {
+  const auto found = object.find(key);
+  if (found == object.end()) throw FormatError("expected the field \"{}\"", key);
+  return *found;
 }
-template <typename Id>
-void read_names(const Json& object, const char* key, const history::Names& names,
-                std::vector<Id>& to) {
-  for (const Json& one : array_field(object, key)) {
-    to.push_back(static_cast<Id>(id_of(one, names, key)));
+
+template <typename Value>
+void read_required(const Json& object, const char* key, Value& to) {
+  to = value_of<Value>(required_field(object, key), key);
+}
+
+// Leaves `to` unchanged if the field is missing.
+void read_field(const Json& object, const char* key, auto& to) {
+  if (object.contains(key)) read_required(object, key, to);
+}
+
+// Calls `read` for each object in an array. Prefixes errors with the object's index.
+void for_each_object(const Json& object, const char* key, auto read) {
+  const Json& array = required_field(object, key);
+  if (!array.is_array()) throw FormatError("\"{}\" is not an array", key);
+  for (std::size_t i = 0; i < array.size(); ++i) {
+    if (!array[i].is_object()) throw FormatError("\"{}\" is not an array of objects", key);
+    try {
+      read(array[i]);
+    } catch (const FormatError& bad) {
+      throw FormatError("{}[{}]: {}", key, i, bad.what());
+    }
   }
+}
+
+// Returns the position of `word` in `words`, as an enumerator.
+template <typename Enum>
+Enum enum_of(const std::string& word, const auto& words, const char* key) {
+  for (std::size_t i = 0; i < words.size(); ++i) {
+    if (words[i] == word) return static_cast<Enum>(i);
+  }
+  throw FormatError("unknown {} \"{}\"", key, word);
 }
 
 }  // namespace holdfast::report

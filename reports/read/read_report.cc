@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <cerrno>
-#include <cstring>
 #include <filesystem>
 #include <fstream>
 #include <iterator>
@@ -10,7 +9,7 @@
 #include <utility>
 
 #include "reports/explain/explain.h"
-#include "reports/read/history_json.h"
+#include "reports/read/check_history.h"
 #include "reports/read/json_fields.h"
 
 namespace holdfast::report {
@@ -20,51 +19,12 @@ namespace fs = std::filesystem;
 
 constexpr int kReportVersion = 1;
 
-// An error in a history file, as opposed to report.json.
-struct HistoryFileError {
-  ReportError error;
-};
-
-// Reads a field and throws if it is missing.
-template <typename Value>
-void read_required(const Json& object, const char* key, Value& to) {
-  if (find_field(object, key) == nullptr) {
-    throw FormatError("expected the field \"" + std::string(key) + "\"");
-  }
-  read_field(object, key, to);
-}
-
-const Json& objects(const Json& object, const char* key) {
-  if (find_field(object, key) == nullptr) {
-    throw FormatError("expected the field \"" + std::string(key) + "\"");
-  }
-  const Json& array = array_field(object, key);
-  for (const Json& one : array) {
-    if (!one.is_object())
-      throw FormatError("\"" + std::string(key) + "\" is not an array of objects");
-  }
-  return array;
-}
-
-// Calls `read` for each object in the array. Prefixes errors with the object's index.
-template <typename Read>
-void for_each_object(const Json& object, const char* key, Read read) {
-  const Json& array = objects(object, key);
-  for (std::size_t i = 0; i < array.size(); ++i) {
-    try {
-      read(array[i]);
-    } catch (const FormatError& bad) {
-      throw FormatError(std::string(key) + "[" + std::to_string(i) + "]: " + bad.what());
-    }
-  }
-}
-
 InvariantCount read_count(const Json& json) {
   InvariantCount count;
   std::string name;
   read_required(json, "invariant", name);
   const std::size_t invariant = check::find_invariant(name);
-  if (invariant == check::kInvariants) throw FormatError("unknown invariant \"" + name + "\"");
+  if (invariant == check::kInvariants) throw FormatError("unknown invariant \"{}\"", name);
   count.invariant = static_cast<check::Invariant>(invariant);
   read_required(json, "expected", count.expected);
   read_required(json, "met", count.met);
@@ -72,7 +32,7 @@ InvariantCount read_count(const Json& json) {
   read_required(json, "violated", count.violated);
   read_required(json, "not_checked", count.not_checked);
   read_field(json, "not_checked_reason", count.not_checked_reason);
-  if (find_field(json, "first_violated_seed") != nullptr) {
+  if (json.contains("first_violated_seed")) {
     read_field(json, "first_violated_seed", count.first_violated_seed.emplace());
   }
   return count;
@@ -82,9 +42,8 @@ KindCount read_kind(const Json& json) {
   KindCount count;
   std::string word;
   read_required(json, "kind", word);
-  const auto blame = std::find_if(kBlamesBySeverity.begin(), kBlamesBySeverity.end(),
-                                  [&](check::Blame one) { return blame_label(one) == word; });
-  if (blame == kBlamesBySeverity.end()) throw FormatError("unknown kind \"" + word + "\"");
+  const auto blame = std::ranges::find(kBlamesBySeverity, std::string_view(word), blame_label);
+  if (blame == kBlamesBySeverity.end()) throw FormatError("unknown kind \"{}\"", word);
   count.blame = *blame;
   read_required(json, "runs", count.runs);
   read_required(json, "first_seed", count.first_seed);
@@ -93,24 +52,14 @@ KindCount read_kind(const Json& json) {
 
 history::History read_history_file(const fs::path& path) {
   std::ifstream file(path, std::ios::binary);
-  if (!file)
-    throw HistoryFileError{{path.string(), "cannot open the history file that report.json lists"}};
-  auto result = read_history(file);
-  if (const auto* error = std::get_if<HistoryError>(&result)) {
-    throw HistoryFileError{{path.string() + ":" + std::to_string(error->line), error->message}};
+  if (!file) throw ReportError{path, "cannot open the history file that report.json lists"};
+  LineReader lines{file};
+  try {
+    lines.next();
+    return read_history(lines);
+  } catch (const FormatError& bad) {
+    throw ReportError{fmt::format("{}:{}", path.string(), lines.number), bad.what()};
   }
-  return std::move(std::get<history::History>(result));
-}
-
-std::vector<std::uint32_t> read_numbers(const Json& json, const char* key) {
-  std::vector<std::uint32_t> numbers;
-  for (const Json& number : array_field(json, key)) {
-    if (!number.is_number_unsigned())
-      throw FormatError("\"" + std::string(key) + "\" is not an array of numbers");
-    numbers.push_back(number.get<std::uint32_t>());
-  }
-  std::ranges::sort(numbers);
-  return numbers;
 }
 
 TestedFix read_fix(const Json& json) {
@@ -120,9 +69,7 @@ TestedFix read_fix(const Json& json) {
   read_required(json, "change", fix.change);
   read_required(json, "outcome", outcome);
   read_required(json, "detail", fix.detail);
-  const auto found = std::ranges::find(kFixOutcomeNames, std::string_view(outcome));
-  if (found == kFixOutcomeNames.end()) throw FormatError("unknown outcome \"" + outcome + "\"");
-  fix.outcome = static_cast<FixOutcome>(found - kFixOutcomeNames.begin());
+  fix.outcome = enum_of<FixOutcome>(outcome, kFixOutcomeNames, "outcome");
   return fix;
 }
 
@@ -138,25 +85,20 @@ ViolationRun read_violation(const Json& json, const fs::path& dir) {
     throw FormatError("\"history\" is not the name of a file in this folder");
   }
   run.history = read_history_file(dir / history);
-  check::Checker checker;
-  run.check_result = checker.check(run.history, {});
   // Explain the same invariant as the original report, which chose it based on the expectations.
   std::string focus;
-  const Json* explanation = find_field(json, "explanation");
-  if (explanation != nullptr && explanation->is_object()) {
-    read_field(*explanation, "invariant", focus);
+  if (json.contains("explanation")) read_field(json["explanation"], "invariant", focus);
+  if (json.contains("redundant_faults")) {
+    read_field(json, "redundant_faults", run.redundant_faults.emplace().faults);
+    read_field(json, "redundant_clocks", run.redundant_faults->clocks);
   }
-  if (find_field(json, "redundant_faults") != nullptr) {
-    run.redundant_faults = {read_numbers(json, "redundant_faults"),
-                            read_numbers(json, "redundant_clocks")};
-  }
-  if (find_field(json, "fixes") != nullptr) {
+  if (json.contains("fixes")) {
     for_each_object(json, "fixes", [&](const Json& one) { run.fixes.push_back(read_fix(one)); });
   }
   const std::size_t invariant = check::find_invariant(focus);
   std::optional<check::Invariant> about;
   if (invariant != check::kInvariants) about = static_cast<check::Invariant>(invariant);
-  run.explanation = explain(run.history, run.check_result, about, run.redundant_faults);
+  check_and_explain(run, about);
   return run;
 }
 
@@ -167,10 +109,7 @@ ScenarioResult read_scenario(const Json& json, const fs::path& dir) {
   read_field(json, "server", result.server);
   read_required(json, "description", result.description);
   read_required(json, "file", result.file);
-  for (const Json& source : array_field(json, "source")) {
-    if (!source.is_string()) throw FormatError("\"source\" is not an array of strings");
-    result.source.push_back(source.get<std::string>());
-  }
+  read_field(json, "source", result.source);
   read_required(json, "met", result.met);
   read_field(json, "interrupted", result.interrupted);
   read_required(json, "expectation", result.expectation_text);
@@ -193,13 +132,16 @@ ScenarioResult read_scenario(const Json& json, const fs::path& dir) {
   for_each_object(json, "invariants",
                   [&](const Json& one) { result.invariants.push_back(read_count(one)); });
   for_each_object(json, "kinds", [&](const Json& one) { result.kinds.push_back(read_kind(one)); });
-  for_each_object(json, "violations", [&](const Json& one) {
+  const auto add_run = [&](const Json& one) {
     // Skip a violation whose history could not be written, for example because the disk was full.
-    const Json* history = find_field(one, "history");
-    const bool text = history != nullptr && history->is_string();
-    if (text && history->get_ref<const std::string&>().empty()) return;
-    result.violations.push_back(read_violation(one, dir));
-  });
+    if (one.contains("history") && one["history"] == Json("")) return;
+    ViolationRun run = read_violation(one, dir);
+    run.is_trace = one.contains("chrome_trace");
+    auto& runs = run.is_trace ? result.traces : result.violations;
+    runs.push_back(std::move(run));
+  };
+  for_each_object(json, "violations", add_run);
+  if (json.contains("traces")) for_each_object(json, "traces", add_run);
   return result;
 }
 
@@ -207,8 +149,7 @@ Report read_root(const Json& json, const fs::path& dir) {
   int version = 0;
   if (json.is_object()) read_field(json, "holdfast_report", version);
   if (version != kReportVersion) {
-    throw FormatError("expected a report: an object with \"holdfast_report\": " +
-                      std::to_string(kReportVersion));
+    throw FormatError("expected a report: an object with \"holdfast_report\": {}", kReportVersion);
   }
   Report report;
   read_required(json, "program_version", report.program_version);
@@ -249,8 +190,32 @@ std::variant<Report, ReportError> read_report(const std::string& dir) {
     return ReportError{located(path, text, bad.byte), "invalid JSON"};
   } catch (const FormatError& bad) {
     return ReportError{path, bad.what()};
-  } catch (const HistoryFileError& bad) {
-    return bad.error;
+  } catch (const ReportError& in_history) {
+    return in_history;
+  }
+}
+
+std::set<std::string> violation_files(const std::string& dir) {
+  std::set<std::string> names;
+  // The caller deletes these files, so accept only names that Holdfast generates.
+  const auto add_files = [&](const Json& violation) {
+    for (const auto& [key, ending] : {std::pair{"page", ".html"},
+                                      {"history", ".history.jsonl"},
+                                      {"chrome_trace", ".trace.json"}}) {
+      const std::string name = fs::path(violation.value(key, "")).filename();
+      if (name.ends_with(ending) && name.find("-seed-") != std::string::npos) names.insert(name);
+    }
+  };
+  try {
+    const Json json = Json::parse(std::ifstream(fs::path(dir) / "report.json"));
+    required_field(json, "holdfast_report");
+    for_each_object(json, "scenarios", [&](const Json& one) {
+      for_each_object(one, "violations", add_files);
+      if (one.contains("traces")) for_each_object(one, "traces", add_files);
+    });
+    return names;
+  } catch (const std::exception&) {
+    return {};
   }
 }
 

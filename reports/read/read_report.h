@@ -1,6 +1,7 @@
 // Loads the report of a finished run from its output folder.
 #pragma once
 
+#include <set>
 #include <string>
 #include <variant>
 
@@ -18,5 +19,8 @@ struct ReportError {
 // of each violation is checked and explained again. With the same program version, writing the
 // result back produces identical files.
 std::variant<Report, ReportError> read_report(const std::string& dir);
+
+// Returns the names of the pages and histories that `dir`/report.json lists, if it is a report.
+std::set<std::string> violation_files(const std::string& dir);
 
 }  // namespace holdfast::report

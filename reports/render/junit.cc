@@ -50,7 +50,7 @@ std::string details(const ScenarioResult& scenario) {
                         *count.first_violated_seed, count.expected);
   }
   for (const ViolationRun& run : scenario.violations) {
-    text += fmt::format("\nseed {}: {}\n", run.seed, run.explanation.sentence);
+    text += fmt::format("\n{}: {}\n", run_text(scenario, run), run.explanation.sentence);
     if (!run.explanation.blame_text.empty()) text += run.explanation.blame_text + "\n";
     for (const Explanation::Also& also : run.explanation.also) {
       text += fmt::format("also {}: {}\n", check::name(also.invariant), also.sentence);

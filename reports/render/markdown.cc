@@ -40,8 +40,8 @@ std::string table(const Report& report) {
 
 std::string violation(const ScenarioResult& scenario, const ViolationRun& run) {
   const Explanation& why = run.explanation;
-  std::string out = fmt::format("### {} ({}, seed {})\n\n**{}**\n\n", md(scenario.name),
-                                md(world_text(scenario)), run.seed, md(why.sentence));
+  std::string out = fmt::format("### {} ({})\n\n**{}**\n\n", md(scenario.name),
+                                md(run_text(scenario, run)), md(why.sentence));
   out += fmt::format("- Invariant: {}: {}\n", code(check::name(why.invariant)),
                      md(check::definition(why.invariant)));
   if (!why.blame_text.empty()) out += fmt::format("- Diagnosis: {}\n", md(why.blame_text));

@@ -47,8 +47,13 @@ std::string world_text(const ScenarioResult& scenario) {
   return scenario.server.empty() ? scenario.world : scenario.world + " on " + scenario.server;
 }
 
+std::string run_text(const ScenarioResult& scenario, const ViolationRun& run) {
+  if (!run.history.setup.excerpt_of.empty()) return scenario.world;
+  return fmt::format("{}, seed {}", world_text(scenario), run.seed);
+}
+
 RerunHint rerun_hint(const ScenarioResult& scenario, const ViolationRun& run) {
-  if (scenario.world == "serve") return {};
+  if (scenario.world == "serve" || run.reproduce.empty()) return {};
   if (scenario.world != "sim") {
     return {"run again", "live runs are not deterministic, so the result may differ"};
   }
@@ -58,6 +63,10 @@ RerunHint rerun_hint(const ScenarioResult& scenario, const ViolationRun& run) {
 std::string history_file(const ViolationRun& run) {
   if (run.html_path.empty()) return {};
   return std::filesystem::path(run.html_path).stem().string() + ".history.jsonl";
+}
+
+std::string trace_file(const ViolationRun& run) {
+  return run.is_trace ? std::filesystem::path(run.html_path).stem().string() + ".json" : "";
 }
 
 std::string capitalized(std::string_view words) {

@@ -13,6 +13,8 @@ std::string_view mark(const ScenarioResult& scenario);
 
 // Returns "sim" or, for example, "live on Redis 7.0.15".
 std::string world_text(const ScenarioResult& scenario);
+// Returns the same text, followed by the run's seed if it has one.
+std::string run_text(const ScenarioResult& scenario, const ViolationRun& run);
 
 // Returns the verdict, followed by the reasons for any failure or retry.
 std::string full_verdict(const ScenarioResult& scenario);
@@ -36,5 +38,7 @@ std::string capitalized(std::string_view words);
 
 // Returns "x.history.jsonl" for a run whose page is "x.html", or "" if the run has no page.
 std::string history_file(const ViolationRun& run);
+// Returns "x.json" for a trace whose page is "x.html", and "" for other runs.
+std::string trace_file(const ViolationRun& run);
 
 }  // namespace holdfast::report

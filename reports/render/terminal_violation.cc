@@ -77,9 +77,9 @@ std::string render_violation(const ScenarioResult& scenario, const ViolationRun&
   const Explanation& why = run.explanation;
   Lines head;
   for (const std::string& line :
-       wrap(escape_terminal(fmt::format("{}  {} ({}, seed {})",
+       wrap(escape_terminal(fmt::format("{}  {} ({})",
                                         scenario.world == "serve" ? "POSSIBLE OVERLAP" : "VIOLATED",
-                                        scenario.name, world_text(scenario), run.seed)),
+                                        scenario.name, run_text(scenario, run))),
             columns)) {
     head.push_back(painted(line, "1;31", colour));
   }

@@ -29,7 +29,6 @@ int new_command(const Arguments& arguments);
 int report_command(const Arguments& arguments);
 int serve_command(const Arguments& arguments);
 int fault_command(const Arguments& arguments);
-int live_client_command(const Arguments& arguments);  // Internal: a client of a live run.
 
 // The value of argv[0], used in the commands that reports suggest.
 extern std::string program_name;

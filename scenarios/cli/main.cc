@@ -6,6 +6,7 @@
 #include <cerrno>
 #include <csignal>
 #include <cstdio>
+#include <cstdlib>
 #include <exception>
 #include <string>
 #include <string_view>
@@ -16,6 +17,7 @@
 #include "scenarios/cli/parse_arguments.h"
 #include "scenarios/cli/sharding.h"
 #include "scenarios/driver/description.h"
+#include "scenarios/live/client/live_client.h"
 
 namespace holdfast::cli {
 
@@ -107,7 +109,10 @@ void print_help() {
 extern "C" void on_signal(int) { interrupted.store(true); }
 
 int dispatch(const std::string& command, const Arguments& rest) {
-  if (command == "live-client") return live_client_command(rest);
+  if (command == "live-client") {  // Runs one client process of a live run.
+    if (rest.size() == 1) return live::run_live_client(std::atoi(rest[0].c_str()));
+    bad_input("live-client is an internal command; use holdfast run --world live");
+  }
   for (const auto& row : kCommands) {
     if (row.name != command) continue;
     if (const auto* plain = std::get_if<PlainCommand>(&row.run)) return (*plain)(rest);

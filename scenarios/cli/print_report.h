@@ -10,5 +10,6 @@ void print_line(const report::ScenarioResult& result, std::size_t name_width);
 
 // Prints what follows those lines: details, explanations if `explain` is set, and the summary.
 void print_report(const report::Report& report, bool explain);
+void print_violations(const report::ScenarioResult& result);  // Only the explanations.
 
 }  // namespace holdfast::cli

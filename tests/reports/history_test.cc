@@ -91,10 +91,9 @@ TEST(KindNames, RoundTrip) {
   for (int i = 1; i <= static_cast<int>(kLastKind); ++i) {
     const auto kind = static_cast<Kind>(i);
     EXPECT_FALSE(kind_name(kind).empty());
-    EXPECT_EQ(find_kind(kind_name(kind)), kind) << kind_name(kind);
+    EXPECT_EQ(std::ranges::count(kKindNames, kind_name(kind)), 1) << kind_name(kind);
   }
-  EXPECT_EQ(find_kind("acquire_caled"), Kind::none);
-  EXPECT_EQ(find_kind("none"), Kind::none);
+
   // Spot checks detect a name table that is shifted relative to the enum.
   EXPECT_EQ(kind_name(Kind::acquire_called), "acquire_called");
   EXPECT_EQ(kind_name(Kind::access_executed), "access_executed");

@@ -4,7 +4,8 @@
 #include <sstream>
 
 #include "reports/history/kind_names.h"
-#include "reports/read/history_json.h"
+#include "reports/read/check_history.h"
+#include "reports/read/json_fields.h"
 
 namespace holdfast::report {
 namespace {
@@ -81,7 +82,13 @@ std::string written(const History& h) {
 
 std::variant<History, HistoryError> read(const std::string& text) {
   std::istringstream in(text);
-  return read_history(in);
+  LineReader lines{in};
+  try {
+    lines.next();
+    return read_history(lines);
+  } catch (const FormatError& bad) {
+    return HistoryError{lines.number, bad.what()};
+  }
 }
 
 TEST(HistoryFile, ReadsBackWhatWasWritten) {
@@ -123,15 +130,15 @@ TEST(HistoryFile, ErrorsHaveLineNumberAndReason) {
   const std::string first = "{\"at\":5,\"kind\":\"client_done\",\"actor\":\"A\"}\n\n";
   ASSERT_TRUE(std::holds_alternative<History>(read(header + first)));
   const Broken cases[] = {
-      {"{\"at\":6,", "invalid JSON"},
-      {"[]", "not a JSON object"},
+      {"{\"at\":6,", "expected one complete JSON object per line"},
+      {"[]", "expected one complete JSON object per line"},
       {"{\"at\":6,\"kind\":\"client_don\"}", "unknown kind \"client_don\""},
-      {"{\"at\":6}", "unknown kind \"\""},
-      {"{\"kind\":\"client_done\"}", "the event is missing its time field \"at\""},
+      {"{\"at\":6}", "expected the field \"kind\""},
+      {"{\"kind\":\"client_done\"}", "expected the field \"at\""},
       {"{\"at\":6,\"kind\":\"client_done\",\"actr\":\"A\"}", "unknown field \"actr\""},
       {"{\"at\":6,\"kind\":\"client_done\",\"actor\":\"B\"}",
        "\"actor\": the header does not list \"B\""},
-      {"{\"at\":6,\"kind\":\"client_done\",\"actor\":1}", "\"actor\" is not a name"},
+      {"{\"at\":6,\"kind\":\"client_done\",\"actor\":1}", "\"actor\" is not a string"},
       {"{\"at\":6.5,\"kind\":\"client_done\"}", "\"at\" is not an integer or is out of range"},
       {"{\"at\":-1,\"kind\":\"client_done\"}", "\"at\" is not between 0 and 73 years"},
       {"{\"at\":6,\"kind\":\"client_done\",\"flag\":256}",
@@ -152,21 +159,20 @@ TEST(HistoryFile, ErrorsHaveLineNumberAndReason) {
 
 TEST(HistoryFile, RefusesABadHeader) {
   const Broken cases[] = {
-      {"", "the file is empty; expected a header line"},
-      {"{}", "not a history of version 1: the first line must set \"holdfast-history\""},
-      {"{\"holdfast-history\":2}",
-       "not a history of version 1: the first line must set \"holdfast-history\""},
+
+      {"{}", "expected the field \"holdfast-history\""},
+      {"{\"holdfast-history\":2}", "the history has version 2; expected 1"},
       {"{\"holdfast-history\":1,\"actors\":[\"A\",\"A\"]}",
        "\"actors\" must contain unique, non-empty names"},
       {"{\"holdfast-history\":1,\"setup\":{\"locks\":[{\"lock\":\"L\"}]}}",
-       "\"lock\": the header does not list \"L\""},
+       "locks[0]: \"lock\": the header does not list \"L\""},
       {"{\"holdfast-history\":1,\"resources\":[\"L\"],\"setup\":{\"locks\":[{\"lock\":\"L\","
        "\"belief\":\"hope\"}]}}",
-       "unknown belief \"hope\""},
+       "locks[0]: unknown belief \"hope\""},
       {"{\"holdfast-history\":1,\"setup\":{\"slack\":-1}}",
        "\"slack\" is not between 0 and ten years"},
       {"{\"holdfast-history\":1,\"setup\":{\"locks\":[{}]}}",
-       "a lock is missing its name field \"lock\""},
+       "locks[0]: expected the field \"lock\""},
       {"{\"holdfast-history\":1,\"fingerprint\":\"xyz\"}",
        "\"fingerprint\" is not a hexadecimal number"},
       {"{\"holdfast-history\":1,\"setup\":{\"evidence\":{\"server_keys\":1}}}",

@@ -5,7 +5,7 @@
       <system-out>expected: mutual-exclusion, stale-write violated
 verdict: violated in 1,000 of 1,000
 
-seed 7: At 1.000 s two clients held jobs/42: A (since 0.000 s) and B (since 1.000 s); overlap 1 s
+sim, seed 7: At 1.000 s two clients held jobs/42: A (since 0.000 s) and B (since 1.000 s); overlap 1 s
 lock safety violation: both clients had a valid lease at the same time
 also lease-exclusion: At 1.000 s two clients had a valid lease on jobs/42: A (since 0.000 s) and B (since 1.000 s); overlap 1 s
 also quorum-backed: From 1.000 s until 2.000 s A believed that it held jobs/42, but n1, the current master, did not hold its key

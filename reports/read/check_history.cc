@@ -1,0 +1,127 @@
+#include "reports/read/check_history.h"
+
+#include <algorithm>
+
+#include "reports/explain/text.h"
+#include "reports/read/json_fields.h"
+
+namespace holdfast::report {
+namespace {
+
+using check::Invariant;
+using history::Kind;
+
+// Presents all events of an excerpt as the witness and the causes of its violation.
+void explain_excerpt(ViolationRun& run) {
+  const history::History& excerpt = run.history;
+  const auto invariant = static_cast<Invariant>(check::find_invariant(excerpt.setup.excerpt_of));
+  run.explanation.invariant = invariant;
+  run.explanation.sentence = excerpt.setup.summary;
+  check::Witness witness;
+  history::Nanos first_exit = excerpt.events.back().at;
+  for (std::uint32_t i = 0; i < excerpt.events.size(); ++i) {
+    const history::Event& event = excerpt.events[i];
+    witness.events.push_back(i);
+    witness.resource = event.resource;
+    (event.grant == kEarlierGrant ? witness.first_actor : witness.second_actor) = event.actor;
+    if (event.grant == kViolatingGrant && event.is(Kind::acquire_returned, Kind::release_returned))
+      witness.overlap = {event.at, event.at};
+    if (event.is(Kind::section_left)) first_exit = std::min(first_exit, event.at);
+    run.explanation.causes.push_back({event.at, describe(excerpt, event), i});
+  }
+  if (invariant == Invariant::mutual_exclusion) witness.overlap.end = first_exit;
+  run.check_result.verdict = check::RunVerdict::violated;
+  for (check::Finding& finding : run.check_result.findings) finding.why = check::kNotDeclared;
+  run.check_result[invariant] = {check::State::violated, "", {witness}, 1};
+}
+
+void check_own_history(LineReader& lines, ScenarioResult& result) {
+  ViolationRun run;
+  run.history = read_history(lines);
+  check_and_explain(run);
+  result.world = run.history.setup.world;
+  result.server = run.history.setup.server;
+  result.first_seed = run.seed = run.history.setup.seed;
+  result.grants = run.check_result.grants;
+  result.contended_grants = run.check_result.contended_grants;
+  result.description = "Holdfast history; events: " + grouped(run.history.events.size());
+  for (const Invariant invariant : check::kBySeverity) {
+    const check::Finding& finding = run.check_result[invariant];
+    if (finding.why != check::kNotDeclared)
+      add_verdict(result, invariant, finding.violations > 0, finding.why);
+  }
+  if (run.check_result.verdict == check::RunVerdict::violated)
+    result.violations.push_back(std::move(run));
+}
+
+}  // namespace
+
+void check_and_explain(ViolationRun& run, std::optional<Invariant> focus) {
+  if (!run.history.setup.excerpt_of.empty()) return explain_excerpt(run);
+  run.check_result = check::Checker().check(run.history, {});
+  run.explanation = explain(run.history, run.check_result, focus, run.redundant_faults);
+}
+
+void add_excerpt(ScenarioResult& result, Invariant invariant, const std::string& lock,
+                 std::string summary, std::vector<ExcerptStep> steps) {
+  history::History& excerpt = result.violations.emplace_back().history;
+  history::Setup& setup = excerpt.setup;
+  setup.world = result.world;
+  setup.excerpt_of = check::name(invariant);
+  setup.summary = std::move(summary);
+  setup.evidence = {.server_keys = false, .handle = false, .resource = false};
+  const auto resource = static_cast<history::ResourceId>(excerpt.resources.intern(lock));
+  setup.locks.emplace_back().resource = resource;
+  std::ranges::sort(steps, {}, [](const auto& s) { return std::tie(s.at, s.grant, s.kind); });
+  for (const ExcerptStep& step : steps) {
+    const auto actor = static_cast<history::ActorId>(excerpt.actors.intern(step.client));
+    if (actor > setup.clients.size()) setup.clients.push_back(actor);
+    const auto index = static_cast<std::uint32_t>(excerpt.events.size());
+    excerpt.events.push_back({.at = std::min(step.at - steps[0].at, kLatestTime),
+                              .seq = index,
+                              .kind = step.kind,
+                              .actor = actor,
+                              .resource = resource,
+                              .grant = step.grant,
+                              .note = index + 1});
+    excerpt.notes.push_back(step.text);
+  }
+  explain_excerpt(result.violations.back());
+}
+
+void add_verdict(ScenarioResult& result, Invariant invariant, bool violated,
+                 const std::string& reason) {
+  InvariantCount count{.invariant = invariant, .expected = "holds", .met = !violated};
+  if (count.met) count.not_checked_reason = reason;
+  (violated ? count.violated : reason.empty() ? count.held : count.not_checked) = 1;
+  result.checked |= count.violated | count.held;
+  result.invariants.push_back(count);
+}
+
+std::variant<ScenarioResult, HistoryError> check_history(std::istream& in,
+                                                         std::optional<history::Nanos> clock_skew) {
+  ScenarioResult result;
+  LineReader lines{in};
+  try {
+    if (!lines.next()) throw FormatError("the file is empty, so there is nothing to check");
+    if (lines.text.starts_with("\xEF\xBB\xBF")) lines.text.erase(0, 3);  // A byte order mark.
+    // The first key of a JSON object is quoted, and that of an EDN map starts with a colon.
+    const bool is_json = lines.text.find('"') < lines.text.find_first_of(":;");
+    if (is_json && lines.text.find("\"holdfast-history\"") == std::string::npos) {
+      check_lock_log(lines, clock_skew.value_or(0), result);
+    } else if (clock_skew) {
+      throw FormatError("--clock-skew applies only to a lock log in JSON lines; remove it");
+    } else {
+      is_json ? check_own_history(lines, result) : check_jepsen_history(lines, result);
+    }
+  } catch (const FormatError& bad) {
+    return HistoryError{std::max(lines.number, 1U), bad.what()};
+  }
+  result.runs = 1;
+  result.met = result.violations.empty();
+  result.expectation_text = "no violation";
+  result.verdict_text = !result.met ? "violated" : result.checked > 0 ? "valid" : "not checked";
+  return result;
+}
+
+}  // namespace holdfast::report

@@ -1,0 +1,45 @@
+// Checks a recorded history in any of the forms of scenarios/docs/check.md.
+#pragma once
+
+#include <variant>
+
+#include "reports/read/history_json.h"
+#include "reports/report.h"
+
+namespace holdfast::report {
+
+struct HistoryError {
+  std::size_t line = 0;  // Starts at 1.
+  std::string message;
+};
+
+// Returns the result without `name` and `file`, or the first error. `clock_skew` is the largest
+// difference between two clients' clocks, from 0 to a year. Only a lock log accepts it.
+std::variant<ScenarioResult, HistoryError> check_history(
+    std::istream& in, std::optional<history::Nanos> clock_skew = {});
+
+// Computes the run's check result and explanation from its history. See explain() for `focus`.
+void check_and_explain(ViolationRun& run, std::optional<check::Invariant> focus = {});
+
+// Lock logs and Jepsen histories have uncertain times and any number of locks and clients, so they
+// do not fit into a History. Their checkers produce a History only for the excerpt that proves a
+// violation. Both start at the current line and throw FormatError.
+void check_lock_log(LineReader& lines, history::Nanos clock_skew, ScenarioResult& result);
+void check_jepsen_history(LineReader& lines, ScenarioResult& result);
+
+inline constexpr history::GrantId kEarlierGrant = 1, kViolatingGrant = 2;
+struct ExcerptStep {
+  history::Nanos at = 0;
+  history::Kind kind = history::Kind::none;
+  history::GrantId grant = kEarlierGrant;
+  std::string client, text;
+};
+
+// Adds a violation that `steps` prove. Times in its report count from the earliest step.
+void add_excerpt(ScenarioResult& result, check::Invariant invariant, const std::string& lock,
+                 std::string summary, std::vector<ExcerptStep> steps);
+// Adds an invariant's verdict. Without a violation, a `reason` means that it was not checked.
+void add_verdict(ScenarioResult& result, check::Invariant invariant, bool violated,
+                 const std::string& reason);
+
+}  // namespace holdfast::report

@@ -1,0 +1,234 @@
+// Checks the "acquired" and "released" lines that a service logs. scenarios/docs/check.md has the
+// rules.
+#include <algorithm>
+#include <cmath>
+#include <ctime>
+#include <deque>
+#include <tuple>
+
+#include "reports/check/overlap_index.h"
+#include "reports/explain/text.h"
+#include "reports/read/check_history.h"
+#include "reports/read/json_fields.h"
+
+namespace holdfast::report {
+namespace {
+
+using check::Invariant;
+using history::Kind;
+using history::Nanos;
+
+constexpr std::int64_t kNoFencingToken = -1;
+constexpr Nanos kLogSecond = 1'000'000'000, kYear2100 = 4'102'444'800;
+
+// Converts an RFC 3339 time to nanoseconds since 1970. The result is negative for invalid input.
+Nanos parse_timestamp(const std::string& text) {
+  std::tm time{}, zone{};
+  const char* rest = strptime(text.c_str(), text.find('T') == 10 ? "%FT%T" : "%F %T", &time);
+  if (rest == nullptr) return -1;
+  Nanos fraction = 0;
+  if (*rest == '.') {
+    for (Nanos unit = kLogSecond / 10; *++rest >= '0' && *rest <= '9'; unit /= 10)
+      fraction += (*rest - '0') * unit;
+  }
+  if (strptime(rest, "%z", &zone) != text.data() + text.size()) return -1;
+  const int day = time.tm_mday;  // timegm() changes a day that the month does not have.
+  const Nanos whole = timegm(&time) - zone.tm_gmtoff;
+  return day != time.tm_mday || whole < 0 || whole > kYear2100 ? -1 : whole * kLogSecond + fraction;
+}
+
+Nanos read_log_time(const Json& line) {
+  using Unit = std::pair<const char*, Nanos>;
+  for (const auto& [key, unit] :
+       {Unit{"time_ns", 1}, {"time_ms", 1'000'000}, {"time", kLogSecond}}) {
+    const auto time = line.find(key);
+    if (time == line.end()) continue;
+    if (time->is_string()) {
+      if (const Nanos at = parse_timestamp(time->get<std::string>()); at >= 0) return at;
+    } else if (const double at = value_of<double>(*time, key) * static_cast<double>(unit);
+               at >= 0 && at <= kYear2100 * 1e9) {
+      // A double cannot hold the nanoseconds of a current date, so round to microseconds.
+      return time->is_number_float() ? std::llround(at / 1000) * 1000 : time->get<Nanos>() * unit;
+    }
+    throw FormatError(
+        "\"{}\" is {:.60}; expected a time from 1970 to 2099, as in \"2025-03-01T12:00:00.250Z\" "
+        "or in seconds. Use \"time_ms\" or \"time_ns\" for those units",
+        key, time->dump());
+  }
+  throw FormatError("expected the field \"time\"");
+}
+
+std::uint32_t read_log_name(const Json& line, const char* key, history::Names& names) {
+  const Json& name = required_field(line, key);
+  const auto id = names.intern(name.is_number() ? name.dump() : value_of<std::string>(name, key));
+  if (id == 0) throw FormatError("\"{}\" is empty; expected a name", key);
+  return id;
+}
+
+struct LockLog {
+  struct Entry {
+    std::uint32_t lock = 0, client = 0;
+    Nanos at = 0;
+    bool released = false, reentrant = false;
+    std::uint32_t line = 0;
+    std::int64_t token = kNoFencingToken;
+    friend auto operator<=>(const Entry&, const Entry&) = default;
+  };
+  // A period in which a client certainly held a lock. Without a release, `end` equals `begin`.
+  struct Section {
+    const Entry *begin = nullptr, *end = nullptr;
+  };
+
+  ScenarioResult& result;
+  Nanos skew = 0;
+  history::Names clients = {}, locks = {};
+  std::deque<Entry> entries = {};
+  std::vector<Section> sections = {};
+
+  void read(const Json& json, std::uint32_t line) {
+    Entry entry{read_log_name(json, "lock", locks), read_log_name(json, "client", clients),
+                read_log_time(json)};
+    const auto event = value_of<std::string>(required_field(json, "event"), "event");
+    entry.line = line;
+    entry.released = event == "released";
+    if (!entry.released && event != "acquired")
+      throw FormatError(R"("event" is "{:.60}"; expected "acquired" or "released")", event);
+    if (const auto token = json.find("fencing_token"); token != json.end() && !token->is_null()) {
+      entry.token = value_of<std::int64_t>(*token, "fencing_token");
+      if (entry.token < 0)
+        throw FormatError("\"fencing_token\" is {}; expected 0 or more", entry.token);
+    }
+    entries.push_back(entry);
+  }
+
+  static bool same_holder(const Entry& a, const Entry& b) {
+    return a.lock == b.lock && a.client == b.client;
+  }
+
+  // Pairs each release with the client's latest open acquisition. Returns the number of pairs.
+  std::size_t pair_entries() {
+    std::ranges::sort(entries);
+    std::vector<std::size_t> open;
+    std::size_t pairs = 0;
+    for (Entry& entry : entries) {
+      if (!open.empty() && !same_holder(*sections[open.back()].begin, entry)) open.clear();
+      if (!entry.released) {
+        entry.reentrant = !open.empty() && sections[open.back()].begin->token == entry.token;
+        open.push_back(sections.size());
+        sections.push_back({&entry, &entry});
+      } else if (!open.empty()) {
+        sections[open.back()].end = &entry;
+        open.pop_back();
+        ++pairs;
+      }
+    }
+    Section* outer = nullptr;
+    for (Section& section : sections) {
+      if (outer == nullptr || !same_holder(*outer->begin, *section.begin) ||
+          outer->end->at <= section.begin->at) {
+        outer = &section;
+      } else if (section.begin->at == section.end->at) {
+        // The release may have come first, so the lock may have been free at this instant.
+        std::swap(std::exchange(outer, &section)->end, section.end);
+      } else {
+        section.end = section.begin;  // The outer section covers this one.
+      }
+    }
+    for (auto& [begin, end] : sections) {
+      if (end->token == kNoFencingToken || end->token == begin->token) continue;
+      end = begin;  // Lines are missing between the two.
+      --pairs;
+    }
+    return pairs;
+  }
+
+  void add_violation(Invariant invariant, Section first, Section second, std::string_view problem) {
+    if (second.begin->at < first.begin->at) std::swap(first, second);
+    const auto text = [&](const Entry& e) {
+      return fmt::format(
+          "{} {} {} (line {}{})", clients[e.client], e.released ? "released" : "acquired",
+          locks[e.lock], e.line,
+          e.token == kNoFencingToken ? "" : fmt::format(", fencing token {}", e.token));
+    };
+    std::vector<ExcerptStep> steps;
+    for (const auto& [begin, end] : {first, second}) {
+      const history::GrantId grant = steps.empty() ? kEarlierGrant : kViolatingGrant;
+      const std::string& client = clients[begin->client];
+      steps.push_back({begin->at, Kind::acquire_returned, grant, client, text(*begin)});
+      steps.push_back({end->at, Kind::section_left, grant, client,
+                       end->released ? text(*end) : "no release is paired with this acquisition"});
+    }
+    add_excerpt(result, invariant, locks[first.begin->lock],
+                fmt::format("{}: {}, then {}", problem, text(*first.begin), text(*second.begin)),
+                steps);
+  }
+
+  // Two sections conflict if no clock offset up to `skew` puts one entirely before the other.
+  void check_exclusion() {
+    check::OverlapIndex index;
+    for (const auto& [begin, end] : sections)
+      index.add(begin->lock, {begin->at, end->at}, begin->client);
+    index.build();
+    const Section* first = nullptr;
+    bool shared = false;
+    for (const Section& section : sections) {
+      const auto& [begin, end] = section;
+      shared =
+          shared || (end->released && index.overlaps(begin->lock, {-1, INT64_MAX}, begin->client));
+      if (first != nullptr && first->begin->at <= begin->at) continue;
+      if (index.overlaps(begin->lock, {begin->at + skew, end->at - skew}, begin->client))
+        first = &section;
+    }
+    add_verdict(result, Invariant::mutual_exclusion, first != nullptr,
+                shared ? "" : "no lock has two clients and a paired release");
+    if (first == nullptr) return;
+    const Section second = std::ranges::min(sections, {}, [&](const Section& other) {
+      const bool conflicts =
+          other.begin->lock == first->begin->lock && other.begin->client != first->begin->client &&
+          other.begin->at + skew < first->end->at && first->begin->at + skew < other.end->at;
+      return conflicts ? other.begin->at : INT64_MAX;
+    });
+    add_violation(Invariant::mutual_exclusion, *first, second, "Two holders");
+  }
+
+  // Visits each lock's acquisitions in token order. None may precede one with a lower token.
+  void check_tokens() {
+    std::erase_if(sections, [](Section s) {
+      return s.begin->token == kNoFencingToken || s.begin->reentrant;
+    });
+    std::ranges::sort(sections, {}, [](Section s) {
+      return std::tie(s.begin->lock, s.begin->token, s.begin->at);
+    });
+    std::string reason = "no lock has two acquisitions with a \"fencing_token\"";
+    for (std::size_t i = 1, latest = 0; i < sections.size(); ++i) {
+      const Entry &entry = *sections[i].begin, &previous = *sections[i - 1].begin;
+      if (entry.lock != previous.lock || entry.at > sections[latest].begin->at) latest = i;
+      if (entry.lock != previous.lock) continue;
+      reason.clear();
+      const bool duplicate = entry.token == previous.token && entry.client != previous.client;
+      if (!duplicate && entry.at + skew >= sections[latest].begin->at) continue;
+      add_violation(Invariant::token_order, sections[i], sections[duplicate ? i - 1 : latest],
+                    "The fencing token did not increase");
+      return add_verdict(result, Invariant::token_order, true, "");
+    }
+    add_verdict(result, Invariant::token_order, false, reason);
+  }
+};
+
+}  // namespace
+
+void check_lock_log(LineReader& lines, Nanos clock_skew, ScenarioResult& result) {
+  LockLog log{result, clock_skew};
+  for (bool more = true; more; more = lines.next()) log.read(lines.json(), lines.number);
+  const std::size_t pairs = log.pair_entries();
+  result.world = "log";
+  result.grants = log.sections.size();
+  result.description = fmt::format(
+      "lock log; acquisitions: {}, never released: {}, unpaired releases: {}, clock skew: {}",
+      grouped(result.grants), grouped(result.grants - pairs),
+      grouped(log.entries.size() - result.grants - pairs), span(clock_skew));
+  log.check_exclusion();
+  log.check_tokens();
+}
+
+}  // namespace holdfast::report

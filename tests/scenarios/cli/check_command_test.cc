@@ -1,0 +1,58 @@
+#include <gtest/gtest.h>
+
+#include "tests/scenarios/cli/started_program.h"
+
+namespace holdfast::test {
+namespace {
+
+const std::string kSampleHistories = HOLDFAST_SOURCE_DIR "/tests/system/fuzz/corpus/history/";
+
+TEST(CheckCommand, PrintsTheDocumentedOutputForALog) {
+  const Sandbox sandbox;
+  const auto log = sandbox.write("locks.jsonl", contents(kSampleHistories + "locks.jsonl"));
+  const Outcome outcome = run_program(sandbox, {"check", log, "--clock-skew", "50ms"});
+  EXPECT_EQ(outcome.code, 1);
+  EXPECT_TRUE(has_text(contents(HOLDFAST_SOURCE_DIR "/scenarios/docs/check.md"),
+                       "50ms\n" + outcome.out + "```"))
+      << outcome.out;
+  EXPECT_EQ(run_program(sandbox, {"check", log, "--clock-skew", "6s"}).code, 0);
+  EXPECT_EQ(run_program(sandbox, {"check", log, "--clock-skew", "6"}).code, 2);
+}
+
+TEST(CheckCommand, JepsenReportNamesIndicesAndNoRedisFacts) {
+  const Sandbox sandbox;
+  EXPECT_EQ(run_program(sandbox, {"check", kSampleHistories + "mutex.edn", "--out", "a"}).code, 1);
+  const std::string page = contents(sandbox.work() / "a/mutex-jepsen-seed-0.html");
+  EXPECT_TRUE(has_text(
+      page, "At index 15 process 1 acquired the lock, which process 0 had held since index 11"));
+  EXPECT_TRUE(has_text(page, "index 16 (line 7): process 0 :fail :release"));
+  const std::size_t begin = page.find("<main");
+  std::string body = page.substr(begin, page.find("</main>") - begin);
+  const std::size_t legend = body.find("<ul class=\"legend");  // A script hides its unused entries.
+  body.erase(legend, body.find("</ul>", legend) - legend);
+  for (const char* word : {"TTL", "quorum", "watchdog", "valid lease", "seed 0"})
+    EXPECT_FALSE(has_text(body, word)) << word;
+  EXPECT_EQ(run_program(sandbox, {"report", "a", "--out", "b"}).code, 0);
+  EXPECT_TRUE(contents(sandbox.work() / "b/mutex-jepsen-seed-0.html") == page);
+}
+
+TEST(CheckCommand, ExplainsTheHistoryOfARunAndKeepsIt) {
+  const Sandbox sandbox;
+  ASSERT_EQ(run_program(sandbox, {"run", "gc-pause", "--seeds", "1"}).code, 0);
+  const std::string history = "reports-out/gc-pause-sim-seed-1.history.jsonl";
+  EXPECT_EQ(run_program(sandbox, {"check", history, "--out", "reports-out"}).code, 2);
+  const Outcome outcome = run_program(sandbox, {"check", history});
+  EXPECT_EQ(outcome.code, 1);
+  EXPECT_TRUE(has_text(outcome.out, "was paused")) << outcome.out;
+}
+
+TEST(CheckCommand, MalformedFileExitsWithItsLineAndWritesNothing) {
+  const Sandbox sandbox;
+  const Outcome outcome = run_program(sandbox, {"check", sandbox.write("bad.edn", "\n{:f}")});
+  EXPECT_EQ(outcome.code, 2);
+  EXPECT_EQ(outcome.err, "holdfast: bad.edn:2: unexpected '}'\n");
+  EXPECT_EQ(sandbox.files().size(), 1U);
+}
+
+}  // namespace
+}  // namespace holdfast::test
