@@ -26,6 +26,7 @@ class FaultHost {
   virtual void record(const history::Event& event, Instant at, std::string_view note) = 0;
   // Returns true if the client has completed its steps and renews no lock.
   virtual bool has_finished(history::ActorId /*client*/) { return false; }
+  virtual std::string leader() { return {}; }  // Resolves FaultSpec::on_leader in a live run.
   // Called when a fault is scheduled, and again when its last timed step has run.
   virtual void fault_scheduled() {}
   virtual void fault_completed() {}

@@ -163,6 +163,11 @@ Triggered FaultScheduler::on_failpoint(history::ActorId client, Failpoint point,
 }
 
 void FaultScheduler::fire(const ResolvedFault& fault) {
+  if (fault.on_leader) {
+    ResolvedFault& resolved = faults_[fault.id - 1];
+    resolved.target = host_.leader();
+    resolved.target_node = static_cast<history::NodeId>(names_.nodes.find(resolved.target));
+  }
   const Instant now = host_.now();
   recorder_.fired(fault, {.at = now});
   if (fault.target_client != 0 && host_.has_finished(fault.target_client)) {

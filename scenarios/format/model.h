@@ -65,6 +65,7 @@ struct ServerSpec {
   MonitorSpec monitor = {};
   int min_replicas_to_write = 0;
   std::chrono::seconds min_replicas_max_lag{10};
+  bool synchronous = false;  // Commits on the PostgreSQL primary wait for this standby.
   Origin origin = {};
 };
 
@@ -310,7 +311,8 @@ struct FaultSpec {
   RandomDuration random_duration = {};
   // If set, `target` and `peer` are those of the group's first member.
   std::shared_ptr<const FaultGroup> group = {};
-  bool in_trace = false;  // One of a long list of timed faults of this kind.
+  bool in_trace = false;   // One of a long list of timed faults of this kind.
+  bool on_leader = false;  // The backend's leader replaces `target` each time the fault fires.
 
   // Returns true if a run counts even when this fault has no effect.
   bool is_optional() const { return when.probability_ppm || when.every || in_trace; }
@@ -324,6 +326,7 @@ struct FaultSpec {
     return std::get_if<Kind>(&effect);
   }
   bool same_kind(const FaultSpec& other) const { return effect.index() == other.effect.index(); }
+  bool involves(std::string_view name) const { return target == name || peer == name; }
   bool has_ends(std::string_view a, std::string_view b) const {
     return (target == a && peer == b) || (target == b && peer == a);
   }
@@ -363,6 +366,7 @@ struct Scenario {
   std::string description;
   std::vector<std::string> source;
   bool sim = true, live = false;
+  std::string backend = "redis";  // What `servers` run. Also "etcd", "zookeeper" or "postgresql".
   std::vector<ServerSpec> servers;
   std::vector<std::string> sentinels = {};  // The names of all sentinels, without duplicates.
   std::optional<ClusterSpec> cluster = {};
@@ -388,6 +392,9 @@ struct Scenario {
   std::vector<std::string> included_files = {};  // The paths of other files that the parser read.
   std::map<std::string, std::string> overrides = {};  // Applied to `text`. See overrides.h.
   std::vector<ParseError> warnings = {};              // Valid but probably unintended constructs.
+
+  bool is_redis() const { return backend == "redis"; }
+  bool elects_leader() const { return backend == "etcd" || backend == "zookeeper"; }
 };
 
 // Returns the server with this name, which may be "guarded", or null.

@@ -22,11 +22,15 @@ struct LiveInjector::Mechanism {
   LiveInjector& injector;
   const ResolvedFault& fault;
   TestCluster& cluster = injector.cluster_;
+  Backend& backend =
+      fault.involves(injector.scenario_.guarded_server.name) ? cluster : injector.locks_;
+  bool on_redis = &backend == &cluster;
   const faults::ActiveFaults& active = injector.active();
   faults::FaultRecorder& recorder = injector.recorder();
   bool on_client = fault.target_client != 0;
 
-  RedisProcess& server() { return cluster.server(fault.target); }
+  ServerProcess& server() { return backend.server(fault.target); }
+  RedisProcess& redis() { return cluster.server(fault.target); }
   ClientProcess& client() { return injector.hooks_.client(fault.target); }
   Injection began(const FaultEvidence& evidence, Instant at) {
     recorder.began(fault, {.at = at});
@@ -37,7 +41,7 @@ struct LiveInjector::Mechanism {
   // Returns the proxies that carry the link. Two Sentinels each connect to the other.
   std::vector<ProxyLink*> proxies() {
     if (on_client) {
-      if (cluster.is_address(fault.peer)) return {&cluster.link(fault.target, fault.peer)};
+      if (backend.is_address(fault.peer)) return {&backend.link(fault.target, fault.peer)};
       throw EnvironmentFailure(
           "a live link from a client to a replica supports only a permanent partition with "
           "\"mode\": \"refuse\", not: " +
@@ -45,7 +49,7 @@ struct LiveInjector::Mechanism {
     }
     if (fault.link == LinkType::cluster)
       return cluster.mesh()->links_between(fault.target, fault.peer);
-    if (cluster.sentinels() == nullptr) return {&cluster.replication_link(fault.peer)};
+    if (cluster.sentinels() == nullptr) return {&backend.replication_link(fault.peer)};
     if (fault.link == LinkType::replication)
       return {&cluster.link_between(fault.peer, fault.target)};
     std::vector<ProxyLink*> links{&cluster.link_between(fault.target, fault.peer)};
@@ -77,7 +81,8 @@ struct LiveInjector::Mechanism {
     if (on_client) client().expect_kill();
     const FaultEvidence evidence =
         on_client ? client().process().kill_hard() : server().kill_hard();
-    if (!on_client && !cluster.is_sentinel(fault.target)) cluster.stop_monitor(fault.target);
+    if (!on_client && on_redis && !cluster.is_sentinel(fault.target))
+      cluster.stop_monitor(fault.target);
     return began(evidence, evidence.begun);
   }
 
@@ -87,7 +92,7 @@ struct LiveInjector::Mechanism {
       return {};
     }
     const scenario::ServerSpec* const spec = find_server(injector.scenario_, fault.target);
-    if (spec == nullptr) return began(server().restart(scenario::Persistence::none, std::nullopt));
+    if (spec == nullptr || !on_redis) return began(server().restart());
     std::optional<MasterAddress> master;
     if (!restart.replica_of.empty()) {
       // The new replica connects directly, so it would bypass a partition.
@@ -100,7 +105,7 @@ struct LiveInjector::Mechanism {
     }
     cluster.close_to_clients(fault.target);
     const FaultEvidence evidence =
-        server().restart(restart.persistence.value_or(spec->persistence), master);
+        redis().restart(restart.persistence.value_or(spec->persistence), master);
     Injection result = began(evidence);
     if (master) {
       cluster.server(restart.replica_of).wait_for_replicas(1, 10s);
@@ -144,8 +149,8 @@ struct LiveInjector::Mechanism {
     }
     const bool holds = partition.mode == scenario::PartitionMode::hold;
     if (on_client && !holds) {
-      return began(cluster.is_address(fault.peer) ? cluster.refuse(fault.target, fault.peer)
-                                                  : cluster.block(fault.target, fault.peer));
+      return began(backend.is_address(fault.peer) ? backend.refuse(fault.target, fault.peer)
+                                                  : backend.block(fault.target, fault.peer));
     }
     FaultEvidence evidence;
     for (ProxyLink* link : proxies()) {
@@ -160,7 +165,7 @@ struct LiveInjector::Mechanism {
       if (!remaining.stalls) link->stall(false);
       if (!remaining.holds_to_server) link->release(Direction::to_server);
       if (!remaining.holds_to_client) link->release(Direction::to_client);
-      if (!remaining.refuses) on_client ? cluster.accept(fault.target, fault.peer) : link->accept();
+      if (!remaining.refuses) on_client ? backend.accept(fault.target, fault.peer) : link->accept();
     }
   }
 
@@ -197,7 +202,7 @@ struct LiveInjector::Mechanism {
   Injection inject(const scenario::Promote&) {
     const std::string& address = first_master(injector.scenario_, fault.target);
     Injection result = began(server().promote());
-    cluster.redirect(address, fault.target);
+    backend.redirect(address, fault.target);
     recorder.redirected(address, fault.target_node);
     return result;
   }
@@ -227,18 +232,18 @@ struct LiveInjector::Mechanism {
   void heal(const scenario::MigrateSlot& migration) { administrator().heal(migration); }
 
   Injection delete_keys(const Command& command) {
-    Reply reply = server().call(command);
+    Reply reply = redis().call(command);
     if (reply.text.starts_with("READONLY")) {
-      server().call({"CONFIG", "SET", "replica-read-only", "no"});
-      reply = server().call(command);
-      server().call({"CONFIG", "SET", "replica-read-only", "yes"});
+      redis().call({"CONFIG", "SET", "replica-read-only", "no"});
+      reply = redis().call(command);
+      redis().call({"CONFIG", "SET", "replica-read-only", "yes"});
     }
     if (reply.is_error() || reply.is_integer(0)) return {Outcome::no_effect, "no key was deleted"};
     return {Outcome::verified, "the server executed " + std::string(command[0])};
   }
   Injection inject(const scenario::Evict& evict) { return delete_keys({"DEL", evict.key}); }
   Injection inject(const scenario::Flush&) {
-    const std::string databases = server().call({"INFO", "keyspace"}).text;
+    const std::string databases = redis().call({"INFO", "keyspace"}).text;
     if (databases.find("keys=") == std::string::npos) return {Outcome::unverified};
     return delete_keys({"FLUSHALL"});
   }
@@ -264,7 +269,7 @@ void LiveInjector::heal(const ResolvedFault& fault) {
 }
 
 bool LiveInjector::is_running(const ResolvedFault& fault) {
-  if (fault.target_client == 0) return cluster_.server(fault.target).running();
+  if (fault.target_client == 0) return Mechanism{*this, fault}.server().running();
   return hooks_.client(fault.target).process().running();
 }
 

@@ -1,4 +1,4 @@
-// Injects faults into real Redis servers, client processes and the proxied links between them.
+// Injects faults into real servers, client processes and the proxied links between them.
 // Its functions throw EnvironmentFailure if a process does not react as expected.
 #pragma once
 
@@ -23,8 +23,10 @@ class LiveInjector final : public faults::FaultInjector {
     std::function<void(const std::string& name)> server_restarted;
   };
 
-  LiveInjector(const scenario::Scenario& scenario, TestCluster& cluster, Hooks hooks)
-      : scenario_(scenario), cluster_(cluster), hooks_(std::move(hooks)) {}
+  // `locks` is the same object as `cluster` if the lock uses Redis.
+  LiveInjector(const scenario::Scenario& scenario, Backend& locks, TestCluster& cluster,
+               Hooks hooks)
+      : scenario_(scenario), locks_(locks), cluster_(cluster), hooks_(std::move(hooks)) {}
 
   faults::Support supports(const scenario::FaultSpec& fault) const override;
   faults::Injection inject(const faults::ResolvedFault& fault) override;
@@ -46,6 +48,7 @@ class LiveInjector final : public faults::FaultInjector {
   };
 
   const scenario::Scenario& scenario_;
+  Backend& locks_;
   TestCluster& cluster_;
   Hooks hooks_;
   std::vector<PendingDrop> pending_drops_;

@@ -20,6 +20,7 @@
 #include "scenarios/live/backends/redis/role_watcher.h"
 #include "scenarios/live/backends/redis/test_cluster.h"
 #include "scenarios/live/backends/redis/write_outage_watcher.h"
+#include "scenarios/live/backends/scripted_backend.h"
 #include "scenarios/live/client/client_process.h"
 #include "scenarios/live/host_stall.h"
 #include "scenarios/live/live_history.h"
@@ -61,13 +62,16 @@ class LiveRun final : faults::FaultHost {
         history_(history),
         existing_(existing),
         interrupted_(interrupted),
+        scripted_(scenario.is_redis()
+                      ? nullptr
+                      : start_scripted_backend(scenario, history.setup, interrupted)),
         cluster_(existing == nullptr ? TestCluster(scenario, history, options.redis_server)
                                      : TestCluster(scenario, history, *existing)),
         start_(load_drivers() + kWarmUp),
         record_(history, start_),
         roles_(scenario, cluster_, record_, history),
         write_outages_(scenario, cluster_, record_, history),
-        injector_(scenario, cluster_,
+        injector_(scenario, locks_, cluster_,
                   {[this](const std::string& name) -> auto& { return latest_incarnation(name); },
                    [this](const std::string& name) { start_client(name, host_now()); },
                    [this](const std::string& server) { roles_.restarted(server); }}),
@@ -111,6 +115,7 @@ class LiveRun final : faults::FaultHost {
  private:
   // -- faults::FaultHost
   Instant now() override { return host_now(); }
+  std::string leader() override { return locks_.leader(); }
   void set_timer(Instant at, sim::Action action) override { timers_.emplace(at, action); }
   void record(const Event& event, Instant at, std::string_view note) override {
     note.empty() ? record_.add(at, event) : record_.add(at, event, std::string(note));
@@ -142,7 +147,8 @@ class LiveRun final : faults::FaultHost {
     config.client = name;
     config.actor = static_cast<history::ActorId>(history_.actors.find(name));
     config.start_at = start.time_since_epoch().count();
-    config.addresses = cluster_.addresses(name);
+    config.addresses = locks_.addresses(name);
+    if (scripted_) config.addresses.push_back(cluster_.addresses(name).front());
     config.failpoint_hits = failpoint_hits_[config.actor];
     if (existing_ != nullptr) {
       config.key_prefix = existing_->key_prefix();
@@ -231,6 +237,7 @@ class LiveRun final : faults::FaultHost {
         while (gate->is_closed()) open_gate(latest_incarnation(client), *gate);
       }
       if (const auto how = cluster_.unexpected_exit()) throw ProcessDied(*how);
+      if (const auto how = locks_.unexpected_exit()) throw ProcessDied(*how);
       for (auto& client : clients_) {
         if (const auto how = client->unexpected_exit()) throw ProcessDied(*how);
       }
@@ -291,7 +298,9 @@ class LiveRun final : faults::FaultHost {
   history::History& history_;
   const ExistingServers* existing_;  // Null if the run starts its own servers.
   const std::atomic<bool>& interrupted_;
+  std::unique_ptr<Backend> scripted_;  // Null if the lock uses Redis.
   TestCluster cluster_;
+  Backend& locks_ = scripted_ ? *scripted_ : cluster_;
   StallDetector host_;
   Duration stall_{};
   std::vector<std::unique_ptr<ClientProcess>> clients_;

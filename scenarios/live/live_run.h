@@ -1,4 +1,4 @@
-// Runs a scenario once against real Redis servers, with one process per client, and checks the
+// Runs a scenario once against real servers, with one process per client, and checks the
 // resulting history.
 #pragma once
 

@@ -24,24 +24,6 @@ namespace {
 using holdfast::detail::LoopCore;
 using namespace std::chrono_literals;
 
-// Returns true if connecting to `address` fails with ECONNREFUSED. A timeout does not count: the
-// server may be remote, or paused with a full backlog.
-bool refuses(const SocketAddress& address, Duration timeout = 20ms) {
-  const int fd = socket(address.storage.ss_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
-  if (fd < 0) return false;
-  int error = 0;
-  if (connect(fd, address.get(), address.length) != 0) {
-    pollfd outcome{fd, POLLOUT, 0};
-    socklen_t length = sizeof error;
-    const auto left = std::chrono::ceil<std::chrono::milliseconds>(timeout).count();
-    poll(&outcome, 1, static_cast<int>(left));
-    getsockopt(fd, SOL_SOCKET, SO_ERROR, &error, &length);
-  }
-  const bool refused = error == ECONNREFUSED;
-  close(fd);
-  return refused;
-}
-
 class Link final : public ProxyLink {
  public:
   Link(LoopCore& core, std::string name, const SocketAddress& target, Traffic carries)
@@ -244,6 +226,22 @@ class Link final : public ProxyLink {
 };
 
 }  // namespace
+
+bool refuses(const SocketAddress& address, Duration timeout) {
+  const int fd = socket(address.storage.ss_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+  if (fd < 0) return false;
+  int error = 0;
+  if (connect(fd, address.get(), address.length) != 0) {
+    pollfd outcome{fd, POLLOUT, 0};
+    socklen_t length = sizeof error;
+    const auto left = std::chrono::ceil<std::chrono::milliseconds>(timeout).count();
+    poll(&outcome, 1, static_cast<int>(left));
+    getsockopt(fd, SOL_SOCKET, SO_ERROR, &error, &length);
+  }
+  const bool refused = error == ECONNREFUSED;
+  close(fd);
+  return refused;
+}
 
 struct Proxy::State {
   LoopCore core;

@@ -12,6 +12,10 @@
 
 namespace holdfast::live {
 
+// Returns true if connecting to `address` fails with ECONNREFUSED. A timeout does not count: the
+// server may be remote, or paused with a full backlog.
+bool refuses(const SocketAddress& address, Duration timeout = std::chrono::milliseconds(20));
+
 class Proxy {
  public:
   Proxy();

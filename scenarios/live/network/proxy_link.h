@@ -16,8 +16,8 @@
 namespace holdfast::live {
 
 enum class Traffic : std::uint8_t {
-  commands,     // RESP. Faults and counters apply to whole requests and replies.
-  replication,  // Raw bytes, because an RDB transfer is not framed as RESP.
+  commands,  // RESP. Faults and counters apply to whole requests and replies.
+  bytes,     // Anything else: replication with its RDB transfer, or another backend's protocol.
 };
 
 // to_server is the direction from the side that connected (a client or replica) to the target.

@@ -80,7 +80,7 @@ inline std::string call_port(std::uint16_t port, const Command& command, Duratio
 class LiveBackend final : public Backend {
  public:
   LiveBackend(const scenario::Scenario& scenario, history::History& names)
-      : cluster_(scenario, names), injector_(scenario, cluster_, {}) {}
+      : cluster_(scenario, names), injector_(scenario, cluster_, cluster_, {}) {}
   FaultInjector& injector() override { return injector_; }
   std::string call(const Command& command, Duration timeout) override {
     return call_port(cluster_.link("A", "n1").port(), command, timeout);

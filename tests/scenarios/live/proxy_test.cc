@@ -180,7 +180,7 @@ TEST(Proxy, AHeldReplicationLinkLosesTheLockWhenTheMasterDies) {
   test::Servers servers;
   const auto master = servers.start("n1");
   Proxy proxy;
-  ProxyLink& link = proxy.open("n1r-n1", master->port(), Traffic::replication);
+  ProxyLink& link = proxy.open("n1r-n1", master->port(), Traffic::bytes);
   RedisOptions options = servers.options("n1r");
   options.replica_of = MasterAddress{"127.0.0.1", link.port()};
   const auto replica = servers.start(options);
@@ -205,7 +205,7 @@ TEST(Proxy, AnUndisturbedReplicationLinkKeepsTheLock) {
   test::Servers servers;
   const auto master = servers.start("n1");
   Proxy proxy;
-  ProxyLink& link = proxy.open("n1r-n1", master->port(), Traffic::replication);
+  ProxyLink& link = proxy.open("n1r-n1", master->port(), Traffic::bytes);
   RedisOptions options = servers.options("n1r");
   options.replica_of = MasterAddress{"127.0.0.1", link.port()};
   const auto replica = servers.start(options);

@@ -47,7 +47,7 @@ class SentinelTopology final : public Topology {
         mesh_(proxy_, setup.folder) {
     const live::ServerBinary binary = live::find_server_binary();
     for (const auto& spec : scenario_.servers) {
-      mesh_.add_server(spec.name, live::Traffic::replication);
+      mesh_.add_server(spec.name, live::Traffic::bytes);
     }
     for (const auto& name : scenario_.sentinels) mesh_.add_server(name, live::Traffic::commands);
     for (const auto& spec : scenario_.servers) {

@@ -146,14 +146,10 @@ std::string RedisProcess::last_log_errors() const {
   return text;
 }
 
-void RedisProcess::fail(const std::string& what) const {
-  throw EnvironmentFailure("redis-server " + options_.name + " (port " +
-                           std::to_string(options_.port) + ") " + what + last_log_errors());
+std::string RedisProcess::describe(const std::string& problem) const {
+  return "redis-server " + options_.name + " (port " + std::to_string(options_.port) + ") " +
+         problem + last_log_errors();
 }
-
-FaultEvidence RedisProcess::stop() { return child_->stop(); }
-
-FaultEvidence RedisProcess::cont() { return child_->cont(); }
 
 FaultEvidence RedisProcess::kill_hard() {
   if (const auto why = unexpected_exit()) throw EnvironmentFailure(*why);
@@ -248,12 +244,6 @@ std::int64_t RedisProcess::replication_offset() {
   std::int64_t offset = 0;
   std::from_chars(text.data(), text.data() + text.size(), offset);
   return offset;
-}
-
-std::optional<std::string> RedisProcess::unexpected_exit() {
-  if (killed_ || child_->running()) return std::nullopt;
-  return "redis-server " + options_.name + " (port " + std::to_string(options_.port) +
-         ") exited unexpectedly: " + child_->exit_description() + last_log_errors();
 }
 
 }  // namespace holdfast::live

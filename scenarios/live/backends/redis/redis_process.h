@@ -15,10 +15,9 @@
 #include <holdfast/redis_client.h>
 
 #include "scenarios/format/model.h"
+#include "scenarios/live/backends/backend.h"
 #include "scenarios/live/backends/redis/command_connection.h"
 #include "scenarios/live/backends/redis/server_binary.h"
-#include "scenarios/process/child_process.h"
-#include "scenarios/process/fault_evidence.h"
 
 namespace holdfast::live {
 
@@ -41,28 +40,25 @@ struct RedisOptions {
   std::filesystem::path configuration = {};
 };
 
-class RedisProcess {
+class RedisProcess final : public ServerProcess {
  public:
   // Starts the server and waits until it replies to PING.
   RedisProcess(const ServerBinary& binary, RedisOptions options);
-  ~RedisProcess();  // Kills the server and leaves its directory in place.
+  ~RedisProcess() override;  // Kills the server and leaves its directory in place.
   RedisProcess(const RedisProcess&) = delete;
   RedisProcess& operator=(const RedisProcess&) = delete;
 
   const std::string& name() const noexcept { return options_.name; }
-  std::uint16_t port() const noexcept { return options_.port; }
+  std::uint16_t port() const override { return options_.port; }
   pid_t pid() const noexcept { return child_->pid(); }
 
-  // Pause and resume the server with SIGSTOP and SIGCONT.
-  FaultEvidence stop();
-  FaultEvidence cont();
-  // Sends SIGKILL and waits for the exit. Writes that were not persisted are lost.
-  FaultEvidence kill_hard();
+  FaultEvidence kill_hard() override;
+  FaultEvidence restart() override { return restart(options_.persistence, options_.replica_of); }
   // Restarts the server on the same port. It loads the files that `persistence` uses. With
   // Persistence::none, the data files are deleted first.
   FaultEvidence restart(scenario::Persistence persistence, std::optional<MasterAddress> replica_of);
   // Sends REPLICAOF NO ONE and verifies the result with ROLE.
-  FaultEvidence promote();
+  FaultEvidence promote() override;
   // Sends REPLICAOF and verifies the result with ROLE. Does not wait for synchronization.
   FaultEvidence follow(const MasterAddress& master);
 
@@ -78,25 +74,17 @@ class RedisProcess {
   std::string info(const std::string& section, const std::string& field);
   std::int64_t replication_offset();  // For a replica, the offset that it has applied.
 
-  bool running() { return child_->running(); }  // Also true while the server is paused.
-  // Returns true if the server is running and not paused.
-  bool is_responsive() { return child_->running() && !child_->stopped(); }
-  // Returns an error message if the server exited without a call to kill_hard().
-  std::optional<std::string> unexpected_exit();
-
  private:
   void launch();
   bool wait_until_ready();
   std::vector<std::string> arguments() const;
   std::string last_log_errors() const;  // Each error is preceded by "; ".
-  [[noreturn]] void fail(const std::string& what) const;
+  std::string describe(const std::string& problem) const override;
   void expect_role(const std::string& role, const std::string& after);
 
   ServerBinary binary_;
   RedisOptions options_;
-  std::unique_ptr<ChildProcess> child_;
   std::unique_ptr<CommandConnection> commands_;
-  bool killed_ = false;  // kill_hard() was called.
 };
 
 }  // namespace holdfast::live

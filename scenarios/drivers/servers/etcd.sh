@@ -1,0 +1,27 @@
+# One member of an etcd cluster. scenarios/docs/backends.md describes the actions and variables.
+set -euo pipefail
+unset "${!ETCD@}"
+url=http://127.0.0.1
+
+case $1 in
+  version)
+    command -v etcdctl >/dev/null
+    etcd --version | sed -n 's/^etcd Version:/etcd/p'
+    ;;
+  run)
+    id=0 members=
+    for ports in $SERVER_PEERS; do
+      members+=,m$((++id))=$url:${ports%:*}
+      [ "$id" != "$SERVER_ID" ] || peer=$url:${ports%:*}
+    done
+    exec etcd --name "m$SERVER_ID" --data-dir "$SERVER_DATA" --initial-cluster "${members#,}" \
+      --listen-peer-urls "$peer" --initial-advertise-peer-urls "$peer" \
+      --listen-client-urls "$url:$SERVER_PORT" --advertise-client-urls "$url:$SERVER_PORT" \
+      --logger zap --log-level error
+    ;;
+  role)
+    # The fifth column is IS LEADER. A member replies only after it has joined the cluster.
+    etcdctl --endpoints "$url:$SERVER_PORT" --command-timeout 2s endpoint status |
+      awk -F ', ' '{ print $5 == "true" ? "leader" : "follower" }'
+    ;;
+esac
