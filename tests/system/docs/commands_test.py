@@ -15,8 +15,8 @@ from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[3]
 PROGRAM = Path(sys.argv[1]).resolve()
-# Matches a fenced block, a link or inline code.
-PARTS = re.compile(r"^```(\w*)\n(.*?)^```|\[[^]`]*`[^]]*\]\(|`([^`]+)`", re.M | re.S)
+# Matches a fenced block or inline code.
+PARTS = re.compile(r"^```(\w*)\n(.*?)^```|`([^`]+)`", re.M | re.S)
 # The edits that the tutorial describes in prose: its inline code, the old text and the new text.
 EDITS = {
     '"watchdog": true': ('"watchdog": false', '"watchdog": true'),
@@ -95,13 +95,12 @@ class Pages(unittest.TestCase):
                 self.follow_block(language, block, names)
             elif inline in EDITS:
                 self.edit(*EDITS[inline])
+            elif re.fullmatch(r"holdfast (?!list)\w+", inline):  # The text only names the command.
+                self.execute(inline + " --help")
             elif re.match(r"(build/release/)?holdfast\s", inline):
                 self.execute(" ".join(inline.split()))
             elif inline == "--world live":
                 self.execute(f"{self.commands[-1]} {inline}")
-        self.check_status()
-        for command in re.findall(r"\[`(holdfast \w+)`\]", text):
-            self.execute(command + " --help")
         self.check_status()
         self.assertGreaterEqual(len(self.commands), 7)
 
