@@ -14,6 +14,7 @@ def create(backend, ports, key, timeout):
         "postgresql": (f"psql -X -h 127.0.0.1 -p {ports[0]} -U holdfast postgres",
                        f"CREATE TABLE {key} ()", "CREATE TABLE"),
     }[backend]
+    command = "setpriv --pdeathsig KILL " + command  # A killed Holdfast ends only the driver itself.
     try:
         result = subprocess.run(command.split(), input=text, text=True, capture_output=True, timeout=timeout)
     except subprocess.TimeoutExpired:
