@@ -55,7 +55,7 @@ Explanation explain(const history::History& history, const check::CheckResult& c
                     std::optional<check::Invariant> focus = std::nullopt,
                     const RedundantFaults& redundant_faults = std::nullopt);
 
-// The full record of a run that violated an invariant.
+// The full record of a run that violated an invariant or was traced.
 struct ViolationRun {
   std::uint64_t seed = 0;
   std::string reproduce;         // The command line that repeats the run.
@@ -66,6 +66,7 @@ struct ViolationRun {
   Explanation explanation;
   std::string html_path = {};  // Empty until the HTML page has been written.
   std::vector<TestedFix> fixes = {};
+  bool is_trace = false;  // The page shows the whole run, which need not have a violation.
 };
 
 struct InvariantCount {
@@ -108,6 +109,7 @@ struct ScenarioResult {
   // first.
   std::vector<ViolationRun> violations;
   std::string text = {};  // The scenario's source text. If empty, it is read from `file`.
+  std::vector<ViolationRun> traces = {};  // The first run, if a trace was requested.
 };
 
 struct Report {

@@ -5,6 +5,10 @@
 program_packages="g++ cmake ninja-build pkg-config libhiredis-dev libboost-program-options-dev
   nlohmann-json3-dev libuv1-dev liblua5.1-0-dev libmd-dev libfmt-dev node-d3-zoom redis-tools"
 
+as_root() {
+  if [ "$EUID" = 0 ]; then "$@"; else sudo "$@"; fi
+}
+
 # Installs those of the given packages that are missing. Returns 3 on failure. Without apt, only lists
 # the packages; CMake or the program then reports what is missing.
 install_missing() {
@@ -22,15 +26,11 @@ install_missing() {
   done
   [ "${#missing[@]}" -gt 0 ] || return 0
   echo "installing Debian packages: ${missing[*]}"
-  local as_root=()
-  if [ "$(id -u)" != 0 ]; then
-    command -v sudo >/dev/null || { echo "need root or sudo to install: ${missing[*]}" >&2; return 3; }
-    as_root=(sudo)
-  fi
+  as_root true || { echo "need root or sudo to install: ${missing[*]}" >&2; return 3; }
   local log
   log=$(mktemp)
-  if ! { "${as_root[@]}" apt-get update -qq &&
-         "${as_root[@]}" env DEBIAN_FRONTEND=noninteractive apt-get install -y -qq \
+  if ! { as_root apt-get update -qq &&
+         as_root env DEBIAN_FRONTEND=noninteractive apt-get install -y -qq \
            --no-install-recommends "${missing[@]}"; } >"$log" 2>&1 </dev/null; then
     tail -n 20 "$log" >&2
     rm -f "$log"
@@ -38,6 +38,31 @@ install_missing() {
   fi
   rm -f "$log"
 }
+
+# usage: install_without_service SERVICE PACKAGE...
+# Like install_missing, but does not start or enable a new service.
+install_without_service() (
+  service=$1
+  shift
+  if [ -e "/etc/init.d/$service" ] || ! command -v apt-get >/dev/null; then
+    install_missing "$@"
+    exit
+  fi
+  # Debian's packages start their service unless this program forbids it.
+  policy=/usr/sbin/policy-rc.d
+  restore() {
+    as_root rm -f $policy
+    [ ! -e $policy.holdfast ] || as_root mv $policy.holdfast $policy
+    # This disables the systemd unit, too.
+    [ ! -e "/etc/init.d/$service" ] || quietly as_root update-rc.d "$service" disable
+  }
+  as_root true || { echo "need root or sudo to install: $*" >&2; exit 3; }
+  [ ! -e $policy ] || as_root mv -n $policy $policy.holdfast
+  trap restore EXIT
+  printf '#!/bin/sh\nexit 101\n' | as_root tee $policy >/dev/null
+  as_root chmod 755 $policy
+  install_missing "$@"
+)
 
 # Runs a command and prints its output only if it fails.
 quietly() {

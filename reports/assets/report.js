@@ -1,49 +1,51 @@
-// Filters the event table of a violation page. The rest of the page works without JavaScript.
-(function () {
+// Filters the table rows that have `data-tags`, and reveals the target of a link.
+(() => {
   "use strict";
   const form = document.getElementById("filter");
-  const table = document.getElementById("events");
-  if (!form || !table) return;
-  const rows = Array.from(table.tBodies[0].rows);
-  const words = document.getElementById("filter-words");
-  const who = document.getElementById("filter-who");
-  const causes = document.getElementById("filter-causes");
-  const count = document.getElementById("filter-count");
+  const rows = [...document.querySelectorAll("tr[data-tags]")];
+
+  // Shows the rows that contain every search word and every selected tag.
   function applyFilter() {
-    const wanted = words.value.toLowerCase().split(/\s+/).filter(Boolean);
-    let shown = 0;
-    rows.forEach(function (row) {
-      const text = row.textContent.toLowerCase();
-      let matches = wanted.every(function (word) { return text.indexOf(word) >= 0; });
-      if (who.value) {
-        const names = " " + row.getAttribute("data-who") + " ";
-        matches = matches && names.indexOf(" " + who.value + " ") >= 0;
-      }
-      if (causes.checked) matches = matches && row.classList.contains("is-cause");
-      row.hidden = !matches;
-      if (matches) shown += 1;
-    });
-    count.textContent = shown + " of " + rows.length;
+    const words = form.querySelector("[type=search]").value.toLowerCase().split(/\s+/);
+    const tags = [...form.querySelectorAll(":checked")].map((input) => input.value).filter(Boolean);
+    for (const row of rows) {
+      row.hidden = !words.every((word) => searchText(row).includes(word)) ||
+        !tags.every((tag) => row.dataset.tags.split(" ").includes(tag));
+    }
+    for (const group of new Set(rows.map((row) => row.parentNode))) {
+      group.hidden = !group.querySelector("[data-tags]:not([hidden])");
+    }
+    form.querySelector("output").value = `${rows.filter((row) => !row.hidden).length} of ${rows.length}`;
   }
-  // Scrolls to the row named in the URL fragment. Clears the filter if it hides that row.
-  function reveal() {
-    const id = decodeURIComponent(location.hash.slice(1));
-    const row = id && document.getElementById(id);
-    if (!row) return;
-    const details = row.closest("details");
-    if (details) details.open = true;
-    if (row.hidden) {
-      words.value = "";
-      who.value = "";
-      causes.checked = false;
+
+  // Omits collapsed lists, because they name every invariant in every row.
+  function searchText(row) {
+    const parts = row.querySelectorAll("td:not(:has(details)), .links, summary");
+    return [...parts].map((part) => part.textContent).join(" ").toLowerCase();
+  }
+
+  function reveal(fragment) {
+    const target = document.getElementById(fragment.slice(1));
+    if (!target || target.closest("#causes")) return;
+    target.closest("details")?.setAttribute("open", "");
+    if (target.hidden) {
+      form.reset();
       applyFilter();
     }
-    row.scrollIntoView({ block: "center" });
+    target.scrollIntoView({ block: target.matches("tr") ? "center" : "start" });
   }
-  form.hidden = false;
-  form.addEventListener("submit", function (event) { event.preventDefault(); });
-  form.addEventListener("input", applyFilter);
-  window.addEventListener("hashchange", reveal);
-  applyFilter();
-  if (location.hash) reveal();
+
+  if (form) {
+    form.hidden = false;
+    form.addEventListener("submit", (event) => event.preventDefault());
+    form.addEventListener("input", applyFilter);
+    applyFilter();
+  }
+  for (const type of ["load", "hashchange"]) addEventListener(type, () => reveal(location.hash));
+  addEventListener("click", (event) => {
+    // Following a link to the current fragment fires no event.
+    if (event.target.closest("a")?.getAttribute("href") !== location.hash) return;
+    event.preventDefault();
+    reveal(location.hash);
+  });
 })();

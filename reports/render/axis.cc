@@ -63,7 +63,7 @@ bool cut(Nanos total, const std::vector<Interval>& gaps, Interval important, std
   return true;
 }
 
-// Chooses the fewest breaks that make `important` visible and leave no gap wider than half the
+// Chooses the fewest breaks that make `important` visible and leave no gap wider than 2/3 of the
 // axis. If that is impossible, uses all worthwhile breaks.
 Cuts choose(Nanos total, const std::vector<Interval>& gaps, Interval important) {
   Cuts best;
@@ -75,7 +75,7 @@ Cuts choose(Nanos total, const std::vector<Interval>& gaps, Interval important) 
     const bool cut_inside = uncut(important, gaps, count) < important.end - important.begin;
     const bool seen =
         important.empty() || cut_inside || (important.end - important.begin) >= cuts.visible / 16;
-    if (seen && longest <= cuts.visible / 2) break;
+    if (seen && longest <= cuts.visible / 3 * 2) break;
   }
   return best;
 }

@@ -9,7 +9,7 @@
 
 namespace holdfast::report {
 
-// Tenths of an SVG unit. Integer coordinates make the output identical with every compiler.
+// About a tenth of a pixel. Integer coordinates make the output identical with every compiler.
 using Tenths = std::int64_t;
 
 class Axis {

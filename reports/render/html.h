@@ -1,4 +1,4 @@
-// Renders self-contained HTML pages. Only the event filter needs JavaScript.
+// Renders self-contained HTML pages. Only zooming and filtering need JavaScript.
 #pragma once
 
 #include <string>
@@ -8,7 +8,7 @@
 
 namespace holdfast::report {
 
-// Renders the page for one violation. `scenario_text` is shown at the end unless it is empty.
+// Renders the page for one run. `scenario_text` is shown at the end unless it is empty.
 std::string render_html(const ScenarioResult& scenario, const ViolationRun& run,
                         std::string_view scenario_text);
 

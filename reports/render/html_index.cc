@@ -1,100 +1,136 @@
-// Renders index.html, which lists all scenarios and links to their violations.
-#include <fmt/format.h>
+// Renders index.html: one row for each scenario and one column for each world.
+#include <algorithm>
+#include <filesystem>
+#include <map>
+#include <set>
+#include <utility>
 
+#include "reports/explain/record.h"
 #include "reports/explain/text.h"
-#include "reports/render/escape.h"
 #include "reports/render/html.h"
-#include "reports/render/html_parts.h"
+#include "reports/render/markup.h"
 #include "reports/render/outcome.h"
 
 namespace holdfast::report {
 namespace {
 
-// Returns the percent-encoded file name of `path`, for use as a relative link.
-std::string link_to(const std::string& path) {
-  const std::string name = path.substr(path.find_last_of('/') + 1);
-  std::string link;
-  for (const char c : name) {
-    const bool plain = (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') ||
-                       c == '.' || c == '_' || c == '-';
-    link += plain ? std::string(1, c) : fmt::format("%{:02X}", static_cast<unsigned char>(c));
-  }
-  return link;
-}
+using IndexRow = std::vector<const ScenarioResult*>;  // The results of one scenario.
 
-std::string violations(const ScenarioResult& scenario) {
-  std::string out;
-  for (const ViolationRun& run : scenario.violations) {
+Html page_links(const std::vector<ViolationRun>& runs) {
+  Html out;
+  for (const ViolationRun& run : runs) {
     if (run.html_path.empty()) continue;
-    out += fmt::format("<div><a href=\"{}\">seed {}</a>: {}</div>", link_to(run.html_path),
-                       run.seed, escape_markup(run.explanation.sentence));
+    out += html(R"(<a href="{}" title="{}">{}</a> )",
+                file_name(std::filesystem::path(run.html_path).filename().string()),
+                run.explanation.sentence,
+                run.is_trace ? "trace" : check::name(run.explanation.invariant));
   }
   return out;
 }
 
 // Lists how often each invariant held, was violated or was not checked.
-std::string invariants(const ScenarioResult& scenario) {
-  if (scenario.invariants.empty()) return "";
-  std::string out = "<details><summary>invariants</summary>";
+Html invariant_counts(const ScenarioResult& scenario) {
+  Html out;
   for (const InvariantCount& count : scenario.invariants) {
-    std::string states = fmt::format("held in {}", grouped(count.held));
-    if (count.violated > 0) states += fmt::format(", violated in {}", grouped(count.violated));
-    if (count.first_violated_seed) states += fmt::format(" (seed {})", *count.first_violated_seed);
-    if (count.not_checked > 0) {
-      states += fmt::format(", not checked in {} ({})", grouped(count.not_checked),
-                            escape_markup(count.not_checked_reason));
-    }
-    out += fmt::format("<div{}>{}: {}</div>", count.met ? "" : " class=\"bad\"",
-                       check::name(count.invariant), states);
+    Html text = html("{}: held in {}", check::name(count.invariant), grouped(count.held));
+    if (count.violated > 0) text += html(", violated in {}", grouped(count.violated));
+    if (count.first_violated_seed) text += html(" (seed {})", *count.first_violated_seed);
+    if (count.not_checked > 0)
+      text +=
+          html(", not checked in {} ({})", grouped(count.not_checked), count.not_checked_reason);
+    out += count.met ? html("<li>{}</li>", text) : html(R"(<li class="bad">{}</li>)", text);
   }
-  return out + "</details>";
+  return out;
 }
 
-std::string row(const ScenarioResult& scenario) {
-  std::string verdict = escape_markup(scenario.verdict_text);
-  if (!scenario.environment_failure.empty()) {
-    verdict +=
-        fmt::format("<div class=\"bad\">{}</div>", escape_markup(scenario.environment_failure));
+bool has_violation(const ScenarioResult* result) {
+  const auto is_violated = [](const InvariantCount& count) { return count.violated > 0; };
+  return !result->violations.empty() || std::ranges::any_of(result->invariants, is_violated);
+}
+
+Html result_cell(const ScenarioResult& result) {
+  Html badge = html_badge(result.interrupted ? "plain" : "bad", mark(result));
+  if (result.met) badge = html_badge("good", "no violation");
+  if (result.met && result.checked == 0) badge = html_badge("plain", "not checked");
+  if (result.met && has_violation(&result)) badge = html_badge("warn", "violated as expected");
+  return html_template("result.html", {{"badge", badge},
+                                       {"violations", page_links(result.violations)},
+                                       {"traces", page_links(result.traces)},
+                                       {"verdict", full_verdict(result)},
+                                       {"expectation", result.expectation_text},
+                                       {"invariants", invariant_counts(result)},
+                                       {"world", world_text(result)},
+                                       {"seconds", html("{:.1f}", result.seconds)}});
+}
+
+// Returns the name of the scenario's folder.
+std::string topic_of(const ScenarioResult& result) {
+  const std::string folder = std::filesystem::path(result.file).parent_path().filename();
+  return folder.empty() || folder.starts_with('.') ? "scenarios" : folder;
+}
+
+// Returns the tag by which the page filters and counts a row.
+std::string_view status_of(const IndexRow& row) {
+  if (!std::ranges::all_of(row, &ScenarioResult::met)) return "unmet";
+  return std::ranges::any_of(row, has_violation) ? "expected" : "clean";
+}
+
+Html index_row(const IndexRow& row, const std::vector<std::string>& worlds) {
+  Html cells;
+  for (const std::string& world : worlds) {
+    Html cell;
+    for (const ScenarioResult* result : row) {
+      if (result->world == world) cell += result_cell(*result);
+    }
+    cells += html("<td>{}</td>", cell.markup.empty() ? Html("not run") : cell);
   }
-  if (!scenario.met && !scenario.not_met_reason.empty()) {
-    verdict += fmt::format("<div class=\"bad\">{}</div>", escape_markup(scenario.not_met_reason));
-  }
-  if (!scenario.retry_reason.empty()) {
-    verdict += fmt::format("<div>retried after an inconclusive attempt: {}</div>",
-                           escape_markup(scenario.retry_reason));
-  }
-  return fmt::format(
-      "<tr><td "
-      "class=\"mark\">{}</td><td>{}</td><td>{}</td><td>{}</td><td>{}</td><td>{}{}{}</td><td "
-      "class=\"number\">{:.1f} s</td></tr>\n",
-      scenario.met ? "ok" : fmt::format("<span class=\"bad\">{}</span>", mark(scenario)),
-      escape_markup(scenario.name), escape_markup(world_text(scenario)),
-      escape_markup(scenario.description), escape_markup(scenario.expectation_text), verdict,
-      violations(scenario), invariants(scenario), scenario.seconds);
+  const ScenarioResult& first = *row.front();
+  const bool differs =
+      first.met != row.back()->met || has_violation(&first) != has_violation(row.back());
+  return html("<tr data-tags=\"{}{} topic-{}\"><td><b>{}</b><p>{}</p></td>{}</tr>\n",
+              status_of(row), differs ? " differs" : "", file_name(topic_of(first)), first.name,
+              first.description, cells);
 }
 
 }  // namespace
 
 std::string render_index(const Report& report) {
-  std::string body = fmt::format("<main>\n<p class=\"over\">holdfast {}</p>\n<h1>{}</h1>\n",
-                                 escape_markup(report.program_version), headline(report));
-  if (report.interrupted) {
-    body += fmt::format("<p class=\"bad\">{}</p>\n", interruption(report));
+  std::map<std::pair<std::string, std::string>, IndexRow> rows;
+  std::vector<std::string> worlds;
+  std::set<std::string> topics;
+  std::uint64_t runs = 0;
+  for (const ScenarioResult& result : report.scenarios) {
+    rows[{result.name, result.file}].push_back(&result);
+    if (!contains(worlds, result.world)) worlds.push_back(result.world);
+    topics.insert(topic_of(result));
+    runs += result.runs;
   }
-  body +=
-      "<div class=\"table\"><table>\n"
-      "<thead><tr><th></th><th>scenario</th><th>world</th><th>description</th><th>expectation</"
-      "th><th>verdict and violations</th><th class=\"number\">time</th></tr></thead>\n<tbody>\n";
-  for (const bool met : {false, true}) {  // List failures first.
-    for (const ScenarioResult& scenario : report.scenarios) {
-      if (scenario.met == met) body += row(scenario);
-    }
+  std::map<std::pair<bool, std::string>, Html> groups;  // Unmet expectations sort first.
+  std::map<std::string_view, std::uint64_t> counts;
+  for (const auto& [id, row] : rows) {
+    groups[{status_of(row) != "unmet", topic_of(*row.front())}] += index_row(row, worlds);
+    ++counts[status_of(row)];
   }
-  body +=
-      "</tbody></table></div>\n"
-      "<p>Other formats: <a href=\"report.json\">report.json</a>, <a "
-      "href=\"junit.xml\">junit.xml</a>, <a href=\"report.md\">report.md</a>.</p>\n</main>\n";
-  return html_page("Holdfast report", body, false);
+  HtmlFields fields{{"version", report.program_version},
+                    {"headline", headline(report)},
+                    {"interruption", interruption(report)},
+                    {"runs", grouped(runs)}};
+  for (const char* status : {"unmet", "expected", "clean"})
+    fields[status] = grouped(counts[status]);
+  Html& columns = fields["worlds"];
+  for (const std::string& world : worlds)
+    columns += html("<th>{}</th>", world == "sim" ? "simulated" : world);
+  Html& options = fields["topics"];
+  for (const std::string& topic : topics)
+    options += html(R"(<option value="topic-{}">{}</option>)", file_name(topic), topic);
+  Html& bodies = fields["groups"];
+  for (const auto& [group, members] : groups) {
+    const auto& [is_met, topic] = group;
+    bodies += html("<tbody id=\"{}-{}\"><tr><th colspan=\"{}\">{}{}</th></tr>\n{}</tbody>\n",
+                   is_met ? "topic" : "unmet", file_name(topic), worlds.size() + 1,
+                   is_met ? "" : "Not met: ", topic, members);
+  }
+  return html_page("Holdfast report", "index.html", fields);
 }
 
 }  // namespace holdfast::report

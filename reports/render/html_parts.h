@@ -1,29 +1,17 @@
-// Building blocks of the HTML pages.
+// The parts of a run's page.
 #pragma once
 
-#include <string>
-#include <string_view>
-
-#include "reports/explain/record.h"
 #include "reports/render/excerpt.h"
-#include "reports/report.h"
+#include "reports/render/markup.h"
+#include "reports/render/picture.h"
 
 namespace holdfast::report {
 
-// Wraps `body` in a complete document. Escapes `title`.
-std::string html_page(std::string_view title, const std::string& body, bool with_script);
+// Renders the timeline. A shape links to its event if `rows` contains that event.
+Html html_timeline(const Picture& picture, const Excerpt& rows);
 
-// Renders the events in `rows`, each with the anchor "e<index>". Causes are highlighted.
-std::string html_events(const Record& record, const ViolationRun& run, const Excerpt& rows);
-// Renders the lifetime of each lock key that was set in `rows`, grouped by token.
-std::string html_lock_history(const Record& record, const Excerpt& rows);
-// Renders the lock metrics over time and marks the bucket that contains the violation.
-std::string html_metrics(const Record& record, history::Nanos violation);
-// Renders the checker's result for each invariant.
-std::string html_findings(const check::CheckResult& check_result);
-// Renders the run's locks, servers, clock offsets, faults and clients.
-std::string html_setup(const Record& record, const ViolationRun& run);
-// Returns the time of the explained violation.
-history::Nanos violation_at(const ViolationRun& run);
+// Renders the tables of invariants, events, keys, metrics and settings. Each event in `rows` gets
+// the anchor "e<index>".
+Html html_tables(const Record& record, const ViolationRun& run, const Excerpt& rows);
 
 }  // namespace holdfast::report

@@ -146,6 +146,7 @@ OrderedJson violation_json(const ViolationRun& run) {
   json["rerun_identical"] = run.rerun_identical;
   json["page"] = valid_utf8(run.html_path);
   json["history"] = valid_utf8(history_file(run));
+  if (run.is_trace) json["chrome_trace"] = trace_file(run);
   if (run.redundant_faults) {
     json["redundant_faults"] = run.redundant_faults->faults;
     json["redundant_clocks"] = run.redundant_faults->clocks;
@@ -225,6 +226,7 @@ OrderedJson scenario_json(const ScenarioResult& s) {
   }
   json["violations"] = OrderedJson::array();
   for (const ViolationRun& run : s.violations) json["violations"].push_back(violation_json(run));
+  for (const ViolationRun& run : s.traces) json["traces"].push_back(violation_json(run));
   return json;
 }
 

@@ -3,6 +3,11 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <cstdlib>
+#include <iterator>
+#include <map>
+#include <tuple>
+#include <utility>
 
 #include "reports/explain/explain.h"
 #include "reports/explain/invariants.h"
@@ -13,45 +18,39 @@ namespace {
 
 using history::Nanos;
 
-int lane_of_client(const Picture& picture, const Record& record, history::ActorId actor) {
-  const int colour = colour_of(record.history, actor);
-  for (std::size_t i = 0; i < picture.lanes.size(); ++i) {
-    const Lane& lane = picture.lanes[i];
-    if (colour != 0 && lane.kind == LaneKind::client && lane.colour == colour) {
-      return static_cast<int>(i);
-    }
+// Marks the violation on the lanes that it involves, and returns a lane that names it.
+Lane mark_violation(Picture& picture, const check::Witness& witness, check::Invariant invariant) {
+  const Explainer entry = explainer(invariant);
+  const check::Interval time = picture.violation = witness.overlap;
+  std::string label(entry.label.empty() ? check::name(invariant) : entry.label);
+  if (!time.empty()) label += " " + span(time.end - time.begin);
+  for (Lane& lane : picture.lanes) {
+    const bool is_client =
+        lane.kind == "client" && ((entry.lanes.first && lane.client == witness.first_actor) ||
+                                  (entry.lanes.second && lane.client == witness.second_actor));
+    const bool is_server = entry.lanes.node && lane.kind == "server" && lane.node == witness.node;
+    const bool is_resource =
+        entry.lanes.resource && lane.kind == "resource" && lane.resource == witness.resource;
+    if (is_client || is_server || is_resource) lane.shapes.push_back({"involved", time});
   }
-  return -1;
+  Shape shape{.kind = "overlap", .time = time, .label = label, .floats = true};
+  shape.tooltip = fmt::format("{}: {} to {}", label, seconds(time.begin), seconds(time.end));
+  return {.kind = "violation", .title = "violation", .shapes = {shape}};
 }
 
-Highlight highlight(const Picture& picture, const Record& record, const check::Witness& witness,
-                    check::Invariant invariant) {
-  Highlight light{.from = witness.overlap.begin, .to = witness.overlap.end};
-  const Explainer entry = explainer(invariant);
-  light.label = entry.label.empty() ? check::name(invariant) : entry.label;
-  if (light.to > light.from) light.label += " " + span(light.to - light.from);
-  const auto add_client = [&](history::ActorId actor) {
-    const int lane = lane_of_client(picture, record, actor);
-    if (lane >= 0) light.lanes.push_back(lane);
-  };
-  if (entry.lanes.first) add_client(witness.first_actor);
-  if (entry.lanes.second) add_client(witness.second_actor);
-  const std::string node = node_name(record.history, witness.node);
-  const std::string resource = resource_name(record.history, witness.resource);
-  for (std::size_t i = 0; i < picture.lanes.size(); ++i) {
-    const Lane& lane = picture.lanes[i];
-    const bool server = entry.lanes.node && lane.kind == LaneKind::server && lane.title == node;
-    const bool guarded =
-        entry.lanes.resource && lane.kind == LaneKind::resource && lane.title == resource;
-    if (server || guarded) light.lanes.push_back(static_cast<int>(i));
+Lane cause_lane(const Explanation& explanation) {
+  Lane lane{.kind = "steps", .title = "causes"};
+  for (const Cause& cause : explanation.causes) {
+    const std::string number = std::to_string(lane.shapes.size() + 1);
+    lane.shapes.push_back({"cause", {cause.at, cause.at}, number, cause.text, cause.event});
+    lane.shapes.back().floats = true;
   }
-  std::sort(light.lanes.begin(), light.lanes.end());
-  return light;
+  return lane;
 }
 
 // Returns the time range that covers the violation and its causes, plus a margin.
-check::Interval shown(const Record& record, const Explanation& explanation,
-                      const check::Witness& witness) {
+check::Interval relevant_range(const Record& record, const Explanation& explanation,
+                               const check::Witness& witness) {
   Nanos from = std::min(witness.first.begin, witness.overlap.begin);
   Nanos to = std::max(witness.overlap.end, witness.overlap.begin);
   for (const Cause& cause : explanation.causes) {
@@ -86,92 +85,93 @@ check::Interval narrowed(const Record& record, check::Interval range, Nanos focu
   return range;
 }
 
-std::vector<Nanos> interest(const Picture& picture) {
-  std::vector<Nanos> at;
-  at.reserve(picture.causes.size() + 2 * picture.highlights.size());
-  for (const Mark& cause : picture.causes) at.push_back(cause.at);
-  for (const Highlight& light : picture.highlights) {
-    at.push_back(light.from);
-    at.push_back(light.to);
+// Builds all lanes, without the shapes outside `shown`.
+Picture picture_of_lanes(const Record& record, const ViolationRun& run, check::Interval shown) {
+  Picture picture{.shown = shown, .lanes = {cause_lane(run.explanation), fault_lane(record)}};
+  for (const auto build : {client_lanes, resource_lanes, server_lanes})
+    std::ranges::move(build(record, shown), std::back_inserter(picture.lanes));
+  if (const check::Witness* witness = explained_witness(run)) {
+    Lane lane = mark_violation(picture, *witness, run.explanation.invariant);
+    picture.lanes.insert(picture.lanes.begin() + 2, std::move(lane));
   }
-  for (const Lane& lane : picture.lanes) {
-    for (const Bar& bar : lane.bars) {
-      at.push_back(bar.from);
-      at.push_back(bar.to);
-    }
-    for (const Wedge& wedge : lane.wedges) {
-      at.push_back(wedge.from);
-      at.push_back(wedge.to);
-    }
-    for (const Mark& mark : lane.marks) at.push_back(mark.at);
+  for (Lane& lane : picture.lanes) {
+    std::erase_if(lane.shapes, [&](const Shape& shape) {
+      return shape.time.end < shown.begin || shape.time.begin > shown.end;
+    });
+    // Simultaneous causes and faults appear in the order of their numbers.
+    std::ranges::sort(lane.shapes, {}, [](const Shape& shape) {
+      return std::tuple(shape.time.begin, shape.label.size(), shape.label, shape.event);
+    });
   }
-  std::sort(at.begin(), at.end());
-  at.erase(std::unique(at.begin(), at.end()), at.end());
-  std::erase_if(at,
-                [&picture](Nanos t) { return t < picture.shown.begin || t > picture.shown.end; });
-  return at;
+  std::erase_if(picture.lanes, [](const Lane& lane) {
+    return lane.shapes.empty() && lane.client == 0 && lane.node == 0;
+  });
+  return picture;
 }
 
-// Removes or trims everything outside the displayed time range.
-void clip(Picture& picture) {
-  const check::Interval& window = picture.shown;
-  const auto outside = [&window](const auto& thing) {
-    return thing.to < window.begin || thing.from > window.end;
-  };
-  const auto hidden = [&window](const Mark& mark) {
-    return mark.at < window.begin || mark.at > window.end;
-  };
-  for (Lane& lane : picture.lanes) {
-    std::erase_if(lane.bars, outside);
-    std::erase_if(lane.wedges, outside);
-    std::erase_if(lane.marks, hidden);
-    for (Bar& bar : lane.bars) {
-      bar.from = std::max(bar.from, window.begin);
-      bar.to = std::min(bar.to, window.end);
-    }
-    for (Wedge& wedge : lane.wedges) {
-      wedge.from = std::max(wedge.from, window.begin);
-      wedge.to = std::min(wedge.to, window.end);
-    }
+bool is_involved(const Lane& lane, const Explanation& explanation) {
+  return std::ranges::any_of(lane.shapes, [&](const Shape& shape) {
+    return shape.kind == "involved" ||
+           std::ranges::count(explanation.causes, shape.event, &Cause::event) > 0;
+  });
+}
+
+// Removes lanes that the explanation does not involve, while there are too many of their kind.
+void limit_lanes(Picture& picture, const ViolationRun& run) {
+  std::map<std::string_view, int> count;
+  for (const Lane& lane : picture.lanes) ++count[lane.kind];
+  const std::size_t all = picture.lanes.size();
+  for (auto lane = picture.lanes.end(); lane != picture.lanes.begin();) {
+    --lane;
+    const int first_screen = lane->kind == "server" ? 10 : 4;
+    if (count[lane->kind] <= (run.is_trace ? 50 : first_screen)) continue;
+    if (is_involved(*lane, run.explanation)) continue;
+    --count[lane->kind];
+    lane = picture.lanes.erase(lane);
   }
-  std::erase_if(picture.causes, hidden);
-  for (Highlight& light : picture.highlights) {
-    light.from = std::clamp(light.from, window.begin, window.end);
-    light.to = std::clamp(light.to, window.begin, window.end);
-  }
+  if (picture.lanes.size() < all)
+    picture.caption += fmt::format(" Lanes omitted: {}.", all - picture.lanes.size());
+}
+
+// Limits the number of arrows. Drops routine messages first, and those far from the violation.
+void limit_arrows(Picture& picture) {
+  constexpr std::size_t kMaxArrows = 1'000;
+  if (picture.arrows.size() <= kMaxArrows) return;
+  std::ranges::sort(picture.arrows, {}, [&](const Arrow& arrow) {
+    return std::tuple(arrow.shape.kind == "routine", !arrow.shape.floats,
+                      std::abs(arrow.shape.time.begin - picture.violation.begin));
+  });
+  picture.caption += fmt::format(" Only {} messages are drawn.", grouped(kMaxArrows));
+  picture.arrows.resize(kMaxArrows);
 }
 
 }  // namespace
 
-Picture make_picture(const Record& record, const check::CheckResult& check_result,
-                     const Explanation& explanation) {
-  Picture picture;
-  picture.run_end = record.end;
-  picture.shown = {0, std::max<Nanos>(record.end, 1)};
-  const check::Witness* witness = nullptr;
-  if (!check_result[explanation.invariant].witnesses.empty()) {
-    witness = &primary_witness(check_result, explanation.invariant);
-    picture.shown = narrowed(record, shown(record, explanation, *witness), witness->overlap.begin);
-  }
-  picture.lanes.push_back(fault_lane(record));
-  const std::vector<Lane> clients = client_lanes(record, picture.shown);
-  picture.lanes.insert(picture.lanes.end(), clients.begin(), clients.end());
-  for (Lane& lane : resource_lanes(record, picture.shown, picture.lanes))
-    picture.lanes.push_back(std::move(lane));
-  for (Lane& lane : server_lanes(record, picture.shown)) picture.lanes.push_back(std::move(lane));
-  if (witness != nullptr) {
-    picture.highlights.push_back(highlight(picture, record, *witness, explanation.invariant));
-  }
-  int number = 0;
-  for (const Cause& cause : explanation.causes) {
-    picture.causes.push_back({.kind = MarkKind::cause,
-                              .at = cause.at,
-                              .label = fmt::format("{}", ++number),
-                              .tooltip = cause.text,
-                              .event = cause.event});
-  }
-  clip(picture);
-  picture.interest = interest(picture);
+const check::Witness* explained_witness(const ViolationRun& run) {
+  if (run.check_result[run.explanation.invariant].witnesses.empty()) return nullptr;
+  return &primary_witness(run.check_result, run.explanation.invariant);
+}
+
+Picture make_picture(const Record& record, const ViolationRun& run) {
+  const check::Witness* witness = explained_witness(run);
+  check::Interval shown{0, std::max<Nanos>(record.end, 1)};
+  if (witness != nullptr && !run.is_trace)
+    shown = relevant_range(record, run.explanation, *witness);
+  shown = narrowed(record, shown, witness == nullptr ? 0 : witness->overlap.begin);
+  Picture picture = picture_of_lanes(record, run, shown);
+  picture.caption = fmt::format("{} to {} of a {} run.", seconds(shown.begin), seconds(shown.end),
+                                seconds(record.end));
+  if (record.history.messages.empty()) picture.caption += " Lock messages were not recorded.";
+  if (!record.history.setup.excerpt_of.empty()) picture.caption = "An excerpt of the history.";
+  limit_lanes(picture, run);
+  picture.arrows = message_arrows(record, picture);
+  limit_arrows(picture);
+  return picture;
+}
+
+Picture make_full_picture(const Record& record, const ViolationRun& run) {
+  Picture picture = picture_of_lanes(record, run, {0, record.end});
+  picture.arrows = message_arrows(record, picture);
   return picture;
 }
 

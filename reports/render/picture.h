@@ -1,114 +1,71 @@
-// The contents of a violation's timeline picture: horizontal lanes with bars, wedges and marks.
-// Positions are times. axis.h and svg.h convert them to coordinates.
+// The contents of a run's timeline: lanes with shapes, and arrows between lanes. Positions are
+// times. Each `kind` is a class in assets/timeline.css, which determines the appearance.
 #pragma once
 
-#include <cstdint>
+#include <cstddef>
 #include <string>
+#include <string_view>
 #include <vector>
 
-#include "reports/check/checker.h"
 #include "reports/explain/record.h"
 #include "reports/report.h"
 
 namespace holdfast::report {
 
-enum class BarKind : std::uint8_t {
-  waiting,  // An acquire call is in progress.
-  section,  // The client is in its critical section.
-  window,   // The client's validity window.
-  backed,   // A quorum of servers holds the client's token.
-  paused,
-  down,   // The client or server has crashed.
-  link,   // The server is partitioned from a client or from its master.
-  fault,  // A fault is active.
-};
-
-struct Bar {
-  BarKind kind = BarKind::waiting;
-  history::Nanos from = 0, to = 0;
-  int colour = 0;  // See colour_of().
+struct Shape {
+  std::string_view kind;
+  check::Interval time;  // An instant has no length.
   std::string label = {};
   std::string tooltip = {};
   EventIndex event = kNoEvent;
+  int colour = 0;              // See colour_of(). 0 means the lane's colour.
+  bool floats = false;         // The label may extend beyond the shape.
+  history::Nanos expiry = -1;  // For a key with a TTL: when it expires, and its longest TTL.
+  history::Nanos ttl = 0;
 };
-
-// A key on a server. The wedge's height shows the remaining TTL.
-struct Wedge {
-  history::Nanos from = 0, to = 0;
-  int colour = 0;
-  std::vector<StoredKey::Deadline> deadlines = {};
-  std::string label = {};
-  std::string tooltip = {};
-  EventIndex event = kNoEvent;
-};
-
-enum class MarkKind : std::uint8_t {
-  write_accepted,
-  write_refused,
-  read_accepted,
-  read_refused,
-  clock,     // A clock jumped or changed speed.
-  promoted,  // A server was promoted or demoted.
-  lost,      // A server lost a key or an acknowledged write.
-  deleted,   // A client deleted another client's key.
-  removed,   // The owner deleted its key.
-  expired,
-  notified,  // A client was notified that it lost the lock.
-  fault,     // A fault was injected.
-  cause,     // A numbered step of the explanation.
-};
-
-struct Mark {
-  MarkKind kind = MarkKind::cause;
-  history::Nanos at = 0;
-  int colour = 0;
-  std::string label = {};
-  std::string tooltip = {};
-  EventIndex event = kNoEvent;
-  history::Nanos sent = -1;  // For an access, when the client sent it.
-  int sender = -1;           // For an access, the client's lane.
-};
-
-enum class LaneKind : std::uint8_t { faults, client, resource, server };
 
 struct Lane {
-  LaneKind kind = LaneKind::client;
+  std::string_view kind;
   std::string title = {};
   std::string subtitle = {};
+  history::ActorId client = 0;
+  history::NodeId node = 0;
+  history::ResourceId resource = 0;
   int colour = 0;
-  std::vector<Bar> bars = {};
-  std::vector<Wedge> wedges = {};
-  std::vector<Mark> marks = {};
+  std::vector<Shape> shapes = {};
 };
 
-// The time range and lanes of a violation.
-struct Highlight {
-  history::Nanos from = 0, to = 0;
-  std::vector<int> lanes = {};
-  std::string label = {};
+// A message. If it never arrived, its time is the instant at which it was sent.
+struct Arrow {
+  Shape shape;
+  std::size_t from = 0, to = 0;  // Indices into Picture::lanes.
 };
 
 struct Picture {
-  check::Interval shown;  // The part of the run that is relevant to the violation.
-  history::Nanos run_end = 0;
-  std::vector<Mark> causes;
-  std::vector<Lane> lanes;  // In order: faults, clients, guarded resources, servers.
-  std::vector<Highlight> highlights;
-  std::vector<history::Nanos> interest;  // Sorted times that an axis break must not hide.
+  check::Interval shown = {};
+  check::Interval violation = {};
+  std::vector<Lane> lanes = {};
+  std::vector<Arrow> arrows = {};
+  std::string caption = {};  // States what the picture omits.
 };
 
-// Builds the picture for the violation that `explanation` describes.
-Picture make_picture(const Record& record, const check::CheckResult& check_result,
-                     const Explanation& explanation);
+// Builds a picture that is small enough for a page. It covers the violation and its causes or, for
+// a trace, as much of the run as possible.
+Picture make_picture(const Record& record, const ViolationRun& run);
+// Builds a picture that omits nothing.
+Picture make_full_picture(const Record& record, const ViolationRun& run);
 
-// These build the lanes for make_picture(). They may skip what is outside `shown`.
+// These build the parts of a picture. They may skip what is outside `shown`.
 std::vector<Lane> client_lanes(const Record& record, check::Interval shown);
-std::vector<Lane> resource_lanes(const Record& record, check::Interval shown,
-                                 const std::vector<Lane>& clients);
+std::vector<Lane> resource_lanes(const Record& record, check::Interval shown);
 std::vector<Lane> server_lanes(const Record& record, check::Interval shown);
 Lane fault_lane(const Record& record);
-// Returns a client's colour index, which is its position (from 1) in the scenario file. Returns 0
-// for other actors.
+std::vector<Arrow> message_arrows(const Record& record, const Picture& picture);
+
+// Returns a client's position (from 1) in the scenario file, or 0 for other actors.
 int colour_of(const history::History& history, history::ActorId actor);
+
+// Returns the witness of the explained violation, or null if the run has none.
+const check::Witness* explained_witness(const ViolationRun& run);
 
 }  // namespace holdfast::report

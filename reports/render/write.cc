@@ -15,7 +15,8 @@
 #include <vector>
 
 #include "reports/read/history_json.h"
-#include "reports/read/violation_files.h"
+#include "reports/read/read_report.h"
+#include "reports/render/chrome_trace.h"
 #include "reports/render/escape.h"
 #include "reports/render/html.h"
 #include "reports/render/json.h"
@@ -91,9 +92,10 @@ std::string page_name(const ScenarioResult& scenario, const ViolationRun& run,
                       const std::vector<std::string>& taken) {
   const std::string stem =
       file_name(fmt::format("{}-{}-seed-{}", scenario.name, scenario.world, run.seed));
-  std::string name = stem + ".html";
+  const char* const ending = run.is_trace ? ".trace.html" : ".html";
+  std::string name = stem + ending;
   for (int copy = 2; std::find(taken.begin(), taken.end(), name) != taken.end(); ++copy) {
-    name = fmt::format("{}-{}.html", stem, copy);
+    name = fmt::format("{}-{}{}", stem, copy, ending);
   }
   return name;
 }
@@ -130,6 +132,7 @@ void write_overviews(const Report& report, Files& files) {
 bool write_violation(const ScenarioResult& scenario, const ViolationRun& run, Files& files) {
   const std::string page = fs::path(run.html_path).filename().string();
   const std::string history = history_file(run);
+  if (run.is_trace && !files.write(trace_file(run), render_chrome_trace(run))) return false;
   if (!files.write(history, history_lines(run))) return false;
   if (files.write(page, render_html(scenario, run, scenario_text(scenario)))) return true;
   files.remove(history);
@@ -148,24 +151,25 @@ std::optional<std::string> write_reports(Report& report, const std::string& dir)
   std::vector<std::string> taken = {"index.html"};
   report.index_path = (fs::path(dir) / taken.front()).string();
   std::set<std::string> stale = violation_files(dir);
+  std::vector<std::pair<const ScenarioResult*, ViolationRun*>> runs;
   for (ScenarioResult& scenario : report.scenarios) {
-    for (ViolationRun& run : scenario.violations) {
-      taken.push_back(page_name(scenario, run, taken));
-      run.html_path = (fs::path(dir) / taken.back()).string();
-      stale.erase(taken.back());
-      stale.erase(history_file(run));
-    }
+    for (ViolationRun& run : scenario.violations) runs.emplace_back(&scenario, &run);
+    for (ViolationRun& run : scenario.traces) runs.emplace_back(&scenario, &run);
+  }
+  for (const auto& [scenario, run] : runs) {
+    taken.push_back(page_name(*scenario, *run, taken));
+    run->html_path = (fs::path(dir) / taken.back()).string();
+    stale.erase(taken.back());
+    stale.erase(history_file(*run));
   }
   Files files(dir);
   for (const std::string& name : stale) files.remove(name);
   write_overviews(report, files);
   bool all_exist = true;
-  for (ScenarioResult& scenario : report.scenarios) {
-    for (ViolationRun& run : scenario.violations) {
-      if (write_violation(scenario, run, files)) continue;
-      run.html_path.clear();
-      all_exist = false;
-    }
+  for (const auto& [scenario, run] : runs) {
+    if (write_violation(*scenario, *run, files)) continue;
+    run->html_path.clear();
+    all_exist = false;
   }
   if (!all_exist) {
     // Rewrite the overviews without links to the missing pages. Delete them first in case the disk

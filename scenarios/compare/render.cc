@@ -7,7 +7,7 @@
 #include <string_view>
 
 #include "reports/render/escape.h"
-#include "reports/render/html_parts.h"
+#include "reports/render/markup.h"
 #include "reports/render/wrap.h"
 #include "scenarios/compare/matrix.h"
 
@@ -15,22 +15,28 @@ namespace holdfast::compare {
 namespace {
 
 using report::escape_markdown;
-using report::escape_markup;
+using report::html;
 
 struct VerdictText {
-  std::string_view label, meaning;
+  std::string_view label, tone, meaning;
+  std::optional<bool> alternatives = {};  // Set if only one kind of matrix has this verdict.
 };
-constexpr std::array<VerdictText, 6> kVerdicts{{
-    {"ok", "No violation in these runs. This is evidence, not a proof."},
-    {"stall", "Safe, but a call hung, or a client got the lock late or lost it needlessly."},
-    {"limit",
+constexpr std::array<VerdictText, 8> kVerdicts{{
+    {"ok", "good", "No violation in these runs. This is evidence, not a proof."},
+    {"stall", "info",
+     "Safe, but a call hung, or a client got the lock late or lost it needlessly."},
+    {"limit", "warn",
      "A safety violation that is a design limit: the fault breaks the lock's assumptions."},
-    {"BUG", "A violation that a correct lock with the same claims avoids."},
-    {"?", "Not checked: the runs did not exercise the fault."},
-    {"-", "The fault does not apply to this lock's servers."},
+    {"fenced", "info",
+     "Two clients were in the critical section, but the stale write was rejected.", true},
+    {"BUG", "bad", "A violation that a correct lock with the same claims avoids.", false},
+    {"!", "info", "No verdict: the run did not meet its scenario's expectations.", true},
+    {"?", "plain", "Not checked: the runs did not exercise the fault.", false},
+    {"-", "plain", "The fault does not apply to this lock's servers."},
 }};
 
 std::string label(const Cell& cell) {
+  if (!cell.figure.empty()) return cell.figure;
   return std::string(kVerdicts[static_cast<std::size_t>(cell.verdict)].label) +
          (cell.fixes.empty() ? "" : "+");
 }
@@ -45,8 +51,11 @@ Section legend(const Matrix& matrix) {
   Section section{
       "Verdicts",
       fmt::format("Runs per cell: {} in the simulator, or 1 for a live-only lock.", matrix.seeds)};
-  for (const VerdictText& verdict : kVerdicts)
-    section.terms.emplace_back(verdict.label, verdict.meaning);
+  for (const VerdictText& verdict : kVerdicts) {
+    if (verdict.alternatives != !matrix.alternatives)
+      section.terms.emplace_back(verdict.label, verdict.meaning);
+  }
+  if (matrix.alternatives) return {section.title, "Each cell is one live run.", section.terms};
   section.terms.emplace_back("+", "A tested lock or server option prevents what the cell shows.");
   return section;
 }
@@ -93,7 +102,7 @@ std::string render_terminal(const Matrix& matrix) {
   }
   const Section verdicts = legend(matrix);
   out += "\n" + verdicts.text + "\n";
-  for (const auto& [term, text] : verdicts.terms) out += fmt::format("  {:6}{}\n", term, text);
+  for (const auto& [term, text] : verdicts.terms) out += fmt::format("  {:7}{}\n", term, text);
   return out;
 }
 
@@ -120,34 +129,30 @@ std::string render_markdown(const Matrix& matrix) {
 }
 
 std::string render_html(const Matrix& matrix) {
-  std::string out =
-      "<main>\n<h1>Lock comparison</h1>\n<div class=\"table\"><table>\n<thead><tr><th>lock</th>";
-  for (const StandardFault& fault : matrix.faults) {
-    out += fmt::format("<th title=\"{}\">{}</th>", escape_markup(fault.description), fault.name);
-  }
-  out += "</tr></thead><tbody>\n";
+  report::Html faults, locks, texts;
+  for (const StandardFault& fault : matrix.faults)
+    faults += html(R"(<th title="{}">{}</th>)", fault.description, fault.name);
   for (const LockRow& lock : matrix.locks) {
-    out += fmt::format("<tr><td>{}</td>", escape_markup(lock.name));
+    report::Html cells;
     for (const Cell& cell : lock.cells) {
-      const char* style = cell.verdict == Verdict::bug  ? "bad"
-                          : cell.verdict == Verdict::ok ? "quiet"
-                                                        : "";
-      out += cell.page.empty()
-                 ? "<td>" + label(cell) + "</td>"
-                 : fmt::format(R"(<td><a class="{}" href="{}" title="{}">{}</a></td>)", style,
-                               cell.page, escape_markup(cell.detail), label(cell));
+      cells += cell.page.empty()
+                   ? html("<td>{}</td>", label(cell))
+                   : html(R"(<td><a class="badge {}" href="{}" title="{}">{}</a></td>)",
+                          kVerdicts[static_cast<std::size_t>(cell.verdict)].tone, cell.page,
+                          cell.detail, label(cell));
     }
-    out += "</tr>\n";
+    locks += html("<tr><td>{}</td>{}</tr>\n", lock.name, cells);
   }
-  out += "</tbody></table></div>\n";
   for (const Section& section : sections(matrix)) {
-    out += fmt::format("<h2>{}</h2>\n<p>{}</p>\n<ul>\n", escape_markup(section.title),
-                       escape_markup(section.text));
+    report::Html terms;
     for (const auto& [term, text] : section.terms)
-      out += fmt::format("<li><b>{}</b>: {}</li>\n", term, escape_markup(text));
-    out += "</ul>\n";
+      terms += html("<dt>{}</dt><dd>{}</dd>\n", term, text);
+    texts +=
+        html(R"(<section class="card"><h2>{}</h2><p>{}</p><dl class="facts">{}</dl></section>)",
+             section.title, section.text, terms);
   }
-  return report::html_page("Lock comparison", out + "</main>\n", false);
+  return report::html_page("Lock comparison", "compare.html",
+                           {{"faults", faults}, {"locks", locks}, {"sections", texts}});
 }
 
 }  // namespace holdfast::compare

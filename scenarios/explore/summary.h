@@ -1,6 +1,7 @@
-// Renders the result of a search for a terminal.
+// Renders the result of a search for a terminal and as HTML.
 #pragma once
 
+#include <map>
 #include <string>
 #include <vector>
 
@@ -13,5 +14,11 @@ std::string render_findings(const std::vector<Finding>& findings);
 
 // States what the search covered.
 std::string render_coverage(const SearchResult& result, const SearchOptions& options);
+
+// Returns index.html and a page for each finding, by file name.
+std::map<std::string, std::string> render_pages(const std::string& subject,
+                                                const std::vector<Finding>& findings,
+                                                const SearchResult& result,
+                                                const SearchOptions& options);
 
 }  // namespace holdfast::explore

@@ -1,5 +1,6 @@
 #include "scenarios/runner/batch.h"
 
+#include "reports/explain/explain.h"
 #include "scenarios/runner/sim_run.h"
 #include "scenarios/runner/verdict_text.h"
 
@@ -48,10 +49,16 @@ report::ViolationRun record_violation(const scenario::Scenario& scenario, std::u
   violation.check_result = run.run(seed);
   violation.history = run.history();
   run.replay_in_new_processes();
+  const check::CheckResult& result = violation.check_result;
+  const std::size_t worst = report::most_severe(result);
+  history::Nanos focus = 0;
+  if (worst != check::kInvariants && !result.findings[worst].witnesses.empty())
+    focus = report::primary_witness(result, static_cast<check::Invariant>(worst)).overlap.begin;
   // Repeat the run in a new world. Equal fingerprints confirm that it is deterministic.
   SimRun again(scenario);
-  again.run(seed);
+  auto messages = again.record_messages(seed, focus);
   violation.rerun_identical = again.history().fingerprint == violation.history.fingerprint;
+  if (violation.rerun_identical) violation.history.messages = std::move(messages);
   return violation;
 }
 

@@ -25,6 +25,8 @@ class SimRun {
   // call. `without` lists the indices (from 0) of faults to omit.
   const check::CheckResult& run(std::uint64_t seed, const std::vector<std::size_t>& without = {});
   const history::History& history() const;
+  // Like run(), but returns the run's messages: in a long run, those around the time `focus`.
+  std::vector<history::Message> record_messages(std::uint64_t seed, history::Nanos focus);
   // Throws driver::Failure unless new driver processes repeat the last run exactly. run() does this
   // for the first violation of each invariant, and also throws if a driver fails.
   void replay_in_new_processes(const std::vector<std::size_t>& without = {});

@@ -1,17 +1,15 @@
 // Renders a sweep as an HTML page with one SVG chart per measure.
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <cmath>
 
-#include "reports/render/escape.h"
-#include "reports/render/html_parts.h"
+#include "reports/render/markup.h"
 #include "scenarios/sweep/table.h"
 
 namespace holdfast::sweep {
 namespace {
 
-using report::escape_markup;
+using report::html;
+using report::Html;
 
 // The plot area of a chart, in SVG units.
 constexpr double kLeft = 68, kRight = 375, kTop = 10, kBottom = 170;
@@ -45,22 +43,21 @@ struct ValueAxis {
   }
 };
 
-std::string svg_label(double x, double y, std::string_view anchor, std::string_view text) {
-  return fmt::format(R"(<text x="{:.1f}" y="{:.1f}" text-anchor="{}">{}</text>)", x, y, anchor,
-                     escape_markup(text));
+Html svg_label(double x, double y, std::string_view anchor, std::string_view text) {
+  return html(R"(<text x="{:.1f}" y="{:.1f}" text-anchor="{}">{}</text>)", x, y, anchor, text);
 }
 
 // Draws the values at equal distances, because they need not be numbers.
-std::string chart(const Column& column, const Parameter& parameter) {
+Html chart(const Column& column, const Parameter& parameter) {
   constexpr std::size_t kMaxLabels = 7;
   const ValueAxis axis(column);
-  std::string svg = svg_label((kLeft + kRight) / 2, kBottom + 34, "middle", parameter.path);
+  Html svg = svg_label((kLeft + kRight) / 2, kBottom + 34, "middle", parameter.path);
   for (const double tick : axis.ticks) {
-    svg += fmt::format(R"(<path class="grid" d="M{} {:.1f}H{}"/>)", kLeft, axis.y(tick), kRight);
+    svg += html(R"(<path class="grid" d="M{} {:.1f}H{}"/>)", kLeft, axis.y(tick), kRight);
     svg += svg_label(kLeft - 6, axis.y(tick) + 4, "end", column.format(tick));
   }
   const std::size_t count = column.cells.size();
-  std::string line;
+  Html line;
   for (std::size_t i = 0; i < count; ++i) {
     const double x =
         std::lerp(kLeft, kRight, (static_cast<double>(i) + 0.5) / static_cast<double>(count));
@@ -70,61 +67,50 @@ std::string chart(const Column& column, const Parameter& parameter) {
     if (!cell) continue;
     const bool is_bound = cell->is_lower_bound || (column.unit == Unit::rate && cell->value == 0);
     const double y = axis.y(is_bound ? cell->high : cell->value);
-    if (!is_bound) line += fmt::format("{:.1f},{:.1f} ", x, y);
-    svg += fmt::format(R"(<path class="interval" d="M{:.1f} {:.1f}V{:.1f}"/>)", x,
-                       axis.y(cell->low), axis.y(cell->high));
-    svg += fmt::format(
-        R"(<circle class="{}" cx="{:.1f}" cy="{:.1f}" r="3.5"><title>{}</title></circle>)",
-        is_bound ? "bound" : "estimate", x, y,
-        escape_markup(parameter.values[i] + ": " + column.text(i)));
+    if (!is_bound) line += html("{:.1f},{:.1f} ", x, y);
+    svg += html(R"(<path class="interval" d="M{:.1f} {:.1f}V{:.1f}"/>)", x, axis.y(cell->low),
+                axis.y(cell->high));
+    svg += html(R"(<circle class="{}" cx="{:.1f}" cy="{:.1f}" r="3.5"><title>{}</title></circle>)",
+                is_bound ? "bound" : "estimate", x, y, parameter.values[i] + ": " + column.text(i));
   }
-  return fmt::format(
-      "<figure><figcaption>{0}{1}</figcaption>"
+  return html(
+      "<figure class=\"card\"><figcaption>{0}{1}</figcaption>"
       R"(<svg viewBox="0 0 380 210" role="img" aria-label="{0}">{2}<polyline points="{3}"/></svg>)"
       "</figure>\n",
       column.chart, axis.logarithmic ? " (log scale)" : "", svg, line);
 }
 
-std::string html_table(const Table& table) {
-  std::string html = fmt::format("<table>\n<tr><th>{}</th>", escape_markup(table.parameter.path));
+Html html_table(const Table& table) {
+  Html rows = html("<th>{}</th>", table.parameter.path);
   for (const Column& column : table.columns) {
-    if (column.is_shown()) html += fmt::format(R"(<th class="number">{}</th>)", column.heading);
+    if (column.is_shown()) rows += html("<th>{}</th>", column.heading);
   }
   for (std::size_t i = 0; i < table.parameter.values.size(); ++i) {
-    html += fmt::format("</tr>\n<tr><td>{}</td>", escape_markup(table.parameter.values[i]));
+    rows += html("</tr>\n<tr><td>{}</td>", table.parameter.values[i]);
     for (const Column& column : table.columns) {
-      if (column.is_shown())
-        html += fmt::format(R"(<td class="number">{}</td>)", escape_markup(column.text(i)));
+      if (column.is_shown()) rows += html("<td>{}</td>", column.text(i));
     }
   }
-  return html + "</tr>\n</table>";
+  return html("<tr>{}</tr>", rows);
 }
 
 }  // namespace
 
 std::string render_html(const Table& table, std::string_view scenario_text) {
-  std::string charts;
+  Html charts;
   for (const Column& column : table.columns) {
     if (column.is_shown() && !column.chart.empty()) charts += chart(column, table.parameter);
   }
-  std::string notes;
-  for (const std::string& note : table.notes) notes += escape_markup(note) + "<br>\n";
-  const std::string body = fmt::format(R"(<main>
-<p class="over">{}</p>
-<h1>{}</h1>
-<p>{}</p>
-<div class="charts">{}</div>
-<p class="legend">Bars are 95 % confidence intervals. A hollow point is only a bound.</p>
-<h2>Measurements</h2>
-<div class="table">{}</div>
-<p class="quiet">{}Data: <a href="sweep.csv">sweep.csv</a></p>
-<details><summary>Scenario</summary><pre>{}</pre></details>
-</main>
-)",
-                                       escape_markup(table.subtitle), escape_markup(table.title),
-                                       escape_markup(table.conclusion), charts, html_table(table),
-                                       notes, escape_markup(scenario_text));
-  return report::html_page(table.title, body, false);
+  Html notes;
+  for (const std::string& note : table.notes) notes += html("<p>{}</p>\n", note);
+  return report::html_page(table.title, "sweep.html",
+                           {{"title", table.title},
+                            {"subtitle", table.subtitle},
+                            {"conclusion", table.conclusion},
+                            {"charts", charts},
+                            {"table", html_table(table)},
+                            {"notes", notes},
+                            {"source", scenario_text}});
 }
 
 }  // namespace holdfast::sweep

@@ -30,6 +30,7 @@ struct Request {
   SimTime due{};
   Kind kind = Kind::command;
   bool bypasses_partition = false;
+  std::uint32_t log_id = 0;  // See MessageLog.
   Command command = {};
 };
 
@@ -44,6 +45,7 @@ struct Response {
   SimTime due{};
   Kind kind = Kind::reply;
   bool bypasses_partition = false;
+  std::uint32_t log_id = 0;  // See MessageLog.
   Reply reply = {};
 };
 

@@ -28,9 +28,15 @@ struct EventId {
   explicit operator bool() const { return generation != 0; }
 };
 
+class MessageLog;
+
 class Kernel {
  public:
-  // Drops all events and returns to time zero, keeping the memory. Do not call it from an event.
+  // If a log is set, the network and replication record their messages in it.
+  void set_message_log(MessageLog* log) { message_log_ = log; }
+  MessageLog* message_log() const { return message_log_; }
+  // BLANK
+  //  Drops all events and returns to time zero, keeping the memory. Do not call it from an event.
   void reset(std::uint64_t seed);
 
   SimTime now() const { return now_; }
@@ -125,6 +131,7 @@ class Kernel {
   std::uint64_t hash_ = 0;
   std::uint64_t events_ = 0;
   std::uint64_t sequence_ = 0;
+  MessageLog* message_log_ = nullptr;
 };
 
 }  // namespace holdfast::sim

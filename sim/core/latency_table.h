@@ -17,6 +17,7 @@ class LatencyTable {
  public:
   explicit LatencyTable(const Latency& latency = {});  // Raises p99 to at least the median.
 
+  Duration max() const { return Duration(quantiles_.back()); }
   Duration draw(Random& random) const {
     const std::uint64_t position = (random.next() >> 32) * kSteps;
     const std::size_t step = position >> 32;

@@ -1,10 +1,11 @@
 #include "sim/core/network.h"
 
-#include <algorithm>
+#include <type_traits>
 
 #include <holdfast/detail/assert.h>
 
 #include "sim/core/event_kind.h"
+#include "sim/core/message_log.h"
 
 namespace holdfast::sim {
 
@@ -63,6 +64,16 @@ SimTime Network::due(Link& link, Duration extra) {
 // Nodes are not exempt, because they reconnect in order to detect a dead link.
 bool Network::handshake_bypasses_faults(const Link& link) { return !is_node_actor(link.client); }
 
+template <class Content>
+std::uint32_t Network::log_sent(const Link& link, const Content& content) {
+  if (kernel_.message_log() == nullptr || is_node_actor(link.client)) [[likely]]
+    return 0;
+  return kernel_.message_log()->sent({.client = link.client,
+                                      .node = link.node,
+                                      .is_reply = std::is_same_v<Content, Reply>,
+                                      .text = message_text(content)});
+}
+
 // -- Client side
 
 Connection& Network::open(ConnectionListener& client, history::ActorId actor,
@@ -94,7 +105,8 @@ void Network::send(Connection& connection, std::span<Command> commands) {
   // The commands share one arrival time, like a single write().
   const SimTime arrival = due(*connection.link, connection.link->extra_to_server);
   for (Command& command : commands) {
-    connection.requests.push({arrival, Request::Kind::command, false, std::move(command)});
+    const std::uint32_t id = log_sent(*connection.link, command);
+    connection.requests.push({arrival, Request::Kind::command, false, id, std::move(command)});
   }
   schedule_request(connection);
 }
@@ -176,6 +188,7 @@ void Network::response_due(void* self, std::uint64_t index) {
     ++connection.link->traffic.impeded;
     return;
   }
+  if (const auto id = stream.next_in_flight().log_id) network.kernel_.message_log()->arrived(id);
   stream.arrive();
   network.schedule_response(connection);
   connection.client->on_message();
@@ -186,7 +199,9 @@ void Network::respond(Connection& connection, Response::Kind kind, Reply&& reply
   Link& link = *connection.link;
   const bool bypasses = kind == Response::Kind::accepted && handshake_bypasses_faults(link);
   const Duration extra = bypasses ? Duration() : link.extra_to_client;
-  connection.responses.push({due(link, extra), kind, bypasses, std::move(reply)});
+  const bool has_content = kind == Response::Kind::reply || kind == Response::Kind::push;
+  const std::uint32_t id = has_content ? log_sent(link, reply) : 0;
+  connection.responses.push({due(link, extra), kind, bypasses, id, std::move(reply)});
   schedule_response(connection);
 }
 
@@ -199,6 +214,7 @@ void Network::deliver_to_server(Connection& connection, Request&& request) {
     case Request::Kind::command:
       if (connection.session != 0) {
         ++connection.link->traffic.requests;
+        if (request.log_id != 0) kernel_.message_log()->arrived(request.log_id);
         Node& server = *ports_[connection.link->node - 1U].server;
         server.receive(connection.session, request.command);
       }
@@ -248,6 +264,7 @@ void Network::reply(history::NodeId node, SessionId session, Reply&& reply) {
   if (link.replies_to_drop == 0 && !connection->dropping_replies) {
     return respond(*connection, Response::Kind::reply, std::move(reply));
   }
+  log_sent(link, reply);
   connection->dropping_replies = true;
   if (const Action callback = std::exchange(link.on_first_drop, Action());
       callback.run != nullptr) {
@@ -356,7 +373,7 @@ bool Network::break_connection(Connection& connection) {
   connection.responses.clear();
   connection.client->on_unread_discarded();
   connection.responses.push(
-      {kernel_.now(), Response::Kind::closed, true, Reply::error("Connection reset by peer")});
+      {kernel_.now(), Response::Kind::closed, true, 0, Reply::error("Connection reset by peer")});
   schedule_response(connection);
   if (connection.server_done) return true;
 

@@ -95,6 +95,9 @@ class Network {
   SimTime due(Link& link, Duration extra);  // Draws the arrival time of a message sent now.
   static bool handshake_bypasses_faults(const Link& link);
   void respond(Connection& connection, Response::Kind kind, Reply&& reply);
+  // Returns the message's id in the kernel's message log, or 0 if it is not logged.
+  template <class Content>
+  std::uint32_t log_sent(const Link& link, const Content& content);
   void schedule_request(Connection& connection);
   void schedule_response(Connection& connection);
   static void request_due(void* self, std::uint64_t index);

@@ -38,8 +38,8 @@ TEST(Page, PictureAndTextAgreeOnLossOfQuorum) {
   const Record record(run.history);
   std::vector<history::Nanos> ends;
   const std::vector<Lane> lanes = client_lanes(record, {0, INT64_MAX});
-  for (const Bar& bar : lanes.front().bars) {
-    if (bar.kind == BarKind::backed) ends.push_back(bar.to);
+  for (const Shape& bar : lanes.front().shapes) {
+    if (bar.kind == "backed") ends.push_back(bar.time.end);
   }
   EXPECT_EQ(ends, std::vector<history::Nanos>{6'000 * kMs});
 }

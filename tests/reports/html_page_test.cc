@@ -1,8 +1,8 @@
-// Tests the HTML source. browser/html_browser_test.cc tests the pages in a browser.
+// Tests the HTML source. browser/pages_test.js tests the pages in a browser.
 #include <gtest/gtest.h>
 
-#include "reports/render/assets.h"
 #include "reports/render/html.h"
+#include "reports/render/markup.h"
 #include "tests/reports/golden_file.h"
 #include "tests/reports/markup_check.h"
 #include "tests/reports/sample_histories.h"
@@ -22,8 +22,9 @@ std::string body_of(const std::string& page) {
 }
 
 std::string without(std::string text, const std::string& begin, const std::string& end) {
-  const std::size_t from = text.find(begin);
-  return text.erase(from, text.find(end, from) + end.size() - from);
+  for (std::size_t from = text.find(begin); from != std::string::npos; from = text.find(begin))
+    text.erase(from, text.find(end, from) + end.size() - from);
+  return text;
 }
 
 // Converts a page to XML by closing void elements and removing HTML-only syntax.
@@ -37,7 +38,7 @@ std::string as_xml(std::string page) {
   if (hidden != std::string::npos) page.erase(hidden, 7);
   page = without(page, "<!DOCTYPE html>", "\n");
   page = without(page, "<style>", "</style>");
-  if (page.find("<script>") != std::string::npos) page = without(page, "<script>", "</script>");
+  page = without(page, "<script>", "</script>");
   return page;
 }
 
@@ -51,18 +52,19 @@ TEST(HtmlPage, MatchesGoldenFile) {
 TEST(HtmlPage, PartsAppearInOrder) {
   const std::string page = page_of(result_of(gc_pause(), "description"));
   const char* kOrder[] = {
+      "mutual-exclusion violated",
       "<h1>At 10.900&#160;s two clients held jobs/42",
-      "<b>mutual-exclusion</b>",
-      "the application outlived its lease",
-      "holdfast run scenarios/catalogue/gc-pause.json <span>--seed 7</span>",
-      "the same fingerprint, 123456789abcdef0",
+      "The application outlived its lease",
+      "id=\"timeline\"",
+      "class=\"overlap\"",
       "id=\"cause-1\"",
       "id=\"cause-7\"",
-      "<svg class=\"picture\"",
-      "id=\"overlap\"",
+      "Tested fixes",
+      "holdfast run scenarios/catalogue/gc-pause.json --seed 7",
+      "the same fingerprint, 123456789abcdef0",
+      "Invariants",
       "id=\"events\"",
       "Lock keys",
-      "Invariants",
       "Configuration",
       "Scenario file",
   };
@@ -80,7 +82,7 @@ TEST(HtmlPage, EveryCauseLinksToItsRowInTheEventTable) {
   for (const Cause& cause : result.violations.front().explanation.causes) {
     const std::string row = "id=\"e" + std::to_string(cause.event) + "\"";
     EXPECT_NE(page.find("href=\"#e" + std::to_string(cause.event) + "\""), std::string::npos);
-    EXPECT_NE(tag_with(page, row).find("class=\"is-cause\""), std::string::npos);
+    EXPECT_NE(tag_with(page, row).find(" cause\""), std::string::npos);
   }
   // Every internal link must have a target.
   for (std::size_t at = page.find("href=\"#"); at != std::string::npos;
@@ -100,12 +102,8 @@ TEST(HtmlPage, IsWellFormed) {
 TEST(HtmlPage, LoadsNothingFromAnywhere) {
   const std::string page = page_of(result_of(gc_pause(), "description"));
   for (const char* what : {"http://", "https://", "url(//", "@import", " src="}) {
-    std::size_t at = page.find(what);
-    // The SVG namespace is a URL, but browsers do not fetch it.
-    if (at != std::string::npos && page.compare(at, 26, "http://www.w3.org/2000/svg") == 0) {
-      at = page.find(what, at + 1);
-    }
-    EXPECT_EQ(at, std::string::npos) << what << page.substr(at, 80);
+    // d3 has URLs in comments and as XML namespaces.
+    EXPECT_EQ(without(page, "<script>", "</script>").find(what), std::string::npos) << what;
   }
   EXPECT_NE(page.find("default-src 'none'"), std::string::npos);
 }
@@ -123,9 +121,14 @@ TEST(HtmlPage, NoNameCanBecomeMarkup) {
   h.history.fault_text[1] = kEvil;
   h.history.notes.push_back(kEvil);
   h.history.events[3].note = 1;
+  h.history.messages = {
+      {.sent = 2'000 * kMs, .client = 1, .node = 1, .overdue = true, .text = kEvil}};
   ScenarioResult result = result_of(std::move(h), kEvil);
   result.name = result.world = result.file = result.verdict_text = kEvil;
   result.violations.front().reproduce = kEvil;
+  result.violations.front().fixes = {{kEvil, kEvil, FixOutcome::prevents, kEvil}};
+  result.violations.front().html_path = kEvil;
+  EXPECT_EQ(render_index({kEvil, {result}}).find("<img"), std::string::npos);
   const std::string page = render_html(result, result.violations.front(), kEvil);
   EXPECT_EQ(malformed(as_xml(page)), "");
   EXPECT_EQ(page.find("<img"), std::string::npos);
@@ -134,7 +137,7 @@ TEST(HtmlPage, NoNameCanBecomeMarkup) {
        at = page.find("<script", at + 1)) {
     ++scripts;
   }
-  EXPECT_EQ(scripts, 1u) << "its own";
+  EXPECT_EQ(scripts, 3u) << "its own";
 }
 
 TEST(HtmlPage, ShowsItsScenarioOnlyWhenThereIsOne) {
@@ -152,10 +155,18 @@ TEST(HtmlPage, ShowsClockOffsetsAtViolation) {
   EXPECT_NE(page.find("<td>n1</td><td>master</td><td>none</td>"), std::string::npos);
 }
 
-TEST(ReportCss, SupportsDarkModeAndPrinting) {
-  const std::string style(report_css());
-  EXPECT_NE(style.find("@media (prefers-color-scheme: dark)"), std::string::npos);
-  EXPECT_NE(style.find("@media print"), std::string::npos);
+TEST(HtmlPage, CarriesTheLicenceOfD3) {
+  const std::string page = page_of(result_of(gc_pause(), "description"));
+  EXPECT_NE(page.find("Mike Bostock"), std::string::npos);
+  EXPECT_NE(page.find("Redistribution and use"), std::string::npos);
+}
+
+TEST(Markup, EscapesTextOnceAndNeverExpandsIt) {
+  EXPECT_EQ(html("<p>{} {:.1f}</p>", html("<b>{}</b>", "<{}>"), 2.0).markup,
+            "<p><b>&lt;{}&gt;</b> 2.0</p>");
+  const Html page =
+      html_template("page.html", {{"title", "{{body}}"}, {"body", ""}, {"timeline", ""}});
+  EXPECT_NE(page.markup.find("<title>{{body}}</title>"), std::string::npos);
 }
 
 TEST(HtmlIndex, ListsAllScenariosAndLinksToTheirPages) {
@@ -169,15 +180,14 @@ TEST(HtmlIndex, ListsAllScenariosAndLinksToTheirPages) {
   report.scenarios[1].invariants = {
       {check::Invariant::leak, "holds", 7, 3, 2, false, "no <key>", 17}};
   const std::string page = render_index(report);
-  EXPECT_NE(page.find("<div class=\"bad\">leak: held in 7, violated in 3 (seed 17), not checked in "
-                      "2 (no &lt;key&gt;)</div>"),
+  EXPECT_NE(page.find("<li class=\"bad\">leak: held in 7, violated in 3 (seed 17), not checked in "
+                      "2 (no &lt;key&gt;)</li>"),
             std::string::npos);
   EXPECT_NE(page.find("1 of 2 expectations met"), std::string::npos);
-  EXPECT_NE(page.find("<a href=\"gc-pause-sim-seed-7.html\">seed 7</a>"), std::string::npos);
+  EXPECT_NE(page.find("<a href=\"gc-pause-sim-seed-7.html\""), std::string::npos);
   EXPECT_NE(page.find("shows &amp; tells"), std::string::npos);
   EXPECT_NE(page.find("held &lt;3&gt; times"), std::string::npos);
-  EXPECT_NE(page.find("<td class=\"mark\">ok</td>"), std::string::npos);
-  EXPECT_NE(std::string(report_css()).find("td.mark {\n  white-space: nowrap;"), std::string::npos);
+  EXPECT_NE(page.find(">violated as expected<"), std::string::npos);
   EXPECT_EQ(page.find("some/where"), std::string::npos) << "links are relative";
   EXPECT_LT(page.find("held &lt;3&gt; times"), page.find("shows &amp; tells"))
       << "failures must come first";

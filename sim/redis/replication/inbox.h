@@ -8,6 +8,7 @@
 
 #include <holdfast/redis_client.h>
 
+#include "sim/core/message_log.h"
 #include "sim/core/sim_time.h"
 #include "sim/redis/persistence/snapshot.h"
 
@@ -20,7 +21,8 @@ struct Message {
     snapshot,  // +FULLRESYNC and the whole dataset.
   };
   Kind kind = Kind::effects;
-  SimTime departure{};  // When the message leaves the master's output buffer.
+  std::uint32_t log_id = 0;  // See MessageLog.
+  SimTime departure{};       // When the message leaves the master's output buffer.
   SimTime arrival{};
   std::string replid;       // Set for `resume` and `snapshot`.
   std::int64_t offset = 0;  // The replication offset of the snapshot.
@@ -28,10 +30,12 @@ struct Message {
   int database = 0;               // The database selected in the stream after the snapshot.
   std::vector<Command> commands;  // Only the first `count` are valid.
   std::size_t count = 0;
+  MessageLog* log = nullptr;  // Null unless messages are recorded.
 
   void add(const Command& command) {
     if (count == commands.size()) commands.emplace_back();
     commands[count++] = command;
+    if (log != nullptr) log->append(log_id, command);
   }
 };
 

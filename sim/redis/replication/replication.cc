@@ -1,7 +1,5 @@
 #include "sim/redis/replication/replication.h"
 
-#include <utility>
-
 #include "sim/redis/server/instance.h"
 #include "sim/redis/server/random_id.h"
 

@@ -84,7 +84,16 @@ Message& Replication::message_to(ReplicaState& state, Message::Kind kind) {
   // Under `appendfsync always`, replicas get a write only after its fsync, as the client does.
   const SimTime arrival = departure + server_.disk().pending_fsync_time() + delay;
   state.last_arrival = std::max(state.last_arrival, arrival);
-  return state.replica->inbox_.add(kind, departure, state.last_arrival);
+  Message& message = state.replica->inbox_.add(kind, departure, state.last_arrival);
+  message.log = server_.kernel().message_log();
+  if (message.log != nullptr) {
+    // A sync at time zero only sets up the scenario.
+    const bool is_resync = kind != Message::Kind::effects && server_.kernel().now() != SimTime{};
+    message.log_id = message.log->sent({.master = server_.options().node,
+                                        .node = receiver.options().node,
+                                        .text = is_resync ? "resync" : ""});
+  }
+  return message;
 }
 
 void Replication::start_feeding() {

@@ -1,6 +1,5 @@
 // The replica side of replication: connecting, syncing, applying the stream and sending ACKs.
 #include <algorithm>
-#include <utility>
 
 #include <holdfast/detail/assert.h>
 
@@ -191,6 +190,7 @@ bool Replication::is_postponed(const Message& message) {
 }
 
 void Replication::apply(Message& message) {
+  if (message.log != nullptr) message.log->arrived(message.log_id);
   master_contact_ = {server_.kernel().now(), wall_second(server_.kernel().now())};
   switch (message.kind) {
     case Message::Kind::effects:

@@ -166,7 +166,7 @@ TEST_F(Explanations, ReportOfTenThousandAcquisitionsIsSmall) {
   const std::string page = report::render_html(all.scenarios.front(), run_, "");
   EXPECT_LT(page.size() + report::render_json(all).size(), 2'000'000U);
   EXPECT_NE(page.find("href=\"big.history.jsonl\""), std::string::npos);
-  EXPECT_NE(page.find("id=\"overlap\""), std::string::npos);
+  EXPECT_NE(page.find("class=\"overlap\""), std::string::npos);
   for (auto at = page.find("\"#e"); at != std::string::npos; at = page.find("\"#e", at + 1)) {
     const std::string anchor = page.substr(at + 2, page.find('"', at + 1) - at - 1);
     ASSERT_NE(page.find("id=\"" + anchor), std::string::npos) << anchor;

@@ -102,7 +102,7 @@ TEST_F(ServeProgram, RedisCliObservesInjectedFaults) {
   const std::string page =
       contents(place_.work() / "record" / "failover-loses-lock-serve-seed-1.html");
   for (const char* text :
-       {"POSSIBLE OVERLAP", "<svg", "expired on n1", "not checked: the clients"}) {
+       {"POSSIBLE OVERLAP", "class=\"overlap\"", "expired on n1", "not checked: the clients"}) {
     EXPECT_NE(page.find(text), std::string::npos) << text;
   }
   EXPECT_TRUE(place_.tmp_is_empty());

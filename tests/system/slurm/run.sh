@@ -62,7 +62,7 @@ start_cluster() {
 remove_times() {  # folder
   sed -Ei 's/"seconds": [0-9.e-]+//' "$1/report.json"
   sed -Ei 's/ time="[0-9.]+"//' "$1/junit.xml"
-  sed -Ei 's/[0-9.]+ s( \|$|<\/td>)//' "$1/report.md" "$1/index.html"
+  sed -Ei 's/[0-9.]+ s( \|$|<\/li>)//' "$1/report.md" "$1/index.html"
 }
 
 compare() {  # holdfast arguments...

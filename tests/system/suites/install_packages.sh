@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
-# install_packages.sh FOLDER: installs the packages pinned in package-lock.json into
+# install_packages.sh FOLDER [SOURCE]: installs the packages pinned in SOURCE/package-lock.json into
 # FOLDER/node_modules, unless they are up to date. Install scripts are disabled.
 set -euo pipefail
-here=$(cd "$(dirname "$0")" && pwd)
+here=$(cd "${2:-$(dirname "$0")}" && pwd)
 mkdir -p "$1"
 cd "$1"
 if cmp -s "$here/package-lock.json" installed.json; then exit 0; fi

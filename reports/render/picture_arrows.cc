@@ -1,0 +1,80 @@
+// Builds the arrows of a timeline. Both ends of an arrow are recorded times, never estimates.
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <map>
+#include <tuple>
+
+#include "reports/explain/text.h"
+#include "reports/render/picture.h"
+
+namespace holdfast::report {
+namespace {
+
+// Returns the index of the first lane whose `field` is `id`, or the number of lanes.
+std::size_t lane_with(const Picture& picture, std::uint16_t Lane::* field, std::uint16_t id) {
+  const auto found = id == 0 ? picture.lanes.end() : std::ranges::find(picture.lanes, id, field);
+  return static_cast<std::size_t>(found - picture.lanes.begin());
+}
+
+Arrow message_arrow(const Picture& picture, const history::Message& message) {
+  const bool is_replication = message.master != 0;
+  Arrow arrow{{is_replication ? "replication" : "routine",
+               {message.sent, std::max(message.sent, message.arrived)}},
+              is_replication ? lane_with(picture, &Lane::node, message.master)
+                             : lane_with(picture, &Lane::client, message.client),
+              lane_with(picture, &Lane::node, message.node)};
+  if (message.is_reply) std::swap(arrow.from, arrow.to);
+  Shape& shape = arrow.shape;
+  shape.label = message.is_reply ? "reply" : message.text.substr(0, message.text.find(' '));
+  shape.tooltip = (message.is_reply ? "reply " : "") + message.text;
+  shape.floats = message.overdue;
+  if (message.arrived < 0) {
+    shape.kind = "lost";
+    shape.label += is_replication ? " not replicated" : " lost";
+  } else if (message.overdue) {
+    shape.kind = "delayed";
+    shape.label += " took " + span(message.arrived - message.sent);
+  }
+  return arrow;
+}
+
+}  // namespace
+
+std::vector<Arrow> message_arrows(const Record& record, const Picture& picture) {
+  std::vector<Arrow> arrows;
+  const auto add = [&](Arrow arrow, history::ActorId client) {
+    const auto [sent, end] = arrow.shape.time;
+    if (end < picture.shown.begin || sent > picture.shown.end) return;
+    if (std::max(arrow.from, arrow.to) == picture.lanes.size()) return;
+    arrow.shape.colour = colour_of(record.history, client);
+    arrow.shape.tooltip = fmt::format(
+        "{} to {}: {}\nsent at {} s, {}", picture.lanes[arrow.from].title,
+        picture.lanes[arrow.to].title, arrow.shape.tooltip, exact_seconds(sent),
+        arrow.shape.kind == "lost" ? "did not arrive in this run" : "took " + span(end - sent));
+    arrows.push_back(std::move(arrow));
+  };
+  for (const history::Message& message : record.history.messages) {
+    // A message that was sent just before the end of the run is neither delivered nor lost.
+    if (message.arrived >= 0 || message.overdue)
+      add(message_arrow(picture, message), message.client);
+  }
+  // Both worlds record the writes to guarded resources. Equal pending writes cannot be matched.
+  using Write = std::tuple<history::ActorId, history::ResourceId, std::int64_t>;
+  std::multimap<Write, history::Nanos> pending;
+  for (const history::Event& e : record.history.events) {
+    if (e.is(history::Kind::write_sent))
+      pending.emplace(Write(e.actor, e.resource, e.value()), e.at);
+    if (!e.is(history::Kind::access_executed) || !e.is_write()) continue;
+    const Write write(e.actor, e.resource, e.value());
+    if (pending.count(write) != 1) continue;
+    const std::string label = fmt::format("write {}", e.value());
+    add({{"write", {pending.extract(write).mapped(), e.at}, label, label},
+         lane_with(picture, &Lane::client, e.actor),
+         lane_with(picture, &Lane::resource, e.resource)},
+        e.actor);
+  }
+  return arrows;
+}
+
+}  // namespace holdfast::report

@@ -1,0 +1,275 @@
+// Builds the lanes of clients, guarded resources, servers and faults.
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <map>
+#include <span>
+#include <utility>
+
+#include "reports/explain/causes.h"
+#include "reports/explain/effects.h"
+#include "reports/explain/key_loss.h"
+#include "reports/explain/text.h"
+#include "reports/render/picture.h"
+
+namespace holdfast::report {
+namespace {
+
+using history::Event;
+using history::Kind;
+using history::Nanos;
+
+Shape& add_bar(Lane& lane, std::string_view kind, check::Interval time, const std::string& label,
+               EventIndex event) {
+  time.end = std::max(time.begin, time.end);
+  const std::string tooltip =
+      fmt::format("{}: {}\n{} to {} ({})", lane.title, label, seconds(time.begin),
+                  seconds(time.end), span(time.end - time.begin));
+  return lane.shapes.emplace_back(Shape{kind, time, label, tooltip, event});
+}
+
+// Returns the time between two events. kNoEvent stands for the end of the run.
+check::Interval time_between(const Record& record, EventIndex first, EventIndex last) {
+  const Nanos end = last == kNoEvent ? record.end : record.event(last).at;
+  return {first == kNoEvent ? end : record.event(first).at, end};
+}
+
+// Returns the kind and label of the mark that shows an event. The kind is empty if there is none.
+std::pair<std::string_view, std::string> mark_style(const Record& record, EventIndex index) {
+  const Event& e = record.event(index);
+  switch (e.kind) {
+    case Kind::clock_stepped:
+      return {"mark clock", (e.clock_step() < 0 ? "clock " : "clock +") + span(e.clock_step())};
+    case Kind::clock_rate:
+      return {"mark clock", "clock " + rate(e.drift_ppm())};
+    case Kind::loss_notified:
+      return {"mark notified", "loss notified"};
+    case Kind::node_promoted:
+      return {"mark role", "master"};
+    case Kind::node_demoted:
+      return {"mark role", "replica"};
+    case Kind::write_lost:
+      return {"mark loss", "write lost"};
+    case Kind::key_dropped:
+      return {"mark loss", "key lost"};
+    case Kind::key_expired:
+      return {"mark ended", ""};
+    case Kind::key_deleted: {
+      const StoredKey* key = record.held_at(e.node, e.resource, index);
+      if (e.actor == 0 || (key != nullptr && key->actor == e.actor)) return {"mark ended", ""};
+      return {"mark loss", "DEL by " + actor_name(record.history, e.actor)};
+    }
+    case Kind::access_executed:
+      if (!e.is_write()) return {e.is_accepted() ? "access read" : "access refused", "read"};
+      return {e.is_accepted() ? "access" : "access refused", std::to_string(e.value())};
+    default:
+      return {};
+  }
+}
+
+bool belongs_to(const Lane& lane, const Event& e) {
+  if ((lane.kind == "resource") != e.is(Kind::access_executed)) return false;
+  if (lane.kind == "resource") return e.resource == lane.resource;
+  if (lane.kind == "client") return e.actor == lane.client && e.node == 0;
+  return e.node == lane.node &&
+         (e.resource == 0 || lane.resource == 0 || e.resource == lane.resource);
+}
+
+void add_marks(Lane& lane, const Record& record, check::Interval shown) {
+  const EventIndex end = index_after(record, shown.end);
+  for (EventIndex i = index_after(record, shown.begin - 1); i < end; ++i) {
+    const Event& e = record.event(i);
+    if (!belongs_to(lane, e)) continue;
+    const auto [kind, label] = mark_style(record, i);
+    if (kind.empty()) continue;
+    const std::string tooltip = describe(record.history, e) + "\n" + seconds(e.at);
+    const int colour = colour_of(record.history, e.actor);
+    lane.shapes.push_back({kind, {e.at, e.at}, label, tooltip, i, colour, !label.empty()});
+  }
+}
+
+// Adds a bar for each period in which a client or server was paused, down or not replicating.
+void add_states(Lane& lane, const Record& record) {
+  struct State {
+    std::string_view kind;
+    const char* label;
+    Kind begins, ends, also_ends = Kind::none;
+    EventIndex since = kNoEvent;
+  };
+  State states[] = {
+      {"paused", "paused", Kind::process_paused, Kind::process_resumed, Kind::process_crashed},
+      {"down", "crashed", Kind::process_crashed, Kind::process_started},
+      {"paused", "paused", Kind::node_paused, Kind::node_resumed, Kind::node_crashed},
+      {"down", "down", Kind::node_crashed, Kind::node_started},
+      {"partition", "replication stalled", Kind::replication_held, Kind::replication_resumed}};
+  const auto close = [&](State& state, EventIndex end) {
+    const EventIndex since = std::exchange(state.since, kNoEvent);
+    if (since == kNoEvent) return;
+    add_bar(lane, state.kind, time_between(record, since, end), state.label, since).floats = true;
+  };
+  for (EventIndex i = 0; i < record.history.events.size(); ++i) {
+    const Event& e = record.event(i);
+    if (!belongs_to(lane, e)) continue;
+    for (State& state : states) {
+      if (e.is(state.begins) && state.since == kNoEvent) state.since = i;
+      if (e.is(state.ends, state.also_ends)) close(state, i);
+    }
+    if (!e.is(Kind::link_down)) continue;
+    const EventIndex end =
+        std::min(end_of_effect(record, i), record.next({e.kind, e.actor, e.node}, i));
+    const std::string client = e.actor == 0 ? "all clients" : actor_name(record.history, e.actor);
+    add_bar(lane, "partition", time_between(record, i, end), client + " partitioned", i).floats =
+        true;
+  }
+  for (State& state : states) close(state, kNoEvent);
+}
+
+// Adds a bar for each period in which a quorum of masters held the grant's token. As in the
+// checker, a crashed server counts until it restarts without the key or is replaced.
+void add_backed(Lane& lane, const Record& record, const Grant& grant) {
+  const check::Timeline& timeline = record.timeline;
+  const check::GrantIndex index = timeline.find(grant.actor, grant.id);
+  if (index == 0 || !record.history.setup.evidence.server_keys) return;
+  const check::LockIndex lock = timeline.grants[index].lock;
+  const history::LockSetup& setup = record.history.setup.locks[lock];
+  std::vector<bool> votes(setup.nodes.size());
+  EventIndex since = kNoEvent;
+  const auto ends = [&](Nanos at) {
+    const check::Interval time{record.event(since).at, at};
+    if (!time.empty()) {
+      add_bar(lane, "backed", time, "backed by a quorum of servers", since);
+    }
+    since = kNoEvent;
+  };
+  const auto first = std::ranges::lower_bound(
+      timeline.changes, std::min(grant.called, grant.returned), {}, &check::CellChange::event);
+  for (const check::CellChange& change : std::span(first, timeline.changes.end())) {
+    if (since == kNoEvent && change.at > std::max(grant.section.end, grant.window.end)) break;
+    if (timeline.lock_of_cell(change.cell) != lock) continue;
+    votes[change.cell - timeline.first_cell(lock)] =
+        change.span != 0 && timeline.backs(timeline.key_spans[change.span], index);
+    const auto count = static_cast<std::uint32_t>(std::count(votes.begin(), votes.end(), true));
+    if (count >= setup.quorum && since == kNoEvent) since = change.event;
+    if (count < setup.quorum && since != kNoEvent) ends(change.at);
+  }
+  if (since != kNoEvent) ends(record.end);
+}
+
+void add_grant(Lane& lane, const Record& record, const Grant& grant, check::Interval shown) {
+  const EventIndex crash = record.next({Kind::process_crashed, grant.actor}, grant.called);
+  const auto [from, to] = time_between(record, grant.called, std::min(grant.returned, crash));
+  // The key may outlast the critical section by one TTL.
+  if (from > shown.end || std::max(to, grant.section.end) + ttl_of(record, grant) < shown.begin)
+    return;
+  const std::string lock = resource_name(record.history, grant.resource);
+  if (grant.called != kNoEvent)
+    add_bar(lane, "waiting", {from, to}, "waiting for " + lock, grant.called);
+  if (!grant.acquired || grant.nested) return;
+  add_bar(lane, "section", grant.section,
+          grant.fencing == 0 ? fmt::format("holding {}", lock)
+                             : fmt::format("holding {}, token {}", lock, grant.fencing),
+          grant.returned);
+  if (!grant.window.empty() && record.history.setup.excerpt_of.empty())
+    add_bar(lane, "window", grant.window, "valid lease on " + lock, grant.returned);
+  add_backed(lane, record, grant);
+}
+
+// Adds one shape for each deadline that the key had.
+void add_key(Lane& lane, const Record& record, const StoredKey& key) {
+  const std::string owner = key.actor == 0 ? "?" : actor_name(record.history, key.actor);
+  const std::string text =
+      fmt::format("{} has {}'s token {}", resource_name(record.history, key.resource), owner,
+                  token_name(record.history, key.token));
+  Nanos ttl = 1;
+  for (const StoredKey::Deadline& set : key.deadlines) ttl = std::max(ttl, set.deadline - set.at);
+  for (std::size_t i = 0; i < key.deadlines.size(); ++i) {
+    const StoredKey::Deadline& set = key.deadlines[i];
+    const Nanos end = i + 1 < key.deadlines.size() ? key.deadlines[i + 1].at : key.until;
+    Shape& shape = add_bar(lane, "key", {set.at, std::min(end, key.until)}, text, set.event);
+    shape.label = set.deadline < 0 ? owner + ", no TTL" : owner;
+    shape.colour = colour_of(record.history, key.actor);
+    shape.expiry = set.deadline;
+    shape.ttl = ttl;
+  }
+}
+
+}  // namespace
+
+int colour_of(const history::History& history, history::ActorId actor) {
+  const auto& clients = history.setup.clients;
+  const auto it = std::find(clients.begin(), clients.end(), actor);
+  if (actor == 0 || it == clients.end()) return 0;
+  return static_cast<int>(it - clients.begin()) + 1;
+}
+
+std::vector<Lane> client_lanes(const Record& record, check::Interval shown) {
+  std::vector<Lane> lanes;
+  for (const history::ActorId actor : record.history.setup.clients) {
+    Lane& lane = lanes.emplace_back(Lane{"client", actor_name(record.history, actor), "", actor});
+    lane.colour = colour_of(record.history, actor);
+    for (const Grant& grant : record.grants) {
+      if (grant.id != 0 && grant.actor == actor) add_grant(lane, record, grant, shown);
+    }
+    add_states(lane, record);
+    add_marks(lane, record, shown);
+  }
+  return lanes;
+}
+
+std::vector<Lane> resource_lanes(const Record& record, check::Interval shown) {
+  std::vector<Lane> lanes;
+  const history::Setup& setup = record.history.setup;
+  const auto server = std::ranges::find(setup.nodes, true, &history::NodeSetup::guarded);
+  for (const history::ResourceId id : setup.guarded) {
+    Lane& lane =
+        lanes.emplace_back(Lane{"resource", resource_name(record.history, id), "resource"});
+    lane.resource = id;
+    // A message names only its server, so it can point to a resource only if that is the only one.
+    if (server != setup.nodes.end() && setup.guarded.size() == 1) lane.node = server->node;
+    add_marks(lane, record, shown);
+  }
+  return lanes;
+}
+
+std::vector<Lane> server_lanes(const Record& record, check::Interval shown) {
+  std::vector<Lane> lanes;
+  for (const history::NodeSetup& setup : record.history.setup.nodes) {
+    if (setup.guarded) continue;
+    Lane server{
+        .kind = "server", .title = node_name(record.history, setup.node), .node = setup.node};
+    if (setup.replica_of != 0)
+      server.subtitle = "replica of " + node_name(record.history, setup.replica_of);
+    add_states(server, record);
+    std::map<history::ResourceId, Lane> locks;
+    for (const StoredKey& key : record.keys) {
+      if (key.node != setup.node || key.until < shown.begin || key.from > shown.end) continue;
+      add_key(locks.try_emplace(key.resource, server).first->second, record, key);
+    }
+    if (locks.empty()) locks[0] = server;
+    for (auto& [lock, lane] : locks) {
+      lane.resource = lock;
+      if (locks.size() > 1) lane.subtitle = resource_name(record.history, lock);
+      add_marks(lane, record, shown);
+      lanes.push_back(std::move(lane));
+    }
+  }
+  return lanes;
+}
+
+Lane fault_lane(const Record& record) {
+  Lane lane{.kind = "faults", .title = "faults"};
+  for (EventIndex i = 0; i < record.history.events.size(); ++i) {
+    const Event& e = record.event(i);
+    if (e.kind != Kind::fault_fired) continue;
+    const EventIndex end = end_of_effect(record, i);
+    Shape fault{"fault", time_between(record, i, end == kNoEvent ? i : end),
+                fmt::format("F{}", e.fault_number()),
+                fault_name(record.history, e.fault_number()) + "\n" + seconds(e.at), i};
+    if (end != kNoEvent) fault.tooltip += " to " + seconds(fault.time.end);
+    fault.floats = true;
+    lane.shapes.push_back(std::move(fault));
+  }
+  return lane;
+}
+
+}  // namespace holdfast::report

@@ -1,0 +1,202 @@
+// Opens the program's pages in headless Chromium. run.sh sets the environment.
+"use strict";
+const assert = require("node:assert/strict");
+const { spawnSync } = require("node:child_process");
+const fs = require("node:fs");
+const { after, before, describe, it } = require("node:test");
+const { pathToFileURL } = require("node:url");
+const { chromium } = require("playwright-core");
+
+const SCREEN = { width: 1366, height: 768 };
+const HOSTILE = "</script>\"'><img src=x onerror=alert(1)>{{body}}";
+const PAUSE = "run/gc-pause-sim-seed-1.html";
+const REDLOCK = "run/redlock5-clock-step-sim-seed-1.html";
+const FAILOVER = "run/failover-loses-lock-sim-seed-1.html";
+const TRACE = "run/slow-reply-sim-seed-1.trace.html";
+const INDEX = "both/index.html";
+let browser;
+
+function holdfast(command, exitCode = 0) {
+  const result = spawnSync(process.env.HOLDFAST, command.split(" "), { encoding: "utf8" });
+  assert.equal(result.status, exitCode, result.stdout + result.stderr);
+}
+
+function writeReports() {
+  fs.rmSync("out", { recursive: true, force: true });
+  fs.mkdirSync("out");
+  process.chdir("out");
+  const scenario = (name, fields) => fs.writeFileSync(`${name}.json`, JSON.stringify({
+    holdfast: 1, name, description: HOSTILE, worlds: ["sim"], servers: { n1: {} }, lock: { ttl: "1s" }, ...fields,
+  }));
+  const turn = (key, work) => [{ acquire: key, wait: "1h" }, { work }, { release: key }];
+  scenario("unmet", { clients: { A: turn(HOSTILE, "3s"), B: turn(HOSTILE, "3s") }, lock: { ttl: "1s", watchdog: false } });
+  scenario("big", { clients: { w: { count: 30, steps: [{ repeat: 30, steps: turn("k", "5ms") }] } }, until: "1h" });
+  holdfast("run gc-pause redlock5-clock-step failover-loses-lock slow-reply --seeds 1 --explain --trace --out run");
+  holdfast("run gc-pause acquire-reply-lost unmet.json --world both --seeds 1 --trace --out both", 1);
+  holdfast("run big.json --seeds 1 --trace --out big");
+  holdfast("explore bare-del --budget 20runs --out .", 1);
+  holdfast("sweep gc-pause --vary lock.ttl=5s,10s --seeds 5 --out sweep");
+  holdfast("compare holdfast --seeds 1 --out .");
+}
+
+// Runs `check` on a page. Fails on any script error, dialog, or request for something but a page.
+async function visit(file, check, options = {}) {
+  const page = await browser.newPage({ viewport: SCREEN, ...options });
+  const problems = [];
+  page.on("pageerror", (error) => problems.push(error.message));
+  page.on("console", (message) => problems.push(message.text()));
+  page.on("dialog", (dialog) => problems.push("dialog") && dialog.dismiss());
+  page.on("request", (request) => /^file:.*\.html(#|$)/.test(request.url()) || problems.push(request.url()));
+  try {
+    await page.goto(`${pathToFileURL(".")}/${file}`);
+    await check(page);
+  } finally {
+    await page.close();
+  }
+  assert.equal(problems.join("\n"), "");
+}
+
+const box = (page, selector) => page.locator(selector).first().boundingBox();
+const texts = (page, selector) => page.locator(`${selector}:visible`).allTextContents();
+const near = (actual, expected) => assert.ok(Math.abs(actual - expected) < 2, `${actual} is not near ${expected}`);
+const waitUntilOnScreen = (page, selector) => page.waitForFunction((wanted) => {
+  const { top, bottom } = document.querySelector(wanted)?.getBoundingClientRect() ?? {};
+  return top >= 0 && top < bottom && bottom <= innerHeight;
+}, selector);
+
+// Returns the time in seconds that the axis labels assign to a pixel.
+async function timeAt(page, x) {
+  const [[t0, x0], [t1, x1]] = await page.$$eval(".tick", (ticks) =>
+    ticks.map((tick) => [parseFloat(tick.textContent), tick.getBoundingClientRect().x]));
+  return t0 + (t1 - t0) * (x - x0) / (x1 - x0);
+}
+
+describe("HTML reports", () => {
+  before(async () => {
+    writeReports();
+    browser = await chromium.launch({ executablePath: process.env.CHROMIUM, args: ["--disable-gpu", "--disable-quic"] });
+  });
+  after(() => browser?.close());
+
+  it("the harness detects script errors and external requests", async () => {
+    for (const markup of ["<script>planted()</script>", "<img src='http://127.0.0.1:1/planted'>"]) {
+      fs.writeFileSync("broken.html", fs.readFileSync(INDEX) + markup);
+      await assert.rejects(visit("broken.html", () => {}), /planted/);
+    }
+  });
+
+  for (const file of [PAUSE, TRACE, INDEX, "both/gc-pause-live-seed-1.trace.html", "big/big-sim-seed-1.trace.html",
+    "explore/index.html", "sweep/sweep.html", "compare/index.html"]) {
+    it(`${file} is small, follows dark mode, has no dead link and fits 800 pixels`, () => visit(file, async (page) => {
+      assert.ok(fs.statSync(file).size < 2e6);
+      const isBright = () => page.$eval(".card:not(li)", (card) => ["backgroundColor", "color"]
+        .map((property) => getComputedStyle(card)[property].match(/\d+/)[0] > 128));
+      assert.deepEqual(await isBright(), [true, false]);
+      await page.emulateMedia({ colorScheme: "dark" });
+      assert.deepEqual(await isBright(), [false, true]);
+      const links = await page.$$eval("a[href]", (all) =>
+        all.filter((a) => !document.getElementById(a.hash.slice(1))).map((a) => a.href));
+      assert.deepEqual(links.filter((link) => link.includes("#") || !fs.existsSync(new URL(link))), []);
+      assert.equal(await page.evaluate("document.documentElement.scrollWidth"), 800);
+    }, { viewport: { width: 800, height: 900 } }));
+  }
+
+  for (const javaScriptEnabled of [true, false]) {
+    for (const file of [PAUSE, REDLOCK]) {
+      it(`the first screen of ${file} is complete (scripts: ${javaScriptEnabled})`, () => visit(file, async (page) => {
+        for (const part of ["h1", "#timeline", ".overlap", ".tick i", "#causes", "#fixes", "#fixes li"]) {
+          const { y, height, width } = await box(page, part);
+          assert.ok(width > 10 && y + height <= SCREEN.height, part);
+        }
+        assert.equal(await page.isVisible("#zoom-in"), javaScriptEnabled);
+      }, { javaScriptEnabled }));
+    }
+  }
+
+  it("the wheel zooms at the pointer, dragging pans, and Reset undoes both", () => visit(PAUSE, async (page) => {
+    const start = await box(page, ".overlap");
+    await page.mouse.move(Math.round(start.x), start.y + 5);
+    await page.mouse.wheel(0, -200);
+    await page.waitForSelector(".zoomed");
+    const zoomed = await box(page, ".overlap");
+    assert.ok(zoomed.width > 1.2 * start.width);
+    near(zoomed.x, start.x);
+    await page.mouse.down();
+    await page.mouse.move(Math.round(start.x) + 60, start.y + 5);
+    await page.mouse.up();
+    near((await box(page, ".overlap")).x, zoomed.x + 60);
+    await page.click("#zoom-reset");
+    assert.deepEqual(await box(page, ".overlap"), start);
+  }));
+
+  it("a deep zoom stays true to the axis and reveals routine messages", () => visit(PAUSE, async (page) => {
+    assert.equal(await page.locator(".routine:visible").count(), 0);
+    await page.click("#zoom-in");
+    for (let i = 0; i < 10; i++) await page.press(".lanes", "+");
+    const recorded = parseInt(await page.getAttribute(".overlap", "data-ns")) / 1e9;
+    assert.ok(Math.abs(await timeAt(page, (await box(page, ".overlap")).x) - recorded) < 1e-5);
+    assert.ok(await page.locator(".routine:visible").count() >= 2);
+  }));
+
+  it("hovering shows details, and hostile names stay text", () => visit("both/unmet-sim-seed-1.html", async (page) => {
+    await page.locator(".lane .section").first().hover({ position: { x: 20, y: 5 } });
+    assert.ok((await texts(page, "#tooltip"))[0].includes(`holding ${HOSTILE}`));
+    assert.equal(await page.locator("img").count(), 0);
+  }));
+
+  it("a cause is highlighted by its anchor or by a click", () => visit(`${PAUSE}#cause-2`, async (page) => {
+    assert.deepEqual(await texts(page, ".cause.selected"), ["2"]);
+    for (let i = 0; i < 4; i++) await page.click("#zoom-in");
+    await page.click("#cause-1 span");
+    assert.deepEqual(await texts(page, ".cause.selected"), ["1"]);
+    assert.ok(await page.isVisible(".c1 .section.selected"));
+    await waitUntilOnScreen(page, "#timeline");
+  }));
+
+  it("arrows connect the lanes of lost replication and delayed replies", async () => {
+    await visit(FAILOVER, async (page) => {
+      const arrow = await box(page, ".lost[aria-label^='n1 to n1r: SET']");
+      const replica = await box(page, ".name[title^=n1r]");
+      near(arrow.y + arrow.height, replica.y + replica.height / 2);
+      near(arrow.height, replica.height);
+    });
+    await visit(TRACE, async (page) => {
+      assert.match((await texts(page, ".arrows .delayed"))[0], /reply took 20\d/);
+      await page.check("#all-messages");
+      assert.ok(await page.locator(".routine:visible").count() > 10);
+    });
+  });
+
+  it("events can be filtered, and an anchor reveals a hidden event", () => visit(PAUSE, async (page) => {
+    await page.selectOption("#filter select", { label: "B" });
+    await page.fill("[type=search]", "ACQUIRE_returned");
+    assert.deepEqual(await texts(page, "#events td:nth-child(3)"), ["B"]);
+    await page.click("#cause-1 .time");
+    await waitUntilOnScreen(page, "tr:target");
+    await page.check("[value=cause]");
+    assert.equal((await texts(page, "tr[data-tags]")).length, await page.locator("#causes li").count());
+  }));
+
+  it("the index lists failures first, pairs the worlds and filters", () => visit(INDEX, async (page) => {
+    const names = () => texts(page, "td > b");
+    assert.deepEqual(await names(), ["unmet", "acquire-reply-lost", "gc-pause"]);
+    await page.selectOption("[aria-label=Topic]", { label: "pauses" });
+    assert.deepEqual(await texts(page, "th"), ["scenario", "simulated", "live", "pauses"]);
+    assert.deepEqual(await texts(page, ".badge"), ["violated as expected", "violated as expected"]);
+    await page.selectOption("[aria-label=Topic]", "");
+    await page.selectOption("[aria-label=Result]", "clean");
+    assert.deepEqual(await names(), ["acquire-reply-lost"]);
+    await page.selectOption("[aria-label=Result]", "");
+    await page.fill("[type=search]", "onerror");
+    assert.deepEqual(await names(), ["unmet"]);
+  }));
+
+  it("`report` restores a trace, and a later run removes it", () => {
+    holdfast("report run --out again");
+    for (const file of [TRACE, TRACE.replace("html", "json")]) {
+      assert.ok(fs.readFileSync(file).equals(fs.readFileSync(file.replace("run", "again"))), file);
+    }
+    holdfast("run slow-reply --seeds 1 --out again");
+    assert.deepEqual(fs.readdirSync("again").filter((file) => file.includes("trace")), []);
+  });
+});
