@@ -22,10 +22,8 @@ using history::NodeId;
 
 // Returns the masters that had stored the grant's token when the acquire returned.
 std::vector<NodeId> voters(const Record& record, const Grant& grant) {
-  const history::LockSetup* lock = record.lock(grant.resource);
   std::vector<NodeId> nodes;
-  if (lock == nullptr) return nodes;
-  for (const NodeId node : record.masters(*lock, grant.returned)) {
+  for (const NodeId node : record.masters(*grant.lock, grant.returned)) {
     const bool took =
         std::any_of(record.keys.begin(), record.keys.end(), [&](const StoredKey& stored) {
           return stored.node == node && stored.grant == grant.id && stored.set < grant.returned;
@@ -36,10 +34,9 @@ std::vector<NodeId> voters(const Record& record, const Grant& grant) {
 }
 
 std::string acquired_text(const Record& record, const Grant& grant, const std::string& tail) {
-  std::string text = fmt::format("{} acquired {}", actor_name(record.history, grant.actor),
-                                 resource_name(record.history, grant.resource));
-  const history::LockSetup* lock = record.lock(grant.resource);
-  if (lock != nullptr && lock->nodes.size() > 1) {
+  std::string text =
+      fmt::format("{} acquired {}", record.actor(grant.actor), record.resource(grant.resource));
+  if (grant.lock->nodes.size() > 1) {
     const std::vector<NodeId> nodes = voters(record, grant);
     if (!nodes.empty()) text += " on " + listed_nodes(record.history, nodes);
   }
@@ -69,8 +66,7 @@ void add_aftermath(Chain& chain, const Record& record, const Grant& first, const
   if (write.late != kNoEvent) {
     chain.add(write.later_owner, weight::kAccess);
     std::string late = describe(record.history, record.event(write.late));
-    if (write.accepted)
-      late += fmt::format(", after {}'s", actor_name(record.history, second.actor));
+    if (write.accepted) late += fmt::format(", after {}'s", record.actor(second.actor));
     chain.add(write.late, late_write_weight, late);
     if (first.section_end < second.returned)
       chain.mark_decisive(Mechanism::delayed_write, write.late);
@@ -80,7 +76,7 @@ void add_aftermath(Chain& chain, const Record& record, const Grant& first, const
     const Event& e = record.event(i);
     if (e.kind != Kind::process_resumed || e.actor != first.actor) continue;
     chain.add(i, weight::kContext,
-              fmt::format("{} resumed and {}", actor_name(record.history, first.actor),
+              fmt::format("{} resumed and {}", record.actor(first.actor),
                           left_immediately(record, first, i)
                               ? "left its critical section because its lease had ended"
                               : "continued in its critical section"));
@@ -98,16 +94,13 @@ void add_ignored_loss(Chain& chain, const Record& record, const Grant& grant) {
                                    : loss_reason_name(notified.loss_reason());
   chain.add(ignored.notified, weight::kIndirect,
             fmt::format("{} learned that it had lost {} ({}) but sent a write anyway at {}{}",
-                        actor_name(record.history, grant.actor),
-                        resource_name(record.history, grant.resource), how,
+                        record.actor(grant.actor), record.resource(grant.resource), how,
                         seconds(record.event(ignored.written).at),
                         ignored.refused ? ", which fencing rejected" : ""));
 }
 
 // Adds the faults that delayed an acquire, and explains any keys that it lost before returning.
 void add_delayed_acquire(Chain& chain, const Record& record, const Grant& grant) {
-  const history::LockSetup* lock = record.lock(grant.resource);
-  if (lock == nullptr) return;
   add_effects(chain, record, {{grant.actor}, {}, grant.called, grant.returned}, weight::kFault);
   std::size_t held = 0;
   const std::vector<NodeId> nodes = voters(record, grant);
@@ -115,22 +108,19 @@ void add_delayed_acquire(Chain& chain, const Record& record, const Grant& grant)
     const StoredKey* stored = record.held_at(node, grant.resource, grant.returned);
     held += stored != nullptr && stored->grant == grant.id ? 1 : 0;
   }
-  if (held < lock->quorum) add_key_loss(chain, record, grant, nodes, grant.returned);
+  if (held < grant.lock->quorum) add_key_loss(chain, record, grant, nodes, grant.returned);
 }
 
 // Explains a grant whose key was accepted by a former master after a failover. Returns the lock's
 // current masters.
 std::vector<NodeId> add_stale_master_keys(Chain& chain, const Record& record, const Grant& grant) {
-  const history::LockSetup* lock = record.lock(grant.resource);
-  if (lock == nullptr) return {};
-  std::vector<NodeId> masters = record.masters(*lock, grant.returned);
+  std::vector<NodeId> masters = record.masters(*grant.lock, grant.returned);
   for (const StoredKey& stored : record.keys) {
     if (stored.grant != grant.id || stored.set >= grant.returned) continue;
-    chain.add_decisive(
-        Mechanism::lost_in_failover, stored.set,
-        fmt::format("{} stored {}'s key, though {} was the master by then",
-                    node_name(record.history, stored.node), actor_name(record.history, grant.actor),
-                    listed_nodes(record.history, masters)));
+    chain.add_decisive(Mechanism::lost_in_failover, stored.set,
+                       fmt::format("{} stored {}'s key, though {} was the master by then",
+                                   record.node(stored.node), record.actor(grant.actor),
+                                   listed_nodes(record.history, masters)));
   }
   add_sentinel_partitions(chain, record, grant.actor, grant.returned);
   return masters;
@@ -156,21 +146,20 @@ void add_hung_access(Chain& chain, const Record& record, const Grant& holder, Ev
   chain.add(sent, weight::kIndirect,
             describe(record.history, record.event(sent)) +
                 ", and was still waiting for the reply when " +
-                actor_name(record.history, record.event(entered).actor) + " acquired the lock");
+                record.actor(record.event(entered).actor) + " acquired the lock");
 }
 
 // Explains a grant that had too few votes, or needed those of servers within their restart delay.
 void add_invalid_quorum(Chain& chain, const Record& record, const Grant& grant) {
-  const history::LockSetup* lock = record.lock(grant.resource);
-  if (lock == nullptr || !grant.acquired || !record.history.setup.evidence.server_keys) return;
+  if (!grant.acquired || !record.history.setup.evidence.server_keys) return;
   const std::vector<NodeId> nodes = voters(record, grant);
-  if (nodes.size() < lock->quorum && chain.mechanism() == Mechanism::other) {
+  if (nodes.size() < grant.lock->quorum && chain.mechanism() == Mechanism::other) {
     chain.mark_decisive(Mechanism::granted_without_quorum, grant.returned);
   }
   const auto restart_of = [&](NodeId node) {
-    return recent_restart(record, *lock, node, record.event(grant.returned).at);
+    return recent_restart(record, *grant.lock, node, record.event(grant.returned).at);
   };
-  if (std::ranges::count(nodes, kNoEvent, restart_of) >= std::ptrdiff_t{lock->quorum}) return;
+  if (std::ranges::count(nodes, kNoEvent, restart_of) >= std::ptrdiff_t{grant.lock->quorum}) return;
   for (const NodeId node : nodes) {
     const EventIndex restart = restart_of(node);
     const StoredKey* vote = record.held_at(node, grant.resource, grant.returned);
@@ -185,9 +174,9 @@ void add_invalid_quorum(Chain& chain, const Record& record, const Grant& grant) 
     }
     chain.add(
         vote->set, weight::kKeyLoss,
-        fmt::format("{} voted for {} only {} into its restart delay of {}{}",
-                    node_name(record.history, node), actor_name(record.history, grant.actor),
-                    span(vote->from - record.event(restart).at), span(lock->restart_delay), why));
+        fmt::format("{} voted for {} only {} into its restart delay of {}{}", record.node(node),
+                    record.actor(grant.actor), span(vote->from - record.event(restart).at),
+                    span(grant.lock->restart_delay), why));
   }
 }
 
@@ -236,7 +225,7 @@ void trace_two_holders(Chain& chain, const Record& record, const Witness& witnes
   const Grant* second = record.grant(witness.second_grant);
   if (first == nullptr || second == nullptr || !second->acquired) return;
   add_acquired(chain, record, *first, weight::kAcquire);
-  const std::string other = actor_name(record.history, first->actor);
+  const std::string other = record.actor(first->actor);
   const check::Interval section = first->section;
   const history::Nanos entered = record.event(second->returned).at;
   std::string tail;
@@ -277,8 +266,7 @@ void trace_client(Chain& chain, const Record& record, const Witness& witness) {
                                    grant->release_returned}) {
       if (index != kNoEvent && index <= violation) chain.add(index, weight::kContext);
     }
-    const history::LockSetup* lock = record.lock(grant->resource);
-    if (lock != nullptr) filter.nodes = record.masters(*lock, violation);
+    filter.nodes = record.masters(*grant->lock, violation);
   }
   if (witness.node != 0) filter.nodes.push_back(witness.node);
   add_effects(chain, record, filter, weight::kFault);

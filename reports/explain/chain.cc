@@ -43,10 +43,10 @@ std::string predicate_of(const Record& record, EventIndex index, const std::stri
       return "stalled";
     case Kind::process_paused:
     case Kind::process_crashed:
-      return text.substr(actor_name(record.history, e.actor).size() + 1);
+      return text.substr(record.actor(e.actor).size() + 1);
     case Kind::node_paused:
     case Kind::node_crashed:
-      return text.substr(node_name(record.history, e.node).size() + 1);
+      return text.substr(record.node(e.node).size() + 1);
     default:
       return "";
   }
@@ -80,11 +80,11 @@ std::string plural(const std::string& predicate) {
 
 std::string target_of(const Record& record, EventIndex index) {
   const Event& e = record.event(index);
-  const std::string node = node_name(record.history, e.node);
+  const std::string node = record.node(e.node);
   if (e.kind == Kind::link_down) {
-    return fmt::format("{}-{}", actor_name(record.history, e.actor), node);
+    return fmt::format("{}-{}", record.actor(e.actor), node);
   }
-  return e.node != 0 ? node : actor_name(record.history, e.actor);
+  return e.node != 0 ? node : record.actor(e.actor);
 }
 
 }  // namespace

@@ -19,13 +19,6 @@ using check::Blame;
 using check::Invariant;
 using check::Witness;
 
-const Witness* lost_backing(const check::CheckResult& check_result, history::GrantId grant) {
-  for (const Witness& witness : check_result[Invariant::quorum_backed].witnesses) {
-    if (witness.first_grant == grant) return &witness;
-  }
-  return nullptr;
-}
-
 // Extends blame_text() with the details of this run, such as a lost key or an ignored loss
 // notification.
 std::string full_blame_text(const Record& record, const check::CheckResult& check_result,
@@ -39,8 +32,7 @@ std::string full_blame_text(const Record& record, const check::CheckResult& chec
   const Grant* other = record.grant(pair.second_grant);
   if (holder != nullptr && other != nullptr && holder->resource != other->resource) {
     return fmt::format("the clients used different locks: {} does not exclude the holder of {}",
-                       resource_name(record.history, holder->resource),
-                       resource_name(record.history, other->resource));
+                       record.resource(holder->resource), record.resource(other->resource));
   }
   if (check_result.blame != Blame::application_outlived_lease || holder == nullptr) return text;
   if (lease_ended_while_paused(record, *holder)) {
@@ -55,7 +47,9 @@ std::string full_blame_text(const Record& record, const check::CheckResult& chec
                        record.history.setup.world.empty() ? "" : " (abort_on_loss is off)");
     if (ignored.refused) text += "; fencing rejected its write";
   }
-  if (const Witness* lost = lost_backing(check_result, holder->id)) {
+  const auto& unbacked = check_result[Invariant::quorum_backed].witnesses;
+  const auto lost = std::ranges::find(unbacked, holder->id, &Witness::first_grant);
+  if (lost != unbacked.end()) {
     text = fmt::format("no quorum of servers held the key from {} until {}; then {}",
                        seconds(lost->overlap.begin), seconds(lost->overlap.end), text);
   }
@@ -188,17 +182,8 @@ std::string_view blame_text(check::Blame blame) {
 }
 
 std::string_view blame_label(Blame blame) {
-  switch (blame) {
-    case Blame::none:
-      return "";
-    case Blame::application_outlived_lease:
-      return "lease outlived";
-    case Blame::lock_unsafe:
-      return "lock unsafe";
-    case Blame::only_leases_overlap:
-      return "only leases overlapped";
-  }
-  return "";
+  constexpr std::array kLabels = {"", "lease outlived", "lock unsafe", "only leases overlapped"};
+  return kLabels.at(static_cast<std::size_t>(blame));
 }
 
 Explanation explain(const history::History& history, const check::CheckResult& check_result,

@@ -54,7 +54,7 @@ IsolatedMaster find_isolated_master(const Record& record, EventIndex promoted) {
     if (!e.is(Kind::fault_fired) || e.peer() != found.master || !is_sentinel(record, e.node))
       continue;
     found.faults.insert(static_cast<std::uint32_t>(e.fault_number()));
-    found.sentinels.insert(node_name(record.history, e.node));
+    found.sentinels.insert(record.node(e.node));
   }
   return found;
 }
@@ -123,7 +123,7 @@ void add_promotion(Chain& chain, const Record& record, EventIndex promoted, int 
     const IsolatedMaster why = find_isolated_master(record, promoted);
     if (!why.faults.empty()) {
       text += fmt::format("; {} could not reach {}", describe_sentinels(why.sentinels),
-                          node_name(record.history, why.master));
+                          record.node(why.master));
       return chain.add_caused_by(why.faults, promoted, weight, std::move(text));
     }
   }
@@ -159,19 +159,17 @@ void add_failover(Chain& chain, const Record& record, const std::vector<NodeId>&
 }
 
 void add_demotions(Chain& chain, const Record& record, const Grant& grant, EventIndex index) {
-  const history::LockSetup* lock = record.lock(grant.resource);
-  for (EventIndex i = grant.returned; i < index && lock != nullptr; ++i) {
+  for (EventIndex i = grant.returned; i < index; ++i) {
     const Event& e = record.event(i);
     if (e.kind != Kind::node_demoted || record.next({e.kind, 0, e.node}, i) < index) continue;
-    const std::vector<NodeId> masters = record.masters(*lock, i);
+    const std::vector<NodeId> masters = record.masters(*grant.lock, i);
     if (!contains(masters, e.node)) continue;
     const std::string lost = lost_in_resync(record, grant, i);
     if (lost.empty()) continue;
     chain.add_effects(
         {i}, weight::kKeyLoss,
         fmt::format("{}: the resync from {} discarded {}'s {}", describe(record.history, e),
-                    node_name(record.history, e.master()), actor_name(record.history, grant.actor),
-                    lost));
+                    record.node(e.master()), record.actor(grant.actor), lost));
     chain.mark_decisive(Mechanism::lost_in_failover, i);
     add_promotion(chain, record, record.previous({Kind::node_promoted, 0, e.node}, i),
                   weight::kFault);
@@ -196,17 +194,16 @@ void add_sentinel_partitions(Chain& chain, const Record& record, history::ActorI
   const std::vector<EventIndex> partitions = sentinel_partitions(record, client, index);
   std::set<std::string> sentinels;
   for (const EventIndex cut : partitions) {
-    sentinels.insert(node_name(record.history, record.event(cut).node));
+    sentinels.insert(record.node(record.event(cut).node));
   }
   chain.add_effects(partitions, weight::kFault,
                     fmt::format("{} could not reach {} to discover the new master",
-                                actor_name(record.history, client), describe_sentinels(sentinels)));
+                                record.actor(client), describe_sentinels(sentinels)));
 }
 
 std::vector<EventIndex> replica_outages(const Record& record, const Grant& grant,
                                         const std::vector<NodeId>& masters, EventIndex end) {
-  const history::LockSetup* lock = record.lock(grant.resource);
-  if (lock == nullptr || lock->replicas == 0) return {};
+  if (grant.lock->replicas == 0) return {};
   std::vector<NodeId> replicas;
   for (const history::NodeSetup& node : record.history.setup.nodes) {
     if (contains(masters, node.replica_of)) replicas.push_back(node.node);
@@ -221,7 +218,7 @@ std::vector<EventIndex> replica_outages(const Record& record, const Grant& grant
     if (!contains(paused, e.node)) paused.push_back(e.node);
   }
   const std::size_t following = replicas.size() - paused.size();
-  if (following >= static_cast<std::size_t>(lock->replicas)) return {};
+  if (following >= static_cast<std::size_t>(grant.lock->replicas)) return {};
   return found;
 }
 

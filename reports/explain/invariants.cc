@@ -34,14 +34,14 @@ EventIndex witness_event(const Record& record, const Witness& witness, Kinds... 
 std::string lock_name(const Record& record, const Witness& witness) {
   const Grant* grant = record.grant(witness.first_grant);
   const bool known = grant != nullptr && grant->resource != 0;
-  return resource_name(record.history, known ? grant->resource : witness.resource);
+  return record.resource(known ? grant->resource : witness.resource);
 }
 
 // Formats a holder as "A (token 7, since 2.103 s)".
 std::string holder_text(const Record& record, history::ActorId actor, history::GrantId id,
                         history::Nanos since) {
   const Grant* grant = record.grant(id);
-  const std::string client = actor_name(record.history, actor);
+  const std::string client = record.actor(actor);
   if (grant != nullptr && grant->fencing != 0) {
     return fmt::format("{} (token {}, since {})", client, grant->fencing, seconds(since));
   }
@@ -52,8 +52,8 @@ std::string late_clause(const Record& record, const LateWrite& write) {
   if (write.late == kNoEvent) return "";
   const Event& late = record.event(write.late);
   const Event& other = record.event(write.later_owner);
-  const std::string a = actor_name(record.history, late.actor);
-  const std::string b = actor_name(record.history, other.actor);
+  const std::string a = record.actor(late.actor);
+  const std::string b = record.actor(other.actor);
   const bool is_write = late.is_write();
   const std::string when = seconds(late.at);
   if (!write.accepted) {
@@ -79,7 +79,7 @@ std::string shared_resource(const Record& record, const Witness& witness) {
   const Grant* second = record.grant(witness.second_grant);
   const bool one_lock =
       first != nullptr && second != nullptr && first->resource == second->resource;
-  return resource_name(record.history, one_lock ? first->resource : witness.resource);
+  return record.resource(one_lock ? first->resource : witness.resource);
 }
 
 std::string summarize_stale_write(const Record& record, const Witness& witness) {
@@ -87,9 +87,9 @@ std::string summarize_stale_write(const Record& record, const Witness& witness) 
   if (write.late == kNoEvent || !write.accepted) {
     write = late_write(record, witness.second_grant, witness.first_grant);
   }
-  const std::string what = resource_name(record.history, witness.resource);
-  const std::string a = actor_name(record.history, witness.first_actor);
-  const std::string b = actor_name(record.history, witness.second_actor);
+  const std::string what = record.resource(witness.resource);
+  const std::string a = record.actor(witness.first_actor);
+  const std::string b = record.actor(witness.second_actor);
   if (write.late == kNoEvent) {
     return fmt::format("At {} {} accepted a write from {} after a write from the later holder {}",
                        seconds(witness.overlap.begin), what, a, b);
@@ -100,18 +100,16 @@ std::string summarize_stale_write(const Record& record, const Witness& witness) 
     return e.fencing_token() == 0 ? std::string() : fmt::format(" (token {})", e.fencing_token());
   };
   std::string text = fmt::format("At {} {} accepted {}'s write of value {}{}", seconds(late.at),
-                                 resource_name(record.history, late.resource),
-                                 actor_name(record.history, late.actor), late.value(), token(late));
+                                 record.resource(late.resource), record.actor(late.actor),
+                                 late.value(), token(late));
   text += fmt::format(", although it had accepted {}'s write of value {}{} at {}",
-                      actor_name(record.history, other.actor), other.value(), token(other),
-                      seconds(other.at));
+                      record.actor(other.actor), other.value(), token(other), seconds(other.at));
   const Grant* first = record.grant(late.grant);
   const Grant* second = record.grant(other.grant);
   if (first != nullptr && second != nullptr && first->acquired && second->acquired) {
-    text += fmt::format(
-        "; {} had acquired at {}, {} at {}", actor_name(record.history, first->actor),
-        seconds(record.event(first->returned).at), actor_name(record.history, second->actor),
-        seconds(record.event(second->returned).at));
+    text += fmt::format("; {} had acquired at {}, {} at {}", record.actor(first->actor),
+                        seconds(record.event(first->returned).at), record.actor(second->actor),
+                        seconds(record.event(second->returned).at));
   }
   return text;
 }
@@ -143,9 +141,9 @@ void trace_stale_write(Chain& chain, const Record& record, const Witness& witnes
 }
 
 std::string summarize_quorum_backed(const Record& record, const Witness& witness) {
-  const std::string client = actor_name(record.history, witness.first_actor);
+  const std::string client = record.actor(witness.first_actor);
   const Grant* grant = record.grant(witness.first_grant);
-  const history::LockSetup* lock = grant == nullptr ? nullptr : record.lock(grant->resource);
+  const history::LockSetup* lock = grant == nullptr ? nullptr : grant->lock;
   const std::string tail =
       fmt::format("From {} until {} {} believed that it held {}", seconds(witness.overlap.begin),
                   seconds(witness.overlap.end), client, lock_name(record, witness));
@@ -156,7 +154,7 @@ std::string summarize_quorum_backed(const Record& record, const Witness& witness
   for (const history::NodeId node : record.masters(*lock, index)) {
     const StoredKey* held = record.held_at(node, grant->resource, index);
     const bool own = held != nullptr && held->grant == grant->id;
-    (own ? yes : no).push_back(node_name(record.history, node));
+    (own ? yes : no).push_back(record.node(node));
   }
   if (lock->nodes.size() == 1) {
     return fmt::format("{}, but {}, the current master, did not hold its key", tail, listed(no));
@@ -171,8 +169,7 @@ void trace_lost_quorum(Chain& chain, const Record& record, const Witness& witnes
   if (grant == nullptr) return;
   add_acquired(chain, record, *grant, weight::kAcquire);
   const EventIndex index = index_after(record, witness.overlap.begin);
-  const history::LockSetup* lock = record.lock(grant->resource);
-  if (lock != nullptr) add_key_loss(chain, record, *grant, record.masters(*lock, index), index);
+  add_key_loss(chain, record, *grant, record.masters(*grant->lock, index), index);
   add_effects(chain, record, {{grant->actor}, {}, grant->called, index}, weight::kIndirect);
   if (grant->last_renewed != kNoEvent && grant->last_renewed < index) {
     chain.add(grant->last_renewed, weight::kContext);
@@ -195,8 +192,8 @@ const Grant* next_holder(const Record& record, const Witness& witness, EventInde
 std::string summarize_non_owner_write(const Record& record, const Witness& witness) {
   const EventIndex index =
       witness_event(record, witness, Kind::key_deleted, Kind::key_ttl_changed, Kind::key_set);
-  const std::string a = actor_name(record.history, witness.first_actor);
-  std::string owner = actor_name(record.history, witness.second_actor);
+  const std::string a = record.actor(witness.first_actor);
+  std::string owner = record.actor(witness.second_actor);
   std::string did = "modified";
   history::NodeId node = witness.node;
   history::Nanos at = witness.overlap.begin;
@@ -211,15 +208,15 @@ std::string summarize_non_owner_write(const Record& record, const Witness& witne
     const StoredKey* held = record.held_at(e.node, e.resource, index);
     if (held != nullptr) {
       since = fmt::format(" since {}", seconds(held->from));
-      if (witness.second_actor == 0) owner = actor_name(record.history, held->actor);
+      if (witness.second_actor == 0) owner = record.actor(held->actor);
     }
   }
   if (const Grant* next = next_holder(record, witness, index)) {
     since += fmt::format("; {} then acquired the lock while {} was still in its critical section",
-                         actor_name(record.history, next->actor), owner);
+                         record.actor(next->actor), owner);
   }
   return fmt::format("At {} {} {} the key {} on {}, owned by {}{}", seconds(at), a, did,
-                     lock_name(record, witness), node_name(record.history, node), owner, since);
+                     lock_name(record, witness), record.node(node), owner, since);
 }
 
 void trace_non_owner_write(Chain& chain, const Record& record, const Witness& witness) {
@@ -240,12 +237,10 @@ void trace_non_owner_write(Chain& chain, const Record& record, const Witness& wi
   const Event& e = record.event(change);
   if (!e.is(Kind::key_ttl_changed)) return;
   if (writer->acquired) add_key_loss(chain, record, *writer, {e.node}, change);
-  chain.add_decisive(
-      Mechanism::extended_by_non_owner, change,
-      fmt::format("{} changed the TTL of {}'s key on {}", actor_name(record.history, e.actor),
-                  actor_name(record.history, witness.second_actor),
-                  node_name(record.history, e.node)),
-      weight::kViolation);
+  chain.add_decisive(Mechanism::extended_by_non_owner, change,
+                     fmt::format("{} changed the TTL of {}'s key on {}", record.actor(e.actor),
+                                 record.actor(witness.second_actor), record.node(e.node)),
+                     weight::kViolation);
 }
 
 // Returns true if the same key is recorded again later. A live run does this when it promotes a
@@ -260,7 +255,7 @@ bool was_set_again(const Record& record, const StoredKey& stored, EventIndex bef
 std::string summarize_validity(const Record& record, const Witness& witness) {
   const EventIndex index =
       witness_event(record, witness, Kind::validity_checked, Kind::valid_until);
-  const std::string client = actor_name(record.history, witness.first_actor);
+  const std::string client = record.actor(witness.first_actor);
   const std::string lock = lock_name(record, witness);
   if (index == kNoEvent) {
     return fmt::format(
@@ -284,9 +279,8 @@ std::string summarize_validity(const Record& record, const Witness& witness) {
                                        [index](const auto& d) { return d.event < index; });
     if (deadline == stored.deadlines.rend() || deadline->deadline < 0) continue;
     const bool asked = setup == nullptr || contains(masters, stored.node);
-    kept += fmt::format("{}{} until {}{}", kept.empty() ? ": " : ", ",
-                        node_name(record.history, stored.node), seconds(deadline->deadline),
-                        asked ? "" : " (no longer the master)");
+    kept += fmt::format("{}{} until {}{}", kept.empty() ? ": " : ", ", record.node(stored.node),
+                        seconds(deadline->deadline), asked ? "" : " (no longer the master)");
   }
   if (setup != nullptr && setup->belief == history::Belief::ttl_from_reply) {
     kept += "; the client counts the TTL from the reply instead of the request";
@@ -307,8 +301,8 @@ void trace_key_deadlines(Chain& chain, const Record& record, const Witness& witn
     if (lock != nullptr && !record.was_master(*lock, stored.node, violation)) continue;
     for (const StoredKey::Deadline& kept : stored.deadlines) {
       if (kept.at > witness.overlap.begin || kept.deadline < 0) continue;
-      const std::string node = node_name(record.history, stored.node);
-      const std::string client = actor_name(record.history, stored.actor);
+      const std::string node = record.node(stored.node);
+      const std::string client = record.actor(stored.actor);
       const std::string took = kept.event == stored.set
                                    ? fmt::format("{} stored {}'s key, due to expire", node, client)
                                    : fmt::format("{} changed {}'s key to expire", node, client);
@@ -320,7 +314,7 @@ void trace_key_deadlines(Chain& chain, const Record& record, const Witness& witn
 
 std::string summarize_loss_notification(const Record& record, const Witness& witness) {
   const EventIndex held = witness_event(record, witness, Kind::held_returned);
-  const std::string client = actor_name(record.history, witness.first_actor);
+  const std::string client = record.actor(witness.first_actor);
   const std::string lock = lock_name(record, witness);
   const Grant* grant = record.grant(witness.first_grant);
   const bool expired = grant != nullptr && grant->window_end < held;
@@ -352,7 +346,7 @@ std::string summarize_zombie_renewal(const Record& record, const Witness& witnes
   const bool changed = sent != kNoEvent && record.event(sent).kind != Kind::renewal_sent;
   return fmt::format("At {} {} {} {}, although {}",
                      seconds(sent == kNoEvent ? witness.overlap.begin : record.event(sent).at),
-                     actor_name(record.history, witness.first_actor),
+                     record.actor(witness.first_actor),
                      changed ? "still changed the key" : "sent a renewal of",
                      lock_name(record, witness), after);
 }
@@ -362,7 +356,7 @@ std::string split_votes(const Record& record, history::ResourceId lock, check::I
   std::set<std::string> clients;
   for (const StoredKey& stored : record.keys) {
     if (stored.resource != lock || stored.from < wait.begin || stored.until >= wait.end) continue;
-    clients.insert(actor_name(record.history, stored.actor));
+    clients.insert(record.actor(stored.actor));
   }
   if (clients.size() < 2) return "";
   return fmt::format("; {} split the votes, so that no attempt reached a quorum",
@@ -372,13 +366,12 @@ std::string split_votes(const Record& record, history::ResourceId lock, check::I
 std::string summarize_progress(const Record& record, const Witness& witness) {
   const Grant* grant = record.grant(witness.first_grant);
   const std::string lock = lock_name(record, witness);
-  std::string text =
-      fmt::format("{} waited {} for {} and no client acquired it, although no lease was valid",
-                  actor_name(record.history, witness.first_actor),
-                  span(witness.overlap.end - witness.overlap.begin), lock);
+  std::string text = fmt::format(
+      "{} waited {} for {} and no client acquired it, although no lease was valid",
+      record.actor(witness.first_actor), span(witness.overlap.end - witness.overlap.begin), lock);
   text = fmt::format("From {} to {} {}", seconds(witness.overlap.begin),
                      seconds(witness.overlap.end), text);
-  const history::LockSetup* setup = grant == nullptr ? nullptr : record.lock(grant->resource);
+  const history::LockSetup* setup = grant == nullptr ? nullptr : grant->lock;
   if (setup == nullptr) return text;
   const std::string split = split_votes(record, grant->resource, witness.overlap);
   const EventIndex index = index_after(record, witness.overlap.end - 1);
@@ -388,12 +381,12 @@ std::string summarize_progress(const Record& record, const Witness& witness) {
     const StoredKey* held = record.held_at(node, grant->resource, index);
     if (held == nullptr || (!split.empty() && held->from > witness.overlap.begin)) {
       if (recent_restart(record, *setup, node, witness.overlap.end) != kNoEvent) {
-        without_vote.push_back(node_name(record.history, node));
+        without_vote.push_back(record.node(node));
       }
       continue;
     }
-    nodes.push_back(node_name(record.history, node));
-    whose = fmt::format("{}'s token{}", actor_name(record.history, held->actor),
+    nodes.push_back(record.node(node));
+    whose = fmt::format("{}'s token{}", record.actor(held->actor),
                         held->deadlines.back().deadline == -1 ? " without TTL" : "");
   }
   if (!nodes.empty()) {
@@ -409,7 +402,7 @@ std::string summarize_progress(const Record& record, const Witness& witness) {
 std::string summarize_bounded_calls(const Record& record, const Witness& witness) {
   const EventIndex called =
       witness_event(record, witness, Kind::acquire_called, Kind::release_called);
-  const std::string client = actor_name(record.history, witness.first_actor);
+  const std::string client = record.actor(witness.first_actor);
   const std::string lock = lock_name(record, witness);
   if (called == kNoEvent) {
     return fmt::format("{}'s call on {}, made at {}, exceeded its time bound at {}", client, lock,
@@ -426,14 +419,12 @@ std::string summarize_library_crash(const Record& record, const Witness& witness
   const auto& notes = record.history.notes;
   const std::size_t note = crash == kNoEvent ? 0 : record.event(crash).note;
   return fmt::format("At {} {}'s lock library crashed the application{}",
-                     seconds(witness.overlap.begin),
-                     actor_name(record.history, witness.first_actor),
+                     seconds(witness.overlap.begin), record.actor(witness.first_actor),
                      note != 0 && note < notes.size() ? ": " + notes[note] : "");
 }
 
 std::string with_token(const Record& record, const Grant* grant, history::ActorId actor) {
-  return fmt::format("{} had token {}", actor_name(record.history, actor),
-                     grant == nullptr ? 0 : grant->fencing);
+  return fmt::format("{} had token {}", record.actor(actor), grant == nullptr ? 0 : grant->fencing);
 }
 
 std::string summarize_token_order(const Record& record, const Witness& witness) {
@@ -442,8 +433,8 @@ std::string summarize_token_order(const Record& record, const Witness& witness) 
   const std::string lock = lock_name(record, witness);
   if (first != nullptr && second != nullptr && first->fencing == second->fencing) {
     return fmt::format("{} and {} both got fencing token {} for {}",
-                       actor_name(record.history, witness.first_actor),
-                       actor_name(record.history, witness.second_actor), first->fencing, lock);
+                       record.actor(witness.first_actor), record.actor(witness.second_actor),
+                       first->fencing, lock);
   }
   return fmt::format("{} for {}, and then {}: a later grant did not get a higher fencing token",
                      with_token(record, first, witness.first_actor), lock,
@@ -451,7 +442,7 @@ std::string summarize_token_order(const Record& record, const Witness& witness) 
 }
 
 std::string summarize_truthful_outcome(const Record& record, const Witness& witness) {
-  const std::string client = actor_name(record.history, witness.first_actor);
+  const std::string client = record.actor(witness.first_actor);
   const std::string lock = lock_name(record, witness);
   const EventIndex returned =
       witness_event(record, witness, Kind::release_returned, Kind::acquire_returned);
@@ -467,14 +458,14 @@ std::string summarize_truthful_outcome(const Record& record, const Witness& witn
 }
 
 std::string summarize_lost_update(const Record& record, const Witness& witness) {
-  const std::string client = actor_name(record.history, witness.first_actor);
+  const std::string client = record.actor(witness.first_actor);
   return fmt::format(
       fmt::runtime(
           record.history.setup.evidence.resource
               ? "At {} {} overwrote {}, which {} had changed since {} had read it"
               : "At {} {} updated {} from the same value as {} had, so one update was lost"),
-      seconds(witness.overlap.begin), client, resource_name(record.history, witness.resource),
-      actor_name(record.history, witness.second_actor), client);
+      seconds(witness.overlap.begin), client, record.resource(witness.resource),
+      record.actor(witness.second_actor), client);
 }
 
 // Traces the overlap of two writers, ordered by when they acquired the lock.
@@ -509,8 +500,8 @@ std::string summarize_oversold(const Record& record, const Witness& witness) {
   const auto stock = std::ranges::find(workloads, witness.resource, &history::Workload::resource);
   return fmt::format(
       "At {} {} sold an item from {}, which was already sold out (initial quantity: {})",
-      seconds(witness.overlap.begin), actor_name(record.history, witness.first_actor),
-      resource_name(record.history, witness.resource), stock == workloads.end() ? 0 : stock->start);
+      seconds(witness.overlap.begin), record.actor(witness.first_actor),
+      record.resource(witness.resource), stock == workloads.end() ? 0 : stock->start);
 }
 
 // Returns the value of the account after its last accepted write.
@@ -531,13 +522,13 @@ std::string summarize_sum(const Record& record, const Witness& witness) {
     if (!account.invariants.contains("sum")) continue;
     start += account.start;
     end += balance(record, account);
-    names.push_back(resource_name(record.history, account.resource));
+    names.push_back(record.resource(account.resource));
   }
   return fmt::format(
       "After all clients finished, {} held {} in total, not {} as at the start; the last write was "
       "{}'s to {} at {}",
-      listed(names), end, start, actor_name(record.history, witness.first_actor),
-      resource_name(record.history, witness.resource), seconds(witness.overlap.begin));
+      listed(names), end, start, record.actor(witness.first_actor),
+      record.resource(witness.resource), seconds(witness.overlap.begin));
 }
 
 // Adds each client crash, together with that client's last accepted write.
@@ -560,14 +551,14 @@ std::string summarize_runs_once(const Record& record, const Witness& witness) {
         return index < events.size() && events[index].kind == Kind::access_executed;
       });
   if (run == witness.events.end()) {
-    return fmt::format("{} was run again at {}", resource_name(record.history, witness.resource),
+    return fmt::format("{} was run again at {}", record.resource(witness.resource),
                        seconds(witness.overlap.begin));
   }
   const history::Event& first = record.event(*run);
   return fmt::format("{} was run at {} by {}, and again at {} by {}",
-                     resource_name(record.history, witness.resource), seconds(first.at),
-                     actor_name(record.history, first.actor), seconds(witness.overlap.begin),
-                     actor_name(record.history, witness.first_actor));
+                     record.resource(witness.resource), seconds(first.at),
+                     record.actor(first.actor), seconds(witness.overlap.begin),
+                     record.actor(witness.first_actor));
 }
 
 }  // namespace

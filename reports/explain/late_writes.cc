@@ -44,9 +44,8 @@ LateWrite late_write(const Record& record, history::GrantId first, history::Gran
 }
 
 IgnoredLoss ignored_loss(const Record& record, const Grant& grant) {
-  const history::LockSetup* lock = record.lock(grant.resource);
-  const bool has_notifications = lock == nullptr || lock->belief == history::Belief::handle;
-  if (!has_notifications) return {};  // Protocol files have no loss notifications.
+  // Protocol files have no loss notifications.
+  if (grant.lock->belief != history::Belief::handle) return {};
   IgnoredLoss found;
   bool access_started = false;  // True between an access's failpoint and its request.
   for (EventIndex i = 0; i < record.history.events.size(); ++i) {

@@ -31,8 +31,8 @@ std::string excess_text(const Record& record, const StoredKey& stored,
 // Adds an acquire that ran twice on the key's server, and a release that did not remove the key.
 void add_owner_commands(Chain& chain, const Record& record, const StoredKey& stored,
                         const Grant& owner, EventIndex end) {
-  const std::string node = node_name(record.history, stored.node);
-  const std::string client = actor_name(record.history, owner.actor);
+  const std::string node = record.node(stored.node);
+  const std::string client = record.actor(owner.actor);
   int attempts = 0, commands = 0, changes = 0;
   bool acquiring = true;
   for (EventIndex i = owner.called; i < end; ++i) {
@@ -72,15 +72,14 @@ void add_foreign_extension(Chain& chain, const Record& record, const StoredKey& 
   if (writer == 0 || writer == stored.actor) return;
   chain.add_decisive(
       Mechanism::key_left_behind, last->event,
-      fmt::format("{} extended {}'s key on {} until {}", actor_name(record.history, writer),
-                  actor_name(record.history, stored.actor), node_name(record.history, stored.node),
-                  seconds(last->deadline)),
+      fmt::format("{} extended {}'s key on {} until {}", record.actor(writer),
+                  record.actor(stored.actor), record.node(stored.node), seconds(last->deadline)),
       weight::kViolation);
 }
 
 void add_leftover_key(Chain& chain, const Record& record, const StoredKey& stored, EventIndex end) {
-  const std::string node = node_name(record.history, stored.node);
-  const std::string client = actor_name(record.history, stored.actor);
+  const std::string node = record.node(stored.node);
+  const std::string client = record.actor(stored.actor);
   const history::Nanos deadline = stored.deadlines.front().deadline;
   const bool expires = stored.deadlines.back().deadline >= 0;
   const char* verb = record.event(stored.set).actor != 0 ? "stored" : "loaded or replicated";
@@ -109,13 +108,13 @@ void add_leftover_key(Chain& chain, const Record& record, const StoredKey& store
 }  // namespace
 
 std::string summarize_leak(const Record& record, const check::Witness& witness) {
-  const std::string client = actor_name(record.history, witness.first_actor);
+  const std::string client = record.actor(witness.first_actor);
   const EventIndex index = index_after(record, witness.overlap.begin);
   const StoredKey* kept = record.held_at(witness.node, witness.resource, index);
-  const std::string head = fmt::format("At {} {}", seconds(witness.overlap.begin),
-                                       node_name(record.history, witness.node));
-  const std::string held = fmt::format("held {} with {}'s token",
-                                       resource_name(record.history, witness.resource), client);
+  const std::string head =
+      fmt::format("At {} {}", seconds(witness.overlap.begin), record.node(witness.node));
+  const std::string held =
+      fmt::format("held {} with {}'s token", record.resource(witness.resource), client);
   const std::string removed = kept != nullptr && kept->end != kNoEvent
                                   ? "; the key was removed at " + seconds(kept->until)
                                   : "";

@@ -8,8 +8,8 @@ namespace {
 using history::Event;
 using history::Kind;
 
-Grant grant_of(const check::Grant& checked, history::ResourceId lock, bool nested) {
-  Grant grant{.id = checked.id, .actor = checked.actor, .resource = lock};
+Grant grant_of(const check::Grant& checked, const history::LockSetup& lock, bool nested) {
+  Grant grant{.id = checked.id, .actor = checked.actor, .resource = lock.resource, .lock = &lock};
   grant.acquired = checked.acquired;
   grant.nested = nested;
   grant.fencing = checked.fencing_token;
@@ -37,8 +37,7 @@ std::vector<Grant> read_grants(const history::History& history, const check::Tim
   std::vector<Grant> grants;
   for (check::GrantIndex i = 1; i < timeline.grants.size(); ++i) {
     const check::Grant& checked = timeline.grants[i];
-    grants.push_back(
-        grant_of(checked, history.setup.locks[checked.lock].resource, checked.outer != i));
+    grants.push_back(grant_of(checked, history.setup.locks[checked.lock], checked.outer != i));
   }
   for (EventIndex i = 0; i < history.events.size(); ++i) {
     const Event& e = history.events[i];
@@ -47,11 +46,6 @@ std::vector<Grant> read_grants(const history::History& history, const check::Tim
     if (grant != 0) read_lease(e, i, grants[grant - 1]);
   }
   return grants;
-}
-
-bool removes_key(const Event& e) {
-  return e.kind == Kind::key_expired || e.kind == Kind::key_deleted ||
-         e.kind == Kind::key_dropped || e.kind == Kind::key_set;
 }
 
 // Returns the checker's view of the key that the event set or changed, or null.
@@ -90,7 +84,6 @@ Record::Record(const history::History& from) : history(from) {
   if (!history.events.empty()) end = history.events.back().at;
   timeline.build(history);
   grants = read_grants(history, timeline);
-  for (std::size_t i = 0; i < grants.size(); ++i) grant_positions_.emplace(grants[i].id, i);
   for (EventIndex i = 0; i < history.events.size(); ++i) {
     const Kind kind = history.events[i].kind;
     if (kind >= Kind::key_set && kind <= Kind::key_dropped) read_key(i);
@@ -108,7 +101,7 @@ void Record::read_key(EventIndex index) {
                            e.token == open.token && new_key(*this, index).grant == open.grant;
     if (rewritten || e.is(Kind::key_ttl_changed))
       return open.deadlines.push_back(deadline_set_by(*this, index));
-    if (removes_key(e)) {
+    if (!e.is(Kind::key_revived)) {
       open.end = index;
       open.until = e.at;
     }
@@ -147,8 +140,8 @@ EventIndex Record::next(const StateChange& change, EventIndex index) const {
 }
 
 const Grant* Record::grant(history::GrantId id) const {
-  const auto found = grant_positions_.find(id);
-  return id == 0 || found == grant_positions_.end() ? nullptr : &grants[found->second];
+  const check::GrantIndex found = timeline.find(0, id);
+  return found == 0 ? nullptr : &grants[found - 1];
 }
 
 const Grant* Record::grant_before(history::ActorId actor, history::ResourceId lock,

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "reports/check/timeline.h"
+#include "reports/explain/text.h"
 #include "reports/history/history.h"
 
 namespace holdfast::report {
@@ -25,7 +26,8 @@ bool contains(const std::vector<T>& values, const T& value) {
 struct Grant {
   history::GrantId id = 0;
   history::ActorId actor = 0;
-  history::ResourceId resource = 0;  // The lock.
+  history::ResourceId resource = 0;          // The lock.
+  const history::LockSetup* lock = nullptr;  // Never null in Record::grants.
   bool acquired = false;
   bool nested = false;  // A reentrant acquire. It shares the outer grant's intervals.
   std::int64_t fencing = 0;
@@ -83,6 +85,10 @@ struct Record {
   history::Nanos end = 0;       // The time of the last event.
 
   const history::Event& event(EventIndex index) const { return history.events[index]; }
+  // Return the names for these ids.
+  std::string actor(history::ActorId id) const { return actor_name(history, id); }
+  std::string node(history::NodeId id) const { return node_name(history, id); }
+  std::string resource(history::ResourceId id) const { return resource_name(history, id); }
   const Grant* grant(history::GrantId id) const;
   // Returns the actor's last acquire of the lock that was called before `index`, or null.
   const Grant* grant_before(history::ActorId actor, history::ResourceId lock,
@@ -102,7 +108,6 @@ struct Record {
   void read_key(EventIndex index);
   void read_state_change(EventIndex index);
 
-  std::map<history::GrantId, std::size_t> grant_positions_;
   std::map<std::pair<history::NodeId, history::ResourceId>, std::vector<std::size_t>>
       key_positions_;
   std::set<std::pair<StateChange, EventIndex>> changes_;

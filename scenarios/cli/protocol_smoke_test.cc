@@ -8,10 +8,10 @@
 #include "sim/fake_redis.h"
 
 namespace holdfast::cli {
-namespace {
 
-// Describes the first acquire step that gets an unexpected reply, or returns "".
-std::string wrong_step(const scenario::Protocol& protocol) {
+void explain_no_grants(const scenario::Scenario& scenario, report::ScenarioResult& result) {
+  if (!scenario.lock.protocol || result.grants > 0 || result.checked == 0) return;
+  const scenario::Protocol& protocol = *scenario.lock.protocol;
   sim::FakeRedis redis;
   workload::ProtocolArgs use{"key", "token", protocol.lease};
   for (const auto& step : protocol.acquire) {
@@ -22,17 +22,10 @@ std::string wrong_step(const scenario::Protocol& protocol) {
     if (answer.empty()) continue;
     // Redis's unknown-command error ends with a space.
     if (answer.back() == ' ') answer.pop_back();
-    return fmt::format("{} returned {}", step.send.front(), answer);
+    result.verdict_text += fmt::format("; even an uncontended acquire fails: {} returned {}",
+                                       step.send.front(), answer);
+    return;
   }
-  return {};
-}
-
-}  // namespace
-
-void explain_no_grants(const scenario::Scenario& scenario, report::ScenarioResult& result) {
-  if (!scenario.lock.protocol || result.grants > 0 || result.checked == 0) return;
-  const std::string wrong = wrong_step(*scenario.lock.protocol);
-  if (!wrong.empty()) result.verdict_text += "; even an uncontended acquire fails: " + wrong;
 }
 
 }  // namespace holdfast::cli

@@ -42,7 +42,7 @@ std::string suggestion(std::string_view name, const std::vector<std::string>& kn
   if (known.empty()) return "";
   std::vector<std::string> once;  // An invalid file may define a name twice.
   for (const std::string& one : known) {
-    if (std::find(once.begin(), once.end(), one) == once.end()) once.push_back(one);
+    if (!one.empty() && std::ranges::count(once, one) == 0) once.push_back(one);
   }
   return "; expected one of: " + join(once);
 }

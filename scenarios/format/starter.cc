@@ -3,11 +3,9 @@
 namespace holdfast::scenario {
 namespace {
 
-constexpr std::string_view kHead = R"({
+constexpr std::string_view kStarter = R"({
   "holdfast": 1,
-  "name": ")";
-
-constexpr std::string_view kRest = R"(",
+  "name": "NAME",
   "description": "A paused client writes after its lease has expired",
   "worlds": ["sim", "live"],          // Runs in the simulator and on real Redis servers.
 
@@ -65,7 +63,8 @@ constexpr std::string_view kRest = R"(",
 }  // namespace
 
 std::string starter_scenario(std::string_view name, std::string_view driver) {
-  std::string text = std::string(kHead) + std::string(name) + std::string(kRest);
+  std::string text(kStarter);
+  text.replace(text.find("NAME"), 4, name);
   if (driver.empty()) return text;
   const std::size_t lock = text.find("\"lock\": {");
   return text.replace(

@@ -1,8 +1,6 @@
 #include "scenarios/runner/sim_run.h"
 
-#include <mutex>
 #include <optional>
-#include <set>
 #include <string>
 #include <utility>
 #include <variant>
@@ -289,13 +287,10 @@ struct SimRun::Impl final : sim::ProcessHooks, faults::FaultHost {
 
   // Returns true if no earlier run of a scenario with this name violated one of these invariants.
   bool is_new_violation(const check::CheckResult& result) const {
-    static std::mutex mutex;
-    static std::set<std::pair<std::string, check::Invariant>> seen;
-    const std::lock_guard lock(mutex);
     bool is_new = false;
     for (const check::InvariantInfo& invariant : check::kRegistry) {
       if (result[invariant.id].state != check::State::violated) continue;
-      is_new |= seen.emplace(scenario.name, invariant.id).second;
+      is_new |= driver::note_first_occurrence(scenario.name + " " + std::string(invariant.name));
     }
     return is_new;
   }

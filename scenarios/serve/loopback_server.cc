@@ -1,7 +1,5 @@
 #include "scenarios/serve/loopback_server.h"
 
-#include <fmt/format.h>
-
 #include <exception>
 #include <future>
 #include <map>
@@ -36,25 +34,17 @@ scenario::Scenario parsed(std::string_view text) {
 }  // namespace
 
 struct LoopbackServer::State {
-  explicit State(scenario::Scenario one) : scenario(std::move(one)) {
+  explicit State(const scenario::Scenario& scenario) {
     std::promise<void> started;
     auto ready = started.get_future();
-    thread = std::thread([this, &started] { serve(started); });
-    try {
-      ready.get();
-    } catch (...) {
-      thread.join();
-      throw;
-    }
+    thread = std::jthread([&] { serve(scenario, std::move(started)); });
+    ready.get();
   }
-  ~State() {
-    core.stop();
-    thread.join();
-  }
+  ~State() { core.stop(); }
   State(const State&) = delete;
   State& operator=(const State&) = delete;
 
-  void serve(std::promise<void>& started) {
+  void serve(const scenario::Scenario& scenario, std::promise<void> started) {
     try {
       service = std::make_unique<Service>(core, scenario, ServiceOptions(), [](const auto&) {});
       for (NodeId node = 1; node <= service->frontend().cluster().size(); ++node) {
@@ -75,11 +65,10 @@ struct LoopbackServer::State {
     return result.get_future().get();
   }
 
-  scenario::Scenario scenario;
   detail::LoopCore core;
   std::unique_ptr<Service> service;  // Used only on the server thread.
   std::map<std::string, std::uint16_t, std::less<>> ports;
-  std::thread thread;
+  std::jthread thread;
 };
 
 LoopbackServer::LoopbackServer() : LoopbackServer(one_master()) {}
