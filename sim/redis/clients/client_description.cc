@@ -4,6 +4,7 @@
 
 #include "sim/redis/replication/backlog.h"
 #include "sim/redis/server/instance.h"
+#include "sim/redis/text/letter_case.h"
 
 namespace holdfast::sim::redis {
 
@@ -80,6 +81,14 @@ std::string own_address(Instance& server) {
 std::string_view client_type(const Session& session) {
   if (session.is(kExternalReplica)) return "replica";
   return session.is(kSubscribed) ? "pubsub" : "normal";
+}
+
+std::string_view read_client_type(std::string_view text) {
+  if (equals_lowercase(text, "slave")) return "replica";
+  for (const std::string_view known : {"normal", "pubsub", "master", "replica"}) {
+    if (equals_lowercase(text, known)) return known;
+  }
+  throw CommandError("ERR Unknown client type '" + std::string(text) + "'");
 }
 
 // Lists the replication links. Each replica gets a made-up source port based on its node id.

@@ -23,6 +23,8 @@ std::string own_address(Instance& server);
 
 // Returns "normal", "pubsub" or "replica".
 std::string_view client_type(const Session& session);
+// Parses a TYPE argument into one of those names or "master". Throws CommandError otherwise.
+std::string_view read_client_type(std::string_view text);
 
 // A replication link. CLIENT LIST shows it although it has no Session.
 struct LinkDescription {

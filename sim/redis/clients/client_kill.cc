@@ -1,7 +1,6 @@
 // CLIENT KILL, in its old form (an address) and its new one (filters).
 #include <optional>
 #include <string>
-#include <vector>
 
 #include "sim/redis/clients/client_description.h"
 #include "sim/redis/commands/command.h"
@@ -49,42 +48,25 @@ std::int64_t kill(Execution& run, const Filter& filter) {
   return killed;
 }
 
-bool read_type(Execution& run, std::string_view text, Filter& filter) {
-  filter.type = to_lower(text);
-  if (filter.type == "slave") filter.type = "replica";
-  for (const std::string_view known : {"normal", "pubsub", "master", "replica"}) {
-    if (filter.type == known) return true;
-  }
-  run.error("ERR Unknown client type '" + std::string(text) + "'");
-  return false;
-}
-
-bool read_option(Execution& run, std::string_view name, std::string_view value, Filter& filter) {
+void read_option(std::string_view name, std::string_view value, Filter& filter) {
   if (equals_lowercase(name, "id")) {
-    const auto number = parse_integer(value);
-    if (!number || *number < 1) {
-      run.error("ERR client-id should be greater than 0");
-      return false;
-    }
-    filter.id = number;
+    filter.id = parse_integer(value);
+    if (filter.id.value_or(0) < 1) throw CommandError("ERR client-id should be greater than 0");
   } else if (equals_lowercase(name, "type")) {
-    return read_type(run, value, filter);
+    filter.type = read_client_type(value);
   } else if (equals_lowercase(name, "addr")) {
     filter.address = value;
   } else if (equals_lowercase(name, "laddr")) {
     filter.own_address = value;
   } else if (equals_lowercase(name, "user")) {
-    if (value == "default") return true;
-    run.error("ERR No such user '" + std::string(value) + "'");
-    return false;
+    if (value == "default") return;
+    throw CommandError("ERR No such user '" + std::string(value) + "'");
   } else if (equals_lowercase(name, "skipme") &&
              (equals_lowercase(value, "yes") || equals_lowercase(value, "no"))) {
     filter.skip_me = equals_lowercase(value, "yes");
   } else {
-    run.syntax_error();
-    return false;
+    throw CommandError(kSyntaxError);
   }
-  return true;
 }
 
 void client_kill(Execution& run) {
@@ -96,7 +78,7 @@ void client_kill(Execution& run) {
   }
   if (run.size() % 2 != 0) return run.syntax_error();
   for (std::size_t i = 2; i < run.size(); i += 2) {
-    if (!read_option(run, run[i], run[i + 1], filter)) return;
+    read_option(run[i], run[i + 1], filter);
   }
   run.number(kill(run, filter));
 }

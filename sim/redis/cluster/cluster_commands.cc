@@ -30,12 +30,8 @@ void myid(Execution& run, Cluster& cluster) { run.bulk(cluster.map().own().id); 
 
 void keyslot(Execution& run, Cluster&) { run.number(slot_of(run[2])); }
 
-// Parses a slot argument. If it is invalid, replies with `error` and returns false.
-bool read_slot(Execution& run, std::size_t index, Slot& slot, std::string_view error) {
-  std::int64_t number = 0;
-  if (!run.integer_between(index, 0, kSlots - 1, number, error)) return false;
-  slot = static_cast<Slot>(number);
-  return true;
+Slot read_slot(Execution& run, std::size_t index, std::string_view error) {
+  return static_cast<Slot>(run.integer_between(index, 0, kSlots - 1, error));
 }
 constexpr std::string_view kBadSlot = "ERR Invalid or out of range slot";
 
@@ -54,18 +50,15 @@ std::int64_t keys_of(Execution& run, Slot slot) {
 }
 
 void countkeysinslot(Execution& run, Cluster&) {
-  std::int64_t number = 0;
-  if (!run.integer(2, number)) return;
-  Slot slot = 0;
-  if (!read_slot(run, 2, slot, "ERR Invalid slot")) return;
+  run.integer(2);  // An argument that is not a number gets the generic error.
+  const Slot slot = read_slot(run, 2, "ERR Invalid slot");
   run.number(keys_of(run, slot));
 }
 
 void getkeysinslot(Execution& run, Cluster&) {
-  Slot slot = 0;
-  std::int64_t limit = 0;
   constexpr std::string_view kError = "ERR Invalid slot or number of keys";
-  if (!run.integer(3, limit) || !read_slot(run, 2, slot, kError)) return;
+  const std::int64_t limit = run.integer(3);
+  const Slot slot = read_slot(run, 2, kError);
   if (limit < 0) return run.error(kError);
   run.array();
   each_key_of(run, slot, [&](const Entry& entry) {
@@ -76,8 +69,7 @@ void getkeysinslot(Execution& run, Cluster&) {
 void assign_slots(Execution& run, Cluster& cluster, bool add) {
   std::vector<Slot> wanted;
   for (std::size_t i = 2; i < run.size(); ++i) {
-    Slot slot = 0;
-    if (!read_slot(run, i, slot, kBadSlot)) return;
+    const Slot slot = read_slot(run, i, kBadSlot);
     const bool owned = cluster.map().owner(slot) != kNoMember;
     const std::string number = std::to_string(slot);
     if (owned && add) return run.error("ERR Slot " + number + " is already busy");
@@ -93,19 +85,20 @@ void assign_slots(Execution& run, Cluster& cluster, bool add) {
 void addslots(Execution& run, Cluster& cluster) { assign_slots(run, cluster, true); }
 void delslots(Execution& run, Cluster& cluster) { assign_slots(run, cluster, false); }
 
-// Looks up a node id argument. If it is unknown, replies with an error and returns kNoMember.
+// Looks up a node id argument. Throws CommandError if it is unknown.
 MemberId member_at(Execution& run, Cluster& cluster, std::size_t index, std::string_view unknown) {
   const MemberId id = cluster.map().find(run[index]);
-  if (id == kNoMember) run.error(std::string(unknown) + std::string(run[index]));
+  if (id == kNoMember) throw CommandError(std::string(unknown) + std::string(run[index]));
   return id;
 }
 constexpr std::string_view kNodeNotKnown = "ERR I don't know about node ";
 constexpr std::string_view kUnknownNode = "ERR Unknown node ";
 
-bool require_master(Execution& run, const Cluster& cluster, MemberId id) {
-  if (cluster.map()[id].is_master()) return true;
-  run.error("ERR Target node is not a master");
-  return false;
+// Looks up the node argument of CLUSTER SETSLOT.
+MemberId target_master(Execution& run, Cluster& cluster, std::string_view unknown) {
+  const MemberId id = member_at(run, cluster, 4, unknown);
+  if (cluster.map()[id].is_master()) return id;
+  throw CommandError("ERR Target node is not a master");
 }
 
 void start_migrating(Execution& run, Cluster& cluster, Slot slot) {
@@ -113,9 +106,7 @@ void start_migrating(Execution& run, Cluster& cluster, Slot slot) {
   if (map.owner(slot) != map.self()) {
     return run.error("ERR I'm not the owner of hash slot " + std::to_string(slot));
   }
-  const MemberId to = member_at(run, cluster, 4, kNodeNotKnown);
-  if (to == kNoMember || !require_master(run, cluster, to)) return;
-  map.migrate(slot, to);
+  map.migrate(slot, target_master(run, cluster, kNodeNotKnown));
   run.ok();
 }
 
@@ -124,16 +115,13 @@ void start_importing(Execution& run, Cluster& cluster, Slot slot) {
   if (map.owner(slot) == map.self()) {
     return run.error("ERR I'm already the owner of hash slot " + std::to_string(slot));
   }
-  const MemberId from = member_at(run, cluster, 4, kNodeNotKnown);
-  if (from == kNoMember || !require_master(run, cluster, from)) return;
-  map.import(slot, from);
+  map.import(slot, target_master(run, cluster, kNodeNotKnown));
   run.ok();
 }
 
 void assign_to_node(Execution& run, Cluster& cluster, Slot slot) {
   ClusterMap& map = cluster.map();
-  const MemberId to = member_at(run, cluster, 4, kUnknownNode);
-  if (to == kNoMember || !require_master(run, cluster, to)) return;
+  const MemberId to = target_master(run, cluster, kUnknownNode);
   const bool gives_away = map.owner(slot) == map.self() && to != map.self();
   const std::int64_t keys = keys_of(run, slot);
   if (gives_away && keys > 0) {
@@ -152,8 +140,7 @@ void assign_to_node(Execution& run, Cluster& cluster, Slot slot) {
 void setslot(Execution& run, Cluster& cluster) {
   ClusterMap& map = cluster.map();
   if (!map.own().is_master()) return run.error("ERR You can use SETSLOT only with masters.");
-  Slot slot = 0;
-  if (!read_slot(run, 2, slot, kBadSlot)) return;
+  const Slot slot = read_slot(run, 2, kBadSlot);
   if (run.size() == 5 && equals_lowercase(run[3], "migrating"))
     return start_migrating(run, cluster, slot);
   if (run.size() == 5 && equals_lowercase(run[3], "importing"))
@@ -170,7 +157,6 @@ void setslot(Execution& run, Cluster& cluster) {
 
 void replicas(Execution& run, Cluster& cluster) {
   const MemberId master = member_at(run, cluster, 2, kUnknownNode);
-  if (master == kNoMember) return;
   if (!cluster.map()[master].is_master()) {
     return run.error("ERR The specified node is not a master");
   }
@@ -183,7 +169,6 @@ void replicas(Execution& run, Cluster& cluster) {
 void replicate(Execution& run, Cluster& cluster) {
   const ClusterMap& map = cluster.map();
   const MemberId master = member_at(run, cluster, 2, kUnknownNode);
-  if (master == kNoMember) return;
   if (master == map.self()) return run.error("ERR Can't replicate myself");
   if (!map[master].is_master()) {
     return run.error("ERR I can only replicate a master, not a replica.");
@@ -241,31 +226,24 @@ void reset(Execution& run, Cluster& cluster) {
   run.ok();
 }
 
-bool require_cluster(Execution& run) {
-  if (run.server.cluster() != nullptr) return true;
-  run.error("ERR This instance has cluster support disabled");
-  return false;
-}
-
 template <void (*Visitor)(Execution& run, Cluster& cluster)>
 void on_node(Execution& run) {
-  if (require_cluster(run)) Visitor(run, *run.server.cluster());
+  Cluster* const cluster = run.server.cluster();
+  if (cluster == nullptr) return run.error("ERR This instance has cluster support disabled");
+  Visitor(run, *cluster);
 }
 
-void readonly(Execution& run) {
-  if (!require_cluster(run)) return;
+void readonly(Execution& run, Cluster&) {
   run.client().modes |= kReadOnlyClient;
   run.ok();
 }
 
-void readwrite(Execution& run) {
-  if (!require_cluster(run)) return;
+void readwrite(Execution& run, Cluster&) {
   run.client().modes &= ~kReadOnlyClient;
   run.ok();
 }
 
-void asking(Execution& run) {
-  if (!require_cluster(run)) return;
+void asking(Execution& run, Cluster&) {
   run.client().modes |= kAsking;
   run.ok();
 }
@@ -273,9 +251,9 @@ void asking(Execution& run) {
 constexpr std::uint32_t kClusterFlags = kLoading | kStale;
 constexpr std::uint32_t kClusterAdminFlags = kAdmin | kStale;
 constexpr CommandSpec kClusterCommands[] = {
-    {"readonly", 1, kClusterFlags | kFast, 0, 0, 0, readonly},
-    {"readwrite", 1, kClusterFlags | kFast, 0, 0, 0, readwrite},
-    {"asking", 1, kFast, 0, 0, 0, asking},
+    {"readonly", 1, kClusterFlags | kFast, 0, 0, 0, on_node<readonly>},
+    {"readwrite", 1, kClusterFlags | kFast, 0, 0, 0, on_node<readwrite>},
+    {"asking", 1, kFast, 0, 0, 0, on_node<asking>},
     {"cluster", -2, kContainer, 0, 0, 0, nullptr},
     {"cluster|info", 2, kStale, 0, 0, 0, on_node<info_of_cluster>},
     {"cluster|nodes", 2, kStale, 0, 0, 0, on_node<nodes>},

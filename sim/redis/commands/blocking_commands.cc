@@ -1,19 +1,35 @@
 // The blocking pops: BLPOP, BRPOP, BLMOVE, BRPOPLPUSH, BZPOPMIN and BZPOPMAX.
+#include <cmath>
 #include <vector>
 
-#include "sim/redis/clients/blocking.h"
 #include "sim/redis/commands/command.h"
 #include "sim/redis/commands/list_ends.h"
 #include "sim/redis/commands/sorted_set_helpers.h"
+#include "sim/redis/server/instance.h"
+#include "sim/redis/text/float_text.h"
 
 namespace holdfast::sim::redis {
 
 namespace {
 
-std::string pop_item(Entry& entry, End end) {
-  std::string item = end_item(entry, end);
-  drop_end(entry, end);
-  return item;
+// Parses the last argument from fractional seconds into milliseconds, rounding up.
+std::int64_t read_timeout(const Execution& run) {
+  const auto seconds = parse_long_double(run[run.size() - 1]);
+  if (!seconds) throw CommandError("ERR timeout is not a float or out of range");
+  constexpr long double kMax = 9.2e18L;  // In Redis, a larger timeout overflows.
+  const long double ms = std::ceil(*seconds * 1000);
+  if (*seconds < 0 || ms > kMax) throw CommandError("ERR timeout is negative");
+  return static_cast<std::int64_t>(ms);
+}
+
+// Returns true inside EXEC or a script, where a blocking command times out immediately.
+bool cannot_block(const Execution& run) { return run.in_transaction || run.in_script; }
+
+// Blocks the client, or replies with a null array if the client cannot block.
+void block_for_keys(Execution& run, const BlockedClients::BlockRequest& request) {
+  if (cannot_block(run)) return run.null_array();
+  run.deferred = true;
+  run.server.blocked_clients().add(run.session, run.spec, run.command, request);
 }
 
 Command retry_on_key(const Command& command, std::string_view key) {
@@ -24,13 +40,11 @@ Command retry_on_key(const Command& command, std::string_view key) {
 // Blocks the client if none of the keys exists.
 template <class Visitor>
 void pop_first_or_block(Execution& run, ValueType type, Visitor visit) {
-  std::int64_t timeout_ms = 0;
-  if (!read_timeout(run, run[run.size() - 1], timeout_ms)) return;
+  const std::int64_t timeout_ms = read_timeout(run);
   std::vector<std::string_view> keys;
   for (std::size_t i = 1; i + 1 < run.size(); ++i) {
     keys.push_back(run[i]);
-    Entry* entry = nullptr;
-    if (!run.find(run[i], type, entry)) return;
+    Entry* entry = run.find(run[i], type);
     if (entry == nullptr) continue;
     run.array();
     run.element(run[i]);
@@ -41,7 +55,8 @@ void pop_first_or_block(Execution& run, ValueType type, Visitor visit) {
 
 void blocking_pop(Execution& run, End end) {
   pop_first_or_block(run, ValueType::list, [&](Entry& entry, std::string_view key) {
-    run.element(pop_item(entry, end));
+    run.element(end_item(entry, end));
+    drop_end(entry, end);
     run.data.collection_modified(entry, EventClass::list, pop_event(end));
     if (Command* effect = run.propagate_as())
       effect->add(end == End::tail ? "RPOP" : "LPOP").add(key);
@@ -61,45 +76,24 @@ void pop_scored(Execution& run, bool highest) {
 void bzpopmin(Execution& run) { pop_scored(run, false); }
 void bzpopmax(Execution& run) { pop_scored(run, true); }
 
-struct Move {
-  std::string_view from;
-  std::string_view to;
-  End take;
-  End put;
-};
-
 Command retry_unchanged(const Command& command, std::string_view) { return command; }
 
-void move(Execution& run, const Move& move) {
-  std::int64_t timeout_ms = 0;
-  if (!read_timeout(run, run[run.size() - 1], timeout_ms)) return;
-  Entry* source = nullptr;
-  if (!run.find(move.from, ValueType::list, source)) return;
-  if (source == nullptr && cannot_block(run)) return;  // The reply is nil.
-  if (source == nullptr) {
-    return block_for_keys(run, {ValueType::list, {&move.from, 1}, retry_unchanged, timeout_ms});
+void move_or_block(Execution& run, End from, End to) {
+  const std::int64_t timeout_ms = read_timeout(run);
+  const std::string_view source = run[1];
+  if (!move_item(run, from, to)) {
+    if (cannot_block(run)) return;  // The reply is nil.
+    return block_for_keys(run, {ValueType::list, {&source, 1}, retry_unchanged, timeout_ms});
   }
-  Entry* target = nullptr;
-  if (!run.find(move.to, ValueType::list, target)) return;
-  const std::string item = pop_item(*source, move.take);
-  Entry& list = run.data.find_or_create(move.to, ValueType::list);
-  push_item(run, list, move.put, item);
-  run.data.signal_modified(list, EventClass::list, push_event(move.put));
-  run.data.collection_modified(*source, EventClass::list, pop_event(move.take));
-  run.bulk(item);
   if (Command* effect = run.propagate_as()) {
     const auto word = [](End end) { return end == End::tail ? "right" : "left"; };
-    effect->add("LMOVE").add(move.from).add(move.to).add(word(move.take)).add(word(move.put));
+    effect->add("LMOVE").add(source).add(run[2]).add(word(from)).add(word(to));
   }
 }
 
-void blmove(Execution& run) {
-  Move request{run[1], run[2], End::head, End::head};
-  if (!read_end(run, 3, request.take) || !read_end(run, 4, request.put)) return;
-  move(run, request);
-}
+void blmove(Execution& run) { move_or_block(run, read_end(run[3]), read_end(run[4])); }
 
-void brpoplpush(Execution& run) { move(run, {run[1], run[2], End::tail, End::head}); }
+void brpoplpush(Execution& run) { move_or_block(run, End::tail, End::head); }
 
 constexpr std::uint32_t kPops = kWrites | kNoScript | kBlocking;
 constexpr CommandSpec kBlockingCommands[] = {

@@ -4,7 +4,6 @@
 #include "sim/redis/clients/client_description.h"
 #include "sim/redis/commands/command.h"
 #include "sim/redis/server/instance.h"
-#include "sim/redis/text/integer_text.h"
 #include "sim/redis/text/letter_case.h"
 
 namespace holdfast::sim::redis {
@@ -14,7 +13,7 @@ namespace {
 void id(Execution& run) { run.number(run.session); }
 
 void setname(Execution& run) {
-  if (!run.check_client_name(run[2])) return;
+  run.check_client_name(run[2]);
   run.client().name = run[2];
   run.ok();
 }
@@ -32,21 +31,14 @@ void client_info(Execution& run) {
   reply_verbatim(run, describe_client(run.server, run.session) + "\n");
 }
 
-bool is_client_type(std::string_view text) {
-  return equals_lowercase(text, "normal") || equals_lowercase(text, "master") ||
-         equals_lowercase(text, "slave") || equals_lowercase(text, "replica") ||
-         equals_lowercase(text, "pubsub");
-}
-
 void list_by_id(Execution& run) {
   std::string lines;
   for (std::size_t i = 3; i < run.size(); ++i) {
-    const auto number = parse_integer(run[i]);
-    if (!number) return run.error("ERR Invalid client ID");
+    const std::int64_t number = run.integer(i, "ERR Invalid client ID");
     for (const LinkDescription& link : describe_links(run.server)) {
-      if (link.id == *number) lines += link.line(run.server.kernel().now()) + "\n";
+      if (link.id == number) lines += link.line(run.server.kernel().now()) + "\n";
     }
-    const SessionId session = to_session_id(*number);
+    const SessionId session = to_session_id(number);
     if (!run.server.sessions().is_open(session)) continue;
     lines += describe_client(run.server, session) + "\n";
   }
@@ -56,16 +48,12 @@ void list_by_id(Execution& run) {
 void client_list(Execution& run) {
   std::string_view type;
   if (run.size() == 4 && equals_lowercase(run[2], "type")) {
-    type = run[3];
-    if (!is_client_type(type)) {
-      return run.error("ERR Unknown client type '" + std::string(type) + "'");
-    }
+    type = read_client_type(run[3]);
   } else if (run.size() > 3 && equals_lowercase(run[2], "id")) {
     return list_by_id(run);
   } else if (run.size() != 2) {
     return run.syntax_error();
   }
-  if (equals_lowercase(type, "slave")) type = "replica";
   std::string lines;
   for (const LinkDescription& link : describe_links(run.server)) {
     if (!type.empty() && !equals_lowercase(type, link.type)) continue;
@@ -87,11 +75,8 @@ void pause(Execution& run) {
   if (run.size() == 4 && !writes && !equals_lowercase(run[3], "all")) {
     return run.error("ERR CLIENT PAUSE mode must be WRITE or ALL");
   }
-  const auto time = parse_integer(run[2]);
-  if (!time) return run.error("ERR timeout is not an integer or out of range");
-  if (*time < 0) return run.error("ERR timeout is negative");
   run.server.client_pause().begin(writes ? ClientPause::Kind::writes : ClientPause::Kind::all,
-                                  *time);
+                                  run.timeout_ms(2));
   run.ok();
 }
 
@@ -150,8 +135,7 @@ void unblock(Execution& run) {
       return run.error("ERR CLIENT UNBLOCK reason should be TIMEOUT or ERROR");
     }
   }
-  std::int64_t number = 0;
-  if (!run.integer(2, number)) return;
+  const std::int64_t number = run.integer(2);
   const Reply result =
       error ? Reply::error("UNBLOCKED client unblocked via CLIENT UNBLOCK") : Reply();
   const bool ended = run.server.end_wait(to_session_id(number), result);

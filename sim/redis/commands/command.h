@@ -144,8 +144,16 @@ void for_each_key(const CommandSpec& spec, const Command& command, Visitor visit
   if (count && *count >= 0 && *count <= size - 3) visit_range(3, 2 + *count, 1);
 }
 
+// Ends a command with an error reply. Argument parsers and type checks throw it. A handler reports
+// errors that correct clients cause, such as NOSCRIPT, with the faster Execution::error().
+struct CommandError {
+  explicit CommandError(std::string_view reply) : text(reply) {}
+  std::string text;  // Starts with the error code.
+};
+inline constexpr std::string_view kSyntaxError = "ERR syntax error";
+inline constexpr std::string_view kNotAnInteger = "ERR value is not an integer or out of range";
+
 // The context of one command, which may come from a client, a script, the master or the AOF.
-// Argument parsers that take an Execution set an error reply and return false on failure.
 struct Execution {
   Instance& server;
   Dataset& data;
@@ -156,6 +164,8 @@ struct Execution {
   bool in_script = false;
   bool deferred = false;        // The reply is sent later (WAIT) or never (CLIENT REPLY).
   bool in_transaction = false;  // The command runs inside EXEC and must not block.
+
+  void call_handler();  // Runs the command and turns a CommandError into its reply.
 
   std::size_t size() const { return command.size(); }
   std::string_view operator[](std::size_t index) const { return command[index]; }
@@ -173,28 +183,32 @@ struct Execution {
   bool resp3() const;  // Returns true if the calling client or script uses RESP3.
   void element(std::string_view text) { reply.elements.push_back(Reply::bulk(text)); }
   void error(std::string_view text);  // `text` starts with the error code.
-  void syntax_error() { error("ERR syntax error"); }
-  void not_an_integer() { error("ERR value is not an integer or out of range"); }
+  void syntax_error() { error(kSyntaxError); }
   void wrong_arity();
-  void invalid_expire();
 
-  // Parses argument `index` as an integer. On failure, sets an error reply and returns false.
-  bool integer(std::size_t index, std::int64_t& value);
-  // Like integer(), but requires low <= value <= high. A non-empty `message` replaces the errors.
-  bool integer_between(std::size_t index, std::int64_t low, std::int64_t high, std::int64_t& value,
-                       std::string_view message);
-  bool integer32(std::size_t index, std::int64_t& value, std::string_view message = {});
-  // Sets `entry` to the key, or to null if the key is missing or expired. Replies WRONGTYPE and
-  // returns false if the key has another type.
-  bool find(std::string_view key, ValueType type, Entry*& entry);
+  // These functions parse argument `index` or throw CommandError. `message` replaces its text.
+  std::int64_t integer(std::size_t index, std::string_view message = {}) const;
+  std::int64_t integer_between(std::size_t index, std::int64_t low, std::int64_t high,
+                               std::string_view message = {}) const;
+  std::int64_t integer32(std::size_t index, std::string_view message = {}) const;
+  std::int64_t non_negative(std::size_t index, std::string_view message = {}) const;
+  std::int64_t timeout_ms(std::size_t index) const;
+  // Returns base_ms + argument * unit_ms. Rejects overflow and, if `positive`, arguments below 1.
+  std::int64_t deadline_ms(std::size_t index, std::int64_t base_ms, std::int64_t unit_ms,
+                           bool positive) const;
+  std::size_t script_key_count(std::string_view message = {}) const;  // Parses argument 2.
+
+  // Returns the key, or null if it is missing or expired. Throws WRONGTYPE for another type.
+  Entry* find(std::string_view key, ValueType type);
   // Like find(), but counts a keyspace hit or miss.
-  bool read(std::string_view key, ValueType type, Entry*& entry);
+  Entry* read(std::string_view key, ValueType type);
+  // Like find(), but creates an empty collection if the key is missing.
+  Entry& find_or_create(std::string_view key, ValueType type);
+  void delete_key(Entry& entry);  // Also signals the change and propagates a DEL.
 
   Session& client();  // Requires a client session, so only kNoScript commands may rely on it.
-  // Sets an error reply and returns false if `name` is not a valid client name.
-  bool check_client_name(std::string_view name);
-
-  bool check_type(const Entry* entry, ValueType type);
+  static void check_client_name(std::string_view name);  // Throws CommandError if it is invalid.
+  static void check_type(const Entry* entry, ValueType type);
 
   // Adds `changes` to the dirty counter and propagates the command to replicas and the AOF.
   void propagate_verbatim(std::int64_t changes = 1);
@@ -202,5 +216,26 @@ struct Execution {
   // what to propagate. Returns null if there is no replica or AOF.
   Command* propagate_as(std::int64_t changes = 1);
 };
+
+// Implements HLEN, LLEN, SCARD and ZCARD.
+template <ValueType Type>
+void count_elements(Execution& run) {
+  const Entry* entry = run.read(run[1], Type);
+  run.number(entry == nullptr ? 0 : static_cast<std::int64_t>(entry->value.elements()));
+}
+
+// Implements HDEL, SREM and ZREM. `Members` points to the collection within a Value.
+template <ValueType Type, EventClass Kind, auto Members>
+void remove_members(Execution& run) {
+  Entry* entry = run.find(run[1], Type);
+  std::int64_t removed = 0;
+  for (std::size_t i = 2; entry != nullptr && i < run.size(); ++i) {
+    removed += (entry->value.*Members).erase(run[i]) ? 1 : 0;
+  }
+  run.number(removed);
+  if (removed == 0) return;
+  run.data.collection_modified(*entry, Kind, run.spec.name);
+  run.propagate_verbatim(removed);
+}
 
 }  // namespace holdfast::sim::redis

@@ -9,15 +9,12 @@ namespace holdfast::sim::redis {
 namespace {
 
 void remove(Execution& run, Entry& entry) {
-  run.data.remove(entry);
-  run.data.signal_modified(entry, EventClass::generic, "del");
-  if (Command* effect = run.propagate_as()) effect->add("DEL").add(run[1]);
+  run.delete_key(entry);
   run.number(1);
 }
 
 void delifeq(Execution& run) {
-  Entry* entry = nullptr;
-  if (!run.find(run[1], ValueType::string, entry)) return;
+  Entry* entry = run.find(run[1], ValueType::string);
   if (entry == nullptr || entry->value.text != run[2]) return run.number(0);
   remove(run, *entry);
 }

@@ -1,11 +1,8 @@
 // Connection commands: PING, ECHO, QUIT, RESET, AUTH, HELLO, ACL, WAIT and WAITAOF.
-#include <limits>
-#include <optional>
 #include <string>
 
 #include "sim/redis/commands/command.h"
 #include "sim/redis/server/instance.h"
-#include "sim/redis/text/integer_text.h"
 #include "sim/redis/text/letter_case.h"
 
 namespace holdfast::sim::redis {
@@ -38,16 +35,12 @@ void reset(Execution& run) {
   run.status("RESET");
 }
 
-// Authenticates the client as "default", the only user. Replies WRONGPASS on failure.
-bool authenticate(Execution& run, std::string_view user, std::string_view password) {
+// Authenticates the client as "default", the only user. Throws WRONGPASS on failure.
+void authenticate(Execution& run, std::string_view user, std::string_view password) {
   const std::string& required = run.server.config().text(Setting::requirepass);
   const bool valid = user == "default" && (required.empty() || password == required);
-  if (!valid) {
-    run.error(kWrongPassword);
-    return false;
-  }
+  if (!valid) throw CommandError(kWrongPassword);
   run.client().modes &= ~kNotAuthenticated;
-  return true;
 }
 
 void auth(Execution& run) {
@@ -58,7 +51,8 @@ void auth(Execution& run) {
         "sure your configuration is correct?");
   }
   const bool named = run.size() == 3;
-  if (authenticate(run, named ? run[1] : "default", run[named ? 2 : 1])) run.ok();
+  authenticate(run, named ? run[1] : "default", run[named ? 2 : 1]);
+  run.ok();
 }
 
 struct HelloOptions {
@@ -67,18 +61,13 @@ struct HelloOptions {
   std::size_t name = 0;
 };
 
-bool read_hello(Execution& run, HelloOptions& options) {
-  if (run.size() == 1) return true;
-  const auto protocol = parse_integer(run[1]);
-  if (!protocol) {
-    run.error("ERR Protocol version is not an integer or out of range");
-    return false;
+HelloOptions read_hello(Execution& run) {
+  HelloOptions options;
+  if (run.size() == 1) return options;
+  options.protocol = run.integer(1, "ERR Protocol version is not an integer or out of range");
+  if (options.protocol != 2 && options.protocol != 3) {
+    throw CommandError("NOPROTO unsupported protocol version");
   }
-  if (*protocol != 2 && *protocol != 3) {
-    run.error("NOPROTO unsupported protocol version");
-    return false;
-  }
-  options.protocol = *protocol;
   for (std::size_t i = 2; i < run.size(); ++i) {
     const std::size_t more = run.size() - 1 - i;
     if (equals_lowercase(run[i], "auth") && more >= 2) {
@@ -86,13 +75,12 @@ bool read_hello(Execution& run, HelloOptions& options) {
       i += 2;
     } else if (equals_lowercase(run[i], "setname") && more >= 1) {
       options.name = ++i;
-      if (!run.check_client_name(run[i])) return false;
+      run.check_client_name(run[i]);
     } else {
-      run.error("ERR Syntax error in HELLO option '" + std::string(run[i]) + "'");
-      return false;
+      throw CommandError("ERR Syntax error in HELLO option '" + std::string(run[i]) + "'");
     }
   }
-  return true;
+  return options;
 }
 
 void describe_server(Execution& run) {
@@ -119,9 +107,8 @@ void describe_server(Execution& run) {
 }
 
 void hello(Execution& run) {
-  HelloOptions options;
-  if (!read_hello(run, options)) return;
-  if (options.user != 0 && !authenticate(run, run[options.user], run[options.user + 1])) return;
+  const HelloOptions options = read_hello(run);
+  if (options.user != 0) authenticate(run, run[options.user], run[options.user + 1]);
   Session& session = run.client();
   if (session.is(kNotAuthenticated) && !run.server.config().text(Setting::requirepass).empty()) {
     return run.error(
@@ -152,17 +139,6 @@ void wait_for_acks(Execution& run, const AckWaiters::Condition& condition,
   waiters.add(run.session, condition, timeout_ms);
 }
 
-bool read_timeout(Execution& run, std::size_t index, std::int64_t& timeout_ms) {
-  constexpr std::int64_t kMax = std::numeric_limits<std::int64_t>::max();
-  constexpr std::int64_t kMin = std::numeric_limits<std::int64_t>::min();
-  if (!run.integer_between(index, kMin, kMax, timeout_ms,
-                           "ERR timeout is not an integer or out of range")) {
-    return false;
-  }
-  if (timeout_ms < 0) run.error("ERR timeout is negative");
-  return timeout_ms >= 0;
-}
-
 // Returns the client whose writes must be acknowledged. In a script, only Valkey uses the caller.
 const Session& awaited_client(Execution& run) {
   static const Session kWithoutWrites{};
@@ -179,31 +155,16 @@ void wait(Execution& run) {
         "a replica is configured to be writable (which is not the default) writes to replicas are "
         "just local and are not propagated.");
   }
-  std::int64_t need = 0;
-  std::int64_t timeout_ms = 0;
-  if (!run.integer(1, need) || !read_timeout(run, 2, timeout_ms)) return;
+  const std::int64_t need = run.integer(1);
   wait_for_acks(run, {.replicas = need, .offset = awaited_client(run).replicated_up_to},
-                timeout_ms);
+                run.timeout_ms(2));
 }
 
 // Implements WAITAOF numlocal numreplicas timeout, which Redis 7.2 added.
 void waitaof(Execution& run) {
-  constexpr std::int64_t kMax = std::numeric_limits<std::int64_t>::max();
-  std::int64_t local = 0;
-  std::int64_t replicas = 0;
-  std::int64_t timeout_ms = 0;
-  if (parse_integer(run[1])) {
-    if (!run.integer_between(1, 0, 1, local,
-                             "ERR value is out of range, value must between 0 and 1")) {
-      return;
-    }
-  } else if (!run.integer(1, local)) {
-    return;
-  }
-  if (!run.integer_between(2, 0, kMax, replicas, "ERR value is out of range, must be positive") ||
-      !read_timeout(run, 3, timeout_ms)) {
-    return;
-  }
+  const std::int64_t local = run.integer_between(1, 0, 1);
+  const std::int64_t replicas = run.non_negative(2);
+  const std::int64_t timeout_ms = run.timeout_ms(3);
   if (!run.data.is_master()) {
     return run.error(
         "ERR WAITAOF cannot be used with replica instances. Please also note that writes to "

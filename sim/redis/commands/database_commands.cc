@@ -9,8 +9,7 @@ namespace {
 
 // A SELECT in a script or in the replication stream affects only that script or stream.
 void select(Execution& run) {
-  std::int64_t number = 0;
-  if (!run.integer32(1, number)) return;
+  const std::int64_t number = run.integer32(1);
   if (number != 0 && run.server.cluster() != nullptr) {
     return run.error("ERR SELECT is not allowed in cluster mode");
   }

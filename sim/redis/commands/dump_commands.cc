@@ -1,7 +1,5 @@
 // DUMP and RESTORE, which move keys during slot migration.
 #include <algorithm>
-#include <limits>
-#include <string>
 #include <utility>
 
 #include "sim/redis/commands/command.h"
@@ -31,9 +29,8 @@ struct RestoreOptions {
   std::int64_t idle_seconds = 0;
 };
 
-bool read_restore_options(Execution& run, RestoreOptions& options) {
-  constexpr std::int64_t kMax = std::numeric_limits<std::int64_t>::max();
-  std::int64_t frequency = 0;  // Validated but ignored: LFU counters are not simulated.
+RestoreOptions read_restore_options(Execution& run) {
+  RestoreOptions options;
   for (std::size_t i = 4; i < run.size(); ++i) {
     const bool more = i + 1 < run.size();
     if (equals_lowercase(run[i], "replace")) {
@@ -41,32 +38,25 @@ bool read_restore_options(Execution& run, RestoreOptions& options) {
     } else if (equals_lowercase(run[i], "absttl")) {
       options.absolute = true;
     } else if (equals_lowercase(run[i], "idletime") && more) {
-      if (!run.integer_between(++i, 0, kMax, options.idle_seconds,
-                               "ERR Invalid IDLETIME value, must be >= 0"))
-        return false;
+      options.idle_seconds = run.non_negative(++i, "ERR Invalid IDLETIME value, must be >= 0");
     } else if (equals_lowercase(run[i], "freq") && more) {
-      if (!run.integer_between(++i, 0, 255, frequency,
-                               "ERR Invalid FREQ value, must be >= 0 and <= 255")) {
-        return false;
-      }
+      // The value is ignored: LFU counters are not simulated.
+      run.integer_between(++i, 0, 255, "ERR Invalid FREQ value, must be >= 0 and <= 255");
     } else {
-      run.syntax_error();
-      return false;
+      throw CommandError(kSyntaxError);
     }
   }
-  return true;
+  return options;
 }
 
 // Implements RESTORE. A relative TTL is propagated as an absolute deadline.
 void restore(Execution& run) {
-  RestoreOptions options;
-  if (!read_restore_options(run, options)) return;
+  const RestoreOptions options = read_restore_options(run);
   Entry* old = run.data.find(run[1]);
   if (old != nullptr && !options.replace) {
     return run.error("BUSYKEY Target key name already exists.");
   }
-  std::int64_t ttl = 0;
-  if (!run.integer(2, ttl)) return;
+  const std::int64_t ttl = run.integer(2);
   if (ttl < 0) return run.error("ERR Invalid TTL value, must be >= 0");
   Value value;
   const RestoreResult read = restore_value(run[3], run.data.limits(), value);
@@ -79,10 +69,7 @@ void restore(Execution& run) {
       ttl == 0 ? kNoDeadline : wrapped_sum(ttl, relative ? run.data.command_ms() : 0);
   run.ok();
   if (deadline != kNoDeadline && deadline <= run.data.now_ms() && !run.data.replaying()) {
-    if (old == nullptr) return;
-    run.data.remove(*old);
-    run.data.signal_modified(*old, EventClass::generic, "del");
-    if (Command* effect = run.propagate_as()) effect->add("DEL").add(run[1]);
+    if (old != nullptr) run.delete_key(*old);
     return;
   }
   Entry& entry = run.data.set_value(run[1], std::move(value), deadline);

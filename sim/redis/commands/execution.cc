@@ -1,6 +1,5 @@
 // Helpers for command handlers: replies, argument parsing, key lookup and propagation.
 #include <limits>
-#include <utility>
 
 #include "sim/redis/commands/command.h"
 #include "sim/redis/server/instance.h"
@@ -8,6 +7,14 @@
 #include "sim/redis/text/integer_text.h"
 
 namespace holdfast::sim::redis {
+
+void Execution::call_handler() {
+  try {
+    spec.run(*this);
+  } catch (const CommandError& failure) {
+    error(failure.text);
+  }
+}
 
 void Execution::status(std::string_view text) {
   reply.type = Reply::Type::status;
@@ -49,67 +56,88 @@ void Execution::wrong_arity() {
   error("ERR wrong number of arguments for '" + std::string(spec.name) + "' command");
 }
 
-void Execution::invalid_expire() {
-  error("ERR invalid expire time in '" + std::string(spec.name) + "' command");
+std::int64_t Execution::integer(std::size_t index, std::string_view message) const {
+  if (const auto parsed = parse_integer(command[index])) return *parsed;
+  throw CommandError(message.empty() ? kNotAnInteger : message);
 }
 
-bool Execution::integer(std::size_t index, std::int64_t& value) {
-  const auto parsed = parse_integer(command[index]);
-  if (!parsed) {
-    not_an_integer();
-    return false;
-  }
-  value = *parsed;
-  return true;
+std::int64_t Execution::integer_between(std::size_t index, std::int64_t low, std::int64_t high,
+                                        std::string_view message) const {
+  const std::int64_t value = integer(index, message);
+  if (value >= low && value <= high) return value;
+  if (!message.empty()) throw CommandError(message);
+  throw CommandError("ERR value is out of range, value must between " + std::to_string(low) +
+                     " and " + std::to_string(high));
 }
 
-bool Execution::integer_between(std::size_t index, std::int64_t low, std::int64_t high,
-                                std::int64_t& value, std::string_view message) {
-  const auto parsed = parse_integer(command[index]);
-  const bool inside = parsed && *parsed >= low && *parsed <= high;
-  if (inside) {
-    value = *parsed;
-  } else if (!message.empty()) {
-    error(message);
-  } else if (!parsed) {
-    not_an_integer();
-  } else {
-    error("ERR value is out of range, value must between " + std::to_string(low) + " and " +
-          std::to_string(high));
-  }
-  return inside;
-}
-
-bool Execution::integer32(std::size_t index, std::int64_t& value, std::string_view message) {
+std::int64_t Execution::integer32(std::size_t index, std::string_view message) const {
   using Limits = std::numeric_limits<std::int32_t>;
-  return integer_between(index, Limits::min(), Limits::max(), value, message);
+  return integer_between(index, Limits::min(), Limits::max(), message);
 }
 
-bool Execution::find(std::string_view key, ValueType type, Entry*& entry) {
-  entry = data.find(key);
-  return check_type(entry, type);
+std::int64_t Execution::non_negative(std::size_t index, std::string_view message) const {
+  if (message.empty()) message = "ERR value is out of range, must be positive";
+  return integer_between(index, 0, std::numeric_limits<std::int64_t>::max(), message);
 }
 
-bool Execution::read(std::string_view key, ValueType type, Entry*& entry) {
-  entry = data.read(key);
-  return check_type(entry, type);
+std::int64_t Execution::timeout_ms(std::size_t index) const {
+  const std::int64_t timeout = integer(index, "ERR timeout is not an integer or out of range");
+  if (timeout < 0) throw CommandError("ERR timeout is negative");
+  return timeout;
 }
 
-bool Execution::check_type(const Entry* entry, ValueType type) {
-  if (entry == nullptr || entry->value.type == type) return true;
-  error("WRONGTYPE Operation against a key holding the wrong kind of value");
-  return false;
+std::int64_t Execution::deadline_ms(std::size_t index, std::int64_t base_ms, std::int64_t unit_ms,
+                                    bool positive) const {
+  std::int64_t value = integer(index);
+  if ((positive && value <= 0) || __builtin_mul_overflow(value, unit_ms, &value) ||
+      __builtin_add_overflow(value, base_ms, &value)) {
+    throw CommandError("ERR invalid expire time in '" + std::string(spec.name) + "' command");
+  }
+  return value;
+}
+
+std::size_t Execution::script_key_count(std::string_view message) const {
+  const std::int64_t count = integer(2, message);
+  if (count < 0) throw CommandError("ERR Number of keys can't be negative");
+  if (count <= static_cast<std::int64_t>(size()) - 3) return static_cast<std::size_t>(count);
+  throw CommandError("ERR Number of keys can't be greater than number of args");
+}
+
+Entry* Execution::find(std::string_view key, ValueType type) {
+  Entry* entry = data.find(key);
+  check_type(entry, type);
+  return entry;
+}
+
+Entry* Execution::read(std::string_view key, ValueType type) {
+  Entry* entry = data.read(key);
+  check_type(entry, type);
+  return entry;
+}
+
+Entry& Execution::find_or_create(std::string_view key, ValueType type) {
+  Entry* entry = find(key, type);
+  return entry != nullptr ? *entry : data.find_or_create(key, type);
+}
+
+void Execution::delete_key(Entry& entry) {
+  data.remove(entry);
+  data.signal_modified(entry, EventClass::generic, "del");
+  if (Command* effect = propagate_as()) effect->add("DEL").add(entry.name);
+}
+
+void Execution::check_type(const Entry* entry, ValueType type) {
+  if (entry == nullptr || entry->value.type == type) return;
+  throw CommandError("WRONGTYPE Operation against a key holding the wrong kind of value");
 }
 
 Session& Execution::client() { return server.sessions()[session]; }
 
-bool Execution::check_client_name(std::string_view name) {
+void Execution::check_client_name(std::string_view name) {
   for (const char byte : name) {
     if (byte >= '!' && byte <= '~') continue;
-    error("ERR Client names cannot contain spaces, newlines or special characters.");
-    return false;
+    throw CommandError("ERR Client names cannot contain spaces, newlines or special characters.");
   }
-  return true;
 }
 
 void Execution::propagate_verbatim(std::int64_t changes) {

@@ -8,7 +8,6 @@
 #include "sim/redis/scripting/shebang.h"
 #include "sim/redis/server/instance.h"
 #include "sim/redis/text/glob.h"
-#include "sim/redis/text/integer_text.h"
 #include "sim/redis/text/letter_case.h"
 
 namespace holdfast::sim::redis {
@@ -18,14 +17,8 @@ namespace {
 void fcall_generic(Execution& run, bool read_only) {
   Script* function = run.server.scripts().functions().find(run[1]);
   if (function == nullptr) return run.error("ERR Function not found");
-  const auto keys = parse_integer(run[2]);
-  if (!keys) return run.error("ERR Bad number of keys provided");
-  if (*keys > static_cast<std::int64_t>(run.size()) - 3) {
-    return run.error("ERR Number of keys can't be greater than number of args");
-  }
-  if (*keys < 0) return run.error("ERR Number of keys can't be negative");
-  run.server.scripts().run(*function, run.command, static_cast<std::size_t>(*keys), read_only,
-                           run.reply);
+  const std::size_t keys = run.script_key_count("ERR Bad number of keys provided");
+  run.server.scripts().run(*function, run.command, keys, read_only, run.reply);
 }
 void fcall(Execution& run) { fcall_generic(run, false); }
 void fcall_ro(Execution& run) { fcall_generic(run, true); }

@@ -25,35 +25,22 @@ const std::string* field_of(const Entry* entry, std::string_view name) {
   return entry == nullptr ? nullptr : entry->value.fields.find(name);
 }
 
-// Sets the fields and returns how many are new. Returns -1 after an error reply.
-std::int64_t set_fields(Execution& run) {
-  Entry* entry = nullptr;
-  if (run.size() % 2 != 0) {
-    run.wrong_arity();
-    return -1;
-  }
-  if (!run.find(run[1], ValueType::hash, entry)) return -1;
-  Entry& hash = run.data.find_or_create(run[1], ValueType::hash);
+// Implements HSET and HMSET, which differ only in their reply.
+void hset(Execution& run) {
+  if (run.size() % 2 != 0) return run.wrong_arity();
+  Entry& hash = run.find_or_create(run[1], ValueType::hash);
   std::int64_t added = 0;
   for (std::size_t i = 2; i + 1 < run.size(); i += 2) {
     added += set_field(run, hash, run[i], run[i + 1]) ? 1 : 0;
   }
   run.data.collection_modified(hash, EventClass::hash, "hset");
   run.propagate_verbatim(static_cast<std::int64_t>(run.size() / 2) - 1);
-  return added;
-}
-void hset(Execution& run) {
-  if (const std::int64_t added = set_fields(run); added >= 0) run.number(added);
-}
-void hmset(Execution& run) {
-  if (set_fields(run) >= 0) run.ok();
+  run.spec.name == "hmset" ? run.ok() : run.number(added);
 }
 
 void hsetnx(Execution& run) {
-  Entry* entry = nullptr;
-  if (!run.find(run[1], ValueType::hash, entry)) return;
-  if (field_of(entry, run[2]) != nullptr) return run.number(0);
-  Entry& hash = run.data.find_or_create(run[1], ValueType::hash);
+  Entry& hash = run.find_or_create(run[1], ValueType::hash);
+  if (field_of(&hash, run[2]) != nullptr) return run.number(0);
   set_field(run, hash, run[2], run[3]);
   run.data.collection_modified(hash, EventClass::hash, "hset");
   run.propagate_verbatim();
@@ -61,14 +48,12 @@ void hsetnx(Execution& run) {
 }
 
 void hget(Execution& run) {
-  Entry* entry = nullptr;
-  if (!run.read(run[1], ValueType::hash, entry)) return;
+  const Entry* entry = run.read(run[1], ValueType::hash);
   if (const std::string* value = field_of(entry, run[2])) run.bulk(*value);
 }
 
 void hmget(Execution& run) {
-  Entry* entry = nullptr;
-  if (!run.read(run[1], ValueType::hash, entry)) return;
+  const Entry* entry = run.read(run[1], ValueType::hash);
   run.array();
   for (std::size_t i = 2; i < run.size(); ++i) {
     const std::string* value = field_of(entry, run[i]);
@@ -76,42 +61,21 @@ void hmget(Execution& run) {
   }
 }
 
-void hdel(Execution& run) {
-  Entry* entry = nullptr;
-  if (!run.find(run[1], ValueType::hash, entry)) return;
-  std::int64_t removed = 0;
-  for (std::size_t i = 2; entry != nullptr && i < run.size(); ++i) {
-    removed += entry->value.fields.erase(run[i]) ? 1 : 0;
-  }
-  if (removed > 0) {
-    run.data.collection_modified(*entry, EventClass::hash, "hdel");
-    run.propagate_verbatim(removed);
-  }
-  run.number(removed);
-}
+constexpr auto hdel = remove_members<ValueType::hash, EventClass::hash, &Value::fields>;
 
 void hexists(Execution& run) {
-  Entry* entry = nullptr;
-  if (!run.read(run[1], ValueType::hash, entry)) return;
+  const Entry* entry = run.read(run[1], ValueType::hash);
   run.number(field_of(entry, run[2]) != nullptr ? 1 : 0);
 }
 
-void hlen(Execution& run) {
-  Entry* entry = nullptr;
-  if (!run.read(run[1], ValueType::hash, entry)) return;
-  run.number(entry == nullptr ? 0 : static_cast<std::int64_t>(entry->value.fields.size()));
-}
-
 void hstrlen(Execution& run) {
-  Entry* entry = nullptr;
-  if (!run.read(run[1], ValueType::hash, entry)) return;
+  const Entry* entry = run.read(run[1], ValueType::hash);
   const std::string* value = field_of(entry, run[2]);
   run.number(value == nullptr ? 0 : static_cast<std::int64_t>(value->size()));
 }
 
 void list_fields(Execution& run, bool names, bool values) {
-  Entry* entry = nullptr;
-  if (!run.read(run[1], ValueType::hash, entry)) return;
+  const Entry* entry = run.read(run[1], ValueType::hash);
   names&& values ? run.map() : run.array();
   if (entry == nullptr) return;
   const FieldTable& fields = entry->value.fields;
@@ -125,10 +89,8 @@ void hkeys(Execution& run) { list_fields(run, true, false); }
 void hvals(Execution& run) { list_fields(run, false, true); }
 
 void hincrby(Execution& run) {
-  std::int64_t by = 0;
-  Entry* entry = nullptr;
-  if (!run.integer(3, by)) return;
-  if (!run.find(run[1], ValueType::hash, entry)) return;
+  const std::int64_t by = run.integer(3);
+  Entry* entry = run.find(run[1], ValueType::hash);
   std::int64_t value = 0;
   if (const std::string* old = field_of(entry, run[2])) {
     const auto parsed = parse_integer(*old);
@@ -149,8 +111,7 @@ void hincrbyfloat(Execution& run) {
   const auto by = parse_long_double(run[3]);
   if (!by) return run.error("ERR value is not a valid float");
   if (std::isinf(*by)) return run.error("ERR value is NaN or Infinity");
-  Entry* entry = nullptr;
-  if (!run.find(run[1], ValueType::hash, entry)) return;
+  Entry* entry = run.find(run[1], ValueType::hash);
   long double value = *by;
   if (const std::string* old = field_of(entry, run[2])) {
     const auto parsed = parse_long_double(*old);
@@ -166,22 +127,13 @@ void hincrbyfloat(Execution& run) {
   run.bulk(text);
 }
 
-void hscan(Execution& run) {
-  ScanOptions options;
-  Entry* entry = nullptr;
-  if (!read_cursor(run, 2, options.cursor)) return;
-  if (!run.read(run[1], ValueType::hash, entry)) return;
-  if (entry != nullptr && !read_scan_options(run, 3, false, options)) return;
-  Reply& found = begin_scan_reply(run);
-  if (entry == nullptr) return;
-  const FieldTable& fields = entry->value.fields;
+void hscan(Execution& run, const Value& value, const ScanOptions& options, Reply& found) {
+  const FieldTable& fields = value.fields;
   const auto emit = [&found](const FieldTable::Member& field) {
     found.elements.push_back(Reply::bulk(field.name));
     found.elements.push_back(Reply::bulk(field.value));
   };
-  if (entry->value.large) {
-    return set_next_cursor(run, scan_members(fields, options, emit));
-  }
+  if (value.large) return set_next_cursor(run, scan_members(fields, options, emit));
   for (std::size_t at = 0; const FieldTable::Member* field = fields.next(at);) {
     if (options.matches(field->name)) emit(*field);
   }
@@ -189,20 +141,20 @@ void hscan(Execution& run) {
 
 constexpr CommandSpec kHashCommands[] = {
     {"hset", -4, kWrites | kDenyOom | kFast, 1, 1, 1, hset},
-    {"hmset", -4, kWrites | kDenyOom | kFast, 1, 1, 1, hmset},
+    {"hmset", -4, kWrites | kDenyOom | kFast, 1, 1, 1, hset},
     {"hsetnx", 4, kWrites | kDenyOom | kFast, 1, 1, 1, hsetnx},
     {"hget", 3, kReads | kFast, 1, 1, 1, hget},
     {"hmget", -3, kReads | kFast, 1, 1, 1, hmget},
     {"hdel", -3, kWrites | kFast, 1, 1, 1, hdel},
     {"hexists", 3, kReads | kFast, 1, 1, 1, hexists},
-    {"hlen", 2, kReads | kFast, 1, 1, 1, hlen},
+    {"hlen", 2, kReads | kFast, 1, 1, 1, count_elements<ValueType::hash>},
     {"hstrlen", 3, kReads | kFast, 1, 1, 1, hstrlen},
     {"hgetall", 2, kReads, 1, 1, 1, hgetall},
     {"hkeys", 2, kReads, 1, 1, 1, hkeys},
     {"hvals", 2, kReads, 1, 1, 1, hvals},
     {"hincrby", 4, kWrites | kDenyOom | kFast, 1, 1, 1, hincrby},
     {"hincrbyfloat", 4, kWrites | kDenyOom | kFast, 1, 1, 1, hincrbyfloat},
-    {"hscan", -3, kReads, 1, 1, 1, hscan},
+    {"hscan", -3, kReads, 1, 1, 1, scan_key<ValueType::hash, hscan>},
 };
 
 }  // namespace

@@ -44,9 +44,8 @@ void keys(Execution& run) {
 }
 
 void scan(Execution& run) {
-  ScanOptions options;
-  if (!read_cursor(run, 1, options.cursor)) return;
-  if (!read_scan_options(run, 2, true, options)) return;
+  ScanOptions options{.cursor = read_cursor(run[1])};
+  read_scan_options(run, 2, true, options);
   Reply& found = begin_scan_reply(run);
   const Keyspace& all = run.data.keys();
   const auto visit = [&](std::size_t slot) {

@@ -1,6 +1,5 @@
 // List commands, which wait queues and the access log of the guarded resource use.
 #include <algorithm>
-#include <limits>
 
 #include "sim/redis/commands/command.h"
 #include "sim/redis/commands/list_ends.h"
@@ -11,8 +10,7 @@ namespace holdfast::sim::redis {
 namespace {
 
 void push(Execution& run, End end, bool only_existing) {
-  Entry* entry = nullptr;
-  if (!run.find(run[1], ValueType::list, entry)) return;
+  Entry* entry = run.find(run[1], ValueType::list);
   if (entry == nullptr && only_existing) return run.number(0);
   Entry& list = run.data.find_or_create(run[1], ValueType::list);
   for (std::size_t i = 2; i < run.size(); ++i) push_item(run, list, end, run[i]);
@@ -26,17 +24,10 @@ void rpushx(Execution& run) { push(run, End::tail, true); }
 void lpushx(Execution& run) { push(run, End::head, true); }
 
 void pop(Execution& run, End end) {
-  std::int64_t count = 1;
   const bool counted = run.size() == 3;
   if (run.size() > 3) return run.wrong_arity();
-  if (counted) {
-    constexpr std::int64_t kMax = std::numeric_limits<std::int64_t>::max();
-    if (!run.integer_between(2, 0, kMax, count, "ERR value is out of range, must be positive")) {
-      return;
-    }
-  }
-  Entry* entry = nullptr;
-  if (!run.find(run[1], ValueType::list, entry)) return;
+  std::int64_t count = counted ? run.non_negative(2) : 1;
+  Entry* entry = run.find(run[1], ValueType::list);
   if (entry == nullptr) return counted ? run.null_array() : void();
   count = std::min(count, list_length(entry));
   if (counted) run.array();
@@ -52,11 +43,6 @@ void pop(Execution& run, End end) {
 void rpop(Execution& run) { pop(run, End::tail); }
 void lpop(Execution& run) { pop(run, End::head); }
 
-void llen(Execution& run) {
-  Entry* entry = nullptr;
-  if (run.read(run[1], ValueType::list, entry)) run.number(list_length(entry));
-}
-
 // Converts a negative index, which counts from the end. Returns false if it is out of range.
 bool resolve_index(const Entry* entry, std::int64_t& index) {
   if (index < 0) index += list_length(entry);
@@ -64,19 +50,16 @@ bool resolve_index(const Entry* entry, std::int64_t& index) {
 }
 
 void lindex(Execution& run) {
-  Entry* entry = nullptr;
-  std::int64_t index = 0;
-  if (!run.read(run[1], ValueType::list, entry) || entry == nullptr) return;
-  if (!run.integer(2, index)) return;
+  const Entry* entry = run.read(run[1], ValueType::list);
+  if (entry == nullptr) return;
+  std::int64_t index = run.integer(2);
   if (resolve_index(entry, index)) run.bulk(entry->value.list[static_cast<std::size_t>(index)]);
 }
 
 void lset(Execution& run) {
-  Entry* entry = nullptr;
-  std::int64_t index = 0;
-  if (!run.find(run[1], ValueType::list, entry)) return;
+  Entry* entry = run.find(run[1], ValueType::list);
   if (entry == nullptr) return run.error("ERR no such key");
-  if (!run.integer(2, index)) return;
+  std::int64_t index = run.integer(2);
   if (!resolve_index(entry, index)) return run.error("ERR index out of range");
   entry->value.list.set(static_cast<std::size_t>(index), run[3]);
   run.data.collection_modified(*entry, EventClass::list, "lset");
@@ -87,8 +70,7 @@ void lset(Execution& run) {
 void linsert(Execution& run) {
   const bool before = equals_lowercase(run[2], "before");
   if (!before && !equals_lowercase(run[2], "after")) return run.syntax_error();
-  Entry* entry = nullptr;
-  if (!run.find(run[1], ValueType::list, entry)) return;
+  Entry* entry = run.find(run[1], ValueType::list);
   if (entry == nullptr) return run.number(0);
   StringList& list = entry->value.list;
   std::size_t at = 0;
@@ -108,11 +90,9 @@ void clamp(std::int64_t count, std::int64_t& first, std::int64_t& last) {
 }
 
 void lrange(Execution& run) {
-  Entry* entry = nullptr;
-  std::int64_t first = 0;
-  std::int64_t last = 0;
-  if (!run.integer(2, first) || !run.integer(3, last)) return;
-  if (!run.read(run[1], ValueType::list, entry)) return;
+  std::int64_t first = run.integer(2);
+  std::int64_t last = run.integer(3);
+  const Entry* entry = run.read(run[1], ValueType::list);
   run.array();
   clamp(list_length(entry), first, last);
   for (std::int64_t i = first; i <= last; ++i) {
@@ -121,11 +101,9 @@ void lrange(Execution& run) {
 }
 
 void ltrim(Execution& run) {
-  Entry* entry = nullptr;
-  std::int64_t first = 0;
-  std::int64_t last = 0;
-  if (!run.integer(2, first) || !run.integer(3, last)) return;
-  if (!run.find(run[1], ValueType::list, entry)) return;
+  std::int64_t first = run.integer(2);
+  std::int64_t last = run.integer(3);
+  Entry* entry = run.find(run[1], ValueType::list);
   run.ok();
   if (entry == nullptr) return;
   const std::int64_t before = list_length(entry);
@@ -138,10 +116,8 @@ void ltrim(Execution& run) {
 }
 
 void lrem(Execution& run) {
-  Entry* entry = nullptr;
-  std::int64_t wanted = 0;
-  if (!run.integer(2, wanted)) return;
-  if (!run.find(run[1], ValueType::list, entry)) return;
+  const std::int64_t wanted = run.integer(2);
+  Entry* entry = run.find(run[1], ValueType::list);
   if (entry == nullptr) return run.number(0);
   StringList& list = entry->value.list;
   const bool backwards = wanted < 0;
@@ -173,7 +149,7 @@ constexpr CommandSpec kListCommands[] = {
     {"lpushx", -3, kWrites | kDenyOom | kFast, 1, 1, 1, lpushx},
     {"rpop", -2, kWrites | kFast, 1, 1, 1, rpop},
     {"lpop", -2, kWrites | kFast, 1, 1, 1, lpop},
-    {"llen", 2, kReads | kFast, 1, 1, 1, llen},
+    {"llen", 2, kReads | kFast, 1, 1, 1, count_elements<ValueType::list>},
     {"lindex", 3, kReads, 1, 1, 1, lindex},
     {"lset", 4, kWrites | kDenyOom, 1, 1, 1, lset},
     {"linsert", 5, kWrites | kDenyOom, 1, 1, 1, linsert},

@@ -16,13 +16,11 @@ inline std::int64_t list_length(const Entry* entry) {
   return entry == nullptr ? 0 : static_cast<std::int64_t>(entry->value.list.size());
 }
 
-// Parses LEFT or RIGHT. Returns false after an error reply.
-inline bool read_end(Execution& run, std::size_t index, End& end) {
-  const bool left = equals_lowercase(run[index], "left");
-  end = left ? End::head : End::tail;
-  if (left || equals_lowercase(run[index], "right")) return true;
-  run.syntax_error();
-  return false;
+// Parses LEFT or RIGHT. Throws CommandError for another word.
+inline End read_end(std::string_view word) {
+  if (equals_lowercase(word, "left")) return End::head;
+  if (equals_lowercase(word, "right")) return End::tail;
+  throw CommandError(kSyntaxError);
 }
 
 inline void push_item(Execution& run, Entry& entry, End end, std::string_view item) {
@@ -40,5 +38,9 @@ inline void drop_end(Entry& entry, End end) {
 // These functions return the name of the keyspace event.
 inline std::string_view push_event(End end) { return end == End::tail ? "rpush" : "lpush"; }
 inline std::string_view pop_event(End end) { return end == End::tail ? "rpop" : "lpop"; }
+
+// Moves an item from list run[1] to list run[2] and replies with it. Returns false without a
+// source.
+bool move_item(Execution& run, End from, End to);
 
 }  // namespace holdfast::sim::redis

@@ -9,28 +9,27 @@
 
 namespace holdfast::sim::redis {
 
-namespace {
-
-void move_item(Execution& run, End from, End to) {
-  Entry* source = nullptr;
-  Entry* target = nullptr;
-  if (!run.find(run[1], ValueType::list, source) || source == nullptr) return;
-  if (!run.find(run[2], ValueType::list, target)) return;
+bool move_item(Execution& run, End from, End to) {
+  Entry* source = run.find(run[1], ValueType::list);
+  if (source == nullptr) return false;
+  Entry& destination = run.find_or_create(run[2], ValueType::list);
   run.bulk(end_item(*source, from));
   drop_end(*source, from);
-  Entry& destination = run.data.find_or_create(run[2], ValueType::list);
   push_item(run, destination, to, run.reply.text);
   run.data.signal_modified(destination, EventClass::list, push_event(to));
   run.data.collection_modified(*source, EventClass::list, pop_event(from));
-  run.propagate_verbatim();
+  return true;
 }
 
+namespace {
+
 void lmove(Execution& run) {
-  End from = End::head;
-  End to = End::head;
-  if (read_end(run, 3, from) && read_end(run, 4, to)) move_item(run, from, to);
+  if (move_item(run, read_end(run[3]), read_end(run[4]))) run.propagate_verbatim();
 }
-void rpoplpush(Execution& run) { move_item(run, End::tail, End::head); }
+
+void rpoplpush(Execution& run) {
+  if (move_item(run, End::tail, End::head)) run.propagate_verbatim();
+}
 
 struct LposOptions {
   std::int64_t rank = 1;        // Which match to start at. A negative rank searches from the tail.
@@ -38,39 +37,30 @@ struct LposOptions {
   std::int64_t max_length = 0;  // Maximum number of items to compare, or 0 for all.
 };
 
-bool read_lpos_options(Execution& run, LposOptions& options) {
-  constexpr std::int64_t kMax = std::numeric_limits<std::int64_t>::max();
+LposOptions read_lpos_options(Execution& run) {
+  LposOptions options;
   for (std::size_t i = 3; i < run.size(); i += 2) {
-    const bool has_value = i + 1 < run.size();
-    if (has_value && equals_lowercase(run[i], "rank")) {
-      if (!run.integer(i + 1, options.rank)) return false;
+    if (i + 1 == run.size()) throw CommandError(kSyntaxError);
+    if (equals_lowercase(run[i], "rank")) {
+      options.rank = run.integer(i + 1);
       if (options.rank != 0) continue;
-      run.error(
+      throw CommandError(
           "ERR RANK can't be zero: use 1 to start from the first match, 2 from the second ... or "
           "use negative to start from the end of the list");
-      return false;
+    } else if (equals_lowercase(run[i], "count")) {
+      options.count = run.non_negative(i + 1, "ERR COUNT can't be negative");
+    } else if (equals_lowercase(run[i], "maxlen")) {
+      options.max_length = run.non_negative(i + 1, "ERR MAXLEN can't be negative");
+    } else {
+      throw CommandError(kSyntaxError);
     }
-    if (has_value && equals_lowercase(run[i], "count")) {
-      if (run.integer_between(i + 1, 0, kMax, options.count, "ERR COUNT can't be negative"))
-        continue;
-      return false;
-    }
-    if (has_value && equals_lowercase(run[i], "maxlen")) {
-      if (run.integer_between(i + 1, 0, kMax, options.max_length, "ERR MAXLEN can't be negative"))
-        continue;
-      return false;
-    }
-    run.syntax_error();
-    return false;
   }
-  return true;
+  return options;
 }
 
 void lpos(Execution& run) {
-  LposOptions options;
-  Entry* entry = nullptr;
-  if (!read_lpos_options(run, options)) return;
-  if (!run.read(run[1], ValueType::list, entry)) return;
+  const LposOptions options = read_lpos_options(run);
+  const Entry* entry = run.read(run[1], ValueType::list);
   const bool one = options.count == -1;
   if (!one) run.array();
   const std::int64_t length = list_length(entry);

@@ -28,8 +28,7 @@ void replicaof(Execution& run) {
   if (run.server.manual_failover().on()) {
     return run.error("ERR REPLICAOF not allowed while failing over.");
   }
-  std::int64_t port = 0;
-  if (!run.integer_between(2, 0, 65535, port, "ERR Invalid master port")) return;
+  const std::int64_t port = run.integer_between(2, 0, 65535, "ERR Invalid master port");
   const NodeAddress address{std::string(run[1]), static_cast<std::uint16_t>(port)};
   RedisServer* const master = run.server.host().find_server(address);
   if (master == nullptr) {
@@ -51,44 +50,37 @@ struct FailoverOptions {
   bool force = false;
 };
 
-bool read_failover(Execution& run, FailoverOptions& options) {
+FailoverOptions read_failover(Execution& run) {
+  FailoverOptions options;
   for (std::size_t i = 1; i < run.size(); ++i) {
     const std::size_t more = run.size() - 1 - i;
     if (equals_lowercase(run[i], "abort") && run.size() == 2) {
       options.abort = true;
     } else if (equals_lowercase(run[i], "timeout") && more >= 1 && !options.timeout_ms) {
-      std::int64_t timeout = 0;
-      if (!run.integer(++i, timeout)) return false;
-      if (timeout <= 0) {
-        run.error("ERR FAILOVER timeout must be greater than 0");
-        return false;
-      }
+      const std::int64_t timeout = run.integer(++i);
+      if (timeout <= 0) throw CommandError("ERR FAILOVER timeout must be greater than 0");
       options.timeout_ms = timeout;
     } else if (equals_lowercase(run[i], "to") && more >= 2 && !options.to) {
-      std::int64_t port = 0;
-      if (!run.integer32(i + 2, port)) return false;
+      const std::int64_t port = run.integer32(i + 2);
       options.to = NodeAddress{std::string(run[i + 1]), static_cast<std::uint16_t>(port)};
       i += 2;
     } else if (equals_lowercase(run[i], "force") && !options.force) {
       options.force = true;
     } else {
-      run.syntax_error();
-      return false;
+      throw CommandError(kSyntaxError);
     }
   }
-  return true;
+  return options;
 }
 
-// Returns the replica to promote, or null after an error reply.
+// Returns the replica to promote. Throws CommandError unless it is online.
 const RedisServer* failover_target(Execution& run, const NodeAddress& address) {
   for (const Replication::ReplicaState& state : run.server.replication().replicas()) {
     if (state.replica->server().options().address() != address) continue;
     if (state.online) return &state.replica->server().facade();
-    run.error("ERR FAILOVER target replica is not online.");
-    return nullptr;
+    throw CommandError("ERR FAILOVER target replica is not online.");
   }
-  run.error("ERR FAILOVER target HOST and PORT is not a replica.");
-  return nullptr;
+  throw CommandError("ERR FAILOVER target HOST and PORT is not a replica.");
 }
 
 void failover(Execution& run) {
@@ -97,8 +89,7 @@ void failover(Execution& run) {
         "ERR FAILOVER not allowed in cluster mode. Use CLUSTER FAILOVER command instead.");
   }
   ManualFailover& manual = run.server.manual_failover();
-  FailoverOptions options;
-  if (!read_failover(run, options)) return;
+  const FailoverOptions options = read_failover(run);
   if (options.abort) {
     if (!manual.on()) return run.error("ERR No failover in progress.");
     manual.abort();
@@ -114,11 +105,7 @@ void failover(Execution& run) {
     return run.error(
         "ERR FAILOVER with force option requires both a timeout and target HOST and IP.");
   }
-  const RedisServer* target = nullptr;
-  if (options.to) {
-    target = failover_target(run, *options.to);
-    if (target == nullptr) return;
-  }
+  const RedisServer* target = options.to ? failover_target(run, *options.to) : nullptr;
   manual.begin({target, options.timeout_ms, options.force});
   run.ok();
 }

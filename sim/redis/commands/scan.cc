@@ -9,40 +9,33 @@
 
 namespace holdfast::sim::redis {
 
-bool ScanOptions::matches(std::string_view name) const {
-  return !has_pattern || matches_glob(pattern, name);
-}
+bool ScanOptions::matches(std::string_view name) const { return matches_glob(pattern, name); }
 
-bool read_cursor(Execution& run, std::size_t index, std::uint64_t& cursor) {
-  const std::string text(run[index]);
+std::uint64_t read_cursor(std::string_view argument) {
+  const std::string text(argument);
   const bool blank = !text.empty() && ((text[0] >= '\t' && text[0] <= '\r') || text[0] == ' ');
   char* end = nullptr;
   errno = 0;
-  cursor = std::strtoull(text.c_str(), &end, 10);
-  if (!blank && *end == '\0' && errno != ERANGE) return true;
-  run.error("ERR invalid cursor");
-  return false;
+  const std::uint64_t cursor = std::strtoull(text.c_str(), &end, 10);
+  if (!blank && *end == '\0' && errno != ERANGE) return cursor;
+  throw CommandError("ERR invalid cursor");
 }
 
-bool read_scan_options(Execution& run, std::size_t first, bool is_keys, ScanOptions& options) {
+void read_scan_options(Execution& run, std::size_t first, bool is_keys, ScanOptions& options) {
   for (std::size_t i = first; i < run.size(); i += 2) {
-    const bool has_value = i + 1 < run.size();
-    if (has_value && equals_lowercase(run[i], "count")) {
-      if (!run.integer(i + 1, options.count)) return false;
-      if (options.count >= 1) continue;
-    } else if (has_value && equals_lowercase(run[i], "match")) {
+    if (i + 1 == run.size()) throw CommandError(kSyntaxError);
+    if (equals_lowercase(run[i], "count")) {
+      options.count = run.integer(i + 1);
+      if (options.count < 1) throw CommandError(kSyntaxError);
+    } else if (equals_lowercase(run[i], "match")) {
       options.pattern = run[i + 1];
-      options.has_pattern = true;
-      continue;
-    } else if (has_value && is_keys && equals_lowercase(run[i], "type")) {
+    } else if (is_keys && equals_lowercase(run[i], "type")) {
       options.type = run[i + 1];
       options.has_type = true;
-      continue;
+    } else {
+      throw CommandError(kSyntaxError);
     }
-    run.syntax_error();
-    return false;
   }
-  return true;
 }
 
 Reply& begin_scan_reply(Execution& run) {

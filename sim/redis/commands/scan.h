@@ -14,21 +14,30 @@ namespace holdfast::sim::redis {
 struct ScanOptions {
   std::uint64_t cursor = 0;
   std::int64_t count = 10;
-  std::string_view pattern = {};
-  bool has_pattern = false;
+  std::string_view pattern = "*";
   std::string_view type = {};  // Only SCAN has the TYPE option.
   bool has_type = false;
 
   bool matches(std::string_view name) const;
 };
 
-// Parses the cursor argument. Returns false after an error reply.
-bool read_cursor(Execution& run, std::size_t index, std::uint64_t& cursor);
-// Parses MATCH, COUNT and (if `is_keys`) TYPE. Returns false after an error reply.
-bool read_scan_options(Execution& run, std::size_t first, bool is_keys, ScanOptions& options);
+// Parses the cursor argument. Throws CommandError for invalid input.
+std::uint64_t read_cursor(std::string_view argument);
+// Parses MATCH, COUNT and (if `is_keys`) TYPE. Throws CommandError for invalid input.
+void read_scan_options(Execution& run, std::size_t first, bool is_keys, ScanOptions& options);
 // Sets the reply to ["0", []] and returns the inner array.
 Reply& begin_scan_reply(Execution& run);
 void set_next_cursor(Execution& run, std::uint64_t cursor);
+
+// Implements HSCAN, SSCAN and ZSCAN. Calls Step(run, value, options, found) if the key exists.
+template <ValueType Type, auto Step>
+void scan_key(Execution& run) {
+  ScanOptions options{.cursor = read_cursor(run[2])};
+  const Entry* entry = run.read(run[1], Type);
+  if (entry != nullptr) read_scan_options(run, 3, false, options);
+  Reply& found = begin_scan_reply(run);
+  if (entry != nullptr) Step(run, entry->value, options, found);
+}
 
 // Visits up to COUNT items, from the cursor downwards. The slots must be sorted by sequence number.
 // visit(slot) returns false for an empty slot. Returns the next cursor, or 0 at the end.

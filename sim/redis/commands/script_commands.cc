@@ -7,41 +7,23 @@ namespace holdfast::sim::redis {
 
 namespace {
 
-// Parses `numkeys`. Returns false after an error reply.
-bool count_keys(Execution& run, std::int64_t& keys) {
-  if (!run.integer(2, keys)) return false;
-  if (keys > static_cast<std::int64_t>(run.size()) - 3) {
-    run.error("ERR Number of keys can't be greater than number of args");
-    return false;
-  }
-  if (keys < 0) {
-    run.error("ERR Number of keys can't be negative");
-    return false;
-  }
-  return true;
-}
-
 void eval_generic(Execution& run, bool read_only) {
-  std::int64_t keys = 0;
-  if (!count_keys(run, keys)) return;
+  const std::size_t keys = run.script_key_count();
   std::string error;
   Script* script = run.server.scripts().load(run[1], ScriptEngine::LoadedBy::eval, error);
   if (script == nullptr) return run.error(error);
-  run.server.scripts().run(*script, run.command, static_cast<std::size_t>(keys), read_only,
-                           run.reply);
+  run.server.scripts().run(*script, run.command, keys, read_only, run.reply);
 }
 void eval(Execution& run) { eval_generic(run, false); }
 void eval_ro(Execution& run) { eval_generic(run, true); }
 
 void evalsha_generic(Execution& run, bool read_only) {
   const std::string_view no_script = run.server.version().script_texts->no_script;
-  std::int64_t keys = 0;
   if (run[1].size() != 40) return run.error(no_script);
-  if (!count_keys(run, keys)) return;
+  const std::size_t keys = run.script_key_count();
   Script* script = run.server.scripts().find(run[1]);
   if (script == nullptr) return run.error(no_script);
-  run.server.scripts().run(*script, run.command, static_cast<std::size_t>(keys), read_only,
-                           run.reply);
+  run.server.scripts().run(*script, run.command, keys, read_only, run.reply);
 }
 void evalsha(Execution& run) { evalsha_generic(run, false); }
 void evalsha_ro(Execution& run) { evalsha_generic(run, true); }
@@ -95,15 +77,12 @@ void kill(Execution& run, bool function) {
 void script_kill(Execution& run) { kill(run, false); }
 void function_kill(Execution& run) { kill(run, true); }
 
+constexpr std::uint32_t kEvalFlags = kScript | kNumKeys | kNoScript | kStale | kSkipsMonitor;
 constexpr CommandSpec kScriptCommands[] = {
-    {"eval", -3, kScript | kNumKeys | kNoScript | kStale | kMayReplicate | kSkipsMonitor, 0, 0, 0,
-     eval},
-    {"evalsha", -3, kScript | kNumKeys | kNoScript | kStale | kMayReplicate | kSkipsMonitor, 0, 0,
-     0, evalsha},
-    {"eval_ro", -3, kScript | kNumKeys | kNoScript | kStale | kReads | kSkipsMonitor | kSince70, 0,
-     0, 0, eval_ro},
-    {"evalsha_ro", -3, kScript | kNumKeys | kNoScript | kStale | kReads | kSkipsMonitor | kSince70,
-     0, 0, 0, evalsha_ro},
+    {"eval", -3, kEvalFlags | kMayReplicate, 0, 0, 0, eval},
+    {"evalsha", -3, kEvalFlags | kMayReplicate, 0, 0, 0, evalsha},
+    {"eval_ro", -3, kEvalFlags | kReads | kSince70, 0, 0, 0, eval_ro},
+    {"evalsha_ro", -3, kEvalFlags | kReads | kSince70, 0, 0, 0, evalsha_ro},
     {"script", -2, kContainer, 0, 0, 0, nullptr},
     {"script|load", 3, kNoScript | kStale, 0, 0, 0, script_load},
     {"script|exists", -3, kNoScript, 0, 0, 0, script_exists},

@@ -1,6 +1,4 @@
 // Set commands.
-#include <algorithm>
-#include <limits>
 
 #include "sim/redis/commands/command.h"
 #include "sim/redis/commands/scan.h"
@@ -11,9 +9,7 @@ namespace holdfast::sim::redis {
 namespace {
 
 void sadd(Execution& run) {
-  Entry* entry = nullptr;
-  if (!run.find(run[1], ValueType::set, entry)) return;
-  Entry& set = run.data.find_or_create(run[1], ValueType::set);
+  Entry& set = run.find_or_create(run[1], ValueType::set);
   std::int64_t added = 0;
   for (std::size_t i = 2; i < run.size(); ++i) {
     added += add_member(set.value, run[i], run.data.limits()) ? 1 : 0;
@@ -25,47 +21,26 @@ void sadd(Execution& run) {
   run.number(added);
 }
 
-void srem(Execution& run) {
-  Entry* entry = nullptr;
-  if (!run.find(run[1], ValueType::set, entry)) return;
-  std::int64_t removed = 0;
-  for (std::size_t i = 2; entry != nullptr && i < run.size(); ++i) {
-    removed += entry->value.set.erase(run[i]) ? 1 : 0;
-  }
-  if (removed > 0) {
-    run.data.collection_modified(*entry, EventClass::set, "srem");
-    run.propagate_verbatim(removed);
-  }
-  run.number(removed);
-}
+constexpr auto srem = remove_members<ValueType::set, EventClass::set, &Value::set>;
 
 bool is_member(const Entry* entry, std::string_view member) {
   return entry != nullptr && entry->value.set.find(member) != nullptr;
 }
 
 void sismember(Execution& run) {
-  Entry* entry = nullptr;
-  if (run.read(run[1], ValueType::set, entry)) run.number(is_member(entry, run[2]) ? 1 : 0);
+  run.number(is_member(run.read(run[1], ValueType::set), run[2]) ? 1 : 0);
 }
 
 void smismember(Execution& run) {
-  Entry* entry = nullptr;
-  if (!run.read(run[1], ValueType::set, entry)) return;
+  const Entry* entry = run.read(run[1], ValueType::set);
   run.array();
   for (std::size_t i = 2; i < run.size(); ++i) {
     run.reply.elements.push_back(Reply::number(is_member(entry, run[i]) ? 1 : 0));
   }
 }
 
-void scard(Execution& run) {
-  Entry* entry = nullptr;
-  if (!run.read(run[1], ValueType::set, entry)) return;
-  run.number(entry == nullptr ? 0 : static_cast<std::int64_t>(entry->value.set.size()));
-}
-
 void smembers(Execution& run) {
-  Entry* entry = nullptr;
-  if (!run.read(run[1], ValueType::set, entry)) return;
+  const Entry* entry = run.read(run[1], ValueType::set);
   run.set();
   if (entry == nullptr) return;
   for (const std::string_view member : members_in_order(entry->value)) run.element(member);
@@ -101,37 +76,22 @@ void spop_many(Execution& run, Entry& entry, std::int64_t count) {
 
 void spop(Execution& run) {
   if (run.size() > 3) return run.syntax_error();
-  std::int64_t count = 0;
   const bool counted = run.size() == 3;
-  if (counted && !run.integer_between(2, 0, std::numeric_limits<std::int64_t>::max(), count,
-                                      "ERR value is out of range, must be positive")) {
-    return;
-  }
-  Entry* entry = nullptr;
-  if (!run.find(run[1], ValueType::set, entry)) return;
+  const std::int64_t count = counted ? run.non_negative(2) : 1;
+  Entry* entry = run.find(run[1], ValueType::set);
   if (counted) run.set();
   if (entry == nullptr) return;
   if (!counted) return spop_one(run, *entry);
   if (count > 0) spop_many(run, *entry, count);
 }
 
-void sscan(Execution& run) {
-  ScanOptions options;
-  Entry* entry = nullptr;
-  if (!read_cursor(run, 2, options.cursor)) return;
-  if (!run.read(run[1], ValueType::set, entry)) return;
-  if (entry != nullptr && !read_scan_options(run, 3, false, options)) return;
-  Reply& found = begin_scan_reply(run);
-  if (entry == nullptr) return;
-  const auto emit = [&found](std::string_view member) {
-    found.elements.push_back(Reply::bulk(member));
+void sscan(Execution& run, const Value& value, const ScanOptions& options, Reply& found) {
+  const auto emit = [&found](const StringSet::Member& member) {
+    found.elements.push_back(Reply::bulk(member.name));
   };
-  if (entry->value.large) {
-    const auto reply_member = [&emit](const StringSet::Member& member) { emit(member.name); };
-    return set_next_cursor(run, scan_members(entry->value.set, options, reply_member));
-  }
-  for (const std::string_view member : members_in_order(entry->value)) {
-    if (options.matches(member)) emit(member);
+  if (value.large) return set_next_cursor(run, scan_members(value.set, options, emit));
+  for (const std::string_view member : members_in_order(value)) {
+    if (options.matches(member)) found.elements.push_back(Reply::bulk(member));
   }
 }
 
@@ -140,10 +100,10 @@ constexpr CommandSpec kSetCommands[] = {
     {"srem", -3, kWrites | kFast, 1, 1, 1, srem},
     {"sismember", 3, kReads | kFast, 1, 1, 1, sismember},
     {"smismember", -3, kReads | kFast, 1, 1, 1, smismember},
-    {"scard", 2, kReads | kFast, 1, 1, 1, scard},
+    {"scard", 2, kReads | kFast, 1, 1, 1, count_elements<ValueType::set>},
     {"smembers", 2, kReads, 1, 1, 1, smembers},
     {"spop", -2, kWrites | kFast, 1, 1, 1, spop},
-    {"sscan", -3, kReads, 1, 1, 1, sscan},
+    {"sscan", -3, kReads, 1, 1, 1, scan_key<ValueType::set, sscan>},
 };
 
 }  // namespace

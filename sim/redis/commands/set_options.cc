@@ -1,7 +1,5 @@
 #include "sim/redis/commands/set_options.h"
 
-#include <limits>
-
 #include "sim/redis/server/instance.h"
 #include "sim/redis/text/letter_case.h"
 
@@ -76,22 +74,11 @@ bool parse_options(const Execution& run, std::size_t first, SetCommandKind comma
   return is_supported(run.server.version(), options);
 }
 
-bool expire_time(Execution& run, const SetOptions& options, std::int64_t& deadline_ms) {
-  constexpr std::int64_t kMax = std::numeric_limits<std::int64_t>::max();
-  if (!run.integer(options.ttl_index, deadline_ms)) return false;
+std::int64_t expire_time(const Execution& run, const SetOptions& options) {
+  if (options.ttl_index == 0) return kNoDeadline;
   const bool seconds = options.is(SetOptions::kEx | SetOptions::kExat);
   const std::int64_t base = options.absolute() ? 0 : run.data.command_ms();
-  if (deadline_ms <= 0 || (seconds && deadline_ms > kMax / 1000)) {
-    run.invalid_expire();
-    return false;
-  }
-  if (seconds) deadline_ms *= 1000;
-  if (deadline_ms > kMax - base) {
-    run.invalid_expire();
-    return false;
-  }
-  deadline_ms += base;
-  return true;
+  return run.deadline_ms(options.ttl_index, base, seconds ? 1000 : 1, /*positive=*/true);
 }
 
 }  // namespace holdfast::sim::redis

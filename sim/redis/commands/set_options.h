@@ -37,7 +37,7 @@ enum class SetCommandKind : std::uint8_t { set, getex };
 bool parse_options(const Execution& run, std::size_t first, SetCommandKind command,
                    SetOptions& options);
 
-// Computes the deadline in Unix milliseconds. Returns false after an error reply.
-bool expire_time(Execution& run, const SetOptions& options, std::int64_t& deadline_ms);
+// Computes the deadline in Unix milliseconds. Returns kNoDeadline without an expire time.
+std::int64_t expire_time(const Execution& run, const SetOptions& options);
 
 }  // namespace holdfast::sim::redis

@@ -1,7 +1,6 @@
 // Sorted set commands, except for range queries. Fair locks and semaphores use them.
 #include <algorithm>
 #include <cmath>
-#include <limits>
 #include <string>
 #include <vector>
 
@@ -40,28 +39,11 @@ AddOptions read_add_options(const Execution& run) {
   return options;
 }
 
-bool check_add_options(Execution& run, const AddOptions& options) {
-  const std::size_t rest = run.size() - options.first;
-  if (rest == 0 || rest % 2 != 0) {
-    run.syntax_error();
-  } else if (options.nx && options.xx) {
-    run.error("ERR XX and NX options at the same time are not compatible");
-  } else if ((options.nx && (options.gt || options.lt)) || (options.gt && options.lt)) {
-    run.error("ERR GT, LT, and/or NX options at the same time are not compatible");
-  } else if (options.incr && rest > 2) {
-    run.error("ERR INCR option supports a single increment-element pair");
-  } else {
-    return true;
-  }
-  return false;
-}
-
 struct AddResult {
   std::int64_t added = 0;
   std::int64_t updated = 0;
   bool skipped = false;  // NX, XX, GT or LT prevented the last update.
-  bool not_a_number = false;
-  double score = 0;  // The resulting score of the last member.
+  double score = 0;      // The resulting score of the last member.
 };
 
 void add_one(Execution& run, Value& value, const AddOptions& options, double score,
@@ -70,8 +52,7 @@ void add_one(Execution& run, Value& value, const AddOptions& options, double sco
   result.skipped = old == nullptr ? options.xx : options.nx;
   if (result.skipped) return;
   if (old != nullptr && options.incr) score += *old;
-  result.not_a_number = std::isnan(score);
-  if (result.not_a_number) return;
+  if (std::isnan(score)) throw CommandError("ERR resulting score is not a number (NaN)");
   result.score = score;
   if (old == nullptr) {
     set_score(value, name, score, run.data.limits());
@@ -91,14 +72,12 @@ void add(Execution& run, const AddOptions& options) {
     if (!score) return run.error("ERR value is not a valid float");
     scores.push_back(*score);
   }
-  Entry* entry = nullptr;
-  if (!run.find(run[1], ValueType::sorted_set, entry)) return;
+  Entry* entry = run.find(run[1], ValueType::sorted_set);
   if (entry == nullptr && options.xx) return options.incr ? void() : run.number(0);
   Entry& set = run.data.find_or_create(run[1], ValueType::sorted_set);
   AddResult result;
   for (std::size_t i = 0; i < scores.size(); ++i) {
     add_one(run, set.value, options, scores[i], run[options.first + 2 * i + 1], result);
-    if (result.not_a_number) return run.error("ERR resulting score is not a number (NaN)");
   }
   if (options.incr) {
     if (!result.skipped) run.real(result.score);
@@ -112,44 +91,32 @@ void add(Execution& run, const AddOptions& options) {
 
 void zadd(Execution& run) {
   const AddOptions options = read_add_options(run);
-  if (check_add_options(run, options)) add(run, options);
-}
-
-void zincrby(Execution& run) {
-  AddOptions options;
-  options.incr = true;
-  add(run, options);
-}
-
-void zrem(Execution& run) {
-  Entry* entry = nullptr;
-  if (!run.find(run[1], ValueType::sorted_set, entry)) return;
-  std::int64_t removed = 0;
-  for (std::size_t i = 2; entry != nullptr && i < run.size(); ++i) {
-    removed += entry->value.sorted.erase(run[i]) ? 1 : 0;
+  const std::size_t rest = run.size() - options.first;
+  if (rest == 0 || rest % 2 != 0) {
+    run.syntax_error();
+  } else if (options.nx && options.xx) {
+    run.error("ERR XX and NX options at the same time are not compatible");
+  } else if ((options.nx && (options.gt || options.lt)) || (options.gt && options.lt)) {
+    run.error("ERR GT, LT, and/or NX options at the same time are not compatible");
+  } else if (options.incr && rest > 2) {
+    run.error("ERR INCR option supports a single increment-element pair");
+  } else {
+    add(run, options);
   }
-  if (removed > 0) {
-    run.data.collection_modified(*entry, EventClass::sorted_set, "zrem");
-    run.propagate_verbatim(removed);
-  }
-  run.number(removed);
 }
 
-void zcard(Execution& run) {
-  Entry* entry = nullptr;
-  if (!run.read(run[1], ValueType::sorted_set, entry)) return;
-  run.number(entry == nullptr ? 0 : static_cast<std::int64_t>(entry->value.sorted.size()));
-}
+void zincrby(Execution& run) { add(run, AddOptions{.incr = true}); }
+
+constexpr auto zrem = remove_members<ValueType::sorted_set, EventClass::sorted_set, &Value::sorted>;
 
 void zscore(Execution& run) {
-  Entry* entry = nullptr;
-  if (!run.read(run[1], ValueType::sorted_set, entry) || entry == nullptr) return;
+  const Entry* entry = run.read(run[1], ValueType::sorted_set);
+  if (entry == nullptr) return;
   if (const double* score = entry->value.sorted.score(run[2])) run.real(*score);
 }
 
 void zmscore(Execution& run) {
-  Entry* entry = nullptr;
-  if (!run.read(run[1], ValueType::sorted_set, entry)) return;
+  const Entry* entry = run.read(run[1], ValueType::sorted_set);
   run.array();
   for (std::size_t i = 2; i < run.size(); ++i) {
     const double* score = entry == nullptr ? nullptr : entry->value.sorted.score(run[i]);
@@ -162,8 +129,8 @@ void zmscore(Execution& run) {
 }
 
 void reply_rank(Execution& run, bool reverse) {
-  Entry* entry = nullptr;
-  if (!run.read(run[1], ValueType::sorted_set, entry) || entry == nullptr) return;
+  const Entry* entry = run.read(run[1], ValueType::sorted_set);
+  if (entry == nullptr) return;
   const SortedSet& set = entry->value.sorted;
   const std::size_t rank = set.rank(run[2]);
   if (rank == SortedSet::kNone) return;
@@ -174,14 +141,9 @@ void zrevrank(Execution& run) { reply_rank(run, true); }
 
 void pop(Execution& run, bool highest) {
   if (run.size() > 3) return run.syntax_error();
-  std::int64_t count = 1;
   const bool counted = run.size() == 3;
-  if (counted && !run.integer_between(2, 0, std::numeric_limits<std::int64_t>::max(), count,
-                                      "ERR value is out of range, must be positive")) {
-    return;
-  }
-  Entry* entry = nullptr;
-  if (!run.find(run[1], ValueType::sorted_set, entry)) return;
+  std::int64_t count = counted ? run.non_negative(2) : 1;
+  Entry* entry = run.find(run[1], ValueType::sorted_set);
   run.array();
   if (entry == nullptr || count == 0) return;
   count = std::min(count, static_cast<std::int64_t>(entry->value.sorted.size()));
@@ -200,16 +162,9 @@ std::string compact_score_text(double score) {
                : std::string(ScoreText(score).view());
 }
 
-void zscan(Execution& run) {
-  ScanOptions options;
-  Entry* entry = nullptr;
-  if (!read_cursor(run, 2, options.cursor)) return;
-  if (!run.read(run[1], ValueType::sorted_set, entry)) return;
-  if (entry != nullptr && !read_scan_options(run, 3, false, options)) return;
-  Reply& found = begin_scan_reply(run);
-  if (entry == nullptr) return;
-  const SortedSet& set = entry->value.sorted;
-  const bool large = entry->value.large;
+void zscan(Execution& run, const Value& value, const ScanOptions& options, Reply& found) {
+  const SortedSet& set = value.sorted;
+  const bool large = value.large;
   const auto emit = [&found, large](const SortedSet::Member& member) {
     found.elements.push_back(Reply::bulk(member.name));
     found.elements.push_back(Reply::bulk(large ? std::string(ScoreText(member.value).view())
@@ -225,14 +180,14 @@ constexpr CommandSpec kSortedSetCommands[] = {
     {"zadd", -4, kWrites | kDenyOom | kFast, 1, 1, 1, zadd},
     {"zincrby", 4, kWrites | kDenyOom | kFast, 1, 1, 1, zincrby},
     {"zrem", -3, kWrites | kFast, 1, 1, 1, zrem},
-    {"zcard", 2, kReads | kFast, 1, 1, 1, zcard},
+    {"zcard", 2, kReads | kFast, 1, 1, 1, count_elements<ValueType::sorted_set>},
     {"zscore", 3, kReads | kFast, 1, 1, 1, zscore},
     {"zmscore", -3, kReads | kFast, 1, 1, 1, zmscore},
     {"zrank", 3, kReads | kFast, 1, 1, 1, zrank},
     {"zrevrank", 3, kReads | kFast, 1, 1, 1, zrevrank},
     {"zpopmin", -2, kWrites | kFast, 1, 1, 1, zpopmin},
     {"zpopmax", -2, kWrites | kFast, 1, 1, 1, zpopmax},
-    {"zscan", -3, kReads, 1, 1, 1, zscan},
+    {"zscan", -3, kReads, 1, 1, 1, scan_key<ValueType::sorted_set, zscan>},
 };
 
 }  // namespace

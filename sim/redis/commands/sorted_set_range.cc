@@ -1,7 +1,6 @@
 #include "sim/redis/commands/sorted_set_range.h"
 
 #include <algorithm>
-#include <optional>
 
 #include "sim/redis/text/float_text.h"
 
@@ -9,14 +8,11 @@ namespace holdfast::sim::redis {
 
 namespace {
 
-std::optional<ScoreBound> read_score(std::string_view text) {
-  ScoreBound bound;
-  bound.exclusive = text.starts_with('(');
-  if (bound.exclusive) text.remove_prefix(1);
-  const auto score = parse_score_bound(text);
-  if (!score) return std::nullopt;
-  bound.score = *score;
-  return bound;
+ScoreBound read_score(std::string_view text) {
+  const bool exclusive = text.starts_with('(');
+  const auto score = parse_score_bound(text.substr(exclusive ? 1 : 0));
+  if (!score) throw CommandError("ERR min or max is not a float");
+  return {*score, exclusive};
 }
 
 // Returns true if `score` lies before the start of the range or, if `upper`, before its end.
@@ -36,15 +32,15 @@ RankRange by_rank(std::int64_t first, std::int64_t last, std::size_t size, bool 
 
 }  // namespace
 
-bool RangeQuery::read(Execution& run, std::size_t low, std::size_t high) {
-  const std::size_t at[2] = {low, high};
-  if (by == RangeBy::rank) return run.integer(low, ranks[0]) && run.integer(high, ranks[1]);
-  for (std::size_t i = 0; i < 2; ++i) {
-    const auto bound = read_score(run[at[i]]);
-    if (!bound) return run.error("ERR min or max is not a float"), false;
-    scores[i] = *bound;
+RangeQuery::RangeQuery(const Execution& run, RangeBy kind, std::size_t low, std::size_t high)
+    : by(kind) {
+  if (by == RangeBy::rank) {
+    ranks[0] = run.integer(low);
+    ranks[1] = run.integer(high);
+  } else {
+    scores[0] = read_score(run[low]);
+    scores[1] = read_score(run[high]);
   }
-  return true;
 }
 
 RankRange RangeQuery::select(const SortedSet& set, bool reverse, std::size_t skipped) const {

@@ -26,8 +26,8 @@ struct RangeQuery {
   std::int64_t ranks[2] = {};
   ScoreBound scores[2];
 
-  // Parses the arguments at the indexes `low` and `high`. Returns false after an error reply.
-  bool read(Execution& run, std::size_t low, std::size_t high);
+  // Parses the arguments at the indexes `low` and `high`. Throws CommandError if they are invalid.
+  RangeQuery(const Execution& run, RangeBy kind, std::size_t low, std::size_t high);
   // Returns the matching ranks. `reverse` iterates from the highest score. A query by score omits
   // the first `skipped` matches.
   RankRange select(const SortedSet& set, bool reverse, std::size_t skipped = 0) const;

@@ -23,29 +23,27 @@ struct RangeOptions {
   std::int64_t limit = -1;
 };
 
-bool read_range_options(Execution& run, RangeSyntax& syntax, RangeOptions& options) {
+void read_range_options(Execution& run, RangeSyntax& syntax, RangeOptions& options) {
   bool by_given = !syntax.has_mode_options;
   bool reverse_given = !syntax.has_mode_options;
   for (std::size_t i = 4; i < run.size(); ++i) {
     if (equals_lowercase(run[i], "withscores")) {
       options.with_scores = true;
     } else if (equals_lowercase(run[i], "limit") && i + 2 < run.size()) {
-      if (!run.integer(i + 1, options.offset) || !run.integer(i + 2, options.limit)) return false;
+      options.offset = run.integer(i + 1);
+      options.limit = run.integer(i + 2);
       i += 2;
     } else if (!reverse_given && equals_lowercase(run[i], "rev")) {
       syntax.reverse = reverse_given = true;
     } else if (!by_given && equals_lowercase(run[i], "bylex")) {
-      run.error(not_simulated("ZRANGE BYLEX"));
-      return false;
+      throw CommandError(not_simulated("ZRANGE BYLEX"));
     } else if (!by_given && equals_lowercase(run[i], "byscore")) {
       syntax.by = RangeBy::score;
       by_given = true;
     } else {
-      run.syntax_error();
-      return false;
+      throw CommandError(kSyntaxError);
     }
   }
-  return true;
 }
 
 // Applies LIMIT, whose offset counts from the highest score if `reverse` is set.
@@ -61,17 +59,14 @@ RankRange apply_limit(const RangeQuery& query, const SortedSet& set, bool revers
 
 void range_generic(Execution& run, RangeSyntax syntax) {
   RangeOptions options;
-  if (!read_range_options(run, syntax, options)) return;
+  read_range_options(run, syntax, options);
   if (syntax.by == RangeBy::rank && options.limit != -1) {
     return run.error(
         "ERR syntax error, LIMIT is only supported in combination with either BYSCORE or BYLEX");
   }
-  RangeQuery query;
-  query.by = syntax.by;
   const bool high_first = syntax.reverse && syntax.by != RangeBy::rank;
-  if (!query.read(run, high_first ? 3 : 2, high_first ? 2 : 3)) return;
-  Entry* entry = nullptr;
-  if (!run.read(run[1], ValueType::sorted_set, entry)) return;
+  const RangeQuery query(run, syntax.by, high_first ? 3 : 2, high_first ? 2 : 3);
+  const Entry* entry = run.read(run[1], ValueType::sorted_set);
   run.array();
   if (entry == nullptr) return;
   const SortedSet& set = entry->value.sorted;
@@ -88,19 +83,15 @@ void zrangebyscore(Execution& run) { range_generic(run, {RangeBy::score, false, 
 void zrevrangebyscore(Execution& run) { range_generic(run, {RangeBy::score, true, false}); }
 
 void zcount(Execution& run) {
-  RangeQuery query;
-  query.by = RangeBy::score;
-  Entry* entry = nullptr;
-  if (!query.read(run, 2, 3) || !run.read(run[1], ValueType::sorted_set, entry)) return;
+  const RangeQuery query(run, RangeBy::score, 2, 3);
+  const Entry* entry = run.read(run[1], ValueType::sorted_set);
   const std::size_t found = entry == nullptr ? 0 : query.select(entry->value.sorted, false).count;
   run.number(static_cast<std::int64_t>(found));
 }
 
 void remove_range(Execution& run, RangeBy by, std::string_view event) {
-  RangeQuery query;
-  query.by = by;
-  Entry* entry = nullptr;
-  if (!query.read(run, 2, 3) || !run.find(run[1], ValueType::sorted_set, entry)) return;
+  const RangeQuery query(run, by, 2, 3);
+  Entry* entry = run.find(run[1], ValueType::sorted_set);
   RankRange range;
   if (entry != nullptr) range = query.select(entry->value.sorted, false);
   run.number(static_cast<std::int64_t>(range.count));

@@ -12,15 +12,9 @@ namespace holdfast::sim::redis {
 
 namespace {
 
-// Sets the reply of GET. Returns false after a WRONGTYPE error.
-bool reply_with_value(Execution& run, std::string_view key) {
-  Entry* entry = nullptr;
-  if (!run.read(key, ValueType::string, entry)) return false;
-  if (entry != nullptr) run.bulk(entry->value.text);
-  return true;
+void get(Execution& run) {
+  if (const Entry* entry = run.read(run[1], ValueType::string)) run.bulk(entry->value.text);
 }
-
-void get(Execution& run) { reply_with_value(run, run[1]); }
 
 void propagate_set(Execution& run, const SetOptions& options, std::int64_t deadline_ms) {
   Command* effect = run.propagate_as();
@@ -59,27 +53,20 @@ bool deletes_immediately(const Execution& run, std::int64_t deadline_ms) {
          !run.data.replaying() && deadline_ms <= run.data.command_ms();
 }
 
-void delete_key(Execution& run, Entry& entry) {
-  run.data.remove(entry);
-  run.data.signal_modified(entry, EventClass::generic, "del");
-  if (Command* effect = run.propagate_as()) effect->add("DEL").add(run[1]);
-}
-
 // Implements all variants of SET. SETNX passes integers to reply with instead of OK and nil.
 void set_generic(Execution& run, const SetOptions& options, std::optional<std::int64_t> ok_reply,
                  std::optional<std::int64_t> abort_reply) {
-  std::int64_t deadline_ms = kNoDeadline;
-  if (options.ttl_index != 0 && !expire_time(run, options, deadline_ms)) return;
+  std::int64_t deadline_ms = expire_time(run, options);
   const bool returns_old = options.is(SetOptions::kGet);
-  if (returns_old && !reply_with_value(run, run[1])) return;
+  if (returns_old) get(run);
   Entry* old = run.data.find(run[1]);
-  if (options.comparison_index != 0 && !run.find(run[1], ValueType::string, old)) return;
+  if (options.comparison_index != 0) run.check_type(old, ValueType::string);
   if (!is_condition_met(run, options, old)) {
     if (abort_reply) run.number(*abort_reply);
     return;
   }
   if (options.absolute() && deletes_immediately(run, deadline_ms)) {
-    if (old != nullptr) delete_key(run, *old);
+    if (old != nullptr) run.delete_key(*old);
     if (!returns_old) run.ok();
     return;
   }
@@ -117,30 +104,29 @@ void setex(Execution& run) { set_with_ttl(run, SetOptions::kEx); }
 void psetex(Execution& run) { set_with_ttl(run, SetOptions::kPx); }
 
 void getset(Execution& run) {
-  if (!reply_with_value(run, run[1])) return;
+  get(run);
   run.data.signal_modified(run.data.set_string(run[1], run[2], kNoDeadline), EventClass::string,
                            "set");
   if (Command* effect = run.propagate_as()) effect->add("SET").add(run[1]).add(run[2]);
 }
 
 void getdel(Execution& run) {
-  if (!reply_with_value(run, run[1])) return;
+  get(run);
   Entry* entry = run.data.find(run[1]);
-  if (entry != nullptr) delete_key(run, *entry);
+  if (entry != nullptr) run.delete_key(*entry);
 }
 
 // Replies nil for a missing key even if the expire time is invalid (conformance case E18).
 void getex(Execution& run) {
   SetOptions options;
   if (!parse_options(run, 2, SetCommandKind::getex, options)) return run.syntax_error();
-  Entry* entry = nullptr;
-  if (!run.read(run[1], ValueType::string, entry) || entry == nullptr) return;
-  std::int64_t deadline_ms = kNoDeadline;
-  if (options.ttl_index != 0 && !expire_time(run, options, deadline_ms)) return;
+  Entry* entry = run.read(run[1], ValueType::string);
+  if (entry == nullptr) return;
+  std::int64_t deadline_ms = expire_time(run, options);
   run.bulk(entry->value.text);
   if (options.ttl_index != 0 && options.absolute() && run.data.is_master() &&
       deadline_ms <= run.data.command_ms()) {
-    delete_key(run, *entry);
+    run.delete_key(*entry);
   } else if (options.ttl_index != 0) {
     run.data.set_deadline(*entry, deadline_ms);
     run.data.signal_modified(*entry, EventClass::generic, "expire");
@@ -157,12 +143,11 @@ void getex(Execution& run) {
 }
 
 void increment(Execution& run, std::int64_t by) {
-  Entry* entry = nullptr;
-  if (!run.find(run[1], ValueType::string, entry)) return;
+  Entry* entry = run.find(run[1], ValueType::string);
   std::int64_t value = 0;
   if (entry != nullptr) {
     const auto old = parse_integer(entry->value.text);
-    if (!old) return run.not_an_integer();
+    if (!old) return run.error(kNotAnInteger);
     value = *old;
   }
   if (__builtin_add_overflow(value, by, &value)) {
@@ -180,13 +165,9 @@ void increment(Execution& run, std::int64_t by) {
 }
 void incr(Execution& run) { increment(run, 1); }
 void decr(Execution& run) { increment(run, -1); }
-void incrby(Execution& run) {
-  std::int64_t by = 0;
-  if (run.integer(2, by)) increment(run, by);
-}
+void incrby(Execution& run) { increment(run, run.integer(2)); }
 void decrby(Execution& run) {
-  std::int64_t by = 0;
-  if (!run.integer(2, by)) return;
+  const std::int64_t by = run.integer(2);
   if (by == std::numeric_limits<std::int64_t>::min()) {
     return run.error("ERR decrement would overflow");
   }

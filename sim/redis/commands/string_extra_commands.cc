@@ -15,25 +15,19 @@ std::int64_t length(const Entry* entry) {
   return entry == nullptr ? 0 : static_cast<std::int64_t>(entry->value.text.size());
 }
 
-bool reject_if_too_long(Execution& run, std::size_t size, std::size_t more) {
-  if (size <= kMaxStringLength && more <= kMaxStringLength && size + more <= kMaxStringLength)
-    return false;
-  run.error("ERR string exceeds maximum allowed size (proto-max-bulk-len)");
-  return true;
+void check_length(std::size_t size, std::size_t more) {
+  if (size <= kMaxStringLength && more <= kMaxStringLength - size) return;
+  throw CommandError("ERR string exceeds maximum allowed size (proto-max-bulk-len)");
 }
 
-void strlen_of(Execution& run) {
-  Entry* entry = nullptr;
-  if (run.read(run[1], ValueType::string, entry)) run.number(length(entry));
-}
+void strlen_of(Execution& run) { run.number(length(run.read(run[1], ValueType::string))); }
 
 void append(Execution& run) {
-  Entry* entry = nullptr;
-  if (!run.find(run[1], ValueType::string, entry)) return;
+  Entry* entry = run.find(run[1], ValueType::string);
   if (entry == nullptr) {
     entry = &run.data.set_string(run[1], run[2], kNoDeadline);
   } else {
-    if (reject_if_too_long(run, entry->value.text.size(), run[2].size())) return;
+    check_length(entry->value.text.size(), run[2].size());
     std::string text = entry->value.text;
     text.append(run[2]);
     run.data.update_string(*entry, text);
@@ -44,14 +38,12 @@ void append(Execution& run) {
 }
 
 void setrange(Execution& run) {
-  std::int64_t offset = 0;
-  if (!run.integer(2, offset)) return;
+  const std::int64_t offset = run.integer(2);
   if (offset < 0) return run.error("ERR offset is out of range");
-  Entry* entry = nullptr;
-  if (!run.find(run[1], ValueType::string, entry)) return;
+  Entry* entry = run.find(run[1], ValueType::string);
   if (run[3].empty()) return run.number(length(entry));
   const auto begin = static_cast<std::size_t>(offset);
-  if (reject_if_too_long(run, begin, run[3].size())) return;
+  check_length(begin, run[3].size());
   std::string text = entry == nullptr ? std::string() : entry->value.text;
   text.resize(std::max(text.size(), begin + run[3].size()));
   text.replace(begin, run[3].size(), run[3]);
@@ -63,11 +55,9 @@ void setrange(Execution& run) {
 }
 
 void getrange(Execution& run) {
-  std::int64_t first = 0;
-  std::int64_t last = 0;
-  if (!run.integer(2, first) || !run.integer(3, last)) return;
-  Entry* entry = nullptr;
-  if (!run.read(run[1], ValueType::string, entry)) return;
+  std::int64_t first = run.integer(2);
+  std::int64_t last = run.integer(3);
+  const Entry* entry = run.read(run[1], ValueType::string);
   run.bulk({});
   const std::int64_t size = length(entry);
   if (size == 0 || (first < 0 && last < 0 && first > last)) return;
@@ -114,8 +104,7 @@ void msetnx(Execution& run) {
 
 // Propagates the result as a SET, because a replica might round differently.
 void incrbyfloat(Execution& run) {
-  Entry* entry = nullptr;
-  if (!run.find(run[1], ValueType::string, entry)) return;
+  Entry* entry = run.find(run[1], ValueType::string);
   const auto old = entry == nullptr ? std::optional(0.0L) : parse_long_double(entry->value.text);
   const auto by = parse_long_double(run[2]);
   if (!old || !by) return run.error("ERR value is not a valid float");

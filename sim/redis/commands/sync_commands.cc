@@ -40,16 +40,12 @@ void replconf(Execution& run) {
     bool is_known = false;
     for (const std::string_view option : kOptions)
       is_known = is_known || equals_lowercase(run[i], option);
-    std::int64_t port = 0;
-    if (equals_lowercase(run[i], "listening-port") && !run.integer(i + 1, port)) return;
+    if (equals_lowercase(run[i], "listening-port")) run.integer(i + 1);  // Validates the port.
     if (is_known) continue;
     const bool is_ack = equals_lowercase(run[i], "ack");
     if (is_ack || equals_lowercase(run[i], "getack")) {  // Neither gets a reply.
-      std::int64_t offset = 0;
-      if (is_ack && run.integer(i + 1, offset)) {
-        run.server.replication().handle_external_ack(run.session, offset);
-      }
-      run.reply = Reply();
+      const auto offset = parse_integer(run[i + 1]);
+      if (is_ack && offset) run.server.replication().handle_external_ack(run.session, *offset);
       run.deferred = true;
       return;
     }

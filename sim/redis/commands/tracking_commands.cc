@@ -11,26 +11,23 @@ namespace {
 
 using Caching = TrackingOptions::Caching;
 
-bool read_redirect(Execution& run, std::size_t at, TrackingOptions& options) {
+void read_redirect(Execution& run, std::size_t at, TrackingOptions& options) {
   if (options.redirect != 0) {
-    run.error("ERR A client can only redirect to a single other client");
-    return false;
+    throw CommandError("ERR A client can only redirect to a single other client");
   }
-  std::int64_t id = 0;
-  if (!run.integer(at, id)) return false;
+  const std::int64_t id = run.integer(at);
   if (!run.server.sessions().is_open(to_session_id(id))) {
-    run.error("ERR The client ID you want redirect to does not exist");
-    return false;
+    throw CommandError("ERR The client ID you want redirect to does not exist");
   }
   options.redirect = static_cast<SessionId>(id);
-  return true;
 }
 
-bool read_options(Execution& run, TrackingOptions& options) {
+TrackingOptions read_options(Execution& run) {
+  TrackingOptions options;
   for (std::size_t i = 3; i < run.size(); ++i) {
     const bool more = i + 1 < run.size();
     if (equals_lowercase(run[i], "redirect") && more) {
-      if (!read_redirect(run, ++i, options)) return false;
+      read_redirect(run, ++i, options);
     } else if (equals_lowercase(run[i], "bcast")) {
       options.broadcast = true;
     } else if (equals_lowercase(run[i], "optin")) {
@@ -42,11 +39,10 @@ bool read_options(Execution& run, TrackingOptions& options) {
     } else if (equals_lowercase(run[i], "prefix") && more) {
       options.prefixes.emplace_back(run[++i]);
     } else {
-      run.syntax_error();
-      return false;
+      throw CommandError(kSyntaxError);
     }
   }
-  return true;
+  return options;
 }
 
 bool overlap(std::string_view one, std::string_view other) {
@@ -97,8 +93,7 @@ std::string conflict(const Session& session, const TrackingOptions& options) {
 }
 
 void tracking(Execution& run) {
-  TrackingOptions options;
-  if (!read_options(run, options)) return;
+  const TrackingOptions options = read_options(run);
   if (equals_lowercase(run[2], "off")) {
     run.server.tracking().disable(run.session);
   } else if (equals_lowercase(run[2], "on")) {

@@ -1,5 +1,4 @@
 // Commands that set, read and remove a key's TTL.
-#include <limits>
 
 #include "sim/redis/commands/command.h"
 #include "sim/redis/server/instance.h"
@@ -24,11 +23,8 @@ struct ExpireOptions {
   }
 };
 
-bool parse_expire_options(Execution& run, ExpireOptions& options) {
-  if (run.size() > 3 && !run.server.version().conditional_expire) {
-    run.wrong_arity();
-    return false;
-  }
+ExpireOptions parse_expire_options(Execution& run) {
+  ExpireOptions options;
   for (std::size_t i = 3; i < run.size(); ++i) {
     if (equals_lowercase(run[i], "nx")) {
       options.nx = true;
@@ -39,37 +35,16 @@ bool parse_expire_options(Execution& run, ExpireOptions& options) {
     } else if (equals_lowercase(run[i], "lt")) {
       options.lt = true;
     } else {
-      run.error("ERR Unsupported option " + std::string(truncate_argument(run[i])));
-      return false;
+      throw CommandError("ERR Unsupported option " + std::string(truncate_argument(run[i])));
     }
   }
   if (options.nx && (options.xx || options.gt || options.lt)) {
-    run.error("ERR NX and XX, GT or LT options at the same time are not compatible");
-    return false;
+    throw CommandError("ERR NX and XX, GT or LT options at the same time are not compatible");
   }
   if (options.gt && options.lt) {
-    run.error("ERR GT and LT options at the same time are not compatible");
-    return false;
+    throw CommandError("ERR GT and LT options at the same time are not compatible");
   }
-  return true;
-}
-
-bool absolute_time(Execution& run, std::int64_t base, Unit unit, std::int64_t& when) {
-  using Limits = std::numeric_limits<std::int64_t>;
-  if (!run.integer(2, when)) return false;
-  if (unit == Unit::seconds) {
-    if (when > Limits::max() / 1000 || when < Limits::min() / 1000) {
-      run.invalid_expire();
-      return false;
-    }
-    when *= 1000;
-  }
-  if (when > Limits::max() - base) {
-    run.invalid_expire();
-    return false;
-  }
-  when += base;
-  return true;
+  return options;
 }
 
 void propagate_deadline(Execution& run, std::int64_t when) {
@@ -80,17 +55,15 @@ void propagate_deadline(Execution& run, std::int64_t when) {
 }
 
 void expire_generic(Execution& run, std::int64_t base, Unit unit) {
-  ExpireOptions options;
-  std::int64_t when = 0;
-  if (!parse_expire_options(run, options)) return;
-  if (!absolute_time(run, base, unit, when)) return;
+  if (run.size() > 3 && !run.server.version().conditional_expire) return run.wrong_arity();
+  const ExpireOptions options = parse_expire_options(run);
+  const std::int64_t when =
+      run.deadline_ms(2, base, unit == Unit::seconds ? 1000 : 1, /*positive=*/false);
   Entry* entry = run.data.find(run[1]);
   if (entry == nullptr || !options.allow(entry->deadline_ms, when)) return run.number(0);
   // A master deletes the key if the deadline has passed. A replica waits for the master's DEL.
   if (run.data.is_master() && !run.data.replaying() && when <= run.data.command_ms()) {
-    run.data.remove(*entry);
-    run.data.signal_modified(*entry, EventClass::generic, "del");
-    if (Command* effect = run.propagate_as()) effect->add("DEL").add(run[1]);
+    run.delete_key(*entry);
   } else {
     run.data.set_deadline(*entry, when);
     run.data.signal_modified(*entry, EventClass::generic, "expire");

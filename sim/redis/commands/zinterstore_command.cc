@@ -36,22 +36,17 @@ struct Intersection {
 
 constexpr std::size_t kFirstOperand = 3;
 
-bool read_operands(Execution& run, Intersection& query) {
-  std::int64_t count = 0;
-  if (!run.integer(kFirstOperand - 1, count)) return false;
-  if (count < 1) {
-    run.error("ERR at least 1 input key is needed for 'zinterstore' command");
-    return false;
-  }
+void read_operands(Execution& run, Intersection& query) {
+  const std::int64_t count = run.integer(kFirstOperand - 1);
+  if (count < 1) throw CommandError("ERR at least 1 input key is needed for 'zinterstore' command");
   const std::size_t end = kFirstOperand + static_cast<std::size_t>(count);
-  if (end > run.size()) return run.syntax_error(), false;
+  if (end > run.size()) throw CommandError(kSyntaxError);
   for (std::size_t i = kFirstOperand; i < end; ++i) {
     const Entry* entry = run.data.read(run[i]);
     const bool is_set = entry != nullptr && entry->value.type == ValueType::set;
-    if (!is_set && !run.check_type(entry, ValueType::sorted_set)) return false;
+    if (!is_set) run.check_type(entry, ValueType::sorted_set);
     query.operands.push_back({entry == nullptr ? nullptr : &entry->value, i});
   }
-  return true;
 }
 
 std::optional<Aggregate> parse_aggregate(std::string_view name) {
@@ -61,22 +56,21 @@ std::optional<Aggregate> parse_aggregate(std::string_view name) {
   return std::nullopt;
 }
 
-bool read_intersection_options(Execution& run, Intersection& query) {
+void read_intersection_options(Execution& run, Intersection& query) {
   for (std::size_t i = kFirstOperand + query.operands.size(); i < run.size(); ++i) {
     if (i + query.operands.size() < run.size() && equals_lowercase(run[i], "weights")) {
       for (Operand& operand : query.operands) {
         const auto weight = parse_double(run[++i]);
-        if (!weight) return run.error("ERR weight value is not a float"), false;
+        if (!weight) throw CommandError("ERR weight value is not a float");
         operand.weight = *weight;
       }
       continue;
     }
     const bool is_aggregate = i + 1 < run.size() && equals_lowercase(run[i], "aggregate");
     const auto aggregate = is_aggregate ? parse_aggregate(run[++i]) : std::nullopt;
-    if (!aggregate) return run.syntax_error(), false;
+    if (!aggregate) throw CommandError(kSyntaxError);
     query.aggregate = *aggregate;
   }
-  return true;
 }
 
 double nan_to_zero(double score) { return std::isnan(score) ? 0.0 : score; }
@@ -126,7 +120,8 @@ Value encode_result(const SortedSet& set, const EncodingLimits& limits) {
 
 void zinterstore(Execution& run) {
   Intersection query;
-  if (!read_operands(run, query) || !read_intersection_options(run, query)) return;
+  read_operands(run, query);
+  read_intersection_options(run, query);
   const SortedSet result = intersect(query);
   if (run.data.store(run[1], encode_result(result, run.data.limits()), EventClass::sorted_set,
                      "zinterstore")) {

@@ -103,9 +103,7 @@ std::string_view read_named(lua_State* lua, Registration& registration) {
       if (lua_isstring(lua, -1) == 0) {
         return "description argument given to redis.register_function must be a string";
       }
-      std::size_t size = 0;
-      const char* const text = lua_tolstring(lua, -1, &size);
-      registration.description.emplace(text, size);
+      registration.description = string_at(lua, -1);
     } else {
       return "unknown argument given to redis.register_function";
     }

@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <bit>
 #include <cstdint>
+#include <functional>
 
 #include "sim/redis/scripting/lua_sandbox.h"
 
@@ -23,24 +24,15 @@ int push_bits(lua_State* lua, std::uint32_t bits) {
 }
 
 template <class Operation>
-int fold(lua_State* lua, Operation operation) {
+int fold(lua_State* lua) {
   std::uint32_t bits = bits_at(lua, 1);
   // Iterate backwards like LuaBitOp, so that an error names the last invalid argument.
-  for (int i = lua_gettop(lua); i > 1; --i) bits = operation(bits, bits_at(lua, i));
+  for (int i = lua_gettop(lua); i > 1; --i) bits = Operation()(bits, bits_at(lua, i));
   return push_bits(lua, bits);
 }
 
 int shift_of(lua_State* lua) { return static_cast<int>(bits_at(lua, 2) & 31); }
 
-int bit_and(lua_State* lua) {
-  return fold(lua, [](std::uint32_t a, std::uint32_t b) { return a & b; });
-}
-int bit_or(lua_State* lua) {
-  return fold(lua, [](std::uint32_t a, std::uint32_t b) { return a | b; });
-}
-int bit_xor(lua_State* lua) {
-  return fold(lua, [](std::uint32_t a, std::uint32_t b) { return a ^ b; });
-}
 int bit_not(lua_State* lua) { return push_bits(lua, ~bits_at(lua, 1)); }
 int bit_tobit(lua_State* lua) { return push_bits(lua, bits_at(lua, 1)); }
 int bit_lshift(lua_State* lua) { return push_bits(lua, bits_at(lua, 1) << shift_of(lua)); }
@@ -79,10 +71,18 @@ int bit_tohex(lua_State* lua) {
   return 1;
 }
 
-constexpr luaL_Reg kBitFunctions[] = {
-    {"band", bit_and},    {"bor", bit_or},        {"bxor", bit_xor},      {"bnot", bit_not},
-    {"tobit", bit_tobit}, {"lshift", bit_lshift}, {"rshift", bit_rshift}, {"arshift", bit_arshift},
-    {"rol", bit_rol},     {"ror", bit_ror},       {"bswap", bit_bswap},   {"tohex", bit_tohex}};
+constexpr luaL_Reg kBitFunctions[] = {{"band", fold<std::bit_and<>>},
+                                      {"bor", fold<std::bit_or<>>},
+                                      {"bxor", fold<std::bit_xor<>>},
+                                      {"bnot", bit_not},
+                                      {"tobit", bit_tobit},
+                                      {"lshift", bit_lshift},
+                                      {"rshift", bit_rshift},
+                                      {"arshift", bit_arshift},
+                                      {"rol", bit_rol},
+                                      {"ror", bit_ror},
+                                      {"bswap", bit_bswap},
+                                      {"tohex", bit_tohex}};
 
 }  // namespace
 

@@ -1,13 +1,13 @@
 #include "sim/redis/scripting/lua_conversion.h"
 
 #include <cmath>
-#include <cstdio>
 #include <cstdlib>
 #include <limits>
 
 #include "sim/redis/scripting/lua_sandbox.h"
 #include "sim/redis/scripting/script_engine.h"
 #include "sim/redis/server/instance.h"
+#include "sim/redis/text/float_text.h"
 #include "sim/redis/text/integer_text.h"
 
 namespace holdfast::sim::redis {
@@ -39,11 +39,13 @@ void take_text(lua_State* lua, Reply::Type type, Reply& reply) {
 }
 
 // Like take_text(), but replaces CR and LF, which a single-line RESP reply cannot contain.
-void take_line(lua_State* lua, Reply::Type type, Reply& reply) {
-  take_text(lua, type, reply);
+template <Reply::Type Type>
+bool take_line(lua_State* lua, Reply& reply, int) {
+  take_text(lua, Type, reply);
   for (char& letter : reply.text) {
     if (letter == '\r' || letter == '\n') letter = ' ';
   }
+  return true;
 }
 
 void make_reply_at(lua_State* lua, Reply& reply, int depth);
@@ -56,26 +58,9 @@ struct ReplyField {
   bool (*take)(lua_State* lua, Reply& reply, int depth);  // Returns false for a malformed value.
 };
 
-bool take_error(lua_State* lua, Reply& reply, int) {
-  take_line(lua, Reply::Type::error, reply);
-  return true;
-}
-
-bool take_status(lua_State* lua, Reply& reply, int) {
-  take_line(lua, Reply::Type::status, reply);
-  return true;
-}
-
 bool take_double(lua_State* lua, Reply& reply, int) {
-  char text[64];
-  const int length = std::snprintf(text, sizeof text, "%.17g", lua_tonumber(lua, -1));
   reply.type = Reply::Type::real;
-  reply.text.assign(text, static_cast<std::size_t>(length));
-  return true;
-}
-
-bool take_big_number(lua_State* lua, Reply& reply, int) {
-  take_line(lua, Reply::Type::big_number, reply);
+  reply.text.assign(ScoreText(lua_tonumber(lua, -1)).view());
   return true;
 }
 
@@ -111,10 +96,10 @@ bool take_set(lua_State* lua, Reply& reply, int depth) {
 }
 
 constexpr ReplyField kReplyFields[] = {
-    {"err", LUA_TSTRING, take_error},
-    {"ok", LUA_TSTRING, take_status},
+    {"err", LUA_TSTRING, take_line<Reply::Type::error>},
+    {"ok", LUA_TSTRING, take_line<Reply::Type::status>},
     {"double", LUA_TNUMBER, take_double},
-    {"big_number", LUA_TSTRING, take_big_number},
+    {"big_number", LUA_TSTRING, take_line<Reply::Type::big_number>},
     {"verbatim_string", LUA_TTABLE, take_verbatim},
     {"map", LUA_TTABLE, take_map},
     {"set", LUA_TTABLE, take_set},
@@ -286,9 +271,7 @@ bool add_argument(lua_State* lua, int index, Command& command) {
     command.add(IntegerText(static_cast<std::int64_t>(number)).view());
     return true;
   }
-  char text[64];
-  const int length = std::snprintf(text, sizeof text, "%.17g", number);
-  command.add(std::string_view(text, static_cast<std::size_t>(length)));
+  command.add(ScoreText(number).view());
   return true;
 }
 

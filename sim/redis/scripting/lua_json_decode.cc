@@ -1,6 +1,7 @@
 // The JSON decoder. Like lua-cjson, it stops at the first NUL and parses numbers with strtod.
 #include <strings.h>
 
+#include <charconv>
 #include <cstdlib>
 #include <cstring>
 
@@ -220,16 +221,9 @@ class JsonReader {
   }
 
   static long hexadecimal(const char* digits) {
-    long value = 0;
-    for (int i = 0; i < 4; ++i) {
-      constexpr std::string_view kDigits = "0123456789abcdef";
-      const char digit =
-          digits[i] >= 'A' && digits[i] <= 'F' ? static_cast<char>(digits[i] + 32) : digits[i];
-      const std::size_t position = digit == '\0' ? std::string_view::npos : kDigits.find(digit);
-      if (position == std::string_view::npos) return -1;
-      value = value * 16 + static_cast<long>(position);
-    }
-    return value;
+    std::uint16_t value = 0;
+    const char* end = std::from_chars(digits, digits + ::strnlen(digits, 4), value, 16).ptr;
+    return end - digits == 4 ? value : -1;
   }
 
   void add_utf8(std::uint32_t code) {

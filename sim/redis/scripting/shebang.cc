@@ -29,16 +29,14 @@ bool parse_shebang_flags(std::string_view list, Shebang& shebang) {
   while (!list.empty()) {
     const std::size_t end = std::min(list.find(','), list.size());
     const std::string_view word = list.substr(0, end);
-    const auto known =
-        std::find_if(std::begin(kScriptFlagNames), std::end(kScriptFlagNames),
-                     [word](const ScriptFlagName& flag) { return flag.name == word; });
+    const std::uint32_t flag = script_flag(word);
     const bool trailing_comma = end + 1 == list.size();
-    if (known == std::end(kScriptFlagNames) || trailing_comma) {
+    if (flag == 0 || trailing_comma) {
       shebang.error = "ERR Unexpected flag in script shebang: ";
-      if (known == std::end(kScriptFlagNames)) shebang.error += word;
+      if (flag == 0) shebang.error += word;
       return false;
     }
-    shebang.flags |= known->flag;
+    shebang.flags |= flag;
     list.remove_prefix(std::min(end + 1, list.size()));
   }
   return true;

@@ -17,11 +17,10 @@ namespace holdfast::sim::redis {
 
 namespace {
 
-// Looks up a master name argument. If it is unknown, replies with an error and returns null.
-MasterSet* named_master(Execution& run, std::size_t argument) {
-  MasterSet* const set = run.server.sentinel()->find(run[argument]);
-  if (set == nullptr) run.error("ERR No such master with that name");
-  return set;
+// Looks up the master name in argument 2. Throws CommandError if it is unknown.
+MasterSet* named_master(Execution& run) {
+  if (MasterSet* const set = run.server.sentinel()->find(run[2])) return set;
+  throw CommandError("ERR No such master with that name");
 }
 
 void describe_all(Execution& run, const std::vector<std::unique_ptr<Monitored>>& instances) {
@@ -39,17 +38,12 @@ void sentinel_masters(Execution& run) {
 }
 
 void sentinel_master(Execution& run) {
-  const MasterSet* const set = named_master(run, 2);
-  if (set != nullptr) run.reply = describe(set->master, run.server.sentinel()->now());
+  run.reply = describe(named_master(run)->master, run.server.sentinel()->now());
 }
 
-void sentinel_replicas(Execution& run) {
-  if (const MasterSet* const set = named_master(run, 2)) describe_all(run, set->replicas);
-}
+void sentinel_replicas(Execution& run) { describe_all(run, named_master(run)->replicas); }
 
-void sentinel_sentinels(Execution& run) {
-  if (const MasterSet* const set = named_master(run, 2)) describe_all(run, set->sentinels);
-}
+void sentinel_sentinels(Execution& run) { describe_all(run, named_master(run)->sentinels); }
 
 void sentinel_master_address(Execution& run) {
   const MasterSet* const set = run.server.sentinel()->find(run[2]);
@@ -62,9 +56,8 @@ void sentinel_master_address(Execution& run) {
 // Implements SENTINEL is-master-down-by-addr. A run id other than "*" also requests a vote.
 void sentinel_master_down(Execution& run) {
   Sentinel& sentinel = *run.server.sentinel();
-  std::int64_t port = 0;
-  std::int64_t epoch = 0;
-  if (!run.integer(3, port) || !run.integer(4, epoch)) return;
+  const std::int64_t port = run.integer(3);
+  const std::int64_t epoch = run.integer(4);
   MasterSet* const set =
       sentinel.find_by_master({std::string(run[2]), static_cast<std::uint16_t>(port)});
   const bool down = set != nullptr && !sentinel.tilted() && set->master.is(kSubjectivelyDown);
@@ -79,8 +72,7 @@ void sentinel_master_down(Execution& run) {
 }
 
 void sentinel_failover(Execution& run) {
-  MasterSet* const set = named_master(run, 2);
-  if (set == nullptr) return;
+  MasterSet* const set = named_master(run);
   Sentinel& sentinel = *run.server.sentinel();
   if (set->master.is(kFailingOver)) return run.error("INPROG Failover already in progress");
   if (sentinel.choose_replica(*set) == nullptr) {
@@ -92,8 +84,7 @@ void sentinel_failover(Execution& run) {
 }
 
 void check_quorum(Execution& run) {
-  const MasterSet* const set = named_master(run, 2);
-  if (set == nullptr) return;
+  const MasterSet* const set = named_master(run);
   const auto voters = static_cast<int>(set->sentinels.size()) + 1;
   const int usable = run.server.sentinel()->usable_sentinels(*set);
   const bool quorum = usable >= set->options.quorum;
@@ -212,33 +203,30 @@ struct OptionChange {
   bool is(std::string_view word, std::size_t values = 1) const {
     return equals_lowercase(name(), word) && run.size() - at > values;
   }
-  bool refuse(std::string_view value) const {
-    run.error("ERR Invalid argument '" + std::string(value) + "' for SENTINEL SET '" +
-              std::string(name()) + "'");
-    return false;
+  [[noreturn]] void refuse(std::string_view value) const {
+    throw CommandError("ERR Invalid argument '" + std::string(value) + "' for SENTINEL SET '" +
+                       std::string(name()) + "'");
   }
 };
 
-bool rename_command(OptionChange& change) {
+void rename_command(OptionChange& change) {
   change.size = 3;
   const std::string_view from = change.value();
   const std::string_view to = change.value(2);
-  if (from.empty() || to.empty()) return change.refuse("");
+  if (from.empty() || to.empty()) change.refuse("");
   auto& renamed = change.set.options.renamed;
   std::erase_if(renamed, [from](const auto& one) { return equals_lowercase(from, one.from); });
   if (!equals_ignore_case(from, to)) renamed.push_back({to_lower(from), std::string(to)});
-  return true;
 }
 
-bool set_number(OptionChange& change, const NumberOption& option) {
+void set_number(OptionChange& change, const NumberOption& option) {
   const auto value = parse_integer(change.value());
-  if (!value || *value < option.minimum) return change.refuse(change.value());
+  if (!value || *value < option.minimum) change.refuse(change.value());
   option.apply(change.set.options, *value);
-  return true;
 }
 
-// Applies one option, or replies with an error and returns false. Earlier options stay applied.
-bool apply(OptionChange& change) {
+// Applies one option, or throws CommandError. Earlier options stay applied.
+void apply(OptionChange& change) {
   change.size = 2;
   MonitorOptions& options = change.set.options;
   const auto* const number =
@@ -246,30 +234,24 @@ bool apply(OptionChange& change) {
                    [&change](const NumberOption& option) { return change.is(option.name); });
   if (number != std::end(kNumberOptions)) return set_number(change, *number);
   if (change.is("notification-script") || change.is("client-reconfig-script")) {
-    change.run.error(
+    throw CommandError(
         "ERR Reconfiguration of scripts path is denied for security reasons. Check the "
         "deny-scripts-reconfig configuration directive in your Sentinel configuration");
-    return false;
   }
   change.is_secret = change.is("auth-pass");
   if (change.is_secret || change.is("auth-user")) {
     (change.is_secret ? options.password : options.user) = change.value();
     change.run.server.sentinel()->drop_connections(change.set);
-    return true;
+    return;
   }
   if (change.is("rename-command", 2)) return rename_command(change);
-  change.run.error("ERR Unknown option or number of arguments for SENTINEL SET '" +
-                   std::string(change.name()) + "'");
-  return false;
+  throw CommandError("ERR Unknown option or number of arguments for SENTINEL SET '" +
+                     std::string(change.name()) + "'");
 }
 
 void monitor_master(Execution& run) {
-  std::int64_t quorum = 0;
-  std::int64_t port = 0;
-  if (!run.integer32(5, quorum, "ERR Invalid quorum") ||
-      !run.integer32(4, port, "ERR Invalid port")) {
-    return;
-  }
+  const std::int64_t quorum = run.integer32(5, "ERR Invalid quorum");
+  const std::int64_t port = run.integer32(4, "ERR Invalid port");
   if (quorum <= 0) return run.error("ERR Quorum must be 1 or greater.");
   MonitorOptions options;
   options.name = run[2];
@@ -287,19 +269,17 @@ void monitor_master(Execution& run) {
 
 void remove_master(Execution& run) {
   Sentinel& sentinel = *run.server.sentinel();
-  MasterSet* const set = named_master(run, 2);
-  if (set == nullptr) return;
+  MasterSet* const set = named_master(run);
   sentinel.remove(*set);
   run.ok();
 }
 
 void set_master_options(Execution& run) {
   Sentinel& sentinel = *run.server.sentinel();
-  MasterSet* const set = named_master(run, 2);
-  if (set == nullptr) return;
+  MasterSet* const set = named_master(run);
   for (std::size_t at = 3; at < run.size();) {
     OptionChange change{run, *set, at};
-    if (!apply(change)) return;
+    apply(change);
     std::string details;
     for (std::size_t i = 0; i < change.size; ++i) {
       details.append(" ").append(i > 0 && change.is_secret ? "******" : run[at + i]);

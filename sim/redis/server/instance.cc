@@ -242,7 +242,7 @@ void Instance::run(Execution& execution) {
   if ((spec.flags & (kWrites | kScript)) != 0) disk_.before_change();
   capture_observed_keys(spec, execution.command);
   if (monitors_.any()) monitors_.begins(execution);
-  spec.run(execution);
+  execution.call_handler();
   if (monitors_.any()) monitors_.ran(execution);
   if (observed_key_count_ > 0) notify_observed_keys(execution.command);
   notify_command_ended(execution);
@@ -350,7 +350,7 @@ bool Instance::call_from_script(const Command& command, bool read_only, Reply& r
   Execution execution{*this, data_, *spec, command, result};
   execution.in_script = true;
   for_each_key(*spec, command, [this](std::string_view key) { capture_observed_key(key); });
-  spec->run(execution);
+  execution.call_handler();
   notify_command_ended(execution);
   if (monitors_.any()) monitors_.ran(execution);
   if (tracking_.any()) track_read_keys(execution);
@@ -368,7 +368,7 @@ void Instance::replay(const Command& command, int& database) {
   data_.set_replaying(true);
   scratch_ = Reply();
   Execution execution{*this, data_, *spec, command, scratch_};
-  spec->run(execution);
+  execution.call_handler();
   data_.set_replaying(false);
   database = data_.selected();
   propagation_.flush(true);

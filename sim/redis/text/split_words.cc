@@ -1,5 +1,6 @@
 #include "sim/redis/text/split_words.h"
 
+#include <charconv>
 #include <string>
 
 namespace holdfast::sim::redis {
@@ -7,13 +8,6 @@ namespace {
 
 bool is_white_space(char character) {
   return character == ' ' || (character >= '\t' && character <= '\r');
-}
-
-int hex_value(char character) {
-  if (character >= '0' && character <= '9') return character - '0';
-  if (character >= 'a' && character <= 'f') return character - 'a' + 10;
-  if (character >= 'A' && character <= 'F') return character - 'A' + 10;
-  return -1;
 }
 
 // Reads one argument that starts at offset `at`, and advances `at`.
@@ -53,11 +47,11 @@ class QuotedWord {
   char escaped() {
     const char character = line_[at_];
     if (character == 'x' && at_ + 2 < line_.size()) {
-      const int high = hex_value(line_[at_ + 1]);
-      const int low = hex_value(line_[at_ + 2]);
-      if (high >= 0 && low >= 0) {
+      const char* const digits = &line_[at_ + 1];
+      unsigned char byte = 0;
+      if (std::from_chars(digits, digits + 2, byte, 16).ptr == digits + 2) {
         at_ += 2;
-        return static_cast<char>(high * 16 + low);
+        return static_cast<char>(byte);
       }
     }
     constexpr std::string_view kLetters = "nrtba";
