@@ -100,10 +100,9 @@ sweep::Sweep plan_sweep(const ParsedArguments& parsed) {
 
 // Runs the shard's seeds for the value in `row`. All values use the same seeds.
 sweep::Measurement measure_row(const sweep::Sweep& sweep, std::size_t row, Shard shard,
-                               const po::variables_map& values) {
-  const std::uint64_t first = *read_count(values, "seed", 0, INT64_MAX) + shard.index;
-  const std::uint64_t runs = shard.share_of(*read_count(values, "seeds", 2, 1'000'000));
-  const unsigned jobs = read_jobs(values);
+                               std::uint64_t seed, std::uint64_t seeds, unsigned jobs) {
+  const std::uint64_t first = seed + shard.index;
+  const std::uint64_t runs = shard.share_of(seeds);
   std::atomic<std::uint64_t> next{0};
   const auto work = [&] {
     sweep::Measurement part;
@@ -136,6 +135,9 @@ int sweep_command(const Arguments& arguments, const Sharding& sharding) {
   const auto parsed = parse_arguments("sweep", arguments, sweep_options());
   const po::variables_map& values = parsed.values;
   const std::string out = read_path(values, "out");
+  const std::uint64_t seed = *read_count(values, "seed", 0, INT64_MAX);
+  const std::uint64_t seeds = *read_count(values, "seeds", 2, 1'000'000);
+  const unsigned jobs = read_jobs(values);
   sweep::Sweep sweep = plan_sweep(parsed);
   if (const auto problem = check_folder_writable(out)) bad_input("--out: " + *problem);
 
@@ -143,7 +145,7 @@ int sweep_command(const Arguments& arguments, const Sharding& sharding) {
   const auto partials = sharding.collect(sweep.scenarios, out, [&](Shard shard) {
     nlohmann::json partial;
     for (std::size_t row = 0; row < rows; ++row)
-      partial[row] = measure_row(sweep, row, shard, values);
+      partial[row] = measure_row(sweep, row, shard, seed, seeds, jobs);
     return partial;
   });
   sweep.measurements.resize(rows);
