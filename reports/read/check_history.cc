@@ -118,9 +118,9 @@ std::variant<ScenarioResult, HistoryError> check_history(std::istream& in,
     return HistoryError{std::max(lines.number, 1U), bad.what()};
   }
   result.runs = 1;
-  result.met = result.violations.empty();
+  result.met = result.violations.empty() && result.checked > 0;
   result.expectation_text = "no violation";
-  result.verdict_text = !result.met ? "violated" : result.checked > 0 ? "valid" : "not checked";
+  result.verdict_text = result.met ? "valid" : result.checked > 0 ? "violated" : "not checked";
   return result;
 }
 

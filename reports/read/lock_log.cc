@@ -4,6 +4,7 @@
 #include <cmath>
 #include <ctime>
 #include <deque>
+#include <map>
 #include <tuple>
 
 #include "reports/check/overlap_index.h"
@@ -105,27 +106,38 @@ struct LockLog {
     return a.lock == b.lock && a.client == b.client;
   }
 
-  // Pairs each release with the client's latest open acquisition. Returns the number of pairs.
-  std::size_t pair_entries() {
-    std::ranges::sort(entries);
-    std::vector<std::size_t> open;
+  static bool is_repeat(const Entry& a, const Entry& b) {
+    return same_holder(a, b) && a.at == b.at && a.released == b.released && a.token == b.token;
+  }
+
+  // Pairs each release with the client's latest open acquisition, of the same token if the release
+  // has one. Other releases end an outer acquisition only if `nest` is set. Counts the pairs.
+  std::size_t pair_entries(bool nest) {
+    sections.clear();
+    std::map<std::int64_t, std::vector<std::size_t>> open;  // By token. kNoFencingToken has all.
     std::size_t pairs = 0;
-    for (Entry& entry : entries) {
-      if (!open.empty() && !same_holder(*sections[open.back()].begin, entry)) open.clear();
+    for (std::size_t i = 0; i < entries.size(); ++i) {
+      Entry& entry = entries[i];
+      if (i > 0 && !same_holder(entries[i - 1], entry)) open.clear();
+      auto &all = open[kNoFencingToken], &matching = open[entry.token];
+      if (!nest && entry.released && i > 0 && is_repeat(entries[i - 1], entry)) all.clear();
       if (!entry.released) {
-        entry.reentrant = !open.empty() && sections[open.back()].begin->token == entry.token;
-        open.push_back(sections.size());
+        entry.reentrant |= !all.empty() && sections[all.back()].begin->token == entry.token;
+        all.push_back(sections.size());
+        if (&matching != &all) matching.push_back(sections.size());
         sections.push_back({&entry, &entry});
-      } else if (!open.empty()) {
-        sections[open.back()].end = &entry;
-        open.pop_back();
-        ++pairs;
+      } else if (!matching.empty()) {
+        Section& section = sections[matching.back()];
+        pairs += !std::exchange(section.end, &entry)->released;
+        matching.pop_back();
+        if (&matching != &all && !all.empty()) all.pop_back();
+        if (!nest && section.begin->at < entry.at) all.clear();
       }
     }
     Section* outer = nullptr;
     for (Section& section : sections) {
       if (outer == nullptr || !same_holder(*outer->begin, *section.begin) ||
-          outer->end->at <= section.begin->at) {
+          outer->end->at <= section.begin->at || outer->end->token != section.end->token) {
         outer = &section;
       } else if (section.begin->at == section.end->at) {
         // The release may have come first, so the lock may have been free at this instant.
@@ -133,11 +145,6 @@ struct LockLog {
       } else {
         section.end = section.begin;  // The outer section covers this one.
       }
-    }
-    for (auto& [begin, end] : sections) {
-      if (end->token == kNoFencingToken || end->token == begin->token) continue;
-      end = begin;  // Lines are missing between the two.
-      --pairs;
     }
     return pairs;
   }
@@ -164,7 +171,8 @@ struct LockLog {
   }
 
   // Two sections conflict if no clock offset up to `skew` puts one entirely before the other.
-  void check_exclusion() {
+  // Lost or repeated lines look like nesting, so a `damaged` log must also conflict without it.
+  void check_exclusion(bool damaged, std::string doubt = "") {
     check::OverlapIndex index;
     for (const auto& [begin, end] : sections)
       index.add(begin->lock, {begin->at, end->at}, begin->client);
@@ -173,14 +181,22 @@ struct LockLog {
     bool shared = false;
     for (const Section& section : sections) {
       const auto& [begin, end] = section;
-      shared =
-          shared || (end->released && index.overlaps(begin->lock, {-1, INT64_MAX}, begin->client));
+      shared = shared || (end->at - begin->at > skew &&
+                          index.overlaps(begin->lock, {-1, INT64_MAX}, begin->client));
       if (first != nullptr && first->begin->at <= begin->at) continue;
       if (index.overlaps(begin->lock, {begin->at + skew, end->at - skew}, begin->client))
         first = &section;
     }
-    add_verdict(result, Invariant::mutual_exclusion, first != nullptr,
-                shared ? "" : "no lock has two clients and a paired release");
+    if (first != nullptr && damaged) {
+      doubt = fmt::format(
+          "line {} starts an overlap, unless lines are lost or repeated; log \"fencing_token\" on "
+          "releases, too",
+          first->begin->line);
+      pair_entries(/*nest=*/false);
+      return check_exclusion(/*damaged=*/false, doubt);
+    }
+    if (!shared) doubt = "no lock has two clients and a critical section longer than the skew";
+    add_verdict(result, Invariant::mutual_exclusion, first != nullptr, doubt);
     if (first == nullptr) return;
     const Section second = std::ranges::min(sections, {}, [&](const Section& other) {
       const bool conflicts =
@@ -220,15 +236,20 @@ struct LockLog {
 void check_lock_log(LineReader& lines, Nanos clock_skew, ScenarioResult& result) {
   LockLog log{result, clock_skew};
   for (bool more = true; more; more = lines.next()) log.read(lines.json(), lines.number);
-  const std::size_t pairs = log.pair_entries();
+  std::ranges::sort(log.entries);
+  const std::size_t pairs = log.pair_entries(/*nest=*/true);
   result.world = "log";
   result.grants = log.sections.size();
   result.description = fmt::format(
       "lock log; acquisitions: {}, never released: {}, unpaired releases: {}, clock skew: {}",
       grouped(result.grants), grouped(result.grants - pairs),
       grouped(log.entries.size() - result.grants - pairs), span(clock_skew));
-  log.check_exclusion();
+  const bool repeats =
+      std::ranges::adjacent_find(log.entries, LockLog::is_repeat) != log.entries.end();
+  log.check_exclusion(repeats || log.entries.size() != 2 * pairs);
   log.check_tokens();
+  // Ordered tokens alone do not make a log valid.
+  if (result.violations.empty()) result.checked = result.invariants.front().held;
 }
 
 }  // namespace holdfast::report

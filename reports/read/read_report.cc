@@ -203,7 +203,8 @@ std::set<std::string> violation_files(const std::string& dir) {
                                       {"history", ".history.jsonl"},
                                       {"chrome_trace", ".trace.json"}}) {
       const std::string name = fs::path(violation.value(key, "")).filename();
-      if (name.ends_with(ending) && name.find("-seed-") != std::string::npos) names.insert(name);
+      const bool generated = name.find("-seed-") != name.npos || name.find("-excerpt") != name.npos;
+      if (generated && name.ends_with(ending)) names.insert(name);
     }
   };
   try {

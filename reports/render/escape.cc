@@ -1,6 +1,7 @@
 #include "reports/render/escape.h"
 
 #include <algorithm>
+#include <bit>
 #include <cstdint>
 
 namespace holdfast::report {
@@ -19,22 +20,10 @@ std::size_t decode(std::string_view text, std::uint32_t& point) {
     point = first;
     return 1;
   }
-  std::size_t length = 0;
-  std::uint32_t least = 0;
-  if (first >= 0xC2 && first <= 0xDF) {
-    length = 2;
-    point = first & 0x1FU;
-    least = 0x80;
-  } else if (first >= 0xE0 && first <= 0xEF) {
-    length = 3;
-    point = first & 0x0FU;
-    least = 0x800;
-  } else if (first >= 0xF0 && first <= 0xF4) {
-    length = 4;
-    point = first & 0x07U;
-    least = 0x10000;
-  }
-  if (length == 0 || text.size() < length) return 0;
+  const auto length = static_cast<std::size_t>(std::countl_one(first));
+  if (length < 2 || length > 4 || text.size() < length) return 0;
+  const std::uint32_t least = length == 2 ? 0x80U : length == 3 ? 0x800U : 0x10000U;
+  point = first & (0x7FU >> length);
   for (std::size_t i = 1; i < length; ++i) {
     if ((byte(i) & 0xC0U) != 0x80U) return 0;
     point = (point << 6U) | (byte(i) & 0x3FU);
@@ -55,13 +44,8 @@ void each(std::string_view text, Put put) {
   while (!text.empty()) {
     std::uint32_t point = 0;
     const std::size_t length = decode(text, point);
-    if (length == 0) {
-      put(kReplacement, std::uint32_t{0xFFFD});
-      text.remove_prefix(1);
-    } else {
-      put(text.substr(0, length), point);
-      text.remove_prefix(length);
-    }
+    put(length == 0 ? kReplacement : text.substr(0, length), length == 0 ? 0xFFFDU : point);
+    text.remove_prefix(std::max<std::size_t>(length, 1));
   }
 }
 

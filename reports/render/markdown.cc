@@ -65,21 +65,16 @@ std::string violation(const ScenarioResult& scenario, const ViolationRun& run) {
 }  // namespace
 
 std::string render_markdown(const Report& report) {
-  bool any = false;
+  std::string violations;
   for (const ScenarioResult& scenario : report.scenarios) {
-    any = any || !scenario.violations.empty();
+    for (const ViolationRun& run : scenario.violations) violations += violation(scenario, run);
   }
   std::string out =
       fmt::format("# Holdfast report\n\n{}{}.{}\n\n", headline(report),
                   report.program_version.empty() ? std::string()
                                                  : " (holdfast " + md(report.program_version) + ")",
                   report.interrupted ? " " + interruption(report) : "");
-  out += table(report);
-  if (any) out += "\n## Violations\n\n";
-  for (const ScenarioResult& scenario : report.scenarios) {
-    for (const ViolationRun& run : scenario.violations) out += violation(scenario, run);
-  }
-  return out;
+  return out + table(report) + (violations.empty() ? "" : "\n## Violations\n\n" + violations);
 }
 
 }  // namespace holdfast::report

@@ -19,7 +19,7 @@ std::string history_verdict(const std::string& text, std::optional<history::Nano
   std::string violated;
   for (const ViolationRun& run : result.violations)
     violated += (violated.empty() ? "" : " ") + std::string(check::name(run.explanation.invariant));
-  return result.met ? result.verdict_text : violated;
+  return violated.empty() ? result.verdict_text : violated;
 }
 
 // Expands "A+1#7 A-2": client A acquires at 1 s with token 7, and releases at 2 s.
@@ -53,6 +53,17 @@ TEST(LockLog, ReportsOnlyWhatTheLinesProve) {
       {"A+1 A-5 B+5 B-5 A+5 A-9", "valid"},  // A coarse clock.
       {"A-1 A+1 B+2 B-3 A-4 A+4", "valid"},
       {"A+1#1 B+3#2 B-4#2 A-6#3", "valid"},  // Two of A's lines are lost.
+      {"A+1#1 B+2#2", "not checked"},
+      // Lost and repeated lines neither cause a violation nor hide one.
+      {"A+1 B+2 B-3 A+4 A-5 A-5", "not checked"},
+      {"A+1 A+1 A-2 B+3 B-4 A+5 A-6 A-6", "not checked"},
+      {"A+1 B+2 B-3 A+4 A-5 A-7 B+8", "not checked"},
+      {"A+1 B+2 B-3 A+4 B+5 A-6 A-6", "mutual-exclusion"},
+      {"A+1 B+2 A-3 A+3 A-4", "mutual-exclusion"},
+      {"A+1#1 A+1#1 A-2#1 B+3#2 B-4#2 A+5#3 A-6#3 A-6#3", "valid"},
+      {"A+1#1 A+2#2 B+3#3 B-4#3 A-5#2 A-9#4", "mutual-exclusion"},
+      {"A+1#1 A+2#2 A-3#1 B+4#3 B-5#3 A-6#2", "mutual-exclusion"},
+      {"A+1#1 A+2#1 A-3#1 B+4#2 A-6#1", "mutual-exclusion"},
       {"A+1#1 A-2 B+3#0 B-4", "token-order"},
       {"A+1#1 A-2 B+3#1 B-4", "token-order"},
       {"A+1#1 A-2 B+3#2 B-4 A+5#1", "token-order"},
@@ -75,8 +86,8 @@ TEST(LockLog, SkewExcusesOnlyWhatAClockOffsetExplains) {
   EXPECT_EQ(history_verdict(lock_log("A+1 B+4 A-5 B-9"), kSkew - 1), "mutual-exclusion");
   EXPECT_EQ(history_verdict(lock_log("A+1 B+1.5 B-2 A-9"), kSkew), "valid");
   EXPECT_EQ(history_verdict(lock_log("A+1 B+4 B-4.1 A-9"), kSkew), "mutual-exclusion");
-  EXPECT_EQ(history_verdict(lock_log("A+1#2 B+2#1"), kSkew), "valid");
-  EXPECT_EQ(history_verdict(lock_log("A+1#2 B+2#1"), kSkew - 1), "token-order");
+  EXPECT_EQ(history_verdict(lock_log("A+1#2 B+2#1 B-9"), kSkew), "valid");
+  EXPECT_EQ(history_verdict(lock_log("A+1#2 B+2#1 B-9"), kSkew - 1), "token-order");
 }
 
 TEST(LockLog, TimeFormatsAgreeToTheNanosecond) {
@@ -111,6 +122,24 @@ TEST(LockLog, CorrectLockPassesWhenSkewedTruncatedAndShuffled) {
     for (const std::string& line : lines) script += line;
     const auto verdict = history_verdict(lock_log(script), skew * 1'000'000'000);
     ASSERT_TRUE(verdict == "valid" || verdict == "not checked") << verdict << ": " << script;
+  }
+}
+
+TEST(LockLog, LostAndRepeatedLinesDoNotBlameACorrectLock) {
+  std::mt19937 random(1);
+  for (int round = 0; round < 20; ++round) {
+    const bool fenced = round % 2 == 0;
+    std::string script;
+    for (int line = 0; line < 400; ++line) {
+      const std::string word = std::string{"AB"[line / 2 % 2], "+-"[line % 2]} +
+                               std::to_string(line) +
+                               (fenced ? "#" + std::to_string(line / 2) + " " : " ");
+      // Only tokens reveal the loss of a client's release together with its next acquisition.
+      for (auto copies = fenced || line % 7 == 0 ? random() % 3 : 1; copies > 0; --copies)
+        script += word;
+    }
+    const auto verdict = history_verdict(lock_log(script));
+    ASSERT_TRUE(verdict == "valid" || (!fenced && verdict == "not checked")) << script;
   }
 }
 
@@ -189,7 +218,7 @@ TEST(JepsenHistory, AgreesWithExhaustiveLinearizabilitySearch) {
     }
     const bool expected = is_linearizable(operations, false);
     std::istringstream in(text);
-    ASSERT_EQ(std::get<ScenarioResult>(check_history(in)).met, expected) << text;
+    ASSERT_EQ(std::get<ScenarioResult>(check_history(in)).violations.empty(), expected) << text;
     linearizable += expected;
   }
   EXPECT_GT(linearizable, kRounds / 4);

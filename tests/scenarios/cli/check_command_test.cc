@@ -16,13 +16,18 @@ TEST(CheckCommand, PrintsTheDocumentedOutputForALog) {
                        "50ms\n" + outcome.out + "```"))
       << outcome.out;
   EXPECT_EQ(run_program(sandbox, {"check", log, "--clock-skew", "6s"}).code, 0);
+  EXPECT_FALSE(
+      std::filesystem::exists(sandbox.work() / "reports-out/check/locks-log-excerpt.html"));
+  // This skew would excuse any overlap.
+  EXPECT_EQ(run_program(sandbox, {"check", log, "--clock-skew", "16s"}).code, 3);
+  EXPECT_TRUE(has_text(contents(sandbox.work() / "reports-out/check/junit.xml"), "<failure"));
   EXPECT_EQ(run_program(sandbox, {"check", log, "--clock-skew", "6"}).code, 2);
 }
 
 TEST(CheckCommand, JepsenReportNamesIndicesAndNoRedisFacts) {
   const Sandbox sandbox;
   EXPECT_EQ(run_program(sandbox, {"check", kSampleHistories + "mutex.edn", "--out", "a"}).code, 1);
-  const std::string page = contents(sandbox.work() / "a/mutex-jepsen-seed-0.html");
+  const std::string page = contents(sandbox.work() / "a/mutex-jepsen-excerpt.html");
   EXPECT_TRUE(has_text(
       page, "At index 15 process 1 acquired the lock, which process 0 had held since index 11"));
   EXPECT_TRUE(has_text(page, "index 16 (line 7): process 0 :fail :release"));
@@ -33,7 +38,7 @@ TEST(CheckCommand, JepsenReportNamesIndicesAndNoRedisFacts) {
   for (const char* word : {"TTL", "quorum", "watchdog", "valid lease", "seed 0"})
     EXPECT_FALSE(has_text(body, word)) << word;
   EXPECT_EQ(run_program(sandbox, {"report", "a", "--out", "b"}).code, 0);
-  EXPECT_TRUE(contents(sandbox.work() / "b/mutex-jepsen-seed-0.html") == page);
+  EXPECT_TRUE(contents(sandbox.work() / "b/mutex-jepsen-excerpt.html") == page);
 }
 
 TEST(CheckCommand, ExplainsTheHistoryOfARunAndKeepsIt) {

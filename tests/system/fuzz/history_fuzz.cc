@@ -19,7 +19,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   for (const ViolationRun& run : std::get<ScenarioResult>(checked).violations) {
     std::stringstream saved;
     write_history(saved, run.history);
-    HOLDFAST_CHECK(!std::get<ScenarioResult>(check_history(saved)).met);
+    HOLDFAST_CHECK(!std::get<ScenarioResult>(check_history(saved)).violations.empty());
   }
   return 0;
 }
