@@ -21,7 +21,9 @@ bool has_step(const std::vector<scenario::Step>& steps, scenario::Step::Kind kin
 
 // A store has no locks or fencing tokens, and clients with another driver would not see its data.
 bool suits_store(const scenario::Scenario& scenario, const scenario::DriverSpec* store) {
+  const auto bypassed = [&](auto& fault) { return fault.involves(scenario.guarded_server.name); };
   return std::ranges::none_of(scenario.guarded, &scenario::GuardedSpec::fencing) &&
+         std::ranges::none_of(scenario.faults, bypassed) &&
          std::ranges::all_of(scenario.clients, [&](const scenario::ClientSpec& client) {
            return driver_of(scenario, client) == store &&
                   !has_step(client.steps, scenario::Step::Kind::acquire);
@@ -69,7 +71,8 @@ void check_drivers(const scenario::Scenario& scenario) {
     }
     if (description.store && !suits_store(scenario, driver)) {
       throw Failure(*driver, Failure::kRejected,
-                    R"(only reads and writes; remove "acquire", "fencing" and a client's "lock")");
+                    R"(only reads and writes its own server; remove "acquire", "fencing", )"
+                    R"(a client's "lock" and faults on "guarded")");
     }
     if (!description.extend && has_step(client.steps, scenario::Step::Kind::extend)) {
       throw Failure(*driver, Failure::kRejected,

@@ -47,6 +47,8 @@ case $1 in
       if [ "$EUID" = 0 ]; then
         chmod o+x "${PGDATA%/*}"
         chown nobody "$PGDATA"
+        "${as_owner[@]}" test -w "$PGDATA" ||
+          { echo "the user nobody cannot reach $PGDATA; set TMPDIR=/tmp" >&2 && exit 1; }
       fi
       if [ -v SERVER_PRIMARY_PORT ]; then create_standby; else create_primary; fi
     fi

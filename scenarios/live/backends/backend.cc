@@ -49,8 +49,7 @@ FaultEvidence Backend::accept(const std::string& client, const std::string& addr
   Link& one = find_link(client, address);
   one.refused = false;
   if (is_open(one)) return one.link->accept();
-  const Instant now = host_now();
-  return {now, now, "the link stays closed because of another fault or a restart"};
+  return {host_now(), host_now(), "the link stays closed because of another fault or a restart"};
 }
 
 void Backend::close_to_clients(const std::string& server) {
@@ -77,8 +76,7 @@ void Backend::redirect(const std::string& address, const std::string& replica) {
 }
 
 bool Backend::is_address(const std::string& name) const {
-  return std::any_of(links_.begin(), links_.end(),
-                     [&](const Link& one) { return one.address == name; });
+  return std::ranges::count(links_, name, &Link::address) > 0;
 }
 
 FaultEvidence Backend::block(const std::string& client, const std::string& server) {

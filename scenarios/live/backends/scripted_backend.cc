@@ -66,9 +66,8 @@ class ScriptedServer final : public ServerProcess {
     const Instant begun = host_now();
     killed_ = true;
     end_process_tree();
-    FaultEvidence evidence = child_->kill_hard();
-    evidence.begun = begun;
-    return evidence;
+    const FaultEvidence exited = child_->kill_hard();
+    return {begun, exited.verified, exited.observation};
   }
   FaultEvidence restart() override {
     const Instant begun = host_now();
@@ -148,6 +147,8 @@ class ScriptedBackend final : public Backend {
     if (!scenario_.elects_leader()) return Backend::leader();
     auto found = servers_.end();
     await(scenario_.backend + " to elect a leader", interrupted_, [&] {
+      if (std::ranges::count_if(servers_, [](auto& one) { return one.second.is_responsive(); }) < 2)
+        throw EnvironmentFailure("two servers are down, so there is no \"leader\"; name a server");
       found =
           std::ranges::find_if(servers_, [](auto& one) { return one.second.role() == "leader"; });
       return found != servers_.end();

@@ -25,6 +25,10 @@ rejects zookeeper-java /lock/watchdog=false 'always renewed'
 rejects zookeeper-java '/lock/options={"listen":1}' 'must be a boolean'
 rejects pg-advisory-python '/lock={"driver":"pg-version"}' 'only reads and writes'
 rejects pg-version-python /guarded/data/fencing=true 'only reads and writes'
+rejects pg-version-python '/faults=[{"crash":"guarded","at":"0s"}]' 'faults on "guarded"'
+
+# The drivers must ignore libpq's variables. No server listens on this address.
+PGHOSTADDR=127.0.0.2 "$holdfast" run ../tests/scenarios/backends/drivers --world live --out "$out"
 
 sequence=$(seq "$rounds")
 for round in $sequence; do

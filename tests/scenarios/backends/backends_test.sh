@@ -42,12 +42,15 @@ expect_exit() {
 for command in explore serve; do
   expect_exit 2 "election.json:3:14: etcd cannot be simulated" "$holdfast" $command election.json
 done
+expect_exit 2 "cannot be simulated; use holdfast run" "$holdfast" explore election.json
 mkdir "$TMPDIR/bin"
 ln -s /usr/bin/env "$TMPDIR/bin"
 expect_exit 3 "servers/install.sh etcd" env PATH="$TMPDIR/bin" "${run[@]}" election.json
 
-expect_exit 0 "replication to n1r" "${run[@]}" . --explain
+expect_exit 0 "replication to n1r" "${run[@]}" ./*.json --explain
 expect_exit 0 ZooKeeper "${run[@]}" election.json --set backend=zookeeper
+expect_exit 3 "two servers are down" "${run[@]}" election.json \
+  --set '/faults=[{"crash":"n1","at":"0s"},{"crash":"n2","at":"0s"},{"crash":"leader","at":"1s"}]'
 ! compgen -G "$TMPDIR/holdfast-*" || fail "a temporary folder remains"
 
 for arguments in election.json "election.json --set backend=zookeeper" sync-standby.json; do

@@ -30,13 +30,20 @@ exports.describe = (config) => ({
 // The library has no deadline, and emits "lost" only after two TTLs without a reply.
 function trackDeadline(lease, { ttlMs, onRenewed }) {
   let confirmed = Date.now();
+  let expired = false;
   const unconfirmed = [];
+  const deadline = () => confirmed + TRUSTED_SHARE * ttlMs;
   lease.on("keepaliveFired", () => unconfirmed.push(Date.now()));
   lease.on("keepaliveSucceeded", () => {
-    confirmed = unconfirmed.shift();
+    confirmed = unconfirmed.shift() ?? confirmed;
     onRenewed();
   });
-  return () => confirmed + TRUSTED_SHARE * ttlMs;
+  // A broken stream never replies. A stream that timed out, which takes a TTL, may still reply.
+  lease.on("keepaliveFailed", () => {
+    expired ||= Date.now() >= deadline();
+    if (!expired) unconfirmed.length = 0;
+  });
+  return deadline;
 }
 
 async function createRevision(client, key, lock) {

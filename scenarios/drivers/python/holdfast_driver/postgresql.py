@@ -1,22 +1,30 @@
 """Connections, retries and renewal for the shipped PostgreSQL drivers. Durations are in seconds."""
 
 import contextlib
+import os
+import select
 import threading
 import time
 
 import psycopg2
 import psycopg2.errors
+from psycopg2.extensions import TRANSACTION_STATUS_IDLE
 
 from . import Description, Lease
 
 # The holder does not use the last tenth of a lease or session timeout.
 _TRUSTED_SHARE = 0.9
+# A commit waits for the disk and the standby only if it has written WAL. nextval() rarely does.
+_NEXT_TOKEN = "SELECT nextval('fencing_tokens'), pg_logical_emit_message(true, 'holdfast', '')"
 
 
 class Database:
     """A pool of autocommit connections, as cursors. Each new connection runs `setup`."""
 
     def __init__(self, config, setup):
+        # PGHOSTADDR or PGSERVICE would send the statements to the user's own database.
+        for name in [name for name in os.environ if name.startswith("PG")]:
+            del os.environ[name]
         self._config = config
         self._setup = setup
         self._idle = [self._open()]
@@ -32,7 +40,15 @@ class Database:
         return cursor
 
     def take(self):
-        return self._idle.pop() if self._idle else self._open()
+        while True:
+            try:
+                cursor = self._idle.pop()
+            except IndexError:
+                return self._open()
+            # An idle connection is readable only if its session has ended.
+            if not select.select([cursor.connection], [], [], 0)[0]:
+                return cursor
+            cursor.connection.close()
 
     def put_back(self, cursor):
         self._idle.append(cursor)
@@ -135,6 +151,14 @@ def connect_session_lock(config, lock, unlock, timeout_setting, setup=""):
         def ping():
             return query(cursor, "SELECT 1")
 
+        def next_token():
+            if cursor.connection.info.transaction_status == TRANSACTION_STATUS_IDLE:
+                return query(cursor, _NEXT_TOKEN)[0]
+            # A crash would reissue an uncommitted token, so another connection commits it.
+            token = database.run(_NEXT_TOKEN)[0]
+            ping()  # Proves that the lock was still held.
+            return token
+
         def release():
             with _closed_on_error(cursor):
                 unlock(cursor, request.key)
@@ -144,7 +168,7 @@ def connect_session_lock(config, lock, unlock, timeout_setting, setup=""):
             sent, token = time.monotonic(), None
             lock(cursor, request.key, max(1, round(time_left * 1000)))
             if config.options.get("fencing", True):
-                (token,) = query(cursor, "SELECT nextval('fencing_tokens')")
+                token = next_token()
             if time.monotonic() - sent > request.ttl / 3:  # The wait has used up the deadline.
                 sent = time.monotonic()
                 ping()
