@@ -39,6 +39,7 @@ std::vector<history::Symptom> symptoms_behind(const Event& effect) {
     return {crashed, started};
   if (effect.is(Kind::node_promoted)) return {promoted};
   if (effect.is(Kind::node_demoted)) return {started};
+  if (effect.is(Kind::connection_lost)) return {disconnected};
   if (effect.is(Kind::clock_stepped, Kind::clock_rate)) return {clock_changed};
   if (effect.is(Kind::link_down, Kind::replication_held)) return {partitioned};
   if (effect.is(Kind::node_impaired)) return {effect.delay_only() ? slow_replies : failed_replies};
@@ -97,16 +98,12 @@ std::vector<EventIndex> initial_clocks(const Record& record) {
 }
 
 void add_effects(Chain& chain, const Record& record, const EffectFilter& filter, int weight) {
-  const auto in = [](const auto& ids, auto id) { return id != 0 && contains(ids, id); };
   for (EventIndex i = filter.from; i < filter.to && i < record.history.events.size(); ++i) {
     const Event& e = record.event(i);
-    if (!is_effect(e)) continue;
+    if (!is_effect(e) || (e.actor == 0 && e.node == 0)) continue;
     // An effect on a link matches only if both of its ends do.
-    const bool actor = in(filter.actors, e.actor);
-    const bool node = in(filter.nodes, e.node);
-    const bool pair = e.actor != 0 && e.node != 0;
-    const bool matches = pair ? node && actor : actor || node;
-    if (!matches) continue;
+    if (e.actor != 0 && !contains(filter.actors, e.actor)) continue;
+    if (e.node != 0 && !contains(filter.nodes, e.node)) continue;
     if (filter.active_at != 0 && end_of_effect(record, i) < filter.active_at) continue;
     chain.add_effect(i, weight);
   }
@@ -115,11 +112,9 @@ void add_effects(Chain& chain, const Record& record, const EffectFilter& filter,
 void dismiss_effects_on_servers(Chain& chain, const Record& record, EventIndex end) {
   for (EventIndex i = 0; i < end && i < record.history.events.size(); ++i) {
     const Event& e = record.event(i);
-    const auto& nodes = record.history.setup.nodes;
-    const bool guarded = std::any_of(nodes.begin(), nodes.end(), [&e](const auto& node) {
-      return node.guarded && node.node == e.node;
-    });
-    if (is_effect(e) && e.node != 0 && e.actor == 0 && !guarded) chain.dismiss(i);
+    if (!is_effect(e) || e.node == 0 || e.actor != 0) continue;
+    const auto is_guarded = [&](const auto& node) { return node.guarded && node.node == e.node; };
+    if (std::ranges::none_of(record.history.setup.nodes, is_guarded)) chain.dismiss(i);
   }
 }
 

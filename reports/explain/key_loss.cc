@@ -505,7 +505,10 @@ void add_key_loss(Chain& chain, const Record& record, const Grant& grant,
     // The loss was not observed, so show the faults on the lock servers and the holder's links.
     EffectFilter filter{{grant.actor}, {}, 0, index, grant.called};
     for (const history::NodeSetup& node : record.history.setup.nodes) {
-      if (!node.guarded) filter.nodes.push_back(node.node);
+      if (node.guarded) continue;
+      filter.nodes.push_back(node.node);
+      const auto lost = record.next({Kind::connection_lost, grant.actor, node.node}, grant.called);
+      if (lost < index && fault_behind(record, lost) != 0) chain.add_effect(lost, weight::kFault);
     }
     return add_effects(chain, record, filter, weight::kFault);
   }

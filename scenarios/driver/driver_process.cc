@@ -146,9 +146,10 @@ void DriverProcess::read_description(const Json& hello) {
   for (const auto& fix : hello.value("fixes", std::vector<Json::object_t>()))
     description_.fixes.push_back(Json(fix).dump());
 
-  if (const std::string backend = hello.value("backend", "redis");
-      launch_.hello.at("backend") != backend) {
-    throw Failure(launch_.driver, Failure::kRejected, "requires \"backend\": \"" + backend + '"');
+  if (const Json own = hello.value("backend", "redis"); own != launch_.hello.at("backend")) {
+    throw Failure(launch_.driver, Failure::kRejected,
+                  fmt::format("is for {}, not {}; set the same \"backend\" in scenario and driver",
+                              own.dump(), launch_.hello.at("backend").dump()));
   }
   if (launch_.hello.at("world") == "sim" && !description_.sim) {
     throw Failure(launch_.driver, Failure::kRejected,

@@ -45,9 +45,8 @@ bool read_backend(Fields& fields, Scenario& scenario, Worlds worlds) {
                    fields.origin("backend"), fields.errors()))
     return false;
   if (scenario.sim || worlds == Worlds::sim_only) {
-    fields.error(
-        "backend",
-        scenario.backend + " cannot be simulated; use \"worlds\": [\"live\"] and run --world live");
+    fields.error("backend", "{} cannot be simulated; {}use holdfast run --world live",
+                 scenario.backend, scenario.sim ? "set \"worlds\": [\"live\"] and " : "");
   } else if (fields.has("lock") && fields.find("lock")->find("driver") == nullptr) {
     fields.error("lock", "a lock on " + scenario.backend + " requires the key \"driver\"");
   }

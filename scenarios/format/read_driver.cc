@@ -56,7 +56,7 @@ std::optional<DriverSpec> read_driver(const Value& lock, const Scenario& scenari
   for (const Member& member : lock.members) {
     const bool known = std::ranges::count(keys::lock.keys, member.key) > 0;
     if (known && !supported.contains(member.key))
-      reject_for_driver(member.origin, '"' + member.key + '"', errors);
+      errors.add(member.origin, "\"{}\" is up to the driver; remove it", member.key);
   }
   DriverSpec driver{.origin = value->origin};
   if (options != nullptr) {

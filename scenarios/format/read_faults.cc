@@ -72,6 +72,7 @@ std::string link_error(const FaultSpec& fault, const Scenario& scenario, FaultSo
   if (fault.target == fault.peer) return no_link + "name two different nodes";
   if (first == nullptr || second == nullptr) return "";
   const bool replicate = source == FaultSource::command || second->replica_of == first->name;
+  if (scenario.elects_leader()) return "links between members cannot fail; crash or pause a member";
   if (!replicate && !scenario.cluster) return no_link + "neither is a replica of the other";
   if (fault.is<Partition>()) return "";
   return fmt::format(

@@ -13,7 +13,7 @@ constexpr std::string_view kStarter = R"({
   "servers": { "n1": { "persistence": "none" } },
 
   // The resources that the lock protects. To reject stale writes, set "fencing": true both here
-  // and in "lock".
+  // and in "lock". With a driver, set it only here, and return a fencing token.
   "guarded": { "stock": { "fencing": false } },
 
   "lock": {

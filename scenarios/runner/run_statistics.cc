@@ -95,8 +95,9 @@ void RunStatistics::add(const history::History& history, const check::CheckResul
   contended_grants += check_result.contended_grants;
   for (const auto& [actor, lock] : check_result.unserved) {
     std::string label = history.resources[lock];
-    if (check_result.grants == 0 && !history.setup.drivers.empty())  // Show the driver's exception.
-      label += last_acquire_text(history, actor, lock);
+    if (!history.setup.drivers.empty() &&
+        (check_result.grants == 0 || history.setup.world != "sim"))
+      label += last_acquire_text(history, actor, lock);  // Shows the driver's exception.
     ++unserved[{label, history.actors[actor]}];
   }
   if (!check_result.unserved.empty()) {

@@ -91,6 +91,20 @@ TEST(Chain, AttributesCrashToCrashFault) {
             "n1 crashed (F1: crash n1 and restart it 3 s later, at 2 s)\n");
 }
 
+TEST(Chain, NamesResetOfHolderIfServerStateIsNotObserved) {
+  HistoryBuilder h = sample_history({"n1"}, "session");
+  h.setup().evidence.server_keys = false;
+  fault(h, "reset A and n1");
+  acquires(h.at(100).calls("A"), "A", "a1", 100);
+  h.at(1'000).link(Kind::fault_fired, "A", "n1");
+  h.history.events.back().set_fault_number(1).set_symptom(history::Symptom::disconnected);
+  h.link(Kind::connection_lost, "A", "n1");
+  acquires(h.at(1'200).calls("B"), "B", "b1", 1'200);
+  const Explanation why = explained(std::move(h.ends(2'000)));
+  EXPECT_NE(text_of(why.causes).find("between A and n1 was lost (F1"), std::string::npos);
+  EXPECT_EQ(why.other_faults, "");
+}
+
 TEST(Chain, NamesPauseOfGuardedResource) {
   HistoryBuilder h = sample_history({"n1"}, "hung-write");
   fault(h, "pause guarded for 14 s at 1 s");

@@ -100,7 +100,7 @@ TEST_F(FakeDriver, UnsupportedSettingsAreRejected) {
     expect({"run", "s.json", "--allow-exec", "--set", setting}, 2, words);
   };
   rejected(R"(lock.options={"sise":1})", "has no option \"sise\"");
-  rejected("lock.drift_ppm=5", "\"drift_ppm\" is not supported");
+  rejected("lock.drift_ppm=5", "\"drift_ppm\" is up to the driver");
   rejected("lock.driver=missing.py", "does not exist");
   rejected(R"(clients.A.steps.1={"extend":"k"})", "does not implement \"extend\"");
   rejected(R"(faults=[{"crash":"A","on":{"client":"A","point":"acquire_sent"}}])", "never hits");

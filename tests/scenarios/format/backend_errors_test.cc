@@ -26,9 +26,9 @@ TEST(Backends, LeaderIsATargetExceptOnRedis) {
 }
 
 TEST(Backends, CannotBeSimulated) {
-  EXPECT_EQ(
-      errors_of(kEtcdFile, {{"/worlds", R"(["sim", "live"])"}}),
-      Texts{R"(2:12: etcd cannot be simulated; use "worlds": ["live"] and run --world live)"});
+  EXPECT_EQ(errors_of(kEtcdFile, {{"/worlds", R"(["sim", "live"])"}}),
+            Texts{R"(2:12: etcd cannot be simulated; set "worlds": ["live"] and )"
+                  "use holdfast run --world live"});
   EXPECT_FALSE(std::holds_alternative<Scenario>(parse_text(kEtcdFile, "f", {}, Worlds::sim_only)));
 }
 
@@ -39,6 +39,8 @@ TEST(Backends, RejectRedisSettingsAndFaults) {
   expect_backend_error("/servers", R"({"n1": {}})", "list three servers");
   expect_backend_error("/servers/n2", R"({"persistence": "rdb"})", "\"persistence\"");
   expect_backend_error("/servers/n2", R"({"replica_of": "n1"})", "\"replica_of\"");
+  expect_backend_error("/lock", R"({"driver": "any", "fencing": true})", "up to the driver");
+  expect_backend_error("/faults/0", R"({"partition": ["n1", "n2"], "at": "1s"})", "pause a member");
   expect_backend_error("/cluster", "{}", "\"cluster\"");
   expect_backend_error("/expect", R"({"leak": "holds"})", "\"leak\"");
   expect_backend_error("/requires", R"(["n1 expired"])", "only on Redis");

@@ -207,6 +207,25 @@ TEST(Expectations, VerdictCountsEachKindOfOverlap) {
   EXPECT_EQ(result.invariants[0].first_violated_seed, 2U);
 }
 
+TEST(Expectations, LiveVerdictShowsTheExceptionOfAnUnservedDriver) {
+  history::History history;
+  history.setup.world = "live";
+  history.setup.drivers.emplace_back();
+  history::Event failed{.kind = history::Kind::acquire_returned};
+  failed.actor = static_cast<history::ActorId>(history.actors.intern("B"));
+  failed.resource = static_cast<history::ResourceId>(history.resources.intern("job"));
+  history.notes = {"", "connection closed"};
+  failed.note = 1;
+  history.events.push_back(failed);
+  CheckResult check_result;
+  check_result.verdict = RunVerdict::no_violation;
+  check_result.grants = 1;
+  check_result.unserved.push_back({failed.actor, failed.resource});
+  BatchResult batch;
+  batch.add(history, check_result);
+  EXPECT_TRUE(conclude({}, "live", 1, batch).verdict_text.ends_with("[connection closed]"));
+}
+
 // A lock that is never granted violates no safety invariant, so the verdict must point it out.
 TEST(Expectations, VerdictListsUnservedClients) {
   BatchResult batch;
