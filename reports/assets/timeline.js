@@ -11,6 +11,7 @@
   const figure = d3.select("#timeline");
   const lanes = figure.select(".lanes").classed("zoomable", true);
   const ruler = figure.select(".ruler");
+  const causeLinks = new Set(d3.selectAll("#causes a").nodes().map((link) => link.hash));
   const clamp = (value, low, high) => Math.max(low, Math.min(high, value));
 
   // The axis is linear between its knots, which are [time, position] pairs.
@@ -96,12 +97,17 @@
   }
 
   // Pushes overlapping labels to the right, then pulls them back inside `edge`. Returns those shown.
+  // In a full lane, the label of a cause hides its neighbours. It is never hidden itself.
   function spread(row, edge) {
     let end = -Infinity;
-    const limit = row.length > 10 ? 10 : MAX_LABEL_SHIFT_PIXELS;
+    const isFull = row.length > 10;
+    const limit = isFull ? 10 : MAX_LABEL_SHIFT_PIXELS;
+    const causes = row.filter(({ node }) => causeLinks.has(node.parentNode.hash));
     const shown = row.sort((a, b) => a.box.left - b.box.left).filter((label) => {
       label.x = Math.max(label.box.left, end);
-      if (label.node.classList.toggle("crowded", label.x - label.box.left > limit)) return false;
+      const coversCause = causes.some(({ box }) => label.x < box.right && box.left < label.x + label.box.width);
+      const hasNoRoom = label.x - label.box.left > limit || (isFull && coversCause);
+      if (label.node.classList.toggle("crowded", hasNoRoom && !causes.includes(label))) return false;
       end = label.x + label.box.width + 2;
       return true;
     });

@@ -121,9 +121,10 @@ void limit_lanes(Picture& picture, const ViolationRun& run) {
   std::map<std::string_view, int> count;
   for (const Lane& lane : picture.lanes) ++count[lane.kind];
   const std::size_t all = picture.lanes.size();
+  const int max_others = all > 12 ? 2 : 4;
   for (auto lane = picture.lanes.end(); lane != picture.lanes.begin();) {
     --lane;
-    const int first_screen = lane->kind == "server" ? 10 : 4;
+    const int first_screen = lane->kind == "server" ? 10 : max_others;
     if (count[lane->kind] <= (run.is_trace ? 50 : first_screen)) continue;
     if (is_involved(*lane, run.explanation)) continue;
     --count[lane->kind];
@@ -131,6 +132,17 @@ void limit_lanes(Picture& picture, const ViolationRun& run) {
   }
   if (picture.lanes.size() < all)
     picture.caption += fmt::format(" Lanes omitted: {}.", all - picture.lanes.size());
+}
+
+// Numbers the clients that have a lane. The keys and writes of other clients stay grey.
+void assign_colours(Picture& picture) {
+  std::map<history::ActorId, int> colours;
+  int last = 0;
+  for (Lane& lane : picture.lanes) {  // Client lanes precede resources and servers.
+    if (lane.client != 0) lane.colour = colours[lane.client] = ++last;
+    for (Shape& shape : lane.shapes) shape.colour = colours[shape.client];
+  }
+  for (Arrow& arrow : picture.arrows) arrow.shape.colour = colours[arrow.shape.client];
 }
 
 // Limits the number of arrows. Drops routine messages first, and those far from the violation.
@@ -166,6 +178,7 @@ Picture make_picture(const Record& record, const ViolationRun& run) {
   limit_lanes(picture, run);
   picture.arrows = message_arrows(record, picture);
   limit_arrows(picture);
+  assign_colours(picture);
   return picture;
 }
 

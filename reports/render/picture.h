@@ -18,10 +18,11 @@ struct Shape {
   std::string label = {};
   std::string tooltip = {};
   EventIndex event = kNoEvent;
-  int colour = 0;              // See colour_of(). 0 means the lane's colour.
-  bool floats = false;         // The label may extend beyond the shape.
-  history::Nanos expiry = -1;  // For a key with a TTL: when it expires, and its longest TTL.
+  history::ActorId client = 0;  // The client whose colour the shape has, if not the lane's.
+  bool floats = false;          // The label may extend beyond the shape.
+  history::Nanos expiry = -1;   // For a key with a TTL: when it expires, and its longest TTL.
   history::Nanos ttl = 0;
+  int colour = 0;  // The position (from 1) of `client` among the client lanes, or 0.
 };
 
 struct Lane {
@@ -61,9 +62,6 @@ std::vector<Lane> resource_lanes(const Record& record, check::Interval shown);
 std::vector<Lane> server_lanes(const Record& record, check::Interval shown);
 Lane fault_lane(const Record& record);
 std::vector<Arrow> message_arrows(const Record& record, const Picture& picture);
-
-// Returns a client's position (from 1) in the scenario file, or 0 for other actors.
-int colour_of(const history::History& history, history::ActorId actor);
 
 // Returns the witness of the explained violation, or null if the run has none.
 const check::Witness* explained_witness(const ViolationRun& run);

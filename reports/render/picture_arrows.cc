@@ -47,7 +47,7 @@ std::vector<Arrow> message_arrows(const Record& record, const Picture& picture) 
     const auto [sent, end] = arrow.shape.time;
     if (end < picture.shown.begin || sent > picture.shown.end) return;
     if (std::max(arrow.from, arrow.to) == picture.lanes.size()) return;
-    arrow.shape.colour = colour_of(record.history, client);
+    arrow.shape.client = client;
     arrow.shape.tooltip = fmt::format(
         "{} to {}: {}\nsent at {} s, {}", picture.lanes[arrow.from].title,
         picture.lanes[arrow.to].title, arrow.shape.tooltip, exact_seconds(sent),

@@ -83,8 +83,7 @@ void add_marks(Lane& lane, const Record& record, check::Interval shown) {
     const auto [kind, label] = mark_style(record, i);
     if (kind.empty()) continue;
     const std::string tooltip = describe(record.history, e) + "\n" + seconds(e.at);
-    const int colour = colour_of(record.history, e.actor);
-    lane.shapes.push_back({kind, {e.at, e.at}, label, tooltip, i, colour, !label.empty()});
+    lane.shapes.push_back({kind, {e.at, e.at}, label, tooltip, i, e.actor, !label.empty()});
   }
 }
 
@@ -136,9 +135,7 @@ void add_backed(Lane& lane, const Record& record, const Grant& grant) {
   EventIndex since = kNoEvent;
   const auto ends = [&](Nanos at) {
     const check::Interval time{record.event(since).at, at};
-    if (!time.empty()) {
-      add_bar(lane, "backed", time, "backed by a quorum of servers", since);
-    }
+    if (!time.empty()) add_bar(lane, "backed", time, "backed by a quorum of servers", since);
     since = kNoEvent;
   };
   const auto first = std::ranges::lower_bound(
@@ -187,7 +184,7 @@ void add_key(Lane& lane, const Record& record, const StoredKey& key) {
     const Nanos end = i + 1 < key.deadlines.size() ? key.deadlines[i + 1].at : key.until;
     Shape& shape = add_bar(lane, "key", {set.at, std::min(end, key.until)}, text, set.event);
     shape.label = set.deadline < 0 ? owner + ", no TTL" : owner;
-    shape.colour = colour_of(record.history, key.actor);
+    shape.client = key.actor;
     shape.expiry = set.deadline;
     shape.ttl = ttl;
   }
@@ -195,18 +192,10 @@ void add_key(Lane& lane, const Record& record, const StoredKey& key) {
 
 }  // namespace
 
-int colour_of(const history::History& history, history::ActorId actor) {
-  const auto& clients = history.setup.clients;
-  const auto it = std::find(clients.begin(), clients.end(), actor);
-  if (actor == 0 || it == clients.end()) return 0;
-  return static_cast<int>(it - clients.begin()) + 1;
-}
-
 std::vector<Lane> client_lanes(const Record& record, check::Interval shown) {
   std::vector<Lane> lanes;
   for (const history::ActorId actor : record.history.setup.clients) {
     Lane& lane = lanes.emplace_back(Lane{"client", actor_name(record.history, actor), "", actor});
-    lane.colour = colour_of(record.history, actor);
     for (const Grant& grant : record.grants) {
       if (grant.id != 0 && grant.actor == actor) add_grant(lane, record, grant, shown);
     }

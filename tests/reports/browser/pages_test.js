@@ -13,6 +13,7 @@ const PAUSE = "run/gc-pause-sim-seed-1.html";
 const REDLOCK = "run/redlock5-clock-step-sim-seed-1.html";
 const FAILOVER = "run/failover-loses-lock-sim-seed-1.html";
 const TRACE = "run/slow-reply-sim-seed-1.trace.html";
+const CROWD = "crowd/crowd-sim-seed-1.html";
 const INDEX = "both/index.html";
 let browser;
 
@@ -33,6 +34,18 @@ function writeReports() {
   scenario("big", { clients: { w: { count: 30, steps: [{ repeat: 30, steps: turn("k", "5ms") }] } }, until: "1h" });
   holdfast("run gc-pause redlock5-clock-step failover-loses-lock slow-reply --seeds 1 --explain --trace --out run");
   holdfast("run gc-pause acquire-reply-lost unmet.json --world both --seeds 1 --trace --out both", 1);
+  const write = [{ acquire: "k", wait: "1h" }, { work: "50ms" }, { write: "ledger" }, { release: "k" }];
+  scenario("crowd", {
+    servers: { n1: {}, n2: {}, n3: {}, n4: {}, n5: {} },
+    guarded: { ledger: { fencing: false } },
+    lock: { algorithm: "redlock", ttl: "1s", watchdog: false },
+    clients: {
+      "payment-reconciliation-cron": write,
+      "payment-reconciliation-worker": { count: 20, steps: [{ sleep: "900ms" }, ...write] },
+    },
+    faults: [{ pause: "payment-reconciliation-cron", at: "10ms", for: "2s" }],
+  });
+  holdfast("run crowd.json --seeds 1 --explain --out crowd", 1);
   holdfast("run big.json --seeds 1 --trace --out big");
   holdfast("explore bare-del --budget 20runs --out .", 1);
   holdfast("sweep gc-pause --vary lock.ttl=5s,10s --seeds 5 --out sweep");
@@ -102,7 +115,7 @@ describe("HTML reports", () => {
   }
 
   for (const javaScriptEnabled of [true, false]) {
-    for (const file of [PAUSE, REDLOCK]) {
+    for (const file of [PAUSE, REDLOCK, CROWD]) {
       it(`the first screen of ${file} is complete (scripts: ${javaScriptEnabled})`, () => visit(file, async (page) => {
         for (const part of ["h1", "#timeline", ".overlap", ".tick i", "#causes", "#fixes", "#fixes li"]) {
           const { y, height, width } = await box(page, part);
@@ -112,6 +125,13 @@ describe("HTML reports", () => {
       }, { javaScriptEnabled }));
     }
   }
+
+  it("among many clients, both holders and their writes can be identified", () => visit(CROWD, async (page) => {
+    assert.deepEqual(await page.$$eval(".name.client b", (names) =>
+      names.map((name) => name.scrollWidth <= name.clientWidth && name.scrollHeight < name.clientHeight + 5)), [true, true]);
+    assert.deepEqual(await texts(page, ".access.c1 b"), ["1001"]);
+    assert.equal((await texts(page, ".access.c2 b")).length, 1);
+  }));
 
   it("the wheel zooms at the pointer, dragging pans, and Reset undoes both", () => visit(PAUSE, async (page) => {
     const start = await box(page, ".overlap");
