@@ -154,7 +154,8 @@ done
 
 # shellcheck disable=SC2086
 install_missing $program_packages git iproute2 libgtest-dev libgmock-dev prometheus-cpp-dev \
-  python3-jsonschema nutcracker procps
+  python3-jsonschema procps
+install_without_service nutcracker nutcracker
 for stage in "${stages[@]}"; do
   echo "== $stage"
   "stage_$stage"

@@ -101,6 +101,7 @@ void add_verdict(ScenarioResult& result, Invariant invariant, bool violated,
 std::variant<ScenarioResult, HistoryError> check_history(std::istream& in,
                                                          std::optional<history::Nanos> clock_skew) {
   ScenarioResult result;
+  result.met = true;
   LineReader lines{in};
   try {
     if (!lines.next()) throw FormatError("the file is empty, so there is nothing to check");
@@ -118,9 +119,9 @@ std::variant<ScenarioResult, HistoryError> check_history(std::istream& in,
     return HistoryError{std::max(lines.number, 1U), bad.what()};
   }
   result.runs = 1;
-  result.met = result.violations.empty() && result.checked > 0;
+  result.met &= result.violations.empty();
   result.expectation_text = "no violation";
-  result.verdict_text = result.met ? "valid" : result.checked > 0 ? "violated" : "not checked";
+  result.verdict_text = result.checked == 0 ? "not checked" : result.met ? "valid" : "violated";
   return result;
 }
 

@@ -192,6 +192,7 @@ struct LockLog {
           "line {} starts an overlap, unless lines are lost or repeated; log \"fencing_token\" on "
           "releases, too",
           first->begin->line);
+      result.met = false;  // Even an unproven overlap needs attention.
       pair_entries(/*nest=*/false);
       return check_exclusion(/*damaged=*/false, doubt);
     }

@@ -19,7 +19,7 @@ int check_command(const Arguments& arguments) {
       "usage: holdfast check HISTORY [options]\n"
       "Checks a Holdfast history, a Jepsen mutex history in EDN, or a log of lines such as\n"
       R"(  {"client":"A","lock":"jobs","event":"acquired","time":12.5,"fencing_token":7})"
-      "\nExit codes: 0 valid, 1 violated, 2 malformed, 3 not checked.\n\n"
+      "\nExit codes: 0 no violation, 1 violated, 2 malformed, 3 unproven overlap.\n\n"
       "example: holdfast check locks.jsonl --clock-skew 50ms\n\noptions");
   std::string out, skew_text;
   auto add = options.add_options();

@@ -203,7 +203,9 @@ report::ScenarioResult combine_shards(const Scenario& scenario, const RunOptions
         return runner::redundant_faults(scenario, run, invariant);
       });
   for (report::ViolationRun& run : result.violations) {
-    if (!options.explain || interrupted) break;
+    // Testing fixes takes hundreds of replays, so slow runs need --explain.
+    const bool is_fast = run.history.setup.drivers.empty() && run.history.kernel_events <= 10'000;
+    if (!(options.explain || is_fast) || interrupted) continue;
     run.fixes = runner::test_fixes(scenario, run.seed, run.explanation.invariant,
                                    [] { return interrupted.load(); });
   }

@@ -18,6 +18,8 @@ report::ScenarioResult combine_shards(const scenario::Scenario& scenario, const 
                                       const Sharding::Partials& shards);
 
 // Runs the seeds one after another on real servers and records an example of each violation.
-report::ScenarioResult run_live(const scenario::Scenario& scenario, const RunOptions& options);
+// Copies the last run to `last`, unless that is null.
+report::ScenarioResult run_live(const scenario::Scenario& scenario, const RunOptions& options,
+                                history::History* last = nullptr);
 
 }  // namespace holdfast::cli

@@ -50,7 +50,7 @@ void evaluate_alternative(Cell& cell, const report::ScenarioResult& result,
 
 void add_figures(const history::History& run, std::span<Cell, kFigures> cells) {
   const auto set_time = [](Cell& cell, std::optional<Nanos> time) {
-    if (!time || !cell.figure.empty()) return;
+    if (!time) return;
     const double ms = static_cast<double>(*time) / 1e6;
     cell.figure = fmt::format("{:.{}f} ms", ms, ms < 10 ? 2 : 0);
   };
@@ -68,7 +68,8 @@ void add_figures(const history::History& run, std::span<Cell, kFigures> cells) {
   if (const Nanos length = contended.empty() ? 0 : contended.back() - contended.front())
     cells[1].figure = fmt::format("{}/s", (std::ssize(contended) - 1) * 1'000'000'000 / length);
   set_time(cells[2], time_to_progress(run, Kind::process_crashed, "job"));
-  set_time(cells[3], time_to_progress(run, Kind::node_crashed, "probe"));
+  if (run.setup.scenario.ends_with(".failover"))
+    set_time(cells[3], time_to_progress(run, Kind::node_crashed, "probe"));
 }
 
 }  // namespace holdfast::compare

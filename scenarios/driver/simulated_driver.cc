@@ -4,6 +4,8 @@
 #include <boost/beast/core/detail/base64.hpp>
 #include <cctype>
 #include <deque>
+#include <mutex>
+#include <set>
 #include <utility>
 
 #include "scenarios/driver/external_lock.h"
@@ -262,6 +264,13 @@ bool names_a_lock(const Command& command, const history::History& history) {
     }
   }
   return false;
+}
+
+bool note_first_occurrence(const std::string& violation) {
+  static std::mutex mutex;
+  static std::set<std::string> seen;
+  const std::lock_guard lock(mutex);
+  return seen.insert(violation).second;
 }
 
 }  // namespace holdfast::driver

@@ -18,6 +18,9 @@ foreach(command explore sweep)
 endforeach()
 install(FILES packages.sh protocol.schema.json scenario.schema.json DESTINATION ${data})
 install(PROGRAMS slurm.sh DESTINATION ${data})
+foreach(folder . lockcore scenarios sim)
+  install(FILES ${PROJECT_SOURCE_DIR}/${folder}/README.md DESTINATION share/holdfast/${folder})
+endforeach()
 
 # Programs in the build tree, including tests, read the data from the source tree.
 foreach(folder . tests tests/system)

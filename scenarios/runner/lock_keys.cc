@@ -173,8 +173,8 @@ class LockKeys::Resolver {
 
   void choose_key(ResourceId lock) {
     std::vector<ResourceId> found;
-    for (ResourceId id = 1; id < keys_.size(); ++id) {
-      if (keys_[id].lock == lock) found.push_back(id);
+    for (std::size_t id = 1; id < keys_.size(); ++id) {
+      if (keys_[id].lock == lock) found.push_back(static_cast<ResourceId>(id));
     }
     const auto is_auxiliary = [this](ResourceId id) {
       return keys_[id].is_counter || keys_[id].release_only;

@@ -188,7 +188,7 @@ void LockMonitor::record(const Key& key, Event event) {
   history_.add_key_event({{key.database, std::string(key.name)}, std::string(holder_of(key))},
                          event);
   history_.prune([this](const LeaseHistory::KeyValue& old) {
-    for (NodeId node = 1; node <= patterns_.size(); ++node) {
+    for (NodeId node = 1; node <= static_cast<NodeId>(patterns_.size()); ++node) {
       if (tracker(old.first.database).is_active(node, old.first.key, old.second, now()))
         return true;
     }

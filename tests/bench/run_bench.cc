@@ -1,13 +1,9 @@
 // Measures complete simulated runs per second on one core, including checking and fingerprinting.
 // Do not change the workloads, or results will no longer be comparable.
 //
-// A gc_pause run takes about 600,000 instructions (g++ 12, -O3). No function takes more than 5 %:
-//   lock library, connections and workload 39 %    network and event kernel 5 %
-//   Lua scripts and their commands         28 %    checker                  4 %
-//   the rest of the simulated server       17 %    resetting the world      3 %
-// One acquire attempt runs 105 KB of code, which causes about 20,000 instruction-cache misses per
-// run. Interleaving runs and using huge pages did not help; link-time optimization gains 3 %. To
-// profile, run:
+// The profile of gc_pause is flat. The simulated server takes 44 % of a run, and its Lua scripts
+// alone take 27 %. Interleaving runs and using huge pages did not help; link-time optimization
+// gains 3 %. To profile, run:
 //   valgrind --tool=callgrind --toggle-collect='holdfast::runner::SimRun::run*'
 //     holdfast_bench --benchmark_filter=GcPause
 #include <benchmark/benchmark.h>

@@ -38,8 +38,9 @@ void BM_Scaling(benchmark::State& state, int clients, int keys, const std::strin
 
   constexpr auto kOverlap = check::Invariant::mutual_exclusion;
   const std::clock_t start = std::clock();
-  runner::SimRun run(*workload);
   for (auto _ : state) {
+    // Reusing the buffers would favour the small sizes, which run more than one iteration.
+    runner::SimRun run(*workload);
     const check::CheckResult& result = run.run(1);
     if (result.verdict == check::RunVerdict::violated) {
       benchmark::DoNotOptimize(report::explain(run.history(), result, kOverlap));

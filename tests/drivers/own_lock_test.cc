@@ -16,7 +16,8 @@ namespace {
 std::string group_with(const nlohmann::json& options, const std::string& fault = "") {
   driver::allow_exec();
   const auto subject = std::get<Subject>(parse_subject(
-      R"({ "servers": { "n1": {} }, "lock": { "driver": "reused_token.py", "ttl": "2s", "retry": "100ms" },
+      R"({ "servers": { "n1": {} },
+        "lock": { "driver": "reused_token.py", "ttl": "2s", "retry": "100ms" },
         "clients": {
           "A": [ { "repeat": 2, "steps": [ { "acquire": "k", "wait": "9s" }, { "work": "1s" },
                                            { "release": "k" } ] } ],

@@ -111,6 +111,8 @@ Findings nondeterminism(const SourceFile& file) {
   for (std::size_t i = 0; i < code.size(); ++i) {
     std::smatch match;
     if (may_match(code[i]) && std::regex_search(code[i], match, tokens)) {
+      // This variable only locates input files, before any run starts.
+      if (file.lines[i].find("getenv(\"HOLDFAST_DATA\")") != std::string::npos) continue;
       findings.push_back(
           at(file, i, "'" + match.str() + "' would make simulated runs nondeterministic"));
     }

@@ -2,7 +2,6 @@
 #include <algorithm>
 #include <charconv>
 #include <cstdint>
-#include <string>
 
 #include "sim/redis/commands/command.h"
 #include "sim/redis/server/instance.h"

@@ -1,7 +1,6 @@
 #include "sim/redis/persistence/rdb_file.h"
 
 #include <algorithm>
-#include <array>
 #include <bit>
 #include <cmath>
 #include <cstdint>

@@ -1,5 +1,4 @@
 // The Lua `redis` library.
-#include <algorithm>
 #include <span>
 #include <string>
 #include <string_view>

@@ -3,7 +3,6 @@
 #include <map>
 #include <string>
 #include <tuple>
-#include <utility>
 
 #include "sim/redis/sentinel/sentinel.h"
 #include "sim/redis/server/instance.h"

@@ -1,7 +1,5 @@
 #include "sim/redis/store/string_list.h"
 
-#include <utility>
-
 #include <holdfast/detail/assert.h>
 
 namespace holdfast::sim::redis {

@@ -19,9 +19,23 @@ TEST(CheckCommand, PrintsTheDocumentedOutputForALog) {
   EXPECT_FALSE(
       std::filesystem::exists(sandbox.work() / "reports-out/check/locks-log-excerpt.html"));
   // This skew would excuse any overlap.
-  EXPECT_EQ(run_program(sandbox, {"check", log, "--clock-skew", "16s"}).code, 3);
-  EXPECT_TRUE(has_text(contents(sandbox.work() / "reports-out/check/junit.xml"), "<failure"));
+  const Outcome excused = run_program(sandbox, {"check", log, "--clock-skew", "16s"});
+  EXPECT_EQ(excused.code, 0);
+  EXPECT_TRUE(has_text(excused.out, "locks.jsonl: not checked"));
   EXPECT_EQ(run_program(sandbox, {"check", log, "--clock-skew", "6"}).code, 2);
+}
+
+TEST(CheckCommand, UnprovenOverlapInADamagedLogFails) {
+  const Sandbox sandbox;
+  const auto log = sandbox.write("locks.jsonl", R"(
+      {"client": "A", "lock": "k", "event": "acquired", "time": 1}
+      {"client": "B", "lock": "k", "event": "acquired", "time": 2}
+      {"client": "B", "lock": "k", "event": "released", "time": 3}
+      {"client": "A", "lock": "k", "event": "acquired", "time": 4}
+      {"client": "A", "lock": "k", "event": "released", "time": 5}
+      {"client": "A", "lock": "k", "event": "released", "time": 5})");
+  EXPECT_EQ(run_program(sandbox, {"check", log}).code, 3);
+  EXPECT_TRUE(has_text(contents(sandbox.work() / "reports-out/check/junit.xml"), "<failure"));
 }
 
 TEST(CheckCommand, JepsenReportNamesIndicesAndNoRedisFacts) {

@@ -52,6 +52,7 @@ TEST(CompareCommand, BadInputIsRejectedBeforeAnythingRuns) {
     "clients": { "A": [ { "acquire": "k" } ] } })");
   for (const auto& [argument, words] : {std::pair{"redlock9", "unknown lock \"redlock9\""},
                                         {"--fault=fire", "unknown fault \"fire\""},
+                                        {"--alternatives", "zookeeper-java"},
                                         {"--seeds=0", "at least 1"},
                                         {"holdfast", "two locks"},
                                         {"missing.json", "missing.json"},

@@ -171,6 +171,8 @@ TEST(ExistingServers, OneServerCanHoldLockAndResource) {
   const Sandbox place;
   const test::Servers servers;
   const auto node = servers.start("n1");
+  // Without notifications, a retry that coincides with the expiry leaves the keys unchecked.
+  node->call({"CONFIG", "SET", "notify-keyspace-events", "KA"});
   const Outcome outcome =
       run_program(place, {"run", catalogue("gc-pause"), "--world", "live", "--redis", at(*node)});
   EXPECT_EQ(outcome.code, 0) << outcome.out << outcome.err;

@@ -97,7 +97,7 @@ TEST(ClientProtocol, EventLineRoundTrips) {
 TEST(ClientProtocol, RejectsMalformedLines) {
   EXPECT_FALSE(parse_client_line(""));
   EXPECT_FALSE(parse_client_line("12\t3"));
-  EXPECT_FALSE(parse_client_line("12\t999\t0\t0\t0\tr\tt"));
+  EXPECT_FALSE(parse_client_line("12\t999\t0\t0\t0\t0\tr\tt"));
 }
 
 TEST(ClientProtocol, ConfigRoundTrips) {

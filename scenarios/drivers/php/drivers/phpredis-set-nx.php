@@ -7,7 +7,7 @@ declare(strict_types=1);
 namespace Holdfast;
 
 if (!extension_loaded('redis')) {
-    throw new \Error('phpredis is not installed; run scenarios/drivers/install.sh php');
+    throw new \Error('phpredis is not installed; run ' . dirname(__DIR__, 2) . '/install.sh php');
 }
 
 return new Driver(

@@ -11,7 +11,7 @@ use Symfony\Component\Lock\LockFactory;
 use Symfony\Component\Lock\Store\RedisStore;
 
 if (!extension_loaded('redis') || !@include_once 'Symfony/Component/Lock/autoload.php') {
-    throw new \Error('phpredis or Symfony Lock is not installed; run scenarios/drivers/install.sh php');
+    throw new \Error('phpredis or Symfony Lock is not installed; run ' . dirname(__DIR__, 2) . '/install.sh php');
 }
 
 return new Driver(
