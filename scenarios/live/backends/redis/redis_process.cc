@@ -7,6 +7,7 @@
 #include <fstream>
 #include <system_error>
 #include <thread>
+#include <tuple>
 #include <utility>
 
 #include "scenarios/live/network/reserved_port.h"
@@ -153,6 +154,8 @@ std::string RedisProcess::describe(const std::string& problem) const {
 
 FaultEvidence RedisProcess::kill_hard() {
   if (const auto why = unexpected_exit()) throw EnvironmentFailure(*why);
+  // Redis may reply to a client before it writes to MONITOR. A round trip waits for that write.
+  std::ignore = commands_->try_call({"PING"}, std::chrono::milliseconds(50));
   killed_ = true;
   commands_->disconnect();
   return child_->kill_hard();
