@@ -88,6 +88,13 @@ bool Cleanup::release_reached(const KeySpan& key) {
   if (replied && key.opened < grant.release_returned.event) return true;
   const Moment last = last_command(key);
   if (!grant.release_sent.before(last) || last.at <= key.from || last.at >= key.to) return false;
+  // A command that changed the key without deleting it may be a delayed renewal.
+  const auto& renewals = context_.timeline.renewals;
+  const auto is_own = [&](EventIndex i) { return context_.event(i).token == key.token; };
+  if (context_.event(last.event).changed_key() &&
+      std::any_of(std::ranges::lower_bound(renewals, grant.called.event),
+                  std::ranges::lower_bound(renewals, last.event), is_own))
+    return false;
   const TokenId token = context_.event(last.event).token;
   return token == 0 || token == key.token;
 }

@@ -319,6 +319,18 @@ TEST(Leak, EarlierLostConnectionDoesNotExcuseReleaseThatExecuted) {
   }
 }
 
+TEST(Leak, DelayedRenewalIsNotMistakenForTheRelease) {
+  for (const bool renewed : {true, false}) {
+    HistoryBuilder h;
+    h.at(0).acquires("A", "a1", 10'000);
+    if (renewed) h.at(900).does(Kind::renewal_sent, "A", 0, 0, "a1");
+    h.at(950).link(Kind::connection_lost, "A", "n1");
+    h.at(1'000).releases("A").at(1'100).released("A", 3);
+    h.at(2'000).key(Kind::command_executed, "n1", "A", "a1", 1).ends(11'000);
+    EXPECT_EQ(state(h.check(), kLeak), renewed ? "held" : "violated");
+  }
+}
+
 TEST(Leak, TtlMustNotExceedDeclaredLease) {
   const auto leak = [](std::int64_t lease_ms, std::int64_t ttl_ms, std::int64_t node_ppm) {
     HistoryBuilder h;

@@ -164,11 +164,14 @@ Task<void> MasterConnection::send_to_last_master(std::shared_ptr<MasterConnectio
   }
 }
 
-// Returns an unexpired call ahead of `entry` that must wait for discovery, or null.
+// Returns an unexpired call ahead of `entry` that must wait for discovery, or null. Identity
+// probes touch no key, so a release may overtake them.
 const Exchange* MasterConnection::find_blocker(std::list<QueuedCall>::const_iterator entry,
                                                Instant now) const {
   for (auto earlier = queue_.begin(); earlier != entry; ++earlier) {
     const Exchange& exchange = *earlier->exchange;
+    const auto is_probe = [](const Command& one) { return one[0] == "INFO" || one[0] == "ROLE"; };
+    if (std::ranges::all_of(exchange.commands, is_probe)) continue;
     if (exchange.during_discovery == DuringDiscovery::wait && exchange.deadline > now)
       return &exchange;
   }

@@ -154,8 +154,11 @@ std::string RedisProcess::describe(const std::string& problem) const {
 
 FaultEvidence RedisProcess::kill_hard() {
   if (const auto why = unexpected_exit()) throw EnvironmentFailure(*why);
-  // Redis may reply to a client before it writes to MONITOR. A round trip waits for that write.
-  std::ignore = commands_->try_call({"PING"}, std::chrono::milliseconds(50));
+  // Redis may reply to a client before it writes to MONITOR, so a kill could hide an acknowledged
+  // write. Stop further writes, and wait one round trip for the output of the earlier ones.
+  constexpr auto kTimeout = std::chrono::milliseconds(50);  // The server may be paused.
+  if (commands_->try_call({"CLIENT", "PAUSE", "1000", "WRITE"}, kTimeout))
+    std::ignore = commands_->try_call({"PING"}, kTimeout);
   killed_ = true;
   commands_->disconnect();
   return child_->kill_hard();
