@@ -29,7 +29,8 @@ Nanos parse_timestamp(const std::string& text) {
   if (rest == nullptr) return -1;
   Nanos fraction = 0;
   if (*rest == '.') {
-    for (Nanos unit = kLogSecond / 10; *++rest >= '0' && *rest <= '9'; unit /= 10)
+    ++rest;
+    for (Nanos unit = kLogSecond / 10; *rest >= '0' && *rest <= '9'; unit /= 10, ++rest)
       fraction += (*rest - '0') * unit;
   }
   if (strptime(rest, "%z", &zone) != text.data() + text.size()) return -1;

@@ -55,8 +55,9 @@ class Fields {
             const std::vector<std::string>& known, std::string_view kind);
   template <typename Enum>
   void read(std::string_view key, auto& out, const EnumNames<Enum>& names) {
-    if (has(key) && check_choice(*find(key), key, names.words(), errors_))
-      out = *names.find(find(key)->text);
+    if (!has(key) || !check_choice(*find(key), key, names.words(), errors_)) return;
+    const Enum value = *names.find(find(key)->text);
+    out = value;
   }
 
   void error(std::string_view key, std::string message) {
