@@ -46,6 +46,15 @@ bool contains_word(std::string_view text, std::string_view word) {
   return false;
 }
 
+// Returns true if `error` rejects a command, subcommand or option that a real server might accept.
+bool reports_missing_command(std::string_view error) {
+  const auto has = [error](std::string_view words) { return contains_word(error, words); };
+  // Clients try optional CLIENT subcommands when they connect, and ignore the error.
+  if (has("Try CLIENT HELP")) return false;
+  return has("ERR unknown command") || has("ERR unknown subcommand") ||
+         has("ERR Unknown subcommand") || has("command called from") || has("the simulated Redis");
+}
+
 // The part of a driver that the client program uses, and that therefore outlives a crash.
 struct Mailbox {
   Mailbox(Env& env, const workload::ClientSetup& setup, const Description& declared)
@@ -67,8 +76,8 @@ struct Socket final : TransportListener {
     mailbox.post({{"type", "connected"}, {"socket", id}});
   }
   void received(Reply&& reply) override {
-    for (const char* part : {"ERR unknown command", "command called from", "the simulated Redis"})
-      if (reply.is_error() && contains_word(reply.text, part)) mailbox.missing_command = reply.text;
+    if (reply.is_error() && reports_missing_command(reply.text))
+      mailbox.missing_command = reply.text;
     std::string bytes;
     write_reply(bytes, reply);
     mailbox.post({{"type", "data"}, {"socket", id}, {"bytes", to_base64(bytes)}});

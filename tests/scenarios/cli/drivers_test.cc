@@ -134,7 +134,8 @@ TEST_F(FakeDriver, CommandThatIsNotSimulatedGivesNoVerdict) {
       connected) say '{"type":"write","socket":1,"bytes":"'$(echo ")" +
                   command + R"(" | base64)'"}' ;; esac)");
   };
-  for (const char* command : {"XLEN log", "EVAL redis.call(ARGV[1]) 0 XLEN", "INFO errorstats"}) {
+  for (const char* command :
+       {"XLEN log", "EVAL redis.call(ARGV[1]) 0 XLEN", "INFO errorstats", "MEMORY STATS"}) {
     send(command);
     expect_run("sim", 3, "is not simulated");
   }
