@@ -34,12 +34,13 @@ void add_owner_commands(Chain& chain, const Record& record, const StoredKey& sto
   const std::string node = record.node(stored.node);
   const std::string client = record.actor(owner.actor);
   int attempts = 0, commands = 0, changes = 0;
-  bool acquiring = true;
+  bool acquiring = true, renewed = false;
   for (EventIndex i = owner.called; i < end; ++i) {
     const Event& e = record.event(i);
     if (e.actor != owner.actor || e.resource != owner.resource) continue;
     if (e.is(Kind::acquire_called) && i > owner.release_called) return;
     if (e.is(Kind::attempt_sent)) ++attempts;
+    if (e.is(Kind::renewal_sent)) renewed = true;
     if (i > owner.returned && e.is(Kind::renewal_sent, Kind::release_called, Kind::acquire_called))
       acquiring = false;
     if (e.node != stored.node) continue;
@@ -54,8 +55,10 @@ void add_owner_commands(Chain& chain, const Record& record, const StoredKey& sto
           fmt::format("{}'s acquire ran twice on {}: {} retried an attempt that also took effect",
                       client, node, client));
     } else if (i > owner.release_called && i > stored.set) {
+      // The history does not show which request a command belongs to.
+      const char* request = renewed && e.changed_key() ? "release or a delayed renewal" : "release";
       chain.add_decisive(Mechanism::key_left_behind, i,
-                         fmt::format("{} ran {}'s release, which {}", node, client,
+                         fmt::format("{} ran {}'s {}, which {}", node, client, request,
                                      e.changed_key() ? "changed the key but did not delete it"
                                                      : "deleted nothing"));
     }

@@ -79,6 +79,12 @@ TEST_F(Explanations, ReleaseThatDeletesNothingIsNotAnExpiry) {
   EXPECT_FALSE(says("twice"));
 }
 
+TEST_F(Explanations, DelayedRenewalIsNotReportedAsTheRelease) {
+  explain("explanations/renewal-after-release-call", {});
+  EXPECT_TRUE(says("or a delayed renewal"));
+  EXPECT_FALSE(says("release, which changed"));
+}
+
 TEST_F(Explanations, InitialClockOffsetIsCause) {
   explain("explanations/timestamp-clock-ahead", {});
   EXPECT_TRUE(says("B's clock started with an offset of +5 s"));
