@@ -140,7 +140,7 @@ stage_builds() {
 stages=()
 for option in "${@:---fast}"; do
   if [ "$option" = --all ]; then
-    stages+=(fast long sanitizers determinism tidy servers drivers alternatives tls slurm fuzz builds ci package readme)
+    stages+=(fast long sanitizers determinism servers drivers alternatives tls slurm fuzz builds tidy ci package readme)
   elif [[ $option == --* ]] && declare -F "stage_${option#--}" >/dev/null; then
     stages+=("${option#--}")
   elif [ "$option" = --help ]; then
@@ -156,8 +156,16 @@ done
 install_missing $program_packages git iproute2 libgtest-dev libgmock-dev prometheus-cpp-dev \
   python3-jsonschema procps
 install_without_service nutcracker nutcracker
+failed=()
+set +e  # A failure ends only its own stage. Bash would ignore `set -e` on the left side of `||`.
 for stage in "${stages[@]}"; do
   echo "== $stage"
-  "stage_$stage"
+  (set -e; "stage_$stage")
+  status=$?
+  [ "$status" -eq 0 ] || failed+=("$stage")
 done
+if [ "${#failed[@]}" -gt 0 ]; then
+  echo "FAILED in $SECONDS s: ${failed[*]}"
+  exit 1
+fi
 echo "passed in $SECONDS s: ${stages[*]}"
