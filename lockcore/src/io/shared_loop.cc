@@ -195,9 +195,10 @@ void SharedLoop::step_down() {
     const std::lock_guard lock(mutex_);
     has_leader_ = false;
     if (closed_) leader_left_.notify_all();
-    // A polling background thread notices timers and replies, but not posted events.
     const Instant due = next_run_time();
     work_due_soon_ = due < boottime_now() + kBusySleep;
+    // If the background thread waits on the loop's descriptor, timers and replies wake it. Queued
+    // events do not, so they need an explicit wakeup.
     const bool needed = watching_ ? loop_->core().has_queued_events() : due < wakes_at_;
     wake = needed && !std::exchange(woken_, true);
   }
