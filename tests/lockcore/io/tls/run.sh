@@ -32,7 +32,9 @@ SOURCES
   cd - >/dev/null
 fi
 
-quietly cmake --preset release -B build/tls -DHOLDFAST_TESTS=ON -DHOLDFAST_TLS=ON \
+# These tests mostly wait for servers, so optimization would only lengthen the build.
+quietly cmake --preset release -B build/tls -DCMAKE_CXX_FLAGS_RELEASE=-O0 \
+  -DHOLDFAST_TESTS=ON -DHOLDFAST_TLS=ON \
   -DHIREDIS_INCLUDE_DIR="$hiredis/include" -DHIREDIS_LIBRARY="$hiredis/lib/libhiredis.a"
 quietly cmake --build build/tls --target holdfast_tls_test holdfast_io_test holdfast
 bash tests/support/run_ctest.sh build/tls 'live|long' -R '^(io|tls):|^cli: --redis'
