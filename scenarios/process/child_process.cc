@@ -75,32 +75,32 @@ struct ExecArguments {
   ProcessGroup group;
 };
 
+// Sends errno to the parent and ends the child.
+[[noreturn]] void fail_launch(const ExecArguments& launch) {
+  const int error = errno;
+  _exit(write(launch.report, &error, sizeof error) < 0 ? 126 : 127);
+}
+
 [[noreturn]] void exec_child(const ExecArguments& launch) {
-  const auto give_up = [&launch] {
-    const int error = errno;
-    if (write(launch.report, &error, sizeof error) < 0) _exit(126);
-    _exit(127);
-  };
   sigset_t none;
   sigemptyset(&none);
   pthread_sigmask(SIG_SETMASK, &none, nullptr);
   for (const int number : {SIGINT, SIGTERM, SIGPIPE, SIGHUP}) signal(number, SIG_DFL);
   if (launch.group != ProcessGroup::inherited) setpgid(0, 0);
-  if (prctl(PR_SET_PDEATHSIG, SIGKILL) != 0) give_up();
+  if (prctl(PR_SET_PDEATHSIG, SIGKILL) != 0) fail_launch(launch);
   if (getppid() != launch.parent) _exit(125);  // The parent died before prctl() took effect.
 
   const int input = open("/dev/null", O_RDONLY);
   const int output = open(launch.output, O_WRONLY | O_CREAT | O_APPEND, 0600);
-  if (input < 0 || output < 0) give_up();
+  if (input < 0 || output < 0) fail_launch(launch);
   // Close all inherited descriptors at exec. The copies made by dup2() stay open.
-  if (close_range(3, UINT_MAX, CLOSE_RANGE_CLOEXEC) != 0) give_up();
-  if (dup2(input, 0) < 0 || dup2(output, 1) < 0 || dup2(output, 2) < 0) give_up();
+  if (close_range(3, UINT_MAX, CLOSE_RANGE_CLOEXEC) != 0) fail_launch(launch);
+  if (dup2(input, 0) < 0 || dup2(output, 1) < 0 || dup2(output, 2) < 0) fail_launch(launch);
   for (const auto& [ours, childs] : *launch.descriptors) {
-    if (dup2(ours, childs) < 0) give_up();
+    if (dup2(ours, childs) < 0) fail_launch(launch);
   }
   execve(launch.program, launch.arguments, launch.environment);
-  give_up();
-  _exit(127);
+  fail_launch(launch);
 }
 
 }  // namespace
@@ -132,6 +132,7 @@ ChildProcess::ChildProcess(const SpawnOptions& options)
   close(report_end);
   for (const auto& entry : descriptors) close(entry.first);
   int error = 0;
+  // NOLINTNEXTLINE(clang-analyzer-unix.BlockInCriticalSection): waits only until the exec.
   const ssize_t error_bytes = pid_ < 0 ? 0 : read(report[0], &error, sizeof error);
   close(report[0]);
   if (pid_ < 0) error = fork_error;
