@@ -127,6 +127,11 @@ holdfast_command_test("regressions: every scenario meets its expectations on rea
   holdfast run tests/scenarios/regressions --world live --out ${CMAKE_CURRENT_BINARY_DIR}/live-regressions)
 holdfast_command_test("cli: --redis accepts URLs and never reveals the password" live
   bash tests/scenarios/cli/redis_url_test.sh $<TARGET_FILE:holdfast> $<IF:$<BOOL:${has_tls}>,rediss,redis>)
+# The unit tests use 200 seeds. Users get 1,000 by default, which reach rarer interleavings.
+set(name "catalogue: every scenario meets its expectations with the default seeds")
+holdfast_command_test(${name} long
+  holdfast run scenarios/catalogue --out ${CMAKE_CURRENT_BINARY_DIR}/sim-catalogue)
+set_tests_properties(${name} PROPERTIES PROCESSORS 2)
 set(name "catalogue: every scenario meets its expectations on real Redis")
 holdfast_command_test(${name} long
   holdfast run scenarios/catalogue --world live --out ${CMAKE_CURRENT_BINARY_DIR}/live-catalogue)
