@@ -18,7 +18,7 @@ target_link_libraries(holdfast_faults PUBLIC holdfast_format holdfast_history ho
 file(GLOB driver_sources CONFIGURE_DEPENDS process/*.cc resp/*.cc driver/*.cc)
 holdfast_library(holdfast_driver ${driver_sources})
 target_link_libraries(holdfast_driver PUBLIC holdfast_workload holdfast_sim nlohmann_json::nlohmann_json
-  PRIVATE Boost::headers fmt::fmt)
+  PRIVATE holdfast_reports Boost::headers fmt::fmt)
 
 # The client workload, which simulated and live runs share, and the runner for simulations.
 file(GLOB workload_sources CONFIGURE_DEPENDS workload/*.cc)

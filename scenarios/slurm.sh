@@ -9,6 +9,7 @@ usage: scenarios/slurm.sh SHARDS DIR HOLDFAST run|explore|sweep ARGUMENT...
 Submits those of the SHARDS (1 to 9999) that are not yet in DIR, and a job that merges them.
 Omit --shard, --jobs and --out. All nodes must see the working directory, DIR and HOLDFAST.
 SBATCH_OPTIONS adds options to both jobs, such as "--cpus-per-task=8 --time=30".
+MERGE_OPTIONS adds options to `holdfast merge`, such as "--baseline findings".
 TEXT
   exit 2
 fi
@@ -44,6 +45,6 @@ if [ -n "$missing" ]; then
 fi
 allow_exec=  # The merge does not trust this option in a shard file.
 if [[ " $* " == *" --allow-exec "* ]]; then allow_exec=--allow-exec; fi
-merge=$(submit "${1@Q} merge ${out@Q} $allow_exec" \
+merge=$(submit "${1@Q} merge ${out@Q} $allow_exec ${MERGE_OPTIONS:-}" \
   --job-name=holdfast-merge --output="$out/merge.log" "${dependency[@]}")
 echo "job $merge: merge, with its output in $out/merge.log"

@@ -60,10 +60,14 @@ class EdnReader {
         continue;
       }
       if (line[begin] == '"') return string_literal(begin);
+      if (line.compare(begin, 2, "#_") == 0) {  // Needs no delimiter.
+        at_ = begin + 2;
+        return "#_";
+      }
       at_ = line.find_first_of(" \t\r,;\"()[]{}", line[begin] == '\\' ? begin + 2 : begin);
-      at_ = line.compare(begin, 2, "#_") == 0 ? begin + 2 : std::max(at_, begin + 1);
+      at_ = std::max(at_, begin + 1);
       std::string text = line.substr(begin, at_ - begin);
-      if (text[0] != '#' || text == "#_" || text[1] == '#' || text[1] == '\'') return text;
+      if (text[0] != '#' || text[1] == '#' || text[1] == '\'') return text;
     }
   }
 

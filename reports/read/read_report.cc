@@ -1,7 +1,6 @@
 #include "reports/read/read_report.h"
 
 #include <algorithm>
-#include <cerrno>
 #include <filesystem>
 #include <fstream>
 #include <iterator>
@@ -11,6 +10,7 @@
 #include "reports/explain/explain.h"
 #include "reports/read/check_history.h"
 #include "reports/read/json_fields.h"
+#include "reports/render/output_files.h"
 
 namespace holdfast::report {
 namespace {
@@ -50,8 +50,14 @@ KindCount read_kind(const Json& json) {
   return count;
 }
 
+// Opens a file of an output folder. Fails for a symbolic link, which could lead to any of the
+// user's files, and for a FIFO, which could block.
+std::ifstream open_output(const fs::path& path) {
+  return std::ifstream(is_plain_file(path) ? path : fs::path(), std::ios::binary);
+}
+
 history::History read_history_file(const fs::path& path) {
-  std::ifstream file(path, std::ios::binary);
+  std::ifstream file = open_output(path);
   if (!file) throw ReportError{path, "cannot open the history file that report.json lists"};
   LineReader lines{file};
   try {
@@ -177,11 +183,10 @@ std::variant<Report, ReportError> read_report(const std::string& dir) {
   if (!fs::is_directory(dir, error))
     return ReportError{dir, "expected an output folder of `holdfast run`"};
   const std::string path = (fs::path(dir) / "report.json").string();
-  errno = 0;
-  std::ifstream file(path, std::ios::binary);
+  std::ifstream file = open_output(path);
   if (!file) {
-    return ReportError{path, "cannot be read (" + std::generic_category().message(errno) +
-                                 "); expected an output folder of `holdfast run`"};
+    return ReportError{
+        path, "cannot be read as a regular file; expected an output folder of `holdfast run`"};
   }
   const std::string text{std::istreambuf_iterator<char>(file), std::istreambuf_iterator<char>()};
   try {
@@ -208,7 +213,7 @@ std::set<std::string> violation_files(const std::string& dir) {
     }
   };
   try {
-    const Json json = Json::parse(std::ifstream(fs::path(dir) / "report.json"));
+    const Json json = Json::parse(open_output(fs::path(dir) / "report.json"));
     required_field(json, "holdfast_report");
     for_each_object(json, "scenarios", [&](const Json& one) {
       for_each_object(one, "violations", add_files);

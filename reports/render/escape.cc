@@ -1,7 +1,10 @@
 #include "reports/render/escape.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <bit>
+#include <cctype>
 #include <cstdint>
 
 namespace holdfast::report {
@@ -36,6 +39,24 @@ bool allowed_in_xml(std::uint32_t point) {
   if (point == 0x9 || point == 0xA || point == 0xD) return true;
   return point >= 0x20 && point != 0x7F && !(point >= 0x80 && point <= 0x9F) &&
          (point & 0xFFFEU) != 0xFFFE;
+}
+
+// Includes Unicode's line separators, and the characters that change the direction of text.
+bool is_control(std::uint32_t point) {
+  return point < 0x20 || (point >= 0x7F && point <= 0x9F) || (point >= 0x2028 && point <= 0x202E) ||
+         (point >= 0x2066 && point <= 0x2069);
+}
+
+// Returns true if a CI runner could read a command at `rest`, which follows the character `before`.
+// GitHub reads "::" at the start of a line, which wrapping can create, so only forms such as
+// std::string and [::1] stay. GitHub, Azure and TeamCity read "##NAME[" anywhere.
+bool starts_workflow_command(char before, std::string_view rest) {
+  if (rest.starts_with("::")) {
+    return std::isalnum(static_cast<unsigned char>(before)) == 0 && before != '[';
+  }
+  if (!rest.starts_with("##")) return false;
+  const std::size_t after_name = rest.find_first_not_of("abcdefghijklmnopqrstuvwxyz", 2);
+  return after_name != rest.npos && rest[after_name] == '[';
 }
 
 // Calls `put(character, code_point)` for each character. An invalid byte is passed as U+FFFD.
@@ -82,7 +103,7 @@ std::string escape_markdown(std::string_view text) {
   constexpr std::string_view kSpecial = "\\`*_[]<>|#~&";
   std::string out;
   each(text, [&](std::string_view character, std::uint32_t point) {
-    if (point < 0x20 || point == 0x7F) {
+    if (is_control(point)) {
       out += ' ';
       return;
     }
@@ -95,10 +116,20 @@ std::string escape_markdown(std::string_view text) {
 }
 
 std::string escape_terminal(std::string_view text) {
+  const std::string valid = valid_utf8(text);
+  std::string_view rest = valid;
+  char before = ' ';
   std::string out;
-  each(text, [&out](std::string_view character, std::uint32_t point) {
-    const bool control = point < 0x20 || (point >= 0x7F && point <= 0x9F);
-    out += control ? std::string_view("?") : character;
+  each(valid, [&](std::string_view character, std::uint32_t point) {
+    if (point == '\n' || point == '\t') {
+      out += point == '\n' ? "\\n" : "\\t";
+    } else if (is_control(point) || starts_workflow_command(before, rest)) {
+      out += point > 0xFF ? fmt::format("\\u{:04x}", point) : fmt::format("\\x{:02x}", point);
+    } else {
+      out += character;
+    }
+    before = character.back();
+    rest.remove_prefix(character.size());
   });
   return out;
 }

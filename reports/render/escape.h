@@ -12,7 +12,9 @@ namespace holdfast::report {
 std::string escape_markup(std::string_view text);
 // Escapes Markdown syntax and replaces line breaks with spaces.
 std::string escape_markdown(std::string_view text);
-// Replaces control characters, including ESC and line breaks, with "?".
+// Makes `text` one line that neither a terminal nor a CI runner interprets. Control characters, and
+// one character of each workflow command such as "::error::" or "##[group]", are written as in C:
+// \n, \x1b or \u202e. Escaping the result again does not change it.
 std::string escape_terminal(std::string_view text);
 // Returns a safe file name of 1 to 200 bytes that does not start with a dot. Bytes other than
 // letters, digits, '.', '_' and '-' become '-'.

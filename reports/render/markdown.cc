@@ -15,11 +15,10 @@ std::string md(std::string_view text) { return escape_markdown(text); }
 std::string code(std::string_view text) {
   std::size_t longest = 0;
   std::size_t run = 0;
-  std::string plain;
-  for (const char c : valid_utf8(text)) {
+  const std::string plain = escape_terminal(text);
+  for (const char c : plain) {
     run = c == '`' ? run + 1 : 0;
     longest = run > longest ? run : longest;
-    plain += static_cast<unsigned char>(c) < 0x20 ? ' ' : c;
   }
   const std::string fence(longest + 1, '`');
   const char* pad = longest > 0 ? " " : "";

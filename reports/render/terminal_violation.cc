@@ -21,7 +21,7 @@ constexpr std::size_t kLabel = 11;
 void append_labelled(Lines& lines, std::string_view label, std::string_view text,
                      std::size_t columns) {
   bool first = true;
-  for (const std::string& part : wrap(escape_terminal(text), columns - kLabel)) {
+  for (const std::string& part : wrap(text, columns - kLabel)) {
     lines.push_back(padded(first ? label : "", kLabel) + part);
     first = false;
   }
@@ -41,7 +41,7 @@ Lines cause_lines(const std::vector<Cause>& causes, std::size_t columns, std::si
     const std::size_t left = causes.size() - i - 1;
     const std::size_t allowed =
         max_lines > lines.size() + left ? max_lines - lines.size() - left : 1;
-    std::vector<std::string> parts = wrap(escape_terminal(causes[i].text), columns - kIndent);
+    std::vector<std::string> parts = wrap(causes[i].text, columns - kIndent);
     if (parts.size() > allowed) {
       parts.resize(allowed);
       parts.back() = shortened(parts.back() + "   ", columns - kIndent - 3) + "...";
@@ -77,13 +77,12 @@ std::string render_violation(const ScenarioResult& scenario, const ViolationRun&
   const Explanation& why = run.explanation;
   Lines head;
   for (const std::string& line :
-       wrap(escape_terminal(fmt::format("{}  {} ({})",
-                                        scenario.world == "serve" ? "POSSIBLE OVERLAP" : "VIOLATED",
-                                        scenario.name, run_text(scenario, run))),
+       wrap(fmt::format("{}  {} ({})", scenario.world == "serve" ? "POSSIBLE OVERLAP" : "VIOLATED",
+                        scenario.name, run_text(scenario, run)),
             columns)) {
     head.push_back(painted(line, "1;31", colour));
   }
-  for (const std::string& line : wrap(escape_terminal(why.sentence), columns)) {
+  for (const std::string& line : wrap(why.sentence, columns)) {
     head.push_back(painted(line, "1", colour));
   }
   append_labelled(

@@ -22,7 +22,9 @@ std::string_view head(std::string_view text, std::size_t count) {
 
 }  // namespace
 
-std::vector<std::string> wrap(std::string_view text, std::size_t columns) {
+std::vector<std::string> wrap(std::string_view untrusted, std::size_t columns) {
+  const std::string escaped = escape_terminal(untrusted);
+  std::string_view text = escaped;
   columns = std::max<std::size_t>(columns, 1);
   std::vector<std::string> lines;
   std::string line;
@@ -37,11 +39,11 @@ std::vector<std::string> wrap(std::string_view text, std::size_t columns) {
       std::string_view part = head(word, columns);
       const std::size_t seam = part.find_last_of("-/");
       if (seam != std::string_view::npos) part = part.substr(0, seam + 1);
-      lines.emplace_back(part);
+      lines.push_back(escape_terminal(part));
       word.remove_prefix(part.size());
     }
     if (!line.empty()) line += ' ';
-    line += word;
+    line += escape_terminal(word);  // The rest of a split word may start with "::".
   }
   if (!line.empty() || lines.empty()) lines.push_back(line);
   return lines;

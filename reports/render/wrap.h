@@ -8,9 +8,9 @@
 
 namespace holdfast::report {
 
-// Wraps text at spaces and returns at least one line. A word longer than `columns` is split, after
-// a '-' or '/' if possible.
-std::vector<std::string> wrap(std::string_view text, std::size_t columns);
+// Wraps text at spaces and returns at least one line, escaped as by escape_terminal(). A word
+// longer than `columns` is split, after a '-' or '/' if possible.
+std::vector<std::string> wrap(std::string_view untrusted, std::size_t columns);
 // Pads text with spaces on the right.
 std::string padded(std::string_view text, std::size_t columns);
 // Truncates text to `columns` characters. Truncated text ends with an ellipsis.

@@ -4,8 +4,6 @@
 
 #include <algorithm>
 #include <array>
-#include <cerrno>
-#include <cstring>
 #include <filesystem>
 #include <fstream>
 #include <iterator>
@@ -23,66 +21,44 @@
 #include "reports/render/junit.h"
 #include "reports/render/markdown.h"
 #include "reports/render/outcome.h"
+#include "reports/render/output_files.h"
 
 namespace holdfast::report {
 namespace {
 
 namespace fs = std::filesystem;
 
-std::string reason(int code) {
-  return code == 0 ? "the write failed" : std::generic_category().message(code);
-}
-
 std::string contents_of(const fs::path& path) {
-  std::error_code error;
-  if (!fs::is_regular_file(path, error)) return {};
+  if (!is_plain_file(path)) return {};
   std::ifstream file(path, std::ios::binary);
   return {std::istreambuf_iterator<char>(file), std::istreambuf_iterator<char>()};
 }
 
-// Writes files atomically by renaming a temporary file, and remembers the first error.
+// Writes and removes the files of one folder, and remembers the first error.
 class Files {
  public:
   explicit Files(fs::path dir) : dir_(std::move(dir)) {}
 
   bool write(const std::string& name, const std::string& contents) {
-    const fs::path part = dir_ / ("." + name + ".part");
     // Skip unchanged files, so that `holdfast report` does not rewrite its own input.
     if (contents_of(dir_ / name) == contents) return true;
-    errno = 0;
-    std::ofstream file(part, std::ios::binary | std::ios::trunc);
-    file.write(contents.data(), static_cast<std::streamsize>(contents.size()));
-    file.close();
-    std::error_code error;
-    if (!file) {
-      fail("write", name, errno);
-    } else if (fs::is_directory(dir_ / name, error)) {
-      fail("replace", name, EISDIR);
-    } else {
-      fs::rename(part, dir_ / name, error);
-      if (!error) return true;
-      fail("rename", name, error.value());
-    }
-    fs::remove(part, error);
-    return false;
+    const auto problem = write_file(dir_ / name, contents);
+    if (!problem_) problem_ = problem;
+    return !problem;
   }
 
   void remove(const std::string& name) {
     std::error_code error;
     if (fs::is_directory(dir_ / name, error)) return;
     fs::remove(dir_ / name, error);
-    if (error) fail("remove", name, error.value());
+    if (error && !problem_) {
+      problem_ = fmt::format("cannot remove {}: {}", (dir_ / name).string(), error.message());
+    }
   }
 
   const std::optional<std::string>& problem() const { return problem_; }
 
  private:
-  void fail(std::string_view what, const std::string& name, int code) {
-    if (!problem_) {
-      problem_ = fmt::format("cannot {} {}: {}", what, (dir_ / name).string(), reason(code));
-    }
-  }
-
   fs::path dir_;
   std::optional<std::string> problem_;
 };
@@ -99,11 +75,6 @@ std::string page_name(const ScenarioResult& scenario, const ViolationRun& run,
     name = fmt::format("{}-{}{}", stem, copy, ending);
   }
   return name;
-}
-
-std::string scenario_text(const ScenarioResult& scenario) {
-  if (!scenario.text.empty() || scenario.file.empty()) return scenario.text;
-  return contents_of(scenario.file);
 }
 
 std::string history_lines(const ViolationRun& run) {
@@ -135,7 +106,7 @@ bool write_violation(const ScenarioResult& scenario, const ViolationRun& run, Fi
   const std::string history = history_file(run);
   if (run.is_trace && !files.write(trace_file(run), render_chrome_trace(run))) return false;
   if (!files.write(history, history_lines(run))) return false;
-  if (files.write(page, render_html(scenario, run, scenario_text(scenario)))) return true;
+  if (files.write(page, render_html(scenario, run, scenario.text))) return true;
   files.remove(history);
   return false;
 }
@@ -143,12 +114,7 @@ bool write_violation(const ScenarioResult& scenario, const ViolationRun& run, Fi
 }  // namespace
 
 std::optional<std::string> write_reports(Report& report, const std::string& dir) {
-  std::error_code error;
-  fs::create_directories(dir, error);
-  if (error || !fs::is_directory(dir, error)) {
-    return fmt::format("cannot create the folder {}: {}", dir,
-                       error ? error.message() : "a file with this name exists");
-  }
+  if (auto problem = create_folder(dir)) return problem;
   std::vector<std::string> taken = {"index.html"};
   report.index_path = (fs::path(dir) / taken.front()).string();
   std::set<std::string> stale = violation_files(dir);
@@ -178,7 +144,7 @@ std::optional<std::string> write_reports(Report& report, const std::string& dir)
     for (const Overview& one : kOverviews) files.remove(one.name);
     write_overviews(report, files);
   }
-  if (!fs::exists(report.index_path, error)) report.index_path.clear();
+  if (!is_plain_file(report.index_path)) report.index_path.clear();
   return files.problem();
 }
 

@@ -21,15 +21,18 @@ int check_command(const Arguments& arguments) {
       R"(  {"client":"A","lock":"jobs","event":"acquired","time":12.5,"fencing_token":7})"
       "\nExit codes: 0 no violation, 1 violated, 2 malformed, 3 unproven overlap.\n\n"
       "example: holdfast check locks.jsonl --clock-skew 50ms\n\noptions");
-  std::string out, skew_text;
+  std::string skew_text;
   auto add = options.add_options();
-  add("out", po::value(&out)->default_value("reports-out/check"), "folder for the reports");
+  add("out", po::value<std::string>()->default_value("reports-out/check"),
+      "folder for the reports");
   add("clock-skew", po::value(&skew_text),
       "largest difference between a log's clocks (default: 0s)");
-  const auto [values, files] = parse_arguments("check", arguments, options);
+  const auto parsed = parse_arguments("check", arguments, options);
+  const auto& files = parsed.positional;
+  const std::string out = read_out(parsed.values);
   if (files.size() != 1) bad_input("check: expected one file; concatenate several logs");
   std::optional<history::Nanos> skew;
-  if (values.contains("clock-skew"))
+  if (parsed.values.contains("clock-skew"))
     skew = scenario::parse_duration(skew_text).value_or(Duration(-1)).count();
   if (skew && *skew < 0)
     bad_input("check: --clock-skew " + skew_text + ": expected 0s or more, as in 50ms");
@@ -45,22 +48,23 @@ int check_command(const Arguments& arguments) {
     std::signal(stop, SIG_DFL);  // There are no partial results.
   auto checked = report::check_history(file, skew);
   if (const auto* error = std::get_if<report::HistoryError>(&checked))
-    bad_input(
-        fmt::format("{}:{}: {}", files[0], error->line, report::escape_terminal(error->message)));
+    bad_input(fmt::format("{}:{}: {}", files[0], error->line, error->message));
   report::Report report{HOLDFAST_VERSION, {}};
   auto& result = report.scenarios.emplace_back(std::get<0>(std::move(checked)));
   result.name = path.stem();
   const auto problem = report::write_reports(report, out);
-  fmt::print("{}: {} ({})\n", files[0], result.verdict_text, result.description);
+  print(report::escape_terminal(
+            fmt::format("{}: {} ({})", files[0], result.verdict_text, result.description)) +
+        "\n");
   for (const report::InvariantCount& count : result.invariants) {
     const char* state = count.violated > 0 ? "violated" : count.held > 0 ? "held" : "not checked: ";
-    fmt::print("  {:<18} {}{}\n", check::name(count.invariant), state,
-               report::escape_terminal(count.not_checked_reason));
+    print(fmt::format("  {:<18} {}{}\n", check::name(count.invariant), state,
+                      report::escape_terminal(count.not_checked_reason)));
   }
-  fmt::print("\n");
+  print("\n");
   print_violations(result);
   if (problem) throw std::runtime_error(*problem);
-  fmt::print("report: {}\n", report.index_path);
+  print("report: " + report.index_path + "\n");
   return result.met ? kOk : result.violations.empty() ? kEnvironmentFailure : kNotMet;
 }
 

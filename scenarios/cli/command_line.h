@@ -7,6 +7,8 @@
 #include <string>
 #include <vector>
 
+#include "scenarios/cli/print.h"
+
 namespace holdfast::cli {
 
 inline constexpr int kOk = 0;
@@ -19,9 +21,9 @@ using Arguments = std::vector<std::string>;
 
 class Sharding;
 
-int run_command(const Arguments& arguments, const Sharding& sharding);
-int sweep_command(const Arguments& arguments, const Sharding& sharding);
-int explore_command(const Arguments& arguments, const Sharding& sharding);
+int run_command(const Arguments& arguments, Sharding& sharding);
+int sweep_command(const Arguments& arguments, Sharding& sharding);
+int explore_command(const Arguments& arguments, Sharding& sharding);
 int compare_command(const Arguments& arguments);
 int check_command(const Arguments& arguments);
 int list_command(const Arguments& arguments);
@@ -41,8 +43,6 @@ struct Exit {
   int code;
 };
 
-// Prints `problem`, if there is one, to stderr. Returns true if there is.
-bool print_error(const std::optional<std::string>& problem);
 // Prints an error and throws Exit{kBadInput}.
 [[noreturn]] void bad_input(const std::string& message);
 // Prints `problem`, if there is one, and throws Exit{kEnvironmentFailure}.
@@ -50,7 +50,7 @@ void exit_on_error(const std::optional<std::string>& problem);
 
 // Expands each argument to scenario files. An argument is a file, a folder (searched recursively)
 // or, if no such path exists, the name of a catalogue scenario. No arguments means the whole
-// catalogue. Throws Exit if an argument matches nothing.
+// catalogue. Throws Exit if an argument matches nothing, or if a link leads out of a folder.
 std::vector<std::string> scenario_files(const std::vector<std::string>& paths);
 
 }  // namespace holdfast::cli

@@ -4,13 +4,12 @@
 
 #include <algorithm>
 #include <array>
-#include <cstdio>
 #include <filesystem>
 #include <stdexcept>
 
 #include "reports/render/escape.h"
+#include "reports/render/output_files.h"
 #include "reports/render/write.h"
-#include "scenarios/cli/output_paths.h"
 #include "scenarios/cli/parse_arguments.h"
 #include "scenarios/cli/run_scenario.h"
 #include "scenarios/compare/matrix.h"
@@ -132,7 +131,7 @@ void run_cell(const compare::Matrix& matrix, compare::LockRow& row, compare::Cel
   if (!cell.scenario) return;
   const scenario::Scenario& scenario = *cell.scenario;
   // One job, because starting more driver processes would cost more than the few seeds do.
-  const RunOptions options{.paths = {}, .seeds = matrix.seeds, .jobs = 1};
+  const RunOptions options{.files = {}, .seeds = matrix.seeds, .jobs = 1};
   history::History run;
   report::Report report{HOLDFAST_VERSION, {}};
   report::ScenarioResult& result = report.scenarios.emplace_back(
@@ -148,6 +147,7 @@ void run_cell(const compare::Matrix& matrix, compare::LockRow& row, compare::Cel
     add_figures(run, std::span(row.cells).last<compare::kFigures>());
   if (row.setup.find(result.server) == std::string::npos)
     row.setup += " Server: " + result.server + ".";
+  exit_on_error(report::check_no_links(out, scenario.name));
   exit_on_error(report::write_reports(report, out + scenario.name));
   cell.page = (result.violations.empty() ? report.index_path : result.violations.front().html_path)
                   .substr(out.size());
@@ -156,25 +156,27 @@ void run_cell(const compare::Matrix& matrix, compare::LockRow& row, compare::Cel
 }  // namespace
 
 int compare_command(const Arguments& arguments) {
-  const auto [values, locks] = parse_arguments("compare", arguments, compare_options_description());
-  auto matrix =
-      plan_matrix(locks, values["fault"].as<Arguments>(), values.contains("alternatives"));
+  const auto parsed = parse_arguments("compare", arguments, compare_options_description());
+  const po::variables_map& values = parsed.values;
+  auto matrix = plan_matrix(parsed.positional, values["fault"].as<Arguments>(),
+                            values.contains("alternatives"));
   if (matrix.alternatives && !values["seeds"].defaulted())
     bad_input("compare: --alternatives runs each cell once, live; remove --seeds");
   matrix.seeds = *read_count(values, "seeds", 1);
-  const std::string out = std::filesystem::path(values["out"].as<std::string>()) / "compare/";
-  if (const auto problem = check_folder_writable(out)) bad_input(*problem);
+  const std::filesystem::path root = read_out(values);
+  const std::string out = root / "compare/";
+  if (const auto problem = report::create_folder(root, "compare")) bad_input(*problem);
   for (compare::LockRow& row : matrix.locks) {
-    fmt::print(stderr, "running {}\n", row.name);
+    print_note("running " + row.name);
     for (compare::Cell& cell : row.cells) {
       run_cell(matrix, row, cell, out);
       if (interrupted) return kInterrupted;
     }
   }
-  exit_on_error(write_file(out + "matrix.md", compare::render_markdown(matrix)));
-  exit_on_error(write_file(out + "index.html", compare::render_html(matrix)));
-  fmt::print("{}\nversions, options and fixes: {}index.html\n", compare::render_terminal(matrix),
-             out);
+  exit_on_error(report::write_file(out + "matrix.md", compare::render_markdown(matrix)));
+  exit_on_error(report::write_file(out + "index.html", compare::render_html(matrix)));
+  print(fmt::format("{}\nversions, options and fixes: {}index.html\n",
+                    compare::render_terminal(matrix), out));
   return kOk;
 }
 

@@ -4,20 +4,21 @@
 
 #include <algorithm>
 #include <chrono>
-#include <cstdio>
 #include <filesystem>
 #include <mutex>
 #include <set>
 
 #include "reports/explain/text.h"
+#include "reports/render/escape.h"
+#include "reports/render/output_files.h"
 #include "scenarios/cli/explore_options.h"
-#include "scenarios/cli/output_paths.h"
 #include "scenarios/cli/parse_arguments.h"
 #include "scenarios/cli/run_scenario.h"
 #include "scenarios/cli/sharding.h"
 #include "scenarios/explore/placements.h"
 #include "scenarios/explore/summary.h"
 #include "scenarios/format/parse.h"
+#include "scenarios/format/trust.h"
 #include "scenarios/workload/observer_bridge.h"
 
 namespace holdfast::explore {
@@ -45,11 +46,7 @@ class SearchProgress {
     shown_ = now;
     const std::string line = fmt::format("runs: {}  bugs: {}  design limits: {}",
                                          report::grouped(runs_), bugs_.size(), limits_.size());
-    show(line.c_str());
-    if (!terminal_) std::fprintf(stderr, "%s\n", line.c_str());
-  }
-  void show(const char* status) const {
-    if (terminal_) std::fprintf(stderr, "\r\033[K%s", status);
+    terminal_ ? show_status(line) : print_note(line);
   }
 
  private:
@@ -79,7 +76,14 @@ bool confirm_live(const explore::Subject& subject, explore::Finding& finding) {
     finding.live = "not run: " + reason.substr(0, reason.find(';'));
     return true;
   }
-  const auto result = run_live(std::get<scenario::Scenario>(parsed), RunOptions());
+
+  report::ScenarioResult result;
+  try {
+    result = run_live(std::get<scenario::Scenario>(parsed), RunOptions());
+  } catch (const scenario::NotPermitted& error) {
+    finding.live = std::string("not run: ") + error.what();
+    return true;
+  }
   const bool confirmed = std::ranges::any_of(result.invariants, [&](const auto& count) {
     return count.invariant == finding.violation.invariant && count.violated > 0;
   });
@@ -121,7 +125,7 @@ int print_findings(const ExploreOptions& options, const explore::SearchResult& r
     if (options.baseline) text += (known ? "known  " : "NEW    ") + finding.name + "\n";
     if (!known && (finding.violation.is_bug() || options.strict)) failed = true;
   }
-  std::fputs(text.c_str(), stdout);
+  print(text);
   return failed ? kNotMet : kOk;
 }
 
@@ -130,12 +134,12 @@ std::optional<std::string> write_pages(const ExploreOptions& options,
                                        const explore::SearchResult& result,
                                        const std::vector<explore::Finding>& findings) {
   const std::filesystem::path folder = std::filesystem::path(options.out) / "explore";
-  if (auto problem = check_folder_writable(folder)) return problem;
+  if (auto problem = report::create_folder(options.out, "explore")) return problem;
   const std::string& subject = options.subject.scenario.name;
   for (const auto& [file, page] : render_pages(subject, findings, result, options.search)) {
-    if (auto problem = write_file(folder / file, page)) return problem;
+    if (auto problem = report::write_file(folder / file, page)) return problem;
   }
-  fmt::print("report: {}/index.html\n", folder.string());
+  print("report: " + folder.string() + "/index.html\n");
   return std::nullopt;
 }
 
@@ -147,8 +151,7 @@ int conclude_search(const ExploreOptions& options, const explore::SearchResult& 
   if (was_interrupted) deadline = steady_clock::now() + std::chrono::seconds(2);
   explore::SearchOptions search = options.search;
   search.should_stop = [&] { return interrupted || steady_clock::now() >= deadline; };
-  const SearchProgress progress;
-  progress.show("shrinking the findings and testing fixes");
+  show_status("shrinking the findings and testing fixes");
   auto findings = make_findings(options.subject, result, search);
   archive_findings(options.subject, folder);
   bool failed = false;
@@ -156,14 +159,14 @@ int conclude_search(const ExploreOptions& options, const explore::SearchResult& 
     const std::string file = folder + "/" + finding.name + ".json";
     finding.run.reproduce =
         fmt::format("{} run {} --explain{}", program_name, file, allow_exec_option());
-    failed |= print_error(write_file(file, finding.text));
+    failed |= print_error(report::write_file(file, finding.text));
   }
   for (explore::Finding& finding : findings) {
     if (!options.confirm_live || was_interrupted || interrupted) break;
-    progress.show(("replaying " + finding.name + " on real Redis").c_str());
+    show_status("replaying " + finding.name + " on real Redis");
     if (!confirm_live(options.subject, finding)) failed = true;
   }
-  progress.show("");
+  show_status("");
   const int code = print_findings(options, result, findings, folder);
   failed |= print_error(write_pages(options, result, findings));
   if (was_interrupted || interrupted) return kInterrupted;
@@ -172,33 +175,33 @@ int conclude_search(const ExploreOptions& options, const explore::SearchResult& 
 
 void print_search_plan(const ExploreOptions& options) {
   const explore::Subject& subject = options.subject;
-  std::printf("Exploring %s with %s.\n", subject.scenario.name.c_str(),
-              subject.workload ? "the file's clients" : "generated clients");
+  print(fmt::format("Exploring {} with {}.\n", report::escape_terminal(subject.scenario.name),
+                    subject.workload ? "the file's clients" : "generated clients"));
   if (!subject.ignored.empty()) {
-    std::printf("The search replaces the file's %s.\n", report::listed(subject.ignored).c_str());
+    print("The search replaces the file's " + report::listed(subject.ignored) + ".\n");
   }
   const LockOptions& lock = subject.scenario.lock.options;
   if (const auto retries = lock.ttl / lock.retry; retries > 1'000) {
-    fmt::print(
+    print(fmt::format(
         "Runs are slow, because a waiter retries {} times per TTL. Lower lock.ttl or raise "
         "lock.retry with --set.\n",
-        retries);
+        retries));
   }
   if (options.search.exhaustive) {
-    std::printf("At every command and failpoint of a CLIENT, it tries these faults:\n");
+    print("At every command and failpoint of a CLIENT, it tries these faults:\n");
     for (const std::string& fault : fault_menu(subject, options.search.filter)) {
-      std::printf("  { %s }\n", fault.c_str());
+      print("  { " + fault + " }\n");
     }
   }
-  std::fflush(stdout);
 }
 
 }  // namespace
 
-int explore_command(const Arguments& arguments, const Sharding& sharding) {
-  const auto options = parse_explore_options(arguments, sharding.is_sharded());
+int explore_command(const Arguments& arguments, Sharding& sharding) {
+  const auto options = parse_explore_options(arguments, sharding);
   const std::string folder = std::filesystem::path(options.out) / "findings";
-  if (const auto problem = check_folder_writable(folder)) bad_input("--out: " + *problem);
+  if (const auto problem = report::create_folder(options.out, "findings"))
+    bad_input("--out: " + *problem);
   print_search_plan(options);
 
   // The last quarter of a time budget is for shrinking and for testing fixes. Drivers need half.
@@ -214,13 +217,17 @@ int explore_command(const Arguments& arguments, const Sharding& sharding) {
     share.should_stop = [&] { return interrupted || steady_clock::now() >= search_end; };
     share.on_run = [&](const auto& violation) { progress.add(violation); };
     nlohmann::json partial = explore::search(options.subject, share);
-    progress.show("");
+    show_status("");
     return partial;
   };
   const auto partials = sharding.collect({&options.subject.scenario, 1}, options.out, compute);
   explore::SearchResult result;
   for (const auto& partial : partials) {
     result.add(partial.get<explore::SearchResult>());
+  }
+  for (const auto& [group, example] : result.examples) {
+    const bool is_known = static_cast<std::size_t>(example.invariant) < check::kInvariants;
+    if (!is_known) throw explore::NotReproducible();  // A shard is forged.
   }
   return conclude_search(options, result, deadline, folder);
 }

@@ -70,7 +70,7 @@ void read_search_options(const po::variables_map& values, bool sharded, ExploreO
 }
 
 void read_subject(const ParsedArguments& parsed, ExploreOptions& options) {
-  const auto files = scenario_files(parsed.positional);
+  const auto& files = parsed.positional;
   if (files.size() != 1) bad_input("explore needs one scenario; see holdfast explore --help");
   const auto text = scenario::read_text_file(files.front());
   if (!text) bad_input(files.front() + ": the file cannot be read");
@@ -103,11 +103,11 @@ void read_fault_filter(const std::string& list, ExploreOptions& options) {
 
 }  // namespace
 
-ExploreOptions parse_explore_options(const Arguments& arguments, bool sharded) {
-  const auto parsed = parse_arguments("explore", arguments, explore_options_description());
+ExploreOptions parse_explore_options(const Arguments& arguments, Sharding& sharding) {
+  const auto parsed = sharding.parse("explore", arguments, explore_options_description());
   const po::variables_map& values = parsed.values;
   ExploreOptions options;
-  options.out = read_path(values, "out");
+  options.out = read_out(values);
   options.strict = values["strict"].as<bool>() || values.count("invariant");
   options.confirm_live = values["confirm-live"].as<bool>();
   if (values.count("baseline")) {
@@ -118,7 +118,7 @@ ExploreOptions parse_explore_options(const Arguments& arguments, bool sharded) {
       problem = "the search would add its findings to this folder; choose another --out";
     if (!problem.empty()) bad_input("--baseline " + folder + ": " + problem);
   }
-  read_search_options(values, sharded, options);
+  read_search_options(values, sharding.is_sharded(), options);
   read_subject(parsed, options);
   if (values.count("faults")) read_fault_filter(values["faults"].as<std::string>(), options);
   if (values["budget"].defaulted() && uses_drivers(options.subject.scenario))

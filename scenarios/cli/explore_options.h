@@ -20,6 +20,6 @@ struct ExploreOptions {
 };
 
 // Returns the options and the parsed file. Throws Exit after printing the help or an error.
-ExploreOptions parse_explore_options(const Arguments& arguments, bool sharded);
+ExploreOptions parse_explore_options(const Arguments& arguments, Sharding& sharding);
 
 }  // namespace holdfast::cli

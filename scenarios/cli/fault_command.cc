@@ -1,6 +1,7 @@
 // `holdfast fault` injects a fault into a running `holdfast serve`.
+#include <fmt/format.h>
+
 #include <chrono>
-#include <cstdio>
 
 #include "scenarios/cli/command_line.h"
 #include "scenarios/live/backends/redis/command_connection.h"
@@ -14,11 +15,11 @@ namespace {
 constexpr auto kReplyTimeout = std::chrono::seconds(10);
 
 int print_fault_help() {
-  std::printf(
-      "usage: holdfast fault [--control PATH] 'FAULT'\n"
-      "Injects a fault into a `holdfast serve` process on this machine.\n\n%s\n"
-      "example: holdfast fault 'clock n1 +10s'\n",
-      serve::FaultCommandHandler::help().c_str());
+  print(
+      fmt::format("usage: holdfast fault [--control PATH] 'FAULT'\n"
+                  "Injects a fault into a `holdfast serve` process on this machine.\n\n{}\n"
+                  "example: holdfast fault 'clock n1 +10s'\n",
+                  serve::FaultCommandHandler::help()));
   return kOk;
 }
 
@@ -31,7 +32,7 @@ std::string find_control_socket() {
         "fault: no `holdfast serve` is running for this user; start one or pass --control PATH");
   }
   print_error("fault: several `holdfast serve` processes are running; choose one:");
-  for (const auto& path : served) std::fprintf(stderr, "  --control %s\n", path.c_str());
+  for (const auto& path : served) print_note("  --control " + path);
   throw Exit{kBadInput};
 }
 
@@ -43,8 +44,7 @@ int send_fault(const std::string& path, const Command& words) {
     const bool code = reply->text.starts_with("ERR ");
     bad_input("fault: " + reply->text.substr(code ? 4 : 0));
   }
-  std::fputs(reply->text.c_str(), stdout);
-  if (reply->text.empty() || reply->text.back() != '\n') std::fputs("\n", stdout);
+  print(reply->text.ends_with('\n') ? reply->text : reply->text + "\n");
   return kOk;
 }
 

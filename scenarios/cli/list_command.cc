@@ -1,8 +1,10 @@
 // `holdfast list` prints scenarios, grouped by topic folder.
-#include <cstdio>
+#include <fmt/format.h>
+
 #include <filesystem>
 #include <map>
 
+#include "reports/render/escape.h"
 #include "scenarios/cli/command_line.h"
 #include "scenarios/cli/parse_arguments.h"
 #include "scenarios/format/nearest_name.h"
@@ -30,6 +32,8 @@ source prefixes (scenarios/catalogue/README.md lists every id):
     conformance measured behaviour of Redis 7.0.15 (a case in tests/conformance)
     A           a claim or example from one of three tutorials on Redis locks)";
 
+void print_escaped_line(const std::string& line) { print(report::escape_terminal(line) + "\n"); }
+
 void print_details(const Scenario& scenario) {
   std::vector<std::string> broken;
   for (const auto& [invariant, expectation] : scenario.expect) {
@@ -40,10 +44,10 @@ void print_details(const Scenario& scenario) {
   std::vector<std::string> worlds;
   if (scenario.sim) worlds.emplace_back("sim");
   if (scenario.live) worlds.emplace_back("live");
-  std::printf("    expects %s\n", broken.empty() ? "all invariants hold" : join(broken).c_str());
-  std::printf("    source  %s\n", join(scenario.source).c_str());
-  std::printf("    worlds  %s\n", join(worlds).c_str());
-  std::printf("    file    %s\n", scenario.file.c_str());
+  print_escaped_line("    expects " + (broken.empty() ? "all invariants hold" : join(broken)));
+  print_escaped_line("    source  " + join(scenario.source));
+  print_escaped_line("    worlds  " + join(worlds));
+  print_escaped_line("    file    " + scenario.file);
 }
 
 }  // namespace
@@ -51,7 +55,7 @@ void print_details(const Scenario& scenario) {
 int list_command(const Arguments& arguments) {
   for (const auto& argument : arguments) {
     if (argument == "--help") {
-      std::puts(kListHelp);
+      print(kListHelp + std::string("\n"));
       return kOk;
     }
     if (argument.starts_with("-")) bad_input("list: unknown option " + argument);
@@ -69,9 +73,10 @@ int list_command(const Arguments& arguments) {
     }
   }
   for (const auto& [topic, scenarios] : topics) {
-    std::printf("%s%s:\n", topic == topics.begin()->first ? "" : "\n", topic.c_str());
+    if (topic != topics.begin()->first) print("\n");
+    print_escaped_line(topic + ":");
     for (const Scenario& scenario : scenarios) {
-      std::printf("  %-36s  %s\n", scenario.name.c_str(), scenario.description.c_str());
+      print_escaped_line(fmt::format("  {:<36}  {}", scenario.name, scenario.description));
       if (files.size() == 1) print_details(scenario);
     }
   }

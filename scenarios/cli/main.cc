@@ -1,39 +1,27 @@
 // The entry point of the `holdfast` program.
-#include <poll.h>
-#include <unistd.h>
+#include <fmt/format.h>
 
+#include <algorithm>
 #include <array>
-#include <cerrno>
 #include <csignal>
-#include <cstdio>
 #include <cstdlib>
 #include <exception>
 #include <string>
 #include <string_view>
-#include <system_error>
 #include <variant>
 
 #include "scenarios/cli/command_line.h"
 #include "scenarios/cli/parse_arguments.h"
 #include "scenarios/cli/sharding.h"
 #include "scenarios/driver/description.h"
+#include "scenarios/explore/shrink.h"
+#include "scenarios/format/trust.h"
 #include "scenarios/live/client/live_client.h"
 
 namespace holdfast::cli {
 
 std::atomic<bool> interrupted{false};
 std::string program_name = "holdfast";
-
-bool print_error(const std::optional<std::string>& problem) {
-  if (!problem) return false;
-  // Errors quote misplaced arguments, which may be URLs with credentials.
-  std::string text = *problem;
-  const std::size_t first = text.find("://");
-  const std::size_t last = text.rfind('@');
-  if (last != text.npos && first < last) text.replace(first, last - first, "://***");
-  std::fprintf(stderr, "holdfast: %s\n", text.c_str());
-  return true;
-}
 
 void bad_input(const std::string& message) {
   print_error(message);
@@ -47,7 +35,7 @@ void exit_on_error(const std::optional<std::string>& problem) {
 namespace {
 
 using PlainCommand = int (*)(const Arguments&);
-using ShardedCommand = int (*)(const Arguments&, const Sharding&);
+using ShardedCommand = int (*)(const Arguments&, Sharding&);
 
 int merge_command(const Arguments& arguments);
 
@@ -80,27 +68,37 @@ int merge_command(const Arguments& arguments) {
       "executable.\n\noptions");
   auto add = options.add_options();
   add("out", po::value<std::string>(), "folder for the reports (default: the first DIR)");
-  add("allow-exec", kAllowExecHelp);
-  const auto [values, folders] = parse_arguments("merge", arguments, options);
-  const auto sharding = Sharding::from_folders(folders);
-  const std::string& name = sharding.command().at(0);
-  Arguments original{"--out",
-                     values.contains("out") ? values["out"].as<std::string>() : folders[0]};
-  original.insert(original.end(), sharding.command().begin() + 1, sharding.command().end());
-  for (const auto& row : kCommands) {
-    if (row.name == name) return std::get<ShardedCommand>(row.run)(original, sharding);
+  add("junit", po::value<std::string>(), "as for run");
+  add("json", po::value<std::string>(), "as for run");
+  add("baseline", po::value<std::string>(), "as for explore");
+  add("confirm-live", "as for explore");
+  add("allow-exec", "trust the shards and their scenarios, which may then run any program");
+  ParsedArguments parsed = parse_arguments("merge", arguments, options);
+  auto sharding = Sharding::from_folders(parsed.positional);
+  if (!parsed.values.contains("out")) parsed.options.push_back("--out=" + parsed.positional[0]);
+
+  const auto* const row = std::ranges::find(kCommands, sharding.command_name(), &CommandRow::name);
+  if (row == kCommands.end() || !std::holds_alternative<ShardedCommand>(row->run)) {
+    bad_input("merge: the shards are not from run, explore or sweep");
   }
-  bad_input("merge: the shards name the unknown command '" + name + "'");
+  constexpr const char* kDamaged = "merge: the results in the shards are damaged; rerun the shards";
+  try {
+    return std::get<ShardedCommand>(row->run)(parsed.options, sharding);
+  } catch (const nlohmann::json::exception&) {
+    bad_input(kDamaged);
+  } catch (const explore::NotReproducible&) {
+    bad_input(kDamaged);
+  }
 }
 
 void print_help() {
-  std::printf(
+  print(
       "Holdfast tests Redis locks under faults, in simulation and on real servers.\n"
       "\nusage: holdfast COMMAND [options]\n       holdfast COMMAND --help\n\n");
   for (const auto& row : kCommands) {
-    std::printf("  %-8s %s\n", std::string(row.name).c_str(), std::string(row.what).c_str());
+    print(fmt::format("  {:<8} {}\n", row.name, row.what));
   }
-  std::printf(
+  print(
       "\nexample: holdfast run gc-pause --explain\n"
       "\nexit codes: 0 all expectations met, 1 an expectation was not met, 2 bad usage or input,\n"
       "            3 environment failure (Redis, a port or the disk), 130 interrupted\n");
@@ -116,27 +114,10 @@ int dispatch(const std::string& command, const Arguments& rest) {
   for (const auto& row : kCommands) {
     if (row.name != command) continue;
     if (const auto* plain = std::get_if<PlainCommand>(&row.run)) return (*plain)(rest);
-    return std::get<ShardedCommand>(row.run)(rest, Sharding::from_arguments(command, rest));
+    Sharding sharding;
+    return std::get<ShardedCommand>(row.run)(rest, sharding);
   }
   bad_input("unknown command '" + command + "'; see holdfast --help");
-}
-
-// Flushes stdout and turns a write error into exit code 3. A closed pipe, as in `holdfast list |
-// head`, is not an error.
-int with_output_checked(int code) {
-  errno = 0;
-  if (std::fflush(stdout) == 0 && std::ferror(stdout) == 0) return code;
-  if (errno == 0) {  // An earlier write failed. Write again to get its errno.
-    std::fputc('\n', stdout);
-    std::fflush(stdout);
-  }
-  const int reason = errno;
-  pollfd out{STDOUT_FILENO, POLLOUT, 0};
-  poll(&out, 1, 0);
-  if (reason == EPIPE || (out.revents & POLLERR) != 0) return code;
-  const std::string why = reason == 0 ? "" : ": " + std::generic_category().message(reason);
-  std::fprintf(stderr, "holdfast: cannot write to standard output%s\n", why.c_str());
-  return code == kOk || code == kNotMet ? kEnvironmentFailure : code;
 }
 
 int run(const Arguments& all) {
@@ -145,15 +126,18 @@ int run(const Arguments& all) {
     return all.empty() ? kBadInput : kOk;
   }
   if (all[0] == "--version") {
-    std::printf("holdfast %s\n", HOLDFAST_VERSION);
+    print("holdfast " HOLDFAST_VERSION "\n");
     return kOk;
   }
   try {
     return dispatch(all[0], Arguments(all.begin() + 1, all.end()));
   } catch (const Exit& exit) {
     return exit.code;
+  } catch (const scenario::NotPermitted& error) {
+    print_error(error.what());
+    return kBadInput;
   } catch (const std::exception& error) {
-    std::fprintf(stderr, "holdfast: %s\n", error.what());
+    print_note(std::string("holdfast: ") + error.what());
     const auto* const failure = dynamic_cast<const driver::Failure*>(&error);
     return failure != nullptr ? failure->exit_code : kEnvironmentFailure;
   }
@@ -168,5 +152,7 @@ int main(int argc, char** argv) {
   std::signal(SIGTERM, on_signal);
   std::signal(SIGPIPE, SIG_IGN);
   if (argc > 0) program_name = argv[0];
-  return with_output_checked(run(Arguments(argv + 1, argv + argc)));
+  const int code = run(Arguments(argv + 1, argv + argc));
+  const bool output_lost = print_error(output_error());
+  return output_lost && (code == kOk || code == kNotMet) ? kEnvironmentFailure : code;
 }

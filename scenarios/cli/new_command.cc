@@ -1,11 +1,12 @@
 // `holdfast new` prints a commented starter scenario.
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <cctype>
-#include <cstdio>
 #include <filesystem>
 #include <stdexcept>
 
-#include "scenarios/cli/output_paths.h"
+#include "reports/render/output_files.h"
 #include "scenarios/cli/parse_arguments.h"
 #include "scenarios/driver/description.h"
 #include "scenarios/format/starter.h"
@@ -20,15 +21,14 @@ int write_driver_starter(const std::string& name, const std::string& language) {
   const std::string code = name + extension;
   const std::string json = name + ".json";
   for (const std::string& file : {code, json}) {
-    if (std::filesystem::exists(file))
+    if (exists(std::filesystem::symlink_status(file)))
       bad_input("new: " + file + " already exists; choose another name");
   }
   std::filesystem::copy_file(driver::drivers_folder() / language / ("starter" + extension), code);
-  exit_on_error(write_file(json, scenario::starter_scenario(name, code)));
-  std::printf("Wrote %s and %s. Put your lock into the first, then try:\n", code.c_str(),
-              json.c_str());
+  exit_on_error(report::write_file(json, scenario::starter_scenario(name, code)));
+  print(fmt::format("Wrote {} and {}. Put your lock into the first, then try:\n", code, json));
   for (const char* command : {"run", "explore"})
-    std::printf("  %s %s %s --allow-exec\n", program_name.c_str(), command, json.c_str());
+    print(fmt::format("  {} {} {} --allow-exec\n", program_name, command, json));
   return kOk;
 }
 
@@ -42,7 +42,7 @@ int new_command(const Arguments& arguments) {
   auto add = options.add_options();
   add("driver", po::value<std::string>(),
       "instead, write NAME.json and a driver for your own lock code (default NAME: mylock)");
-  auto [values, names] = parse_arguments("new", arguments, options);
+  auto [values, names, given] = parse_arguments("new", arguments, options);
   if (names.empty() && values.contains("driver")) names = {"mylock"};
   if (names.size() != 1) bad_input("usage: holdfast new NAME [--driver node|python]");
   const std::string& name = names[0];
@@ -54,7 +54,7 @@ int new_command(const Arguments& arguments) {
   }
   if (values.contains("driver"))
     return write_driver_starter(name, values["driver"].as<std::string>());
-  std::fputs(scenario::starter_scenario(name).c_str(), stdout);
+  print(scenario::starter_scenario(name));
   return kOk;
 }
 

@@ -3,15 +3,15 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <iostream>
+#include <sstream>
 #include <thread>
-#include <utility>
 
-#include "scenarios/driver/description.h"
+#include "reports/render/output_files.h"
 #include "scenarios/format/duration.h"
 #include "scenarios/format/enum_names.h"
 #include "scenarios/format/nearest_name.h"
 #include "scenarios/format/overrides.h"
+#include "scenarios/format/trust.h"
 
 namespace holdfast::cli {
 
@@ -31,24 +31,29 @@ ParsedArguments parse_arguments(const std::string& command, const Arguments& arg
   po::positional_options_description positional;
   positional.add("positional", -1);
   try {
-    po::store(po::command_line_parser(arguments).options(all).positional(positional).run(),
-              parsed.values);
+    const auto given = po::command_line_parser(arguments).options(all).positional(positional).run();
+    po::store(given, parsed.values);
     po::notify(parsed.values);
+    for (const po::option& option : given.options) {
+      if (option.string_key == "positional") continue;
+      const std::string value = option.value.empty() ? "" : "=" + option.value.front();
+      parsed.options.push_back("--" + option.string_key + value);
+    }
   } catch (const po::error& error) {
     bad_input(command + ": " + error.what() + "; holdfast " + command +
               " --help lists the options");
   }
   if (parsed.values.count("help") != 0) {
-    std::cout << options;
+    std::ostringstream help;
+    help << options;
+    print(help.str());
     throw Exit{kOk};
   }
-  // Only the user's own command line counts, not the one that `merge` then reads from a file.
-  static bool from_user = true;
-  if (std::exchange(from_user, false) && parsed.values.contains("allow-exec")) driver::allow_exec();
+  if (parsed.values.contains("allow-exec")) scenario::allow_exec();
   return parsed;
 }
 
-const char* allow_exec_option() { return driver::is_exec_allowed() ? " --allow-exec" : ""; }
+const char* allow_exec_option() { return scenario::is_exec_allowed() ? " --allow-exec" : ""; }
 
 std::optional<std::uint64_t> read_count(const po::variables_map& values, const std::string& name,
                                         std::uint64_t min, std::uint64_t max) {
@@ -70,6 +75,13 @@ std::string read_path(const po::variables_map& values, const std::string& name) 
   return path;
 }
 
+std::string read_out(const po::variables_map& values) {
+  std::string out = read_path(values, "out");
+  if (!values["out"].defaulted()) return out;
+  if (const auto problem = report::check_no_links("", out)) bad_input(*problem);
+  return out;
+}
+
 std::optional<check::Invariant> read_invariant(const po::variables_map& values) {
   if (!values.contains("invariant")) return std::nullopt;
   const auto& name = values["invariant"].as<std::string>();
@@ -77,11 +89,6 @@ std::optional<check::Invariant> read_invariant(const po::variables_map& values) 
   if (found < check::kInvariants) return static_cast<check::Invariant>(found);
   bad_input("--invariant " + name + ": no such invariant" +
             scenario::suggestion(name, scenario::invariant_names()));
-}
-
-bool print_all(const std::vector<scenario::ParseError>& messages) {
-  for (const auto& message : messages) std::cerr << message.text() << '\n';
-  return !messages.empty();
 }
 
 std::map<std::string, std::string> read_overrides(const po::variables_map& values) {

@@ -28,6 +28,7 @@ void validate(boost::any& result, const std::vector<std::string>& texts, Count*,
 struct ParsedArguments {
   po::variables_map values;
   std::vector<std::string> positional;
+  Arguments options;  // Those that were given, unabbreviated: "--seeds=5" or "--explain".
 };
 
 // Adds --help to `options` and parses the arguments. This function and the read_ functions throw
@@ -41,13 +42,14 @@ std::optional<std::uint64_t> read_count(const po::variables_map& values, const s
 unsigned read_jobs(const po::variables_map& values);  // The default is one per core.
 // Returns a path option that has a default. Only the default may be empty.
 std::string read_path(const po::variables_map& values, const std::string& name);
+// Returns --out. The default must not be a symbolic link, because the user did not choose its
+// target.
+std::string read_out(const po::variables_map& values);
 std::optional<check::Invariant> read_invariant(const po::variables_map& values);
 
-// Prints errors or warnings to stderr. Returns true if there are any.
-bool print_all(const std::vector<scenario::ParseError>& messages);
-
 inline constexpr const char* kAllowExecHelp =
-    "let the scenario run drivers that are not shipped, with your permissions";
+    "trust the scenario: let it run drivers that are not shipped, read any file and send any Redis "
+    "command";
 
 // Returns " --allow-exec" if the user passed that option, or "".
 const char* allow_exec_option();

@@ -3,11 +3,11 @@
 #include <sys/ioctl.h>
 #include <unistd.h>
 
-#include <cstdio>
 #include <cstdlib>
 #include <string_view>
 
 #include "reports/render/terminal.h"
+#include "scenarios/cli/print.h"
 #include "scenarios/format/duration.h"
 
 namespace holdfast::cli {
@@ -25,8 +25,6 @@ std::size_t terminal_columns() {
   return report::kTerminalColumns;
 }
 
-void print(const std::string& text) { std::fputs(text.c_str(), stdout); }
-
 bool use_colour() {
   // NOLINTNEXTLINE(concurrency-mt-unsafe): one thread
   return isatty(STDOUT_FILENO) != 0 && std::getenv("NO_COLOR") == nullptr;
@@ -36,7 +34,6 @@ bool use_colour() {
 
 void print_line(const report::ScenarioResult& result, std::size_t name_width) {
   print(render_line(result, name_width, use_colour()));
-  std::fflush(stdout);
 }
 
 void print_violations(const report::ScenarioResult& result) {

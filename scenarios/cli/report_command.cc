@@ -39,7 +39,9 @@ int regenerate(const std::string& dir, const std::string& out, bool explain) {
 }  // namespace
 
 int report_command(const Arguments& arguments) {
-  const auto [values, dirs] = parse_arguments("report", arguments, report_options_description());
+  const auto parsed = parse_arguments("report", arguments, report_options_description());
+  const po::variables_map& values = parsed.values;
+  const auto& dirs = parsed.positional;
   if (dirs.size() != 1) {
     bad_input("report: expected one folder; holdfast report --help shows an example");
   }

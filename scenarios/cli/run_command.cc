@@ -2,15 +2,18 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <cstdio>
+#include <cerrno>
+#include <filesystem>
+#include <fstream>
 #include <mutex>
 #include <utility>
 
+#include "reports/render/escape.h"
 #include "reports/render/json.h"
 #include "reports/render/junit.h"
+#include "reports/render/output_files.h"
 #include "reports/render/write.h"
 #include "scenarios/cli/command_line.h"
-#include "scenarios/cli/output_paths.h"
 #include "scenarios/cli/parse_arguments.h"
 #include "scenarios/cli/print_report.h"
 #include "scenarios/cli/run_options.h"
@@ -19,6 +22,7 @@
 #include "scenarios/explore/search.h"
 #include "scenarios/format/parse.h"
 #include "scenarios/format/scale.h"
+#include "scenarios/format/trust.h"
 #include "scenarios/live/backends/redis/existing_servers.h"
 #include "scenarios/runner/expected_milestones.h"
 #include "scenarios/runner/negative_controls.h"
@@ -31,10 +35,10 @@ using scenario::Scenario;
 namespace {
 
 // Parses all files and prints their errors and warnings. Throws Exit if any file is invalid.
-std::vector<Scenario> parse_all(const std::vector<std::string>& files, const RunOptions& options) {
+std::vector<Scenario> parse_all(const RunOptions& options) {
   std::vector<Scenario> scenarios;
   bool failed = false;
-  for (const auto& file : files) {
+  for (const auto& file : options.files) {
     const auto worlds = options.live || options.overrides.empty() ? scenario::Worlds::as_written
                                                                   : scenario::Worlds::sim_only;
     auto result = scenario::parse_file(file, options.overrides, worlds);
@@ -80,7 +84,7 @@ bool validate_scenarios(const std::vector<Scenario>& scenarios, const RunOptions
     for (const auto& control : scenario.negative_controls) {
       const auto parsed = runner::parse_control(scenario, control);
       if (const auto* errors = std::get_if<std::vector<scenario::ParseError>>(&parsed)) {
-        std::fprintf(stderr, "%s\n", errors->front().text().c_str());
+        print_all({errors->front()});
         good = false;
       } else if (runs) {
         Scenario variant = std::get<Scenario>(parsed);
@@ -93,7 +97,7 @@ bool validate_scenarios(const std::vector<Scenario>& scenarios, const RunOptions
       good &= !print_all(live::validate_for_existing_servers(scenario, options.redis));
     }
     if (const auto refused = check_live_scale(scenario, options)) {
-      std::fprintf(stderr, "%s\n", refused->c_str());
+      print_note(report::escape_terminal(*refused));
       good = false;
     }
   }
@@ -159,26 +163,48 @@ int exit_code(const report::Report& report, bool write_failed) {
   return code;
 }
 
+// Writes the file of --junit or --json in place, because it may be a device such as /dev/stdout.
+// Returns an error message, or nullopt.
+std::optional<std::string> write_copy(const std::string& path, const std::string& text,
+                                      std::ios::openmode mode = std::ios::trunc) {
+  std::ofstream file(path, std::ios::binary | mode);
+  file << text;
+  file.close();
+  if (file) return std::nullopt;
+  return "cannot write " + path + ": " + std::generic_category().message(errno);
+}
+
+// Checks that write_copy() will succeed, and will follow no link below the output folder `out`.
+std::optional<std::string> check_copy_path(const std::filesystem::path& path,
+                                           const std::filesystem::path& out) {
+  std::filesystem::path folder;
+  for (const auto& part : absolute(path)) {
+    auto problem = report::check_no_links(folder, part);
+    if (problem && scenario::is_below(folder, out)) return problem;
+    folder /= part;
+  }
+  return write_copy(path, "", std::ios::app);
+}
+
 int write_results(report::Report& report, const RunOptions& options) {
   bool failed = print_error(report::write_reports(report, options.out));
   if (!options.junit.empty())
-    failed |= print_error(write_file(options.junit, render_junit(report)));
-  if (!options.json.empty()) failed |= print_error(write_file(options.json, render_json(report)));
+    failed |= print_error(write_copy(options.junit, render_junit(report)));
+  if (!options.json.empty()) failed |= print_error(write_copy(options.json, render_json(report)));
   print_report(report, options.explain);
   return exit_code(report, failed);
 }
 
 }  // namespace
 
-int run_command(const Arguments& arguments, const Sharding& sharding) {
-  const auto options = parse_run_options(arguments);
-  const auto files = scenario_files(options.paths);
-  auto scenarios = parse_all(files, options);
+int run_command(const Arguments& arguments, Sharding& sharding) {
+  const auto options = parse_run_options(arguments, sharding);
+  auto scenarios = parse_all(options);
   for (Scenario& one : scenarios) one.max_events = options.max_events.value_or(one.max_events);
   if (!validate_scenarios(scenarios, options)) return kBadInput;
-  exit_on_error(check_folder_writable(options.out));
+  exit_on_error(report::create_folder(options.out));
   for (const std::string& file : {options.junit, options.json}) {
-    if (!file.empty()) exit_on_error(check_file_writable(file));
+    if (!file.empty()) exit_on_error(check_copy_path(file, options.out));
   }
   Sharding::Partials saved;
   if (sharding.is_sharded()) {

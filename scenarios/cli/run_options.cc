@@ -85,9 +85,10 @@ std::optional<std::string> read_servers(const po::variables_map& values, RunOpti
 
 }  // namespace
 
-RunOptions parse_run_options(const Arguments& arguments) {
-  const auto [values, paths] = parse_arguments("run", arguments, run_options_description());
-  RunOptions options{paths, read_overrides(values)};
+RunOptions parse_run_options(const Arguments& arguments, Sharding& sharding) {
+  const auto parsed = sharding.parse("run", arguments, run_options_description());
+  const po::variables_map& values = parsed.values;
+  RunOptions options{parsed.positional, read_overrides(values)};
   const auto world = values["world"].as<std::string>();
   if (world != "sim" && world != "live" && world != "both") {
     bad_input("--world " + world + ": expected sim, live or both");
@@ -102,7 +103,7 @@ RunOptions parse_run_options(const Arguments& arguments) {
               ": the last seed would exceed 2^64 - 1; use a smaller value");
   }
   if (values.count("jobs")) options.jobs = read_jobs(values);
-  options.out = read_path(values, "out");
+  options.out = read_out(values);
   options.junit = read_path(values, "junit");
   options.json = read_path(values, "json");
   if (values.count("scale")) {

@@ -15,7 +15,7 @@ namespace holdfast::cli {
 inline constexpr std::uint64_t kDefaultSeeds = 1000;  // For simulated runs.
 
 struct RunOptions {
-  std::vector<std::string> paths;
+  std::vector<std::string> files;                     // The scenarios.
   std::map<std::string, std::string> overrides = {};  // From --set.
   bool sim = true;
   bool live = false;
@@ -34,6 +34,6 @@ struct RunOptions {
 };
 
 // Returns the options. Throws Exit after printing the help text or an error.
-RunOptions parse_run_options(const Arguments& arguments);
+RunOptions parse_run_options(const Arguments& arguments, Sharding& sharding);
 
 }  // namespace holdfast::cli

@@ -35,9 +35,9 @@ double seconds_since(std::chrono::steady_clock::time_point start) {
 }
 
 std::string command(const Scenario& scenario) {
-  return fmt::format(
-      "{} run {}", program_name,
-      scenario.file + scenario::as_options(scenario.overrides) + allow_exec_option());
+  return fmt::format("{} run {}", program_name,
+                     scenario::shell_word(scenario.file) +
+                         scenario::as_options(scenario.overrides) + allow_exec_option());
 }
 
 std::string reproduce_simulated(const Scenario& scenario, std::uint64_t seed) {

@@ -4,6 +4,7 @@
 #include "scenarios/format/catalogue_files.h"
 #include "scenarios/format/file_text.h"
 #include "scenarios/format/nearest_name.h"
+#include "scenarios/format/trust.h"
 
 namespace holdfast::cli {
 namespace {
@@ -40,6 +41,14 @@ std::vector<std::string> catalogue_matches(const std::string& name) {
   return files;
 }
 
+// A folder from a stranger may link to the user's own files, which parse errors would then quote.
+void check_links(const std::vector<std::string>& files, const std::string& folder) {
+  for (const std::string& file : files) {
+    if (scenario::is_exec_allowed() || scenario::is_below(file, folder)) continue;
+    bad_input(file + " links to a file outside its folder; copy that file, or pass --allow-exec");
+  }
+}
+
 }  // namespace
 
 std::vector<std::string> scenario_files(const std::vector<std::string>& paths) {
@@ -52,6 +61,7 @@ std::vector<std::string> scenario_files(const std::vector<std::string>& paths) {
     if (!is_folder && found.empty()) found = catalogue_matches(path);
     if (found.empty() && !is_folder) bad_input(unknown_scenario(path));
     if (found.empty()) bad_input(path + ": no scenario files (*.json) can be read in this folder");
+    if (is_folder) check_links(found, path);
     files.insert(files.end(), found.begin(), found.end());
   }
   return files;

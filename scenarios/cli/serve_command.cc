@@ -2,7 +2,6 @@
 #include <uv.h>
 
 #include <boost/program_options.hpp>
-#include <cstdio>
 #include <system_error>
 
 #include "reports/render/write.h"
@@ -67,10 +66,7 @@ class StopOnSignal {
   uv_signal_t signals_[2] = {};
 };
 
-void print_event(const std::string& line) {
-  std::puts(line.c_str());
-  std::fflush(stdout);
-}
+void print_event(const std::string& line) { print(line + "\n"); }
 
 int serve(const scenario::Scenario& scenario, const serve::ServiceOptions& options) {
   detail::LoopCore core;
@@ -128,10 +124,10 @@ int serve_file(const std::string& file, const po::variables_map& values) {
 }  // namespace
 
 int serve_command(const Arguments& arguments) {
-  const auto [values, names] = parse_arguments("serve", arguments, serve_options_description());
-  const auto files = names.empty() ? Arguments() : scenario_files(names);
+  const auto parsed = parse_arguments("serve", arguments, serve_options_description());
+  const auto files = parsed.positional.empty() ? Arguments() : scenario_files(parsed.positional);
   if (files.size() != 1) bad_input("serve: expected one scenario file or catalogue name");
-  return serve_file(files.front(), values);
+  return serve_file(files.front(), parsed.values);
 }
 
 }  // namespace holdfast::cli

@@ -2,33 +2,50 @@
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
-#include <unistd.h>
 
+#include <algorithm>
+#include <array>
 #include <filesystem>
 #include <map>
-#include <stdexcept>
 
-#include "scenarios/cli/output_paths.h"
-#include "scenarios/cli/parse_arguments.h"
+#include "reports/render/output_files.h"
 #include "scenarios/format/duration.h"
 #include "scenarios/format/file_text.h"
 
 namespace holdfast::cli {
 
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(ShardInput, path, size, hash)
+
 namespace {
 
 constexpr std::uint64_t kMaxShards = 10'000;
+constexpr int kMaxShardDepth = 32;  // Real shards nest less than 10 levels deep.
+
+// The options that a shard carries to the merge.
+constexpr std::array kSavedOptions = {
+    "--budget", "--explain", "--faults",   "--invariant", "--max-events", "--max-faults", "--seed",
+    "--seeds",  "--set",     "--strategy", "--strict",    "--target",     "--trace",      "--vary"};
+// The options that apply only to the shard's own process. All others must be given to the merge.
+constexpr std::array kLocalOptions = {"--allow-exec", "--jobs", "--out", "--shard", "--world"};
+
+std::string option_name(const std::string& option) { return option.substr(0, option.find('=')); }
+
+bool is_among(const std::string& option, const auto& names) {
+  return std::ranges::count(names, option_name(option)) > 0;
+}
 
 // The contents of shard-K-of-N.json. The file also has a "checksum" of these members.
 struct ShardFile {
   std::uint64_t holdfast_shard = 0;  // K.
   std::uint64_t of = 0;              // N.
   Arguments command;
+  std::vector<ShardInput> scenarios;
   std::size_t program = 0;  // A hash of the executable.
   std::size_t inputs = 0;   // A hash of the scenarios and the files that they include.
   nlohmann::json result;
 };
-NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(ShardFile, holdfast_shard, of, command, program, inputs, result)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(ShardFile, holdfast_shard, of, command, scenarios, program,
+                                   inputs, result)
 
 // The hashes need not be portable, because only the same executable compares them.
 std::size_t hash_of(const std::string& text) { return std::hash<std::string>()(text); }
@@ -49,26 +66,53 @@ std::size_t inputs_hash(std::span<const scenario::Scenario> inputs) {
   return hash_of(all);
 }
 
-// Writes under a temporary name first, so that a killed job leaves no partial shard file.
+// Reads the file only if it has the expected size, so that no device or endless file is read.
+bool is_unchanged(const ShardInput& input) {
+  std::error_code error;
+  return input.size > 0 && std::filesystem::file_size(input.path, error) == input.size && !error &&
+         hash_of(scenario::read_text_file(input.path).value_or("")) == input.hash;
+}
+
+[[noreturn]] void reject_changed_inputs() {
+  bad_input(
+      "merge: the input files have changed since the shards ran; restore them or rerun the shards");
+}
+
+Shard read_shard_option(std::string_view text) {
+  const std::size_t slash = text.find('/');
+  const auto number = scenario::parse_number<std::uint64_t>(text.substr(0, slash)).value_or(0);
+  const auto count = scenario::parse_number<std::uint64_t>(text.substr(slash + 1)).value_or(0);
+  if (slash == text.npos || number == 0 || number > count || count > kMaxShards) {
+    bad_input(fmt::format("--shard {}: expected K/N with 1 <= K <= N <= {}, such as 2/4", text,
+                          kMaxShards));
+  }
+  return {number - 1, count};
+}
+
 void save_shard(const ShardFile& shard, const std::string& folder) {
   nlohmann::json json = shard;
   json["checksum"] = hash_of(json.dump());
   const std::string path =
       fmt::format("{}/shard-{}-of-{}.json", folder, shard.holdfast_shard, shard.of);
-  const std::string temporary = fmt::format("{}.{}.tmp", path, getpid());
-  exit_on_error(write_file(temporary, json.dump() + '\n'));
-  std::filesystem::rename(temporary, path);
-  fmt::print("shard {} of {}: {}\n", shard.holdfast_shard, shard.of, path);
+  exit_on_error(report::write_file(path, json.dump() + '\n'));
+  print(fmt::format("shard {} of {}: {}\n", shard.holdfast_shard, shard.of, path));
 }
 
 // Returns nullopt if the file is unreadable, truncated or modified.
 std::optional<ShardFile> load_shard(const std::string& path) {
   try {
-    auto json = nlohmann::json::parse(scenario::read_text_file(path).value_or(""));
+    // Dropping deep values changes the checksum. They would overflow the stack in dump().
+    const auto is_shallow = [](int depth, auto, const auto&) { return depth < kMaxShardDepth; };
+    auto json = nlohmann::json::parse(scenario::read_text_file(path).value_or(""), is_shallow);
     const std::size_t checksum = json.at("checksum");
     json.erase("checksum");
     if (checksum != hash_of(json.dump())) return std::nullopt;
-    return json.get<ShardFile>();
+
+    auto shard = json.get<ShardFile>();
+    const bool is_numbered =
+        shard.holdfast_shard >= 1 && shard.holdfast_shard <= shard.of && shard.of <= kMaxShards;
+    if (!is_numbered || shard.command.empty() || shard.scenarios.empty()) return std::nullopt;
+    return shard;
   } catch (const nlohmann::json::exception&) {
     return std::nullopt;
   }
@@ -81,7 +125,7 @@ std::string shard_mismatch(const ShardFile& a, const ShardFile& b) {
     return fmt::format("the commands differ ('{}' and '{}')", fmt::join(a.command, " "),
                        fmt::join(b.command, " "));
   }
-  return a.inputs == b.inputs ? "" : "the input files differ";
+  return a.scenarios == b.scenarios && a.inputs == b.inputs ? "" : "the input files differ";
 }
 
 struct ShardSet {
@@ -94,6 +138,13 @@ struct ShardSet {
     if (shard->program != program_hash()) {
       return "was written by a different build of holdfast; use one executable for all steps";
     }
+    for (const std::string& option : std::span(shard->command).subspan(1)) {
+      if (!is_among(option, kSavedOptions)) {
+        return fmt::format("has the argument '{}', which no shard may supply; rerun this shard",
+                           option);
+      }
+    }
+
     if (!by_number.empty()) {
       const auto& [first_path, first] = by_number.begin()->second;
       const std::string why = shard_mismatch(*shard, first);
@@ -108,32 +159,37 @@ struct ShardSet {
 
 }  // namespace
 
-Sharding Sharding::from_arguments(const std::string& command, const Arguments& arguments) {
-  po::options_description per_machine;
-  for (const char* name : {"shard", "jobs", "out"})
-    per_machine.add_options()(name, po::value<std::string>());
-  Sharding sharding;
-  po::variables_map values;
-  try {
-    const auto parsed =
-        po::command_line_parser(arguments).options(per_machine).allow_unregistered().run();
-    po::store(parsed, values);
-    sharding.command_ = po::collect_unrecognized(parsed.options, po::include_positional);
-  } catch (const po::error&) {
-    return sharding;  // The command's own parser reports the error.
+ParsedArguments Sharding::parse(const std::string& command, Arguments arguments,
+                                const po::options_description& options) {
+  if (!partials_.empty()) {
+    arguments.insert(arguments.end(), command_.begin() + 1, command_.end());
+    ParsedArguments parsed = parse_arguments(command, arguments, options);
+    for (const ShardInput& input : scenarios_) {
+      if (!is_unchanged(input)) reject_changed_inputs();
+      parsed.positional.push_back(input.path);
+    }
+    return parsed;
   }
-  sharding.command_.insert(sharding.command_.begin(), command);
-  if (!values.contains("shard")) return sharding;
-  const std::string_view text = values["shard"].as<std::string>();
-  const std::size_t slash = text.find('/');
-  const auto number = scenario::parse_number<std::uint64_t>(text.substr(0, slash)).value_or(0);
-  const auto count = scenario::parse_number<std::uint64_t>(text.substr(slash + 1)).value_or(0);
-  if (slash == text.npos || number == 0 || number > count || count > kMaxShards) {
-    bad_input(fmt::format("--shard {}: expected K/N with 1 <= K <= N <= {}, such as 2/4", text,
-                          kMaxShards));
+
+  ParsedArguments parsed = parse_arguments(command, arguments, options);
+  parsed.positional = scenario_files(parsed.positional);
+  if (!parsed.values.contains("shard")) return parsed;
+
+  shard_ = read_shard_option(parsed.values["shard"].as<std::string>());
+  command_ = {command};
+  for (const std::string& option : parsed.options) {
+    if (is_among(option, kSavedOptions)) {
+      command_.push_back(option);
+    } else if (!is_among(option, kLocalOptions)) {
+      bad_input(option_name(option) + " has no effect with --shard; pass it to holdfast merge");
+    }
   }
-  sharding.shard_ = Shard{number - 1, count};
-  return sharding;
+  for (const std::string& path : parsed.positional) {
+    if (!scenario::is_file(path)) bad_input(path + ": --shard needs a regular file");
+    const std::string text = scenario::read_text_file(path).value_or("");
+    scenarios_.push_back({path, text.size(), hash_of(text)});
+  }
+  return parsed;
 }
 
 Sharding Sharding::from_folders(const std::vector<std::string>& folders) {
@@ -155,6 +211,7 @@ Sharding Sharding::from_folders(const std::vector<std::string>& folders) {
   const ShardFile& first = shards.by_number.begin()->second.second;
   Sharding sharding;
   sharding.command_ = first.command;
+  sharding.scenarios_ = first.scenarios;
   sharding.saved_inputs_ = first.inputs;
   std::vector<std::uint64_t> missing;
   for (std::uint64_t number = 1; number <= first.of; ++number) {
@@ -163,8 +220,8 @@ Sharding Sharding::from_folders(const std::vector<std::string>& folders) {
   for (auto& entry : shards.by_number)
     sharding.partials_.push_back(std::move(entry.second.second.result));
   if (missing.empty()) return sharding;
-  bad_input(fmt::format("merge: missing shards: {0} (of {1}); run each with '{2} --shard K/{1}'",
-                        fmt::join(missing, ","), first.of, fmt::join(first.command, " ")));
+  bad_input(fmt::format("merge: missing shards: {0} (of {1}); run each with --shard K/{1}",
+                        fmt::join(missing, ","), first.of));
 }
 
 Sharding::Partials Sharding::collect(std::span<const scenario::Scenario> inputs,
@@ -173,13 +230,11 @@ Sharding::Partials Sharding::collect(std::span<const scenario::Scenario> inputs,
   if (!is_sharded()) return Partials(1, compute(Shard()));
   const std::size_t hash = inputs_hash(inputs);
   if (!shard_) {
-    if (hash == saved_inputs_) return partials_;
-    bad_input(
-        "merge: the input files have changed since the shards ran; restore them or rerun the "
-        "shards");
+    if (hash != saved_inputs_) reject_changed_inputs();
+    return partials_;
   }
-  exit_on_error(check_folder_writable(out));
-  const ShardFile file{shard_->index + 1, shard_->count, command_,
+  exit_on_error(report::create_folder(out));
+  const ShardFile file{shard_->index + 1, shard_->count, command_,        scenarios_,
                        program_hash(),    hash,          compute(*shard_)};
   if (interrupted) throw Exit{kInterrupted};
   save_shard(file, out);

@@ -3,6 +3,9 @@
 // A command first computes a partial result for its share of the runs, and then combines partial
 // results and reports them. With --shard, it saves its partial result and exits. `holdfast merge`
 // calls the same command again, which then receives the saved results instead of computing one.
+//
+// Anyone can forge a shard. It may therefore supply only options that name no program or path, and
+// only scenario files whose contents its author already knows.
 #pragma once
 
 #include <cstdint>
@@ -13,7 +16,7 @@
 #include <string>
 #include <vector>
 
-#include "scenarios/cli/command_line.h"
+#include "scenarios/cli/parse_arguments.h"
 #include "scenarios/format/model.h"
 
 namespace holdfast::cli {
@@ -31,15 +34,26 @@ struct Shard {
   }
 };
 
+// Identifies a scenario file and its contents.
+struct ShardInput {
+  std::string path;
+  std::uintmax_t size = 0;  // In bytes.
+  std::size_t hash = 0;
+  friend bool operator==(const ShardInput&, const ShardInput&) = default;
+};
+
 class Sharding {
  public:
   using Partials = std::vector<nlohmann::json>;
 
-  // Reads --shard from a command's arguments. Prints an error and throws Exit if it is invalid.
-  static Sharding from_arguments(const std::string& command, const Arguments& arguments);
   // Reads the shard files in `folders`. Prints every problem and throws Exit unless the files
   // are one complete set.
   static Sharding from_folders(const std::vector<std::string>& folders);
+
+  // Parses a command's arguments like parse_arguments(), reads --shard, and expands the positional
+  // arguments with scenario_files(). During a merge, adds the options and files of the shards.
+  ParsedArguments parse(const std::string& command, Arguments arguments,
+                        const po::options_description& options);
 
   // Returns true with --shard and during a merge. The command must then reject options that make
   // its runs irreproducible, such as a time budget.
@@ -53,11 +67,11 @@ class Sharding {
   Partials collect(std::span<const scenario::Scenario> inputs, const std::string& out,
                    const std::function<nlohmann::json(Shard)>& compute) const;
 
-  // Returns the command's name and arguments, without --shard, --jobs and --out.
-  const Arguments& command() const { return command_; }
+  const std::string& command_name() const { return command_.front(); }
 
  private:
-  Arguments command_;
+  Arguments command_;  // The name, followed by the options that determine the results.
+  std::vector<ShardInput> scenarios_;
   std::optional<Shard> shard_;
   Partials partials_;
   std::size_t saved_inputs_ = 0;  // The hash of the inputs from which `partials_` were computed.

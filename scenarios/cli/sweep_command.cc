@@ -1,12 +1,10 @@
 // `holdfast sweep` measures a scenario for each value of one setting.
 #include <fmt/format.h>
-#include <unistd.h>
 
 #include <algorithm>
-#include <cstdio>
 #include <future>
 
-#include "scenarios/cli/output_paths.h"
+#include "reports/render/output_files.h"
 #include "scenarios/cli/parse_arguments.h"
 #include "scenarios/cli/sharding.h"
 #include "scenarios/format/overrides.h"
@@ -66,7 +64,7 @@ void load_variants(const std::string& file, const po::variables_map& values, swe
     auto parsed = scenario::parse_file(file, overrides, scenario::Worlds::sim_only);
     if (const auto* errors = std::get_if<std::vector<scenario::ParseError>>(&parsed)) {
       for (const auto& error : *errors)
-        fmt::print(stderr, "{} (with {})\n", error.text(), assignment);
+        print_all({{error.origin, fmt::format("{} (with {})", error.message, assignment)}});
       throw Exit{kBadInput};
     }
     auto& variant = sweep.scenarios.emplace_back(std::get<scenario::Scenario>(std::move(parsed)));
@@ -79,7 +77,7 @@ void load_variants(const std::string& file, const po::variables_map& values, swe
 sweep::Sweep plan_sweep(const ParsedArguments& parsed) {
   const po::variables_map& values = parsed.values;
   sweep::Sweep sweep;
-  const auto files = scenario_files(parsed.positional);
+  const auto& files = parsed.positional;
   if (files.size() != 1 || !values.contains("vary")) {
     bad_input("sweep: expected one scenario and --vary; see holdfast sweep --help");
   }
@@ -114,32 +112,30 @@ sweep::Measurement measure_row(const sweep::Sweep& sweep, std::size_t row, Shard
   };
   std::vector<std::future<sweep::Measurement>> parts(std::min<std::uint64_t>(jobs, runs));
   for (auto& part : parts) part = std::async(std::launch::async, work);
-  const bool shows_progress = isatty(STDERR_FILENO) != 0;
   sweep::Measurement all;
   for (auto& part : parts) {
-    while (shows_progress &&
-           part.wait_for(std::chrono::milliseconds(200)) != std::future_status::ready) {
-      fmt::print(stderr, "\rvalue {} of {}, run {} of {}", row + 1, sweep.scenarios.size(),
-                 std::min(next.load(), runs), runs);
+    while (part.wait_for(std::chrono::milliseconds(200)) != std::future_status::ready) {
+      show_status(fmt::format("value {} of {}, run {} of {}", row + 1, sweep.scenarios.size(),
+                              std::min(next.load(), runs), runs));
     }
     all.add(part.get());
   }
-  if (shows_progress) std::fputs("\r\033[K", stderr);
+  show_status("");
   std::ranges::sort(all.runs, {}, &sweep::Measurement::Run::seed);  // Keeps shard files identical.
   return all;
 }
 
 }  // namespace
 
-int sweep_command(const Arguments& arguments, const Sharding& sharding) {
-  const auto parsed = parse_arguments("sweep", arguments, sweep_options());
+int sweep_command(const Arguments& arguments, Sharding& sharding) {
+  const auto parsed = sharding.parse("sweep", arguments, sweep_options());
   const po::variables_map& values = parsed.values;
-  const std::string out = read_path(values, "out");
+  const std::string out = read_out(values);
   const std::uint64_t seed = *read_count(values, "seed", 0, INT64_MAX);
   const std::uint64_t seeds = *read_count(values, "seeds", 2, 1'000'000);
   const unsigned jobs = read_jobs(values);
   sweep::Sweep sweep = plan_sweep(parsed);
-  if (const auto problem = check_folder_writable(out)) bad_input("--out: " + *problem);
+  if (const auto problem = report::create_folder(out)) bad_input("--out: " + *problem);
 
   const std::size_t rows = sweep.scenarios.size();
   const auto partials = sharding.collect(sweep.scenarios, out, [&](Shard shard) {
@@ -156,10 +152,11 @@ int sweep_command(const Arguments& arguments, const Sharding& sharding) {
 
   sweep::Table table = tabulate(sweep, program_name);
   if (interrupted) table.notes.emplace_back("Interrupted: these are the results so far.");
-  std::fputs(render_text(table).c_str(), stdout);
-  exit_on_error(write_file(out + "/sweep.csv", render_csv(table)));
-  exit_on_error(write_file(out + "/sweep.html", render_html(table, sweep.scenarios.front().text)));
-  std::printf("report: %s/sweep.html\n", out.c_str());
+  print(render_text(table));
+  exit_on_error(report::write_file(out + "/sweep.csv", render_csv(table)));
+  exit_on_error(
+      report::write_file(out + "/sweep.html", render_html(table, sweep.scenarios.front().text)));
+  print("report: " + out + "/sweep.html\n");
   return interrupted ? kInterrupted : kOk;
 }
 

@@ -1,17 +1,15 @@
 #include "scenarios/driver/description.h"
 
 #include <algorithm>
-#include <atomic>
 #include <cstdlib>
 #include <mutex>
 
+#include "reports/render/escape.h"
 #include "scenarios/driver/driver_process.h"
 #include "scenarios/format/file_text.h"
 
 namespace holdfast::driver {
 namespace {
-
-std::atomic<bool> exec_allowed{false};
 
 bool has_step(const std::vector<scenario::Step>& steps, scenario::Step::Kind kind) {
   return std::ranges::any_of(steps, [kind](const scenario::Step& step) {
@@ -34,11 +32,10 @@ bool suits_store(const scenario::Scenario& scenario, const scenario::DriverSpec*
 
 Failure::Failure(const scenario::DriverSpec& driver, int code, const std::string& problem)
     : std::runtime_error(
-          scenario::ParseError{driver.origin, "driver \"" + driver.name + "\" " + problem}.text()),
+          report::escape_terminal(
+              scenario::ParseError{driver.origin, "driver \"" + driver.name + "\" "}.text()) +
+          problem),
       exit_code(code) {}
-
-void allow_exec() { exec_allowed = true; }
-bool is_exec_allowed() { return exec_allowed; }
 
 std::filesystem::path drivers_folder() {
   const char* const folder = std::getenv("HOLDFAST_DRIVERS");  // NOLINT(concurrency-mt-unsafe)

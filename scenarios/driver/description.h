@@ -33,10 +33,6 @@ struct Description {
   bool store = false;                   // The driver keeps the guarded resources and has no lock.
 };
 
-// Permits drivers that are not shipped, for the rest of this process's life.
-void allow_exec();
-bool is_exec_allowed();
-
 // Returns the folder of the runtimes and shipped drivers.
 std::filesystem::path drivers_folder();
 

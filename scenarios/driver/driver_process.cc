@@ -16,6 +16,7 @@
 #include <utility>
 
 #include "scenarios/format/duration.h"
+#include "scenarios/format/trust.h"
 #include "scenarios/process/environment_failure.h"
 
 namespace holdfast::driver {
@@ -59,7 +60,7 @@ std::string shipped_file(const scenario::DriverSpec& driver) {
 
 std::vector<std::string> command_of(const scenario::DriverSpec& driver) {
   const bool shipped = driver.file.empty() && driver.command.empty();
-  if (!shipped && !is_exec_allowed()) {
+  if (!shipped && !scenario::is_exec_allowed()) {
     throw Failure(driver, Failure::kRejected,
                   "would run code with your permissions; if you trust it, pass --allow-exec");
   }

@@ -7,9 +7,12 @@
 #include <filesystem>
 #include <nlohmann/json.hpp>
 #include <set>
+#include <stdexcept>
 #include <tuple>
 
 #include "reports/explain/text.h"
+#include "reports/render/escape.h"
+#include "reports/render/output_files.h"
 #include "reports/render/wrap.h"
 #include "scenarios/format/catalogue_files.h"
 #include "scenarios/format/fault_kinds.h"
@@ -23,6 +26,10 @@ namespace {
 
 using Json = nlohmann::ordered_json;
 using scenario::Scenario;
+
+std::string finding_prefix(const Subject& subject) {
+  return report::file_name(scenario::stem(subject.scenario.file)) + "-";
+}
 
 // Returns the expectations that the scenario meets, as keys of a scenario file.
 Json observed_expectations(const Scenario& scenario, std::uint64_t seeds) {
@@ -111,7 +118,7 @@ void complete_finding(const Subject& subject, const SearchOptions& options, Find
   finding.run = runner::record_violation(*found, finding.seed, "");
   const report::ViolationRun& run = finding.run;
   finding.explanation = report::explain(run.history, run.check_result, violation.invariant);
-  finding.name = scenario::stem(subject.scenario.file) + "-" + violation.group;
+  finding.name = finding_prefix(subject) + violation.group;
   finding.clients = found->clients.size();
   for (const auto& fault : found->faults) finding.faults.push_back(fault.describe());
   const bool has_time = !options.should_stop();
@@ -189,12 +196,14 @@ bool is_new(const Finding& finding, const Baseline& baseline) {
 }
 
 void archive_findings(const Subject& subject, const std::string& folder) {
-  const std::string prefix = scenario::stem(subject.scenario.file);
+  const std::string prefix = finding_prefix(subject);
   const std::filesystem::path archive = folder + "/.previous";
   for (const std::string& file : scenario::json_files(folder)) {
     const std::string name = scenario::stem(file) + ".json";
-    if (!name.starts_with(prefix + "-bug-") && !name.starts_with(prefix + "-limit-")) continue;
-    std::filesystem::create_directories(archive);
+    if (!name.starts_with(prefix + "bug-") && !name.starts_with(prefix + "limit-")) continue;
+    if (const auto problem = report::create_folder(folder, archive.filename())) {
+      throw std::runtime_error(*problem);
+    }
     std::filesystem::rename(file, archive / name);
   }
 }

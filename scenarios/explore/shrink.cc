@@ -55,8 +55,7 @@ class Shrinker {
   Shrinker(const Subject& subject, const Example& example, const ShouldStop& should_stop)
       : subject_(subject), should_stop_(should_stop), violation_{example.invariant} {
     violation_.limits.set();
-    const bool reproduces = accept(Json::parse(example.trial));
-    HOLDFAST_CHECK(reproduces);
+    if (!accept(Json::parse(example.trial))) throw NotReproducible();
   }
 
   Shrunk run() {

@@ -53,11 +53,6 @@ void check_keys(const Value& object, const ObjectKeys& keys, Errors& errors) {
   }
 }
 
-bool is_valid_name(std::string_view name) {
-  const auto allowed = [](unsigned char c) { return std::isalnum(c) != 0 || c == '-' || c == '_'; };
-  return name.find_first_not_of("0123456789-_") == 0 && std::ranges::all_of(name, allowed);
-}
-
 }  // namespace
 
 Fields::Fields(const Value& value, const ObjectKeys& keys, Errors& errors)
@@ -210,14 +205,17 @@ bool check_named_members(const Value& object, std::string_view what, std::size_t
   if (object.members.size() < min) {
     errors.add(object.origin, "\"{}\" must not be empty", what);
   }
-  for (const Member& member : object.members) {
-    if (is_valid_name(member.key)) continue;
-    errors.add(member.origin,
-               "\"{}\" is not a valid name; start with a letter and use "
-               "only letters, digits, '-' and '_'",
-               member.key);
-  }
+  for (const Member& member : object.members) check_name(member.key, member.origin, errors);
   return true;
+}
+
+void check_name(std::string_view name, const Origin& origin, Errors& errors) {
+  const auto allowed = [](unsigned char c) { return std::isalnum(c) != 0 || c == '-' || c == '_'; };
+  if (name.find_first_not_of("0123456789-_") == 0 && std::ranges::all_of(name, allowed)) return;
+  errors.add(origin,
+             "\"{}\" is not a valid name; start with a letter and use "
+             "only letters, digits, '-' and '_'",
+             name);
 }
 
 bool check_known(std::string_view name, const std::vector<std::string>& known,

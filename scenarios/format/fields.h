@@ -90,6 +90,8 @@ void report_unknown_kind(const Value& value, std::string_view noun,
 // valid names. Returns false if it is not an object.
 bool check_named_members(const Value& object, std::string_view what, std::size_t min,
                          Errors& errors);
+// Checks the name of a process or resource. A live run uses such names as file names.
+void check_name(std::string_view name, const Origin& origin, Errors& errors);
 // Returns true if `name` is in `known`. Otherwise reports an unknown `kind`, such as "server".
 bool check_known(std::string_view name, const std::vector<std::string>& known,
                  std::string_view kind, const Origin& origin, Errors& errors);

@@ -134,21 +134,27 @@ std::optional<std::pair<std::string, std::string>> parse_override(std::string_vi
   return std::pair(pointer, is_json ? value : '"' + value + '"');
 }
 
-std::string as_options(const std::map<std::string, std::string>& set) {
-  const auto needs_no_quotes = [](char c) {
-    return std::isalnum(static_cast<unsigned char>(c)) != 0 || c == '.' || c == '=' || c == '_' ||
-           c == '-';
+std::string shell_word(std::string_view text) {
+  const auto is_plain = [](char c) {
+    return std::isalnum(static_cast<unsigned char>(c)) != 0 ||
+           std::string_view("./=_-").find(c) != std::string_view::npos;
   };
+  if (!text.empty() && std::ranges::all_of(text, is_plain)) return std::string(text);
+
+  std::string word = "'";
+  for (const char c : text) word += c == '\'' ? "'\\''" : std::string(1, c);
+  return word + '\'';
+}
+
+std::string as_options(const std::map<std::string, std::string>& set) {
   std::string options;
   for (const auto& [pointer, json] : set) {
+    // Prefer lock.ttl=20s to '/lock/ttl="20s"'.
     std::string word = pointer.substr(1) + '=' + json;
     std::ranges::replace(word, '/', '.');
     std::erase(word, '"');
-    if (!std::ranges::all_of(word, needs_no_quotes) ||
-        parse_override(word) != std::pair(pointer, json)) {
-      word = "'";
-      for (const char c : pointer + '=' + json) word += c == '\'' ? "'\\''" : std::string(1, c);
-      word += '\'';
+    if (shell_word(word) != word || parse_override(word) != std::pair(pointer, json)) {
+      word = shell_word(pointer + '=' + json);
     }
     options += " --set " + word;
   }

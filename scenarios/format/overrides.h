@@ -25,4 +25,7 @@ std::optional<std::pair<std::string, std::string>> parse_override(std::string_vi
 // Returns the shell arguments that apply `set`, each after a space: " --set lock.ttl=20s".
 std::string as_options(const std::map<std::string, std::string>& set);
 
+// Quotes `text`, if necessary, so that a POSIX shell reads it as one literal word.
+std::string shell_word(std::string_view text);
+
 }  // namespace holdfast::scenario

@@ -6,7 +6,9 @@
 #include <sstream>
 
 #include "scenarios/format/distribution.h"
+#include "scenarios/format/duration.h"
 #include "scenarios/format/file_text.h"
+#include "scenarios/format/trust.h"
 
 namespace holdfast::scenario {
 namespace {
@@ -79,9 +81,10 @@ void read_shape(const Value& value, Distribution& distribution, Errors& errors) 
 
 void include_sample_file(Value& name, Scenario& scenario, Errors& errors) {
   const std::string path = (name.text.starts_with('/') ? "" : folder_of(scenario.file)) + name.text;
-  const auto text = read_text_file(path);
-  if (!text) return errors.add(name.origin, "cannot read the sample file {}", path);
+  const auto text = read_included_file(path, folder_of(scenario.file), name.origin, errors);
+  if (!text) return;
   scenario.included_files.push_back(path);
+
   name.type = Value::Type::array;
   std::istringstream lines(*text);
   std::string line;
@@ -93,6 +96,10 @@ void include_sample_file(Value& name, Scenario& scenario, Errors& errors) {
     sample.type = Value::Type::string;
     sample.text = line.substr(line.find_first_not_of(" \t"));
     sample.origin = {path, number, 1};
+    if (parse_duration(sample.text) < Duration::zero()) {  // Also true if it is not a duration.
+      return errors.add(sample.origin, "a sample must be a duration of 0s or more; expected {}",
+                        kDurationSyntax);
+    }
   }
 }
 

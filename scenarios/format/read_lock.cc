@@ -9,6 +9,7 @@
 #include "scenarios/format/file_text.h"
 #include "scenarios/format/nearest_name.h"
 #include "scenarios/format/read.h"
+#include "scenarios/format/trust.h"
 
 namespace holdfast::scenario {
 namespace {
@@ -18,15 +19,23 @@ using Algorithm = LockSpec::Algorithm;
 constexpr std::int64_t kMaxReplicas = 100;
 constexpr std::int64_t kMaxDriftPpm = 999'999;
 
+// Tells a protocol, even one with syntax errors, from other files, which errors must not quote.
+bool looks_like_protocol(const std::string& text) {
+  return text.find("\"holdfast-protocol\"") != text.npos;
+}
+
+// `locations` starts with the scenario's folder.
 std::string no_such_file(const std::string& name, const std::vector<std::string>& locations) {
   std::set<std::string> all;  // The search path may contain a directory twice.
   for (const std::string& place : locations) {
     for (const std::string& file : json_files(place)) {
       Errors ignored;
-      const auto document = read_document(read_text_file(file).value_or(""), file, ignored);
+      const auto text = read_included_file(file, locations[0], {}, ignored);
+      const auto document = read_document(text.value_or(""), file, ignored);
       if (document && document->find("holdfast-protocol") != nullptr) all.insert(stem(file));
     }
   }
+
   const std::vector<std::string> known(all.begin(), all.end());
   const std::string looked =
       fmt::format("\"{}{}.json\" or \"{}{}.json\"", locations[0], name, locations[1], name);
@@ -49,14 +58,16 @@ std::optional<Protocol> load_protocol(const Value& value, const std::string& fol
   for (const std::string& place : locations) {
     const std::string path = place + *name + ".json";
     if (!is_file(path)) continue;
-    const auto text = read_text_file(path);
-    if (!text) {
-      errors.add(value.origin, "the protocol file \"{}\" cannot be read", path);
-      return std::nullopt;
-    }
+    const auto text = read_included_file(path, folder, value.origin, errors);
+    if (!text) return std::nullopt;
+
     Errors file_errors;
     const auto document = read_document(*text, path, file_errors);
     if (document && document->find("holdfast") != nullptr) continue;
+    if (!looks_like_protocol(*text)) {
+      errors.add(value.origin, R"("{}" is not a protocol; add "holdfast-protocol": 1 to it)", path);
+      return std::nullopt;
+    }
     errors.add(file_errors);
     return document ? std::optional(read_protocol(*document, errors)) : std::nullopt;
   }

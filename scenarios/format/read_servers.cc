@@ -24,7 +24,8 @@ std::vector<std::string> sentinels_of(Fields& fields) {
   if (value.type == Value::Type::array) {
     std::vector<std::string> names = strings_of(value, "\"sentinels\"", fields.errors());
     if (value.items.empty()) fields.error("sentinels", "\"sentinels\" must not be empty");
-    for (std::size_t i = 1; i < names.size(); ++i) {
+    for (std::size_t i = 0; i < names.size(); ++i) {
+      check_name(names[i], value.items[i].origin, fields.errors());
       const auto end = names.begin() + static_cast<std::ptrdiff_t>(i);
       if (std::find(names.begin(), end, names[i]) == end) continue;
       fields.errors().add(value.items[i].origin,

@@ -102,6 +102,7 @@ class LiveRun final : faults::FaultHost {
     cluster_.stop_sentinels();
     roles_.poll();
     const Instant end = host_now();
+    cluster_.check_nothing_was_denied();
     runner::LockKeys keys(scenario_.lock, history_);
     cluster_.record_server_events(record_, keys, end);
     record_.finish(how == history::RunEnd::time_limit ? start_ + scenario_.until : end, how);

@@ -32,6 +32,7 @@ struct LiveResult {
 };
 
 // Runs `scenario`. Stops every process that it started, even on failure or if `interrupted` is set.
+// Throws scenario::NotPermitted if the protocol sends a command that needs --allow-exec.
 LiveResult run_live(const scenario::Scenario& scenario, const LiveOptions& options,
                     const std::atomic<bool>& interrupted);
 

@@ -198,7 +198,7 @@ std::vector<report::KindCount> kinds_of(const RunStatistics& statistics) {
   std::vector<report::KindCount> kinds;
   for (const check::Blame blame : report::kBlamesBySeverity) {
     const RunStatistics::BlameCount& kind = statistics.kinds[static_cast<std::size_t>(blame)];
-    if (kind.runs > 0) kinds.push_back({blame, kind.runs, *kind.first_seed});
+    if (kind.runs > 0) kinds.push_back({blame, kind.runs, kind.first_seed.value_or(0)});
   }
   return kinds;
 }

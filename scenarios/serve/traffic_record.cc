@@ -45,6 +45,7 @@ TrafficRecord::TrafficRecord(const std::string& folder, const scenario::Scenario
                              Cluster& cluster)
     : path_(folder + "/traffic.jsonl"), cluster_(cluster) {
   std::filesystem::create_directories(folder);
+  std::filesystem::remove(path_);  // It may be a symbolic link.
   file_.open(path_, std::ios::binary | std::ios::trunc);
   if (!file_) throw std::system_error(errno, std::generic_category(), path_);
   const Json header{

@@ -102,7 +102,8 @@ std::string replay_arguments(const Sweep& sweep) {
     std::vector<Run> runs = sweep.measurements[i].runs;
     std::erase_if(runs, [](const Run& run) { return run.violations == 0; });
     if (runs.empty()) continue;
-    return fmt::format("run {}{}{} --seed {} --seeds 1 --explain", sweep.scenarios[i].file,
+    return fmt::format("run {}{}{} --seed {} --seeds 1 --explain",
+                       scenario::shell_word(sweep.scenarios[i].file),
                        scenario::as_options(sweep.scenarios[i].overrides), sweep.run_options,
                        std::ranges::min(runs, {}, &Run::seed).seed);
   }

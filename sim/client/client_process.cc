@@ -354,7 +354,6 @@ void ClientProcess::random(std::span<std::byte> out) {
 
 std::shared_ptr<RedisClient> ClientProcess::connect(const Endpoint& endpoint, Role role) {
   const history::NodeId address = directory_.address(endpoint.name);
-  HOLDFAST_CHECK(address != 0);  // Scenario validation rejects unknown node names.
   if (address >= shared_.size()) shared_.resize(std::size_t{address} + 1);
   std::shared_ptr<ServerConnection>& shared = shared_[address];
   if (role == Role::commands && shared && !shared->closed()) return shared;
@@ -370,6 +369,7 @@ std::shared_ptr<RedisClient> ClientProcess::connect(const Endpoint& endpoint, Ro
 std::shared_ptr<Transport> ClientProcess::open_transport(const Endpoint& endpoint,
                                                          TransportListener& listener) {
   const history::NodeId address = directory_.address(endpoint.name);
+  if (address == 0) return std::make_shared<UnroutableTransport>();
   return detail::make_pooled<SimTransport>(*this, network_, address, listener);
 }
 

@@ -3,6 +3,8 @@
 
 #include <span>
 
+#include <holdfast/detail/assert.h>
+
 #include "lockcore/src/redis/transport.h"
 #include "sim/core/network.h"
 
@@ -29,6 +31,14 @@ class SimTransport final : public Transport, private ConnectionListener {
   Network& network_;
   TransportListener& listener_;
   Connection* connection_;  // Null once either end has closed it.
+};
+
+// Leads to an address that no server has, so it never becomes ready. A protocol's script can name
+// such an address in a forged MOVED error.
+class UnroutableTransport final : public Transport {
+ public:
+  void send(std::span<Command>) override { HOLDFAST_UNREACHABLE(); }
+  void close() noexcept override {}
 };
 
 }  // namespace holdfast::sim

@@ -11,6 +11,7 @@
 
 #include "scenarios/driver/description.h"
 #include "scenarios/explore/random_faults.h"
+#include "scenarios/format/trust.h"
 #include "scenarios/runner/sim_run.h"
 
 namespace holdfast::driver {
@@ -90,7 +91,7 @@ class DriverFingerprints : public testing::TestWithParam<std::string> {
 };
 
 TEST_P(DriverFingerprints, DoNotDependOnEarlierRuns) {
-  allow_exec();
+  scenario::allow_exec();
   const char* const setting = std::getenv("HOLDFAST_DRIVER_SEEDS");
   const std::uint64_t seeds = setting != nullptr ? std::stoull(setting) : 100;
   const auto subjects = supported_subjects(GetParam());

@@ -7,6 +7,7 @@
 #include "scenarios/driver/description.h"
 #include "scenarios/explore/search.h"
 #include "scenarios/format/starter.h"
+#include "scenarios/format/trust.h"
 #include "scenarios/runner/sim_run.h"
 
 namespace holdfast::explore {
@@ -14,7 +15,7 @@ namespace {
 
 // Runs reused_token.py with two contending clients. Returns the violation's group, or "".
 std::string group_with(const nlohmann::json& options, const std::string& fault = "") {
-  driver::allow_exec();
+  scenario::allow_exec();
   const auto subject = std::get<Subject>(parse_subject(
       R"({ "servers": { "n1": {} },
         "lock": { "driver": "reused_token.py", "ttl": "2s", "retry": "100ms" },
@@ -45,7 +46,7 @@ TEST(OwnLock, OverlapAfterAFlushIsAnEvictionEvenWithoutAToken) {
 }
 
 TEST(OwnLock, ReconnectBackoffAfterAResetIsNotABug) {
-  driver::allow_exec();
+  scenario::allow_exec();
   const auto subject = std::get<Subject>(parse_subject(
       R"({ "servers": { "n1": {} }, "clients": { "A": [ { "acquire": "k", "wait": "0s" } ] },
         "lock": { "driver": "reused_token.py", "ttl": "200ms", "retry": "100ms",
@@ -59,7 +60,7 @@ TEST(OwnLock, ReconnectBackoffAfterAResetIsNotABug) {
 }
 
 TEST(OwnLock, DefaultSearchFindsTheRaceInBothStarters) {
-  driver::allow_exec();
+  scenario::allow_exec();
   for (const char* starter : {"python/starter.py", "node/starter.js"}) {
     const auto subject =
         std::get<Subject>(parse_subject(scenario::starter_scenario("own", starter),

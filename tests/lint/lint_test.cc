@@ -72,6 +72,11 @@ TEST(Lint, FindsNondeterminismInSimulatedCode) {
   EXPECT_TRUE(nondeterminism(sample("sim/a.cc", {"// std::thread"})).empty());
 }
 
+TEST(Lint, AllOutputOfTheProgramIsEscaped) {
+  EXPECT_EQ(all_findings(unescaped_output), "");
+  EXPECT_EQ(unescaped_output(sample("scenarios/cli/a.cc", {"fmt::print(name);"})).size(), 1U);
+}
+
 TEST(Lint, NoLayerIncludesAHigherOne) { EXPECT_EQ(all_findings(layering_violations), ""); }
 TEST(Lint, FindsIncludeOfHigherLayer) {
   EXPECT_EQ(layering_violations(sample("lockcore/a.cc", {"#include \"sim/core/kernel.h\""})).size(),

@@ -120,6 +120,17 @@ Findings nondeterminism(const SourceFile& file) {
   return findings;
 }
 
+Findings unescaped_output(const SourceFile& file) {
+  static const std::regex printing(R"(\b(f?printf|f?puts|fmt::print|std::cout|std::cerr)\b)");
+  Findings findings;
+  if (!under(file, "scenarios/cli/") || file.path.ends_with("/print.cc")) return findings;
+  const auto code = code_only(file.lines);
+  for (std::size_t i = 0; i < code.size(); ++i) {
+    if (std::regex_search(code[i], printing)) findings.push_back(at(file, i, "use cli/print.h"));
+  }
+  return findings;
+}
+
 Findings layering_violations(const SourceFile& file) {
   struct Rule {
     std::string_view folder;

@@ -22,5 +22,7 @@ Findings bad_awaits(const SourceFile& file);
 Findings nondeterminism(const SourceFile& file);
 // Finds includes of a higher layer, or of a library that the file's layer may not use.
 Findings layering_violations(const SourceFile& file);
+// Finds output of the program that bypasses the escaping in cli/print.h.
+Findings unescaped_output(const SourceFile& file);
 
 }  // namespace holdfast::lint

@@ -27,8 +27,26 @@ TEST(ValidUtf8, ReplacesInvalidBytes) {
 }
 
 TEST(EscapeTerminal, ControlCharactersCannotReachTheTerminal) {
-  EXPECT_EQ(escape_terminal("a\x1b]0;title\x07\nb"), "a?]0;title??b");
-  EXPECT_EQ(escape_terminal("\u00FC \u009B"), "\u00FC ?");
+  EXPECT_EQ(escape_terminal("a\x1b]0;title\x07\nb"), R"(a\x1b]0;title\x07\nb)");
+  EXPECT_EQ(escape_terminal("\u00FC \u009B \u2028"), "\u00FC \\x9b \\u2028");
+}
+
+TEST(EscapeTerminal, WorkflowCommandsCannotReachTheLog) {
+  for (const char* command : {"::error::x", " \t::error::x", "\u00A0::error::x", "x\n::error::x",
+                              ":::error::x", "a ##[error]x", "###[error]", "##vso[task.x]"}) {
+    const std::string escaped = escape_terminal(command);
+    for (const char* start : {"::error", "##[", "##vso["}) {
+      EXPECT_EQ(escaped.find(start), std::string::npos) << escaped;
+    }
+    EXPECT_EQ(escape_terminal(escaped), escaped);
+  }
+  EXPECT_EQ(escape_terminal("std::string at [::1]:6379 ## 1"), "std::string at [::1]:6379 ## 1");
+}
+
+TEST(EscapeTerminal, WrappingCannotStartALineWithAWorkflowCommand) {
+  for (const std::string& line : wrap("abcde::error::x\n::error::x", 5)) {
+    EXPECT_FALSE(line.starts_with("::") || line.find('\n') != line.npos) << line;
+  }
 }
 
 TEST(EscapeMarkdown, EscapesSyntaxAndRemovesLineBreaks) {

@@ -74,17 +74,6 @@ TEST(WriteReports, PagesOfTheSameNameDoNotOverwriteEachOther) {
   EXPECT_EQ(files_in(folder.path()).size(), 10u);
 }
 
-TEST(WriteReports, TheScenarioFileIsShownAsItWasRead) {
-  const TestFolder folder;
-  Report report = two_scenarios();
-  report.scenarios[0].text.clear();
-  report.scenarios[0].file = folder / "scenario.json";
-  std::ofstream(report.scenarios[0].file) << "{ \"from\": \"the file\" }";
-  ASSERT_EQ(write_reports(report, folder / "out"), std::nullopt);
-  EXPECT_NE(file_contents(report.scenarios[0].violations[0].html_path).find("the file"),
-            std::string::npos);
-}
-
 TEST(WriteReports, FailsIfFolderPathIsFile) {
   const TestFolder folder;
   std::ofstream(folder / "taken") << "x";

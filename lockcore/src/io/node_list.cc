@@ -159,12 +159,6 @@ Endpoint read_node(std::string_view text, const std::optional<TlsOptions>& tls) 
   return node;
 }
 
-std::string node_label(std::string_view text, std::size_t index) {
-  const bool may_be_secret =
-      text.find_first_of("@=? ") != text.npos || text.find(":/") != text.npos;
-  return may_be_secret ? "address " + std::to_string(index + 1) : "'" + std::string(text) + "'";
-}
-
 NodeList read_nodes(const ClientOptions& options) {
   const auto throw_invalid = [](const std::string& text) {
     throw LockError(LockErrc::invalid, text);
@@ -178,7 +172,8 @@ NodeList read_nodes(const ClientOptions& options) {
     try {
       endpoint = read_node(node, options.tls);
     } catch (const std::invalid_argument& error) {
-      throw_invalid("node " + node_label(node, list.endpoints.size()) + ": " + error.what());
+      throw_invalid("node address " + std::to_string(list.endpoints.size() + 1) + ": " +
+                    error.what());
     }
     endpoint.probe = options.probe_servers;
     if (endpoint.user.empty()) endpoint.user = options.user;

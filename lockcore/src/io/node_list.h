@@ -20,11 +20,8 @@ struct NodeList {
 
 // Parses one address or URL. If `tls` is set, TCP nodes use TLS regardless of the scheme. Throws
 // std::invalid_argument. Neither that error nor the endpoint's name contains the credentials.
+// Do not quote a malformed address either, because any part of it may be a password.
 Endpoint read_node(std::string_view text, const std::optional<TlsOptions>& tls = {});
-
-// Names a malformed list entry for an error message: by its position if `text` may contain a
-// password, and otherwise by quoting it.
-std::string node_label(std::string_view text, std::size_t index);
 
 // Parses options.nodes. Throws LockError (invalid) if the list is empty or too long, or if an
 // address is malformed or repeated.

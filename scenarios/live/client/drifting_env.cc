@@ -1,5 +1,6 @@
 #include "scenarios/live/client/drifting_env.h"
 
+#include <algorithm>
 #include <utility>
 
 #include <holdfast/redis_client.h>
@@ -39,8 +40,13 @@ class DriftingClient final : public RedisClient {
 
 }  // namespace
 
-DriftingEnv::DriftingEnv(Env& host, std::int64_t ppm, Duration wall_offset)
-    : host_(host), ppm_(ppm), wall_offset_(wall_offset), base_(host.now()) {}
+DriftingEnv::DriftingEnv(Env& host, std::int64_t ppm, Duration wall_offset,
+                         std::vector<Endpoint> servers)
+    : host_(host),
+      ppm_(ppm),
+      wall_offset_(wall_offset),
+      base_(host.now()),
+      servers_(std::move(servers)) {}
 
 Instant DriftingEnv::now() {
   return base_ + scaled_by(host_.now() - base_, kMillion + ppm_, kMillion);
@@ -51,7 +57,13 @@ Instant DriftingEnv::to_host(Instant at) const {
 }
 
 std::shared_ptr<RedisClient> DriftingEnv::connect(const Endpoint& endpoint, Role role) {
-  return std::make_shared<DriftingClient>(host_.connect(endpoint, role), *this);
+  const bool is_in_run = std::ranges::any_of(servers_, [&](const Endpoint& server) {
+    if (endpoint.host.empty()) return endpoint.name == server.name;
+    return endpoint.host == server.host && endpoint.port == server.port;
+  });
+  const Endpoint unreachable{.name = endpoint.name, .unix_path = "/dev/null"};
+  return std::make_shared<DriftingClient>(host_.connect(is_in_run ? endpoint : unreachable, role),
+                                          *this);
 }
 
 }  // namespace holdfast::live

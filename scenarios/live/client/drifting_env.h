@@ -1,9 +1,11 @@
 // DriftingEnv gives a live client a monotonic clock that drifts from the host's CLOCK_BOOTTIME at a
-// constant rate. Timers and request deadlines are converted back to host time.
+// constant rate. Timers and request deadlines are converted back to host time. It connects only to
+// the servers of the run, because a protocol's script can forge a MOVED error with any address.
 #pragma once
 
 #include <cstdint>
 #include <memory>
+#include <vector>
 
 #include <holdfast/env.h>
 
@@ -12,7 +14,8 @@ namespace holdfast::live {
 class DriftingEnv final : public Env {
  public:
   // `host` must outlive this object. `ppm` is the drift and must be greater than -1,000,000.
-  DriftingEnv(Env& host, std::int64_t ppm, Duration wall_offset);
+  // `servers` are the addresses that a redirect or a Sentinel may name.
+  DriftingEnv(Env& host, std::int64_t ppm, Duration wall_offset, std::vector<Endpoint> servers);
 
   Instant now() override;
   WallInstant wall_now() override { return host_.wall_now() + wall_offset_; }
@@ -31,6 +34,7 @@ class DriftingEnv final : public Env {
   std::int64_t ppm_;
   Duration wall_offset_;
   Instant base_;
+  std::vector<Endpoint> servers_;
 };
 
 }  // namespace holdfast::live

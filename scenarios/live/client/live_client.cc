@@ -16,6 +16,7 @@
 #include "lockcore/src/io/node_list.h"
 #include "scenarios/format/parse.h"
 #include "scenarios/format/scale.h"
+#include "scenarios/format/trust.h"
 #include "scenarios/live/client/client_protocol.h"
 #include "scenarios/live/client/drifting_env.h"
 #include "scenarios/live/client/key_prefix.h"
@@ -202,6 +203,7 @@ int run_live_client(int events) {
   prctl(PR_SET_PDEATHSIG, SIGKILL);
   const auto config = parse_client_config(read_line(STDIN_FILENO));
   if (!config) return 2;
+  scenario::allow_exec();  // The runner has checked the permission.
   auto parsed =
       scenario::parse_text(config->scenario_text, config->scenario_file, config->overrides);
   if (!std::holds_alternative<Scenario>(parsed)) return 2;
@@ -212,17 +214,18 @@ int run_live_client(int events) {
   std::optional<DriftingEnv> env;
   std::optional<PauseDetector> pauses;
   EventLoop loop;
+  std::vector<Endpoint> servers;
   for (const auto& address : config->addresses) {
     Endpoint server = address.url.empty() ? Endpoint() : detail::read_node(address.url);
     server.name = address.name;
     server.tls_name = std::exchange(server.host, address.host);
     server.port = address.port;
-    loop.add_endpoint(std::move(server));
+    loop.add_endpoint(servers.emplace_back(std::move(server)));
   }
   const auto spec = std::find_if(scenario.clients.begin(), scenario.clients.end(),
                                  [&](const auto& one) { return one.name == config->client; });
   if (spec == scenario.clients.end()) return 2;
-  env.emplace(loop, spec->clock_ppm, spec->wall_offset);
+  env.emplace(loop, spec->clock_ppm, spec->wall_offset, std::move(servers));
   pauses.emplace(*env);
   env->spawn(pauses->run(), ThreadRole::caller);
   LineRecorder recorder(loop, *env, *pauses, events, config->key_prefix);

@@ -78,7 +78,6 @@ struct LiveDriver {
 std::shared_ptr<workload::LockDriver> start_live_driver(Env& env,
                                                         const workload::ClientSetup& setup,
                                                         const ClientConfig& config) {
-  driver::allow_exec();  // The runner has checked the permission.
   const auto started = std::make_shared<LiveDriver>(env, setup);
   started->process.send(driver::start_message(
       setup, static_cast<std::uint32_t>(getpid()), [&](const std::string& name) {

@@ -29,7 +29,7 @@ std::variant<std::vector<Endpoint>, std::string> parse_server_addresses(std::str
   std::vector<Endpoint> servers;
   for (std::string_view rest = text;;) {
     const auto comma = rest.find(',');
-    const std::string label = detail::node_label(text, servers.size());
+    const std::string label = fmt::format("address {}", servers.size() + 1);
     try {
       servers.push_back(detail::read_node(rest.substr(0, comma)));
     } catch (const std::invalid_argument& error) {

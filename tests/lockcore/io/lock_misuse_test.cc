@@ -49,6 +49,14 @@ TEST(LockMisuse, ValidatesNodeAddresses) {
   EXPECT_NE(refused_nodes({"unix:/" + std::string(107, 'x')}).find("107 bytes"), std::string::npos);
 }
 
+TEST(LockMisuse, MalformedAddressIsNotQuoted) {
+  for (const char* bad : {"host:6379:secret", "host:secret", "[::1]:6379:secret"}) {
+    const std::string error = refused_nodes({"a:1", bad});
+    EXPECT_NE(error.find("address 2"), std::string::npos) << error;
+    EXPECT_EQ(error.find("secret"), std::string::npos) << error;
+  }
+}
+
 TEST(LockMisuse, ValidatesSentinelUrls) {
   for (const char* bad : {"sentinel://", "sentinel://a", "sentinel://a:1/", "sentinel:///m",
                           "sentinel://a,/m", "sentinel://a:x/m", "sentinel://a,a:26379/m"}) {

@@ -1,5 +1,6 @@
 // Tests --shard and `holdfast merge`. tests/system/slurm runs them on a real scheduler.
 #include <gtest/gtest.h>
+#include <sys/stat.h>
 
 #include <nlohmann/json.hpp>
 
@@ -32,6 +33,14 @@ class Shards : public testing::Test {
     EXPECT_EQ(outcome.code, 2);
     EXPECT_TRUE(has_text(outcome.err, words)) << outcome.err;
     EXPECT_FALSE(fs::exists(sandbox_.work() / "a/report.json"));
+  }
+  // Changes the only shard in "a", and gives it a valid checksum.
+  void forge(const std::function<void(nlohmann::json&)>& change) {
+    auto shard = nlohmann::json::parse(contents(sandbox_.work() / "a/shard-1-of-1.json"));
+    shard.erase("checksum");
+    change(shard);
+    shard["checksum"] = std::hash<std::string>()(shard.dump());
+    sandbox_.write("a/shard-1-of-1.json", shard.dump());
   }
   nlohmann::json report_without_times() {
     auto report = nlohmann::json::parse(contents(sandbox_.work() / "a/report.json"));
@@ -82,6 +91,69 @@ TEST_F(Shards, MergeRejectsTruncatedAndModifiedFiles) {
   expect_rejected({"merge", "a"}, name + " is incomplete or damaged");
   sandbox_.write(name, text.replace(text.find("\"held\":1"), 8, "\"held\":2"));
   expect_rejected({"merge", "a"}, name + " is incomplete or damaged");
+}
+
+TEST_F(Shards, ForgedShardCannotNameAProgramOrAPath) {
+  sandbox_.write("program", "#!/bin/sh\ntouch " + (sandbox_.work() / "canary").string());
+  fs::permissions(sandbox_.work() / "program", fs::perms::owner_all);
+  shard("1/1", "a");
+  const std::vector<std::vector<std::string>> commands = {
+      {"run", "--world", "live", "--redis-server", "./program"},
+      {"run", "--world=live", "--redis=127.0.0.1:1"},
+      {"run", "--jun=canary"},
+      {"run", "--json=canary"},
+      {"run", "--allow-exec"},
+      {"run", "other.json"}};
+  for (const auto& command : commands) {
+    forge([&](nlohmann::json& file) { file["command"] = command; });
+    expect_rejected({"merge", "a"}, "which no shard may supply");
+  }
+  forge([](nlohmann::json& file) {
+    file["command"] = {"run", R"(--set=lock={"driver":["./program"]})"};
+  });
+  expect_rejected({"merge", "a"}, "--allow-exec");
+  forge([](nlohmann::json& file) { file["command"] = {"serve"}; });
+  expect_rejected({"merge", "a"}, "not from run, explore or sweep");
+  EXPECT_FALSE(fs::exists(sandbox_.work() / "canary"));
+}
+
+TEST_F(Shards, ForgedShardCannotRevealAFile) {
+  const std::string secret = R"({"password": "hunter2"})";
+  sandbox_.write("secret.json", secret);
+  ASSERT_EQ(mkfifo((sandbox_.work() / "fifo").c_str(), 0600), 0);
+  shard("1/1", "a");
+  for (const char* path : {"secret.json", "fifo", "/dev/zero"}) {
+    forge([&](nlohmann::json& file) {
+      file["scenarios"][0].update({{"path", path}, {"size", secret.size()}});
+    });
+    expect_rejected({"merge", "a"}, "the input files have changed");
+  }
+}
+
+TEST_F(Shards, ForgedResultsAreRejected) {
+  shard("1/1", "a");
+  forge([](nlohmann::json& file) { file["result"] = 7; });
+  expect_rejected({"merge", "a"}, "damaged");
+  sandbox_.write("a/shard-1-of-1.json", R"({"checksum":1,"result":)" + std::string(200'000, '[') +
+                                            std::string(200'000, ']') + "}");
+  expect_rejected({"merge", "a"}, "damaged");
+
+  ASSERT_EQ(run({"explore", "s.json", "--budget=2runs", "--shard=1/1", "--out=a"}).code, 0);
+  for (const int invariant : {0, 200}) {
+    forge([&](nlohmann::json& file) {
+      file["result"]["examples"]["bug-x"] = {
+          {"trial", "{}"}, {"invariant", invariant}, {"rank", {0, 0, 0, 0, 0}}};
+    });
+    expect_rejected({"merge", "a"}, "damaged");
+  }
+}
+
+TEST_F(Shards, OutputPathsAreGivenToTheMerge) {
+  expect_rejected({"run", "s.json", "--shard=1/1", "--junit=x.xml"}, "pass it to holdfast merge");
+  shard("1/1", "a");
+  run({"merge", "a", "--junit", "x.xml"});
+  EXPECT_EQ(contents(sandbox_.work() / "x.xml"), contents(sandbox_.work() / "a/junit.xml"));
+  EXPECT_TRUE(has_text(contents(sandbox_.work() / "x.xml"), "<testcase"));
 }
 
 TEST_F(Shards, InterruptedShardIsNotSaved) {

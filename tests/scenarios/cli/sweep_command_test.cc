@@ -62,7 +62,7 @@ TEST(SweepCommand, BadInputGivesOneErrorBeforeAnythingRuns) {
   refused("lock.ttl=2s", R"(--set=faults.0.every={"samples":["0s"]})", "is always zero");
   refused("lock.ttl=2s", "--set=until", "expected PATH=VALUE");
   refused("lock.ttl=2s", "--set=faults.0.for.samples=" + (sandbox.work() / "bad.txt").string(),
-          "bad.txt:2:1: ");
+          "bad.txt\" is outside the scenario's folder");
 }
 
 // The client processes parse the file themselves, and would not find a fourth worker in it.

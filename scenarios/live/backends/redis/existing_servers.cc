@@ -9,6 +9,8 @@
 #include <utility>
 
 #include "lockcore/src/redis/slot_map.h"
+#include "scenarios/format/file_text.h"
+#include "scenarios/format/trust.h"
 #include "scenarios/process/environment_failure.h"
 #include "scenarios/process/fault_evidence.h"
 #include "scenarios/workload/guarded_resource.h"
@@ -61,6 +63,14 @@ void validate_protocol(const Scenario& scenario, std::vector<ParseError>& errors
     errors.push_back({scenario.lock.origin, "drivers are not supported with --redis"});
   if (!scenario.lock.protocol) return;
   const auto& protocol = *scenario.lock.protocol;
+  if (!scenario::is_exec_allowed() &&
+      !scenario::is_below(protocol.origin.file, scenario::data_path("protocols"))) {
+    errors.push_back({protocol.origin,
+                      "this protocol could send any command to the servers of --redis; if you "
+                      "trust it, pass --allow-exec"});
+    return;
+  }
+
   for (const auto* steps : {&protocol.acquire, &protocol.renew, &protocol.release}) {
     for (const auto& step : *steps) {
       const bool named = std::any_of(step.send.begin(), step.send.end(), [](const auto& word) {

@@ -14,7 +14,8 @@
 namespace holdfast::live {
 
 // Returns an error for each part of `scenario` that cannot run on `addresses`: server faults, clock
-// skew, replicas, Sentinels, protocol commands without $key, or a different number of nodes.
+// skew, replicas, Sentinels, protocol commands without $key, or a different number of nodes. A
+// protocol that is not shipped needs --allow-exec.
 std::vector<scenario::ParseError> validate_for_existing_servers(
     const scenario::Scenario& scenario, const std::vector<Endpoint>& addresses);
 

@@ -99,8 +99,7 @@ void Monitor::State::take(const Reply& reply, Instant arrived) {
   changed.notify_all();
 }
 
-Monitor::Monitor(const RedisProcess& server)
-    : Monitor(Endpoint{server.name(), "127.0.0.1", server.port()}, {}) {}
+Monitor::Monitor(const RedisProcess& server) : Monitor(server.endpoint(), {}) {}
 
 Monitor::Monitor(const Endpoint& server, std::string key_prefix)
     : state_(std::make_unique<State>(server)) {

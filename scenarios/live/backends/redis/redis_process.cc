@@ -20,6 +20,7 @@ using namespace std::chrono_literals;
 using scenario::Persistence;
 
 constexpr Duration kStartTimeout = 10s;
+constexpr const char* kAclFile = "users.acl";
 
 const char* fsync_policy(Persistence persistence) {
   switch (persistence) {
@@ -73,6 +74,8 @@ RedisProcess::RedisProcess(const ServerBinary& binary, RedisOptions options)
   if (error) {
     throw EnvironmentFailure("cannot create " + options_.folder.string() + ": " + error.message());
   }
+  if (!options_.admin_password.empty()) write_acl_file();
+
   // Another process may take the free port before Redis binds it, so retry.
   for (int attempts = any_port ? 5 : 1; attempts > 0; --attempts) {
     if (any_port) options_.port = ReservedPort().port();
@@ -84,6 +87,40 @@ RedisProcess::RedisProcess(const ServerBinary& binary, RedisOptions options)
 }
 
 RedisProcess::~RedisProcess() = default;
+
+Endpoint RedisProcess::endpoint() const {
+  return {.name = options_.name,
+          .host = "127.0.0.1",
+          .port = options_.port,
+          .user = options_.admin_password.empty() ? "" : kAdminUser,
+          .password = options_.admin_password};
+}
+
+// The restricted user must be the default one, because no ACL can deny the return to it with AUTH
+// or RESET. Channels that start with "__" are excluded: a message on __sentinel__:hello can point
+// the Sentinels at any address.
+void RedisProcess::write_acl_file() const {
+  std::ofstream file(options_.folder / kAclFile);
+  file << "user " << kAdminUser << " on >" << options_.admin_password << " ~* &* +@all\n"
+       << "user default on nopass ~* resetchannels &[^_]* &_[^_]* -@all +@keyspace +@string +@hash"
+          " +@list +@set +@sortedset +@bitmap +@stream +@pubsub +@transaction +@connection"
+          " -@dangerous +keys +info +role +time +eval +evalsha +script|load +script|exists";
+  if (binary_.major >= 7) {
+    file << " +eval_ro +evalsha_ro +fcall +fcall_ro +function|load +cluster|slots";
+  }
+  file << "\n";
+}
+
+const std::string& RedisProcess::denied_access() {
+  if (options_.admin_password.empty() || !is_responsive()) return denied_access_;
+  // Each entry alternates names and values. The newest entry comes first.
+  const Reply log = commands_->try_call({"ACL", "LOG"}, 1s).value_or(Reply());
+  for (const Reply& entry : log.elements) {
+    const auto object = std::ranges::find(entry.elements, "object", &Reply::text);
+    if (entry.elements.end() - object > 1) denied_access_ = object[1].text;
+  }
+  return denied_access_;
+}
 
 std::vector<std::string> RedisProcess::arguments() const {
   const Persistence persistence = options_.persistence;
@@ -98,6 +135,10 @@ std::vector<std::string> RedisProcess::arguments() const {
   if (binary_.major >= 7) {
     result.insert(result.end(), {"--enable-debug-command", "local"});
   }
+  if (!options_.admin_password.empty()) {
+    result.insert(result.end(), {"--aclfile", options_.folder / kAclFile, "--masteruser",
+                                 kAdminUser, "--masterauth", options_.admin_password});
+  }
   if (options_.replica_of) {
     result.insert(result.end(), {"--replicaof", options_.replica_of->host,
                                  std::to_string(options_.replica_of->port)});
@@ -109,7 +150,7 @@ std::vector<std::string> RedisProcess::arguments() const {
 void RedisProcess::launch() {
   SpawnOptions plan{binary_.path, arguments(), options_.environment};
   plan.output = options_.folder / "output";
-  commands_ = std::make_unique<CommandConnection>("127.0.0.1", options_.port);
+  commands_ = std::make_unique<CommandConnection>(endpoint());
   child_ = std::make_unique<ChildProcess>(plan);
   killed_ = false;
 }
@@ -157,8 +198,10 @@ FaultEvidence RedisProcess::kill_hard() {
   // Redis may reply to a client before it writes to MONITOR, so a kill could hide an acknowledged
   // write. Stop further writes, and wait one round trip for the output of the earlier ones.
   constexpr auto kTimeout = std::chrono::milliseconds(50);  // The server may be paused.
-  if (commands_->try_call({"CLIENT", "PAUSE", "1000", "WRITE"}, kTimeout))
+  if (commands_->try_call({"CLIENT", "PAUSE", "1000", "WRITE"}, kTimeout)) {
     std::ignore = commands_->try_call({"PING"}, kTimeout);
+    denied_access();  // The server's ACL log is about to be lost.
+  }
   killed_ = true;
   commands_->disconnect();
   return child_->kill_hard();

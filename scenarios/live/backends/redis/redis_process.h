@@ -38,7 +38,12 @@ struct RedisOptions {
   std::vector<std::string> extra = {};  // Extra arguments, such as {"--hz", "100"}.
   // Optional configuration file, which the server may rewrite. Required with "--sentinel".
   std::filesystem::path configuration = {};
+  // If set, clients that do not log in can only use keys. kAdminUser, with this password, can do
+  // everything. Needs Redis 6.2 or later.
+  std::string admin_password = {};
 };
+
+inline constexpr const char* kAdminUser = "holdfast";
 
 class RedisProcess final : public ServerProcess {
  public:
@@ -51,6 +56,7 @@ class RedisProcess final : public ServerProcess {
   const std::string& name() const noexcept { return options_.name; }
   std::uint16_t port() const override { return options_.port; }
   pid_t pid() const noexcept { return child_->pid(); }
+  Endpoint endpoint() const;  // Includes the administrator's credentials.
 
   FaultEvidence kill_hard() override;
   FaultEvidence restart() override { return restart(options_.persistence, options_.replica_of); }
@@ -74,7 +80,12 @@ class RedisProcess final : public ServerProcess {
   std::string info(const std::string& section, const std::string& field);
   std::int64_t replication_offset();  // For a replica, the offset that it has applied.
 
+  // Returns a command or channel that the server has denied to a client, also before a restart.
+  // Returns an empty string if there is none. See RedisOptions::admin_password.
+  const std::string& denied_access();
+
  private:
+  void write_acl_file() const;
   void launch();
   bool wait_until_ready();
   std::vector<std::string> arguments() const;
@@ -85,6 +96,7 @@ class RedisProcess final : public ServerProcess {
   ServerBinary binary_;
   RedisOptions options_;
   std::unique_ptr<CommandConnection> commands_;
+  std::string denied_access_;
 };
 
 }  // namespace holdfast::live

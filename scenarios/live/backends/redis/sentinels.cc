@@ -64,8 +64,8 @@ void configure_for_sentinel(const ServerSpec& spec, const Mesh& mesh, RedisOptio
 }
 
 Sentinels::Sentinels(const Scenario& scenario, const Mesh& mesh, const ServerBinary& binary,
-                     const std::filesystem::path& folder)
-    : mesh_(mesh) {
+                     const std::filesystem::path& folder, std::string admin_password)
+    : mesh_(mesh), admin_password_(std::move(admin_password)) {
   for (const std::string& name : scenario.sentinels) start(name, scenario, binary, folder);
   const Instant end = host_now() + kDiscoveryTimeout;
   for (Sentinel& sentinel : all_) {
@@ -110,6 +110,10 @@ void Sentinels::write_config(const std::string& sentinel, const Scenario& scenar
       out << "sentinel " << what << " " << name << " " << value << "\n";
     };
     directive("monitor", fmt::format("127.0.0.1 {} {}", mesh_.port(name), monitor.quorum));
+    if (!admin_password_.empty()) {
+      directive("auth-user", kAdminUser);
+      directive("auth-pass", admin_password_);
+    }
     directive("down-after-milliseconds", monitor.down_after / 1ms);
     directive("failover-timeout", monitor.failover_timeout / 1ms);
     directive("parallel-syncs", monitor.parallel_syncs);

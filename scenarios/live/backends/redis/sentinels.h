@@ -26,7 +26,7 @@ class Sentinels {
   // Starts the scenario's Sentinels and waits until each has contacted every instance that it
   // monitors. All of them must be in `mesh`. Throws EnvironmentFailure.
   Sentinels(const scenario::Scenario& scenario, const Mesh& mesh, const ServerBinary& binary,
-            const std::filesystem::path& folder);
+            const std::filesystem::path& folder, std::string admin_password);
 
   RedisProcess* find(const std::string& name);  // Null if `name` is not a Sentinel.
   ServerClock& clock(const std::string& name);
@@ -48,6 +48,7 @@ class Sentinels {
   bool is_ready(Sentinel& sentinel, const scenario::Scenario& scenario);
 
   const Mesh& mesh_;
+  std::string admin_password_;  // Of the monitored servers. See RedisOptions.
   std::vector<Sentinel> all_;
 };
 

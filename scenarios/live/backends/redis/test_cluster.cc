@@ -1,10 +1,14 @@
 #include "scenarios/live/backends/redis/test_cluster.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <charconv>
 #include <chrono>
+#include <random>
 
 #include "scenarios/format/enum_names.h"
+#include "scenarios/format/trust.h"
 #include "scenarios/live/backends/redis/cluster_nodes.h"
 #include "scenarios/live/backends/redis/key_tracker.h"
 #include "scenarios/process/environment_failure.h"
@@ -26,6 +30,11 @@ constexpr Duration kSyncTimeout = 10s;
 Duration wall_minus_host() {
   const auto wall = std::chrono::system_clock::now().time_since_epoch();
   return std::chrono::duration_cast<Duration>(wall) - host_now().time_since_epoch();
+}
+
+std::string random_password() {
+  std::random_device random;
+  return fmt::format("{:08x}{:08x}{:08x}{:08x}", random(), random(), random(), random());
 }
 
 std::string preferred_program(const scenario::Scenario& scenario) {
@@ -124,6 +133,7 @@ TestCluster::TestCluster(const scenario::Scenario& scenario, history::History& n
     throw EnvironmentFailure("a live cluster requires Redis 7.0 or later, but " + binary_->path +
                              " is " + binary_->version);
   }
+  if (scenario.lock.protocol && !scenario::is_exec_allowed()) admin_password_ = random_password();
   if (scenario.cluster || !scenario.sentinels.empty()) make_mesh();
   const auto lock_servers = scenario.is_redis() ? scenario.servers : std::vector<ServerSpec>();
   for (const bool replicas : {false, true}) {
@@ -144,7 +154,8 @@ TestCluster::TestCluster(const scenario::Scenario& scenario, history::History& n
   for (const ServerSpec& spec : scenario.servers) {
     if (!spec.replica_of.empty()) close_to_clients(spec.name);
   }
-  sentinels_ = std::make_unique<Sentinels>(scenario, *mesh_, *binary_, folder_.path());
+  sentinels_ =
+      std::make_unique<Sentinels>(scenario, *mesh_, *binary_, folder_.path(), admin_password_);
 }
 
 TestCluster::~TestCluster() {
@@ -185,6 +196,7 @@ void TestCluster::start_server(const ServerSpec& spec, bool needs_clock_shim) {
   options.name = spec.name;
   options.folder = folder_.path() / spec.name;
   options.persistence = spec.persistence;
+  options.admin_password = admin_password_;
   if (spec.min_replicas_to_write > 0) {
     options.extra = {"--min-replicas-to-write", std::to_string(spec.min_replicas_to_write),
                      "--min-replicas-max-lag", std::to_string(spec.min_replicas_max_lag.count())};
@@ -355,6 +367,20 @@ std::optional<std::string> TestCluster::unexpected_exit() {
     }
   }
   return std::nullopt;
+}
+
+void TestCluster::check_nothing_was_denied() {
+  if (admin_password_.empty()) return;
+  for (auto& one : servers_) {
+    if (one->process->running()) one->process->cont();  // A pause fault may still be active.
+    const std::string& denied = one->process->denied_access();
+    if (denied.empty()) continue;
+    const std::string problem = fmt::format(
+        "{} denied the protocol the use of \"{}\"; if you trust the protocol, pass --allow-exec",
+        one->name, denied);
+    throw scenario::NotPermitted(
+        scenario::ParseError{scenario_.lock.protocol->origin, problem}.text());
+  }
 }
 
 history::ActorId TestCluster::actor_of(const std::string& client_address) const {

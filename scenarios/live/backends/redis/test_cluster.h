@@ -69,6 +69,10 @@ class TestCluster final : public Backend {
 
   std::optional<std::string> unexpected_exit() override;
 
+  // Throws NotPermitted if a server has denied a command of the scenario's protocol. The run then
+  // says nothing about the lock. Call after all clients exit.
+  void check_nothing_was_denied();
+
   // Adds the servers' key changes and resource accesses to `history`. Call after all clients exit.
   void record_server_events(LiveHistory& history, runner::LockKeys& ids, Instant end);
 
@@ -91,6 +95,7 @@ class TestCluster final : public Backend {
   history::History& names_;
   Duration wall_minus_host_;
   std::optional<ServerBinary> binary_;  // Empty when existing servers are used.
+  std::string admin_password_;          // Is set if the servers restrict their clients.
   std::unique_ptr<Mesh> mesh_;
   std::vector<std::unique_ptr<Server>> servers_;
   std::unique_ptr<Sentinels> sentinels_;

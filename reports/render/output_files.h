@@ -1,0 +1,28 @@
+// Writes below an output folder that may have come with a cloned repository, and so may contain
+// symbolic links to the user's files. The output folder itself may be a link. Functions that return
+// an optional string return an error message, or nullopt on success.
+#pragma once
+
+#include <filesystem>
+#include <optional>
+#include <string>
+#include <string_view>
+
+namespace holdfast::report {
+
+// Fails if any part of the relative path `below` is a symbolic link in the folder `out`.
+std::optional<std::string> check_no_links(const std::filesystem::path& out,
+                                          const std::filesystem::path& below);
+
+// Creates the folder `out`/`below` if necessary, and checks that it is writable. Fails if `below`
+// leads through a symbolic link.
+std::optional<std::string> create_folder(const std::filesystem::path& out,
+                                         const std::filesystem::path& below = {});
+
+// Creates or replaces the file atomically. Replaces a symbolic link instead of following it.
+std::optional<std::string> write_file(const std::filesystem::path& path, std::string_view text);
+
+// Returns true for a regular file, and false for a symbolic link to one.
+bool is_plain_file(const std::filesystem::path& path);
+
+}  // namespace holdfast::report
