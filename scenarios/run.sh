@@ -6,7 +6,7 @@
 #   scenarios/run.sh ARGUMENT...  the same as `holdfast run ARGUMENT...` in the repository root
 set -euo pipefail
 cd "$(dirname "$0")/.."
-source scenarios/packages.sh
+source scenarios/package/packages.sh
 
 # shellcheck disable=SC2086
 install_missing $program_packages

@@ -105,21 +105,22 @@ holdfast_command_test("browser: the HTML pages work in Chromium" long
   bash tests/reports/browser/run.sh $<TARGET_FILE:holdfast> ${CMAKE_CURRENT_BINARY_DIR}/browser)
 
 # Scenarios and the program.
-holdfast_tests(scenarios/format unit holdfast_format)
-holdfast_command_test("format: shipped files match the JSON schemas" unit
-  ${python} tests/scenarios/format/schema_validation_test.py)
-holdfast_tests(scenarios/runner unit holdfast_runner fmt::fmt)
-holdfast_tests(scenarios/sweep unit holdfast_sweep)
-holdfast_tests(scenarios/explore unit holdfast_explore)
+holdfast_tests(scenarios/model unit holdfast_model)
+holdfast_command_test("model: shipped files match the JSON schemas" unit
+  ${python} tests/scenarios/model/schema_validation_test.py)
+holdfast_tests(scenarios/worlds/simulated unit holdfast_simulated fmt::fmt)
+holdfast_tests(scenarios/analysis unit holdfast_analysis fmt::fmt)
+holdfast_tests(scenarios/commands/sweep unit holdfast_sweep)
+holdfast_tests(scenarios/commands/explore unit holdfast_explore)
 holdfast_tests(scenarios/faults live holdfast_serve holdfast_live)
-holdfast_tests(scenarios/live live holdfast_live LONG LiveSentinels.* RoleWatcherTest.*)
-holdfast_tests(scenarios/serve live holdfast_serve holdfast_live Hiredis::Hiredis)
+holdfast_tests(scenarios/worlds/live live holdfast_live_analysis LONG LiveSentinels.* RoleWatcherTest.*)
+holdfast_tests(scenarios/worlds/serve live holdfast_serve holdfast_live Hiredis::Hiredis)
 holdfast_tests(scenarios/cli live holdfast_live LONG LiveRun.* ExploreCommand.Confirms*)
 foreach(name faults live serve cli)
   add_dependencies(holdfast_${name}_test holdfast)
 endforeach()
 holdfast_command_test("catalogue: a sample meets its expectations on real Redis" live
-  holdfast run gc-pause gc-pause-fenced failover-loses-lock fast-server-clock redlock5-clock-step
+  holdfast run gc-pause gc-pause-fenced failover-loses-lock fast-server-clock redlock-clock-step
     --world live --out ${CMAKE_CURRENT_BINARY_DIR}/live-sample)
 holdfast_command_test("regressions: every scenario meets its expectations in simulation" unit
   holdfast run tests/scenarios/regressions --seeds 20 --out ${CMAKE_CURRENT_BINARY_DIR}/regressions)
@@ -136,18 +137,18 @@ set(name "catalogue: every scenario meets its expectations on real Redis")
 holdfast_command_test(${name} long
   holdfast run scenarios/catalogue --world live --out ${CMAKE_CURRENT_BINARY_DIR}/live-catalogue)
 set_tests_properties(${name} PROPERTIES PROCESSORS 2 COST 1000)  # The longest test starts first.
-add_executable(holdfast_fingerprints scenarios/runner/fingerprints.cc)
-target_link_libraries(holdfast_fingerprints PRIVATE holdfast_warnings holdfast_runner)
+add_executable(holdfast_fingerprints scenarios/analysis/fingerprints.cc)
+target_link_libraries(holdfast_fingerprints PRIVATE holdfast_warnings holdfast_analysis)
 target_compile_definitions(holdfast_fingerprints PRIVATE HOLDFAST_SOURCE_DIR="${PROJECT_SOURCE_DIR}")
 
 # Real lock libraries.
 holdfast_tests(drivers drivers holdfast_explore)
 foreach(world sim live)
   holdfast_command_test("libraries: every ${world} scenario meets its expectations" drivers
-    holdfast run scenarios/libraries --world ${world} --out ${CMAKE_CURRENT_BINARY_DIR}/libraries-${world})
+    holdfast run scenarios/comparisons/libraries --world ${world} --out ${CMAKE_CURRENT_BINARY_DIR}/libraries-${world})
 endforeach()
 holdfast_command_test("libraries: the documented matrix is current" drivers
-  bash scenarios/compare/update_docs.sh $<TARGET_FILE:holdfast> --check)
+  bash scenarios/comparisons/update_docs.sh $<TARGET_FILE:holdfast> --check)
 set_tests_properties("libraries: the documented matrix is current"
   "libraries: every sim scenario meets its expectations" PROPERTIES TIMEOUT 1800)
 set_tests_properties("libraries: every live scenario meets its expectations" PROPERTIES RUN_SERIAL ON)

@@ -2,7 +2,7 @@
 # Installs missing packages, builds, and runs the tests. See --help.
 set -euo pipefail
 cd "$(dirname "$0")/.."
-source scenarios/packages.sh
+source scenarios/package/packages.sh
 
 usage() {
   cat <<'TEXT'
@@ -57,8 +57,8 @@ stage_sanitizers() {
   install_missing clang-19 libclang-rt-19-dev llvm-19  # llvm-19 symbolizes the reports.
   local preset
   for preset in gcc-asan clang-asan; do
-    build "$preset" holdfast_{lockcore,io,transports,cluster,sim,reports,format}_test
-    run_tests "$preset" unit -R '^(lockcore|sim|reports|format): shard'
+    build "$preset" holdfast_{lockcore,io,transports,cluster,sim,reports,model}_test
+    run_tests "$preset" unit -R '^(lockcore|sim|reports|model): shard'
     run_tests "$preset" 'live|long' -R '^(io|tls|transports|cluster):'
   done
   build tsan holdfast_{lockcore,io}_test
@@ -101,7 +101,7 @@ stage_alternatives() {
   bash tests/scenarios/backends/alternatives_test.sh build/release/holdfast "${HOLDFAST_REPEAT:-1}"
 }
 
-stage_determinism() { bash tests/scenarios/runner/fingerprint_matrix.sh; }
+stage_determinism() { bash tests/scenarios/analysis/fingerprint_matrix.sh; }
 stage_tidy() { bash tests/lint/clang_tidy.sh; }
 stage_tls() { bash tests/lockcore/io/tls/run.sh; }
 stage_fuzz() { bash tests/system/fuzz/run.sh 10; }

@@ -1,4 +1,4 @@
-// Formats the times, names and events of a history as plain text. The caller must escape the result
+// Formats the names and events of a history as plain text. The caller must escape the result
 // for its output format.
 #pragma once
 
@@ -8,23 +8,9 @@
 #include <vector>
 
 #include "reports/history/history.h"
+#include "reports/text/plain_text.h"
 
 namespace holdfast::report {
-
-// Formats a time, rounded to milliseconds: "12.400 s".
-std::string seconds(history::Nanos at);
-// Formats a time in seconds, rounded to microseconds and without a unit: "12.400216".
-std::string exact_seconds(history::Nanos at);
-// Formats a duration in a suitable unit: "9.7 s", "216 ms", "350 us".
-std::string span(history::Nanos length);
-// Formats a count with thousands separators: "1,000".
-std::string grouped(std::uint64_t count);
-// Formats a count with its noun: "1 key", "2,000 keys".
-std::string counted(std::uint64_t count, std::string_view noun);
-// Formats a clock drift: "+25 %", "-500 ppm".
-std::string rate(std::int64_t ppm);
-// Joins names as in "n1, n2 and n3".
-std::string listed(const std::vector<std::string>& names);
 
 // These return "?" for an unknown id, which a damaged history file may contain.
 std::string actor_name(const history::History& history, history::ActorId actor);

@@ -7,9 +7,9 @@
 #include <map>
 #include <set>
 
-#include "reports/explain/text.h"
 #include "reports/read/check_history.h"
 #include "reports/read/json_fields.h"
+#include "reports/text/plain_text.h"
 
 namespace holdfast::report {
 namespace {

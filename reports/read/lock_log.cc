@@ -8,9 +8,9 @@
 #include <tuple>
 
 #include "reports/check/overlap_index.h"
-#include "reports/explain/text.h"
 #include "reports/read/check_history.h"
 #include "reports/read/json_fields.h"
+#include "reports/text/plain_text.h"
 
 namespace holdfast::report {
 namespace {

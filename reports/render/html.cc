@@ -3,9 +3,9 @@
 #include <array>
 
 #include "reports/explain/explain.h"
-#include "reports/explain/text.h"
 #include "reports/render/html_parts.h"
 #include "reports/render/outcome.h"
+#include "reports/text/plain_text.h"
 
 namespace holdfast::report {
 namespace {

@@ -6,10 +6,10 @@
 #include <utility>
 
 #include "reports/explain/record.h"
-#include "reports/explain/text.h"
 #include "reports/render/html.h"
 #include "reports/render/markup.h"
 #include "reports/render/outcome.h"
+#include "reports/text/plain_text.h"
 
 namespace holdfast::report {
 namespace {

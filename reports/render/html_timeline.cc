@@ -2,9 +2,9 @@
 // script, and its times, from which assets/timeline.js positions it again after a zoom.
 #include <algorithm>
 
-#include "reports/explain/text.h"
 #include "reports/render/axis.h"
 #include "reports/render/html_parts.h"
+#include "reports/text/plain_text.h"
 
 namespace holdfast::report {
 namespace {

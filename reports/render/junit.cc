@@ -5,9 +5,9 @@
 #include <vector>
 
 #include "reports/explain/explain.h"
-#include "reports/explain/text.h"
 #include "reports/render/escape.h"
 #include "reports/render/outcome.h"
+#include "reports/text/plain_text.h"
 
 namespace holdfast::report {
 namespace {

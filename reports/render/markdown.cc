@@ -2,9 +2,9 @@
 
 #include <fmt/format.h>
 
-#include "reports/explain/text.h"
 #include "reports/render/escape.h"
 #include "reports/render/outcome.h"
+#include "reports/text/plain_text.h"
 
 namespace holdfast::report {
 namespace {

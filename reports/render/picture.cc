@@ -11,7 +11,7 @@
 
 #include "reports/explain/explain.h"
 #include "reports/explain/invariants.h"
-#include "reports/explain/text.h"
+#include "reports/text/plain_text.h"
 
 namespace holdfast::report {
 namespace {

@@ -5,8 +5,8 @@
 #include <map>
 #include <tuple>
 
-#include "reports/explain/text.h"
 #include "reports/render/picture.h"
+#include "reports/text/plain_text.h"
 
 namespace holdfast::report {
 namespace {

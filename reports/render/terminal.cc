@@ -6,10 +6,10 @@
 #include <sstream>
 #include <vector>
 
-#include "reports/explain/text.h"
 #include "reports/render/escape.h"
 #include "reports/render/outcome.h"
 #include "reports/render/wrap.h"
+#include "reports/text/plain_text.h"
 
 namespace holdfast::report {
 namespace {

@@ -5,11 +5,11 @@
 #include <vector>
 
 #include "reports/explain/explain.h"
-#include "reports/explain/text.h"
 #include "reports/render/escape.h"
 #include "reports/render/outcome.h"
 #include "reports/render/terminal.h"
 #include "reports/render/wrap.h"
+#include "reports/text/plain_text.h"
 
 namespace holdfast::report {
 namespace {

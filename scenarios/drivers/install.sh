@@ -4,7 +4,7 @@
 # usage: scenarios/drivers/install.sh [node|python|php|java]...    (default: all)
 set -euo pipefail
 cd "$(dirname "$0")"
-source ../packages.sh
+source ../package/packages.sh
 drivers=$PWD
 source ./state.sh
 

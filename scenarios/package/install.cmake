@@ -9,15 +9,12 @@ endif()
 
 # The data keeps its paths, so the paths in the documentation also apply below share/holdfast.
 set(data share/holdfast/scenarios)
-install(DIRECTORY alternatives catalogue compare docs drivers libraries protocols DESTINATION ${data}
-  REGEX "\\.(cc|h)$|/(node_modules|packages|classes|__pycache__|\\.gitignore|update_[a-z]+\\.sh)$" EXCLUDE
+install(DIRECTORY catalogue comparisons docs drivers examples protocols DESTINATION ${data}
+  REGEX "/(node_modules|packages|classes|__pycache__|\\.gitignore|update_[a-z]+\\.sh)$" EXCLUDE
   PATTERN "*.sh" PERMISSIONS OWNER_READ OWNER_WRITE OWNER_EXECUTE GROUP_READ GROUP_EXECUTE
     WORLD_READ WORLD_EXECUTE)
-foreach(command explore sweep)
-  install(DIRECTORY ${command}/examples DESTINATION ${data}/${command})
-endforeach()
-install(FILES packages.sh protocol.schema.json scenario.schema.json DESTINATION ${data})
-install(PROGRAMS slurm.sh DESTINATION ${data})
+install(FILES protocol.schema.json scenario.schema.json DESTINATION ${data})
+install(PROGRAMS package/packages.sh package/slurm.sh DESTINATION ${data}/package)
 foreach(folder . lockcore scenarios sim)
   install(FILES ${PROJECT_SOURCE_DIR}/${folder}/README.md DESTINATION share/holdfast/${folder})
 endforeach()
@@ -28,9 +25,7 @@ foreach(folder . tests tests/system)
   file(CREATE_LINK ${CMAKE_CURRENT_SOURCE_DIR} ${CMAKE_BINARY_DIR}/${folder}/${data} SYMBOLIC)
 endforeach()
 
-add_custom_command(TARGET holdfast POST_BUILD BYPRODUCTS holdfast.1 VERBATIM
-  COMMAND bash ${CMAKE_CURRENT_LIST_DIR}/man_page.sh $<TARGET_FILE:holdfast> > holdfast.1)
-install(FILES ${CMAKE_CURRENT_BINARY_DIR}/holdfast.1 DESTINATION ${CMAKE_INSTALL_MANDIR}/man1)
+install(FILES ${CMAKE_BINARY_DIR}/holdfast.1 DESTINATION ${CMAKE_INSTALL_MANDIR}/man1)
 install(FILES package/completion.bash DESTINATION share/bash-completion/completions RENAME holdfast)
 install(FILES docs/changelog.md DESTINATION share/doc/holdfast)
 install(FILES ${PROJECT_SOURCE_DIR}/LICENSE DESTINATION share/doc/holdfast RENAME copyright)

@@ -7,7 +7,7 @@ if [ "$#" != 1 ] || [[ $1 == -* && $1 != --dependencies ]]; then
 fi
 prefix=$(realpath -m -- "$1")
 cd "$(dirname "$0")/../.."
-source scenarios/packages.sh
+source scenarios/package/packages.sh
 
 # shellcheck disable=SC2086
 install_missing $program_packages

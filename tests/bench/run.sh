@@ -3,7 +3,7 @@
 # Installs missing packages, then builds and runs the named benchmarks (default: all).
 set -euo pipefail
 cd "$(dirname "$0")/../.."
-source scenarios/packages.sh
+source scenarios/package/packages.sh
 parts=("$@")
 if [ "${#parts[@]}" = 0 ]; then parts=(kernel locks explore serve drivers check); fi
 for part in "${parts[@]}"; do

@@ -4,26 +4,26 @@
 // The profile of gc_pause is flat. The simulated server takes 44 % of a run, and its Lua scripts
 // alone take 27 %. Interleaving runs and using huge pages did not help; link-time optimization
 // gains 3 %. To profile, run:
-//   valgrind --tool=callgrind --toggle-collect='holdfast::runner::SimRun::run*'
+//   valgrind --tool=callgrind --toggle-collect='holdfast::simulated::SimRun::run*'
 //     holdfast_bench --benchmark_filter=GcPause
 #include <benchmark/benchmark.h>
 
 #include <string>
 
-#include "scenarios/format/parse.h"
-#include "scenarios/runner/sim_run.h"
+#include "scenarios/src/model/parse.h"
+#include "scenarios/src/worlds/simulated/sim_run.h"
 
 namespace holdfast {
 namespace {
 
 void run_workload(benchmark::State& state, const std::string& file) {
-  const auto parsed = scenario::parse_file(HOLDFAST_SOURCE_DIR "/tests/bench/workloads/" + file);
-  if (!std::holds_alternative<scenario::Scenario>(parsed)) {
+  const auto parsed = model::parse_file(HOLDFAST_SOURCE_DIR "/tests/bench/workloads/" + file);
+  if (!std::holds_alternative<model::Scenario>(parsed)) {
     state.SkipWithError(("cannot read " + file).c_str());
     return;
   }
-  const auto& workload = std::get<scenario::Scenario>(parsed);
-  runner::SimRun run(workload);
+  const auto& workload = std::get<model::Scenario>(parsed);
+  simulated::SimRun run(workload);
   std::uint64_t seed = 0;
   std::uint64_t kernel_events = 0;
   std::uint64_t history_events = 0;

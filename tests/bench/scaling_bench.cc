@@ -10,8 +10,8 @@
 #include <variant>
 
 #include "reports/report.h"
-#include "scenarios/format/parse.h"
-#include "scenarios/runner/sim_run.h"
+#include "scenarios/src/model/parse.h"
+#include "scenarios/src/worlds/simulated/sim_run.h"
 
 namespace holdfast {
 namespace {
@@ -23,7 +23,7 @@ constexpr auto kRecurringFaults =
     {"reset": ["w1", "n1"], "every": "1s"}])";
 
 void BM_Scaling(benchmark::State& state, int clients, int keys, const std::string& faults) {
-  const auto parsed = scenario::parse_text(
+  const auto parsed = model::parse_text(
       R"({"holdfast": 1, "name": "scaling", "description": "Workers that take turns",
           "worlds": ["sim"], "servers": {"n1": {}}, "guarded": {"db": {}}, "until": "24h",
           "lock": {"ttl": "1s", "retry": "100ms"}, "faults": )" +
@@ -33,14 +33,14 @@ void BM_Scaling(benchmark::State& state, int clients, int keys, const std::strin
           {"acquire": "k", "wait": "2h"}, {"write": "db"}, {"work": "10ms"}, {"release": "k"},
           {"sleep": "100ms"}]}]}}})",
       "scaling.json");
-  const auto* const workload = std::get_if<scenario::Scenario>(&parsed);
+  const auto* const workload = std::get_if<model::Scenario>(&parsed);
   if (workload == nullptr) return state.SkipWithError(std::get<1>(parsed)[0].message.c_str());
 
   constexpr auto kOverlap = check::Invariant::mutual_exclusion;
   const std::clock_t start = std::clock();
   for (auto _ : state) {
     // Reusing the buffers would favour the small sizes, which run more than one iteration.
-    runner::SimRun run(*workload);
+    simulated::SimRun run(*workload);
     const check::CheckResult& result = run.run(1);
     if (result.verdict == check::RunVerdict::violated) {
       benchmark::DoNotOptimize(report::explain(run.history(), result, kOverlap));

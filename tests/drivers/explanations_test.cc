@@ -3,15 +3,15 @@
 
 #include <string>
 
-#include "scenarios/format/parse.h"
-#include "scenarios/runner/batch.h"
+#include "scenarios/src/analysis/batch.h"
+#include "scenarios/src/model/parse.h"
 
-namespace holdfast::runner {
+namespace holdfast::analysis {
 namespace {
 
 report::Mechanism mechanism_under(const std::string& fault) {
-  const auto scenario = std::get<scenario::Scenario>(scenario::parse_file(
-      HOLDFAST_SOURCE_DIR "/scenarios/libraries/redlock5-partitioned-holder.json",
+  const auto scenario = std::get<model::Scenario>(model::parse_file(
+      HOLDFAST_SOURCE_DIR "/scenarios/comparisons/libraries/redlock5-partitioned-holder.json",
       {{"/faults", "[" + fault + "]"}}));
   const report::ViolationRun run = record_violation(scenario, 1, "");
   return report::explain(run.history, run.check_result).mechanism;
@@ -25,4 +25,4 @@ TEST(LibraryWatchdog, ExpiryIsAttributedToWhatStoppedTheRenewals) {
 }
 
 }  // namespace
-}  // namespace holdfast::runner
+}  // namespace holdfast::analysis

@@ -9,12 +9,12 @@
 #include <string>
 #include <vector>
 
-#include "scenarios/driver/description.h"
-#include "scenarios/explore/random_faults.h"
-#include "scenarios/format/trust.h"
-#include "scenarios/runner/sim_run.h"
+#include "scenarios/src/clients/external/description.h"
+#include "scenarios/src/commands/explore/random_faults.h"
+#include "scenarios/src/model/trust.h"
+#include "scenarios/src/worlds/simulated/sim_run.h"
 
-namespace holdfast::driver {
+namespace holdfast::external {
 namespace {
 
 namespace fs = std::filesystem;
@@ -78,8 +78,8 @@ class DriverFingerprints : public testing::TestWithParam<std::string> {
   }
 
   std::uint64_t fingerprint(const explore::Subject& subject, std::uint64_t seed) {
-    const scenario::Scenario model = subject.parse(trial(subject, seed)).value();
-    runner::SimRun run(model);
+    const model::Scenario model = subject.parse(trial(subject, seed)).value();
+    simulated::SimRun run(model);
     run.run(seed);
     const auto has = [&](history::Kind kind) {
       return std::ranges::count(run.history().events, kind, &history::Event::kind) > 0;
@@ -91,7 +91,7 @@ class DriverFingerprints : public testing::TestWithParam<std::string> {
 };
 
 TEST_P(DriverFingerprints, DoNotDependOnEarlierRuns) {
-  scenario::allow_exec();
+  model::allow_exec();
   const char* const setting = std::getenv("HOLDFAST_DRIVER_SEEDS");
   const std::uint64_t seeds = setting != nullptr ? std::stoull(setting) : 100;
   const auto subjects = supported_subjects(GetParam());
@@ -112,4 +112,4 @@ INSTANTIATE_TEST_SUITE_P(All, DriverFingerprints, testing::ValuesIn(simulated_dr
                          driver_test_name);
 
 }  // namespace
-}  // namespace holdfast::driver
+}  // namespace holdfast::external

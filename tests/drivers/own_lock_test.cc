@@ -4,18 +4,18 @@
 #include <nlohmann/json.hpp>
 #include <string>
 
-#include "scenarios/driver/description.h"
-#include "scenarios/explore/search.h"
-#include "scenarios/format/starter.h"
-#include "scenarios/format/trust.h"
-#include "scenarios/runner/sim_run.h"
+#include "scenarios/src/clients/external/description.h"
+#include "scenarios/src/commands/explore/search.h"
+#include "scenarios/src/model/starter.h"
+#include "scenarios/src/model/trust.h"
+#include "scenarios/src/worlds/simulated/sim_run.h"
 
 namespace holdfast::explore {
 namespace {
 
 // Runs reused_token.py with two contending clients. Returns the violation's group, or "".
 std::string group_with(const nlohmann::json& options, const std::string& fault = "") {
-  scenario::allow_exec();
+  model::allow_exec();
   const auto subject = std::get<Subject>(parse_subject(
       R"({ "servers": { "n1": {} },
         "lock": { "driver": "reused_token.py", "ttl": "2s", "retry": "100ms" },
@@ -26,8 +26,8 @@ std::string group_with(const nlohmann::json& options, const std::string& fault =
                  { "release": "k" } ] } })",
       HOLDFAST_SOURCE_DIR "/tests/drivers/explore/own.json", {{"/lock/options", options.dump()}}));
   const auto scenario = subject.parse(subject.workload.value().trial({fault})).value();
-  runner::SimRun run(scenario);
-  const auto violation = classify(scenario, run.history(), run.run(kTrialSeed), {});
+  simulated::SimRun run(scenario);
+  const auto violation = analysis::classify(scenario, run.history(), run.run(kTrialSeed), {});
   return violation ? violation->group : "";
 }
 
@@ -46,7 +46,7 @@ TEST(OwnLock, OverlapAfterAFlushIsAnEvictionEvenWithoutAToken) {
 }
 
 TEST(OwnLock, ReconnectBackoffAfterAResetIsNotABug) {
-  scenario::allow_exec();
+  model::allow_exec();
   const auto subject = std::get<Subject>(parse_subject(
       R"({ "servers": { "n1": {} }, "clients": { "A": [ { "acquire": "k", "wait": "0s" } ] },
         "lock": { "driver": "reused_token.py", "ttl": "200ms", "retry": "100ms",
@@ -60,10 +60,10 @@ TEST(OwnLock, ReconnectBackoffAfterAResetIsNotABug) {
 }
 
 TEST(OwnLock, DefaultSearchFindsTheRaceInBothStarters) {
-  scenario::allow_exec();
+  model::allow_exec();
   for (const char* starter : {"python/starter.py", "node/starter.js"}) {
     const auto subject =
-        std::get<Subject>(parse_subject(scenario::starter_scenario("own", starter),
+        std::get<Subject>(parse_subject(model::starter_scenario("own", starter),
                                         HOLDFAST_SOURCE_DIR "/scenarios/drivers/own.json"));
     bool found = false;
     SearchOptions options{.runs = 200, .should_stop = [&] { return found; }};

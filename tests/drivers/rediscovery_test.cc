@@ -5,21 +5,20 @@
 #include <optional>
 #include <string>
 
-#include "scenarios/explore/shrink.h"
-#include "scenarios/format/file_text.h"
+#include "scenarios/src/commands/explore/shrink.h"
+#include "scenarios/src/model/file_text.h"
 
 namespace holdfast::explore {
 namespace {
 
 void expect_rediscovery(const std::string& name, const std::string& group) {
   const std::string file = HOLDFAST_SOURCE_DIR "/tests/drivers/explore/" + name + ".json";
-  const auto subject =
-      std::get<Subject>(parse_subject(scenario::read_text_file(file).value(), file));
+  const auto subject = std::get<Subject>(parse_subject(model::read_text_file(file).value(), file));
 
   bool found = false;
   SearchOptions options{.runs = 2'000};
   options.should_stop = [&] { return found; };
-  options.on_run = [&](const std::optional<Violation>& violation) {
+  options.on_run = [&](const std::optional<analysis::Violation>& violation) {
     found = found || (violation && violation->group == group);
   };
   const SearchResult result = search(subject, options);

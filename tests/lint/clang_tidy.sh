@@ -5,7 +5,7 @@
 # in place of the compiler, so a later run checks only the code that changed or had findings.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
-source scenarios/packages.sh
+source scenarios/package/packages.sh
 install_missing clang-format-19 clang-tidy-19
 
 git ls-files '*.h' '*.cc' | xargs clang-format-19 --dry-run --Werror

@@ -67,14 +67,14 @@ TEST(Lint, FindsNondeterminismInSimulatedCode) {
       1U);
   EXPECT_EQ(nondeterminism(sample("lockcore/a.cc", {"std::random_device d;"})).size(), 1U);
   EXPECT_EQ(nondeterminism(sample("reports/a.cc", {"getenv(\"X\");"})).size(), 1U);
-  EXPECT_EQ(nondeterminism(sample("scenarios/runner/a.cc", {"std::thread t;"})).size(), 1U);
-  EXPECT_TRUE(nondeterminism(sample("scenarios/cli/a.cc", {"std::thread t;"})).empty());
+  EXPECT_EQ(nondeterminism(sample("scenarios/src/analysis/a.cc", {"std::thread t;"})).size(), 1U);
+  EXPECT_TRUE(nondeterminism(sample("scenarios/src/cli/a.cc", {"std::thread t;"})).empty());
   EXPECT_TRUE(nondeterminism(sample("sim/a.cc", {"// std::thread"})).empty());
 }
 
 TEST(Lint, AllOutputOfTheProgramIsEscaped) {
   EXPECT_EQ(all_findings(unescaped_output), "");
-  EXPECT_EQ(unescaped_output(sample("scenarios/cli/a.cc", {"fmt::print(name);"})).size(), 1U);
+  EXPECT_EQ(unescaped_output(sample("scenarios/src/cli/a.cc", {"fmt::print(name);"})).size(), 1U);
 }
 
 TEST(Lint, NoLayerIncludesAHigherOne) { EXPECT_EQ(all_findings(layering_violations), ""); }
@@ -84,7 +84,7 @@ TEST(Lint, FindsIncludeOfHigherLayer) {
   EXPECT_EQ(
       layering_violations(sample("reports/check/a.cc", {"#include <holdfast/lock.h>"})).size(), 1U);
   EXPECT_EQ(
-      layering_violations(sample("sim/a.cc", {"#include \"scenarios/format/model.h\""})).size(),
+      layering_violations(sample("sim/a.cc", {"#include \"scenarios/src/model/model.h\""})).size(),
       1U);
   EXPECT_EQ(
       layering_violations(sample("reports/check/a.cc", {"#include <nlohmann/json.hpp>"})).size(),
@@ -99,6 +99,29 @@ TEST(Lint, FindsIncludeOfHigherLayer) {
   EXPECT_EQ(
       layering_violations(sample("lockcore/include/a.h", {"#include \"lockcore/src/a.h\""})).size(),
       1U);
+}
+
+TEST(Lint, ProgramIncludesOnlyLowerLayers) {
+  const auto is_allowed = [](const std::string& from, const std::string& to) {
+    return layering_violations(
+               sample("scenarios/src/" + from, {"#include \"scenarios/src/" + to + '"'}))
+        .empty();
+  };
+  EXPECT_TRUE(is_allowed("analysis/a.cc", "worlds/live/network/b.h"));
+  EXPECT_TRUE(is_allowed("clients/external/a.cc", "clients/b.h"));
+  EXPECT_FALSE(is_allowed("clients/a.cc", "clients/external/b.h"));
+  EXPECT_FALSE(is_allowed("worlds/live/a.cc", "analysis/b.h"));
+  EXPECT_FALSE(is_allowed("commands/sweep/a.cc", "commands/explore/b.h"));
+  EXPECT_FALSE(is_allowed("cli/a.cc", "unlisted/b.h"));
+}
+
+TEST(Lint, AllCppOfScenariosIsBelowSrc) {
+  const auto misplaced = [](const SourceFile& file) {
+    const bool is_outside =
+        file.path.starts_with("scenarios/") && !file.path.starts_with("scenarios/src/");
+    return is_outside ? Findings{file.path} : Findings();
+  };
+  EXPECT_EQ(all_findings(misplaced), "");
 }
 
 TEST(Lint, TopLevelHasOnlyAllowedEntries) {

@@ -13,6 +13,44 @@ std::string at(const SourceFile& file, std::size_t line, std::string_view what) 
   return file.path + ":" + std::to_string(line + 1) + ": " + std::string(what);
 }
 
+// The layers of scenarios/src, lowest first. A folder may include itself and lower layers, but not
+// its neighbours in the same layer.
+const std::vector<std::vector<std::string_view>> kProgramLayers = {
+    {"model/", "util/"},
+    {"clients/", "faults/"},
+    {"clients/external/"},
+    {"worlds/common/"},
+    {"worlds/simulated/"},
+    {"worlds/live/", "worlds/serve/"},
+    {"analysis/"},
+    {"analysis/live/"},
+    {"commands/compare/", "commands/explore/", "commands/sweep/"},
+    {"cli/"}};
+
+struct Place {
+  std::size_t layer = 0;
+  std::string_view folder = {};  // Is empty for a folder that kProgramLayers does not list.
+};
+
+// Returns the innermost listed folder of a path below scenarios/src.
+Place place_of(std::string_view path) {
+  Place place;
+  for (std::size_t layer = 0; layer < kProgramLayers.size(); ++layer) {
+    for (const std::string_view folder : kProgramLayers[layer]) {
+      if (path.starts_with(folder)) place = {layer, folder};
+    }
+  }
+  return place;
+}
+
+bool breaks_program_layers(std::string_view path, std::string_view line) {
+  constexpr std::string_view kRoot = "scenarios/src/", kInclude = "#include \"scenarios/src/";
+  if (!path.starts_with(kRoot) || !line.starts_with(kInclude)) return false;
+  const Place from = place_of(path.substr(kRoot.size()));
+  const Place to = place_of(line.substr(kInclude.size()));
+  return to.folder.empty() || (from.folder != to.folder && from.layer <= to.layer);
+}
+
 bool under(const SourceFile& file, std::string_view folder) {
   return file.path.starts_with(folder);
 }
@@ -86,9 +124,15 @@ Findings bad_awaits(const SourceFile& file) {
 }
 
 Findings nondeterminism(const SourceFile& file) {
-  static constexpr std::array<std::string_view, 8> kExemptFolders{
-      "lockcore/src/io/",   "scenarios/live/",    "scenarios/serve/", "scenarios/driver/",
-      "scenarios/process/", "scenarios/explore/", "scenarios/cli/",   "tests/"};
+  static constexpr std::array<std::string_view, 9> kExemptFolders{"lockcore/src/io/",
+                                                                  "scenarios/src/worlds/live/",
+                                                                  "scenarios/src/worlds/serve/",
+                                                                  "scenarios/src/clients/external/",
+                                                                  "scenarios/src/util/",
+                                                                  "scenarios/src/analysis/live/",
+                                                                  "scenarios/src/commands/explore/",
+                                                                  "scenarios/src/cli/",
+                                                                  "tests/"};
   static const std::regex tokens(
       R"(\b(system_clock|steady_clock|high_resolution_clock)\s*::\s*now|\brandom_device\b)"
       R"(|\bmt19937|\bstd::(uniform_|normal_|exponential_)\w+|\bclock_gettime\b|\bgettimeofday\b)"
@@ -123,7 +167,7 @@ Findings nondeterminism(const SourceFile& file) {
 Findings unescaped_output(const SourceFile& file) {
   static const std::regex printing(R"(\b(f?printf|f?puts|fmt::print|std::cout|std::cerr)\b)");
   Findings findings;
-  if (!under(file, "scenarios/cli/") || file.path.ends_with("/print.cc")) return findings;
+  if (!under(file, "scenarios/src/cli/") || file.path.ends_with("/print.cc")) return findings;
   const auto code = code_only(file.lines);
   for (std::size_t i = 0; i < code.size(); ++i) {
     if (std::regex_search(code[i], printing)) findings.push_back(at(file, i, "use cli/print.h"));
@@ -142,18 +186,11 @@ Findings layering_violations(const SourceFile& file) {
       {"reports/", std::regex(R"(#include "(lockcore|sim|scenarios|tests)/)")},
       {"reports/", std::regex(R"(#include <holdfast/(?!detail/assert\.h))")},
       {"sim/core/", std::regex(R"(#include "sim/(?!core/))")},
-      {"scenarios/faults/", std::regex(R"(#include "scenarios/(runner|live|serve|cli)/)")},
-      {"scenarios/runner/", std::regex(R"(#include "scenarios/(live|serve|cli)/)")},
-      {"scenarios/driver/", std::regex(R"(#include "scenarios/(runner|live|serve|cli)/)")},
-      {"scenarios/sweep/", std::regex(R"(#include "scenarios/(live|serve|cli)/)")},
-      {"scenarios/compare/", std::regex(R"(#include "scenarios/(live|serve|cli)/)")},
-      {"scenarios/explore/", std::regex(R"(#include "scenarios/(live|serve|cli)/)")},
       {"reports/history/", std::regex(R"(#include (<nlohmann|<fmt|"reports/(?!history/)))")},
       {"reports/check/", std::regex(R"(#include (<nlohmann|<fmt|"reports/(?!history/|check/)))")},
       {"sim/", std::regex(R"(#include "(reports/(?!history/)|scenarios|tests)/?)")},
       {"scenarios/", std::regex(R"(#include "tests/)")},
-      {"scenarios/format/", std::regex(R"(#include "(sim|scenarios/(?!format/)))")},
-      {"scenarios/workload/", std::regex(R"(#include "(sim|scenarios/(?!format/|workload/)))")},
+      {"scenarios/src/model/", std::regex(R"(#include "sim/)")},
   };
   Findings findings;
   // In the lock library, each third-party dependency is confined to one folder.
@@ -163,11 +200,13 @@ Findings layering_violations(const SourceFile& file) {
     library = R"(^#include <(hiredis|uv\.h|nlohmann))";
   }
   for (std::size_t i = 0; i < file.lines.size(); ++i) {
-    for (const auto& rule : rules) {
-      if (under(file, rule.folder) && std::regex_search(file.lines[i], rule.forbidden)) {
-        findings.push_back(
-            at(file, i, "include of a higher layer; see scenarios/docs/architecture.md"));
-      }
+    if (!file.lines[i].starts_with("#include")) continue;
+    const auto forbids = [&](const Rule& rule) {
+      return under(file, rule.folder) && std::regex_search(file.lines[i], rule.forbidden);
+    };
+    if (std::ranges::any_of(rules, forbids) || breaks_program_layers(file.path, file.lines[i])) {
+      findings.push_back(
+          at(file, i, "include of a higher layer; see scenarios/docs/architecture.md"));
     }
     if (under(file, "lockcore/") && std::regex_search(file.lines[i], library)) {
       findings.push_back(

@@ -4,7 +4,7 @@
 #
 # usage: scenarios/drivers/servers/install.sh [etcd|zookeeper|postgresql]...    (default: all)
 set -euo pipefail
-source "$(dirname "$0")/../../packages.sh"
+source "$(dirname "$0")/../../package/packages.sh"
 
 [ "$#" -gt 0 ] || set -- etcd zookeeper postgresql
 for backend in "$@"; do

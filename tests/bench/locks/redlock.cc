@@ -14,7 +14,7 @@
 #include <holdfast/blocking_lock.h>
 
 #include "lockcore/src/redis/scripts.h"
-#include "scenarios/live/network/proxy.h"
+#include "scenarios/src/worlds/live/network/proxy.h"
 #include "tests/bench/locks/measure.h"
 
 namespace holdfast::bench {

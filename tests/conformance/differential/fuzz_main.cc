@@ -12,8 +12,8 @@
 #include <stdexcept>
 #include <string>
 
-#include "scenarios/process/environment_failure.h"
-#include "scenarios/process/fault_evidence.h"
+#include "scenarios/src/util/environment_failure.h"
+#include "scenarios/src/util/fault_evidence.h"
 #include "tests/conformance/differential/compare.h"
 
 namespace holdfast::conformance {
@@ -89,7 +89,7 @@ class Targets {
   bool differ(const Sequence& sequence, std::uint64_t number) {
     try {
       return compare(sequence, *simulated_, *real_).has_value();
-    } catch (const live::EnvironmentFailure& failure) {
+    } catch (const util::EnvironmentFailure& failure) {
       std::fprintf(stderr, "sequence %llu: %s; retrying with new servers\n",
                    static_cast<unsigned long long>(number), failure.what());
       restart_real();
@@ -111,7 +111,7 @@ class Targets {
 
 int fuzz(const Options& options) {
   Targets targets(options.server);
-  const Instant start = live::host_now();
+  const Instant start = util::host_now();
   std::uint64_t commands = 0;
   std::uint64_t done = 0;
   std::uint64_t late = 0;
@@ -131,7 +131,7 @@ int fuzz(const Options& options) {
     commands += sequence.size();
     ++done;
   }
-  const auto milliseconds = (live::host_now() - start) / std::chrono::milliseconds(1);
+  const auto milliseconds = (util::host_now() - start) / std::chrono::milliseconds(1);
   std::printf("no difference in %llu sequences, %llu commands, %lld ms\n",
               static_cast<unsigned long long>(done), static_cast<unsigned long long>(commands),
               static_cast<long long>(milliseconds));

@@ -4,7 +4,7 @@
 #include <exception>
 #include <ostream>
 
-#include "scenarios/live/backends/redis/command_connection.h"
+#include "scenarios/src/worlds/live/backends/redis/command_connection.h"
 #include "tests/conformance/harness/command_text.h"
 #include "tests/conformance/harness/direct_testbed.h"
 #include "tests/conformance/harness/network_testbed.h"

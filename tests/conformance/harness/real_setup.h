@@ -6,7 +6,7 @@
 #include <string_view>
 #include <vector>
 
-#include "scenarios/live/backends/redis/redis_process.h"
+#include "scenarios/src/worlds/live/backends/redis/redis_process.h"
 #include "tests/conformance/harness/case.h"
 
 namespace holdfast::conformance {
@@ -18,7 +18,7 @@ struct ClusterServer {
 };
 
 // Assigns the slots evenly to the masters and waits until all nodes agree. Throws
-// live::EnvironmentFailure on timeout.
+// util::EnvironmentFailure on timeout.
 void form_cluster(const std::vector<ClusterServer>& servers);
 
 // Writes the configuration of a Sentinel that monitors "mymaster".

@@ -2,8 +2,8 @@
 
 #include <time.h>
 
-#include "scenarios/process/environment_failure.h"
-#include "scenarios/process/fault_evidence.h"
+#include "scenarios/src/util/environment_failure.h"
+#include "scenarios/src/util/fault_evidence.h"
 #include "tests/conformance/harness/command_text.h"
 #include "tests/conformance/harness/real_setup.h"
 
@@ -17,20 +17,20 @@ const live::ServerBinary& binary() {
   return found;
 }
 
-scenario::Persistence in_scenario(Persistence persistence) {
+model::Persistence in_scenario(Persistence persistence) {
   switch (persistence) {
     case Persistence::none:
-      return scenario::Persistence::none;
+      return model::Persistence::none;
     case Persistence::rdb:
-      return scenario::Persistence::rdb;
+      return model::Persistence::rdb;
     case Persistence::aof_no:
-      return scenario::Persistence::aof_no;
+      return model::Persistence::aof_no;
     case Persistence::aof_everysec:
-      return scenario::Persistence::aof_everysec;
+      return model::Persistence::aof_everysec;
     case Persistence::aof_always:
-      return scenario::Persistence::aof_always;
+      return model::Persistence::aof_always;
   }
-  return scenario::Persistence::none;
+  return model::Persistence::none;
 }
 
 }  // namespace
@@ -162,7 +162,7 @@ RealConnection& RealTestbed::at(const Connection& connection) {
   return *open;
 }
 
-Duration RealTestbed::now() { return live::host_now().time_since_epoch(); }
+Duration RealTestbed::now() { return util::host_now().time_since_epoch(); }
 
 void RealTestbed::sleep(Duration time) {
   const auto seconds = std::chrono::duration_cast<std::chrono::seconds>(time);

@@ -6,12 +6,12 @@
 #include <string>
 #include <vector>
 
-#include "scenarios/live/backends/redis/redis_process.h"
-#include "scenarios/live/backends/redis/server_clock.h"
-#include "scenarios/live/network/network.h"
-#include "scenarios/live/network/reserved_port.h"
-#include "scenarios/live/process/host_shim.h"
-#include "scenarios/live/process/temporary_folder.h"
+#include "scenarios/src/worlds/live/backends/redis/redis_process.h"
+#include "scenarios/src/worlds/live/backends/redis/server_clock.h"
+#include "scenarios/src/worlds/live/network/network.h"
+#include "scenarios/src/worlds/live/network/reserved_port.h"
+#include "scenarios/src/worlds/live/process/host_shim.h"
+#include "scenarios/src/worlds/live/process/temporary_folder.h"
 #include "tests/conformance/harness/real_connection.h"
 #include "tests/conformance/harness/testbed.h"
 
@@ -23,7 +23,7 @@ void freeze_at(live::ServerClock& clock, Duration wall);
 class RealTestbed final : public Testbed {
  public:
   // Starts the servers and waits for replication and discovery to finish. Throws
-  // live::EnvironmentFailure if that fails.
+  // util::EnvironmentFailure if that fails.
   explicit RealTestbed(const Topology& topology);
 
   bool exact() const override { return false; }

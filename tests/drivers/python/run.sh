@@ -2,7 +2,7 @@
 # Checks the format of the Python runtime and the PHP host, lints them and runs their unit tests.
 set -euo pipefail
 cd "$(dirname "$0")/../../.."
-source scenarios/packages.sh
+source scenarios/package/packages.sh
 install_missing black flake8 php-codesniffer
 sources=(scenarios/drivers/python/{*.py,drivers,holdfast_driver} tests/drivers/python)
 

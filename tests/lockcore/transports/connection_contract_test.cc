@@ -10,7 +10,7 @@
 #include <utility>
 #include <vector>
 
-#include "scenarios/live/network/proxy.h"
+#include "scenarios/src/worlds/live/network/proxy.h"
 #include "tests/lockcore/io/live_server.h"
 #include "tests/sim/world_fixture.h"
 

@@ -8,7 +8,7 @@
 
 #include <holdfast/blocking_lock.h>
 
-#include "scenarios/live/network/proxy.h"
+#include "scenarios/src/worlds/live/network/proxy.h"
 #include "tests/lockcore/io/live_server.h"
 
 namespace holdfast::test {

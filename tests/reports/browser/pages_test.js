@@ -10,7 +10,7 @@ const { chromium } = require("playwright-core");
 const SCREEN = { width: 1366, height: 768 };
 const HOSTILE = "</script>\"'><img src=x onerror=alert(1)>{{body}}";
 const PAUSE = "run/gc-pause-sim-seed-1.html";
-const REDLOCK = "run/redlock5-clock-step-sim-seed-1.html";
+const REDLOCK = "run/redlock-clock-step-sim-seed-1.html";
 const FAILOVER = "run/failover-loses-lock-sim-seed-1.html";
 const TRACE = "run/slow-reply-sim-seed-1.trace.html";
 const CROWD = "crowd/crowd-sim-seed-1.html";
@@ -32,7 +32,7 @@ function writeReports() {
   const turn = (key, work) => [{ acquire: key, wait: "1h" }, { work }, { release: key }];
   scenario("unmet", { clients: { A: turn(HOSTILE, "3s"), B: turn(HOSTILE, "3s") }, lock: { ttl: "1s", watchdog: false } });
   scenario("big", { clients: { w: { count: 30, steps: [{ repeat: 30, steps: turn("k", "5ms") }] } }, until: "1h" });
-  holdfast("run gc-pause redlock5-clock-step failover-loses-lock slow-reply --seeds 1 --explain --trace --out run");
+  holdfast("run gc-pause redlock-clock-step failover-loses-lock slow-reply --seeds 1 --explain --trace --out run");
   holdfast("run gc-pause acquire-reply-lost unmet.json --world both --seeds 1 --trace --out both", 1);
   const write = [{ acquire: "k", wait: "1h" }, { work: "50ms" }, { write: "ledger" }, { release: "k" }];
   scenario("crowd", {

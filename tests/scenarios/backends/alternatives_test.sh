@@ -6,7 +6,7 @@
 set -euo pipefail
 holdfast=$(realpath "$1")
 rounds=$2
-cd "$(dirname "$0")/../../../scenarios"
+cd "$(dirname "$0")/../../../scenarios/comparisons"
 out=$(mktemp -d)
 trap 'rm -rf "$out"' EXIT
 
@@ -28,11 +28,11 @@ rejects pg-version-python /guarded/data/fencing=true 'only reads and writes'
 rejects pg-version-python '/faults=[{"crash":"guarded","at":"0s"}]' 'faults on "guarded"'
 
 # The drivers must ignore libpq's variables. No server listens on this address.
-PGHOSTADDR=127.0.0.2 "$holdfast" run ../tests/scenarios/backends/drivers --world live --out "$out"
+PGHOSTADDR=127.0.0.2 "$holdfast" run ../../tests/scenarios/backends/drivers --world live --out "$out"
 
 sequence=$(seq "$rounds")
 for round in $sequence; do
   echo "round $round of $rounds"
   "$holdfast" run alternatives/*/control-*.json --world live --out "$out"
-  bash compare/update_alternatives.sh "$holdfast" --check
+  bash update_alternatives.sh "$holdfast" --check
 done

@@ -5,7 +5,7 @@
 set -euo pipefail
 holdfast=$(realpath "$1")
 cd "$(dirname "$0")"
-source ../../../scenarios/packages.sh
+source ../../../scenarios/package/packages.sh
 install_missing procps python3
 ../../../scenarios/drivers/servers/install.sh
 TMPDIR=$(mktemp -d)

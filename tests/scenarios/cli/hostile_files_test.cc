@@ -6,7 +6,7 @@
 #include <nlohmann/json.hpp>
 #include <sstream>
 
-#include "scenarios/live/backends/redis/redis_process.h"
+#include "scenarios/src/worlds/live/backends/redis/redis_process.h"
 #include "tests/scenarios/cli/started_program.h"
 
 namespace holdfast::test {

@@ -5,11 +5,11 @@
 #include <future>
 #include <string>
 
-#include "scenarios/faults/sim_injector.h"
-#include "scenarios/live/live_injector.h"
-#include "scenarios/runner/history_writer.h"
-#include "scenarios/serve/lock_monitor.h"
-#include "scenarios/serve/serve_injector.h"
+#include "scenarios/src/worlds/live/live_injector.h"
+#include "scenarios/src/worlds/serve/lock_monitor.h"
+#include "scenarios/src/worlds/serve/serve_injector.h"
+#include "scenarios/src/worlds/simulated/history_writer.h"
+#include "scenarios/src/worlds/simulated/sim_injector.h"
 
 namespace holdfast::faults::test {
 
@@ -26,7 +26,7 @@ class Backend {
 
 class SimBackend final : public Backend, sim::ProcessHooks {
  public:
-  SimBackend(const scenario::Scenario& scenario, history::History& names)
+  SimBackend(const model::Scenario& scenario, history::History& names)
       : writer_(names), world_(writer_, *this), injector_(scenario, names, world_) {
     for (const auto& spec : scenario.servers) {
       sim::NodePlan& node = plan_.nodes.emplace_back();
@@ -67,9 +67,9 @@ class SimBackend final : public Backend, sim::ProcessHooks {
   Command command_{"PING"};
   std::string reply_;
   sim::WorldPlan plan_;
-  runner::HistoryWriter writer_;
+  simulated::HistoryWriter writer_;
   sim::World world_;
-  SimInjector injector_;
+  simulated::SimInjector injector_;
 };
 
 inline std::string call_port(std::uint16_t port, const Command& command, Duration timeout) {
@@ -79,7 +79,7 @@ inline std::string call_port(std::uint16_t port, const Command& command, Duratio
 
 class LiveBackend final : public Backend {
  public:
-  LiveBackend(const scenario::Scenario& scenario, history::History& names)
+  LiveBackend(const model::Scenario& scenario, history::History& names)
       : cluster_(scenario, names), injector_(scenario, cluster_, cluster_, {}) {}
   FaultInjector& injector() override { return injector_; }
   std::string call(const Command& command, Duration timeout) override {
@@ -93,7 +93,7 @@ class LiveBackend final : public Backend {
 
 class ServeBackend final : public Backend {
  public:
-  ServeBackend(const scenario::Scenario& scenario, history::History& names)
+  ServeBackend(const model::Scenario& scenario, history::History& names)
       : frontend_(loop_, scenario, monitor_, monitor_, {}), injector_(scenario, names, frontend_) {
     monitor_.attach(frontend_);
     frontend_.skip(std::chrono::seconds(10));

@@ -10,10 +10,10 @@
 #include <vector>
 
 #include "reports/history/kind_names.h"
-#include "scenarios/faults/fault_scheduler.h"
-#include "scenarios/format/fault_kinds.h"
-#include "scenarios/format/parse.h"
-#include "scenarios/runner/history_setup.h"
+#include "scenarios/src/faults/fault_scheduler.h"
+#include "scenarios/src/model/fault_kinds.h"
+#include "scenarios/src/model/parse.h"
+#include "scenarios/src/worlds/common/history_setup.h"
 #include "tests/scenarios/faults/backends.h"
 
 namespace holdfast::faults::test {
@@ -29,9 +29,9 @@ class InjectorContract : public testing::TestWithParam<std::string>, public Faul
       "servers": { "n1": {}, "n1r": { "replica_of": "n1" } },
       "lock": { "nodes": ["n1"], "ttl": "10s" },
       "clients": { "A": [ { "acquire": "lock" } ] }, "faults": [)";
-    scenario_ = std::get<scenario::Scenario>(scenario::parse_text(text + faults + "]}", "test"));
-    runner::init_history(scenario_, GetParam(), names_);
-    for (scenario::FaultSpec& fault : scenario_.faults) {
+    scenario_ = std::get<model::Scenario>(model::parse_text(text + faults + "]}", "test"));
+    worlds::init_history(scenario_, GetParam(), names_);
+    for (model::FaultSpec& fault : scenario_.faults) {
       // Served clients are anonymous, so A's link becomes the link of all clients.
       if (GetParam() == "serve" && fault.has_ends("A", "n1")) fault.target.clear();
     }
@@ -71,7 +71,7 @@ class InjectorContract : public testing::TestWithParam<std::string>, public Faul
   std::multimap<Instant, sim::Action> timers_;
   std::string events_;
   std::map<Kind, history::Event> last_;
-  scenario::Scenario scenario_;
+  model::Scenario scenario_;
   history::History names_;
   std::unique_ptr<Backend> backend_;
   std::optional<FaultScheduler> scheduler_;
@@ -176,10 +176,10 @@ TEST_P(InjectorContract, EarlyHealIsNotRepeatedByTheTimer) {
 
 TEST_P(InjectorContract, UnsupportedFaultIsRejectedWithAReason) {
   start("");
-  const std::map<std::string, scenario::FaultSpec> unsupported{
-      {"sim", {.effect = scenario::Partition{}, .peer = "n1"}},
-      {"live", {.effect = scenario::Crash{.power_loss = true}, .target = "n1"}},
-      {"serve", {.effect = scenario::Pause{}, .target = "A"}}};
+  const std::map<std::string, model::FaultSpec> unsupported{
+      {"sim", {.effect = model::Partition{}, .peer = "n1"}},
+      {"live", {.effect = model::Crash{.power_loss = true}, .target = "n1"}},
+      {"serve", {.effect = model::Pause{}, .target = "A"}}};
   const Injection result = scheduler_->inject_now(unsupported.at(GetParam()), "");
   EXPECT_EQ(result.outcome, Outcome::no_effect);
   EXPECT_NE(result.note, "");
@@ -210,7 +210,7 @@ TEST_P(InjectorContract, EveryKindHasItsOwnEffectOrIsSkipped) {
       {"slow_fsync", {R"("n1", "by": "1s")", "node_impaired n1", "v"}}};
   std::string faults;
   int second = 0;
-  for (const auto& kind : scenario::fault_kinds()) {
+  for (const auto& kind : model::fault_kinds()) {
     // These need Sentinels or a cluster. All worlds share their code, and the catalogue runs them.
     if (kind.name() == "failover" || kind.name() == "migrate_to") continue;
     if (kind.name() == "promote") continue;  // It would reroute the client, and has its own test.
@@ -219,10 +219,9 @@ TEST_P(InjectorContract, EveryKindHasItsOwnEffectOrIsSkipped) {
               "s\"}";
   }
   start(faults);
-  for (const scenario::FaultSpec& fault : scenario_.faults) {
+  for (const model::FaultSpec& fault : scenario_.faults) {
     SCOPED_TRACE(fault.describe());
-    const bool supported =
-        GetParam() != "live" || !fault.is<scenario::ErrorReply, scenario::SlowFsync>();
+    const bool supported = GetParam() != "live" || !fault.is<model::ErrorReply, model::SlowFsync>();
     EXPECT_EQ(static_cast<bool>(backend_->injector().supports(fault)), supported);
     const KindCase expected = supported ? cases.at(kind_of(fault).name()) : KindCase{"", "", "v"};
     ASSERT_EQ(call({"SET", "k", "v", "EX", "3600"}), "OK");

@@ -6,7 +6,7 @@
 
 #include <holdfast/detail/assert.h>
 
-#include "scenarios/resp/request_parser.h"
+#include "scenarios/src/util/request_parser.h"
 
 namespace holdfast::serve {
 namespace {
@@ -20,14 +20,16 @@ struct Parsed {
 };
 
 Parsed parse(std::string_view bytes, std::size_t piece) {
-  RequestParser parser;
+  util::RequestParser parser;
   Parsed parsed;
   for (std::size_t at = 0; at < bytes.size(); at += piece) {
     parser.append(bytes.substr(at, piece));
-    for (auto result = RequestParser::Result::command; result == RequestParser::Result::command;) {
+    for (auto result = util::RequestParser::Result::command;
+         result == util::RequestParser::Result::command;) {
       Command command;
       result = parser.next(command);
-      if (result == RequestParser::Result::command) parsed.commands.push_back(std::move(command));
+      if (result == util::RequestParser::Result::command)
+        parsed.commands.push_back(std::move(command));
     }
     if (!parser.error().empty()) break;
   }

@@ -5,7 +5,7 @@
 # New and failing inputs are saved in build/fuzz/found/. Exits non-zero if an input fails.
 set -euo pipefail
 cd "$(dirname "$0")/../../.."
-source scenarios/packages.sh
+source scenarios/package/packages.sh
 seconds=${1:-120}
 
 # shellcheck disable=SC2086

@@ -3,10 +3,10 @@
 
 #include <holdfast/detail/assert.h>
 
-#include "scenarios/format/parse.h"
+#include "scenarios/src/model/parse.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
-  const auto parsed = holdfast::scenario::parse_text(std::string(data, data + size), "fuzz.json");
+  const auto parsed = holdfast::model::parse_text(std::string(data, data + size), "fuzz.json");
   if (const auto* errors = std::get_if<1>(&parsed)) {
     HOLDFAST_CHECK(!errors->empty() && !errors->front().message.empty());
   }

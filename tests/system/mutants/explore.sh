@@ -8,7 +8,7 @@ seconds=${1:-60}
 build=${2:+$(realpath "$2")}
 cd "$(dirname "$0")/../../.."
 if [ -z "$build" ]; then
-  source scenarios/packages.sh
+  source scenarios/package/packages.sh
   build=build/release
   # shellcheck disable=SC2086
   install_missing $program_packages libgtest-dev libgmock-dev

@@ -5,8 +5,8 @@
 #include <ctime>
 #include <vector>
 
-#include "scenarios/explore/shrink.h"
-#include "scenarios/format/file_text.h"
+#include "scenarios/src/commands/explore/shrink.h"
+#include "scenarios/src/model/file_text.h"
 
 namespace holdfast::test {
 namespace {
@@ -20,19 +20,19 @@ struct Search {
 };
 
 Search load_example(const std::string& file, const std::map<std::string, std::string>& set = {}) {
-  const std::string text = scenario::read_text_file(file).value_or("");
+  const std::string text = model::read_text_file(file).value_or("");
   return {std::get<explore::Subject>(explore::parse_subject(text, file, set))};
 }
 
 std::vector<Search> searches_for(const std::string& protocol) {
-  const std::string folder = HOLDFAST_CATALOGUE "/../explore/examples/";
+  const std::string folder = HOLDFAST_CATALOGUE "/../examples/explore/";
   if (!protocol.empty()) {
     const std::string lock = R"({ "protocol": ")" + protocol + "\" }";
     const char* file = protocol.starts_with("redlock") ? "redlock.json" : "single.json";
     return {load_example(folder + file, {{"/lock", lock}})};
   }
   std::vector<Search> all;
-  for (const std::string& file : scenario::json_files(folder)) all.push_back(load_example(file));
+  for (const std::string& file : model::json_files(folder)) all.push_back(load_example(file));
   return all;
 }
 
@@ -52,7 +52,7 @@ bool print_first_bug(double cpu_seconds, const std::string& protocol) {
     for (const auto& [group, example] : result.examples) {
       if (!group.starts_with("bug-")) continue;
       const auto shrunk = explore::shrink(next.subject, example, [] { return false; });
-      const auto found = next.subject.parse(shrunk.trial).value_or(scenario::Scenario());
+      const auto found = next.subject.parse(shrunk.trial).value_or(model::Scenario());
       std::printf("%7zu %7.2f %6zu %7zu  %s: %s (%s)\n", runs, end, found.faults.size(),
                   found.clients.size(), found.name.c_str(), group.substr(4).c_str(),
                   std::string(name(example.invariant)).c_str());

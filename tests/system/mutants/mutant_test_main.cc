@@ -18,17 +18,17 @@
 #include <vector>
 
 #include "reports/check/checker.h"
-#include "scenarios/format/catalogue_files.h"
-#include "scenarios/format/parse.h"
-#include "scenarios/runner/batch.h"
-#include "scenarios/runner/expectations.h"
+#include "scenarios/src/analysis/batch.h"
+#include "scenarios/src/analysis/expectations.h"
+#include "scenarios/src/model/catalogue_files.h"
+#include "scenarios/src/model/parse.h"
 #include "tests/system/mutants/first_bug.h"
 
 namespace {
 
 using namespace holdfast;
-using scenario::NegativeControl;
-using scenario::Scenario;
+using model::NegativeControl;
+using model::Scenario;
 
 constexpr std::uint64_t kSeeds = 50;
 
@@ -39,8 +39,8 @@ bool fail(const std::string& text) {
 
 std::variant<Scenario, std::string> parse(const std::string& file,
                                           const std::map<std::string, std::string>& set) {
-  auto parsed = scenario::parse_file(file, set);
-  if (const auto* errors = std::get_if<std::vector<scenario::ParseError>>(&parsed)) {
+  auto parsed = model::parse_file(file, set);
+  if (const auto* errors = std::get_if<std::vector<model::ParseError>>(&parsed)) {
     return errors->front().text();
   }
   return std::move(std::get<Scenario>(parsed));
@@ -48,7 +48,7 @@ std::variant<Scenario, std::string> parse(const std::string& file,
 
 bool expects(const Scenario& scenario, const std::string& invariant) {
   const auto found = scenario.expect.find(invariant);
-  return found != scenario.expect.end() && found->second != scenario::Expectation::holds;
+  return found != scenario.expect.end() && found->second != model::Expectation::holds;
 }
 
 // Runs one negative control. Without the mutant, the scenario's `requires` facts are ignored,
@@ -56,7 +56,7 @@ bool expects(const Scenario& scenario, const std::string& invariant) {
 bool check_control(const NegativeControl& control, Scenario scenario, bool mutated) {
   if (!mutated) scenario.required_facts.clear();
   const std::atomic<bool> stop{false};
-  const runner::BatchResult batch = runner::run_seeds(scenario, 1, kSeeds, 1, stop);
+  const analysis::BatchResult batch = analysis::run_seeds(scenario, 1, kSeeds, 1, stop);
   bool good = true;
   bool distinguishes = false;
   std::printf("%s: %s: %llu of %llu runs checked\n", scenario.name.c_str(), control.name.c_str(),
@@ -96,7 +96,7 @@ bool run_all(const std::string& mutant, bool mutated) {
     for (const auto& change : row["set"].items()) control.set[change.key()] = change.value().dump();
     const std::string name = row.at("scenario");
     auto broken =
-        parse(scenario::find_in_catalogue(HOLDFAST_CATALOGUE, name).value_or(name), control.set);
+        parse(model::find_in_catalogue(HOLDFAST_CATALOGUE, name).value_or(name), control.set);
     if (const auto* error = std::get_if<std::string>(&broken)) return fail(*error);
     good = check_control(control, std::move(std::get<Scenario>(broken)), mutated) && good;
   }

@@ -8,7 +8,7 @@
 set -euo pipefail
 here=$(cd "$(dirname "$0")" && pwd)
 project=${here%/tests/*}
-source "$project/scenarios/packages.sh"
+source "$project/scenarios/package/packages.sh"
 if [[ $* != readme && ! (${1:-} == package && -f ${2:-}) ]]; then
   echo "usage: clean_root.sh package FILE.deb | readme" >&2
   exit 2

@@ -22,7 +22,7 @@ echo "== the catalogue, in both worlds and with a live clock fault"
 holdfast run gc-pause --world both
 holdfast run fast-server-clock --world live
 ls "$prefix"/lib/holdfast/holdfast-host-shim.so "$data"/{scenario,protocol}.schema.json \
-  "$data"/{alternatives,libraries,explore/examples,sweep/examples} >/dev/null
+  "$data"/{comparisons/{alternatives,libraries},examples/{explore,sweep}} >/dev/null
 
 echo "== explore and compare"
 echo '{ "servers": { "n1": {} }, "lock": { "protocol": "bare-del", "ttl": "1s" } }' >lock.json

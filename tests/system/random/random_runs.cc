@@ -3,9 +3,9 @@
 #include <stdexcept>
 #include <variant>
 
-#include "scenarios/explore/classify.h"
-#include "scenarios/format/parse.h"
-#include "scenarios/runner/sim_run.h"
+#include "scenarios/src/analysis/classify.h"
+#include "scenarios/src/model/parse.h"
+#include "scenarios/src/worlds/simulated/sim_run.h"
 #include "tests/system/random/random_scenario.h"
 
 namespace holdfast::random {
@@ -13,17 +13,17 @@ namespace {
 
 using check::State;
 
-using explore::FaultClass;
+using analysis::FaultClass;
 using explore::kAll;
 
 // The position of a run in the table of guarantees.
 struct Conditions {
   Deployment servers;
-  explore::FaultClasses classes;
+  analysis::FaultClasses classes;
 
-  Conditions(const scenario::Scenario& scenario, const history::History& history)
-      : servers(explore::deployment_of(scenario)),
-        classes(explore::fault_classes(scenario, history)) {}
+  Conditions(const model::Scenario& scenario, const history::History& history)
+      : servers(analysis::deployment_of(scenario)),
+        classes(analysis::fault_classes(scenario, history)) {}
   bool has(FaultClass fault_class) const { return classes[static_cast<std::size_t>(fault_class)]; }
 };
 
@@ -36,12 +36,12 @@ Guarantees guarantees(const Conditions& one, std::optional<FaultClass> without =
   return guarantees;
 }
 
-scenario::Scenario parsed(const std::string& text) {
-  auto result = scenario::parse_text(text, "random.json");
-  if (const auto* errors = std::get_if<std::vector<scenario::ParseError>>(&result)) {
+model::Scenario parsed(const std::string& text) {
+  auto result = model::parse_text(text, "random.json");
+  if (const auto* errors = std::get_if<std::vector<model::ParseError>>(&result)) {
     throw std::logic_error(errors->front().text() + "\n" + text);
   }
-  return std::get<scenario::Scenario>(std::move(result));
+  return std::get<model::Scenario>(std::move(result));
 }
 
 void count(Count& count, State state) {
@@ -82,12 +82,12 @@ void record_coverage(Outcome& outcome, const Conditions& one,
   }
 }
 
-void record_result(Outcome& outcome, const scenario::Scenario& scenario,
+void record_result(Outcome& outcome, const model::Scenario& scenario,
                    const history::History& history, const check::CheckResult& check_result) {
   for (std::size_t i = 0; i < check::kInvariants; ++i) {
     count(outcome.counts[i], check_result.findings[i].state);
   }
-  const auto violation = explore::classify(scenario, history, check_result);
+  const auto violation = analysis::classify(scenario, history, check_result);
   if (!violation || !violation->is_bug() || ++outcome.violation_count > 20) return;
   outcome.violations.push_back({history.setup.seed, violation->invariant, scenario.text});
 }
@@ -98,8 +98,8 @@ Outcome run_random(std::uint64_t first, std::uint64_t count,
                    const std::optional<std::string>& protocol) {
   Outcome outcome;
   for (std::uint64_t seed = first; seed < first + count; ++seed) {
-    const scenario::Scenario scenario = parsed(random_scenario(seed, protocol));
-    runner::SimRun run(scenario);
+    const model::Scenario scenario = parsed(random_scenario(seed, protocol));
+    simulated::SimRun run(scenario);
     const check::CheckResult& check_result = run.run(seed);
     ++outcome.runs;
     if (check_result.verdict == check::RunVerdict::out_of_budget) {
@@ -119,14 +119,14 @@ Outcome run_random(std::uint64_t first, std::uint64_t count,
 std::uint64_t find_counterexample(const Row& row, Deployment servers,
                                   const CheckedGuarantee& part) {
   for (std::uint64_t seed = 1; seed <= 100'000; ++seed) {
-    scenario::Scenario scenario =
+    model::Scenario scenario =
         parsed(random_scenario(seed, std::nullopt, filter_for(row.fault_class)));
-    if (explore::deployment_of(scenario) != servers) continue;
+    if (analysis::deployment_of(scenario) != servers) continue;
     if (row.fault_class ==
         FaultClass::failover_with_skew) {  // The result of hours of slight drift.
       scenario.servers.back().clock_offset = scenario.lock.options.ttl / 2;
     }
-    runner::SimRun run(scenario);
+    simulated::SimRun run(scenario);
     if (run.run(seed)[part.invariant].state != State::violated) continue;
     if (is_only_cause(Conditions(scenario, run.history()), row, part)) return seed;
   }

@@ -8,14 +8,14 @@
 #include <vector>
 
 #include "reports/check/checker.h"
-#include "scenarios/explore/guarantees.h"
+#include "scenarios/src/analysis/guarantees.h"
 
 namespace holdfast::random {
 
-using explore::Deployment;
-using explore::Guarantees;
-using explore::kDeployments;
-using explore::kGuaranteeTable;
+using analysis::Deployment;
+using analysis::Guarantees;
+using analysis::kDeployments;
+using analysis::kGuaranteeTable;
 using explore::Row;
 
 struct Violation {

@@ -5,7 +5,7 @@
 #include <stdexcept>
 #include <string_view>
 
-#include "scenarios/explore/random_faults.h"
+#include "scenarios/src/commands/explore/random_faults.h"
 
 namespace holdfast::random {
 namespace {
@@ -119,7 +119,7 @@ std::string random_scenario(std::uint64_t seed, const std::optional<std::string>
                             const explore::FaultFilter& filter) {
   const std::string setup = Generator(seed, protocol).make();
   const auto parsed = explore::parse_subject(setup, fmt::format("random-{}.json", seed));
-  if (const auto* errors = std::get_if<std::vector<scenario::ParseError>>(&parsed)) {
+  if (const auto* errors = std::get_if<std::vector<model::ParseError>>(&parsed)) {
     throw std::logic_error(errors->front().text() + "\n" + setup);
   }
   const auto& subject = std::get<explore::Subject>(parsed);

@@ -5,7 +5,7 @@
 #include <optional>
 #include <string>
 
-#include "scenarios/explore/random_faults.h"
+#include "scenarios/src/commands/explore/random_faults.h"
 
 namespace holdfast::random {
 

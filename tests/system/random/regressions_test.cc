@@ -6,8 +6,8 @@
 #include <string>
 #include <variant>
 
-#include "scenarios/format/parse.h"
-#include "scenarios/runner/sim_run.h"
+#include "scenarios/src/model/parse.h"
+#include "scenarios/src/worlds/simulated/sim_run.h"
 
 namespace holdfast::random {
 namespace {
@@ -61,10 +61,10 @@ TEST(RandomRegressions, InvariantsHold) {
        }) {
     const std::string name = "random-" + std::to_string(found.seed) + ".json";
     const auto parsed =
-        scenario::parse_file(HOLDFAST_SOURCE_DIR "/tests/system/random/regressions/" + name);
-    ASSERT_TRUE(std::holds_alternative<scenario::Scenario>(parsed)) << name;
-    const auto& scenario = std::get<scenario::Scenario>(parsed);
-    runner::SimRun run(scenario);
+        model::parse_file(HOLDFAST_SOURCE_DIR "/tests/system/random/regressions/" + name);
+    ASSERT_TRUE(std::holds_alternative<model::Scenario>(parsed)) << name;
+    const auto& scenario = std::get<model::Scenario>(parsed);
+    simulated::SimRun run(scenario);
     const check::Finding& finding = run.run(found.seed)[found.invariant];
     EXPECT_EQ(finding.state, check::State::held) << name << ": " << finding.why;
   }

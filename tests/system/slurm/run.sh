@@ -12,7 +12,7 @@ project=$(realpath "$here/../../..")
 slurm=$project/build/slurm
 
 if [ "${HOLDFAST_NETWORK:-}" != own ]; then
-  source "$project/scenarios/packages.sh"
+  source "$project/scenarios/package/packages.sh"
   install_missing iproute2 procps libmunge2 libhwloc15 libnuma1 libdbus-1-3
   if [ ! -e "$slurm/unpacked" ]; then
     mkdir -p "$slurm"
@@ -72,13 +72,13 @@ compare() {  # holdfast arguments...
   [ "$code" -le 1 ]
   mv out unsharded
 
-  bash "$project/scenarios/slurm.sh" 4 out "$holdfast" "$@" >submit.log
+  bash "$project/scenarios/package/slurm.sh" 4 out "$holdfast" "$@" >submit.log
   await pgrep --full -- '--shard 3/4'
   kill -KILL "$(pgrep --full -- '--shard 3/4')"
   await queue_is_empty
   grep -q 'missing shards: 3 (of 4)' out/merge.log
 
-  bash "$project/scenarios/slurm.sh" 4 out "$holdfast" "$@" >submit.log
+  bash "$project/scenarios/package/slurm.sh" 4 out "$holdfast" "$@" >submit.log
   grep -q ': shards 3 of 4' submit.log
   await queue_is_empty
   scontrol show job "$(grep -oP '^job \K\d+(?=: merge)' submit.log)" >job.log

@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "scenarios/live/backends/redis/command_connection.h"
+#include "scenarios/src/worlds/live/backends/redis/command_connection.h"
 
 namespace holdfast::soak {
 
@@ -21,7 +21,7 @@ class Resource {
  public:
   explicit Resource(std::uint16_t port) : server_("127.0.0.1", port) {}
 
-  // All methods throw live::EnvironmentFailure if the server does not reply.
+  // All methods throw util::EnvironmentFailure if the server does not reply.
   std::int64_t read_counter();
   void write_counter(std::int64_t value, const std::string& grant);
   // Returns false if the token is stale.

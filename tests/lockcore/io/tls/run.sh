@@ -3,7 +3,7 @@
 # It also runs the other I/O tests, to check the library against hiredis 1.x.
 set -euo pipefail
 cd "$(dirname "$0")/../../../.."
-source scenarios/packages.sh
+source scenarios/package/packages.sh
 # shellcheck disable=SC2086
 install_missing $program_packages libgtest-dev libgmock-dev libssl-dev make openssl
 

@@ -1,0 +1,75 @@
+# The libraries of the `holdfast` program, lowest layer first. See ../docs/architecture.md.
+find_package(Boost 1.74 REQUIRED COMPONENTS program_options)
+find_package(nlohmann_json 3.10 REQUIRED)
+find_package(fmt REQUIRED)
+find_package(Hiredis REQUIRED)
+find_package(PkgConfig REQUIRED)
+pkg_check_modules(LIBUV REQUIRED IMPORTED_TARGET libuv)
+
+# Adds the library holdfast_NAME. The other arguments are patterns for its source files.
+function(holdfast_layer name)
+  file(GLOB sources CONFIGURE_DEPENDS ${ARGN})
+  holdfast_library(holdfast_${name} ${sources})
+  target_link_libraries(holdfast_${name} PRIVATE Boost::headers fmt::fmt nlohmann_json::nlohmann_json)
+endfunction()
+
+holdfast_layer(model model/*.cc)
+target_link_libraries(holdfast_model PUBLIC holdfast_lockcore holdfast_check)
+target_compile_options(holdfast_model PRIVATE -ffp-contract=off)  # See model/distribution.cc.
+
+holdfast_layer(util util/*.cc)
+target_link_libraries(holdfast_util PUBLIC holdfast_sim)
+
+holdfast_layer(faults faults/*.cc)
+target_link_libraries(holdfast_faults PUBLIC holdfast_model holdfast_history holdfast_sim)
+
+holdfast_layer(clients clients/*.cc)
+target_link_libraries(holdfast_clients PUBLIC holdfast_model holdfast_lockcore holdfast_history)
+
+holdfast_layer(external clients/external/*.cc)
+target_link_libraries(holdfast_external PUBLIC holdfast_clients holdfast_reports holdfast_util
+  nlohmann_json::nlohmann_json)
+
+holdfast_layer(simulated worlds/common/*.cc worlds/simulated/*.cc)
+target_link_libraries(holdfast_simulated PUBLIC holdfast_external holdfast_faults)
+
+holdfast_layer(live worlds/live/*.cc worlds/live/*/*.cc worlds/live/*/*/*.cc)
+target_link_libraries(holdfast_live PUBLIC holdfast_simulated holdfast_hiredis
+  PRIVATE Hiredis::Hiredis PkgConfig::LIBUV)
+# LD_PRELOAD libraries that skew clocks, slow down disks and route connections through the proxy.
+foreach(shim clock host)
+  add_library(holdfast_${shim}_shim MODULE worlds/live/shim/${shim}_shim.c)
+  target_compile_options(holdfast_${shim}_shim PRIVATE -Wall -Wextra -Werror -O2 -fno-sanitize=all)
+  target_link_options(holdfast_${shim}_shim PRIVATE -fno-sanitize=all)
+  set_target_properties(holdfast_${shim}_shim PROPERTIES PREFIX ""
+    OUTPUT_NAME holdfast-${shim}-shim LIBRARY_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR})
+  add_dependencies(holdfast_live holdfast_${shim}_shim)
+endforeach()
+
+holdfast_layer(serve worlds/serve/*.cc)
+add_library(holdfast::serve ALIAS holdfast_serve)
+target_link_libraries(holdfast_serve PUBLIC holdfast_simulated holdfast_hiredis PkgConfig::LIBUV)
+
+holdfast_layer(analysis analysis/*.cc)
+target_link_libraries(holdfast_analysis PUBLIC holdfast_simulated)
+
+# This part is separate, so that programs that only simulate need not link hiredis.
+holdfast_layer(live_analysis analysis/live/*.cc)
+target_link_libraries(holdfast_live_analysis PUBLIC holdfast_analysis holdfast_live)
+
+foreach(command explore sweep compare)
+  holdfast_layer(${command} commands/${command}/*.cc)
+  target_link_libraries(holdfast_${command} PUBLIC holdfast_analysis)
+endforeach()
+
+file(GLOB cli_sources CONFIGURE_DEPENDS cli/*.cc)
+add_executable(holdfast ${cli_sources})
+holdfast_group_sources(holdfast)
+set_target_properties(holdfast PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR})
+target_link_libraries(holdfast PRIVATE holdfast_warnings holdfast_live_analysis holdfast_serve
+  holdfast_compare holdfast_explore holdfast_sweep Boost::program_options nlohmann_json::nlohmann_json fmt::fmt)
+target_compile_definitions(holdfast PRIVATE HOLDFAST_VERSION="${PROJECT_VERSION}")
+
+set(man_page ${CMAKE_BINARY_DIR}/holdfast.1)
+add_custom_command(TARGET holdfast POST_BUILD BYPRODUCTS ${man_page} VERBATIM
+  COMMAND bash ${PROJECT_SOURCE_DIR}/scenarios/package/man_page.sh $<TARGET_FILE:holdfast> > ${man_page})

@@ -1,0 +1,65 @@
+#include "scenarios/src/analysis/batch.h"
+
+#include "reports/explain/explain.h"
+#include "scenarios/src/analysis/verdict_text.h"
+#include "scenarios/src/worlds/simulated/sim_run.h"
+
+namespace holdfast::analysis {
+
+void BatchResult::add(const history::History& history, const check::CheckResult& result) {
+  statistics.add(history, result);
+  const std::uint64_t seed = history.setup.seed;
+  if (statistics.first_vacuous_seed == seed) vacuous_reason = vacuous_text(history, result);
+  for (std::size_t i = 0; i < check::kInvariants; ++i) {
+    if (statistics.invariants[i].first_not_checked_seed != seed) continue;
+    not_checked_reasons[i] = result.findings[i].why;
+  }
+}
+
+void BatchResult::add(const BatchResult& other) {
+  statistics.add(other.statistics);
+  if (statistics.first_vacuous_seed == other.statistics.first_vacuous_seed) {
+    vacuous_reason = other.vacuous_reason;
+  }
+  for (std::size_t i = 0; i < check::kInvariants; ++i) {
+    const auto& seed = other.statistics.invariants[i].first_not_checked_seed;
+    if (statistics.invariants[i].first_not_checked_seed != seed) continue;
+    not_checked_reasons[i] = other.not_checked_reasons[i];
+  }
+  if (environment_failure.empty()) environment_failure = other.environment_failure;
+}
+
+BatchResult run_seeds(const model::Scenario& scenario, std::uint64_t first, std::uint64_t count,
+                      std::uint64_t stride, const std::atomic<bool>& stop) {
+  BatchResult batch;
+  simulated::SimRun run(scenario);
+  for (std::uint64_t i = 0; i < count && !stop.load(std::memory_order_relaxed); ++i) {
+    const check::CheckResult& check_result = run.run(first + i * stride);
+    batch.add(run.history(), check_result);
+  }
+  return batch;
+}
+
+report::ViolationRun record_violation(const model::Scenario& scenario, std::uint64_t seed,
+                                      std::string reproduce) {
+  report::ViolationRun violation;
+  violation.seed = seed;
+  violation.reproduce = std::move(reproduce);
+  simulated::SimRun run(scenario);
+  violation.check_result = run.run(seed);
+  violation.history = run.history();
+  run.replay_in_new_processes();
+  const check::CheckResult& result = violation.check_result;
+  const std::size_t worst = report::most_severe(result);
+  history::Nanos focus = 0;
+  if (worst != check::kInvariants && !result.findings[worst].witnesses.empty())
+    focus = report::primary_witness(result, static_cast<check::Invariant>(worst)).overlap.begin;
+  // Repeat the run in a new world. Equal fingerprints confirm that it is deterministic.
+  simulated::SimRun again(scenario);
+  auto messages = again.record_messages(seed, focus);
+  violation.rerun_identical = again.history().fingerprint == violation.history.fingerprint;
+  if (violation.rerun_identical) violation.history.messages = std::move(messages);
+  return violation;
+}
+
+}  // namespace holdfast::analysis

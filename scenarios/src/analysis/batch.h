@@ -1,0 +1,37 @@
+// Runs a scenario with many seeds and accumulates the results.
+#pragma once
+
+#include <array>
+#include <atomic>
+#include <cstdint>
+#include <string>
+
+#include "reports/report.h"
+#include "scenarios/src/analysis/run_statistics.h"
+#include "scenarios/src/model/model.h"
+
+namespace holdfast::analysis {
+
+// The statistics of a set of runs, with sample diagnostics. Each reason comes from the lowest seed
+// that had one, so it does not depend on how the seeds were divided among threads.
+struct BatchResult {
+  RunStatistics statistics;
+  std::string vacuous_reason = {};
+  std::array<std::string, check::kInvariants> not_checked_reasons = {};
+  std::string environment_failure = {};  // Set by the caller of a live run.
+
+  void add(const history::History& history, const check::CheckResult& result);
+  void add(const BatchResult& other);
+};
+
+// Simulates `count` seeds on the calling thread: first, first + stride, and so on. Returns early if
+// `stop` becomes true.
+BatchResult run_seeds(const model::Scenario& scenario, std::uint64_t first, std::uint64_t count,
+                      std::uint64_t stride, const std::atomic<bool>& stop);
+
+// Simulates one seed and returns its full record, without an explanation. `reproduce` is the
+// command line that the report shows.
+report::ViolationRun record_violation(const model::Scenario& scenario, std::uint64_t seed,
+                                      std::string reproduce);
+
+}  // namespace holdfast::analysis

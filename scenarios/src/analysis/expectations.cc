@@ -1,0 +1,250 @@
+#include "scenarios/src/analysis/expectations.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <map>
+#include <vector>
+
+#include "reports/explain/explain.h"
+#include "reports/text/plain_text.h"
+#include "scenarios/src/analysis/verdict_text.h"
+#include "scenarios/src/model/enum_names.h"
+#include "scenarios/src/model/overrides.h"
+
+namespace holdfast::analysis {
+
+using check::Invariant;
+using model::Expectation;
+using model::Scenario;
+using report::grouped;
+using report::InvariantCount;
+using report::ScenarioResult;
+
+namespace {
+
+bool met(Expectation expectation, const RunStatistics::Count& count,
+         const RunStatistics& statistics) {
+  switch (expectation) {
+    case Expectation::violated:
+      return statistics.checked > 0 && count.violated == statistics.checked &&
+             statistics.violated_vacuous == 0;
+    case Expectation::can_be_violated:
+      return count.violated > 0;
+    default:
+      return count.violated == 0;
+  }
+}
+
+// Collects unmet expectations and groups the invariants that failed in the same way.
+class Mismatches {
+ public:
+  void add(const std::string& kind, const std::string& frequency, Invariant invariant) {
+    auto& groups = kinds_[kind];
+    const auto same = std::find_if(groups.begin(), groups.end(), [&frequency](const Group& group) {
+      return group.frequency == frequency;
+    });
+    Group& group = same == groups.end() ? groups.emplace_back(Group{frequency}) : *same;
+    group.names.emplace_back(name(invariant));
+  }
+  // Returns, for example, "unexpected violation: leak and progress in 9 of 10 (seed 1)".
+  std::string text() const {
+    std::string text;
+    for (const auto& [kind, groups] : kinds_) {
+      text += (text.empty() ? "" : "; ") + kind + ": ";
+      for (const Group& group : groups) {
+        text += (&group == &groups.front() ? "" : ", ") + report::listed(group.names) + " in " +
+                group.frequency;
+      }
+    }
+    return text;
+  }
+
+ private:
+  struct Group {
+    std::string frequency;
+    std::vector<std::string> names = {};
+  };
+  // Descending order puts "unexpected violation" first.
+  std::map<std::string, std::vector<Group>, std::greater<>> kinds_;
+};
+
+std::string out_of_checked(std::uint64_t count, const RunStatistics& statistics) {
+  return fmt::format("{} of {}{}", grouped(count), grouped(statistics.checked),
+                     statistics.checked == statistics.runs ? "" : " checked");
+}
+
+std::string how_often_violated(Expectation expectation, const InvariantCount& count,
+                               const BatchResult& batch) {
+  const RunStatistics& statistics = batch.statistics;
+  std::string text = out_of_checked(count.violated, statistics);
+  if (expectation == Expectation::violated && statistics.violated_vacuous > 0) {
+    text += fmt::format(", in {} of them the scenario did not run as intended: {}",
+                        grouped(statistics.violated_vacuous), batch.vacuous_reason);
+  }
+  if (expectation == Expectation::holds) {
+    text += fmt::format(" (seed {})", count.first_violated_seed.value_or(0));
+  }
+  if (count.not_checked > 0) {
+    text += fmt::format(", not checked in {} ({})", grouped(count.not_checked),
+                        count.not_checked_reason);
+  }
+  return text;
+}
+
+// Returns true for the invariants in `expect`, or for mutual-exclusion if `expect` is empty.
+bool must_be_checked(const Scenario& scenario, Invariant invariant) {
+  if (scenario.expect.empty()) return invariant == Invariant::mutual_exclusion;
+  return scenario.expect.contains(std::string(name(invariant)));
+}
+
+bool is_checked_enough(const Scenario& scenario, const RunStatistics::Count& count,
+                       const RunStatistics& statistics) {
+  const auto checked = static_cast<double>(count.held + count.violated);
+  return checked >= scenario.min_checked * static_cast<double>(statistics.checked);
+}
+
+// Returns true for a workload invariant that no guarded resource declares.
+bool is_undeclared(const Scenario& scenario, Invariant invariant) {
+  if (invariant == check::Invariant::library_crash)
+    return !uses_drivers(scenario) && !scenario.expect.contains("library-crash");
+  if (!check::info(invariant).needs(check::kDeclaration)) return false;
+  return std::ranges::none_of(scenario.guarded, [&](const auto& guarded) {
+    return std::ranges::count(guarded.checked_by, name(invariant)) > 0;
+  });
+}
+
+InvariantCount count_of(const Scenario& scenario, Invariant invariant, const BatchResult& batch,
+                        Mismatches& mismatches) {
+  const RunStatistics& statistics = batch.statistics;
+  const RunStatistics::Count& counted = statistics.invariants[static_cast<std::size_t>(invariant)];
+  const auto found = scenario.expect.find(std::string(name(invariant)));
+  const auto expected = found == scenario.expect.end() ? Expectation::holds : found->second;
+  InvariantCount count;
+  count.invariant = invariant;
+  count.expected = model::kExpectationNames.word(expected);
+  count.held = counted.held;
+  count.violated = counted.violated;
+  count.not_checked = counted.not_checked;
+  count.not_checked_reason = batch.not_checked_reasons[static_cast<std::size_t>(invariant)];
+  count.first_violated_seed = counted.first_violated_seed;
+  count.met = met(expected, counted, statistics);
+  if (!count.met) {
+    const bool unexpected = expected == Expectation::holds;
+    mismatches.add(unexpected ? "unexpected violation" : "expected " + count.expected,
+                   how_often_violated(expected, count, batch), invariant);
+  } else if (must_be_checked(scenario, invariant) &&
+             !is_checked_enough(scenario, counted, statistics)) {
+    count.met = false;
+    mismatches.add("not checked",
+                   fmt::format("{} ({})", out_of_checked(count.not_checked, statistics),
+                               count.not_checked_reason),
+                   invariant);
+  }
+  return count;
+}
+
+// Returns true for a fault with a `probability`, or the first fault of a trace, if it or the whole
+// trace took effect in no run.
+bool lacks_required_effect(const Scenario& scenario, std::size_t index,
+                           const RunStatistics& statistics) {
+  const model::FaultSpec& fault = scenario.faults[index];
+  if (!fault.in_trace)
+    return fault.when.probability_ppm && !statistics.random_faults.contains(index);
+  for (std::size_t i = 0; i < scenario.faults.size(); ++i) {
+    const bool same_trace = scenario.faults[i].in_trace && scenario.faults[i].same_kind(fault);
+    if (same_trace && (i < index || statistics.random_faults.contains(i))) return false;
+  }
+  return true;
+}
+
+void evaluate_expectations(const Scenario& scenario, const BatchResult& batch,
+                           ScenarioResult& result) {
+  const RunStatistics& statistics = batch.statistics;
+  const auto fail = [&](const std::string& why) {
+    result.not_met_reason += (result.not_met_reason.empty() ? "" : "; ") + why;
+  };
+  if (statistics.environment_failures > 0) {
+    fail("the environment failed: " + batch.environment_failure);
+  } else if (static_cast<double>(statistics.checked) <
+             scenario.min_checked * static_cast<double>(statistics.runs)) {
+    std::string why =
+        fmt::format("only {} of {} runs checked", statistics.checked, statistics.runs);
+    if (statistics.vacuous > 0) why += ": " + batch.vacuous_reason;
+    if (statistics.out_of_budget > 0)
+      why += fmt::format(
+          ", {} out of budget (more than {} events, or a loop in which no time passes; shorten the "
+          "scenario or raise --max-events)",
+          statistics.out_of_budget, grouped(scenario.max_events));
+    fail(why);
+  }
+  for (std::size_t i = 0; i < scenario.faults.size(); ++i) {
+    if (statistics.checked == 0 || statistics.runs_violated > 0) break;
+    if (!lacks_required_effect(scenario, i, statistics)) continue;
+    fail(fmt::format("fault {} ({}) took effect in no run", i + 1, scenario.faults[i].describe()));
+  }
+  Mismatches mismatches;
+  for (std::size_t i = 0; i < check::kInvariants; ++i) {
+    if (is_undeclared(scenario, static_cast<Invariant>(i))) continue;
+    result.invariants.push_back(count_of(scenario, static_cast<Invariant>(i), batch, mismatches));
+  }
+  // If no run was checked, the reason above already explains every mismatch.
+  const std::string text = mismatches.text();
+  if (!text.empty() && (statistics.checked > 0 || result.not_met_reason.empty())) fail(text);
+  result.met = result.not_met_reason.empty();
+}
+
+std::vector<report::KindCount> kinds_of(const RunStatistics& statistics) {
+  std::vector<report::KindCount> kinds;
+  for (const check::Blame blame : report::kBlamesBySeverity) {
+    const RunStatistics::BlameCount& kind = statistics.kinds[static_cast<std::size_t>(blame)];
+    if (kind.runs > 0) kinds.push_back({blame, kind.runs, kind.first_seed.value_or(0)});
+  }
+  return kinds;
+}
+
+}  // namespace
+
+bool is_expected(const Scenario& scenario, Invariant violated) {
+  const auto found = scenario.expect.find(std::string(check::name(violated)));
+  return found != scenario.expect.end() && found->second != Expectation::holds;
+}
+
+ScenarioResult conclude(const Scenario& scenario, const std::string& world,
+                        std::uint64_t first_seed, const BatchResult& batch) {
+  const RunStatistics& statistics = batch.statistics;
+  ScenarioResult result;
+  result.name = scenario.name;
+  result.description = scenario.description;
+  if (!scenario.overrides.empty()) {
+    result.description += fmt::format(" (with{})", model::as_options(scenario.overrides));
+  }
+  result.file = scenario.file;
+  result.source = scenario.source;
+  result.text = scenario.text;
+  result.world = world;
+  result.first_seed = first_seed;
+  result.runs = statistics.runs;
+  result.checked = statistics.checked;
+  result.vacuous = statistics.vacuous;
+  result.out_of_budget = statistics.out_of_budget;
+  result.environment_failures = statistics.environment_failures;
+  result.environment_failure = batch.environment_failure;
+  result.grants = statistics.grants;
+  result.contended_grants = statistics.contended_grants;
+  result.kernel_events = statistics.kernel_events;
+  result.vacuous_reason = batch.vacuous_reason;
+  result.expectation_text = expectation_text(scenario);
+  evaluate_expectations(scenario, batch, result);
+  result.kinds = kinds_of(statistics);
+  result.verdict_text = verdict_text(scenario, result, statistics);
+  // These two invariants have the same reason only if the evidence about keys has a gap.
+  const std::string& gap =
+      batch.not_checked_reasons[static_cast<std::size_t>(Invariant::quorum_backed)];
+  if (!gap.empty() && gap == batch.not_checked_reasons[static_cast<std::size_t>(Invariant::leak)]) {
+    result.verdict_text += (scenario.is_redis() ? "; lock keys not checked: " : "; ") + gap;
+  }
+  return result;
+}
+
+}  // namespace holdfast::analysis

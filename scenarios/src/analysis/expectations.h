@@ -1,0 +1,19 @@
+// Compares the results of a scenario's runs with its `expect` section.
+#pragma once
+
+#include <cstdint>
+#include <string>
+
+#include "scenarios/src/analysis/batch.h"
+
+namespace holdfast::analysis {
+
+// Returns true if the scenario expects or allows a violation of the invariant.
+bool is_expected(const model::Scenario& scenario, check::Invariant violated);
+
+// Builds the scenario's result and decides whether its expectations are met. Each invariant in
+// `expect` (mutual-exclusion by default) must also be checked in `min_checked` of the runs.
+report::ScenarioResult conclude(const model::Scenario& scenario, const std::string& world,
+                                std::uint64_t first_seed, const BatchResult& batch);
+
+}  // namespace holdfast::analysis

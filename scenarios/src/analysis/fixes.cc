@@ -1,0 +1,380 @@
+#include "scenarios/src/analysis/fixes.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <array>
+#include <map>
+#include <nlohmann/json.hpp>
+#include <set>
+#include <utility>
+
+#include "reports/explain/explain.h"
+#include "reports/explain/record.h"
+#include "reports/text/plain_text.h"
+#include "scenarios/src/clients/external/description.h"
+#include "scenarios/src/clients/observer_bridge.h"
+#include "scenarios/src/model/duration.h"
+#include "scenarios/src/model/scale.h"
+#include "scenarios/src/worlds/simulated/sim_run.h"
+
+namespace holdfast::analysis {
+namespace {
+
+using check::State;
+using history::Kind;
+using model::Scenario;
+using model::ServerSpec;
+using report::FixOutcome;
+
+constexpr int kTtlFactor = 3;
+
+bool acquire_mentions(const model::Protocol& protocol, std::string_view text) {
+  return std::ranges::any_of(protocol.acquire, [text](const model::ProtocolStep& step) {
+    return std::ranges::any_of(
+        step.send, [text](const auto& word) { return word.find(text) != std::string::npos; });
+  });
+}
+
+void scale_step_ttls(std::vector<model::Step>& steps, int numerator, int denominator) {
+  for (model::Step& step : steps) {
+    if (step.ttl) step.ttl = *step.ttl * numerator / denominator;
+    scale_step_ttls(step.steps, numerator, denominator);
+  }
+}
+
+// Each of these changes the scenario and describes the change, or returns "" if it does not apply.
+
+std::string use_fencing(Scenario& scenario) {
+  const auto fenced = [](const auto& resource) { return resource.fencing && resource.fence_reads; };
+  if (scenario.lock.protocol || uses_drivers(scenario) ||
+      std::ranges::all_of(scenario.guarded, fenced))
+    return "";
+  scenario.lock.options.fencing = true;
+  for (auto& resource : scenario.guarded) resource.fencing = resource.fence_reads = true;
+  return "on reads and writes";
+}
+
+std::string use_watchdog(Scenario& scenario) {
+  if (scenario.lock.protocol && scenario.lock.protocol->renew.empty()) return "";
+  return std::exchange(scenario.lock.options.watchdog, true) ? "" : "watchdog: true";
+}
+
+std::string use_longer_ttl(Scenario& scenario) {
+  auto& protocol = scenario.lock.protocol;
+  if (protocol && !acquire_mentions(*protocol, "$lease")) return "";
+  LockOptions& options = scenario.lock.options;
+  options.request_timeout = clients::request_timeout(options);  // The default depends on the TTL.
+  options.ttl *= kTtlFactor;
+  if (options.longest_ttl) *options.longest_ttl *= kTtlFactor;
+  if (protocol) {
+    protocol->lease = options.ttl;
+    protocol->every *= kTtlFactor;
+  }
+  for (auto& client : scenario.clients) scale_step_ttls(client.steps, kTtlFactor, 1);
+  return "ttl: " + model::duration_literal(options.ttl);
+}
+
+std::string use_wait(Scenario& scenario) {
+  model::LockSpec& lock = scenario.lock;
+  const auto replicas =
+      std::ranges::count(scenario.servers, lock.nodes.front(), &ServerSpec::replica_of);
+  if (lock.nodes.size() > 1 || replicas == 0 || lock.driver) return "";
+  if (lock.protocol) {
+    if (scenario.cluster || acquire_mentions(*lock.protocol, "WAIT")) return "";
+    // A step expects one exact reply, so it must wait for all replicas.
+    const std::string count = std::to_string(replicas);
+    const auto timeout =
+        std::chrono::ceil<std::chrono::milliseconds>(clients::request_timeout(lock.options) / 2);
+    lock.protocol->acquire.push_back({{"WAIT", count, std::to_string(timeout.count())}, count});
+    return fmt::format("WAIT {} after acquire", count);
+  }
+  if (!std::exchange(lock.options.confirm_renewals, true)) return "confirm_renewals: true";
+  return lock.options.replicas < replicas ? fmt::format("replicas: {}", ++lock.options.replicas)
+                                          : "";
+}
+
+std::string use_aof_always(Scenario& scenario) {
+  constexpr auto kAlways = model::Persistence::aof_always;
+  bool changed = false;
+  for (ServerSpec& server : scenario.servers)
+    changed |= std::exchange(server.persistence, kAlways) != kAlways;
+  for (model::FaultSpec& fault : scenario.faults) {
+    if (fault.target == scenario.guarded_server.name) continue;
+    if (auto* crash = std::get_if<model::Crash>(&fault.effect)) crash->persistence.reset();
+    if (auto* restart = std::get_if<model::Restart>(&fault.effect)) restart->persistence.reset();
+  }
+  return changed ? "appendfsync always" : "";
+}
+
+std::string use_restart_delay(Scenario& scenario) {
+  model::LockSpec& lock = scenario.lock;
+  if (!lock.is_built_in() || scenario.cluster ||
+      !lock.options.durable_nodes.value_or(lock.nodes.size() == 1))
+    return "";
+  lock.options.durable_nodes = false;
+  return "durable_nodes: false";
+}
+
+std::string use_drift_allowance(Scenario& scenario) {
+  if (!scenario.lock.is_built_in()) return "";
+  std::int64_t& ppm = scenario.lock.options.drift_ppm;
+  ppm = std::max<std::int64_t>(2 * ppm, 100'000);
+  return fmt::format("drift_ppm: {}", ppm);
+}
+
+std::string use_redlock(Scenario& scenario) {
+  model::LockSpec& lock = scenario.lock;
+  if (scenario.cluster || lock.nodes.size() > 1) return "";
+  // The added masters have no replicas that could acknowledge a WAIT step.
+  if (lock.protocol && acquire_mentions(*lock.protocol, "WAIT")) return "";
+  const ServerSpec first = *find_server(scenario, lock.nodes.front());
+  for (int number = 2; lock.nodes.size() < 3; ++number) {
+    const std::string name = fmt::format("n{}", number);
+    if (find_server(scenario, name) != nullptr || is_client(scenario, name) ||
+        is_sentinel(scenario, name))
+      continue;
+    scenario.servers.push_back({name, first.version, first.persistence});
+    lock.nodes.push_back(name);
+  }
+  lock.options.replicas = 0;
+  if (lock.protocol) {
+    lock.protocol->quorum = true;
+    lock.protocol->cleanup_tries = std::max(lock.protocol->cleanup_tries, 1);
+  } else {
+    lock.algorithm = model::LockSpec::Algorithm::redlock;
+  }
+  return "two more masters without faults";
+}
+
+struct Remedy {
+  const char* name;
+  std::string (*apply)(Scenario&);
+};
+constexpr auto kRemedies = std::to_array<Remedy>({
+    {"fencing", use_fencing},
+    {"watchdog", use_watchdog},
+    {"longer TTL", use_longer_ttl},
+    {"WAIT", use_wait},
+    {"AOF always", use_aof_always},
+    {"restart delay", use_restart_delay},
+    {"drift allowance", use_drift_allowance},
+    {"Redlock", use_redlock},
+});
+
+// Adds the options that the driver of the scenario's lock proposes.
+void add_driver_fixes(const Scenario& scenario, std::vector<Fix>& fixes) {
+  if (!scenario.lock.driver) return;
+  const auto options = nlohmann::json::parse(scenario.lock.driver->options);
+  for (const std::string& change : external::describe(scenario, scenario.lock).fixes) {
+    nlohmann::json changed = options;
+    changed.update(nlohmann::json::parse(change));
+    if (changed == options) continue;
+    Fix fix{change, "driver options", scenario};
+    fix.scenario.lock.driver->options = changed.dump();
+    fix.scenario.required_facts.clear();
+    fixes.push_back(std::move(fix));
+  }
+}
+
+bool drivers_reject(const Fix& fix) {
+  try {
+    external::check_drivers(fix.scenario);
+    return false;
+  } catch (const external::Failure& failure) {
+    if (failure.exit_code != external::Failure::kRejected) throw;
+    return true;
+  }
+}
+
+// Returns the numbers of the faults that fired by `end` and took effect.
+std::set<std::int64_t> effective_faults(const history::History& history, history::Nanos end) {
+  std::set<std::int64_t> fired, verified;
+  for (const history::Event& e : history.events) {
+    if (e.is(Kind::fault_fired) && e.at <= end) fired.insert(e.fault_number());
+    if (e.is(Kind::fault_verified) && fired.contains(e.fault_number()))
+      verified.insert(e.fault_number());
+  }
+  return verified;
+}
+
+// Returns true if an acquire failed after the last critical section of its lock had ended, or
+// waited for one that never ends. Losing to another holder is what a lock is for.
+bool became_unavailable(const history::History& history) {
+  const report::Record record(history);
+  std::map<history::ResourceId, check::EventIndex> last_use;
+  for (const report::Grant& grant : record.grants) {
+    if (!grant.acquired) continue;
+    const auto end = grant.section_end == check::kNoEvent ? grant.returned : grant.section_end;
+    last_use[grant.resource] = std::max(last_use[grant.resource], end);
+  }
+  const bool cut_off = history.events.back().run_end() != history::RunEnd::clients_done;
+  return std::ranges::any_of(record.grants, [&](const report::Grant& grant) {
+    const check::EventIndex used = last_use[grant.resource];
+    if (grant.returned != check::kNoEvent) return !grant.acquired && grant.returned > used;
+    return cut_off && record.end - record.event(used).at > record.lock(grant.resource)->ttl;
+  });
+}
+
+// Decides whether fixes prevent one violation. Its absence alone does not show that.
+class FixTrial {
+ public:
+  FixTrial(const Scenario& scenario, std::uint64_t seed, check::Invariant invariant)
+      : seed_(seed), invariant_(invariant), ttl_(scenario.lock.options.ttl) {
+    simulated::SimRun run(scenario);
+    before_ = run.run(seed);
+    const check::Witness& witness = report::primary_witness(before_, invariant);
+    mechanism_ = report::mechanism(run.history(), invariant, witness);
+    faults_ = effective_faults(run.history(), witness.overlap.begin);
+    finished_ = run.history().events.back().run_end() == history::RunEnd::clients_done;
+    // Any change shifts the timing, and can hide a race by chance. Use enough seeds to rule that
+    // out.
+    const auto max_seeds =
+        std::clamp<std::uint64_t>(kEventsPerFix / (run.history().kernel_events + 1), kMinViolations,
+                                  uses_drivers(scenario) ? kMaxSeeds / 10 : kMaxSeeds);
+    for (; seeds_ < max_seeds && violations_ < kEnoughViolations; ++seeds_) {
+      if (recurs(run, seed + seeds_)) ++violations_;
+    }
+  }
+
+  std::pair<FixOutcome, std::string> test(Scenario fixed) const {
+    // A fix that delays the clients must not push the violation past the end of the run.
+    fixed.until += 2 * fixed.lock.options.ttl + (finished_ ? fixed.until : Duration());
+    simulated::SimRun run(fixed);
+    const check::CheckResult after = run.run(seed_);
+    const std::string gap = coverage_gap(run.history());
+    if (after[invariant_].state == State::violated) {
+      return {FixOutcome::still_violated, gap.empty() ? protected_data(after) : ""};
+    }
+    const std::string fewer =
+        after.grants < before_.grants
+            ? fmt::format("acquisitions drop from {} to {}", before_.grants, after.grants)
+            : "";
+    if (!fewer.empty() && became_unavailable(run.history()))
+      return {FixOutcome::blocks_lock, fewer};
+    if (!gap.empty()) return {FixOutcome::inconclusive, gap};
+    // A library's delay can be what made the clients contend. quorum-backed needs no contention.
+    constexpr auto kBacked = check::Invariant::quorum_backed;
+    const bool now_backed = uses_drivers(fixed) && fewer.empty() &&
+                            before_[kBacked].state == State::violated &&
+                            after[kBacked].state == State::held;
+    if (after[invariant_].state == State::not_checked && !now_backed) {
+      return {FixOutcome::inconclusive, "the invariant is not checked: " + after[invariant_].why};
+    }
+    for (std::uint64_t i = 1; i < seeds_; ++i) {
+      if (recurs(run, seed_ + i))
+        return {FixOutcome::moves_window, fmt::format("it returns with seed {}", seed_ + i)};
+    }
+    if (recurs_when_slower(fixed)) {
+      return {FixOutcome::moves_window,
+              fmt::format("it returns if faults and work take {} times as long", kTtlFactor)};
+    }
+    if (violations_ < kMinViolations) {
+      return {FixOutcome::inconclusive,
+              fmt::format("only {} of {} seeds fail even without it", violations_, seeds_)};
+    }
+    for (const check::Invariant other : check::kBySeverity) {
+      if (after[other].state != State::violated || before_[other].state == State::violated)
+        continue;
+      return {FixOutcome::prevents, fmt::format("but {} is violated instead", check::name(other))};
+    }
+    return {FixOutcome::prevents, fewer};
+  }
+
+ private:
+  static constexpr std::uint64_t kMinViolations = 4, kEnoughViolations = 10, kMaxSeeds = 500;
+  static constexpr std::uint64_t kEventsPerFix = 1'000'000;  // Limits the seeds of long runs.
+
+  bool recurs(simulated::SimRun& run, std::uint64_t seed) const {
+    return std::ranges::any_of(run.run(seed)[invariant_].witnesses, [&](const check::Witness& one) {
+      return is_similar(report::mechanism(run.history(), invariant_, one), mechanism_);
+    });
+  }
+
+  // Slows down everything but the lease and its renewal.
+  bool recurs_when_slower(const Scenario& fixed) const {
+    // Slower work outlives the lease, which says nothing about a fix for a lost key.
+    const bool concerns_ttl = fixed.lock.options.ttl != ttl_ ||
+                              is_similar(mechanism_, report::Mechanism::expired_during_work);
+    if (!concerns_ttl) return false;
+    Scenario slower = scaled(fixed, kTtlFactor);
+    slower.lock.options.ttl = fixed.lock.options.ttl;
+    slower.lock.options.longest_ttl = fixed.lock.options.longest_ttl;
+    slower.lock.protocol = fixed.lock.protocol;
+    for (auto& client : slower.clients) scale_step_ttls(client.steps, 1, kTtlFactor);
+    simulated::SimRun run(slower);
+    for (std::uint64_t i = 0; i < seeds_; ++i) {
+      if (recurs(run, seed_ + i)) return true;
+    }
+    return false;
+  }
+
+  // Returns what the original run exercised and this one did not, or "".
+  std::string coverage_gap(const history::History& history) const {
+    const history::Event& last = history.events.back();
+    if (last.run_end() == history::RunEnd::out_of_budget ||
+        (finished_ && last.run_end() != history::RunEnd::clients_done)) {
+      return "the run ends before the clients finish";
+    }
+    const std::set<std::int64_t> faults = effective_faults(history, last.at);
+    for (const std::int64_t fault : faults_) {
+      if (!faults.contains(fault)) return fmt::format("F{} no longer takes effect", fault);
+    }
+    return "";
+  }
+
+  // Names the invariants of guarded resources that hold despite the violation, as with fencing.
+  std::string protected_data(const check::CheckResult& after) const {
+    std::vector<std::string> names;
+    for (const check::InvariantInfo& one : check::kRegistry) {
+      const bool repaired =
+          before_[one.id].state == State::violated && after[one.id].state == State::held;
+      if (repaired && one.needs(check::kAccessLog)) names.emplace_back(one.name);
+    }
+    return names.empty() ? "" : "but this run no longer violates " + report::listed(names);
+  }
+
+  std::uint64_t seed_;
+  check::Invariant invariant_;
+  Duration ttl_;
+  check::CheckResult before_;
+  report::Mechanism mechanism_ = report::Mechanism::other;
+  std::set<std::int64_t> faults_;
+  bool finished_ = false;
+  std::uint64_t seeds_ = 1, violations_ = 1;  // Without a fix, counting from seed_.
+};
+
+}  // namespace
+
+std::vector<Fix> applicable_fixes(const Scenario& scenario) {
+  std::vector<Fix> fixes;
+  add_driver_fixes(scenario, fixes);
+  for (const Remedy& remedy : kRemedies) {
+    Fix fix{remedy.name, "", scenario};
+    fix.change = remedy.apply(fix.scenario);
+    if (fix.change.empty()) continue;
+    const model::LockSpec& lock = fix.scenario.lock;
+    if (lock.is_built_in() && !validate_options("key", lock.options, lock.nodes.size()).empty())
+      continue;
+    fix.scenario.required_facts.clear();
+    fix.scenario.text.clear();
+    fixes.push_back(std::move(fix));
+  }
+  std::erase_if(fixes, drivers_reject);
+  return fixes;
+}
+
+std::vector<report::TestedFix> test_fixes(const Scenario& scenario, std::uint64_t seed,
+                                          check::Invariant invariant,
+                                          const std::function<bool()>& should_stop) {
+  const FixTrial trial(scenario, seed, invariant);
+  std::vector<report::TestedFix> results;
+  for (Fix& fix : applicable_fixes(scenario)) {
+    if (should_stop && should_stop()) break;
+    const auto [outcome, detail] = trial.test(std::move(fix.scenario));
+    results.push_back({fix.name, fix.change, outcome, detail});
+  }
+  return results;
+}
+
+}  // namespace holdfast::analysis

@@ -1,0 +1,34 @@
+// Tests the usual remedies against a violation, by simulating it again with one change at a time.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <string>
+#include <vector>
+
+#include "reports/check/registry.h"
+#include "reports/tested_fix.h"
+#include "scenarios/src/model/model.h"
+
+namespace holdfast::analysis {
+
+struct Fix {
+  std::string name, change;  // As in report::TestedFix.
+  // The changed scenario. It has no `requires`, and its `text` is empty.
+  model::Scenario scenario;
+};
+
+// Returns the fixes that the scenario supports and does not use yet, out of: fencing, watchdog,
+// longer TTL, WAIT, AOF always, restart delay, drift allowance and Redlock. The selection depends
+// on the servers, the lock and the guarded resources, but not on the faults.
+std::vector<Fix> applicable_fixes(const model::Scenario& scenario);
+
+// Tests each of applicable_fixes(scenario), in that order, against the violation of `invariant`
+// that `seed` must produce. A fix prevents the violation only if the invariant is checked and
+// holds, the same faults take effect, and the clients still get the lock and finish.
+// Skips the remaining fixes once `should_stop`, if set, returns true.
+std::vector<report::TestedFix> test_fixes(const model::Scenario& scenario, std::uint64_t seed,
+                                          check::Invariant invariant,
+                                          const std::function<bool()>& should_stop = {});
+
+}  // namespace holdfast::analysis

@@ -1,0 +1,119 @@
+#include "scenarios/src/analysis/guarantees.h"
+
+#include <algorithm>
+#include <cstdlib>
+#include <vector>
+
+namespace holdfast::analysis {
+namespace {
+
+using model::ClockChange;
+using model::FaultSpec;
+using model::Scenario;
+
+bool overrides_ttl(const std::vector<model::Step>& steps) {
+  return std::ranges::any_of(
+      steps, [](const model::Step& step) { return step.ttl || overrides_ttl(step.steps); });
+}
+
+// Returns true if a restarted node cannot vote until every lease that it forgot has expired.
+bool has_restart_delay(const Scenario& scenario) {
+  const LockOptions& options = scenario.lock.options;
+  if (scenario.lock.protocol || uses_drivers(scenario) || options.durable_nodes.value_or(false))
+    return false;
+  return options.longest_ttl || std::ranges::none_of(scenario.clients, [](const auto& client) {
+           return overrides_ttl(client.steps);
+         });
+}
+
+void add_class(FaultClasses& classes, FaultClass fault_class) {
+  classes.set(static_cast<std::size_t>(fault_class));
+}
+
+// Adds the classes of clock errors. Returns true if the servers' clocks may differ at all.
+bool add_clock_classes(const Scenario& scenario, FaultClasses& classes) {
+  std::int64_t server_ppm = 0;
+  std::int64_t client_ppm = 0;
+  bool has_offset = false;
+  for (const auto& server : scenario.servers) {
+    server_ppm = std::max(server_ppm, std::abs(server.clock_ppm));
+    has_offset = has_offset || server.clock_offset != Duration::zero();
+  }
+  for (const auto& client : scenario.clients) {
+    client_ppm = std::max(client_ppm, std::abs(client.clock_ppm));
+  }
+  for (const FaultSpec& fault : scenario.faults) {
+    const auto* clock = fault.as<ClockChange>();
+    if (clock == nullptr || is_sentinel(scenario, fault.target)) continue;
+    const bool on_client = is_client(scenario, fault.target);
+    if (clock->mode == ClockChange::Mode::drift) {
+      std::int64_t& ppm = on_client ? client_ppm : server_ppm;
+      ppm = std::max(ppm, std::abs(clock->rate_ppm));
+    } else if (!on_client) {
+      add_class(classes, FaultClass::server_clock);
+    } else if (clock->mode != ClockChange::Mode::step || has_driver(scenario, fault.target)) {
+      // A step spares the monotonic clock, but a driver does not claim to use that clock.
+      add_class(classes, FaultClass::client_clock);
+    }
+  }
+  if (server_ppm + client_ppm > tolerated_drift_ppm(scenario)) {
+    if (server_ppm > 0) add_class(classes, FaultClass::server_clock);
+    if (client_ppm > 0) add_class(classes, FaultClass::client_clock);
+  }
+  return has_offset || server_ppm > 0;
+}
+
+}  // namespace
+
+std::int64_t tolerated_drift_ppm(const Scenario& scenario) {
+  return scenario.lock.protocol || uses_drivers(scenario) ? 0 : scenario.lock.options.drift_ppm;
+}
+
+Deployment deployment_of(const Scenario& scenario) {
+  std::ptrdiff_t replicas = 0;
+  for (const auto& master : scenario.servers) {
+    replicas = std::max(replicas, std::ranges::count_if(scenario.servers, [&](const auto& server) {
+                          return !server.replica_of.empty() &&
+                                 first_master(scenario, server.name) == master.name;
+                        }));
+  }
+  if (replicas > 0) {
+    const LockOptions& options = scenario.lock.options;
+    // No WAIT covers the keys that a slot migration moves.
+    const bool confirmed =
+        options.replicas >= replicas && options.confirm_renewals &&
+        std::ranges::none_of(scenario.faults, &FaultSpec::is<model::MigrateSlot>);
+    return confirmed ? Deployment::confirmed : Deployment::replicas;
+  }
+  // Without a restart delay, Redlock guarantees no more than one server does.
+  const bool majority = scenario.lock.nodes.size() > 1 && !scenario.cluster;
+  return majority && has_restart_delay(scenario) ? Deployment::majority : Deployment::one;
+}
+
+FaultClasses fault_classes(const Scenario& scenario, const history::History& history) {
+  FaultClasses classes;
+  add_class(classes, FaultClass::transient);
+  for (const FaultSpec& fault : scenario.faults) {
+    const model::ServerSpec* server = find_server(scenario, fault.target);
+    if (server == nullptr || server == &scenario.guarded_server) continue;
+    if (fault.is<model::Evict, model::Flush>()) add_class(classes, FaultClass::keys_lost);
+    if (fault.is<model::Restart>() || fault.restart_after()) {
+      // With appendfsync everysec, even a process crash can lose the last writes.
+      const bool durable = server->persistence == model::Persistence::aof_always;
+      add_class(classes,
+                durable ? FaultClass::restart_with_keys : FaultClass::restart_without_keys);
+    }
+  }
+  // Expiry is replicated as an absolute time, so a failover turns skew into a different TTL.
+  const bool skewed = add_clock_classes(scenario, classes);
+  const bool failed_over = std::ranges::any_of(history.events, [](const history::Event& event) {
+    return event.is(history::Kind::node_promoted, history::Kind::node_demoted);
+  });
+
+  if (failed_over) {
+    add_class(classes, skewed ? FaultClass::failover_with_skew : FaultClass::failover);
+  }
+  return classes;
+}
+
+}  // namespace holdfast::analysis

@@ -1,0 +1,32 @@
+#include "scenarios/src/analysis/live/host_stall.h"
+
+#include <algorithm>
+
+#include "scenarios/src/analysis/expectations.h"
+
+namespace holdfast::analysis {
+
+bool may_be_caused_by_stall(Duration stall, const model::Scenario& scenario,
+                            const check::CheckResult& check_result) {
+  using check::Invariant;
+  bool has_unexpected = false;
+  for (std::size_t i = 0; i < check::kInvariants; ++i) {
+    const auto invariant = static_cast<Invariant>(i);
+    const check::Finding& finding = check_result[invariant];
+    if (finding.state != check::State::violated) continue;
+    if (analysis::is_expected(scenario, invariant)) continue;
+    has_unexpected = true;
+    if (invariant == Invariant::non_owner_write || invariant == Invariant::zombie_renewal ||
+        invariant == Invariant::token_order) {
+      return false;
+    }
+    const bool is_longer = std::any_of(finding.witnesses.begin(), finding.witnesses.end(),
+                                       [stall](const check::Witness& one) {
+                                         return one.overlap.end - one.overlap.begin > stall.count();
+                                       });
+    if (is_longer) return false;
+  }
+  return has_unexpected;
+}
+
+}  // namespace holdfast::analysis

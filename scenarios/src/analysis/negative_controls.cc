@@ -1,0 +1,43 @@
+#include "scenarios/src/analysis/negative_controls.h"
+
+#include <fmt/format.h>
+
+#include "reports/text/plain_text.h"
+#include "scenarios/src/worlds/simulated/sim_run.h"
+
+namespace holdfast::analysis {
+
+model::ParseResult parse_control(const model::Scenario& scenario,
+                                 const model::NegativeControl& control) {
+  auto parsed = model::parse_text(scenario.text, scenario.file, control.set);
+  if (auto* errors = std::get_if<std::vector<model::ParseError>>(&parsed)) {
+    for (model::ParseError& error : *errors) {
+      error = {control.origin,
+               fmt::format("negative control \"{}\": {}", control.name, error.message)};
+    }
+  }
+  return parsed;
+}
+
+std::string uncaught_control(const model::Scenario& scenario, std::uint64_t seeds,
+                             const std::atomic<bool>& stop) {
+  for (const model::NegativeControl& control : scenario.negative_controls) {
+    auto variant = std::get<model::Scenario>(parse_control(scenario, control));
+    variant.max_events = scenario.max_events;
+    simulated::SimRun run(variant);
+    std::vector<std::string> unseen = control.violates;
+    for (std::uint64_t seed = 1; seed <= seeds && !unseen.empty() && !stop; ++seed) {
+      const check::CheckResult& result = run.run(seed);
+      std::erase_if(unseen, [&](const std::string& invariant) {
+        return result.findings[check::find_invariant(invariant)].state == check::State::violated;
+      });
+    }
+    if (unseen.empty()) continue;
+    return fmt::format("negative control \"{}\" (line {}) did not violate {} in {} simulated runs",
+                       control.name, control.origin.line, report::listed(unseen),
+                       report::grouped(seeds));
+  }
+  return {};
+}
+
+}  // namespace holdfast::analysis

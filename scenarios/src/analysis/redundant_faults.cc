@@ -1,0 +1,192 @@
+#include "scenarios/src/analysis/redundant_faults.h"
+
+#include <algorithm>
+#include <cstdlib>
+#include <map>
+#include <set>
+#include <span>
+#include <string>
+#include <utility>
+
+#include "reports/explain/effects.h"
+#include "reports/explain/explain.h"
+#include "scenarios/src/model/trigger.h"
+#include "scenarios/src/worlds/simulated/sim_run.h"
+
+namespace holdfast::analysis {
+
+using check::Witness;
+using model::FaultSpec;
+using model::Scenario;
+using report::Redundancy;
+
+namespace {
+
+bool same_steps(const std::vector<model::Step>& some, const std::vector<model::Step>& others) {
+  return std::equal(some.begin(), some.end(), others.begin(), others.end(),
+                    [](const model::Step& one, const model::Step& other) {
+                      return one.kind == other.kind && one.target == other.target &&
+                             one.keys == other.keys && one.duration == other.duration &&
+                             one.ttl == other.ttl && one.times == other.times &&
+                             same_steps(one.steps, other.steps);
+                    });
+}
+
+// Returns true if two clients run the same steps and are therefore interchangeable.
+bool are_interchangeable(const Scenario& scenario, history::ActorId one, history::ActorId other) {
+  if (one == other) return true;
+  const auto& clients = scenario.clients;  // Indexed by actor id - 1.
+  if (one == 0 || other == 0 || std::max(one, other) > clients.size()) return false;
+  return same_steps(clients[one - 1U].steps, clients[other - 1U].steps);
+}
+
+// Returns true if two witnesses describe the same violation. They must involve the same acquire
+// calls, or interchangeable clients within one retry interval.
+bool is_same_violation(const Scenario& scenario, const Witness& one, const Witness& other,
+                       history::Nanos poll) {
+  const bool same_actors =
+      one.first_actor == other.first_actor && one.second_actor == other.second_actor;
+  const bool same_acquires =
+      same_actors && one.first_grant == other.first_grant && one.second_grant == other.second_grant;
+  const bool same_time = std::abs(one.overlap.begin - other.overlap.begin) <= poll &&
+                         are_interchangeable(scenario, one.first_actor, other.first_actor) &&
+                         are_interchangeable(scenario, one.second_actor, other.second_actor);
+  return (same_acquires || same_time) && one.resource == other.resource && one.node == other.node &&
+         one.blame == other.blame;
+}
+
+// Removes the initial offset or drift that `clock` records. Ids count from 1 in file order.
+void correct_clock(Scenario& scenario, const history::Event& clock) {
+  const auto correct = [&clock](Duration& offset, std::int64_t& ppm) {
+    if (clock.is(history::Kind::clock_stepped)) offset = {};
+    if (clock.is(history::Kind::clock_rate)) ppm = 0;
+  };
+  if (clock.actor != 0) {
+    model::ClientSpec& client = scenario.clients[clock.actor - 1U];
+    return correct(client.wall_offset, client.clock_ppm);
+  }
+  model::ServerSpec& server = scenario.servers[clock.node - 1U];
+  correct(server.clock_offset, server.clock_ppm);
+}
+
+// Removes ranges of suspects, latest first, and bisects a range if the violation depends on it.
+// Finding k causes among n suspects takes O(k log n) replays.
+class CauseSearch {
+ public:
+  CauseSearch(const Scenario& scenario, const report::ViolationRun& run, check::Invariant invariant)
+      : scenario_(scenario),
+        run_(run),
+        invariant_(invariant),
+        violation_(report::primary_witness(run.check_result, invariant)),
+        mechanism_(report::mechanism(run.history, invariant, violation_)),
+        replays_left_(
+            std::clamp<std::uint64_t>(kReplayEvents / (run.history.kernel_events + 1), 4, 200)) {
+    for (const auto& lock : run.history.setup.locks) poll_ = std::min(poll_, lock.poll);
+    for (const auto clock : report::initial_clocks(report::Record(run.history)))
+      suspects_.push_back({.clocks = {clock}});
+    group_faults();
+  }
+
+  report::RedundantFaults result() {
+    if (!remove(suspects_)) return std::nullopt;
+    return redundant_;
+  }
+
+ private:
+  static constexpr std::uint64_t kReplayEvents = 10'000'000;  // Kernel events for all replays.
+
+  void group_faults() {
+    std::map<std::pair<std::size_t, std::string>, std::size_t> by_trigger;
+    std::map<std::string, std::size_t> last_crash;
+    std::set<std::uint32_t> seen;
+    for (const history::Event& event : run_.history.events) {
+      if (!event.is(history::Kind::fault_fired)) continue;
+      const auto number = static_cast<std::uint32_t>(event.fault_number());
+      if (!seen.insert(number).second) continue;
+      if (event.at > violation_.overlap.begin) {
+        later_.push_back(number - 1);
+        continue;
+      }
+      const FaultSpec& fault = scenario_.faults[number - 1];
+      const std::pair trigger(fault.effect.index(), describe_trigger(fault.when, ""));
+      // Group a restart with the preceding crash. On its own it would kill a running server.
+      const std::size_t group =
+          fault.is<model::Restart>() && last_crash.contains(fault.target)
+              ? last_crash[fault.target]
+              : by_trigger.try_emplace(trigger, suspects_.size()).first->second;
+      if (group == suspects_.size()) suspects_.emplace_back();
+      suspects_[group].faults.push_back(number);
+      if (fault.is<model::Crash>()) last_crash[fault.target] = group;
+    }
+  }
+
+  // Returns false if the replays ran out.
+  bool remove(std::span<const Redundancy> range) {
+    if (range.empty()) return true;
+    if (replays_left_ == 0) return false;
+    --replays_left_;
+    Redundancy without = redundant_;
+    for (const Redundancy& one : range) {
+      without.faults.insert(without.faults.end(), one.faults.begin(), one.faults.end());
+      without.clocks.insert(without.clocks.end(), one.clocks.begin(), one.clocks.end());
+    }
+    std::ranges::sort(without.faults);
+    std::ranges::sort(without.clocks);
+    if (!removes_reason_for_promotion(without.faults) && reproduces(without)) {
+      redundant_ = std::move(without);
+      return true;
+    }
+    const std::size_t half = range.size() / 2;
+    return half == 0 || (remove(range.subspan(half)) && remove(range.first(half)));
+  }
+
+  // Returns true if a removed fault stops a master whose replica is still promoted.
+  bool removes_reason_for_promotion(const std::vector<std::uint32_t>& removed) const {
+    std::set<std::string> masters;
+    for (std::uint32_t i = 0; i < scenario_.faults.size(); ++i) {
+      const FaultSpec& fault = scenario_.faults[i];
+      if (!fault.is<model::Promote>() || std::ranges::binary_search(removed, i + 1)) continue;
+      masters.insert(first_master(scenario_, fault.target));
+    }
+    return std::ranges::any_of(removed, [&](std::uint32_t number) {
+      const FaultSpec& fault = scenario_.faults[number - 1];
+      return fault.is<model::Crash, model::Pause>() && masters.contains(fault.target);
+    });
+  }
+
+  bool reproduces(const Redundancy& without) const {
+    Scenario variant = scenario_;
+    for (const std::uint32_t clock : without.clocks)
+      correct_clock(variant, run_.history.events[clock]);
+    std::vector<std::size_t> omitted = later_;
+    for (const std::uint32_t number : without.faults) omitted.push_back(number - 1);
+    simulated::SimRun replay(variant);
+    const auto& witnesses = replay.run(run_.seed, omitted)[invariant_].witnesses;
+    return std::ranges::any_of(witnesses, [&](const Witness& one) {
+      return is_same_violation(scenario_, one, violation_, poll_) &&
+             is_similar(report::mechanism(replay.history(), invariant_, one), mechanism_);
+    });
+  }
+
+  const Scenario& scenario_;
+  const report::ViolationRun& run_;
+  check::Invariant invariant_;
+  const Witness& violation_;
+  report::Mechanism mechanism_;
+  std::uint64_t replays_left_;
+  history::Nanos poll_ = 1'000'000'000;  // The retry interval, but at most 1 s.
+  std::vector<Redundancy> suspects_;     // In chronological order. Each is removed as a whole.
+  std::vector<std::size_t>
+      later_;  // The indices of the faults that first fired after the violation.
+  Redundancy redundant_;
+};
+
+}  // namespace
+
+report::RedundantFaults redundant_faults(const Scenario& scenario, const report::ViolationRun& run,
+                                         check::Invariant invariant) {
+  if (run.check_result[invariant].witnesses.empty()) return std::nullopt;
+  return CauseSearch(scenario, run, invariant).result();
+}
+
+}  // namespace holdfast::analysis

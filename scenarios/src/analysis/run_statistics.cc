@@ -1,0 +1,162 @@
+#include "scenarios/src/analysis/run_statistics.h"
+
+#include <algorithm>
+#include <set>
+#include <vector>
+
+#include "scenarios/src/analysis/verdict_text.h"
+
+namespace holdfast::analysis {
+
+using check::RunVerdict;
+using check::State;
+
+namespace {
+
+// Returns the masters with replicas that are down at the end, or none if there was a promotion.
+std::vector<history::NodeId> dead_masters(const history::History& history) {
+  std::vector<history::NodeId> dead;
+  for (const history::Event& event : history.events) {
+    if (event.kind == history::Kind::node_promoted) return {};
+    if (event.kind == history::Kind::node_started) std::erase(dead, event.node);
+    if (event.kind != history::Kind::node_crashed) continue;
+    const auto is_replica = [&](const auto& node) { return node.replica_of == event.node; };
+    if (std::ranges::any_of(history.setup.nodes, is_replica)) dead.push_back(event.node);
+  }
+  return dead;
+}
+
+// Returns the replicas that had a lock key when they were promoted.
+std::vector<history::NodeId> promoted_with_lock(const history::History& history) {
+  const history::Setup& setup = history.setup;
+  const auto follows = [](const auto& node) { return node.replica_of != 0; };
+  if (std::none_of(setup.nodes.begin(), setup.nodes.end(), follows)) return {};
+  std::set<std::pair<history::NodeId, history::ResourceId>> held;
+  std::vector<history::NodeId> promoted;
+  for (const history::Event& event : history.events) {
+    using enum history::Kind;
+    if (event.is(key_set, key_revived)) held.emplace(event.node, event.resource);
+    if (event.is(key_deleted, key_expired, key_dropped)) held.erase({event.node, event.resource});
+    const auto has_key = [&](const auto& lock) {
+      return held.contains({event.node, lock.resource});
+    };
+    if (event.is(node_promoted) && std::ranges::any_of(setup.locks, has_key)) {
+      promoted.push_back(event.node);
+    }
+  }
+  return promoted;
+}
+
+// Returns the clients that were in a critical section when the time limit ended the run.
+std::set<history::ActorId> holders_at_time_limit(const history::History& history) {
+  std::set<history::ActorId> inside;
+  bool timed_out = false;
+  for (const history::Event& e : history.events) {
+    if (e.kind == history::Kind::acquire_returned && e.acquired()) inside.insert(e.actor);
+    if (e.kind == history::Kind::section_left || e.kind == history::Kind::process_crashed) {
+      inside.erase(e.actor);
+    }
+    if (e.kind == history::Kind::run_ended) timed_out = e.run_end() == history::RunEnd::time_limit;
+  }
+  return timed_out ? inside : std::set<history::ActorId>();
+}
+
+using Seed = std::optional<std::uint64_t>;
+
+void keep_lowest(Seed& first, Seed seed) {
+  if (seed && (!first || *seed < *first)) first = seed;
+}
+
+}  // namespace
+
+void RunStatistics::add(const history::History& history, const check::CheckResult& check_result) {
+  const std::uint64_t seed = history.setup.seed;
+  ++runs;
+  kernel_events += history.kernel_events;
+  fingerprints += history.fingerprint * 0x9e3779b97f4a7c15ULL + seed;
+  if (check_result.verdict == RunVerdict::environment_failure) {
+    ++environment_failures;
+    return;
+  }
+  if (check_result.verdict == RunVerdict::out_of_budget) {
+    ++out_of_budget;
+    return;
+  }
+  const bool is_vacuous = !check_result.vacuous_reason.empty();
+  if (is_vacuous) keep_lowest(first_vacuous_seed, seed);
+  if (check_result.verdict == RunVerdict::vacuous) {
+    ++vacuous;
+    return;
+  }
+  // A violation counts even if the run did not go as the scenario intended.
+  ++checked;
+  if (is_vacuous) ++violated_vacuous;
+  grants += check_result.grants;
+  contended_grants += check_result.contended_grants;
+  for (const auto& [actor, lock] : check_result.unserved) {
+    std::string label = history.resources[lock];
+    if (!history.setup.drivers.empty() &&
+        (check_result.grants == 0 || history.setup.world != "sim"))
+      label += last_acquire_text(history, actor, lock);  // Shows the driver's exception.
+    ++unserved[{label, history.actors[actor]}];
+  }
+  if (!check_result.unserved.empty()) {
+    for (const auto node : dead_masters(history)) ++down_without_failover[history.nodes[node]];
+    for (const auto actor : holders_at_time_limit(history)) ++timed_out[history.actors[actor]];
+  }
+  for (const std::size_t fault : check_result.random_faults) ++random_faults[fault - 1];
+  for (const auto node : promoted_with_lock(history)) ++promoted_with_key[history.nodes[node]];
+  if (check_result.verdict == RunVerdict::violated) {
+    ++runs_violated;
+    keep_lowest(first_violated_seed, seed);
+  }
+  BlameCount& kind = kinds[static_cast<std::size_t>(check_result.blame)];
+  ++kind.runs;
+  keep_lowest(kind.first_seed, seed);
+  for (std::size_t i = 0; i < check::kInvariants; ++i) {
+    const State state = check_result.findings[i].state;
+    Count& count = invariants[i];
+    ++(state == State::held       ? count.held
+       : state == State::violated ? count.violated
+                                  : count.not_checked);
+    if (state == State::violated) keep_lowest(count.first_violated_seed, seed);
+    if (state == State::not_checked) keep_lowest(count.first_not_checked_seed, seed);
+  }
+}
+
+void RunStatistics::add(const RunStatistics& other) {
+  runs += other.runs;
+  checked += other.checked;
+  vacuous += other.vacuous;
+  out_of_budget += other.out_of_budget;
+  environment_failures += other.environment_failures;
+  runs_violated += other.runs_violated;
+  violated_vacuous += other.violated_vacuous;
+  grants += other.grants;
+  contended_grants += other.contended_grants;
+  for (const auto& [subject, count] : other.unserved) unserved[subject] += count;
+  for (const auto& [client, count] : other.timed_out) timed_out[client] += count;
+  for (const auto& [fault, count] : other.random_faults) random_faults[fault] += count;
+  for (const auto& [node, count] : other.down_without_failover)
+    down_without_failover[node] += count;
+  for (const auto& [node, count] : other.promoted_with_key) promoted_with_key[node] += count;
+  kernel_events += other.kernel_events;
+  fingerprints += other.fingerprints;
+  for (std::size_t i = 0; i < check::kInvariants; ++i) {
+    Count& mine = invariants[i];
+    const Count& more = other.invariants[i];
+    mine.held += more.held;
+    mine.violated += more.violated;
+    mine.not_checked += more.not_checked;
+    keep_lowest(mine.first_violated_seed, more.first_violated_seed);
+    keep_lowest(mine.first_not_checked_seed, more.first_not_checked_seed);
+  }
+  for (std::size_t i = 0; i < kinds.size(); ++i) {
+    kinds[i].runs += other.kinds[i].runs;
+    keep_lowest(kinds[i].first_seed, other.kinds[i].first_seed);
+  }
+  keep_lowest(first_violated_seed, other.first_violated_seed);
+  keep_lowest(first_vacuous_seed, other.first_vacuous_seed);
+}
+
+}  // namespace holdfast::analysis

@@ -1,0 +1,144 @@
+#include "scenarios/src/analysis/verdict_text.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <map>
+#include <vector>
+
+#include "reports/explain/explain.h"
+#include "reports/explain/text.h"
+
+namespace holdfast::analysis {
+
+using check::Invariant;
+using model::Expectation;
+using model::Scenario;
+using report::grouped;
+using report::ScenarioResult;
+
+namespace {
+
+// Lists the number of runs for each kind of overlap. Returns "" if there is only one kind.
+std::string kinds_text(const std::vector<report::KindCount>& kinds) {
+  std::string text;
+  for (const auto& kind : kinds) {
+    text += fmt::format("{}{} in {} (seed {})", text.empty() ? "" : ", ",
+                        report::blame_label(kind.blame), grouped(kind.runs), kind.first_seed);
+  }
+  return kinds.size() > 1 ? ": " + text : "";
+}
+
+// Lists the clients that most often failed to get a lock. Without this, a lock that is never
+// granted would simply be reported as "no violation".
+std::string unserved_text(const RunStatistics& statistics) {
+  constexpr std::size_t kMaxClauses = 2;
+  constexpr std::size_t kMaxNames = 3;
+  // Group the clients by lock and by the number of runs in which they were served.
+  std::map<std::pair<std::uint64_t, std::string>, std::vector<std::string>> groups;
+  for (const auto& [subject, runs] : statistics.unserved) {
+    groups[{statistics.checked - runs, subject.first}].push_back(subject.second);
+  }
+  std::string text;
+  std::size_t clauses = 0;
+  for (auto& [shared, clients] : groups) {
+    if (++clauses > kMaxClauses) return text + "; other clients missed it less often";
+    const std::size_t more = clients.size() - std::min(clients.size(), kMaxNames);
+    clients.resize(clients.size() - more);
+    if (more > 0) clients.push_back(fmt::format("{} more", more));
+    text += fmt::format("; {} never got the lock {}", report::listed(clients), shared.second);
+    if (statistics.checked == 1) continue;
+    text += fmt::format(" in {} of {} runs", grouped(statistics.checked - shared.first),
+                        grouped(statistics.checked));
+  }
+  return text;
+}
+
+// Formats one clause per entry: "; n1 crashed and no replica was promoted in 10 of 10 runs".
+std::string counted_text(const std::map<std::string, std::uint64_t>& counts, std::string_view what,
+                         const RunStatistics& statistics) {
+  std::string text;
+  for (const auto& [subject, runs] : counts) {
+    text += fmt::format("; {} {}", subject, what);
+    if (statistics.checked == 1) continue;
+    text += fmt::format(" in {} of {} runs", grouped(runs), grouped(statistics.checked));
+  }
+  return text;
+}
+
+// Reports how often each fault with `probability` or `every` took effect.
+std::string random_faults_text(const Scenario& scenario, const RunStatistics& statistics) {
+  std::string text;
+  for (std::size_t i = 0; i < scenario.faults.size(); ++i) {
+    if (!scenario.faults[i].is_optional() || scenario.faults[i].in_trace) continue;
+    const auto found = statistics.random_faults.find(i);
+    text += fmt::format("; F{} took effect in {} of {} runs", i + 1,
+                        grouped(found == statistics.random_faults.end() ? 0 : found->second),
+                        grouped(statistics.checked));
+  }
+  return text;
+}
+
+}  // namespace
+
+std::string expectation_text(const Scenario& scenario) {
+  std::string violated;
+  std::string possible;
+  for (std::size_t i = 0; i < check::kInvariants; ++i) {
+    const std::string invariant(name(static_cast<Invariant>(i)));
+    const auto found = scenario.expect.find(invariant);
+    if (found == scenario.expect.end()) continue;
+    std::string* list = nullptr;
+    if (found->second == Expectation::violated) list = &violated;
+    if (found->second == Expectation::can_be_violated) list = &possible;
+    if (list != nullptr) *list += (list->empty() ? "" : ", ") + invariant;
+  }
+  if (violated.empty() && possible.empty()) return "all hold";
+  std::string text = violated.empty() ? "" : "violated: " + violated;
+  if (!possible.empty()) text += (text.empty() ? "" : "; ") + ("can be violated: " + possible);
+  return text;
+}
+
+std::string verdict_text(const Scenario& scenario, const ScenarioResult& result,
+                         const RunStatistics& statistics) {
+  if (statistics.environment_failures > 0) return "environment failure";
+  if (statistics.runs_violated > 0) {
+    return fmt::format("violated in {} of {}{}", grouped(statistics.runs_violated),
+                       grouped(statistics.runs), kinds_text(result.kinds));
+  }
+  if (statistics.checked == 0 && statistics.vacuous > 0) {
+    return fmt::format("vacuous in {} of {}", grouped(statistics.vacuous),
+                       grouped(statistics.runs));
+  }
+  return fmt::format(
+      "no violation in {}, {} checked, {}{}{}{}{}{}", report::counted(result.runs, "run"),
+      grouped(result.checked), report::counted(result.contended_grants, "contended grant"),
+      random_faults_text(scenario, statistics), unserved_text(statistics),
+      counted_text(statistics.timed_out,
+                   "was still in its critical section when \"until\" ended the run", statistics),
+      counted_text(statistics.down_without_failover, "crashed and no replica was promoted",
+                   statistics),
+      counted_text(statistics.promoted_with_key, "had the lock when it was promoted", statistics));
+}
+
+std::string last_acquire_text(const history::History& history, history::ActorId actor,
+                              history::ResourceId lock) {
+  const auto last = std::find_if(history.events.rbegin(), history.events.rend(), [&](auto& event) {
+    return event.is(history::Kind::acquire_returned) && event.actor == actor &&
+           event.resource == lock;
+  });
+  if (last == history.events.rend()) return "";
+  return fmt::format(": {}{}", report::acquire_outcome_name(last->acquire_outcome()),
+                     last->note == 0 ? "" : " [" + history.notes[last->note] + "]");
+}
+
+std::string vacuous_text(const history::History& history, const check::CheckResult& check_result) {
+  std::string text = check_result.vacuous_reason;
+  for (const auto& [actor, lock] : check_result.unserved) {
+    text += fmt::format("; {} never got the lock {}{}", history.actors[actor],
+                        history.resources[lock], last_acquire_text(history, actor, lock));
+  }
+  return text;
+}
+
+}  // namespace holdfast::analysis

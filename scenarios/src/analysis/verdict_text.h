@@ -1,0 +1,26 @@
+// Formats the one-line summaries of a scenario's expectations and results.
+#pragma once
+
+#include <string>
+
+#include "reports/report.h"
+#include "scenarios/src/analysis/run_statistics.h"
+#include "scenarios/src/model/model.h"
+
+namespace holdfast::analysis {
+
+// Returns, for example, "all hold" or "violated: mutual-exclusion".
+std::string expectation_text(const model::Scenario& scenario);
+
+// Returns, for example, "violated in 3 of 1,000". The counts in `result` must already be set.
+std::string verdict_text(const model::Scenario& scenario, const report::ScenarioResult& result,
+                         const RunStatistics& statistics);
+
+// Explains why a run was vacuous. Also lists clients that never got the lock, a common cause.
+std::string vacuous_text(const history::History& history, const check::CheckResult& check_result);
+
+// Returns how the client's last acquire of `lock` ended, as in ": refused [error]", or "".
+std::string last_acquire_text(const history::History& history, history::ActorId actor,
+                              history::ResourceId lock);
+
+}  // namespace holdfast::analysis

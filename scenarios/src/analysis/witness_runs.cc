@@ -1,0 +1,76 @@
+#include "scenarios/src/analysis/witness_runs.h"
+
+#include <algorithm>
+#include <iterator>
+#include <utility>
+
+#include "reports/explain/explain.h"
+
+namespace holdfast::analysis {
+
+using check::Blame;
+using check::Invariant;
+
+namespace {
+
+// A kind of violation for which the report needs an example.
+struct Example {
+  Invariant focus = Invariant::mutual_exclusion;
+  Blame blame = Blame::none;  // Blame::none matches any overlap.
+  std::uint64_t seed = 0;     // The lowest seed with this violation.
+  bool expected = true;
+};
+
+std::vector<Example> examples(const report::ScenarioResult& result) {
+  const auto count_of = [&](Invariant invariant) {
+    return std::ranges::find(result.invariants, invariant, &report::InvariantCount::invariant);
+  };
+  const auto none = result.invariants.end();
+  std::vector<Example> all;
+  for (const auto& kind : result.kinds) {
+    const bool sections_overlap = kind.blame != Blame::only_leases_overlap;
+    const Invariant focus =
+        sections_overlap ? Invariant::mutual_exclusion : Invariant::lease_exclusion;
+    all.push_back(
+        {focus, kind.blame, kind.first_seed, count_of(focus) == none || count_of(focus)->met});
+  }
+  for (const Invariant invariant : check::kBySeverity) {
+    const auto count = count_of(invariant);
+    if (count == none || !count->first_violated_seed) continue;
+    all.push_back({invariant, Blame::none, *count->first_violated_seed, count->met});
+  }
+  std::vector<Example> worst_first;
+  for (const bool expected : {false, true}) {
+    std::copy_if(all.begin(), all.end(), std::back_inserter(worst_first),
+                 [expected](const Example& one) { return one.expected == expected; });
+  }
+  return worst_first;
+}
+
+bool covers(const report::ViolationRun& run, const Example& example) {
+  if (example.blame != Blame::none) return run.check_result.blame == example.blame;
+  return run.check_result[example.focus].state == check::State::violated;
+}
+
+}  // namespace
+
+std::vector<report::ViolationRun> witness_runs(
+    const report::ScenarioResult& result,
+    const std::function<report::ViolationRun(std::uint64_t seed)>& record,
+    const std::function<report::RedundantFaults(const report::ViolationRun&, Invariant)>&
+        redundant) {
+  std::vector<report::ViolationRun> runs;
+  for (const Example& example : examples(result)) {
+    const bool shown = std::any_of(runs.begin(), runs.end(),
+                                   [&](const auto& run) { return covers(run, example); });
+    if (shown || runs.size() == kMaxWitnessRuns) continue;
+    report::ViolationRun run = record(example.seed);
+    if (redundant) run.redundant_faults = redundant(run, example.focus);
+    run.explanation =
+        report::explain(run.history, run.check_result, example.focus, run.redundant_faults);
+    runs.push_back(std::move(run));
+  }
+  return runs;
+}
+
+}  // namespace holdfast::analysis

@@ -1,0 +1,56 @@
+// The subcommands of `holdfast`. Each takes the arguments after its name and returns an exit code.
+// See scenarios/docs/cli.md.
+#pragma once
+
+#include <atomic>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "scenarios/src/cli/print.h"
+
+namespace holdfast::cli {
+
+inline constexpr int kOk = 0;
+inline constexpr int kNotMet = 1;
+inline constexpr int kBadInput = 2;
+inline constexpr int kEnvironmentFailure = 3;
+inline constexpr int kInterrupted = 130;
+
+using Arguments = std::vector<std::string>;
+
+class Sharding;
+
+int run_command(const Arguments& arguments, Sharding& sharding);
+int sweep_command(const Arguments& arguments, Sharding& sharding);
+int explore_command(const Arguments& arguments, Sharding& sharding);
+int compare_command(const Arguments& arguments);
+int check_command(const Arguments& arguments);
+int list_command(const Arguments& arguments);
+int new_command(const Arguments& arguments);
+int report_command(const Arguments& arguments);
+int serve_command(const Arguments& arguments);
+int fault_command(const Arguments& arguments);
+
+// The value of argv[0], used in the commands that reports suggest.
+extern std::string program_name;
+
+// Set by SIGINT and SIGTERM. Long-running work polls this flag.
+extern std::atomic<bool> interrupted;
+
+// Thrown to end the command once the reason has been printed.
+struct Exit {
+  int code;
+};
+
+// Prints an error and throws Exit{kBadInput}.
+[[noreturn]] void bad_input(const std::string& message);
+// Prints `problem`, if there is one, and throws Exit{kEnvironmentFailure}.
+void exit_on_error(const std::optional<std::string>& problem);
+
+// Expands each argument to scenario files. An argument is a file, a folder (searched recursively)
+// or, if no such path exists, the name of a catalogue scenario. No arguments means the whole
+// catalogue. Throws Exit if an argument matches nothing, or if a link leads out of a folder.
+std::vector<std::string> scenario_files(const std::vector<std::string>& paths);
+
+}  // namespace holdfast::cli

@@ -1,0 +1,182 @@
+// `holdfast compare` runs several locks through the standard faults.
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <array>
+#include <filesystem>
+#include <stdexcept>
+
+#include "reports/render/escape.h"
+#include "reports/render/output_files.h"
+#include "reports/render/write.h"
+#include "scenarios/src/cli/parse_arguments.h"
+#include "scenarios/src/cli/run_scenario.h"
+#include "scenarios/src/clients/external/description.h"
+#include "scenarios/src/commands/compare/matrix.h"
+#include "scenarios/src/model/document.h"
+#include "scenarios/src/model/file_text.h"
+#include "scenarios/src/model/overrides.h"
+#include "scenarios/src/model/parse.h"
+
+namespace holdfast::cli {
+
+namespace {
+
+po::options_description compare_options_description() {
+  po::options_description options(
+      "usage: holdfast compare [LOCK...] [options]\n"
+      "Runs each lock through the standard faults and prints a matrix. LOCK is a standard lock's\n"
+      "name, or a scenario file whose lock is used. The default is all standard locks that can be\n"
+      "simulated; scenarios/drivers/install.sh installs their libraries.\n\n"
+      "example: holdfast compare holdfast set-nx-px my-scenario.json\n\noptions");
+  auto add = options.add_options();
+  add("alternatives", "compare Redis with etcd, ZooKeeper and PostgreSQL, on real servers");
+  add("fault", po::value<Arguments>()->default_value({}, "all"),
+      "run only this fault; may be repeated");
+  add("seeds", po::value<Count>()->default_value({5}, "5"), "simulated runs per cell");
+  add("out", po::value<std::string>()->default_value("reports-out"), "folder for compare/");
+  add("allow-exec", kAllowExecHelp);
+  return options;
+}
+
+// Throws Exit if `name` is not in `known`.
+void require_standard(std::string_view kind, const std::string& name, const Arguments& known) {
+  if (std::ranges::count(known, name) > 0) return;
+  bad_input(fmt::format("compare: unknown {0} \"{1}\"; the standard {0}s are {2}", kind, name,
+                        fmt::join(known, ", ")));
+}
+
+model::Scenario value_or_exit(model::ParseResult parsed) {
+  if (auto* scenario = std::get_if<model::Scenario>(&parsed)) return std::move(*scenario);
+  bad_input("compare: " + std::get<1>(parsed).front().text());
+}
+
+// Describes a lock by its effective options and, for a driver, its claim and versions.
+std::string lock_setup_text(const model::Scenario& cell) {
+  model::Errors errors;
+  model::Value document = model::read_document(cell.text, cell.file, errors).value();
+  model::apply_overrides(cell.overrides, document, errors);
+  std::string text = fmt::format("{}. World: {}. {}: {}. Options: {}.", cell.description,
+                                 cell.sim ? "sim" : "live", cell.is_redis() ? "Masters" : "Nodes",
+                                 cell.lock.nodes.size(), to_json(*document.find("lock")));
+  if (!cell.lock.driver) return text + " Version: holdfast " HOLDFAST_VERSION ".";
+  const external::Description& declared = external::describe(cell, cell.lock);
+  constexpr std::array kClaims = {"none", "valid until a deadline", "held until reported lost"};
+  Arguments versions;
+  for (const auto& [name, version] : declared.versions)
+    versions.push_back(fmt::format("{} {}", name, version));
+  return fmt::format("{} Claim: {}. Versions: {}.", text,
+                     kClaims[static_cast<std::size_t>(declared.claim)], fmt::join(versions, ", "));
+}
+
+// Adds a row with the scenario of each cell.
+void add_lock_row(compare::Matrix& matrix, const model::Scenario& lock) {
+  compare::LockRow row{report::file_name(lock.name), lock.description};
+  if (matrix.alternatives) row.name = std::filesystem::path(lock.file).parent_path().filename();
+  if (std::ranges::count(matrix.locks, row.name, &compare::LockRow::name) > 0) {
+    bad_input(fmt::format(R"(compare: two locks are called "{}"; change "name" in {})", row.name,
+                          lock.file));
+  }
+  for (const compare::StandardFault& fault : matrix.faults) {
+    compare::Cell& cell = row.cells.emplace_back();
+    const auto overrides = compare::overrides_for(fault, lock);
+    const std::string file =
+        matrix.alternatives ? model::folder_of(lock.file) + fault.name + ".json" : lock.file;
+    if (matrix.alternatives ? !model::is_file(file) : overrides.empty()) continue;
+    const auto worlds = lock.sim ? model::Worlds::sim_only : model::Worlds::as_written;
+    cell.scenario = value_or_exit(model::parse_file(file, overrides, worlds));
+    external::check_drivers(*cell.scenario);
+    row.setup = matrix.alternatives ? "In no-fault: " + lock_setup_text(lock)
+                                    : lock_setup_text(*cell.scenario);
+    cell.scenario->name = row.name + "." + fault.name;
+    cell.scenario->description = fault.description;
+  }
+  matrix.locks.push_back(std::move(row));
+}
+
+// Returns the matrix without verdicts.
+compare::Matrix plan_matrix(const Arguments& locks, const Arguments& faults, bool alternatives) {
+  const std::string folder = std::filesystem::proximate(model::data_path("comparisons"));
+  const std::string rows = folder + (alternatives ? "/alternatives" : "/locks");
+  compare::Matrix matrix{.alternatives = alternatives};
+  const auto columns = compare::read_standard_faults(
+      folder + (alternatives ? "/alternatives.json" : "/faults.json"));
+  Arguments known;
+  for (const compare::StandardFault& fault : columns) {
+    const bool is_figure = alternatives && known.size() + compare::kFigures == columns.size();
+    if (!is_figure) known.push_back(fault.name);
+    if (is_figure || faults.empty() || std::ranges::count(faults, fault.name) > 0)
+      matrix.faults.push_back(fault);
+  }
+  for (const std::string& name : faults) require_standard("fault", name, known);
+  known.clear();
+  for (const auto& row : std::filesystem::directory_iterator(rows))
+    known.push_back(row.path().stem());
+  std::ranges::sort(known);
+  for (const std::string& name : locks.empty() ? known : locks) {
+    const bool is_file = !alternatives && name.ends_with(".json");
+    if (!is_file) require_standard("lock", name, known);
+    const auto file = fmt::format("{}/{}{}.json", rows, name, alternatives ? "/no-fault" : "");
+    const auto lock = value_or_exit(model::parse_file(is_file ? name : file));
+    if (!locks.empty() || lock.sim || alternatives) add_lock_row(matrix, lock);
+  }
+  return matrix;
+}
+
+// Runs a cell as `holdfast run` would, and writes its reports to a subfolder of `out`.
+void run_cell(const compare::Matrix& matrix, compare::LockRow& row, compare::Cell& cell,
+              const std::string& out) {
+  if (!cell.scenario) return;
+  const model::Scenario& scenario = *cell.scenario;
+  // One job, because starting more driver processes would cost more than the few seeds do.
+  const RunOptions options{.files = {}, .seeds = matrix.seeds, .jobs = 1};
+  history::History run;
+  report::Report report{HOLDFAST_VERSION, {}};
+  report::ScenarioResult& result = report.scenarios.emplace_back(
+      scenario.sim
+          ? combine_shards(scenario, options,
+                           Sharding::Partials(1, simulate_shard(scenario, options, Shard())))
+          : run_live(scenario, options, &run));
+  if (interrupted) return;
+  if (result.environment_failures > 0) throw std::runtime_error(result.environment_failure);
+  result.description = scenario.description;  // Omit the long list of overrides.
+  matrix.alternatives ? evaluate_alternative(cell, result, run) : evaluate(cell, result);
+  if (matrix.alternatives && result.met)
+    add_figures(run, std::span(row.cells).last<compare::kFigures>());
+  if (row.setup.find(result.server) == std::string::npos)
+    row.setup += " Server: " + result.server + ".";
+  exit_on_error(report::check_no_links(out, scenario.name));
+  exit_on_error(report::write_reports(report, out + scenario.name));
+  cell.page = (result.violations.empty() ? report.index_path : result.violations.front().html_path)
+                  .substr(out.size());
+}
+
+}  // namespace
+
+int compare_command(const Arguments& arguments) {
+  const auto parsed = parse_arguments("compare", arguments, compare_options_description());
+  const po::variables_map& values = parsed.values;
+  auto matrix = plan_matrix(parsed.positional, values["fault"].as<Arguments>(),
+                            values.contains("alternatives"));
+  if (matrix.alternatives && !values["seeds"].defaulted())
+    bad_input("compare: --alternatives runs each cell once, live; remove --seeds");
+  matrix.seeds = *read_count(values, "seeds", 1);
+  const std::filesystem::path root = read_out(values);
+  const std::string out = root / "compare/";
+  if (const auto problem = report::create_folder(root, "compare")) bad_input(*problem);
+  for (compare::LockRow& row : matrix.locks) {
+    print_note("running " + row.name);
+    for (compare::Cell& cell : row.cells) {
+      run_cell(matrix, row, cell, out);
+      if (interrupted) return kInterrupted;
+    }
+  }
+  exit_on_error(report::write_file(out + "matrix.md", compare::render_markdown(matrix)));
+  exit_on_error(report::write_file(out + "index.html", compare::render_html(matrix)));
+  print(fmt::format("{}\nversions, options and fixes: {}index.html\n",
+                    compare::render_terminal(matrix), out));
+  return kOk;
+}
+
+}  // namespace holdfast::cli

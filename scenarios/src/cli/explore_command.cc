@@ -1,0 +1,235 @@
+// `holdfast explore` searches for the faults and timing that break a lock.
+#include <fmt/format.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <chrono>
+#include <filesystem>
+#include <mutex>
+#include <set>
+
+#include "reports/render/escape.h"
+#include "reports/render/output_files.h"
+#include "reports/text/plain_text.h"
+#include "scenarios/src/cli/explore_options.h"
+#include "scenarios/src/cli/parse_arguments.h"
+#include "scenarios/src/cli/run_scenario.h"
+#include "scenarios/src/cli/sharding.h"
+#include "scenarios/src/clients/observer_bridge.h"
+#include "scenarios/src/commands/explore/placements.h"
+#include "scenarios/src/commands/explore/summary.h"
+#include "scenarios/src/model/parse.h"
+#include "scenarios/src/model/trust.h"
+
+namespace holdfast::explore {
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(Example, trial, invariant, rank)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(SearchResult, runs, unfinished, grants, contended_grants, faults,
+                                   checked, examples, incomplete_depth)
+}  // namespace holdfast::explore
+
+namespace holdfast::cli {
+namespace {
+
+using std::chrono::steady_clock;
+
+// Shows progress on stderr: in place on a terminal, and otherwise as a line for each new bug and
+// every ten seconds.
+class SearchProgress {
+ public:
+  void add(const std::optional<analysis::Violation>& violation) {
+    const std::lock_guard lock(mutex_);
+    ++runs_;
+    const bool new_bug = violation && violation->is_bug() && bugs_.insert(violation->group).second;
+    if (violation && !violation->is_bug()) limits_.insert(violation->group);
+    const auto now = steady_clock::now();
+    if (!new_bug && now - shown_ < std::chrono::milliseconds(terminal_ ? 100 : 10'000)) return;
+    shown_ = now;
+    const std::string line = fmt::format("runs: {}  bugs: {}  design limits: {}",
+                                         report::grouped(runs_), bugs_.size(), limits_.size());
+    terminal_ ? show_status(line) : print_note(line);
+  }
+
+ private:
+  bool terminal_ = isatty(STDERR_FILENO) != 0;
+  std::mutex mutex_;
+  steady_clock::time_point shown_ = steady_clock::now();
+  std::uint64_t runs_ = 0;
+  std::set<std::string> bugs_, limits_;
+};
+
+// Replays a finding on real Redis and records the result. Returns false if the environment failed.
+bool confirm_live(const explore::Subject& subject, explore::Finding& finding) {
+  const model::LockSpec& lock = subject.scenario.lock;
+  std::map<std::string, std::string> set{{"/worlds", R"(["live"])"}};
+  if (!lock.options.request_timeout && !lock.driver) {
+    set["/lock/request_timeout"] =
+        fmt::format(R"("{}ns")", clients::request_timeout(lock.options).count());
+  }
+  // Freshly started nodes must be able to vote. That changes nothing else unless a node restarts.
+  const bool restarts = finding.trial.find("\"restart") != std::string::npos;
+  if (lock.algorithm == model::LockSpec::Algorithm::redlock && !restarts) {
+    set["/lock/durable_nodes"] = "true";
+  }
+  const auto parsed = model::parse_text(finding.text, finding.name, set);
+  if (const auto* errors = std::get_if<std::vector<model::ParseError>>(&parsed)) {
+    const std::string& reason = errors->front().message;
+    finding.live = "not run: " + reason.substr(0, reason.find(';'));
+    return true;
+  }
+
+  report::ScenarioResult result;
+  try {
+    result = run_live(std::get<model::Scenario>(parsed), RunOptions());
+  } catch (const model::NotPermitted& error) {
+    finding.live = std::string("not run: ") + error.what();
+    return true;
+  }
+  const bool confirmed = std::ranges::any_of(result.invariants, [&](const auto& count) {
+    return count.invariant == finding.violation.invariant && count.violated > 0;
+  });
+  finding.live = confirmed ? "confirmed" : "not reproduced in one run";
+  if (result.interrupted) finding.live = "interrupted";
+  if (result.environment_failures > 0) finding.live = "failed: " + result.environment_failure;
+  return result.environment_failures == 0;
+}
+
+// Prints the result and returns the exit code.
+int print_findings(const ExploreOptions& options, const explore::SearchResult& result,
+                   const std::vector<explore::Finding>& findings, const std::string& folder) {
+  std::string text = render_findings(findings) + render_coverage(result, options.search);
+  const auto bugs = std::ranges::count_if(
+      findings, [](const explore::Finding& finding) { return finding.violation.is_bug(); });
+  const auto limits = std::ssize(findings) - bugs;
+  const bool none_finished = result.unfinished == result.runs;
+  const bool untested =
+      findings.empty() && (none_finished || result.grants == 0 || result.checked.empty());
+  if (untested && none_finished) {
+    text += "\nNothing was tested: no run finished.\n";
+  } else if (untested) {
+    text += result.grants == 0
+                ? "\nNothing was tested: no client acquired the lock. `run` shows why.\n"
+                : "\nNothing was tested: no run could check the invariant.\n";
+  } else {
+    text += fmt::format("\nFound {} implementation bug{} and {} design limit{}.\n", bugs,
+                        bugs == 1 ? "" : "s", limits, limits == 1 ? "" : "s");
+  }
+  if (!findings.empty()) {
+    text += fmt::format(
+        "Each is a scenario in {0}. To see the first step by step:\n  {1} run {0}/{2}.json "
+        "--explain{3}\n",
+        folder, program_name, findings.front().name, allow_exec_option());
+  }
+  bool failed = untested;
+  for (const explore::Finding& finding : findings) {
+    const bool known = options.baseline && !is_new(finding, *options.baseline);
+    if (options.baseline) text += (known ? "known  " : "NEW    ") + finding.name + "\n";
+    if (!known && (finding.violation.is_bug() || options.strict)) failed = true;
+  }
+  print(text);
+  return failed ? kNotMet : kOk;
+}
+
+// Writes the HTML pages and prints the path of their index. Returns the first error.
+std::optional<std::string> write_pages(const ExploreOptions& options,
+                                       const explore::SearchResult& result,
+                                       const std::vector<explore::Finding>& findings) {
+  const std::filesystem::path folder = std::filesystem::path(options.out) / "explore";
+  if (auto problem = report::create_folder(options.out, "explore")) return problem;
+  const std::string& subject = options.subject.scenario.name;
+  for (const auto& [file, page] : render_pages(subject, findings, result, options.search)) {
+    if (auto problem = report::write_file(folder / file, page)) return problem;
+  }
+  print("report: " + folder.string() + "/index.html\n");
+  return std::nullopt;
+}
+
+// Shrinks, saves and prints the findings. Returns the exit code.
+int conclude_search(const ExploreOptions& options, const explore::SearchResult& result,
+                    steady_clock::time_point deadline, const std::string& folder) {
+  // After Ctrl-C, spend a moment on shrinking. Another Ctrl-C ends that, too.
+  const bool was_interrupted = interrupted.exchange(false);
+  if (was_interrupted) deadline = steady_clock::now() + std::chrono::seconds(2);
+  explore::SearchOptions search = options.search;
+  search.should_stop = [&] { return interrupted || steady_clock::now() >= deadline; };
+  show_status("shrinking the findings and testing fixes");
+  auto findings = make_findings(options.subject, result, search);
+  archive_findings(options.subject, folder);
+  bool failed = false;
+  for (explore::Finding& finding : findings) {
+    const std::string file = folder + "/" + finding.name + ".json";
+    finding.run.reproduce =
+        fmt::format("{} run {} --explain{}", program_name, file, allow_exec_option());
+    failed |= print_error(report::write_file(file, finding.text));
+  }
+  for (explore::Finding& finding : findings) {
+    if (!options.confirm_live || was_interrupted || interrupted) break;
+    show_status("replaying " + finding.name + " on real Redis");
+    if (!confirm_live(options.subject, finding)) failed = true;
+  }
+  show_status("");
+  const int code = print_findings(options, result, findings, folder);
+  failed |= print_error(write_pages(options, result, findings));
+  if (was_interrupted || interrupted) return kInterrupted;
+  return failed ? kEnvironmentFailure : code;
+}
+
+void print_search_plan(const ExploreOptions& options) {
+  const explore::Subject& subject = options.subject;
+  print(fmt::format("Exploring {} with {}.\n", report::escape_terminal(subject.scenario.name),
+                    subject.workload ? "the file's clients" : "generated clients"));
+  if (!subject.ignored.empty()) {
+    print("The search replaces the file's " + report::listed(subject.ignored) + ".\n");
+  }
+  const LockOptions& lock = subject.scenario.lock.options;
+  if (const auto retries = lock.ttl / lock.retry; retries > 1'000) {
+    print(fmt::format(
+        "Runs are slow, because a waiter retries {} times per TTL. Lower lock.ttl or raise "
+        "lock.retry with --set.\n",
+        retries));
+  }
+  if (options.search.exhaustive) {
+    print("At every command and failpoint of a CLIENT, it tries these faults:\n");
+    for (const std::string& fault : fault_menu(subject, options.search.filter)) {
+      print("  { " + fault + " }\n");
+    }
+  }
+}
+
+}  // namespace
+
+int explore_command(const Arguments& arguments, Sharding& sharding) {
+  const auto options = parse_explore_options(arguments, sharding);
+  const std::string folder = std::filesystem::path(options.out) / "findings";
+  if (const auto problem = report::create_folder(options.out, "findings"))
+    bad_input("--out: " + *problem);
+  print_search_plan(options);
+
+  // The last quarter of a time budget is for shrinking and for testing fixes. Drivers need half.
+  const auto start = steady_clock::now();
+  const auto deadline = options.time ? start + *options.time : steady_clock::time_point::max();
+  const auto search_end = deadline - options.time.value_or(Duration()) /
+                                         (uses_drivers(options.subject.scenario) ? 2 : 4);
+  const auto compute = [&](Shard shard) {
+    SearchProgress progress;
+    explore::SearchOptions share = options.search;
+    share.first = shard.index;
+    share.stride = shard.count;
+    share.should_stop = [&] { return interrupted || steady_clock::now() >= search_end; };
+    share.on_run = [&](const auto& violation) { progress.add(violation); };
+    nlohmann::json partial = explore::search(options.subject, share);
+    show_status("");
+    return partial;
+  };
+  const auto partials = sharding.collect({&options.subject.scenario, 1}, options.out, compute);
+  explore::SearchResult result;
+  for (const auto& partial : partials) {
+    result.add(partial.get<explore::SearchResult>());
+  }
+  for (const auto& [group, example] : result.examples) {
+    const bool is_known = static_cast<std::size_t>(example.invariant) < check::kInvariants;
+    if (!is_known) throw explore::NotReproducible();  // A shard is forged.
+  }
+  return conclude_search(options, result, deadline, folder);
+}
+
+}  // namespace holdfast::cli

@@ -1,0 +1,86 @@
+// `holdfast list` prints scenarios, grouped by topic folder.
+#include <fmt/format.h>
+
+#include <filesystem>
+#include <map>
+
+#include "reports/render/escape.h"
+#include "scenarios/src/cli/command_line.h"
+#include "scenarios/src/cli/parse_arguments.h"
+#include "scenarios/src/model/nearest_name.h"
+#include "scenarios/src/model/parse.h"
+
+namespace holdfast::cli {
+
+using model::Expectation;
+using model::join;
+using model::Scenario;
+
+namespace {
+
+constexpr const char* kListHelp = R"(usage: holdfast list [SCENARIO...]
+Lists scenarios by topic. SCENARIO is a file, a folder or a catalogue name; the default
+is the whole catalogue. For a single scenario, also prints expectations and sources.
+
+example: holdfast list gc-pause
+
+source prefixes (scenarios/catalogue/README.md lists every id):
+    KLEPP       Martin Kleppmann, How to do distributed locking (2016)
+    ANTIREZ     Salvatore Sanfilippo, Is Redlock safe? (2016)
+    DOCS        Redis's documentation, Distributed Locks with Redis
+    F           a bug reported in a lock library or in code that uses one
+    conformance measured behaviour of Redis 7.0.15 (a case in tests/conformance)
+    A           a claim or example from one of three tutorials on Redis locks)";
+
+void print_escaped_line(const std::string& line) { print(report::escape_terminal(line) + "\n"); }
+
+void print_details(const Scenario& scenario) {
+  std::vector<std::string> broken;
+  for (const auto& [invariant, expectation] : scenario.expect) {
+    if (expectation == Expectation::violated) broken.push_back(invariant + " violated");
+    if (expectation == Expectation::can_be_violated)
+      broken.push_back(invariant + " can be violated");
+  }
+  std::vector<std::string> worlds;
+  if (scenario.sim) worlds.emplace_back("sim");
+  if (scenario.live) worlds.emplace_back("live");
+  print_escaped_line("    expects " + (broken.empty() ? "all invariants hold" : join(broken)));
+  print_escaped_line("    source  " + join(scenario.source));
+  print_escaped_line("    worlds  " + join(worlds));
+  print_escaped_line("    file    " + scenario.file);
+}
+
+}  // namespace
+
+int list_command(const Arguments& arguments) {
+  for (const auto& argument : arguments) {
+    if (argument == "--help") {
+      print(kListHelp + std::string("\n"));
+      return kOk;
+    }
+    if (argument.starts_with("-")) bad_input("list: unknown option " + argument);
+  }
+  const auto files = scenario_files(arguments);
+  bool failed = false;
+  std::map<std::string, std::vector<Scenario>> topics;
+  for (const auto& file : files) {
+    const auto result = model::parse_file(file);
+    if (const auto* errors = std::get_if<std::vector<model::ParseError>>(&result)) {
+      failed |= print_all(*errors);
+    } else {
+      const auto folder = std::filesystem::absolute(file).lexically_normal().parent_path();
+      topics[folder.filename()].push_back(std::get<Scenario>(result));
+    }
+  }
+  for (const auto& [topic, scenarios] : topics) {
+    if (topic != topics.begin()->first) print("\n");
+    print_escaped_line(topic + ":");
+    for (const Scenario& scenario : scenarios) {
+      print_escaped_line(fmt::format("  {:<36}  {}", scenario.name, scenario.description));
+      if (files.size() == 1) print_details(scenario);
+    }
+  }
+  return failed ? kBadInput : kOk;
+}
+
+}  // namespace holdfast::cli

@@ -1,0 +1,158 @@
+// The entry point of the `holdfast` program.
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <array>
+#include <csignal>
+#include <cstdlib>
+#include <exception>
+#include <string>
+#include <string_view>
+#include <variant>
+
+#include "scenarios/src/cli/command_line.h"
+#include "scenarios/src/cli/parse_arguments.h"
+#include "scenarios/src/cli/sharding.h"
+#include "scenarios/src/clients/external/description.h"
+#include "scenarios/src/commands/explore/shrink.h"
+#include "scenarios/src/model/trust.h"
+#include "scenarios/src/worlds/live/client/live_client.h"
+
+namespace holdfast::cli {
+
+std::atomic<bool> interrupted{false};
+std::string program_name = "holdfast";
+
+void bad_input(const std::string& message) {
+  print_error(message);
+  throw Exit{kBadInput};
+}
+
+void exit_on_error(const std::optional<std::string>& problem) {
+  if (print_error(problem)) throw Exit{kEnvironmentFailure};
+}
+
+namespace {
+
+using PlainCommand = int (*)(const Arguments&);
+using ShardedCommand = int (*)(const Arguments&, Sharding&);
+
+int merge_command(const Arguments& arguments);
+
+struct CommandRow {
+  std::string_view name;
+  std::variant<PlainCommand, ShardedCommand> run;
+  std::string_view what;
+};
+
+constexpr std::array kCommands{
+    CommandRow{"explore", explore_command, "search for the faults that break a lock"},
+    CommandRow{"run", run_command, "run scenarios and check their invariants"},
+    CommandRow{"sweep", sweep_command, "measure violation rates and costs as one setting varies"},
+    CommandRow{"compare", compare_command, "run several locks through the same faults"},
+    CommandRow{"check", check_command, "check a production lock log or a Jepsen history"},
+    CommandRow{"merge", merge_command, "combine the results of a command that ran with --shard"},
+    CommandRow{"list", list_command, "list the catalogue of scenarios by topic"},
+    CommandRow{"new", new_command, "print a commented starter scenario"},
+    CommandRow{"report", report_command, "regenerate the reports of a finished run"},
+    CommandRow{"serve", serve_command, "expose a scenario's simulated servers to any Redis client"},
+    CommandRow{"fault", fault_command, "inject a fault into a running `holdfast serve`"},
+};
+
+// Calls the command that wrote the shards again, with their results.
+int merge_command(const Arguments& arguments) {
+  po::options_description options(
+      "usage: holdfast merge DIR... [options]\n"
+      "Combines the shards of run, explore or sweep in these folders. Reports and exit code are\n"
+      "those of the unsharded command. Use the shards' working directory and "
+      "executable.\n\noptions");
+  auto add = options.add_options();
+  add("out", po::value<std::string>(), "folder for the reports (default: the first DIR)");
+  add("junit", po::value<std::string>(), "as for run");
+  add("json", po::value<std::string>(), "as for run");
+  add("baseline", po::value<std::string>(), "as for explore");
+  add("confirm-live", "as for explore");
+  add("allow-exec", "trust the shards and their scenarios, which may then run any program");
+  ParsedArguments parsed = parse_arguments("merge", arguments, options);
+  auto sharding = Sharding::from_folders(parsed.positional);
+  if (!parsed.values.contains("out")) parsed.options.push_back("--out=" + parsed.positional[0]);
+
+  const auto* const row = std::ranges::find(kCommands, sharding.command_name(), &CommandRow::name);
+  if (row == kCommands.end() || !std::holds_alternative<ShardedCommand>(row->run)) {
+    bad_input("merge: the shards are not from run, explore or sweep");
+  }
+  constexpr const char* kDamaged = "merge: the results in the shards are damaged; rerun the shards";
+  try {
+    return std::get<ShardedCommand>(row->run)(parsed.options, sharding);
+  } catch (const nlohmann::json::exception&) {
+    bad_input(kDamaged);
+  } catch (const explore::NotReproducible&) {
+    bad_input(kDamaged);
+  }
+}
+
+void print_help() {
+  print(
+      "Holdfast tests Redis locks under faults, in simulation and on real servers.\n"
+      "\nusage: holdfast COMMAND [options]\n       holdfast COMMAND --help\n\n");
+  for (const auto& row : kCommands) {
+    print(fmt::format("  {:<8} {}\n", row.name, row.what));
+  }
+  print(
+      "\nexample: holdfast run gc-pause --explain\n"
+      "\nexit codes: 0 all expectations met, 1 an expectation was not met, 2 bad usage or input,\n"
+      "            3 environment failure (Redis, a port or the disk), 130 interrupted\n");
+}
+
+extern "C" void on_signal(int) { interrupted.store(true); }
+
+int dispatch(const std::string& command, const Arguments& rest) {
+  if (command == "live-client") {  // Runs one client process of a live run.
+    if (rest.size() == 1) return live::run_live_client(std::atoi(rest[0].c_str()));
+    bad_input("live-client is an internal command; use holdfast run --world live");
+  }
+  for (const auto& row : kCommands) {
+    if (row.name != command) continue;
+    if (const auto* plain = std::get_if<PlainCommand>(&row.run)) return (*plain)(rest);
+    Sharding sharding;
+    return std::get<ShardedCommand>(row.run)(rest, sharding);
+  }
+  bad_input("unknown command '" + command + "'; see holdfast --help");
+}
+
+int run(const Arguments& all) {
+  if (all.empty() || all[0] == "--help" || all[0] == "-h" || all[0] == "help") {
+    print_help();
+    return all.empty() ? kBadInput : kOk;
+  }
+  if (all[0] == "--version") {
+    print("holdfast " HOLDFAST_VERSION "\n");
+    return kOk;
+  }
+  try {
+    return dispatch(all[0], Arguments(all.begin() + 1, all.end()));
+  } catch (const Exit& exit) {
+    return exit.code;
+  } catch (const model::NotPermitted& error) {
+    print_error(error.what());
+    return kBadInput;
+  } catch (const std::exception& error) {
+    print_note(std::string("holdfast: ") + error.what());
+    const auto* const failure = dynamic_cast<const external::Failure*>(&error);
+    return failure != nullptr ? failure->exit_code : kEnvironmentFailure;
+  }
+}
+
+}  // namespace
+}  // namespace holdfast::cli
+
+int main(int argc, char** argv) {
+  using namespace holdfast::cli;
+  std::signal(SIGINT, on_signal);
+  std::signal(SIGTERM, on_signal);
+  std::signal(SIGPIPE, SIG_IGN);
+  if (argc > 0) program_name = argv[0];
+  const int code = run(Arguments(argv + 1, argv + argc));
+  const bool output_lost = print_error(output_error());
+  return output_lost && (code == kOk || code == kNotMet) ? kEnvironmentFailure : code;
+}

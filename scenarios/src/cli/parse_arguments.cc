@@ -1,0 +1,107 @@
+#include "scenarios/src/cli/parse_arguments.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <sstream>
+#include <thread>
+
+#include "reports/render/output_files.h"
+#include "scenarios/src/model/duration.h"
+#include "scenarios/src/model/enum_names.h"
+#include "scenarios/src/model/nearest_name.h"
+#include "scenarios/src/model/overrides.h"
+#include "scenarios/src/model/trust.h"
+
+namespace holdfast::cli {
+
+void validate(boost::any& result, const std::vector<std::string>& texts, Count*, int) {
+  const std::string& text = po::validators::get_single_string(texts);
+  const auto count = model::parse_number<std::uint64_t>(text);
+  if (!count) throw po::invalid_option_value(text);
+  result = Count{*count};
+}
+
+ParsedArguments parse_arguments(const std::string& command, const Arguments& arguments,
+                                po::options_description options) {
+  options.add_options()("help", "print this help");
+  ParsedArguments parsed;
+  po::options_description all;
+  all.add(options).add_options()("positional", po::value(&parsed.positional));
+  po::positional_options_description positional;
+  positional.add("positional", -1);
+  try {
+    const auto given = po::command_line_parser(arguments).options(all).positional(positional).run();
+    po::store(given, parsed.values);
+    po::notify(parsed.values);
+    for (const po::option& option : given.options) {
+      if (option.string_key == "positional") continue;
+      const std::string value = option.value.empty() ? "" : "=" + option.value.front();
+      parsed.options.push_back("--" + option.string_key + value);
+    }
+  } catch (const po::error& error) {
+    bad_input(command + ": " + error.what() + "; holdfast " + command +
+              " --help lists the options");
+  }
+  if (parsed.values.count("help") != 0) {
+    std::ostringstream help;
+    help << options;
+    print(help.str());
+    throw Exit{kOk};
+  }
+  if (parsed.values.contains("allow-exec")) model::allow_exec();
+  return parsed;
+}
+
+const char* allow_exec_option() { return model::is_exec_allowed() ? " --allow-exec" : ""; }
+
+std::optional<std::uint64_t> read_count(const po::variables_map& values, const std::string& name,
+                                        std::uint64_t min, std::uint64_t max) {
+  if (!values.contains(name)) return std::nullopt;
+  const std::uint64_t count = values[name].as<Count>().value;
+  if (count >= min && count <= max) return count;
+  if (max == UINT64_MAX) bad_input(fmt::format("--{} {}: expected at least {}", name, count, min));
+  bad_input(fmt::format("--{} {}: expected {} to {}", name, count, min, max));
+}
+
+unsigned read_jobs(const po::variables_map& values) {
+  const auto jobs = read_count(values, "jobs", 1, 1024);
+  return jobs ? static_cast<unsigned>(*jobs) : std::max(1U, std::thread::hardware_concurrency());
+}
+
+std::string read_path(const po::variables_map& values, const std::string& name) {
+  const auto& path = values[name].as<std::string>();
+  if (path.empty() && !values[name].defaulted()) bad_input("--" + name + ": expected a path");
+  return path;
+}
+
+std::string read_out(const po::variables_map& values) {
+  std::string out = read_path(values, "out");
+  if (!values["out"].defaulted()) return out;
+  if (const auto problem = report::check_no_links("", out)) bad_input(*problem);
+  return out;
+}
+
+std::optional<check::Invariant> read_invariant(const po::variables_map& values) {
+  if (!values.contains("invariant")) return std::nullopt;
+  const auto& name = values["invariant"].as<std::string>();
+  const std::size_t found = check::find_invariant(name);
+  if (found < check::kInvariants) return static_cast<check::Invariant>(found);
+  bad_input("--invariant " + name + ": no such invariant" +
+            model::suggestion(name, model::invariant_names()));
+}
+
+std::map<std::string, std::string> read_overrides(const po::variables_map& values) {
+  std::map<std::string, std::string> overrides;
+  if (values.count("set") == 0) return overrides;
+  for (const std::string& assignment : values["set"].as<Arguments>()) {
+    const auto parsed = model::parse_override(assignment);
+    if (parsed && overrides.insert(*parsed).second) continue;
+    bad_input("--set " + assignment +
+              (parsed ? ": this path is already set; remove one"
+                      : ": expected PATH=VALUE, as in lock.ttl=20s"));
+  }
+  return overrides;
+}
+
+}  // namespace holdfast::cli

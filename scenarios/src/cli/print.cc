@@ -1,0 +1,75 @@
+#include "scenarios/src/cli/print.h"
+
+#include <unistd.h>
+
+#include <atomic>
+#include <cerrno>
+#include <cstdio>
+#include <system_error>
+
+#include "reports/render/escape.h"
+
+namespace holdfast::cli {
+namespace {
+
+std::atomic<int> stdout_errno{0};
+
+// Returns the length of the line break or colour code at the start of `text`, or 0.
+std::size_t formatting_length(std::string_view text, bool colour) {
+  if (text.starts_with('\n')) return 1;
+  if (!colour || !text.starts_with("\x1b[")) return 0;
+  const std::size_t end = text.find_first_not_of("0123456789;", 2);
+  return end != text.npos && text[end] == 'm' ? end + 1 : 0;
+}
+
+// Escapes everything except line breaks and, if `colour` is set, colour codes.
+std::string escape_lines(std::string_view text, bool colour) {
+  std::string escaped;
+  while (!text.empty()) {
+    const std::size_t kept = formatting_length(text, colour);
+    const std::string_view part = text.substr(0, kept > 0 ? kept : text.find_first_of("\n\x1b", 1));
+    escaped += kept > 0 ? std::string(part) : report::escape_terminal(part);
+    text.remove_prefix(part.size());
+  }
+  return escaped;
+}
+
+}  // namespace
+
+void print(std::string_view text) {
+  const std::string escaped = escape_lines(text, isatty(STDOUT_FILENO) != 0);
+  if (std::fputs(escaped.c_str(), stdout) < 0 || std::fflush(stdout) != 0) stdout_errno = errno;
+}
+
+void print_note(std::string_view text) {
+  std::fprintf(stderr, "%s\n", escape_lines(text, /*colour=*/false).c_str());
+}
+
+void show_status(std::string_view status) {
+  if (isatty(STDERR_FILENO) == 0) return;
+  std::fprintf(stderr, "\r\033[K%s", report::escape_terminal(status).c_str());
+}
+
+bool print_error(const std::optional<std::string>& problem) {
+  if (!problem) return false;
+  // Errors quote misplaced arguments, which may be URLs with credentials.
+  std::string text = *problem;
+  const std::size_t first = text.find("://");
+  const std::size_t last = text.rfind('@');
+  if (last != text.npos && first < last) text.replace(first, last - first, "://***");
+  print_note("holdfast: " + report::escape_terminal(text));
+  return true;
+}
+
+bool print_all(const std::vector<model::ParseError>& messages) {
+  for (const auto& message : messages) print_note(report::escape_terminal(message.text()));
+  return !messages.empty();
+}
+
+std::optional<std::string> output_error() {
+  const int reason = stdout_errno;
+  if (reason == 0 || reason == EPIPE) return std::nullopt;
+  return "cannot write to standard output: " + std::generic_category().message(reason);
+}
+
+}  // namespace holdfast::cli

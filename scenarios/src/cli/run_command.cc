@@ -1,0 +1,223 @@
+// `holdfast run` runs scenarios in the requested worlds and writes the reports.
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <filesystem>
+#include <fstream>
+#include <mutex>
+#include <utility>
+
+#include "reports/render/escape.h"
+#include "reports/render/json.h"
+#include "reports/render/junit.h"
+#include "reports/render/output_files.h"
+#include "reports/render/write.h"
+#include "scenarios/src/analysis/expected_milestones.h"
+#include "scenarios/src/analysis/negative_controls.h"
+#include "scenarios/src/cli/command_line.h"
+#include "scenarios/src/cli/parse_arguments.h"
+#include "scenarios/src/cli/print_report.h"
+#include "scenarios/src/cli/run_options.h"
+#include "scenarios/src/cli/run_scenario.h"
+#include "scenarios/src/clients/external/description.h"
+#include "scenarios/src/commands/explore/search.h"
+#include "scenarios/src/model/parse.h"
+#include "scenarios/src/model/scale.h"
+#include "scenarios/src/model/trust.h"
+#include "scenarios/src/worlds/live/backends/redis/existing_servers.h"
+#include "scenarios/src/worlds/simulated/sim_run.h"
+
+namespace holdfast::cli {
+
+using model::Scenario;
+
+namespace {
+
+// Parses all files and prints their errors and warnings. Throws Exit if any file is invalid.
+std::vector<Scenario> parse_all(const RunOptions& options) {
+  std::vector<Scenario> scenarios;
+  bool failed = false;
+  for (const auto& file : options.files) {
+    const auto worlds = options.live || options.overrides.empty() ? model::Worlds::as_written
+                                                                  : model::Worlds::sim_only;
+    auto result = model::parse_file(file, options.overrides, worlds);
+    if (auto* errors = std::get_if<std::vector<model::ParseError>>(&result)) {
+      failed |= print_all(*errors);
+    } else {
+      print_all(std::get<Scenario>(result).warnings);
+      scenarios.push_back(std::move(std::get<Scenario>(result)));
+    }
+  }
+  if (failed) throw Exit{kBadInput};
+  return scenarios;
+}
+
+// Returns an error if the requested time scale would change what a live run of the scenario tests,
+// or if the run would record too many events.
+std::optional<std::string> check_live_scale(const Scenario& scenario, const RunOptions& options) {
+  const double scale = options.scale.value_or(scenario.live_scale.value_or(1.0));
+  if (const auto refused = model::validate_scale(scenario, scale)) return refused->text();
+  if (uses_drivers(scenario) && !scenario.sim) return std::nullopt;
+  if (simulated::SimRun(scenario).run(1).verdict == check::RunVerdict::out_of_budget) {
+    return scenario.file +
+           ": the scenario exceeds the event budget; shorten its loops or raise --max-events";
+  }
+  if (scale >= 1) return std::nullopt;
+  const auto lost = analysis::milestone_lost_at_scale(scenario, scale);
+  if (!lost) return std::nullopt;
+  return fmt::format(
+      "{}: scale {} changes the outcome: at full scale {}, but not at this scale, because request "
+      "timeouts and Sentinel timers are not scaled; use a larger --scale",
+      scenario.file, scale, *lost);
+}
+
+// Checks that the scenarios can run with these options. If not, prints the errors and returns
+// false.
+bool validate_scenarios(const std::vector<Scenario>& scenarios, const RunOptions& options) {
+  bool good = true;
+  bool any = false;
+  for (const auto& scenario : scenarios) {
+    const bool runs = (options.sim && scenario.sim) || (options.live && scenario.live);
+    any = any || runs;
+    if (runs) external::check_drivers(scenario);
+    for (const auto& control : scenario.negative_controls) {
+      const auto parsed = analysis::parse_control(scenario, control);
+      if (const auto* errors = std::get_if<std::vector<model::ParseError>>(&parsed)) {
+        print_all({errors->front()});
+        good = false;
+      } else if (runs) {
+        Scenario variant = std::get<Scenario>(parsed);
+        variant.sim = true;  // Controls are always simulated.
+        external::check_drivers(variant);
+      }
+    }
+    if (!options.live || !scenario.live) continue;
+    if (!options.redis.empty()) {
+      good &= !print_all(live::validate_for_existing_servers(scenario, options.redis));
+    }
+    if (const auto refused = check_live_scale(scenario, options)) {
+      print_note(report::escape_terminal(*refused));
+      good = false;
+    }
+  }
+  if (any) return good;
+  bad_input(fmt::format("nothing to run: no scenario lists \"{}\" in \"worlds\"; use --world {}",
+                        options.live ? "live" : "sim", options.live ? "sim" : "live"));
+}
+
+using Scenarios = std::vector<const Scenario*>;
+
+// Runs live scenarios concurrently and prints their results in order. Each needs only about 3 % of
+// a core, so the default is three at a time.
+void run_all_live(const Scenarios& wanted, const RunOptions& options, std::size_t name_width,
+                  std::vector<report::ScenarioResult>& results) {
+  std::vector<std::optional<report::ScenarioResult>> done(wanted.size());
+  std::mutex mutex;  // Guards `done` and `printed`.
+  std::size_t printed = 0;
+  explore::for_each_index(wanted.size(), options.jobs > 0 ? options.jobs : 3, [&](std::size_t i) {
+    if (interrupted) return;
+    report::ScenarioResult result = run_live(*wanted[i], options);
+    const std::lock_guard lock(mutex);
+    done[i] = std::move(result);
+    while (printed < done.size() && done[printed]) print_line(*done[printed++], name_width);
+  });
+  for (auto& result : done) {
+    if (result) results.push_back(std::move(*result));
+  }
+}
+
+// During a merge, each of the `saved` shards is an array with one result per simulated scenario.
+report::Report run_all(const std::vector<Scenario>& scenarios, const RunOptions& options,
+                       const Sharding::Partials& saved) {
+  Scenarios simulated, live;
+  for (const Scenario& scenario : scenarios) {
+    if (options.sim && scenario.sim) simulated.push_back(&scenario);
+    if (options.live && scenario.live) live.push_back(&scenario);
+  }
+  report::Report report;
+  report.program_version = HOLDFAST_VERSION;
+  report.requested = simulated.size() + live.size();
+  std::size_t name_width = 0;
+  for (const auto& scenario : scenarios) name_width = std::max(name_width, scenario.name.size());
+  for (const Scenario* scenario : simulated) {
+    if (interrupted) break;
+    Sharding::Partials shards;
+    for (const auto& shard : saved) shards.push_back(shard.at(report.scenarios.size()));
+    if (saved.empty()) shards.push_back(simulate_shard(*scenario, options, Shard()));
+    report.scenarios.push_back(combine_shards(*scenario, options, shards));
+    print_line(report.scenarios.back(), name_width);
+  }
+  run_all_live(live, options, name_width, report.scenarios);
+  report.interrupted = interrupted;
+  return report;
+}
+
+int exit_code(const report::Report& report, bool write_failed) {
+  if (report.interrupted) return kInterrupted;
+  int code = write_failed ? kEnvironmentFailure : kOk;
+  for (const auto& result : report.scenarios) {
+    if (result.environment_failures > 0) return kEnvironmentFailure;
+    if (!result.met && code == kOk) code = kNotMet;
+  }
+  return code;
+}
+
+// Writes the file of --junit or --json in place, because it may be a device such as /dev/stdout.
+// Returns an error message, or nullopt.
+std::optional<std::string> write_copy(const std::string& path, const std::string& text,
+                                      std::ios::openmode mode = std::ios::trunc) {
+  std::ofstream file(path, std::ios::binary | mode);
+  file << text;
+  file.close();
+  if (file) return std::nullopt;
+  return "cannot write " + path + ": " + std::generic_category().message(errno);
+}
+
+// Checks that write_copy() will succeed, and will follow no link below the output folder `out`.
+std::optional<std::string> check_copy_path(const std::filesystem::path& path,
+                                           const std::filesystem::path& out) {
+  std::filesystem::path folder;
+  for (const auto& part : absolute(path)) {
+    auto problem = report::check_no_links(folder, part);
+    if (problem && model::is_below(folder, out)) return problem;
+    folder /= part;
+  }
+  return write_copy(path, "", std::ios::app);
+}
+
+int write_results(report::Report& report, const RunOptions& options) {
+  bool failed = print_error(report::write_reports(report, options.out));
+  if (!options.junit.empty())
+    failed |= print_error(write_copy(options.junit, render_junit(report)));
+  if (!options.json.empty()) failed |= print_error(write_copy(options.json, render_json(report)));
+  print_report(report, options.explain);
+  return exit_code(report, failed);
+}
+
+}  // namespace
+
+int run_command(const Arguments& arguments, Sharding& sharding) {
+  const auto options = parse_run_options(arguments, sharding);
+  auto scenarios = parse_all(options);
+  for (Scenario& one : scenarios) one.max_events = options.max_events.value_or(one.max_events);
+  if (!validate_scenarios(scenarios, options)) return kBadInput;
+  exit_on_error(report::create_folder(options.out));
+  for (const std::string& file : {options.junit, options.json}) {
+    if (!file.empty()) exit_on_error(check_copy_path(file, options.out));
+  }
+  Sharding::Partials saved;
+  if (sharding.is_sharded()) {
+    saved = sharding.collect(scenarios, options.out, [&](Shard shard) {
+      nlohmann::json results;
+      for (const Scenario& one : scenarios) {
+        if (one.sim) results.push_back(simulate_shard(one, options, shard));
+      }
+      return results;
+    });
+  }
+  report::Report report = run_all(scenarios, options, saved);
+  return write_results(report, options);
+}
+
+}  // namespace holdfast::cli

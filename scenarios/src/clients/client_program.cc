@@ -1,0 +1,521 @@
+#include "scenarios/src/clients/client_program.h"
+
+#include <algorithm>
+#include <charconv>
+#include <map>
+#include <memory>
+#include <optional>
+#include <span>
+#include <string>
+#include <utility>
+
+#include "lockcore/src/async/quorum.h"
+#include "scenarios/src/clients/guarded_resource.h"
+#include "scenarios/src/clients/lock_driver.h"
+#include "scenarios/src/clients/observer_bridge.h"
+#include "scenarios/src/model/distribution.h"
+#include "scenarios/src/model/guarding_keys.h"
+
+namespace holdfast::clients {
+
+using history::Event;
+using history::Kind;
+using model::acquired_keys;
+using model::Step;
+
+namespace {
+
+struct HeldLock {
+  std::shared_ptr<Lease> lease;
+  history::GrantId grant = 0;
+  bool inside = true;                       // The critical section is still open.
+  std::shared_ptr<LeaseSet> set = nullptr;  // Set if the lock came from acquire_all.
+  std::string set_name = {};                // The Step::target of that acquire_all.
+};
+
+}  // namespace
+
+class ClientProgram::Interpreter {
+ public:
+  Interpreter(Env& env, ClientSetup setup)
+      : env_(env),
+        setup_(std::move(setup)),
+        bridge_(setup_.recorder, setup_.scenario.lock.options, setup_.actor, setup_.incarnation),
+        driver_(setup_.external_lock ? setup_.external_lock
+                                     : make_lock_driver(env_, setup_.scenario.lock, setup_.nodes,
+                                                        setup_.client, bridge_)) {
+    bridge_.set_round_trips(driver_->round_trips());
+  }
+
+  Task<void> run() {
+    record(Event{.kind = Kind::process_started}.set_incarnation(setup_.incarnation));
+    co_await run_steps(setup_.client.steps);
+    for (auto& held : held_) leave_section(held);
+    record(Event{.kind = Kind::client_done}.set_renewed_locks(renewed_locks()));
+  }
+
+  bool holds_locks() const { return !held_.empty(); }
+
+ private:
+  // Returns the number of locks that the watchdog is still renewing.
+  std::int64_t renewed_locks() {
+    if (!driver_->has_watchdog()) return 0;
+    return std::count_if(held_.begin(), held_.end(), [this](const HeldLock& held) {
+      return env_.now() < held.lease->valid_until();
+    });
+  }
+
+  // The control flow after a step. After a failed acquire or a lost lock, the client skips ahead to
+  // the matching release of skip_key_, which may be in an enclosing list. On the way it runs only
+  // the releases of other locks.
+  enum class Flow : std::uint8_t {
+    next,
+    stop,          // End the program.
+    skip_release,  // Skip to the step after the release.
+    to_release,    // Skip to the release and run it.
+  };
+
+  history::Nanos record(const Event& event, std::string_view resource = {}) {
+    return setup_.recorder.record(event, resource, {});
+  }
+
+  void record_acquired(history::GrantId grant, const Lease& lease) {
+    Event event{.kind = Kind::acquire_returned, .grant = grant};
+    event.set_acquire_outcome(history::AcquireOutcome::acquired);
+    setup_.recorder.record(event.set_fencing_token(lease.fencing_token()), lease.key(),
+                           lease.token());
+  }
+
+  void record_not_acquired(history::GrantId grant, std::string_view key, AcquireOutcome outcome,
+                           std::string_view text = {}) {
+    Event event{.kind = Kind::acquire_returned, .grant = grant};
+    event.set_acquire_outcome(static_cast<history::AcquireOutcome>(outcome));
+    const bool has_error = outcome == AcquireOutcome::refused || is_redis_error(text);
+    setup_.recorder.record_with_note(event, key, {}, has_error ? text : "");
+  }
+
+  history::Nanos record_held_called(const HeldLock& held, bool requested = false) {
+    Event event{.kind = Kind::held_called, .grant = held.grant};
+    return record(event.set_requested(requested), held.lease->key());
+  }
+
+  void record_held_returned(const HeldLock& held, bool result, history::Nanos called_at) {
+    Event event{.kind = Kind::held_returned, .grant = held.grant};
+    record(event.set_held(result).set_called_at(called_at), held.lease->key());
+  }
+
+  Task<Flow> run_steps(const std::vector<Step>& steps, Flow flow = Flow::next) {
+    for (const Step& step : steps) {
+      const std::size_t next_index = static_cast<std::size_t>(&step - steps.data()) + 1;
+      rest_.push_back(std::span(steps).subspan(next_index));
+      if (flow == Flow::next) {
+        flow = co_await run_step(step);
+      } else {
+        flow = co_await skip_step(step, flow);
+      }
+      rest_.pop_back();
+      if (flow == Flow::stop) break;
+    }
+    co_return flow;
+  }
+
+  static bool is_release(const Step& step) {
+    return step.kind == Step::Kind::release || step.kind == Step::Kind::release_all;
+  }
+
+  // Handles a step while skipping ahead. Each skipped reentrant acquire adds a release to skip.
+  Task<Flow> skip_step(const Step& step, Flow flow) {
+    const bool reenters = setup_.scenario.lock.reentrant && step.kind == Step::Kind::acquire;
+    if (reenters && step.target == skip_key_) ++releases_to_skip_;
+    if (!is_release(step)) co_return flow;
+    const bool matches = step.target == skip_key_;
+    if (!matches || flow == Flow::to_release) {
+      co_await run_step(step);
+    }
+    co_return matches && --releases_to_skip_ == 0 ? Flow::next : flow;
+  }
+
+  Task<Flow> run_step(const Step& step) {
+    switch (step.kind) {
+      case Step::Kind::acquire:
+        return acquire(step);
+      case Step::Kind::release:
+        return release(step);
+      case Step::Kind::acquire_all:
+        return acquire_all(step);
+      case Step::Kind::release_all:
+        return release_all(step);
+      case Step::Kind::extend:
+        return extend(step);
+      case Step::Kind::write:
+      case Step::Kind::read:
+        return access(step);
+      case Step::Kind::work:
+        return work(step);
+      case Step::Kind::sleep:
+        return sleep(step);
+      case Step::Kind::check_held:
+        return check_held(step);
+      case Step::Kind::repeat:
+        break;
+    }
+    return repeat(step);
+  }
+
+  Duration draw_duration(const Step& step) {
+    if (!step.random_duration) return step.duration;
+    std::uint64_t bits = 0;
+    env_.random(std::as_writable_bytes(std::span(&bits, 1)));
+    return step.random_duration->draw(bits);
+  }
+
+  Task<Flow> sleep(const Step& step) {
+    co_await Sleep(env_, env_.now() + draw_duration(step));
+    co_return Flow::next;
+  }
+
+  Task<Flow> repeat(const Step& step) {
+    Flow flow = Flow::next;
+    for (int i = 0; i < step.times; ++i) {
+      const Instant iteration_start = env_.now();
+      flow = co_await run_steps(step.steps, flow);
+      if (!setup_.recorder.count_iteration(env_.now() > iteration_start)) {
+        co_await Sleep(env_, env_.now());
+      }
+      if (flow == Flow::next) continue;
+      // Keep iterating if the loop contains the release, or if it reacquires a lock that no step
+      // releases.
+      const bool releases = releases_skip_key(step.steps);
+      const bool takes = std::ranges::any_of(step.steps, [this](const Step& inner) {
+        return !acquired_keys(inner).empty() && inner.target == skip_key_;
+      });
+      if (flow == Flow::stop || (!releases && (!takes || is_released_later()))) break;
+      if (!releases && i + 1 < step.times) flow = Flow::next;
+    }
+    co_return flow;
+  }
+
+  bool releases_skip_key(std::span<const Step> steps) const {
+    return std::ranges::any_of(
+        steps, [this](const Step& step) { return is_release(step) && step.target == skip_key_; });
+  }
+  bool is_released_later() const {
+    return std::ranges::any_of(rest_, [this](auto steps) { return releases_skip_key(steps); });
+  }
+
+  Task<Flow> acquire(const Step& step) {
+    LockOptions options = setup_.scenario.lock.options;
+    options.wait = step.wait.value_or(options.wait);
+    options.ttl = step.ttl.value_or(options.ttl);
+    const auto own = find(step.target);
+    if (own != held_.end() && driver_->reentrancy_depth(*own->lease) > 0) {
+      co_return co_await acquire_again(step, *own, options);
+    }
+    bridge_.expect(options.wait, step.ttl);
+    const history::GrantId grant = bridge_.grant(++acquisitions_);
+    AcquireResult result = co_await driver_->acquire(step.target, options);
+    if (!result.lease) {
+      record_not_acquired(grant, step.target, result.outcome, result.text);
+      co_return on_failed(step);
+    }
+    HOLDFAST_CHECK(result.lease->acquisition() == acquisitions_);
+    hold({result.lease, grant});
+    record_acquired(grant, *result.lease);
+    co_return poll_held(held_.back()) || !setup_.client.abort_on_loss ? Flow::next
+                                                                      : on_lost(held_.back());
+  }
+
+  Flow on_failed(const Step& step) {
+    skip_key_ = step.target;
+    releases_to_skip_ = 1;
+    return step.on_failure == Step::OnFailure::skip ? Flow::skip_release : Flow::stop;
+  }
+
+  // Reenters a held lock. This creates no grant, so the history records it as a held() call.
+  Task<Flow> acquire_again(const Step& step, HeldLock& outer, LockOptions options) {
+    const history::Nanos called_at = record_held_called(outer);
+    const AcquireResult result = co_await driver_->reenter(outer.lease, options);
+    // The lock library reenters exactly if the lease is valid. A protocol asks the server instead.
+    const bool valid =
+        setup_.scenario.lock.protocol ? driver_->held(*outer.lease) : result.lease != nullptr;
+    record_held_returned(outer, valid, called_at);
+    if (result.lease) co_return Flow::next;
+    if (valid || !setup_.client.abort_on_loss) co_return on_failed(step);
+    const Flow flow = on_lost(outer);
+    ++releases_to_skip_;  // Include the release that matches this step.
+    co_return flow;
+  }
+
+  Task<Flow> release(const Step& step) {
+    const auto held = find(step.target);
+    if (held == held_.end()) {
+      if (const auto replaced = replaced_.extract(step.target)) {
+        co_await driver_->release(*replaced.mapped());
+      }
+      co_return Flow::next;
+    }
+    const std::shared_ptr<Lease> lease = held->lease;
+    if (driver_->reentrancy_depth(*lease) <= 1) {
+      leave_section(*held);
+      held_.erase(held);
+    }
+    co_await driver_->release(*lease);  // The observer records the outcome.
+    co_return Flow::next;
+  }
+
+  Task<Flow> acquire_all(const Step& step) {
+    LockOptions options = setup_.scenario.lock.options;
+    options.wait = step.wait.value_or(options.wait);
+    bridge_.begin_all(options.wait, step.keys.size());
+    AcquireAllResult all = co_await driver_->acquire_all(step.keys, options);
+    const auto members = bridge_.end_all();
+    acquisitions_ += members.size();
+    // The members of abandoned attempts come before the successful ones.
+    const std::size_t got = all.leases ? all.leases->members().size() : 0;
+    const std::size_t begin = members.size() - got;
+    for (std::size_t i = 0; i < members.size(); ++i) {
+      const history::GrantId grant = bridge_.grant(members[i].acquisition);
+      if (i >= begin) {
+        const std::shared_ptr<Lease>& lease = all.leases->members()[i - begin];
+        record_acquired(grant, *lease);
+        hold({lease, grant, true, all.leases, step.target});
+      } else {
+        record_not_acquired(grant, members[i].key, outcome_of(members[i], all));
+      }
+    }
+    if (!all.leases) co_return on_failed(step);
+    co_return poll_all();
+  }
+
+  // Returns the outcome for one key. If a different key made the call fail, this one is cancelled.
+  static AcquireOutcome outcome_of(const ObserverBridge::Member& member,
+                                   const AcquireAllResult& all) {
+    const bool another = !all.failed_key.empty() && member.key != all.failed_key;
+    return another ? AcquireOutcome::cancelled : member.outcome;
+  }
+
+  Task<Flow> release_all(const Step& step) {
+    std::shared_ptr<LeaseSet> set;
+    for (auto& held : held_) {
+      if (held.set_name != step.target) continue;
+      leave_section(held);
+      set = held.set;
+    }
+    std::erase_if(held_, [&](const HeldLock& held) { return held.set_name == step.target; });
+    if (set) {
+      co_await set->release();  // The observer records the outcomes.
+    }
+    co_return Flow::next;
+  }
+
+  Task<Flow> extend(const Step& step) {
+    const auto held = find(step.target);
+    if (held == held_.end()) co_return Flow::next;
+    co_await driver_->extend(*held->lease);
+    co_return co_await check_held(step);
+  }
+
+  // Reads or writes a guarded resource. The abort_on_loss check deliberately comes before the
+  // failpoint, so that a scenario can pause the client between the check and the access.
+  Task<Flow> access(const Step& step) {
+    if (setup_.client.abort_on_loss && poll_all() != Flow::next) co_return Flow::to_release;
+    Access access;
+    access.client = setup_.actor;
+    access.write = step.kind == Step::Kind::write;
+    const model::GuardedSpec& guarded = guarded_spec(step.target);
+    std::optional<std::int64_t>& last_read = last_read_[step.target];
+    if ((step.add || step.if_above) && !last_read) co_return Flow::next;
+    if (step.if_above && last_read <= step.if_above) co_return Flow::next;
+    const Failpoint point = access.write ? Failpoint::before_write : Failpoint::before_read;
+    co_await HitFailpoint(env_, point);
+    const Credential credential = credential_for(guarded, access.write);
+    access.grant = credential.grant;
+    access.fencing_token = credential.fencing_token;
+    access.fenced = guarded.fencing && (guarded.fence_reads || access.write);
+    if (access.write)
+      access.value = step.add ? last_read.value_or(0) + *step.add : next_value(step);
+    Event sent{.kind = access.write ? Kind::write_sent : Kind::read_sent, .grant = access.grant};
+    if (access.write) sent.set_value(access.value);
+    record(sent.set_fencing_token(access.fencing_token), step.target);
+    const AccessResult result = co_await send_access(step.target, access);
+    const std::int64_t seen = result.never_written ? guarded.start : result.value;
+    Event returned{.kind = Kind::access_returned, .grant = access.grant};
+    record(returned.set_access_outcome(result.outcome).set_value_read(seen), step.target);
+    const bool accepted = result.outcome == history::AccessOutcome::accepted;
+    if (!access.write) last_read = accepted ? std::optional(seen) : std::nullopt;
+    for (auto& held : held_) poll_held(held);
+    co_return Flow::next;
+  }
+
+  Task<AccessResult> send_access(const std::string& resource, const Access& request) {
+    if (driver_->is_store()) return driver_->access(resource, request);
+    const Instant deadline = env_.now() + setup_.scenario.lock.options.ttl;
+    return access_resource(env_, setup_.guarded, resource, request, deadline);
+  }
+
+  // Performs work that needs running time. A pause postpones its end by the length of the pause.
+  Task<Flow> work(const Step& step) {
+    Instant until = env_.now() + draw_duration(step);
+    Duration paused = setup_.recorder.paused_time();
+    setup_.recorder.set_working(true);
+    bool gone = false;
+    do {
+      if (held_.empty() || !setup_.client.abort_on_loss) {
+        co_await Sleep(env_, until);
+      } else if (held_.size() == 1) {
+        gone = co_await held_.back().lease->wait_lost_until(until);
+      } else {
+        gone = co_await any_lost(until);
+      }
+      const Duration paused_now = setup_.recorder.paused_time();
+      until += paused_now - std::exchange(paused, paused_now);
+    } while (!gone && env_.now() < until);
+    setup_.recorder.set_working(false);
+    if (gone) {
+      co_return on_lost(*std::find_if(held_.begin(), held_.end(), [this](const HeldLock& held) {
+        return !driver_->held(*held.lease);
+      }));
+    }
+    co_return poll_all();
+  }
+
+  Task<Flow> check_held(const Step& step) {
+    const auto held = find(step.target);
+    if (held == held_.end()) co_return Flow::next;
+    bool result = false;
+    if (step.kind == Step::Kind::check_held) {
+      const history::Nanos called_at = record_held_called(*held, true);
+      result = co_await driver_->ask_held(*held->lease);
+      record_held_returned(*held, result, called_at);
+    } else {
+      result = poll_held(*held);
+    }
+    co_return !result && setup_.client.abort_on_loss ? on_lost(*held) : Flow::next;
+  }
+
+  // Calls held() and records the call and its result.
+  bool poll_held(HeldLock& held) {
+    const history::Nanos called_at = record_held_called(held, setup_.client.abort_on_loss);
+    const bool result = driver_->held(*held.lease);
+    record_held_returned(held, result, called_at);
+    return result;
+  }
+
+  Flow poll_all() {
+    for (auto& held : held_) {
+      if (!poll_held(held) && setup_.client.abort_on_loss) return on_lost(held);
+    }
+    return Flow::next;
+  }
+
+  Flow on_lost(HeldLock& held) {
+    skip_key_ = held.set ? held.set_name : held.lease->key();
+    releases_to_skip_ = std::max(1, driver_->reentrancy_depth(*held.lease));
+    for (auto& other : held_) {
+      if (&other == &held || (held.set && other.set == held.set)) leave_section(other);
+    }
+    return Flow::to_release;
+  }
+
+  void leave_section(HeldLock& held) {
+    if (held.inside) record({.kind = Kind::section_left, .grant = held.grant}, held.lease->key());
+    held.inside = false;
+    std::erase_if(ended_,
+                  [&held](const Credential& entry) { return entry.key == held.lease->key(); });
+    ended_.push_back(credential_of(held));
+  }
+
+  // Adds a lock to held_. It replaces an earlier lease of the same key and ends its critical
+  // section.
+  void hold(HeldLock held) {
+    const auto before = find(held.lease->key());
+    if (before != held_.end()) {
+      leave_section(*before);
+      if (driver_->releases_replaced_leases()) replaced_.emplace(held.lease->key(), before->lease);
+      held_.erase(before);
+    }
+    held_.push_back(std::move(held));
+  }
+
+  std::vector<HeldLock>::iterator find(const std::string& key) {
+    return std::find_if(held_.begin(), held_.end(),
+                        [&](const HeldLock& held) { return held.lease->key() == key; });
+  }
+
+  // The lock under which the client accesses a resource.
+  struct Credential {
+    std::string key = {};
+    history::GrantId grant = 0;
+    std::int64_t fencing_token = 0;
+  };
+
+  static Credential credential_of(const HeldLock& held) {
+    return {held.lease->key(), held.grant, held.lease->fencing_token()};
+  }
+
+  // Chooses the lock that guards `resource`, or else the most recently acquired one. A write after
+  // release still uses the released grant, so that the checker can detect a stale write.
+  Credential credential_for(const model::GuardedSpec& guarded, bool write) {
+    if (guarded.guarded_by.size() == 1) {
+      const std::string& key = guarded.guarded_by.front();
+      if (const auto held = find(key); held != held_.end()) return credential_of(*held);
+      const auto left = std::find_if(ended_.begin(), ended_.end(),
+                                     [&key](const Credential& entry) { return entry.key == key; });
+      if (write && left != ended_.end()) return *left;
+    }
+    if (!held_.empty()) return credential_of(held_.back());
+    return write && !ended_.empty() ? ended_.back() : Credential();
+  }
+
+  static Task<Vote<bool>> await_loss(std::shared_ptr<Lease> lease, Instant until) {
+    Vote<bool> vote;
+    vote.yes = co_await lease->wait_lost_until(until);
+    co_return vote;
+  }
+
+  Task<bool> any_lost(Instant until) {
+    Children<bool> children;
+    for (const HeldLock& held : held_) children.push_back(await_loss(held.lease, until));
+    const std::optional<Failpoint> no_point;
+    const auto tally =
+        co_await quorum(env_, ThreadRole::caller, std::move(children), 1, until, no_point);
+    co_return tally.reached();
+  }
+
+  const model::GuardedSpec& guarded_spec(const std::string& name) const {
+    const auto found = std::ranges::find(setup_.scenario.guarded, name, &model::GuardedSpec::name);
+    HOLDFAST_CHECK(found != setup_.scenario.guarded.end());
+    return *found;
+  }
+
+  // Returns the step's value. The default is 1000 times the client's id plus a counter.
+  std::int64_t next_value(const Step& step) {
+    std::int64_t value = std::int64_t{1000} * setup_.actor + ++writes_;
+    if (step.value)
+      std::from_chars(step.value->data(), step.value->data() + step.value->size(), value);
+    return value;
+  }
+
+  Env& env_;
+  ClientSetup setup_;
+  ObserverBridge bridge_;
+  std::shared_ptr<LockDriver> driver_;
+  std::map<std::string, std::optional<std::int64_t>> last_read_;  // Empty after a failed read.
+  std::int64_t writes_ = 0;
+  std::vector<HeldLock> held_;
+  std::multimap<std::string, std::shared_ptr<Lease>>
+      replaced_;                   // Unreleased earlier leases, by key.
+  std::vector<Credential> ended_;  // The last ended grant of each key, most recent last.
+  std::string skip_key_;
+  int releases_to_skip_ = 0;
+  std::vector<std::span<const Step>> rest_;  // The remaining steps of each enclosing list.
+  std::uint64_t acquisitions_ = 0;
+};
+
+ClientProgram::ClientProgram(Env& env, ClientSetup setup)
+    : interpreter_(std::make_unique<Interpreter>(env, std::move(setup))) {}
+ClientProgram::~ClientProgram() = default;
+Task<void> ClientProgram::run() { return interpreter_->run(); }
+bool ClientProgram::holds_locks() const { return interpreter_->holds_locks(); }
+
+}  // namespace holdfast::clients

@@ -1,0 +1,72 @@
+// The interface between a scenario's client program and the lock implementation under test.
+#pragma once
+
+#include <memory>
+#include <string>
+#include <vector>
+
+#include <holdfast/acquire_all.h>
+#include <holdfast/detail/assert.h>
+#include <holdfast/lock.h>
+
+#include "scenarios/src/clients/guarded_resource.h"
+#include "scenarios/src/model/model.h"
+
+namespace holdfast::clients {
+
+// The maximum number of sequential round trips in one acquire attempt and in one release. The
+// bounded-calls invariant allows one request timeout for each. The default is a script plus WAIT.
+struct RoundTrips {
+  int acquire = 2;
+  int release = 2;
+};
+
+// Each incarnation of a client has its own driver and makes one call at a time. The driver emits
+// LockEvents to its Observer, from which the history is written. It must number its acquisitions
+// from 1 and emit at least acquire_called, attempt_sent, release_called and released.
+class LockDriver {
+ public:
+  virtual ~LockDriver() = default;
+
+  // Tries to acquire `key` for up to options.wait. The result has a lease exactly on success.
+  virtual Task<AcquireResult> acquire(std::string key, LockOptions options) = 0;
+  // These operate on a lease from this driver, which the caller keeps alive during the call.
+  virtual Task<bool> extend(Lease& lease) { return lease.extend(); }
+  virtual Task<ReleaseOutcome> release(Lease& lease) { return lease.release(); }
+  virtual bool held(Lease& lease) { return lease.held(); }
+  // Like held(), for a check_held step. A library may ask its server.
+  virtual Task<bool> ask_held(Lease& lease) { co_return held(lease); }
+
+  // Returns true if the lock renews its leases in the background.
+  virtual bool has_watchdog() const = 0;
+  virtual RoundTrips round_trips() const { return {}; }
+
+  // The remaining features are optional. The scenario parser rejects them for other drivers.
+
+  // Returns the number of release() calls that free a reentrant lease, or 0 for any other lease.
+  virtual int reentrancy_depth(const Lease& /*lease*/) const { return 0; }
+  // Returns true if a lease is still released after the client has acquired its key anew.
+  virtual bool releases_replaced_leases() const { return false; }
+  // Acquires a reentrant lease again. On success, the result contains `lease`.
+  // NOLINTNEXTLINE(performance-unnecessary-value-param): overrides are coroutines.
+  virtual Task<AcquireResult> reenter(std::shared_ptr<Lease> /*lease*/, LockOptions /*options*/) {
+    HOLDFAST_UNREACHABLE();
+  }
+  // A store keeps the guarded resources itself, and performs each read and write.
+  virtual bool is_store() const { return false; }
+  virtual Task<AccessResult> access(const std::string& /*resource*/, Access /*access*/) {
+    HOLDFAST_UNREACHABLE();
+  }
+  // Acquires all of the keys or none.
+  virtual Task<AcquireAllResult> acquire_all(const std::vector<std::string>& /*keys*/,
+                                             const LockOptions& /*options*/) {
+    HOLDFAST_UNREACHABLE();
+  }
+};
+
+// Creates the driver for `lock`. `env`, `lock`, `client` and `observer` must outlive it.
+std::unique_ptr<LockDriver> make_lock_driver(Env& env, const model::LockSpec& lock,
+                                             const std::vector<Endpoint>& nodes,
+                                             const model::ClientSpec& client, Observer& observer);
+
+}  // namespace holdfast::clients

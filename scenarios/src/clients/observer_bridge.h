@@ -1,0 +1,74 @@
+// Converts the LockEvents of a lock driver into history events.
+#pragma once
+
+#include <cstddef>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include <holdfast/lock.h>
+#include <holdfast/observer.h>
+
+#include "scenarios/src/clients/lock_driver.h"
+#include "scenarios/src/clients/recorder.h"
+
+namespace holdfast::clients {
+
+// Returns options.request_timeout, or the default that the lock core derives from the TTL.
+Duration request_timeout(const LockOptions& options);
+
+class ObserverBridge final : public Observer {
+ public:
+  ObserverBridge(Recorder& recorder, const LockOptions& options, history::ActorId actor,
+                 std::uint32_t incarnation)
+      : recorder_(recorder),
+        options_(options),
+
+        actor_(actor),
+        incarnation_(incarnation) {}
+
+  void set_round_trips(RoundTrips round_trips) { round_trips_ = round_trips; }
+  void on_event(const LockEvent& event) override;
+  history::GrantId grant(std::uint64_t acquisition) const {
+    return grant_id(actor_, incarnation_, acquisition);
+  }
+  // Sets the maximum wait and the optional TTL override of the next acquire call.
+  void expect(Duration wait, std::optional<Duration> ttl) {
+    wait_ = wait;
+    ttl_ = ttl.value_or(Duration::zero());
+  }
+
+  // One lock of an acquire_all() call.
+  struct Member {
+    std::uint64_t acquisition = 0;
+    std::string key = {};
+    AcquireOutcome outcome = AcquireOutcome::cancelled;  // Set if acquiring this key failed.
+  };
+  // Marks the start of an acquire_all() call. Until end_all(), a release of one of its locks is
+  // recorded as cleanup, because the application never received that lock.
+  void begin_all(Duration wait, std::size_t keys);
+  std::vector<Member> end_all();  // Returns the members in acquisition order.
+
+ private:
+  // Returns true if the event is internal to the current acquire_all() and has been handled.
+  bool on_member_event(const LockEvent& event);
+  void update_valid_until(const LockEvent& event);
+  // Records `entry` with the grant, key and token of `source`.
+  void record(const LockEvent& source, history::Event entry);
+  // Return the maximum duration of an acquire or release call, excluding pauses.
+  Duration acquire_bound(Duration wait) const;
+  Duration release_bound() const;
+
+  Recorder& recorder_;
+  const LockOptions& options_;
+  RoundTrips round_trips_;
+  history::ActorId actor_;
+  std::uint32_t incarnation_;
+  Duration wait_{};
+  Duration ttl_{};
+  std::int64_t attempts_ = 0;  // The number of attempts in the current acquire call.
+  bool in_acquire_all_ = false;
+  std::vector<Member> members_ = {};
+};
+
+}  // namespace holdfast::clients

@@ -1,0 +1,159 @@
+#include "scenarios/src/clients/protocol_driver.h"
+
+#include <algorithm>
+#include <array>
+#include <cctype>
+#include <utility>
+
+#include "scenarios/src/clients/observer_bridge.h"
+#include "scenarios/src/clients/protocol_lease.h"
+#include "scenarios/src/clients/protocol_steps.h"
+
+namespace holdfast::clients {
+
+using model::Protocol;
+using model::ProtocolClock;
+using model::TokenKind;
+
+namespace {
+
+// Reads the clock that the protocol uses to measure elapsed time.
+Duration clock_of(ProtocolContext& context) {
+  if (context.protocol.clock == ProtocolClock::wall)
+    return context.env.wall_now().time_since_epoch();
+  return context.env.now().time_since_epoch();
+}
+
+std::string token_for_call(ProtocolContext& context) {
+  switch (context.protocol.token) {
+    case TokenKind::constant:
+      return "1";
+    case TokenKind::process:
+      return context.client.name;
+    default:
+      return random_token(context.env);
+  }
+}
+
+Duration retry_delay(Env& env, const LockOptions& options) {
+  if (options.retry_jitter <= 0) return options.retry;
+  std::array<std::byte, 4> bytes{};
+  env.random(bytes);
+  std::int64_t draw = 0;
+  for (const auto byte : bytes) draw = draw * 256 + std::to_integer<std::int64_t>(byte);
+  const auto span = static_cast<std::int64_t>(options.retry_jitter * 1000.0);
+  const std::int64_t per_mille = 1000 - span + draw % (2 * span + 1);
+  return options.retry * per_mille / 1000;
+}
+
+// Releases any keys that a failed attempt has set. Retries while there is no reply.
+Task<void> clean_up(std::shared_ptr<ProtocolContext> context, ProtocolArgs args,
+                    std::uint64_t acquisition) {
+  for (int i = 0; i < context->protocol.cleanup_tries; ++i) {
+    LockEvent event{LockEvent::Kind::release_sent, acquisition, context->env.now(), args.key,
+                    args.token};
+    event.cleanup = true;
+    context->observer.on_event(event);
+    const StepResult end = co_await run_steps(context, context->protocol.release, args);
+    if (end.all_replied) co_return;
+  }
+}
+
+// Returns how long a lease must be held before its release is sent. Release steps that set a TTL
+// keep the key for min_hold themselves, as ShedLock's do.
+Duration release_delay(const Protocol& protocol, Duration min_hold) {
+  if (min_hold == Duration::zero()) return min_hold;
+  for (const model::ProtocolStep& step : protocol.release) {
+    for (std::string word : step.send) {
+      for (char& c : word) c = static_cast<char>(std::toupper(static_cast<unsigned char>(c)));
+      if (word.find("EXPIRE") != word.npos || word.find("PX") != word.npos) return {};
+    }
+  }
+  return min_hold;
+}
+
+// Runs the acquire steps once. The result has no lease yet.
+Task<AcquireResult> attempt(std::shared_ptr<ProtocolContext> context, ProtocolArgs args) {
+  const Duration started = clock_of(*context);
+  const StepResult end = co_await run_steps(context, context->protocol.acquire, args);
+  AcquireResult result{.outcome = AcquireOutcome::unreachable, .text = end.error};
+  if (end.status == StepStatus::refused) result.outcome = AcquireOutcome::taken;
+  if (end.status == StepStatus::error) result.outcome = AcquireOutcome::refused;
+  if (end.status != StepStatus::done) co_return result;
+  co_await HitFailpoint(context->env, Failpoint::quorum_counted);
+  const bool late = context->protocol.check_elapsed && clock_of(*context) - started >= args.lease;
+  result.outcome = late ? AcquireOutcome::too_late : AcquireOutcome::acquired;
+  co_return result;
+}
+
+}  // namespace
+
+ProtocolDriver::ProtocolDriver(Env& env, std::vector<Endpoint> nodes, const model::LockSpec& lock,
+                               const model::ClientSpec& client, Observer& observer)
+    : lock_(lock),
+      context_(std::make_shared<ProtocolContext>(
+          ProtocolContext{env, std::move(nodes), *lock.protocol, client, observer})) {}
+
+int ProtocolDriver::reentrancy_depth(const Lease& lease) const {
+  return lock_.reentrant ? static_cast<const ProtocolLease&>(lease).depth() : 0;
+}
+
+RoundTrips ProtocolDriver::round_trips() const {
+  const Protocol& protocol = context_->protocol;
+  const std::size_t nodes = protocol.quorum && protocol.sequential ? context_->nodes.size() : 1;
+  return {std::max(2, static_cast<int>(protocol.acquire.size() * nodes)),
+          std::max(2, static_cast<int>(protocol.release.size() * nodes))};
+}
+
+Task<AcquireResult> ProtocolDriver::acquire(std::string key, LockOptions options) {
+  context_->observer.on_event(
+      {LockEvent::Kind::acquire_called, ++context_->acquisitions, context_->env.now(), key});
+  return run_attempts(std::move(key), options, nullptr);
+}
+
+Task<AcquireResult> ProtocolDriver::reenter(std::shared_ptr<Lease> lease, LockOptions options) {
+  return run_attempts(lease->key(), options, std::static_pointer_cast<ProtocolLease>(lease));
+}
+
+Task<AcquireResult> ProtocolDriver::run_attempts(std::string key, LockOptions options,
+                                                 std::shared_ptr<ProtocolLease> outer) {
+  const auto context = context_;
+  Env& env = context->env;
+  ProtocolArgs args{key, {}, options.ttl, request_timeout(options)};
+  const Duration give_up = clock_of(*context) + options.wait;
+  std::string error;  // The latest error reply. A later attempt may fail only as its consequence.
+  for (;;) {
+    const Instant sent = env.now();
+    const bool keep = context->protocol.token == TokenKind::per_call && !args.token.empty();
+    if (!keep) args.token = outer ? outer->token() : token_for_call(*context);
+    const LockEvent event{LockEvent::Kind::attempt_sent, context->acquisitions, sent, key,
+                          args.token};
+    if (!outer) context->observer.on_event(event);
+    AcquireResult result = co_await attempt(context, args);
+    if (result.outcome == AcquireOutcome::acquired && outer) {
+      outer->reenter(sent);
+      result.lease = outer;
+      co_return result;
+    }
+    if (result.outcome == AcquireOutcome::acquired) {
+      const auto lease =
+          std::make_shared<ProtocolLease>(context, args, context->acquisitions, sent,
+                                          release_delay(context->protocol, options.min_hold));
+      if (options.watchdog) env.spawn(ProtocolLease::keep_renewing(lease), ThreadRole::watchdog);
+      co_await HitFailpoint(env, Failpoint::acquired);
+      result.lease = lease;
+      co_return result;
+    }
+    if (!result.text.empty()) error = result.text;
+    result.text = error;
+    if (context->protocol.cleanup_tries > 0) {
+      const std::uint64_t acquisition = outer ? outer->acquisition() : context->acquisitions;
+      env.spawn(clean_up(context, args, acquisition), ThreadRole::caller);
+    }
+    const Duration pause = retry_delay(env, options);
+    if (clock_of(*context) + pause > give_up) co_return result;
+    co_await Sleep(env, env.now() + pause);
+  }
+}
+
+}  // namespace holdfast::clients

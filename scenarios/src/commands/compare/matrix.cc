@@ -1,0 +1,142 @@
+#include "scenarios/src/commands/compare/matrix.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <nlohmann/json.hpp>
+#include <stdexcept>
+#include <utility>
+
+#include "reports/render/outcome.h"
+#include "scenarios/src/analysis/classify.h"
+#include "scenarios/src/analysis/fixes.h"
+#include "scenarios/src/model/file_text.h"
+#include "scenarios/src/worlds/simulated/sim_run.h"
+
+namespace holdfast::compare {
+namespace {
+
+// Moves the run with the worst violation to the front. A bug is worse than any design limit.
+analysis::Violation select_worst(const model::Scenario& scenario,
+                                 std::vector<report::ViolationRun>& runs) {
+  const auto classify = [&scenario](const report::ViolationRun& run) {
+    auto violation = analysis::classify(scenario, run.history, run.check_result);
+    HOLDFAST_CHECK(violation.has_value());
+    return *violation;
+  };
+  const auto worst = std::ranges::min_element(runs, {}, [&](const report::ViolationRun& run) {
+    const analysis::Violation violation = classify(run);
+    return std::pair(!violation.is_bug(), violation.severity_rank());
+  });
+  std::rotate(runs.begin(), worst, worst + 1);
+  return classify(runs.front());
+}
+
+// All locks keep their deployment and TTL. Trading one violation for another does not count.
+bool is_remedy(const report::TestedFix& fix) {
+  return fix.outcome == report::FixOutcome::prevents && fix.name != "Redlock" &&
+         fix.name != "longer TTL" && !fix.detail.ends_with("instead");
+}
+
+Verdict verdict_of(const analysis::Violation& violation) {
+  using enum check::Invariant;
+  if (violation.is_bug()) return Verdict::bug;
+  const bool only_delays = violation.invariant == bounded_calls ||
+                           violation.invariant == progress || violation.invariant == leak;
+  return only_delays ? Verdict::stall : Verdict::limit;
+}
+
+// Returns the driver options with which all of the seeds meet the scenario's requirements.
+std::vector<std::string> fixes_for_stall(const model::Scenario& scenario, std::uint64_t seeds) {
+  std::vector<std::string> found;
+  for (analysis::Fix& fix : analysis::applicable_fixes(scenario)) {
+    const auto& before = scenario.lock.driver;
+    const auto& after = fix.scenario.lock.driver;
+    if (!before || !after || before->options == after->options) continue;
+    fix.scenario.required_facts = scenario.required_facts;
+    simulated::SimRun run(fix.scenario);
+    std::uint64_t seed = 1;
+    while (seed <= seeds && run.run(seed).verdict == check::RunVerdict::no_violation) ++seed;
+    if (seed > seeds) found.push_back(fmt::format("{} ({})", fix.name, fix.change));
+  }
+  return found;
+}
+
+}  // namespace
+
+std::vector<StandardFault> read_standard_faults(const std::string& path) {
+  const auto text = model::read_text_file(path);
+  if (!text) throw std::runtime_error("cannot read " + path);
+  const auto file = nlohmann::ordered_json::parse(*text, nullptr, true, true);
+  std::vector<StandardFault> faults;
+  for (const auto& entry : file.at("faults")) {
+    StandardFault fault{entry.at("name"), entry.at("description"), entry.value("live", true)};
+    for (const auto& [name, servers] : file.at("deployments").items()) {
+      if (!entry.contains(name)) continue;
+      auto& overrides = fault.overrides[name];
+      for (const auto* set : {&file.at("set"), &servers, &entry.at("set")}) {
+        for (const auto& [key, value] : set->items()) overrides["/" + key] = value.dump();
+      }
+      overrides["/faults"] = entry.at(name).dump();
+    }
+    faults.push_back(std::move(fault));
+  }
+  return faults;
+}
+
+std::map<std::string, std::string> overrides_for(const StandardFault& fault,
+                                                 const model::Scenario& scenario) {
+  const auto found = fault.overrides.find(scenario.lock.nodes.size() > 1 ? "quorum" : "single");
+  if (found == fault.overrides.end() || (!scenario.sim && !fault.live)) return {};
+  const auto document = nlohmann::json::parse(scenario.text, nullptr, true, true);
+  auto overrides = found->second;
+  std::erase_if(overrides, [&document](const auto& entry) {  // Removing a missing key is an error.
+    return entry.second == "null" && !document.contains(nlohmann::json::json_pointer(entry.first));
+  });
+  return overrides;
+}
+
+void evaluate(Cell& cell, report::ScenarioResult& result) {
+  HOLDFAST_CHECK(cell.scenario.has_value());
+  constexpr std::string_view kUnmet = "did not occur: ";  // The checker's text for `requires`.
+  if (result.violations.empty()) {
+    if (result.met) {
+      cell.verdict = Verdict::ok;
+    } else if (result.vacuous_reason.starts_with(kUnmet)) {
+      cell.verdict = Verdict::stall;
+      cell.detail = fmt::format("{} of {} runs miss a requirement: \"{}\".", result.vacuous,
+                                result.runs, result.vacuous_reason.substr(kUnmet.size()));
+      if (result.world == "sim") cell.fixes = fixes_for_stall(*cell.scenario, result.runs);
+    } else {
+      cell.verdict = Verdict::unchecked;
+      cell.detail = report::capitalized(report::full_verdict(result)) + ".";
+    }
+    return;
+  }
+  const analysis::Violation worst = select_worst(*cell.scenario, result.violations);
+  report::ViolationRun& run = result.violations.front();
+  if (run.explanation.invariant != worst.invariant) {
+    run.redundant_faults.reset();
+    run.explanation = report::explain(run.history, run.check_result, worst.invariant);
+  }
+  const auto count =
+      std::ranges::find(result.invariants, worst.invariant, &report::InvariantCount::invariant);
+  cell.verdict = verdict_of(worst);
+  cell.detail = fmt::format("{} is violated in {} of {} runs. {}.", check::name(worst.invariant),
+                            count->violated, result.runs, run.explanation.sentence);
+  if (cell.detail.ends_with("..")) cell.detail.pop_back();
+  if (run.explanation.mechanism != report::Mechanism::other) {
+    cell.detail += fmt::format(" Mechanism: {}.", name(run.explanation.mechanism));
+  } else if (!worst.is_bug()) {
+    cell.detail += fmt::format(" {}.", worst.limit_text());
+  }
+  if (result.world == "sim")
+    run.fixes = analysis::test_fixes(*cell.scenario, run.seed, worst.invariant);
+  for (const report::TestedFix& fix : run.fixes) {
+    if (!is_remedy(fix)) continue;
+    cell.fixes.push_back(fmt::format("{} ({}){}", fix.name, fix.change,
+                                     fix.detail.empty() ? "" : ", " + fix.detail));
+  }
+}
+
+}  // namespace holdfast::compare

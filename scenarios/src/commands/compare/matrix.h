@@ -1,0 +1,71 @@
+// The lock-by-fault matrix of `holdfast compare`. See scenarios/docs/compare.md.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <span>
+#include <string>
+#include <vector>
+
+#include "reports/report.h"
+#include "scenarios/src/model/model.h"
+
+namespace holdfast::compare {
+
+struct StandardFault {
+  std::string name, description;
+  bool live = true;  // Whether live runs can inject it.
+  // For each deployment to which the fault applies, the overrides for model::parse_file().
+  std::map<std::string, std::map<std::string, std::string>> overrides = {};
+};
+
+// Reads faults.json. Throws std::exception if the file is missing or malformed.
+std::vector<StandardFault> read_standard_faults(const std::string& path);
+
+// Returns the overrides that subject the scenario's lock to the fault, or none if it does not
+// apply.
+std::map<std::string, std::string> overrides_for(const StandardFault& fault,
+                                                 const model::Scenario& scenario);
+
+enum class Verdict : std::uint8_t { ok, stall, limit, fenced, bug, unexpected, unchecked, none };
+
+struct Cell {
+  std::optional<model::Scenario> scenario = {};  // Empty if the fault does not apply.
+  Verdict verdict = Verdict::none;
+  std::string detail = {};              // Explains a verdict other than ok.
+  std::vector<std::string> fixes = {};  // The tested changes that prevent the violation.
+  std::string page = {};                // The report, relative to the matrix's folder.
+  std::string figure = {};              // A measurement, which is shown instead of a verdict.
+};
+
+struct LockRow {
+  std::string name;
+  std::string setup;             // The description, versions and options.
+  std::vector<Cell> cells = {};  // One for each fault.
+};
+
+struct Matrix {
+  std::uint64_t seeds = 0;
+  bool alternatives = false;  // The cells are the files of scenarios/comparisons/alternatives.
+  std::vector<StandardFault> faults = {};
+  std::vector<LockRow> locks = {};
+};
+
+// Sets the cell's verdict from the runs of its scenario. Moves the decisive violation to the front
+// of `result`, explains it and, if it was simulated, tests fixes for it.
+void evaluate(Cell& cell, report::ScenarioResult& result);
+
+// Like evaluate(), for one live run of a scenario that states its expectations.
+void evaluate_alternative(Cell& cell, const report::ScenarioResult& result,
+                          const history::History& run);
+
+// Fills in the figures that `run` measured. They are the last columns of alternatives.json.
+inline constexpr std::size_t kFigures = 4;
+void add_figures(const history::History& run, std::span<Cell, kFigures> cells);
+
+std::string render_terminal(const Matrix& matrix);
+std::string render_markdown(const Matrix& matrix);
+std::string render_html(const Matrix& matrix);
+
+}  // namespace holdfast::compare

@@ -1,0 +1,211 @@
+#include "scenarios/src/commands/explore/findings.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <atomic>
+#include <filesystem>
+#include <nlohmann/json.hpp>
+#include <set>
+#include <stdexcept>
+#include <tuple>
+
+#include "reports/render/escape.h"
+#include "reports/render/output_files.h"
+#include "reports/render/wrap.h"
+#include "reports/text/plain_text.h"
+#include "scenarios/src/analysis/batch.h"
+#include "scenarios/src/analysis/fixes.h"
+#include "scenarios/src/model/catalogue_files.h"
+#include "scenarios/src/model/fault_kinds.h"
+#include "scenarios/src/model/file_text.h"
+#include "scenarios/src/worlds/simulated/sim_run.h"
+
+namespace holdfast::explore {
+namespace {
+
+using Json = nlohmann::ordered_json;
+using model::Scenario;
+
+std::string finding_prefix(const Subject& subject) {
+  return report::file_name(model::stem(subject.scenario.file)) + "-";
+}
+
+// Returns the expectations that the scenario meets, as keys of a scenario file.
+Json observed_expectations(const Scenario& scenario, std::uint64_t seeds) {
+  const std::atomic<bool> never{false};
+  const auto statistics = analysis::run_seeds(scenario, kTrialSeed, seeds, 1, never).statistics;
+  Json keys = {{"seeds", seeds}};
+  for (const check::InvariantInfo& invariant : check::kRegistry) {
+    const auto& count = statistics.invariants[static_cast<std::size_t>(invariant.id)];
+    if (count.violated == 0) continue;
+    const bool always = count.violated == seeds && statistics.violated_vacuous == 0;
+    keys["expect"][std::string(invariant.name)] = always ? "violated" : "can-be-violated";
+    if (statistics.checked < seeds || count.not_checked > 0) keys["min_checked"] = 0;
+  }
+  return keys;
+}
+
+// Searches for the same violation under a fix, with the finding's kinds of faults and partitions.
+void search_again(const Subject& fixed, const Scenario& found, const analysis::Violation& violation,
+                  const SearchOptions& options, report::TestedFix& fix) {
+  SearchOptions again{.invariant = violation.invariant, .seed = options.seed, .runs = options.runs};
+  for (const auto& fault : found.faults) again.filter.kinds.emplace(kind_of(fault).name());
+  if (options.filter.allows(R"("partition")")) again.filter.kinds.emplace("partition");
+  again.filter.max_faults = found.faults.empty() ? 0 : options.filter.max_faults;
+  bool returned = false;
+  again.should_stop = [&] { return returned || options.should_stop(); };
+  again.on_run = [&](const std::optional<analysis::Violation>& other) {
+    returned = other && other->group == violation.group && other->limits == violation.limits;
+  };
+  const SearchResult result = search(fixed, again);
+  const std::string runs = report::grouped(result.runs);
+  if (returned) {
+    fix.outcome = report::FixOutcome::moves_window;
+    fix.detail = fmt::format("a new search found it again in run {}", runs);
+  } else if (result.runs < again.runs || result.checked.empty()) {
+    fix.outcome = report::FixOutcome::inconclusive;
+    fix.detail = "it prevents this run, but the new search was too short";
+  } else {
+    fix.detail = fmt::format("not found again in {} runs", runs);
+  }
+}
+
+// Repeats the faults that took the key from the lock's server on the masters that a fix adds.
+// A short random search rarely hits a quorum of them during one lease.
+void repeat_on_added_masters(const Scenario& found, const Finding& finding,
+                             report::TestedFix& fix) {
+  if (finding.violation.limits[static_cast<std::size_t>(analysis::Limit::failover)]) return;
+  for (analysis::Fix& changed : analysis::applicable_fixes(found)) {
+    const std::vector<std::string>& nodes = changed.scenario.lock.nodes;
+    if (changed.name != fix.name || nodes == found.lock.nodes) continue;
+    for (const model::FaultSpec& fault : found.faults) {
+      const bool loses_keys =
+          fault.is<model::Evict, model::Flush, model::ClockChange, model::Crash, model::Restart>();
+      if (!loses_keys || fault.target != nodes.front()) continue;
+      for (std::size_t i = 1; i < nodes.size(); ++i)
+        changed.scenario.faults.emplace_back(fault).target = nodes[i];
+    }
+    simulated::SimRun run(changed.scenario);
+    for (std::uint64_t i = 0; i < kSeedsPerFinding; ++i) {
+      if (run.run(finding.seed + i)[finding.violation.invariant].state != check::State::violated)
+        continue;
+      fix.outcome = report::FixOutcome::moves_window;
+      fix.detail = "it returns if the same faults also hit the added masters";
+      return;
+    }
+  }
+}
+
+void add_tested_fixes(const Subject& subject, const Scenario& found, const SearchOptions& options,
+                      Finding& finding) {
+  finding.fixes =
+      analysis::test_fixes(found, finding.seed, finding.violation.invariant, options.should_stop);
+  for (analysis::Fix& fix : analysis::applicable_fixes(subject.scenario)) {
+    const auto tested = std::ranges::find(finding.fixes, fix.name, &report::TestedFix::name);
+    if (tested == finding.fixes.end() || tested->outcome != report::FixOutcome::prevents) continue;
+    const Subject fixed{.scenario = std::move(fix.scenario), .workload = subject.workload};
+    search_again(fixed, found, finding.violation, options, *tested);
+    if (tested->outcome != report::FixOutcome::moves_window)
+      repeat_on_added_masters(found, finding, *tested);
+  }
+}
+
+void complete_finding(const Subject& subject, const SearchOptions& options, Finding& finding) {
+  const auto found = subject.parse(finding.trial);
+  HOLDFAST_CHECK(found.has_value());
+  const analysis::Violation& violation = finding.violation;
+  finding.run = analysis::record_violation(*found, finding.seed, "");
+  const report::ViolationRun& run = finding.run;
+  finding.explanation = report::explain(run.history, run.check_result, violation.invariant);
+  finding.name = finding_prefix(subject) + violation.group;
+  finding.clients = found->clients.size();
+  for (const auto& fault : found->faults) finding.faults.push_back(fault.describe());
+  const bool has_time = !options.should_stop();
+  Json keys = observed_expectations(*found, has_time ? kSeedsPerFinding : finding.seed);
+  keys["name"] = finding.name;
+  keys["description"] = violation.is_bug()
+                            ? fmt::format("A bug that violates {}", name(violation.invariant))
+                            : std::string(violation.limit_text());
+  if (has_time) add_tested_fixes(subject, *found, options, finding);
+  if (options.should_stop()) finding.complete = false;
+
+  const auto comment = [&](const std::string& text) {
+    for (const std::string& line : report::wrap(text, 97)) finding.text += "// " + line + "\n";
+  };
+  comment("Found by `holdfast explore`. " + finding.explanation.sentence);
+  if (!finding.fixes.empty()) finding.text += "//\n// Tested fixes:\n";
+  for (const report::TestedFix& fix : finding.fixes) comment("- " + fix.text());
+  finding.text += subject.file_text(finding.trial, keys.dump());
+}
+
+}  // namespace
+
+std::vector<Finding> make_findings(const Subject& subject, const SearchResult& result,
+                                   const SearchOptions& options) {
+  std::vector<Example> examples;  // The groups of bugs sort first.
+  examples.reserve(result.examples.size());
+  for (const auto& [group, example] : result.examples) examples.push_back(example);
+  std::vector<Finding> findings(examples.size());
+  for_each_index(examples.size(), options.jobs, [&](std::size_t i) {
+    findings[i] = {shrink(subject, examples[i], options.should_stop)};
+  });
+
+  // Shrinking can move an example to another group.
+  std::ranges::sort(findings, {}, [](const Finding& finding) {
+    const analysis::Violation& violation = finding.violation;
+    return std::tuple(violation.limits.count(), violation.limits.to_ulong(),
+                      violation.severity_rank(), finding.trial.size(), finding.trial);
+  });
+  std::set<std::string> groups;
+  std::erase_if(findings,
+                [&](const Finding& one) { return !groups.insert(one.violation.group).second; });
+
+  SearchOptions per_fix = options;
+  per_fix.runs = std::min(result.runs, std::clamp<std::uint64_t>(result.runs / 40, 200, 5'000));
+  for_each_index(findings.size(), options.jobs,
+                 [&](std::size_t i) { complete_finding(subject, per_fix, findings[i]); });
+  return findings;
+}
+
+std::string read_baseline(const std::string& folder, Baseline& baseline) {
+  if (!std::filesystem::is_directory(folder)) return "expected a folder of findings";
+  for (const std::string& file : model::catalogue_files(folder)) {
+    try {
+      const auto json = Json::parse(model::read_text_file(file).value_or(""), nullptr,
+                                    /*allow_exceptions=*/true, /*ignore_comments=*/true);
+      const std::string name = json.at("name");
+      const auto expect = json.value("expect", Json::object());
+      for (const check::InvariantInfo& invariant : check::kRegistry) {
+        if (expect.value(std::string(invariant.name), "").ends_with("violated"))
+          baseline.emplace(name, invariant.id);
+      }
+    } catch (const Json::exception& error) {
+      return file + " is not a finding; repair or remove it: " + error.what();
+    }
+  }
+  return "";
+}
+
+bool is_new(const Finding& finding, const Baseline& baseline) {
+  return std::ranges::none_of(baseline, [&](const auto& entry) {
+    const analysis::Violation known{entry.second, finding.violation.limits};
+    return entry.first == finding.name &&
+           known.severity_rank() <= finding.violation.severity_rank();
+  });
+}
+
+void archive_findings(const Subject& subject, const std::string& folder) {
+  const std::string prefix = finding_prefix(subject);
+  const std::filesystem::path archive = folder + "/.previous";
+  for (const std::string& file : model::json_files(folder)) {
+    const std::string name = model::stem(file) + ".json";
+    if (!name.starts_with(prefix + "bug-") && !name.starts_with(prefix + "limit-")) continue;
+    if (const auto problem = report::create_folder(folder, archive.filename())) {
+      throw std::runtime_error(*problem);
+    }
+    std::filesystem::rename(file, archive / name);
+  }
+}
+
+}  // namespace holdfast::explore

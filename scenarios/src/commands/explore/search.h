@@ -1,0 +1,62 @@
+// Simulates many trials and keeps the best example of each group of violations. Trials are numbered
+// and independent, so the result does not depend on how they are divided among threads or shards.
+#pragma once
+
+#include <array>
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <limits>
+#include <map>
+#include <optional>
+#include <string>
+
+#include "scenarios/src/analysis/classify.h"
+#include "scenarios/src/commands/explore/random_faults.h"
+
+namespace holdfast::explore {
+
+// Polled between runs, by several threads. Returns true if the work must end.
+using ShouldStop = std::function<bool()>;
+
+struct SearchOptions {
+  bool exhaustive = false;
+  FaultFilter filter = {};
+  std::optional<check::Invariant> invariant = {};  // If set, other violations are ignored.
+  std::uint64_t seed = 1;                          // Selects the random trials.
+  // The search runs the trials first, first + stride, and so on, below `runs`.
+  std::uint64_t runs = std::numeric_limits<std::int64_t>::max();
+  std::uint64_t first = 0, stride = 1;
+  unsigned jobs = 1;
+  ShouldStop should_stop = [] { return false; };
+  // Called after each run, on the thread that ran it.
+  std::function<void(const std::optional<analysis::Violation>&)> on_run = [](const auto&) {};
+};
+
+struct Example {
+  std::string trial;
+  check::Invariant invariant = check::Invariant::mutual_exclusion;
+  // Lower is better: failed assumptions, severity, faults, events, and the trial's number.
+  std::array<std::uint64_t, 5> rank = {};
+};
+
+struct SearchResult {
+  std::uint64_t runs = 0;
+  std::uint64_t unfinished = 0;  // Trials that were invalid or exceeded the event budget.
+  std::uint64_t grants = 0, contended_grants = 0;
+  std::map<std::string, std::uint64_t> faults = {};   // How often each kind of fault fired.
+  std::map<std::string, std::uint64_t> checked = {};  // How many runs checked each invariant.
+  std::map<std::string, Example> examples = {};       // By Violation::group.
+  // If an exhaustive search ended early, the number of faults that it was placing.
+  std::size_t incomplete_depth = std::numeric_limits<std::size_t>::max();
+
+  void add(const SearchResult& other);
+};
+
+SearchResult search(const Subject& subject, const SearchOptions& options);
+
+// Starts work(0) to work(count - 1) in that order, on up to `jobs` threads including the caller's.
+// Waits for all, and rethrows the first exception.
+void for_each_index(std::size_t count, unsigned jobs, const std::function<void(std::size_t)>& work);
+
+}  // namespace holdfast::explore

@@ -1,0 +1,32 @@
+// Reduces a violating trial to a small one that is easy to read.
+#pragma once
+
+#include <stdexcept>
+#include <string>
+
+#include "scenarios/src/commands/explore/search.h"
+
+namespace holdfast::explore {
+
+// A finding's violation occurs with one of the seeds from 1 to this.
+inline constexpr std::uint64_t kSeedsPerFinding = 10;
+
+struct Shrunk {
+  std::string trial;
+  analysis::Violation violation;
+  bool complete = false;  // No single further simplification keeps the violation.
+  std::uint64_t seed = kTrialSeed;
+};
+
+// The example comes from a forged shard, or from a driver that is not deterministic.
+struct NotReproducible : std::runtime_error {
+  NotReproducible()
+      : std::runtime_error("a violation did not occur again when its run was repeated") {}
+};
+
+// Removes faults, clients, steps and options, and rounds numbers, while the violation remains. A
+// bug keeps its mechanism. A design limit may need fewer failed assumptions, or prove to be a bug.
+// Throws NotReproducible if the example does not have its violation.
+Shrunk shrink(const Subject& subject, const Example& example, const ShouldStop& should_stop);
+
+}  // namespace holdfast::explore

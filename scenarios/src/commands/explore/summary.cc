@@ -1,0 +1,189 @@
+#include "scenarios/src/commands/explore/summary.h"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "reports/render/html.h"
+#include "reports/render/markup.h"
+#include "reports/render/wrap.h"
+#include "reports/text/plain_text.h"
+
+namespace holdfast::explore {
+namespace {
+
+using report::counted;
+using report::FixOutcome;
+
+// Returns `text` wrapped in a column beside `label`, or "" if it is empty.
+std::string row(std::string_view label, const std::string& text) {
+  std::string lines;
+  if (text.empty()) return lines;
+  for (const std::string& line : report::wrap(text, 83)) {
+    lines += fmt::format("  {:<15}{}\n", std::exchange(label, ""), line);
+  }
+  return lines;
+}
+
+std::string fixes_text(const Finding& finding) {
+  std::vector<std::string> sentences;
+  const auto add = [&](FixOutcome outcome, const std::string& heading) {
+    std::vector<std::string> names;
+    for (const report::TestedFix& fix : finding.fixes) {
+      if (fix.outcome == outcome) names.push_back(fix.name);
+    }
+    if (!names.empty())
+      sentences.push_back(fmt::format("{}: {}.", heading, fmt::join(names, ", ")));
+  };
+  add(FixOutcome::prevents, "Prevented by");
+  add(FixOutcome::moves_window, "Only moves the window");
+  add(FixOutcome::blocks_lock, "Only blocks the lock");
+  add(FixOutcome::inconclusive, "Inconclusive");
+  if (sentences.empty() && !finding.fixes.empty()) return "No tested setting prevents it.";
+  return fmt::format("{}", fmt::join(sentences, " "));
+}
+
+std::string title_of(const analysis::Violation& violation) {
+  return violation.group.substr(violation.group.find('-') + 1);
+}
+
+std::string finding_page(const Finding& finding) {
+  report::ScenarioResult result;
+  result.name = finding.name;
+  result.world = "sim";
+  result.met = true;
+  result.description =
+      finding.violation.is_bug() ? "An implementation bug" : finding.violation.limit_text();
+  report::ViolationRun run = finding.run;
+  run.explanation = finding.explanation;
+  run.fixes = finding.fixes;
+  return report::render_html(result, run, finding.text);
+}
+
+report::Html finding_row(const Finding& finding, const std::string& page) {
+  const bool is_bug = finding.violation.is_bug();
+  report::Html faults;
+  for (const std::string& fault : finding.faults) faults += report::html("<p>{}</p>", fault);
+  return report::html_template(
+      "finding.html",
+      {{"kind", is_bug ? "bug" : "limit"},
+       {"badge", report::html_badge(is_bug ? "bad" : "warn", is_bug ? "bug" : "design limit")},
+       {"page", page},
+       {"title", title_of(finding.violation)},
+       {"sentence", finding.explanation.sentence},
+       {"live", finding.live},
+       {"clients", counted(finding.clients, "client")},
+       {"faults", faults},
+       {"fixes", fixes_text(finding)}});
+}
+
+std::string render_bug(const Finding& bug, std::string_view title) {
+  const check::Invariant invariant = bug.violation.invariant;
+  std::string text = fmt::format("\nBUG: {}\n", title);
+
+  text += row("violates", fmt::format("{}: {}", name(invariant), definition(invariant)));
+  text += row("needs", fmt::format("{} and {}", counted(bug.clients, "client"),
+                                   bug.faults.empty() ? "no fault"
+                                                      : counted(bug.faults.size(), "fault") + ":"));
+  for (const std::string& fault : bug.faults) text += row("", fault);
+  for (const report::Cause& cause : bug.explanation.causes) {
+    text += row(fmt::format("{:>12}", report::seconds(cause.at)), cause.text);
+  }
+  return text + row("result", bug.explanation.sentence) + row("settings", fixes_text(bug)) +
+         row("real Redis", bug.live);
+}
+
+}  // namespace
+
+std::string render_findings(const std::vector<Finding>& findings) {
+  std::string text;
+  std::string limits;
+  for (const Finding& finding : findings) {
+    const analysis::Violation& violation = finding.violation;
+    const std::string title = title_of(violation);
+    if (violation.is_bug()) {
+      text += render_bug(finding, title);
+      continue;
+    }
+    limits +=
+        row(title, fmt::format("{} ({}).", violation.limit_text(), name(violation.invariant)));
+    limits += row("", fixes_text(finding));
+    if (!finding.live.empty()) limits += row("", "Real Redis: " + finding.live + ".");
+  }
+  if (!limits.empty())
+    text += "\nDesign limits, which a correct lock of this kind shares:\n" + limits;
+  if (!std::ranges::all_of(findings, &Finding::complete)) {
+    text += "\nThe search ended before every finding was shrunk and its fixes were tested.\n";
+  }
+  return text;
+}
+
+std::string render_coverage(const SearchResult& result, const SearchOptions& options) {
+  std::string text =
+      fmt::format("\nCovered {} with {}, {} of them contended:\n", counted(result.runs, "run"),
+                  counted(result.grants, "acquisition"), report::grouped(result.contended_grants));
+  std::vector<std::string> kinds;
+  std::uint64_t fired = 0;
+  for (const auto& [kind, count] : result.faults) {
+    kinds.push_back(kind);
+    fired += count;
+  }
+  text += row(
+      "faults",
+      fired == 0 ? "none" : fmt::format("{} ({})", report::grouped(fired), fmt::join(kinds, ", ")));
+  if (options.exhaustive) {
+    const std::size_t depth = result.incomplete_depth;
+    text += row("placements",
+                depth > options.filter.max_faults
+                    ? "all with up to " + counted(options.filter.max_faults, "fault")
+                    : "incomplete: only some with " + counted(depth, "fault") + ", all with fewer");
+  }
+  std::vector<std::string> missed;
+  for (const check::InvariantInfo& invariant : check::kRegistry) {
+    const bool wanted = options.invariant ? options.invariant == invariant.id
+                                          : !invariant.needs(check::kDeclaration) &&
+                                                invariant.id != check::Invariant::library_crash;
+    if (wanted && !result.checked.contains(std::string(invariant.name))) {
+      missed.emplace_back(invariant.name);
+    }
+  }
+  text += row("invariants",
+              fmt::format("{} checked{}{}", result.checked.size(),
+                          missed.empty() ? "" : "; not checked: ", fmt::join(missed, ", ")));
+  if (result.unfinished == 0) return text;
+  return text + row("unfinished", counted(result.unfinished, "run") + " (invalid or too long)");
+}
+
+std::map<std::string, std::string> render_pages(const std::string& subject,
+                                                const std::vector<Finding>& findings,
+                                                const SearchResult& result,
+                                                const SearchOptions& options) {
+  std::map<std::string, std::string> pages;
+  report::Html rows;
+  std::size_t bugs = 0;
+  for (const Finding& finding : findings) {
+    const std::string page = report::file_name(finding.name) + ".html";
+    pages[page] = finding_page(finding);
+    rows += finding_row(finding, page);
+    if (finding.violation.is_bug()) ++bugs;
+  }
+  const std::size_t limits = findings.size() - bugs;
+  std::string headline = fmt::format("Found {} and {}", counted(bugs, "implementation bug"),
+                                     counted(limits, "design limit"));
+  if (findings.empty() && (result.grants == 0 || result.checked.empty()))
+    headline = "Nothing was tested";
+  pages["index.html"] = report::html_page(subject + ": exploration", "explore.html",
+                                          {{"name", subject},
+                                           {"headline", headline},
+                                           {"bugs", report::grouped(bugs)},
+                                           {"limits", report::grouped(limits)},
+                                           {"runs", report::grouped(result.runs)},
+                                           {"grants", report::grouped(result.grants)},
+                                           {"findings", rows},
+                                           {"coverage", render_coverage(result, options)}});
+  return pages;
+}
+
+}  // namespace holdfast::explore

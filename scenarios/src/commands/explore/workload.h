@@ -1,0 +1,38 @@
+// Generates the clients of a trial. Durations are in proportion to the lock's TTL.
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "scenarios/src/commands/explore/draw.h"
+#include "scenarios/src/model/model.h"
+
+namespace holdfast::explore {
+
+struct Workload {
+  std::string clients = {};  // The value of "clients", as JSON.
+  bool abort_on_loss = false;
+  std::vector<std::string> names = {};  // The clients.
+  std::vector<std::string> keys = {};   // The lock keys.
+  std::int64_t active_ms = 0;           // About how long the clients run without faults.
+  std::int64_t until_ms = 0;            // The time limit of the run.
+
+  // Returns the trial with these clients and `faults`, which are JSON objects.
+  std::string trial(const std::vector<std::string>& faults) const;
+};
+
+inline std::int64_t to_ms(Duration duration) { return duration / std::chrono::milliseconds(1); }
+
+// Returns about how long an automatic failover takes in ms, or 0 if there can be none.
+std::int64_t failover_ms(const model::Scenario& scenario);
+
+// Returns two clients that each take the lock once. The second waits for the first.
+Workload minimal_workload(const model::Scenario& scenario);
+// Returns two to four contending clients that use the operations which the lock supports.
+Workload random_workload(const model::Scenario& scenario, Draw& draw);
+// Returns `workload` with the same steps, but random start times and durations.
+Workload with_random_timing(Workload workload, std::int64_t ttl_ms, Draw& draw);
+
+}  // namespace holdfast::explore

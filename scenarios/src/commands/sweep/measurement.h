@@ -1,0 +1,43 @@
+// The measurements of many runs of one scenario. No result depends on the order of the runs.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "scenarios/src/commands/sweep/statistics.h"
+#include "scenarios/src/worlds/simulated/sim_run.h"
+
+namespace holdfast::sweep {
+
+struct Measurement {
+  struct Run {
+    std::uint64_t seed = 0;
+    std::uint64_t violations = 0;
+    std::uint64_t checked = 0;  // 1 if the run checked the invariant, otherwise 0.
+    std::uint64_t acquisitions = 0;
+    std::uint64_t failed_calls = 0;  // Acquire calls that returned without the lock.
+    std::uint64_t commands = 0;
+    std::uint64_t nanoseconds = 0;  // Until the last client finished, or else the whole run.
+  };
+  std::vector<Run> runs;
+  Durations waits;  // The length of each acquire call.
+  // The time from a crash of a lock's holder, or of its master, to the next acquisition of the
+  // lock.
+  Durations holder_recovery, server_recovery;
+  // What else a reader must know, such as "progress was violated", with the number of runs.
+  std::map<std::string, std::uint64_t> remarks;
+
+  // Simulates one seed and counts the violations of `invariant`.
+  void measure(simulated::SimRun& simulator, std::uint64_t seed, check::Invariant invariant);
+  void add(const Measurement& other);
+
+  double total(std::uint64_t Run::* counter) const;
+  // Return nullopt if no run checked the invariant, or if estimate_rate() does.
+  std::optional<Rate> violations_per_million() const;
+  std::optional<Rate> violations_per_day() const;
+};
+
+}  // namespace holdfast::sweep

@@ -1,0 +1,57 @@
+// Renders a sweep for the terminal and as CSV.
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <iomanip>
+#include <sstream>
+
+#include "reports/render/escape.h"
+#include "scenarios/src/commands/sweep/table.h"
+
+namespace holdfast::sweep {
+
+std::string render_text(const Table& table) {
+  std::vector<std::string> rows(table.parameter.values.size() + 1);
+  const auto add_column = [&rows](std::string_view heading, std::vector<std::string> cells) {
+    cells.emplace(cells.begin(), heading);
+    const std::size_t width = std::ranges::max(cells, {}, report::width).size();
+    for (std::size_t i = 0; i < rows.size(); ++i) {
+      rows[i] += fmt::format("{}{:>{}}", rows[i].empty() ? "" : "  ", cells[i], width);
+    }
+  };
+  add_column(table.parameter.path, table.parameter.values);
+  for (const Column& column : table.columns) {
+    std::vector<std::string> cells(column.cells.size());
+    for (std::size_t i = 0; i < cells.size(); ++i) cells[i] = column.text(i);
+    if (column.is_shown()) add_column(column.heading, cells);
+  }
+  rows.insert(rows.begin(), {table.subtitle, ""});
+  rows.emplace_back();
+  if (!table.conclusion.empty()) rows.push_back(table.conclusion);
+  rows.insert(rows.end(), table.notes.begin(), table.notes.end());
+  std::string text;
+  for (const std::string& row : rows) text += report::escape_terminal(row) + '\n';
+  return text;
+}
+
+std::string render_csv(const Table& table) {
+  std::ostringstream csv;
+  csv << std::quoted(table.parameter.path, '"', '"');
+  for (const Column& column : table.columns) {
+    csv << ',' << column.key;
+    if (column.unit == Unit::rate) csv << fmt::format(",{0}_low,{0}_high", column.key);
+  }
+  for (std::size_t i = 0; i < table.parameter.values.size(); ++i) {
+    csv << '\n' << std::quoted(table.parameter.values[i], '"', '"');
+    for (const Column& column : table.columns) {
+      const std::optional<Cell>& cell = column.cells[i];
+      csv << ',' << std::setprecision(column.unit == Unit::count ? 15 : 6);
+      if (cell) csv << (cell->is_lower_bound ? ">" : "") << cell->value;
+      if (column.unit == Unit::rate)
+        csv << (cell ? fmt::format(",{:g},{:g}", cell->low, cell->high) : ",,");
+    }
+  }
+  return csv.str() + '\n';
+}
+
+}  // namespace holdfast::sweep

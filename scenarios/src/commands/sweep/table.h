@@ -1,0 +1,60 @@
+// The result of a sweep, as a table with one row per value, and its output formats.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "scenarios/src/commands/sweep/measurement.h"
+#include "scenarios/src/commands/sweep/parameter.h"
+
+namespace holdfast::sweep {
+
+struct Sweep {
+  Parameter parameter;
+  std::vector<model::Scenario> scenarios;  // One per value.
+  std::vector<Measurement> measurements;   // One per value.
+  check::Invariant invariant = check::Invariant::mutual_exclusion;
+  std::optional<double> target;  // The acceptable violations per day, if the user gave any.
+  std::string run_options;       // What `holdfast run` needs to replay a run. Starts with a space.
+};
+
+enum class Unit : std::uint8_t { count, number, rate, seconds };
+
+struct Cell {
+  double value = 0;
+  double low = value, high = value;  // The confidence interval of a rate.
+  bool is_lower_bound = false;
+};
+
+struct Column {
+  std::string_view key;      // The name in the CSV file.
+  std::string_view heading;  // Empty for a column that appears only in the CSV file.
+  std::string_view chart;    // The title of the column's chart, or empty for no chart.
+  Unit unit = Unit::number;
+  std::vector<std::optional<Cell>> cells = {};  // Empty where nothing was measured.
+
+  bool is_shown() const;  // Returns false without a heading or without any measurement.
+  std::string format(double value) const;
+  std::string text(std::size_t row) const;  // Returns, for example, "12.3 (8.1-17)" or "< 0.9".
+};
+
+struct Table {
+  std::string title, subtitle;
+  Parameter parameter;
+  std::vector<Column> columns;
+  std::string conclusion;  // Says which values meet the target. May be empty.
+  std::vector<std::string> notes;
+};
+
+// `program` is the name of the executable in suggested commands.
+Table tabulate(const Sweep& sweep, std::string_view program);
+
+std::string render_text(const Table& table);
+std::string render_csv(const Table& table);
+// Renders a self-contained page with charts, the table and the scenario's text.
+std::string render_html(const Table& table, std::string_view scenario_text);
+
+}  // namespace holdfast::sweep

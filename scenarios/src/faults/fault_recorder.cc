@@ -1,0 +1,127 @@
+#include "scenarios/src/faults/fault_recorder.h"
+
+#include <utility>
+
+#include "lockcore/src/redis/hash_slot.h"
+#include "scenarios/src/model/fault_kinds.h"
+
+namespace holdfast::faults {
+
+using history::Event;
+using history::Kind;
+using history::NodeId;
+using model::Symptom;
+
+namespace {
+
+history::Nanos round_trip_delay(const ResolvedFault& fault) {
+  const auto* const delay = fault.as<model::Delay>();
+  if (delay == nullptr || fault.link != LinkType::client) return history::kUnknownDelay;
+  return delay->by.count() * (delay->direction == model::Direction::both ? 2 : 1);
+}
+
+// Returns an event that names the client and the node that the fault affects.
+Event event_for(const ResolvedFault& fault, Kind kind) {
+  return {.kind = kind,
+          .actor = fault.target_client != 0 ? fault.target_client : fault.peer_client,
+          .node = fault.target_node != 0 ? fault.target_node : fault.peer_node};
+}
+
+}  // namespace
+
+void FaultRecorder::symptom(const ResolvedFault& fault, bool begins, Observation seen) {
+  // Link events describe what clients can reach, which a Sentinel's own links do not change.
+  if (fault.link == LinkType::sentinel) return;
+  const bool on_client = fault.target_client != 0;
+  const auto event = [&fault](Kind kind) { return event_for(fault, kind); };
+  switch (kind_of(fault).symptom) {
+    case Symptom::none:
+      return;
+    case Symptom::paused:
+      if (active_.has_other_pause(fault)) return;
+      if (begins) return record(event(on_client ? Kind::process_paused : Kind::node_paused), seen);
+      return record(event(on_client ? Kind::process_resumed : Kind::node_resumed), seen);
+    case Symptom::crashed:
+      return record(event(on_client ? Kind::process_crashed : Kind::node_crashed), seen);
+    case Symptom::started:
+      return record(event(Kind::node_started).set_incarnation(++incarnations_[fault.target_node]),
+                    seen);
+    case Symptom::promoted:
+      return record(event(Kind::node_promoted), seen);
+    case Symptom::clock_changed: {
+      const auto& clock = std::get<model::ClockChange>(fault.effect);
+      if (clock.mode != model::ClockChange::Mode::step) {
+        return record(event(Kind::clock_rate).set_drift_ppm(active_.effective_drift_ppm(fault)),
+                      seen);
+      }
+      const Duration step = begins ? clock.step : -clock.step;
+      return record(event(Kind::clock_stepped).set_clock_step(step.count()), seen);
+    }
+    case Symptom::partitioned:
+      return partition(fault, begins, seen);
+    case Symptom::disconnected:
+      return record(event(Kind::connection_lost), seen);
+    case Symptom::slow_replies:
+      return record(
+          event(Kind::node_impaired).set_impaired(begins).set_delay(round_trip_delay(fault)), seen);
+    case Symptom::failed_replies:
+      return record(event(Kind::node_impaired).set_impaired(begins), seen);
+  }
+}
+
+void FaultRecorder::partition(const ResolvedFault& fault, bool begins, Observation seen) {
+  if (!begins && active_.partition(fault).any()) return;
+  if (fault.link == LinkType::client) {
+    if (!begins) return record(event_for(fault, Kind::link_up), seen);
+    const auto mode = std::get<model::Partition>(fault.effect).mode;
+    const auto failure = mode != model::PartitionMode::refuse ? history::LinkFailure::hold
+                                                              : history::LinkFailure::refuse;
+    return record(event_for(fault, Kind::link_down).set_link_failure(failure), seen);
+  }
+  NodeId master = fault.target_node;
+  NodeId replica = fault.peer_node;
+  if (seen.roles_swapped) std::swap(master, replica);
+  Event event{.kind = begins ? Kind::replication_held : Kind::replication_resumed, .node = replica};
+  if (master != replica) event.set_master(master);
+  record(event, seen);
+}
+
+void FaultRecorder::demoted(NodeId node, std::string_view master, Observation seen) {
+  const auto id = static_cast<NodeId>(names_.nodes.find(master));
+  record(Event{.kind = Kind::node_demoted, .node = node}.set_master(id), seen);
+}
+
+void FaultRecorder::slot_moved(std::string_view key, std::string_view address, NodeId node) {
+  const auto id = static_cast<NodeId>(names_.nodes.find(address));
+  for (const history::LockSetup& lock : names_.setup.locks) {
+    if (slot_of(names_.resources[lock.resource]) != slot_of(key)) continue;
+    record(Event{.kind = Kind::slot_moved, .node = node, .resource = lock.resource}.set_address(id),
+           {});
+  }
+}
+
+void FaultRecorder::redirected(std::string_view address, NodeId node) {
+  const auto id = static_cast<NodeId>(names_.nodes.find(address));
+  record(Event{.kind = Kind::master_changed, .node = node}.set_address(id), {});
+}
+
+void FaultRecorder::fired(const ResolvedFault& fault, Observation seen) {
+  Event event = event_for(fault, Kind::fault_fired).set_symptom(kind_of(fault).symptom);
+  if (fault.target_node != 0) event.set_peer(fault.peer_node);
+  if (const auto* restart = fault.as<model::Restart>()) {
+    event.set_peer(static_cast<NodeId>(names_.nodes.find(restart->replica_of)));
+  }
+  record(event.set_fault_number(static_cast<std::int64_t>(fault.number)), seen);
+}
+
+void FaultRecorder::verified(std::size_t number, std::string_view note) {
+  Event event{.kind = Kind::fault_verified};
+  record(event.set_fault_number(static_cast<std::int64_t>(number)), {}, note);
+}
+
+void FaultRecorder::expired(const ResolvedFault& fault) {
+  Event event = event_for(fault, Kind::fault_ended);
+  record(event.set_fault_number(static_cast<std::int64_t>(fault.number)), {});
+}
+
+}  // namespace holdfast::faults

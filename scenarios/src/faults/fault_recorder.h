@@ -1,0 +1,54 @@
+// Translates faults into history events, so that every injector produces the same events.
+#pragma once
+
+#include <optional>
+#include <string_view>
+#include <vector>
+
+#include "reports/history/history.h"
+#include "scenarios/src/faults/fault_injector.h"
+
+namespace holdfast::faults {
+
+// Details of a change that only the injector knows.
+struct Observation {
+  std::optional<Instant> at = {};  // Defaults to the current time.
+  bool roles_swapped = false;      // The target of a replication link is now the replica.
+};
+
+class FaultRecorder {
+ public:
+  FaultRecorder(const history::History& names, const ActiveFaults& active, FaultHost& host)
+      : names_(names), active_(active), host_(host) {}
+
+  void reset() { incarnations_.assign(names_.nodes.size(), 1); }
+
+  // Record that the fault's symptom appeared or disappeared, unless an overlapping fault hides the
+  // change. For added latency, the scheduler calls ended() once the delayed messages have arrived.
+  void began(const ResolvedFault& fault, Observation seen = {}) { symptom(fault, true, seen); }
+  void ended(const ResolvedFault& fault, Observation seen = {}) { symptom(fault, false, seen); }
+  // Records that the node became a replica of `master`.
+  void demoted(history::NodeId node, std::string_view master, Observation seen = {});
+  // Records that clients who connect to the server named `address` now reach `node`.
+  void redirected(std::string_view address, history::NodeId node);
+  // Records that the locks in the slot of `key` moved to `node`, the master at `address`.
+  void slot_moved(std::string_view key, std::string_view address, history::NodeId node);
+  // Record fault_fired, fault_verified and fault_ended.
+  void fired(const ResolvedFault& fault, Observation seen);
+  void verified(std::size_t number, std::string_view note = {});
+  void expired(const ResolvedFault& fault);
+
+ private:
+  void symptom(const ResolvedFault& fault, bool begins, Observation seen);
+  void partition(const ResolvedFault& fault, bool begins, Observation seen);
+  void record(const history::Event& event, Observation seen, std::string_view note = {}) {
+    host_.record(event, seen.at ? *seen.at : host_.now(), note);
+  }
+
+  const history::History& names_;
+  const ActiveFaults& active_;
+  FaultHost& host_;
+  std::vector<std::int64_t> incarnations_;  // Indexed by node id.
+};
+
+}  // namespace holdfast::faults

@@ -1,0 +1,276 @@
+#include "scenarios/src/faults/fault_scheduler.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "scenarios/src/model/distribution.h"
+#include "scenarios/src/model/fault_kinds.h"
+
+namespace holdfast::faults {
+
+using history::Kind;
+using model::Crash;
+using model::FaultSpec;
+using model::Pause;
+using model::Restart;
+
+namespace {
+
+LinkType link_type(const model::Scenario& scenario, const ResolvedFault& fault) {
+  if (kind_of(fault).target != model::FaultTarget::link) return LinkType::none;
+  if (fault.target_node == 0) return LinkType::client;
+  if (is_sentinel(scenario, fault.target)) return LinkType::sentinel;
+  const auto* const partition = fault.as<model::Partition>();
+  if (partition != nullptr && partition->replication_only) return LinkType::replication;
+  return scenario.cluster ? LinkType::cluster : LinkType::replication;
+}
+
+// Returns true if the fault leaves nothing to heal.
+bool is_instantaneous(const FaultSpec& fault) {
+  if (fault.is<model::Failover, model::MigrateSlot>()) return !fault.duration;
+  return fault.is<Crash, Restart, model::Reset, model::Promote, model::Evict, model::Flush>();
+}
+
+// Returns an unnumbered fault on the same process as `cause`.
+ResolvedFault implied_by(const ResolvedFault& cause, model::Fault effect) {
+  ResolvedFault fault;
+  fault.effect = std::move(effect);
+  fault.target = cause.target;
+  fault.target_client = cause.target_client;
+  fault.target_node = cause.target_node;
+  return fault;
+}
+
+}  // namespace
+
+FaultScheduler::FaultScheduler(const model::Scenario& scenario, const history::History& names,
+                               FaultInjector& injector, FaultHost& host)
+    : scenario_(scenario),
+      names_(names),
+      injector_(injector),
+      host_(host),
+      active_(scenario),
+      recorder_(names, active_, host) {
+  injector.active_ = &active_;
+  injector.recorder_ = &recorder_;
+  for (const FaultSpec& spec : scenario.faults) add(spec);
+  // The first member of each group was added above. The others share its number.
+  for (std::size_t i = 0; i < scenario.faults.size(); ++i) {
+    const auto& group = scenario.faults[i].group;
+    for (std::size_t member = 1; group && member < group->members.size(); ++member) {
+      FaultSpec spec = scenario.faults[i];
+      spec.target = group->members[member].first;
+      if (!group->peer.empty()) spec.peer = group->members[member].second;
+      add(spec).number = i + 1;
+    }
+  }
+}
+
+ResolvedFault& FaultScheduler::add(const FaultSpec& spec) {
+  ResolvedFault& fault = faults_.emplace_back();
+  static_cast<FaultSpec&>(fault) = spec;
+  fault.number = fault.id = faults_.size();
+  if (spec.when.on) at_failpoints_.push_back(fault.id);
+  timings_.emplace_back();
+  fault.target_client = static_cast<history::ActorId>(names_.actors.find(spec.target));
+  fault.peer_client = static_cast<history::ActorId>(names_.actors.find(spec.peer));
+  fault.target_node = static_cast<history::NodeId>(names_.nodes.find(spec.target));
+  fault.peer_node = static_cast<history::NodeId>(names_.nodes.find(spec.peer));
+  fault.link = link_type(scenario_, fault);
+  return fault;
+}
+
+bool FaultScheduler::is_enabled(const ResolvedFault& fault) const {
+  return !std::ranges::binary_search(omitted_, fault.number - 1) && injector_.supports(fault);
+}
+
+template <void (FaultScheduler::*step)(const ResolvedFault&)>
+void FaultScheduler::schedule(const ResolvedFault& fault, Instant at, std::uint32_t kind) {
+  const auto run = [](void* self, std::uint64_t id) {
+    auto& scheduler = *static_cast<FaultScheduler*>(self);
+    (scheduler.*step)(scheduler.faults_[id - 1]);
+  };
+  host_.set_timer(at, {run, this, fault.id, kind});
+}
+
+// Draws from the fault's own stream. The result is positive, so that time always advances.
+Duration FaultScheduler::draw(const ResolvedFault& fault, const model::Distribution& distribution) {
+  return std::max(distribution.draw(timings_[fault.id - 1].random.next()), Duration(1));
+}
+
+void FaultScheduler::start(Instant origin, std::uint64_t seed,
+                           const std::vector<std::size_t>& omitted) {
+  omitted_ = omitted;
+  std::ranges::sort(omitted_);
+  active_.clear();
+  recorder_.reset();
+  sim::Random random(seed, sim::Purpose::faults);
+  for (const ResolvedFault& fault : faults_) {
+    const model::Trigger& when = fault.when;
+    timings_[fault.id - 1] = {sim::Random(seed, sim::Purpose::fault_timing, fault.id)};
+    if (!when.at) continue;
+    Instant at = origin + *when.at;
+    if (when.probability_ppm) {
+      // Always draw both numbers, so that this fault's outcome does not shift later draws.
+      const bool fires = random.chance(*when.probability_ppm);
+      const auto window = static_cast<std::uint64_t>(std::max(when.within, Duration(1)).count());
+      at += Duration(static_cast<std::int64_t>(random.below(window)));
+      if (!fires) continue;
+    }
+    if (!is_enabled(fault)) continue;
+    if (when.every) {
+      schedule<&FaultScheduler::recur>(fault, at + draw(fault, *when.every), kRecurrenceAction);
+      continue;
+    }
+    host_.fault_scheduled();
+    schedule<&FaultScheduler::fire>(fault, at);
+  }
+}
+
+Triggered FaultScheduler::on_failpoint(history::ActorId client, Failpoint point, std::uint64_t nth,
+                                       Instant at) {
+  Triggered triggered;
+  for (const std::size_t id : at_failpoints_) {
+    const ResolvedFault& fault = faults_[id - 1];
+    const auto& on = fault.when.on;
+    if (!on || on->point != point || on->nth != nth) continue;
+    if (on->client != names_.actors[client] || !is_enabled(fault)) continue;
+    history::Event hit{.kind = Kind::failpoint_hit, .actor = client};
+    host_.record(hit.set_failpoint(static_cast<std::int64_t>(point)).set_hit_count(nth), at, {});
+    host_.fault_scheduled();
+    if (fault.is_self_injected()) {
+      (fault.is<Crash>() ? triggered.crashes_client : triggered.pauses_client) = true;
+      recorder_.fired(fault, {.at = at});
+      if (fault.is<Crash>()) active_.remove_pauses(fault.target);
+      active_.add(fault);
+      injector_.await_self_injection(fault, at);
+      schedule_recovery(fault, at);
+      continue;
+    }
+    triggered.other_faults = true;
+    // A delay, or a pause of one of this client's threads, must apply to its very next request.
+    const bool urgent =
+        fault.is<model::Delay>() || (fault.is<Pause>() && fault.target_client == client);
+    if (urgent && fault.when.after == Duration::zero()) {
+      fire(fault);
+    } else {
+      schedule<&FaultScheduler::fire>(fault, at + fault.when.after);
+    }
+  }
+  return triggered;
+}
+
+void FaultScheduler::fire(const ResolvedFault& fault) {
+  if (fault.on_leader) {
+    ResolvedFault& resolved = faults_[fault.id - 1];
+    resolved.target = host_.leader();
+    resolved.target_node = static_cast<history::NodeId>(names_.nodes.find(resolved.target));
+  }
+  const Instant now = host_.now();
+  recorder_.fired(fault, {.at = now});
+  if (fault.target_client != 0 && host_.has_finished(fault.target_client)) {
+    return host_.fault_completed();
+  }
+  const Injection result = inject(fault);
+  if (result.outcome == Outcome::no_effect) host_.log(fault, "no effect: " + result.note);
+  schedule_recovery(fault, now);
+}
+
+void FaultScheduler::recur(const ResolvedFault& fault) {
+  const auto has_finished = [this](history::ActorId client) { return host_.has_finished(client); };
+  const auto& clients = names_.setup.clients;
+  if (!clients.empty() && std::ranges::all_of(clients, has_finished)) return;
+  const Instant now = host_.now();
+  schedule<&FaultScheduler::recur>(fault, now + draw(fault, *fault.when.every), kRecurrenceAction);
+  if (timings_[fault.id - 1].awaits_recovery) return;
+  active_.remove(fault);  // Clock steps and dropped replies are never healed.
+  host_.fault_scheduled();
+  fire(fault);
+}
+
+Injection FaultScheduler::inject_now(const FaultSpec& spec, std::string label) {
+  const Support support = injector_.supports(spec);
+  if (!support) return {Outcome::no_effect, support.reason};
+  ResolvedFault& fault = add(spec);
+  fault.when = {};
+  fault.random_duration = nullptr;
+  fault.label = std::move(label);
+  const Instant now = host_.now();
+  recorder_.fired(fault, {.at = now});
+  Injection result = inject(fault);
+  if (result.outcome == Outcome::no_effect) return result;
+  host_.fault_scheduled();
+  schedule_recovery(fault, now);
+  return result;
+}
+
+Injection FaultScheduler::inject(const ResolvedFault& fault) {
+  if (kind_of(fault).needs_running_target && !injector_.is_running(fault)) {
+    return {Outcome::no_effect, fault.target + " is not running"};
+  }
+  // A pause ends with its process, and must not affect the next incarnation.
+  if (fault.is<Crash, Restart>()) active_.remove_pauses(fault.target);
+  if (fault.is<Restart>() && injector_.is_running(fault)) {
+    injector_.inject(implied_by(fault, Crash{}));
+  }
+  active_.add(fault);
+  Injection result = injector_.inject(fault);
+  if (result.outcome == Outcome::verified) recorder_.verified(fault.number, result.note);
+  if (result.outcome != Outcome::no_effect) host_.log(fault, {});
+  if (result.outcome == Outcome::no_effect || is_instantaneous(fault)) active_.remove(fault);
+  return result;
+}
+
+void FaultScheduler::schedule_recovery(const ResolvedFault& fault, Instant fired_at) {
+  auto duration = fault.is<Crash>() ? fault.restart_after() : fault.duration;
+  if (!duration) return host_.fault_completed();
+  if (fault.random_duration) duration = draw(fault, *fault.random_duration);
+  timings_[fault.id - 1].awaits_recovery = true;
+  if (fault.is<Crash>()) {
+    schedule<&FaultScheduler::restart_after_crash>(fault, fired_at + *duration);
+  } else {
+    schedule<&FaultScheduler::expire>(fault, fired_at + *duration);
+  }
+}
+
+void FaultScheduler::restart_after_crash(const ResolvedFault& fault) {
+  timings_[fault.id - 1].awaits_recovery = false;
+  if (injector_.is_running(fault)) {
+    host_.log(fault, "restart skipped: already running");
+  } else {
+    injector_.inject(implied_by(fault, Restart{std::get<Crash>(fault.effect).persistence}));
+    host_.log(fault, "restarted");
+  }
+  host_.fault_completed();
+}
+
+void FaultScheduler::expire(const ResolvedFault& fault) {
+  timings_[fault.id - 1].awaits_recovery = false;
+  injector_.verify(fault);
+  heal(fault);
+  recorder_.expired(fault);
+  host_.log(fault, "ended");
+  host_.fault_completed();
+}
+
+void FaultScheduler::heal(const ResolvedFault& fault) {
+  if (!active_.remove(fault) || active_.has_other_pause(fault)) return;
+  injector_.heal(fault);
+  // New messages queue behind those that are already delayed, so the symptom outlasts the fault.
+  if (kind_of(fault).symptom == model::Symptom::slow_replies) {
+    schedule<&FaultScheduler::drained>(fault, host_.now() + *magnitude(fault.effect));
+  }
+}
+
+std::size_t FaultScheduler::heal_if(const std::function<bool(const ResolvedFault&)>& matches) {
+  std::vector<const ResolvedFault*> matching = active_.all();
+  std::erase_if(matching, [&](const ResolvedFault* fault) { return !matches(*fault); });
+  for (const ResolvedFault* fault : matching) heal(*fault);
+  return matching.size();
+}
+
+void FaultScheduler::finish() {
+  for (const ResolvedFault& fault : faults_) injector_.verify(fault);
+}
+
+}  // namespace holdfast::faults

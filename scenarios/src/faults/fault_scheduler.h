@@ -1,0 +1,80 @@
+// FaultScheduler decides when faults are injected and healed, tracks those that overlap, and
+// records them in the history. Simulated runs, live runs and `holdfast serve` all use it, each with
+// its own FaultInjector. scenarios/docs/faults.md describes the rules.
+#pragma once
+
+#include <cstdint>
+#include <deque>
+#include <functional>
+#include <string>
+#include <vector>
+
+#include "scenarios/src/faults/fault_injector.h"
+#include "scenarios/src/faults/fault_recorder.h"
+#include "sim/core/random.h"
+
+namespace holdfast::faults {
+
+// The faults that one failpoint hit triggered.
+struct Triggered {
+  bool pauses_client = false;   // The client must pause itself.
+  bool crashes_client = false;  // The client must kill itself.
+  bool other_faults = false;    // The scheduler has injected or scheduled other faults.
+};
+
+class FaultScheduler {
+ public:
+  // `names` supplies the ids of clients and nodes. All arguments must outlive the scheduler.
+  FaultScheduler(const model::Scenario& scenario, const history::History& names,
+                 FaultInjector& injector, FaultHost& host);
+  FaultScheduler(const FaultScheduler&) = delete;
+  FaultScheduler& operator=(const FaultScheduler&) = delete;
+
+  // Starts a run and schedules the timed faults relative to `origin`. Skips unsupported faults and
+  // the indices (from 0) in `omitted`. Skipping a fault does not change the others' random draws.
+  void start(Instant origin, std::uint64_t seed, const std::vector<std::size_t>& omitted = {});
+  // Fires the faults that wait for the client's `nth` hit of `point`, which happened at `at`.
+  Triggered on_failpoint(history::ActorId client, Failpoint point, std::uint64_t nth, Instant at);
+  // Lets the injector verify the remaining faults at the end of the run.
+  void finish();
+
+  // Injects an additional fault, ignoring its trigger. An unsupported fault has no effect.
+  Injection inject_now(const model::FaultSpec& spec, std::string label);
+  // Heals the matching active faults early, and returns how many there were.
+  std::size_t heal_if(const std::function<bool(const ResolvedFault&)>& matches);
+  const ActiveFaults& active() const { return active_; }
+
+ private:
+  ResolvedFault& add(const model::FaultSpec& spec);
+  bool is_enabled(const ResolvedFault& fault) const;
+  template <void (FaultScheduler::*step)(const ResolvedFault&)>
+  void schedule(const ResolvedFault& fault, Instant at, std::uint32_t kind = kFaultAction);
+  Duration draw(const ResolvedFault& fault, const model::Distribution& distribution);
+  void schedule_recovery(const ResolvedFault& fault, Instant fired_at);
+  Injection inject(const ResolvedFault& fault);
+  void heal(const ResolvedFault& fault);
+
+  // Timer callbacks.
+  void fire(const ResolvedFault& fault);
+  void recur(const ResolvedFault& fault);
+  void expire(const ResolvedFault& fault);
+  void restart_after_crash(const ResolvedFault& fault);
+  void drained(const ResolvedFault& fault) { recorder_.ended(fault); }
+
+  const model::Scenario& scenario_;
+  const history::History& names_;
+  FaultInjector& injector_;
+  FaultHost& host_;
+  ActiveFaults active_;
+  FaultRecorder recorder_;
+  std::deque<ResolvedFault> faults_;        // Indexed by id - 1. A deque keeps addresses stable.
+  std::vector<std::size_t> at_failpoints_;  // The ids of the faults that a failpoint triggers.
+  struct Timing {
+    sim::Random random = {};
+    bool awaits_recovery = false;  // The latest occurrence has not ended yet.
+  };
+  std::vector<Timing> timings_;  // Parallel to faults_.
+  std::vector<std::size_t> omitted_;
+};
+
+}  // namespace holdfast::faults

@@ -1,0 +1,47 @@
+#include "scenarios/src/model/catalogue_files.h"
+
+#include <algorithm>
+#include <filesystem>
+#include <nlohmann/json.hpp>
+#include <system_error>
+
+#include "scenarios/src/model/file_text.h"
+
+namespace holdfast::model {
+namespace {
+
+bool is_protocol_or_report(const std::string& file) {
+  const auto json = nlohmann::json::parse(read_text_file(file).value_or(""), nullptr,
+                                          /*allow_exceptions=*/false, /*ignore_comments=*/true);
+  return !json.contains("holdfast") &&
+         (json.contains("holdfast-protocol") || json.contains("holdfast_report") ||
+          json.contains("holdfast_shard"));
+}
+
+}  // namespace
+
+std::vector<std::string> catalogue_files(const std::string& folder) {
+  namespace fs = std::filesystem;
+  std::vector<std::string> files;
+  std::error_code error;
+  fs::recursive_directory_iterator it(folder, fs::directory_options::skip_permission_denied, error);
+  for (; !error && it != fs::recursive_directory_iterator(); it.increment(error)) {
+    const fs::path& path = it->path();
+    if (path.filename().string().starts_with('.')) {
+      it.disable_recursion_pending();
+    } else if (path.extension() == ".json" && is_file(path) && !is_protocol_or_report(path)) {
+      files.push_back(path);
+    }
+  }
+  std::sort(files.begin(), files.end());
+  return files;
+}
+
+std::optional<std::string> find_in_catalogue(const std::string& folder, std::string_view name) {
+  for (const std::string& file : catalogue_files(folder)) {
+    if (stem(file) == name) return file;
+  }
+  return std::nullopt;
+}
+
+}  // namespace holdfast::model

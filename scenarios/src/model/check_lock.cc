@@ -1,0 +1,157 @@
+// Validates combinations of lock options.
+#include <algorithm>
+
+#include <holdfast/lock.h>
+
+#include "scenarios/src/model/duration.h"
+#include "scenarios/src/model/read.h"
+#include "scenarios/src/model/scale.h"
+
+namespace holdfast::model {
+namespace {
+
+using Algorithm = LockSpec::Algorithm;
+
+constexpr Duration kShortestTtl = std::chrono::milliseconds(10);
+constexpr Duration kLongestTtl = std::chrono::hours(365 * 24);
+
+struct LockCheck {
+  Fields& fields;
+  const Scenario& scenario;
+  const LockSpec& lock = scenario.lock;
+
+  void run() {
+    check_ttl();
+    check_nodes();
+    if (lock.driver) return;  // The driver validates the rest.
+    if (lock.algorithm == Algorithm::protocol) {
+      check_protocol();
+    } else {
+      check_replicas();
+      check_watchdog();
+    }
+    check_ranges();
+    check_guarded();
+  }
+
+  void check_ttl() {
+    const Duration ttl = lock.options.ttl;
+    if (ttl < kShortestTtl || ttl > kLongestTtl) {
+      fields.error("ttl", "\"ttl\" must be from 10ms to 365 days, not {}", duration_literal(ttl));
+    }
+  }
+
+  void check_nodes() {
+    const std::size_t count = lock.nodes.size();
+    const bool quorum =
+        lock.algorithm == Algorithm::redlock || (lock.protocol && lock.protocol->quorum);
+    if (count == 0) {
+      // The default is all masters, so an earlier error in "servers" may be the real cause.
+      if (fields.has("nodes") || fields.errors().empty())
+        fields.error("nodes", "the lock has no nodes; list at least one master in \"nodes\"");
+    } else if (count == 1 && lock.algorithm == Algorithm::redlock) {
+      fields.error("nodes",
+                   "algorithm \"redlock\" needs more than one node; list three or five independent "
+                   "servers, or use algorithm \"single\"");
+    } else if (count > 1 && !quorum && !lock.driver) {
+      const std::string what = lock.algorithm == Algorithm::protocol
+                                   ? "a protocol without \"quorum\""
+                                   : "algorithm \"single\"";
+      fields.error("nodes", "{} needs exactly one node, but \"nodes\" {} {}", what,
+                   fields.has("nodes") ? "has" : "defaults to all masters and has", count);
+    }
+  }
+
+  void check_protocol() {
+    for (const std::string_view key :
+         {"drift_ppm", "drift_fixed", "min_validity", "replicas", "confirm_renewals", "fencing",
+          "max_hold", "durable_nodes", "longest_ttl", "wake", "unavailable_timeout",
+          "cleanup_budget"}) {
+      if (!fields.has(key)) continue;
+      fields.error(key, "\"{}\" is not supported with \"protocol\"; remove one of them", key);
+    }
+    if (lock.options.repair.value_or(false)) {
+      fields.error("repair", "\"repair\" is not supported with \"protocol\"; remove one of them");
+    }
+    check_whole_seconds();
+  }
+
+  // Rejects a fractional TTL that "$lease_s" could not represent.
+  void check_whole_seconds() {
+    if (!lock.protocol || !counts_in_seconds(*lock.protocol)) return;
+    if (lock.options.ttl % std::chrono::seconds(1) != Duration::zero()) {
+      fields.error("ttl", "protocol \"{}\" uses $lease_s, so \"ttl\" must be whole seconds, not {}",
+                   lock.protocol->name, duration_literal(lock.options.ttl));
+    }
+  }
+
+  void check_replicas() {
+    const int wanted = lock.options.replicas;
+    if (lock.algorithm == Algorithm::redlock) {
+      for (const std::string_view key : {"replicas", "confirm_renewals"}) {
+        if (!fields.has(key) || (key == "replicas" && wanted == 0)) continue;
+        fields.error(
+            key, "\"{}\" is not supported by algorithm \"redlock\"; remove it or use \"single\"",
+            key);
+      }
+      return;
+    }
+    if (fields.has("confirm_renewals") && wanted == 0) {
+      fields.error("confirm_renewals", "\"confirm_renewals\" requires \"replicas\"");
+    }
+    if (wanted == 0 || lock.nodes.size() != 1) return;
+    const auto available =
+        std::ranges::count(scenario.servers, lock.nodes.front(), &ServerSpec::replica_of);
+    if (wanted > available) {
+      fields.error("replicas",
+                   "\"replicas\" is {}, but \"{}\" has only {}; lower it or add replicas", wanted,
+                   lock.nodes.front(), available);
+    }
+  }
+
+  void check_watchdog() {
+    if (lock.options.watchdog) return;
+    for (const std::string_view key : {"max_hold", "confirm_renewals"}) {
+      if (!fields.has(key)) continue;
+      fields.error(key, "\"{}\" requires \"watchdog\": true", key);
+    }
+  }
+
+  void check_ranges() {
+    LockOptions options = lock.options;
+    if (lock.protocol) options.request_timeout.reset();  // Other libraries may wait past the TTL.
+    if (options.max_hold && *options.max_hold < options.min_hold) {
+      fields.error("min_hold", "\"min_hold\" ({}) must not exceed \"max_hold\" ({})",
+                   duration_literal(options.min_hold), duration_literal(*options.max_hold));
+    }
+    // The lock library validates the rest, so that its rules are not duplicated here.
+    if (fields.errors().empty() && !lock.nodes.empty()) {
+      const std::string reason = validate_options("key", options, lock.nodes.size());
+      // The message starts with the name of the offending option.
+      if (!reason.empty()) fields.error(reason.substr(0, reason.find(' ')), reason);
+    }
+    if (fields.errors().empty() && fields.has("longest_ttl") &&
+        options.durable_nodes.value_or(lock.nodes.size() == 1)) {
+      fields.error("longest_ttl", "\"longest_ttl\" requires \"durable_nodes\": false");
+    }
+  }
+
+  void check_guarded() {
+    if (lock.options.fencing) return;
+    for (const GuardedSpec& resource : scenario.guarded) {
+      if (!resource.fencing) continue;
+      const char* const fix = lock.protocol
+                                  ? "protocols cannot, so remove \"fencing\" from the resource"
+                                  : "set \"fencing\": true in \"lock\"";
+      fields.errors().add(resource.origin,
+                          "\"{}\" checks fencing tokens, but the lock does not issue them; {}",
+                          resource.name, fix);
+    }
+  }
+};
+
+}  // namespace
+
+void check_lock_options(Fields& lock, const Scenario& scenario) { LockCheck{lock, scenario}.run(); }
+
+}  // namespace holdfast::model

@@ -1,0 +1,51 @@
+// Probability distributions of durations. A draw gives the same result on every platform.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "scenarios/src/model/duration.h"
+#include "scenarios/src/model/fields.h"
+
+namespace holdfast::model {
+
+struct Distribution {
+  enum class Kind : std::uint8_t { uniform, exponential, lognormal, samples };
+  Kind kind = Kind::samples;
+  // By kind: the two bounds, the mean, the median, or the sorted samples.
+  std::vector<Duration> values = {};
+  double sigma = 0;             // The standard deviation of a log-normal duration's logarithm.
+  Duration max = kMaxDuration;  // Longer draws are cut to this.
+  double scale = 1;             // Multiplies each draw. Set by --scale.
+  std::string json = {};        // The definition, as a scenario file accepts it.
+  Origin origin = {};
+
+  struct Percentile {
+    double fraction = 0;
+    Duration value{};
+  };
+  // Becomes the log-normal distribution with these two positive, increasing percentiles.
+  void fit_lognormal(Percentile low, Percentile high);
+
+  // Returns the duration below which the fraction `p` of draws lie, for 0 < p < 1.
+  Duration quantile(double p) const;
+  Duration median() const { return quantile(0.5); }
+  // Converts 64 uniformly random bits to a duration.
+  Duration draw(std::uint64_t bits) const;
+  // Returns text such as "2 s", "1 s to 3 s" or "5 s on average".
+  std::string describe() const;
+};
+
+// Reads `key` as a distribution, or as a fixed duration. Returns null if it is absent or invalid.
+RandomDuration read_distribution(Fields& fields, std::string_view key, LowerBound min);
+// Reads `key` into `duration`. If it is a distribution, stores its median and sets `random`.
+void read_random_duration(Fields& fields, std::string_view key, LowerBound min,
+                          std::optional<Duration>& duration, RandomDuration& random);
+// Replaces each "samples": "FILE" in `value` by the lines of that file, which is relative to the
+// scenario's file. Adds the path to Scenario::included_files.
+void include_sample_files(Value& value, Scenario& scenario, Errors& errors);
+
+}  // namespace holdfast::model

@@ -1,0 +1,92 @@
+#include "scenarios/src/model/duration.h"
+
+#include <algorithm>
+#include <array>
+#include <cstdint>
+
+namespace holdfast::model {
+namespace {
+
+struct Unit {
+  std::string_view name;
+  std::int64_t nanos;
+};
+constexpr std::array<Unit, 6> kUnits{{{"h", 3'600'000'000'000},
+                                      {"m", 60'000'000'000},
+                                      {"s", 1'000'000'000},
+                                      {"ms", 1'000'000},
+                                      {"us", 1'000},
+                                      {"ns", 1}}};
+
+// Removes the leading digits from `text` and returns them.
+std::string_view take_digits(std::string_view& text) {
+  const std::string_view digits = text.substr(0, text.find_first_not_of("0123456789"));
+  text.remove_prefix(digits.size());
+  return digits;
+}
+
+std::string with_unit(Duration duration, std::string_view gap) {
+  const std::int64_t nanos = duration.count();
+  const std::int64_t size = nanos < 0 ? -nanos : nanos;
+  // Skip hours and minutes, because reports use seconds.
+  constexpr std::size_t kFirst = 2;
+  std::size_t chosen = kUnits.size() - 1;
+  for (std::size_t i = kFirst; i < kUnits.size(); ++i) {
+    const std::int64_t thousandth = kUnits[i].nanos / 1000;
+    if (size >= kUnits[i].nanos && (thousandth == 0 || size % thousandth == 0)) {
+      chosen = i;
+      break;
+    }
+  }
+  if (size == 0) chosen = kFirst;
+  const Unit& unit = kUnits[chosen];
+  std::string text = (nanos < 0 ? "-" : "") + std::to_string(size / unit.nanos);
+  if (const std::int64_t rest = size % unit.nanos; rest != 0) {
+    std::string decimals = std::to_string(1000 + rest / (unit.nanos / 1000)).substr(1);
+    while (decimals.back() == '0') decimals.pop_back();
+    text += '.' + decimals;
+  }
+  return text.append(gap).append(unit.name);
+}
+
+// Returns the absolute value of a duration. The result is inexact above kMaxDuration.
+std::optional<Duration> parse_magnitude(std::string_view text) {
+  if (text.starts_with('-') || text.starts_with('+')) text.remove_prefix(1);
+  const std::string_view whole = take_digits(text);
+  std::string_view decimals;
+  if (!whole.empty() && text.starts_with('.')) {
+    text.remove_prefix(1);
+    decimals = take_digits(text);
+    if (decimals.empty()) return std::nullopt;
+  }
+  const auto unit = std::ranges::find(kUnits, text, &Unit::name);
+  if (whole.empty() || unit == kUnits.end()) return std::nullopt;
+
+  const auto units = parse_number<std::int64_t>(whole);
+  if (!units || *units > kMaxDuration.count() / unit->nanos) return Duration::max();
+  std::int64_t nanos = *units * unit->nanos;
+  std::int64_t place = unit->nanos;
+  for (const char digit : decimals) {
+    // Reject digits that are finer than one nanosecond.
+    if (place % 10 != 0) return std::nullopt;
+    place /= 10;
+    nanos += (digit - '0') * place;
+  }
+  return Duration(nanos);
+}
+
+}  // namespace
+
+std::optional<Duration> parse_duration(std::string_view text) {
+  const auto length = parse_magnitude(text);
+  if (!length || *length > kMaxDuration) return std::nullopt;
+  return text.starts_with('-') ? -*length : *length;
+}
+
+bool is_too_long(std::string_view text) { return parse_magnitude(text) > kMaxDuration; }
+
+std::string display_duration(Duration duration) { return with_unit(duration, " "); }
+
+std::string duration_literal(Duration duration) { return with_unit(duration, ""); }
+
+}  // namespace holdfast::model

@@ -1,0 +1,443 @@
+// Everything that the format knows about each fault kind: its syntax, validation and description.
+#include "scenarios/src/model/fault_kinds.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <array>
+#include <chrono>
+#include <cstdlib>
+#include <ratio>
+
+#include <holdfast/detail/assert.h>
+
+#include "scenarios/src/model/distribution.h"
+#include "scenarios/src/model/duration.h"
+#include "scenarios/src/model/read.h"
+#include "scenarios/src/model/trigger.h"
+
+namespace holdfast::model {
+namespace {
+
+constexpr bool kNeedsRunningTarget = true;
+constexpr bool kZeroHeals = true;
+
+// `definition` names the object in scenario.schema.json, and `noun` names it in errors.
+ObjectKeys fault_keys(std::string_view definition, std::string_view noun,
+                      std::vector<std::string_view> own) {
+  own.insert(own.end(), {"at", "on", "after", "probability", "within", "every"});
+  return {definition, noun, own, {own.front()}};
+}
+
+// clang-format off
+const std::array<FaultKind, std::variant_size_v<Fault>> kFaultKinds = std::to_array<FaultKind>({
+    {Pause{}, FaultTarget::process, Symptom::paused,
+     fault_keys("fault_pause", "a pause fault", {"pause", "thread", "for"}),
+     {{"pause n1 [for 5s]", "stop the process, like SIGSTOP"}}, kNeedsRunningTarget},
+    {Crash{}, FaultTarget::process, Symptom::crashed,
+     fault_keys("fault_crash", "a crash fault",
+                {"crash", "power_loss", "restart_after", "persistence"}),
+     {{"crash n1 [power-loss] [restart-after 2s]", "kill the process"}}, kNeedsRunningTarget},
+    {Restart{}, FaultTarget::node, Symptom::started,
+     fault_keys("fault_restart", "a restart fault", {"restart", "persistence", "replica_of"}),
+     {{"restart n1 [persistence aof_always] [replica-of n2]", "start or restart the process"}}},
+    {ClockChange{}, FaultTarget::process, Symptom::clock_changed,
+     fault_keys("fault_clock", "a clock fault",
+                {"clock", "step", "slew", "rate_ppm", "freeze", "for"}),
+     {{"clock n1 +10s [for 5s]", "make the wall clock jump", "step"},
+      {"rate n1 1.25 [for 5s]", "multiply the wall clock's speed", "rate_ppm"},
+      {"freeze-clock n1 [for 5s]", "stop the wall clock; 0 heals", "", kZeroHeals,
+       R"({"freeze": true})"}}},
+    {Partition{}, FaultTarget::link, Symptom::partitioned,
+     fault_keys("fault_partition", "a partition fault", {"partition", "direction", "mode", "for"}),
+     {{"partition n1 -> n1r [for 5s]", "disconnect two nodes", "", false, R"({"mode": "refuse"})"},
+      {"partition n1 [to-server|to-client] [for 5s]", "buffer all client traffic"},
+      {"refuse n1 [for 5s]", "reset and refuse clients", "", false, R"({"mode": "refuse"})"},
+      {"hold n1r [for 5s]", "buffer this replica's replication stream"}}},
+    {Reset{}, FaultTarget::link, Symptom::disconnected,
+     fault_keys("fault_reset", "a reset fault", {"reset"}),
+     {{"reset n1", "reset all client connections"}}},
+    {Delay{}, FaultTarget::link, Symptom::slow_replies,
+     fault_keys("fault_delay", "a delay fault", {"delay", "by", "direction", "for"}),
+     {{"delay n1 50ms [to-server|to-client] [for 5s]", "add latency; 0 heals", "by", kZeroHeals}}},
+    {DropReply{}, FaultTarget::link, Symptom::failed_replies,
+     fault_keys("fault_drop_reply", "a drop_reply fault", {"drop_reply", "count", "reset"}),
+     {{"drop-replies n1 [3] [reset]", "execute commands but drop replies", "count", kZeroHeals}}},
+    {Promote{}, FaultTarget::server, Symptom::promoted,
+     fault_keys("fault_promote", "a promote fault", {"promote", "old_master_returns_after"}),
+     {{"promote n1r", "make it the master and route clients to it"}}, kNeedsRunningTarget},
+    {Evict{}, FaultTarget::server, Symptom::none,
+     fault_keys("fault_evict", "an evict fault", {"evict", "key"}),
+     {{"evict n1 KEY", "evict a key, as maxmemory does", "key"}}, kNeedsRunningTarget},
+    {Flush{}, FaultTarget::server, Symptom::none,
+     fault_keys("fault_flush", "a flush fault", {"flush"}),
+     {{"flush n1", "delete all keys, like FLUSHALL"}}, kNeedsRunningTarget},
+    {ErrorReply{}, FaultTarget::server, Symptom::failed_replies,
+     fault_keys("fault_error", "an error fault", {"error", "text", "writes_only", "client", "for"}),
+     {{R"(error n1 "OOM command not allowed" [writes] [for 5s])",
+       R"(reply with this error; "" heals)", "text", kZeroHeals}}},
+    {SlowFsync{}, FaultTarget::server, Symptom::slow_replies,
+     fault_keys("fault_slow_fsync", "a slow_fsync fault", {"slow_fsync", "by", "for"}),
+     {{"slow-fsync n1 2s [for 5s]", "set the duration of each fsync; 0 heals", "by", kZeroHeals}}},
+    {Failover{}, FaultTarget::node, Symptom::promoted,
+     fault_keys("fault_failover", "a failover fault", {"failover", "mode", "master"}),
+     {{"manual-failover n1r [mode force] [master n1]", "send CLUSTER or SENTINEL FAILOVER"}},
+     kNeedsRunningTarget},
+    {MigrateSlot{}, FaultTarget::server, Symptom::failed_replies,
+     fault_keys("fault_migrate_to", "a migrate_to fault", {"migrate_to", "key", "for"}),
+     {{"migrate-to n1 KEY [for 5s]", "move the key's cluster slot to this master", "key"}},
+     kNeedsRunningTarget},
+});
+// clang-format on
+
+constexpr std::int64_t kMaxDroppedReplies = 1'000'000;
+constexpr std::int64_t kDefaultSlewPpm = 83'333;  // chronyd's default maxslewrate.
+constexpr Duration kMaxSlew = std::chrono::hours(1);
+
+// Reads and validates the keys that are specific to each kind.
+struct FaultOptionReader {
+  FaultSpec& fault;
+  Fields& fields;
+  const Scenario& scenario;
+  bool from_file;
+  const ServerSpec* server = find_server(scenario, fault.target);
+  bool on_guarded = server == &scenario.guarded_server;
+  bool on_other_process = server == nullptr && !fault.target.empty();
+
+  void require(std::string_view key) {
+    if (fields.has(key)) return;
+    fields.error(key, "\"{}\" requires the key \"{}\"", kind_of(fault).name(), key);
+  }
+  void reject_if(bool invalid, std::string_view key, std::string_view reason) {
+    if (invalid && fields.has(key)) fields.error(key, "\"{}\" {}", key, reason);
+  }
+  void read_persistence(std::optional<Persistence>& persistence, bool power_loss) {
+    fields.read("persistence", persistence, kPersistenceNames);
+    reject_if(on_other_process, "persistence", "applies only to Redis servers");
+    const bool loses_data = power_loss || (persistence && persistence != Persistence::aof_always);
+    for (const GuardedSpec& resource : scenario.guarded) {
+      reject_if(on_guarded && loses_data && !resource.checked_by.empty(), kind_of(fault).name(),
+                fmt::format("would lose the data that \"checked_by\" of \"{}\" needs; remove "
+                            "\"power_loss\" and \"persistence\"",
+                            resource.name));
+    }
+  }
+
+  void operator()(OneOf<Reset, Flush> auto&) {}
+
+  void operator()(Pause& pause) {
+    fields.read("thread", pause.thread, kThreadRoleNames);
+    reject_if(server != nullptr || is_sentinel(scenario, fault.target), "thread",
+              "applies only to clients");
+  }
+
+  void operator()(Crash& crash) {
+    fields.read("power_loss", crash.power_loss);
+    read_random_duration(fields, "restart_after", LowerBound::zero, crash.restart_after,
+                         fault.random_duration);
+    reject_if(!crash.restart_after, "every", "needs a process that returns; add \"restart_after\"");
+    read_persistence(crash.persistence, crash.power_loss);
+    reject_if(on_other_process, "power_loss", "applies only to Redis servers");
+    reject_if(!crash.restart_after, "persistence", "applies to the restart; add \"restart_after\"");
+  }
+
+  void operator()(Restart& restart) {
+    read_persistence(restart.persistence, false);
+    fields.read("replica_of", restart.replica_of);
+    if (restart.replica_of.empty()) return;
+    check_known(restart.replica_of, server_names(scenario), "server", fields.origin("replica_of"),
+                fields.errors());
+    reject_if(restart.replica_of == fault.target, "replica_of", "must name a different server");
+    reject_if(on_other_process || on_guarded, "replica_of",
+              "applies only to nodes listed in \"servers\"");
+    reject_if(scenario.cluster.has_value(), "replica_of",
+              "is not supported in Redis Cluster, where nodes remember their master; remove it");
+  }
+
+  void operator()(ClockChange& clock) {
+    reject_if(on_guarded, "clock", "has no effect on the guarded resources' server");
+    bool freeze = true;
+    fields.read("freeze", freeze);
+    fields.read("step", clock.step, LowerBound::any);
+    fields.read("rate_ppm", clock.rate_ppm, kMinRatePpm, kMaxRatePpm);
+    const bool has_rate = fields.has("rate_ppm") || fields.has("slew");
+    if (int{fields.has("step")} + int{fields.has("freeze")} + int{has_rate} != 1) {
+      return fields.errors().add(
+          fault.origin,
+          "a clock fault needs exactly one of \"step\", \"slew\", \"rate_ppm\" and \"freeze\"");
+    }
+    reject_if(!freeze, "freeze", "must be true; use \"for\" to end the freeze");
+    reject_if(from_file && fields.has("step"), "for",
+              "cannot be combined with \"step\"; add a second fault to step the clock back");
+    if (fields.has("freeze")) clock.mode = ClockChange::Mode::freeze;
+    if (has_rate) clock.mode = ClockChange::Mode::drift;
+    if (fields.has("slew")) read_slew(clock);
+  }
+  // Converts a slew to a rate that lasts until the clock has gained or lost the given amount.
+  void read_slew(ClockChange& clock) {
+    Duration amount{};
+    fields.read("slew", amount, LowerBound::any);
+    const std::int64_t rate = fields.has("rate_ppm") ? clock.rate_ppm : kDefaultSlewPpm;
+    const bool bad_amount = amount == Duration::zero() || std::chrono::abs(amount) > kMaxSlew;
+    const bool bad_rate = rate <= 0 || rate > -kMinRatePpm;
+    reject_if(true, "for", "cannot be combined with \"slew\", which ends by itself; remove it");
+    reject_if(bad_amount, "slew", "must be nonzero and between -1h and 1h");
+    reject_if(bad_rate, "rate_ppm", "must be 1 to 999999; the sign of \"slew\" sets the direction");
+    if (bad_amount || bad_rate) return;
+    clock = {.mode = ClockChange::Mode::slew, .rate_ppm = amount < Duration::zero() ? -rate : rate};
+    fault.duration = std::chrono::abs(amount) * 1'000'000 / rate;
+  }
+
+  void operator()(Partition& partition) {
+    fields.read("mode", partition.mode, kPartitionModeNames);
+    fields.read("direction", partition.direction, kDirectionNames);
+    reject_if(partition.mode != PartitionMode::hold && partition.direction != Direction::both,
+              "direction",
+              fmt::format("requires \"mode\": \"hold\"; \"{}\" blocks both directions",
+                          kPartitionModeNames.word(partition.mode)));
+    reject_if(partition.mode == PartitionMode::stall && !is_client(scenario, fault.target), "mode",
+              "can be \"stall\" only on the link of a scenario's client; use \"hold\"");
+    reject_if(server != nullptr, "direction", "is not supported between two servers; remove it");
+  }
+
+  void operator()(Delay& delay) {
+    require("by");
+    fields.read("by", delay.by, LowerBound::above_zero);
+    fields.read("direction", delay.direction, kDirectionNames);
+  }
+
+  void operator()(DropReply& drop) {
+    fields.read("count", drop.count, 1, kMaxDroppedReplies);
+    fields.read("reset", drop.then_reset);
+  }
+
+  void operator()(Promote& promote) {
+    reject_if(true, "every", "cannot repeat a promotion; use \"sentinels\" and a recurring crash");
+    reject_if(from_file && server != nullptr && server->replica_of.empty(), "promote",
+              fmt::format("must name a replica, but \"{}\" is a master", fault.target));
+    reject_if(from_file && scenario.cluster, "promote",
+              "is not supported in Redis Cluster, which elects its masters; use \"failover\", or "
+              "crash the master");
+    fields.read("old_master_returns_after", promote.old_master_returns_after, LowerBound::zero);
+    reject_if(fields.has("probability"), "old_master_returns_after",
+              "cannot be combined with \"probability\"; add a separate restart fault");
+  }
+
+  void operator()(Failover& failover) {
+    fields.read("mode", failover.mode);
+    fields.read("master", failover.master);
+    reject_if(!scenario.cluster, "mode", "applies only to Redis Cluster");
+    reject_if(failover.mode != "force" && failover.mode != "takeover", "mode",
+              "must be \"force\" or \"takeover\"; remove it for a failover that loses no write");
+    reject_if(scenario.cluster.has_value(), "master", "applies only to Sentinel");
+    if (fault.target.empty() || (scenario.cluster && !on_guarded)) return;
+    std::vector<std::string> monitored;
+    for (const ServerSpec& one : scenario.servers) {
+      if (std::ranges::count(one.monitor.sentinels, fault.target) > 0)
+        monitored.push_back(one.name);
+    }
+    reject_if(monitored.empty(), "failover",
+              "must name a Sentinel or a Redis Cluster replica; otherwise use \"promote\"");
+    if (monitored.empty()) return;
+    if (monitored.size() > 1) require("master");
+    if (!fields.has("master")) failover.master = monitored[0];
+    reject_if(std::ranges::count(monitored, failover.master) == 0, "master",
+              fmt::format("must be monitored by {}, like \"{}\"", fault.target, monitored[0]));
+  }
+
+  void operator()(MigrateSlot& migration) {
+    require("key");
+    fields.read("key", migration.key);
+    reject_if(!scenario.cluster, "migrate_to", "applies only to Redis Cluster; add \"cluster\"");
+  }
+
+  void operator()(Evict& evict) {
+    require("key");
+    fields.read("key", evict.key);
+  }
+
+  void operator()(ErrorReply& error) {
+    require("text");
+    fields.read("text", error.text);
+    reject_if(error.text.starts_with('-'), "text", "must not start with '-'; the server adds it");
+    reject_if(
+        from_file && (error.text.starts_with("MOVED ") || error.text.starts_with("ASK ")), "text",
+        "must not be a redirect, which clients would follow; use \"migrate_to\" in a cluster");
+    fields.read("writes_only", error.writes_only);
+    fields.read("client", fault.peer);
+    if (fault.peer.empty()) return;
+    check_known(fault.peer, client_names(scenario), "client", fields.origin("client"),
+                fields.errors());
+  }
+
+  void operator()(SlowFsync& fsync) {
+    require("by");
+    fields.read("by", fsync.by, LowerBound::above_zero);
+  }
+};
+
+// Describes each kind.
+struct FaultDescriber {
+  const std::string& target;
+  const std::string& peer;
+  const RandomDuration& random_duration;
+
+  std::string link(Direction direction) const {
+    if (direction == Direction::to_server) return fmt::format("from {} to {}", target, peer);
+    if (direction == Direction::to_client) return fmt::format("from {} to {}", peer, target);
+    return fmt::format("between {} and {}", target, peer);
+  }
+  static std::string with(std::optional<Persistence> persistence) {
+    if (persistence == Persistence::none) return " without persistence";
+    return persistence ? " with persistence " + kPersistenceNames.word(*persistence) : "";
+  }
+
+  std::string operator()(const Pause& pause) const {
+    if (!pause.thread) return "pause " + target;
+    return fmt::format("pause the {} of {}", kThreadRoleNames.word(*pause.thread), target);
+  }
+  std::string operator()(const Crash& crash) const {
+    std::string text = (crash.power_loss ? "cut the power of " : "crash ") + target;
+    if (!crash.restart_after) return text;
+    return fmt::format(
+        "{} and restart it{} {} later,", text, with(crash.persistence),
+        random_duration ? random_duration->describe() : display_duration(*crash.restart_after));
+  }
+  std::string operator()(const Restart& restart) const {
+    return fmt::format("restart {}{}{}{}", target, with(restart.persistence),
+                       restart.replica_of.empty() ? "" : " as a replica of ", restart.replica_of);
+  }
+  std::string operator()(const ClockChange& clock) const {
+    if (clock.mode == ClockChange::Mode::freeze) return "freeze the clock of " + target;
+    if (clock.mode == ClockChange::Mode::step) {
+      return fmt::format("step the clock of {} {} by {}", target,
+                         clock.step < Duration::zero() ? "back" : "forward",
+                         display_duration(std::chrono::abs(clock.step)));
+    }
+    if (clock.rate_ppm == 0) return fmt::format("let the clock of {} run at normal speed", target);
+    return fmt::format("let the clock of {} run {:.4g} % {}", target,
+                       static_cast<double>(std::abs(clock.rate_ppm)) / 1e4,
+                       clock.rate_ppm < 0 ? "slow" : "fast");
+  }
+  std::string operator()(const Partition& partition) const {
+    if (partition.mode == PartitionMode::stall) {
+      return "stall the open connections " + link(Direction::both);
+    }
+    const bool holds = partition.mode == PartitionMode::hold;
+    return (holds ? "hold back traffic " : "refuse connections ") + link(partition.direction);
+  }
+  std::string operator()(const Reset&) const {
+    return "reset the connections " + link(Direction::both);
+  }
+  std::string operator()(const Delay& delay) const {
+    return fmt::format("delay traffic {} by {}", link(delay.direction), display_duration(delay.by));
+  }
+  std::string operator()(const DropReply& drop) const {
+    return fmt::format("drop the next {} {} and {} the connection",
+                       drop.count == 1 ? "reply" : fmt::format("{} replies", drop.count),
+                       link(Direction::to_client),
+                       drop.then_reset ? "reset" : "all later replies on");
+  }
+  std::string operator()(const Promote&) const { return "promote " + target + " to master"; }
+  std::string operator()(const Failover& failover) const {
+    if (!failover.master.empty())
+      return fmt::format("fail over {} through {}", failover.master, target);
+    return "fail over to " + target + (failover.mode.empty() ? "" : " by " + failover.mode);
+  }
+  std::string operator()(const MigrateSlot& migration) const {
+    return "migrate the slot of " + migration.key + " to " + target;
+  }
+  std::string operator()(const Evict& evict) const {
+    return "evict " + evict.key + " from " + target;
+  }
+  std::string operator()(const Flush&) const { return "flush " + target; }
+  std::string operator()(const ErrorReply& error) const {
+    return fmt::format("let {} reject {}{}{} with \"{}\"", target,
+                       error.writes_only ? "writes" : "all commands", peer.empty() ? "" : " from ",
+                       peer, error.text);
+  }
+  std::string operator()(const SlowFsync& fsync) const {
+    return fmt::format("let each fsync of {} take {}", target, display_duration(fsync.by));
+  }
+};
+
+}  // namespace
+
+std::span<const FaultKind> fault_kinds() { return kFaultKinds; }
+
+const FaultKind& kind_of(const FaultSpec& fault) {
+  const FaultKind& kind = kFaultKinds[fault.effect.index()];
+  HOLDFAST_CHECK(kind.prototype.index() == fault.effect.index());
+  return kind;
+}
+
+void read_fault_options(FaultSpec& fault, Fields& fields, const Scenario& scenario,
+                        FaultSource source) {
+  read_random_duration(fields, "for", LowerBound::above_zero, fault.duration,
+                       fault.random_duration);
+  std::visit(FaultOptionReader{fault, fields, scenario, source == FaultSource::file}, fault.effect);
+  const bool lasts =
+      std::ranges::count(kind_of(fault).object.keys, "for") > 0 && !fields.has("step");
+  if (fields.has("every") && lasts && !fault.duration) {
+    fields.error("every", "\"every\" needs a fault that ends; add \"for\"");
+  }
+}
+
+const Duration* magnitude(const Fault& effect) {
+  using Result = const Duration*;
+  const Overloaded find{
+      [](const ClockChange& clock) { return &clock.step; },
+      [](const OneOf<Delay, SlowFsync> auto& slow) { return &slow.by; },
+      [](const OneOf<Pause, Crash, Restart, Partition, Reset, DropReply, Promote, Evict, Flush,
+                     Failover, MigrateSlot, ErrorReply> auto&) { return Result{}; }};
+  return std::visit(find, effect);
+}
+
+std::string live_limitation(const Scenario& scenario, const FaultSpec& fault) {
+  const bool on_client = is_client(scenario, fault.target);
+  const Overloaded find{
+      [](const Pause& pause) { return pause.thread ? "single-thread pauses" : ""; },
+      [](const Crash& crash) { return crash.power_loss ? "power losses" : ""; },
+      [&](const ClockChange&) { return on_client ? "client clock faults" : ""; },
+      [&](const Promote&) {
+        return scenario.sentinels.empty() ? "" : "promote faults with Sentinels";
+      },
+      [](const ErrorReply&) { return "error faults"; },
+      [](const SlowFsync&) { return "slow_fsync faults"; },
+      [](const OneOf<Restart, Partition, Reset, Delay, DropReply, Evict, Flush, Failover,
+                     MigrateSlot> auto&) { return ""; }};
+  const std::string unsupported = std::visit(find, fault.effect);
+  return unsupported.empty() ? "" : unsupported + " are not supported in live mode";
+}
+
+std::optional<Duration> FaultSpec::restart_after() const {
+  return is<Crash>() ? std::get<Crash>(effect).restart_after : std::nullopt;
+}
+
+bool FaultSpec::freezes_clock() const {
+  return is<ClockChange>() && std::get<ClockChange>(effect).mode == ClockChange::Mode::freeze;
+}
+
+bool FaultSpec::is_self_injected() const {
+  const bool stops_process = is<Crash>() || (is<Pause>() && !std::get<Pause>(effect).thread);
+  return stops_process && when.on && when.on->client == target && when.after == Duration::zero();
+}
+
+std::string FaultSpec::describe() const {
+  std::string text = std::visit(
+      FaultDescriber{group ? group->target : target,
+                     group && !group->peer.empty() ? group->peer : peer, random_duration},
+      effect);
+  if (duration && random_duration) {
+    text += " for " + random_duration->describe();
+  } else if (duration) {
+    // The duration of a slew is computed, so round it: 240 s instead of 240000960.003 us.
+    using Centiseconds = std::chrono::duration<std::int64_t, std::centi>;
+    const bool rounded = is<ClockChange>() && *duration > std::chrono::seconds(1);
+    text += " for " +
+            display_duration(rounded ? std::chrono::round<Centiseconds>(*duration) : *duration);
+  }
+  return text + " " + describe_trigger(when, target);
+}
+
+}  // namespace holdfast::model

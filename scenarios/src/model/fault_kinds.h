@@ -1,0 +1,90 @@
+// The table of fault kinds, and the validator that scenario files and `holdfast fault` share.
+#pragma once
+
+#include <concepts>
+#include <cstdint>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "reports/history/event.h"
+#include "scenarios/src/model/fields.h"
+#include "scenarios/src/model/model.h"
+
+namespace holdfast::model {
+
+// Visitors of Fault list the kinds that they ignore with OneOf, instead of a catch-all overload. A
+// new kind then fails to compile until every visitor handles it.
+template <class Kind, class... Kinds>
+concept OneOf = (std::same_as<Kind, Kinds> || ...);
+template <class... Functions>
+struct Overloaded : Functions... {
+  using Functions::operator()...;
+};
+template <class... Functions>
+Overloaded(Functions...) -> Overloaded<Functions...>;
+
+enum class FaultTarget : std::uint8_t {
+  server,   // One of the scenario's "servers".
+  node,     // Also a Sentinel or the guarded resources' server.
+  process,  // Also a client.
+  link,     // Two connected processes.
+};
+
+using history::Symptom;
+
+// One `holdfast fault` command: VERB NODE [ARGUMENT] [OPTIONS].
+struct CommandForm {
+  // An example that doubles as the grammar. "[power-loss]" is a flag, "[replica-of n2]" is an
+  // option with a value, and "[for 5s]" is the duration. Options are file keys with '-' instead of
+  // '_'.
+  std::string_view usage;
+  std::string_view help;
+  std::string_view argument = {};   // The key that ARGUMENT sets, if any.
+  bool zero_heals = false;          // An ARGUMENT of 0 or "" heals the fault instead.
+  std::string_view implied = "{}";  // Additional keys, as JSON.
+  std::string_view verb() const { return usage.substr(0, usage.find(' ')); }
+};
+
+struct FaultKind {
+  Fault prototype;
+  FaultTarget target;
+  Symptom symptom;
+  ObjectKeys object;  // The first key names the kind, and its value is the target.
+  std::vector<CommandForm> commands;
+  bool needs_running_target = false;  // The fault has no effect while its target is down.
+  std::string_view name() const { return object.keys.front(); }
+};
+
+std::span<const FaultKind> fault_kinds();  // In the order of the Fault variant.
+const FaultKind& kind_of(const FaultSpec& fault);
+
+// Returns the fault's clock step or added latency, or null if it has none. --scale applies to it.
+const Duration* magnitude(const Fault& effect);
+inline Duration* magnitude(Fault& effect) {
+  return const_cast<Duration*>(magnitude(std::as_const(effect)));
+}
+// Returns why a live run cannot inject the fault, or an empty string if it can.
+std::string live_limitation(const Scenario& scenario, const FaultSpec& fault);
+
+// Commands are not checked against the scenario's initial roles, which may have changed.
+enum class FaultSource : std::uint8_t { file, command };
+
+// Read and validate the two parts of a fault, in this order. Both report errors through `fields`.
+FaultSpec read_fault_target(const FaultKind& kind, Fields& fields, const Scenario& scenario,
+                            FaultSource source);
+void read_fault_options(FaultSpec& fault, Fields& fields, const Scenario& scenario,
+                        FaultSource source);
+
+struct FaultCommand {
+  FaultSpec fault = {};
+  bool heals = false;      // Heal the faults of this kind and target instead of injecting one.
+  std::string error = {};  // If not empty, the command is invalid.
+};
+// Parses a non-empty command such as "pause n1 5s". Returns nothing if no kind has its verb.
+std::optional<FaultCommand> parse_fault_command(const Command& command, const Scenario& scenario);
+
+}  // namespace holdfast::model

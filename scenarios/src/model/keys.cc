@@ -1,0 +1,125 @@
+#include "scenarios/src/model/keys.h"
+
+#include "scenarios/src/model/fault_kinds.h"
+
+namespace holdfast::model {
+namespace keys {
+
+const ObjectKeys scenario{
+    "scenario",
+    "a scenario file",
+    {"$schema", "holdfast",      "name",    "description", "source",  "worlds",
+     "backend", "servers",       "cluster", "network",     "guarded", "lock",
+     "clients", "abort_on_loss", "faults",  "requires",    "until",   "negative_controls",
+     "expect",  "min_checked",   "seeds",   "live_scale"},
+    {"holdfast", "name", "description", "servers", "lock", "clients"}};
+const ObjectKeys server{"server",
+                        "a server",
+                        {"version", "persistence", "replica_of", "clock", "sentinels", "quorum",
+                         "down_after", "failover_timeout", "parallel_syncs",
+                         "min_replicas_to_write", "min_replicas_max_lag", "synchronous"},
+                        {}};
+const ObjectKeys cluster{"cluster", "the cluster", {"node_timeout"}, {}};
+const ObjectKeys clock{"clock", "a clock", {"offset", "rate_ppm"}, {}};
+const ObjectKeys network{"network", "the network", {"latency", "replication_lag"}, {}};
+const ObjectKeys distribution{"distribution",
+                              "a distribution",
+                              {"uniform", "exponential", "lognormal", "samples", "max"},
+                              {}};
+const ObjectKeys lognormal{
+    "lognormal", "a log-normal distribution", {"median", "p90", "p95", "p99", "p999", "p9999"}, {}};
+const ObjectKeys latency{"latency", "a latency", {"median", "p99"}, {}};
+const ObjectKeys guarded{"guarded", "a guarded resource", {"fencing", "start", "checked_by"}, {}};
+const ObjectKeys lock{"lock",
+                      "the lock",
+                      {"algorithm",
+                       "protocol",
+                       "driver",
+                       "options",
+                       "nodes",
+                       "ttl",
+                       "watchdog",
+                       "retry",
+                       "retry_jitter",
+                       "request_timeout",
+                       "drift_ppm",
+                       "drift_fixed",
+                       "min_validity",
+                       "replicas",
+                       "confirm_renewals",
+                       "fencing",
+                       "max_hold",
+                       "min_hold",
+                       "wait",
+                       "guards",
+                       "repair",
+                       "durable_nodes",
+                       "longest_ttl",
+                       "wake",
+                       "reentrant",
+                       "unavailable_timeout",
+                       "cleanup_budget"},
+                      {}};
+const ObjectKeys client{"client",
+                        "a client",
+                        {"abort_on_loss", "clock", "count", "distinct_keys", "lock", "steps"},
+                        {"steps"}};
+const ObjectKeys client_lock{
+    "client_lock", "a client's lock", {"driver", "options", "watchdog"}, {"driver"}};
+const ObjectKeys negative_control{
+    "negative_control", "a negative control", {"name", "set", "violates"}, {"name", "violates"}};
+
+const ObjectKeys protocol{"protocol",
+                          "a protocol file",
+                          {"$schema",    "holdfast-protocol",
+                           "name",       "description",
+                           "source",     "lease",
+                           "believes",   "token",
+                           "stored_at",  "quorum",
+                           "sequential", "check_elapsed",
+                           "clock",      "cleanup_tries",
+                           "acquire",    "renew",
+                           "every",      "renew_after_error",
+                           "reconnect",  "release"},
+                          {"holdfast-protocol", "name", "believes", "acquire", "release"}};
+const ObjectKeys command{"command", "a protocol step", {"send", "expect"}, {"send"}};
+const ObjectKeys script{
+    "script", "a protocol step with a script", {"script", "keys", "args", "expect"}, {"script"}};
+
+const std::vector<ObjectKeys> steps{
+    {"step_acquire", "an acquire step", {"acquire", "wait", "ttl", "on_failure"}, {"acquire"}},
+    {"step_release", "a release step", {"release"}, {"release"}},
+    {"step_acquire_all",
+     "an acquire_all step",
+     {"acquire_all", "wait", "on_failure"},
+     {"acquire_all"}},
+    {"step_release_all", "a release_all step", {"release_all"}, {"release_all"}},
+    {"step_extend", "an extend step", {"extend"}, {"extend"}},
+    {"step_write", "a write step", {"write", "value", "add", "if_above"}, {"write"}},
+    {"step_read", "a read step", {"read"}, {"read"}},
+    {"step_work", "a work step", {"work"}, {"work"}},
+    {"step_sleep", "a sleep step", {"sleep"}, {"sleep"}},
+    {"step_check_held", "a check_held step", {"check_held"}, {"check_held"}},
+    {"step_repeat", "a repeat step", {"repeat", "steps"}, {"repeat", "steps"}},
+};
+
+const ObjectKeys on_point{
+    "on_point", "the \"on\" of a fault", {"client", "point", "nth"}, {"client", "point"}};
+
+}  // namespace keys
+
+std::vector<DefinedKeys> all_object_keys() {
+  using namespace keys;
+  std::vector<DefinedKeys> all;
+  for (const ObjectKeys* object :
+       {&scenario, &server, &cluster, &clock, &network, &latency, &guarded, &lock, &client,
+        &client_lock, &negative_control, &on_point, &distribution, &lognormal}) {
+    all.push_back({false, object});
+  }
+  for (const ObjectKeys& step : steps) all.push_back({false, &step});
+  for (const FaultKind& kind : fault_kinds()) all.push_back({false, &kind.object});
+  for (const ObjectKeys* object : {&protocol, &command, &script}) all.push_back({true, object});
+  return all;
+}
+
+}  // namespace holdfast::model

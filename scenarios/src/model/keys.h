@@ -1,0 +1,37 @@
+// The allowed and required keys of each JSON object. A test compares them with the JSON Schemas.
+#pragma once
+
+#include <span>
+#include <string_view>
+#include <vector>
+
+namespace holdfast::model {
+
+struct ObjectKeys {
+  std::string_view name;  // The schema definition: "lock" means "#/$defs/lock".
+  std::string_view what;  // How error messages refer to the object.
+  std::vector<std::string_view> keys;
+  std::vector<std::string_view> required;
+};
+
+namespace keys {
+
+extern const ObjectKeys scenario, server, cluster, clock, network, latency, guarded, lock, client,
+    negative_control, distribution, lognormal;
+extern const ObjectKeys protocol, command, script;
+
+// Indexed by Step::Kind. The first key names the kind.
+extern const std::vector<ObjectKeys> steps;
+extern const ObjectKeys on_point;
+
+extern const ObjectKeys client_lock;
+}  // namespace keys
+
+// An object's keys, and whether it occurs in protocol files or in scenario files.
+struct DefinedKeys {
+  bool protocol_file = false;
+  const ObjectKeys* object = nullptr;
+};
+std::vector<DefinedKeys> all_object_keys();
+
+}  // namespace holdfast::model

@@ -1,0 +1,100 @@
+#include "scenarios/src/model/model.h"
+
+#include <algorithm>
+
+namespace holdfast::model {
+namespace {
+
+template <typename Spec>
+std::vector<std::string> names_of(const std::vector<Spec>& specs) {
+  std::vector<std::string> names;
+  names.reserve(specs.size());
+  for (const Spec& spec : specs) names.push_back(spec.name);
+  return names;
+}
+
+}  // namespace
+
+const DriverSpec* driver_of(const Scenario& scenario, const ClientSpec& client) {
+  const auto& driver = client.driver ? client.driver : scenario.lock.driver;
+  return driver ? &*driver : nullptr;
+}
+
+bool has_driver(const Scenario& scenario, std::string_view client) {
+  return scenario.lock.driver || std::ranges::any_of(scenario.clients, [&](const ClientSpec& one) {
+           return one.driver && one.name == client;
+         });
+}
+
+bool uses_drivers(const Scenario& scenario) {
+  return scenario.lock.driver || std::ranges::any_of(scenario.clients, [](const ClientSpec& one) {
+           return one.driver.has_value();
+         });
+}
+
+bool is_driver_failpoint(Failpoint point) {
+  using enum Failpoint;
+  return point == command_sent || point == acquired || point == before_read ||
+         point == before_write || point == before_release || point == released;
+}
+
+std::string_view driver_language(std::string_view file) {
+  for (const char* extension : {".js", ".cjs", ".mjs", ".ts"})
+    if (file.ends_with(extension)) return "node";
+  if (file.ends_with(".py")) return "python";
+  if (file.ends_with(".java")) return "java";
+  return file.ends_with(".php") ? "php" : "";
+}
+
+std::vector<std::string> server_names(const Scenario& scenario) {
+  return names_of(scenario.servers);
+}
+std::vector<std::string> client_names(const Scenario& scenario) {
+  return names_of(scenario.clients);
+}
+std::vector<std::string> guarded_names(const Scenario& scenario) {
+  return names_of(scenario.guarded);
+}
+
+const ServerSpec* find_server(const Scenario& scenario, std::string_view name) {
+  for (const ServerSpec& server : scenario.servers) {
+    if (server.name == name) return &server;
+  }
+  const bool is_guarded = !scenario.guarded.empty() && name == scenario.guarded_server.name;
+  return is_guarded ? &scenario.guarded_server : nullptr;
+}
+
+bool is_client(const Scenario& scenario, std::string_view name) {
+  return std::ranges::count(scenario.clients, name, &ClientSpec::name) > 0;
+}
+
+bool is_sentinel(const Scenario& scenario, std::string_view name) {
+  return std::ranges::count(scenario.sentinels, name) > 0;
+}
+
+const std::string& first_master(const Scenario& scenario, const std::string& server) {
+  const ServerSpec* const spec = find_server(scenario, server);
+  const bool follows = spec != nullptr && !spec->replica_of.empty();
+  return follows ? first_master(scenario, spec->replica_of) : server;
+}
+
+bool is_used(const Scenario& scenario, const std::string& server) {
+  if (scenario.cluster || !scenario.sentinels.empty()) return true;
+  if (server == scenario.guarded_server.name) return !scenario.guarded.empty();
+  const LockSpec& lock = scenario.lock;
+  const bool first_node_only = lock.protocol && !lock.protocol->quorum;
+  const auto end =
+      first_node_only && !lock.nodes.empty() ? lock.nodes.begin() + 1 : lock.nodes.end();
+  if (std::find(lock.nodes.begin(), end, server) != end) return true;
+  const auto replicates = [&server](const std::string& replica, const std::string& master) {
+    return !master.empty() && (replica == server || master == server);
+  };
+  return std::any_of(scenario.servers.begin(), scenario.servers.end(),
+                     [&](const auto& one) { return replicates(one.name, one.replica_of); }) ||
+         std::any_of(scenario.faults.begin(), scenario.faults.end(), [&](const FaultSpec& fault) {
+           const auto* restart = fault.as<Restart>();
+           return restart != nullptr && replicates(fault.target, restart->replica_of);
+         });
+}
+
+}  // namespace holdfast::model

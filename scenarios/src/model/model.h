@@ -1,0 +1,421 @@
+// The validated contents of a scenario file. scenarios/docs/format.md documents the keys.
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <limits>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <variant>
+#include <vector>
+
+#include <holdfast/env.h>
+#include <holdfast/lock.h>
+
+namespace holdfast::model {
+
+// A position in a file. Lines and columns start at 1.
+struct Origin {
+  std::string file = {};
+  int line = 0;
+  int column = 0;
+};
+
+struct ParseError {
+  Origin origin;
+  std::string message;
+  std::string text() const;  // Returns "file:line:column: message".
+};
+
+struct Distribution;  // See distribution.h.
+using RandomDuration = std::shared_ptr<const Distribution>;
+
+enum class Persistence : std::uint8_t { none, rdb, aof_no, aof_everysec, aof_always };
+
+// The simulator defaults to Redis 7.0.
+enum class RedisVersion : std::uint8_t {
+  redis_6_2,
+  redis_7_0,
+  redis_7_2,
+  redis_8_4,
+  valkey_8,
+  valkey_9,
+};
+
+// The Sentinel configuration of one master. The server's name is also its Sentinel master name.
+struct MonitorSpec {
+  std::vector<std::string> sentinels = {};  // Empty if the master is not monitored.
+  int quorum = 0;
+  Duration down_after = std::chrono::seconds(30);
+  Duration failover_timeout = std::chrono::minutes(3);
+  int parallel_syncs = 1;
+};
+
+struct ServerSpec {
+  std::string name;
+  std::optional<RedisVersion> version = {};
+  Persistence persistence = Persistence::none;
+  std::string replica_of = {};  // Empty for a master.
+  Duration clock_offset{};      // The initial offset of the wall clock.
+  std::int64_t clock_ppm = 0;   // The initial rate error of the wall clock.
+  MonitorSpec monitor = {};
+  int min_replicas_to_write = 0;
+  std::chrono::seconds min_replicas_max_lag{10};
+  bool synchronous = false;  // Commits on the PostgreSQL primary wait for this standby.
+  Origin origin = {};
+};
+
+// Redis Cluster settings. The hash slots are divided evenly among the masters, in file order.
+struct ClusterSpec {
+  Duration node_timeout = std::chrono::seconds(15);
+  Origin origin = {};
+};
+
+struct LatencySpec {
+  Duration median = std::chrono::microseconds(200);
+  Duration p99 = std::chrono::milliseconds(1);
+};
+
+// An integer that the lock protects. It is stored on a separate Redis server named "guarded".
+struct GuardedSpec {
+  std::string name;
+  bool fencing = false;    // Rejects accesses whose token is below the highest seen.
+  std::int64_t start = 0;  // The initial value.
+  std::vector<std::string> checked_by = {};  // Application invariants, such as "oversold".
+  bool fence_reads = true;  // If false, reads neither check nor advance the fencing token.
+  std::vector<std::string> guarded_by = {};  // The lock keys that protect this resource.
+  Origin origin = {};
+};
+
+// One command of a lock protocol. The client waits for the reply or the request timeout, and hits
+// Failpoint::protocol_step before the next command.
+struct ProtocolStep {
+  // The arguments, which may contain variables such as $key. A script step becomes EVAL.
+  std::vector<std::string> send;
+  // The required reply, such as "OK", "1", "nil" or "$token". If unset, any non-error reply passes.
+  std::optional<std::string> expect = {};
+};
+enum class ValidityRule : std::uint8_t {
+  until_release,   // The client assumes ownership until it calls release.
+  ttl_from_send,   // Ownership lasts one TTL from sending the first acquire or renew step.
+  ttl_from_reply,  // Ownership lasts one TTL from the reply to the last step.
+};
+enum class TokenKind : std::uint8_t {
+  random,    // A new token for each attempt.
+  per_call,  // One token for all attempts of an acquire call.
+  constant,  // Always "1".
+  process,   // The client's name.
+};
+enum class ProtocolClock : std::uint8_t { monotonic, wall };
+struct Protocol {
+  std::string name;
+  Duration lease{};  // Equal to LockOptions::ttl after parsing.
+  ValidityRule validity_rule = ValidityRule::until_release;
+  TokenKind token = TokenKind::random;
+  std::string stored_at =
+      {};                   // The server key of a lock, such as "lock:$key". Empty means inferred.
+  bool quorum = false;      // Sends each step to all nodes and requires a majority.
+  bool sequential = false;  // Contacts the nodes one by one instead of in parallel.
+  // Fails an attempt that took `lease` or longer.
+  bool check_elapsed = false;
+  ProtocolClock clock = ProtocolClock::monotonic;  // Times check_elapsed and the acquire timeout.
+  // How often to try the release steps in the background after a failed attempt, until they get a
+  // reply. Zero disables the cleanup.
+  int cleanup_tries = 0;
+  std::vector<ProtocolStep> acquire, renew, release;
+  Duration every{};               // The renewal interval, or zero for no renewals.
+  bool renew_after_error = true;  // Keeps renewing after an error reply or a timeout.
+  bool reconnect = true;          // Sets Endpoint::replace_stalled.
+  Origin origin = {};
+};
+
+// A lock library in a child process. With neither `file` nor `command`, the driver is a shipped
+// one.
+struct DriverSpec {
+  std::string name = {};                  // As written in the scenario.
+  std::string file = {};                  // An absolute path.
+  std::vector<std::string> command = {};  // Works in any directory.
+  std::string options = "{}";             // A JSON object.
+  std::optional<bool> watchdog = {};      // Overrides LockOptions::watchdog.
+  Origin origin = {};
+};
+
+struct LockSpec {
+  enum class Algorithm : std::uint8_t { single, redlock, protocol };
+  Algorithm algorithm = Algorithm::single;
+  std::vector<std::string> nodes;  // Server names.
+  // Unlike the library, scenarios poll by default, so that their timing follows from `retry`.
+  LockOptions options = {.wake = Wake::poll};
+  std::optional<Protocol> protocol = {};
+  bool reentrant = false;                // A holder may acquire its lock again.
+  std::vector<std::string> guards = {};  // The protected resources. Empty means all.
+  Origin origin = {};
+  std::optional<DriverSpec> driver = {};  // If set, replaces `algorithm`.
+
+  bool is_built_in() const { return !protocol && !driver; }
+};
+
+struct Step {
+  static constexpr int kForever = std::numeric_limits<int>::max();  // A value of `times`.
+  enum class Kind : std::uint8_t {
+    acquire,
+    release,
+    acquire_all,
+    release_all,
+    extend,
+    write,
+    read,
+    work,
+    sleep,
+    check_held,
+    repeat
+  };
+  enum class OnFailure : std::uint8_t {
+    stop,  // Skips all remaining steps.
+    skip,  // Continues after the matching release.
+  };
+  Kind kind = Kind::work;
+  // The lock key or resource name. For several keys, their sorted list, one per line.
+  std::string target = {};
+  std::vector<std::string> keys = {};     // The keys of acquire_all or release_all, in file order.
+  Duration duration{};                    // The length of a work or sleep step.
+  std::optional<Duration> wait = {};      // Overrides LockOptions::wait.
+  std::optional<Duration> ttl = {};       // Overrides LockOptions::ttl, and must not exceed it.
+  std::optional<std::string> value = {};  // The number to write. Default: a sequence number.
+  // Writes the value that the client last read, plus this. The step is skipped if that read failed.
+  std::optional<std::int64_t> add = {};
+  std::optional<std::int64_t> if_above = {};  // Writes only if the value last read exceeds this.
+  OnFailure on_failure = OnFailure::stop;
+  int times = 1;                        // Used by repeat steps.
+  std::vector<Step> steps = {};         // Used by repeat steps.
+  RandomDuration random_duration = {};  // If set, replaces `duration`, which holds its median.
+  Origin origin = {};
+};
+
+struct ClientSpec {
+  std::string name;
+  // If true, the client leaves its critical section as soon as its lease is lost.
+  bool abort_on_loss = false;
+  Duration wall_offset{};
+  std::int64_t clock_ppm = 0;  // The rate error of all the client's clocks.
+  std::vector<Step> steps;
+  std::string group = {};  // The entry of "clients" whose "count" created this client, or empty.
+  Origin origin = {};
+  std::optional<DriverSpec> driver = {};  // If set, replaces the scenario's lock for this client.
+};
+
+// Says when a fault is injected. Exactly one of `at` and `on` is set in a scenario's faults.
+struct Trigger {
+  struct OnFailpoint {
+    std::string client;
+    Failpoint point = Failpoint::acquired;
+    std::uint64_t nth = 1;  // Which hit of the failpoint, counted from 1.
+    friend bool operator==(const OnFailpoint&, const OnFailpoint&) = default;
+  };
+  std::optional<Duration> at = {};  // Time since the start of the run.
+  std::optional<OnFailpoint> on = {};
+  Duration after{};  // Delay between the failpoint and the fault.
+  // If set, the fault fires with this probability, at a uniformly random time in [at, at + within).
+  std::optional<std::uint32_t> probability_ppm = {};
+  Duration within{};
+  RandomDuration every = {};  // If set, the fault recurs at these intervals, counted from `at`.
+  friend bool operator==(const Trigger&, const Trigger&) = default;
+};
+
+enum class PartitionMode : std::uint8_t { hold, refuse, stall };
+enum class Direction : std::uint8_t { both, to_server, to_client };
+
+// The fault kinds. scenarios/docs/faults.md describes them and explains how to add one.
+struct Pause {
+  std::optional<ThreadRole> thread = {};  // Pauses only this thread of a client.
+};
+struct Crash {
+  bool power_loss = false;  // Also loses the writes that were not fsynced.
+  std::optional<Duration> restart_after = {};
+  std::optional<Persistence> persistence = {};  // Overrides the server's setting at the restart.
+};
+struct Restart {
+  std::optional<Persistence> persistence = {};  // Overrides the server's setting.
+  std::string replica_of = {};
+};
+struct ClockChange {
+  // A drift replaces the clock's rate error, whereas a slew adds to it.
+  enum class Mode : std::uint8_t { step, drift, slew, freeze };
+  Mode mode = Mode::step;
+  Duration step{};
+  std::int64_t rate_ppm = 0;
+};
+struct Partition {
+  PartitionMode mode = PartitionMode::hold;
+  Direction direction = Direction::both;
+  bool replication_only = false;  // Leaves the cluster bus connected. Set by the `hold` command.
+};
+struct Reset {};
+struct Delay {
+  Duration by{};
+  Direction direction = Direction::both;
+};
+struct DropReply {
+  std::uint32_t count = 1;
+  bool then_reset = false;
+};
+struct Promote {
+  std::optional<Duration> old_master_returns_after = {};  // The parser adds a Restart for this.
+};
+struct Evict {
+  std::string key = {};
+};
+struct Flush {};
+struct ErrorReply {
+  std::string text = {};
+  bool writes_only = false;
+};
+struct SlowFsync {
+  Duration by{};
+};
+struct Failover {
+  std::string mode = {};    // For Redis Cluster: "force", "takeover", or empty to lose no write.
+  std::string master = {};  // For Sentinel: the master name.
+};
+struct MigrateSlot {
+  std::string key = {};  // Selects the slot.
+};
+using Fault = std::variant<Pause, Crash, Restart, ClockChange, Partition, Reset, Delay, DropReply,
+                           Promote, Evict, Flush, ErrorReply, SlowFsync, Failover, MigrateSlot>;
+
+// The most restarts of one client in a run. Grant ids have four bits for the incarnation.
+inline constexpr int kMaxClientRestarts = 15;
+
+// The processes or links on which a fault recurs, each on its own schedule.
+struct FaultGroup {
+  std::string target = {}, peer = {};  // For descriptions, such as "each worker".
+  std::vector<std::pair<std::string, std::string>> members = {};  // Each target and peer.
+};
+
+// A fault with its target and timing.
+struct FaultSpec {
+  Fault effect = {};
+  // The affected process. For a link, `target` is the client, Sentinel or master, and `peer` is the
+  // other end. For ErrorReply, `peer` is the affected client, or empty for all.
+  // `holdfast fault` may leave a link's `target` empty. That means all clients of `peer`, or the
+  // current master of `peer` for a replication-only partition.
+  std::string target = {}, peer = {};
+  Trigger when = {};
+  std::optional<Duration> duration = {};  // If absent, the fault lasts until the run ends.
+  Origin origin = {};
+  // If set, replaces `duration` or Crash::restart_after, which holds its median.
+  RandomDuration random_duration = {};
+  // If set, `target` and `peer` are those of the group's first member.
+  std::shared_ptr<const FaultGroup> group = {};
+  bool in_trace = false;   // One of a long list of timed faults of this kind.
+  bool on_leader = false;  // The backend's leader replaces `target` each time the fault fires.
+
+  // Returns true if a run counts even when this fault has no effect.
+  bool is_optional() const { return when.probability_ppm || when.every || in_trace; }
+
+  template <class... Kinds>
+  bool is() const {
+    return (std::holds_alternative<Kinds>(effect) || ...);
+  }
+  template <class Kind>
+  const Kind* as() const {
+    return std::get_if<Kind>(&effect);
+  }
+  bool same_kind(const FaultSpec& other) const { return effect.index() == other.effect.index(); }
+  bool involves(std::string_view name) const { return target == name || peer == name; }
+  bool has_ends(std::string_view a, std::string_view b) const {
+    return (target == a && peer == b) || (target == b && peer == a);
+  }
+  std::optional<Duration> restart_after() const;  // Is empty unless this is a crash.
+  bool freezes_clock() const;
+  // Returns true if the client pauses or kills its own process at the failpoint, so that none of
+  // its code runs between the failpoint and the fault.
+  bool is_self_injected() const;
+  // Returns text such as "pause A for 15 s when it hits before_write (2nd time)".
+  std::string describe() const;
+};
+
+// A fact that must occur for a run to count. See requires.h.
+struct RequiredFact {
+  std::string text;
+  Origin origin = {};
+};
+
+enum class Expectation : std::uint8_t {
+  holds,            // No checked run violates the invariant.
+  violated,         // Every checked run violates the invariant.
+  can_be_violated,  // At least one checked run violates the invariant.
+};
+
+// A variant of the scenario that must violate an invariant. It applies the overrides in `set` (see
+// overrides.h). Without them, it is the scenario as written.
+struct NegativeControl {
+  std::string name;
+
+  std::map<std::string, std::string> set = {};
+  std::vector<std::string> violates = {};  // The invariants that must be violated.
+  Origin origin = {};
+};
+
+struct Scenario {
+  std::string name;
+  std::string description;
+  std::vector<std::string> source;
+  bool sim = true, live = false;
+  std::string backend = "redis";  // What `servers` run. Also "etcd", "zookeeper" or "postgresql".
+  std::vector<ServerSpec> servers;
+  std::vector<std::string> sentinels = {};  // The names of all sentinels, without duplicates.
+  std::optional<ClusterSpec> cluster = {};
+  LatencySpec latency;
+  RandomDuration replication_lag = {};  // Added to the latency from a master to its replicas.
+  std::vector<GuardedSpec> guarded;
+  // Stores the guarded resources. It uses an AOF if any fault crashes or restarts it.
+  ServerSpec guarded_server = {.name = "guarded"};
+  LockSpec lock;
+  std::vector<ClientSpec> clients;
+  std::vector<FaultSpec> faults;
+  std::vector<RequiredFact> required_facts;
+  Duration until = std::chrono::seconds(120);
+  // A simulated run with more events than this stops with the verdict "out of budget".
+  std::uint64_t max_events = 10'000'000;
+  std::vector<NegativeControl> negative_controls;
+  std::map<std::string, Expectation> expect;  // Invariants that are not listed must hold.
+  double min_checked = 0.9;                   // The fraction of runs that must be checked.
+  std::uint64_t seeds = 1000;                 // The default --seeds for simulated runs.
+  std::optional<double> live_scale = {};      // The default --scale for live runs.
+  std::string file = {};
+  std::string text = {};                         // The file's contents, for reports.
+  std::vector<std::string> included_files = {};  // The paths of other files that the parser read.
+  std::map<std::string, std::string> overrides = {};  // Applied to `text`. See overrides.h.
+  std::vector<ParseError> warnings = {};              // Valid but probably unintended constructs.
+
+  bool is_redis() const { return backend == "redis"; }
+  bool elects_leader() const { return backend == "etcd" || backend == "zookeeper"; }
+};
+
+// Returns the server with this name, which may be "guarded", or null.
+const ServerSpec* find_server(const Scenario& scenario, std::string_view name);
+bool is_client(const Scenario& scenario, std::string_view name);
+bool is_sentinel(const Scenario& scenario, std::string_view name);
+// Returns the master at the head of `server`'s replication chain when the scenario starts.
+const std::string& first_master(const Scenario& scenario, const std::string& server);
+// Returns true if any client, server or sentinel can connect to `server`.
+bool is_used(const Scenario& scenario, const std::string& server);
+
+// Returns the client's own driver, or else the scenario's, or null.
+const DriverSpec* driver_of(const Scenario& scenario, const ClientSpec& client);
+bool has_driver(const Scenario& scenario, std::string_view client);
+bool uses_drivers(const Scenario& scenario);
+bool is_driver_failpoint(Failpoint point);
+// Returns "node", "python" or "php" according to the file's extension, or "".
+std::string_view driver_language(std::string_view file);
+
+std::vector<std::string> server_names(const Scenario& scenario);
+std::vector<std::string> client_names(const Scenario& scenario);
+std::vector<std::string> guarded_names(const Scenario& scenario);
+
+}  // namespace holdfast::model

@@ -1,0 +1,194 @@
+#include "scenarios/src/model/parse.h"
+
+#include "scenarios/src/model/distribution.h"
+#include "scenarios/src/model/document.h"
+#include "scenarios/src/model/errors.h"
+#include "scenarios/src/model/fields.h"
+#include "scenarios/src/model/file_text.h"
+#include "scenarios/src/model/guarding_keys.h"
+#include "scenarios/src/model/overrides.h"
+#include "scenarios/src/model/read.h"
+
+namespace holdfast::model {
+namespace {
+
+constexpr double kMinScale = 0.001;
+constexpr double kMaxScale = 1000;
+constexpr std::uint64_t kDriverSeeds = 100;
+
+void read_worlds(Fields& fields, Scenario& scenario) {
+  const Value* value = fields.find("worlds");
+  if (value == nullptr) return;
+  scenario.sim = scenario.live = false;
+  const std::vector<std::string> worlds = strings_of(*value, "\"worlds\"", fields.errors());
+  for (std::size_t i = 0; i < worlds.size(); ++i) {
+    if (worlds[i] == "sim" && !scenario.sim) {
+      scenario.sim = true;
+    } else if (worlds[i] == "live" && !scenario.live) {
+      scenario.live = true;
+    } else {
+      fields.errors().add(value->items[i].origin,
+                          "unknown or duplicate world \"{}\"; expected \"sim\" or \"live\"",
+                          worlds[i]);
+    }
+  }
+  if (value->type == Value::Type::array && value->items.empty()) {
+    fields.error("worlds", "\"worlds\" must name \"sim\", \"live\" or both");
+  }
+}
+
+// Returns false if the backend is unknown or cannot run this kind of scenario.
+bool read_backend(Fields& fields, Scenario& scenario, Worlds worlds) {
+  fields.read("backend", scenario.backend);
+  if (scenario.is_redis()) return true;
+  if (!check_known(scenario.backend, {"redis", "etcd", "zookeeper", "postgresql"}, "backend",
+                   fields.origin("backend"), fields.errors()))
+    return false;
+  if (scenario.sim || worlds == Worlds::sim_only) {
+    fields.error("backend", "{} cannot be simulated; {}use holdfast run --world live",
+                 scenario.backend, scenario.sim ? "set \"worlds\": [\"live\"] and " : "");
+  } else if (fields.has("lock") && fields.find("lock")->find("driver") == nullptr) {
+    fields.error("lock", "a lock on " + scenario.backend + " requires the key \"driver\"");
+  }
+  return fields.errors().empty();
+}
+
+void read_head(Fields& fields, Scenario& scenario) {
+  std::int64_t version = 1;
+  std::string schema;
+  fields.read("holdfast", version, 1, 1);
+  fields.read("$schema", schema);
+  fields.read("name", scenario.name);
+  fields.read("description", scenario.description);
+  fields.read("source", scenario.source);
+  fields.read("until", scenario.until, LowerBound::above_zero);
+  fields.read("min_checked", scenario.min_checked, 0, 1);
+  fields.read("seeds", scenario.seeds, 1, 1'000'000);
+  if (fields.has("live_scale"))
+    fields.read("live_scale", scenario.live_scale.emplace(1), kMinScale, kMaxScale);
+  read_worlds(fields, scenario);
+}
+
+constexpr Duration kLongestDefault = std::chrono::hours(24);
+
+// Returns the total work and sleep time of the steps, capped at one day.
+Duration length(const std::vector<Step>& steps) {
+  Duration all{};
+  for (const Step& step : steps) {
+    const Duration once = step.duration + length(step.steps);
+    const bool too_long = once > kLongestDefault / step.times;
+    all += too_long ? kLongestDefault : once * step.times;
+    if (all > kLongestDefault) return kLongestDefault;
+  }
+  return all;
+}
+
+// Raises the default "until" to the combined duration of all steps and faults.
+void extend_default_time_limit(Scenario& scenario) {
+  Duration all{};
+  for (const ClientSpec& client : scenario.clients) all += length(client.steps);
+  for (const FaultSpec& fault : scenario.faults) {
+    const Duration lasts = fault.duration.value_or(fault.restart_after().value_or(Duration{}));
+    all += std::min(lasts, kLongestDefault);
+  }
+  scenario.until = std::max(scenario.until, all);
+}
+
+void read_sections(Fields& fields, const std::string& folder, Scenario& scenario, Errors& errors) {
+  bool abort_on_loss = false;
+  fields.read("abort_on_loss", abort_on_loss);
+  if (const Value* value = fields.find("servers")) read_servers(*value, scenario, errors);
+  if (const Value* value = fields.find("cluster")) read_cluster(*value, scenario, errors);
+  if (const Value* value = fields.find("network")) read_network(*value, scenario, errors);
+  if (const Value* value = fields.find("guarded")) read_guarded(*value, scenario, errors);
+  if (const Value* value = fields.find("lock")) read_lock(*value, folder, scenario, errors);
+  if (const Value* value = fields.find("clients")) {
+    read_clients(*value, abort_on_loss, scenario, errors);
+  }
+  if (!fields.has("until")) extend_default_time_limit(scenario);
+  if (const Value* value = fields.find("faults")) read_faults(*value, scenario, errors);
+  if (!fields.has("until")) extend_default_time_limit(scenario);
+  for (const Step* step : all_steps(scenario)) {
+    if (step->times != Step::kForever || fields.has("until")) continue;
+    errors.add(step->origin,
+               "\"repeat\": \"forever\" needs a time limit; set \"until\" in the scenario");
+  }
+  if (const Value* value = fields.find("requires")) read_requires(*value, scenario, errors);
+  if (const Value* value = fields.find("negative_controls"))
+    read_negative_controls(*value, scenario, errors);
+  if (const Value* value = fields.find("expect")) read_expect(*value, scenario, errors);
+  if (errors.empty()) check_driver_features(scenario, errors);
+}
+
+}  // namespace
+
+ParseResult parse_file(const std::string& path, const std::map<std::string, std::string>& set,
+                       Worlds worlds) {
+  const auto text = read_text_file(path);
+  if (!text) {
+    return std::vector<ParseError>{{Origin{path, 0, 0}, "the file cannot be read"}};
+  }
+  return parse_text(*text, path, set, worlds);
+}
+
+ParseResult parse_text(std::string_view text, const std::string& file,
+                       const std::map<std::string, std::string>& set, Worlds worlds) {
+  Errors errors;
+  auto document = read_document(text, file, errors);
+  if (!document) return errors.sorted();
+  apply_overrides(set, *document, errors);
+  if (document->type == Value::Type::object && document->find("holdfast-protocol") != nullptr) {
+    errors.add(document->origin,
+               "this is a protocol file, not a scenario; to use it, set \"protocol\" in a "
+               "scenario's \"lock\"");
+    return errors.sorted();
+  }
+  Scenario scenario;
+  scenario.file = file;
+  scenario.text = text;
+  scenario.overrides = set;
+  const std::size_t earlier_errors = errors.size();
+  include_sample_files(*document, scenario, errors);
+  if (errors.size() > earlier_errors) return errors.sorted();
+  Fields fields(*document, keys::scenario, errors);
+  if (fields.is_object()) {
+    read_head(fields, scenario);
+    if (!read_backend(fields, scenario, worlds)) return errors.sorted();
+    read_sections(fields, folder_of(file), scenario, errors);
+    if (uses_drivers(scenario) && !fields.has("seeds")) scenario.seeds = kDriverSeeds;
+    if (errors.empty()) check_backend(*document, scenario, errors);
+    if (errors.empty()) check_cluster(scenario, errors);
+    if (worlds == Worlds::sim_only) {
+      scenario.live = false;
+    } else if (errors.empty()) {
+      check_live(*document, scenario, errors);
+    }
+  }
+  if (!errors.empty()) return errors.sorted();
+  for (GuardedSpec& guarded : scenario.guarded) {
+    guarded.guarded_by = guarding_keys(scenario, guarded.name);
+  }
+  scenario.warnings = warnings_of(scenario);
+  return scenario;
+}
+
+ParseResult parse_workload(Scenario base, std::string_view text) {
+  static const ObjectKeys workload{
+      "", "a workload", {"abort_on_loss", "clients", "faults", "until"}, {"clients"}};
+  Errors errors;
+  const auto document = read_document(text, base.file, errors);
+  if (!document) return errors.sorted();
+  base.clients.clear();
+  base.faults.clear();
+  base.text.clear();
+  base.warnings.clear();
+  base.until = Scenario().until;
+  Fields fields(*document, workload, errors);
+  fields.read("until", base.until, LowerBound::above_zero);
+  read_sections(fields, "", base, errors);
+  if (!errors.empty()) return errors.sorted();
+  for (GuardedSpec& guarded : base.guarded) guarded.guarded_by = guarding_keys(base, guarded.name);
+  return base;
+}
+
+}  // namespace holdfast::model

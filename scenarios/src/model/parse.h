@@ -1,0 +1,32 @@
+// Parses and validates scenario files.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <string>
+#include <string_view>
+#include <variant>
+#include <vector>
+
+#include "scenarios/src/model/model.h"
+
+namespace holdfast::model {
+
+// A valid scenario, or all errors found, sorted by position.
+using ParseResult = std::variant<Scenario, std::vector<ParseError>>;
+
+// `sim_only` removes "live" from the scenario's worlds, so the limits of live runs do not apply.
+enum class Worlds : std::uint8_t { as_written, sim_only };
+
+// Parses a scenario after applying the overrides in `set` (see overrides.h).
+ParseResult parse_file(const std::string& path, const std::map<std::string, std::string>& set = {},
+                       Worlds worlds = Worlds::as_written);
+ParseResult parse_text(std::string_view text, const std::string& file,
+                       const std::map<std::string, std::string>& set = {},
+                       Worlds worlds = Worlds::as_written);
+
+// Returns `base` with other clients and faults. `text` is an object with the keys "clients" and,
+// optionally, "abort_on_loss", "faults" and "until". The result has no text and no warnings.
+ParseResult parse_workload(Scenario base, std::string_view text);
+
+}  // namespace holdfast::model

@@ -1,0 +1,52 @@
+// Readers for the sections of a scenario file. Call them in this order, because each one validates
+// its section against the earlier ones.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "scenarios/src/model/document.h"
+#include "scenarios/src/model/errors.h"
+#include "scenarios/src/model/fields.h"
+#include "scenarios/src/model/model.h"
+
+namespace holdfast::model {
+
+void read_servers(const Value& servers, Scenario& scenario, Errors& errors);
+void read_cluster(const Value& cluster, Scenario& scenario, Errors& errors);
+void read_network(const Value& network, Scenario& scenario, Errors& errors);
+void read_guarded(const Value& guarded, Scenario& scenario, Errors& errors);
+// Searches for protocol files relative to `folder`, which contains the scenario file.
+void read_lock(const Value& lock, const std::string& folder, Scenario& scenario, Errors& errors);
+void read_clients(const Value& clients, bool abort_on_loss, Scenario& scenario, Errors& errors);
+void read_faults(const Value& faults, Scenario& scenario, Errors& errors);
+void read_requires(const Value& facts, Scenario& scenario, Errors& errors);
+void read_negative_controls(const Value& negative_controls, Scenario& scenario, Errors& errors);
+void read_expect(const Value& expect, Scenario& scenario, Errors& errors);
+
+// Reads a protocol file or an inline protocol.
+Protocol read_protocol(const Value& protocol, Errors& errors);
+
+// Reads "driver" and "options" from the "lock" of the scenario or of a client.
+std::optional<DriverSpec> read_driver(const Value& lock, const Scenario& scenario, Errors& errors);
+// Rejects what drivers cannot do, and adds their files to Scenario::included_files.
+void check_driver_features(Scenario& scenario, Errors& errors);
+
+// These checks span several sections. `lock` and `document` supply the error positions.
+void check_lock_options(Fields& lock, const Scenario& scenario);
+void check_cluster(const Scenario& scenario, Errors& errors);
+void check_backend(const Value& document, const Scenario& scenario, Errors& errors);
+void check_live(const Value& document, const Scenario& scenario, Errors& errors);
+
+// Returns the warnings for a valid scenario.
+std::vector<ParseError> warnings_of(const Scenario& scenario);
+
+// The range of a clock's rate error, in parts per million. A stopped clock uses "freeze" instead.
+inline constexpr std::int64_t kMinRatePpm = -999'999;
+inline constexpr std::int64_t kMaxRatePpm = 100'000'000;
+
+// Reads the initial clock settings of a server or client.
+void read_clock(const Value& value, Duration& offset, std::int64_t& rate_ppm, Errors& errors);
+
+}  // namespace holdfast::model

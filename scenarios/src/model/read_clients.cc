@@ -1,0 +1,293 @@
+// Reads the clients and their steps.
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <set>
+
+#include <holdfast/lock.h>
+
+#include "scenarios/src/model/distribution.h"
+#include "scenarios/src/model/duration.h"
+#include "scenarios/src/model/fields.h"
+#include "scenarios/src/model/nearest_name.h"
+#include "scenarios/src/model/read.h"
+
+namespace holdfast::model {
+namespace {
+
+constexpr std::int64_t kMaxRepeats = 1'000'000;
+constexpr std::int64_t kMaxClients = 1000;
+
+std::vector<std::string> step_names() {
+  std::vector<std::string> words;
+  words.reserve(keys::steps.size());
+  for (const ObjectKeys& kind : keys::steps) words.emplace_back(kind.keys.front());
+  return words;
+}
+
+// Reads one client's steps, and checks each against the acquires and reads that precede it.
+class StepReader {
+ public:
+  StepReader(const Scenario& scenario, Errors& errors) : scenario_(scenario), errors_(errors) {}
+
+  std::vector<Step> read(const Value& value) {
+    std::vector<Step> steps;
+    if (!check_array(value, "the steps of a client", errors_)) return steps;
+    for (const Value& item : value.items) {
+      if (!steps.empty() && steps.back().times == Step::kForever) {
+        errors_.add(item.origin, "a step after \"repeat\": \"forever\" never runs; remove it");
+      }
+      if (auto step = read_step(item)) steps.push_back(std::move(*step));
+    }
+    return steps;
+  }
+
+ private:
+  std::optional<Step> read_step(const Value& value) {
+    for (std::size_t i = 0; i < keys::steps.size(); ++i) {
+      const std::string_view word = keys::steps[i].keys.front();
+      if (value.find(word) == nullptr) continue;
+      Fields fields(value, keys::steps[i], errors_);
+      Step step{.kind = static_cast<Step::Kind>(i), .origin = value.origin};
+      if (endless_) step.on_failure = Step::OnFailure::skip;
+      read_fields(step, fields, word);
+      return step;
+    }
+    report_unknown_kind(value, "a step", step_names(), errors_);
+    return std::nullopt;
+  }
+
+  void read_fields(Step& step, Fields& fields, std::string_view word) {
+    switch (step.kind) {
+      case Step::Kind::acquire:
+        fields.read(word, step.target);
+        fields.read("wait", step.wait, LowerBound::zero);
+        fields.read("ttl", step.ttl, LowerBound::above_zero);
+        if (step.ttl) check_ttl(*step.ttl, fields);
+        fields.read("on_failure", step.on_failure, kOnFailureNames);
+        locks_.push_back(step.target);
+        return;
+      case Step::Kind::acquire_all:
+        read_keys(step, fields, word);
+        fields.read("wait", step.wait, LowerBound::zero);
+        fields.read("on_failure", step.on_failure, kOnFailureNames);
+        check_acquire_all_supported(fields, word);
+        locks_.insert(locks_.end(), step.keys.begin(), step.keys.end());
+        sets_.push_back(step.target);
+        return;
+      case Step::Kind::release_all:
+        read_keys(step, fields, word);
+        if (std::find(sets_.begin(), sets_.end(), step.target) == sets_.end()) {
+          fields.error(word,
+                       "\"release_all\" must list exactly the keys of an earlier \"acquire_all\" "
+                       "of this client");
+        }
+        return;
+      case Step::Kind::extend:
+        check_may_extend(fields, word);
+        [[fallthrough]];
+      case Step::Kind::release:
+      case Step::Kind::check_held:
+        fields.read(word, step.target);
+        check_acquired(step.target, word, fields);
+        return;
+      case Step::Kind::write:
+        read_value(step, fields);
+        [[fallthrough]];
+      case Step::Kind::read:
+        fields.read(word, step.target);
+        if (!step.target.empty()) {
+          check_known(step.target, guarded_names(scenario_), "guarded resource",
+                      fields.origin(word), errors_);
+        }
+        if (step.kind == Step::Kind::read) read_.push_back(step.target);
+        return;
+      case Step::Kind::work:
+      case Step::Kind::sleep: {
+        std::optional<Duration> duration;
+        read_random_duration(fields, word, LowerBound::zero, duration, step.random_duration);
+        step.duration = *duration;
+        return;
+      }
+      case Step::Kind::repeat: {
+        const bool forever = fields.find(word)->text == "forever";
+        step.times = forever ? Step::kForever : 1;
+        if (!forever) fields.read(word, step.times, 1, kMaxRepeats);
+        endless_ = endless_ || forever;
+        if (const Value* inner = fields.find("steps")) step.steps = read(*inner);
+        return;
+      }
+    }
+  }
+
+  // Reads a list of keys. The sorted list becomes step.target, so that order does not matter.
+  void read_keys(Step& step, Fields& fields, std::string_view word) {
+    fields.read(word, step.keys);
+    std::vector<std::string> sorted = step.keys;
+    std::sort(sorted.begin(), sorted.end());
+    const auto twice = std::adjacent_find(sorted.begin(), sorted.end());
+    if (twice != sorted.end()) {
+      fields.error(word, "\"{}\" names \"{}\" twice", word, *twice);
+    }
+    if (step.keys.empty()) fields.error(word, "\"{}\" needs at least one key", word);
+    for (const std::string& key : sorted) step.target += key + '\n';
+  }
+
+  void check_acquire_all_supported(Fields& fields, std::string_view word) {
+    const LockSpec& lock = scenario_.lock;
+    if (lock.protocol) {
+      fields.error(word, "\"acquire_all\" is not supported with \"protocol\"; remove one of them");
+    } else if (lock.reentrant) {
+      fields.error(
+          word, "\"acquire_all\" is not supported with \"reentrant\"; acquire the keys separately");
+    }
+  }
+
+  // Validates a step's TTL. The checker and the option defaults assume that no lease is longer than
+  // the lock's TTL.
+  void check_ttl(Duration ttl, Fields& fields) {
+    const LockSpec& lock = scenario_.lock;
+    LockOptions options = lock.options;
+    options.ttl = ttl;
+    if (lock.protocol) {
+      fields.error("ttl",
+                   "a per-step \"ttl\" is not supported with \"protocol\"; remove one of them");
+    } else if (ttl > lock.options.ttl) {
+      fields.error("ttl", "the step's \"ttl\" ({}) must not exceed the lock's \"ttl\" ({})",
+                   duration_literal(ttl), duration_literal(lock.options.ttl));
+    } else if (std::string reason = validate_options("key", options, lock.nodes.size());
+               !reason.empty()) {
+      fields.error("ttl", std::move(reason));
+    }
+  }
+
+  void check_may_extend(Fields& fields, std::string_view word) {
+    const auto& protocol = scenario_.lock.protocol;
+    if (!protocol || !protocol->renew.empty()) return;
+    fields.error(word, "\"extend\" requires \"renew\" steps; add them to protocol \"{}\"",
+                 protocol->name);
+  }
+
+  void read_value(Step& step, Fields& fields) {
+    const auto read = [&](std::string_view key) {
+      constexpr std::int64_t kMaxValue = 1'000'000'000;
+      std::int64_t value = 0;
+      fields.read(key, value, -kMaxValue, kMaxValue);
+      return value;
+    };
+    if (fields.has("value")) step.value = std::to_string(read("value"));
+    if (fields.has("add")) step.add = read("add");
+    if (fields.has("if_above")) step.if_above = read("if_above");
+    if (step.add && step.value)
+      fields.error("add", "a write step accepts \"value\" or \"add\", not both");
+    const std::string& target = fields.find("write")->text;
+    const bool reads = std::find(read_.begin(), read_.end(), target) != read_.end();
+    for (const std::string_view key : {std::string_view("add"), std::string_view("if_above")}) {
+      if (!fields.has(key) || reads) continue;
+      fields.error(key,
+                   "\"{}\" needs a value that this client has read: put a read of "
+                   "\"{}\" before it",
+                   key, target);
+    }
+  }
+
+  void check_acquired(const std::string& key, std::string_view word, Fields& fields) {
+    if (key.empty() || std::find(locks_.begin(), locks_.end(), key) != locks_.end()) return;
+    fields.error(word, "{} of \"{}\", which this client has not acquired before{}", word, key,
+                 suggestion(key, locks_));
+  }
+
+  const Scenario& scenario_;
+  Errors& errors_;
+  bool endless_ = false;  // The step is inside a "forever" loop.
+  std::vector<std::string> locks_;
+  std::vector<std::string> sets_;  // The targets of earlier acquire_all steps.
+  std::vector<std::string> read_;  // The resources of earlier read steps.
+};
+
+void append_to_keys(std::vector<Step>& steps, const std::string& suffix) {
+  for (Step& step : steps) {
+    const bool names_resource = step.kind == Step::Kind::read || step.kind == Step::Kind::write;
+    if (!names_resource && !step.target.empty()) step.target += suffix;
+    for (std::string& key : step.keys) key += suffix;
+    append_to_keys(step.steps, suffix);
+  }
+}
+
+// Returns the numbered copies of `client` that "count" asks for, or else the client itself.
+std::vector<ClientSpec> expand_count(const ClientSpec& client, Fields& fields) {
+  std::int64_t count = 1;
+  std::int64_t distinct_keys = 0;
+  fields.read("count", count, 1, kMaxClients);
+  if (!fields.has("count")) {
+    if (fields.has("distinct_keys"))
+      fields.error("distinct_keys", "\"distinct_keys\" requires the key \"count\"");
+    return {client};
+  }
+  fields.read("distinct_keys", distinct_keys, 1, count);
+  std::vector<ClientSpec> copies;
+  for (std::int64_t i = 0; i < count; ++i) {
+    ClientSpec& copy = copies.emplace_back(client);
+    copy.group = client.name;
+    copy.name += std::to_string(i + 1);
+    if (distinct_keys > 0) append_to_keys(copy.steps, fmt::format(":{}", i % distinct_keys + 1));
+  }
+  return copies;
+}
+
+std::vector<ClientSpec> read_client(const Member& member, bool abort_on_loss,
+                                    const Scenario& scenario, Errors& errors) {
+  ClientSpec client;
+  client.name = member.key;
+  client.origin = member.origin;
+  client.abort_on_loss = abort_on_loss;
+  StepReader steps(scenario, errors);
+  if (member.value.type == Value::Type::array) {
+    client.steps = steps.read(member.value);
+  } else if (member.value.type == Value::Type::object) {
+    Fields fields(member.value, keys::client, errors);
+    fields.read("abort_on_loss", client.abort_on_loss);
+    if (const Value* clock = fields.find("clock")) {
+      read_clock(*clock, client.wall_offset, client.clock_ppm, errors);
+    }
+    if (const Value* lock = fields.find("lock")) {
+      Fields own(*lock, keys::client_lock, errors);
+      client.driver = read_driver(*lock, scenario, errors);
+      if (client.driver && (own.has("watchdog") || !scenario.lock.driver))
+        own.read("watchdog", client.driver->watchdog.emplace());
+    }
+    if (const Value* value = fields.find("steps")) client.steps = steps.read(*value);
+    return expand_count(client, fields);
+  } else {
+    errors.add(member.value.origin, "client \"{}\" must be an array of steps or an object, not {}",
+               member.key, describe(member.value));
+  }
+  return {client};
+}
+
+}  // namespace
+
+void read_clients(const Value& clients, bool abort_on_loss, Scenario& scenario, Errors& errors) {
+  if (!check_named_members(clients, "clients", 1, errors)) return;
+  std::set<std::string> names;
+  const auto claim = [&](const std::string& name, const Origin& origin) {
+    std::string_view owner = names.insert(name).second ? "" : "client";
+    if (find_server(scenario, name) != nullptr) owner = "server";
+    if (is_sentinel(scenario, name)) owner = "sentinel";
+    if (owner.empty()) return;
+    errors.add(origin, "\"{}\" is already the name of a {}; rename the client", name, owner);
+  };
+  for (const Member& member : clients.members) {
+    claim(member.key, member.origin);
+    for (ClientSpec& client : read_client(member, abort_on_loss, scenario, errors)) {
+      if (!client.group.empty()) claim(client.name, member.origin);
+      scenario.clients.push_back(std::move(client));
+    }
+  }
+  if (std::ssize(scenario.clients) > kMaxClients) {
+    errors.add(clients.origin, "a scenario can have at most {} clients, not {}", kMaxClients,
+               scenario.clients.size());
+  }
+}
+
+}  // namespace holdfast::model

@@ -1,0 +1,105 @@
+// Reads the keys that select a driver, and rejects the features that drivers lack.
+#include <algorithm>
+#include <filesystem>
+#include <set>
+
+#include "scenarios/src/model/fields.h"
+#include "scenarios/src/model/file_text.h"
+#include "scenarios/src/model/read.h"
+
+namespace holdfast::model {
+namespace {
+
+constexpr std::size_t kMaxDriverClients = 32;
+
+void reject_for_driver(const Origin& origin, std::string_view feature, Errors& errors) {
+  errors.add(origin, "{} is not supported with \"driver\"; remove one of them", feature);
+}
+
+void check_driver_steps(const std::vector<Step>& steps, Errors& errors) {
+  for (const Step& step : steps) {
+    if (step.kind == Step::Kind::acquire_all)
+      reject_for_driver(step.origin, "\"acquire_all\"", errors);
+    if (step.ttl) reject_for_driver(step.origin, "a per-step \"ttl\"", errors);
+    check_driver_steps(step.steps, errors);
+  }
+}
+
+void check_driver_fault(const Scenario& scenario, const FaultSpec& fault, Errors& errors) {
+  const Pause* const pause = fault.as<Pause>();
+  if (pause != nullptr && pause->thread &&
+      (fault.group ? uses_drivers(scenario) : has_driver(scenario, fault.target))) {
+    reject_for_driver(fault.origin, "\"thread\"", errors);
+  }
+  const auto& on = fault.when.on;
+  if (!on) return;
+  if (!has_driver(scenario, on->client)) {
+    if (on->point == Failpoint::command_sent)
+      errors.add(fault.origin, "failpoint \"command_sent\" requires a lock with a \"driver\"");
+  } else if (!is_driver_failpoint(on->point)) {
+    errors.add(fault.origin, "a driver never hits failpoint \"{}\"; use \"command_sent\"",
+               kFailpointNames.word(on->point));
+  }
+}
+
+}  // namespace
+
+std::optional<DriverSpec> read_driver(const Value& lock, const Scenario& scenario, Errors& errors) {
+  const Value* const value = lock.find("driver");
+  const Value* const options = lock.find("options");
+  if (value == nullptr) {
+    if (options != nullptr) errors.add(options->origin, "\"options\" requires the key \"driver\"");
+    return std::nullopt;
+  }
+  static const std::set<std::string> supported{"driver", "options", "nodes",    "ttl",
+                                               "wait",   "retry",   "watchdog", "guards"};
+  for (const Member& member : lock.members) {
+    const bool known = std::ranges::count(keys::lock.keys, member.key) > 0;
+    if (known && !supported.contains(member.key))
+      errors.add(member.origin, "\"{}\" is up to the driver; remove it", member.key);
+  }
+  DriverSpec driver{.origin = value->origin};
+  if (options != nullptr) {
+    driver.options = to_json(*options);
+    if (options->type != Value::Type::object)
+      errors.add(options->origin, "\"options\" must be an object, not " + describe(*options));
+  }
+  const auto folder = std::filesystem::absolute(folder_of(scenario.file) + ".").lexically_normal();
+  if (!value->items.empty()) {
+    driver.command = {"env", "-C", folder};
+    for (const std::string& word : strings_of(*value, "\"driver\"", errors)) {
+      driver.name += (driver.name.empty() ? "" : " ") + word;
+      driver.command.push_back(word);
+    }
+    return driver;
+  }
+  driver.name = string_of(*value, "\"driver\"", errors).value_or("");
+  if (driver_language(driver.name).empty()) return driver;
+  driver.file = folder / driver.name;
+  if (!is_file(driver.file))
+    errors.add(value->origin, "the driver file \"{}\" does not exist", driver.file);
+  return driver;
+}
+
+void check_driver_features(Scenario& scenario, Errors& errors) {
+  for (const FaultSpec& fault : scenario.faults) check_driver_fault(scenario, fault, errors);
+  if (!uses_drivers(scenario)) return;
+  if (scenario.cluster) reject_for_driver(scenario.cluster->origin, "\"cluster\"", errors);
+  if (scenario.lock.reentrant) reject_for_driver(scenario.lock.origin, "a reentrant lock", errors);
+  std::size_t processes = 0;
+  for (const ClientSpec& client : scenario.clients) {
+    const DriverSpec* const driver = driver_of(scenario, client);
+    if (driver == nullptr) continue;
+    if (!driver->file.empty()) scenario.included_files.push_back(driver->file);
+    check_driver_steps(client.steps, errors);
+    if (scenario.live && (client.clock_ppm != 0 || client.wall_offset != Duration::zero())) {
+      reject_for_driver(client.origin, "a client's \"clock\" in live mode", errors);
+    }
+    if (processes++ == kMaxDriverClients) {
+      errors.add(client.origin, "at most {} clients can use a driver; remove some",
+                 kMaxDriverClients);
+    }
+  }
+}
+
+}  // namespace holdfast::model

@@ -1,0 +1,90 @@
+// Reads "requires", "expect" and "negative_controls".
+#include <algorithm>
+
+#include "scenarios/src/model/fields.h"
+#include "scenarios/src/model/read.h"
+#include "scenarios/src/model/requires.h"
+
+namespace holdfast::model {
+namespace {
+
+bool check_invariant(const std::string& name, const Scenario& scenario, const Origin& origin,
+                     Errors& errors) {
+  if (!check_known(name, invariant_names(), "invariant", origin, errors)) return false;
+  const auto has = [&](const std::vector<std::string>& words) {
+    return std::find(words.begin(), words.end(), name) != words.end();
+  };
+  if (!has(workload_invariant_names())) return true;
+  for (const GuardedSpec& resource : scenario.guarded) {
+    if (has(resource.checked_by)) return true;
+  }
+  errors.add(origin,
+             "invariant \"{}\" is not enabled; add it to a guarded resource's \"checked_by\"",
+             name);
+  return false;
+}
+
+NegativeControl read_negative_control(const Value& value, const Scenario& scenario,
+                                      Errors& errors) {
+  NegativeControl control;
+  control.origin = value.origin;
+
+  Fields fields(value, keys::negative_control, errors);
+  fields.read("name", control.name);
+
+  fields.read("violates", control.violates);
+  const Value* violates = fields.find("violates");
+  if (violates != nullptr && violates->type == Value::Type::array && violates->items.empty()) {
+    fields.error("violates", "\"violates\" must list at least one invariant");
+  }
+  for (std::size_t i = 0; violates != nullptr && i < control.violates.size(); ++i) {
+    check_invariant(control.violates[i], scenario, violates->items[i].origin, errors);
+  }
+  if (const Value* set = fields.find("set")) {
+    if (set->type != Value::Type::object) {
+      fields.error("set", "\"set\" must be an object of JSON pointers, not {}", describe(*set));
+    }
+    for (const Member& change : set->members) {
+      if (!change.key.starts_with('/')) {
+        errors.add(change.origin,
+                   "\"{}\" is not a JSON pointer; expected a path as in "
+                   "\"/lock/watchdog\"",
+                   change.key);
+      }
+      control.set[change.key] = to_json(change.value);
+    }
+  }
+  return control;
+}
+
+}  // namespace
+
+void read_requires(const Value& facts, Scenario& scenario, Errors& errors) {
+  if (strings_of(facts, "\"requires\"", errors).size() != facts.items.size()) return;
+  for (const Value& item : facts.items) {
+    const RequiredFact fact{item.text, item.origin};
+    scenario.required_facts.push_back(fact);
+    if (auto error = validate_fact(fact, scenario)) errors.add(fact.origin, *error);
+  }
+}
+
+void read_negative_controls(const Value& negative_controls, Scenario& scenario, Errors& errors) {
+  if (!check_array(negative_controls, "\"negative_controls\"", errors)) return;
+  for (const Value& value : negative_controls.items)
+    scenario.negative_controls.push_back(read_negative_control(value, scenario, errors));
+}
+
+void read_expect(const Value& expect, Scenario& scenario, Errors& errors) {
+  if (expect.type != Value::Type::object) {
+    errors.add(expect.origin, "\"expect\" must be an object of invariants, not {}",
+               describe(expect));
+    return;
+  }
+  for (const Member& member : expect.members) {
+    if (!check_invariant(member.key, scenario, member.origin, errors)) continue;
+    if (!check_choice(member.value, member.key, kExpectationNames.words(), errors)) continue;
+    scenario.expect[member.key] = *kExpectationNames.find(member.value.text);
+  }
+}
+
+}  // namespace holdfast::model

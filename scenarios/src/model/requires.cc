@@ -1,0 +1,210 @@
+#include "scenarios/src/model/requires.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "scenarios/src/model/nearest_name.h"
+
+namespace holdfast::model {
+namespace {
+
+using history::Event;
+using history::History;
+using history::Kind;
+
+// The history events of a client and of a server that can match.
+struct FactKinds {
+  FactEvent event;
+  Kind client = Kind::none, server = Kind::none;
+};
+constexpr FactKinds kFactKinds[] = {
+    {FactEvent::acquired, Kind::acquire_returned},
+    {FactEvent::failed, Kind::acquire_returned},
+    {FactEvent::renewed, Kind::renewed},
+    {FactEvent::lost, Kind::loss_notified},
+    {FactEvent::released, Kind::release_returned},
+    {FactEvent::left, Kind::section_left},
+    {FactEvent::wrote, Kind::access_executed},
+    {FactEvent::was_refused, Kind::access_executed},
+    {FactEvent::read, Kind::access_executed},
+    {FactEvent::executed, Kind::none, Kind::command_executed},
+    {FactEvent::deleted, Kind::none, Kind::key_deleted},
+    {FactEvent::expired, Kind::none, Kind::key_expired},
+    {FactEvent::paused, Kind::process_paused, Kind::node_paused},
+    {FactEvent::crashed, Kind::process_crashed, Kind::node_crashed},
+    {FactEvent::restarted, Kind::process_started, Kind::node_started},
+    {FactEvent::promoted, Kind::none, Kind::node_promoted},
+};
+
+std::optional<std::string> check_subject(const std::string& subject, bool allows_client,
+                                         bool allows_server, const Scenario& scenario,
+                                         std::string_view what) {
+  const bool client = is_client(scenario, subject);
+  const bool server = find_server(scenario, subject) != nullptr;
+  if ((client && allows_client) || (server && allows_server)) return std::nullopt;
+  if (client)
+    return fmt::format("{} applies only to a server, but \"{}\" is a client", what, subject);
+  if (server)
+    return fmt::format("{} applies only to a client, but \"{}\" is a server", what, subject);
+  std::vector<std::string> known = client_names(scenario);
+  for (const ServerSpec& one : scenario.servers) known.push_back(one.name);
+  if (!scenario.guarded.empty()) known.push_back(scenario.guarded_server.name);
+  return fmt::format("no client or server is named \"{}\"{}", subject, suggestion(subject, known));
+}
+
+std::string first_word(const std::string& text) {
+  const std::size_t begin = std::min(text.find_first_not_of(' '), text.size());
+  return text.substr(begin, text.find(' ', begin) - begin);
+}
+
+std::optional<std::string> check_pattern(const FactPattern& pattern, const Scenario& scenario) {
+  const bool about_keys = pattern.event == FactEvent::executed ||
+                          pattern.event == FactEvent::deleted ||
+                          pattern.event == FactEvent::expired;
+  if (about_keys && !scenario.is_redis()) return "this event is observed only on Redis; remove it";
+  const auto [event, client, server] =
+      *std::ranges::find(kFactKinds, pattern.event, &FactKinds::event);
+  return check_subject(pattern.subject, client != Kind::none, server != Kind::none, scenario,
+                       "this event");
+}
+
+bool has_outcome(const FactPattern& pattern, auto outcome) {
+  return pattern.outcomes.empty() ||
+         std::find(pattern.outcomes.begin(), pattern.outcomes.end(),
+                   static_cast<std::int64_t>(outcome)) != pattern.outcomes.end();
+}
+
+// Checks the details of an event whose kind and subject match the pattern.
+bool has_details(const FactPattern& pattern, const Event& event) {
+  using enum FactEvent;
+  const FactEvent wanted = pattern.event;
+  if (wanted == acquired) return event.acquired();
+  if (wanted == failed) return !event.acquired() && has_outcome(pattern, event.acquire_outcome());
+  if (wanted == lost) return event.loss_reason() != history::LossReason::released;
+  if (wanted == released) return has_outcome(pattern, event.release_outcome());
+  if (wanted == wrote) return event.is_accepted_write();
+  if (wanted == read) return event.is_accepted() && !event.is_write();
+  if (wanted == was_refused) return !event.is_accepted();
+  return wanted != restarted || event.incarnation() > 1;
+}
+
+// Returns a predicate that selects the pattern's events in this history.
+auto matcher(const FactPattern& pattern, const History& history) {
+  const FactKinds kinds = *std::ranges::find(kFactKinds, pattern.event, &FactKinds::event);
+  const std::uint32_t actor = history.actors.find(pattern.subject);
+  const std::uint32_t node = history.nodes.find(pattern.subject);
+  return [=, &pattern](const Event& event) {
+    const bool by_client = event.is(kinds.client) && actor != 0 && event.actor == actor;
+    const bool at_server = event.is(kinds.server) && node != 0 && event.node == node;
+    return (by_client || at_server) && has_details(pattern, event);
+  };
+}
+
+// Replays events to track the condition "while NAME is STATE".
+class StateTracker {
+ public:
+  StateTracker(const Fact& fact, const History& history)
+      : state_(fact.state),
+        actor_(history.actors.find(fact.other)),
+        node_(history.nodes.find(fact.other)) {}
+
+  bool in_state() const { return in_state_ || !paused_scopes_.empty() || !grants_.empty(); }
+
+  void follow(const Event& event) {
+    if (actor_ != 0 && event.actor == actor_) follow_client(event);
+    if (node_ != 0 && event.node == node_) follow_server(event);
+  }
+
+ private:
+  void follow_client(const Event& event) {
+    if (event.is(Kind::process_crashed)) {
+      in_state_ = state_ == Fact::State::crashed;
+      paused_scopes_.clear();
+      grants_.clear();
+    } else if (state_ == Fact::State::crashed) {
+      if (event.is(Kind::process_started)) in_state_ = false;
+    } else if (state_ == Fact::State::paused) {
+      if (event.is(Kind::process_paused)) paused_scopes_.push_back(event.pause_scope());
+      if (event.is(Kind::process_resumed)) std::erase(paused_scopes_, event.pause_scope());
+    } else if (event.is(Kind::acquire_returned) && event.acquired()) {
+      grants_.push_back(event.grant);
+    } else if (state_ == Fact::State::inside ? event.is(Kind::section_left) : ends_lease(event)) {
+      std::erase(grants_, event.grant);
+    }
+  }
+
+  static bool ends_lease(const Event& event) {
+    if (event.is(Kind::held_returned)) return !event.held();
+    return event.is(Kind::release_called, Kind::loss_notified, Kind::valid_until_reached);
+  }
+
+  void follow_server(const Event& event) {
+    const bool crashed = state_ == Fact::State::crashed;
+    if (event.kind == Kind::node_crashed) in_state_ = crashed;
+    if (event.kind == Kind::node_started && crashed) in_state_ = false;
+    if (event.kind == Kind::node_paused && !crashed) in_state_ = true;
+    if (event.kind == Kind::node_resumed && !crashed) in_state_ = false;
+  }
+
+  Fact::State state_;
+  std::uint32_t actor_;
+  std::uint32_t node_;
+  bool in_state_ = false;
+  std::vector<history::PauseScope> paused_scopes_;
+  std::vector<history::GrantId> grants_;  // The client's grants that are in the tracked state.
+};
+
+}  // namespace
+
+std::optional<std::string> validate_fact(const RequiredFact& require, const Scenario& scenario) {
+  const auto parsed = parse_fact(require.text);
+  if (const auto* error = std::get_if<std::string>(&parsed)) {
+    // Report an unknown subject first. In "the client A acquired", the mistake is "the".
+    const std::string subject = first_word(require.text);
+    const auto unknown =
+        subject.empty() ? std::nullopt : check_subject(subject, true, true, scenario, "");
+    return unknown ? *unknown : *error;
+  }
+  const Fact& fact = std::get<Fact>(parsed);
+  if (auto error = check_pattern(fact.pattern, scenario)) return error;
+  if (fact.reference) return check_pattern(*fact.reference, scenario);
+  if (fact.relation == Fact::Relation::during) {
+    const bool applies_to_servers =
+        fact.state == Fact::State::paused || fact.state == Fact::State::crashed;
+    return check_subject(fact.other, true, applies_to_servers, scenario, "this state");
+  }
+  return std::nullopt;
+}
+
+bool occurred(const RequiredFact& require, const history::History& history) {
+  const auto parsed = parse_fact(require.text);
+  const auto* fact = std::get_if<Fact>(&parsed);
+  return fact != nullptr && occurred(*fact, history);
+}
+
+bool occurred(const Fact& fact, const history::History& history) {
+  auto begin = history.events.begin();
+  auto end = history.events.end();
+  auto& boundary = fact.relation == Fact::Relation::before ? end : begin;
+  if (fact.time) {
+    const auto scaled =
+        static_cast<history::Nanos>(static_cast<double>(fact.time->count()) * history.setup.scale);
+    boundary = std::find_if(begin, end, [&](const Event& event) { return event.at >= scaled; });
+  } else if (fact.reference) {
+    boundary = std::find_if(begin, end, matcher(*fact.reference, history));
+    // If the reference event never occurred, even a "never" fact is unsatisfied.
+    if (boundary == history.events.end()) return false;
+  }
+  const auto matches = matcher(fact.pattern, history);
+  const bool needs_state = fact.relation == Fact::Relation::during;
+  StateTracker state(fact, history);
+  std::uint64_t count = 0;
+  for (auto event = begin; event != end; ++event) {
+    if (matches(*event) && (!needs_state || state.in_state())) ++count;
+    if (needs_state) state.follow(*event);
+  }
+  return fact.never ? count == 0 : count >= fact.times;
+}
+
+}  // namespace holdfast::model

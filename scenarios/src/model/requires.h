@@ -1,0 +1,25 @@
+// Validates and evaluates "requires": the facts that must occur for a run to count.
+//
+//   fact     := NAME event [at least N times] [relation] | NAME never event [relation]
+//   relation := while NAME is STATE | (before | after) (NAME event | DURATION)
+//
+// scenarios/docs/format.md defines the events and states.
+#pragma once
+
+#include <optional>
+#include <string>
+
+#include "reports/history/history.h"
+#include "scenarios/src/model/fact.h"
+#include "scenarios/src/model/model.h"
+
+namespace holdfast::model {
+
+// Returns an error message if the fact is malformed or does not fit the names in `scenario`.
+std::optional<std::string> validate_fact(const RequiredFact& require, const Scenario& scenario);
+
+// Returns true if the history satisfies the fact. Times in the fact are scaled like the run.
+bool occurred(const RequiredFact& require, const history::History& history);
+bool occurred(const Fact& fact, const history::History& history);
+
+}  // namespace holdfast::model

@@ -1,0 +1,164 @@
+#include "scenarios/src/model/scale.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <cmath>
+#include <utility>
+
+#include "scenarios/src/model/distribution.h"
+#include "scenarios/src/model/duration.h"
+#include "scenarios/src/model/fault_kinds.h"
+#include "scenarios/src/model/guarding_keys.h"
+
+namespace holdfast::model {
+namespace {
+
+constexpr Duration kShortestLiveLease = std::chrono::seconds(1);
+constexpr Duration kShortestWindow = std::chrono::milliseconds(100);
+
+// Multiplies and rounds to microseconds, which hides floating-point error.
+Duration times(Duration duration, double scale) {
+  const double micros = static_cast<double>(duration.count()) * scale / 1000.0;
+  return std::chrono::microseconds(std::llround(micros));
+}
+
+void scale_in_place(Duration& duration, double scale) { duration = times(duration, scale); }
+void scale_in_place(std::optional<Duration>& duration, double scale) {
+  if (duration) *duration = times(*duration, scale);
+}
+
+void scale_in_place(RandomDuration& random, double scale) {
+  if (!random) return;
+  auto copy = std::make_shared<Distribution>(*random);
+  copy->scale *= scale;
+  random = std::move(copy);
+}
+
+// Leaves short delays unchanged, because they only express the order of events.
+void scale_if_long(Duration& duration, double scale) {
+  if (duration > kShortestWindow) scale_in_place(duration, scale);
+}
+
+void scale_steps(std::vector<Step>& steps, double scale) {
+  for (Step& step : steps) {
+    scale_in_place(step.duration, scale);
+    scale_in_place(step.random_duration, scale);
+    scale_in_place(step.wait, scale);
+    scale_in_place(step.ttl, scale);
+    scale_steps(step.steps, scale);
+  }
+}
+
+void scale_lock(LockSpec& lock, double scale) {
+  scale_in_place(lock.options.ttl, scale);
+  scale_in_place(lock.options.wait, scale);
+  scale_in_place(lock.options.retry, scale);
+  scale_in_place(lock.options.max_hold, scale);
+  scale_in_place(lock.options.min_hold, scale);
+  scale_in_place(lock.options.longest_ttl, scale);
+  scale_in_place(lock.options.unavailable_timeout, scale);
+  scale_in_place(lock.options.cleanup_budget, scale);
+  if (lock.protocol) {
+    scale_in_place(lock.protocol->lease, scale);
+    scale_in_place(lock.protocol->every, scale);
+  }
+}
+
+void scale_fault(FaultSpec& fault, double scale) {
+  scale_in_place(fault.when.at, scale);
+  scale_if_long(fault.when.after, scale);
+  scale_in_place(fault.when.within, scale);
+  scale_in_place(fault.when.every, scale);
+  scale_in_place(fault.duration, scale);
+  scale_in_place(fault.random_duration, scale);
+  if (fault.restart_after()) scale_if_long(*std::get<Crash>(fault.effect).restart_after, scale);
+  if (Duration* amount = magnitude(fault.effect)) scale_in_place(*amount, scale);
+}
+
+// Finds the shortest step, fault or Sentinel timeout that is longer than kShortestWindow.
+std::pair<Duration, Origin> shortest_window(const Scenario& scenario) {
+  std::pair<Duration, Origin> shortest{kMaxDuration, {}};
+  const auto take = [&](std::optional<Duration> length, const Origin& origin) {
+    if (length > kShortestWindow && length < shortest.first) shortest = {*length, origin};
+  };
+  for (const FaultSpec& fault : scenario.faults) {
+    take(fault.duration, fault.origin);
+    take(fault.restart_after(), fault.origin);
+  }
+  for (const ServerSpec& server : scenario.servers) {
+    if (!server.monitor.sentinels.empty()) take(server.monitor.down_after, server.origin);
+  }
+  if (scenario.cluster) take(scenario.cluster->node_timeout, scenario.cluster->origin);
+  for (const Step* step : all_steps(scenario)) take(step->duration, step->origin);
+  return shortest;
+}
+
+}  // namespace
+
+bool counts_in_seconds(const Protocol& protocol) {
+  for (const auto* steps : {&protocol.acquire, &protocol.renew, &protocol.release}) {
+    for (const ProtocolStep& step : *steps) {
+      for (const std::string& word : step.send) {
+        if (word.find("$lease_s") != std::string::npos) return true;
+      }
+    }
+  }
+  return false;
+}
+
+Scenario scaled(const Scenario& scenario, double scale) {
+  Scenario result = scenario;
+  scale_lock(result.lock, scale);
+  for (ServerSpec& server : result.servers) {
+    scale_in_place(server.clock_offset, scale);
+    scale_in_place(server.monitor.down_after, scale);
+    scale_in_place(server.monitor.failover_timeout, scale);
+  }
+  for (ClientSpec& client : result.clients) {
+    scale_in_place(client.wall_offset, scale);
+    scale_steps(client.steps, scale);
+  }
+  for (FaultSpec& fault : result.faults) scale_fault(fault, scale);
+  if (result.cluster) scale_in_place(result.cluster->node_timeout, scale);
+  scale_in_place(result.until, scale);
+  return result;
+}
+
+std::optional<ParseError> validate_scale(const Scenario& scenario, double scale) {
+  const LockSpec& lock = scenario.lock;
+  if (!lock.options.request_timeout && !lock.driver) {
+    return ParseError{
+        lock.origin,
+        "a live run needs an explicit \"request_timeout\" in \"lock\", such as \"250ms\""};
+  }
+  const Duration lease = times(lock.options.ttl, scale);
+  Duration shortest = lock.options.ttl;
+  for (const Step* step : all_steps(scenario))
+    shortest = std::min(shortest, step->ttl.value_or(shortest));
+  if (times(shortest, scale) < kShortestLiveLease) {
+    return ParseError{
+        lock.origin,
+        fmt::format(
+            "at scale {} the lease of {} becomes {}, below the minimum of 1s; use a larger scale",
+            scale, duration_literal(shortest), duration_literal(times(shortest, scale)))};
+  }
+  if (lock.protocol && counts_in_seconds(*lock.protocol) &&
+      lease % std::chrono::seconds(1) != Duration::zero()) {
+    return ParseError{lock.origin,
+                      fmt::format("at scale {} the lease becomes {}, but protocol "
+                                  "\"{}\" needs whole seconds; change the scale",
+                                  scale, duration_literal(lease), lock.protocol->name)};
+  }
+  const auto [window, origin] = shortest_window(scenario);
+  const Duration shrunk = times(window, scale);
+  if (shrunk < kShortestWindow) {
+    return ParseError{origin,
+                      fmt::format("at scale {} the duration of {} becomes {}, below the minimum of "
+                                  "100ms; use a larger scale",
+                                  scale, duration_literal(window), duration_literal(shrunk))};
+  }
+  return std::nullopt;
+}
+
+}  // namespace holdfast::model

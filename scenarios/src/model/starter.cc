@@ -1,0 +1,75 @@
+#include "scenarios/src/model/starter.h"
+
+namespace holdfast::model {
+namespace {
+
+constexpr std::string_view kStarter = R"({
+  "holdfast": 1,
+  "name": "NAME",
+  "description": "A paused client writes after its lease has expired",
+  "worlds": ["sim", "live"],          // Runs in the simulator and on real Redis servers.
+
+  // The Redis servers. To add a replica: "n1r": { "replica_of": "n1" }.
+  "servers": { "n1": { "persistence": "none" } },
+
+  // The resources that the lock protects. To reject stale writes, set "fencing": true both here
+  // and in "lock". With a driver, set it only here, and return a fencing token.
+  "guarded": { "stock": { "fencing": false } },
+
+  "lock": {
+    "algorithm": "single",            // Or "redlock" (for live runs, add "durable_nodes": true).
+    "nodes": ["n1"],
+    "ttl": "10s",                     // The lease duration.
+    "watchdog": false,                // If true, the lease is renewed every ttl/3.
+    "retry": "100ms",                 // The mean delay between acquire attempts.
+    "request_timeout": "250ms"        // How long to wait for a server's reply.
+  },
+
+  // Each client executes its steps in order. See scenarios/docs/format.md for all steps and keys.
+  "clients": {
+    "A": [
+      { "acquire": "jobs/42" },
+      { "write": "stock" },
+      { "work": "2s" },
+      { "write": "stock" },
+      { "release": "jobs/42" }
+    ],
+    "B": [
+      { "sleep": "1s" },
+      { "acquire": "jobs/42", "wait": "60s" },
+      { "write": "stock" },
+      { "work": "5s" },
+      { "write": "stock" },
+      { "release": "jobs/42" }
+    ]
+  },
+
+  // Pause A just before its second write. Use "at": "2s" instead of "on" for a fixed time.
+  "faults": [
+    { "pause": "A", "on": { "client": "A", "point": "before_write", "nth": 2 }, "for": "15s" }
+  ],
+
+  // A run counts only if these facts occur.
+  "requires": ["B acquired while A is paused", "A wrote after B wrote"],
+
+  "until": "60s",
+  "live_scale": 0.2,                  // Live runs take a fifth of the time.
+
+  // Invariants that are not listed must hold.
+  "expect": { "mutual-exclusion": "violated", "stale-write": "violated" }
+}
+)";
+
+}  // namespace
+
+std::string starter_scenario(std::string_view name, std::string_view driver) {
+  std::string text(kStarter);
+  text.replace(text.find("NAME"), 4, name);
+  if (driver.empty()) return text;
+  const std::size_t lock = text.find("\"lock\": {");
+  return text.replace(
+      lock, text.find('}', lock) - lock,
+      R"("lock": { "driver": ")" + std::string(driver) + R"(", "ttl": "10s", "retry": "100ms" )");
+}
+
+}  // namespace holdfast::model

@@ -1,0 +1,116 @@
+#include "scenarios/src/model/trigger.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <cmath>
+
+#include "scenarios/src/model/distribution.h"
+#include "scenarios/src/model/duration.h"
+
+namespace holdfast::model {
+namespace {
+
+constexpr std::int64_t kMaxFailpointHits = 1'000'000;
+
+Trigger::OnFailpoint read_failpoint_trigger(const Value& value, const Scenario& scenario,
+                                            Errors& errors) {
+  Fields fields(value, keys::on_point, errors);
+  Trigger::OnFailpoint on;
+  fields.read("client", on.client);
+  if (!on.client.empty()) {
+    check_known(on.client, client_names(scenario), "client", fields.origin("client"), errors);
+  }
+  fields.read("nth", on.nth, 1, kMaxFailpointHits);
+  std::string name;
+  fields.read("point", name);
+  if (name.empty()) return on;
+  check_known(name, kFailpointNames.words(), "failpoint", fields.origin("point"), errors);
+  on.point = kFailpointNames.find(name).value_or(on.point);
+  if (on.point == Failpoint::protocol_step &&
+      scenario.lock.algorithm != LockSpec::Algorithm::protocol) {
+    fields.error("point", "failpoint \"protocol_step\" requires a lock with a \"protocol\"");
+  }
+  if (const auto& protocol = scenario.lock.protocol;
+      protocol && on.point == Failpoint::protocol_step &&
+      std::max({protocol->acquire.size(), protocol->renew.size(), protocol->release.size()}) == 1) {
+    fields.error("point",
+                 "failpoint \"protocol_step\" requires a protocol with two steps in a row");
+  }
+  const bool renews = on.point == Failpoint::before_renew || on.point == Failpoint::renewed;
+  if (renews && !scenario.lock.options.watchdog) {
+    fields.error("point", "failpoint \"{}\" requires a lock with a watchdog", name);
+  }
+  return on;
+}
+
+std::string_view ordinal_suffix(std::uint64_t n) {
+  const std::uint64_t last = n % 100 / 10 == 1 ? 0 : n % 10;
+  return last == 1 ? "st" : last == 2 ? "nd" : last == 3 ? "rd" : "th";
+}
+
+}  // namespace
+
+Trigger read_trigger(Fields& fault, const Scenario& scenario) {
+  Trigger trigger;
+  fault.read("at", trigger.at, LowerBound::zero);
+  if (trigger.at && *trigger.at >= scenario.until) {
+    fault.error("at", "\"at\" ({}) must be before the run ends ({}); increase \"until\"",
+                duration_literal(*trigger.at), duration_literal(scenario.until));
+  }
+  fault.read("after", trigger.after, LowerBound::zero);
+  fault.read("within", trigger.within, LowerBound::above_zero);
+  if (fault.has("on"))
+    trigger.on = read_failpoint_trigger(*fault.find("on"), scenario, fault.errors());
+  if (fault.has("probability")) {
+    double probability = 0;
+    fault.read("probability", probability, 0, 1);
+    trigger.probability_ppm = static_cast<std::uint32_t>(std::lround(probability * 1e6));
+    trigger.at = trigger.at.value_or(Duration::zero());
+  }
+  if (fault.has("every")) {
+    trigger.every = read_distribution(fault, "every", LowerBound::above_zero);
+    trigger.at = trigger.at.value_or(Duration::zero());
+    if (trigger.on || trigger.probability_ppm) {
+      fault.error("every",
+                  "\"every\" cannot be combined with \"on\" or \"probability\"; use one trigger");
+    } else if (trigger.every && *trigger.at + trigger.every->draw(0) >= scenario.until) {
+      fault.error("every",
+                  "\"every\" ({}) never fires before the run ends ({}); increase \"until\"",
+                  trigger.every->describe(), duration_literal(scenario.until));
+    }
+  } else if (trigger.at && trigger.on) {
+    fault.error("on", "\"on\" cannot be combined with \"at\" or \"probability\"; use one trigger");
+  } else if (!trigger.at && !trigger.on) {
+    fault.error("at", "the fault has no trigger; add \"at\", \"on\" or \"probability\"");
+  }
+  const auto needs = [&](std::string_view key, std::string_view other) {
+    if (!fault.has(key) || fault.has(other)) return;
+    fault.error(key, "\"{}\" requires the key \"{}\"", key, other);
+  };
+  needs("after", "on");
+  needs("probability", "within");
+  needs("within", "probability");
+  return trigger;
+}
+
+std::string describe_trigger(const Trigger& when, std::string_view subject) {
+  const Duration at = when.at.value_or(Duration::zero());
+  if (when.probability_ppm) {
+    return fmt::format("in {:.4g} % of the runs, between {} and {}", *when.probability_ppm / 1e4,
+                       display_duration(at), display_duration(at + when.within));
+  }
+  if (when.every) {
+    const std::string start = at > Duration::zero() ? " from " + display_duration(at) : "";
+    return "at intervals of " + when.every->describe() + start;
+  }
+  if (!when.on) return "at " + display_duration(at);
+  const auto& [client, point, nth] = *when.on;
+  return fmt::format(
+      "{} {} hits {}{}",
+      when.after > Duration::zero() ? display_duration(when.after) + " after" : "when",
+      client == subject ? "it" : client, kFailpointNames.word(point),
+      nth > 1 ? fmt::format(" ({}{} time)", nth, ordinal_suffix(nth)) : "");
+}
+
+}  // namespace holdfast::model

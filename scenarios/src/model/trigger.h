@@ -1,0 +1,18 @@
+// Parses and describes fault triggers.
+#pragma once
+
+#include <string>
+#include <string_view>
+
+#include "scenarios/src/model/fields.h"
+#include "scenarios/src/model/model.h"
+
+namespace holdfast::model {
+
+// Reads the keys "at", "on", "after", "probability" and "within" of a fault.
+Trigger read_trigger(Fields& fault, const Scenario& scenario);
+
+// Returns text such as "at 2 s" or "when A hits acquired". The client `subject` is called "it".
+std::string describe_trigger(const Trigger& when, std::string_view subject);
+
+}  // namespace holdfast::model

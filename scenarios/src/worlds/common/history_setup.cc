@@ -1,0 +1,212 @@
+#include "scenarios/src/worlds/common/history_setup.h"
+
+#include <algorithm>
+#include <boost/algorithm/string/predicate.hpp>
+#include <charconv>
+#include <utility>
+
+#include "scenarios/src/clients/external/description.h"
+#include "scenarios/src/clients/guarded_resource.h"
+#include "scenarios/src/clients/observer_bridge.h"
+#include "scenarios/src/model/guarding_keys.h"
+#include "scenarios/src/worlds/common/topology.h"
+
+namespace holdfast::worlds {
+
+using history::History;
+using model::Scenario;
+using model::Step;
+
+namespace {
+
+// Assigns the same group to the locks of a multi-key step and those already grouped with them.
+void join_locks(const std::vector<std::string>& keys, History& history) {
+  if (keys.size() < 2) return;
+  auto& locks = history.setup.locks;  // Indexed by resource id - 1.
+  const history::LockSetup& first = locks[history.resources.find(keys[0]) - 1];
+  const std::uint32_t joined = first.group != 0 ? first.group : first.resource;
+  for (const std::string& key : keys) {
+    const std::uint32_t other = std::exchange(locks[history.resources.find(key) - 1].group, joined);
+    for (auto& lock : locks) {
+      if (other != 0 && lock.group == other) lock.group = joined;
+    }
+  }
+}
+
+history::DriverSetup driver_setup(const Scenario& scenario, const model::DriverSpec& spec,
+                                  history::ActorId client) {
+  const external::Description& declared = external::describe(scenario, spec);
+  history::DriverSetup setup{client, history::Belief::not_checked, declared.key,
+                             "driver " + spec.name};
+  if (declared.claim == external::Claim::deadline) setup.belief = history::Belief::ttl_from_send;
+  if (declared.claim == external::Claim::until_lost) setup.belief = history::Belief::until_release;
+  for (const auto& [package, version] : declared.versions)
+    setup.description.append(", ").append(package).append(" ").append(version);
+  if (spec.options != "{}") setup.description += ", options " + spec.options;
+  return setup;
+}
+
+history::Belief belief(const Scenario& scenario) {
+  if (scenario.lock.driver) return driver_setup(scenario, *scenario.lock.driver, 0).belief;
+  if (!scenario.lock.protocol) return history::Belief::handle;
+  switch (scenario.lock.protocol->validity_rule) {
+    case model::ValidityRule::ttl_from_send:
+      return history::Belief::ttl_from_send;
+    case model::ValidityRule::ttl_from_reply:
+      return history::Belief::ttl_from_reply;
+    default:
+      return history::Belief::until_release;
+  }
+}
+
+// Returns the number of replicas in the WAIT step of an acquire, or 0 if there is no such step.
+int awaited_replicas(const model::Protocol& protocol) {
+  int replicas = 0;
+  for (const model::ProtocolStep& step : protocol.acquire) {
+    if (step.send.size() < 2 || !boost::iequals(step.send[0], "WAIT")) continue;
+    const std::string& count = step.send[1];
+    std::from_chars(count.data(), count.data() + count.size(), replicas);
+  }
+  return replicas;
+}
+
+history::LockSetup lock_setup(const Scenario& scenario, const std::string& key,
+                              const History& history) {
+  const LockOptions& options = scenario.lock.options;
+  history::LockSetup lock;
+  lock.resource = static_cast<history::ResourceId>(history.resources.find(key));
+  const bool one_node = scenario.lock.protocol && !scenario.lock.protocol->quorum;
+  std::vector<std::string> nodes = scenario.lock.nodes;
+  if (scenario.cluster) nodes = {server_of(scenario, key).name};
+  for (const auto& name : nodes) {
+    lock.nodes.push_back(static_cast<history::NodeId>(history.nodes.find(name)));
+    if (one_node) break;  // A protocol without "quorum" uses only the first node.
+  }
+  lock.quorum = static_cast<std::uint32_t>(lock.nodes.size() / 2 + 1);
+  lock.ttl = options.ttl.count();
+  if (scenario.lock.protocol && scenario.lock.protocol->lease > Duration::zero()) {
+    lock.ttl = scenario.lock.protocol->lease.count();
+  }
+  lock.request_timeout = clients::request_timeout(options).count();
+  const auto jitter_ppm = static_cast<std::int64_t>(options.retry_jitter * 1'000'000.0);
+  lock.poll = options.retry.count() + options.retry.count() / 1'000'000 * jitter_ppm;
+  lock.replicas =
+      scenario.lock.protocol ? awaited_replicas(*scenario.lock.protocol) : options.replicas;
+  if (scenario.lock.is_built_in() && !options.durable_nodes.value_or(lock.nodes.size() == 1)) {
+    lock.restart_delay = options.longest_ttl.value_or(options.ttl).count();
+  }
+  if (scenario.lock.protocol) lock.min_hold = options.min_hold.count();
+  lock.watchdog = options.watchdog;
+  lock.belief = belief(scenario);
+  for (const auto& guarded : scenario.guarded) {
+    const auto& keys = guarded.guarded_by;
+    if (std::find(keys.begin(), keys.end(), key) != keys.end()) {
+      lock.guards.push_back(static_cast<history::ResourceId>(history.resources.find(guarded.name)));
+    }
+  }
+  return lock;
+}
+
+// Returns true if latency alone cannot cause a timeout. Connecting and running an uncached script
+// takes at most eight one-way delays, and only the simulator has a known maximum delay.
+bool has_low_latency(const Scenario& scenario, const std::string& world) {
+  const Duration longest =
+      scenario.latency.median + 2 * (scenario.latency.p99 - scenario.latency.median);
+  return world == "sim" && !scenario.replication_lag && scenario.sentinels.empty() &&
+         !scenario.cluster && 8 * longest < clients::request_timeout(scenario.lock.options);
+}
+
+void describe_nodes(const Scenario& scenario, History& history) {
+  for (const auto& server : scenario.servers) history.nodes.intern(server.name);
+  for (const auto& server : scenario.servers) {
+    history.setup.nodes.push_back(
+        {static_cast<history::NodeId>(history.nodes.find(server.name)),
+         static_cast<history::NodeId>(history.nodes.find(server.replica_of)), false});
+  }
+  history.setup.nodes.push_back(
+      {static_cast<history::NodeId>(history.nodes.intern(clients::kGuardedServer)), 0, true});
+  // Events may name Sentinels, but they store no keys and so are not in setup.nodes.
+  for (const auto& sentinel : scenario.sentinels) history.nodes.intern(sentinel);
+}
+
+}  // namespace
+
+std::vector<history::Event> clocks_at_start(const Scenario& scenario, const History& names) {
+  std::vector<history::Event> events;
+  const auto add = [&](history::Event event, Duration offset, std::int64_t ppm) {
+    if (offset != Duration::zero()) {
+      event.kind = history::Kind::clock_stepped;
+      events.push_back(event.set_clock_step(offset.count()));
+    }
+    if (ppm != 0) {
+      event.kind = history::Kind::clock_rate;
+      events.push_back(event.set_drift_ppm(ppm));
+    }
+  };
+  for (const auto& server : scenario.servers) {
+    const auto node = static_cast<history::NodeId>(names.nodes.find(server.name));
+    add({.node = node}, server.clock_offset, server.clock_ppm);
+  }
+  for (const auto& client : scenario.clients) {
+    const auto actor = static_cast<history::ActorId>(names.actors.find(client.name));
+    add({.actor = actor}, client.wall_offset, client.clock_ppm);
+  }
+  return events;
+}
+
+std::vector<Endpoint> addresses(const Scenario& scenario) {
+  std::vector<Endpoint> endpoints;
+  for (const auto& name : scenario.lock.nodes) {
+    Endpoint& endpoint = endpoints.emplace_back(Endpoint{name});
+    for (const auto& server : scenario.servers) {
+      if (scenario.cluster && server.name != name) endpoint.cluster_seeds.push_back({server.name});
+      if (server.name != name) continue;
+      for (const auto& sentinel : server.monitor.sentinels) {
+        endpoint.sentinels.push_back({.name = sentinel, .is_sentinel = true});
+      }
+    }
+  }
+  return endpoints;
+}
+
+void init_history(const Scenario& scenario, const std::string& world, History& history) {
+  external::check_drivers(scenario);
+  history::Setup& setup = history.setup;
+  setup = {};
+  setup.scenario = scenario.name;
+  setup.world = world;
+  setup.until = scenario.until.count();
+  describe_nodes(scenario, history);
+  std::vector<std::string> keys;
+  for (const Step* step : all_steps(scenario)) {
+    for (const std::string& key : acquired_keys(*step)) {
+      const bool is_new = history.resources.intern(key) > keys.size();
+      if (is_new) keys.push_back(key);
+    }
+  }
+  for (const auto& guarded : scenario.guarded) {
+    const auto resource = static_cast<history::ResourceId>(history.resources.intern(guarded.name));
+    setup.guarded.push_back(resource);
+    const auto& names = guarded.checked_by;
+    if (names.empty()) continue;
+    setup.workloads.push_back({resource, guarded.start, {names.begin(), names.end()}});
+  }
+  for (const auto& key : keys) setup.locks.push_back(lock_setup(scenario, key, history));
+  for (const Step* step : all_steps(scenario)) join_locks(step->keys, history);
+  for (const auto& client : scenario.clients) {
+    setup.clients.push_back(static_cast<history::ActorId>(history.actors.intern(client.name)));
+    const auto* const spec = driver_of(scenario, client);
+    if (spec == nullptr) continue;
+    setup.drivers.push_back(driver_setup(scenario, *spec, setup.clients.back()));
+    setup.evidence.resource = !external::describe(scenario, *spec).store;  // A store has no log.
+  }
+  setup.replicas_lag = scenario.replication_lag != nullptr;
+  setup.low_latency = has_low_latency(scenario, world);
+  setup.fault_count = static_cast<std::uint32_t>(scenario.faults.size());
+  for (const auto& fault : scenario.faults) {
+    setup.fault_unconditional.push_back(!fault.is_optional());
+    history.fault_text.push_back(fault.describe());
+  }
+}
+
+}  // namespace holdfast::worlds

@@ -1,0 +1,96 @@
+// A Backend is one kind of real server in a live run: its processes and the proxied links to them.
+// Construction starts the servers, and destruction stops them. Failures throw EnvironmentFailure.
+#pragma once
+
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "scenarios/src/util/child_process.h"
+#include "scenarios/src/worlds/live/client/client_protocol.h"
+#include "scenarios/src/worlds/live/network/proxy.h"
+#include "scenarios/src/worlds/live/process/temporary_folder.h"
+
+namespace holdfast::live {
+
+// One server. Each fault returns evidence that it took effect.
+class ServerProcess {
+ public:
+  virtual ~ServerProcess() = default;
+  virtual std::uint16_t port() const = 0;
+
+  // Pause and resume the server with SIGSTOP and SIGCONT.
+  util::FaultEvidence stop() { return child_->stop(); }
+  util::FaultEvidence cont() { return child_->cont(); }
+  // Kills the server and waits for the exit. Writes that were not persisted are lost.
+  virtual util::FaultEvidence kill_hard() = 0;
+  virtual util::FaultEvidence
+  restart() = 0;  // Keeps the port, the settings and the persisted data.
+  virtual util::FaultEvidence promote() = 0;  // Makes a replica accept writes.
+
+  bool running() { return child_->running(); }  // Also true while the server is paused.
+  bool is_responsive() { return child_->running() && !child_->stopped(); }
+  // Returns an error message if the server exited without a call to kill_hard().
+  std::optional<std::string> unexpected_exit();
+
+ protected:
+  // Returns `problem` with the server's name and the last errors in its log.
+  virtual std::string describe(const std::string& problem) const = 0;
+  [[noreturn]] void fail(const std::string& problem) const;
+
+  std::unique_ptr<util::ChildProcess> child_;
+  bool killed_ = false;  // kill_hard() was called.
+};
+
+class Backend {
+ public:
+  virtual ~Backend() = default;
+
+  virtual ServerProcess& server(const std::string& name) = 0;
+  // Returns the server that accepts writes. By default, that is where the first address leads.
+  virtual std::string leader() { return links_.front().target; }
+  // Returns the endpoints that `client` uses. An address is named after its initial server.
+  virtual std::vector<ClientConfig::Address> addresses(const std::string& client);
+  virtual ProxyLink& replication_link(const std::string& replica) = 0;
+  // Returns an error message if a server exited although no fault killed it.
+  virtual std::optional<std::string> unexpected_exit() = 0;
+
+  const std::filesystem::path& folder() const { return folder_.path(); }
+  bool is_address(const std::string& name) const;
+  ProxyLink& link(const std::string& client, const std::string& address);
+  // Resets the client's connections to `address` and refuses new ones until accept() is called.
+  util::FaultEvidence refuse(const std::string& client, const std::string& address);
+  util::FaultEvidence accept(const std::string& client, const std::string& address);
+  // Refuse and allow all client connections to `server`. A restarting Redis server stays closed
+  // until MONITOR is attached again, so that no command goes unobserved.
+  void close_to_clients(const std::string& server);
+  void open_to_clients(const std::string& server);
+  // Prevents `client` from reaching the replica `server`, even after the replica is promoted.
+  util::FaultEvidence block(const std::string& client, const std::string& server);
+  // Points `address` at the promoted `replica`, as a DNS or proxy update does after a failover.
+  void redirect(const std::string& address, const std::string& replica);
+
+ protected:
+  struct Link {
+    std::string client;
+    std::string address;
+    ProxyLink* link;
+    std::string target;    // The server that currently serves `address`.
+    bool refused = false;  // A partition fault is refusing connections.
+  };
+  TemporaryFolder folder_;
+  std::unique_ptr<Proxy> proxy_ = std::make_unique<Proxy>();
+  std::vector<Link> links_;
+
+ private:
+  Link& find_link(const std::string& client, const std::string& address);
+  bool is_open(const Link& link) const;
+
+  std::set<std::string> closed_;                           // Servers.
+  std::set<std::pair<std::string, std::string>> blocked_;  // Pairs of client and server.
+};
+
+}  // namespace holdfast::live

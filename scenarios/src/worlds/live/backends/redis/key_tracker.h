@@ -1,0 +1,87 @@
+// KeyTracker records the changes to one real server's keys.
+//
+// Keyspace notifications show which keys each command changed and which keys expired. They contain
+// no values or TTLs, so the commands from MONITOR are also applied to a sim::Mirror. If the mirror
+// disagrees with a notification, the tracker records a gap in the evidence. (Reading the
+// replication stream would add a replica, which min-replicas-to-write and Sentinel count.)
+#pragma once
+
+#include <functional>
+#include <map>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "reports/history/history.h"
+#include "scenarios/src/worlds/common/lock_keys.h"
+#include "scenarios/src/worlds/live/backends/redis/clock_timeline.h"
+#include "scenarios/src/worlds/live/backends/redis/monitor.h"
+#include "scenarios/src/worlds/live/live_history.h"
+#include "sim/redis/mirror.h"
+
+namespace holdfast::live {
+
+// All keys of a server. MONITOR does not show the data that a restart or a resync loads.
+struct KeySnapshot {
+  Reply commands;  // Arrays of a database number and a command that recreates a part of the data.
+  Instant at;
+  history::DropCause drop_cause;  // Why a key may be missing.
+};
+KeySnapshot take_snapshot(RedisProcess& server, history::DropCause drop_cause);
+
+class KeyTracker {
+ public:
+  struct Source {
+    history::NodeId node;
+    sim::RedisVersion version;
+    bool notifies;  // Without keyspace notifications, timestamps decide whether a key has expired.
+    const ClockTimeline& times;
+    // Maps a client address in MONITOR to a scenario client, or to 0 for the runner and
+    // replication.
+    std::function<history::ActorId(const std::string&)> actor_of;
+  };
+
+  KeyTracker(Source source, worlds::LockKeys& ids, history::Evidence& evidence,
+             LiveHistory& history)
+      : source_(std::move(source)),
+        ids_(ids),
+        evidence_(evidence),
+        history_(history),
+        mirror_(source_.version) {}
+
+  // Replays consecutive lines from one MONITOR connection, and a snapshot that was taken among
+  // them.
+  void replay(const std::vector<MonitorLine>& lines, std::optional<KeySnapshot> snapshot = {});
+  // Records the expiry of every key whose TTL ran out by `end`.
+  void expire_until(Instant end);
+
+ private:
+  using Name = std::pair<int, std::string>;  // A database and a key.
+  struct Key {
+    sim::Mirror::Content content;
+    Instant since;  // The last time at which the key was known to exist.
+  };
+
+  void load(const KeySnapshot& snapshot);
+  void apply(const MonitorLine& line, WallInstant started);
+  void expire_on_access(const Name& name, WallInstant now);
+  void expire(const Name& name);
+  void record_change(const Name& name, sim::Mirror::Change change);
+  void record_drops(history::DropCause cause);
+  void write(history::Event event, Instant at, const Name& name);
+
+  Source source_;
+  worlds::LockKeys& ids_;
+  history::Evidence& evidence_;
+  LiveHistory& history_;
+  sim::Mirror mirror_;
+  std::map<Name, Key> keys_;     // The unexpired keys.
+  bool needs_snapshot_ = false;  // The mirror could not decode the payload of a RESTORE.
+  // The current command or script: its sender, its time, and whether it changed each of its keys.
+  history::ActorId actor_ = 0;
+  Instant at_{};
+  std::map<history::ResourceId, bool> accessed_;
+};
+
+}  // namespace holdfast::live

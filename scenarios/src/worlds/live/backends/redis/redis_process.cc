@@ -1,0 +1,300 @@
+#include "scenarios/src/worlds/live/backends/redis/redis_process.h"
+
+#include <algorithm>
+#include <array>
+#include <charconv>
+#include <deque>
+#include <fstream>
+#include <system_error>
+#include <thread>
+#include <tuple>
+#include <utility>
+
+#include "scenarios/src/util/environment_failure.h"
+#include "scenarios/src/worlds/live/network/reserved_port.h"
+
+namespace holdfast::live {
+namespace {
+
+using namespace std::chrono_literals;
+using model::Persistence;
+
+constexpr Duration kStartTimeout = 10s;
+constexpr const char* kAclFile = "users.acl";
+
+const char* fsync_policy(Persistence persistence) {
+  switch (persistence) {
+    case Persistence::aof_always:
+      return "always";
+    case Persistence::aof_everysec:
+      return "everysec";
+    default:
+      return "no";
+  }
+}
+
+// Returns the text of a warning-level log line ("7:M 20 Dec 2026 07:26:48.741 # text"), or an empty
+// string for other levels. A line without this prefix is returned unchanged.
+std::string warning_text(const std::string& line) {
+  constexpr std::size_t kDate = 24;
+  const std::size_t colon = line.find(':');
+  const std::size_t mark = colon + 3 + kDate + 1;
+  if (colon > 10 || mark + 2 > line.size() || line[mark + 1] != ' ') return line;
+  return line[mark] == '#' ? line.substr(mark + 2) : std::string();
+}
+
+// Filters out the startup banner, tuning advice and separators, which Redis also logs as warnings.
+bool is_error_text(const std::string& text) {
+  constexpr std::array kIgnored = {
+      "WARNING", "oO0", "Redis version=", "Configuration loaded", "Server initialized", "===",
+      "---",     "!!!"};
+  return !text.empty() && std::none_of(kIgnored.begin(), kIgnored.end(),
+                                       [&](const char* start) { return text.starts_with(start); });
+}
+
+// Returns true for the line of a crash report that gives the cause. A long state dump follows it.
+bool is_crash_cause(const std::string& text) {
+  constexpr std::array kEnds = {"crashed by signal", "Guru Meditation", "==> "};
+  return std::any_of(kEnds.begin(), kEnds.end(),
+                     [&](const char* end) { return text.find(end) != text.npos; });
+}
+
+bool has_aof(Persistence persistence) {
+  return persistence == Persistence::aof_no || persistence == Persistence::aof_everysec ||
+         persistence == Persistence::aof_always;
+}
+
+}  // namespace
+
+RedisProcess::RedisProcess(const ServerBinary& binary, RedisOptions options)
+    : binary_(binary), options_(std::move(options)) {
+  const bool any_port = options_.port == 0;
+  std::error_code error;
+  std::filesystem::create_directories(options_.folder, error);
+  if (error) {
+    throw util::EnvironmentFailure("cannot create " + options_.folder.string() + ": " +
+                                   error.message());
+  }
+  if (!options_.admin_password.empty()) write_acl_file();
+
+  // Another process may take the free port before Redis binds it, so retry.
+  for (int attempts = any_port ? 5 : 1; attempts > 0; --attempts) {
+    if (any_port) options_.port = ReservedPort().port();
+    launch();
+    if (wait_until_ready()) return;
+    if (last_log_errors().find("Address already in use") == std::string::npos) break;
+  }
+  fail("failed to start: " + child_->exit_description());
+}
+
+RedisProcess::~RedisProcess() = default;
+
+Endpoint RedisProcess::endpoint() const {
+  return {.name = options_.name,
+          .host = "127.0.0.1",
+          .port = options_.port,
+          .user = options_.admin_password.empty() ? "" : kAdminUser,
+          .password = options_.admin_password};
+}
+
+// The restricted user must be the default one, because no ACL can deny the return to it with AUTH
+// or RESET. Channels that start with "__" are excluded: a message on __sentinel__:hello can point
+// the Sentinels at any address.
+void RedisProcess::write_acl_file() const {
+  std::ofstream file(options_.folder / kAclFile);
+  file << "user " << kAdminUser << " on >" << options_.admin_password << " ~* &* +@all\n"
+       << "user default on nopass ~* resetchannels &[^_]* &_[^_]* -@all +@keyspace +@string +@hash"
+          " +@list +@set +@sortedset +@bitmap +@stream +@pubsub +@transaction +@connection"
+          " -@dangerous +keys +info +role +time +eval +evalsha +script|load +script|exists";
+  if (binary_.major >= 7) {
+    file << " +eval_ro +evalsha_ro +fcall +fcall_ro +function|load +cluster|slots";
+  }
+  file << "\n";
+}
+
+const std::string& RedisProcess::denied_access() {
+  if (options_.admin_password.empty() || !is_responsive()) return denied_access_;
+  // Each entry alternates names and values. The newest entry comes first.
+  const Reply log = commands_->try_call({"ACL", "LOG"}, 1s).value_or(Reply());
+  for (const Reply& entry : log.elements) {
+    const auto object = std::ranges::find(entry.elements, "object", &Reply::text);
+    if (entry.elements.end() - object > 1) denied_access_ = object[1].text;
+  }
+  return denied_access_;
+}
+
+std::vector<std::string> RedisProcess::arguments() const {
+  const Persistence persistence = options_.persistence;
+  std::vector<std::string> result = {"redis-server"};
+  if (!options_.configuration.empty()) result.push_back(options_.configuration.string());
+  result.insert(result.end(),
+                {"--bind", "127.0.0.1", "--port", std::to_string(options_.port), "--dir",
+                 options_.folder.string(), "--logfile", (options_.folder / "log").string(),
+                 "--save", persistence == Persistence::rdb ? options_.save_points : "",
+                 "--appendonly", has_aof(persistence) ? "yes" : "no", "--appendfsync",
+                 fsync_policy(persistence), "--repl-diskless-sync-delay", "0"});
+  if (binary_.major >= 7) {
+    result.insert(result.end(), {"--enable-debug-command", "local"});
+  }
+  if (!options_.admin_password.empty()) {
+    result.insert(result.end(), {"--aclfile", options_.folder / kAclFile, "--masteruser",
+                                 kAdminUser, "--masterauth", options_.admin_password});
+  }
+  if (options_.replica_of) {
+    result.insert(result.end(), {"--replicaof", options_.replica_of->host,
+                                 std::to_string(options_.replica_of->port)});
+  }
+  result.insert(result.end(), options_.extra.begin(), options_.extra.end());
+  return result;
+}
+
+void RedisProcess::launch() {
+  util::SpawnOptions plan{binary_.path, arguments(), options_.environment};
+  plan.output = options_.folder / "output";
+  commands_ = std::make_unique<CommandConnection>(endpoint());
+  child_ = std::make_unique<util::ChildProcess>(plan);
+  killed_ = false;
+}
+
+// Waits until the server has loaded its data. Compares process_id, because an unrelated server
+// could be listening on the same port.
+bool RedisProcess::wait_until_ready() {
+  const Instant end = util::host_now() + kStartTimeout;
+  while (child_->running() && util::host_now() < end) {
+    const auto reply = commands_->try_call({"INFO", "server"}, 1s);
+    const std::string process = reply ? info_field(reply->text, "process_id") : std::string();
+    const auto pong = commands_->try_call({"PING"}, 1s);
+    if (pong && !pong->is_error() && process == std::to_string(child_->pid())) return true;
+    commands_->disconnect();
+    std::this_thread::sleep_for(2ms);
+  }
+  return false;
+}
+
+std::string RedisProcess::last_log_errors() const {
+  constexpr std::size_t kMost = 3;
+  std::deque<std::string> errors;
+  for (const char* file : {"output", "log"}) {
+    std::ifstream in(options_.folder / file);
+    for (std::string line; std::getline(in, line);) {
+      const std::string text = warning_text(line);
+      if (!is_error_text(text)) continue;
+      errors.push_back(text);
+      if (errors.size() > kMost) errors.pop_front();
+      if (is_crash_cause(text)) break;
+    }
+  }
+  std::string text;
+  for (const auto& one : errors) text += "; " + one;
+  return text;
+}
+
+std::string RedisProcess::describe(const std::string& problem) const {
+  return "redis-server " + options_.name + " (port " + std::to_string(options_.port) + ") " +
+         problem + last_log_errors();
+}
+
+util::FaultEvidence RedisProcess::kill_hard() {
+  if (const auto why = unexpected_exit()) throw util::EnvironmentFailure(*why);
+  // Redis may reply to a client before it writes to MONITOR, so a kill could hide an acknowledged
+  // write. Stop further writes, and wait one round trip for the output of the earlier ones.
+  constexpr auto kTimeout = std::chrono::milliseconds(50);  // The server may be paused.
+  if (commands_->try_call({"CLIENT", "PAUSE", "1000", "WRITE"}, kTimeout)) {
+    std::ignore = commands_->try_call({"PING"}, kTimeout);
+    denied_access();  // The server's ACL log is about to be lost.
+  }
+  killed_ = true;
+  commands_->disconnect();
+  return child_->kill_hard();
+}
+
+util::FaultEvidence RedisProcess::restart(Persistence persistence,
+                                          std::optional<MasterAddress> replica_of) {
+  const Instant begun = util::host_now();
+  options_.persistence = persistence;
+  options_.replica_of = std::move(replica_of);
+  if (persistence == Persistence::none) {
+    std::error_code ignored;
+    std::filesystem::remove(options_.folder / "dump.rdb", ignored);
+    std::filesystem::remove_all(options_.folder / "appendonlydir", ignored);
+    std::filesystem::remove(options_.folder / "appendonly.aof", ignored);
+  }
+  launch();
+  if (!wait_until_ready()) fail("failed to restart: " + child_->exit_description());
+  const Reply size = call({"DBSIZE"});  // Fails on a Sentinel.
+  const std::string keys = size.is_error() ? "" : ", " + std::to_string(size.integer) + " keys";
+  return {begun, util::host_now(), "run id " + info("server", "run_id") + keys};
+}
+
+void RedisProcess::expect_role(const std::string& role, const std::string& after) {
+  const Reply reply = call({"ROLE"});
+  if (reply.elements.empty() || reply.elements.front().text != role) {
+    fail("is not a " + role + " after " + after);
+  }
+}
+
+util::FaultEvidence RedisProcess::promote() {
+  const Instant begun = util::host_now();
+  call({"REPLICAOF", "NO", "ONE"});
+  expect_role("master", "REPLICAOF NO ONE");
+  return {begun, util::host_now(),
+          "ROLE reports master, offset " + std::to_string(replication_offset())};
+}
+
+util::FaultEvidence RedisProcess::follow(const MasterAddress& master) {
+  const Instant begun = util::host_now();
+  call({"REPLICAOF", master.host, std::to_string(master.port)});
+  expect_role("slave", "REPLICAOF");
+  return {begun, util::host_now(), "ROLE reports replica of port " + std::to_string(master.port)};
+}
+
+void RedisProcess::wait_for_replicas(int count, Duration timeout) {
+  const auto milliseconds = std::chrono::duration_cast<std::chrono::milliseconds>(timeout).count();
+  // Put a command into the replication stream. Otherwise a replica's acknowledgement of the
+  // snapshot would satisfy WAIT before the stream has started.
+  call({"PUBLISH", "holdfast:in-step", ""});
+  // A cluster node does not replicate PUBLISH, but it replicates a flush even if it has no keys.
+  if (info("cluster", "cluster_enabled") == "1" && call({"DBSIZE"}).is_integer(0))
+    call({"FLUSHALL"});
+  call({"PING"});  // WAIT uses the replication offset as of this connection's last command.
+  const Reply reply =
+      call({"WAIT", std::to_string(count), std::to_string(milliseconds)}, timeout + 2s);
+  if (reply.is_error() || reply.integer < count) {
+    fail("has " + std::to_string(reply.integer) + " synchronized replicas, expected " +
+         std::to_string(count) + " " + reply.text);
+  }
+}
+
+void RedisProcess::save_snapshot() {
+  const Reply reply = call({"SAVE"}, 10s);
+  if (!reply.is_ok()) fail("cannot save: " + reply.text);
+}
+
+Reply RedisProcess::call(const Command& command, Duration timeout) {
+  if (const auto why = unexpected_exit()) throw util::EnvironmentFailure(*why);
+  auto reply = commands_->try_call(command, timeout);
+  // A fault or a role change may have closed the idle connection, so retry once.
+  const std::string& problem = commands_->last_error();
+  if (!reply &&
+      (problem == "Server closed the connection" || problem == "Connection reset by peer")) {
+    reply = commands_->try_call(command, timeout);
+  }
+  if (!reply) fail("did not reply to " + std::string(command[0]) + ": " + commands_->last_error());
+  return *std::move(reply);
+}
+
+std::string RedisProcess::info(const std::string& section, const std::string& field) {
+  return info_field(call({"INFO", section}).text, field);
+}
+
+std::int64_t RedisProcess::replication_offset() {
+  const Reply reply = call({"INFO", "replication"});
+  const std::string role = info_field(reply.text, "role");
+  const std::string text =
+      info_field(reply.text, role == "slave" ? "slave_repl_offset" : "master_repl_offset");
+  std::int64_t offset = 0;
+  std::from_chars(text.data(), text.data() + text.size(), offset);
+  return offset;
+}
+
+}  // namespace holdfast::live

@@ -1,0 +1,105 @@
+// RedisProcess runs one real redis-server and injects server-level faults into it.
+//
+// Each fault returns evidence that it took effect, or throws EnvironmentFailure with the last
+// errors from the server's log. The class is not thread-safe. The server is killed when the thread
+// that started it exits (see ChildProcess).
+#pragma once
+
+#include <cstdint>
+#include <filesystem>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include <holdfast/redis_client.h>
+
+#include "scenarios/src/model/model.h"
+#include "scenarios/src/worlds/live/backends/backend.h"
+#include "scenarios/src/worlds/live/backends/redis/command_connection.h"
+#include "scenarios/src/worlds/live/backends/redis/server_binary.h"
+
+namespace holdfast::live {
+
+struct MasterAddress {
+  std::string host = "127.0.0.1";
+  std::uint16_t port = 0;
+};
+
+struct RedisOptions {
+  std::string name;              // Used in error messages.
+  std::filesystem::path folder;  // Directory for this server's data and log. Created if missing.
+  std::uint16_t port = 0;        // Port on 127.0.0.1. Zero picks a free port.
+  model::Persistence persistence = model::Persistence::none;
+  std::string save_points = "3600 1 300 100 60 10000";  // Used with RDB. Redis's default.
+  std::optional<MasterAddress> replica_of = {};
+  // Extra environment variables.
+  std::vector<std::pair<std::string, std::string>> environment = {};
+  std::vector<std::string> extra = {};  // Extra arguments, such as {"--hz", "100"}.
+  // Optional configuration file, which the server may rewrite. Required with "--sentinel".
+  std::filesystem::path configuration = {};
+  // If set, clients that do not log in can only use keys. kAdminUser, with this password, can do
+  // everything. Needs Redis 6.2 or later.
+  std::string admin_password = {};
+};
+
+inline constexpr const char* kAdminUser = "holdfast";
+
+class RedisProcess final : public ServerProcess {
+ public:
+  // Starts the server and waits until it replies to PING.
+  RedisProcess(const ServerBinary& binary, RedisOptions options);
+  ~RedisProcess() override;  // Kills the server and leaves its directory in place.
+  RedisProcess(const RedisProcess&) = delete;
+  RedisProcess& operator=(const RedisProcess&) = delete;
+
+  const std::string& name() const noexcept { return options_.name; }
+  std::uint16_t port() const override { return options_.port; }
+  pid_t pid() const noexcept { return child_->pid(); }
+  Endpoint endpoint() const;  // Includes the administrator's credentials.
+
+  util::FaultEvidence kill_hard() override;
+  util::FaultEvidence restart() override {
+    return restart(options_.persistence, options_.replica_of);
+  }
+  // Restarts the server on the same port. It loads the files that `persistence` uses. With
+  // Persistence::none, the data files are deleted first.
+  util::FaultEvidence restart(model::Persistence persistence,
+                              std::optional<MasterAddress> replica_of);
+  // Sends REPLICAOF NO ONE and verifies the result with ROLE.
+  util::FaultEvidence promote() override;
+  // Sends REPLICAOF and verifies the result with ROLE. Does not wait for synchronization.
+  util::FaultEvidence follow(const MasterAddress& master);
+
+  // Uses WAIT until `count` replicas have acknowledged all writes so far. master_link_status is not
+  // enough: it is "up" as much as a second before the command stream starts.
+  void wait_for_replicas(int count, Duration timeout);
+  // Runs SAVE.
+  void save_snapshot();
+
+  // Sends `command` and returns the reply, which may be an error reply. Throws on timeout.
+  Reply call(const Command& command, Duration timeout = std::chrono::seconds(2));
+  // Returns one field of INFO `section`, or an empty string if the field is missing.
+  std::string info(const std::string& section, const std::string& field);
+  std::int64_t replication_offset();  // For a replica, the offset that it has applied.
+
+  // Returns a command or channel that the server has denied to a client, also before a restart.
+  // Returns an empty string if there is none. See RedisOptions::admin_password.
+  const std::string& denied_access();
+
+ private:
+  void write_acl_file() const;
+  void launch();
+  bool wait_until_ready();
+  std::vector<std::string> arguments() const;
+  std::string last_log_errors() const;  // Each error is preceded by "; ".
+  std::string describe(const std::string& problem) const override;
+  void expect_role(const std::string& role, const std::string& after);
+
+  ServerBinary binary_;
+  RedisOptions options_;
+  std::unique_ptr<CommandConnection> commands_;
+  std::string denied_access_;
+};
+
+}  // namespace holdfast::live

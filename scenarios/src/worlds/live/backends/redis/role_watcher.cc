@@ -1,0 +1,140 @@
+#include "scenarios/src/worlds/live/backends/redis/role_watcher.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace holdfast::live {
+
+using history::DropCause;
+using history::Event;
+using history::Kind;
+using namespace std::chrono_literals;
+
+namespace {
+
+constexpr Duration kRolePollInterval = 5ms;
+
+}  // namespace
+
+RoleWatcher::RoleWatcher(const model::Scenario& scenario, TestCluster& cluster,
+                         LiveHistory& history, const history::History& names)
+    : is_redis_cluster_(scenario.cluster.has_value()),
+      cluster_(cluster),
+      history_(history),
+      names_(names) {
+  for (const auto& master : scenario.servers) {
+    const auto& sentinels = master.monitor.sentinels;
+    if (is_redis_cluster_ ? !master.replica_of.empty() : sentinels.empty()) continue;
+    masters_.emplace(master.name, master.name);
+    servers_.push_back({master.name, master.name, {}});
+    for (const auto& replica : scenario.servers) {
+      if (replica.replica_of != master.name) continue;
+      servers_.push_back({replica.name, master.name, master.name});
+    }
+    for (const auto& sentinel : sentinels) {
+      views_.push_back({sentinel, master.name, master.name});
+    }
+  }
+}
+
+RoleWatcher::Watched* RoleWatcher::find(const std::string& server) {
+  const auto found = std::find_if(servers_.begin(), servers_.end(),
+                                  [&](const Watched& one) { return one.name == server; });
+  return found == servers_.end() ? nullptr : &*found;
+}
+
+void RoleWatcher::poll() {
+  const Instant now = util::host_now();
+  if (now - last_poll_ < kRolePollInterval) return;
+  last_poll_ = now;
+  for (Watched& server : servers_) {
+    if (cluster_.server(server.name).is_responsive()) poll_server(server);
+  }
+  if (cluster_.sentinels() == nullptr) return;
+  for (SentinelView& view : views_) {
+    if (cluster_.server(view.sentinel).is_responsive()) poll_sentinel(view);
+  }
+}
+
+void RoleWatcher::poll_server(Watched& server) {
+  if (is_redis_cluster_) {
+    update_cluster_role(server);
+  } else if (const auto ended = cluster_.monitor_ended_at(server.name)) {
+    cluster_.stop_monitor(server.name);
+    cluster_.start_monitor(server.name);
+    const std::string master = cluster_.master_of(server.name);
+    if (master.empty() && server.master.empty()) cluster_.mark_commands_missed();
+    update_role(server, master, *ended);
+  }
+  if (!server.syncing) return;
+  // MONITOR does not show keys loaded by a full resync, so read them once the link is up.
+  auto& process = cluster_.server(server.name);
+  if (process.info("replication", "master_link_status") != "up") return;
+  cluster_.snapshot_keys(server.name, DropCause::resync);
+  server.syncing = false;
+}
+
+void RoleWatcher::update_role(Watched& server, const std::string& master, Instant since) {
+  const bool changed = server.master != master;
+  server.master = master;
+  server.syncing = !master.empty();
+  if (!master.empty()) {
+    cluster_.close_to_clients(server.name);
+    if (changed) node_event(Kind::node_demoted, since, server.name, master);
+    return;
+  }
+  // The last commands from the old master may have been missed when MONITOR was disconnected.
+  cluster_.snapshot_keys(server.name, DropCause::resync);
+  if (changed) node_event(Kind::node_promoted, since, server.name, {});
+  if (!changed || masters_.at(server.address) == server.name) cluster_.open_to_clients(server.name);
+}
+
+void RoleWatcher::update_cluster_role(Watched& server) {
+  const std::string master = cluster_.master_of(server.name);
+  // A restarted replica reports the master role until its first cron run.
+  if (master.empty() && !server.master.empty() &&
+      cluster_.server(server.name).call({"CLUSTER", "NODES"}).text.find("myself,slave") !=
+          std::string::npos)
+    return;
+  if (std::exchange(server.master, master) == master) return;
+  server.syncing = !master.empty();
+  const Instant now = util::host_now();
+  if (!master.empty()) return node_event(Kind::node_demoted, now, server.name, master);
+  node_event(Kind::node_promoted, now, server.name, {});
+  node_event(Kind::master_changed, now, server.name, server.address);
+}
+
+void RoleWatcher::restarted(const std::string& server) {
+  Watched* const watched = find(server);
+  if (watched != nullptr) watched->syncing = !watched->master.empty();
+  if (watched == nullptr || is_redis_cluster_) return cluster_.open_to_clients(server);
+  update_role(*watched, cluster_.master_of(server), util::host_now());
+}
+
+// Records a master change as soon as any one Sentinel reports it, since clients may then learn it.
+void RoleWatcher::poll_sentinel(SentinelView& view) {
+  const std::string reported_master =
+      cluster_.sentinels()->reported_master(view.sentinel, view.address);
+  if (reported_master == view.reported_master) return;
+  const Watched* const server = find(reported_master);
+  // Wait until the promotion has been observed on the server itself.
+  if (server == nullptr || !server->master.empty()) return;
+  view.reported_master = reported_master;
+  if (masters_.at(view.address) == reported_master) return;
+  masters_.at(view.address) = reported_master;
+  node_event(Kind::master_changed, util::host_now(), reported_master, view.address);
+  cluster_.open_to_clients(reported_master);
+}
+
+void RoleWatcher::node_event(Kind kind, Instant at, const std::string& server,
+                             const std::string& other) {
+  Event event;
+  event.kind = kind;
+  event.node = static_cast<history::NodeId>(names_.nodes.find(server));
+  const auto other_id = static_cast<history::NodeId>(names_.nodes.find(other));
+  if (kind == Kind::node_demoted) event.set_master(other_id);
+  if (kind == Kind::master_changed) event.set_address(other_id);
+  history_.add(at, event);
+}
+
+}  // namespace holdfast::live

@@ -1,0 +1,90 @@
+#include "scenarios/src/worlds/live/backends/redis/server_binary.h"
+
+#include <unistd.h>
+
+#include <cstdio>
+#include <cstdlib>
+#include <filesystem>
+#include <fstream>
+#include <sstream>
+#include <utility>
+
+#include "scenarios/src/util/child_process.h"
+#include "scenarios/src/util/environment_failure.h"
+#include "scenarios/src/worlds/live/backends/redis/command_connection.h"
+#include "scenarios/src/worlds/live/process/temporary_folder.h"
+
+namespace holdfast::live {
+namespace {
+
+namespace fs = std::filesystem;
+
+bool is_executable(const fs::path& path) {
+  return access(path.c_str(), X_OK) == 0 && fs::is_regular_file(path);
+}
+
+// Parses the output of --version: "Redis server v=7.0.15 sha=00000000:0 ...".
+void read_version(ServerBinary& binary) {
+  const TemporaryFolder folder;
+  const fs::path output = folder.path() / "version";
+  util::SpawnOptions plan{binary.path, {"redis-server", "--version"}, {}};
+  plan.output = output;
+  util::ChildProcess child(plan);
+  child.wait_for_exit(std::chrono::seconds(30));
+  std::ifstream in(output);
+  for (std::string word; in >> word;) {
+    if (word.rfind("v=", 0) == 0) binary.version = word.substr(2);
+  }
+  if (std::error_code error; fs::space(folder.path(), error).available == 0 && !error) {
+    throw util::EnvironmentFailure("no space is left in " + folder.path().parent_path().string() +
+                                   " (TMPDIR)");
+  }
+  if (std::sscanf(binary.version.c_str(), "%d.%d", &binary.major, &binary.minor) != 2) {
+    throw util::EnvironmentFailure(binary.path + " --version did not print a Redis version");
+  }
+}
+
+}  // namespace
+
+std::string find_program(const std::string& name) {
+  if (name.find('/') != std::string::npos)
+    return is_executable(name) ? fs::absolute(name).string() : "";
+  const char* const configured = getenv("PATH");  // NOLINT(concurrency-mt-unsafe): never modified
+  std::istringstream folders(configured == nullptr ? "" : configured);
+  for (std::string folder; std::getline(folders, folder, ':');) {
+    if (is_executable(fs::path(folder) / name)) return fs::path(folder) / name;
+  }
+  return {};
+}
+
+ServerVersion parse_server_version(std::string_view info) {
+  using enum model::RedisVersion;
+  const std::string valkey = info_field(info, "valkey_version");
+  const std::string number = valkey.empty() ? info_field(info, "redis_version") : valkey;
+  ServerVersion version{(valkey.empty() ? "Redis " : "Valkey ") + number, redis_6_2};
+  std::pair release{0, 0};
+  if (std::sscanf(number.c_str(), "%d.%d", &release.first, &release.second) != 2)
+    return {"an unknown version", redis_7_0};
+  if (release.first >= 7) version.family = redis_7_0;
+  if (release >= std::pair{7, 2}) version.family = redis_7_2;
+  if (release >= std::pair{8, 4}) version.family = redis_8_4;
+  if (!valkey.empty() && release.first >= 8)
+    version.family = release.first == 8 ? valkey_8 : valkey_9;
+  return version;
+}
+
+ServerBinary find_server_binary(const std::string& preferred) {
+  ServerBinary binary;
+  for (const char* name : {preferred.c_str(), "redis-server", "valkey-server", "redis-check-rdb"}) {
+    if (binary.path.empty()) binary.path = find_program(name);
+  }
+  if (binary.path.empty()) {
+    throw util::EnvironmentFailure(
+        "no redis-server on the PATH: install it (Debian: redis-tools is enough and starts no "
+        "service) or use --redis-server");
+  }
+  read_version(binary);
+  return binary;
+}
+
+}  // namespace holdfast::live

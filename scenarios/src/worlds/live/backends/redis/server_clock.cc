@@ -1,0 +1,114 @@
+#include "scenarios/src/worlds/live/backends/redis/server_clock.h"
+
+#include <sys/mman.h>
+#include <time.h>
+
+#include <string>
+
+#include "scenarios/src/util/environment_failure.h"
+#include "scenarios/src/worlds/live/process/shim_support.h"
+#include "scenarios/src/worlds/live/shim/clock_page.h"
+
+namespace holdfast::live {
+namespace {
+
+std::int64_t read_clock(clockid_t clock) {
+  timespec now{};
+  clock_gettime(clock, &now);
+  return now.tv_sec * std::int64_t{1'000'000'000} + now.tv_nsec;
+}
+
+holdfast_clock_numbers numbers_of(const holdfast_clock_page& page) {
+  return {page.reference_wall_ns, page.reference_monotonic_ns, page.rate_ppm};
+}
+
+void publish(holdfast_clock_page& page, const holdfast_clock_numbers& numbers) {
+  const std::uint32_t sequence = page.sequence;
+  __atomic_store_n(&page.sequence, sequence + 1, __ATOMIC_RELAXED);
+  __atomic_thread_fence(__ATOMIC_RELEASE);
+  __atomic_store_n(&page.reference_wall_ns, numbers.wall_ns, __ATOMIC_RELAXED);
+  __atomic_store_n(&page.reference_monotonic_ns, numbers.monotonic_ns, __ATOMIC_RELAXED);
+  __atomic_store_n(&page.rate_ppm, numbers.rate_ppm, __ATOMIC_RELAXED);
+  __atomic_store_n(&page.sequence, sequence + 2, __ATOMIC_RELEASE);
+}
+
+// Reads the server's clock with TIME, or with INFO on a Sentinel, which has no TIME command.
+std::int64_t server_time_ns(RedisProcess& server) {
+  const Reply reply = server.call({"TIME"});
+  if (reply.elements.size() != 2) {
+    const std::string reported = server.info("server", "server_time_usec");
+    if (!reported.empty()) return std::stoll(reported) * 1'000;
+    throw util::EnvironmentFailure("redis-server " + server.name() +
+                                   " did not report its time in TIME or INFO");
+  }
+  return std::stoll(reply.elements[0].text) * 1'000'000'000 +
+         std::stoll(reply.elements[1].text) * 1'000;
+}
+
+}  // namespace
+
+std::filesystem::path find_clock_shim() { return find_near_executable("holdfast-clock-shim.so"); }
+
+ServerClock::ServerClock(const std::filesystem::path& file, std::filesystem::path shim)
+    : file_(file), shim_(std::move(shim)) {
+  page_ = static_cast<holdfast_clock_page*>(map_shared_page(file_, sizeof *page_));
+  publish(*page_, {read_clock(CLOCK_REALTIME), read_clock(CLOCK_MONOTONIC), 0});
+}
+
+ServerClock::~ServerClock() { munmap(page_, sizeof *page_); }
+
+std::vector<std::pair<std::string, std::string>> ServerClock::environment() const {
+  return {{"LD_PRELOAD", shim_.string()}, {HOLDFAST_CLOCK_VARIABLE, file_.string()}};
+}
+
+void ServerClock::adjust(Duration by, std::int64_t ppm) {
+  const std::int64_t monotonic = read_clock(CLOCK_MONOTONIC);
+  const std::int64_t wall = holdfast_wall_time(numbers_of(*page_), monotonic) + by.count();
+  publish(*page_, {wall, monotonic, ppm});
+}
+
+util::FaultEvidence ServerClock::step(Duration by, RedisProcess& server) {
+  const Instant begun = util::host_now();
+  adjust(by, page_->rate_ppm);
+  util::FaultEvidence evidence = verify(server);
+  evidence.begun = begun;
+  return evidence;
+}
+
+util::FaultEvidence ServerClock::set_rate(std::int64_t ppm, RedisProcess& server) {
+  const Instant begun = util::host_now();
+  adjust(Duration::zero(), ppm);
+  util::FaultEvidence evidence = verify(server);
+  evidence.begun = begun;
+  return evidence;
+}
+
+util::FaultEvidence ServerClock::verify(RedisProcess& server) const {
+  const Instant begun = util::host_now();
+  const std::int64_t earliest = now().time_since_epoch().count();
+  const std::int64_t reported = server_time_ns(server);
+  const std::int64_t latest = now().time_since_epoch().count();
+  constexpr std::int64_t kMicrosecond = 1000;  // TIME truncates to microseconds.
+  if (reported < earliest - kMicrosecond || reported > latest) {
+    throw util::EnvironmentFailure(
+        "the clock of redis-server " + server.name() + " is " +
+        std::to_string((reported - earliest) / kMicrosecond) +
+        " us away from the time it was set to; the clock shim may not be loaded");
+  }
+  return {begun, util::host_now(),
+          "TIME of " + server.name() + " is " + std::to_string(offset().count() / 1'000'000) +
+              " ms ahead of the host's, rate " + std::to_string(rate_ppm()) + " ppm"};
+}
+
+WallInstant ServerClock::now() const {
+  const std::int64_t monotonic = read_clock(CLOCK_MONOTONIC);
+  return WallInstant(Duration(holdfast_wall_time(numbers_of(*page_), monotonic)));
+}
+
+Duration ServerClock::offset() const {
+  return now().time_since_epoch() - Duration(read_clock(CLOCK_REALTIME));
+}
+
+std::int64_t ServerClock::rate_ppm() const { return page_->rate_ppm; }
+
+}  // namespace holdfast::live

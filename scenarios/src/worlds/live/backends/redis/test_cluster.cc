@@ -1,0 +1,450 @@
+#include "scenarios/src/worlds/live/backends/redis/test_cluster.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <charconv>
+#include <chrono>
+#include <random>
+
+#include "scenarios/src/clients/guarded_resource.h"
+#include "scenarios/src/clients/recorder.h"
+#include "scenarios/src/model/enum_names.h"
+#include "scenarios/src/model/trust.h"
+#include "scenarios/src/util/environment_failure.h"
+#include "scenarios/src/worlds/live/backends/redis/cluster_nodes.h"
+#include "scenarios/src/worlds/live/backends/redis/key_tracker.h"
+
+namespace holdfast::live {
+
+using history::Event;
+using history::Kind;
+using model::FaultSpec;
+using model::ServerSpec;
+using namespace std::chrono_literals;
+
+namespace {
+
+constexpr Duration kSyncTimeout = 10s;
+
+Duration wall_minus_host() {
+  const auto wall = std::chrono::system_clock::now().time_since_epoch();
+  return std::chrono::duration_cast<Duration>(wall) - util::host_now().time_since_epoch();
+}
+
+std::string random_password() {
+  std::random_device random;
+  return fmt::format("{:08x}{:08x}{:08x}{:08x}", random(), random(), random(), random());
+}
+
+std::string preferred_program(const model::Scenario& scenario) {
+  const auto is_valkey = [](const ServerSpec& spec) {
+    return spec.version >= model::RedisVersion::valkey_8;
+  };
+  return std::ranges::any_of(scenario.servers, is_valkey) ? "valkey-server" : "";
+}
+
+// Returns true if the server publishes all keyspace events. Holdfast never reconfigures a user's
+// server.
+bool has_notifications(CommandConnection& server) {
+  const auto reply = server.try_call({"CONFIG", "GET", "notify-keyspace-events"}, kSyncTimeout);
+  if (!reply || reply->elements.size() != 2) return false;
+  const std::string& classes = reply->elements[1].text;
+  return classes.find('K') != classes.npos && classes.find('A') != classes.npos;
+}
+
+void join_cluster(const model::Scenario& scenario, const ServerSpec& spec, const Mesh& mesh,
+                  RedisOptions& options) {
+  const auto index = [&](const std::string& name) {
+    return static_cast<std::size_t>(find_server(scenario, name) - scenario.servers.data());
+  };
+  std::vector<ClusterMember> members;
+  for (const ServerSpec& server : scenario.servers) {
+    members.push_back({mesh.port(server.name), mesh.bus_port(server.name)});
+    if (!server.replica_of.empty()) members.back().master = index(server.replica_of);
+  }
+  mesh.add_to(spec.name, options.environment);
+  configure_for_cluster(members, index(spec.name), scenario.cluster->node_timeout, options);
+}
+
+bool has_clock_skew(const model::Scenario& scenario, const ServerSpec& spec) {
+  if (spec.clock_offset != Duration::zero() || spec.clock_ppm != 0) return true;
+  return std::any_of(scenario.faults.begin(), scenario.faults.end(), [&](const FaultSpec& fault) {
+    return fault.is<model::ClockChange>() && fault.target == spec.name;
+  });
+}
+
+}  // namespace
+
+// One server, with its clock and everything that was observed on it.
+struct TestCluster::Server {
+  std::string name;
+  std::string replica_of;
+  std::optional<ServerClock> clock;
+  std::unique_ptr<RedisProcess> process;  // Null for an existing server.
+  CommandConnection* commands = nullptr;  // Set only for an existing server.
+  ClockReading clock_reading;             // An existing server's clock at the start of the run.
+  SocketAddress address;
+  std::unique_ptr<Monitor> monitor;
+  ProxyLink* replication = nullptr;
+  std::optional<ClockTimeline> times;
+  sim::RedisVersion version = {};
+  bool notifies = true;  // Keyspace notifications are on.
+
+  // The observations form a sequence of segments, each with MONITOR lines and at most one snapshot.
+  struct Segment {
+    std::vector<MonitorLine> lines;
+    std::optional<KeySnapshot> snapshot;
+  };
+  std::vector<Segment> segments;
+};
+
+TestCluster::TestCluster(const model::Scenario& scenario, history::History& names,
+                         std::optional<ServerBinary> binary)
+    : scenario_(scenario),
+      names_(names),
+      wall_minus_host_(wall_minus_host()),
+      binary_(std::move(binary)) {}
+
+TestCluster::TestCluster(const model::Scenario& scenario, history::History& names,
+                         const ExistingServers& servers)
+    : TestCluster(scenario, names, std::nullopt) {
+  for (const auto& one : servers.all()) {
+    auto server = std::make_unique<Server>();
+    server->name = one.name;
+    server->commands = one.commands.get();
+    server->address = one.socket;
+    server->clock_reading = one.clock;
+    server->notifies = has_notifications(*one.commands);
+    identify(*server,
+             one.commands->try_call({"INFO", "server"}, kSyncTimeout).value_or(Reply()).text);
+    server->times.emplace(one.clock.wall_minus_host);
+    server->monitor = std::make_unique<Monitor>(one.address, servers.key_prefix());
+    servers_.push_back(std::move(server));
+  }
+  for (const auto& client : scenario.clients) open_links(client.name);
+}
+
+TestCluster::TestCluster(const model::Scenario& scenario, history::History& names,
+                         const std::string& program)
+    : TestCluster(scenario, names,
+                  find_server_binary(program.empty() ? preferred_program(scenario) : program)) {
+  if (scenario.cluster && binary_->major < 7) {
+    throw util::EnvironmentFailure("a live cluster requires Redis 7.0 or later, but " +
+                                   binary_->path + " is " + binary_->version);
+  }
+  if (scenario.lock.protocol && !model::is_exec_allowed()) admin_password_ = random_password();
+  if (scenario.cluster || !scenario.sentinels.empty()) make_mesh();
+  const auto lock_servers = scenario.is_redis() ? scenario.servers : std::vector<ServerSpec>();
+  for (const bool replicas : {false, true}) {
+    for (const ServerSpec& spec : lock_servers) {
+      if (spec.replica_of.empty() != replicas) start_server(spec, has_clock_skew(scenario, spec));
+    }
+  }
+  start_server(scenario.guarded_server, has_clock_skew(scenario, scenario.guarded_server));
+  for (const ServerSpec& spec : lock_servers) {
+    if (scenario.cluster) wait_for_cluster(server(spec.name));
+    const auto replicas =
+        std::count_if(scenario.servers.begin(), scenario.servers.end(),
+                      [&](const auto& one) { return one.replica_of == spec.name; });
+    if (replicas > 0) server(spec.name).wait_for_replicas(static_cast<int>(replicas), kSyncTimeout);
+  }
+  for (const auto& client : scenario.clients) open_links(client.name);
+  if (scenario.sentinels.empty()) return;
+  for (const ServerSpec& spec : scenario.servers) {
+    if (!spec.replica_of.empty()) close_to_clients(spec.name);
+  }
+  sentinels_ =
+      std::make_unique<Sentinels>(scenario, *mesh_, *binary_, folder_.path(), admin_password_);
+}
+
+TestCluster::~TestCluster() {
+  proxy_.reset();  // Close the proxied connections before the servers are killed.
+  sentinels_.reset();
+  servers_.clear();
+}
+
+void TestCluster::make_mesh() {
+  mesh_ = std::make_unique<Mesh>(*proxy_, folder_.path());
+  for (const ServerSpec& spec : scenario_.servers) {
+    mesh_->add_server(spec.name, Traffic::bytes, scenario_.cluster.has_value());
+  }
+  for (const auto& name : scenario_.sentinels) mesh_->add_server(name, Traffic::commands);
+  for (const auto& client : scenario_.clients) mesh_->add_client(client.name);
+  mesh_->link_all();
+}
+
+void TestCluster::identify(Server& server, std::string_view info) {
+  const ServerVersion version = parse_server_version(info);
+  server.version = static_cast<sim::RedisVersion>(version.family);
+  if (!scenario_.is_redis()) return;  // Reports name the lock servers.
+  std::string& all = names_.setup.server;
+  if (all.find(version.text) == all.npos) all += (all.empty() ? "" : ", ") + version.text;
+  const ServerSpec* const spec = find_server(scenario_, server.name);
+  if (spec == nullptr || !spec->version || *spec->version == version.family) return;
+  throw util::EnvironmentFailure(
+      server.name + " requires version " + model::kVersionNames.word(*spec->version) +
+      ", but the server is " + version.text + "; select another with --redis-server");
+}
+
+void TestCluster::start_server(const ServerSpec& spec, bool needs_clock_shim) {
+  auto one = std::make_unique<Server>();
+  one->name = spec.name;
+  one->replica_of = spec.replica_of;
+  one->times.emplace(wall_minus_host_);
+  RedisOptions options;
+  options.name = spec.name;
+  options.folder = folder_.path() / spec.name;
+  options.persistence = spec.persistence;
+  options.admin_password = admin_password_;
+  if (spec.min_replicas_to_write > 0) {
+    options.extra = {"--min-replicas-to-write", std::to_string(spec.min_replicas_to_write),
+                     "--min-replicas-max-lag", std::to_string(spec.min_replicas_max_lag.count())};
+  }
+  if (needs_clock_shim) {
+    one->clock.emplace(folder_.path() / (spec.name + ".clock"), find_clock_shim());
+    one->clock->adjust(spec.clock_offset, spec.clock_ppm);
+    one->times->record_change(util::host_now(), one->clock->offset(), spec.clock_ppm);
+    options.environment = one->clock->environment();
+  }
+  const bool meshed = mesh_ != nullptr && mesh_->port(spec.name) != 0;
+  if (meshed && scenario_.cluster) {
+    join_cluster(scenario_, spec, *mesh_, options);
+  } else if (meshed) {
+    configure_for_sentinel(spec, *mesh_, options);
+    if (!spec.replica_of.empty()) one->replication = &mesh_->link(spec.name, spec.replica_of);
+  } else if (!spec.replica_of.empty()) {
+    one->replication = &proxy_->open(spec.replica_of + "->" + spec.name,
+                                     server(spec.replica_of).port(), Traffic::bytes);
+    options.replica_of = MasterAddress{"127.0.0.1", one->replication->port()};
+  }
+  options.extra.insert(options.extra.end(), {"--notify-keyspace-events", "KA"});
+  one->process = std::make_unique<RedisProcess>(binary_.value(), options);
+  identify(*one, one->process->call({"INFO", "server"}).text);
+  one->address = SocketAddress::loopback(one->process->port());
+  one->monitor = std::make_unique<Monitor>(*one->process);
+  servers_.push_back(std::move(one));
+}
+
+void TestCluster::open_links(const std::string& client) {
+  std::vector<std::string> reached;
+  if (mesh_ == nullptr) {
+    if (scenario_.is_redis()) reached = scenario_.lock.nodes;
+  } else {
+    for (const auto& spec : scenario_.servers) {
+      links_.push_back({client, spec.name, &mesh_->link(client, spec.name), spec.name});
+    }
+    for (const auto& name : scenario_.sentinels) {
+      links_.push_back({client, name, &mesh_->link(client, name), name});
+    }
+  }
+  reached.emplace_back(clients::kGuardedServer);
+  for (const auto& name : reached) {
+    ProxyLink& link = proxy_->open(client + "->" + name, find(name).address, Traffic::commands);
+    links_.push_back({client, name, &link, name});
+  }
+}
+
+TestCluster::Server& TestCluster::find(const std::string& name) {
+  for (auto& one : servers_) {
+    if (one->name == name) return *one;
+  }
+  throw util::EnvironmentFailure("there is no server " + name + " in this run");
+}
+
+bool TestCluster::is_sentinel(const std::string& name) {
+  return sentinels_ != nullptr && sentinels_->find(name) != nullptr;
+}
+
+std::uint16_t TestCluster::port(const std::string& name) {
+  return mesh_ == nullptr ? server(name).port() : mesh_->port(name);
+}
+
+ProxyLink& TestCluster::link_between(const std::string& from, const std::string& to) {
+  return mesh_->link(from, to);
+}
+
+void TestCluster::stop_sentinels() { sentinels_.reset(); }
+
+RedisProcess& TestCluster::server(const std::string& name) {
+  if (is_sentinel(name)) return *sentinels_->find(name);
+  Server& one = find(name);
+  if (one.process == nullptr)
+    throw util::EnvironmentFailure(
+        name + " is an existing server (--redis) and cannot be the target of a fault");
+  return *one.process;
+}
+
+ProxyLink& TestCluster::replication_link(const std::string& replica) {
+  Server& one = find(replica);
+  if (one.replication == nullptr) throw util::EnvironmentFailure(replica + " is not a replica");
+  return *one.replication;
+}
+
+std::vector<ClientConfig::Address> TestCluster::addresses(const std::string& client) {
+  std::vector<ClientConfig::Address> all = Backend::addresses(client);
+  for (auto& one : all) {
+    // In a mesh, clients use the real ports and the host shim redirects them to the proxy.
+    if (mesh_ != nullptr && mesh_->port(one.name) != 0) one.port = mesh_->port(one.name);
+  }
+  return all;
+}
+
+HostShim::Environment TestCluster::environment(const std::string& client) const {
+  HostShim::Environment environment;
+  if (mesh_ != nullptr) mesh_->add_to(client, environment);
+  return environment;
+}
+
+void TestCluster::stop_monitor(const std::string& name) {
+  Server& one = find(name);
+  if (!one.monitor) return;
+  one.segments.push_back({one.monitor->lines(), {}});
+  one.monitor.reset();
+}
+
+std::optional<Instant> TestCluster::monitor_ended_at(const std::string& name) {
+  Server& one = find(name);
+  return one.monitor ? one.monitor->ended() : std::nullopt;
+}
+
+std::string TestCluster::master_of(const std::string& server) {
+  const Reply role = find(server).process->call({"ROLE"});
+  if (role.elements.size() < 3 || role.elements[0].text != "slave") return {};
+  return mesh_->name_at_port(std::to_string(role.elements[2].integer));
+}
+
+void TestCluster::start_monitor(const std::string& name) {
+  Server& one = find(name);
+  one.monitor = std::make_unique<Monitor>(*one.process);
+}
+
+void TestCluster::snapshot_keys(const std::string& name, history::DropCause drop_cause) {
+  Server& one = find(name);
+  const auto allow_reads_when_down = [&](const char* value) {
+    if (scenario_.cluster)
+      one.process->call({"CONFIG", "SET", "cluster-allow-reads-when-down", value});
+  };
+  allow_reads_when_down("yes");
+  KeySnapshot snapshot = take_snapshot(*one.process, drop_cause);
+  allow_reads_when_down("no");
+  one.monitor->catch_up(*one.process, kSyncTimeout);
+  one.segments.push_back({one.monitor->take(), std::move(snapshot)});
+}
+
+void TestCluster::step_clock(const std::string& name, Duration by) {
+  if (is_sentinel(name)) {
+    sentinels_->clock(name).step(by, server(name));
+    return;
+  }
+  Server& one = find(name);
+  const Instant before = util::host_now();
+  one.clock->step(by, *one.process);
+  one.times->record_change(before, one.clock->offset(), one.clock->rate_ppm());
+}
+
+void TestCluster::set_clock_rate(const std::string& name, std::int64_t ppm) {
+  if (is_sentinel(name)) {
+    sentinels_->clock(name).set_rate(ppm, server(name));
+    return;
+  }
+  Server& one = find(name);
+  const Instant before = util::host_now();
+  const Duration ahead = one.clock->offset();
+  one.clock->set_rate(ppm, *one.process);
+  one.times->record_change(before, ahead, ppm);
+}
+
+std::optional<std::string> TestCluster::unexpected_exit() {
+  if (sentinels_ != nullptr) {
+    if (auto how = sentinels_->unexpected_exit()) return how;
+  }
+  for (auto& one : servers_) {
+    if (one->process != nullptr) {
+      if (auto how = one->process->unexpected_exit()) return how;
+    } else if (one->monitor->ended()) {
+      return "the Redis server of " + one->name + " closed the MONITOR connection";
+    }
+  }
+  return std::nullopt;
+}
+
+void TestCluster::check_nothing_was_denied() {
+  if (admin_password_.empty()) return;
+  for (auto& one : servers_) {
+    if (one->process->running()) one->process->cont();  // A pause fault may still be active.
+    const std::string& denied = one->process->denied_access();
+    if (denied.empty()) continue;
+    const std::string problem = fmt::format(
+        "{} denied the protocol the use of \"{}\"; if you trust the protocol, pass --allow-exec",
+        one->name, denied);
+    throw model::NotPermitted(model::ParseError{scenario_.lock.protocol->origin, problem}.text());
+  }
+}
+
+history::ActorId TestCluster::actor_of(const std::string& client_address) const {
+  const auto colon = client_address.rfind(':');
+  if (colon == std::string::npos) return 0;
+  unsigned port = 0;
+  std::from_chars(client_address.data() + colon + 1, client_address.data() + client_address.size(),
+                  port);
+  for (const auto& one : links_) {
+    if (one.link->source_ports().contains(static_cast<std::uint16_t>(port)))
+      return static_cast<history::ActorId>(names_.actors.find(one.client));
+  }
+  return 0;
+}
+
+// Records the accesses to guarded resources. The access script logs each one with RPUSH, so MONITOR
+// shows them in execution order.
+void TestCluster::record_accesses(const std::vector<MonitorLine>& lines, const ClockTimeline& times,
+                                  LiveHistory& history) {
+  const auto node = static_cast<history::NodeId>(names_.nodes.find(clients::kGuardedServer));
+  for (const MonitorLine& line : lines) {
+    if (!line.in_script() || line.arguments.size() != 3 || line.arguments[0] != "rpush") continue;
+    const auto access = clients::parse_logged_access(line.arguments[2]);
+    if (!access) continue;
+    history::Event event = *access;
+    event.node = node;
+    for (const auto resource : names_.setup.guarded) {
+      if (clients::log_key(names_.resources[resource]) == line.arguments[1]) {
+        event.resource = resource;
+      }
+    }
+    history.add(times.host_before(line.server_time, line.arrived), event);
+  }
+}
+
+void TestCluster::record_server_events(LiveHistory& history, worlds::LockKeys& ids, Instant end) {
+  bool complete = all_seen_;
+  for (auto& one : servers_) {
+    if (!one->monitor) continue;
+    bool caught_up = false;
+    if (one->process != nullptr) {
+      one->process->cont();  // A pause fault may still be active.
+      caught_up = one->monitor->catch_up(*one->process, kSyncTimeout);
+    } else {
+      caught_up = one->monitor->catch_up(*one->commands, kSyncTimeout) &&
+                  read_clock(*one->commands).agrees_with(one->clock_reading);
+    }
+    complete = complete && caught_up && one->monitor->malformed().empty();
+  }
+  for (auto& one : servers_) {
+    if (one->monitor) one->segments.push_back({one->monitor->lines(), {}});
+    if (one->name == clients::kGuardedServer) {
+      for (const auto& segment : one->segments)
+        record_accesses(segment.lines, *one->times, history);
+      continue;
+    }
+    const auto node = static_cast<history::NodeId>(names_.nodes.find(one->name));
+    const auto sender = [this](const std::string& client) { return actor_of(client); };
+    KeyTracker keys({node, one->version, one->notifies, *one->times, sender}, ids,
+                    names_.setup.evidence, history);
+    for (const auto& segment : one->segments) keys.replay(segment.lines, segment.snapshot);
+    keys.expire_until(end);
+  }
+  if (!complete) names_.setup.evidence.add_key_gap("MONITOR missed some commands; run again");
+  names_.setup.evidence.resource &= complete;
+}
+
+}  // namespace holdfast::live

@@ -1,0 +1,245 @@
+#include "scenarios/src/worlds/live/client/live_client.h"
+
+#include <signal.h>
+#include <sys/prctl.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <map>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include <holdfast/event_loop.h>
+
+#include "lockcore/src/io/node_list.h"
+#include "scenarios/src/clients/client_program.h"
+#include "scenarios/src/clients/guarded_resource.h"
+#include "scenarios/src/clients/observer_bridge.h"
+#include "scenarios/src/model/parse.h"
+#include "scenarios/src/model/scale.h"
+#include "scenarios/src/model/trust.h"
+#include "scenarios/src/worlds/common/history_setup.h"
+#include "scenarios/src/worlds/live/client/client_protocol.h"
+#include "scenarios/src/worlds/live/client/drifting_env.h"
+#include "scenarios/src/worlds/live/client/key_prefix.h"
+#include "scenarios/src/worlds/live/client/live_driver.h"
+
+namespace holdfast::live {
+
+using history::Kind;
+using model::FaultSpec;
+using model::Scenario;
+
+namespace {
+
+std::string read_line(int descriptor) {
+  std::string line;
+  char byte = 0;
+  while (read(descriptor, &byte, 1) == 1 && byte != '\n') line.push_back(byte);
+  return line;
+}
+
+// Measures how long this process was paused. SIGSTOP cannot be caught, so a pause is inferred from
+// a periodic timer that fires much too late.
+class PauseDetector {
+ public:
+  explicit PauseDetector(Env& env) : env_(env), next_(env.now() + kInterval) {}
+
+  Task<void> run() {
+    for (;;) {
+      next_ = env_.now() + kInterval;
+      co_await Sleep(env_, next_);
+      update();
+    }
+  }
+  Duration paused_time() {
+    update();
+    return paused_for_;
+  }
+
+ private:
+  static constexpr Duration kInterval = std::chrono::milliseconds(20);
+  // A shorter delay is treated as scheduling noise.
+  static constexpr Duration kLate = std::chrono::milliseconds(50);
+
+  void update() {
+    const Instant now = env_.now();
+    if (now - next_ < kLate) return;
+    paused_for_ += now - next_;
+    next_ = now;
+  }
+
+  Env& env_;
+  Instant next_;
+  Duration paused_for_{};
+};
+
+// Sends events to the runner. Timestamps use the host clock, not the client's drifting clock.
+class LineRecorder final : public clients::Recorder {
+ public:
+  LineRecorder(EventLoop& loop, const DriftingEnv& env, PauseDetector& pauses, int events,
+               std::string_view key_prefix)
+      : loop_(loop), env_(env), pauses_(pauses), events_(events), key_prefix_(key_prefix) {}
+
+  history::Nanos record_with_note(history::Event event, std::string_view resource,
+                                  std::string_view token, std::string_view note) override {
+    constexpr std::size_t kMaxNote = 1000;
+    ClientLine line{loop_.now().time_since_epoch().count(),
+                    event.kind,
+                    event.grant,
+                    event.raw_a,
+                    event.raw_b,
+                    std::string(resource)};
+    line.raw_flag = event.raw_flag;
+    if (resource.starts_with(key_prefix_)) line.resource.erase(0, key_prefix_.size());
+    line.token = token;
+    line.note = note.substr(0, note.find('\n')).substr(0, kMaxNote);
+    put(line);
+    return line.at;
+  }
+  history::Nanos true_time(Instant at) override {
+    return env_.to_host(at).time_since_epoch().count();
+  }
+  void watch_valid_until(history::GrantId grant, std::string_view resource, Instant at) override {
+    history::Event watch{.kind = Kind::valid_until_reached, .grant = grant};
+    record(watch.set_validity_end(true_time(at)), resource, {});
+  }
+  void forget_valid_until(history::GrantId grant) override {
+    history::Event watch{.kind = Kind::valid_until_reached, .grant = grant};
+    record(watch.set_validity_end(kCancelWatch), {}, {});
+  }
+  Duration paused_time() override { return pauses_.paused_time(); }
+
+ private:
+  // Writes the line unbuffered. It is shorter than PIPE_BUF, so the write is atomic.
+  void put(const ClientLine& line) {
+    const std::string text = to_line(line);
+    while (write(events_, text.data(), text.size()) < 0 && errno == EINTR) {
+    }
+  }
+
+  EventLoop& loop_;
+  const DriftingEnv& env_;
+  PauseDetector& pauses_;
+  int events_;
+  std::string_view key_prefix_;  // Stripped from the resource names in events.
+};
+
+// Stops, kills or blocks this process at the failpoints that trigger the scenario's faults.
+class FailpointHandler {
+ public:
+  FailpointHandler(const Scenario& scenario, const ClientConfig& config, LineRecorder& recorder)
+      : scenario_(scenario),
+        client_(config.client),
+        recorder_(recorder),
+        hits_(config.failpoint_hits) {}
+
+  bool hit_failpoint(Failpoint point) {
+    const std::uint64_t nth = ++hits_[point];
+    bool awaited = false;  // A fault waits for this hit or a later one.
+    bool triggers_fault = false;
+    int signal_to_self = 0;
+    for (const FaultSpec& fault : scenario_.faults) {
+      const auto& on = fault.when.on;
+      if (!on || on->client != client_ || on->point != point || on->nth < nth) continue;
+      awaited = true;
+      if (on->nth > nth) continue;
+      triggers_fault = true;
+      if (!fault.is_self_injected()) continue;
+      signal_to_self = fault.is<model::Crash>() ? SIGKILL : SIGSTOP;
+    }
+    if (!awaited) return true;
+    // Also report the hits before a trigger, so that the count survives a crash.
+    history::Event hit{.kind = Kind::failpoint_hit};
+    hit.set_failpoint(static_cast<std::int64_t>(point)).set_hit_count(nth);
+    recorder_.record(hit, {}, {});
+    if (signal_to_self != 0) {
+      kill(-getpid(), signal_to_self);  // Includes the driver.
+    } else if (triggers_fault) {
+      char acknowledged = 0;
+      const auto got = read(STDIN_FILENO, &acknowledged, 1);
+      if (got != 1) _exit(3);  // The runner has exited.
+    }
+    return true;
+  }
+
+ private:
+  const Scenario& scenario_;
+  const std::string& client_;
+  LineRecorder& recorder_;
+  FailpointHits hits_;
+};
+
+clients::ClientSetup client_setup(const Scenario& scenario, const model::ClientSpec& client,
+                                  const ClientConfig& config, LineRecorder& recorder) {
+  clients::ClientSetup setup{scenario,
+                             client,
+                             recorder,
+                             config.actor,
+                             config.incarnation,
+                             {},
+                             {std::string(clients::kGuardedServer)}};
+  setup.nodes = worlds::addresses(scenario);
+  return setup;
+}
+
+Task<void> start_on_time(EventLoop& loop, clients::ClientProgram& program, Instant start,
+                         Duration linger) {
+  co_await Sleep(loop, start);
+  co_await program.run();
+  // Give background releases time to finish.
+  co_await Sleep(loop, loop.now() + linger);
+  // A client that never released a lock keeps running, as a real service would: its watchdog renews
+  // the lease and reports losses until the runner kills the process.
+  if (!program.holds_locks()) co_return;
+  co_await Sleep(loop, loop.now() + std::chrono::hours(24));
+}
+
+}  // namespace
+
+int run_live_client(int events) {
+  prctl(PR_SET_PDEATHSIG, SIGKILL);
+  const auto config = parse_client_config(read_line(STDIN_FILENO));
+  if (!config) return 2;
+  model::allow_exec();  // The runner has checked the permission.
+  auto parsed = model::parse_text(config->scenario_text, config->scenario_file, config->overrides);
+  if (!std::holds_alternative<Scenario>(parsed)) return 2;
+  const Scenario scenario =
+      with_key_prefix(model::scaled(std::get<Scenario>(parsed), config->scale), config->key_prefix);
+
+  // These are declared before the loop, because suspended tasks use them until it is destroyed.
+  std::optional<DriftingEnv> env;
+  std::optional<PauseDetector> pauses;
+  EventLoop loop;
+  std::vector<Endpoint> servers;
+  for (const auto& address : config->addresses) {
+    Endpoint server = address.url.empty() ? Endpoint() : detail::read_node(address.url);
+    server.name = address.name;
+    server.tls_name = std::exchange(server.host, address.host);
+    server.port = address.port;
+    loop.add_endpoint(servers.emplace_back(std::move(server)));
+  }
+  const auto spec = std::find_if(scenario.clients.begin(), scenario.clients.end(),
+                                 [&](const auto& one) { return one.name == config->client; });
+  if (spec == scenario.clients.end()) return 2;
+  env.emplace(loop, spec->clock_ppm, spec->wall_offset, std::move(servers));
+  pauses.emplace(*env);
+  env->spawn(pauses->run(), ThreadRole::caller);
+  LineRecorder recorder(loop, *env, *pauses, events, config->key_prefix);
+  FailpointHandler watch(scenario, *config, recorder);
+  loop.on_failpoint([&](Failpoint point) { return watch.hit_failpoint(point); });
+  clients::ClientSetup setup = client_setup(scenario, *spec, *config, recorder);
+  if (driver_of(scenario, *spec) != nullptr)
+    setup.external_lock = start_live_driver(*env, setup, *config);
+  if (config->start_at == 0) recorder.record({}, {}, {});
+  const Instant start{
+      Duration(config->start_at != 0 ? config->start_at : std::stoll(read_line(STDIN_FILENO)))};
+  clients::ClientProgram program(*env, std::move(setup));
+  const Duration linger = 4 * clients::request_timeout(scenario.lock.options);
+  loop.run(start_on_time(loop, program, start, linger));
+  return 0;
+}
+
+}  // namespace holdfast::live

@@ -1,0 +1,93 @@
+#include "scenarios/src/worlds/live/client/live_driver.h"
+
+#include <unistd.h>
+
+#include <algorithm>
+#include <cstdio>
+#include <utility>
+
+#include "scenarios/src/clients/external/external_lock.h"
+
+namespace holdfast::live {
+namespace {
+
+using external::Json;
+
+constexpr Duration kDriverPollInterval = std::chrono::milliseconds(1);
+
+// No exception may pass through the event loop. The runner shows the message.
+void exit_on_failure(const auto& action) {
+  try {
+    action();
+  } catch (const std::exception& error) {
+    std::fprintf(stderr, "holdfast: %s\n", error.what());
+    _exit(external::Failure::kBroken);
+  }
+}
+
+struct LiveDriver {
+  LiveDriver(Env& loop, const clients::ClientSetup& setup)
+      : env(loop),
+        recorder(setup.recorder),
+        process({setup.scenario, *driver_of(setup.scenario, setup.client), "live"},
+                util::ProcessGroup::inherited),
+        lock(loop, setup, process.description(), [this](const Json& call) { send(call); }) {}
+
+  // Blocks briefly for the reply, so that polling does not add to the latency of a fast call.
+  void send(const Json& call) {
+    exit_on_failure([&] { process.send(call); });
+    process.wait_for_data(10 * kDriverPollInterval);
+    called.notify();
+  }
+
+  // Dates each message to the previous read, so that a delay cannot prolong a validity window.
+  void read_messages() {
+    const Instant written = std::exchange(last_read, env.now());
+    while (const auto message = process.poll()) {
+      if (message->at("type") == "crash") {
+        history::Event crash{.kind = history::Kind::process_crashed};
+        recorder.record_with_note(crash.set_uncaught_error(true), {}, {},
+                                  message->value("message", ""));
+        _exit(1);
+      }
+      try {
+        lock.receive(*message, written);
+      } catch (const std::exception& error) {
+        process.reject_message(error.what());
+      }
+    }
+  }
+
+  static Task<void> run(LiveDriver* self) {
+    for (;;) {
+      exit_on_failure([self] { self->read_messages(); });
+      co_await Wait(self->called, self->env.now() + kDriverPollInterval);
+    }
+  }
+
+  Env& env;
+  clients::Recorder& recorder;
+  external::DriverProcess process;
+  external::ExternalLock lock;
+  Signal called{env};
+  Instant last_read = env.now();
+};
+
+}  // namespace
+
+std::shared_ptr<clients::LockDriver> start_live_driver(Env& env, const clients::ClientSetup& setup,
+                                                       const ClientConfig& config) {
+  const auto started = std::make_shared<LiveDriver>(env, setup);
+  started->process.send(external::start_message(
+      setup, static_cast<std::uint32_t>(getpid()), [&](const std::string& name) {
+        const auto address =
+            std::ranges::find(config.addresses, name, &ClientConfig::Address::name);
+        HOLDFAST_CHECK(address != config.addresses.end());
+        return Json{{"host", address->host}, {"port", address->port}};
+      }));
+  started->process.expect("started");
+  env.spawn(LiveDriver::run(started.get()), ThreadRole::caller);
+  return {started, &started->lock};
+}
+
+}  // namespace holdfast::live

@@ -1,0 +1,52 @@
+// LiveHistory merges the events from client processes, MONITOR connections and the runner into one
+// History, ordered by host time.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include <holdfast/time.h>
+
+#include "reports/history/history.h"
+#include "scenarios/src/worlds/live/client/client_protocol.h"
+
+namespace holdfast::live {
+
+class LiveHistory {
+ public:
+  // `history` must already contain its names and setup. Event times are relative to `start`.
+  LiveHistory(history::History& history, Instant start);
+
+  // Adds an event that happened at host time `at`.
+  void add(Instant at, history::Event event);
+  void add(Instant at, history::Event event, const std::string& note);
+  // Adds an event reported by a client process.
+  void add(history::ActorId actor, const ClientLine& line);
+
+  history::Nanos since_start(Instant at) const { return (at - start_).count(); }
+
+  // Sorts the events into the history, adding valid_until_reached events and a final run_ended.
+  void finish(Instant end, history::RunEnd how);
+
+ private:
+  struct Entry {
+    std::int64_t at;
+    std::uint64_t order;  // Arrival order, used to break ties.
+    history::Event event;
+  };
+  struct Watch {
+    history::ActorId actor;
+    history::GrantId grant;
+    history::ResourceId resource;
+    std::int64_t at;  // Nanoseconds since the start of the run.
+  };
+  void put(std::int64_t at, history::Event event);
+  void emit_validity_ends();
+
+  history::History& history_;
+  Instant start_;
+  std::vector<Entry> entries_;
+};
+
+}  // namespace holdfast::live

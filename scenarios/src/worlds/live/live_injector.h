@@ -1,0 +1,56 @@
+// Injects faults into real servers, client processes and the proxied links between them.
+// Its functions throw EnvironmentFailure if a process does not react as expected.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "scenarios/src/faults/fault_injector.h"
+#include "scenarios/src/worlds/live/backends/redis/test_cluster.h"
+#include "scenarios/src/worlds/live/client/client_process.h"
+
+namespace holdfast::live {
+
+class LiveInjector final : public faults::FaultInjector {
+ public:
+  struct Hooks {
+    std::function<ClientProcess&(const std::string& name)> client;  // The latest incarnation.
+    std::function<void(const std::string& name)> restart_client;
+    // Called only with Sentinels or a cluster. It must eventually reopen the server to clients.
+    std::function<void(const std::string& name)> server_restarted;
+  };
+
+  // `locks` is the same object as `cluster` if the lock uses Redis.
+  LiveInjector(const model::Scenario& scenario, Backend& locks, TestCluster& cluster, Hooks hooks)
+      : scenario_(scenario), locks_(locks), cluster_(cluster), hooks_(std::move(hooks)) {}
+
+  faults::Support supports(const model::FaultSpec& fault) const override;
+  faults::Injection inject(const faults::ResolvedFault& fault) override;
+  void heal(const faults::ResolvedFault& fault) override;
+  bool is_running(const faults::ResolvedFault& fault) override;
+  void await_self_injection(const faults::ResolvedFault& fault, Instant at) override;
+
+  // Verifies each drop_reply fault at its first dropped reply, and ends it when the last affected
+  // connection has closed. Must be called periodically.
+  void poll();
+
+ private:
+  struct Mechanism;
+  struct PendingDrop {
+    const faults::ResolvedFault* fault;
+    const ProxyLink* link;
+    std::uint64_t dropped_before;
+    bool verified = false;
+  };
+
+  const model::Scenario& scenario_;
+  Backend& locks_;
+  TestCluster& cluster_;
+  Hooks hooks_;
+  std::vector<PendingDrop> pending_drops_;
+};
+
+}  // namespace holdfast::live

@@ -1,0 +1,349 @@
+#include "scenarios/src/worlds/live/live_run.h"
+
+#include <poll.h>
+#include <signal.h>
+
+#include <algorithm>
+#include <chrono>
+#include <map>
+#include <memory>
+#include <optional>
+#include <thread>
+#include <vector>
+
+#include "scenarios/src/clients/external/simulated_driver.h"
+#include "scenarios/src/clients/observer_bridge.h"
+#include "scenarios/src/faults/fault_scheduler.h"
+#include "scenarios/src/model/scale.h"
+#include "scenarios/src/util/environment_failure.h"
+#include "scenarios/src/util/request_parser.h"
+#include "scenarios/src/worlds/common/cluster_routing.h"
+#include "scenarios/src/worlds/common/history_setup.h"
+#include "scenarios/src/worlds/live/backends/redis/existing_servers.h"
+#include "scenarios/src/worlds/live/backends/redis/role_watcher.h"
+#include "scenarios/src/worlds/live/backends/redis/test_cluster.h"
+#include "scenarios/src/worlds/live/backends/redis/write_outage_watcher.h"
+#include "scenarios/src/worlds/live/backends/scripted_backend.h"
+#include "scenarios/src/worlds/live/client/client_process.h"
+#include "scenarios/src/worlds/live/live_history.h"
+#include "scenarios/src/worlds/live/live_injector.h"
+#include "scenarios/src/worlds/live/process/stall_detector.h"
+
+namespace holdfast::live {
+
+using history::Event;
+using history::Kind;
+using model::Scenario;
+using namespace std::chrono_literals;
+
+namespace {
+
+// Time allowed for the client processes to start before the scenario begins.
+constexpr Duration kWarmUp = 400ms;
+// Clients start this much later if a fault is scheduled at time zero, so that it is already active.
+constexpr Duration kAfterFirstFaults = 25ms;
+// Tolerance that the checker adds to its time bounds, to allow for scheduling delays on the host.
+constexpr Duration kSlack = 250ms;
+// The runner checks its child processes at least this often.
+constexpr Duration kProcessPollInterval = 20ms;
+
+class LiveRun final : faults::FaultHost {
+ public:
+  LiveRun(const Scenario& original, const Scenario& scenario, const LiveOptions& options,
+          history::History& history, const ExistingServers* existing,
+          const std::atomic<bool>& interrupted)
+      : original_(original),
+        scenario_(scenario),
+        options_(options),
+        history_(history),
+        existing_(existing),
+        interrupted_(interrupted),
+        scripted_(scenario.is_redis()
+                      ? nullptr
+                      : start_scripted_backend(scenario, history.setup, interrupted)),
+        cluster_(existing == nullptr ? TestCluster(scenario, history, options.redis_server)
+                                     : TestCluster(scenario, history, *existing)),
+        start_(load_drivers() + kWarmUp),
+        record_(history, start_),
+        roles_(scenario, cluster_, record_, history),
+        write_outages_(scenario, cluster_, record_, history),
+        injector_(scenario, locks_, cluster_,
+                  {[this](const std::string& name) -> auto& { return latest_incarnation(name); },
+                   [this](const std::string& name) { start_client(name, util::host_now()); },
+                   [this](const std::string& server) { roles_.restarted(server); }}),
+        scheduler_(scenario, history, injector_, *this) {}
+
+  void run() {
+    for (const auto& node : history_.setup.nodes) {
+      Event event;
+      event.kind = Kind::node_started;
+      event.node = node.node;
+      event.set_incarnation(1);
+      record_.add(start_, event);
+    }
+    for (const Event& skew : worlds::clocks_at_start(scenario_, history_)) {
+      record_.add(start_, skew);  // Initial clock skew is recorded at time zero.
+    }
+    scheduler_.start(start_, options_.seed);
+    const bool fault_at_start = timers_.contains(start_);
+    const Instant first = fault_at_start ? start_ + kAfterFirstFaults : start_;
+    for (const auto& client : scenario_.clients) {
+      has_driver(scenario_, client.name) ? latest_incarnation(client.name).start_at(first)
+                                         : start_client(client.name, first);
+    }
+    const history::RunEnd how = loop();
+    injector_.poll();
+    stall_ = host_.longest_stall();
+    clients_.clear();
+    cluster_.stop_sentinels();
+    roles_.poll();
+    const Instant end = util::host_now();
+    cluster_.check_nothing_was_denied();
+    worlds::LockKeys keys(scenario_.lock, history_);
+    cluster_.record_server_events(record_, keys, end);
+    record_.finish(how == history::RunEnd::time_limit ? start_ + scenario_.until : end, how);
+    keys.resolve();
+    worlds::follow_cluster_routing(scenario_, history_);
+  }
+
+  // Returns the longest host stall that occurred while the clients were running.
+  Duration stall() const { return stall_; }
+
+ private:
+  // -- faults::FaultHost
+  Instant now() override { return util::host_now(); }
+  std::string leader() override { return locks_.leader(); }
+  void set_timer(Instant at, sim::Action action) override { timers_.emplace(at, action); }
+  void record(const Event& event, Instant at, std::string_view note) override {
+    note.empty() ? record_.add(at, event) : record_.add(at, event, std::string(note));
+  }
+  bool has_finished(history::ActorId client) override {
+    return latest_incarnation(history_.actors[client]).over();
+  }
+
+  void run_timers(Instant until) {
+    while (!timers_.empty() && timers_.begin()->first <= until) {
+      const sim::Action action = timers_.extract(timers_.begin()).mapped();
+      action.run(action.self, action.argument);
+    }
+  }
+
+  ClientProcess& latest_incarnation(const std::string& name) {
+    const auto last = std::find_if(clients_.rbegin(), clients_.rend(),
+                                   [&](const auto& client) { return client->name() == name; });
+    HOLDFAST_CHECK(last != clients_.rend());
+    return **last;
+  }
+
+  void start_client(const std::string& name, Instant start) {
+    ClientConfig config;
+    config.scenario_text = original_.text;
+    config.scenario_file = original_.file;
+    config.overrides = original_.overrides;
+    config.scale = options_.scale;
+    config.client = name;
+    config.actor = static_cast<history::ActorId>(history_.actors.find(name));
+    config.start_at = start.time_since_epoch().count();
+    config.addresses = locks_.addresses(name);
+    if (scripted_) config.addresses.push_back(cluster_.addresses(name).front());
+    config.failpoint_hits = failpoint_hits_[config.actor];
+    if (existing_ != nullptr) {
+      config.key_prefix = existing_->key_prefix();
+      for (auto& address : config.addresses) {
+        for (const auto& server : existing_->all()) {
+          if (server.name == address.name) address.url = to_url(server.address);
+        }
+      }
+    }
+    for (const auto& client : clients_) {
+      if (client->name() == name) config.incarnation = client->incarnation() + 1;
+    }
+    clients_.push_back(std::make_unique<ClientProcess>(config, cluster_.folder() / (name + ".log"),
+                                                       cluster_.environment(name)));
+  }
+
+  // Starts the clients with drivers, which can take seconds. Returns the time when all are ready.
+  Instant load_drivers() {
+    for (const auto& client : scenario_.clients) {
+      if (!has_driver(scenario_, client.name)) continue;
+      watch_commands(client.name);
+      start_client(client.name, Instant());
+    }
+    for (const auto& client : clients_) {
+      while (client->lines().empty() && !interrupted_) {
+        if (const auto how = client->unexpected_exit()) throw util::ProcessDied(*how);
+        std::this_thread::sleep_for(kProcessPollInterval);
+      }
+    }
+    return util::host_now();
+  }
+
+  // A live driver owns its sockets, so the proxy detects Failpoint::command_sent.
+  void watch_commands(const std::string& client) {
+    const auto gate = std::make_shared<RequestGate>();
+    for (const auto& fault : scenario_.faults) {
+      const auto& on = fault.when.on;
+      if (on && on->client == client && on->point == Failpoint::command_sent)
+        gate->stops.insert(on->nth);
+    }
+    if (gate->stops.empty()) return;
+    gate->matches = [&names = history_](std::string_view request) {
+      util::RequestParser parser;
+      parser.append(request);
+      Command command;
+      return parser.next(command) == util::RequestParser::Result::command &&
+             external::names_a_lock(command, names);
+    };
+    for (const auto& address : cluster_.addresses(client)) {
+      if (address.name != scenario_.guarded_server.name)
+        cluster_.link(client, address.name).set_gate(gate);
+    }
+    gates_[client] = gate;
+  }
+
+  // Injects the faults that wait for the gate's next stop, and lets the requests pass.
+  void open_gate(ClientProcess& client, RequestGate& gate) {
+    std::this_thread::sleep_for(
+        kProcessPollInterval);  // The library may be writing to other nodes.
+    const model::Trigger::OnFailpoint hit{client.name(), Failpoint::command_sent,
+                                          *gate.stops.upper_bound(gate.handled)};
+    if (client.process().running()) {
+      for (const auto& fault : scenario_.faults) {
+        if (fault.when.on == hit && fault.is_self_injected())
+          kill(-client.process().pid(), fault.is<model::Crash>() ? SIGKILL : SIGSTOP);
+      }
+      scheduler_.on_failpoint(client.actor(), hit.point, hit.nth, util::host_now());
+      run_timers(util::host_now());
+    }
+    gate.handled = hit.nth;
+  }
+
+  // Runs until all clients have finished or the scenario's time limit is reached, and returns
+  // which.
+  history::RunEnd loop() {
+    const Instant until = start_ + scenario_.until;
+    while (!interrupted_) {
+      injector_.poll();
+      run_timers(util::host_now());
+      roles_.poll();
+      if (existing_ == nullptr) write_outages_.poll();
+      wait_for_events(until);
+      const bool expired = util::host_now() >= until;  // If so, all earlier lines are in the pipes.
+      read_lines();
+      for (const auto& [client, gate] : gates_) {
+        while (gate->is_closed()) open_gate(latest_incarnation(client), *gate);
+      }
+      if (const auto how = cluster_.unexpected_exit()) throw util::ProcessDied(*how);
+      if (const auto how = locks_.unexpected_exit()) throw util::ProcessDied(*how);
+      for (auto& client : clients_) {
+        if (const auto how = client->unexpected_exit()) throw util::ProcessDied(*how);
+      }
+      const auto recurs = [](const auto& timer) {
+        return timer.second.kind == faults::kRecurrenceAction;
+      };
+      if (all_done() && std::ranges::all_of(timers_, recurs)) return history::RunEnd::clients_done;
+      if (expired) return history::RunEnd::time_limit;
+    }
+    throw util::EnvironmentFailure("interrupted");
+  }
+
+  void wait_for_events(Instant until) {
+    std::vector<pollfd> descriptors;
+    for (const auto& client : clients_) {
+      if (client->events() >= 0) descriptors.push_back({client->events(), POLLIN, 0});
+    }
+    const Instant next_timer = timers_.empty() ? until : timers_.begin()->first;
+    const Instant wake = std::min({until, now() + kProcessPollInterval, next_timer});
+    const auto left = std::chrono::ceil<std::chrono::milliseconds>(wake - now()).count();
+    poll(descriptors.data(), descriptors.size(), static_cast<int>(std::max<std::int64_t>(left, 0)));
+  }
+
+  void read_lines() {
+    // Iterate by index: a restart triggered by a failpoint appends to clients_.
+    for (std::size_t i = 0; i < clients_.size(); ++i) {
+      ClientProcess& client = *clients_[i];
+      for (const ClientLine& line : client.lines()) {
+        if (line.kind != Kind::failpoint_hit) {
+          record_.add(client.actor(), line);
+          continue;
+        }
+        const Instant at{Duration(line.at)};
+        const auto point = static_cast<Failpoint>(line.event().failpoint());
+        failpoint_hits_[client.actor()][point] = line.event().hit_count();
+        const auto triggered =
+            scheduler_.on_failpoint(client.actor(), point, line.event().hit_count(), at);
+        run_timers(at);  // The client waits until its faults are in place.
+        if (triggered.other_faults) client.acknowledge();
+      }
+    }
+  }
+
+  // Returns true if every client has exited, or has finished its steps and is running only to renew
+  // a lock that it never released.
+  bool all_done() {
+    const Duration grace_period = 4 * clients::request_timeout(scenario_.lock.options) + 1s;
+    for (auto& client : clients_) {
+      if (!client->process().running() && client->events() < 0) continue;
+      if (!client->done() || util::host_now() < *client->done_at() + grace_period) return false;
+    }
+    return true;
+  }
+
+  const Scenario& original_;
+  const Scenario& scenario_;
+  const LiveOptions& options_;
+  history::History& history_;
+  const ExistingServers* existing_;  // Null if the run starts its own servers.
+  const std::atomic<bool>& interrupted_;
+  std::unique_ptr<Backend> scripted_;  // Null if the lock uses Redis.
+  TestCluster cluster_;
+  Backend& locks_ = scripted_ ? *scripted_ : cluster_;
+  StallDetector host_;
+  Duration stall_{};
+  std::vector<std::unique_ptr<ClientProcess>> clients_;
+  std::map<history::ActorId, FailpointHits> failpoint_hits_;
+  std::map<std::string, std::shared_ptr<RequestGate>> gates_;  // By client.
+  Instant start_;  // Its initializer uses the members above.
+  LiveHistory record_;
+  RoleWatcher roles_;
+  WriteOutageWatcher write_outages_;
+  std::multimap<Instant, sim::Action> timers_;
+  LiveInjector injector_;
+  faults::FaultScheduler scheduler_;
+};
+
+}  // namespace
+
+void LiveRecording::fail(const std::string& why) {
+  environment_failure = why;
+  Event event{.kind = Kind::environment_failed};
+  if (!history.events.empty()) event.at = history.events.back().at;
+  history.notes.push_back(why);
+  event.note = static_cast<std::uint32_t>(history.notes.size() - 1);
+  history.events.push_back(event);
+}
+
+LiveRecording run_live(const Scenario& scenario, const LiveOptions& options,
+                       const std::atomic<bool>& interrupted) {
+  LiveRecording recording;
+  history::History& history = recording.history;
+  const Scenario scaled = model::scaled(scenario, options.scale);
+  worlds::init_history(scaled, "live", history);
+  history.setup.seed = options.seed;
+  history.setup.scale = options.scale;
+  history.setup.slack = kSlack.count();
+
+  try {
+    std::optional<ExistingServers> existing;
+    if (!options.redis.empty()) existing.emplace(scaled, options.redis);
+    LiveRun run(scenario, scaled, options, history, existing ? &*existing : nullptr, interrupted);
+    run.run();
+    recording.stall = run.stall();
+  } catch (const util::EnvironmentFailure& failure) {
+    recording.fail(failure.what());
+    recording.process_died = dynamic_cast<const util::ProcessDied*>(&failure) != nullptr;
+  }
+  return recording;
+}
+
+}  // namespace holdfast::live

@@ -1,0 +1,58 @@
+#include "scenarios/src/worlds/live/network/network.h"
+
+#include <utility>
+
+namespace holdfast::live {
+
+void Network::add(std::string_view name, HostShim& host, std::vector<std::uint16_t> ports,
+                  Traffic outgoing) {
+  nodes_[std::string(name)] = {&host, std::move(ports), outgoing};
+}
+
+ProxyLink& Network::link(std::string_view from, std::string_view to) {
+  return link(from, to, nodes_.find(to)->second.ports.front());
+}
+
+ProxyLink& Network::link(std::string_view from, std::string_view to, std::uint16_t port) {
+  for (const Route& route : routes_) {
+    if (route.from == from && route.port == port) return *route.link;
+  }
+  const std::string name = std::string(from) + ">" + std::string(to);
+  const Node& opener = nodes_.find(from)->second;
+  ProxyLink& opened = proxy_.open(name, port, opener.outgoing);
+  opener.host->route(port, opened.port());
+  routes_.push_back({std::string(from), std::string(to), port, &opened});
+  return opened;
+}
+
+std::vector<ProxyLink*> Network::links_between(std::string_view one, std::string_view other) const {
+  std::vector<ProxyLink*> links;
+  for (const Route& route : routes_) {
+    if ((route.from == one && route.to == other) || (route.from == other && route.to == one))
+      links.push_back(route.link);
+  }
+  return links;
+}
+
+void Network::link_all() {
+  for (const auto& [from, one] : nodes_) {
+    for (const auto& [to, other] : nodes_) {
+      for (const std::uint16_t port : other.ports) {
+        if (from != to) link(from, to, port);
+      }
+    }
+  }
+}
+
+void Network::isolate(std::string_view name, bool isolated) {
+  for (const Route& route : routes_) {
+    if (route.from != name && route.to != name) continue;
+    if (isolated) {
+      route.link->hold(Direction::both);
+    } else {
+      route.link->release(Direction::both);
+    }
+  }
+}
+
+}  // namespace holdfast::live

@@ -1,0 +1,279 @@
+#include "scenarios/src/worlds/live/network/proxy.h"
+
+#include <netinet/in.h>
+#include <poll.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include <cerrno>
+#include <chrono>
+#include <functional>
+#include <future>
+#include <set>
+#include <thread>
+#include <utility>
+
+#include "lockcore/src/io/loop_core.h"
+#include "lockcore/src/io/sigpipe_guard.h"
+#include "scenarios/src/util/environment_failure.h"
+#include "scenarios/src/worlds/live/network/proxy_pipe.h"
+
+namespace holdfast::live {
+namespace {
+
+using holdfast::detail::LoopCore;
+using namespace std::chrono_literals;
+
+class Link final : public ProxyLink {
+ public:
+  Link(LoopCore& core, std::string name, const SocketAddress& target, Traffic carries)
+      : core_(core), name_(std::move(name)) {
+    state_.core = &core;
+    state_.target = target;
+    state_.carries = carries;
+    state_.on_target_error = [this] { probe_target(); };
+  }
+
+  const std::string& name() const override { return name_; }
+  std::uint16_t port() const override { return port_; }
+
+  util::FaultEvidence hold(Direction direction) override {
+    return change("holds", [this, direction] {
+      for (auto* flow : flows(direction)) flow->held = true;
+    });
+  }
+  util::FaultEvidence release(Direction direction) override {
+    return change("released", [this, direction] {
+      for (auto* flow : flows(direction)) flow->held = false;
+      for (ProxyPipe* pipe : std::set(state_.pipes)) pipe->pump();
+    });
+  }
+  util::FaultEvidence stall(bool stalled) override {
+    return change(stalled ? "stalls" : "resumed", [this, stalled] {
+      for (ProxyPipe* pipe : std::set(state_.pipes)) pipe->stall(stalled);
+    });
+  }
+  util::FaultEvidence refuse() override {
+    util::FaultEvidence evidence = change("refuses", [this] {
+      refusing_ = true;
+      update_listener();
+      reset_all();
+    });
+    // On a busy host the connection attempt may time out, so retry.
+    const Instant timeout = util::host_now() + 2s;
+    while (!refuses(SocketAddress::loopback(port_), 200ms)) {
+      if (util::host_now() > timeout)
+        throw util::EnvironmentFailure("link " + name_ +
+                                       " still accepts connections after being partitioned");
+    }
+    evidence.observation += ", connect: Connection refused";
+    evidence.verified = util::host_now();
+    return evidence;
+  }
+  util::FaultEvidence accept() override {
+    return change("accepts", [this] {
+      refusing_ = false;
+      probe_target();
+    });
+  }
+  util::FaultEvidence reset() override {
+    return change("reset", [this] { reset_all(); });
+  }
+  util::FaultEvidence delay(Direction direction, Duration extra) override {
+    return change("delays", [this, direction, extra] {
+      for (auto* flow : flows(direction)) flow->delay = extra;
+    });
+  }
+  void set_gate(std::shared_ptr<RequestGate> gate) override {
+    on_thread([this, &gate] { state_.gate = std::move(gate); });
+  }
+  void drop_replies(std::uint32_t count, bool then_reset) override {
+    on_thread([this, count, then_reset] {
+      state_.drop = count;
+      state_.then_reset = then_reset;
+    });
+  }
+  util::FaultEvidence retarget(std::uint16_t port) override {
+    return change("forwards to port " + std::to_string(port), [this, port] {
+      state_.target = SocketAddress::loopback(port);
+      reset_all();
+      probe_target();
+    });
+  }
+  std::set<std::uint16_t> source_ports() const override {
+    std::set<std::uint16_t> result;
+    on_thread([this, &result] { result = state_.source_ports; });
+    return result;
+  }
+  LinkCounters counters() const override {
+    LinkCounters result;
+    on_thread([this, &result] {
+      result = state_.counters;
+      result.open = state_.pipes.size();
+      result.to_drop = state_.drop;
+      for (const ProxyPipe* pipe : state_.pipes) pipe->count(result);
+    });
+    return result;
+  }
+
+  // Runs `action` on the proxy thread and waits for it to finish.
+  void on_thread(const std::function<void()>& action) const {
+    std::promise<void> done;
+    core_.post([&] {
+      action();
+      done.set_value();
+    });
+    done.get_future().wait();
+  }
+  // Binds a free port. Returns 0 or a libuv error. Must run on the proxy thread.
+  int bind_any() {
+    const int result = bind(0);
+    if (result != 0) return result;
+    sockaddr_in address{};
+    int length = sizeof address;
+    uv_tcp_getsockname(listener_, reinterpret_cast<sockaddr*>(&address), &length);
+    port_ = ntohs(address.sin_port);
+    probe_target();
+    return 0;
+  }
+  void close() {
+    probe_.cancel();
+    close_listener();
+    state_.on_target_error = [] {};
+    for (ProxyPipe* pipe : std::set(state_.pipes)) pipe->close(false);
+  }
+
+ private:
+  std::vector<LinkState::Flow*> flows(Direction direction) {
+    std::vector<LinkState::Flow*> result;
+    if (direction != Direction::to_client) result.push_back(&state_.to_server);
+    if (direction != Direction::to_server) result.push_back(&state_.to_client);
+    return result;
+  }
+
+  util::FaultEvidence change(const std::string& what, const std::function<void()>& action) {
+    util::FaultEvidence evidence;
+    evidence.begun = util::host_now();
+    const std::uint64_t resets = counters().resets;
+    on_thread(action);
+    const LinkCounters now = counters();
+    evidence.verified = util::host_now();
+    evidence.observation = "link " + name_ + " " + what + ", " +
+                           std::to_string(now.resets - resets) + " connections reset, " +
+                           std::to_string(now.to_server.queued_bytes + now.to_client.queued_bytes) +
+                           " bytes queued";
+    return evidence;
+  }
+
+  void reset_all() {
+    for (ProxyPipe* pipe : std::set(state_.pipes)) pipe->close(true);
+  }
+
+  int bind(std::uint16_t port) {
+    sockaddr_in address{};
+    uv_ip4_addr("127.0.0.1", port, &address);
+    listener_ = new uv_tcp_t;
+    listening_ = false;
+    uv_tcp_init(core_.uv(), listener_);
+    listener_->data = this;
+    return uv_tcp_bind(listener_, reinterpret_cast<sockaddr*>(&address), 0);
+  }
+  void close_listener() {
+    if (listener_ == nullptr) return;
+    uv_close(reinterpret_cast<uv_handle_t*>(std::exchange(listener_, nullptr)),
+             [](uv_handle_t* handle) { delete reinterpret_cast<uv_tcp_t*>(handle); });
+  }
+
+  // Starts or stops listening. A bound socket that does not listen refuses connections but keeps
+  // its port.
+  void update_listener() {
+    const bool listen = !refusing_ && !target_gone_;
+    if (listen == listening_) return;
+    if (!listen) {
+      close_listener();
+      bind(port_);
+      return;
+    }
+    constexpr int kBacklog = 511;
+    const auto arrived = [](uv_stream_t* listener, int status) {
+      if (status == 0) ProxyPipe::accept(static_cast<Link*>(listener->data)->state_, listener);
+    };
+    listening_ = uv_listen(reinterpret_cast<uv_stream_t*>(listener_), kBacklog, arrived) == 0;
+    if (listening_) return;
+    close_listener();  // libuv reports a bind error only here. probe_target() retries.
+    bind(port_);
+  }
+
+  // Makes the link refuse connections while the target does, and probes again until it is back.
+  void probe_target() {
+    probe_.cancel();
+    target_gone_ = refuses(state_.target);
+    update_listener();
+    if (target_gone_ || (!refusing_ && !listening_)) {
+      probe_.set(core_, util::host_now() + 2ms, [this] { probe_target(); });
+    }
+  }
+
+  LoopCore& core_;
+  std::string name_;
+  std::uint16_t port_ = 0;
+  LinkState state_;
+  uv_tcp_t* listener_ = nullptr;
+  bool listening_ = false;
+  bool refusing_ = false;
+  bool target_gone_ = false;
+  detail::Alarm probe_;
+};
+
+}  // namespace
+
+bool refuses(const SocketAddress& address, Duration timeout) {
+  const int fd = socket(address.storage.ss_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+  if (fd < 0) return false;
+  int error = 0;
+  if (connect(fd, address.get(), address.length) != 0) {
+    pollfd outcome{fd, POLLOUT, 0};
+    socklen_t length = sizeof error;
+    const auto left = std::chrono::ceil<std::chrono::milliseconds>(timeout).count();
+    poll(&outcome, 1, static_cast<int>(left));
+    getsockopt(fd, SOL_SOCKET, SO_ERROR, &error, &length);
+  }
+  const bool refused = error == ECONNREFUSED;
+  close(fd);
+  return refused;
+}
+
+struct Proxy::State {
+  LoopCore core;
+  std::vector<std::unique_ptr<Link>> links;
+  std::thread thread;
+};
+
+Proxy::Proxy() : state_(std::make_unique<State>()) {
+  state_->thread = std::thread([core = &state_->core] {
+    const holdfast::detail::SigpipeGuard no_sigpipe;
+    core->run([] { return false; });
+  });
+}
+
+Proxy::~Proxy() {
+  for (const auto& link : state_->links) link->on_thread([&link] { link->close(); });
+  state_->core.stop();
+  state_->thread.join();
+}
+
+ProxyLink& Proxy::open(std::string name, const SocketAddress& target, Traffic carries) {
+  auto link = std::make_unique<Link>(state_->core, std::move(name), target, carries);
+  int result = 0;
+  link->on_thread([&] {
+    result = link->bind_any();
+    if (result != 0) link->close();
+  });
+  if (result != 0) {
+    throw util::EnvironmentFailure("no port for link " + link->name() + ": " + uv_strerror(result));
+  }
+  state_->links.push_back(std::move(link));
+  return *state_->links.back();
+}
+
+}  // namespace holdfast::live

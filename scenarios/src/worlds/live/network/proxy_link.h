@@ -1,0 +1,91 @@
+// ProxyLink is one proxy port that forwards to one server and can inject network faults. Its
+// methods are thread-safe and have taken effect when they return.
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <set>
+#include <string>
+#include <string_view>
+
+#include "scenarios/src/model/model.h"
+#include "scenarios/src/util/fault_evidence.h"
+
+namespace holdfast::live {
+
+enum class Traffic : std::uint8_t {
+  commands,  // RESP. Faults and counters apply to whole requests and replies.
+  bytes,     // Anything else: replication with its RDB transfer, or another backend's protocol.
+};
+
+// to_server is the direction from the side that connected (a client or replica) to the target.
+using model::Direction;
+
+struct LinkCounters {
+  struct Flow {
+    std::uint64_t messages = 0;  // Messages delivered. On a replication link, chunks of bytes.
+    std::uint64_t bytes = 0;     // Bytes delivered.
+    std::uint64_t held = 0;      // Total messages that arrived during a hold().
+    std::uint64_t queued = 0;    // Messages currently held or delayed.
+    std::uint64_t queued_bytes = 0;
+  };
+  Flow to_server, to_client;
+  std::uint64_t connections = 0;  // Total connections accepted.
+  std::uint64_t open = 0;         // Connections currently open.
+  std::uint64_t resets = 0;       // Total connections reset by the link.
+  std::uint64_t dropped = 0;      // Total replies dropped.
+  std::uint64_t to_drop = 0;      // Replies that are still to be dropped.
+  std::uint64_t muted = 0;        // Open connections that have lost a reply.
+};
+
+// Counts certain requests on several links, and can hold all their requests for a fault's
+// injection.
+struct RequestGate {
+  std::function<bool(std::string_view)> matches;  // Runs on the proxy's thread.
+  std::set<std::uint64_t> stops;  // The gate closes at these counts, until `handled` reaches them.
+  std::atomic<std::uint64_t> count{0}, handled{0};
+
+  bool is_closed() const {
+    const auto next = stops.upper_bound(handled);
+    return next != stops.end() && *next <= count;
+  }
+};
+
+class ProxyLink {
+ public:
+  virtual ~ProxyLink() = default;
+  virtual const std::string& name() const = 0;
+  virtual std::uint16_t port() const = 0;  // The port on 127.0.0.1 that clients connect to.
+
+  // Buffers all data and connection closes until release(), then delivers them in order. New
+  // connections are still accepted. This models a partition that silently drops packets.
+  virtual util::FaultEvidence hold(Direction direction) = 0;
+  virtual util::FaultEvidence release(Direction direction) = 0;
+  // Holds or releases both directions of the connections that are open. New ones are not affected.
+  virtual util::FaultEvidence stall(bool stalled) = 0;
+  // Resets open connections and refuses new ones until accept(). Verified with a test connection.
+  virtual util::FaultEvidence refuse() = 0;
+  virtual util::FaultEvidence accept() = 0;
+  // Resets open connections (RST). Commands that reached the server run, but their replies are
+  // lost.
+  virtual util::FaultEvidence reset() = 0;
+  // Delays every later message by `extra`, preserving order. Zero removes the delay.
+  virtual util::FaultEvidence delay(Direction direction, Duration extra) = 0;
+  // Drops the next `count` replies, then resets the connection if `then_reset` is set. TCP cannot
+  // skip bytes, so without a reset all later replies on that connection are dropped too. Its
+  // requests still reach the server.
+  virtual void drop_replies(std::uint32_t count, bool then_reset) = 0;
+  // Resets open connections and forwards new ones to `port`.
+  virtual util::FaultEvidence retarget(std::uint16_t port) = 0;
+
+  virtual void set_gate(std::shared_ptr<RequestGate> gate) = 0;
+
+  virtual LinkCounters counters() const = 0;
+  // Returns the source ports of the link's upstream connections. MONITOR shows them as client
+  // ports.
+  virtual std::set<std::uint16_t> source_ports() const = 0;
+};
+
+}  // namespace holdfast::live

@@ -1,0 +1,226 @@
+#include "scenarios/src/worlds/live/network/proxy_pipe.h"
+
+#include <netinet/in.h>
+
+#include <algorithm>
+#include <functional>
+#include <memory>
+#include <utility>
+
+namespace holdfast::live {
+namespace {
+
+// libuv handles one read at a time, so all sockets can share one buffer.
+void allocate_buffer(uv_handle_t*, std::size_t, uv_buf_t* buffer) {
+  thread_local char bytes[1 << 16];
+  *buffer = uv_buf_init(bytes, sizeof bytes);
+}
+
+struct Write {
+  uv_write_t request{};
+  std::string bytes;
+};
+
+}  // namespace
+
+ProxyPipe::ProxyPipe(LinkState& link)
+    : link_(link),
+      to_server_{&client_, &server_, &link.to_server, &link.counters.to_server,
+                 link.carries == Traffic::commands},
+      to_client_{&server_,
+                 &client_,
+                 &link.to_client,
+                 &link.counters.to_client,
+                 link.carries == Traffic::commands,
+                 true} {
+  uv_tcp_init(link.core->uv(), &client_);
+  uv_tcp_init(link.core->uv(), &server_);
+  client_.data = server_.data = this;
+  link.pipes.insert(this);
+}
+
+void ProxyPipe::accept(LinkState& link, uv_stream_t* listener) {
+  auto* const pipe = new ProxyPipe(link);
+  if (uv_accept(listener, reinterpret_cast<uv_stream_t*>(&pipe->client_)) != 0) {
+    return pipe->close(false);
+  }
+  ++link.counters.connections;
+  uv_tcp_nodelay(&pipe->client_, 1);
+  pipe->start_reading(pipe->to_server_);
+  pipe->connect();
+}
+
+void ProxyPipe::connect() {
+  auto* const request = new uv_connect_t;
+  const auto connected = [](uv_connect_t* done, int status) {
+    const std::unique_ptr<uv_connect_t> freed(done);
+    auto& pipe = *static_cast<ProxyPipe*>(done->handle->data);
+    if (pipe.closing_) return;
+    if (status < 0) {
+      pipe.link_.on_target_error();
+      return pipe.close(true);
+    }
+    uv_tcp_nodelay(&pipe.server_, 1);
+    pipe.note_source_port();
+    pipe.to_server_.ready = true;
+    pipe.start_reading(pipe.to_client_);
+    pipe.pump(pipe.to_server_);
+  };
+  if (uv_tcp_connect(request, &server_, link_.target.get(), connected) != 0) {
+    delete request;
+    close(true);
+  }
+}
+
+void ProxyPipe::note_source_port() {
+  sockaddr_in address{};
+  int length = sizeof address;
+  if (uv_tcp_getsockname(&server_, reinterpret_cast<sockaddr*>(&address), &length) == 0) {
+    link_.source_ports.insert(ntohs(address.sin_port));
+  }
+}
+
+void ProxyPipe::start_reading(Stream& stream) {
+  const auto on_read = [](uv_stream_t* source, ssize_t count, const uv_buf_t* buffer) {
+    auto& pipe = *static_cast<ProxyPipe*>(source->data);
+    const bool from_client = source == reinterpret_cast<uv_stream_t*>(&pipe.client_);
+    Stream& read = from_client ? pipe.to_server_ : pipe.to_client_;
+    if (count > 0) {
+      pipe.received(read, std::string_view(buffer->base, static_cast<std::size_t>(count)));
+    } else if (count < 0) {
+      uv_read_stop(source);
+      pipe.ended(read, count != UV_EOF);
+    }
+  };
+  uv_read_start(reinterpret_cast<uv_stream_t*>(stream.source), allocate_buffer, on_read);
+}
+
+void ProxyPipe::received(Stream& stream, std::string_view bytes) {
+  stream.partial.append(bytes);
+  std::size_t begin = 0;
+  while (stream.framed && !closing_) {
+    const std::string_view rest = std::string_view(stream.partial).substr(begin);
+    const std::size_t length = stream.scanner.scan(rest);
+    if (length == RespScanner::kMalformed) stream.framed = false;
+    if (length == 0 || length == RespScanner::kMalformed) break;
+    begin += length;
+    if (&stream == &to_server_ && link_.gate && link_.gate->matches(rest.substr(0, length)))
+      ++link_.gate->count;
+    if (!drop_reply(stream)) enqueue(stream, {std::string(rest.substr(0, length))});
+  }
+  if (closing_) return;
+  stream.partial.erase(0, begin);
+  if (!stream.framed && !stream.partial.empty()) {
+    enqueue(stream, {std::exchange(stream.partial, {})});
+  }
+  pump(stream);
+}
+
+// Returns true if the message just received is a reply that must be dropped. May close the pipe.
+bool ProxyPipe::drop_reply(const Stream& stream) {
+  if (&stream != &to_client_) return false;
+  if (link_.drop == 0 && !muted_) return false;
+  ++link_.counters.dropped;
+  muted_ = true;
+  const bool was_last = link_.drop == 1;
+  if (link_.drop > 0) --link_.drop;
+  if (was_last && link_.then_reset) close(true);
+  return true;
+}
+
+void ProxyPipe::ended(Stream& stream, bool reset) {
+  if (&stream == &to_client_) link_.on_target_error();
+  Message end;
+  end.end = true;
+  end.reset = reset;
+  enqueue(stream, std::move(end));
+  pump(stream);
+}
+
+void ProxyPipe::enqueue(Stream& stream, Message message) {
+  message.due = util::host_now() + stream.rules->delay;
+  if (!stream.queue.empty()) message.due = std::max(message.due, stream.queue.back().due);
+  if (stream.rules->held && !message.end) ++stream.counters->held;
+  stream.queue.push_back(std::move(message));
+}
+
+void ProxyPipe::pump() {
+  pump(to_server_);
+  if (!closing_) pump(to_client_);
+}
+
+void ProxyPipe::pump(Stream& stream) {
+  auto& core = *link_.core;
+  stream.timer.cancel();
+  while (!closing_ && !stalled_ && !stream.rules->held && stream.ready && !stream.queue.empty()) {
+    const bool gated = &stream == &to_server_ && link_.gate && link_.gate->is_closed();
+    const Instant due =
+        gated ? util::host_now() + std::chrono::milliseconds(1) : stream.queue.front().due;
+    if (gated || due > util::host_now()) {
+      stream.timer.set(core, due, [this, &stream] { pump(stream); });
+      return;
+    }
+    Message message = std::move(stream.queue.front());
+    stream.queue.pop_front();
+    deliver(stream, std::move(message));
+  }
+}
+
+void ProxyPipe::deliver(Stream& stream, Message message) {
+  auto* const sink = reinterpret_cast<uv_stream_t*>(stream.sink);
+  if (message.end) {
+    if (message.reset) return close(true);
+    // Flush pending writes before closing.
+    auto* const request = new uv_shutdown_t;
+    const auto shut = [](uv_shutdown_t* done, int) {
+      const std::unique_ptr<uv_shutdown_t> freed(done);
+      static_cast<ProxyPipe*>(done->handle->data)->close(false);
+    };
+    if (uv_shutdown(request, sink, shut) != 0) {
+      delete request;
+      close(false);
+    }
+    return;
+  }
+  ++stream.counters->messages;
+  stream.counters->bytes += message.bytes.size();
+  auto* const write = new Write{{}, std::move(message.bytes)};
+  const uv_buf_t buffer =
+      uv_buf_init(write->bytes.data(), static_cast<unsigned>(write->bytes.size()));
+  write->request.data = write;
+  // Write errors are ignored, because the read callback detects a closed socket.
+  const auto written = [](uv_write_t* done, int) { delete static_cast<Write*>(done->data); };
+  if (uv_write(&write->request, sink, &buffer, 1, written) != 0) delete write;
+}
+
+void ProxyPipe::close(bool reset) {
+  if (std::exchange(closing_, true)) return;
+  link_.pipes.erase(this);
+  to_server_.timer.cancel();
+  to_client_.timer.cancel();
+  if (reset) ++link_.counters.resets;
+  const auto closed = [](uv_handle_t* handle) {
+    auto* const pipe = static_cast<ProxyPipe*>(handle->data);
+    if (--pipe->open_handles_ == 0) delete pipe;
+  };
+  for (uv_tcp_t* side : {&client_, &server_}) {
+    // libuv cannot reset a socket that is still connecting or is shutting down.
+    if (!reset || uv_tcp_close_reset(side, closed) != 0) {
+      uv_close(reinterpret_cast<uv_handle_t*>(side), closed);
+    }
+  }
+}
+
+void ProxyPipe::count(LinkCounters& counters) const {
+  if (muted_) ++counters.muted;
+  for (const auto& [stream, flow] :
+       {std::pair(&to_server_, &counters.to_server), std::pair(&to_client_, &counters.to_client)}) {
+    for (const Message& message : stream->queue) {
+      if (message.end) continue;
+      ++flow->queued;
+      flow->queued_bytes += message.bytes.size();
+    }
+  }
+}
+
+}  // namespace holdfast::live

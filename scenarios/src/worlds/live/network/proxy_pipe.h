@@ -1,0 +1,103 @@
+// ProxyPipe forwards one connection between a client socket and a server socket. It is internal to
+// Proxy and runs on the proxy thread.
+#pragma once
+
+#include <uv.h>
+
+#include <cstdint>
+#include <deque>
+#include <functional>
+#include <set>
+#include <string>
+#include <string_view>
+
+#include "lockcore/src/io/alarm.h"
+#include "lockcore/src/io/loop_core.h"
+#include "scenarios/src/worlds/live/network/proxy_link.h"
+#include "scenarios/src/worlds/live/network/resp_scanner.h"
+#include "scenarios/src/worlds/live/network/server_address.h"
+
+namespace holdfast::live {
+
+class ProxyPipe;
+
+// State shared by all connections of one link.
+struct LinkState {
+  struct Flow {
+    bool held = false;
+    Duration delay{};
+  };
+  holdfast::detail::LoopCore* core = nullptr;
+  Traffic carries = Traffic::commands;
+  SocketAddress target;
+  Flow to_server, to_client;
+  std::uint32_t drop = 0;  // Replies that are still to be dropped.
+  bool then_reset = false;
+  LinkCounters counters;
+  std::shared_ptr<RequestGate> gate;  // May be null.
+  std::set<ProxyPipe*> pipes;
+  std::set<std::uint16_t> source_ports;
+  // Called when a connection to the target fails or closes, since the target may be down.
+  std::function<void()> on_target_error;
+};
+
+// A pipe deletes itself once both of its sockets have closed.
+class ProxyPipe {
+ public:
+  // Accepts a pending connection from `listener` and connects to the link's target.
+  static void accept(LinkState& link, uv_stream_t* listener);
+
+  // Delivers the queued messages that are no longer held or delayed.
+  void pump();
+  void stall(bool stalled) {
+    stalled_ = stalled;
+    pump();
+  }
+  // Closes both sockets, with RST if `reset` is true.
+  void close(bool reset);
+  void count(LinkCounters& counters) const;
+
+ private:
+  struct Message {
+    std::string bytes;
+    Instant due{};
+    bool end = false;    // Marks that the source closed the connection.
+    bool reset = false;  // The source closed it with RST.
+  };
+  struct Stream {
+    uv_tcp_t* source;
+    uv_tcp_t* sink;
+    LinkState::Flow* rules;
+    LinkCounters::Flow* counters;
+    bool framed;
+    bool ready = false;  // The sink is connected.
+    std::string partial = {};
+    RespScanner scanner = {};
+    std::deque<Message> queue = {};
+    holdfast::detail::Alarm timer = {};
+  };
+
+  explicit ProxyPipe(LinkState& link);
+
+  void connect();
+  void note_source_port();
+  void start_reading(Stream& stream);
+  void received(Stream& stream, std::string_view bytes);
+  void ended(Stream& stream, bool reset);
+  void enqueue(Stream& stream, Message message);
+  bool drop_reply(const Stream& stream);
+  void pump(Stream& stream);
+  void deliver(Stream& stream, Message message);
+
+  LinkState& link_;
+  uv_tcp_t client_{};
+  uv_tcp_t server_{};
+  Stream to_server_;
+  Stream to_client_;
+  bool muted_ = false;  // A reply was dropped, so all later replies must be dropped too.
+  bool stalled_ = false;
+  bool closing_ = false;
+  int open_handles_ = 2;
+};
+
+}  // namespace holdfast::live

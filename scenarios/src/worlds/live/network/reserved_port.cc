@@ -1,0 +1,29 @@
+#include "scenarios/src/worlds/live/network/reserved_port.h"
+
+#include <netinet/in.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include "scenarios/src/util/environment_failure.h"
+#include "scenarios/src/worlds/live/network/server_address.h"
+
+namespace holdfast::live {
+
+ReservedPort::ReservedPort() : socket_(socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0)) {
+  const int on = 1;
+  setsockopt(socket_, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on);
+  const SocketAddress any = SocketAddress::loopback(0);
+  sockaddr_in chosen{};
+  socklen_t length = sizeof chosen;
+  if (socket_ >= 0 && bind(socket_, any.get(), any.length) == 0 &&
+      getsockname(socket_, reinterpret_cast<sockaddr*>(&chosen), &length) == 0) {
+    port_ = ntohs(chosen.sin_port);
+    return;
+  }
+  if (socket_ >= 0) close(socket_);
+  util::fail_with_errno("no free port on 127.0.0.1");
+}
+
+ReservedPort::~ReservedPort() { close(socket_); }
+
+}  // namespace holdfast::live

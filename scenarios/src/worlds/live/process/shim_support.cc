@@ -1,0 +1,35 @@
+#include "scenarios/src/worlds/live/process/shim_support.h"
+
+#include <fcntl.h>
+#include <sys/mman.h>
+#include <unistd.h>
+
+#include "scenarios/src/util/environment_failure.h"
+
+namespace holdfast::live {
+
+std::filesystem::path find_near_executable(const std::string& file) {
+  const auto directory = std::filesystem::read_symlink("/proc/self/exe").parent_path();
+  const auto installed = directory.parent_path() / "lib/holdfast";
+  if (installed.string().find_first_of(" :") != std::string::npos)
+    throw util::EnvironmentFailure("LD_PRELOAD allows no space or colon; move " +
+                                   directory.string());
+  for (const auto& folder : {directory, installed, directory.parent_path()}) {
+    if (std::filesystem::exists(folder / file)) return folder / file;
+  }
+  throw util::EnvironmentFailure("cannot find " + file + " in " + installed.string());
+}
+
+void* map_shared_page(const std::filesystem::path& file, std::size_t size) {
+  const int fd = open(file.c_str(), O_RDWR | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
+  if (fd < 0) util::fail_with_errno("cannot create " + file.string());
+  void* memory = MAP_FAILED;
+  if (posix_fallocate(fd, 0, static_cast<off_t>(size)) == 0) {
+    memory = mmap(nullptr, size, PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
+  }
+  close(fd);
+  if (memory == MAP_FAILED) throw util::EnvironmentFailure("cannot write " + file.string());
+  return memory;
+}
+
+}  // namespace holdfast::live

@@ -1,0 +1,106 @@
+#include "scenarios/src/worlds/serve/loopback_server.h"
+
+#include <exception>
+#include <future>
+#include <map>
+#include <stdexcept>
+#include <thread>
+#include <utility>
+
+#include "scenarios/src/model/duration.h"
+#include "scenarios/src/model/parse.h"
+#include "scenarios/src/worlds/serve/service.h"
+#include "sim/redis/text/split_words.h"
+
+namespace holdfast::serve {
+namespace {
+
+model::Scenario one_master() {
+  model::Scenario scenario;
+  scenario.name = "one-master";
+  scenario.servers.push_back({"n1"});
+  scenario.lock.nodes.emplace_back("n1");
+  return scenario;
+}
+
+model::Scenario parsed(std::string_view text) {
+  auto result = model::parse_text(text, "scenario");
+  if (const auto* errors = std::get_if<std::vector<model::ParseError>>(&result)) {
+    throw std::invalid_argument(errors->front().text());
+  }
+  return std::get<model::Scenario>(std::move(result));
+}
+
+}  // namespace
+
+struct LoopbackServer::State {
+  explicit State(const model::Scenario& scenario) {
+    std::promise<void> started;
+    auto ready = started.get_future();
+    thread = std::jthread([&] { serve(scenario, std::move(started)); });
+    ready.get();
+  }
+  ~State() { core.stop(); }
+  State(const State&) = delete;
+  State& operator=(const State&) = delete;
+
+  void serve(const model::Scenario& scenario, std::promise<void> started) {
+    try {
+      service = std::make_unique<Service>(core, scenario, ServiceOptions(), [](const auto&) {});
+      for (NodeId node = 1; node <= service->frontend().cluster().size(); ++node) {
+        ports[service->frontend().cluster().name(node)] = service->frontend().listener(node).port();
+      }
+      started.set_value();
+    } catch (...) {
+      return started.set_exception(std::current_exception());
+    }
+    core.run([] { return false; });
+    service.reset();
+  }
+  // Runs `action` on the server thread and waits for its result.
+  template <class Result>
+  Result on_thread(std::function<Result()> action) {
+    std::promise<Result> result;
+    core.post([&] { result.set_value(action()); });
+    return result.get_future().get();
+  }
+
+  detail::LoopCore core;
+  std::unique_ptr<Service> service;  // Used only on the server thread.
+  std::map<std::string, std::uint16_t, std::less<>> ports;
+  std::jthread thread;
+};
+
+LoopbackServer::LoopbackServer() : LoopbackServer(one_master()) {}
+LoopbackServer::LoopbackServer(std::string_view scenario) : LoopbackServer(parsed(scenario)) {}
+LoopbackServer::LoopbackServer(const model::Scenario& scenario)
+    : state_(std::make_unique<State>(scenario)) {}
+LoopbackServer::~LoopbackServer() = default;
+
+std::uint16_t LoopbackServer::port(std::string_view node) const {
+  const auto found = state_->ports.find(node);
+  if (found != state_->ports.end()) return found->second;
+  throw std::invalid_argument("unknown node '" + std::string(node) + "'");
+}
+
+std::string LoopbackServer::fault(const std::string& text) {
+  Command command;
+  if (!sim::redis::split_words(text, command) || command.empty()) {
+    throw std::invalid_argument("fault command is empty or has unbalanced quotes: '" + text + "'");
+  }
+  const Reply reply = state_->on_thread<Reply>([&] { return state_->service->run_fault(command); });
+  if (reply.is_error()) throw std::invalid_argument(reply.text);
+  return reply.text;
+}
+
+void LoopbackServer::advance(Duration by) { fault("advance " + model::duration_literal(by)); }
+
+std::vector<std::string> LoopbackServer::possible_overlaps() {
+  return state_->on_thread<std::vector<std::string>>([&] {
+    std::vector<std::string> lines;
+    for (const auto& overlap : state_->service->overlaps()) lines.push_back(overlap.describe());
+    return lines;
+  });
+}
+
+}  // namespace holdfast::serve

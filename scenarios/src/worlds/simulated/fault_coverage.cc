@@ -1,0 +1,101 @@
+#include "scenarios/src/worlds/simulated/fault_coverage.h"
+
+#include <algorithm>
+
+namespace holdfast::simulated {
+
+using namespace model;
+
+namespace {
+
+// Returns true if only clients connect to the server.
+bool is_standalone(const Scenario& scenario, const std::string& server) {
+  if (server == scenario.guarded_server.name) return true;
+  if (scenario.cluster || !scenario.sentinels.empty()) return false;
+  return std::ranges::none_of(scenario.servers, [&](const ServerSpec& other) {
+    return other.replica_of == server || (other.name == server && !other.replica_of.empty());
+  });
+}
+
+bool same_group(const FaultSpec& a, const FaultSpec& b) {
+  return a.same_kind(b) && a.when == b.when;
+}
+
+}  // namespace
+
+bool FaultCoverage::needs_tracking(const FaultSpec& fault) const {
+  if (fault.when.every) return false;
+  const bool on_client = client(fault.target) != 0;
+  if (fault.is<Pause>()) {
+    if (!on_client) return is_standalone(scenario_, fault.target);
+    // No timer becomes due while the clock is frozen, so the pause would seem to delay nothing.
+    return std::ranges::none_of(scenario_.faults, [&](const FaultSpec& other) {
+      return other.freezes_clock() && other.target == fault.target;
+    });
+  }
+  if (fault.is<Partition, Delay>()) return on_client;
+  if (fault.is<Crash, Restart, ClockChange>())
+    return !on_client && !is_used(scenario_, fault.target);
+  return fault.is<ErrorReply>();
+}
+
+bool FaultCoverage::track(std::size_t number) {
+  if (number == 0 || number > states_.size()) return false;
+  const FaultSpec& fault = scenario_.faults[number - 1];
+  if (!needs_tracking(fault)) return false;
+  std::int64_t baseline = has_certain_effect(fault) ? -1 : group_activity(fault);
+  for (std::size_t i = 0; i < states_.size(); ++i) {
+    if (states_[i].phase != Phase::untracked && same_group(scenario_.faults[i], fault)) {
+      baseline = std::min(baseline, states_[i].baseline);
+    }
+  }
+  states_[number - 1] = {Phase::active, baseline};
+  return true;
+}
+
+std::vector<std::size_t> FaultCoverage::finish(std::size_t number) {
+  if (number > states_.size() || states_[number - 1].phase != Phase::active) return {};
+  const FaultSpec& fault = scenario_.faults[number - 1];
+  states_[number - 1].phase = Phase::ended_without_effect;
+  if (group_activity(fault) <= states_[number - 1].baseline) return {};
+  std::vector<std::size_t> effective;
+  for (std::size_t i = 0; i < states_.size(); ++i) {
+    if (states_[i].phase == Phase::ended_without_effect && same_group(scenario_.faults[i], fault)) {
+      states_[i].phase = Phase::effective;
+      effective.push_back(i + 1);
+    }
+  }
+  return effective;
+}
+
+// Returns true if the fault prolongs an effective fault, or its group has an untracked member.
+bool FaultCoverage::has_certain_effect(const FaultSpec& fault) const {
+  const history::ActorId actor = client(fault.target);
+  if (fault.is<Pause>() && actor != 0 && world_.process(actor).paused()) return true;
+  if (actor == 0 && world_.server(node(fault.target)).paused()) return true;
+  for (std::size_t i = 0; i < states_.size(); ++i) {
+    const FaultSpec& other = scenario_.faults[i];
+    if (same_group(other, fault) && !needs_tracking(other)) return true;
+    const bool overlaps = states_[i].phase == Phase::active && other.same_kind(fault) &&
+                          other.has_ends(fault.target, fault.peer);
+    if (overlaps && group_activity(other) > states_[i].baseline) return true;
+  }
+  return false;
+}
+
+std::int64_t FaultCoverage::group_activity(const FaultSpec& fault) const {
+  std::uint64_t total = 0;
+  for (const FaultSpec& other : scenario_.faults) {
+    if (same_group(other, fault) && needs_tracking(other)) total += activity(other);
+  }
+  return static_cast<std::int64_t>(total);
+}
+
+std::uint64_t FaultCoverage::activity(const FaultSpec& fault) const {
+  const history::ActorId actor = client(fault.target);
+  if (actor == 0) return world_.traffic(client(fault.peer), node(fault.target)).requests;
+  if (fault.is<Pause>()) return world_.process(actor).delayed_events();
+  return world_.traffic(actor, node(fault.peer)).impeded;
+}
+
+}  // namespace holdfast::simulated

@@ -1,0 +1,116 @@
+#include "scenarios/src/worlds/simulated/history_writer.h"
+
+#include "scenarios/src/clients/guarded_resource.h"
+#include "sim/redis/store/value.h"
+
+namespace holdfast::simulated {
+
+using history::Event;
+using history::Kind;
+
+namespace {
+
+// A watch id comes from LockKeys, or is a resource id with this bit for the resource's access log.
+constexpr std::uint16_t kLogBit = worlds::LockKeys::kMaxKeyId + 1;
+
+history::ResourceId resource_of(std::uint16_t watch) {
+  return static_cast<history::ResourceId>(watch & ~kLogBit);
+}
+bool is_log(std::uint16_t watch) { return (watch & kLogBit) != 0; }
+
+}  // namespace
+
+HistoryWriter::HistoryWriter(history::History& history, const model::LockSpec& lock)
+    : history_(history), keys_(lock, history) {
+  for (const auto guarded : history.setup.guarded) {
+    logs_.push_back({clients::log_key(history.resources[guarded]),
+                     static_cast<std::uint16_t>(guarded | kLogBit)});
+  }
+}
+
+void HistoryWriter::begin(sim::Kernel& kernel) {
+  kernel_ = &kernel;
+  history_.clear_run();
+  keys_.reset();
+  history_.tokens.truncate(1);  // Token ids must not depend on earlier runs.
+  announced_master_.assign(history_.nodes.size(), 0);
+}
+
+void HistoryWriter::write(Event event) {
+  event.at = kernel_->now().time_since_epoch().count();
+  event.seq = static_cast<std::uint32_t>(history_.events.size());
+  kernel_->mix(event.hash());
+  history_.events.push_back(event);
+}
+
+std::uint16_t HistoryWriter::watch_in_database(history::NodeId node, int database,
+                                               std::string_view key) {
+  if (node != history_.setup.nodes.back().node) return keys_.key_id(database, key);
+  for (const auto& one : logs_) {
+    if (one.key == key) return one.watch;
+  }
+  return 0;
+}
+
+// The node counts as impaired, so that the checker does not blame the lock for rejected writes.
+void HistoryWriter::refuses_writes(history::NodeId node, bool refuses) {
+  write(Event{.kind = Kind::node_impaired, .node = node}.set_impaired(refuses));
+}
+
+void HistoryWriter::role_changed(history::NodeId node, history::NodeId master) {
+  if (master == 0) return write({.kind = Kind::node_promoted, .node = node});
+  write(Event{.kind = Kind::node_demoted, .node = node}.set_master(master));
+}
+
+// Only the first Sentinel that announces a new master produces an event.
+void HistoryWriter::master_announced(history::NodeId first, history::NodeId node) {
+  const history::NodeId before = announced_master_[first] == 0 ? first : announced_master_[first];
+  if (before == node) return;
+  announced_master_[first] = node;
+  write(Event{.kind = Kind::master_changed, .node = node}.set_address(first));
+}
+
+void HistoryWriter::write_key(const Key& key, Event event) {
+  if (is_log(key.watch)) return;
+  event.actor = key.actor;
+  event.node = key.node;
+  event.resource = resource_of(key.watch);
+  event.token =
+      key.value.empty() ? keys_.value_id(key.content->flatten()) : keys_.value_id(key.value);
+  write(event);
+}
+
+void HistoryWriter::key_set(const Key& key, std::string_view /*previous*/) {
+  write_key(key, Event{.kind = Kind::key_set}.set_deadline(key.deadline));
+}
+void HistoryWriter::key_ttl_changed(const Key& key) {
+  write_key(key, Event{.kind = Kind::key_ttl_changed}.set_deadline(key.deadline));
+}
+void HistoryWriter::key_deleted(const Key& key) { write_key(key, {.kind = Kind::key_deleted}); }
+void HistoryWriter::key_expired(const Key& key) { write_key(key, {.kind = Kind::key_expired}); }
+void HistoryWriter::key_revived(const Key& key) {
+  write_key(key, Event{.kind = Kind::key_revived}.set_deadline(key.deadline));
+}
+void HistoryWriter::key_dropped(const Key& key, history::DropCause cause) {
+  write_key(key, Event{.kind = Kind::key_dropped}.set_drop_cause(cause));
+}
+
+void HistoryWriter::list_appended(const Key& key, std::string_view element) {
+  if (!is_log(key.watch)) return;
+  auto access = clients::parse_logged_access(element);
+  if (!access) return;
+  access->node = key.node;
+  access->resource = resource_of(key.watch);
+  write(*access);
+}
+
+void HistoryWriter::command_executed(const Key& key, const Command& command, bool changed) {
+  if (is_log(key.watch)) return;
+  Event event{.kind = Kind::command_executed, .actor = key.actor, .node = key.node};
+  event.resource = resource_of(key.watch);
+  event.set_changed_key(changed);
+  event.token = keys_.command_id(command);
+  write(event);
+}
+
+}  // namespace holdfast::simulated

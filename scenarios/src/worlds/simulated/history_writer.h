@@ -1,0 +1,61 @@
+// Appends the events of a simulated run to a History. It observes the simulated servers, and it
+// receives client and fault events through write().
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "reports/history/history.h"
+#include "scenarios/src/clients/recorder.h"
+#include "scenarios/src/worlds/common/lock_keys.h"
+#include "sim/core/kernel.h"
+#include "sim/redis/server.h"
+
+namespace holdfast::simulated {
+
+class HistoryWriter final : public sim::ServerObserver {
+ public:
+  // `history` must have been initialized by init_history().
+  explicit HistoryWriter(history::History& history, const model::LockSpec& lock = {});
+
+  // Starts a new run. Each event that follows is also mixed into the kernel's fingerprint.
+  void begin(sim::Kernel& kernel);
+  void finish() { keys_.resolve(); }  // Call it after the last event.
+  void write(history::Event event);
+  history::TokenId token(std::string_view value) { return history_.tokens.intern(value); }
+  history::ResourceId resource(std::string_view name) const {
+    return static_cast<history::ResourceId>(history_.resources.find(name));
+  }
+
+  // sim::ServerObserver
+  std::uint16_t watch_in_database(history::NodeId node, int database,
+                                  std::string_view key) override;
+  void key_set(const Key& key, std::string_view previous) override;
+  void key_ttl_changed(const Key& key) override;
+  void key_deleted(const Key& key) override;
+  void key_expired(const Key& key) override;
+  void key_revived(const Key& key) override;
+  void key_dropped(const Key& key, history::DropCause cause) override;
+  void list_appended(const Key& key, std::string_view element) override;
+  void command_executed(const Key& key, const Command& command, bool changed) override;
+  void refuses_writes(history::NodeId node, bool refuses) override;
+  void role_changed(history::NodeId node, history::NodeId master) override;
+  void master_announced(history::NodeId first, history::NodeId node) override;
+
+ private:
+  struct Watched {
+    std::string key;
+    std::uint16_t watch;
+  };
+  void write_key(const Key& key, history::Event event);
+
+  history::History& history_;
+  sim::Kernel* kernel_ = nullptr;
+  worlds::LockKeys keys_;
+  std::vector<Watched> logs_;
+  std::vector<history::NodeId>
+      announced_master_;  // The announced master of each address, or 0 if unchanged.
+};
+
+}  // namespace holdfast::simulated

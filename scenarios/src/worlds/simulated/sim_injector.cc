@@ -1,0 +1,324 @@
+#include "scenarios/src/worlds/simulated/sim_injector.h"
+
+#include <chrono>
+#include <variant>
+
+#include "scenarios/src/faults/administrator.h"
+#include "scenarios/src/faults/fault_recorder.h"
+#include "scenarios/src/model/fault_kinds.h"
+#include "sim/core/network.h"
+
+namespace holdfast::simulated {
+
+using namespace model;
+using history::ActorId;
+using history::NodeId;
+
+namespace {
+
+constexpr Duration kReconnectPollInterval = std::chrono::milliseconds(10);
+
+static_assert(static_cast<int>(Direction::to_client) ==
+              static_cast<int>(sim::Direction::to_client));
+static_assert(static_cast<int>(PartitionMode::stall) ==
+              static_cast<int>(sim::PartitionMode::stall));
+
+Injection verified_if(bool observed) {
+  return {observed ? Outcome::verified : Outcome::unverified};
+}
+
+Injection clock_result(const ClockChange& clock) {
+  if (clock.mode != ClockChange::Mode::step || clock.step != Duration::zero()) return {};
+  return {Outcome::no_effect, "the step is zero"};
+}
+
+bool targets_client_process(const ResolvedFault& fault) {
+  return fault.target_client != 0 && fault.link == LinkType::none;
+}
+
+}  // namespace
+
+// Has an inject() and a heal() overload for every fault kind.
+struct SimNodeInjector::Mechanism {
+  SimNodeInjector& injector;
+  const ResolvedFault& fault;
+  const ActiveFaults& active = injector.active();
+  FaultRecorder& recorder = injector.recorder();
+  sim::Network& network = injector.network();
+
+  sim::RedisServer& target() { return injector.server(fault.target_node); }
+  sim::RedisServer& peer() { return injector.server(fault.peer_node); }
+
+  // Returns a kernel action that calls `step` for this fault.
+  template <void (Mechanism::*step)()>
+  sim::Action callback() {
+    if (injector.awaited_.size() <= fault.id) injector.awaited_.resize(fault.id + 1);
+    injector.awaited_[fault.id] = &fault;
+    const auto run = [](void* self, std::uint64_t id) {
+      auto& owner = *static_cast<SimNodeInjector*>(self);
+      (Mechanism{owner, *owner.awaited_[id]}.*step)();
+    };
+    return {run, &injector, fault.id, kFaultAction};
+  }
+  void record_verified() { recorder.verified(fault.number); }
+  void record_ended() { recorder.ended(fault); }
+
+  // Calls visit(from, to) for each end of the link that opens connections. Replication does not
+  // use the simulated network.
+  void for_each_route(auto visit) {
+    if (fault.link == LinkType::replication) return;
+    if (fault.link == LinkType::client) return visit(fault.target_client, fault.peer_node);
+    visit(sim::node_actor(fault.target_node), fault.peer_node);
+    if (fault.link == LinkType::cluster || is_sentinel(injector.scenario_, fault.peer)) {
+      visit(sim::node_actor(fault.peer_node), fault.target_node);
+    }
+  }
+
+  void heal(const OneOf<Crash, Restart, Reset, DropReply, Promote, Evict, Flush, Failover> auto&) {}
+
+  Injection inject(const Pause&) {
+    if (!target().paused()) target().pause();
+    recorder.began(fault);
+    return {};
+  }
+  void heal(const Pause&) {
+    recorder.ended(fault);
+    target().resume();
+  }
+
+  Injection inject(const Crash& crash) {
+    recorder.began(fault);
+    target().crash(crash.power_loss ? sim::CrashKind::power_loss : sim::CrashKind::kill);
+    return {};
+  }
+
+  Injection inject(const Restart& restart) {
+    const ServerSpec* const spec = find_server(injector.scenario_, fault.target);
+    const Persistence configured = spec == nullptr ? Persistence::none : spec->persistence;
+    recorder.began(fault);
+    target().restart(static_cast<sim::Persistence>(restart.persistence.value_or(configured)));
+    if (!restart.replica_of.empty()) injector.replicate(fault.target_node, restart.replica_of);
+    return target().running() ? Injection{} : Injection{Outcome::no_effect, "it failed to start"};
+  }
+
+  void update_clock(ClockChange::Mode mode, Duration step) {
+    if (mode == ClockChange::Mode::step) return target().step_wall(step);
+    if (fault.freezes_clock()) return target().freeze_wall(active.is_clock_frozen(fault));
+    target().set_wall_rate(active.drift_ppm(fault));
+  }
+  Injection inject(const ClockChange& clock) {
+    update_clock(clock.mode, clock.step);
+    recorder.began(fault);
+    return clock_result(clock);
+  }
+  void heal(const ClockChange& clock) {
+    update_clock(clock.mode, -clock.step);
+    recorder.ended(fault);
+  }
+
+  Observation roles() { return {.roles_swapped = target().master() == &peer()}; }
+  bool is_replicating() { return roles().roles_swapped || peer().master() == &target(); }
+  void update_replication() {
+    const sim::LinkPartition partition = active.partition(fault);
+    target().hold_link(partition.holds(), peer());
+    target().break_replication(partition.refuses, peer());
+  }
+  void update_cluster_replication() {
+    update_replication();
+    if (!active.partition(fault).any()) return recorder.ended(fault, roles());
+    if (is_replicating()) recorder.began(fault, roles());
+  }
+  // A disconnected replica reconnects in replicationCron(), up to a second after the link heals.
+  void await_reconnect() {
+    const sim::RedisServer& replica = roles().roles_swapped ? target() : peer();
+    if (!is_replicating() || replica.master_link_up()) return recorder.ended(fault, roles());
+    injector.kernel().after(kReconnectPollInterval, callback<&Mechanism::await_reconnect>());
+  }
+  Injection inject(const Partition& partition) {
+    if (fault.link == LinkType::replication) {
+      update_replication();
+      recorder.began(fault, roles());
+      // A server that is down may start to replicate when it restarts.
+      return verified_if(is_replicating() || !target().running() || !peer().running());
+    }
+    if (fault.link == LinkType::client) recorder.began(fault);
+    for_each_route([&](ActorId from, NodeId to) {
+      network.partition(from, to, static_cast<sim::Direction>(partition.direction),
+                        static_cast<sim::PartitionMode>(partition.mode));
+    });
+    if (fault.link == LinkType::cluster) update_cluster_replication();
+    return {};
+  }
+  void heal(const Partition&) {
+    const sim::LinkPartition remaining = active.partition(fault, /*skip_replication_only=*/true);
+    if (fault.link == LinkType::client) recorder.ended(fault);
+    for_each_route([&](ActorId from, NodeId to) { network.heal(from, to, remaining); });
+    if (fault.link == LinkType::cluster) update_cluster_replication();
+    if (fault.link != LinkType::replication) return;
+    update_replication();
+    if (!active.partition(fault).any()) await_reconnect();
+  }
+
+  Injection inject(const Reset&) {
+    bool any = false;
+    for_each_route([&](ActorId from, NodeId to) { any |= network.reset_connections(from, to); });
+    if (any) recorder.began(fault);
+    return verified_if(any);
+  }
+
+  void update_delay() {
+    for_each_route([&](ActorId from, NodeId to) {
+      network.delay(from, to, sim::Direction::to_server, active.delay(fault, Direction::to_server));
+      network.delay(from, to, sim::Direction::to_client, active.delay(fault, Direction::to_client));
+    });
+  }
+  Injection inject(const Delay&) {
+    recorder.began(fault);
+    update_delay();
+    return {};
+  }
+  void heal(const Delay&) { update_delay(); }
+
+  Injection inject(const DropReply& drop) {
+    recorder.began(fault);
+    for_each_route([&](ActorId from, NodeId to) {
+      network.drop_replies(from, to, drop.count, drop.then_reset,
+                           callback<&Mechanism::record_verified>(),
+                           callback<&Mechanism::record_ended>());
+    });
+    return {Outcome::unverified};
+  }
+
+  Injection inject(const Promote&) {
+    if (target().is_master()) return {Outcome::no_effect, fault.target + " is already a master"};
+    const std::string& address = first_master(injector.scenario_, fault.target);
+    recorder.began(fault);
+    target().promote();
+    recorder.redirected(address, fault.target_node);
+    network.redirect(static_cast<NodeId>(injector.names_.nodes.find(address)), fault.target_node);
+    return verified_if(target().is_master());
+  }
+
+  Administrator administrator() {
+    const auto call = [this](const std::string& node, const Command& command) {
+      return injector.server(static_cast<NodeId>(injector.names_.nodes.find(node)))
+          .administer(command);
+    };
+    return {injector.scenario_, fault, active, recorder, call};
+  }
+  Injection inject(const OneOf<Failover, MigrateSlot> auto& kind) {
+    return administrator().inject(kind);
+  }
+  void heal(const MigrateSlot& migration) { administrator().heal(migration); }
+
+  Injection inject(const Evict& evict) {
+    const std::size_t before = target().unexpired_keys();
+    target().evict(evict.key);
+    if (target().unexpired_keys() < before) return {};
+    return {Outcome::no_effect, fault.target + " has no key '" + evict.key + "'"};
+  }
+
+  Injection inject(const Flush&) {
+    const std::size_t before = target().unexpired_keys();
+    target().flush();
+    return verified_if(before > 0 && target().unexpired_keys() == 0);
+  }
+
+  Injection inject(const ErrorReply& error) {
+    recorder.began(fault);
+    target().inject_error(fault.peer_client, error.text, error.writes_only);
+    return {};
+  }
+  void heal(const ErrorReply&) {
+    recorder.ended(fault);
+    const ErrorReply remaining = active.error(fault);
+    target().inject_error(fault.peer_client, remaining.text, remaining.writes_only);
+  }
+
+  Injection inject(const SlowFsync&) {
+    recorder.began(fault);
+    target().set_fsync_latency(active.fsync_latency(fault));
+    return verified_if(target().options().persistence >= sim::Persistence::aof_everysec);
+  }
+  void heal(const SlowFsync&) { target().set_fsync_latency(active.fsync_latency(fault)); }
+};
+
+Injection SimNodeInjector::inject(const ResolvedFault& fault) {
+  Mechanism mechanism{*this, fault};
+  return std::visit([&](const auto& kind) { return mechanism.inject(kind); }, fault.effect);
+}
+
+void SimNodeInjector::heal(const ResolvedFault& fault) {
+  Mechanism mechanism{*this, fault};
+  std::visit([&](const auto& kind) { mechanism.heal(kind); }, fault.effect);
+}
+
+void SimNodeInjector::replicate(NodeId node, std::string_view master) {
+  server(node).replicate_from(server(static_cast<NodeId>(names_.nodes.find(master))));
+  recorder().demoted(node, master);
+}
+
+Support SimInjector::supports(const FaultSpec& fault) const {
+  if (fault.target.empty()) return {"a link fault must name its client in a simulated run"};
+  return {};
+}
+
+Injection SimInjector::inject(const ResolvedFault& fault) {
+  const bool tracked = coverage_.track(fault.number);
+  Injection result =
+      targets_client_process(fault) ? change_client(fault, true) : SimNodeInjector::inject(fault);
+  if (!tracked) return result;
+  if (result.outcome == Outcome::verified) return {Outcome::unverified};
+  coverage_.cancel(fault.number);
+  return result;
+}
+
+void SimInjector::heal(const ResolvedFault& fault) {
+  if (!targets_client_process(fault)) return SimNodeInjector::heal(fault);
+  change_client(fault, false);
+}
+
+// A simulated process records its own pauses, crashes and restarts.
+Injection SimInjector::change_client(const ResolvedFault& fault, bool begins) {
+  sim::Process& process = world_.process(fault.target_client);
+  Injection result;
+  const Overloaded change{
+      [&](const Pause& pause) {
+        begins ? process.pause(pause.thread) : process.resume(pause.thread);
+      },
+      [&](const Crash&) {
+        if (begins) process.crash();
+      },
+      [&](const Restart&) { process.restart(); },
+      [&](const ClockChange& clock) {
+        if (clock.mode == ClockChange::Mode::step) {
+          process.step_wall(begins ? clock.step : -clock.step);
+        } else if (clock.mode == ClockChange::Mode::freeze) {
+          process.freeze_monotonic(active().is_clock_frozen(fault));
+        } else {
+          process.set_rate(active().drift_ppm(fault));
+        }
+        begins ? recorder().began(fault) : recorder().ended(fault);
+        result = clock_result(clock);
+      },
+      [](const OneOf<Partition, Reset, Delay, DropReply, Promote, Evict, Flush, Failover,
+                     MigrateSlot, ErrorReply, SlowFsync> auto&) { HOLDFAST_UNREACHABLE(); }};
+  std::visit(change, fault.effect);
+  return result;
+}
+
+bool SimInjector::is_running(const ResolvedFault& fault) {
+  if (fault.target_client == 0) return SimNodeInjector::is_running(fault);
+  return world_.process(fault.target_client).running();
+}
+
+// The process stops as soon as the failpoint hook returns.
+void SimInjector::await_self_injection(const ResolvedFault& fault, Instant /*at*/) {
+  kernel().after(Duration(1), Mechanism{*this, fault}.callback<&Mechanism::record_verified>());
+}
+
+void SimInjector::verify(const ResolvedFault& fault) {
+  for (const std::size_t number : coverage_.finish(fault.number)) recorder().verified(number);
+}
+
+}  // namespace holdfast::simulated

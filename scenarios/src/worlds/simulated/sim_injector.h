@@ -1,0 +1,65 @@
+// Injects faults into the simulator.
+#pragma once
+
+#include <string_view>
+#include <vector>
+
+#include "scenarios/src/faults/fault_injector.h"
+#include "scenarios/src/worlds/simulated/fault_coverage.h"
+#include "sim/world.h"
+
+namespace holdfast::simulated {
+
+// Handles faults on simulated nodes and on the simulated network. Simulated runs and
+// `holdfast serve` share this part, and differ in how clients connect.
+class SimNodeInjector : public FaultInjector {
+ public:
+  Injection inject(const ResolvedFault& fault) override;
+  void heal(const ResolvedFault& fault) override;
+  bool is_running(const ResolvedFault& fault) override {
+    return server(fault.target_node).running();
+  }
+  // Makes the node a replica of `master`, like REPLICAOF.
+  void replicate(history::NodeId node, std::string_view master);
+
+ protected:
+  SimNodeInjector(const model::Scenario& scenario, const history::History& names)
+      : scenario_(scenario), names_(names) {}
+  virtual sim::Kernel& kernel() = 0;
+  virtual sim::Network& network() = 0;
+  virtual sim::RedisServer& server(history::NodeId node) = 0;
+
+  struct Mechanism;
+  const model::Scenario& scenario_;
+  const history::History& names_;
+
+ private:
+  std::vector<const ResolvedFault*> awaited_;  // Faults that have a callback, indexed by id.
+};
+
+// Adds faults on simulated client processes, and detects faults without effect.
+class SimInjector final : public SimNodeInjector {
+ public:
+  SimInjector(const model::Scenario& scenario, const history::History& names, sim::World& world)
+      : SimNodeInjector(scenario, names), world_(world), coverage_(scenario, names, world) {}
+
+  void reset() { coverage_.reset(); }  // Must be called before each run.
+
+  Support supports(const model::FaultSpec& fault) const override;
+  Injection inject(const ResolvedFault& fault) override;
+  void heal(const ResolvedFault& fault) override;
+  bool is_running(const ResolvedFault& fault) override;
+  void await_self_injection(const ResolvedFault& fault, Instant at) override;
+  void verify(const ResolvedFault& fault) override;
+
+ private:
+  sim::Kernel& kernel() override { return world_.kernel(); }
+  sim::Network& network() override { return world_.network(); }
+  sim::RedisServer& server(history::NodeId node) override { return world_.server(node); }
+  Injection change_client(const ResolvedFault& fault, bool begins);
+
+  sim::World& world_;
+  FaultCoverage coverage_;
+};
+
+}  // namespace holdfast::simulated

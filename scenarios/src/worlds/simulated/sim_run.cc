@@ -1,0 +1,369 @@
+#include "scenarios/src/worlds/simulated/sim_run.h"
+
+#include <optional>
+#include <string>
+#include <utility>
+#include <variant>
+#include <vector>
+
+#include "scenarios/src/clients/client_program.h"
+#include "scenarios/src/clients/external/driver_process.h"
+#include "scenarios/src/clients/external/simulated_driver.h"
+#include "scenarios/src/clients/guarded_resource.h"
+#include "scenarios/src/clients/observer_bridge.h"
+#include "scenarios/src/faults/fault_scheduler.h"
+#include "scenarios/src/model/distribution.h"
+#include "scenarios/src/model/requires.h"
+#include "scenarios/src/worlds/common/cluster_routing.h"
+#include "scenarios/src/worlds/common/history_setup.h"
+#include "scenarios/src/worlds/common/topology.h"
+#include "scenarios/src/worlds/simulated/history_writer.h"
+#include "scenarios/src/worlds/simulated/sim_injector.h"
+#include "sim/core/message_log.h"
+#include "sim/core/network.h"
+#include "sim/world.h"
+
+namespace holdfast::simulated {
+
+using history::Event;
+using history::Kind;
+using model::Scenario;
+
+namespace {
+
+static_assert(
+    static_cast<int>(model::RedisVersion::valkey_9) ==
+    static_cast<int>(sim::RedisVersion::valkey_9));  // The two enums must have the same values.
+
+constexpr std::uint32_t kValidUntilAction = 0x0a11d;
+constexpr std::uint32_t kSettledAction = 0x0e2d;
+// A loop iteration in which no time passes costs this many events, so that a busy loop stops early.
+constexpr std::uint64_t kInstantIterationCost = 100;
+// The initial uptime exceeds any TTL, so that no server is excluded as recently restarted.
+constexpr Duration kInitialUptime = std::chrono::days(400);
+
+sim::WorldPlan world_plan(const Scenario& scenario, const history::History& names) {
+  sim::WorldPlan plan;
+  const auto cluster = worlds::cluster_layout(scenario, worlds::address_by_name);
+  for (std::uint32_t id = 1; id < names.nodes.size(); ++id) {
+    sim::NodePlan& node = plan.nodes.emplace_back();
+    node.server = worlds::node_options(scenario, names.nodes[id], static_cast<history::NodeId>(id),
+                                       worlds::address_by_name);
+    if (id > scenario.servers.size()) continue;  // The guarded resources' server or a Sentinel.
+    const model::ServerSpec& spec = scenario.servers[id - 1];
+    node.server.cluster = cluster;
+    node.server.initial_uptime = kInitialUptime;
+    node.replica_of = static_cast<history::NodeId>(names.nodes.find(spec.replica_of));
+    node.wall_offset = spec.clock_offset;
+    node.wall_ppm = spec.clock_ppm;
+  }
+  for (const auto& spec : scenario.clients) {
+    plan.clients.push_back({spec.name, static_cast<history::ActorId>(names.actors.find(spec.name)),
+                            spec.wall_offset, spec.clock_ppm});
+  }
+  plan.latency = {scenario.latency.median, scenario.latency.p99};
+  if (const model::Distribution* const lag = scenario.replication_lag.get()) {
+    plan.replication_lag = [lag](std::uint64_t bits) { return lag->draw(bits); };
+  }
+  return plan;
+}
+
+}  // namespace
+
+struct SimRun::Impl final : sim::ProcessHooks, faults::FaultHost {
+  explicit Impl(const Scenario& one)
+      : scenario(one),
+        writer((worlds::init_history(one, "sim", history), history), one.lock),
+        plan(world_plan(one, history)),
+        world(writer, *this),
+        injector(one, history, world),
+        scheduler(one, history, injector, *this),
+        endpoints(addresses(one)) {
+    for (std::size_t i = 0; i < one.clients.size(); ++i) {
+      clients.push_back(std::make_unique<Client>(*this, i));
+    }
+    for (const auto& require : one.required_facts) {
+      facts.push_back(std::get<model::Fact>(model::parse_fact(require.text)));
+    }
+  }
+
+  // Ending a process calls into its program and the injector, so do it while both still exist.
+  ~Impl() override { world.end_processes(); }
+
+  // Owns the program of one simulated client and records its events.
+  struct Client final : clients::Recorder {
+    Client(Impl& owner, std::size_t place)
+        : run(owner), index(place), actor(static_cast<history::ActorId>(place + 1)) {}
+
+    bool count_iteration(bool took_time) override {
+      if (!took_time) ++run.instant_iterations;
+      if (!run.is_out_of_budget()) return true;
+      run.world.kernel().stop();
+      return false;
+    }
+    history::Nanos record_with_note(Event event, std::string_view resource, std::string_view token,
+                                    std::string_view note) override {
+      if (!note.empty()) {
+        if (run.history.notes.back() != note) run.history.notes.emplace_back(note);
+        event.note = static_cast<std::uint32_t>(run.history.notes.size() - 1);
+      }
+      event.actor = actor;
+      event.resource = run.writer.resource(resource);
+      event.token = run.writer.token(token);
+      run.writer.write(event);
+      if (event.kind == Kind::client_done) {
+        over = event.renewed_locks() == 0;
+        finish();
+      }
+      return run.history.events.back().at;
+    }
+    history::Nanos true_time(Instant at) override {
+      const sim::SimTime now = run.world.kernel().now();
+      const auto when = run.world.process(actor).monotonic().when(at.time_since_epoch(), now);
+      return when ? when->time_since_epoch().count() : -1;
+    }
+    void watch_valid_until(history::GrantId grant, std::string_view resource, Instant at) override {
+      std::uint32_t tag = 0;
+      while (tag < watches.size() && watches[tag].grant != grant) ++tag;
+      for (std::uint32_t i = 0; tag == watches.size() && i < watches.size(); ++i) {
+        if (watches[i].grant == 0) tag = i;
+      }
+      if (tag == watches.size()) watches.emplace_back();
+      watches[tag] = {grant, run.writer.resource(resource)};
+      run.world.process(actor).watch_clock(tag, at,
+                                           {&Client::reached, this, tag, kValidUntilAction});
+    }
+    void forget_valid_until(history::GrantId grant) override {
+      for (std::uint32_t tag = 0; tag < watches.size(); ++tag) {
+        if (watches[tag].grant != grant) continue;
+        watches[tag] = {};
+        run.world.process(actor).watch_clock(tag, Instant(), {});
+      }
+    }
+    void set_working(bool working) override { run.world.process(actor).set_working(working); }
+    Duration paused_time() override { return run.world.process(actor).paused_time(); }
+    static void reached(void* self, std::uint64_t tag) {
+      auto& client = *static_cast<Client*>(self);
+      const Watch watch = std::exchange(client.watches[tag], Watch{});
+      client.run.writer.write({.kind = Kind::valid_until_reached,
+                               .actor = client.actor,
+                               .resource = watch.resource,
+                               .grant = watch.grant});
+    }
+    void finish() {
+      if (!done) run.close();
+      done = true;
+    }
+    Task<void> program(Env& env) {
+      if (std::exchange(done, false)) ++run.open;  // The client restarted after a crash.
+      over = false;
+      clients::ClientSetup setup{
+          run.scenario,  run.scenario.clients[index],           *this, actor, ++incarnation,
+          run.endpoints, {std::string(clients::kGuardedServer)}};
+      if (driver_of(run.scenario, setup.client) != nullptr) {
+        setup.external_lock =
+            external::simulate_driver(run.drivers, run.world.process(actor), setup);
+      }
+      // It is safe to replace the previous incarnation, because its coroutines were destroyed.
+      running.emplace(env, std::move(setup));
+      return running->run();
+    }
+    void begin() {
+      done = over = false;
+      incarnation = 0;
+      watches.clear();
+      run.world.process(actor).start([this](Env& env) { return program(env); });
+    }
+
+    struct Watch {
+      history::GrantId grant = 0;
+      history::ResourceId resource = 0;
+    };
+    Impl& run;
+    std::size_t index;
+    history::ActorId actor;
+    std::uint32_t incarnation = 0;
+    bool done = false;  // The client finished its steps or crashed.
+    bool over = false;  // It finished its steps, and its watchdog renews no lock.
+    std::vector<Watch> watches;
+    std::optional<clients::ClientProgram> running;
+  };
+
+  // -- sim::ProcessHooks
+  sim::FailpointAction at_failpoint(history::ActorId actor, Failpoint point,
+                                    std::uint64_t nth) override {
+    if (failpoint_observer) {
+      failpoint_observer({history.actors[actor], point, nth}, now().time_since_epoch().count());
+    }
+    const faults::Triggered triggered = scheduler.on_failpoint(actor, point, nth, now());
+    if (triggered.crashes_client) return sim::FailpointAction::crash;
+    return triggered.pauses_client ? sim::FailpointAction::pause : sim::FailpointAction::proceed;
+  }
+  static history::PauseScope pause_scope(std::optional<ThreadRole> thread) {
+    if (!thread) return history::PauseScope::process;
+    return *thread == ThreadRole::caller ? history::PauseScope::caller
+                                         : history::PauseScope::watchdog;
+  }
+  void paused(history::ActorId actor, std::optional<ThreadRole> thread) override {
+    record(
+        Event{.kind = Kind::process_paused, .actor = actor}.set_pause_scope(pause_scope(thread)));
+  }
+  void resumed(history::ActorId actor, std::optional<ThreadRole> thread) override {
+    record(
+        Event{.kind = Kind::process_resumed, .actor = actor}.set_pause_scope(pause_scope(thread)));
+  }
+  void crashed(history::ActorId actor) override {
+    auto& client = *clients[actor - 1U];
+    const std::string error = std::exchange(drivers.uncaught_error, {});
+    client.record_with_note(Event{.kind = Kind::process_crashed}.set_uncaught_error(!error.empty()),
+                            {}, {}, error.substr(0, error.find('\n')));
+    client.watches.clear();
+    client.finish();
+  }
+
+  void record(const Event& event) { writer.write(event); }
+
+  // -- faults::FaultHost
+  Instant now() override { return Instant(world.kernel().now().time_since_epoch()); }
+  void set_timer(Instant at, sim::Action action) override {
+    world.kernel().after(at - now(), action);
+  }
+  void record(const Event& event, Instant, std::string_view) override { record(event); }
+  void fault_scheduled() override { ++open; }
+  void fault_completed() override { close(); }
+  bool has_finished(history::ActorId actor) override { return clients[actor - 1U]->over; }
+
+  // Marks a client or fault as finished. After the last one, the run continues briefly so that
+  // cleanup and delayed packets can complete.
+  void close() {
+    if (--open == 0) world.kernel().after(settle(), {&Impl::settled, this, 0, kSettledAction});
+  }
+  // Covers the work that clients do without returning to the kernel, which counts its own events.
+  bool is_out_of_budget() const {
+    return history.events.size() + kInstantIterationCost * instant_iterations > scenario.max_events;
+  }
+  sim::Duration settle() const {
+    return 4 * clients::request_timeout(scenario.lock.options) + std::chrono::seconds(1);
+  }
+  static void settled(void* self, std::uint64_t) {
+    auto& run = *static_cast<Impl*>(self);
+    if (run.open == 0) run.world.kernel().stop();
+  }
+
+  const check::CheckResult& run(std::uint64_t seed, const std::vector<std::size_t>& without) {
+    const holdfast::detail::SeedScope seed_scope(seed);
+    world.reset(plan, seed);
+    history.setup.seed = seed;
+    writer.begin(world.kernel());
+    open = static_cast<std::int64_t>(clients.size());
+    for (const auto& node : history.setup.nodes) {
+      record(Event{.kind = Kind::node_started, .node = node.node}.set_incarnation(1));
+    }
+    for (const Event& skew : worlds::clocks_at_start(scenario, history)) record(skew);
+    instant_iterations = 0;
+    injector.reset();
+    scheduler.start(now(), seed, without);
+    for (auto& client : clients) client->begin();
+    const sim::SimTime until(scenario.until);
+    const auto end = world.kernel().run(until, scenario.max_events);
+    auto reason = history::RunEnd::clients_done;
+    if (end == sim::Kernel::End::until) reason = history::RunEnd::time_limit;
+    if (end == sim::Kernel::End::out_of_budget || is_out_of_budget()) {
+      reason = history::RunEnd::out_of_budget;
+    }
+    scheduler.finish();
+    record(Event{.kind = Kind::run_ended}.set_run_end(reason));
+    writer.finish();
+    worlds::follow_cluster_routing(scenario, history);
+    history.fingerprint = world.kernel().fingerprint();
+    history.kernel_events = world.kernel().events();
+    if (!history.setup.drivers.empty()) world.end_processes();  // Frees the drivers for other runs.
+    if (drivers.failure) std::rethrow_exception(std::exchange(drivers.failure, nullptr));
+    return checker.check(history, unmet_requires());
+  }
+
+  // Returns true if no earlier run of a scenario with this name violated one of these invariants.
+  bool is_new_violation(const check::CheckResult& result) const {
+    bool is_new = false;
+    for (const check::InvariantInfo& invariant : check::kRegistry) {
+      if (result[invariant.id].state != check::State::violated) continue;
+      is_new |= external::note_first_occurrence(scenario.name + " " + std::string(invariant.name));
+    }
+    return is_new;
+  }
+
+  std::string_view unmet_requires() {
+    for (std::size_t i = 0; i < facts.size(); ++i) {
+      if (!model::occurred(facts[i], history)) return scenario.required_facts[i].text;
+    }
+    return {};
+  }
+
+  const Scenario& scenario;
+  history::History history;
+  HistoryWriter writer;
+  sim::WorldPlan plan;
+  std::optional<sim::MessageLog> message_log;
+  sim::World world;
+  external::Simulation drivers{world.kernel(), history};
+  SimInjector injector;
+  faults::FaultScheduler scheduler;
+  std::vector<Endpoint> endpoints;
+  std::vector<std::unique_ptr<Client>> clients;
+  std::vector<model::Fact> facts;  // The scenario's `requires`, already validated by the parser.
+  check::Checker checker;
+  FailpointObserver failpoint_observer;
+  std::int64_t open = 0;
+  std::uint64_t instant_iterations = 0;
+};
+
+SimRun::SimRun(const Scenario& scenario) : impl_(std::make_unique<Impl>(scenario)) {}
+SimRun::~SimRun() = default;
+const check::CheckResult& SimRun::run(std::uint64_t seed, const std::vector<std::size_t>& without) {
+  const check::CheckResult& result = impl_->run(seed, without);
+  if (!history().setup.drivers.empty() && impl_->is_new_violation(result))
+    replay_in_new_processes(without);
+  return result;
+}
+
+std::vector<history::Message> SimRun::record_messages(std::uint64_t seed, history::Nanos focus) {
+  sim::Kernel& kernel = impl_->world.kernel();
+  kernel.set_message_log(&impl_->message_log.emplace(kernel, focus));
+  run(seed);
+  kernel.set_message_log(nullptr);
+  return impl_->message_log->finish(sim::LatencyTable(impl_->plan.latency).max());
+}
+
+void SimRun::replay_in_new_processes(const std::vector<std::size_t>& without) {
+  const history::Setup& setup = history().setup;
+  if (setup.drivers.empty()) return;
+  external::end_idle_processes();
+  const Scenario& scenario = impl_->scenario;
+  const auto again = std::make_unique<Impl>(scenario);
+  again->run(setup.seed, without);
+  if (again->history.fingerprint == history().fingerprint) return;
+  throw external::Failure(
+      *driver_of(scenario, scenario.clients[setup.drivers[0].client - 1U]),
+      external::Failure::kBroken,
+      "is not deterministic: seed " + std::to_string(setup.seed) +
+          " ran differently in new processes; avoid files, process ids and "
+          "native code in the scenario's drivers, or set \"worlds\" to [\"live\"]");
+}
+void SimRun::observe_failpoints(FailpointObserver observer) {
+  impl_->failpoint_observer = std::move(observer);
+}
+const history::History& SimRun::history() const { return impl_->history; }
+
+std::uint64_t SimRun::client_commands() const {
+  std::uint64_t commands = 0;
+  for (const history::NodeSetup& server : history().setup.nodes) {
+    if (server.guarded) continue;
+    commands += impl_->world.traffic(0, server.node).requests;
+    for (const sim::NodePlan& peer : impl_->plan.nodes) {
+      commands -= impl_->world.traffic(sim::node_actor(peer.server.node), server.node).requests;
+    }
+  }
+  return commands;
+}
+
+}  // namespace holdfast::simulated

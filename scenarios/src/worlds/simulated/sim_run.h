@@ -1,0 +1,46 @@
+// Runs one scenario in the simulator. A run is a pure function of the scenario and the seed. Reuse
+// one SimRun for many seeds to avoid allocations.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <vector>
+
+#include "reports/check/checker.h"
+#include "reports/history/history.h"
+#include "scenarios/src/model/model.h"
+
+namespace holdfast::simulated {
+
+class SimRun {
+ public:
+  // `scenario` must outlive this object.
+  explicit SimRun(const model::Scenario& scenario);
+  ~SimRun();
+  SimRun(const SimRun&) = delete;
+  SimRun& operator=(const SimRun&) = delete;
+
+  // Simulates one seed and checks the history. The result and history() are valid until the next
+  // call. `without` lists the indices (from 0) of faults to omit.
+  const check::CheckResult& run(std::uint64_t seed, const std::vector<std::size_t>& without = {});
+  const history::History& history() const;
+  // Like run(), but returns the run's messages: in a long run, those around the time `focus`.
+  std::vector<history::Message> record_messages(std::uint64_t seed, history::Nanos focus);
+  // Throws external::Failure unless new driver processes repeat the last run exactly. run() does
+  // this for the first violation of each invariant, and also throws if a driver fails.
+  void replay_in_new_processes(const std::vector<std::size_t>& without = {});
+
+  // Reports every failpoint hit of later runs. The history has only those that trigger a fault.
+  using FailpointObserver =
+      std::function<void(const model::Trigger::OnFailpoint&, history::Nanos at)>;
+  void observe_failpoints(FailpointObserver observer);
+  // Returns how many commands from clients reached the scenario's servers in the last run.
+  std::uint64_t client_commands() const;
+
+ private:
+  struct Impl;
+  std::unique_ptr<Impl> impl_;
+};
+
+}  // namespace holdfast::simulated

@@ -1,0 +1,282 @@
+// Tests run statistics, their comparison with a scenario's expectations, and the verdict text.
+#include "scenarios/src/analysis/expectations.h"
+
+#include <gtest/gtest.h>
+
+#include <map>
+
+namespace holdfast::analysis {
+namespace {
+
+using check::CheckResult;
+using check::Invariant;
+using check::RunVerdict;
+using check::State;
+using model::Expectation;
+
+struct RunOutcome {
+  RunVerdict verdict = RunVerdict::violated;
+  std::string vacuous_reason = {};
+};
+
+report::ScenarioResult concluded(const std::vector<RunOutcome>& runs, Expectation expected) {
+  model::Scenario scenario;
+  scenario.expect["lease-exclusion"] = expected;
+  BatchResult batch;
+  history::History history;
+  for (const RunOutcome& run : runs) {
+    ++history.setup.seed;
+    CheckResult check_result;
+    check_result.verdict = run.verdict;
+    check_result.vacuous_reason = run.vacuous_reason;
+    const bool violated = run.verdict == RunVerdict::violated;
+    check_result[Invariant::lease_exclusion].state = violated ? State::violated : State::held;
+    batch.add(history, check_result);
+  }
+  return conclude(scenario, "sim", 1, batch);
+}
+
+TEST(Expectations, ViolatedRequiresViolationInEveryRun) {
+  EXPECT_TRUE(concluded({{}, {}}, Expectation::violated).met);
+  EXPECT_FALSE(concluded({{}, {RunVerdict::no_violation}}, Expectation::violated).met);
+}
+
+TEST(Expectations, ViolatedIsNotMetByVacuousViolation) {
+  const std::string unmet = "did not occur: B acquired while A is paused";
+  const auto result = concluded({{}, {RunVerdict::violated, unmet}}, Expectation::violated);
+  EXPECT_FALSE(result.met);
+  EXPECT_EQ(result.not_met_reason,
+            "expected violated: lease-exclusion in 2 of 2, in 1 of them the scenario did not run "
+            "as intended: " +
+                unmet);
+  EXPECT_EQ(result.checked, 2U);
+  EXPECT_EQ(result.vacuous, 0U);
+}
+
+TEST(Expectations, CanBeViolatedAcceptsVacuousViolation) {
+  EXPECT_TRUE(concluded({{RunVerdict::violated, "x"}}, Expectation::can_be_violated).met);
+  EXPECT_FALSE(concluded({{RunVerdict::violated, "x"}}, Expectation::holds).met);
+}
+
+TEST(Expectations, VacuousRunsAreNotChecked) {
+  const RunOutcome vacuous{RunVerdict::vacuous, "fault 1 did not fire"};
+  const auto result = concluded({vacuous, {RunVerdict::no_violation}}, Expectation::holds);
+  EXPECT_EQ(result.checked, 1U);
+  EXPECT_EQ(result.vacuous, 1U);
+  EXPECT_EQ(result.not_met_reason, "only 1 of 2 runs checked: fault 1 did not fire");
+}
+
+// Returns the result of `of_all` runs without violations. A random fault takes effect in `runs`.
+report::ScenarioResult injected_in(int runs, int of_all) {
+  model::Scenario scenario;
+  scenario.faults.emplace_back().target = "A";
+  scenario.faults[0].when.probability_ppm = 100;
+  BatchResult batch;
+  for (int i = 0; i < of_all; ++i) {
+    history::History history;
+    history.setup.seed = static_cast<std::uint64_t>(i) + 1;
+    CheckResult check_result;
+    if (i < runs) check_result.random_faults = {1};
+    check_result.verdict = RunVerdict::no_violation;
+    check_result[Invariant::mutual_exclusion].state = State::held;
+    batch.add(history, check_result);
+  }
+  return conclude(scenario, "sim", 1, batch);
+}
+
+TEST(Expectations, RandomFaultMustTakeEffectAtLeastOnce) {
+  const auto twice = injected_in(2, 20);
+  EXPECT_TRUE(twice.met) << twice.not_met_reason;
+  EXPECT_NE(twice.verdict_text.find("; F1 took effect in 2 of 20 runs"), std::string::npos)
+      << twice.verdict_text;
+  const auto never = injected_in(0, 20);
+  EXPECT_FALSE(never.met);
+  EXPECT_NE(never.not_met_reason.find("fault 1 (pause A"), std::string::npos);
+  EXPECT_NE(never.not_met_reason.find("took effect in no run"), std::string::npos);
+}
+
+TEST(Expectations, BatchesMergeInAnyOrder) {
+  history::History history;
+  CheckResult check_result;
+  check_result.verdict = RunVerdict::violated;
+  BatchResult parts[2];
+  for (std::uint64_t seed : {2U, 1U}) {
+    history.setup.seed = seed;
+    check_result.vacuous_reason = seed == 1 ? "first" : "second";
+    parts[seed - 1].add(history, check_result);
+  }
+  BatchResult forwards = parts[0], backwards = parts[1];
+  forwards.add(parts[1]);
+  backwards.add(parts[0]);
+  for (const BatchResult& sum : {forwards, backwards}) {
+    EXPECT_EQ(sum.statistics.violated_vacuous, 2U);
+    EXPECT_EQ(sum.vacuous_reason, "first");
+    EXPECT_EQ(sum.statistics.first_violated_seed, 1U);
+  }
+}
+
+// Returns the result of runs with the given invariant states for a scenario with `expect`.
+report::ScenarioResult run_checked(const std::vector<std::map<Invariant, State>>& runs,
+                                   const std::map<std::string, Expectation>& expect,
+                                   const std::string& why = "no contention") {
+  model::Scenario scenario;
+  scenario.expect = expect;
+  BatchResult batch;
+  history::History history;
+  for (const auto& states : runs) {
+    ++history.setup.seed;
+    CheckResult check_result;
+    check_result.verdict = RunVerdict::no_violation;
+    for (auto& finding : check_result.findings) finding.why = why;
+    for (const auto& [invariant, state] : states) {
+      check_result[invariant].state = state;
+      if (state == State::violated) check_result.verdict = RunVerdict::violated;
+    }
+    batch.add(history, check_result);
+  }
+  return conclude(scenario, "sim", 1, batch);
+}
+
+TEST(Expectations, ExpectedInvariantsMustBeChecked) {
+  using Runs = std::vector<std::map<Invariant, State>>;
+  const Runs nothing(20);
+  const auto none = run_checked(nothing, {}, "no client acquired a lock");
+  EXPECT_FALSE(none.met);
+  EXPECT_EQ(none.not_met_reason,
+            "not checked: mutual-exclusion in 20 of 20 (no client acquired a lock)");
+  EXPECT_FALSE(none.invariants[0].met);
+  EXPECT_TRUE(none.invariants[1].met) << "the scenario does not list lease-exclusion";
+  EXPECT_EQ(run_checked(nothing, {{"leak", Expectation::holds}}, "no lock key").not_met_reason,
+            "not checked: leak in 20 of 20 (no lock key)");
+}
+
+TEST(Expectations, TenPercentOfRunsMayBeUnchecked) {
+  std::vector<std::map<Invariant, State>> runs(20, {{Invariant::mutual_exclusion, State::held}});
+  runs[0] = runs[1] = {};
+  EXPECT_TRUE(run_checked(runs, {}).met);
+  runs[2] = {};
+  EXPECT_EQ(run_checked(runs, {}).not_met_reason,
+            "not checked: mutual-exclusion in 3 of 20 (no contention)");
+}
+
+TEST(Expectations, ListsEveryUnmetExpectation) {
+  const auto result = run_checked(
+      {{{Invariant::mutual_exclusion, State::held}},
+       {{Invariant::mutual_exclusion, State::violated}, {Invariant::leak, State::violated}}},
+      {{"mutual-exclusion", Expectation::holds}});
+  EXPECT_EQ(result.not_met_reason,
+            "unexpected violation: mutual-exclusion in 1 of 2 (seed 2), leak in 1 of 2 (seed "
+            "2), not checked in 1 (no contention)");
+}
+
+TEST(Expectations, GroupsIdenticalMismatches) {
+  const std::map<Invariant, State> all_three = {{Invariant::mutual_exclusion, State::violated},
+                                                {Invariant::lease_exclusion, State::violated},
+                                                {Invariant::quorum_backed, State::violated}};
+  std::map<Invariant, State> one = all_three;
+  one[Invariant::mutual_exclusion] = one[Invariant::lease_exclusion] = State::held;
+  const std::map<std::string, Expectation> expect = {{"stale-write", Expectation::violated},
+                                                     {"token-order", Expectation::violated},
+                                                     {"leak", Expectation::holds},
+                                                     {"progress", Expectation::holds}};
+  EXPECT_EQ(
+      run_checked({one, all_three}, expect).not_met_reason,
+      "unexpected violation: mutual-exclusion and lease-exclusion in 1 of 2 (seed 2), "
+      "quorum-backed in 2 of 2 (seed 1); not checked: leak and progress in 2 of 2 (no contention); "
+      "expected violated: stale-write and token-order in 0 of 2, not checked in 2 (no contention)");
+}
+
+TEST(Expectations, VerdictCountsEachKindOfOverlap) {
+  BatchResult batch;
+  history::History history;
+  for (const auto blame : {check::Blame::none, check::Blame::application_outlived_lease,
+                           check::Blame::lock_unsafe, check::Blame::application_outlived_lease}) {
+    ++history.setup.seed;
+    CheckResult check_result;
+    check_result.blame = blame;
+    const bool violated = blame != check::Blame::none;
+    check_result.verdict = violated ? RunVerdict::violated : RunVerdict::no_violation;
+    if (violated) check_result[Invariant::mutual_exclusion].state = State::violated;
+    batch.add(history, check_result);
+  }
+  const auto result = conclude({}, "sim", 1, batch);
+  EXPECT_EQ(result.verdict_text,
+            "violated in 3 of 4: lock unsafe in 1 (seed 3), lease outlived in 2 (seed 2)");
+  ASSERT_EQ(result.kinds.size(), 2U);
+  EXPECT_EQ(result.kinds[0].blame, check::Blame::lock_unsafe);
+  EXPECT_EQ(result.invariants[0].first_violated_seed, 2U);
+}
+
+TEST(Expectations, LiveVerdictShowsTheExceptionOfAnUnservedDriver) {
+  history::History history;
+  history.setup.world = "live";
+  history.setup.drivers.emplace_back();
+  history::Event failed{.kind = history::Kind::acquire_returned};
+  failed.actor = static_cast<history::ActorId>(history.actors.intern("B"));
+  failed.resource = static_cast<history::ResourceId>(history.resources.intern("job"));
+  history.notes = {"", "connection closed"};
+  failed.note = 1;
+  history.events.push_back(failed);
+  CheckResult check_result;
+  check_result.verdict = RunVerdict::no_violation;
+  check_result.grants = 1;
+  check_result.unserved.push_back({failed.actor, failed.resource});
+  BatchResult batch;
+  batch.add(history, check_result);
+  EXPECT_TRUE(conclude({}, "live", 1, batch).verdict_text.ends_with("[connection closed]"));
+}
+
+// A lock that is never granted violates no safety invariant, so the verdict must point it out.
+TEST(Expectations, VerdictListsUnservedClients) {
+  BatchResult batch;
+  history::History history;
+  for (const char* name : {"A", "B", "C", "D", "E"}) history.actors.intern(name);
+  const auto lock = static_cast<history::ResourceId>(history.resources.intern("jobs/42"));
+  const auto verdict_after = [&](const std::vector<history::ActorId>& unserved) {
+    ++history.setup.seed;
+    CheckResult check_result;
+    check_result.verdict = RunVerdict::no_violation;
+    for (const auto actor : unserved) check_result.unserved.push_back({actor, lock});
+    batch.add(history, check_result);
+    const std::string text = conclude({}, "sim", 1, batch).verdict_text;
+    return text.substr(text.find("grants") + 6);
+  };
+  EXPECT_EQ(verdict_after({}), "");
+  EXPECT_EQ(verdict_after({2}), "; B never got the lock jobs/42 in 1 of 2 runs");
+  EXPECT_EQ(verdict_after({2, 3}),
+            "; B never got the lock jobs/42 in 2 of 3 runs; C never got the lock jobs/42 in 1 of 3 "
+            "runs");
+  EXPECT_EQ(verdict_after({1, 2, 3, 4, 5}),
+            "; B never got the lock jobs/42 in 3 of 4 runs; C never got the lock jobs/42 in 2 of 4 "
+            "runs; other clients missed it less often");
+  // The verdict mentions a master that crashed without a failover.
+  const auto event = [&history](history::Kind kind, const char* node) {
+    const auto id = static_cast<history::NodeId>(history.nodes.intern(node));
+    history.events.push_back({.kind = kind, .node = id});
+  };
+  event(history::Kind::node_crashed, "n1");
+  const auto replica = static_cast<history::NodeId>(history.nodes.intern("n1r"));
+  history.setup.nodes.push_back({replica, history.events[0].node, false});
+  BatchResult once;
+  std::swap(batch, once);
+  EXPECT_EQ(verdict_after({2}),
+            "; B never got the lock jobs/42; n1 crashed and no replica was promoted");
+  event(history::Kind::node_promoted, "n1r");
+  batch = {};
+  EXPECT_EQ(verdict_after({2}), "; B never got the lock jobs/42");
+  batch = {};
+  EXPECT_EQ(verdict_after({1, 2, 3, 4, 5}), "; A, B, C and 2 more never got the lock jobs/42");
+  // The verdict mentions that the failover lost no key, which explains the absence of a violation.
+  history.setup.locks.emplace_back().resource = lock;
+  history.events.insert(history.events.begin(),
+                        {.kind = history::Kind::key_set, .node = replica, .resource = lock});
+  batch = {};
+  EXPECT_EQ(verdict_after({}), "; n1r had the lock when it was promoted");
+  history.events.insert(history.events.begin() + 1,
+                        {.kind = history::Kind::key_expired, .node = replica, .resource = lock});
+  batch = {};
+  EXPECT_EQ(verdict_after({}), "");
+}
+
+}  // namespace
+}  // namespace holdfast::analysis

@@ -1,0 +1,183 @@
+// Tests the explanations and reports of simulated violations.
+#include <fmt/format.h>
+#include <gtest/gtest.h>
+
+#include <map>
+#include <string>
+
+#include "reports/explain/explain.h"
+#include "reports/render/html.h"
+#include "reports/render/json.h"
+#include "reports/render/terminal.h"
+#include "scenarios/src/analysis/batch.h"
+#include "scenarios/src/analysis/redundant_faults.h"
+#include "scenarios/src/model/parse.h"
+
+namespace holdfast::analysis {
+namespace {
+
+using report::Mechanism;
+
+class Explanations : public testing::Test {
+ protected:
+  void explain(const model::ParseResult& parsed) {
+    ASSERT_EQ(parsed.index(), 0U) << std::get<1>(parsed).front().text();
+    run_ = record_violation(std::get<0>(parsed), 1, "");
+    ASSERT_EQ(run_.check_result.verdict, check::RunVerdict::violated);
+    const auto invariant = static_cast<check::Invariant>(report::most_severe(run_.check_result));
+    run_.redundant_faults = redundant_faults(std::get<0>(parsed), run_, invariant);
+    run_.explanation =
+        report::explain(run_.history, run_.check_result, invariant, run_.redundant_faults);
+    text_ = report::render_violation({}, run_, false, 1'000);
+  }
+  void explain(const std::string& name, const std::map<std::string, std::string>& set) {
+    explain(model::parse_file(HOLDFAST_SOURCE_DIR "/tests/scenarios/regressions/" + name + ".json",
+                              set));
+  }
+  // Ten workers take turns. w1 is paused for twice the TTL in the middle of the run.
+  void explain_workers(int turns, const std::string& more_faults) {
+    explain(model::parse_text(fmt::format(R"({{ "holdfast": 1, "name": "big", "description": "x",
+      "servers": {{ "n1": {{}} }}, "guarded": {{ "db": {{}} }}, "until": "24h",
+      "lock": {{ "ttl": "1s", "retry": "100ms" }},
+      "clients": {{ "idle": [ {{ "sleep": "5s" }} ], "w": {{ "count": 10, "steps": [
+        {{ "repeat": {}, "steps": [ {{ "acquire": "k", "wait": "2h" }}, {{ "write": "db" }},
+          {{ "work": "10ms" }}, {{ "release": "k" }}, {{ "sleep": "100ms" }} ] }} ] }} }},
+      "faults": [ {{ "pause": "w1", "for": "2s",
+        "on": {{ "client": "w1", "point": "before_write", "nth": {} }} }} {} ] }})",
+                                          turns, turns / 2, more_faults),
+                              "big.json"));
+  }
+  testing::AssertionResult says(const std::string& part) const {
+    return testing::AssertionResult(text_.find(part) != std::string::npos) << text_;
+  }
+
+  report::ViolationRun run_;
+  std::string text_;
+};
+
+TEST_F(Explanations, ClockStepInflatesUptime) {
+  explain("explanations/clock-step-ends-restart-delay", {});
+  EXPECT_TRUE(says("(F3: restart n3"));
+  EXPECT_TRUE(says("(F4: step the clock"));
+  EXPECT_TRUE(says("restart delay of 10 s: the clock error had inflated its uptime"));
+  EXPECT_FALSE(says("not needed"));
+  EXPECT_EQ(run_.explanation.mechanism, Mechanism::lost_in_restart);
+}
+
+TEST_F(Explanations, EachViolatedInvariantHasDecisiveStep) {
+  explain("explanations/late-bare-delete", {});
+  EXPECT_TRUE(says("A deleted B's key on n1"));
+  EXPECT_TRUE(says("C then acquired the lock while B was still in its critical section"));
+  EXPECT_EQ(run_.explanation.also.size(), 4U);
+  for (const auto& also : run_.explanation.also) EXPECT_NE(also.cause.text, "");
+}
+
+TEST_F(Explanations, ReleaseThatDeletesNothingIsNotAnExpiry) {
+  explain("explanations/serialized-owner", {});
+  EXPECT_TRUE(says("n1 ran A's release, which deleted nothing"));
+  EXPECT_FALSE(says("already_expired"));
+  EXPECT_FALSE(says("twice"));
+}
+
+TEST_F(Explanations, DelayedRenewalIsNotReportedAsTheRelease) {
+  explain("explanations/renewal-after-release-call", {});
+  EXPECT_TRUE(says("or a delayed renewal"));
+  EXPECT_FALSE(says("release, which changed"));
+}
+
+TEST_F(Explanations, InitialClockOffsetIsCause) {
+  explain("explanations/timestamp-clock-ahead", {});
+  EXPECT_TRUE(says("B's clock started with an offset of +5 s"));
+  EXPECT_TRUE(says("the key was removed at"));
+  EXPECT_FALSE(says("never"));
+  EXPECT_EQ(run_.explanation.mechanism, Mechanism::overwritten_by_non_owner);
+}
+
+TEST_F(Explanations, ClockOffsetIsNotBlamedForSetWithoutNx) {
+  explain(
+      "explanations/timestamp-clock-ahead",
+      {{"/lock/protocol/acquire", R"([{"send": ["SET", "$key", "$token", "PX", "$lease_ms"]}])"}});
+  EXPECT_TRUE(says("B overwrote A's key"));
+  EXPECT_FALSE(says("offset"));
+  EXPECT_FALSE(says("clock was ahead"));
+}
+
+TEST_F(Explanations, NamesAcquireThatRanTwice) {
+  for (const char* name : {"verdicts/acquire-runs-twice", "verdicts/acquire-twice-after-reset"}) {
+    explain(name, {});
+    EXPECT_TRUE(says("A's acquire ran twice on n1"));
+  }
+}
+
+TEST_F(Explanations, NamesWaiterThatExtendsTheBlockingKey) {
+  explain("explanations/waiter-extends-key", {});
+  EXPECT_TRUE(says("B extended A's key on n1"));
+}
+
+TEST_F(Explanations, NamesTtlAboveLease) {
+  explain("verdicts/renewal-in-wrong-unit", {});
+  EXPECT_TRUE(says("although the lease is 2 s"));
+  EXPECT_EQ(run_.explanation.mechanism, Mechanism::long_ttl);
+}
+
+TEST_F(Explanations, ShowsErrorReplyToRelease) {
+  explain("explanations/serialized-owner",
+          {{"/lock/protocol/release", R"([{"send": ["HDEL", "$key", "$token"]}])"}});
+  EXPECT_TRUE(says("WRONGTYPE"));
+}
+
+TEST_F(Explanations, ShowsErrorReplyToRenewal) {
+  explain("explanations/late-bare-delete",
+          {{"/lock/protocol/renew", R"([{"send": ["PEXPIRE", "$key", "$key"]}])"},
+           {"/lock/protocol/every", R"("100ms")"}});
+  EXPECT_TRUE(says("ERR value is not an integer"));
+  EXPECT_TRUE(says("A's key expired"));
+}
+
+TEST_F(Explanations, EveryFormatShowsTestedFixes) {
+  explain("explanations/late-bare-delete", {});
+  run_.fixes = {{"longer TTL", "ttl: 6s", report::FixOutcome::moves_window}};
+  report::Report all;
+  all.scenarios.emplace_back().violations.push_back(run_);
+  for (const std::string& text : {report::render_violation({}, run_, false),
+                                  report::render_html({}, run_, ""), report::render_json(all)}) {
+    EXPECT_NE(text.find("only moves the window"), std::string::npos);
+  }
+}
+
+TEST_F(Explanations, RecurringFaultsDoNotCrowdOutCause) {
+  explain_workers(20, R"(, { "pause": "each w", "every": "20ms", "for": "1ms" })");
+  EXPECT_TRUE(says("w1 acquired k"));
+  EXPECT_TRUE(says("(F1: pause w1 for 2 s"));
+  EXPECT_EQ(run_.explanation.mechanism, Mechanism::expired_during_pause);
+}
+
+// One replay per fault would exceed the limit on replays.
+TEST_F(Explanations, DismissesThousandFaultsByBisection) {
+  std::string faults;
+  for (int i = 1; i <= 1'000; ++i) {
+    faults += fmt::format(R"(, {{ "clock": "idle", "step": "1ms", "at": "{}us" }})", i);
+  }
+  explain_workers(4, faults);
+  EXPECT_EQ(run_.redundant_faults.value().faults.size(), 1'000U);
+  EXPECT_TRUE(says("F13 and 988 more"));
+}
+
+TEST_F(Explanations, ReportOfTenThousandAcquisitionsIsSmall) {
+  explain_workers(1'000, "");
+  ASSERT_EQ(run_.check_result.grants, 10'000U);
+  run_.html_path = "out/big.html";
+  report::Report all;
+  all.scenarios.emplace_back().violations.push_back(run_);
+  const std::string page = report::render_html(all.scenarios.front(), run_, "");
+  EXPECT_LT(page.size() + report::render_json(all).size(), 2'000'000U);
+  EXPECT_NE(page.find("href=\"big.history.jsonl\""), std::string::npos);
+  EXPECT_NE(page.find("class=\"overlap\""), std::string::npos);
+  for (auto at = page.find("\"#e"); at != std::string::npos; at = page.find("\"#e", at + 1)) {
+    const std::string anchor = page.substr(at + 2, page.find('"', at + 1) - at - 1);
+    ASSERT_NE(page.find("id=\"" + anchor), std::string::npos) << anchor;
+  }
+}
+
+}  // namespace
+}  // namespace holdfast::analysis

@@ -1,0 +1,121 @@
+// Tests that each fix is credited for what it prevents, and for nothing else.
+#include "scenarios/src/analysis/fixes.h"
+
+#include <gtest/gtest.h>
+
+#include <map>
+#include <string>
+
+#include "scenarios/src/model/parse.h"
+#include "scenarios/src/worlds/simulated/sim_run.h"
+
+namespace holdfast::analysis {
+namespace {
+
+class TestedFixes : public testing::Test {
+ protected:
+  using Outcome = report::FixOutcome;
+
+  // Without the overrides, A works for 1 s under a 2 s lease while B waits.
+  void test(const std::map<std::string, std::string>& set,
+            check::Invariant invariant = check::Invariant::mutual_exclusion) {
+    const auto parsed = model::parse_text(R"({ "holdfast": 1, "name": "f", "description": "x",
+      "servers": { "n1": {} }, "guarded": { "db": {} },
+      "lock": { "ttl": "2s", "watchdog": false, "retry": "100ms", "wait": "10s" },
+      "clients": {
+        "A": [ { "acquire": "k" }, { "work": "1s" }, { "write": "db" }, { "release": "k" } ],
+        "B": [ { "sleep": "500ms" }, { "acquire": "k" }, { "write": "db" }, { "release": "k" } ]
+      } })",
+                                          "f.json", set);
+    ASSERT_EQ(parsed.index(), 0U) << std::get<1>(parsed).front().text();
+    simulated::SimRun run(std::get<0>(parsed));
+    std::uint64_t seed = 1;
+    while (run.run(seed)[invariant].state != check::State::violated) ASSERT_LT(++seed, 100U);
+    fixes_.clear();
+    for (const auto& fix : test_fixes(std::get<0>(parsed), seed, invariant)) fixes_[fix.name] = fix;
+  }
+  testing::AssertionResult is(const std::string& name, Outcome outcome,
+                              const std::string& detail = "") {
+    const report::TestedFix& fix = fixes_.at(name);
+    return testing::AssertionResult(fix.outcome == outcome &&
+                                    fix.detail.find(detail) != std::string::npos)
+           << fix.text();
+  }
+
+  std::map<std::string, report::TestedFix> fixes_;
+};
+
+TEST_F(TestedFixes, OnlyFencingSurvivesPause) {
+  const std::string pause = R"([{ "pause": "A", "at": "100ms", "for": "3s" }])";
+  test({{"/faults", pause}}, check::Invariant::stale_write);
+  EXPECT_TRUE(is("fencing", Outcome::prevents));
+  EXPECT_TRUE(is("longer TTL", Outcome::moves_window));
+  EXPECT_TRUE(is("watchdog", Outcome::still_violated));
+  EXPECT_TRUE(is("Redlock", Outcome::still_violated));
+  test({{"/faults", pause}});
+  EXPECT_TRUE(is("fencing", Outcome::still_violated, "stale-write"));
+}
+
+TEST_F(TestedFixes, WatchdogCoversLongWorkEvenIfWaiterGivesUp) {
+  test({{"/clients/A/1/work", R"("4s")"}, {"/lock/wait", R"("2s")"}});
+  EXPECT_TRUE(is("watchdog", Outcome::prevents, "from 2 to 1"));
+}
+
+TEST_F(TestedFixes, DurabilityCoversRestart) {
+  test({{"/faults", R"([{ "restart": "n1", "at": "100ms" }])"}});
+  EXPECT_TRUE(is("AOF always", Outcome::prevents));
+  EXPECT_TRUE(is("restart delay", Outcome::prevents));
+  EXPECT_TRUE(is("Redlock", Outcome::prevents));
+  EXPECT_TRUE(is("longer TTL", Outcome::still_violated));
+}
+
+TEST_F(TestedFixes, DriftAllowanceCoversFastServerClock) {
+  test({{"/faults", R"([{ "clock": "n1", "rate_ppm": 80000, "at": "0s" }])"},
+        {"/clients/A/1/work", R"("3s")"}},
+       check::Invariant::lease_exclusion);
+  EXPECT_TRUE(is("drift allowance", Outcome::prevents));
+}
+
+TEST_F(TestedFixes, WaitWithoutReachableReplicaOnlyBlocksLock) {
+  std::map<std::string, std::string> set = {
+      {"/servers/r", R"({ "replica_of": "n1" })"},
+      {"/faults", R"([{ "partition": ["n1", "r"], "at": "0s" }, { "crash": "n1", "at": "200ms" },
+                      { "promote": "r", "at": "300ms" }])"}};
+  test(set);
+  EXPECT_TRUE(is("WAIT", Outcome::blocks_lock, "to 0"));
+  set["/lock/protocol"] = R"("set-nx-px")";
+  test(set);
+  EXPECT_TRUE(is("WAIT", Outcome::blocks_lock, "to 0"));
+  EXPECT_TRUE(is("Redlock", Outcome::prevents));
+  EXPECT_FALSE(fixes_.contains("fencing"));
+}
+
+// With a longer TTL, A finishes before its first renewal.
+TEST_F(TestedFixes, FaultThatNoLongerFiresProvesNothing) {
+  test({{"/lock/watchdog", "true"},
+        {"/faults", R"([{ "flush": "n1", "on": { "client": "A", "point": "renewed" } }])"}});
+  EXPECT_TRUE(is("longer TTL", Outcome::inconclusive, "F1"));
+  EXPECT_FALSE(fixes_.contains("watchdog"));
+}
+
+TEST_F(TestedFixes, TimeLimitDoesNotHideLaterViolation) {
+  test({{"/until", R"("3s")"}, {"/faults", R"([{ "pause": "A", "at": "100ms" }])"}});
+  EXPECT_TRUE(is("longer TTL", Outcome::still_violated));
+}
+
+// With a watchdog, B gives up and never writes.
+TEST_F(TestedFixes, UncheckedInvariantProvesNothing) {
+  test({{"/clients/A/1/work", R"("4s")"}, {"/lock/wait", R"("2s")"}},
+       check::Invariant::stale_write);
+  EXPECT_TRUE(is("watchdog", Outcome::inconclusive, "not checked"));
+}
+
+// B's retry must fall into the 20 ms by which A outlives its key.
+TEST_F(TestedFixes, ShiftedTimingDoesNotCountAsFix) {
+  test({{"/clients/A/1/work", R"("2020ms")"}});
+  for (const auto& [name, fix] : fixes_)
+    EXPECT_EQ(fix.outcome == Outcome::prevents, name == "watchdog") << fix.text();
+}
+
+}  // namespace
+}  // namespace holdfast::analysis

@@ -1,0 +1,217 @@
+// Tests the classification of violations, both search strategies, shrinking and tested fixes.
+#include <gtest/gtest.h>
+
+#include <algorithm>
+#include <atomic>
+#include <nlohmann/json.hpp>
+#include <set>
+
+#include "scenarios/src/analysis/expectations.h"
+#include "scenarios/src/commands/explore/findings.h"
+#include "scenarios/src/model/catalogue_files.h"
+#include "scenarios/src/model/file_text.h"
+#include "scenarios/src/model/parse.h"
+#include "scenarios/src/worlds/simulated/sim_run.h"
+
+namespace holdfast::explore {
+namespace {
+
+using Json = nlohmann::json;
+using model::Scenario;
+using Overrides = std::map<std::string, std::string>;
+
+const std::string kScenarios = HOLDFAST_SOURCE_DIR "/scenarios/";
+
+Subject example(const std::string& name, const Overrides& set = {}) {
+  const std::string file = kScenarios + "examples/explore/" + name + ".json";
+  return std::get<Subject>(parse_subject(model::read_text_file(file).value_or(""), file, set));
+}
+
+// Returns a shipped protocol with a TTL of 2 s, changed by a JSON merge patch.
+Subject with_protocol(const std::string& name, const std::string& patch = "{}") {
+  const auto text = model::read_text_file(kScenarios + "protocols/" + name + ".json");
+  Json protocol = Json::parse(text.value_or(""), nullptr, true, true);
+  protocol["lease"] = "2s";
+  if (protocol.contains("every")) protocol["every"] = "700ms";
+  protocol.merge_patch(Json::parse(patch));
+  return example(protocol.contains("quorum") ? "redlock" : "single",
+                 {{"/lock", Json({{"protocol", protocol}, {"request_timeout", "250ms"}}).dump()}});
+}
+
+std::optional<Shrunk> first_bug(const Subject& subject, std::uint64_t runs) {
+  bool found = false;
+  SearchOptions options{.runs = runs, .should_stop = [&] { return found; }};
+  options.on_run = [&](const auto& violation) { found = violation && violation->is_bug(); };
+  const SearchResult result = search(subject, options);
+  EXPECT_EQ(result.unfinished, 0U);
+  EXPECT_GT(result.grants, 0U);
+  if (!found) return std::nullopt;
+  return shrink(subject, result.examples.begin()->second, [] { return false; });
+}
+
+void expect_small_bug(const Subject& subject) {
+  const auto bug = first_bug(subject, 3'000);
+  if (!bug) FAIL() << "no bug in " << subject.setup;
+  EXPECT_TRUE(bug->violation.is_bug());
+  EXPECT_LE(Json::parse(bug->trial)["faults"].size(), 3U) << bug->trial;
+  EXPECT_LE(Json::parse(bug->trial)["clients"].size(), 3U) << bug->trial;
+}
+
+void expect_no_bug(const Subject& subject, std::uint64_t runs) {
+  const auto bug = first_bug(subject, runs);
+  if (bug) FAIL() << bug->violation.group << "\n" << subject.file_text(bug->trial);
+}
+
+std::string renewal(const std::string& every, const std::string& ttl = "$lease_ms") {
+  return R"({ "every": ")" + every + R"(", "renew": [ { "expect": 1, "send": ["EVAL", )" +
+         "\"if redis.call('get', KEYS[1]) ~= ARGV[1] then return 0 end "
+         "return redis.call('pexpire', KEYS[1], ARGV[2])\", \"1\", \"$key\", \"$token\", \"" +
+         ttl + "\"] } ] }";
+}
+
+TEST(Classify, SeparatesBugsFromLimitsInTheCatalogue) {
+  const Overrides expected{{"gc-pause", "limit-pause"},
+                           {"work-longer-than-lease", "limit-long-work"},
+                           {"read-before-lock", "limit-late-access"},
+                           {"failover-loses-lock", "limit-failover"},
+                           {"redlock-amnesia", "limit-restart"},
+                           {"flushed-twice", "limit-eviction"},
+                           {"redlock-clock-step", "limit-server-clock"},
+                           {"bare-del", "bug-deleted-by-non-owner"},
+                           {"setnx-expire-crash", "bug-key-without-ttl"},
+                           {"try-lock-wall-clock", "bug-bounded-calls"}};
+  std::size_t compared = 0;
+  for (const std::string& file : model::catalogue_files(kScenarios + "catalogue")) {
+    const auto model = std::get<Scenario>(model::parse_file(file));
+    simulated::SimRun run(model);
+    const auto violation = analysis::classify(model, run.history(), run.run(1));
+    if (!violation) continue;
+    EXPECT_TRUE(model.lock.protocol || !violation->is_bug()) << file << ": " << violation->group;
+    if (!expected.contains(model.name)) continue;
+    EXPECT_EQ(violation->group, expected.at(model.name));
+    ++compared;
+  }
+  EXPECT_EQ(compared, expected.size());
+}
+
+TEST(Swarm, FindsAndShrinksTheBugOfEveryBrokenProtocol) {
+  for (const std::string& file : model::json_files(kScenarios + "protocols")) {
+    const std::string name = model::stem(file);
+    if (name != "set-nx-px" && !name.starts_with("redisson-model"))
+      expect_small_bug(with_protocol(name));
+  }
+}
+
+TEST(Swarm, FindsBugsThatNoShippedProtocolHas) {
+  for (const std::string& patch : std::vector<std::string>{
+           renewal("3s"), renewal("700ms", "$lease_s"), R"({ "token": "constant" })",
+           R"({ "quorum": true, "check_elapsed": true })",  // Failed attempts keep their votes.
+           R"({ "acquire": [ { "send": ["SET", "$key", "$token", "NX", "EX", "$lease_ms"],
+                               "expect": "OK" } ] })",
+           R"({ "acquire": [ { "send": ["EXISTS", "$key"], "expect": 0 },
+                             { "send": ["SET", "$key", "$token", "PX", "$lease_ms"] } ] })"}) {
+    expect_small_bug(with_protocol("set-nx-px", patch));
+  }
+}
+
+TEST(Swarm, BlamesOnlyARenewalThatIgnoresItsReply) {
+  const SearchOptions options{.filter = {{"evict"}}, .runs = 100};
+  const std::string bug = "bug-renewal-ignores-lost-key";
+  Json patch = Json::parse(renewal("700ms"));
+  patch["believes"] = "ttl_from_send";
+  EXPECT_FALSE(search(with_protocol("set-nx-px", patch.dump()), options).examples.contains(bug));
+  patch["renew"][0].erase("expect");
+  EXPECT_TRUE(search(with_protocol("set-nx-px", patch.dump()), options).examples.contains(bug));
+}
+
+TEST(Swarm, BlamesNoCorrectProtocol) {
+  for (const std::string& patch : std::vector<std::string>{
+           "{}", R"({ "believes": "until_release" })", renewal("700ms"),
+           R"({ "quorum": true, "check_elapsed": true, "cleanup_tries": 1 })"}) {
+    expect_no_bug(with_protocol("set-nx-px", patch), 150);
+  }
+}
+
+TEST(Swarm, BlamesTheLockLibraryInNoExample) {
+  for (const std::string& file : model::json_files(kScenarios + "examples/explore")) {
+    expect_no_bug(example(model::stem(file)), 20);
+  }
+}
+
+TEST(Swarm, ObeysTheFaultFilter) {
+  const Subject subject = example("sentinel");
+  std::set<std::size_t> counts;
+  for (std::uint64_t i = 0; i < 100; ++i) {
+    const Json trial = Json::parse(random_trial(subject, {{"pause", "crash"}, 2}, 1, i));
+    counts.insert(trial["faults"].size());
+    for (const Json& fault : trial["faults"]) {
+      EXPECT_TRUE(fault.contains("pause") || fault.contains("crash")) << fault;
+    }
+  }
+  EXPECT_EQ(counts, (std::set<std::size_t>{0, 1, 2}));
+}
+
+TEST(Exhaustive, FindsTheGapBetweenTwoCommands) {
+  const SearchOptions options{.exhaustive = true, .filter = {{"pause"}, 1}};
+  const SearchResult broken = search(with_protocol("get-then-del"), options);
+  EXPECT_TRUE(broken.examples.contains("bug-deleted-by-non-owner"));
+  EXPECT_GT(broken.incomplete_depth, 1U);
+  for (const auto& [group, one] : search(with_protocol("set-nx-px"), options).examples) {
+    EXPECT_TRUE(group.starts_with("limit-")) << one.trial;
+  }
+}
+
+TEST(Exhaustive, FindsAViolationThatNeedsTwoFaults) {
+  SearchOptions options{.exhaustive = true, .filter = {{"flush"}, 1}, .runs = 2'000};
+  const Subject subject = example("redlock", {{"/lock/retry", "\"1s\""}});
+  options.invariant = check::Invariant::lease_exclusion;
+  EXPECT_TRUE(search(subject, options).examples.empty());
+  options.filter.max_faults = 2;
+  const SearchResult result = search(subject, options);
+  EXPECT_TRUE(result.examples.contains("limit-eviction"));
+  EXPECT_EQ(result.incomplete_depth, 2U);
+}
+
+std::vector<Finding> findings_of(const Subject& subject, const SearchOptions& options) {
+  return make_findings(subject, search(subject, options), options);
+}
+
+TEST(Findings, ANewSearchExposesAFixThatOnlyPreventsOneRun) {
+  const auto findings = findings_of(
+      with_protocol("set-nx-px"),
+      {.filter = {{"restart"}}, .invariant = check::Invariant::lease_exclusion, .runs = 200});
+  ASSERT_EQ(findings.size(), 1U);
+  std::map<std::string, report::TestedFix> fixes;
+  for (const auto& fix : findings[0].fixes) fixes[fix.name] = fix;
+  EXPECT_EQ(fixes["AOF always"].outcome, report::FixOutcome::prevents);
+  EXPECT_EQ(fixes["Redlock"].outcome, report::FixOutcome::moves_window);
+  EXPECT_TRUE(fixes["Redlock"].detail.starts_with("a new search")) << fixes["Redlock"].detail;
+}
+
+TEST(Findings, RedlockDoesNotPreventEvictionEvenIfTheNewSearchMissesIt) {
+  const auto findings = findings_of(
+      with_protocol("set-nx-px"),
+      {.filter = {{"evict"}, 1}, .invariant = check::Invariant::quorum_backed, .runs = 30});
+  ASSERT_EQ(findings.size(), 1U);
+  const report::TestedFix& fix = findings[0].fixes.back();
+  EXPECT_EQ(fix.name, "Redlock");
+  EXPECT_EQ(fix.outcome, report::FixOutcome::moves_window) << fix.detail;
+}
+
+TEST(Findings, MeetTheirExpectationsEvenWithoutTimeToShrink) {
+  const Subject subject = with_protocol("bare-del");
+  const auto findings =
+      make_findings(subject, search(subject, {.runs = 30}), {.should_stop = [] { return true; }});
+  ASSERT_FALSE(findings.empty());
+  EXPECT_TRUE(findings.front().violation.is_bug());
+  for (const Finding& finding : findings) {
+    EXPECT_FALSE(finding.complete);
+    const auto model = std::get<Scenario>(model::parse_text(finding.text, "finding.json"));
+    const std::atomic<bool> stop{false};
+    const auto batch = analysis::run_seeds(model, 1, model.seeds, 1, stop);
+    EXPECT_EQ(analysis::conclude(model, "sim", 1, batch).not_met_reason, "") << finding.text;
+  }
+}
+
+}  // namespace
+}  // namespace holdfast::explore

@@ -1,0 +1,103 @@
+// Tests the measures of a sweep on scenarios whose results can be worked out by hand.
+#include "scenarios/src/commands/sweep/table.h"
+#include "scenarios/src/model/catalogue_files.h"
+#include "tests/scenarios/commands/sweep/sweep_testing.h"
+
+namespace holdfast::sweep {
+namespace {
+
+TEST(Measure, OverrunHolderCountsOnceHoweverManyClientsEnter) {
+  const auto scenario = scenario_with(R"("lock": {"ttl": "1s", "watchdog": false}, "clients": {
+    "A": [{"acquire": "k"}, {"work": "20s"}, {"release": "k"}],
+    "B": [{"sleep": "2s"},
+          {"repeat": 12, "steps": [{"acquire": "k"}, {"work": "10ms"}, {"release": "k"}]}]})");
+  const Measurement::Run run = measure(scenario, 1).runs[0];
+  EXPECT_EQ(run.violations, 1U);
+  EXPECT_EQ(run.acquisitions, 13U);
+  EXPECT_NEAR(static_cast<double>(run.nanoseconds), 20e9, 0.02e9);
+}
+
+TEST(Measure, CommandsExcludeSentinelAndReplicationTraffic) {
+  const auto scenario = scenario_with(R"("lock": {}, "clients": {
+    "A": [{"sleep": "1m"}, {"repeat": 100, "steps": [{"acquire": "k"}, {"release": "k"}]}]})",
+                                      R"({"n1": {"sentinels": 3}, "r": {"replica_of": "n1"}})");
+  const Measurement measured = measure(scenario, 2);
+  EXPECT_NEAR(measured.total(&Measurement::Run::commands) / 200, 2.1, 0.1);
+  EXPECT_FALSE(measured.violations_per_day()) << "a single client proves nothing";
+  EXPECT_EQ(measured.remarks.at("mutual-exclusion was not checked (no contention)"), 2U);
+}
+
+TEST(Measure, HolderCrashCostsTheRestOfTheTtl) {
+  auto scenario = scenario_with(R"("lock": {"ttl": "10s", "retry": "50ms"}, "clients": {
+      "A": [{"acquire": "k"}, {"work": "5s"}],
+      "B": [{"sleep": "1s"}, {"acquire": "k", "wait": "1m"}, {"release": "k"}],
+      "C": [{"sleep": "1s"}, {"acquire": "k"}]},
+    "faults": [{"crash": "A", "at": "2s"}])");
+  const Measurement measured = measure(scenario, 1);
+  EXPECT_NEAR(seconds_at(measured.holder_recovery, 0.5), 8, 0.1);
+  EXPECT_NEAR(seconds_at(measured.waits, 0.99), 9, 0.1);
+  EXPECT_EQ(measured.runs[0].failed_calls, 1U);
+  scenario.until = 6s;
+  EXPECT_TRUE(measure(scenario, 1).holder_recovery.percentile(0.5)->is_lower_bound);
+  EXPECT_TRUE(measure(scenario, 1).waits.percentile(0.99)->is_lower_bound);
+}
+
+TEST(Measure, OnlyCrashOfCurrentMasterNeedsRecovery) {
+  const auto scenario = scenario_with(R"("lock": {"ttl": "1s"}, "until": "20s", "clients": {"A": [
+      {"repeat": "forever", "steps": [{"sleep": "70ms"}, {"acquire": "k"}, {"release": "k"}]}]},
+    "faults": [{"promote": "r", "at": "1s"}, {"crash": "n1", "at": "2s"},
+               {"crash": "r", "at": "5s", "restart_after": "3s"}])",
+                                      R"({"n1": {}, "r": {"replica_of": "n1"}})");
+  const Measurement measured = measure(scenario, 1);
+  EXPECT_EQ(measured.server_recovery.count(), 1U);
+  EXPECT_NEAR(seconds_at(measured.server_recovery, 0.5), 3.3, 0.3);
+}
+
+TEST(SweepTable, TargetIsDecidedByTheWholeInterval) {
+  Sweep sweep;
+  sweep.parameter = {"lock.ttl", {"1s", "2s", "5s"}};
+  sweep.scenarios.resize(3);
+  for (const std::uint64_t violations : {10U, 1U, 0U}) {
+    const Measurement::Run two_days{.violations = violations,
+                                    .checked = 1,
+                                    .acquisitions = 500'000,
+                                    .nanoseconds = 172'800'000'000'000};
+    sweep.measurements.emplace_back().runs.assign(2, two_days);
+  }
+  const Table table = tabulate(sweep, "holdfast");
+  EXPECT_EQ(table.conclusion,
+            "Target of at most 1 per day: met by 5s; missed by 1s; more --seeds needed for 2s.");
+  EXPECT_THAT(render_text(table), testing::HasSubstr("20 (12.2-30.9)"));
+  EXPECT_THAT(render_csv(table), testing::HasSubstr("\"5s\",2,345600,1000000,0,0,0,3.68888,"));
+  EXPECT_THAT(render_html(table, "<b>"), testing::HasSubstr("<title>5s: &lt; 0.922</title>"));
+  EXPECT_THAT(render_html(table, "<b>"), testing::HasSubstr("<pre>&lt;b&gt;</pre>"));
+}
+
+TEST(SweepParameter, ExpandsListsAndRanges) {
+  using model::Texts;
+  const auto values = [](const char* text) {
+    return std::get<Parameter>(parse_parameter(text)).values;
+  };
+  EXPECT_EQ(values("a=1s..60s"), (Texts{"1s", "2s", "5s", "10s", "20s", "50s", "60s"}));
+  EXPECT_EQ(values("a=0s..1s:400ms"), (Texts{"0s", "400ms", "800ms", "1s"}));
+  EXPECT_EQ(values("a=0,3..20"), (Texts{"0", "3", "5", "10", "20"}));
+  EXPECT_EQ(values("a=poll,publish"), (Texts{"poll", "publish"}));
+  for (const char* text : {"", "a", "a=", "=1", "a=1,", "a=1..", "a=1s..5", "a=2..1", "a=0..5",
+                           "a=1..5:0", "a=1..5:", "a=1ns..1h:1ns"}) {
+    EXPECT_TRUE(std::holds_alternative<std::string>(parse_parameter(text))) << text;
+  }
+}
+
+TEST(SweepExamples, AreShortAndRunWithoutRemarks) {
+  const auto files = model::catalogue_files(HOLDFAST_SOURCE_DIR "/scenarios/examples/sweep");
+  EXPECT_EQ(files.size(), 4U);
+  for (const std::string& file : files) {
+    const auto example =
+        std::get<model::Scenario>(model::parse_file(file, {{"/until", "\"40s\""}}));
+    EXPECT_LT(std::ranges::count(example.text, '\n'), 40) << file;
+    EXPECT_THAT(measure(example, 1).remarks, testing::IsEmpty()) << file;
+  }
+}
+
+}  // namespace
+}  // namespace holdfast::sweep

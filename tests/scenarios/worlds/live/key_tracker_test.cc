@@ -1,0 +1,244 @@
+#include "scenarios/src/worlds/live/backends/redis/key_tracker.h"
+
+#include <gtest/gtest.h>
+
+#include <string>
+
+#include "tests/scenarios/worlds/live/one_redis.h"
+
+namespace holdfast::live {
+namespace {
+
+using history::Kind;
+using namespace std::chrono_literals;
+
+constexpr Duration kServerWallMinusHost = 1'700'000'000s;
+
+class KeyTrackerTest : public testing::Test {
+ protected:
+  KeyTrackerTest() {
+    history_.actors.intern("A");
+    history_.actors.intern("B");
+    history_.nodes.intern("n1");
+    history::LockSetup lock;
+    lock.resource = static_cast<history::ResourceId>(history_.resources.intern("lock"));
+    history_.setup.locks.push_back(lock);
+  }
+
+  void see(const std::string& client, Duration at, std::vector<std::string> arguments,
+           Duration ahead = 0s) {
+    MonitorLine line;
+    line.arrived = Instant(at + 200us);
+    line.server_time = WallInstant(kServerWallMinusHost + at + ahead);
+    line.client = client;
+    line.arguments = std::move(arguments);
+    lines_.push_back(std::move(line));
+  }
+
+  // Adds keyspace notifications to the last line.
+  void notify(const std::vector<std::string>& events) {
+    notifies_ = true;
+    for (const auto& event : events) lines_.back().notifications.push_back({0, "lock", event});
+  }
+
+  // Replays the lines and returns the events as text, such as "set A ta @1000" (time in ms).
+  std::vector<std::string> events_until(Duration end) {
+    LiveHistory live(history_, Instant());
+    worlds::LockKeys ids({}, history_);
+    const auto actor_of = [](const std::string& client) -> history::ActorId {
+      return client == "operator" ? 0 : client == "b" ? 2 : 1;
+    };
+    KeyTracker keys({1, sim::RedisVersion::redis_8_4, notifies_, times_, actor_of}, ids,
+                    history_.setup.evidence, live);
+    keys.replay(lines_, snapshot_);
+    keys.expire_until(Instant(end));
+    live.finish(Instant(end), history::RunEnd::clients_done);
+    std::vector<std::string> words;
+    for (const auto& event : history_.events) {
+      if (event.kind == Kind::run_ended) continue;
+      words.push_back(word(event.kind) + " " + history_.actors[event.actor] + " " +
+                      (event.is(Kind::command_executed) ? "" : history_.tokens[event.token]) +
+                      " @" + std::to_string(event.at / 1'000'000));
+    }
+    return words;
+  }
+  static std::string word(Kind kind) {
+    if (kind == Kind::key_set) return "set";
+    if (kind == Kind::key_deleted) return "deleted";
+    if (kind == Kind::key_expired) return "expired";
+    if (kind == Kind::key_ttl_changed) return "ttl";
+    return kind == Kind::command_executed ? "executed" : "other";
+  }
+
+  history::History history_;
+  ClockTimeline times_{kServerWallMinusHost};
+  std::vector<MonitorLine> lines_;
+  std::optional<KeySnapshot> snapshot_;
+  bool notifies_ = false;
+};
+
+using Words = std::vector<std::string>;
+
+TEST_F(KeyTrackerTest, SetNxOnUnexpiredKeyChangesNothing) {
+  see("a", 1s, {"SET", "lock", "ta", "NX", "PX", "500"});
+  see("b", 1400ms, {"SET", "lock", "tb", "NX", "PX", "500"});
+  EXPECT_EQ(events_until(1450ms),
+            (Words{"set A ta @1000", "executed A  @1000", "executed B  @1400"}));
+}
+
+TEST_F(KeyTrackerTest, SetNxOnExpiredKeySucceeds) {
+  see("a", 1s, {"SET", "lock", "ta", "NX", "PX", "500"});
+  see("b", 1502ms, {"SET", "lock", "tb", "NX", "PX", "500"});
+  EXPECT_EQ(events_until(1600ms), (Words{"set A ta @1000", "executed A  @1000", "expired  ta @1501",
+                                         "set B tb @1502", "executed B  @1502"}));
+}
+
+TEST_F(KeyTrackerTest, CommandAtTheDeadlineNeedsNotifications) {
+  see("a", 1s, {"SET", "lock", "ta", "NX", "PX", "500"});
+  see("b", 1500ms, {"SET", "lock", "tb", "NX", "PX", "500"});
+  EXPECT_EQ(events_until(1500ms).back(), "executed B  @1500");
+  EXPECT_FALSE(history_.setup.evidence.server_keys);
+}
+
+TEST_F(KeyTrackerTest, SetNxWithoutNotificationFailedDespiteLateTimestamp) {
+  see("a", 1s, {"SET", "lock", "ta", "NX", "PX", "500"});
+  notify({"set", "expire"});
+  see("b", 1502ms, {"SET", "lock", "tb", "NX", "PX", "500"});
+  EXPECT_EQ(events_until(2s), (Words{"set A ta @1000", "executed A  @1000", "expired  ta @1501",
+                                     "executed B  @1502"}));
+  EXPECT_TRUE(history_.setup.evidence.server_keys);
+}
+
+TEST_F(KeyTrackerTest, ChangeByUnknownCommandIsAGap) {
+  see("a", 1s, {"CAD", "lock", "ta"});
+  notify({"del"});
+  events_until(2s);
+  EXPECT_TRUE(history_.setup.evidence.key_gap.starts_with("the effect of CAD"));
+}
+
+TEST_F(KeyTrackerTest, FollowsConditionalCommands) {
+  see("a", 1s, {"SET", "lock", "ta"});
+  notify({"set"});
+  see("b", 2s, {"DELEX", "lock", "IFEQ", "tb"});
+  see("b", 3s, {"SET", "lock", "tb", "IFEQ", "tb"});
+  see("a", 4s, {"DELEX", "lock", "IFEQ", "ta"});
+  notify({"del"});
+  EXPECT_EQ(events_until(5s),
+            (Words{"set A ta @1000", "executed A  @1000", "executed B  @2000", "executed B  @3000",
+                   "deleted A ta @4000", "executed A  @4000"}));
+  EXPECT_TRUE(history_.setup.evidence.server_keys);
+}
+
+TEST_F(KeyTrackerTest, SnapshotOfRealServerIsOrderedAmongCommands) {
+  const test::Servers servers;
+  const auto server = servers.start("n1");
+  server->call({"CONFIG", "SET", "notify-keyspace-events", "KA"});
+  server->call({"SELECT", "3"});
+  server->call({"HSET", "lock", "ta", "1"});
+  Monitor monitor(*server);
+  snapshot_ = take_snapshot(*server, history::DropCause::restart);
+  server->call({"HINCRBY", "lock", "ta", "1"});
+  server->call({"PEXPIRE", "lock", "0"});
+  ASSERT_TRUE(monitor.catch_up(*server, 5s));
+  lines_ = monitor.lines();
+  notifies_ = true;
+  Words changes;
+  for (const auto& event : events_until(util::host_now().time_since_epoch())) {
+    if (!event.starts_with("executed")) changes.push_back(event.substr(0, event.find("  @")));
+  }
+  EXPECT_EQ(changes, (Words{"set  ta 1", "set A ta 2", "deleted A ta 2"}));
+  EXPECT_TRUE(history_.setup.evidence.server_keys);
+}
+
+// The time that Redis uses for expiry can differ from the MONITOR timestamp by a millisecond.
+TEST_F(KeyTrackerTest, NotificationDecidesExpiryInLastMillisecond) {
+  see("a", 1s, {"SET", "lock", "ta", "NX", "PX", "500"});
+  notify({"set", "expire"});
+  see("b", 1500ms, {"SET", "lock", "tb", "NX", "PX", "500"});
+  notify({"expired", "set", "expire"});
+  EXPECT_EQ(events_until(1600ms), (Words{"set A ta @1000", "executed A  @1000", "expired  ta @1500",
+                                         "set B tb @1500", "executed B  @1500"}));
+}
+
+TEST_F(KeyTrackerTest, ScriptWriteBeforeLastMillisecondOverwrites) {
+  see("a", 1s, {"SET", "lock", "ta", "NX", "PX", "500"});
+  see("b", 1499ms, {"EVALSHA", "abc", "1", "lock", "tb"});
+  see("lua", 1499ms, {"SET", "lock", "tb", "PX", "500"});
+  EXPECT_EQ(events_until(1600ms),
+            (Words{"set A ta @1000", "executed A  @1000", "set B tb @1499", "executed B  @1499"}));
+}
+
+TEST_F(KeyTrackerTest, ScriptCommandsAreAttributedToTheCaller) {
+  see("a", 1s, {"SET", "lock", "ta", "NX", "PX", "5000"});
+  see("b", 2s, {"EVALSHA", "abc", "1", "lock", "tb"});
+  see("lua", 2s, {"get", "lock"});
+  see("a", 3s, {"EVALSHA", "abc", "1", "lock", "ta"});
+  see("lua", 3s, {"get", "lock"});
+  see("lua", 3s, {"del", "lock"});
+  EXPECT_EQ(events_until(4s), (Words{"set A ta @1000", "executed A  @1000", "executed B  @2000",
+                                     "deleted A ta @3000", "executed A  @3000"}));
+}
+
+TEST_F(KeyTrackerTest, AnExtensionMovesTheExpiry) {
+  see("a", 1s, {"SET", "lock", "ta", "NX", "PX", "1000"});
+  see("a", 1500ms, {"PEXPIRE", "lock", "1000"});
+  EXPECT_EQ(events_until(3s), (Words{"set A ta @1000", "executed A  @1000", "ttl A ta @1500",
+                                     "executed A  @1500", "expired  ta @2501"}));
+}
+
+TEST_F(KeyTrackerTest, ASetnxWithoutExpireNeverExpires) {
+  see("a", 1s, {"SETNX", "lock", "ta"});
+  see("b", 90s, {"SETNX", "lock", "tb"});
+  EXPECT_EQ(events_until(100s),
+            (Words{"set A ta @1000", "executed A  @1000", "executed B  @90000"}));
+}
+
+TEST_F(KeyTrackerTest, FlushDropsUnexpiredKeys) {
+  see("a", 1s, {"SET", "lock", "ta", "NX", "PX", "5000"});
+  see("operator", 2s, {"FLUSHALL"});
+  see("b", 3s, {"SET", "lock", "tb", "NX", "PX", "500"});
+  see("operator", 4s, {"flushdb", "async"});
+  EXPECT_EQ(events_until(9s), (Words{"set A ta @1000", "executed A  @1000", "other  ta @2000",
+                                     "set B tb @3000", "executed B  @3000", "expired  tb @3501"}));
+}
+
+TEST_F(KeyTrackerTest, IgnoresNonLockKeys) {
+  see("a", 1s, {"SET", "lock:fence", "1"});
+  see("a", 1s, {"DEL", "other"});
+  EXPECT_TRUE(events_until(2s).empty());
+}
+
+TEST_F(KeyTrackerTest, ForwardClockJumpExpiresKey) {
+  see("a", 1s, {"SET", "lock", "ta", "NX", "PX", "5000"});
+  times_.record_change(Instant(2s), 10s, 0);
+  EXPECT_EQ(events_until(3s).back(), "expired  ta @2000");
+}
+
+// The recorded time of a clock jump is approximate, so commands can fall on either side of it.
+TEST_F(KeyTrackerTest, ExpiryIsDecidedByMonitorTimestamps) {
+  see("a", 1s, {"SET", "lock", "ta", "NX", "PX", "5000"});
+  see("b", 2010ms, {"SET", "lock", "tb", "NX", "PX", "5000"});  // Before the jump.
+  see("b", 2030ms, {"SET", "lock", "tb", "NX", "PX", "5000"}, 10s);
+  for (const Duration noted : {2000ms, 2020ms, 2040ms}) {
+    times_ = ClockTimeline(kServerWallMinusHost);
+    times_.record_change(Instant(noted), 10s, 0);
+    history_.events.clear();
+    const Words words = events_until(2100ms);
+    ASSERT_EQ(words.size(), 6U);
+    EXPECT_TRUE(words[2].starts_with("executed B")) << words[2];
+    EXPECT_TRUE(words[3].starts_with("expired  ta @20")) << words[3];
+    EXPECT_EQ(words[4], "set B tb @2030");
+  }
+}
+
+TEST_F(KeyTrackerTest, KeyMissingAfterRestartIsDropped) {
+  see("a", 1s, {"SET", "lock", "ta", "NX", "PX", "5000"});
+  snapshot_ = KeySnapshot{{}, Instant(2s), history::DropCause::restart};
+  events_until(3s);
+  const auto& last = history_.events[history_.events.size() - 2];
+  EXPECT_EQ(last.kind, Kind::key_dropped);
+  EXPECT_EQ(last.drop_cause(), history::DropCause::restart);
+}
+
+}  // namespace
+}  // namespace holdfast::live

@@ -1,0 +1,126 @@
+// Tests that verdicts do not depend on how a lock is stored, and that unclear layouts get none.
+#include <gtest/gtest.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "scenarios/src/model/parse.h"
+#include "scenarios/src/worlds/simulated/sim_run.h"
+#include "tests/scenarios/worlds/simulated/encoded_locks.h"
+
+namespace holdfast::analysis {
+namespace {
+
+check::CheckResult check_encoded(const nlohmann::json& json) {
+  const auto parsed = model::parse_text(json.dump(), "encoded.json");
+  if (const auto* errors = std::get_if<1>(&parsed)) ADD_FAILURE() << errors->front().text();
+  return simulated::SimRun(std::get<0>(parsed)).run(1);
+}
+
+std::vector<test::Encoding> all_encodings() {
+  std::vector<test::Encoding> all;
+  for (const auto& type : test::kDataTypes) {
+    for (const auto& [key, lua_key] : {std::pair{"$key", "KEYS[1]"},
+                                       {"lock:{$key}", "KEYS[1]"},
+                                       {"$key", "'app:' .. KEYS[1]"},
+                                       {"$key", "redis.sha1hex(KEYS[1])"}}) {
+      for (const char* owner : {"ARGV[1]", "'web' .. ARGV[1]", "cjson.encode({App = ARGV[1]})",
+                                "redis.sha1hex(ARGV[1])"}) {
+        for (const int database : {0, 5}) all.push_back({type, key, lua_key, owner, database});
+      }
+    }
+  }
+  return all;
+}
+
+TEST(worlds::LockKeys, EveryEncodingGetsTheSameVerdicts) {
+  for (const auto& lock : test::kLockCases) {
+    const auto plain = check_encoded(test::encoded_lock(lock, {}));
+    ASSERT_NE(plain[check::Invariant::quorum_backed].state, check::State::not_checked);
+    for (const auto& invariant : check::kRegistry) {
+      EXPECT_EQ(plain[invariant.id].state == check::State::violated,
+                std::ranges::count(lock.violated, invariant.name) == 1)
+          << lock.name << ": " << invariant.name;
+    }
+    for (const auto& encoding : all_encodings()) {
+      for (const char* token : {"random", "process"}) {
+        auto json = test::encoded_lock(lock, encoding);
+        json["lock"]["protocol"]["token"] = token;
+        const auto result = check_encoded(json);
+        for (const auto& invariant : check::kRegistry) {
+          ASSERT_EQ(result[invariant.id].state, plain[invariant.id].state)
+              << invariant.name << " " << result[invariant.id].why << " in " << json;
+        }
+      }
+    }
+  }
+}
+
+// Runs a correct lock, and returns why quorum-backed was not checked, or "" if it held.
+std::string key_gap_of(const std::string& acquire, const std::string& release,
+                       const std::string& stored_at = {}) {
+  auto json = test::encoded_lock({"no-fault", {}}, {});
+  auto& protocol = json["lock"]["protocol"];
+  protocol["acquire"][1]["script"] = acquire;
+  protocol["release"][1]["script"] = release;
+  if (!stored_at.empty()) protocol["stored_at"] = stored_at;
+  const auto result = check_encoded(json);
+  EXPECT_EQ(result.verdict, check::RunVerdict::no_violation);
+  EXPECT_EQ(result[check::Invariant::mutual_exclusion].state, check::State::held);
+  return result[check::Invariant::quorum_backed].why;
+}
+
+const std::string kSetJob =
+    "if not redis.call('SET', 'l:job', ARGV[1], 'NX', 'PX', ARGV[2]) then return 0 end ";
+const std::string kDeleteJob = "return redis.call('DEL', 'l:job')";
+
+TEST(worlds::LockKeys, FencingCounterIsNotALock) {
+  EXPECT_EQ(key_gap_of(kSetJob + "redis.call('INCR', 'job') return 1", kDeleteJob), "");
+}
+
+TEST(worlds::LockKeys, WakeUpListIsNotALock) {
+  const std::string signal = "redis.call('LPUSH', 'signal', 1) redis.call('EXPIRE', 'signal', 1) ";
+  EXPECT_EQ(key_gap_of(kSetJob + "return 1", signal + kDeleteJob), "");
+}
+
+TEST(worlds::LockKeys, SecondKeyNeedsADeclaration) {
+  const std::string acquire = kSetJob + "redis.call('SET', 'last-owner', ARGV[1]) return 1";
+  EXPECT_EQ(key_gap_of(acquire, kDeleteJob),
+            "the lock \"job\" writes both \"l:job\" and \"last-owner\"; set the protocol's "
+            "\"stored_at\", as in \"lock:$key\"");
+  EXPECT_EQ(key_gap_of(acquire, kDeleteJob, "l:$key"), "");
+  EXPECT_NE(key_gap_of(acquire, kDeleteJob, "typo:$key").find("not found"), std::string::npos);
+}
+
+TEST(worlds::LockKeys, CounterLockHasNoIdentifiableOwner) {
+  EXPECT_NE(
+      key_gap_of(
+          "return redis.call('INCR', 'l:job') == 1 and redis.call('PEXPIRE', 'l:job', ARGV[2])",
+          kDeleteJob)
+          .find("no identifiable owner"),
+      std::string::npos);
+}
+
+TEST(worlds::LockKeys, SecondTokenIsHarmlessOnlyInsideAScript) {
+  const std::string join =
+      "redis.call('ZADD', 'l:job', 0, ARGV[1]) if redis.call('ZCARD', 'l:job') == 1 then return "
+      "redis.call('PEXPIRE', 'l:job', ARGV[2]) end ";
+  EXPECT_EQ(key_gap_of(join + "redis.call('ZREM', 'l:job', ARGV[1])", kDeleteJob), "");
+  EXPECT_NE(key_gap_of(join, kDeleteJob).find("no single owner"), std::string::npos);
+}
+
+TEST(worlds::LockKeys, ContenderMayRemoveOwnerOnlyAfterItsScoreHasPassed) {
+  for (const bool early : {false, true}) {
+    auto json = test::encoded_lock(test::kLockCases[0], {test::kDataTypes[3]});
+    auto& step = json["lock"]["protocol"]["acquire"][1];
+    step["args"] = {"$token", "$lease_end_ms", early ? "1000" : "2001"};
+    step["script"] =
+        "redis.call('ZREMRANGEBYSCORE', KEYS[1], 0, ARGV[2] - ARGV[3]) return redis.call('ZCARD', "
+        "KEYS[1]) == 0 and redis.call('ZADD', KEYS[1], ARGV[2], ARGV[1])";
+    EXPECT_EQ(check_encoded(json)[check::Invariant::non_owner_write].state,
+              early ? check::State::violated : check::State::held);
+  }
+}
+
+}  // namespace
+}  // namespace holdfast::analysis
