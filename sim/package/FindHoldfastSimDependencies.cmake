@@ -6,6 +6,7 @@ find_library(LIBMD md)
 set(holdfast_lua_help [[
 The simulator needs Lua 5.1 compiled as C++ (Debian and Ubuntu: liblua5.1-0-dev). Ordinary Lua raises errors with longjmp, which skips C++ destructors. On other systems, run this in the sources of Lua 5.1.5 from lua.org:
   sed -i 's/^#define LUA_API\s*extern$/& "C"/' src/luaconf.h
+  sed -i 's/checkstack(L, p->maxstacksize/& + p->numparams/' src/ldo.c  # CVE-2014-5461
   make -C src a CC="c++ -x c++ -fPIC" LUA_A=liblua5.1-c++.a
   cp etc/lua.hpp src
 Then configure with -DLUA51_INCLUDE=LUA/src -DLUA51_CXX=LUA/src/liblua5.1-c++.a, where LUA is that folder.]])

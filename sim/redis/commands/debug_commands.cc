@@ -35,7 +35,7 @@ void change_replication_id(Execution& run) {
 }
 
 void allow_in_scripts(Execution& run) {
-  run.server.allow_all_in_scripts(run[2] != "0");
+  run.server.allow_sleep_in_scripts(run[2] != "0");
   run.ok();
 }
 

@@ -142,7 +142,7 @@ void release(lua_State* lua, const FunctionLibrary& library) {
 
 std::string failure(lua_State* lua) {
   std::string text = "ERR Error registering functions: ";
-  if (lua_istable(lua, -1)) lua_getfield(lua, -1, "err");
+  if (lua_istable(lua, -1)) push_raw_field(lua, -1, "err");
   if (const char* message = lua_tostring(lua, -1)) text += message;
   lua_settop(lua, kStackBase);
   return text;
@@ -236,8 +236,7 @@ std::string FunctionLibraries::load(lua_State* lua, std::string_view code, bool 
     return error;
   }
   if (!replace && libraries_.contains(name)) return "ERR Library '" + name + "' already exists";
-  const std::string_view body = code.substr(end);
-  if (luaL_loadbuffer(lua, body.data(), body.size(), "@user_function") != 0) {
+  if (!compile_source(lua, code.substr(end), "@user_function")) {
     std::string text = "ERR Error compiling function: ";
     text += lua_tostring(lua, -1);
     lua_settop(lua, kStackBase);

@@ -4,6 +4,7 @@
 #include <cstdlib>
 #include <limits>
 
+#include "sim/redis/scripting/lua_memory.h"
 #include "sim/redis/scripting/lua_sandbox.h"
 #include "sim/redis/scripting/script_engine.h"
 #include "sim/redis/server/instance.h"
@@ -19,6 +20,16 @@ bool prefixes_error_location(lua_State* lua) {
 }
 
 constexpr int kMaxReplyDepth = 64;
+
+// The position in a reply under construction.
+struct ReplyLevel {
+  int depth;
+  std::size_t* bytes;  // The size of the whole reply so far. Shared tables count each time.
+
+  ReplyLevel deeper() const { return {depth + 1, bytes}; }
+};
+
+struct ReplyTooLarge {};
 
 std::string_view text_at(lua_State* lua, int index) {
   std::size_t length = 0;
@@ -40,7 +51,7 @@ void take_text(lua_State* lua, Reply::Type type, Reply& reply) {
 
 // Like take_text(), but replaces CR and LF, which a single-line RESP reply cannot contain.
 template <Reply::Type Type>
-bool take_line(lua_State* lua, Reply& reply, int) {
+bool take_line(lua_State* lua, Reply& reply, ReplyLevel) {
   take_text(lua, Type, reply);
   for (char& letter : reply.text) {
     if (letter == '\r' || letter == '\n') letter = ' ';
@@ -48,48 +59,49 @@ bool take_line(lua_State* lua, Reply& reply, int) {
   return true;
 }
 
-void make_reply_at(lua_State* lua, Reply& reply, int depth);
+void make_reply_at(lua_State* lua, Reply& reply, ReplyLevel level);
 
 // A field such as `err` or `map` that selects the reply type of a Lua table. The first field that
 // is present with the right Lua type wins. `take` finds the field's value on top of the stack.
 struct ReplyField {
   const char* name;
   int type;
-  bool (*take)(lua_State* lua, Reply& reply, int depth);  // Returns false for a malformed value.
+  bool (*take)(lua_State* lua, Reply& reply,
+               ReplyLevel level);  // Returns false for a malformed value.
 };
 
-bool take_double(lua_State* lua, Reply& reply, int) {
+bool take_double(lua_State* lua, Reply& reply, ReplyLevel) {
   reply.type = Reply::Type::real;
   reply.text.assign(ScoreText(lua_tonumber(lua, -1)).view());
   return true;
 }
 
-bool take_verbatim(lua_State* lua, Reply& reply, int) {
-  lua_getfield(lua, -1, "format");
-  lua_getfield(lua, -2, "string");
+bool take_verbatim(lua_State* lua, Reply& reply, ReplyLevel) {
+  push_raw_field(lua, -1, "format");
+  push_raw_field(lua, -2, "string");
   const bool whole = lua_type(lua, -1) == LUA_TSTRING && lua_type(lua, -2) == LUA_TSTRING;
   if (whole) take_text(lua, Reply::Type::verbatim, reply);
   lua_pop(lua, 2);
   return whole;
 }
 
-bool take_map(lua_State* lua, Reply& reply, int depth) {
+bool take_map(lua_State* lua, Reply& reply, ReplyLevel level) {
   reply.type = Reply::Type::map;
   for (lua_pushnil(lua); lua_next(lua, -2) != 0; lua_pop(lua, 1)) {
     lua_pushvalue(lua, -2);
-    make_reply_at(lua, reply.elements.emplace_back(), depth + 1);
+    make_reply_at(lua, reply.elements.emplace_back(), level.deeper());
     lua_pop(lua, 1);
-    make_reply_at(lua, reply.elements.emplace_back(), depth + 1);
+    make_reply_at(lua, reply.elements.emplace_back(), level.deeper());
   }
   return true;
 }
 
-bool take_set(lua_State* lua, Reply& reply, int depth) {
+bool take_set(lua_State* lua, Reply& reply, ReplyLevel level) {
   reply.type = Reply::Type::set;
   for (lua_pushnil(lua); lua_next(lua, -2) != 0;) {
     lua_pop(lua, 1);
     lua_pushvalue(lua, -1);
-    make_reply_at(lua, reply.elements.emplace_back(), depth + 1);
+    make_reply_at(lua, reply.elements.emplace_back(), level.deeper());
     lua_pop(lua, 1);
   }
   return true;
@@ -105,33 +117,32 @@ constexpr ReplyField kReplyFields[] = {
     {"set", LUA_TTABLE, take_set},
 };
 
-void make_array(lua_State* lua, Reply& reply, int depth) {
+void make_array(lua_State* lua, Reply& reply, ReplyLevel level) {
   reply.type = Reply::Type::array;
   for (int i = 1;; ++i) {
     lua_rawgeti(lua, -1, i);
     if (lua_isnil(lua, -1)) break;
-    make_reply_at(lua, reply.elements.emplace_back(), depth + 1);
+    make_reply_at(lua, reply.elements.emplace_back(), level.deeper());
     lua_pop(lua, 1);
   }
   lua_pop(lua, 1);
 }
 
-void make_table_reply(lua_State* lua, Reply& reply, int depth) {
-  if (depth == kMaxReplyDepth || lua_checkstack(lua, 8) == 0) {
+void make_table_reply(lua_State* lua, Reply& reply, ReplyLevel level) {
+  if (level.depth == kMaxReplyDepth || lua_checkstack(lua, 8) == 0) {
     reply = Reply::error("ERR reached lua stack limit");
     return;
   }
   for (const ReplyField& field : kReplyFields) {
-    lua_pushstring(lua, field.name);
-    lua_rawget(lua, -2);
-    const bool taken = lua_type(lua, -1) == field.type && field.take(lua, reply, depth);
+    push_raw_field(lua, -1, field.name);
+    const bool taken = lua_type(lua, -1) == field.type && field.take(lua, reply, level);
     lua_pop(lua, 1);
     if (taken) return;
   }
-  make_array(lua, reply, depth);
+  make_array(lua, reply, level);
 }
 
-void make_reply_at(lua_State* lua, Reply& reply, int depth) {
+void make_reply_at(lua_State* lua, Reply& reply, ReplyLevel level) {
   switch (lua_type(lua, -1)) {
     case LUA_TSTRING:
       take_text(lua, Reply::Type::bulk, reply);
@@ -151,11 +162,13 @@ void make_reply_at(lua_State* lua, Reply& reply, int depth) {
       reply.integer = truncated(lua_tonumber(lua, -1));
       break;
     case LUA_TTABLE:
-      make_table_reply(lua, reply, depth);
+      make_table_reply(lua, reply, level);
       break;
     default:
       break;  // All other types become a nil reply.
   }
+  *level.bytes += sizeof reply + reply.text.size();
+  if (*level.bytes > kMaxScriptMemory) throw ReplyTooLarge();
 }
 
 // Replaces the value on top of the stack with the table {name = value}.
@@ -255,7 +268,19 @@ void push_reply(lua_State* lua, const Reply& reply) {
   }
 }
 
-void make_reply(lua_State* lua, Reply& reply) { make_reply_at(lua, reply, 0); }
+void make_reply(lua_State* lua, Reply& reply) {
+  std::size_t bytes = 0;
+  try {
+    make_reply_at(lua, reply, {0, &bytes});
+  } catch (const ReplyTooLarge&) {
+    reply = Reply::error("ERR the script's reply exceeds the simulator's memory limit");
+  }
+}
+
+void push_raw_field(lua_State* lua, int index, const char* name) {
+  lua_pushstring(lua, name);
+  lua_rawget(lua, index - 1);
+}
 
 bool add_argument(lua_State* lua, int index, Command& command) {
   const int type = lua_type(lua, index);

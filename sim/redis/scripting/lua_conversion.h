@@ -11,8 +11,13 @@ namespace holdfast::sim::redis {
 // Pushes the Lua value for a reply. An error becomes a table with an `err` field.
 void push_reply(lua_State* lua, const Reply& reply);
 
-// Converts the value on top of the stack to a reply.
+// Converts the value on top of the stack to a reply, and may leave more values on the stack. A
+// reply larger than kMaxScriptMemory becomes an error.
 void make_reply(lua_State* lua, Reply& reply);
+
+// Pushes a field of the table at the negative `index`, ignoring metamethods. Use this to read a
+// script's result: a metamethod would run client code without limits or an error handler.
+void push_raw_field(lua_State* lua, int index, const char* name);
 
 // Appends the value at `index` to the command. Returns false unless it is a string or number.
 bool add_argument(lua_State* lua, int index, Command& command);

@@ -6,6 +6,7 @@
 #include <limits>
 #include <string_view>
 
+#include "sim/redis/scripting/lua_memory.h"
 #include "sim/redis/scripting/lua_sandbox.h"
 #include "sim/redis/scripting/pattern_search.h"
 #include "sim/redis/scripting/script_engine.h"
@@ -34,7 +35,7 @@ int unpack_list(lua_State* lua) {
 // Returns the zero-based start offset given by the third argument of string.find or string.match.
 std::size_t start_position(lua_State* lua, std::string_view subject) {
   const auto size = static_cast<std::int64_t>(subject.size());
-  std::int64_t position = luaL_optint(lua, 3, 1);
+  std::int64_t position = luaL_optinteger(lua, 3, 1);
   if (position < 0) position += size + 1;
   return static_cast<std::size_t>(std::clamp<std::int64_t>(position - 1, 0, size));
 }
@@ -137,7 +138,7 @@ int charged_string_function(lua_State* lua) {
   return lua_tocfunction(lua, lua_upvalueindex(1))(lua);
 }
 
-// Charges time for table.sort, table.concat, and insert or remove at a given position.
+// Charges time for table.sort, concat and foreachi, and for insert or remove at a given position.
 int charged_table_function(lua_State* lua) {
   const bool sorts = lua_toboolean(lua, lua_upvalueindex(2)) != 0;
   const bool is_long =
@@ -149,6 +150,47 @@ int charged_table_function(lua_State* lua) {
     engine_of(lua).count_work(lua, size * rounds);
   }
   return lua_tocfunction(lua, lua_upvalueindex(1))(lua);
+}
+
+// Wraps table.insert, which also moves every index between a negative position and the first one.
+int charged_insert(lua_State* lua) {
+  const int position = lua_gettop(lua) == 3 ? static_cast<int>(lua_tointeger(lua, 2)) : 0;
+  if (position < 0) engine_of(lua).count_work(lua, -std::int64_t{position});
+  return charged_table_function(lua);
+}
+
+// Grows a coroutine's stack for the arguments of a resume. If Lua ran out of memory doing that, it
+// would raise the error in the coroutine, which has no handler yet, and exit the process.
+void reserve_arguments(lua_State* lua, lua_State* coroutine, int count) {
+  LuaMemory& memory = memory_of(lua);
+  if (memory.is_over_limit()) luaL_error(lua, "not enough memory");
+  if (coroutine != nullptr) memory.without_limit([&] { lua_checkstack(coroutine, count); });
+}
+
+int resume_coroutine(lua_State* lua) {
+  reserve_arguments(lua, lua_tothread(lua, 1), lua_gettop(lua) - 1);
+  return lua_tocfunction(lua, lua_upvalueindex(1))(lua);
+}
+
+// Wraps the result of coroutine.wrap, which expects its coroutine in the first upvalue.
+int resume_wrapped(lua_State* lua) {
+  reserve_arguments(lua, lua_tothread(lua, lua_upvalueindex(1)), lua_gettop(lua));
+  return lua_tocfunction(lua, lua_upvalueindex(2))(lua);
+}
+
+// Charges time for a new coroutine. Each has its own instruction counter, so a tree of short
+// coroutines would never reach the hook. With this charge, at least 1% of their work is counted.
+int create_coroutine(lua_State* lua) {
+  engine_of(lua).count_work(lua, kScriptStep / 100);
+  return lua_tocfunction(lua, lua_upvalueindex(1))(lua);
+}
+
+int wrap_coroutine(lua_State* lua) {
+  create_coroutine(lua);
+  lua_getupvalue(lua, -1, 1);
+  lua_insert(lua, -2);
+  lua_pushcclosure(lua, resume_wrapped, 2);
+  return 1;
 }
 
 // Calls the xpcall handler unless the script is being aborted. The abort is raised inside the count
@@ -174,16 +216,25 @@ int call_with_handler(lua_State* lua) {  // Implements xpcall(function, handler)
 
 }  // namespace
 
+void check_buffer_size(lua_State* lua, std::size_t bytes) {
+  if (bytes > kMaxScriptMemory) luaL_error(lua, "not enough memory");
+}
+
 void charge_encoded_value(lua_State* lua, std::size_t bytes) {
-  constexpr std::size_t kMax = std::size_t{256} << 20;
   constexpr int kInstructionsPerValue = 10;
   engine_of(lua).count_work(lua, kInstructionsPerValue);
-  if (bytes > kMax) luaL_error(lua, "not enough memory");
+  check_buffer_size(lua, bytes);
 }
 
 void guard_functions(lua_State* lua) {
   lua_register(lua, "unpack", unpack_list);
   lua_register(lua, "xpcall", call_with_handler);
+  // Lua creates these messages where no handler could catch a memory error. Keep them interned.
+  for (const char* const message : {"error in error handling", "C stack overflow"}) {
+    lua_pushstring(lua, message);
+    luaL_ref(lua, LUA_REGISTRYINDEX);
+  }
+
   lua_getglobal(lua, "string");
   constexpr const char* kSearches[] = {"find", "match", "gmatch", "gsub"};  // In enum Search order.
   for (int i = 0; i < 4; ++i) {
@@ -192,6 +243,8 @@ void guard_functions(lua_State* lua) {
     lua_pushcclosure(lua, match_pattern, 2);
     lua_setfield(lua, -2, kSearches[i]);
   }
+  lua_getfield(lua, -1, "gmatch");
+  lua_setfield(lua, -2, "gfind");  // The name in Lua 5.0.
   const auto guard = [lua](const char* name, lua_CFunction by) {
     lua_getfield(lua, -1, name);
     lua_pushcclosure(lua, by, 1);
@@ -199,20 +252,30 @@ void guard_functions(lua_State* lua) {
   };
   guard("rep", repeat_text);
   for (const char* const name : {"upper", "lower", "reverse"}) guard(name, charged_string_function);
+
+  lua_getglobal(lua, "coroutine");
+  guard("create", create_coroutine);
+  guard("wrap", wrap_coroutine);
+  guard("resume", resume_coroutine);
+
   lua_getglobal(lua, "table");
   struct TableFunction {
     const char* name;
     int arguments;  // A call with more arguments than this traverses the whole table.
+    lua_CFunction wrapper = charged_table_function;
   };
-  for (const auto& [name, arguments] :
-       {TableFunction{"insert", 2}, {"remove", 1}, {"concat", 0}, {"sort", 0}}) {
+  for (const auto& [name, arguments, wrapper] : {TableFunction{"insert", 2, charged_insert},
+                                                 {"remove", 1},
+                                                 {"concat", 0},
+                                                 {"sort", 0},
+                                                 {"foreachi", 0}}) {
     lua_getfield(lua, -1, name);
     lua_pushboolean(lua, std::string_view(name) == "sort" ? 1 : 0);
     lua_pushinteger(lua, arguments);
-    lua_pushcclosure(lua, charged_table_function, 3);
+    lua_pushcclosure(lua, wrapper, 3);
     lua_setfield(lua, -2, name);
   }
-  lua_pop(lua, 2);
+  lua_pop(lua, 3);
 }
 
 }  // namespace holdfast::sim::redis

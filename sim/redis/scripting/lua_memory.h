@@ -18,6 +18,17 @@ namespace holdfast::sim::redis {
 
 class ScriptEngine;
 
+// kMaxScriptMemory limits the bytes that one script may allocate in Lua. It also limits each buffer
+// that a script fills outside Lua, such as its reply.
+#ifdef HOLDFAST_FUZZ
+// Without free lists, AddressSanitizer sees every block. A low limit lets short runs reach it.
+inline constexpr std::size_t kMaxSmallBlock = 0;
+inline constexpr std::size_t kMaxScriptMemory = 4 << 20;
+#else
+inline constexpr std::size_t kMaxSmallBlock = 256;
+inline constexpr std::size_t kMaxScriptMemory = 256 << 20;
+#endif
+
 class LuaMemory {
  public:
   explicit LuaMemory(ScriptEngine& engine) : engine_(engine) {}
@@ -29,6 +40,15 @@ class LuaMemory {
   std::size_t used() const { return used_; }  // Returns the bytes in chunks and large blocks.
   void set_limit() { limit_ = used_ + kMaxScriptMemory; }
   void clear_limit() { limit_ = kUnbounded; }
+  bool is_over_limit() const { return used_ > limit_; }
+
+  // Calls `work`, whose allocations may exceed the limit.
+  template <class Work>
+  void without_limit(const Work& work) {
+    const std::size_t limit = std::exchange(limit_, kUnbounded);
+    work();
+    limit_ = limit;
+  }
 
   // Implements lua_Alloc.
   static void* allocate(void* self, void* block, std::size_t old_size, std::size_t size) {
@@ -37,9 +57,7 @@ class LuaMemory {
 
  private:
   static constexpr std::size_t kStep = 16;
-  static constexpr std::size_t kMaxSmallBlock = 256;
   static constexpr std::size_t kChunk = std::size_t{16} << 10;
-  static constexpr std::size_t kMaxScriptMemory = 256 << 20;
   static constexpr std::size_t kUnbounded = std::numeric_limits<std::size_t>::max();
 
   static std::size_t class_of(std::size_t size) { return (size + kStep - 1) / kStep; }

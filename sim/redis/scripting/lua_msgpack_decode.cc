@@ -83,7 +83,7 @@ class MsgpackReader {
 
   void array(std::uint64_t length) {
     lua_newtable(lua_);
-    luaL_checkstack(lua_, 1, "in function mp_decode_to_lua_array");
+    luaL_checkstack(lua_, 2, "in function mp_decode_to_lua_array");
     for (std::uint64_t i = 1; i <= length; ++i) {
       lua_pushnumber(lua_, static_cast<lua_Number>(i));
       value();

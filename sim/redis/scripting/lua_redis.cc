@@ -27,10 +27,14 @@ bool take_command(lua_State* lua, Command& command) {
     return false;
   }
   command.clear();
+  std::size_t bytes = 0;
   for (int i = 1; i <= count; ++i) {
-    if (add_argument(lua, i, command)) continue;
-    push_error(lua, texts_of(lua).bad_argument, false);
-    return false;
+    if (!add_argument(lua, i, command)) {
+      push_error(lua, texts_of(lua).bad_argument, false);
+      return false;
+    }
+    bytes += command[command.size() - 1].size();
+    check_buffer_size(lua, bytes);
   }
   return true;
 }
@@ -90,8 +94,7 @@ int redis_error_reply(lua_State* lua) {
     push_error(lua, "wrong number or type of arguments", false);
     return 1;
   }
-  std::size_t length = 0;
-  std::string_view text = lua_tolstring(lua, 1, &length);
+  std::string_view text = lua_tostring(lua, 1);
   if (!text.empty() && text.front() == '-') text.remove_prefix(1);
   if (texts_of(lua).prefix_location) {
     push_error(lua, lua_tostring(lua, 1), true);

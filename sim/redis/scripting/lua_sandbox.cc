@@ -13,16 +13,8 @@ namespace holdfast::sim::redis {
 
 namespace {
 
-// This metatable field marks a read-only proxy table.
-constexpr const char* kReadOnlyMark = "__readonly";
 constexpr const char* kLoadingGlobals = "FUNCTION LOAD globals";  // A registry key.
 constexpr const char* kOriginalInsert = "original table.insert";  // A registry key.
-
-LuaMemory& memory_of(lua_State* lua) {
-  void* memory = nullptr;
-  lua_getallocf(lua, &memory);
-  return *static_cast<LuaMemory*>(memory);
-}
 
 int raise_read_only(lua_State* lua) {
   return luaL_error(lua, "Attempt to modify a readonly table");
@@ -61,23 +53,28 @@ int raise_new_global(lua_State* lua) {
 // Replaces the table on top of the stack with a read-only proxy.
 void protect(lua_State* lua, lua_CFunction raise_invalid = raise_read_only) {
   lua_newtable(lua);           // Stack: table, proxy.
-  lua_createtable(lua, 0, 3);  // Stack: table, proxy, metatable.
+  lua_createtable(lua, 0, 2);  // Stack: table, proxy, metatable.
   lua_pushvalue(lua, -3);
   lua_setfield(lua, -2, "__index");
   lua_pushcfunction(lua, raise_invalid);
   lua_setfield(lua, -2, "__newindex");
-  lua_pushboolean(
-      // The mark is true for _G, the only proxy for which getmetatable() returns a table.
-      lua, raise_invalid != raise_read_only ? 1 : 0);
-  lua_setfield(lua, -2, kReadOnlyMark);
   lua_setmetatable(lua, -2);
   lua_remove(lua, -2);
 }
 
-bool is_read_only(lua_State* lua, int index) {
-  if (luaL_getmetafield(lua, index, kReadOnlyMark) == 0) return false;
+// Returns the value's __newindex metamethod if that is a C function, or null.
+lua_CFunction write_handler(lua_State* lua, int index) {
+  if (luaL_getmetafield(lua, index, "__newindex") == 0) return nullptr;
+  const lua_CFunction handler = lua_tocfunction(lua, -1);
   lua_pop(lua, 1);
-  return true;
+  return handler;
+}
+
+// Returns true for a proxy made by protect(), whose __index is therefore a table. Scripts cannot
+// obtain these two functions, so they cannot forge a proxy.
+bool is_read_only(lua_State* lua, int index) {
+  const lua_CFunction handler = write_handler(lua, index);
+  return handler == raise_read_only || handler == raise_new_global;
 }
 
 // Raises the read-only error without a source location, like the patched Lua in Redis.
@@ -132,12 +129,12 @@ int set_metatable(lua_State* lua) {
 // table for _G and for strings, and nil for libraries.
 int get_metatable(lua_State* lua) {
   luaL_checkany(lua, 1);
-  const bool is_text = lua_type(lua, 1) == LUA_TSTRING;
-  if (is_text || luaL_getmetafield(lua, 1, kReadOnlyMark) != 0) {
-    if (!is_text && lua_toboolean(lua, -1) == 0) {
-      lua_pushnil(lua);
-      return 1;
-    }
+  const lua_CFunction handler = write_handler(lua, 1);
+  if (handler == raise_read_only) {
+    lua_pushnil(lua);
+    return 1;
+  }
+  if (handler == raise_new_global || lua_type(lua, 1) == LUA_TSTRING) {
     lua_newtable(lua);
     protect(lua);
     return 1;
@@ -231,7 +228,7 @@ int math_random(lua_State* lua) {
 }
 
 int math_randomseed(lua_State* lua) {
-  const auto seed = static_cast<std::uint32_t>(static_cast<std::int64_t>(luaL_checknumber(lua, 1)));
+  const auto seed = static_cast<std::uint32_t>(luaL_checkinteger(lua, 1));
   engine_of(lua).random_state() = (std::uint64_t{seed} << 16) | 0x330eU;
   return 0;
 }
@@ -241,8 +238,7 @@ int protected_call(lua_State* lua) {
   luaL_checkany(lua, 1);
   const int status = lua_pcall(lua, lua_gettop(lua) - 1, LUA_MULTRET, 0);
   if (status != 0 && lua_istable(lua, -1)) {
-    lua_pushliteral(lua, "err");
-    lua_rawget(lua, -2);
+    push_raw_field(lua, -1, "err");
     if (lua_isstring(lua, -1) == 0) lua_pop(lua, 1);
     lua_replace(lua, 1);
     lua_settop(lua, 1);
@@ -252,11 +248,29 @@ int protected_call(lua_State* lua) {
   return lua_gettop(lua);
 }
 
-// Compiles source code. Rejects bytecode, which could escape the sandbox.
-int load_text(lua_State* lua, std::string_view text, const char* name) {
-  const bool binary = text.starts_with(LUA_SIGNATURE[0]);
-  if (!binary && luaL_loadbuffer(lua, text.data(), text.size(), name) == 0) return 1;
-  if (binary) lua_pushliteral(lua, "binary code is not loaded");
+// Returns the text that the parser gets for the start of a chunk. Lua does not verify bytecode,
+// which it recognizes by the first byte (CVE-2015-4335). After a space, that byte causes the same
+// syntax error as in Redis.
+std::string_view without_bytecode(std::string_view start) {
+  return start.starts_with(LUA_SIGNATURE[0]) ? " " LUA_SIGNATURE : start;
+}
+
+bool parse_text(lua_State* lua, std::string_view text, const char* name) {
+  const std::string_view source = without_bytecode(text);
+  return luaL_loadbuffer(lua, source.data(), source.size(), name) == 0;
+}
+
+// Charges one instruction for each byte that a script passes to the parser.
+void charge_parsing(lua_State* lua, std::size_t bytes) {
+  ScriptEngine& engine = engine_of(lua);
+  // The script hid the function's name from may_loop(), so no hook could stop the new code.
+  if (!engine.running().may_run_long) luaL_error(lua, "call load or loadstring by its name");
+  engine.count_work(lua, static_cast<std::int64_t>(bytes));
+}
+
+// Returns the function on top of the stack to the script, or nil and the error message.
+int load_results(lua_State* lua, bool compiled) {
+  if (compiled) return 1;
   lua_pushnil(lua);
   lua_insert(lua, -2);
   return 2;
@@ -265,24 +279,27 @@ int load_text(lua_State* lua, std::string_view text, const char* name) {
 int load_string(lua_State* lua) {
   std::size_t length = 0;
   const char* text = luaL_checklstring(lua, 1, &length);
-  return load_text(lua, {text, length}, luaL_optstring(lua, 2, text));
+  charge_parsing(lua, length);
+  return load_results(lua, parse_text(lua, {text, length}, luaL_optstring(lua, 2, text)));
 }
 
 constexpr int kPiece = 3;  // The stack slot that keeps the current piece of load() alive.
 
 const char* next_piece(lua_State* lua, void* started, std::size_t* length) {
-  luaL_checkstack(lua, 2, "too many nested functions");  // The parser shares this stack.
+  luaL_checkstack(lua, 8, "too many nested functions");  // The parser shares this stack.
   lua_pushvalue(lua, 1);
   lua_call(lua, 0, 1);
   lua_replace(lua, kPiece);
-  const char* piece = lua_tolstring(lua, kPiece, length);
-  if (piece == nullptr) {
-    *length = 0;
-    if (!lua_isnil(lua, kPiece)) luaL_error(lua, "reader function must return a string");
-  } else if (!std::exchange(*static_cast<bool*>(started), true) && *piece == LUA_SIGNATURE[0]) {
-    luaL_error(lua, "binary code is not loaded");
+  const char* text = lua_tolstring(lua, kPiece, length);
+  if (text == nullptr && !lua_isnil(lua, kPiece)) {
+    luaL_error(lua, "reader function must return a string");
   }
-  return piece;
+
+  charge_parsing(lua, *length);
+  std::string_view piece(text, *length);
+  if (!std::exchange(*static_cast<bool*>(started), true)) piece = without_bytecode(piece);
+  *length = piece.size();
+  return piece.data();
 }
 
 // Implements load(function). Parses each piece as it arrives, because joining the pieces first
@@ -291,11 +308,11 @@ int load_pieces(lua_State* lua) {
   luaL_checktype(lua, 1, LUA_TFUNCTION);
   const char* name = luaL_optstring(lua, 2, "=(load)");
   lua_settop(lua, kPiece);
+  // The parser interns the name and calls the reader before it anchors that string, so the reader
+  // could have it collected (CVE-2025-49844). Slot 2 does not help if `name` ends at a NUL byte.
+  lua_pushstring(lua, name);
   bool started = false;
-  if (lua_load(lua, next_piece, &started, name) == 0) return 1;
-  lua_pushnil(lua);
-  lua_insert(lua, -2);
-  return 2;
+  return load_results(lua, lua_load(lua, next_piece, &started, name) == 0);
 }
 
 int collect_garbage_stub(lua_State* lua) {  // Scripts must not observe garbage collection.
@@ -430,7 +447,22 @@ constexpr RedisLibrary kRedisLibraries[] = {{"redis", push_redis_library},
 
 }  // namespace
 
+LuaMemory& memory_of(lua_State* lua) {
+  void* memory = nullptr;
+  lua_getallocf(lua, &memory);
+  return *static_cast<LuaMemory*>(memory);
+}
+
 ScriptEngine& engine_of(lua_State* lua) { return memory_of(lua).engine(); }
+
+// The limit keeps a token below 1 GiB, where the lexer's counters overflow (CVE-2025-46819).
+bool compile_source(lua_State* lua, std::string_view text, const char* name) {
+  LuaMemory& memory = memory_of(lua);
+  memory.set_limit();
+  const bool compiled = parse_text(lua, text, name);
+  memory.clear_limit();
+  return compiled;
+}
 
 int call_with_memory_limit(lua_State* lua, int arguments, int results) {
   LuaMemory& memory = memory_of(lua);

@@ -4,9 +4,11 @@
 
 #include <cstdint>
 #include <lua.hpp>
+#include <string_view>
 
 namespace holdfast::sim::redis {
 
+class LuaMemory;
 class ScriptEngine;
 
 // Sets up the sandbox in a new state. Leaves four values on the stack, at the indexes below.
@@ -22,18 +24,25 @@ inline constexpr int kStackBase = 4;
 enum class Globals : std::uint8_t { all, library_load };
 void select_globals(lua_State* lua, Globals which);
 
+// Compiles client code under the script memory limit, and never accepts bytecode. Pushes the
+// function and returns true, or pushes the error message and returns false.
+bool compile_source(lua_State* lua, std::string_view text, const char* name);
+
 // Runs client code with lua_pcall under the script memory limit. Returns the Lua status.
 int call_with_memory_limit(lua_State* lua, int arguments, int results);
 
 // Wraps the Lua library functions that could crash or hang the simulator.
 void guard_functions(lua_State* lua);
 
-// Charges time for encoding one JSON or MessagePack value, and raises an error if the output so far
-// (`bytes`) exceeds 256 MiB. Shared nested tables can make the output grow exponentially.
+// Raises an error if a buffer outside Lua has grown beyond kMaxScriptMemory. A script can pass the
+// same long string or nested table many times, so the limit on its own memory does not suffice.
+void check_buffer_size(lua_State* lua, std::size_t bytes);
+// Charges time for encoding one JSON or MessagePack value, and checks the output so far (`bytes`).
 void charge_encoded_value(lua_State* lua, std::size_t bytes);
 
 // Returns the engine that owns the state.
 ScriptEngine& engine_of(lua_State* lua);
+LuaMemory& memory_of(lua_State* lua);
 
 // Each of these functions pushes one library table.
 void push_redis_library(lua_State* lua);

@@ -149,6 +149,7 @@ void pack_struct_text(lua_State* lua, const StructFormat& format, int argument, 
   const char* begin = luaL_checklstring(lua, argument, &length);
   const std::size_t size = format.size() == 0 ? length : format.size();
   luaL_argcheck(lua, length >= size, argument + 1, "string too short");
+  check_buffer_size(lua, text.size() + size);
   text.append(begin, size);
   if (format.option() == 's') text += '\0';
 }

@@ -82,6 +82,8 @@ void ScriptEngine::reset() {
   version_ = &server_.version();
   invalidate_cache();
   clear_libraries();
+  // The ids that tostring gave to library functions must not reach the next run.
+  if (last_object_id_ != 0 && lua_ != nullptr) recreate_state();
   last_object_id_ = 0;
   random_state_ = 0x1234abcd330e;  // The initial state in Redis's rand.c.
 }
@@ -132,7 +134,8 @@ void ScriptEngine::count_instructions(lua_State* lua, int count) {
   if (instructions_ >= kScriptStep && abort_reason_ == AbortReason::none) {
     const auto steps = static_cast<std::uint64_t>(instructions_ / kScriptStep);
     instructions_ %= kScriptStep;
-    server_.advance_script_time(steps_ += steps, steps);
+    const bool was_suspended = server_.advance_script_time(steps_ += steps, steps);
+    if (!was_suspended && steps_ > kEndlessSteps) abort_reason_ = AbortReason::endless;
   }
   constexpr std::uint64_t kLoadTimeoutMs = 500;  // The limit of FUNCTION LOAD in Redis.
   if (functions_->loading() && steps_ > kLoadTimeoutMs) abort_reason_ = AbortReason::killed;
@@ -140,8 +143,10 @@ void ScriptEngine::count_instructions(lua_State* lua, int count) {
   for (lua_State* const state : {lua, lua_}) {  // Raise again if a pcall catches the error.
     lua_sethook(state, count_hook, LUA_MASKCOUNT, 1);
   }
-  raise_error(lua, functions_->loading() ? "FUNCTION LOAD timeout"
-                                         : "Script killed by user with SCRIPT KILL...");
+  if (functions_->loading()) raise_error(lua, "FUNCTION LOAD timeout");
+  raise_error(lua, abort_reason_ == AbortReason::endless
+                       ? "Script ran too long where the simulator cannot suspend it"
+                       : "Script killed by user with SCRIPT KILL...");
 }
 
 void ScriptEngine::count_work(lua_State* lua, std::int64_t instructions) {
@@ -214,7 +219,7 @@ void ScriptEngine::evict_oldest_script() {
 bool ScriptEngine::compile(Script& script) {
   const std::string_view code =
       std::string_view(script.body).substr(parse_shebang(script.body).length);
-  if (luaL_loadbuffer(lua_, code.data(), code.size(), "@user_script") != 0) return false;
+  if (!compile_source(lua_, code, "@user_script")) return false;
   script.function = luaL_ref(lua_, LUA_REGISTRYINDEX);
   return true;
 }
@@ -296,8 +301,8 @@ void ScriptEngine::run(Script& script, const Command& command, std::size_t keys,
   }
   begin(script, read_only);
   running_command_ = &command;
-  if (script.function == 0) compile(script);
-  const int status = call(script, command, keys);
+  const bool compiled = script.function != 0 || compile(script);
+  const int status = compiled ? call(script, command, keys) : LUA_ERRMEM;
   running_ = nullptr;
   if (abort_reason_ == AbortReason::abandoned) {
     lua_settop(lua_, kStackBase);
@@ -331,10 +336,10 @@ void ScriptEngine::begin(const Script& script, bool read_only) {
 void ScriptEngine::make_error_reply(const Script& script, Reply& reply) {
   std::string text = "ERR unknown error";
   if (lua_istable(lua_, -1)) {
-    lua_getfield(lua_, -1, "err");
+    push_raw_field(lua_, -1, "err");
     if (const char* message = lua_tostring(lua_, -1)) text = message;
-    lua_getfield(lua_, -2, "source");
-    lua_getfield(lua_, -3, "line");
+    push_raw_field(lua_, -2, "source");
+    push_raw_field(lua_, -3, "line");
     const char* source = lua_tostring(lua_, -2);
     const char* line = lua_tostring(lua_, -1);
     if (source != nullptr && line != nullptr) {

@@ -94,8 +94,9 @@ class ScriptEngine {
 
   // Returns true if the script that `command` calls may need to be suspended.
   bool may_run_long(const Command& command);
-  // An aborted script stops at its next instruction, even inside pcall.
-  enum class AbortReason : std::uint8_t { none, killed, abandoned };
+  // An aborted script stops at its next instruction, even inside pcall. A script is `endless` if it
+  // cannot be suspended and has run for kEndlessSteps.
+  enum class AbortReason : std::uint8_t { none, killed, abandoned, endless };
   void abort_script(AbortReason reason) { abort_reason_ = reason; }
   bool is_aborting() const { return abort_reason_ != AbortReason::none; }
   bool has_written() const { return has_written_; }

@@ -44,11 +44,12 @@ void Instance::suspendable_main(void* self) {
   }
 }
 
-void Instance::advance_script_time(std::uint64_t steps, std::uint64_t new_steps) {
-  if (!slow_.stack.is_running()) return;
+bool Instance::advance_script_time(std::uint64_t steps, std::uint64_t new_steps) {
+  if (!slow_.stack.is_running()) return false;
   const Duration elapsed = kernel_.now() - slow_.start_time;
   const Duration time = std::chrono::milliseconds(new_steps);
   suspend_for(steps <= kEndlessSteps ? time : std::max(time, elapsed / 8));
+  return true;
 }
 
 // Suspends a transaction or script for `time`. A plain DEBUG SLEEP takes effect after the command.

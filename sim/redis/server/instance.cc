@@ -336,8 +336,9 @@ bool Instance::call_from_script(const Command& command, bool read_only, Reply& r
     return fail_by(barred_from_scripts(command[0]) ? texts.not_allowed : texts.unknown_command);
   }
   if (!has_valid_arity(*spec, command.size())) return fail_by(texts.wrong_arity);
-  const bool exempt =
-      scripts_unrestricted_ || (version_->wait_in_scripts && spec->name.starts_with("wait"));
+  const bool exempt = spec->name == "debug"
+                          ? scripts_may_sleep_ && equals_lowercase(command[1], "sleep")
+                          : version_->wait_in_scripts && spec->name.starts_with("wait");
   if ((spec->flags & kNoScript) != 0 && !exempt) return fail_by(texts.not_allowed);
   if (read_only && (spec->flags & (kWrites | kMayReplicate)) != 0) {
     return fail("ERR Write commands are not allowed from read-only scripts.");

@@ -178,10 +178,12 @@ class Instance {
   // Executes a redis.call(). `reply` must be empty. Returns false if the command was rejected.
   bool call_from_script(const Command& command, bool read_only, Reply& reply);
   // Suspends the current script for the time that `new_steps` take. `steps` is the total so far.
-  void advance_script_time(std::uint64_t steps, std::uint64_t new_steps);
+  // Returns false if the script does not have its own stack, and therefore cannot be suspended.
+  bool advance_script_time(std::uint64_t steps, std::uint64_t new_steps);
   bool kill_script();  // Implements SCRIPT KILL. Returns false if the script has written data.
-  // Lets scripts call `noscript` commands, for DEBUG SET-DISABLE-DENY-SCRIPTS.
-  void allow_all_in_scripts(bool allowed) { scripts_unrestricted_ = allowed; }
+  // Lets scripts call DEBUG SLEEP, for DEBUG SET-DISABLE-DENY-SCRIPTS. Redis permits every
+  // `noscript` command then, but SCRIPT FLUSH, for example, would free the running script.
+  void allow_sleep_in_scripts(bool allowed) { scripts_may_sleep_ = allowed; }
   // Applies a command from the master or the AOF to `database`. A SELECT updates `database`.
   void replay(const Command& command, int& database);
 
@@ -286,7 +288,7 @@ class Instance {
   std::vector<SessionId> unblocked_;  // Unblocked sessions whose queued commands have yet to run.
   bool serving_ = false;
   bool processing_unblocked_ = false;
-  bool scripts_unrestricted_ = false;
+  bool scripts_may_sleep_ = false;
   bool script_reads_ = false;  // The current script has called a read command.
   std::string run_id_;
   SimTime started_{};

@@ -90,7 +90,7 @@ void Instance::reset_client_state() {
   pending_sleep_ = {};
   running_session_ = 0;
   running_command_ = nullptr;
-  script_reads_ = scripts_unrestricted_ = false;
+  script_reads_ = scripts_may_sleep_ = false;
   unblocked_.clear();
 }
 

@@ -8,5 +8,7 @@ function(holdfast_fuzzer name)
 endfunction()
 holdfast_fuzzer(request_parser_fuzz holdfast_serve)
 holdfast_fuzzer(commands_fuzz holdfast_serve holdfast_sim)
+holdfast_fuzzer(script_fuzz holdfast_sim)
 holdfast_fuzzer(scenario_fuzz holdfast_format)
 holdfast_fuzzer(history_fuzz holdfast_reports)
+target_compile_definitions(holdfast_sim PRIVATE HOLDFAST_FUZZ)  # See lua_memory.h.

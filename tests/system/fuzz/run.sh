@@ -11,10 +11,12 @@ seconds=${1:-120}
 # shellcheck disable=SC2086
 install_missing $program_packages clang-19 libclang-rt-19-dev
 quietly cmake --preset fuzz
-quietly cmake --build --preset fuzz --target holdfast_{request_parser,commands,scenario,history}_fuzz
+quietly cmake --build --preset fuzz --target holdfast_{request_parser,commands,script,scenario,history}_fuzz
 inputs=$PWD/tests/system/fuzz
 catalogue=$PWD/scenarios/catalogue
 cd build/fuzz
+# Lua's library is not instrumented. Overwrite freed blocks, so that it crashes if it uses one.
+export ASAN_OPTIONS=max_free_fill_size=4096
 
 # Usage: fuzz TARGET MAX_BYTES [CORPUS]
 fuzz() {
@@ -29,5 +31,6 @@ fuzz() {
 }
 fuzz request_parser 512
 fuzz commands 512
+fuzz script 1024
 fuzz scenario 4096 "$catalogue"
 fuzz history 16384
