@@ -98,7 +98,8 @@ if(TARGET holdfast_prometheus)
 endif()
 
 # The simulator, the checker and the reports.
-holdfast_tests(sim unit holdfast_sim)
+holdfast_tests(sim unit holdfast_sim
+  LONG LuaSandbox.BuffersOutsideLuaAreLimited LuaSandbox.LongStringDelimiterIsLimitedByMemory)
 add_subdirectory(conformance)
 holdfast_tests(reports unit holdfast_reports)
 holdfast_command_test("browser: the HTML pages work in Chromium" long

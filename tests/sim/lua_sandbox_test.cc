@@ -231,6 +231,16 @@ TEST_F(LuaSandbox, ScriptThatCannotBeSuspendedCannotRunForever) {
   EXPECT_TRUE(run("EXEC").starts_with("[l -ERR Script ran too long"));
 }
 
+TEST_F(LuaSandbox, CrashDuringFunctionLoadEndsTheTransaction) {
+  run("MULTI");
+  run("FUNCTION", "LOAD", "#!lua name=l\nwhile true do end");
+  eval("while true do end");
+  EXPECT_EQ(run("EXEC"), "none");
+  node(1).restart(Persistence::none);
+  sessions[1] = node(1).open_session(kActor);
+  EXPECT_EQ(eval("for i = 1, 2 do end return 1"), ":1");
+}
+
 TEST_F(LuaSandbox, ObjectIdsDoNotDependOnEarlierRuns) {
   eval("return tostring({}) .. tostring(type)");
   node(1).restart(Persistence::none);

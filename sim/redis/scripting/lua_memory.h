@@ -18,15 +18,19 @@ namespace holdfast::sim::redis {
 
 class ScriptEngine;
 
-// kMaxScriptMemory limits the bytes that one script may allocate in Lua. It also limits each buffer
-// that a script fills outside Lua, such as its reply.
-#ifdef HOLDFAST_FUZZ
-// Without free lists, AddressSanitizer sees every block. A low limit lets short runs reach it.
+#ifndef HOLDFAST_FUZZ
+inline constexpr std::size_t kMaxSmallBlock = 256;
+// Limits the bytes that one script may allocate in Lua, and each buffer that it fills outside Lua,
+// such as its reply.
+inline constexpr std::size_t kMaxScriptMemory = 256 << 20;
+// Collect garbage when memory reaches 400% of the live size. Scripts create little garbage, so
+// marking the library tables dominates the cost of a collection.
+inline constexpr int kGarbagePause = 400;
+#else
+// Let AddressSanitizer see every block, and let short scripts reach the limit and the collector.
 inline constexpr std::size_t kMaxSmallBlock = 0;
 inline constexpr std::size_t kMaxScriptMemory = 4 << 20;
-#else
-inline constexpr std::size_t kMaxSmallBlock = 256;
-inline constexpr std::size_t kMaxScriptMemory = 256 << 20;
+inline constexpr int kGarbagePause = 100;
 #endif
 
 class LuaMemory {

@@ -16,10 +16,6 @@ namespace holdfast::sim::redis {
 
 namespace {
 
-// Collect garbage when memory reaches 400% of the live size. Scripts create little garbage, so
-// marking the library tables dominates the cost of a collection.
-constexpr int kGarbagePause = 400;
-
 // A state that uses more than this after a script is recreated, because LuaMemory never returns
 // small blocks to the system.
 constexpr std::size_t kMaxRetainedMemory = std::size_t{64} << 20;
@@ -70,8 +66,8 @@ const ScriptErrorTexts& ScriptEngine::texts() const { return *server_.version().
 void ScriptEngine::open_state() {
   memory_ = std::make_unique<LuaMemory>(*this);
   lua_ = lua_newstate(&LuaMemory::allocate, memory_.get());
-  open_sandbox(lua_);
   lua_gc(lua_, LUA_GCSETPAUSE, kGarbagePause);
+  open_sandbox(lua_);
 }
 
 void ScriptEngine::reset() {
@@ -110,6 +106,7 @@ std::string ScriptEngine::load_library(std::string_view code, bool replace, std:
   clear_arguments();
   std::string error = functions_->load(lua_, code, replace, name);
   running_ = nullptr;
+  if (abort_reason_ == AbortReason::abandoned) throw ScriptAbandoned();
   return error;
 }
 

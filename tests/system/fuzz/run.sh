@@ -15,8 +15,6 @@ quietly cmake --build --preset fuzz --target holdfast_{request_parser,commands,s
 inputs=$PWD/tests/system/fuzz
 catalogue=$PWD/scenarios/catalogue
 cd build/fuzz
-# Lua's library is not instrumented. Overwrite freed blocks, so that it crashes if it uses one.
-export ASAN_OPTIONS=max_free_fill_size=4096
 
 # Usage: fuzz TARGET MAX_BYTES [CORPUS]
 fuzz() {

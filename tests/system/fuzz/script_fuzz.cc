@@ -59,6 +59,13 @@ void run_script(std::string_view code) {
 }  // namespace
 }  // namespace holdfast::sim
 
+// Overwrites freed blocks, so that uninstrumented code crashes if it uses one. The check for use
+// after return is off because it keeps memory for every script stack that ever existed.
+// NOLINTNEXTLINE(bugprone-reserved-identifier,readability-identifier-naming)
+extern "C" const char* __asan_default_options() {
+  return "max_free_fill_size=4096:detect_stack_use_after_return=0";
+}
+
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   holdfast::sim::run_script({reinterpret_cast<const char*>(data), size});
   return 0;
