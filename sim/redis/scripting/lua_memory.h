@@ -18,6 +18,21 @@ namespace holdfast::sim::redis {
 
 class ScriptEngine;
 
+#ifndef HOLDFAST_FUZZ
+inline constexpr std::size_t kMaxSmallBlock = 256;
+// Limits the bytes that one script may allocate in Lua, and each buffer that it fills outside Lua,
+// such as its reply.
+inline constexpr std::size_t kMaxScriptMemory = 256 << 20;
+// Collect garbage when memory reaches 400% of the live size. Scripts create little garbage, so
+// marking the library tables dominates the cost of a collection.
+inline constexpr int kGarbagePause = 400;
+#else
+// Let AddressSanitizer see every block, and let short scripts reach the limit and the collector.
+inline constexpr std::size_t kMaxSmallBlock = 0;
+inline constexpr std::size_t kMaxScriptMemory = 4 << 20;
+inline constexpr int kGarbagePause = 100;
+#endif
+
 class LuaMemory {
  public:
   explicit LuaMemory(ScriptEngine& engine) : engine_(engine) {}
@@ -29,6 +44,15 @@ class LuaMemory {
   std::size_t used() const { return used_; }  // Returns the bytes in chunks and large blocks.
   void set_limit() { limit_ = used_ + kMaxScriptMemory; }
   void clear_limit() { limit_ = kUnbounded; }
+  bool is_over_limit() const { return used_ > limit_; }
+
+  // Calls `work`, whose allocations may exceed the limit.
+  template <class Work>
+  void without_limit(const Work& work) {
+    const std::size_t limit = std::exchange(limit_, kUnbounded);
+    work();
+    limit_ = limit;
+  }
 
   // Implements lua_Alloc.
   static void* allocate(void* self, void* block, std::size_t old_size, std::size_t size) {
@@ -37,9 +61,7 @@ class LuaMemory {
 
  private:
   static constexpr std::size_t kStep = 16;
-  static constexpr std::size_t kMaxSmallBlock = 256;
   static constexpr std::size_t kChunk = std::size_t{16} << 10;
-  static constexpr std::size_t kMaxScriptMemory = 256 << 20;
   static constexpr std::size_t kUnbounded = std::numeric_limits<std::size_t>::max();
 
   static std::size_t class_of(std::size_t size) { return (size + kStep - 1) / kStep; }
