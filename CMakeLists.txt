@@ -12,7 +12,7 @@ set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
 
 # A project that uses add_subdirectory() gets only the lock library by default.
 option(HOLDFAST_PROGRAM "Build the holdfast program and the simulator" ${PROJECT_IS_TOP_LEVEL})
-option(HOLDFAST_HIREDIS "Build the client for real Redis servers (needs hiredis and libuv)" ON)
+option(HOLDFAST_HIREDIS "Build the client for real Redis servers (needs hiredis)" ON)
 option(HOLDFAST_TESTS "Build the tests" OFF)
 option(HOLDFAST_BENCH "Build the benchmarks" OFF)
 option(HOLDFAST_FUZZ "Build the libFuzzer targets (preset fuzz)" OFF)
@@ -65,6 +65,13 @@ function(holdfast_library name)
   target_compile_features(${name} PUBLIC cxx_std_20)
   target_link_libraries(${name} PRIVATE $<BUILD_INTERFACE:holdfast_warnings>)
   holdfast_group_sources(${name})
+endfunction()
+
+# Lets users link the installed library `target` into a shared object. The option keeps GCC inlining
+# as it does in a program.
+function(holdfast_make_embeddable target)
+  set_target_properties(${target} PROPERTIES POSITION_INDEPENDENT_CODE ON)
+  target_compile_options(${target} PRIVATE -fno-semantic-interposition)
 endfunction()
 
 # Defines HOLDFAST_CHECK. It is separate so that the checker can use it without linking the lock core.

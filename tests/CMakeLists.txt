@@ -82,9 +82,6 @@ holdfast_command_test("lockcore: the README's SQL rejects stale fencing tokens" 
   ${python} tests/lockcore/fenced_sql_test.py lockcore/README.md)
 holdfast_tests(lockcore/io live holdfast_hiredis
   LONG DeadHost.* LockTimeouts.* RefusedChannels.* *.LockGivesUp*)
-if(HOLDFAST_SANITIZE STREQUAL thread)
-  target_sources(holdfast_io_test PRIVATE support/tsan_close.cc)
-endif()
 holdfast_tests(lockcore/cluster live holdfast_live LONG RealClusterFaults.*)
 holdfast_tests(lockcore/transports live holdfast_live)
 get_target_property(has_tls holdfast_hiredis HOLDFAST_TLS)

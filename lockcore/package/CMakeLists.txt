@@ -10,6 +10,7 @@ foreach(component lockcore hiredis prometheus)
     continue()
   endif()
   set_target_properties(holdfast_${component} PROPERTIES EXPORT_NAME ${component})
+  holdfast_make_embeddable(holdfast_${component})
   install(TARGETS holdfast_${component} EXPORT holdfast-${component}
     ARCHIVE DESTINATION ${CMAKE_INSTALL_LIBDIR}
     FILE_SET HEADERS DESTINATION ${CMAKE_INSTALL_INCLUDEDIR})
@@ -30,6 +31,9 @@ configure_package_config_file(holdfast-config.cmake.in holdfast-config.cmake
 write_basic_package_version_file(holdfast-config-version.cmake
   COMPATIBILITY SameMinorVersion)
 file(RELATIVE_PATH prefix_from_pc /${CMAKE_INSTALL_LIBDIR}/pkgconfig /)
+# The headers need C++20. GCC and clang place an option given with -Wp before the user's own -std, so
+# this one is only a default, wherever it appears on the command line.
+set(default_standard -Wp,-std=c++20)
 configure_file(holdfast.pc.in holdfast.pc @ONLY)
 configure_file(holdfast-prometheus.pc.in holdfast-prometheus.pc @ONLY)
 install(FILES ${CMAKE_CURRENT_BINARY_DIR}/holdfast-config.cmake

@@ -42,7 +42,7 @@ po::options_description serve_options_description() {
 // Stops the event loop on SIGINT or SIGTERM, even while the loop is idle.
 class StopOnSignal {
  public:
-  explicit StopOnSignal(detail::LoopCore& core) : core_(core) {
+  explicit StopOnSignal(UvLoop& core) : core_(core) {
     for (std::size_t i = 0; i < 2; ++i) {
       uv_signal_init(core.uv(), &signals_[i]);
       signals_[i].data = this;
@@ -63,7 +63,7 @@ class StopOnSignal {
   StopOnSignal& operator=(const StopOnSignal&) = delete;
 
  private:
-  detail::LoopCore& core_;
+  UvLoop& core_;
   uv_signal_t signals_[2] = {};
 };
 
@@ -73,7 +73,7 @@ void print_event(const std::string& line) {
 }
 
 int serve(const scenario::Scenario& scenario, const serve::ServiceOptions& options) {
-  detail::LoopCore core;
+  UvLoop core;
   serve::Service service(core, scenario, options, print_event);
 
   const StopOnSignal until(core);

@@ -65,7 +65,7 @@ struct LoopbackServer::State {
     return result.get_future().get();
   }
 
-  detail::LoopCore core;
+  UvLoop core;
   std::unique_ptr<Service> service;  // Used only on the server thread.
   std::map<std::string, std::uint16_t, std::less<>> ports;
   std::jthread thread;

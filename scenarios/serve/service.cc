@@ -32,8 +32,8 @@ history::History node_ids(const scenario::Scenario& scenario) {
 
 }  // namespace
 
-Service::Service(detail::LoopCore& core, const scenario::Scenario& scenario,
-                 const ServiceOptions& options, std::function<void(const std::string&)> print)
+Service::Service(UvLoop& core, const scenario::Scenario& scenario, const ServiceOptions& options,
+                 std::function<void(const std::string&)> print)
     : scenario_(options.scale == 1.0 ? scenario : scenario::scaled(scenario, options.scale)),
       print_(std::move(print)),
       locks_(

@@ -28,7 +28,7 @@ class Service final : faults::FaultHost {
  public:
   // `print` receives a line for each fault, role change and possible overlap. Throws
   // std::system_error if a port is in use or the record cannot be created.
-  Service(detail::LoopCore& core, const scenario::Scenario& scenario, const ServiceOptions& options,
+  Service(UvLoop& core, const scenario::Scenario& scenario, const ServiceOptions& options,
           std::function<void(const std::string&)> print);
   Service(const Service&) = delete;
   Service& operator=(const Service&) = delete;

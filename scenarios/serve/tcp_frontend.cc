@@ -29,7 +29,7 @@ std::size_t raise_open_files() {
   return limit.rlim_cur;
 }
 
-TcpFrontend::TcpFrontend(detail::LoopCore& core, const scenario::Scenario& scenario,
+TcpFrontend::TcpFrontend(UvLoop& core, const scenario::Scenario& scenario,
                          sim::ServerObserver& keys, TrafficObserver& traffic,
                          const FrontendOptions& options)
     : core_(core),

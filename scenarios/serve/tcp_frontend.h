@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "lockcore/src/io/alarm.h"
-#include "lockcore/src/io/loop_core.h"
+#include "scenarios/process/uv_loop.h"
 #include "scenarios/serve/cluster.h"
 #include "scenarios/serve/connection.h"
 #include "scenarios/serve/listener.h"
@@ -45,7 +45,7 @@ struct FrontendOptions {
 class TcpFrontend final : public ClientNetwork, public ConnectionOwner {
  public:
   // Starts listening. Throws std::system_error if a port is in use.
-  TcpFrontend(detail::LoopCore& core, const scenario::Scenario& scenario, sim::ServerObserver& keys,
+  TcpFrontend(UvLoop& core, const scenario::Scenario& scenario, sim::ServerObserver& keys,
               TrafficObserver& traffic, const FrontendOptions& options);
   ~TcpFrontend() override;  // Closes all sockets. The event loop must have stopped.
   TcpFrontend(const TcpFrontend&) = delete;
@@ -106,7 +106,7 @@ class TcpFrontend final : public ClientNetwork, public ConnectionOwner {
   void before_sleep();
   void resume_throttled();
 
-  detail::LoopCore& core_;
+  UvLoop& core_;
   std::vector<TrafficObserver*> observers_;
   Listeners listeners_;
   Instant started_;  // Read before the wall clock, so that node clocks never lag behind the host's.

@@ -21,6 +21,8 @@ while(pending)
   list(APPEND pending ${includes})
 endwhile()
 
+holdfast_make_embeddable(holdfast_sim)
+holdfast_make_embeddable(holdfast_history)
 foreach(name sim history assert)
   set_target_properties(holdfast_${name} PROPERTIES EXPORT_NAME ${name})
   install(TARGETS holdfast_${name} EXPORT holdfast-sim INCLUDES DESTINATION ${include_dir})

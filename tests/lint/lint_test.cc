@@ -84,11 +84,12 @@ TEST(Lint, FindsIncludeOfHigherLayer) {
   EXPECT_EQ(
       layering_violations(sample("reports/check/a.cc", {"#include <nlohmann/json.hpp>"})).size(),
       1U);
-  EXPECT_EQ(layering_violations(sample("lockcore/a.cc", {"#include <uv.h>"})).size(), 1U);
+  EXPECT_EQ(layering_violations(sample("lockcore/src/io/a.cc", {"#include <uv.h>"})).size(), 1U);
   EXPECT_EQ(
       layering_violations(sample("lockcore/src/io/a.cc", {"#include <prometheus/x.h>"})).size(),
       1U);
-  EXPECT_TRUE(layering_violations(sample("lockcore/src/io/a.cc", {"#include <uv.h>"})).empty());
+  EXPECT_TRUE(layering_violations(sample("lockcore/src/io/a.cc", {"#include <hiredis/hiredis.h>"}))
+                  .empty());
   EXPECT_TRUE(layering_violations(sample("sim/a.cc", {"#include <holdfast/env.h>"})).empty());
   EXPECT_EQ(layering_violations(sample("sim/core/a.h", {"#include \"sim/redis/a.h\""})).size(), 1U);
   EXPECT_EQ(

@@ -147,7 +147,7 @@ Findings layering_violations(const SourceFile& file) {
   Findings findings;
   // In the lock library, each third-party dependency is confined to one folder.
   std::regex library(R"(^#include <(hiredis|uv\.h|nlohmann|prometheus))");
-  if (under(file, "lockcore/src/io/")) library = R"(^#include <(nlohmann|prometheus))";
+  if (under(file, "lockcore/src/io/")) library = R"(^#include <(uv\.h|nlohmann|prometheus))";
   if (file.path.find("/metrics_collector.") != std::string::npos) {
     library = R"(^#include <(hiredis|uv\.h|nlohmann))";
   }

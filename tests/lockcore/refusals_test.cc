@@ -139,16 +139,14 @@ TEST(Refusal, MinorityErrorsAreTolerated) {
   }
 }
 
-TEST(Refusal, WrongKeyTypeIsPermanentFailure) {
+TEST(Refusal, UnusableFencingCounterIsPermanentFailure) {
   struct Obstacle {
     Command command;
     const char* text;
-    bool fencing;
   };
   const Obstacle obstacles[] = {
-      {{"RPUSH", kLock, "x"}, "WRONGTYPE ", false},
-      {{"RPUSH", kLock, "x"}, "WRONGTYPE ", true},
-      {{"SET", "jobs/42:fence{jobs/42}", "x"}, "ERR value is not an integer", true},
+      {{"RPUSH", "jobs/42:fence{jobs/42}", "x"}, "WRONGTYPE "},
+      {{"SET", "jobs/42:fence{jobs/42}", "x"}, "ERR value is not an integer"},
   };
   for (const Obstacle& obstacle : obstacles) {
     LockFixture fixture(1);
@@ -156,7 +154,7 @@ TEST(Refusal, WrongKeyTypeIsPermanentFailure) {
                                     Command(obstacle.command));
     UsePlan plan;
     plan.options.wait = 60s;
-    plan.options.fencing = obstacle.fencing;
+    plan.options.fencing = true;
     fixture.start_client(fixture.a, plan);
     fixture.run();
     EXPECT_EQ(fixture.a.use().outcome(), AcquireOutcome::refused) << obstacle.text;

@@ -29,4 +29,15 @@ inline constexpr bool kThreadSanitizer = true;
 inline constexpr bool kThreadSanitizer = false;
 #endif
 
+// Why a forked child of a process with threads cannot start threads in this build, or null.
+#if defined(HOLDFAST_UNDER_TSAN)
+inline constexpr const char* kNoThreadsAfterFork =
+    "ThreadSanitizer cannot start threads after fork()";
+#elif defined(HOLDFAST_UNDER_ASAN) && !defined(__clang__)
+inline constexpr const char* kNoThreadsAfterFork =
+    "GCC's AddressSanitizer does not lock its allocator around fork(), so the child can hang in it";
+#else
+inline constexpr const char* kNoThreadsAfterFork = nullptr;
+#endif
+
 }  // namespace holdfast::test

@@ -53,6 +53,8 @@ struct AcquireAllResult {
 // On a single instance with durable_nodes (the default), one script sets all keys atomically.
 // Between attempts, the call waits in the FIFO queue of the key that it found taken. In a Redis
 // Cluster, this requires that all keys are in one slot, for example through a common hash tag.
+// Elsewhere, the server must identify itself in INFO, because it could otherwise be a proxy that
+// keeps the keys on different servers. See ClientOptions::probe_servers.
 //
 // Otherwise the keys are acquired one by one in byte order, which prevents deadlock. If one fails,
 // the earlier ones are released. If an earlier lease is lost or nearly expired by the time the last

@@ -20,8 +20,9 @@
 // Misuse never takes the lock away from its owner:
 // - If the calling thread already holds the key through any Lock of the same Client, lock() throws
 //   resource_deadlock_would_occur and try_lock*() fail with `taken`. See recursive().
-// - If the calling thread is not the owner, unlock() does nothing, and release() and extend() throw
-//   operation_not_permitted.
+// - If another thread is the owner, unlock(), release() and extend() throw operation_not_permitted.
+//   In the destructor of a std::unique_lock, that ends the process. To pass a held lock to another
+//   thread, use LockGuard.
 // - std::lock() and std::scoped_lock never return if given two Locks for the same key.
 #pragma once
 
@@ -29,6 +30,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <mutex>
 #include <stop_token>
 #include <string>
 #include <string_view>
@@ -52,9 +54,9 @@ class Lock {
   // empty or longer than 65,535 bytes, or if an option is out of range (see LockOptions).
   Lock(Client& client, std::string key, LockOptions options = {});
   // Creates a Lock that acquires all of `keys` or none, without deadlocking against locks on
-  // overlapping sets. On a single instance, one script sets all keys. With Redlock, the keys are
-  // acquired one by one in byte order (see <holdfast/acquire_all.h>). Duplicates are ignored. The
-  // lock is lost as soon as any of its keys is lost. Throws like the constructor.
+  // overlapping sets. On a single instance, one script sets all keys. With Redlock or a proxy, the
+  // keys are acquired one by one in byte order (see <holdfast/acquire_all.h>). Duplicates are
+  // ignored. The lock is lost as soon as any of its keys is lost. Throws like the constructor.
   //
   //   holdfast::Lock accounts = holdfast::Lock::all_of(client, {"account/ada", "account/bob"});
   static Lock all_of(Client& client, std::vector<std::string> keys, LockOptions options = {});
@@ -62,7 +64,8 @@ class Lock {
   // needs a matching unlock(). Nested calls do not contact Redis. If the lease has expired, a
   // nested lock() throws too_late and a nested try_lock*() returns false.
   static Lock recursive(Client& client, std::string key, LockOptions options = {});
-  // Releases the lock if it is still held, even if another thread acquired it.
+  // Releases the lock if it is still held, even if another thread acquired it. A LockGuard keeps
+  // its lock.
   ~Lock();
   Lock(const Lock&) = delete;
   Lock& operator=(const Lock&) = delete;
@@ -74,9 +77,12 @@ class Lock {
   //   timeout defaults to 10 s.
   // Both timeouts include time spent queued behind other threads that share this Lock.
   void lock();
+  // Like lock(), but returns false once a stop is requested, within 20 ms plus the attempt in
+  // progress. If that attempt succeeds, it returns true and the caller holds the lock.
+  [[nodiscard]] bool lock(const std::stop_token& stop);
   // Makes one attempt and returns whether it succeeded. On failure, see last_outcome(). Blocks for
-  // at most LockOptions::request_timeout (per key, for all_of() with Redlock). If this client has
-  // just released the lock to waiters, it first yields to them for up to half that timeout.
+  // at most LockOptions::request_timeout (per key, if they are taken one by one). If this client
+  // has just released the lock to waiters, it first yields to them for up to half that timeout.
   bool try_lock();
   // Retry until the lock is acquired or the time is up, with a final attempt at the deadline. They
   // can overrun the deadline by one request timeout. A deadline in the past means one attempt.
@@ -90,8 +96,9 @@ class Lock {
   }
 
   // Releases the lock. Returns when a majority of the nodes have deleted the key, or after one
-  // request timeout. Any remaining keys expire. Does nothing if the caller is not the owner.
-  void unlock() noexcept;
+  // request timeout. Any remaining keys expire. Does nothing if the Lock is unlocked. Throws
+  // LockError (operation_not_permitted) if another thread or a LockGuard holds it.
+  void unlock();
   // Like unlock(), but reports whether the lease was still valid. Throws LockError
   // (operation_not_permitted) if the caller is not the owner. After a result of `unknown`, a
   // repeated call sends nothing and returns `unknown` again. A nested release of a recursive() lock
@@ -114,6 +121,9 @@ class Lock {
   // Returns the token for one key of an all_of() lock, or 0 if `key` is not among them. The
   // overload above returns the token for key().
   std::int64_t fencing_token(std::string_view key) const noexcept;
+  // Returns the Holder::id that Client::holder() reports for key() during the current lease, or ""
+  // if the Lock is unlocked.
+  std::string holder_id() const;
   // Returns a token that is stopped when the current lease is lost. unlock() does not stop it. If
   // the Lock is unlocked, the token is never stopped.
   std::stop_token lost() const;
@@ -139,6 +149,7 @@ class Lock {
   const LockOptions& options() const noexcept;
 
  private:
+  friend class LockGuard;
   Lock(Client& client, std::vector<std::string> keys, const LockOptions& options, bool recursive);
   template <class Rep, class Period>
   static Duration clamped(const std::chrono::duration<Rep, Period>& duration) {
@@ -161,6 +172,44 @@ class Lock {
   static constexpr std::chrono::days kLongest{365};
   bool try_for(Duration wait);
 
+  std::shared_ptr<detail::LockState> state_;
+};
+
+// LockGuard holds a Lock in place of a thread. It can be moved to any thread and released there,
+// and it may outlive its Lock and its Client. Use one guard on one thread at a time.
+//
+//   holdfast::LockGuard guard(lock);
+//   std::jthread worker([guard = std::move(guard)] { work(guard.fencing_token()); });
+//
+// The Lock's queries and on_lost() describe the guard's lease. A thread that locks the same key
+// waits for the guard, even if it created that guard. The constructors throw LockError (invalid)
+// for a Lock::recursive().
+class LockGuard {
+ public:
+  LockGuard() noexcept = default;
+  // Calls lock.lock(stop). The guard is empty if that returns false.
+  explicit LockGuard(Lock& lock, const std::stop_token& stop = {});
+  // Takes the lock over from the calling thread, for example after try_lock(). Throws LockError
+  // (operation_not_permitted) if that thread is not the owner.
+  LockGuard(Lock& lock, std::adopt_lock_t);
+  LockGuard(LockGuard&& other) noexcept = default;
+  // Assignment and destruction release the lock that this guard has, if any.
+  LockGuard& operator=(LockGuard&& other) noexcept;
+  ~LockGuard();
+
+  // Returns false if the guard is empty. A guard whose lease was lost is not empty; see held().
+  explicit operator bool() const noexcept { return state_ != nullptr; }
+  // Releases the lock like Lock::release() and empties the guard. Throws LockError
+  // (operation_not_permitted) if it is already empty.
+  ReleaseOutcome release();
+
+  // Like the methods of Lock. An empty guard returns false, 0 or a token that is never stopped.
+  bool extend();
+  bool held() const noexcept;
+  std::int64_t fencing_token() const noexcept;
+  std::stop_token lost() const;
+
+ private:
   std::shared_ptr<detail::LockState> state_;
 };
 

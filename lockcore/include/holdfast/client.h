@@ -9,11 +9,14 @@
 // use coroutines or have an event loop should use LockClient and EventLoop instead.
 #pragma once
 
+#include <chrono>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
 #include <holdfast/client_options.h>
+#include <holdfast/holder.h>
 #include <holdfast/lock_error.h>
 
 namespace holdfast {
@@ -37,10 +40,18 @@ class Client {
   //
   // A child process cannot use a Client or Lock inherited through fork(): calls fail with
   // LockErrc::forked and held() is false. The child may destroy them without affecting the parent,
-  // but their memory is not freed.
+  // but their memory is not freed and their descriptors stay open until exec(). The child may close
+  // or reuse those descriptors, and may create a Client of its own. If a host name is being
+  // resolved, fork() waits for that, for at most one second.
   ~Client();
   Client(const Client&) = delete;
   Client& operator=(const Client&) = delete;
+
+  // Returns who holds `key` and for how long, or nothing if it is free. See <holdfast/holder.h>.
+  // Waits up to `timeout` for each node's reply. Thread-safe. Throws LockError: `invalid` for a bad
+  // key or a timeout that is not positive, and `unreachable` if too few nodes gave an answer.
+  std::optional<Holder> holder(const std::string& key,
+                               Duration timeout = std::chrono::milliseconds(250));
 
   // Returns warnings about valid but risky configurations, such as an even number of nodes.
   // Warnings about a server, such as an eviction policy that can remove lock keys, appear once it

@@ -42,9 +42,10 @@ struct ClientOptions {
   // If set, all TCP nodes use TLS, even without "rediss://". A node whose handshake fails counts as
   // down, and Lock::last_text() gives the reason.
   std::optional<TlsOptions> tls = {};
-  // Set to false behind a proxy that disconnects on INFO or ROLE, such as twemproxy. The client
-  // then cannot detect restarts, replicas, duplicate servers or an unsafe eviction policy. Redlock
-  // therefore also needs LockOptions::durable_nodes.
+  // Set to false behind a proxy that disconnects on INFO or ROLE, such as twemproxy, and behind
+  // any proxy that spreads keys over several servers. The client then acquires several keys one by
+  // one. It cannot detect restarts, replicas, duplicate servers or an unsafe eviction policy.
+  // Redlock therefore also needs LockOptions::durable_nodes.
   bool probe_servers = true;
   // Optional receiver of all lock events, such as Metrics. It is called from various threads, but
   // never concurrently. It must outlive the Client, and must not block, throw, or call the Client

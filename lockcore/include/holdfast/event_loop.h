@@ -1,4 +1,4 @@
-// EventLoop is the production implementation of Env, built on libuv and hiredis. It runs the
+// EventLoop is the production implementation of Env, built on epoll and hiredis. It runs the
 // coroutine API (LockClient in <holdfast/lock.h>).
 //
 //   holdfast::EventLoop loop;
@@ -12,8 +12,9 @@
 // that does outlive the loop is lost: held() is false, release() does nothing, and the key expires.
 //
 // After fork(), the connections and leases belong to the parent. In the child, run() returns
-// immediately and the loop can be destroyed safely. However, if another thread was running the loop
-// during the fork, the child must not touch the loop at all.
+// immediately and the loop can be destroyed safely. The library neither uses nor closes an
+// inherited descriptor, so the child may close or reuse them all. If another thread was running the
+// loop during the fork, the child must not touch the loop at all.
 #pragma once
 
 #include <functional>
@@ -77,7 +78,7 @@ class EventLoop final : public Env {
 
   // Returns a descriptor that is readable when run_due() has work. To embed this loop in another
   // (epoll, Asio, GLib), watch the descriptor there instead of calling run(). The EventLoop owns
-  // the descriptor, and it never changes.
+  // the descriptor, and it never changes. Returns -1 in a forked child.
   int descriptor() const noexcept;
   // Handles ready replies, timers and posted actions without blocking. Call it whenever
   // descriptor() is readable, and after calling spawn() from outside the loop.

@@ -1,6 +1,8 @@
 // The events that the lock library emits. Metrics and the checker's history are built from them.
 #pragma once
 
+#include <array>
+#include <cstddef>
 #include <cstdint>
 #include <string_view>
 
@@ -27,6 +29,21 @@ enum class ReleaseOutcome : std::uint8_t {
 };
 
 enum class LossReason : std::uint8_t { expired, stolen, quorum_lost, max_hold, released };
+
+// Return the enumerator's name, such as "too_late". The text has static storage.
+constexpr std::string_view to_string(AcquireOutcome outcome) {
+  constexpr std::array kNames = {"acquired",    "taken",   "too_late",  "no_replica_ack",
+                                 "unreachable", "refused", "cancelled", "invalid"};
+  return kNames.at(static_cast<std::size_t>(outcome));
+}
+constexpr std::string_view to_string(ReleaseOutcome outcome) {
+  constexpr std::array kNames = {"released", "already_expired", "not_owner", "unknown"};
+  return kNames.at(static_cast<std::size_t>(outcome));
+}
+constexpr std::string_view to_string(LossReason reason) {
+  constexpr std::array kNames = {"expired", "stolen", "quorum_lost", "max_hold", "released"};
+  return kNames.at(static_cast<std::size_t>(reason));
+}
 
 struct LockEvent {
   // The comments list the optional fields that each kind sets.

@@ -1,7 +1,5 @@
-# The production I/O layer: hiredis on a libuv loop, and the blocking API.
+# The production I/O layer: hiredis on an epoll loop, and the blocking API.
 find_package(Hiredis REQUIRED)
-find_package(PkgConfig REQUIRED)
-pkg_check_modules(LIBUV REQUIRED IMPORTED_TARGET libuv)
 file(GLOB hiredis_sources CONFIGURE_DEPENDS *.cc)
 
 set(HOLDFAST_TLS AUTO CACHE STRING "TLS to Redis: AUTO (if hiredis_ssl and OpenSSL are found), ON, OFF")
@@ -17,8 +15,7 @@ else()
 endif()
 holdfast_library(holdfast_hiredis ${hiredis_sources})
 find_package(Threads REQUIRED)
-target_link_libraries(holdfast_hiredis PUBLIC holdfast_lockcore
-  PRIVATE Hiredis::Hiredis PkgConfig::LIBUV Threads::Threads)
+target_link_libraries(holdfast_hiredis PUBLIC holdfast_lockcore PRIVATE Hiredis::Hiredis Threads::Threads)
 add_library(holdfast::hiredis ALIAS holdfast_hiredis)
 if(has_tls)
   target_link_libraries(holdfast_hiredis PRIVATE Hiredis::Ssl)

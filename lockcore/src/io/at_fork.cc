@@ -2,6 +2,7 @@
 
 #include <pthread.h>
 
+#include <thread>
 #include <utility>
 #include <vector>
 
@@ -13,13 +14,22 @@ struct AtFork::Registry {
   std::mutex mutex;
   unsigned generation = 0;
   std::vector<AtFork*> instances;  // Oldest first.
+  bool (*is_busy)() = [] { return false; };
+  static const int kRegistered;
 
   static Registry& get() {
     static auto* const all = new Registry;  // Never freed, because atexit handlers may fork.
     return *all;
   }
   static void prepare() {
+    const auto give_up = std::chrono::steady_clock::now() + kMaxDelay;
     get().mutex.lock();
+    // This polls because a child cannot use a condition variable that had waiters.
+    while (get().is_busy() && std::chrono::steady_clock::now() < give_up) {
+      get().mutex.unlock();
+      std::this_thread::sleep_for(std::chrono::microseconds(100));
+      get().mutex.lock();
+    }
     for (auto one = get().instances.rbegin(); one != get().instances.rend(); ++one)
       (*one)->mutex_.lock();
   }
@@ -34,17 +44,19 @@ struct AtFork::Registry {
   }
 };
 
+// Registers the handlers when the library is loaded. On first use, that could overlap with a fork()
+// by another thread, and the child would wait forever for the initialization to finish.
+const int AtFork::Registry::kRegistered = pthread_atfork(prepare, parent, child);
+
 AtFork::AtFork(std::mutex& mutex, std::function<void()> in_child)
     : mutex_(mutex), in_child_(std::move(in_child)) {
-  static const int registered =
-      pthread_atfork(Registry::prepare, Registry::parent, Registry::child);
-  static_cast<void>(registered);
   const std::lock_guard lock(Registry::get().mutex);
   Registry::get().instances.push_back(this);
 }
 
 std::mutex& AtFork::global_mutex() { return Registry::get().mutex; }
 unsigned AtFork::generation() { return Registry::get().generation; }
+void AtFork::delay_while(bool (*is_busy)()) { Registry::get().is_busy = is_busy; }
 
 AtFork::~AtFork() {
   const std::lock_guard lock(Registry::get().mutex);

@@ -1,6 +1,7 @@
 // AtFork provides pthread_atfork() handlers that are tied to an object's lifetime.
 #pragma once
 
+#include <chrono>
 #include <functional>
 #include <mutex>
 
@@ -19,6 +20,11 @@ class AtFork {
   static std::mutex& global_mutex();
   // Returns a number that changes in the child at each fork(). Requires global_mutex().
   static unsigned generation();
+  // Makes every later fork() wait while `is_busy` returns true, for at most kMaxDelay. Requires
+  // global_mutex(), which is also held during each call of `is_busy`, but not between the calls.
+  static void delay_while(bool (*is_busy)());
+  // Far longer than a name lookup computes, even on a loaded host.
+  static constexpr std::chrono::seconds kMaxDelay{1};
 
  private:
   struct Registry;

@@ -2,6 +2,7 @@
 #include <mutex>
 #include <optional>
 #include <string_view>
+#include <utility>
 
 #include <holdfast/blocking_lock.h>
 
@@ -13,7 +14,9 @@ namespace holdfast {
 
 using detail::AcquireDeadline;
 using detail::boottime_now;
+using detail::describe_error;
 using detail::kForever;
+using detail::kGuardOwner;
 using detail::LockState;
 using detail::QueuedThread;
 using detail::this_thread;
@@ -72,6 +75,10 @@ Outcome closed_outcome() {
   return failed(AcquireOutcome::cancelled, LockErrc::closed, "the client was destroyed");
 }
 
+Outcome stopped_outcome() {
+  return failed(AcquireOutcome::cancelled, LockErrc::cancelled, "a stop was requested");
+}
+
 bool owned_by_caller(const LockState& state) { return state.owner == this_thread(); }
 // Returns true if a thread owns this Lock or is queued for it.
 bool is_busy(const LockState& state) { return state.owner != 0 || !state.waiters.empty(); }
@@ -80,7 +87,9 @@ bool is_busy(const LockState& state) { return state.owner != 0 || !state.waiters
 // acquiring, its last failure (such as `unreachable`) is more accurate than `taken`.
 Outcome queue_timeout_outcome(const LockState& state) {
   if (state.acquired) {
-    return failed(AcquireOutcome::taken, LockErrc::taken, "another thread holds this Lock");
+    return failed(AcquireOutcome::taken, LockErrc::taken,
+                  state.owner == kGuardOwner ? "a LockGuard holds this Lock"
+                                             : "another thread holds this Lock");
   }
   Outcome outcome =
       failed(AcquireOutcome::taken, LockErrc::taken, "another thread is acquiring this Lock");
@@ -103,7 +112,8 @@ bool holds_any(LockState& state, std::unique_lock<std::mutex>& lock) {
 // Waits until this thread is the local owner of the Lock. Returns nothing if the caller must now
 // acquire the keys in Redis, and otherwise the final outcome. `lock` must hold state.mutex.
 std::optional<Outcome> enter(LockState& state, std::unique_lock<std::mutex>& lock,
-                             const AcquireDeadline& deadline) {
+                             const AcquireDeadline& deadline, const std::stop_token& stop) {
+  if (stop.stop_requested()) return stopped_outcome();
   if (owned_by_caller(state) && state.recursive) {
     if (state.left(boottime_now()) == Duration::zero()) {
       return failed(AcquireOutcome::too_late, LockErrc::too_late,
@@ -119,7 +129,9 @@ std::optional<Outcome> enter(LockState& state, std::unique_lock<std::mutex>& loc
     if (deadline.wait_left() > Duration::zero() && holds_any(state, lock)) {
       return self_deadlock("this thread already holds it through another Lock");
     }
-    if (!queued.await(lock, deadline)) return queue_timeout_outcome(state);
+    if (!queued.await(lock, deadline, stop)) {
+      return stop.stop_requested() ? stopped_outcome() : queue_timeout_outcome(state);
+    }
   } else {
     state.last_failure.reset();
   }
@@ -148,12 +160,13 @@ void leave(LockState& state) {
 
 // Acquires the keys in Redis. The calling thread must be the local owner.
 Outcome acquire(const std::shared_ptr<LockState>& state, const LockOptions& options,
-                AcquireDeadline& deadline) {
+                const std::stop_token& stop, AcquireDeadline& deadline) {
   AcquireResult result;
-  if (!state->core->acquire(state, options, deadline, result)) {
+  if (!state->core->acquire(state, options, stop, deadline, result)) {
     if (state->core->forked()) return forked_outcome();
     return closed_outcome();
   }
+  if (result.outcome == AcquireOutcome::cancelled) return stopped_outcome();
   Outcome outcome{result.outcome, std::move(result.text)};
   if (!outcome.acquired()) outcome.code = code_of(result.outcome);
   if (state->self_deadlock) {
@@ -163,17 +176,23 @@ Outcome acquire(const std::shared_ptr<LockState>& state, const LockOptions& opti
 }
 
 // Takes local ownership, then acquires the keys in Redis. Both steps share `options.wait`.
-Outcome enter_and_acquire(const std::shared_ptr<LockState>& state, LockOptions options) {
+Outcome enter_and_acquire(const std::shared_ptr<LockState>& state, LockOptions options,
+                          const std::stop_token& stop) {
   if (state->core->forked()) return forked_outcome();
+  // The callback takes the mutex, so it must be registered and removed without it.
+  const std::stop_callback wake_queue(stop, [&state] {
+    const std::lock_guard lock(state->mutex);
+    for (auto* waiter : state->waiters) waiter->notify_one();
+  });
   AcquireDeadline deadline(*state, options);
   std::unique_lock lock(state->mutex);
-  std::optional<Outcome> outcome = enter(*state, lock, deadline);
+  std::optional<Outcome> outcome = enter(*state, lock, deadline, stop);
   if (!outcome) {
     lock.unlock();
     options.wait = deadline.wait_left();
     // `deadline` enforces this timeout across all queued threads.
     options.unavailable_timeout.reset();
-    outcome = acquire(state, options, deadline);
+    outcome = acquire(state, options, stop, deadline);
     if (!outcome->acquired()) leave(*state);
     lock.lock();
     if (outcome->acquired()) {
@@ -186,24 +205,12 @@ Outcome enter_and_acquire(const std::shared_ptr<LockState>& state, LockOptions o
   return *std::move(outcome);
 }
 
-// Formats "lock 'KEY': TEXT". Truncates long keys and replaces control characters, because what()
-// would end at a NUL byte.
-std::string describe_error(const std::vector<std::string>& keys, std::string_view text) {
-  constexpr std::size_t kReadable = 80;
-  std::string key;
-  for (const std::string& one : keys) key.append(key.empty() ? "" : ", ").append(one);
-  std::string line = "lock '";
-  for (const char byte : std::string_view(key).substr(0, kReadable)) {
-    const auto code = static_cast<unsigned char>(byte);
-    line += code < ' ' || code == 0x7f ? '?' : byte;
-  }
-  if (key.size() > kReadable) line += "...";
-  return line.append("': ").append(text);
-}
-
 [[noreturn]] void throw_not_owner(const LockState& state) {
-  throw LockError(std::make_error_code(std::errc::operation_not_permitted),
-                  describe_error(state.keys, "this thread does not hold it"));
+  throw LockError(
+      std::make_error_code(std::errc::operation_not_permitted),
+      describe_error(
+          state.keys,
+          "this thread does not hold it; use a LockGuard to pass a lock between threads"));
 }
 
 bool is_owner(LockState& state) {
@@ -219,7 +226,7 @@ bool unlock_nested(LockState& state) {
   return true;
 }
 
-// Releases the keys in Redis, then local ownership. Called by the owner or by ~Lock.
+// Releases the keys in Redis, then local ownership. Called by the owner, its guard or ~Lock.
 ReleaseOutcome release_leases(const std::shared_ptr<LockState>& state) {
   state->valid_until = LockState::kReleased;
   ReleaseOutcome outcome = ReleaseOutcome::unknown;
@@ -241,6 +248,46 @@ void clear_loss_callback(LockState& state) {
     callback.swap(state.on_lost);
   }
   state.core->notifier().cancel_callbacks(&state);
+}
+
+// The following functions implement the methods that Lock and LockGuard have in common.
+
+Duration validity_of(LockState& state) noexcept {
+  return state.core->forked() ? Duration::zero() : state.left(boottime_now());
+}
+
+bool extend_leases(const std::shared_ptr<LockState>& state) {
+  bool extended = false;
+  return state->core->extend(state, extended) && extended;
+}
+
+std::stop_token loss_token(LockState& state) {
+  if (state.core->forked()) return {};
+  const std::lock_guard lock(state.mutex);
+  if (state.owner == 0) return {};
+  if (!state.lost.stop_possible()) {
+    state.lost = std::stop_source();
+    // The new source has no stop callbacks yet, so it is safe to stop it on this thread.
+    if (state.loss) state.lost.request_stop();
+  }
+  return state.lost.get_token();
+}
+
+// Makes a guard the owner in place of the calling thread.
+std::shared_ptr<LockState> pass_to_guard(std::shared_ptr<LockState> state) {
+  if (!is_owner(*state)) throw_not_owner(*state);
+  const std::lock_guard lock(state->mutex);
+  state->owner = kGuardOwner;
+  return state;
+}
+
+void reject_recursive(const LockState& state) {
+  if (!state.recursive) return;
+  throw LockError(
+      LockErrc::invalid,
+      describe_error(
+          state.keys,
+          "a recursive Lock belongs to one thread; use std::scoped_lock instead of LockGuard"));
 }
 
 }  // namespace
@@ -276,20 +323,23 @@ Lock::~Lock() {
   bool owned = false;
   {
     const std::lock_guard lock(state_->mutex);
-    owned = state_->owner != 0;
+    owned = state_->owner != 0 && state_->owner != kGuardOwner;
   }
   if (owned) release_leases(state_);
   clear_loss_callback(*state_);
 }
 
-void Lock::lock() {
+void Lock::lock() { static_cast<void>(lock(std::stop_token())); }
+
+bool Lock::lock(const std::stop_token& stop) {
   LockOptions options = state_->options;
   if (options.wait == Duration::zero()) {
     options.wait = kForever;
     if (!options.unavailable_timeout) options.unavailable_timeout = kDefaultUnavailableTimeout;
   }
-  const Outcome outcome = enter_and_acquire(state_, options);
-  if (outcome.acquired()) return;
+  const Outcome outcome = enter_and_acquire(state_, options, stop);
+  if (outcome.acquired()) return true;
+  if (stop.stop_requested()) return false;
   throw LockError(outcome.code, describe_error(state_->keys, outcome.text));
 }
 
@@ -298,11 +348,17 @@ bool Lock::try_lock() { return try_for(Duration::zero()); }
 bool Lock::try_for(Duration wait) {
   LockOptions options = state_->options;
   options.wait = wait;
-  return enter_and_acquire(state_, options).acquired();
+  return enter_and_acquire(state_, options, std::stop_token()).acquired();
 }
 
-void Lock::unlock() noexcept {
-  if (is_owner(*state_) && !unlock_nested(*state_)) release_leases(state_);
+void Lock::unlock() {
+  if (state_->core->forked()) return;
+  {
+    const std::lock_guard lock(state_->mutex);
+    if (!state_->acquired) return;
+    if (!owned_by_caller(*state_)) throw_not_owner(*state_);
+  }
+  if (!unlock_nested(*state_)) release_leases(state_);
 }
 
 ReleaseOutcome Lock::release() {
@@ -318,16 +374,12 @@ ReleaseOutcome Lock::release() {
 
 bool Lock::extend() {
   if (!is_owner(*state_)) throw_not_owner(*state_);
-  bool extended = false;
-  return state_->core->extend(state_, extended) && extended;
+  return extend_leases(state_);
 }
 
 bool Lock::held() const noexcept { return valid_for() > Duration::zero(); }
 
-Duration Lock::valid_for() const noexcept {
-  if (state_->core->forked()) return Duration::zero();
-  return state_->left(boottime_now());
-}
+Duration Lock::valid_for() const noexcept { return validity_of(*state_); }
 
 std::int64_t Lock::fencing_token() const noexcept { return state_->fencing_tokens[0]; }
 
@@ -337,17 +389,13 @@ std::int64_t Lock::fencing_token(std::string_view key) const noexcept {
   return state_->fencing_tokens[static_cast<std::size_t>(found - state_->keys.begin())];
 }
 
-std::stop_token Lock::lost() const {
+std::string Lock::holder_id() const {
   if (state_->core->forked()) return {};
   const std::lock_guard lock(state_->mutex);
-  if (state_->owner == 0) return {};
-  if (!state_->lost.stop_possible()) {
-    state_->lost = std::stop_source();
-    // The new source has no stop callbacks yet, so it is safe to stop it on this thread.
-    if (state_->loss) state_->lost.request_stop();
-  }
-  return state_->lost.get_token();
+  return state_->acquired ? state_->holder_id : std::string();
 }
+
+std::stop_token Lock::lost() const { return loss_token(*state_); }
 
 void Lock::on_lost(std::function<void(LossReason)> callback) {
   if (state_->core->forked()) return;
@@ -375,5 +423,43 @@ std::string Lock::last_text() const {
 
 const std::string& Lock::key() const noexcept { return state_->keys[0]; }
 const LockOptions& Lock::options() const noexcept { return state_->options; }
+
+LockGuard::LockGuard(Lock& lock, const std::stop_token& stop) {
+  reject_recursive(*lock.state_);
+  if (lock.lock(stop)) state_ = pass_to_guard(lock.state_);
+}
+
+LockGuard::LockGuard(Lock& lock, std::adopt_lock_t) {
+  reject_recursive(*lock.state_);
+  state_ = pass_to_guard(lock.state_);
+}
+
+LockGuard& LockGuard::operator=(LockGuard&& other) noexcept {
+  LockGuard previous(std::move(other));
+  state_.swap(previous.state_);
+  return *this;
+}
+
+LockGuard::~LockGuard() {
+  if (state_) release();
+}
+
+ReleaseOutcome LockGuard::release() {
+  if (!state_) {
+    throw LockError(std::make_error_code(std::errc::operation_not_permitted),
+                    "the LockGuard is empty");
+  }
+  std::shared_ptr<LockState> state = std::exchange(state_, nullptr);
+  if (!state->core->forked()) return release_leases(state);
+  detail::leak_after_fork(std::move(state));
+  return ReleaseOutcome::unknown;
+}
+
+bool LockGuard::extend() { return state_ && extend_leases(state_); }
+bool LockGuard::held() const noexcept { return state_ && validity_of(*state_) > Duration::zero(); }
+std::int64_t LockGuard::fencing_token() const noexcept {
+  return state_ ? state_->fencing_tokens[0].load() : 0;
+}
+std::stop_token LockGuard::lost() const { return state_ ? loss_token(*state_) : std::stop_token(); }
 
 }  // namespace holdfast

@@ -10,9 +10,27 @@ Client::Client(ClientOptions options)
     : core_(std::make_shared<detail::ClientCore>(std::move(options))) {}
 
 Client::~Client() {
-  core_->close();
-  // Another thread may have been modifying the core at the fork, so destroying it is unsafe.
-  if (core_->forked()) detail::leak_after_fork(std::move(core_));
+  if (core_->forked()) {
+    detail::leak_after_fork(std::move(core_));
+  } else {
+    core_->close();
+  }
+}
+
+std::optional<Holder> Client::holder(const std::string& key, Duration timeout) {
+  std::string reason = validate_options(key, LockOptions(), core_->node_count());
+  if (timeout <= Duration::zero())
+    reason = "the timeout must be positive, not " + std::to_string(timeout.count()) + " ns";
+  if (!reason.empty()) throw LockError(LockErrc::invalid, detail::describe_error({key}, reason));
+
+  const auto core = core_;  // Another thread may destroy the Client during the call.
+  HolderResult result;
+  if (!core->find_holder(key, timeout, result)) {
+    const LockErrc code = core->forked() ? LockErrc::forked : LockErrc::closed;
+    throw LockError(code, detail::describe_error({key}, "cannot ask for its holder"));
+  }
+  if (result.error.empty()) return std::move(result.holder);
+  throw LockError(LockErrc::unreachable, detail::describe_error({key}, result.error));
 }
 
 std::vector<std::string> Client::warnings() const { return core_->warnings(); }

@@ -34,6 +34,19 @@ std::uint64_t this_thread() noexcept {
   return number;
 }
 
+std::string describe_error(const std::vector<std::string>& keys, std::string_view text) {
+  constexpr std::size_t kReadable = 80;
+  std::string key;
+  for (const std::string& one : keys) key.append(key.empty() ? "" : ", ").append(one);
+  std::string line = "lock '";
+  for (const char byte : std::string_view(key).substr(0, kReadable)) {
+    const auto code = static_cast<unsigned char>(byte);
+    line += code < ' ' || code == 0x7f ? '?' : byte;
+  }
+  if (key.size() > kReadable) line += "...";
+  return line.append("': ").append(text);
+}
+
 Duration LockState::left(Instant now) noexcept {
   Duration::rep until = valid_until.load(std::memory_order_acquire);
   while (until > kReleased) {
@@ -82,8 +95,19 @@ ClientCore::ClientCore(ClientOptions options) : observer_(options.observer) {
 
 // The coroutines may take references, because the calling thread blocks until they finish.
 bool ClientCore::acquire(const std::shared_ptr<LockState>& state, const LockOptions& options,
-                         AttemptListener& listener, AcquireResult& result) {
-  return shared_loop_->run([&] { return acquire_leases(*this, state, options, listener, result); });
+                         const std::stop_token& stop, AttemptListener& listener,
+                         AcquireResult& result) {
+  return shared_loop_->run(
+      [&] { return acquire_leases(*this, state, options, stop, listener, result); });
+}
+
+bool ClientCore::find_holder(const std::string& key, Duration timeout, HolderResult& result) {
+  return shared_loop_->run(
+      [&] { return store_holder(holdfast::find_holder(*locks_, key, timeout), result); });
+}
+
+Task<void> ClientCore::store_holder(Task<HolderResult> query, HolderResult& result) {
+  result = co_await query;
 }
 
 bool ClientCore::release(const std::shared_ptr<LockState>& state, ReleaseOutcome& outcome) {
@@ -106,8 +130,8 @@ Task<void> ClientCore::check_held(ClientCore& core, const std::vector<std::strin
 }
 
 Task<void> ClientCore::acquire_leases(ClientCore& core, std::shared_ptr<LockState> state,
-                                      LockOptions options, AttemptListener& listener,
-                                      AcquireResult& result) {
+                                      LockOptions options, std::stop_token stop,
+                                      AttemptListener& listener, AcquireResult& result) {
   state->self_deadlock = core.is_held_by(owner_of(*state), state->keys);
   if (state->self_deadlock) {
     result.outcome = AcquireOutcome::taken;
@@ -115,13 +139,12 @@ Task<void> ClientCore::acquire_leases(ClientCore& core, std::shared_ptr<LockStat
     co_return;
   }
   if (state->keys.size() == 1) {
-    result =
-        co_await core.locks_->acquire(state->keys.front(), options, std::stop_token(), &listener);
+    result = co_await core.locks_->acquire(state->keys.front(), options, stop, &listener);
     if (result.lease) core.register_leases(state, {std::exchange(result.lease, nullptr)});
     co_return;
   }
   const AcquireAllResult all =
-      co_await acquire_all(*core.locks_, state->keys, options, std::stop_token(), &listener);
+      co_await acquire_all(*core.locks_, state->keys, options, stop, &listener);
   result.outcome = all.outcome;
   result.text = all.text;
   if (all.leases) core.register_leases(state, all.leases->members());
@@ -130,6 +153,10 @@ Task<void> ClientCore::acquire_leases(ClientCore& core, std::shared_ptr<LockStat
 void ClientCore::register_leases(const std::shared_ptr<LockState>& state,
                                  std::vector<std::shared_ptr<Lease>> leases) {
   state->leases = std::move(leases);
+  {
+    const std::lock_guard lock(state->mutex);
+    state->holder_id = holder_id(state->leases[0]->token());
+  }
   state->valid_until = earliest_expiry(state->leases).time_since_epoch().count();
   for (std::size_t i = 0; i < state->leases.size(); ++i) {
     state->fencing_tokens[i] = state->leases[i]->fencing_token();
@@ -241,7 +268,6 @@ bool ClientCore::mark_lost(LockState& state, LossReason reason) {
 
 void ClientCore::close() {
   shared_loop_->close();
-  if (shared_loop_->forked()) return shared_loop_->end();
   for (auto& [key, state] : std::exchange(held_, {})) {
     state->leases.clear();
     mark_lost(*state, LossReason::released);

@@ -16,6 +16,7 @@
 #include <vector>
 
 #include <holdfast/client_options.h>
+#include <holdfast/holder.h>
 #include <holdfast/lock.h>
 
 #include "lockcore/src/io/notifier.h"
@@ -27,6 +28,13 @@ class ClientCore;
 
 // Returns a nonzero ID for the calling thread. Unlike std::thread::id, it is never reused.
 std::uint64_t this_thread() noexcept;
+
+// The owner of a Lock that a LockGuard holds. No thread has this ID.
+inline constexpr std::uint64_t kGuardOwner = ~std::uint64_t{0};
+
+// Formats "lock 'KEY': TEXT". Truncates long keys and replaces control characters, because what()
+// would end at a NUL byte.
+std::string describe_error(const std::vector<std::string>& keys, std::string_view text);
 
 // The last failed attempt on a Lock. It is kept for as long as threads are queued.
 struct FailedAttempt {
@@ -69,8 +77,9 @@ struct LockState {
 
   std::mutex mutex;                                   // Guards the fields below.
   std::deque<std::condition_variable*> waiters = {};  // Queued threads, in FIFO order.
-  std::uint64_t owner = 0;                            // this_thread() of the local owner, or 0.
+  std::uint64_t owner = 0;                            // this_thread(), kGuardOwner or 0.
   bool acquired = false;                              // False while the owner is still acquiring.
+  std::string holder_id = {};                         // Of the first key. Valid while `acquired`.
   std::optional<FailedAttempt> last_failure = {};
   // The thread whose last release returned `unknown`, or 0. Cleared when that thread locks again.
   std::uint64_t unknown_release_thread = 0;
@@ -87,7 +96,8 @@ class ClientCore final : public Observer {
 
   // These block until the operation has run on the loop. They return false if the client is closed.
   bool acquire(const std::shared_ptr<LockState>& state, const LockOptions& options,
-               AttemptListener& listener, AcquireResult& result);
+               const std::stop_token& stop, AttemptListener& listener, AcquireResult& result);
+  bool find_holder(const std::string& key, Duration timeout, HolderResult& result);
   bool release(const std::shared_ptr<LockState>& state, ReleaseOutcome& outcome);
   bool extend(const std::shared_ptr<LockState>& state, bool& extended);
   // Returns true if `thread` holds any of `keys`.
@@ -107,8 +117,9 @@ class ClientCore final : public Observer {
 
  private:
   static Task<void> acquire_leases(ClientCore& core, std::shared_ptr<LockState> state,
-                                   LockOptions options, AttemptListener& listener,
-                                   AcquireResult& result);
+                                   LockOptions options, std::stop_token stop,
+                                   AttemptListener& listener, AcquireResult& result);
+  static Task<void> store_holder(Task<HolderResult> query, HolderResult& result);
   void register_leases(const std::shared_ptr<LockState>& state,
                        std::vector<std::shared_ptr<Lease>> leases);
   static Task<void> release_leases(ClientCore& core, std::shared_ptr<LockState> state,

@@ -4,6 +4,7 @@
 #include <netdb.h>
 #include <sys/socket.h>
 
+#include <algorithm>
 #include <array>
 #include <mutex>
 #include <system_error>
@@ -48,21 +49,35 @@ struct DnsLookup::Request {
   Done done;  // Used only on the loop. Empty once the lookup is cancelled.
 };
 
-DnsLookup::Requests& DnsLookup::pending() {
-  static auto* const requests = new Requests;  // Never freed: lookup threads may outlive main().
+DnsLookup::Lookups& DnsLookup::pending() {
+  static auto* const lookups = new Lookups;  // Never freed: lookup threads may outlive main().
   static unsigned generation = 0;
   // A forked child does not have the parent's lookup threads.
-  if (generation != AtFork::generation()) requests->clear();
+  if (generation != AtFork::generation()) lookups->clear();
   generation = AtFork::generation();
-  return *requests;
+  return *lookups;
+}
+
+bool DnsLookup::has_recent_lookup() {
+  const Instant since = boottime_now() - AtFork::kMaxDelay;
+  return std::ranges::any_of(pending(),
+                             [since](const auto& one) { return one.second.started > since; });
 }
 
 // Runs on the lookup thread.
 void DnsLookup::resolve(const std::string& host) {
   std::string address;
   std::string why;
-  if (const int error = look_up(host, address); error != 0) {
-    why = "'" + host + "': " + gai_strerror(error);
+  const auto ask_resolver = [&] {
+    const int error = look_up(host, address);
+    if (error != 0) why = "'" + host + "': " + gai_strerror(error);
+  };
+  try {
+    // A thread that has used the resolver takes its lock once more when it exits. The lookup must
+    // therefore stay pending until that thread has been joined.
+    ServiceThread("holdfast-names", ask_resolver).join();
+  } catch (const std::system_error& error) {
+    why = error.what();
   }
   const std::lock_guard lock(AtFork::global_mutex());
   complete(host, address, why);
@@ -72,7 +87,7 @@ void DnsLookup::resolve(const std::string& host) {
 void DnsLookup::complete(const std::string& host, const std::string& address,
                          const std::string& why) {
   const auto waiters = pending().extract(host);
-  for (const auto& request : waiters.mapped()) {
+  for (const auto& request : waiters.mapped().requests) {
     request->core.post([request, address, why] {
       const Done done = std::exchange(request->done, nullptr);
       if (done) done(address, why);
@@ -85,7 +100,8 @@ DnsLookup::DnsLookup(LoopCore& core, std::string host, Done done)
     : host_(std::move(host)), request_(std::make_shared<Request>(Request{core, std::move(done)})) {
   const std::lock_guard lock(AtFork::global_mutex());
   const auto [name, is_new] = pending().try_emplace(host_);
-  name->second.insert(request_);
+  name->second.requests.insert(request_);
+  AtFork::delay_while(has_recent_lookup);
   if (!is_new) return;
   try {
     ServiceThread("holdfast-names", [host = host_] { resolve(host); }).detach();
@@ -98,7 +114,7 @@ DnsLookup::~DnsLookup() {
   request_->done = nullptr;
   const std::lock_guard lock(AtFork::global_mutex());
   const auto name = pending().find(host_);
-  if (name != pending().end()) name->second.erase(request_);
+  if (name != pending().end()) name->second.requests.erase(request_);
 }
 
 }  // namespace holdfast::detail

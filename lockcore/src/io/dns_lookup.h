@@ -1,5 +1,9 @@
 // DnsLookup resolves a host name on a separate thread, because getaddrinfo() can block for seconds
-// and would stall the event loop. Concurrent lookups of the same name share one thread.
+// and would stall the event loop. Concurrent lookups of the same name share one result.
+//
+// The C library's resolver takes locks that fork() does not reset. A child that inherits one of
+// them locked can never resolve a name, so fork() waits for the lookups in progress. It ignores
+// those older than AtFork::kMaxDelay: they are waiting for a name server, without a lock.
 #pragma once
 
 #include <functional>
@@ -29,10 +33,15 @@ class DnsLookup {
 
  private:
   struct Request;
-  // The pending requests for each host name. Guarded by AtFork::global_mutex(), so that a fork
+  struct Lookup {
+    Instant started = boottime_now();
+    std::set<std::shared_ptr<Request>> requests;
+  };
+  // The lookup in progress for each host name. Guarded by AtFork::global_mutex(), so that a fork
   // cannot happen while a result is being posted to a loop.
-  using Requests = std::map<std::string, std::set<std::shared_ptr<Request>>>;
-  static Requests& pending();
+  using Lookups = std::map<std::string, Lookup>;
+  static Lookups& pending();
+  static bool has_recent_lookup();
   static void resolve(const std::string& host);
   static void complete(const std::string& host, const std::string& address, const std::string& why);
 

@@ -4,11 +4,11 @@
 
 #include <array>
 #include <cerrno>
+#include <charconv>
 #include <cstddef>
 #include <cstring>
 #include <system_error>
 #include <utility>
-#include <vector>
 
 #include "lockcore/src/io/reply_conversion.h"
 #include "lockcore/src/io/sigpipe_guard.h"
@@ -29,11 +29,21 @@ void drop_front(sds text, std::size_t bytes) {
   sdssetlen(text, left);
 }
 
+// Appends the line that starts a RESP array ('*') or bulk string ('$').
+void append_length(std::string& out, char type, std::size_t length) {
+  std::array<char, 24> line = {type};  // A length has at most 20 digits.
+  char* end = std::to_chars(&line[1], &line[21], length).ptr;
+  *end++ = '\r';
+  *end++ = '\n';
+  out.append(line.data(), static_cast<std::size_t>(end - line.data()));
+}
+
 std::string error_text(int error) { return std::generic_category().message(error); }
 
 }  // namespace
 
 void HiredisTransport::start(const Endpoint& endpoint, std::shared_ptr<TlsContext> tls) {
+  if (loop_.forked()) return;
   const std::string& host = endpoint.host;
   tls_name_ = endpoint.tls_name.empty() ? host : endpoint.tls_name;
   tls_ = std::move(tls);
@@ -52,14 +62,8 @@ void HiredisTransport::adopt(redisContext* context) {
   if (context == nullptr) return fail_later("out of memory");
   if (context->err != 0) return fail_later(context->errstr);
   set_socket_options(context->fd);
-  auto poll = std::make_unique<uv_poll_t>();
-  if (uv_poll_init(loop_.uv(), poll.get(), context->fd) < 0) {
-    return fail_later("cannot poll the socket");
-  }
-  poll->data = this;
-  poll_ = poll.release();
   add_pending_io(1);
-  watch();
+  watch(EPOLLOUT);
 }
 
 void HiredisTransport::fail_later(const std::string& why) {
@@ -77,11 +81,9 @@ void HiredisTransport::close() noexcept {
   if (context_ == nullptr) return;
   loop_.cancel_hook(*this);
   add_pending_io(-pending_io_);
-  if (poll_ != nullptr) {  // Stop polling first, because the descriptor can be reused immediately.
-    uv_close(reinterpret_cast<uv_handle_t*>(std::exchange(poll_, nullptr)),
-             [](uv_handle_t* handle) { delete reinterpret_cast<uv_poll_t*>(handle); });
-  }
+  loop_.watch(context_->fd, 0, *this);
   session_ = nullptr;
+  if (loop_.forked()) context_->fd = -1;  // Keeps redisFree() from closing it. See LoopCore.
   redisFree(std::exchange(context_, nullptr));
 }
 
@@ -97,50 +99,34 @@ void HiredisTransport::send(std::span<Command> commands) {
   loop_.schedule_hook(*this);
 }
 
+// Encodes the command here, because hiredis's formatter would take a fifth of the client's CPU
+// time.
 void HiredisTransport::append(const Command& command) {
-  constexpr std::size_t kInlineArguments = 16;
-  std::array<const char*, kInlineArguments> few_arguments;
-  std::array<std::size_t, kInlineArguments> few_lengths;
-  std::vector<const char*> many_arguments(command.size() > kInlineArguments ? command.size() : 0);
-  std::vector<std::size_t> many_lengths(many_arguments.size());
-  const char** const arguments =
-      many_arguments.empty() ? few_arguments.data() : many_arguments.data();
-  std::size_t* const lengths = many_lengths.empty() ? few_lengths.data() : many_lengths.data();
+  encoded_.clear();
+  append_length(encoded_, '*', command.size());
   for (std::size_t i = 0; i < command.size(); ++i) {
-    arguments[i] = command[i].data();
-    lengths[i] = command[i].size();
+    append_length(encoded_, '$', command[i].size());
+    encoded_.append(command[i]).append("\r\n");
   }
   const std::size_t before = unsent(*context_);
-  redisAppendCommandArgv(context_, static_cast<int>(command.size()), arguments, lengths);
+  redisAppendFormattedCommand(context_, encoded_.data(), encoded_.size());
   appended_ += unsent(*context_) - before;
   // OpenSSL may send part of a buffer that hiredis still holds, so TLS counts it as written.
   if (session_ == nullptr) unwritten_.push_back(appended_);
 }
 
-void HiredisTransport::on_poll(uv_poll_t* poll, int status, int events) {
-  const auto transport = static_cast<HiredisTransport*>(poll->data)->shared_from_this();
-  if (status < 0) {
-    // libuv stops polling on a socket error. Read and write anyway, to get any remaining replies
-    // and then the actual error.
-    events = UV_READABLE | UV_WRITABLE;
-    transport->watched_ = 0;
-  }
-  transport->handle_events(events);
-  transport->watch();
-}
-
-void HiredisTransport::handle_events(int events) {
+void HiredisTransport::on_socket_events(std::uint32_t events) {
+  const auto self = shared_from_this();  // The listener may release this transport.
   if (!connected_) return finish_connecting();
   if (!ready_) return continue_handshake();
-  if ((events & UV_READABLE) != 0) read();
-  if ((events & UV_WRITABLE) != 0) write();
+  // After an error, reading yields any remaining replies and then the reason.
+  if ((events & (EPOLLIN | EPOLLERR | EPOLLHUP)) != 0) read();
+  if ((events & EPOLLOUT) != 0) write();
 }
 
-void HiredisTransport::watch() {
-  if (context_ == nullptr || watched_ == wanted_) return;
-  watched_ = wanted_;
-  loop_.poll_set_changed();
-  uv_poll_start(poll_, wanted_, on_poll);
+void HiredisTransport::watch(std::uint32_t events) {
+  if (loop_.watch(context_->fd, events, *this)) return;
+  fail_later("cannot poll the socket: " + error_text(errno));
 }
 
 void HiredisTransport::finish_connecting() {
@@ -153,7 +139,7 @@ void HiredisTransport::finish_connecting() {
 }
 
 void HiredisTransport::become_ready() {
-  wanted_ = UV_READABLE;
+  watch(EPOLLIN);
   ready_ = true;
   add_pending_io(-1);
   listener_.ready();
@@ -174,10 +160,10 @@ void HiredisTransport::continue_handshake() {
   }
   switch (state) {
     case Handshake::wants_to_read:
-      wanted_ = UV_READABLE;
+      watch(EPOLLIN);
       break;
     case Handshake::wants_to_write:
-      wanted_ = UV_READABLE | UV_WRITABLE;
+      watch(EPOLLIN | EPOLLOUT);
       break;
     case Handshake::done:
       become_ready();
@@ -217,8 +203,7 @@ void HiredisTransport::write() {
     write_plain();
   }
   if (context_ == nullptr) return;
-  wanted_ = unsent(*context_) > 0 ? UV_READABLE | UV_WRITABLE : UV_READABLE;
-  watch();
+  watch(unsent(*context_) > 0 ? EPOLLIN | EPOLLOUT : EPOLLIN);
 }
 
 void HiredisTransport::write_tls() {

@@ -1,12 +1,11 @@
-// The production Transport, optionally with TLS. hiredis encodes and parses RESP, and libuv polls
-// the socket. Commands sent during one loop iteration share a single write.
+// The production Transport, optionally with TLS. hiredis buffers and parses RESP, and LoopCore
+// polls the socket. Commands sent during one loop iteration share a single write.
 //
 // It uses a non-blocking redisContext rather than redisAsyncContext. The async API aborts on an
 // unsolicited reply, disconnects if one channel is denied, and mishandles a quick resubscription.
 #pragma once
 
 #include <hiredis/hiredis.h>
-#include <uv.h>
 
 #include <cstdint>
 #include <deque>
@@ -26,6 +25,7 @@ namespace holdfast::detail {
 
 class HiredisTransport final : public Transport,
                                public BeforeSleepHook,
+                               public SocketWatcher,
                                public std::enable_shared_from_this<HiredisTransport> {
  public:
   // `loop` must stay valid until close().
@@ -51,15 +51,14 @@ class HiredisTransport final : public Transport,
   void write();
   void become_ready();
   void add_pending_io(std::ptrdiff_t more) noexcept;
-  static void on_poll(uv_poll_t* poll, int status, int events);
-  void handle_events(int events);
+  void on_socket_events(std::uint32_t events) override;
   void finish_connecting();
   void begin_tls();
   void continue_handshake();
   void read();
   void write_tls();
   void write_plain();
-  void watch();
+  void watch(std::uint32_t events);
   void fail(const std::string& why);
   std::string reason() const;
 
@@ -71,12 +70,10 @@ class HiredisTransport final : public Transport,
   Alarm failure_;
   redisContext* context_ = nullptr;  // Null before connecting and after close().
   std::unique_ptr<TlsSession> session_ = {};
-  uv_poll_t* poll_ = nullptr;
-  int watched_ = 0;
-  int wanted_ = UV_WRITABLE;
   bool connected_ = false;
   bool ready_ = false;
   bool got_reply_ = false;
+  std::string encoded_;                  // The last command. Kept for its capacity.
   std::uint64_t appended_ = 0;           // Total bytes buffered.
   std::deque<std::uint64_t> unwritten_;  // The end offset of each command not yet written in full.
   std::ptrdiff_t pending_io_ = 0;        // This transport's share of the loop's count.

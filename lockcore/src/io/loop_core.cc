@@ -1,12 +1,12 @@
 #include "lockcore/src/io/loop_core.h"
 
-#include <fcntl.h>
-#include <sys/epoll.h>
+#include <sys/eventfd.h>
 #include <sys/timerfd.h>
 #include <time.h>
 #include <unistd.h>
 
 #include <algorithm>
+#include <array>
 #include <cerrno>
 #include <memory>
 #include <system_error>
@@ -15,8 +15,11 @@
 namespace holdfast::detail {
 namespace {
 
-void check(int uv_result, const char* what) {
-  if (uv_result < 0) throw std::system_error(-uv_result, std::generic_category(), what);
+// Makes an eventfd or a timerfd unreadable again.
+void drain(int descriptor) {
+  std::uint64_t count = 0;
+  while (read(descriptor, &count, sizeof count) < 0 && errno == EINTR) {
+  }
 }
 
 Event boxed(LoopCore::Action action) {
@@ -36,31 +39,36 @@ Instant boottime_now() {
 }
 
 LoopCore::LoopCore() {
-  check(uv_loop_init(&loop_), "uv_loop_init");
-  // libuv timers have millisecond resolution and use CLOCK_MONOTONIC, which stops during suspend.
-  // Leases need CLOCK_BOOTTIME.
-  timer_fd_ = timerfd_create(CLOCK_BOOTTIME, TFD_NONBLOCK | TFD_CLOEXEC);
-  if (timer_fd_ < 0) {
+  const auto check = [this](int result, const char* call) {
+    if (result >= 0) return result;
     const int error = errno;
-    uv_loop_close(&loop_);
-    throw std::system_error(error, std::generic_category(), "timerfd_create");
+    close_descriptors();
+    throw std::system_error(error, std::generic_category(), call);
+  };
+  epoll_fd_ = check(epoll_create1(EPOLL_CLOEXEC), "epoll_create1");
+  // The timeout of epoll_wait() uses CLOCK_MONOTONIC, which stops during suspend.
+  timer_fd_ = check(timerfd_create(CLOCK_BOOTTIME, TFD_NONBLOCK | TFD_CLOEXEC), "timerfd_create");
+  wake_fd_ = check(eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC), "eventfd");
+  for (int* const own : {&timer_fd_, &wake_fd_}) {
+    epoll_event event{EPOLLIN, {.ptr = own}};
+    check(epoll_ctl(epoll_fd_, EPOLL_CTL_ADD, *own, &event), "epoll_ctl");
   }
-  alarm_.data = this;
-  check(uv_poll_init(&loop_, &alarm_, timer_fd_), "uv_poll_init");
-  check(uv_async_init(&loop_, &wake_, [](uv_async_t*) {}), "uv_async_init");
-  uv_poll_start(&alarm_, UV_READABLE, [](uv_poll_t* alarm, int, int) {
-    std::uint64_t expirations = 0;
-    auto* core = static_cast<LoopCore*>(alarm->data);
-    core->alarm_at_ = Instant::max();
-    core->fired_at_ = boottime_now();
-    // The read only resets the descriptor. advance() fires the timers.
-    if (read(core->timer_fd_, &expirations, sizeof expirations) < 0) return;
-  });
-  at_fork_.emplace(mutex_, [this] { detach_from_parent(); });
+  at_fork_.emplace(mutex_, [this] { forked_ = true; });
 }
 
 LoopCore::~LoopCore() {
   at_fork_.reset();
+  discard_events();
+  if (!forked_) close_descriptors();
+}
+
+void LoopCore::close_descriptors() noexcept {
+  for (const int own : {epoll_fd_, timer_fd_, wake_fd_}) {
+    if (own >= 0) close(own);
+  }
+}
+
+void LoopCore::discard_events() noexcept {
   take_posted();
   while (!ready_.empty()) {
     const Event event = ready_.front();
@@ -68,35 +76,69 @@ LoopCore::~LoopCore() {
     event.fire(event.object, false);
   }
   lifetime_.reset();
-  uv_close(reinterpret_cast<uv_handle_t*>(&alarm_), nullptr);
-  uv_close(reinterpret_cast<uv_handle_t*>(&wake_), nullptr);
-  uv_run(&loop_, UV_RUN_DEFAULT);  // Lets the handles finish closing.
-  uv_loop_close(&loop_);
-  close(timer_fd_);
+}
+
+void LoopCore::wake() noexcept {
+  if (!forked_) eventfd_write(wake_fd_, 1);
+}
+
+bool LoopCore::watch(int socket, std::uint32_t events, SocketWatcher& watcher) noexcept {
+  if (forked_ || events == watcher.watched_) return true;
+  int operation = watcher.watched_ == 0 ? EPOLL_CTL_ADD : EPOLL_CTL_MOD;
+  if (events == 0) {
+    operation = EPOLL_CTL_DEL;
+    // The watcher may be destroyed before poll() reaches its event.
+    for (epoll_event& event : polled_) {
+      if (event.data.ptr == &watcher) event.data.ptr = nullptr;
+    }
+  }
+  watcher.watched_ = events;
+  epoll_event event{events, {.ptr = &watcher}};
+  return epoll_ctl(epoll_fd_, operation, socket, &event) == 0;
+}
+
+void LoopCore::poll(bool block) {
+  std::array<epoll_event, 1024> events;  // Any further ones are reported by the next call.
+  const int count = epoll_wait(epoll_fd_, events.data(), events.size(), block ? -1 : 0);
+  polled_ = std::span(events).first(static_cast<std::size_t>(std::max(count, 0)));
+  for (const epoll_event& event : polled_) {
+    void* const source = event.data.ptr;
+    if (source == nullptr || forked_) continue;
+    if (source == &wake_fd_) {
+      drain(wake_fd_);
+    } else if (source == &timer_fd_) {
+      drain(timer_fd_);  // advance() fires the timers.
+      alarm_at_ = Instant::max();
+      fired_at_ = boottime_now();
+    } else {
+      static_cast<SocketWatcher*>(source)->on_socket_events(event.events);
+    }
+  }
+  polled_ = {};
 }
 
 void LoopCore::soon(Action action) { soon(boxed(std::move(action))); }
 
 void LoopCore::post(Event event) {
-  bool wake = false;
+  bool must_wake = false;
   {
     const std::lock_guard lock(mutex_);
     posted_.push_back(event);
-    wake = waiting_ && !std::exchange(woken_, true);
+    must_wake = waiting_ && !std::exchange(woken_, true);
   }
-  if (wake) uv_async_send(&wake_);
+  if (must_wake) wake();
 }
 
 void LoopCore::post(Action action) { post(boxed(std::move(action))); }
 
 void LoopCore::stop() {
-  bool wake = false;
+  bool must_wake = false;
   {
     const std::lock_guard lock(mutex_);
     stop_posted_ = true;
-    wake = waiting_ && !std::exchange(woken_, true);
+    must_wake = waiting_ && !std::exchange(woken_, true);
   }
-  if (wake) uv_async_send(&wake_);
+  if (must_wake) wake();
 }
 
 void LoopCore::schedule_hook(BeforeSleepHook& hook) {
@@ -118,25 +160,15 @@ void LoopCore::flush() {
 }
 
 void LoopCore::run(const std::function<bool()>& finished) {
-  while (!advance(&finished)) wait(is_idle() ? UV_RUN_ONCE : UV_RUN_NOWAIT);
-  sync_poll_set();
+  while (!advance(&finished)) wait(/*block=*/is_idle());
+  arm_timer_descriptor();
   stop_posted_ = false;
 }
 
-// Registers all sockets and timers with the kernel, so that descriptor() reflects them.
-void LoopCore::sync_poll_set() {
-  // libuv updates epoll only when it polls.
-  while (unregistered_) {
-    wait(UV_RUN_NOWAIT);
-    flush();
-  }
-  arm_timer_descriptor();
-}
-
 void LoopCore::run_due() {
-  wait(UV_RUN_NOWAIT);
+  wait(/*block=*/false);
   advance(nullptr);
-  sync_poll_set();
+  arm_timer_descriptor();
 }
 
 bool LoopCore::is_idle() const noexcept {
@@ -186,16 +218,15 @@ bool LoopCore::step(Instant until) {
   return true;
 }
 
-void LoopCore::wait(uv_run_mode mode) {
-  if (mode == UV_RUN_ONCE) arm_timer_descriptor();
+void LoopCore::wait(bool block) {
+  if (block) arm_timer_descriptor();
   {
     const std::lock_guard lock(mutex_);
-    if (!posted_.empty() || stop_posted_) mode = UV_RUN_NOWAIT;
+    if (!posted_.empty() || stop_posted_) block = false;
     waiting_ = true;
     woken_ = false;
   }
-  unregistered_ = false;
-  if (!forked_) uv_run(&loop_, mode);
+  if (!forked_) poll(block);
   const std::lock_guard lock(mutex_);
   waiting_ = false;
 }
@@ -206,28 +237,13 @@ void LoopCore::wait(uv_run_mode mode) {
 void LoopCore::arm_timer_descriptor() {
   constexpr Duration kMinInterval = std::chrono::milliseconds(1);
   const Instant earliest = std::max(timers_.earliest(), fired_at_ + kMinInterval);
-  if (earliest >= alarm_at_) return;
+  if (earliest >= alarm_at_ || forked_) return;
   alarm_at_ = earliest;
   itimerspec spec{};
   const auto nanoseconds = std::max<std::int64_t>(earliest.time_since_epoch().count(), 1);
   spec.it_value.tv_sec = static_cast<time_t>(nanoseconds / 1'000'000'000);
   spec.it_value.tv_nsec = static_cast<long>(nanoseconds % 1'000'000'000);
   timerfd_settime(timer_fd_, TFD_TIMER_ABSTIME, &spec, nullptr);
-}
-
-// Gives a forked child its own epoll and timer descriptors under the old numbers, so that it cannot
-// disturb the parent's. uv_loop_fork() is unsafe here, as another thread may have been in libuv.
-void LoopCore::detach_from_parent() noexcept {
-  forked_ = true;
-  const auto replace = [](int shared, auto make) {
-    close(shared);  // Close first, in case the process is at its descriptor limit.
-    const int own = make();
-    if (own < 0 || own == shared) return;
-    dup3(own, shared, O_CLOEXEC);
-    close(own);
-  };
-  replace(uv_backend_fd(&loop_), [] { return epoll_create1(EPOLL_CLOEXEC); });
-  replace(timer_fd_, [] { return timerfd_create(CLOCK_BOOTTIME, TFD_NONBLOCK | TFD_CLOEXEC); });
 }
 
 }  // namespace holdfast::detail

@@ -1,12 +1,15 @@
-// LoopCore is the reactor underneath EventLoop. It combines libuv for sockets, timers on
+// LoopCore is the reactor underneath EventLoop. It combines epoll for sockets, timers on
 // CLOCK_BOOTTIME, and a queue of ready events.
 //
-// Coroutines are resumed only from advance(), never inside a libuv or hiredis callback. One thread
-// runs the loop at a time, and only that thread may call methods not marked as thread-safe. In a
-// forked child the loop runs nothing and can only be destroyed.
+// Coroutines are resumed only from advance(), never inside a socket's callback. One thread runs the
+// loop at a time, and only that thread may call methods not marked as thread-safe.
+//
+// In a forked child the loop runs nothing and makes no system call on its descriptors, not even to
+// close them. They are shared with the parent, or the child has reused their numbers. This is why
+// the loop is not built on libuv, whose own fork handler closes two descriptors by number.
 #pragma once
 
-#include <uv.h>
+#include <sys/epoll.h>
 
 #include <atomic>
 #include <cstddef>
@@ -16,6 +19,7 @@
 #include <memory>
 #include <mutex>
 #include <optional>
+#include <span>
 #include <vector>
 
 #include <holdfast/time.h>
@@ -41,16 +45,30 @@ class BeforeSleepHook {
   bool scheduled_ = false;
 };
 
+// Receives the events of one socket.
+class SocketWatcher {
+ public:
+  // `events` is a mask of EPOLLIN, EPOLLOUT, EPOLLERR and EPOLLHUP.
+  virtual void on_socket_events(std::uint32_t events) = 0;
+
+ protected:
+  ~SocketWatcher() = default;
+
+ private:
+  friend class LoopCore;
+  std::uint32_t watched_ = 0;
+};
+
 class LoopCore {
  public:
   using Action = std::function<void()>;
 
+  // Throws std::system_error if a descriptor cannot be created.
   LoopCore();
-  ~LoopCore();
+  virtual ~LoopCore();
   LoopCore(const LoopCore&) = delete;
   LoopCore& operator=(const LoopCore&) = delete;
 
-  uv_loop_t* uv() noexcept { return &loop_; }
   // Returns a token that expires when the loop is destroyed.
   std::weak_ptr<const void> lifetime() const noexcept { return lifetime_; }
 
@@ -65,15 +83,16 @@ class LoopCore {
   void post(Action action);
 
   // Makes descriptor() readable, to wake a thread that is polling it. Thread-safe.
-  void wake() { uv_async_send(&wake_); }
+  void wake() noexcept;
 
   // Calls `hook` once, before the loop next blocks or at flush().
   void schedule_hook(BeforeSleepHook& hook);
   void cancel_hook(BeforeSleepHook& hook) noexcept;
   void flush();
 
-  // Records a change to a uv_poll handle. libuv passes it to epoll only at the next poll.
-  void poll_set_changed() noexcept { unregistered_ = true; }
+  // Reports `events` of `socket` to `watcher` from now on. Zero stops that, and is required before
+  // the socket is closed. Returns false and sets errno if the kernel refuses.
+  bool watch(int socket, std::uint32_t events, SocketWatcher& watcher) noexcept;
 
   // Count the outstanding replies and the connection attempts in progress.
   void add_pending_io(std::ptrdiff_t more) noexcept { pending_io_ += more; }
@@ -88,27 +107,32 @@ class LoopCore {
   // Runs the events that are due, without blocking. Does not consume a pending stop().
   void run_due();
 
-  // Returns a descriptor that is readable when run_due() has work. The descriptor never changes.
-  int descriptor() const noexcept { return uv_backend_fd(&loop_); }
+  // Returns a descriptor that is readable when run_due() has work. It is -1 in a forked child.
+  int descriptor() const noexcept { return forked_ ? -1 : epoll_fd_; }
   // Between runs, these report when the next timer is due and whether events are already queued.
   Instant earliest_timer() const noexcept { return timers_.earliest(); }
   bool has_queued_events();
   bool forked() const noexcept { return forked_; }
 
+ protected:
+  // Handles the descriptors that are ready. With `block`, first waits until there is one.
+  virtual void poll(bool block);
+  // Drops the queued events and expires lifetime().
+  void discard_events() noexcept;
+
  private:
   bool advance(const std::function<bool()>* finished);
   bool step(Instant until);
   void take_posted();
-  void wait(uv_run_mode mode);
-  void sync_poll_set();
+  void wait(bool block);
   void arm_timer_descriptor();
-  void detach_from_parent() noexcept;
+  void close_descriptors() noexcept;
 
   std::shared_ptr<const void> lifetime_ = std::make_shared<char>();
-  uv_loop_t loop_{};
-  uv_poll_t alarm_{};
-  uv_async_t wake_{};
+  int epoll_fd_ = -1;
   int timer_fd_ = -1;
+  int wake_fd_ = -1;
+  std::span<epoll_event> polled_;  // The events that poll() is handling.
 
   TimerHeap timers_;
   // When timer_fd_ fires. This may be earlier than the first timer.
@@ -117,7 +141,6 @@ class LoopCore {
   std::deque<Event> ready_;
   std::vector<BeforeSleepHook*> scheduled_;
   std::ptrdiff_t pending_io_ = 0;
-  bool unregistered_ = false;
   std::mutex mutex_;           // Guards the next four fields.
   std::vector<Event> posted_;  // Events from other threads.
   bool waiting_ = false;       // The loop is blocked in the kernel, so post() must wake it.

@@ -116,6 +116,7 @@ SharedLoop::~SharedLoop() { ::close(wake_fd_); }
 
 void leak_after_fork(std::shared_ptr<void> what) {
   static auto* const kept = new std::vector<std::shared_ptr<void>>;
+  const std::lock_guard lock(AtFork::global_mutex());
   kept->push_back(std::move(what));
 }
 
@@ -269,9 +270,8 @@ void SharedLoop::sleep(std::unique_lock<std::mutex>& lock, Instant until, bool w
 
 void SharedLoop::close() {
   std::unique_lock lock(mutex_);
-  if (!forked_) loop_->core().stop();
+  loop_->core().stop();
   closed_ = true;
-  if (forked_) return;
   woken_ = true;
   wake_background();
   leader_left_.wait(lock, [this] { return !has_leader_; });
@@ -282,11 +282,6 @@ void SharedLoop::close() {
 
 void SharedLoop::end() noexcept {
   HOLDFAST_CHECK(closed_);
-  if (forked_ && has_leader_) {
-    // Another thread was running the loop at the fork, so its state may be inconsistent.
-    leak_after_fork(std::shared_ptr<EventLoop>(std::move(loop_)));
-    return;
-  }
   loop_->destroy_tasks();
   before_sleep();
   loop_.reset();

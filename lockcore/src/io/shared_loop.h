@@ -42,6 +42,7 @@ class SharedLoop final : private BeforeSleepHook {
   bool run(std::function<Task<void>()> begin);
 
   // Stops the leader and the background thread. Afterwards only the calling thread uses the loop.
+  // A forked child must neither close nor destroy this object; see leak_after_fork().
   void close();
   // Destroys the loop and its tasks, which makes pending run() calls return. Call after close().
   void end() noexcept;

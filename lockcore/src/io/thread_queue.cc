@@ -56,8 +56,9 @@ bool QueuedThread::can_proceed() const {
   return state_.core->closed() || (state_.owner == 0 && state_.waiters.front() == &wakeup_);
 }
 
-bool QueuedThread::await(std::unique_lock<std::mutex>& lock, const AcquireDeadline& deadline) {
-  while (!can_proceed()) {
+bool QueuedThread::await(std::unique_lock<std::mutex>& lock, const AcquireDeadline& deadline,
+                         const std::stop_token& stop) {
+  while (!can_proceed() && !stop.stop_requested()) {
     const Duration left = deadline.end() - boottime_now();
     if (left <= Duration::zero()) break;
     wakeup_.wait_for(lock, std::min(left, kForever));  // A longer wait would overflow.

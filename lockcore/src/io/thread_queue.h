@@ -5,6 +5,7 @@
 #include <condition_variable>
 #include <mutex>
 #include <optional>
+#include <stop_token>
 #include <string>
 
 #include <holdfast/lock.h>
@@ -48,8 +49,10 @@ class QueuedThread {
   QueuedThread& operator=(const QueuedThread&) = delete;
   ~QueuedThread();
 
-  // Waits until this thread may own the Lock or the client is closed. Returns false on timeout.
-  bool await(std::unique_lock<std::mutex>& lock, const AcquireDeadline& deadline);
+  // Waits until this thread may own the Lock or the client is closed. Returns false on timeout or
+  // if a stop is requested. The caller must arrange for that request to wake the queued threads.
+  bool await(std::unique_lock<std::mutex>& lock, const AcquireDeadline& deadline,
+             const std::stop_token& stop);
 
  private:
   bool can_proceed() const;

@@ -71,20 +71,26 @@ Task<KeySetResult> acquire_sequentially(std::shared_ptr<ClientContext> context, 
   co_return all;
 }
 
-// Acquires the keys with one script, unless they are in different slots of a Redis Cluster.
-Task<KeySetResult> acquire_on_one_node(std::shared_ptr<ClientContext> context, Keys keys,
-                                       LockOptions options, std::stop_token stop,
-                                       AttemptListener* listener) {
+// Returns false if the keys may be on different servers, as far as the client knows now.
+bool can_share_script(const ClientContext& context, const Keys& keys) {
   const auto in_first_slot = [&](const std::string& key) {
     return slot_of(key) == slot_of(keys[0]);
   };
-  const bool one_slot = std::ranges::all_of(keys, in_first_slot);
-  if (one_slot || !context->is_cluster()) {
+  if (context.is_cluster()) return std::ranges::all_of(keys, in_first_slot);
+  return keys.size() == 1 || !context.may_be_proxy();
+}
+
+// Acquires the keys with one script if they share a server, and otherwise one by one.
+Task<KeySetResult> acquire_on_one_node(std::shared_ptr<ClientContext> context, Keys keys,
+                                       LockOptions options, std::stop_token stop,
+                                       AttemptListener* listener) {
+  if (can_share_script(*context, keys)) {
     const Instant called = context->env().now();
     KeySetResult got = co_await acquire_keys(context, keys, options, stop, listener);
-    // A client's first call learns from CROSSSLOT that the server is a cluster node.
-    if (one_slot || !context->is_cluster() || got.summary.outcome != AcquireOutcome::refused)
-      co_return got;
+    // A client's first call may only now have learned that the node is in a cluster or denies INFO.
+    const AcquireOutcome outcome = got.summary.outcome;
+    const bool rejected = outcome == AcquireOutcome::refused || outcome == AcquireOutcome::taken;
+    if (!rejected || can_share_script(*context, keys)) co_return got;
     options.wait = std::max(Duration::zero(), options.wait - (context->env().now() - called));
   }
   co_return co_await acquire_sequentially(context, keys, options, stop, listener);

@@ -62,6 +62,11 @@ class ClientContext {
 
   SlotMap* slots() const noexcept { return connector_.slots(); }
   bool is_cluster() const noexcept { return slots() != nullptr && slots()->is_cluster(); }
+  // Returns true if the only node is not asked to identify itself, or has refused to. A proxy such
+  // as twemproxy or Envoy runs a script on the server of its first key, wherever the others belong.
+  bool may_be_proxy() const {
+    return !is_cluster() && (!endpoints_[0].probe || !servers_.info_error(0).empty());
+  }
   Servers& servers() noexcept { return servers_; }
   Signal& identify_done() noexcept { return identify_done_; }
   FairnessBackoff& fairness() noexcept { return fairness_; }

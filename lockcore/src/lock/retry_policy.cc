@@ -25,12 +25,12 @@ bool is_refusal(const NodeReply& reply) {
          is_script_error(reply);
 }
 
-// Returns true if access is denied, if a Redis Cluster cannot serve this kind of lock, or if the
-// lock key or its counter holds unrelated data.
+// Returns true if access is denied, if a Redis Cluster or a proxy cannot serve this kind of lock,
+// or if the fencing counter holds unrelated data.
 bool is_permanent_failure(const NodeReply& reply) {
   const std::string& text = reply.text;
   if (text == kClusterInQuorum || text == kClusterNotDurable || text == kNotACluster ||
-      text.starts_with("CROSSSLOT "))
+      text == kMayBeProxy || text.starts_with("CROSSSLOT "))
     return true;
   if (!is_script_error(reply)) return reply.kind == ReplyKind::refused && is_permanent_error(text);
   return is_access_denied(text) || text.find("WRONGTYPE ") != text.npos ||

@@ -281,6 +281,7 @@ bool Round::may_vote(std::size_t node) const {
 }
 
 IneligibleReason Round::ineligible_reason(std::size_t node) const {
+  if (!batch_.empty() && lease_->context->may_be_proxy()) return IneligibleReason::may_be_proxy;
   std::optional<Duration> min_uptime;
   if (kind_ != Kind::renewal && !lease_->resolved.durable_nodes) {
     min_uptime = lease_->context->longest_lease();

@@ -1,10 +1,8 @@
-#include <array>
 #include <chrono>
 #include <cstdint>
 #include <limits>
 #include <span>
 #include <string>
-#include <string_view>
 #include <utility>
 
 #include <holdfast/metrics_collector.h>
@@ -17,16 +15,6 @@ using prometheus::ClientMetric;
 using prometheus::MetricFamily;
 using prometheus::MetricType;
 using Labels = MetricsCollector::Labels;
-
-// Label values, in the order of the enums in observer.h.
-constexpr std::array<std::string_view, kAcquireOutcomes> kAcquireNames = {
-    "acquired",    "taken",   "too_late",  "no_replica_ack",
-    "unreachable", "refused", "cancelled", "invalid"};
-constexpr std::array<std::string_view, kReleaseOutcomes> kReleaseNames = {
-    "released", "already_expired", "not_owner", "unknown"};
-// LossReason::released is omitted, because it is never reported as an event.
-constexpr std::array<std::string_view, kLossReasons - 1> kLossNames = {"expired", "stolen",
-                                                                       "quorum_lost", "max_hold"};
 
 constexpr double kNanos = 1e9;
 constexpr double kThousandths = 1e3;
@@ -72,10 +60,11 @@ class Families {
   std::vector<MetricFamily> families_;
 };
 
-void by_name(Families& families, const char* label, std::span<const std::string_view> names,
-             std::span<const std::uint64_t> values) {
-  for (std::size_t i = 0; i < names.size(); ++i) {
-    families.counter({{label, std::string(names[i])}}, values[i]);
+// Adds one sample for each enumerator. `values` is indexed by Enum.
+template <class Enum>
+void by_name(Families& families, const char* label, std::span<const std::uint64_t> values) {
+  for (std::size_t i = 0; i < values.size(); ++i) {
+    families.counter({{label, std::string(to_string(static_cast<Enum>(i)))}}, values[i]);
   }
 }
 
@@ -86,7 +75,7 @@ void add_acquires(Families& families, const MetricsSnapshot& now) {
   families.histogram({{"result", "failed"}}, now.failed_wait, kNanos);
   families.begin("holdfast_acquires_total", "Completed acquire calls, by outcome.",
                  MetricType::Counter);
-  by_name(families, "outcome", kAcquireNames, now.acquires);
+  by_name<AcquireOutcome>(families, "outcome", now.acquires);
   families.begin("holdfast_acquire_attempts_total", "Acquire attempts, including retries.",
                  MetricType::Counter);
   families.counter({}, now.attempts);
@@ -109,10 +98,11 @@ void add_holds(Families& families, const MetricsSnapshot& now) {
   families.counter({{"outcome", "failed"}}, now.failed_renewals);
   families.begin("holdfast_losses_total", "Leases that were lost while they were held, by reason.",
                  MetricType::Counter);
-  by_name(families, "reason", kLossNames, now.losses);
+  // LossReason::released is omitted, because it is never reported as an event.
+  by_name<LossReason>(families, "reason", std::span(now.losses).first(kLossReasons - 1));
   families.begin("holdfast_releases_total", "Completed release calls, by outcome.",
                  MetricType::Counter);
-  by_name(families, "outcome", kReleaseNames, now.releases);
+  by_name<ReleaseOutcome>(families, "outcome", now.releases);
 }
 
 void add_nodes(Families& families, const MetricsSnapshot& now) {

@@ -8,7 +8,17 @@
 
 namespace holdfast {
 
-const Script kAcquireScript = {R"lua(local held = redis.call('GET', KEYS[1])
+// Lua that reads KEYS[index] into `held`. A key of another type, such as Redisson's hash, reads as
+// '', which is nobody's token. After any other error, the second GET fails the script as usual.
+// clang-format off
+#define HOLDFAST_READ_LOCK(index) \
+  "local held = redis.pcall('GET', KEYS[" index "])\n" \
+  "if held and held.err then\n" \
+  "  held = held.err:find('^WRONGTYPE') and '' or redis.call('GET', KEYS[" index "])\n" \
+  "end"
+// clang-format on
+
+const Script kAcquireScript = {HOLDFAST_READ_LOCK("1") R"lua(
 if held then
   local id = ARGV[2]
   if string.sub(held, 1, #id) ~= id then return 0 end
@@ -19,35 +29,35 @@ if KEYS[2] then fence = redis.call('INCR', KEYS[2]) end
 redis.call('SET', KEYS[1], ARGV[1], 'PX', ARGV[3])
 return fence
 )lua",
-                               "ae81d885aa82b57e2bb2cb60b84c762498da9829"};
+                               "cbf4cfd1865e054cf2a2879340b154cc14a71c58"};
 
-const Script kExtendScript = {R"lua(local held = redis.call('GET', KEYS[1])
+const Script kExtendScript = {HOLDFAST_READ_LOCK("1") R"lua(
 if held == ARGV[1] then return redis.call('PEXPIRE', KEYS[1], ARGV[2]) end
 if held then return -1 end
 return 0
 )lua",
-                              "ded970c88c4ce2b70df804d04613bbe82b31e0d4"};
+                              "a2ee1ef38d8a62c4a20bcac4dec4491437da6917"};
 
 // The first 32 characters of a token identify the acquisition. A key that one of its earlier
 // attempts wrote late has no other owner, so it counts as absent. That attempt's cleanup deletes
 // it.
-const Script kReleaseScript = {R"lua(local held = redis.call('GET', KEYS[1])
+const Script kReleaseScript = {HOLDFAST_READ_LOCK("1") R"lua(
 if held == ARGV[1] then return redis.call('DEL', KEYS[1]) end
 if held and held:sub(1, 32) ~= ARGV[1]:sub(1, 32) then return -1 end
 return 0
 )lua",
-                               "71f125eb1a4d01ec39ca00dbf3b4998681373f3c"};
+                               "08504765e4062b4b1a2c274f466b901bdd0db49e"};
 
-const Script kPublishingReleaseScript = {R"lua(local held = redis.call('GET', KEYS[1])
+const Script kPublishingReleaseScript = {HOLDFAST_READ_LOCK("1") R"lua(
 if held ~= ARGV[1] then return held and held:sub(1, 32) ~= ARGV[1]:sub(1, 32) and -1 or 0 end
 redis.call('DEL', KEYS[1])
 local waiters = tonumber(redis.pcall('PUBSUB', 'NUMSUB', ARGV[2])[2])
 if waiters ~= 0 or not ARGV[3] then redis.pcall('PUBLISH', ARGV[2], '') end
 return 1 + (waiters or 0)
 )lua",
-                                         "02d4567a6e741ae933e24dd5fdc19be0df69c73b"};
+                                         "1973ba7ad9968035b3b7273f61977f288ba2d9fe"};
 
-const Script kRaiseFenceScript = {R"lua(local held = redis.call('GET', KEYS[1])
+const Script kRaiseFenceScript = {HOLDFAST_READ_LOCK("1") R"lua(
 if held ~= ARGV[1] then return held and -1 or 0 end
 local fence = tonumber(redis.call('GET', KEYS[2]) or 0)
 local number = tonumber(ARGV[2])
@@ -55,11 +65,11 @@ if fence >= number then return fence end
 redis.call('SET', KEYS[2], ARGV[2])
 return number
 )lua",
-                                  "959b9cd0f47b273c0e1ca597e571a9039b56f932"};
+                                  "39e38d154046e97de02a571c54bd8153270f8898"};
 
 const Script kAcquireAllScript = {R"lua(local count = (#ARGV - 1) / 2
 for i = 1, count do
-  local held = redis.call('GET', KEYS[i])
+)lua" HOLDFAST_READ_LOCK("i") R"lua(
   if held then
     local id = ARGV[2 * i + 1]
     if string.sub(held, 1, #id) ~= id then return i end
@@ -75,7 +85,14 @@ for i = 1, count do
 end
 return fences
 )lua",
-                                  "6981b5c055c4b5ee632f102c21728df66ac5411a"};
+                                  "4f21c1fe3b64ec69f0c2b7a63cde4c237bb99b0d"};
+
+const Script kHolderScript = {HOLDFAST_READ_LOCK("1") R"lua(
+return held and {held, redis.call('PTTL', KEYS[1])} or {}
+)lua",
+                              "26a1718e232f8e07f39d9976bf562b9c0a7f0a1b"};
+
+#undef HOLDFAST_READ_LOCK
 
 std::string fence_key(std::string_view key) { return name_in_same_slot(key, ":fence"); }
 std::string release_channel(std::string_view key) { return name_in_same_slot(key, ":released"); }

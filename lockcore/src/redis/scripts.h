@@ -17,6 +17,8 @@ struct Script {
   std::string_view sha1;  // SHA-1 of `source` as 40 hex digits.
 };
 
+// Every script treats a lock key that is not a string as one that holds another token.
+
 // Sets the lock key if it is missing or holds an earlier attempt of the same id. Returns 1, or the
 // incremented fencing counter if one is given. Returns 0 if the key holds any other token. INCR
 // runs before SET because scripts do not roll back, and an unused number is harmless.
@@ -47,6 +49,11 @@ extern const Script kRaiseFenceScript;
 // 1-based index of the first lock that is taken.
 // KEYS: the locks, then optionally their counters. ARGV: TTL in ms, then "id:n" and "id:" per lock.
 extern const Script kAcquireAllScript;
+
+// Returns the key's value and its PTTL, or an empty array if the key is missing. The value of a key
+// that is not a string is "".
+// KEYS: lock.
+extern const Script kHolderScript;
 
 // Returns the name of a lock's fencing counter, such as "key:fence{key}". See name_in_same_slot().
 std::string fence_key(std::string_view key);

@@ -134,6 +134,8 @@ std::string Servers::describe(std::size_t node, IneligibleReason reason, Duratio
       return std::string("is the same server as ").append(first_name);
     case IneligibleReason::cluster_node:
       return std::string(servers_.size() > 1 ? kClusterInQuorum : kClusterNotDurable);
+    case IneligibleReason::may_be_proxy:
+      return std::string(kMayBeProxy);
     case IneligibleReason::not_a_master:
       return "is not a master";
     case IneligibleReason::recently_started:

@@ -42,6 +42,7 @@ bool is_master_reply(const CallResult& role);
 // Why a server is excluded from the quorum.
 enum class IneligibleReason : std::uint8_t {
   none,
+  may_be_proxy,      // A script with several keys was meant for a server that is not identified.
   same_server,       // The server already votes through another endpoint.
   not_a_master,      // A replica's data may be stale.
   recently_started,  // The restart may have erased leases that are still valid.
@@ -55,6 +56,8 @@ inline constexpr std::string_view kClusterInQuorum =
 inline constexpr std::string_view kClusterNotDurable =
     "is a Redis Cluster node, where keys move between servers, so durable_nodes = false cannot "
     "protect them; leave it unset";
+inline constexpr std::string_view kMayBeProxy =
+    "may be a proxy that keeps the keys on different servers";
 
 class Servers {
  public:

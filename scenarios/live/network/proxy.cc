@@ -13,20 +13,19 @@
 #include <thread>
 #include <utility>
 
-#include "lockcore/src/io/loop_core.h"
 #include "lockcore/src/io/sigpipe_guard.h"
 #include "scenarios/live/network/proxy_pipe.h"
 #include "scenarios/process/environment_failure.h"
+#include "scenarios/process/uv_loop.h"
 
 namespace holdfast::live {
 namespace {
 
-using holdfast::detail::LoopCore;
 using namespace std::chrono_literals;
 
 class Link final : public ProxyLink {
  public:
-  Link(LoopCore& core, std::string name, const SocketAddress& target, Traffic carries)
+  Link(UvLoop& core, std::string name, const SocketAddress& target, Traffic carries)
       : core_(core), name_(std::move(name)) {
     state_.core = &core;
     state_.target = target;
@@ -214,7 +213,7 @@ class Link final : public ProxyLink {
     }
   }
 
-  LoopCore& core_;
+  UvLoop& core_;
   std::string name_;
   std::uint16_t port_ = 0;
   LinkState state_;
@@ -244,7 +243,7 @@ bool refuses(const SocketAddress& address, Duration timeout) {
 }
 
 struct Proxy::State {
-  LoopCore core;
+  UvLoop core;
   std::vector<std::unique_ptr<Link>> links;
   std::thread thread;
 };

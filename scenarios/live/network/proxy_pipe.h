@@ -12,10 +12,10 @@
 #include <string_view>
 
 #include "lockcore/src/io/alarm.h"
-#include "lockcore/src/io/loop_core.h"
 #include "scenarios/live/network/proxy_link.h"
 #include "scenarios/live/network/resp_scanner.h"
 #include "scenarios/live/network/server_address.h"
+#include "scenarios/process/uv_loop.h"
 
 namespace holdfast::live {
 
@@ -27,7 +27,7 @@ struct LinkState {
     bool held = false;
     Duration delay{};
   };
-  holdfast::detail::LoopCore* core = nullptr;
+  UvLoop* core = nullptr;
   Traffic carries = Traffic::commands;
   SocketAddress target;
   Flow to_server, to_client;

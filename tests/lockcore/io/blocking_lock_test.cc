@@ -54,7 +54,6 @@ concept TimedLockable = requires(L lock, steady_clock::duration time, steady_clo
                                  std::chrono::system_clock::time_point wall) {
   { lock.lock() } -> std::same_as<void>;
   { lock.unlock() } -> std::same_as<void>;
-  requires noexcept(lock.unlock());
   { lock.try_lock() } -> std::same_as<bool>;
   { lock.try_lock_for(time) } -> std::same_as<bool>;
   { lock.try_lock_until(at) } -> std::same_as<bool>;

@@ -25,6 +25,17 @@ namespace {
 std::atomic<int> lookups = 0;
 std::atomic<bool> may_finish = false;
 
+// Stands in for the C library's resolver lock, which a lookup takes, and so does its thread's exit.
+std::atomic<bool> resolver_locked = false;
+void hold_resolver_lock() {
+  resolver_locked = true;
+  std::this_thread::sleep_for(std::chrono::milliseconds(50));
+  resolver_locked = false;
+}
+struct ResolverState {
+  ~ResolverState() { hold_resolver_lock(); }
+};
+
 }  // namespace
 
 // Overrides the C library's getaddrinfo() for the whole test program.
@@ -37,6 +48,10 @@ extern "C" int getaddrinfo(const char* host, const char* service, const addrinfo
   if (name == "waits.test") {
     ++lookups;
     while (!may_finish) std::this_thread::sleep_for(std::chrono::milliseconds(1));
+  }
+  if (name == "locks.test") hold_resolver_lock();
+  if (name == "locks-at-exit.test") {
+    thread_local const ResolverState state;
   }
   if (name == "slow.test") {
     std::this_thread::sleep_for(std::chrono::milliseconds(2200));
@@ -129,9 +144,21 @@ TEST(HostNames, ConcurrentLookupsOfOneNameAreShared) {
   EXPECT_EQ(lookups, before + 2) << "results must not be cached";
 }
 
-// The parent's lookup thread does not exist in the child.
+TEST(HostNames, ForkedChildNeverInheritsALockedResolver) {
+  for (const char* name : {"locks.test", "locks-at-exit.test"}) {
+    detail::LoopCore loop;
+    bool done = false;
+    const detail::DnsLookup lookup(loop, name, [&](const auto&, const auto&) { done = true; });
+    while (!resolver_locked && !loop.has_queued_events()) std::this_thread::sleep_for(1ms);
+    EXPECT_EQ(test::in_child([] { return resolver_locked ? 1 : 0; }), 0) << name;
+    loop.run([&] { return done; });
+  }
+}
+
+// fork() does not wait for a name server, and the parent's lookup thread does not exist in the
+// child.
 TEST(HostNames, ForkedChildStartsItsOwnLookup) {
-  if (test::kThreadSanitizer) GTEST_SKIP() << "ThreadSanitizer cannot start threads after fork()";
+  if (test::kNoThreadsAfterFork != nullptr) GTEST_SKIP() << test::kNoThreadsAfterFork;
   may_finish = false;
   const int before = lookups;
   detail::LoopCore loop;

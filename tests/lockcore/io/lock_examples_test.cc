@@ -13,6 +13,7 @@
 #include <mutex>
 #include <optional>
 #include <regex>
+#include <stop_token>
 #include <string>
 #include <thread>
 #include <vector>
@@ -204,6 +205,55 @@ TEST(LockExamples, TransfersKeepTheSum) {
   EXPECT_EQ(number(query(redis, {"GET", "bob"})), 100 + 45 - 75) << test::kFinding;
 }
 
+// Example: leader election.
+// [election]
+// Calls `lead` for each term in which this process is the leader, until `stop` is requested. `lead`
+// gets the term's fencing token, and must return soon after its stop token is stopped.
+void campaign(holdfast::Client& client, const std::stop_token& stop,
+              const std::function<void(std::int64_t, std::stop_token)>& lead) {
+  const auto forever = holdfast::Duration::max();  // Keep campaigning while Redis is down.
+  holdfast::Lock lock(client, "boss", {.ttl = 3s, .unavailable_timeout = forever, .fencing = true});
+  while (const holdfast::LockGuard term{lock, stop}) {
+    std::stop_source term_end;
+    const auto step_down = [&term_end] { term_end.request_stop(); };
+    const std::stop_callback on_loss(term.lost(), step_down);
+    const std::stop_callback on_stop(stop, step_down);
+    lead(term.fencing_token(), term_end.get_token());
+  }
+}
+// [election]
+
+TEST(LockExamples, OneLeaderAtATimeThroughLossAndShutdown) {
+  LiveServer redis;
+  std::atomic<int> leader = -1;
+  std::atomic<std::int64_t> last_token = 0;
+  const auto candidate = [&](const std::stop_token& stop, int self) {
+    Client client({.nodes = {redis.address()}});
+    campaign(client, stop, [&](std::int64_t token, const std::stop_token& term_end) {
+      EXPECT_GT(token, last_token.exchange(token)) << test::kFinding;
+      EXPECT_EQ(leader.exchange(self), -1) << test::kFinding;
+      while (!term_end.stop_requested()) std::this_thread::sleep_for(1ms);
+      leader = -1;
+    });
+  };
+  std::vector<std::jthread> candidates(3);
+  for (std::size_t i = 0; i < candidates.size(); ++i) {
+    candidates[i] = std::jthread(candidate, static_cast<int>(i));
+  }
+  ASSERT_TRUE(test::becomes_true([&] { return leader >= 0; }));
+
+  query(redis, {"SET", "boss", "usurper"});
+  ASSERT_TRUE(test::becomes_true([&] { return leader < 0; }));
+  query(redis, {"DEL", "boss"});
+  int second = -1;
+  ASSERT_TRUE(test::becomes_true([&] { return (second = leader) >= 0; }));
+
+  candidates[static_cast<std::size_t>(second)].request_stop();
+  EXPECT_TRUE(test::becomes_true([&] { return leader >= 0 && leader != second; }));
+  candidates.clear();
+  EXPECT_TRUE(query(redis, {"EXISTS", "boss"}).is_integer(0));
+}
+
 // Example: the coroutine API, where one thread can hold any number of locks.
 Task<void> nightly_job(EventLoop& loop, LockClient& locks, int& ran) {
   LockOptions options;
@@ -308,6 +358,7 @@ void expect_shown(const std::string& path, const std::string& mark) {
 TEST(LockExamples, DocumentationMatchesTheExamples) {
   expect_shown("/README.md", "// [README]\n");
   expect_shown("/lockcore/README.md", "// [lockcore/README]\n");
+  expect_shown("/lockcore/README.md", "// [election]\n");
   expect_shown("/lockcore/include/holdfast/lock.h", "  // [lockcore/include/holdfast/lock.h]\n");
   expect_shown("/lockcore/include/holdfast/acquire_all.h",
                "  // [lockcore/include/holdfast/acquire_all.h]\n");

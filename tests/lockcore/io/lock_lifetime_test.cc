@@ -1,6 +1,7 @@
 // Tests awkward destruction orders of Client and Lock, and fork(). Run these under the sanitizers
 // to detect leaks and use-after-free.
 #include <gtest/gtest.h>
+#include <sys/mman.h>
 #include <unistd.h>
 
 #include <atomic>
@@ -296,7 +297,7 @@ TEST(LockLifetime, AForkedChildDoesNotWaitForACallbackOfTheParent) {
 }
 
 TEST(LockLifetime, ForkedChildCanCreateItsOwnClient) {
-  if (test::kThreadSanitizer) GTEST_SKIP() << "ThreadSanitizer cannot start threads after fork()";
+  if (test::kNoThreadsAfterFork != nullptr) GTEST_SKIP() << test::kNoThreadsAfterFork;
   LiveServer redis;
   Client client({.nodes = {redis.address()}});
   Lock lock(client, "k", relaxed_options());
@@ -331,15 +332,53 @@ TEST(LockLifetime, ThrowingCallbackTerminatesTheProcess) {
   EXPECT_DEATH(throw_when_lost(), "by the callback");
 }
 
-TEST(LockLifetime, ForkIsSafeWhileOtherThreadsLock) {
+// Like a daemon, the worker closes what it inherited and opens its own files under the same
+// numbers.
+TEST(LockLifetime, DescriptorsThatAChildReusesAreNeverTouched) {
   LiveServer redis;
   std::optional<Client> client;
   client.emplace(ClientOptions{.nodes = {redis.address()}});
+  Lock lock(*client, "k", relaxed_options());
+  lock.lock();
+  auto loop = std::make_unique<EventLoop>();
+  Reply reply;
+  loop->run(test::send_command(*loop, redis.by_port(), {"PING"}, reply));
+
+  constexpr int kFiles = 64;
+  const auto count_touched = [] {
+    int touched = 0;
+    for (int file = 3; file < kFiles; ++file) touched += lseek(file, 0, SEEK_CUR) != file ? 1 : 0;
+    return touched;
+  };
+  const int touched = in_child([&] {
+    closefrom(3);
+    for (int file = 3; file < kFiles; ++file) lseek(memfd_create("own", 0), file, SEEK_SET);
+    if (const int in_grandchild = in_child(count_touched)) return in_grandchild;
+    lock.unlock();
+    client.reset();
+    loop->post([] {});
+    loop->run_due();
+    loop->run(test::send_command(*loop, redis.by_socket(), {"PING"}, reply));
+    loop.reset();
+    return count_touched();
+  });
+  EXPECT_EQ(touched, 0);
+  EXPECT_EQ(lock.release(), ReleaseOutcome::released);
+}
+
+// The client keeps reconnecting to the dead node, so its set of polled sockets keeps changing.
+TEST(LockLifetime, ForkIsSafeWhileOtherThreadsLock) {
+  LiveServer redis;
+  LiveServer second;
+  std::optional<Client> client;
+  client.emplace(ClientOptions{.nodes = {redis.address(), second.address(), "127.0.0.1:1"}});
+  LockOptions options = relaxed_options();
+  options.durable_nodes = true;
   std::atomic<bool> stop = false;
   std::vector<std::thread> threads;
   for (int i = 0; i < 3; ++i) {
     threads.emplace_back([&, i] {
-      Lock lock(*client, std::to_string(i), relaxed_options());
+      Lock lock(*client, std::to_string(i), options);
       while (!stop) {
         const std::scoped_lock guard(lock);
         EXPECT_TRUE(lock.held());

@@ -164,7 +164,8 @@ TEST_F(LockMisuseOnServer, OnlyTheOwnerCanUnlock) {
   EXPECT_NE(error_message(not_permitted, [&] { lock.extend(); }), "");
   lock.lock();
   std::thread stranger([&] {
-    lock.unlock();
+    EXPECT_NE(error_message(not_permitted, [&] { lock.unlock(); }).find("LockGuard"),
+              std::string::npos);
     EXPECT_NE(error_message(not_permitted, [&] { lock.release(); }), "");
     EXPECT_NE(error_message(not_permitted, [&] { lock.extend(); }), "");
   });
@@ -179,7 +180,7 @@ TEST_F(LockMisuseOnServer, NewThreadDoesNotInheritExitedThreadsLock) {
   std::thread([&] { lock.lock(); }).join();
   std::thread next([&] {
     const auto not_permitted = std::make_error_code(std::errc::operation_not_permitted);
-    lock.unlock();
+    EXPECT_NE(error_message(not_permitted, [&] { lock.unlock(); }), "");
     EXPECT_NE(error_message(not_permitted, [&] { lock.release(); }), "");
     Lock same_key(client, "k", test::relaxed_options());
     EXPECT_FALSE(same_key.try_lock());

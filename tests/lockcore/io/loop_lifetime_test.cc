@@ -53,7 +53,6 @@ TEST(LoopLifetime, AForkedChildMayDestroyTheLoop) {
   EXPECT_EQ(reply, Reply::number(2));
 }
 
-// The child must get its own epoll and timer descriptors even at the descriptor limit.
 TEST(LoopLifetime, ForkedChildMayDestroyTheLoopAtDescriptorLimit) {
   LiveServer redis;
   auto loop = std::make_unique<EventLoop>();

@@ -10,6 +10,7 @@
 
 #include "tests/lockcore/io/live_server.h"
 #include "tests/lockcore/io/sentinel_under_test.h"
+#include "tests/support/finding.h"
 
 namespace holdfast::test {
 namespace {
@@ -152,6 +153,7 @@ TEST(Acl, DocumentedRulesAllowFencingAndWakeUps) {
   Lock holder = Lock::all_of(first, {"lock:a", "lock:b"}, options);
   holder.lock();
   EXPECT_TRUE(holder.extend());
+  EXPECT_TRUE(second.holder("lock:a", 5s));
   std::thread waiter([&] {
     Lock lock(second, "lock:a", options);
     EXPECT_TRUE(lock.try_lock_for(30s)) << lock.last_text();
@@ -203,10 +205,12 @@ TEST(Acl, FallsBackToEvalIfEvalshaIsDenied) {
 
 class TwemproxyProcess {
  public:
-  explicit TwemproxyProcess(const RedisUnderTest& redis) {
-    const std::string config = redis.folder() / "nutcracker.yml";
-    std::ofstream(config) << "locks:\n  listen: " << address << "\n  redis: true\n  servers:\n   - "
-                          << redis.address() << ":1\n";
+  explicit TwemproxyProcess(const std::vector<const RedisUnderTest*>& servers) {
+    const std::string config = servers[0]->folder() / "nutcracker.yml";
+    std::ofstream file(config);
+    file << "locks:\n  listen: " << address << "\n  redis: true\n  servers:\n";
+    for (const RedisUnderTest* redis : servers) file << "   - " << redis->address() << ":1\n";
+    file.close();
     const std::string stats_port = std::to_string(free_port());
     pid_ = fork();
     if (pid_ != 0) return;
@@ -227,7 +231,7 @@ class TwemproxyProcess {
 
 TEST(Twemproxy, LockWorksOnlyWithoutProbes) {
   const LiveServer redis;
-  const TwemproxyProcess proxy(redis);
+  const TwemproxyProcess proxy({&redis});
   Client first({.nodes = {proxy.address}, .probe_servers = false});
   Client second({.nodes = {proxy.address}, .probe_servers = false});
   LockOptions options = relaxed_options();
@@ -247,6 +251,47 @@ TEST(Twemproxy, LockWorksOnlyWithoutProbes) {
   Lock lock(probing, "lock:b", relaxed_options());
   EXPECT_FALSE(lock.try_lock());
   EXPECT_NE(lock.last_text().find("probe_servers = false"), std::string::npos) << lock.last_text();
+}
+
+TEST(Twemproxy, AllOfExcludesOthersFromKeysOnEveryServer) {
+  const LiveServer one;
+  const LiveServer two;
+  const TwemproxyProcess proxy({&one, &two});
+  Client first({.nodes = {proxy.address}, .probe_servers = false});
+  Client second({.nodes = {proxy.address}, .probe_servers = false});
+  LockOptions options = relaxed_options();
+  options.wake = Wake::poll;
+  for (int i = 0; i < 50; ++i) {
+    options.fencing = i % 2 == 0;
+    const std::string last = "b/" + std::to_string(i * 104'729);
+    Lock both = Lock::all_of(first, {"a/" + std::to_string(i * 7919), last}, options);
+    ASSERT_TRUE(both.try_lock_for(10s)) << both.last_text();
+    Lock rival(second, last, options);
+    EXPECT_FALSE(rival.try_lock()) << kFinding;
+    EXPECT_TRUE(second.holder(last, 5s));
+    EXPECT_EQ(both.release(), ReleaseOutcome::released);
+  }
+  for (const LiveServer* redis : {&one, &two}) {
+    EXPECT_GT(query(*redis, {"DBSIZE"}).integer, 0) << "each server must have fencing counters";
+  }
+}
+
+// Envoy answers INFO with an error, so a new client cannot tell it from this server.
+TEST(Acl, AllOfTakesKeysOneByOneIfInfoIsDenied) {
+  const LiveServer redis;
+  query(redis, {"ACL", "SETUSER", "default", "-info"});
+  LockOptions options = relaxed_options();
+  options.fencing = true;
+  Client client({.nodes = {redis.address()}});
+  Lock both = Lock::all_of(client, {"a", "b"}, options);
+  ASSERT_TRUE(both.try_lock()) << both.last_text();
+  EXPECT_EQ(both.fencing_token("b"), 2)
+      << "the grant of the first, shared script must be discarded";
+  both.unlock();
+
+  query(redis, {"SET", "b", "other-owner"});
+  EXPECT_FALSE(both.try_lock());
+  EXPECT_EQ(query(redis, {"GET", "a:fence{a}"}).text, "3") << "a must have been taken on its own";
 }
 
 }  // namespace

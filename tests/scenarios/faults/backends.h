@@ -111,7 +111,7 @@ class ServeBackend final : public Backend {
   }
 
  private:
-  holdfast::detail::LoopCore loop_;
+  UvLoop loop_;
   serve::LockMonitor monitor_{1, [](const auto&) {}, [](auto...) {}};
   serve::TcpFrontend frontend_;
   serve::ServeInjector injector_;

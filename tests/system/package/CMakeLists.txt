@@ -24,6 +24,16 @@ endif()
 add_executable(core_consumer core_consumer.cc)
 target_link_libraries(core_consumer PRIVATE holdfast::lockcore)
 
+# Every object file of every library must be fit for a shared object.
+file(GENERATE OUTPUT ${CMAKE_CURRENT_BINARY_DIR}/plugin.cc CONTENT "")
+foreach(component lockcore hiredis prometheus sim)
+  if(TARGET holdfast::${component})
+    add_library(${component}_plugin SHARED ${CMAKE_CURRENT_BINARY_DIR}/plugin.cc)
+    target_link_libraries(${component}_plugin PRIVATE $<LINK_LIBRARY:WHOLE_ARCHIVE,holdfast::${component}>)
+    target_link_options(${component}_plugin PRIVATE LINKER:--no-undefined)
+  endif()
+endforeach()
+
 if(HOLDFAST_HEADERS)
   file(GLOB_RECURSE headers RELATIVE ${HOLDFAST_HEADERS} ${HOLDFAST_HEADERS}/holdfast/*.h)
 endif()

@@ -1,4 +1,4 @@
-// Links the lock core alone, which needs neither hiredis nor libuv.
+// Links the lock core alone, which does not need hiredis.
 #include <cstdio>
 #include <string>
 

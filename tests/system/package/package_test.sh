@@ -21,8 +21,8 @@ echo "== no hiredis, libuv or OpenSSL in public headers"
 includes_dependency() {  # Arguments: an extra include directory, and the header to check.
   "$compiler" -std=c++20 -I"$headers" -I"$1" -x c++ -M "$2" | grep -E '/((hiredis|uv)(/hiredis|/hiredis_ssl|/async|/unix)?|openssl/[a-z0-9_]+)\.h'
 }
-includes_dependency "$source" "$source/lockcore/src/io/loop_core.h" >/dev/null ||
-  { echo "the check is broken: it did not find libuv in loop_core.h"; exit 1; }
+includes_dependency "$source" "$source/lockcore/src/io/hiredis_transport.h" >/dev/null ||
+  { echo "the check is broken: it did not find hiredis in hiredis_transport.h"; exit 1; }
 while read -r header; do
   if includes_dependency "$headers" "$header"; then echo "$header includes a private dependency"; exit 1; fi
 done < <(find "$headers/holdfast" -name '*.h')
@@ -62,7 +62,7 @@ cmake --build core --target core_consumer >>core.log || { cat core.log; exit 1; 
 echo "== find_package of the simulator"
 cmake -S "$source/tests/system/package" -B sim "${cmake_flags[@]}" "-DCMAKE_PREFIX_PATH=$prefix" \
   -DCONSUMER_COMPONENTS=sim >sim.log
-cmake --build sim --target sim_consumer >>sim.log || { cat sim.log; exit 1; }
+cmake --build sim --target sim_consumer sim_plugin >>sim.log || { cat sim.log; exit 1; }
 sim/sim_consumer
 
 echo "== ordinary Lua is rejected with instructions"
@@ -74,7 +74,7 @@ echo "== find_package of the Prometheus collector"
 if [ -e "$headers/holdfast/metrics_collector.h" ]; then
   cmake -S "$source/tests/system/package" -B metrics "${cmake_flags[@]}" "-DCMAKE_PREFIX_PATH=$prefix" \
     "-DCONSUMER_COMPONENTS=lockcore;prometheus" >metrics.log
-  cmake --build metrics --target prometheus_consumer >>metrics.log || { cat metrics.log; exit 1; }
+  cmake --build metrics --target prometheus_consumer prometheus_plugin >>metrics.log || { cat metrics.log; exit 1; }
   metrics/prometheus_consumer | grep -c '^# HELP holdfast_'
 else
   echo "not built here: no prometheus-cpp"
@@ -87,6 +87,15 @@ export PKG_CONFIG_PATH
 # shellcheck disable=SC2046
 "$compiler" "$source/tests/system/package/consumer.cc" -o by_pkg_config $(pkg-config --cflags --libs holdfast)
 ./by_pkg_config
+for name in holdfast holdfast-prometheus; do
+  pkg-config --exists $name || continue
+  # shellcheck disable=SC2046
+  echo 'static_assert(__cplusplus > 202002L);' |
+    "$compiler" -std=c++23 $(pkg-config --cflags $name) -fsyntax-only -x c++ -
+done
+# shellcheck disable=SC2046
+"$compiler" -shared -fPIC "$source/tests/system/package/consumer.cc" -o plugin.so -Wl,--no-undefined \
+  $(pkg-config --cflags --libs holdfast)
 if pkg-config --exists holdfast-prometheus; then
   # shellcheck disable=SC2046
   "$compiler" "$source/tests/system/package/prometheus_consumer.cc" -o metrics_by_pkg_config \
@@ -97,7 +106,7 @@ fi
 echo "== add_subdirectory"
 cmake -S "$source/tests/system/package" -B sub "${cmake_flags[@]}" "-DHOLDFAST_SUBDIRECTORY=$source" \
   -DCMAKE_UNITY_BUILD=ON >sub.log
-cmake --build sub --target consumer >>sub.log || { cat sub.log; exit 1; }
+cmake --build sub --target consumer hiredis_plugin >>sub.log || { cat sub.log; exit 1; }
 sub/consumer
 if [ -e "$headers/holdfast/metrics_collector.h" ]; then
   cmake --build sub --target prometheus_consumer >>sub.log || { cat sub.log; exit 1; }
