@@ -76,7 +76,13 @@ void do_anything(const Locks& locks, unsigned seed, const std::atomic<bool>& sto
     } catch (const LockError&) {  // Misuse is part of the test.
     }
   }
-  for (const auto& lock : locks) lock->unlock();
+  for (const auto& lock : locks) {
+    try {
+      lock->unlock();
+    } catch (const LockError& error) {  // Another thread holds it.
+      EXPECT_EQ(error.code(), std::errc::operation_not_permitted);
+    }
+  }
 }
 
 class LockStress : public testing::TestWithParam<int> {};
