@@ -41,7 +41,7 @@ po::options_description serve_options_description() {
 // Stops the event loop on SIGINT or SIGTERM, even while the loop is idle.
 class StopOnSignal {
  public:
-  explicit StopOnSignal(detail::LoopCore& core) : core_(core) {
+  explicit StopOnSignal(util::UvLoop& core) : core_(core) {
     for (std::size_t i = 0; i < 2; ++i) {
       uv_signal_init(core.uv(), &signals_[i]);
       signals_[i].data = this;
@@ -62,14 +62,14 @@ class StopOnSignal {
   StopOnSignal& operator=(const StopOnSignal&) = delete;
 
  private:
-  detail::LoopCore& core_;
+  util::UvLoop& core_;
   uv_signal_t signals_[2] = {};
 };
 
 void print_event(const std::string& line) { print(line + "\n"); }
 
 int serve(const model::Scenario& scenario, const serve::ServiceOptions& options) {
-  detail::LoopCore core;
+  util::UvLoop core;
   serve::Service service(core, scenario, options, print_event);
 
   const StopOnSignal until(core);

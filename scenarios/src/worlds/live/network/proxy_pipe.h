@@ -12,7 +12,7 @@
 #include <string_view>
 
 #include "lockcore/src/io/alarm.h"
-#include "lockcore/src/io/loop_core.h"
+#include "scenarios/src/util/uv_loop.h"
 #include "scenarios/src/worlds/live/network/proxy_link.h"
 #include "scenarios/src/worlds/live/network/resp_scanner.h"
 #include "scenarios/src/worlds/live/network/server_address.h"
@@ -27,7 +27,7 @@ struct LinkState {
     bool held = false;
     Duration delay{};
   };
-  holdfast::detail::LoopCore* core = nullptr;
+  util::UvLoop* core = nullptr;
   Traffic carries = Traffic::commands;
   SocketAddress target;
   Flow to_server, to_client;
