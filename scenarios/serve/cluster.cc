@@ -33,11 +33,6 @@ struct Cluster::Node final : sim::ServerHost {
     if (from_node(session)) return cluster.node_network_.push(number, session, std::move(message));
     cluster.clients_.send_push(number, session, std::move(message));
   }
-  bool send_bytes(SessionId session, std::string_view bytes) override {
-    if (from_node(session)) return false;
-    cluster.clients_.send_bytes(number, session, bytes);
-    return true;
-  }
   void close_session(SessionId session) override {
     if (from_node(session)) return cluster.node_network_.closed_by_server(number, session);
     cluster.clients_.close_session(number, session);

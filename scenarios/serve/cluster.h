@@ -26,7 +26,6 @@ class ClientNetwork {
   virtual ~ClientNetwork() = default;
   virtual void send_reply(NodeId node, SessionId session, Reply reply) = 0;
   virtual void send_push(NodeId node, SessionId session, Reply message) = 0;
-  virtual void send_bytes(NodeId node, SessionId session, std::string_view bytes) = 0;
   virtual void close_session(NodeId node, SessionId session) = 0;
   virtual std::string client_address(NodeId node, SessionId session) = 0;  // "127.0.0.1:40312"
   virtual sim::ServerHost::QueryBuffer query_buffer_of(NodeId node, SessionId session) = 0;

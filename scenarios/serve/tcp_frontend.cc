@@ -238,10 +238,6 @@ void TcpFrontend::send_push(NodeId node, SessionId session, Reply message) {
   if (Connection* const found = find(node, session)) found->push(message);
 }
 
-void TcpFrontend::send_bytes(NodeId node, SessionId session, std::string_view bytes) {
-  if (Connection* const found = find(node, session)) found->send(bytes);
-}
-
 std::string TcpFrontend::client_address(NodeId node, SessionId session) {
   Connection* const found = find(node, session);
   return found == nullptr ? std::string() : found->peer();

@@ -78,7 +78,6 @@ class TcpFrontend final : public ClientNetwork, public ConnectionOwner {
   // -- ClientNetwork
   void send_reply(NodeId node, SessionId session, Reply reply) override;
   void send_push(NodeId node, SessionId session, Reply message) override;
-  void send_bytes(NodeId node, SessionId session, std::string_view bytes) override;
   void close_session(NodeId node, SessionId session) override;
   std::string client_address(NodeId node, SessionId session) override;
   sim::ServerHost::QueryBuffer query_buffer_of(NodeId node, SessionId session) override;

@@ -36,7 +36,6 @@ std::string flags_of(const Session& session) {
   };
   const bool tracking = session.is(kTracking);
   flag(session.is(kMonitors), 'O');
-  flag(session.is(kExternalReplica), 'S');
   flag(session.is(kSubscribed), 'P');
   flag(session.is(kInMulti), 'x');
   flag(session.blocked, 'b');
@@ -79,7 +78,6 @@ std::string own_address(Instance& server) {
 }
 
 std::string_view client_type(const Session& session) {
-  if (session.is(kExternalReplica)) return "replica";
   return session.is(kSubscribed) ? "pubsub" : "normal";
 }
 

@@ -21,9 +21,10 @@ std::string describe_client(Instance& server, SessionId session);
 std::string client_address(Instance& server, SessionId session);
 std::string own_address(Instance& server);
 
-// Returns "normal", "pubsub" or "replica".
+// Returns "normal" or "pubsub".
 std::string_view client_type(const Session& session);
-// Parses a TYPE argument into one of those names or "master". Throws CommandError otherwise.
+// Parses a TYPE argument into one of those names, "master" or "replica". Throws CommandError
+// otherwise.
 std::string_view read_client_type(std::string_view text);
 
 // A replication link. CLIENT LIST shows it although it has no Session.

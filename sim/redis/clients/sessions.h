@@ -35,10 +35,9 @@ enum SessionModes : std::uint32_t {
   kNotAuthenticated = 1 << 7,
   kCloseAfterReply = 1 << 8,
   kNoEvict = 1 << 9,
-  kReadOnlyClient = 1 << 10,   // READONLY: a cluster replica may serve this client's reads.
-  kAsking = 1 << 11,           // ASKING, which applies to the next command.
-  kExternalReplica = 1 << 12,  // The client has sent SYNC or PSYNC.
-  kMonitors = 1 << 13,
+  kReadOnlyClient = 1 << 10,  // READONLY: a cluster replica may serve this client's reads.
+  kAsking = 1 << 11,          // ASKING, which applies to the next command.
+  kMonitors = 1 << 12,
 };
 
 struct QueuedCommand {

@@ -87,7 +87,6 @@ std::span<const CommandSpec> pubsub_commands();
 std::span<const CommandSpec> config_commands();
 std::span<const CommandSpec> command_commands();
 std::span<const CommandSpec> info_commands();
-std::span<const CommandSpec> sync_commands();
 std::span<const CommandSpec> debug_commands();
 std::span<const CommandSpec> cluster_commands();
 std::span<const CommandSpec> persistence_commands();

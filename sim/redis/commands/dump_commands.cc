@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "sim/redis/commands/command.h"
-#include "sim/redis/persistence/rdb_file.h"
+#include "sim/redis/persistence/dump_payload.h"
 #include "sim/redis/server/instance.h"
 #include "sim/redis/text/integer_text.h"
 #include "sim/redis/text/letter_case.h"

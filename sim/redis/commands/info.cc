@@ -184,8 +184,7 @@ void replication_section(Execution& run, InfoText& info) {
     info.line("slave_read_only", std::int64_t{run.server.is_read_only() ? 1 : 0});
     info.line("replica_announced", std::int64_t{1});
   }
-  info.line("connected_slaves", static_cast<std::int64_t>(replication.replicas().size() +
-                                                          replication.external_replicas().size()));
+  info.line("connected_slaves", static_cast<std::int64_t>(replication.replicas().size()));
   if (run.server.config().number(Setting::min_replicas_to_write) > 0) {
     info.line("min_slaves_good_slaves", replication.good());
   }
@@ -197,12 +196,6 @@ void replication_section(Execution& run, InfoText& info) {
               "ip=" + address.host + ",port=" + std::to_string(address.port) +
                   ",state=" + (state.online ? "online" : "wait_bgsave") +
                   ",offset=" + std::to_string(state.acked) + ",lag=" + std::to_string(lag));
-  }
-  for (const Replication::ExternalReplica& reader : replication.external_replicas()) {
-    const std::string address = run.server.host().client_address(reader.session);
-    info.line("slave" + std::to_string(index++),
-              "ip=" + address.substr(0, address.rfind(':')) +
-                  ",port=0,state=online,offset=" + std::to_string(reader.acked) + ",lag=0");
   }
   info.line("master_failover_state",
             run.server.manual_failover().on() ? "waiting-for-sync" : "no-failover");

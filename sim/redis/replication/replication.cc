@@ -43,7 +43,6 @@ void Replication::reset() {
   ++epoch_;
   ids_ = 0;
   replicas_.clear();
-  external_replicas_.clear();
   configured_.clear();
   pending_syncs_.clear();
   master_ = nullptr;
@@ -82,7 +81,6 @@ void Replication::crash() {
     if (replica->link_ != Link::none) replica->lose_link(true);
   }
   replicas_.clear();
-  external_replicas_.clear();
   pending_syncs_.clear();
   if (master_ != nullptr) lose_link(false);
   inbox_timer_.stop(server_.kernel());

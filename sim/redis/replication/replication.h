@@ -74,16 +74,6 @@ class Replication : public EffectListener {
     LastContact last_contact = {};
   };
   const std::vector<ReplicaState>& replicas() const { return replicas_; }
-  // A real (not simulated) client that sent SYNC or PSYNC. min-replicas-to-write does not count it.
-  struct ExternalReplica {
-    SessionId session = 0;
-    std::int64_t acked = 0;
-  };
-  const std::vector<ExternalReplica>& external_replicas() const { return external_replicas_; }
-  // Starts a full sync. Returns false if the host does not support ServerHost::send_bytes().
-  bool add_external_replica(SessionId session, bool with_id);
-  void handle_external_ack(SessionId session, std::int64_t offset);
-  void remove_external_replica(SessionId session);
   struct Syncs {
     std::int64_t full = 0;
     std::int64_t partial = 0;
@@ -127,8 +117,6 @@ class Replication : public EffectListener {
   void select(int database);
   void send(const Command& command);
   void start_feeding();
-  void feed_external_replicas(const Command& command);
-  void disconnect_external_replicas();
   void accept(Replication& replica);
   void accept_pending();
   void send_partial_resync(ReplicaState& state);
@@ -205,8 +193,7 @@ class Replication : public EffectListener {
   std::string replid2_;  // The previous replication id, valid up to second_offset_.
   std::int64_t second_offset_ = -1;
 
-  std::vector<ReplicaState> replicas_;  // The connected replicas.
-  std::vector<ExternalReplica> external_replicas_;
+  std::vector<ReplicaState> replicas_;       // The connected replicas.
   std::vector<Replication*> configured_;     // All replicas of this server, connected or not.
   std::vector<Replication*> pending_syncs_;  // Sync requests received while the server was busy.
   Syncs syncs_;

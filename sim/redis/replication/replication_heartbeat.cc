@@ -162,7 +162,7 @@ void Replication::on_ping_due(void* self, std::uint64_t generation) {
   auto& replication = *static_cast<Replication*>(self);
   if (generation != replication.generation_) return;
   replication.ping_due_.fired();
-  if (replication.replicas_.empty() && replication.external_replicas_.empty()) return;
+  if (replication.replicas_.empty()) return;
   replication.ping();
   replication.arm_ping();
 }

@@ -3,7 +3,6 @@
 #include <string>
 #include <utility>
 
-#include "sim/redis/persistence/rdb_file.h"
 #include "sim/redis/replication/replication.h"
 #include "sim/redis/server/event_kinds.h"
 #include "sim/redis/server/instance.h"
@@ -11,24 +10,6 @@
 #include "sim/redis/text/integer_text.h"
 
 namespace holdfast::sim::redis {
-namespace {
-
-void append_line(std::string& wire, char type, std::size_t count) {
-  wire.push_back(type);
-  wire.append(std::to_string(count)).append("\r\n");
-}
-
-std::string encode_command(const Command& command) {
-  std::string wire;
-  append_line(wire, '*', command.size());
-  for (std::size_t i = 0; i < command.size(); ++i) {
-    append_line(wire, '$', command[i].size());
-    wire.append(command[i]).append("\r\n");
-  }
-  return wire;
-}
-
-}  // namespace
 
 // Creates the backlog and a new replication id when the first replica connects.
 void Replication::create_backlog() {
@@ -69,7 +50,6 @@ void Replication::select(int database) {
 
 void Replication::send(const Command& command) {
   backlog_.append(command);
-  if (!external_replicas_.empty()) feed_external_replicas(command);
   for (ReplicaState& state : replicas_) {
     if (!state.waits_for_sync) state.replica->inbox_.back().add(command);
   }
@@ -189,7 +169,7 @@ Replication::ReplicaState* Replication::find(const Replication& replica) {
 void Replication::remove_replica(Replication& replica) {
   std::erase_if(replicas_, [&](const ReplicaState& state) { return state.replica == &replica; });
   std::erase(pending_syncs_, &replica);
-  if (replicas_.empty() && external_replicas_.empty()) {
+  if (replicas_.empty()) {
     server_.data().set_expiry_consumer(ExpiryConsumer::replicas, false);
   }
   recount();
@@ -197,7 +177,6 @@ void Replication::remove_replica(Replication& replica) {
 
 // Disconnects all replicas, so that they reconnect and learn the new replication id.
 void Replication::disconnect_replicas() {
-  disconnect_external_replicas();
   std::vector<ReplicaState> replicas;
   replicas.swap(replicas_);
   server_.data().set_expiry_consumer(ExpiryConsumer::replicas, false);
@@ -230,12 +209,9 @@ int Replication::online() const {
 }
 
 std::int64_t Replication::acked(std::int64_t offset) const {
-  const auto replicas = std::count_if(
-      replicas_.begin(), replicas_.end(),
-      [offset](const ReplicaState& state) { return state.online && state.acked >= offset; });
-  return replicas +
-         std::count_if(external_replicas_.begin(), external_replicas_.end(),
-                       [offset](const ExternalReplica& each) { return each.acked >= offset; });
+  return std::count_if(replicas_.begin(), replicas_.end(), [offset](const ReplicaState& state) {
+    return state.online && state.acked >= offset;
+  });
 }
 
 std::int64_t Replication::fsynced(std::int64_t offset) const {
@@ -245,7 +221,7 @@ std::int64_t Replication::fsynced(std::int64_t offset) const {
 }
 
 void Replication::request_acks() {
-  if (replicas_.empty() && external_replicas_.empty()) return;
+  if (replicas_.empty()) return;
   const Effect ask{Command{"REPLCONF", "GETACK", "*"}, kAnyDatabase};
   feed({&ask, 1});
 }
@@ -261,53 +237,6 @@ void Replication::handle_ack(Replication& replica, std::int64_t offset, std::int
   state->acked = std::max(state->acked, offset);
   state->fsynced = std::max(state->fsynced, fsynced);
   server_.ack_waiters().check();
-}
-
-// -- External replicas
-
-// Sends the client an RDB snapshot immediately and subscribes it to the replication stream.
-bool Replication::add_external_replica(SessionId session, bool with_id) {
-  start_feeding();
-  server_.data().run_due_expiry_cycles();
-  const std::string file = rdb_file(server_.data().databases(), server_.scripts().libraries());
-  std::string wire;
-  if (with_id) {
-    wire.append("+FULLRESYNC ").append(replid_).append(" ");
-    wire.append(std::to_string(backlog_.offset())).append("\r\n");
-  }
-  append_line(wire, '$', file.size());
-  wire.append(file);
-  if (!server_.host().send_bytes(session, wire)) return false;
-  ++syncs_.full;
-  external_replicas_.push_back({session});
-  selected_ = kAnyDatabase;  // Force a SELECT for the new replica.
-  return true;
-}
-
-void Replication::feed_external_replicas(const Command& command) {
-  const std::string wire = encode_command(command);
-  for (const ExternalReplica& external : external_replicas_)
-    server_.host().send_bytes(external.session, wire);
-}
-
-void Replication::handle_external_ack(SessionId session, std::int64_t offset) {
-  for (ExternalReplica& external : external_replicas_) {
-    if (external.session == session) external.acked = std::max(external.acked, offset);
-  }
-  server_.ack_waiters().check();
-}
-
-void Replication::remove_external_replica(SessionId session) {
-  std::erase_if(external_replicas_,
-                [session](const ExternalReplica& external) { return external.session == session; });
-  if (replicas_.empty() && external_replicas_.empty()) {
-    server_.data().set_expiry_consumer(ExpiryConsumer::replicas, false);
-  }
-}
-
-void Replication::disconnect_external_replicas() {
-  for (const ExternalReplica& external : std::exchange(external_replicas_, {}))
-    server_.disconnect(external.session);
 }
 
 }  // namespace holdfast::sim::redis

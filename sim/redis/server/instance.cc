@@ -78,7 +78,6 @@ void Instance::end_session(SessionId session) {
   Session& closed = sessions_[session];
   sessions_.closed(closed);
   closed.queued_commands.clear();
-  if (closed.is(kExternalReplica)) replication_.remove_external_replica(session);
   if (closed.is(kMonitors)) monitors_.forget(session);
   if (closed.blocked) {
     ack_waiters_.forget(session);

@@ -1,4 +1,4 @@
-#include "sim/redis/persistence/rdb_file.h"
+#include "sim/redis/persistence/dump_payload.h"
 
 #include <algorithm>
 #include <bit>
@@ -13,17 +13,13 @@ namespace holdfast::sim::redis {
 
 namespace {
 
-// Value types and opcodes from Redis's rdb.h.
-enum RdbOpcode : std::uint8_t {
+// Value types from Redis's rdb.h.
+enum RdbType : std::uint8_t {
   kString = 0,
   kList = 1,
   kSet = 2,
   kHash = 4,
   kSortedSet = 5,  // RDB_TYPE_ZSET_2, with binary scores.
-  kLibrary = 0xf5,
-  kDeadline = 0xfc,
-  kDatabase = 0xfe,
-  kEnd = 0xff
 };
 
 class RdbWriter {
@@ -49,14 +45,13 @@ class RdbWriter {
     size(value.size());
     text_.append(value);
   }
-  void raw(std::string_view bytes) { text_.append(bytes); }
   std::string take() { return std::move(text_); }
 
  private:
   std::string text_;
 };
 
-RdbOpcode opcode_of(ValueType type) {
+RdbType rdb_type_of(ValueType type) {
   switch (type) {
     case ValueType::list:
       return kList;
@@ -164,10 +159,10 @@ class RdbReader {
   bool good_ = true;
 };
 
-ValueType type_of(std::uint64_t opcode) {
+ValueType type_of(std::uint64_t code) {
   for (const ValueType type : {ValueType::string, ValueType::list, ValueType::set, ValueType::hash,
                                ValueType::sorted_set}) {
-    if (opcode_of(type) == opcode) return type;
+    if (rdb_type_of(type) == code) return type;
   }
   return ValueType::none;
 }
@@ -202,7 +197,7 @@ void read_element(RdbReader& file, const EncodingLimits& limits, Value& value) {
 
 std::string dump_value(const Value& value) {
   RdbWriter payload;
-  payload.byte(opcode_of(value.type));
+  payload.byte(rdb_type_of(value.type));
   write_value(payload, value);
   payload.byte(kVersion);
   payload.byte(0);
@@ -231,32 +226,6 @@ RestoreResult restore_value(std::string_view payload, const EncodingLimits& limi
   }
   const bool good = file.at_end() && value.elements() > 0;
   return good ? RestoreResult::ok : RestoreResult::unsupported_encoding;
-}
-
-std::string rdb_file(const Databases& all, const std::vector<std::string>& libraries) {
-  RdbWriter file;
-  file.raw("REDIS0010");
-  for (const std::string& code : libraries) {
-    file.byte(kLibrary);
-    file.string(code);
-  }
-  for (int database = 0; database < all.in_use(); ++database) {
-    if (all[database].present() == 0) continue;
-    file.byte(kDatabase);
-    file.size(static_cast<std::size_t>(database));
-    all[database].each([&file](const Entry& entry) {
-      if (entry.deadline_ms != kNoDeadline) {
-        file.byte(kDeadline);
-        file.little_endian(static_cast<std::uint64_t>(entry.deadline_ms));
-      }
-      file.byte(opcode_of(entry.value.type));
-      file.string(entry.name);
-      write_value(file, entry.value);
-    });
-  }
-  file.byte(kEnd);
-  file.little_endian(0);  // Zero means that the file has no checksum.
-  return file.take();
 }
 
 }  // namespace holdfast::sim::redis

@@ -1,17 +1,13 @@
-// The RDB encoding, used to sync real replicas and for DUMP and RESTORE.
+// The RDB encoding of one value, for DUMP and RESTORE.
 #pragma once
 
 #include <cstdint>
 #include <string>
 #include <string_view>
-#include <vector>
 
-#include "sim/redis/store/databases.h"
+#include "sim/redis/store/value.h"
 
 namespace holdfast::sim::redis {
-
-// Encodes the keys and function libraries as RDB version 10, uncompressed and without a checksum.
-std::string rdb_file(const Databases& all, const std::vector<std::string>& libraries);
 
 // Returns the DUMP payload of a value, including the RDB version and checksum.
 std::string dump_value(const Value& value);
