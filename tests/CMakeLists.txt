@@ -182,6 +182,6 @@ holdfast_command_test("docs: the commands of the README and tutorial print what 
 
 # The source rules and the test script.
 holdfast_tests(lint unit)
-target_sources(holdfast_lint_test PRIVATE lint/rules.cc lint/source_tree.cc)
+target_sources(holdfast_lint_test PRIVATE lint/include_cycles.cc lint/rules.cc lint/source_tree.cc)
 holdfast_command_test("run_ctest: retries are reported and hide no safety violation" unit
   bash tests/support/run_ctest_test.sh)

@@ -6,6 +6,11 @@
 
 namespace holdfast::sim {
 
+std::optional<history::NodeId> ServerHost::find_node(const NodeAddress& address) {
+  const RedisServer* const server = find_server(address);
+  return server == nullptr ? std::nullopt : std::optional(server->options().node);
+}
+
 RedisServer::RedisServer(Kernel& kernel, ServerHost& host, ServerObserver& observer)
     : instance_(std::make_unique<redis::Instance>(kernel, host, observer, *this)) {}
 RedisServer::~RedisServer() = default;
@@ -15,21 +20,24 @@ void RedisServer::reset(const ServerOptions& options, Clock wall) {
 }
 
 SessionId RedisServer::open_session(history::ActorId client) {
-  return instance_->open_session(client);
+  return instance_->dispatcher().open_session(client);
 }
-void RedisServer::close_session(SessionId session) { instance_->close_session(session); }
+void RedisServer::close_session(SessionId session) {
+  instance_->dispatcher().close_session(session);
+}
 std::size_t RedisServer::queued_commands(SessionId session) {
-  return instance_->queued_commands(session);
+  redis::Sessions& sessions = instance_->sessions();
+  return sessions[session].queued_commands.size() + sessions.arrivals();
 }
 const ClientLimits& RedisServer::client_limits(SessionId session) {
-  return instance_->client_limits(session);
+  return instance_->admission().client_limits(session);
 }
 void RedisServer::receive(SessionId session, const Command& command) {
-  instance_->receive(session, command);
+  instance_->dispatcher().receive(session, command);
 }
 
-bool RedisServer::running() const { return instance_->running(); }
-bool RedisServer::paused() const { return instance_->paused(); }
+bool RedisServer::running() const { return instance_->process().running(); }
+bool RedisServer::paused() const { return instance_->process().paused(); }
 void RedisServer::pause() { instance_->pause(); }
 void RedisServer::resume() { instance_->resume(); }
 void RedisServer::crash(CrashKind kind) { instance_->crash(kind); }
@@ -38,8 +46,8 @@ void RedisServer::terminate() { instance_->shutdown().begin(0, {}); }
 void RedisServer::fail_saves(bool fail) { instance_->disk().fail_saves(fail); }
 void RedisServer::truncate_aof(std::int64_t bytes) { instance_->disk().truncate_aof(bytes); }
 void RedisServer::set_fsync_latency(Duration latency) { instance_->disk().set_fsync_time(latency); }
-const std::string& RedisServer::run_id() const { return instance_->run_id(); }
-const ServerOptions& RedisServer::options() const { return instance_->options(); }
+const std::string& RedisServer::run_id() const { return instance_->process().run_id(); }
+const ServerOptions& RedisServer::options() const { return instance_->process().options(); }
 
 const Clock& RedisServer::wall() const { return instance_->data().wall(); }
 void RedisServer::step_wall(Duration by) {
@@ -92,26 +100,27 @@ std::int64_t RedisServer::offset() const { return instance_->replication().offse
 int RedisServer::online_replicas() const { return instance_->replication().online(); }
 
 void RedisServer::inject_error(history::ActorId actor, std::string text, bool writes_only) {
-  instance_->injected_errors().set(actor, std::move(text), writes_only);
-  instance_->update_slow_path();
+  instance_->admission().injected_errors().set(actor, std::move(text), writes_only);
 }
 void RedisServer::set_out_of_memory(bool exhausted) {
   instance_->memory().set_exhausted(exhausted);
-  instance_->update_slow_path();
 }
 void RedisServer::evict(std::string_view key) { instance_->evict(key); }
 void RedisServer::flush() { instance_->flush(); }
-Reply RedisServer::administer(const Command& command) { return instance_->administer(command); }
+Reply RedisServer::administer(const Command& command) {
+  return instance_->dispatcher().administer(command);
+}
 
 bool RedisServer::holds(std::string_view key, std::string_view value) const {
-  return instance_->running() && instance_->data().holds(key, value);
+  return instance_->process().running() && instance_->data().holds(key, value);
 }
 bool RedisServer::is_held_by(std::string_view holder, int database, std::string_view key) const {
-  return instance_->running() && instance_->data().is_held_by(holder, database, key);
+  return instance_->process().running() && instance_->data().is_held_by(holder, database, key);
 }
-std::size_t RedisServer::keys() const { return instance_->keys(); }
+std::size_t RedisServer::keys() const { return instance_->data().count_keys(); }
 bool RedisServer::has(int database, std::string_view key) const {
-  return instance_->running() && instance_->data().find_unexpired(database, key) != nullptr;
+  return instance_->process().running() &&
+         instance_->data().find_unexpired(database, key) != nullptr;
 }
 Duration RedisServer::time_left(int database, std::string_view key) const {
   const redis::Dataset& data = instance_->data();

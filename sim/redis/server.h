@@ -16,76 +16,15 @@
 #include "sim/core/kernel.h"
 #include "sim/core/node.h"
 #include "sim/redis/clients/client_limits.h"
-#include "sim/redis/sentinel/options.h"
+#include "sim/redis/server_host.h"
 #include "sim/redis/server_observer.h"
-#include "sim/redis/version.h"
+#include "sim/redis/server_options.h"
 
 namespace holdfast::sim {
 
 namespace redis {
-struct ClusterLayout;
 class Instance;
 }  // namespace redis
-class Network;
-class RedisServer;
-
-enum class Persistence : std::uint8_t { none, rdb, aof_no, aof_everysec, aof_always };
-// A kill keeps the data written to the OS. A power loss keeps only the data that was fsynced.
-enum class CrashKind : std::uint8_t { kill, power_loss };
-
-struct ServerOptions {
-  std::string name;  // The node's name in the scenario file.
-  history::NodeId node = 0;
-  Persistence persistence = Persistence::none;
-  // The `save` setting for Persistence::rdb. The default is that of Redis.
-  std::string_view save_points = "3600 1 300 100 60 10000";
-  int hz = 10;
-  RedisVersion version = RedisVersion::redis_7_0;
-  std::uint16_t port = 6379;
-  std::shared_ptr<const redis::ClusterLayout> cluster = {};  // Null for a standalone server.
-  std::uint64_t seed = 0;                                    // Seeds the server's random choices.
-  std::string host = {};  // The host name that others connect to; defaults to `name`.
-  redis::SentinelOptions sentinel = {};  // Makes this process a Sentinel if it lists a master.
-  int diskless_sync_delay = 0;           // repl-diskless-sync-delay in seconds (5 in real Redis).
-  bool load_truncated = true;            // aof-load-truncated
-  int min_replicas_to_write = 0;
-  std::chrono::seconds min_replicas_max_lag{10};
-  // Also charges time for a script's allocations, so that one script cannot stall other servers.
-  // Allocation depends on earlier runs, so leave this off for runs that must be reproducible.
-  bool in_real_time = false;
-  Duration initial_uptime{};  // The server's uptime at the start of the run.
-
-  NodeAddress address() const { return {host.empty() ? name : host, port}; }
-};
-
-// The environment of a server. It delivers the server's output and locates other servers.
-class ServerHost {
- public:
-  virtual ~ServerHost() = default;
-  // Sends a reply. Each command gets one, in order, unless CLIENT REPLY suppresses it.
-  virtual void send_reply(SessionId session, Reply reply) = 0;
-  // Sends a pub/sub message, a tracking invalidation, or a SUBSCRIBE confirmation before the last.
-  virtual void send_push(SessionId session, Reply message) = 0;
-  virtual void close_session(SessionId session) = 0;  // The server closed the session or crashed.
-  // Returns the peer address that CLIENT LIST shows.
-  virtual std::string client_address(SessionId session) const {
-    return "127.0.0.1:" + std::to_string(40'000 + session);
-  }
-  // The size in bytes of a session's incomplete request, and of the buffer reserved for it.
-  struct QueryBuffer {
-    std::int64_t unread = 0;
-    std::int64_t reserved = 0;
-  };
-  virtual QueryBuffer query_buffer_of(SessionId) const { return {}; }
-  // Returns the one-way delay of the next replication message between two nodes.
-  virtual Duration replication_delay(history::NodeId from, history::NodeId to) = 0;
-  // Returns how long a message for `replica` stays in the master's output buffer.
-  virtual Duration replication_lag(history::NodeId /*replica*/) { return {}; }
-  // Returns the server at an address, or null if there is none.
-  virtual RedisServer* find_server(const NodeAddress&) { return nullptr; }
-  // Returns the network for Sentinel and cluster bus connections, or null if there is none.
-  virtual Network* network() { return nullptr; }
-};
 
 class RedisServer final : public Node {
  public:

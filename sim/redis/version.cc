@@ -2,7 +2,7 @@
 
 #include <array>
 
-#include "sim/redis/commands/command.h"
+#include "sim/redis/commands/command_spec.h"
 
 namespace holdfast::sim::redis {
 

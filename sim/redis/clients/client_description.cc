@@ -70,11 +70,11 @@ std::int64_t subscription_count(const Session& session, ChannelKind kind) {
 }  // namespace
 
 std::string client_address(Instance& server, SessionId session) {
-  return server.host().client_address(session);
+  return server.process().host().client_address(session);
 }
 
 std::string own_address(Instance& server) {
-  return "127.0.0.1:" + std::to_string(server.options().port);
+  return "127.0.0.1:" + std::to_string(server.process().options().port);
 }
 
 std::string_view client_type(const Session& session) {
@@ -94,12 +94,12 @@ std::vector<LinkDescription> describe_links(Instance& server) {
   constexpr std::int64_t kFirst = std::int64_t{1} << 31;
   constexpr int kFirstPort = 60'000;
   const auto from = [](Instance& replica) {
-    return "127.0.0.1:" + std::to_string(kFirstPort + replica.options().node);
+    return "127.0.0.1:" + std::to_string(kFirstPort + replica.process().options().node);
   };
   std::vector<LinkDescription> links;
   for (const Replication::Peer& peer : server.replication().peers()) {
     Instance& other = peer.replication->server();
-    const std::int64_t id = kFirst + other.options().node;
+    const std::int64_t id = kFirst + other.process().options().node;
     if (peer.is_master) {
       links.push_back({id, own_address(other), from(server), "master", peer});
     } else {
@@ -125,9 +125,10 @@ std::string LinkDescription::line(SimTime now) const {
 
 std::string describe_client(Instance& server, SessionId id) {
   const Session& session = server.sessions()[id];
-  const SimTime now = server.kernel().now();
-  const Command* running = id == server.running_session() ? server.running_command() : nullptr;
-  const ServerHost::QueryBuffer input = server.host().query_buffer_of(id);
+  const SimTime now = server.process().kernel().now();
+  const CurrentCommand& current = server.sessions().current();
+  const Command* running = id == current.session ? current.command : nullptr;
+  const ServerHost::QueryBuffer input = server.process().host().query_buffer_of(id);
   const std::int64_t unread = running == nullptr ? input.unread : wire_size(*running);
   const bool in_multi = session.is(kInMulti);
   constexpr Duration kSecond = std::chrono::seconds(1);
@@ -154,7 +155,7 @@ std::string describe_client(Instance& server, SessionId id) {
   const bool tracking = session.is(kTracking);
   line.add("redir", tracking ? std::int64_t{session.extras->tracking.redirect} : -1);
   line.add("resp", session.resp3 ? 3 : 2);
-  if ((server.version().missing_commands & kSince72) == 0) {
+  if ((server.process().version().missing_commands & kSince72) == 0) {
     static const LibraryName kNone;
     const LibraryName& library = session.extras ? session.extras->library : kNone;
     line.add("lib-name", library.name).add("lib-ver", library.version);

@@ -7,7 +7,6 @@
 #include <vector>
 
 #include "sim/redis/replication/replication.h"
-#include "sim/redis/server.h"
 
 namespace holdfast::sim::redis {
 

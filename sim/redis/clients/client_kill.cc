@@ -43,7 +43,8 @@ std::int64_t kill(Execution& run, const Filter& filter) {
     }
     if (id == run.session && filter.skip_me) return;
     ++killed;
-    id == run.session ? void(session.modes |= kCloseAfterReply) : run.server.disconnect(id);
+    id == run.session ? void(session.modes |= kCloseAfterReply)
+                      : run.server.dispatcher().disconnect(id);
   });
   return killed;
 }

@@ -22,13 +22,12 @@ void ClientPause::begin(Kind kind, std::int64_t for_ms) {
   until_ = kind_ == Kind::none ? until : std::max(until_, until);
   kind_ = std::max(kind_, kind);
   server_.data().pause_expiry(true);
-  server_.update_slow_path();
   arm();
 }
 
 void ClientPause::arm() {
   if (kind_ == Kind::none) return;
-  Kernel& kernel = server_.kernel();
+  Kernel& kernel = process_.kernel();
   kernel.cancel(timer_);
   const auto end = server_.data().wall().when(until_, kernel.now());
   if (end) timer_ = kernel.at(*end, {&ClientPause::on_end, this, generation_, kPauseEnds});
@@ -36,7 +35,7 @@ void ClientPause::arm() {
 
 void ClientPause::on_end(void* self, std::uint64_t generation) {
   auto& pause = *static_cast<ClientPause*>(self);
-  if (generation == pause.generation_ && !pause.server_.busy()) pause.check();
+  if (generation == pause.generation_ && !pause.process_.busy()) pause.check();
 }
 
 void ClientPause::check() {
@@ -46,10 +45,9 @@ void ClientPause::check() {
 void ClientPause::end() {
   if (kind_ == Kind::none) return;
   kind_ = Kind::none;
-  server_.kernel().cancel(timer_);
+  process_.kernel().cancel(timer_);
   server_.data().pause_expiry(false);
-  server_.update_slow_path();
-  for (const SessionId session : std::exchange(held_, {})) server_.release(session);
+  for (const SessionId session : std::exchange(held_, {})) server_.dispatcher().release(session);
   server_.replication().arm_inbox();
 }
 

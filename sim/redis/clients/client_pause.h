@@ -4,8 +4,7 @@
 #include <cstdint>
 #include <vector>
 
-#include "sim/core/kernel.h"
-#include "sim/redis/server.h"
+#include "sim/redis/server/server_process.h"
 
 namespace holdfast::sim::redis {
 
@@ -15,7 +14,7 @@ class ClientPause {
  public:
   enum class Kind : std::uint8_t { none, writes, all };
 
-  explicit ClientPause(Instance& server) : server_(server) {}
+  ClientPause(Instance& server, ServerProcess& process) : server_(server), process_(process) {}
   void reset();
 
   Kind kind() const { return kind_; }
@@ -34,6 +33,7 @@ class ClientPause {
   static void on_end(void* self, std::uint64_t generation);
 
   Instance& server_;
+  ServerProcess& process_;
   Kind kind_ = Kind::none;
   Duration until_{};  // The deadline on the wall clock.
   EventId timer_;

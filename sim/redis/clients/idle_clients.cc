@@ -16,7 +16,7 @@ void IdleClients::opened(SessionId session) {
   if (server_.sessions().open_count() > limit) {
     server_.sessions()[session].blocked = true;
     const std::uint64_t packed = generation_ << 32 | session;
-    server_.kernel().after({}, {&IdleClients::on_too_many, this, packed, kTooManyClients});
+    process_.kernel().after({}, {&IdleClients::on_too_many, this, packed, kTooManyClients});
   }
   schedule_check();
 }
@@ -25,22 +25,22 @@ void IdleClients::on_too_many(void* self, std::uint64_t packed) {
   auto& clients = *static_cast<IdleClients*>(self);
   if (packed >> 32 != (clients.generation_ & 0xffffffff)) return;
   const auto session = static_cast<SessionId>(packed);
-  clients.server_.reply(session, Reply::error("ERR max number of clients reached"));
-  clients.server_.disconnect(session);
+  clients.server_.replies().send(session, Reply::error("ERR max number of clients reached"));
+  clients.server_.dispatcher().disconnect(session);
 }
 
 void IdleClients::schedule_check() {
   if (server_.config().number(Setting::timeout) == 0 || server_.sessions().open_count() == 0)
     return;
-  const SimTime next = server_.next_cron_tick(server_.kernel().now());
-  timer_.arm(server_.kernel(), next, {&IdleClients::on_check, this, generation_, kIdleClients});
+  const SimTime next = process_.next_cron_tick(process_.kernel().now());
+  timer_.arm(process_.kernel(), next, {&IdleClients::on_check, this, generation_, kIdleClients});
 }
 
 void IdleClients::on_check(void* self, std::uint64_t generation) {
   auto& clients = *static_cast<IdleClients*>(self);
   if (generation != clients.generation_) return;
   clients.timer_.fired();
-  if (!clients.server_.busy()) clients.close_idle();
+  if (!clients.process_.busy()) clients.close_idle();
   clients.schedule_check();
 }
 
@@ -48,12 +48,12 @@ void IdleClients::on_check(void* self, std::uint64_t generation) {
 void IdleClients::close_idle() {
   constexpr Duration kSecond = std::chrono::seconds(1);
   const std::int64_t timeout = server_.config().number(Setting::timeout);
-  const SimTime now = server_.kernel().now();
+  const SimTime now = process_.kernel().now();
   const std::int64_t second = server_.data().wall_now() / kSecond;
   server_.sessions().each([&](const Session& session) {
     if (session.blocked || session.is(kSubscribed)) return;
     const std::int64_t active = (server_.data().wall_now() - (now - session.active)) / kSecond;
-    if (second - active > timeout) server_.disconnect(session.id);
+    if (second - active > timeout) server_.dispatcher().disconnect(session.id);
   });
 }
 

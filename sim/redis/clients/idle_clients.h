@@ -3,8 +3,7 @@
 
 #include <cstdint>
 
-#include "sim/redis/server.h"
-#include "sim/redis/server/timer.h"
+#include "sim/redis/server/server_process.h"
 
 namespace holdfast::sim::redis {
 
@@ -12,7 +11,7 @@ class Instance;
 
 class IdleClients {
  public:
-  explicit IdleClients(Instance& server) : server_(server) {}
+  IdleClients(Instance& server, ServerProcess& process) : server_(server), process_(process) {}
   void reset();
 
   void opened(SessionId session);
@@ -24,6 +23,7 @@ class IdleClients {
   static void on_too_many(void* self, std::uint64_t session);
 
   Instance& server_;
+  ServerProcess& process_;
   Timer timer_;
   std::uint64_t generation_ = 0;
 };

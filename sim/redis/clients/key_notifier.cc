@@ -1,50 +1,46 @@
 #include "sim/redis/clients/key_notifier.h"
 
-#include "sim/redis/server/instance.h"
-
 namespace holdfast::sim::redis {
 
 void KeyNotifier::update_subscriptions() {
   // These features depend on the exact time at which active expiry deletes a key.
-  const bool needs_prompt_expiry = server_.watches().any() || server_.tracking().any() ||
-                                   server_.keyspace_events().is_enabled() ||
-                                   server_.memory().limited();
-  active_ = needs_prompt_expiry || server_.blocked_clients().any();
-  server_.data().set_listener(active_ ? this : nullptr);
-  server_.data().set_expiry_consumer(ExpiryConsumer::listeners, needs_prompt_expiry);
-  server_.update_slow_path();
+  const bool needs_prompt_expiry =
+      watches_.any() || tracking_.any() || keyspace_events_.is_enabled() || memory_.limited();
+  active_ = needs_prompt_expiry || blocked_clients_.any();
+  data_.set_listener(active_ ? this : nullptr);
+  data_.set_expiry_consumer(ExpiryConsumer::listeners, needs_prompt_expiry);
 }
 
 void KeyNotifier::key_modified(const Entry& entry) {
-  if (server_.blocked_clients().any()) server_.blocked_clients().key_modified(entry);
+  if (blocked_clients_.any()) blocked_clients_.key_modified(entry);
   key_replaced(entry);
 }
 
 void KeyNotifier::key_replaced(const Entry& entry) {
-  const bool invalidates = !server_.blocked_clients().is_serving_key(entry);
-  if (invalidates && server_.watches().any()) server_.watches().key_modified(entry);
-  if (invalidates && server_.tracking().any()) {
-    server_.tracking().key_modified(entry, server_.running_session());
+  const bool invalidates = !blocked_clients_.is_serving_key(entry);
+  if (invalidates && watches_.any()) watches_.key_modified(entry);
+  if (invalidates && tracking_.any()) {
+    tracking_.key_modified(entry, sessions_.current().session);
   }
-  if (server_.memory().limited()) server_.memory().key_modified(entry);
+  if (memory_.limited()) memory_.key_modified(entry);
   send_invalidations_if_idle();
 }
 
 // Sends invalidations from expiry or replication now. Those of a command follow its reply.
 void KeyNotifier::send_invalidations_if_idle() {
-  if (server_.running_session() != 0) return;
-  server_.tracking().send_deferred();
-  if (!server_.processing_unblocked()) server_.tracking().send_broadcasts();
+  if (sessions_.current().session != 0) return;
+  tracking_.send_deferred();
+  if (!sessions_.in_batch()) tracking_.send_broadcasts();
 }
 
 void KeyNotifier::key_event(const Entry& entry, EventClass kind, std::string_view event) {
-  if (server_.keyspace_events().is_enabled()) server_.keyspace_events().publish(entry, kind, event);
+  if (keyspace_events_.is_enabled()) keyspace_events_.publish(entry, kind, event);
 }
 
 void KeyNotifier::before_flush(int database) {
-  server_.watches().before_flush(database);
-  if (server_.tracking().any()) server_.tracking().before_flush(server_.running_session());
-  server_.memory().forget();
+  watches_.before_flush(database);
+  if (tracking_.any()) tracking_.before_flush(sessions_.current().session);
+  memory_.forget();
   send_invalidations_if_idle();
 }
 

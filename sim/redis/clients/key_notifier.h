@@ -4,15 +4,25 @@
 
 #include <string_view>
 
-#include "sim/redis/store/key_listener.h"
+#include "sim/redis/clients/blocked_clients.h"
+#include "sim/redis/clients/keyspace_events.h"
+#include "sim/redis/clients/tracking.h"
+#include "sim/redis/clients/watches.h"
+#include "sim/redis/server/memory.h"
 
 namespace holdfast::sim::redis {
 
-class Instance;
-
 class KeyNotifier : public KeyListener {
  public:
-  explicit KeyNotifier(Instance& server) : server_(server) {}
+  KeyNotifier(Dataset& data, const Sessions& sessions, Watches& watches, Tracking& tracking,
+              BlockedClients& blocked_clients, KeyspaceEvents& keyspace_events, Memory& memory)
+      : data_(data),
+        sessions_(sessions),
+        watches_(watches),
+        tracking_(tracking),
+        blocked_clients_(blocked_clients),
+        keyspace_events_(keyspace_events),
+        memory_(memory) {}
   void update_subscriptions();  // Must be called when one of these features starts or stops.
   bool is_active() const { return active_; }
 
@@ -24,7 +34,13 @@ class KeyNotifier : public KeyListener {
  private:
   void send_invalidations_if_idle();
 
-  Instance& server_;
+  Dataset& data_;
+  const Sessions& sessions_;
+  Watches& watches_;
+  Tracking& tracking_;
+  BlockedClients& blocked_clients_;
+  KeyspaceEvents& keyspace_events_;
+  Memory& memory_;
   bool active_ = false;
 };
 

@@ -2,8 +2,6 @@
 
 #include <chrono>
 
-#include "sim/redis/clients/client_description.h"
-#include "sim/redis/server/instance.h"
 #include "sim/redis/text/letter_case.h"
 
 namespace holdfast::sim::redis {
@@ -46,28 +44,18 @@ void Monitors::begins(const Execution& run) {
   if ((run.spec.flags & kScript) != 0) notify(run);
 }
 
-// Skips the retry of a blocked command, which was already reported when it blocked.
 void Monitors::ran(const Execution& run) {
-  if ((run.spec.flags & (kAdmin | kSkipsMonitor)) == 0 && !server_.blocked_clients().is_serving())
-    notify(run);
-}
-
-void Monitors::replays(const CommandSpec* spec, const Command& command, int database) {
-  if (spec == nullptr || (spec->flags & kAdmin) != 0) return;
-  const Replication* const master = server_.replication().master();
-  if (master == nullptr) return;
-  const NodeAddress address = master->announced();
-  notify(database, address.host + ":" + std::to_string(address.port), command);
+  if ((run.spec.flags & (kAdmin | kSkipsMonitor)) == 0) notify(run);
 }
 
 void Monitors::notify(const Execution& run) {
   if (run.in_script) return notify(run.data.selected(), "lua", run.command);
-  notify(server_.sessions()[run.session].database, client_address(server_, run.session),
+  notify(sessions_[run.session].database, run.process.host().client_address(run.session),
          run.command);
 }
 
 void Monitors::notify(int database, std::string_view source, const Command& command) {
-  std::string line = seconds_with_micros(server_.data().wall_now());
+  std::string line = seconds_with_micros(data_.wall_now());
   line.append(" [").append(std::to_string(database)).append(" ").append(source).append("]");
   for (std::size_t i = 0; i < command.size(); ++i) {
     line.append(" \"");
@@ -78,7 +66,7 @@ void Monitors::notify(int database, std::string_view source, const Command& comm
     }
     line.push_back('"');
   }
-  for (const SessionId session : sessions_) server_.push(session, Reply::status(line));
+  for (const SessionId session : monitors_) replies_.push(session, Reply::status(line));
 }
 
 }  // namespace holdfast::sim::redis

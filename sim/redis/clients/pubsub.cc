@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "sim/redis/server/instance.h"
 #include "sim/redis/text/glob.h"
 
 namespace holdfast::sim::redis {
@@ -12,14 +11,14 @@ void PubSub::reset() {
 }
 
 void PubSub::changed(SessionId id) {
-  Session& session = server_.sessions()[id];
+  Session& session = sessions_[id];
   const bool any = std::any_of(session.extras->channels.begin(), session.extras->channels.end(),
                                [](const auto& names) { return !names.empty(); });
   any ? session.modes |= kSubscribed : session.modes &= ~kSubscribed;
 }
 
 void PubSub::subscribe(SessionId id, ChannelKind kind, std::string_view name) {
-  auto& own = server_.sessions()[id].ensure_extras().channels[static_cast<std::size_t>(kind)];
+  auto& own = sessions_[id].ensure_extras().channels[static_cast<std::size_t>(kind)];
   if (std::find(own.begin(), own.end(), name) != own.end()) return;
   own.emplace_back(name);
   Listeners& all = of(kind);
@@ -30,7 +29,7 @@ void PubSub::subscribe(SessionId id, ChannelKind kind, std::string_view name) {
 }
 
 void PubSub::unsubscribe(SessionId id, ChannelKind kind, std::string_view name) {
-  auto& own = server_.sessions()[id].ensure_extras().channels[static_cast<std::size_t>(kind)];
+  auto& own = sessions_[id].ensure_extras().channels[static_cast<std::size_t>(kind)];
   const auto mine = std::find(own.begin(), own.end(), name);
   if (mine == own.end()) return;
   const auto it = of(kind).find(name);
@@ -41,7 +40,7 @@ void PubSub::unsubscribe(SessionId id, ChannelKind kind, std::string_view name) 
 }
 
 void PubSub::forget(SessionId id) {
-  Session& session = server_.sessions()[id];
+  Session& session = sessions_[id];
   if ((session.modes & kSubscribed) == 0) return;
   for (const ChannelKind kind : {ChannelKind::channel, ChannelKind::pattern, ChannelKind::shard}) {
     const auto names = session.extras->channels[static_cast<std::size_t>(kind)];
@@ -50,7 +49,7 @@ void PubSub::forget(SessionId id) {
 }
 
 std::int64_t PubSub::count(SessionId id, ChannelKind kind) const {
-  const Session& session = server_.sessions()[id];
+  const Session& session = sessions_[id];
   if (!session.extras) return 0;
   const auto size = [&session](ChannelKind of_kind) {
     return session.extras->channels[static_cast<std::size_t>(of_kind)].size();
@@ -66,16 +65,16 @@ std::int64_t PubSub::publish(std::string_view channel, std::string_view message)
   const Listeners& channels = of(ChannelKind::channel);
   if (const auto it = channels.find(channel); it != channels.end()) {
     for (const SessionId session : it->second) {
-      server_.push(session,
-                   make_push({Reply::bulk("message"), Reply::bulk(channel), Reply::bulk(message)}));
+      replies_.push(
+          session, make_push({Reply::bulk("message"), Reply::bulk(channel), Reply::bulk(message)}));
       ++receivers;
     }
   }
   for (const auto& [pattern, sessions] : of(ChannelKind::pattern)) {
     if (!matches_glob(pattern, channel)) continue;
     for (const SessionId session : sessions) {
-      server_.push(session, make_push({Reply::bulk("pmessage"), Reply::bulk(pattern),
-                                       Reply::bulk(channel), Reply::bulk(message)}));
+      replies_.push(session, make_push({Reply::bulk("pmessage"), Reply::bulk(pattern),
+                                        Reply::bulk(channel), Reply::bulk(message)}));
       ++receivers;
     }
   }
@@ -87,8 +86,8 @@ std::int64_t PubSub::publish_to_shard(std::string_view channel, std::string_view
   const auto it = shards.find(channel);
   if (it == shards.end()) return 0;
   for (const SessionId session : it->second) {
-    server_.push(session,
-                 make_push({Reply::bulk("smessage"), Reply::bulk(channel), Reply::bulk(message)}));
+    replies_.push(session,
+                  make_push({Reply::bulk("smessage"), Reply::bulk(channel), Reply::bulk(message)}));
   }
   return static_cast<std::int64_t>(it->second.size());
 }

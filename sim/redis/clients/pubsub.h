@@ -10,20 +10,15 @@
 
 #include <holdfast/redis_client.h>
 
-#include "sim/redis/server.h"
+#include "sim/redis/clients/replies.h"
 
 namespace holdfast::sim::redis {
-
-class Instance;
-
-enum class ChannelKind : std::uint8_t { channel, pattern, shard };
-inline constexpr std::size_t kChannelKinds = 3;
 
 class PubSub {
  public:
   using Listeners = std::map<std::string, std::vector<SessionId>, std::less<>>;
 
-  explicit PubSub(Instance& server) : server_(server) {}
+  PubSub(Sessions& sessions, Replies& replies) : sessions_(sessions), replies_(replies) {}
   void reset();
 
   void subscribe(SessionId session, ChannelKind kind, std::string_view name);
@@ -42,7 +37,8 @@ class PubSub {
   const Listeners& of(ChannelKind kind) const { return listeners_[static_cast<std::size_t>(kind)]; }
   void changed(SessionId session);
 
-  Instance& server_;
+  Sessions& sessions_;
+  Replies& replies_;
   std::array<Listeners, kChannelKinds> listeners_;
 };
 

@@ -13,11 +13,9 @@
 
 #include <holdfast/redis_client.h>
 
+#include "sim/core/node.h"
 #include "sim/core/sim_time.h"
-#include "sim/redis/clients/pubsub.h"
-#include "sim/redis/clients/tracking.h"
-#include "sim/redis/clients/watches.h"
-#include "sim/redis/server.h"
+#include "sim/redis/store/key_map.h"
 
 namespace holdfast::sim::redis {
 
@@ -38,6 +36,28 @@ enum SessionModes : std::uint32_t {
   kReadOnlyClient = 1 << 10,  // READONLY: a cluster replica may serve this client's reads.
   kAsking = 1 << 11,          // ASKING, which applies to the next command.
   kMonitors = 1 << 12,
+};
+
+enum class ChannelKind : std::uint8_t { channel, pattern, shard };
+inline constexpr std::size_t kChannelKinds = 3;
+
+struct WatchedKey {
+  KeyName key;
+  // The key was already expired at WATCH, so its removal does not abort the transaction.
+  bool was_expired = false;
+};
+
+struct TrackingOptions {
+  SessionId redirect = 0;  // The session that receives invalidations; 0 means this one.
+  bool broadcast = false;
+  bool opt_in = false;
+  bool opt_out = false;
+  bool no_loop = false;
+  std::vector<std::string> prefixes = {};  // For BCAST. The empty prefix matches every key.
+  // The CLIENT CACHING choice, which applies to the next command.
+  enum class Caching : std::uint8_t { unset, yes, no };
+  Caching caching = Caching::unset;
+  bool redirect_broken = false;
 };
 
 struct QueuedCommand {
@@ -94,6 +114,12 @@ struct Arrival {
   Command command;
 };
 
+// The client command that is executing. It is empty between commands.
+struct CurrentCommand {
+  SessionId session = 0;
+  const Command* command = nullptr;
+};
+
 // The session table. Ids start at 1 and are never reused; the Session objects are recycled.
 class Sessions {
  public:
@@ -116,7 +142,9 @@ class Sessions {
     session.opened = session.active = now;
     return session.id;
   }
+  // Marks the session as closed and discards the commands queued behind its blocking command.
   void closed(Session& session) {
+    session.queued_commands.clear();
     open_ -= session.open ? 1 : 0;
     session.open = false;
   }
@@ -154,6 +182,16 @@ class Sessions {
     }
   }
   std::size_t kept() const { return known_.size() + spare_.size(); }  // Counts allocated sessions.
+
+  const CurrentCommand& current() const { return current_; }
+  // Returns the previous value.
+  CurrentCommand set_current(CurrentCommand current) { return std::exchange(current_, current); }
+
+  // A batch serves several blocked or unblocked clients. The commands that those clients queued,
+  // and broadcast invalidations, wait until the outermost batch has ended.
+  void begin_batch() { ++batch_depth_; }
+  void end_batch() { --batch_depth_; }
+  bool in_batch() const { return batch_depth_ > 0; }
 
   // Appends a command to the queue that all sessions share while the server is busy.
   void queue(SessionId session, Command command) {
@@ -207,6 +245,8 @@ class Sessions {
   SessionId opened_ = 0;
   SessionId received_baseline_ = 0;
   std::int64_t open_ = 0;
+  CurrentCommand current_;
+  int batch_depth_ = 0;
   std::vector<Arrival> arrivals_;
   std::size_t next_ = 0;
 };

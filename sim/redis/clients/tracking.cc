@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "sim/redis/server/instance.h"
+#include "sim/redis/clients/pubsub.h"
 
 namespace holdfast::sim::redis {
 
@@ -14,7 +14,8 @@ constexpr std::string_view kInvalidations = "__redis__:invalidate";  // The chan
 }  // namespace
 
 void Tracking::reset() {
-  sessions_ = 0;
+  tracking_sessions_ = 0;
+  script_reads_ = false;
   readers_.clear();
   prefixes_.clear();
   deferred_.clear();
@@ -22,8 +23,8 @@ void Tracking::reset() {
 }
 
 void Tracking::enable(SessionId id, const TrackingOptions& options) {
-  Session& session = server_.sessions()[id];
-  if ((session.modes & kTracking) == 0) ++sessions_;
+  Session& session = sessions_[id];
+  if ((session.modes & kTracking) == 0) ++tracking_sessions_;
   session.modes |= kTracking;
   TrackingOptions& own = session.ensure_extras().tracking;
   std::vector<std::string> prefixes = std::move(own.prefixes);
@@ -42,10 +43,10 @@ void Tracking::enable(SessionId id, const TrackingOptions& options) {
 }
 
 void Tracking::disable(SessionId id) {
-  Session& session = server_.sessions()[id];
+  Session& session = sessions_[id];
   if ((session.modes & kTracking) == 0) return;
   session.modes &= ~kTracking;
-  --sessions_;
+  --tracking_sessions_;
   for (const std::string& prefix : session.extras->tracking.prefixes) {
     const auto it = prefixes_.find(prefix);
     std::erase(it->second, id);
@@ -54,8 +55,22 @@ void Tracking::disable(SessionId id) {
   session.extras->tracking = {};
 }
 
+// As in Redis 7.0, a script that reads any key tracks its KEYS, not the keys that it reads.
+void Tracking::remember_reads(const Execution& run) {
+  const SessionId id = run.session != 0 ? run.session : sessions_.current().session;
+  if (id == 0 || !sessions_[id].is(kTracking)) return;
+
+  const bool reads = (run.spec.flags & (kReads | kScript)) == kReads;
+  if (run.in_script) {
+    script_reads_ = script_reads_ || reads;
+    return;
+  }
+  if (!std::exchange(script_reads_, false) && !reads) return;
+  for_each_key(run.spec, run.command, [this, id](std::string_view key) { remember(id, key); });
+}
+
 void Tracking::remember(SessionId id, std::string_view key) {
-  const TrackingOptions& options = server_.sessions()[id].extras->tracking;
+  const TrackingOptions& options = sessions_[id].extras->tracking;
   if (options.broadcast) return;
   using Caching = TrackingOptions::Caching;
   if (options.opt_in && options.caching != Caching::yes) return;
@@ -85,7 +100,7 @@ void Tracking::invalidate(Readers::iterator key, SessionId writer, bool key_chan
   const auto [name, readers] = std::move(*key);
   readers_.erase(key);
   for (const SessionId id : readers) {
-    const Session& session = server_.sessions()[id];
+    const Session& session = sessions_[id];
     if ((session.modes & kTracking) == 0 || session.extras->tracking.broadcast) continue;
     if (key_changed && id == writer && session.extras->tracking.no_loop) continue;
     Reply keys = Reply::array({Reply::bulk(name)});
@@ -94,17 +109,17 @@ void Tracking::invalidate(Readers::iterator key, SessionId writer, bool key_chan
 }
 
 void Tracking::enforce_key_limit(SessionId writer) {
-  const std::int64_t limit = server_.config().number(Setting::tracking_table_max_keys);
+  const std::int64_t limit = config_.number(Setting::tracking_table_max_keys);
   if (limit == 0) return;
   while (readers_.size() > static_cast<std::size_t>(limit)) {
-    const auto drawn = server_.data().random().below(readers_.size());
+    const auto drawn = data_.random().below(readers_.size());
     invalidate(std::next(readers_.begin(), static_cast<std::ptrdiff_t>(drawn)), writer, false);
   }
 }
 
 void Tracking::before_flush(SessionId writer) {
   readers_.clear();
-  server_.sessions().each([&](const Session& session) {
+  sessions_.each([&](const Session& session) {
     if (session.is(kTracking)) notify_or_defer(session.id, writer, Reply());
   });
 }
@@ -128,7 +143,7 @@ void Tracking::send_broadcasts() {
 // Sends each listener one message with the prefix's changed keys. NOLOOP omits its own writes.
 void Tracking::broadcast(const std::string& prefix, const std::vector<SessionId>& listeners) {
   for (const SessionId id : listeners) {
-    const bool no_loop = server_.sessions()[id].extras->tracking.no_loop;
+    const bool no_loop = sessions_[id].extras->tracking.no_loop;
     Reply keys = Reply::array({});
     for (const auto& [key, writer] : broadcasts_) {
       if (!std::string_view(key).starts_with(prefix) || (no_loop && writer == id)) continue;
@@ -139,26 +154,26 @@ void Tracking::broadcast(const std::string& prefix, const std::vector<SessionId>
 }
 
 void Tracking::notify(SessionId id, Reply keys) {
-  Session* session = &server_.sessions()[id];
+  Session* session = &sessions_[id];
   if ((session->modes & kTracking) == 0) return;
   const SessionId redirect = session->extras->tracking.redirect;
   if (redirect != 0) {
-    Session& other = server_.sessions()[redirect];
+    Session& other = sessions_[redirect];
     if (!other.open) {
       session->extras->tracking.redirect_broken = true;
       if (!session->resp3) return;
-      return server_.push(
+      return replies_.push(
           id, make_push({Reply::bulk("tracking-redir-broken"), Reply::number(redirect)}));
     }
     session = &other;
     id = redirect;
   }
   if (session->resp3) {
-    return server_.push(id, make_push({Reply::bulk("invalidate"), std::move(keys)}));
+    return replies_.push(id, make_push({Reply::bulk("invalidate"), std::move(keys)}));
   }
   if (redirect == 0 || (session->modes & kSubscribed) == 0) return;
-  server_.push(id,
-               make_push({Reply::bulk("message"), Reply::bulk(kInvalidations), std::move(keys)}));
+  replies_.push(id,
+                make_push({Reply::bulk("message"), Reply::bulk(kInvalidations), std::move(keys)}));
 }
 
 }  // namespace holdfast::sim::redis

@@ -7,35 +7,21 @@
 #include <string_view>
 #include <vector>
 
-#include "sim/redis/server.h"
-#include "sim/redis/store/key_listener.h"
+#include "sim/redis/clients/replies.h"
+#include "sim/redis/commands/command.h"
+#include "sim/redis/server/configuration.h"
 
 namespace holdfast::sim::redis {
 
-class Instance;
-struct Session;
-
-struct TrackingOptions {
-  SessionId redirect = 0;  // The session that receives invalidations; 0 means this one.
-  bool broadcast = false;
-  bool opt_in = false;
-  bool opt_out = false;
-  bool no_loop = false;
-  std::vector<std::string> prefixes = {};  // For BCAST. The empty prefix matches every key.
-  // The CLIENT CACHING choice, which applies to the next command.
-  enum class Caching : std::uint8_t { unset, yes, no };
-  Caching caching = Caching::unset;
-  bool redirect_broken = false;
-};
-
 class Tracking {
  public:
-  explicit Tracking(Instance& server) : server_(server) {}
+  Tracking(const Configuration& config, Dataset& data, Sessions& sessions, Replies& replies)
+      : config_(config), data_(data), sessions_(sessions), replies_(replies) {}
   void reset();
   // Returns true if any tracking state exists. As in Redis, read keys outlive TRACKING OFF.
-  bool any() const { return sessions_ > 0 || !readers_.empty(); }
+  bool any() const { return tracking_sessions_ > 0 || !readers_.empty(); }
   // Return the tracking counters for INFO.
-  std::size_t sessions() const { return sessions_; }
+  std::size_t sessions() const { return tracking_sessions_; }
   std::size_t keys() const { return readers_.size(); }
   std::size_t prefixes() const { return prefixes_.size(); }
   std::size_t items() const {  // Counts (key, session) pairs.
@@ -47,8 +33,8 @@ class Tracking {
   void enable(SessionId session, const TrackingOptions& options);
   void disable(SessionId session);
 
-  // Records that the session has read `key`.
-  void remember(SessionId session, std::string_view key);
+  // Records the keys that a command has read, if its client tracks them.
+  void remember_reads(const Execution& run);
   // Clears the CLIENT CACHING choice, which lasts for one command or one transaction.
   void command_finished(Session& session);
 
@@ -63,14 +49,19 @@ class Tracking {
  private:
   using Readers = std::map<std::string, std::vector<SessionId>, std::less<>>;
 
+  void remember(SessionId session, std::string_view key);
   void invalidate(Readers::iterator key, SessionId writer, bool key_changed);
   void notify(SessionId session, Reply keys);
   void notify_or_defer(SessionId session, SessionId writer, Reply keys);
   void broadcast(const std::string& prefix, const std::vector<SessionId>& listeners);
 
-  Instance& server_;
-  std::size_t sessions_ = 0;
-  Readers readers_;  // Keyed by name only: tracking ignores the database.
+  const Configuration& config_;
+  Dataset& data_;
+  Sessions& sessions_;
+  Replies& replies_;
+  std::size_t tracking_sessions_ = 0;
+  bool script_reads_ = false;  // The current script has called a read command.
+  Readers readers_;            // Keyed by name only: tracking ignores the database.
   std::map<std::string, std::vector<SessionId>, std::less<>> prefixes_;
   std::vector<std::pair<SessionId, Reply>> deferred_;  // Invalidations for the current session.
   std::map<std::string, SessionId, std::less<>> broadcasts_;  // Maps a key to its first writer.

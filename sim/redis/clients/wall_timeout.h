@@ -5,8 +5,8 @@
 #include <cstdint>
 #include <vector>
 
+#include "sim/core/node.h"
 #include "sim/core/sim_time.h"
-#include "sim/redis/server.h"
 
 namespace holdfast::sim::redis {
 

@@ -2,8 +2,6 @@
 
 #include <algorithm>
 
-#include "sim/redis/server/instance.h"
-
 namespace holdfast::sim::redis {
 
 namespace {
@@ -17,44 +15,43 @@ WatchedKey* find(std::vector<WatchedKey>& watched, KeyView key) {
 }  // namespace
 
 void Watches::add(SessionId id, KeyView key) {
-  Session& session = server_.sessions()[id];
+  Session& session = sessions_[id];
   std::vector<WatchedKey>& watched = session.ensure_extras().watched;
   if (find(watched, key) != nullptr) return;
-  const Entry* entry = server_.data().databases()[key.database].find(key.name);
-  const bool dead = entry != nullptr && entry->present() && server_.data().is_expired(*entry);
+  const Entry* entry = data_.databases()[key.database].find(key.name);
+  const bool dead = entry != nullptr && entry->present() && data_.is_expired(*entry);
   watched.push_back({{key.database, std::string(key.name)}, dead});
-  auto it = sessions_.find(key);
-  if (it == sessions_.end())
-    it = sessions_.emplace(watched.back().key, std::vector<SessionId>()).first;
+  auto it = watchers_.find(key);
+  if (it == watchers_.end())
+    it = watchers_.emplace(watched.back().key, std::vector<SessionId>()).first;
   it->second.push_back(id);
 }
 
 void Watches::forget(SessionId id) {
-  Session& session = server_.sessions()[id];
+  Session& session = sessions_[id];
   if (!session.extras || session.extras->watched.empty()) return;
   for (const WatchedKey& watched : session.extras->watched) {
-    const auto it = sessions_.find(KeyView(watched.key));
+    const auto it = watchers_.find(KeyView(watched.key));
     std::erase(it->second, id);
-    if (it->second.empty()) sessions_.erase(it);
+    if (it->second.empty()) watchers_.erase(it);
   }
   session.extras->watched.clear();
 }
 
 bool Watches::has_expired(SessionId id) const {
-  const Session& session = server_.sessions()[id];
+  const Session& session = sessions_[id];
   if (!session.extras) return false;
-  const Databases& all = server_.data().databases();
+  const Databases& all = data_.databases();
   return std::any_of(session.extras->watched.begin(), session.extras->watched.end(),
                      [&](const WatchedKey& watched) {
                        if (watched.was_expired) return false;
                        const Entry* entry = all[watched.key.database].find(watched.key.name);
-                       return entry != nullptr && entry->present() &&
-                              server_.data().is_expired(*entry);
+                       return entry != nullptr && entry->present() && data_.is_expired(*entry);
                      });
 }
 
 bool Watches::exists(KeyView key) const {
-  const Entry* entry = server_.data().databases()[key.database].find(key.name);
+  const Entry* entry = data_.databases()[key.database].find(key.name);
   return entry != nullptr && entry->present();
 }
 
@@ -63,7 +60,7 @@ template <class Changed>
 void Watches::touch(const std::vector<SessionId>& watching, KeyView key, Changed changed) {
   // Iterate over a copy, because forget() modifies the list.
   for (const SessionId id : std::vector<SessionId>(watching)) {
-    Session& session = server_.sessions()[id];
+    Session& session = sessions_[id];
     WatchedKey* watched = find(session.extras->watched, key);
     if (!changed(*watched)) continue;
     session.modes |= kDirtyCas;
@@ -73,8 +70,8 @@ void Watches::touch(const std::vector<SessionId>& watching, KeyView key, Changed
 
 void Watches::key_modified(const Entry& entry) {
   const KeyView key(entry.database, entry.name);
-  const auto it = sessions_.find(key);
-  if (it == sessions_.end()) return;
+  const auto it = watchers_.find(key);
+  if (it == watchers_.end()) return;
   touch(it->second, key, [&entry](WatchedKey& watched) {
     const bool removed_expired = watched.was_expired && !entry.present();
     if (removed_expired) watched.was_expired = false;
@@ -84,13 +81,13 @@ void Watches::key_modified(const Entry& entry) {
 
 void Watches::before_flush(int database) {
   std::vector<KeyName> keys;
-  for (const auto& [key, watching] : sessions_) {
+  for (const auto& [key, watching] : watchers_) {
     const bool concerned = database == kAllDatabases || key.database == database;
     if (concerned && exists(key)) keys.push_back(key);
   }
   for (const KeyName& key : keys) {
-    const auto it = sessions_.find(KeyView(key));
-    if (it == sessions_.end()) continue;
+    const auto it = watchers_.find(KeyView(key));
+    if (it == watchers_.end()) continue;
     touch(it->second, key, [](WatchedKey& watched) {
       const bool was_expired = watched.was_expired;
       watched.was_expired = false;

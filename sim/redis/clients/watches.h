@@ -4,25 +4,16 @@
 #include <string_view>
 #include <vector>
 
-#include "sim/redis/server.h"
-#include "sim/redis/store/key_listener.h"
-#include "sim/redis/store/key_map.h"
+#include "sim/redis/clients/sessions.h"
+#include "sim/redis/store/dataset.h"
 
 namespace holdfast::sim::redis {
 
-class Instance;
-
-struct WatchedKey {
-  KeyName key;
-  // The key was already expired at WATCH, so its removal does not abort the transaction.
-  bool was_expired = false;
-};
-
 class Watches {
  public:
-  explicit Watches(Instance& server) : server_(server) {}
-  void reset() { sessions_.clear(); }
-  bool any() const { return !sessions_.empty(); }
+  Watches(Sessions& sessions, const Dataset& data) : sessions_(sessions), data_(data) {}
+  void reset() { watchers_.clear(); }
+  bool any() const { return !watchers_.empty(); }
 
   void add(SessionId session, KeyView key);
   void forget(SessionId session);             // Unwatches all keys of the session.
@@ -36,8 +27,9 @@ class Watches {
   void touch(const std::vector<SessionId>& watching, KeyView key, Changed changed);
   bool exists(KeyView key) const;
 
-  Instance& server_;
-  KeyMap<std::vector<SessionId>> sessions_;
+  Sessions& sessions_;
+  const Dataset& data_;
+  KeyMap<std::vector<SessionId>> watchers_;
 };
 
 }  // namespace holdfast::sim::redis

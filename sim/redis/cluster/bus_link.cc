@@ -4,25 +4,24 @@
 
 #include "sim/core/network.h"
 #include "sim/redis/cluster/cluster.h"
-#include "sim/redis/server/instance.h"
 
 namespace holdfast::sim::redis {
 
 void BusLink::open() {
-  Instance& server = cluster_.server();
-  const history::ActorId self = node_actor(server.options().node);
+  const ServerProcess& process = cluster_.process();
+  const history::ActorId self = node_actor(process.options().node);
   opened_ms_ = cluster_.now_ms();
-  connection_ = &server.host().network()->open(*this, self, cluster_.map()[to_].node);
+  connection_ = &process.host().network()->open(*this, self, cluster_.map()[to_].node);
 }
 
 void BusLink::send(const std::string& message) {
   Command command{kBusCommand, message};
-  cluster_.server().host().network()->send(*connection_, {&command, 1});
+  cluster_.process().host().network()->send(*connection_, {&command, 1});
 }
 
 void BusLink::close() {
   if (connection_ == nullptr) return;
-  cluster_.server().host().network()->close(*std::exchange(connection_, nullptr));
+  cluster_.process().host().network()->close(*std::exchange(connection_, nullptr));
   forget();
 }
 
@@ -33,12 +32,12 @@ void BusLink::forget() {
 }
 
 void BusLink::read() {
-  while (connection_ != nullptr && unread_ > 0 && !cluster_.server().busy()) read_one();
+  while (connection_ != nullptr && unread_ > 0 && !cluster_.process().busy()) read_one();
 }
 
 void BusLink::read_one() {
   --unread_;
-  Network& network = *cluster_.server().host().network();
+  Network& network = *cluster_.process().host().network();
   const Response response = network.read(*connection_);
   switch (response.kind) {
     case Response::Kind::accepted:

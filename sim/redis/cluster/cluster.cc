@@ -19,7 +19,7 @@ constexpr Duration kMaxStartDelay = std::chrono::milliseconds(100);
 }  // namespace
 
 void Cluster::reset(const ClusterLayout& layout) {
-  const ServerOptions& options = server_.options();
+  const ServerOptions& options = process_.options();
   map_.reset(layout, options.node);
   first_master_ = map_.master_of(map_.self());
   random_ = Random(options.seed, Purpose::service, kRandomIndexBase + options.node);
@@ -54,10 +54,10 @@ void Cluster::begin() {
 
 void Cluster::crash() {
   ++generation_;
-  timer_.stop(server_.kernel());
+  timer_.stop(process_.kernel());
   for (const auto& link : links_) link->close();
   if (manual_.replica != kNoMember)
-    server_.observer().refuses_writes(server_.options().node, false);
+    process_.observer().refuses_writes(process_.options().node, false);
   manual_ = {};
 }
 
@@ -121,7 +121,7 @@ void Cluster::update_state() {
 
 void Cluster::set_state(bool ok) {
   if (ok == std::exchange(ok_, ok)) return;
-  server_.observer().refuses_writes(server_.options().node, !ok);
+  process_.observer().refuses_writes(process_.options().node, !ok);
 }
 
 void Cluster::set_owner(Slot slot, MemberId to) {
@@ -143,7 +143,7 @@ void Cluster::reset_membership() {
     map_.make_master(map_.self());
     server_.facade().promote();
     server_.flush();
-    server_.observer().role_changed(server_.options().node, 0);
+    process_.observer().role_changed(process_.options().node, 0);
   }
   end_manual_failover();
   map_.clear_migrations();
@@ -170,10 +170,10 @@ void Cluster::follow_master(MemberId of) {
   map_.clear_migrations();
   end_manual_failover();
   to_do_ |= kUpdateState;
-  RedisServer* const master = server_.host().find_server({map_[of].host, map_[of].port});
+  RedisServer* const master = process_.host().find_server({map_[of].host, map_[of].port});
   if (master == nullptr) return;
   server_.facade().replicate_from(*master);
-  server_.observer().role_changed(server_.options().node, map_[of].node);
+  process_.observer().role_changed(process_.options().node, map_[of].node);
 }
 
 }  // namespace holdfast::sim::redis

@@ -23,7 +23,7 @@ struct Session;
 
 class Cluster {
  public:
-  explicit Cluster(Instance& server) : server_(server) {}
+  Cluster(Instance& server, ServerProcess& process) : server_(server), process_(process) {}
   Cluster(const Cluster&) = delete;
   Cluster& operator=(const Cluster&) = delete;
 
@@ -35,6 +35,7 @@ class Cluster {
   void catch_up();  // After a pause, processes received messages and then the overdue tick.
 
   Instance& server() const { return server_; }
+  ServerProcess& process() const { return process_; }
   ClusterMap& map() { return map_; }
   const ClusterMap& map() const { return map_; }
   bool is_ok() const { return ok_; }  // The cluster_state field of CLUSTER INFO.
@@ -146,6 +147,7 @@ class Cluster {
   enum ToDo : std::uint32_t { kUpdateState = 1, kStepElection = 2, kStepManualFailover = 4 };
 
   Instance& server_;
+  ServerProcess& process_;
   ClusterMap map_;
   MemberId first_master_ = kNoMember;  // This shard's master at the start of the run.
   std::uint32_t script_command_ = 0;   // Identifies the script call that script_slot_ belongs to.

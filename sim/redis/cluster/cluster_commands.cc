@@ -173,7 +173,7 @@ void replicate(Execution& run, Cluster& cluster) {
   if (!map[master].is_master()) {
     return run.error("ERR I can only replicate a master, not a replica.");
   }
-  if (map.own().is_master() && (map.own().slots > 0 || run.server.keys() > 0)) {
+  if (map.own().is_master() && (map.own().slots > 0 || run.data.count_keys() > 0)) {
     return run.error("ERR To set a master the node must be empty and without assigned slots.");
   }
   cluster.follow_master(master);
@@ -219,7 +219,7 @@ void reset(Execution& run, Cluster& cluster) {
     return run.syntax_error();
   }
   if (run.size() > 3) return run.wrong_arity();
-  if (cluster.map().own().is_master() && run.server.keys() > 0) {
+  if (cluster.map().own().is_master() && run.data.count_keys() > 0) {
     return run.error("ERR CLUSTER RESET can't be called with master nodes containing keys");
   }
   cluster.reset_membership();

@@ -50,7 +50,7 @@ Reply address_of(const Cluster& cluster, MemberId id) {
   const ClusterMember& member = cluster.map()[id];
   std::vector<Reply> fields = {Reply::bulk(member.host), Reply::number(member.port),
                                Reply::bulk(member.id)};
-  if (!cluster.server().version().legacy_error_texts) {
+  if (!cluster.process().version().legacy_error_texts) {
     fields.emplace_back();
     fields.back().type = Reply::Type::map;
   }

@@ -104,8 +104,8 @@ void Cluster::take_over() {
     const auto one = static_cast<Slot>(slot);
     if (map_.owner(one) == old) map_.assign(one, map_.self());
   }
-  server_.observer().role_changed(server_.options().node, 0);
-  server_.observer().master_announced(map_[first_master_].node, server_.options().node);
+  process_.observer().role_changed(process_.options().node, 0);
+  process_.observer().master_announced(map_[first_master_].node, process_.options().node);
   update_state();
   broadcast(message(BusKind::pong));
   end_manual_failover();
@@ -155,7 +155,7 @@ void Cluster::pause_writes_for(MemberId replica) {
   manual_.end_ms = now_ms() + kManualFailoverMs;
   manual_.replica = replica;
   server_.client_pause().begin(ClientPause::Kind::writes, 2 * kManualFailoverMs);
-  server_.observer().refuses_writes(server_.options().node, true);
+  process_.observer().refuses_writes(process_.options().node, true);
   ping(replica);
 }
 
@@ -175,7 +175,7 @@ void Cluster::check_manual_failover() {
 
 void Cluster::end_manual_failover() {
   if (manual_.replica != kNoMember) {
-    server_.observer().refuses_writes(server_.options().node, false);
+    process_.observer().refuses_writes(process_.options().node, false);
     server_.client_pause().end();
   }
   manual_ = {};

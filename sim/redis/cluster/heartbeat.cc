@@ -20,7 +20,7 @@ constexpr std::int64_t kUndoAfter = 2;  // Node timeouts before an unreplaced ma
 }  // namespace
 
 void Cluster::arm(Duration delay) {
-  Kernel& kernel = server_.kernel();
+  Kernel& kernel = process_.kernel();
   timer_.arm(kernel, kernel.now() + delay, {&Cluster::on_tick, this, generation_, kClusterTick});
 }
 
@@ -28,7 +28,7 @@ void Cluster::on_tick(void* self, std::uint64_t generation) {
   auto& cluster = *static_cast<Cluster*>(self);
   if (generation != cluster.generation_) return;
   cluster.timer_.fired();
-  if (cluster.server_.busy()) {
+  if (cluster.process_.busy()) {
     cluster.tick_is_due_ = true;
     return;
   }
@@ -38,7 +38,7 @@ void Cluster::on_tick(void* self, std::uint64_t generation) {
 void Cluster::tick() {
   tick_is_due_ = false;
   arm(kClusterCronInterval);
-  if (server_.host().network() == nullptr) return;
+  if (process_.host().network() == nullptr) return;
   map_.each_known([this](MemberId id) { reconnect(id); });
   if (ticks_++ % kTicksPerSecond == 0) ping_one_at_random();
   bool newly_pfail = false;

@@ -85,7 +85,7 @@ bool Cluster::handle_bus_request(SessionId session, const Command& command) {
     BusMessage pong = this->message(BusKind::pong);
     add_gossip(pong);
     ++sent_;
-    server_.reply(session, Reply::bulk(pong.serialize()));
+    server_.replies().send(session, Reply::bulk(pong.serialize()));
   }
   receive(command[1], false);
   return true;

@@ -29,7 +29,7 @@ bool cannot_block(const Execution& run) { return run.in_transaction || run.in_sc
 void block_for_keys(Execution& run, const BlockedClients::BlockRequest& request) {
   if (cannot_block(run)) return run.null_array();
   run.deferred = true;
-  run.server.blocked_clients().add(run.session, run.spec, run.command, request);
+  run.server.dispatcher().block(run.session, run.spec, run.command, request);
 }
 
 Command retry_on_key(const Command& command, std::string_view key) {

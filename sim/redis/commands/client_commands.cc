@@ -36,7 +36,7 @@ void list_by_id(Execution& run) {
   for (std::size_t i = 3; i < run.size(); ++i) {
     const std::int64_t number = run.integer(i, "ERR Invalid client ID");
     for (const LinkDescription& link : describe_links(run.server)) {
-      if (link.id == number) lines += link.line(run.server.kernel().now()) + "\n";
+      if (link.id == number) lines += link.line(run.process.kernel().now()) + "\n";
     }
     const SessionId session = to_session_id(number);
     if (!run.server.sessions().is_open(session)) continue;
@@ -57,7 +57,7 @@ void client_list(Execution& run) {
   std::string lines;
   for (const LinkDescription& link : describe_links(run.server)) {
     if (!type.empty() && !equals_lowercase(type, link.type)) continue;
-    lines += link.line(run.server.kernel().now()) + "\n";
+    lines += link.line(run.process.kernel().now()) + "\n";
   }
   run.server.sessions().each([&](const Session& session) {
     if (!type.empty() && !equals_lowercase(type, client_type(session))) return;
@@ -138,7 +138,7 @@ void unblock(Execution& run) {
   const std::int64_t number = run.integer(2);
   const Reply result =
       error ? Reply::error("UNBLOCKED client unblocked via CLIENT UNBLOCK") : Reply();
-  const bool ended = run.server.end_wait(to_session_id(number), result);
+  const bool ended = run.server.dispatcher().end_wait(to_session_id(number), result);
   run.number(ended ? 1 : 0);
 }
 

@@ -2,7 +2,6 @@
 #include <vector>
 
 #include "sim/redis/commands/command.h"
-#include "sim/redis/server/instance.h"
 
 namespace holdfast::sim::redis {
 
@@ -41,7 +40,7 @@ std::vector<const CommandSpec*> known_commands(const Execution& run) {
   std::vector<const CommandSpec*> known;
   for (const CommandSpec* spec : all_commands()) {
     const bool is_subcommand = spec->name.find('|') != std::string_view::npos;
-    if (!is_subcommand && run.server.if_supported(spec) != nullptr) known.push_back(spec);
+    if (!is_subcommand && run.process.if_supported(spec) != nullptr) known.push_back(spec);
   }
   return known;
 }
@@ -59,7 +58,7 @@ void command_info(Execution& run) {
   if (run.size() == 2) return all(run);
   run.array();
   for (std::size_t i = 2; i < run.size(); ++i) {
-    const CommandSpec* spec = run.server.if_supported(find_command(run[i]));
+    const CommandSpec* spec = run.process.if_supported(find_command(run[i]));
     run.reply.elements.push_back(spec == nullptr ? Reply() : describe(*spec));
   }
 }
@@ -71,14 +70,14 @@ void command_list(Execution& run) {
   if (run.size() > 2) return run.error(not_simulated("COMMAND LIST FILTERBY"));
   run.array();
   for (const CommandSpec* spec : all_commands()) {
-    if (run.server.if_supported(spec) != nullptr) run.element(spec->name);
+    if (run.process.if_supported(spec) != nullptr) run.element(spec->name);
   }
 }
 
 void getkeys(Execution& run) {
   Command command;
   for (std::size_t i = 2; i < run.size(); ++i) command.add(run[i]);
-  const CommandSpec* spec = run.server.if_supported(find_command(command));
+  const CommandSpec* spec = run.process.if_supported(find_command(command));
   if (spec == nullptr) return run.error("ERR Invalid command specified");
   if (!has_keys(*spec) || (spec->flags & kPubSub) != 0) {
     return run.error("ERR The command has no key arguments");

@@ -1,6 +1,5 @@
 // Compare-and-delete without a script: DELEX (Redis 8.4) and DELIFEQ (Valkey 9).
 #include "sim/redis/commands/command.h"
-#include "sim/redis/server/instance.h"
 #include "sim/redis/store/dataset.h"
 #include "sim/redis/text/letter_case.h"
 

@@ -25,7 +25,7 @@ void config_get(Execution& run) {
     run.element(name);
     Replication* const master = run.server.replication().master();
     if (master != nullptr && parameters()[row].name == "replicaof") {
-      const NodeAddress address = master->server().options().address();
+      const NodeAddress address = master->server().process().options().address();
       return run.element(address.host + " " + std::to_string(address.port));
     }
     const std::string& text = run.server.config().text(row);
@@ -86,7 +86,7 @@ void config_set(Execution& run) {
   }
   for (auto& [row, text] : values) run.server.config().set(row, std::move(text));
   run.server.apply_configuration();
-  run.server.memory().evict_if_needed();
+  run.server.evict_if_needed();
   run.ok();
 }
 

@@ -31,7 +31,7 @@ void quit(Execution& run) {
 }
 
 void reset(Execution& run) {
-  run.server.reset_connection(run.session);
+  run.server.dispatcher().reset_connection(run.session);
   run.status("RESET");
 }
 
@@ -86,7 +86,7 @@ HelloOptions read_hello(Execution& run) {
 void describe_server(Execution& run) {
   run.reply.type = Reply::Type::map;
   run.element("server");
-  const VersionTraits& version = run.server.version();
+  const VersionTraits& version = run.process.version();
   const bool valkey = !version.valkey_version.empty();
   run.element(valkey ? "valkey" : "redis");
   run.element("version");
@@ -143,8 +143,9 @@ void wait_for_acks(Execution& run, const AckWaiters::Condition& condition,
 const Session& awaited_client(Execution& run) {
   static const Session kWithoutWrites{};
   if (!run.in_script) return run.client();
-  return run.server.version().is_valkey() ? run.server.sessions()[run.server.running_session()]
-                                          : kWithoutWrites;
+  return run.process.version().is_valkey()
+             ? run.server.sessions()[run.server.sessions().current().session]
+             : kWithoutWrites;
 }
 
 // Implements WAIT numreplicas timeout (conformance cases W1 to W6).

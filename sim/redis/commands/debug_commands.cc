@@ -19,7 +19,7 @@ void sleep(Execution& run) {
   constexpr double kMaxSeconds = 1e9;
   if (seconds > 0) {
     const auto micros = static_cast<std::int64_t>(std::min(seconds, kMaxSeconds) * 1e6);
-    run.server.sleep(std::chrono::microseconds(micros));
+    run.server.dispatcher().sleep(std::chrono::microseconds(micros));
   }
   run.ok();
 }
@@ -35,7 +35,7 @@ void change_replication_id(Execution& run) {
 }
 
 void allow_in_scripts(Execution& run) {
-  run.server.allow_sleep_in_scripts(run[2] != "0");
+  run.server.admission().allow_sleep_in_scripts(run[2] != "0");
   run.ok();
 }
 

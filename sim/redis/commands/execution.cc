@@ -147,7 +147,7 @@ void Execution::propagate_verbatim(std::int64_t changes) {
 Command* Execution::propagate_as(std::int64_t changes) {
   // Redis does not count a list pop that serves a blocked client as a change.
   if (!server.blocked_clients().is_serving_list()) server.disk().changed(changes);
-  Propagation& propagation = server.propagation();
+  Propagation& propagation = data.propagation();
   return propagation.wanted() ? &propagation.add() : nullptr;
 }
 

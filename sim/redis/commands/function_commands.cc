@@ -14,15 +14,6 @@ namespace holdfast::sim::redis {
 
 namespace {
 
-void fcall_generic(Execution& run, bool read_only) {
-  Script* function = run.server.scripts().functions().find(run[1]);
-  if (function == nullptr) return run.error("ERR Function not found");
-  const std::size_t keys = run.script_key_count("ERR Bad number of keys provided");
-  run.server.scripts().run(*function, run.command, keys, read_only, run.reply);
-}
-void fcall(Execution& run) { fcall_generic(run, false); }
-void fcall_ro(Execution& run) { fcall_generic(run, true); }
-
 void load(Execution& run) {
   const bool replace = run.size() == 4 && equals_lowercase(run[2], "replace");
   if (run.size() > 3 && !replace) {
@@ -109,17 +100,17 @@ void function_list(Execution& run) {
 Reply describe_running(const Execution& run) {
   const ScriptEngine& scripts = run.server.scripts();
   Reply command = Reply::array({});
-  for (std::size_t i = 0; i < scripts.running_command().size(); ++i) {
-    command.elements.push_back(Reply::bulk(scripts.running_command()[i]));
+  for (std::size_t i = 0; i < scripts.caller().command.size(); ++i) {
+    command.elements.push_back(Reply::bulk(scripts.caller().command[i]));
   }
-  const Duration elapsed = run.server.kernel().now() - run.server.script_start_time();
+  const Duration elapsed = run.server.slow_script().elapsed();
   return map_of({Reply::bulk("name"), Reply::bulk(scripts.running().sha), Reply::bulk("command"),
                  std::move(command), Reply::bulk("duration_ms"),
                  Reply::number(elapsed / std::chrono::milliseconds(1))});
 }
 
 void stats(Execution& run) {
-  const bool busy = run.server.in_slow_script();
+  const bool busy = run.server.scripts().is_slow();
   if (busy && !run.server.scripts().running().is_function) {
     return run.error(run.server.scripts().busy_error());
   }
@@ -132,12 +123,8 @@ void stats(Execution& run) {
                       Reply::bulk("engines"), map_of({Reply::bulk("LUA"), std::move(lua)})});
 }
 
-constexpr std::uint32_t kFcallFlags =
-    kScript | kNumKeys | kNoScript | kStale | kSkipsMonitor | kSince70;
 constexpr std::uint32_t kLibraryWriteFlags = kWrites | kNoScript | kSince70;
 constexpr CommandSpec kFunctionCommands[] = {
-    {"fcall", -3, kFcallFlags | kMayReplicate, 0, 0, 0, fcall},
-    {"fcall_ro", -3, kFcallFlags | kReads, 0, 0, 0, fcall_ro},
     {"function", -2, kContainer | kSince70, 0, 0, 0, nullptr},
     {"function|load", -3, kLibraryWriteFlags | kDenyOom, 0, 0, 0, load},
     {"function|delete", 3, kLibraryWriteFlags, 0, 0, 0, remove},

@@ -43,8 +43,8 @@ class InfoText {
 
 void server_section(Execution& run, InfoText& info) {
   info.section("Server");
-  info.line("redis_version", run.server.version().redis_version);
-  if (const auto valkey = run.server.version().valkey_version; !valkey.empty()) {
+  info.line("redis_version", run.process.version().redis_version);
+  if (const auto valkey = run.process.version().valkey_version; !valkey.empty()) {
     info.line("server_name", "valkey");
     info.line("valkey_version", valkey);
   }
@@ -53,14 +53,14 @@ void server_section(Execution& run, InfoText& info) {
   info.line("redis_mode", run.server.cluster() != nullptr ? "cluster" : "standalone");
   info.line("os", "Linux x86_64");
   info.line("arch_bits", std::int64_t{64});
-  info.line("process_id", std::int64_t{run.server.options().node});
-  info.line("run_id", run.server.run_id());
-  info.line("tcp_port", std::int64_t{run.server.options().port});
+  info.line("process_id", std::int64_t{run.process.options().node});
+  info.line("run_id", run.process.run_id());
+  info.line("tcp_port", std::int64_t{run.process.options().port});
   info.line("server_time_usec", run.data.wall_now() / std::chrono::microseconds(1));
-  const std::chrono::seconds up = run.server.uptime();
+  const std::chrono::seconds up = run.process.uptime(run.data.wall_now());
   info.line("uptime_in_seconds", std::int64_t{up.count()});
   info.line("uptime_in_days", up / std::chrono::hours(24));
-  info.line("hz", run.server.options().hz);
+  info.line("hz", run.process.options().hz);
   info.line("configured_hz", run.server.config().text(Setting::hz));
   info.line("config_file", "");
 }
@@ -107,7 +107,7 @@ void persistence_section(Execution& run, InfoText& info) {
   info.section("Persistence");
   Disk& disk = run.server.disk();
   const bool saving = disk.poll_background_save();
-  info.line("loading", std::int64_t{run.server.loading() ? 1 : 0});
+  info.line("loading", std::int64_t{run.process.loading() ? 1 : 0});
   info.line("async_loading", std::int64_t{0});
   info.line("rdb_changes_since_last_save", disk.changes());
   info.line("rdb_bgsave_in_progress", std::int64_t{saving ? 1 : 0});
@@ -167,11 +167,11 @@ void replication_section(Execution& run, InfoText& info) {
   info.section("Replication");
   info.line("role", run.data.is_master() ? "master" : "slave");
   if (Replication* master = replication.master()) {
-    const NodeAddress address = master->server().options().address();
+    const NodeAddress address = master->server().process().options().address();
     info.line("master_host", address.host);
     info.line("master_port", std::int64_t{address.port});
     info.line("master_link_status", replication.connected() ? "up" : "down");
-    const Duration silent = run.server.kernel().now() - replication.last_master_contact();
+    const Duration silent = run.process.kernel().now() - replication.last_master_contact();
     info.line("master_last_io_seconds_ago",
               replication.connected() ? silent / std::chrono::seconds(1) : -1);
     info.line("master_sync_in_progress", std::int64_t{0});
@@ -181,7 +181,7 @@ void replication_section(Execution& run, InfoText& info) {
     info.line("slave_priority", run.server.config().text(*Configuration::find("replica-priority")));
     info.line("slave_read_repl_offset", replication.offset());
     info.line("slave_repl_offset", replication.offset());
-    info.line("slave_read_only", std::int64_t{run.server.is_read_only() ? 1 : 0});
+    info.line("slave_read_only", std::int64_t{run.server.admission().is_read_only() ? 1 : 0});
     info.line("replica_announced", std::int64_t{1});
   }
   info.line("connected_slaves", static_cast<std::int64_t>(replication.replicas().size()));
@@ -204,7 +204,7 @@ void replication_section(Execution& run, InfoText& info) {
             replication.replid2().empty() ? std::string(40, '0') : replication.replid2());
   info.line("master_repl_offset", replication.offset());
   info.line("second_repl_offset", replication.second_offset());
-  if (run.server.options().in_real_time) backlog_lines(run, info);
+  if (run.process.options().in_real_time) backlog_lines(run, info);
 }
 
 void keyspace_section(Execution& run, InfoText& info) {

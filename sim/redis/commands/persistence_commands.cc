@@ -12,7 +12,6 @@ constexpr std::string_view kSaveInProgress = "ERR Background save already in pro
 void save(Execution& run) {
   if (run.server.disk().poll_background_save()) return run.error(kSaveInProgress);
   if (!run.server.disk().save()) return run.error("ERR");
-  run.server.update_slow_path();
   run.ok();
 }
 
@@ -63,7 +62,7 @@ void shutdown(Execution& run) {
   if (abort) {
     return run.server.shutdown().abort() ? run.ok() : run.error("ERR No shutdown in progress.");
   }
-  if (run.server.in_slow_script() && plan.saves != Shutdown::Saves::no) {
+  if (run.server.scripts().is_slow() && plan.saves != Shutdown::Saves::no) {
     return run.error(run.server.scripts().busy_error());
   }
   run.deferred = run.server.shutdown().begin(run.session, plan);

@@ -25,7 +25,8 @@ class Confirmations {
       run_.reply.elements.push_back(std::move(confirmation));
       return;
     }
-    if (!run_.reply.elements.empty()) run_.server.push(run_.session, std::move(run_.reply));
+    if (!run_.reply.elements.empty())
+      run_.server.replies().push(run_.session, std::move(run_.reply));
     run_.reply = std::move(confirmation);
   }
 
@@ -70,7 +71,7 @@ void sunsubscribe(Execution& run) { unsubscribe_from(run, ChannelKind::shard); }
 // Forwards a message through the replication stream or, in a cluster, over the cluster bus.
 void propagate_message(Execution& run, bool to_shard) {
   Cluster* const cluster = run.server.cluster();
-  if (cluster == nullptr) return run.server.propagation().publish(run.command);
+  if (cluster == nullptr) return run.data.propagation().publish(run.command);
   cluster->publish(run[1], run[2], to_shard);
 }
 

@@ -14,7 +14,7 @@ namespace {
 void become_master(Execution& run) {
   if (!run.data.is_master()) {
     run.server.replication().promote();
-    run.server.observer().role_changed(run.server.options().node, 0);
+    run.process.observer().role_changed(run.process.options().node, 0);
   }
   run.ok();
 }
@@ -30,7 +30,7 @@ void replicaof(Execution& run) {
   }
   const std::int64_t port = run.integer_between(2, 0, 65535, "ERR Invalid master port");
   const NodeAddress address{std::string(run[1]), static_cast<std::uint16_t>(port)};
-  RedisServer* const master = run.server.host().find_server(address);
+  RedisServer* const master = run.process.host().find_server(address);
   if (master == nullptr) {
     run.server.replicate_from_unreachable(address);
     return run.ok();
@@ -39,7 +39,7 @@ void replicaof(Execution& run) {
     return run.status("OK Already connected to specified master");
   }
   run.server.facade().replicate_from(*master);
-  run.server.observer().role_changed(run.server.options().node, master->options().node);
+  run.process.observer().role_changed(run.process.options().node, master->options().node);
   run.ok();
 }
 
@@ -76,7 +76,7 @@ FailoverOptions read_failover(Execution& run) {
 // Returns the replica to promote. Throws CommandError unless it is online.
 const RedisServer* failover_target(Execution& run, const NodeAddress& address) {
   for (const Replication::ReplicaState& state : run.server.replication().replicas()) {
-    if (state.replica->server().options().address() != address) continue;
+    if (state.replica->server().process().options().address() != address) continue;
     if (state.online) return &state.replica->server().facade();
     throw CommandError("ERR FAILOVER target replica is not online.");
   }

@@ -21,7 +21,7 @@ void role(Execution& run) {
   run.array();
   if (Replication* master = replication.master()) {
     run.element("slave");
-    const NodeAddress address = master->server().options().address();
+    const NodeAddress address = master->server().process().options().address();
     run.element(address.host);
     run.reply.elements.push_back(Reply::number(address.port));
     run.element(replication.connected() ? "connected" : "connect");

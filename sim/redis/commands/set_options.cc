@@ -1,6 +1,5 @@
 #include "sim/redis/commands/set_options.h"
 
-#include "sim/redis/server/instance.h"
 #include "sim/redis/text/letter_case.h"
 
 namespace holdfast::sim::redis {
@@ -71,7 +70,7 @@ bool parse_options(const Execution& run, std::size_t first, SetCommandKind comma
     if (++i == run.size()) return false;
     (options.is(kConditions & option->flag) ? options.comparison_index : options.ttl_index) = i;
   }
-  return is_supported(run.server.version(), options);
+  return is_supported(run.process.version(), options);
 }
 
 std::int64_t expire_time(const Execution& run, const SetOptions& options) {

@@ -4,7 +4,6 @@
 
 #include "sim/redis/commands/command.h"
 #include "sim/redis/commands/set_options.h"
-#include "sim/redis/server/instance.h"
 #include "sim/redis/text/integer_text.h"
 #include "sim/redis/text/letter_case.h"
 
@@ -19,7 +18,7 @@ void get(Execution& run) {
 void propagate_set(Execution& run, const SetOptions& options, std::int64_t deadline_ms) {
   Command* effect = run.propagate_as();
   if (effect == nullptr) return;
-  const bool keeps_pxat = (run.server.version().missing_commands & kSince72) == 0;
+  const bool keeps_pxat = (run.process.version().missing_commands & kSince72) == 0;
   const bool verbatim = options.ttl_index == 0 || (options.is(SetOptions::kPxat) && keeps_pxat);
   if (!verbatim) {
     effect->add("SET")
@@ -27,9 +26,9 @@ void propagate_set(Execution& run, const SetOptions& options, std::int64_t deadl
         .add(options.value)
         .add("PXAT")
         .add(IntegerText(deadline_ms).view());
-    if (run.server.version().replicates_relative_ttl && !options.absolute()) {
+    if (run.process.version().replicates_relative_ttl && !options.absolute()) {
       const IntegerText ttl(deadline_ms - run.data.command_ms());
-      run.server.propagation().replicate_instead({"SET", run[1], options.value, "PX", ttl.view()});
+      run.data.propagation().replicate_instead({"SET", run[1], options.value, "PX", ttl.view()});
     }
     return;
   }
@@ -49,7 +48,7 @@ bool is_condition_met(const Execution& run, const SetOptions& options, const Ent
 
 // Returns true if the deadline has passed and this version (Valkey) deletes such a key at once.
 bool deletes_immediately(const Execution& run, std::int64_t deadline_ms) {
-  return run.server.version().past_expiry_deletes && run.data.is_master() &&
+  return run.process.version().past_expiry_deletes && run.data.is_master() &&
          !run.data.replaying() && deadline_ms <= run.data.command_ms();
 }
 
@@ -132,8 +131,8 @@ void getex(Execution& run) {
     run.data.signal_modified(*entry, EventClass::generic, "expire");
     if (Command* effect = run.propagate_as()) {
       effect->add("PEXPIREAT").add(run[1]).add(IntegerText(deadline_ms).view());
-      if (run.server.version().replicates_relative_ttl)
-        run.server.propagation().replicate_instead(run.command);
+      if (run.process.version().replicates_relative_ttl)
+        run.data.propagation().replicate_instead(run.command);
     }
   } else if (options.is(SetOptions::kPersist) && entry->deadline_ms != kNoDeadline) {
     run.data.set_deadline(*entry, kNoDeadline);

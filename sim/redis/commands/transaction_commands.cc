@@ -7,14 +7,6 @@
 
 namespace holdfast::sim::redis {
 
-void discard_transaction(Instance& server, SessionId id) {
-  Session& session = server.sessions()[id];
-  if (session.extras) session.extras->queue.clear();
-  session.modes &= ~(kInMulti | kDirtyExec | kDirtyCas);
-  server.watches().forget(id);
-  server.key_notifier().update_subscriptions();
-}
-
 namespace {
 
 void multi(Execution& run) {
@@ -26,7 +18,7 @@ void multi(Execution& run) {
 
 void discard(Execution& run) {
   if ((run.client().modes & kInMulti) == 0) return run.error("ERR DISCARD without MULTI");
-  discard_transaction(run.server, run.session);
+  run.server.dispatcher().discard_transaction(run.session);
   run.ok();
 }
 
@@ -45,7 +37,7 @@ void send_surplus_replies(Execution& run, std::size_t commands) {
       std::move_iterator(replies.end()));
   replies.resize(commands);
   for (Reply& next : rest) {
-    run.server.push(run.session, std::move(run.reply));
+    run.server.replies().push(run.session, std::move(run.reply));
     run.reply = std::move(next);
   }
 }
@@ -54,15 +46,15 @@ void send_surplus_replies(Execution& run, std::size_t commands) {
 // server crashes during a script.
 class PushRedirection {
  public:
-  explicit PushRedirection(Execution& run) : server_(run.server) {
-    server_.redirect_pushes_to(&run.reply.elements);
+  explicit PushRedirection(Execution& run) : replies_(run.server.replies()) {
+    replies_.redirect_pushes_to(&run.reply.elements);
   }
-  ~PushRedirection() { server_.redirect_pushes_to(nullptr); }
+  ~PushRedirection() { replies_.redirect_pushes_to(nullptr); }
   PushRedirection(const PushRedirection&) = delete;
   PushRedirection& operator=(const PushRedirection&) = delete;
 
  private:
-  Instance& server_;
+  Replies& replies_;
 };
 
 void run_all(Execution& run, const std::vector<QueuedCommand>& queue) {
@@ -80,15 +72,15 @@ void exec(Execution& run) {
   if (run.server.watches().has_expired(run.session)) session.modes |= kDirtyCas;
   if ((session.modes & kDirtyExec) != 0) {
     run.error("EXECABORT Transaction discarded because of previous errors.");
-    return discard_transaction(run.server, run.session);
+    return run.server.dispatcher().discard_transaction(run.session);
   }
   if ((session.modes & kDirtyCas) != 0) {
     run.reply.type = Reply::Type::null_array;
-    return discard_transaction(run.server, run.session);
+    return run.server.dispatcher().discard_transaction(run.session);
   }
   // Move the queue out of the session, which a queued command such as CLIENT KILL may change.
   const std::vector<QueuedCommand> queue = std::exchange(session.ensure_extras().queue, {});
-  discard_transaction(run.server, run.session);
+  run.server.dispatcher().discard_transaction(run.session);
   run.array();
   run_all(run, queue);
   send_surplus_replies(run, queue.size());

@@ -1,7 +1,6 @@
 // Commands that set, read and remove a key's TTL.
 
 #include "sim/redis/commands/command.h"
-#include "sim/redis/server/instance.h"
 #include "sim/redis/text/integer_text.h"
 #include "sim/redis/text/letter_case.h"
 
@@ -55,7 +54,7 @@ void propagate_deadline(Execution& run, std::int64_t when) {
 }
 
 void expire_generic(Execution& run, std::int64_t base, Unit unit) {
-  if (run.size() > 3 && !run.server.version().conditional_expire) return run.wrong_arity();
+  if (run.size() > 3 && !run.process.version().conditional_expire) return run.wrong_arity();
   const ExpireOptions options = parse_expire_options(run);
   const std::int64_t when =
       run.deadline_ms(2, base, unit == Unit::seconds ? 1000 : 1, /*positive=*/false);
@@ -68,8 +67,8 @@ void expire_generic(Execution& run, std::int64_t base, Unit unit) {
     run.data.set_deadline(*entry, when);
     run.data.signal_modified(*entry, EventClass::generic, "expire");
     propagate_deadline(run, when);
-    if (run.server.version().replicates_relative_ttl)
-      run.server.propagation().replicate_instead(run.command);
+    if (run.process.version().replicates_relative_ttl)
+      run.data.propagation().replicate_instead(run.command);
   }
   run.number(1);
 }

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "sim/redis/server/instance.h"
 #include "sim/redis/text/integer_text.h"
 
 namespace holdfast::sim::redis {
@@ -23,23 +22,23 @@ void Disk::reset(Persistence mode) {
   mode_ = mode;
   fsync_time_ = {};
   pending_fsync_time_ = {};
-  advanced_to_ = last_save_ = server_.kernel().now();
+  advanced_to_ = last_save_ = process_.kernel().now();
   rdb_.clear();
   base_.clear();
   background_save_.reset();
   rdb_exists_ = saves_fail_ = last_failed_ = fsyncing_ = torn_ = false;
   dirty_ = 0;
   next_attempt_ = {};
-  last_save_second_ = wall_second(server_.started());
+  last_save_second_ = wall_second(process_.started());
   read_save_points();
   appended_ = written_ = synced_ = known_synced_ = 0;
   rewritten_ = known_offset_ = 0;
   selected_ = kAnyDatabase;
   aof_exists_ = aof_enabled();
   postponed_since_.reset();
-  last_fsync_second_ = aof_enabled() ? wall_second(server_.started()) : 0;
-  next_flush_ = server_.started() + kKernelFlush;
-  if (aof_enabled()) server_.propagation().set_aof(this);
+  last_fsync_second_ = aof_enabled() ? wall_second(process_.started()) : 0;
+  next_flush_ = process_.started() + kKernelFlush;
+  if (aof_enabled()) data_.propagation().set_aof(this);
 }
 
 void Disk::before_change() {
@@ -53,7 +52,7 @@ void Disk::emptied() {
 
 void Disk::read_save_points() {
   save_points_.clear();
-  std::string_view text = server_.config().text(Setting::save);
+  std::string_view text = config_.text(Setting::save);
   std::vector<std::int64_t> numbers;
   while (!text.empty()) {
     const std::size_t end = std::min(text.find(' '), text.size());
@@ -66,16 +65,15 @@ void Disk::read_save_points() {
 }
 
 void Disk::configure() {
-  const Configuration& config = server_.config();
   advance();
   snapshot_if_due();
   read_save_points();
   Persistence mode = has_save_points() ? Persistence::rdb : Persistence::none;
-  if (config.text(Setting::appendonly) == "yes") {
-    const std::string& when = config.text(Setting::appendfsync);
-    mode = when == "always" ? Persistence::aof_always
-           : when == "no"   ? Persistence::aof_no
-                            : Persistence::aof_everysec;
+  if (config_.text(Setting::appendonly) == "yes") {
+    const std::string& when = config_.text(Setting::appendfsync);
+    mode = Persistence::aof_everysec;
+    if (when == "always") mode = Persistence::aof_always;
+    if (when == "no") mode = Persistence::aof_no;
   }
   if (mode == mode_) return;
   const bool appended = aof_enabled();
@@ -83,17 +81,14 @@ void Disk::configure() {
   mode_ = mode;
   if (aof_enabled() && !appended) start_aof();
   if (aof_enabled() == appended) return;
-  if (!aof_enabled()) {
-    written_ = synced_ = appended_;
-    server_.ack_waiters().on_aof_disabled();
-  }
-  server_.propagation().set_aof(aof_enabled() ? this : nullptr);
+  if (!aof_enabled()) written_ = synced_ = appended_;
+  data_.propagation().set_aof(aof_enabled() ? this : nullptr);
 }
 
 // Evaluates the save points lazily. The copy can wait until just before the dataset next changes.
 void Disk::snapshot_if_due() {
   if (poll_background_save()) return;
-  const SimTime now = server_.kernel().now();
+  const SimTime now = process_.kernel().now();
   Duration interval{};
   for (const SavePoint& point : save_points_) {
     const bool is_due =
@@ -112,17 +107,16 @@ void Disk::snapshot_if_due() {
 }
 
 void Disk::snapshot(SimTime at) {
-  server_.copy_to(rdb_);
+  copy_dataset(rdb_);
   rdb_exists_ = true;
   dirty_ = 0;
   last_save_ = at;
-  last_save_second_ = wall_second(server_.kernel().now());
+  last_save_second_ = wall_second(process_.kernel().now());
 }
 
 void Disk::fail_saves(bool fail) {
   snapshot_if_due();
   saves_fail_ = fail;
-  server_.update_slow_path();
 }
 
 bool Disk::last_save_failed() {
@@ -140,7 +134,7 @@ void Disk::feed(std::span<const Effect> effects) {
     }
     append(effect.command);
   }
-  const SimTime now = server_.kernel().now();
+  const SimTime now = process_.kernel().now();
   switch (mode_) {
     case Persistence::aof_always:
       written_ = appended_;
@@ -166,7 +160,7 @@ void Disk::append(const Command& command) {
 // Writes the AOF buffer. Like Redis, postpones the write by up to two seconds while a background
 // fsync is running. The client's reply is not postponed.
 void Disk::write_out() {
-  const SimTime now = server_.kernel().now();
+  const SimTime now = process_.kernel().now();
   if (fsyncing_) {
     if (!postponed_since_) postponed_since_ = wall_second(now);
     if (wall_second(now) - *postponed_since_ < kPostponeSeconds) return;
@@ -178,8 +172,8 @@ void Disk::write_out() {
 void Disk::write_overdue() {
   if (!postponed_since_) return;
   const Duration second = std::chrono::seconds(*postponed_since_ + kPostponeSeconds);
-  const auto due = server_.data().wall().when(second, advanced_to_);
-  if (!due || server_.next_cron_tick(*due - Duration(1)) > server_.kernel().now()) return;
+  const auto due = data_.wall().when(second, advanced_to_);
+  if (!due || process_.next_cron_tick(*due - Duration(1)) > process_.kernel().now()) return;
   postponed_since_.reset();
   written_ = appended_;
 }
@@ -188,7 +182,7 @@ Duration Disk::take_fsync_time() { return std::exchange(pending_fsync_time_, {})
 
 void Disk::fsync_finished() {
   synced_ = known_synced_ = written_;
-  known_offset_ = server_.replication().offset();
+  known_offset_ = backlog_.offset();
 }
 
 std::int64_t Disk::known_synced() {
@@ -199,7 +193,7 @@ std::int64_t Disk::known_synced() {
 std::int64_t Disk::known_synced_offset() {
   if (!aof_enabled()) return -1;
   advance();
-  return known_synced_ == appended_ ? server_.replication().offset() : known_offset_;
+  return known_synced_ == appended_ ? backlog_.offset() : known_offset_;
 }
 
 void Disk::set_fsync_time(Duration time) {
@@ -211,27 +205,25 @@ void Disk::set_fsync_time(Duration time) {
 // Requests exactly timed expiry cycles if their deletions would stall the server on a slow disk.
 void Disk::watch_cycles(Persistence mode, Duration fsync_time) {
   const bool waits = mode == Persistence::aof_always && fsync_time > Duration::zero();
-  server_.data().set_expiry_consumer(ExpiryConsumer::slow_disk, waits);
+  data_.set_expiry_consumer(ExpiryConsumer::slow_disk, waits);
 }
-
-void Disk::expiry_cycle_finished() { server_.wait_for_disk(); }
 
 void Disk::before_clock_change() { advance(); }
 
 std::int64_t Disk::wall_second(SimTime at) const {
-  return server_.data().wall().read(at) / std::chrono::seconds(1);
+  return data_.wall().read(at) / std::chrono::seconds(1);
 }
 
 void Disk::advance() {
   if (mode_ == Persistence::aof_everysec) advance_everysec();
   if (mode_ == Persistence::aof_no) advance_kernel_flush();
-  advanced_to_ = server_.kernel().now();
+  advanced_to_ = process_.kernel().now();
 }
 
 void Disk::start_fsync(SimTime at) {
   fsyncing_ = true;
   fsync_covers_ = written_;
-  fsync_offset_ = server_.replication().offset();
+  fsync_offset_ = backlog_.offset();
   fsync_done_ = at + (fsync_time_ > Duration::zero() ? fsync_time_ : kDefaultFsyncTime);
   last_fsync_second_ = wall_second(at);
 }
@@ -239,7 +231,7 @@ void Disk::start_fsync(SimTime at) {
 // Replays the everysec cycle up to now. After an fsync ends, the next cron tick writes postponed
 // data. The first tick in a later second then starts a new fsync.
 void Disk::advance_everysec() {
-  const SimTime now = server_.kernel().now();
+  const SimTime now = process_.kernel().now();
   while (true) {
     if (fsyncing_) {
       if (fsync_done_ > now) return write_overdue();
@@ -249,7 +241,7 @@ void Disk::advance_everysec() {
       advanced_to_ = std::max(advanced_to_, fsync_done_);
     }
     if (written_ < appended_) {
-      const SimTime tick = server_.next_cron_tick(advanced_to_);
+      const SimTime tick = process_.next_cron_tick(advanced_to_);
       if (tick > now) return;
       written_ = appended_;
       postponed_since_.reset();
@@ -257,16 +249,16 @@ void Disk::advance_everysec() {
     }
     if (synced_ == written_) return;
     const Duration next_second = std::chrono::seconds(last_fsync_second_ + 1);
-    const auto second = server_.data().wall().when(next_second, advanced_to_);
+    const auto second = data_.wall().when(next_second, advanced_to_);
     if (!second) return;
-    const SimTime tick = server_.next_cron_tick(*second - Duration(1));
+    const SimTime tick = process_.next_cron_tick(*second - Duration(1));
     if (tick > now) return;
     start_fsync(std::max(tick, advanced_to_));
   }
 }
 
 void Disk::advance_kernel_flush() {
-  while (next_flush_ <= server_.kernel().now()) {
+  while (next_flush_ <= process_.kernel().now()) {
     synced_ = written_;
     next_flush_ += kKernelFlush;
   }
@@ -276,29 +268,28 @@ bool Disk::save() {
   background_save_.reset();
   if (saves_fail_) return false;
   last_failed_ = false;
-  snapshot(server_.kernel().now());
+  snapshot(process_.kernel().now());
   return true;
 }
 
 void Disk::background_save() {
-  const SimTime now = server_.kernel().now();
-  const auto keys = static_cast<std::int64_t>(server_.keys());
-  const std::int64_t delay = server_.config().number(Setting::rdb_key_save_delay);
+  const SimTime now = process_.kernel().now();
+  const auto keys = static_cast<std::int64_t>(data_.count_keys());
+  const std::int64_t delay = config_.number(Setting::rdb_key_save_delay);
   if (delay > 0 && keys > 0 && !saves_fail_) {
     background_save_ = std::make_unique<BackgroundSave>();
-    server_.copy_to(background_save_->data);
+    copy_dataset(background_save_->data);
     background_save_->changes = dirty_;
     background_save_->done = now + keys * std::chrono::microseconds(delay);
     return;
   }
   last_failed_ = !save();
   next_attempt_ = now + kSaveRetry;
-  server_.update_slow_path();
 }
 
 bool Disk::poll_background_save() {
   if (!background_save_) return false;
-  if (server_.kernel().now() < background_save_->done) return true;
+  if (process_.kernel().now() < background_save_->done) return true;
   rdb_.keys.copy_from(background_save_->data.keys);
   rdb_.libraries = std::move(background_save_->data.libraries);
   rdb_exists_ = true;
@@ -316,9 +307,9 @@ std::int64_t Disk::last_save_second() {
 }
 
 void Disk::reload() {
-  server_.data().reload(rdb_.keys);
-  server_.scripts().clear_libraries();
-  server_.scripts().add_libraries(rdb_.libraries);
+  data_.reload(rdb_.keys);
+  scripts_.clear_libraries();
+  scripts_.add_libraries(rdb_.libraries);
 }
 
 bool Disk::shut_down(bool with_rdb) {
@@ -360,54 +351,64 @@ void Disk::drop_incomplete_transaction() {
   }
 }
 
-bool Disk::restart(Persistence mode) {
-  server_.propagation().set_aof(nullptr);
-  mode_ = mode;
-  read_save_points();
-  if (aof_enabled()) {
-    drop_incomplete_transaction();
-    if (torn_ && !server_.options().load_truncated) return false;
-    load_aof();
-  } else if (rdb_exists_) {
-    server_.load(rdb_);
-    // A master skips expired keys in an RDB.
-    if (server_.data().is_master()) server_.data().discard_expired();
-  }
-  if (aof_enabled()) start_aof();
-  server_.propagation().set_aof(aof_enabled() ? this : nullptr);
-  advanced_to_ = last_save_ = server_.kernel().now();
-  next_flush_ = server_.started() + kKernelFlush;
-  dirty_ = 0;
-  last_failed_ = false;
-  last_save_second_ = wall_second(server_.started());
-  watch_cycles(mode_, fsync_time_);
-  return true;
+void Disk::copy_dataset(Snapshot& snapshot) const {
+  snapshot.keys.copy_from(data_.databases());
+  snapshot.libraries = scripts_.libraries();
 }
 
-void Disk::load_aof() {
-  if (!aof_exists_) return;
-  server_.load(base_);
-  int database = 0;
-  for (std::size_t i = 0; i < appended_; ++i) server_.replay(aof_[i], database);
+void Disk::load_snapshot(const Snapshot& snapshot) {
+  data_.load(snapshot.keys);
+  scripts_.add_libraries(snapshot.libraries);
+}
+
+std::optional<std::span<const Command>> Disk::load(Persistence mode) {
+  data_.propagation().set_aof(nullptr);
+  mode_ = mode;
+  read_save_points();
+
+  if (aof_enabled()) {
+    drop_incomplete_transaction();
+    if (torn_ && !process_.options().load_truncated) return std::nullopt;
+    if (aof_exists_) load_snapshot(base_);
+    return std::span<const Command>(aof_.data(), aof_exists_ ? appended_ : 0);
+  }
+
+  if (rdb_exists_) {
+    load_snapshot(rdb_);
+    // A master skips expired keys in an RDB.
+    if (data_.is_master()) data_.discard_expired();
+  }
+  return std::span<const Command>();
+}
+
+void Disk::loaded() {
+  if (aof_enabled()) start_aof();
+  data_.propagation().set_aof(aof_enabled() ? this : nullptr);
+  advanced_to_ = last_save_ = process_.kernel().now();
+  next_flush_ = process_.started() + kKernelFlush;
+  dirty_ = 0;
+  last_failed_ = false;
+  last_save_second_ = wall_second(process_.started());
+  watch_cycles(mode_, fsync_time_);
 }
 
 void Disk::rebase() {
   // A replica stores the master's snapshot as its RDB file, and loads it after a restart.
-  if (!aof_enabled()) snapshot(server_.kernel().now());
+  if (!aof_enabled()) snapshot(process_.kernel().now());
   ++dirty_;
   if (aof_enabled()) start_aof();
 }
 
 // Starts a new AOF whose base is the current dataset.
 void Disk::start_aof() {
-  server_.copy_to(base_);
+  copy_dataset(base_);
   rewritten_ += static_cast<std::int64_t>(appended_);
   appended_ = written_ = synced_ = known_synced_ = 0;
   selected_ = kAnyDatabase;
   aof_exists_ = true;
   fsyncing_ = torn_ = false;
   postponed_since_.reset();
-  last_fsync_second_ = wall_second(server_.kernel().now());
+  last_fsync_second_ = wall_second(process_.kernel().now());
 }
 
 }  // namespace holdfast::sim::redis

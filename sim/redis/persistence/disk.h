@@ -11,26 +11,27 @@
 #include <holdfast/redis_client.h>
 
 #include "sim/redis/persistence/snapshot.h"
-#include "sim/redis/replication/propagation.h"
-#include "sim/redis/server.h"
+#include "sim/redis/replication/backlog.h"
+#include "sim/redis/scripting/script_engine.h"
+#include "sim/redis/server/configuration.h"
 
 namespace holdfast::sim::redis {
 
-class Instance;
-
 class Disk : public EffectListener {
  public:
-  explicit Disk(Instance& server) : server_(server) {}
+  Disk(const ServerProcess& process, const Configuration& config, Dataset& data,
+       ScriptEngine& scripts, const Backlog& backlog)
+      : process_(process), config_(config), data_(data), scripts_(scripts), backlog_(backlog) {}
 
   void reset(Persistence mode);  // Starts with an empty disk.
   // Applies the current save, appendonly and appendfsync settings.
   void configure();
+  bool aof_enabled() const { return mode_ >= Persistence::aof_no; }
   // Takes any snapshot that is due. Call it before a command that may write.
   void before_change();
   void changed(std::int64_t changes) { dirty_ += changes; }  // Counts toward the save points.
   void emptied();  // Handles FLUSHALL, which also saves an empty RDB if save points are set.
   void feed(std::span<const Effect> effects) override;
-  void expiry_cycle_finished() override;
   // Returns and clears the time that the last command must wait under `appendfsync always`.
   Duration take_fsync_time();
   void fsync_finished();  // Call this when the time from take_fsync_time() has passed.
@@ -45,6 +46,8 @@ class Disk : public EffectListener {
   // Recreates the RDB or AOF after a full resync has replaced the dataset.
   void rebase();
 
+  // Copies the keys and function libraries, as for an RDB file or a full resync.
+  void copy_dataset(Snapshot& snapshot) const;
   // Implements SAVE and cancels any background save. Returns false if the write fails.
   bool save();
   void background_save();       // Implements BGSAVE, which takes rdb-key-save-delay per key.
@@ -63,12 +66,13 @@ class Disk : public EffectListener {
   // Flushes the AOF for a graceful exit. Returns false if `with_rdb` is set and the save fails.
   bool shut_down(bool with_rdb);
   void crash(CrashKind kind);
-  // Switches to `mode` and loads the AOF if that mode enables it, otherwise the RDB file. Returns
-  // false if the AOF is truncated and aof-load-truncated is off.
-  bool restart(Persistence mode);
+  // Switches to `mode` and fills the empty dataset: from the AOF's base if that mode enables the
+  // AOF, otherwise from the RDB file. Returns the commands that the caller must replay before it
+  // calls loaded(), or nullopt if the AOF is truncated and aof-load-truncated is off.
+  std::optional<std::span<const Command>> load(Persistence mode);
+  void loaded();
 
  private:
-  bool aof_enabled() const { return mode_ >= Persistence::aof_no; }
   void watch_cycles(Persistence mode, Duration fsync_time);
   void advance();  // Catches up on background writes and fsyncs.
   void advance_everysec();
@@ -86,10 +90,14 @@ class Disk : public EffectListener {
   void start_aof();
   void snapshot_if_due();
   void snapshot(SimTime at);
-  void load_aof();
+  void load_snapshot(const Snapshot& snapshot);
   void drop_incomplete_transaction();
 
-  Instance& server_;
+  const ServerProcess& process_;
+  const Configuration& config_;
+  Dataset& data_;
+  ScriptEngine& scripts_;
+  const Backlog& backlog_;
   Persistence mode_ = Persistence::none;
   Duration fsync_time_{};  // Zero means a disk of normal speed.
   Duration pending_fsync_time_{};

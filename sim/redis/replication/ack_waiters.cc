@@ -48,8 +48,8 @@ void AckWaiters::request_acks() {
 
 // Schedules a check at the next cron tick, when the server notices completed background fsyncs.
 void AckWaiters::arm_cron() {
-  Kernel& kernel = server_.kernel();
-  cron_.arm(kernel, server_.next_cron_tick(kernel.now()),
+  Kernel& kernel = process_.kernel();
+  cron_.arm(kernel, process_.next_cron_tick(kernel.now()),
             {&AckWaiters::on_cron, this, generation_, kWaitEnds});
 }
 
@@ -57,14 +57,14 @@ void AckWaiters::on_cron(void* self, std::uint64_t generation) {
   auto& waiting = *static_cast<AckWaiters*>(self);
   if (generation != waiting.generation_) return;
   waiting.cron_.fired();
-  if (!waiting.server_.busy()) waiting.check();
+  if (!waiting.process_.busy()) waiting.check();
   const auto waits = [](const Waiter& waiter) { return waiter.condition.local_fsync; };
   if (std::any_of(waiting.waiters_.begin(), waiting.waiters_.end(), waits)) waiting.arm_cron();
 }
 
 void AckWaiters::arm(Waiter& waiter) {
   if (!waiter.timed) return;
-  Kernel& kernel = server_.kernel();
+  Kernel& kernel = process_.kernel();
   kernel.cancel(waiter.timeout);
   const auto end = server_.data().wall().when(waiter.until, kernel.now());
   if (end)
@@ -73,8 +73,8 @@ void AckWaiters::arm(Waiter& waiter) {
 
 void AckWaiters::on_timeout(void* self, std::uint64_t generation) {
   auto& waiting = *static_cast<AckWaiters*>(self);
-  if (generation == waiting.generation_ && !waiting.server_.busy())
-    waiting.server_.end_overdue_waits();
+  if (generation == waiting.generation_ && !waiting.process_.busy())
+    waiting.server_.dispatcher().end_overdue_waits();
 }
 
 void AckWaiters::check() {
@@ -85,8 +85,8 @@ void AckWaiters::check() {
     return is_over;
   });
   for (Waiter& waiter : finished) {
-    server_.kernel().cancel(waiter.timeout);
-    server_.unblock(waiter.session, make_reply(waiter.condition));
+    process_.kernel().cancel(waiter.timeout);
+    server_.dispatcher().unblock(waiter.session, make_reply(waiter.condition));
   }
 }
 
@@ -103,7 +103,7 @@ void AckWaiters::clock_changed() {
 void AckWaiters::forget(SessionId session) {
   std::erase_if(waiters_, [&](Waiter& waiter) {
     if (waiter.session != session) return false;
-    server_.kernel().cancel(waiter.timeout);
+    process_.kernel().cancel(waiter.timeout);
     return true;
   });
 }
@@ -113,7 +113,7 @@ bool AckWaiters::end(SessionId session, const Reply& instead) {
     if (waiter.session != session) continue;
     const Reply now = make_reply(waiter.condition);
     forget(session);
-    server_.unblock(session, Reply(instead.is_nil() ? now : instead));
+    server_.dispatcher().unblock(session, Reply(instead.is_nil() ? now : instead));
     return true;
   }
   return false;
@@ -127,10 +127,10 @@ void AckWaiters::on_aof_disabled() {
   for (const SessionId session : sessions) end(session, Reply::error(kWaitaofWithoutAof));
 }
 
-void AckWaiters::disconnect_all() {
+void AckWaiters::take_all(std::vector<SessionId>& sessions) {
   for (Waiter& waiter : std::exchange(waiters_, {})) {
-    server_.kernel().cancel(waiter.timeout);
-    server_.force_unblocked(waiter.session);
+    process_.kernel().cancel(waiter.timeout);
+    sessions.push_back(waiter.session);
   }
 }
 

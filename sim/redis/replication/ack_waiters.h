@@ -5,10 +5,8 @@
 #include <string_view>
 #include <vector>
 
-#include "sim/core/kernel.h"
 #include "sim/redis/clients/wall_timeout.h"
-#include "sim/redis/server.h"
-#include "sim/redis/server/timer.h"
+#include "sim/redis/server/server_process.h"
 
 namespace holdfast::sim::redis {
 
@@ -19,7 +17,7 @@ inline constexpr std::string_view kWaitaofWithoutAof =
 
 class AckWaiters {
  public:
-  explicit AckWaiters(Instance& server) : server_(server) {}
+  AckWaiters(Instance& server, ServerProcess& process) : server_(server), process_(process) {}
   void reset();
 
   struct Condition {
@@ -43,7 +41,7 @@ class AckWaiters {
   void add_overdue(Duration wall, std::vector<OverdueWait>& waits) const;
   void clock_changed();
   void on_aof_disabled();  // Fails the clients that wait for a local fsync.
-  void disconnect_all();   // Called when the server becomes a replica.
+  void take_all(std::vector<SessionId>& sessions);  // Forgets all sessions and appends their ids.
 
  private:
   struct Waiter {
@@ -59,6 +57,7 @@ class AckWaiters {
   static void on_cron(void* self, std::uint64_t generation);
 
   Instance& server_;
+  ServerProcess& process_;
   std::vector<Waiter> waiters_;
   bool needs_getack_ = false;
   Timer cron_;  // Armed while a client waits for a local fsync.

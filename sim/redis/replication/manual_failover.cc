@@ -27,14 +27,14 @@ void ManualFailover::abort() {
 
 // Polls every millisecond. Real Redis checks in each iteration of its event loop.
 void ManualFailover::schedule_check() {
-  server_.kernel().after(std::chrono::milliseconds(1),
-                         {&ManualFailover::on_check, this, generation_, kFailoverPoll});
+  process_.kernel().after(std::chrono::milliseconds(1),
+                          {&ManualFailover::on_check, this, generation_, kFailoverPoll});
 }
 
 void ManualFailover::on_check(void* self, std::uint64_t generation) {
   auto& failover = *static_cast<ManualFailover*>(self);
   if (generation != failover.generation_) return;
-  failover.server_.busy() ? failover.schedule_check() : failover.check();
+  failover.process_.busy() ? failover.schedule_check() : failover.check();
 }
 
 void ManualFailover::check() {
@@ -42,7 +42,7 @@ void ManualFailover::check() {
   const bool late = plan_.timeout_ms && server_.data().wall_ms() >= end_ms_;
   if (!late) return schedule_check();
   RedisServer* const target =
-      plan_.force ? server_.host().find_server(plan_.target->options().address()) : nullptr;
+      plan_.force ? process_.host().find_server(plan_.target->options().address()) : nullptr;
   target == nullptr || !target->running() ? abort() : swap_roles(*target);
 }
 
@@ -51,7 +51,7 @@ RedisServer* ManualFailover::ready() const {
   for (const Replication::ReplicaState& state : server_.replication().replicas()) {
     Instance& replica = state.replica->server();
     if (plan_.target != nullptr && &replica.facade() != plan_.target) continue;
-    if (!state.online || replica.busy()) continue;
+    if (!state.online || replica.process().busy()) continue;
     if (state.acked == server_.replication().offset()) return &replica.facade();
   }
   return nullptr;
@@ -59,11 +59,11 @@ RedisServer* ManualFailover::ready() const {
 
 void ManualFailover::swap_roles(RedisServer& to) {
   reset();
-  ServerObserver& observer = server_.observer();
+  ServerObserver& observer = process_.observer();
   to.promote();
   observer.role_changed(to.options().node, 0);
   server_.facade().replicate_from(to);
-  observer.role_changed(server_.options().node, to.options().node);
+  observer.role_changed(process_.options().node, to.options().node);
   server_.client_pause().end();
 }
 

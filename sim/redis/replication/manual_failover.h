@@ -4,8 +4,7 @@
 #include <cstdint>
 #include <optional>
 
-#include "sim/core/kernel.h"
-#include "sim/redis/server.h"
+#include "sim/redis/server/server_process.h"
 
 namespace holdfast::sim::redis {
 
@@ -13,7 +12,7 @@ class Instance;
 
 class ManualFailover {
  public:
-  explicit ManualFailover(Instance& server) : server_(server) {}
+  ManualFailover(Instance& server, ServerProcess& process) : server_(server), process_(process) {}
   void reset();
 
   bool on() const { return on_; }
@@ -33,6 +32,7 @@ class ManualFailover {
   void swap_roles(RedisServer& to);
 
   Instance& server_;
+  ServerProcess& process_;
   bool on_ = false;
   Plan plan_;
   std::int64_t end_ms_ = 0;

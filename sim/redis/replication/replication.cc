@@ -83,11 +83,11 @@ void Replication::crash() {
   replicas_.clear();
   pending_syncs_.clear();
   if (master_ != nullptr) lose_link(false);
-  inbox_timer_.stop(server_.kernel());
-  timeout_timer_.stop(server_.kernel());
-  sync_due_.stop(server_.kernel());
-  ping_due_.stop(server_.kernel());
-  min_replicas_timer_.stop(server_.kernel());
+  inbox_timer_.stop(process_.kernel());
+  timeout_timer_.stop(process_.kernel());
+  sync_due_.stop(process_.kernel());
+  ping_due_.stop(process_.kernel());
+  min_replicas_timer_.stop(process_.kernel());
   report_too_few_replicas(false);
   clear_volatile_state();
 }

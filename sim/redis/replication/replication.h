@@ -12,9 +12,8 @@
 #include "sim/redis/replication/backlog.h"
 #include "sim/redis/replication/faulted_links.h"
 #include "sim/redis/replication/inbox.h"
-#include "sim/redis/replication/propagation.h"
-#include "sim/redis/server.h"
-#include "sim/redis/server/timer.h"
+#include "sim/redis/server/server_process.h"
+#include "sim/redis/store/propagation.h"
 
 namespace holdfast::sim::redis {
 
@@ -22,7 +21,8 @@ class Instance;
 
 class Replication : public EffectListener {
  public:
-  explicit Replication(Instance& server) : server_(server) {}
+  Replication(Instance& server, ServerProcess& process, Backlog& backlog)
+      : server_(server), process_(process), backlog_(backlog) {}
   ~Replication() override;
   Replication(const Replication&) = delete;
   Replication& operator=(const Replication&) = delete;
@@ -184,9 +184,10 @@ class Replication : public EffectListener {
   };
 
   Instance& server_;
+  ServerProcess& process_;
   std::uint64_t generation_ = 0;
   std::uint32_t ids_ = 0;  // The number of replication ids generated so far.
-  Backlog backlog_;
+  Backlog& backlog_;       // The Disk also reads its offset.
   bool has_backlog_ = false;
   int selected_ = kAnyDatabase;  // The database of the last SELECT sent to replicas.
   std::string replid_;

@@ -29,13 +29,13 @@ std::int64_t Replication::wall_second(SimTime at) const {
 
 // Returns the time of the last replicationCron() run up to `at`. It runs once a second.
 SimTime Replication::tick_before(SimTime at) const {
-  return last_tick_before(server_.started(), kCronPeriod, at + Duration(1));
+  return last_tick_before(process_.started(), kCronPeriod, at + Duration(1));
 }
 
 // -- Master side
 
 bool Replication::sends_heartbeats() const {
-  return link_ == Link::connected && server_.running() && !server_.paused() && !are_acks_held();
+  return link_ == Link::connected && process_.running() && !process_.paused() && !are_acks_held();
 }
 
 void Replication::update_replica_contact(ReplicaState& state, SimTime before) {
@@ -58,7 +58,7 @@ void Replication::count_good(SimTime at) {
 }
 
 void Replication::refresh_good() {
-  const SimTime tick = tick_before(server_.kernel().now());
+  const SimTime tick = tick_before(process_.kernel().now());
   if (tick <= good_as_of_) return;
   for (ReplicaState& state : replicas_) update_replica_contact(state, tick);
   count_good(tick);
@@ -81,10 +81,10 @@ bool Replication::refuses_writes() {
 // Notifies the observer of a change. Rechecks every second, so recovery is seen without a write.
 void Replication::report_too_few_replicas(bool too_few) {
   if (too_few != std::exchange(too_few_replicas_, too_few)) {
-    server_.observer().refuses_writes(server_.options().node, too_few);
+    process_.observer().refuses_writes(process_.options().node, too_few);
   }
   if (!too_few) return;
-  min_replicas_timer_.arm(server_.kernel(), tick_before(server_.kernel().now()) + kCronPeriod,
+  min_replicas_timer_.arm(process_.kernel(), tick_before(process_.kernel().now()) + kCronPeriod,
                           {&Replication::on_min_replicas_check, this, generation_, kLacksReplicas});
 }
 
@@ -96,8 +96,8 @@ void Replication::on_min_replicas_check(void* self, std::uint64_t generation) {
 }
 
 void Replication::recount() {
-  if (!server_.running()) return;
-  const SimTime now = server_.kernel().now();
+  if (!process_.running()) return;
+  const SimTime now = process_.kernel().now();
   for (ReplicaState& state : replicas_) update_replica_contact(state, now);
   count_good(now);
 }
@@ -110,7 +110,7 @@ void Replication::configure() {
 }
 
 std::int64_t Replication::lag(std::size_t index) {
-  const SimTime now = server_.kernel().now();
+  const SimTime now = process_.kernel().now();
   update_replica_contact(replicas_[index], now);
   return wall_second(now) - replicas_[index].last_contact.second;
 }
@@ -120,12 +120,12 @@ void Replication::on_acks_stopped(Replication& replica) {
   refresh_good();
   ReplicaState* state = find(replica);
   if (state == nullptr || !state->online) return;
-  update_replica_contact(*state, server_.kernel().now());
+  update_replica_contact(*state, process_.kernel().now());
   arm_timeout(state->last_contact);
 }
 
 void Replication::drop_timed_out_replicas() {
-  const SimTime now = server_.kernel().now();
+  const SimTime now = process_.kernel().now();
   const std::int64_t timeout = server_.config().number(Setting::repl_timeout);
   std::vector<Replication*> silent;
   for (ReplicaState& state : replicas_) {
@@ -149,13 +149,13 @@ Duration Replication::ping_period() const {
 }
 
 SimTime Replication::ping_before(SimTime at) const {
-  return last_tick_before(server_.started(), ping_period(), at);
+  return last_tick_before(process_.started(), ping_period(), at);
 }
 
 // Schedules the next PING to the replicas. Like any command, it advances the replication offset.
 void Replication::arm_ping() {
-  const SimTime next = ping_before(server_.kernel().now() + Duration(1)) + ping_period();
-  ping_due_.arm(server_.kernel(), next, {&Replication::on_ping_due, this, generation_, kPingDue});
+  const SimTime next = ping_before(process_.kernel().now() + Duration(1)) + ping_period();
+  ping_due_.arm(process_.kernel(), next, {&Replication::on_ping_due, this, generation_, kPingDue});
 }
 
 void Replication::on_ping_due(void* self, std::uint64_t generation) {
@@ -172,7 +172,7 @@ void Replication::ping() {
   const bool manual_failover_active =
       server_.manual_failover().on() ||
       (server_.cluster() != nullptr && server_.cluster()->manual_failover_active());
-  if (master_ != nullptr || server_.busy() || manual_failover_active) return;
+  if (master_ != nullptr || process_.busy() || manual_failover_active) return;
   const Effect ping{Command{"ping"}, kAnyDatabase};
   feed({&ping, 1});
 }
@@ -180,13 +180,13 @@ void Replication::ping() {
 // -- Replica side
 
 bool Replication::is_pinged() const {
-  return link_ == Link::connected && master_->server_.running() && !master_->server_.paused() &&
+  return link_ == Link::connected && master_->process_.running() && !master_->process_.paused() &&
          !is_held();
 }
 
 void Replication::update_master_contact() {
   if (!is_pinged()) return;
-  const SimTime ping = master_->ping_before(server_.kernel().now());
+  const SimTime ping = master_->ping_before(process_.kernel().now());
   if (ping < pinged_since_ || ping <= master_contact_.at) return;
   master_contact_ = {ping, wall_second(ping)};
 }
@@ -206,7 +206,7 @@ void Replication::drop_timed_out_master() {
   if (link_ != Link::connected) return;
   update_master_contact();
   const std::int64_t timeout = server_.config().number(Setting::repl_timeout);
-  if (wall_second(server_.kernel().now()) - master_contact_.second > timeout) {
+  if (wall_second(process_.kernel().now()) - master_contact_.second > timeout) {
     lose_link(false);
     connect();
   } else if (!is_pinged()) {
@@ -226,7 +226,7 @@ void Replication::before_pause() {
 
 // Counts buffered heartbeats before checking for timeouts, and reconnects if the link was lost.
 void Replication::after_resume() {
-  const SimTime now = server_.kernel().now();
+  const SimTime now = process_.kernel().now();
   heartbeats_since_ = now;
   for (const ReplicaState& state : replicas_) state.replica->pinged_since_ = now;
   if (is_pinged()) master_contact_ = {now, wall_second(now)};
@@ -249,24 +249,24 @@ void Replication::hold_acks(bool held, const Replication* master) {
   }
   acks_held_.heal(master);
   if (!were_held || are_acks_held()) return;
-  heartbeats_since_ = server_.kernel().now();
+  heartbeats_since_ = process_.kernel().now();
   deliver_acks();
   if (!is_held() && handshake_held_) connect();
 }
 
 void Replication::before_clock_change() {
-  if (!server_.running()) return;
+  if (!process_.running()) return;
   refresh_good();
   update_master_contact();
-  for (ReplicaState& state : replicas_) update_replica_contact(state, server_.kernel().now());
+  for (ReplicaState& state : replicas_) update_replica_contact(state, process_.kernel().now());
 }
 
 void Replication::clock_changed() { schedule_timeout_check(); }
 
 // Checks repl-timeout at the next cron tick, because a pause or clock jump may have exceeded it.
 void Replication::schedule_timeout_check() {
-  if (!server_.running() || (master_ == nullptr && replicas_.empty())) return;
-  timeout_timer_.arm(server_.kernel(), tick_before(server_.kernel().now()) + kCronPeriod,
+  if (!process_.running() || (master_ == nullptr && replicas_.empty())) return;
+  timeout_timer_.arm(process_.kernel(), tick_before(process_.kernel().now()) + kCronPeriod,
                      {&Replication::on_timeout_check, this, generation_, kReplicationTimeout});
 }
 
@@ -274,9 +274,9 @@ void Replication::schedule_timeout_check() {
 void Replication::arm_timeout(const LastContact& since) {
   const std::int64_t timeout = server_.config().number(Setting::repl_timeout);
   const Duration end = std::chrono::seconds(since.second + timeout + 1);
-  const auto over = server_.data().wall().when(end, server_.kernel().now());
+  const auto over = server_.data().wall().when(end, process_.kernel().now());
   if (!over) return;
-  timeout_timer_.arm(server_.kernel(), tick_before(*over - Duration(1)) + kCronPeriod,
+  timeout_timer_.arm(process_.kernel(), tick_before(*over - Duration(1)) + kCronPeriod,
                      {&Replication::on_timeout_check, this, generation_, kReplicationTimeout});
 }
 
@@ -284,7 +284,7 @@ void Replication::on_timeout_check(void* self, std::uint64_t generation) {
   auto& replication = *static_cast<Replication*>(self);
   if (generation != replication.generation_) return;
   replication.timeout_timer_.fired();
-  if (replication.server_.paused()) return;  // after_resume() schedules another check.
+  if (replication.process_.paused()) return;  // after_resume() schedules another check.
   replication.refresh_good();
   replication.drop_timed_out_master();
   replication.drop_timed_out_replicas();

@@ -21,12 +21,12 @@ void Replication::create_backlog() {
 
 std::string Replication::reported_replid() const {
   std::string id = replid_;
-  if (id.empty()) make_random_id(server_.options().seed, server_.options().node, 0x10000, id);
+  if (id.empty()) make_random_id(process_.options().seed, process_.options().node, 0x10000, id);
   return id;
 }
 
 void Replication::change_id() {
-  make_random_id(server_.options().seed, server_.options().node, 0x10000 + ++ids_, replid_);
+  make_random_id(process_.options().seed, process_.options().node, 0x10000 + ++ids_, replid_);
   replid2_.clear();
   second_offset_ = -1;
 }
@@ -56,20 +56,20 @@ void Replication::send(const Command& command) {
 }
 
 Message& Replication::message_to(ReplicaState& state, Message::Kind kind) {
-  Instance& receiver = state.replica->server_;
+  const ServerProcess& receiver = state.replica->process_;
   const Duration delay =
-      server_.host().replication_delay(server_.options().node, receiver.options().node);
+      process_.host().replication_delay(process_.options().node, receiver.options().node);
   const SimTime departure =
-      server_.kernel().now() + server_.host().replication_lag(receiver.options().node);
+      process_.kernel().now() + process_.host().replication_lag(receiver.options().node);
   // Under `appendfsync always`, replicas get a write only after its fsync, as the client does.
   const SimTime arrival = departure + server_.disk().pending_fsync_time() + delay;
   state.last_arrival = std::max(state.last_arrival, arrival);
   Message& message = state.replica->inbox_.add(kind, departure, state.last_arrival);
-  message.log = server_.kernel().message_log();
+  message.log = process_.kernel().message_log();
   if (message.log != nullptr) {
     // A sync at time zero only sets up the scenario.
-    const bool is_resync = kind != Message::Kind::effects && server_.kernel().now() != SimTime{};
-    message.log_id = message.log->sent({.master = server_.options().node,
+    const bool is_resync = kind != Message::Kind::effects && process_.kernel().now() != SimTime{};
+    message.log_id = message.log->sent({.master = process_.options().node,
                                         .node = receiver.options().node,
                                         .text = is_resync ? "resync" : ""});
   }
@@ -78,21 +78,21 @@ Message& Replication::message_to(ReplicaState& state, Message::Kind kind) {
 
 void Replication::start_feeding() {
   create_backlog();
-  if (server_.data().is_master()) server_.propagation().set_replicas(this);
+  if (server_.data().is_master()) server_.data().propagation().set_replicas(this);
   server_.data().set_expiry_consumer(ExpiryConsumer::replicas, true);
   arm_ping();
 }
 
 void Replication::accept(Replication& replica) {
-  if (server_.busy()) {
+  if (process_.busy()) {
     pending_syncs_.push_back(&replica);
     return;
   }
-  if (server_.loading() || (master_ != nullptr && link_ != Link::connected)) {
+  if (process_.loading() || (master_ != nullptr && link_ != Link::connected)) {
     return replica.refused();  // Redis replies -LOADING or -NOMASTERLINK.
   }
   start_feeding();
-  const SimTime now = server_.kernel().now();
+  const SimTime now = process_.kernel().now();
   replicas_.push_back({&replica, 0, -1, false, false, now, {now, wall_second(now)}});
   ReplicaState& state = replicas_.back();
   const bool same = replica.replid_ == replid_;
@@ -113,13 +113,13 @@ void Replication::start_due_syncs() {
   const auto waits = [](const ReplicaState& state) { return state.waits_for_sync; };
   const auto first = std::find_if(replicas_.begin(), replicas_.end(), waits);
   if (first == replicas_.end()) return;
-  const SimTime now = server_.kernel().now();
+  const SimTime now = process_.kernel().now();
   const bool diskless = server_.config().text(Setting::repl_diskless_sync) == "yes";
   const std::int64_t delay =
       diskless ? server_.config().number(Setting::repl_diskless_sync_delay) : 0;
   const bool is_over = wall_second(now) - first->last_contact.second >= delay;
   if (delay > 0 && !(is_over && tick_before(now) == now)) {
-    sync_due_.arm(server_.kernel(), tick_before(now) + std::chrono::seconds(1),
+    sync_due_.arm(process_.kernel(), tick_before(now) + std::chrono::seconds(1),
                   {&Replication::on_sync_due, this, generation_, kSyncDue});
     return;
   }
@@ -134,7 +134,7 @@ void Replication::on_sync_due(void* self, std::uint64_t generation) {
   auto& replication = *static_cast<Replication*>(self);
   if (generation != replication.generation_) return;
   replication.sync_due_.fired();
-  if (!replication.server_.paused()) replication.start_due_syncs();
+  if (!replication.process_.paused()) replication.start_due_syncs();
 }
 
 void Replication::send_partial_resync(ReplicaState& state) {
@@ -150,7 +150,7 @@ void Replication::send_full_resync(ReplicaState& state) {
   message.replid = replid_;
   message.offset = backlog_.offset();
   if (!message.data) message.data = std::make_unique<Snapshot>();
-  server_.copy_to(*message.data);
+  server_.disk().copy_dataset(*message.data);
   message.database = stream_database_;
   selected_ = kAnyDatabase;
 }
@@ -230,7 +230,7 @@ void Replication::handle_ack(Replication& replica, std::int64_t offset, std::int
   ReplicaState* state = find(replica);
   if (state == nullptr) return;
   refresh_good();
-  const SimTime now = server_.kernel().now();
+  const SimTime now = process_.kernel().now();
   state->last_contact = {now, wall_second(now)};
   replica.initial_contact_.reset();
   if (!std::exchange(state->online, true)) recount();

@@ -16,23 +16,21 @@ void Replication::follow(Replication& master) {
   const bool was_master = master_ == nullptr;
   if (!was_master) leave_master();
   if (was_master) {
-    server_.propagation().set_replicas(nullptr);  // Also skips the current MULTI's effects.
-    server_.ack_waiters().disconnect_all();
-    server_.blocked_clients().disconnect_all();
+    server_.data().propagation().set_replicas(nullptr);  // Also skips the current MULTI's effects.
+    server_.dispatcher().disconnect_waiting_clients();
     server_.data().set_master(false);
-    server_.update_slow_path();
   }
   master_ = &master;
   master.configured_.push_back(this);
   link_ = Link::down;
-  link_changed_ = server_.kernel().now();
+  link_changed_ = process_.kernel().now();
   const bool world_begins = link_changed_ == SimTime{};
-  if (world_begins && master.server_.options().initial_uptime > Duration::zero()) {
+  if (world_begins && master.process_.options().initial_uptime > Duration::zero()) {
     initial_contact_ = {link_changed_, master.wall_second(link_changed_)};
     master.recount();
   }
   // Redis 6.2 disconnects its replicas here. Later versions wait for the result of the resync.
-  if ((server_.version().missing_commands & kSince70) != 0) disconnect_replicas();
+  if ((process_.version().missing_commands & kSince70) != 0) disconnect_replicas();
   connect();
 }
 
@@ -51,27 +49,26 @@ void Replication::promote() {
   leave_master();
   replid2_ = replid_;
   second_offset_ = backlog_.offset() + 1;
-  make_random_id(server_.options().seed, server_.options().node, 0x10000 + ++ids_, replid_);
+  make_random_id(process_.options().seed, process_.options().node, 0x10000 + ++ids_, replid_);
   selected_ = kAnyDatabase;
   has_backlog_ = true;
   server_.data().set_master(true);
-  server_.update_slow_path();
-  server_.propagation().set_replicas(this);
+  server_.data().propagation().set_replicas(this);
   disconnect_replicas();
 }
 
-Duration Replication::down_for() const { return server_.kernel().now() - link_changed_; }
+Duration Replication::down_for() const { return process_.kernel().now() - link_changed_; }
 
 void Replication::connect() {
-  if (!server_.running() || server_.paused() || is_link_broken() || !master_->server_.running())
+  if (!process_.running() || process_.paused() || is_link_broken() || !master_->process_.running())
     return;
   handshake_held_ = is_held() || are_acks_held();
   if (handshake_held_) return;
   inbox_.clear();
   link_ = Link::syncing;
-  Kernel& kernel = server_.kernel();
+  Kernel& kernel = process_.kernel();
   const Duration delay =
-      server_.host().replication_delay(server_.options().node, master_->server_.options().node);
+      process_.host().replication_delay(process_.options().node, master_->process_.options().node);
   // A replica that was attached before the run began gets every write as a command. A snapshot
   // would turn a relative TTL into an absolute one.
   const bool attached = initial_contact_ && kernel.now() == SimTime{};
@@ -88,13 +85,13 @@ void Replication::on_sync(void* self, std::uint64_t epoch) {
 // Schedules a reconnect. Like Redis, a replica retries once a second.
 void Replication::connect_later() {
   if (link_ != Link::down || is_link_broken() || master_ == nullptr) return;
-  const SimTime at = next_tick(link_changed_, std::chrono::seconds(1), server_.kernel().now());
-  server_.kernel().at(at, {&Replication::on_reconnect, this, epoch_, kReconnect});
+  const SimTime at = next_tick(link_changed_, std::chrono::seconds(1), process_.kernel().now());
+  process_.kernel().at(at, {&Replication::on_reconnect, this, epoch_, kReconnect});
 }
 
 void Replication::refused() {
   link_ = Link::down;
-  link_changed_ = server_.kernel().now();
+  link_changed_ = process_.kernel().now();
   connect_later();
 }
 
@@ -109,18 +106,18 @@ void Replication::lose_link(bool keep_in_flight) {
   if (master_ != nullptr) master_->remove_replica(*this);
   ++epoch_;
   link_ = Link::down;
-  link_changed_ = server_.kernel().now();
+  link_changed_ = process_.kernel().now();
   acks_.clear();
-  ack_due_.stop(server_.kernel());
-  ack_timer_.stop(server_.kernel());
-  inbox_.drop_unsent(server_.kernel().now());
+  ack_due_.stop(process_.kernel());
+  ack_timer_.stop(process_.kernel());
+  inbox_.drop_unsent(process_.kernel().now());
   if (keep_in_flight && !inbox_.empty() && !inbox_.has_handshake()) return;
   inbox_.clear();
-  inbox_timer_.stop(server_.kernel());
+  inbox_timer_.stop(process_.kernel());
 }
 
 NodeAddress Replication::announced() const {
-  NodeAddress address = server_.options().address();
+  NodeAddress address = process_.options().address();
   const std::string& host = server_.config().text(Setting::replica_announce_ip);
   const std::int64_t port = server_.config().number(Setting::replica_announce_port);
   if (!host.empty()) address.host = host;
@@ -138,7 +135,7 @@ void Replication::hold(bool held, const Replication* master) {
   }
   held_.heal(master);
   if (!was_held || is_held()) return;
-  pinged_since_ = server_.kernel().now();
+  pinged_since_ = process_.kernel().now();
   read_stream();
   if (!are_acks_held() && handshake_held_) connect();
 }
@@ -156,7 +153,7 @@ void Replication::set_link_broken(bool broken, const Replication* master) {
 
 void Replication::arm_inbox() {
   if (inbox_.empty()) return;
-  inbox_timer_.arm(server_.kernel(), inbox_.front().arrival,
+  inbox_timer_.arm(process_.kernel(), inbox_.front().arrival,
                    {&Replication::on_stream, this, generation_, kStreamArrives});
 }
 
@@ -168,12 +165,12 @@ void Replication::on_stream(void* self, std::uint64_t generation) {
 }
 
 void Replication::read_stream() {
-  while (!inbox_.empty() && !is_held() && !server_.busy() && !server_.loading()) {
-    if (inbox_.front().arrival > server_.kernel().now()) return arm_inbox();
+  while (!inbox_.empty() && !is_held() && !process_.busy() && !process_.loading()) {
+    if (inbox_.front().arrival > process_.kernel().now()) return arm_inbox();
     if (is_postponed(inbox_.front())) return;
     apply(inbox_.front());
     inbox_.pop();
-    server_.wait_for_disk();
+    server_.dispatcher().wait_for_disk();
   }
 }
 
@@ -191,7 +188,7 @@ bool Replication::is_postponed(const Message& message) {
 
 void Replication::apply(Message& message) {
   if (message.log != nullptr) message.log->arrived(message.log_id);
-  master_contact_ = {server_.kernel().now(), wall_second(server_.kernel().now())};
+  master_contact_ = {process_.kernel().now(), wall_second(process_.kernel().now())};
   switch (message.kind) {
     case Message::Kind::effects:
       apply_commands(message);
@@ -204,13 +201,13 @@ void Replication::apply(Message& message) {
       load(message);
       break;
   }
-  if (message.kind != Message::Kind::effects && !server_.loading()) return link_is_up();
+  if (message.kind != Message::Kind::effects && !process_.loading()) return link_is_up();
   arm_ack();
 }
 
 void Replication::link_is_up() {
   link_ = Link::connected;
-  link_changed_ = server_.kernel().now();
+  link_changed_ = process_.kernel().now();
   heartbeats_since_ = pinged_since_ = link_changed_;
   send_ack(backlog_.offset());  // The master marks this replica online at its first ACK.
   arm_ack();
@@ -260,11 +257,11 @@ void Replication::send_ack(std::int64_t offset) {
   ack_sent_ = offset;
   fsync_sent_ = server_.disk().known_synced_offset();
   const Duration delay =
-      server_.host().replication_delay(server_.options().node, master_->server_.options().node);
-  SimTime arrival = server_.kernel().now() + server_.disk().pending_fsync_time() + delay;
+      process_.host().replication_delay(process_.options().node, master_->process_.options().node);
+  SimTime arrival = process_.kernel().now() + server_.disk().pending_fsync_time() + delay;
   if (!acks_.empty()) arrival = std::max(arrival, acks_.back().arrival);
   acks_.push_back({arrival, offset, fsync_sent_});
-  ack_timer_.arm(server_.kernel(), acks_.front().arrival,
+  ack_timer_.arm(process_.kernel(), acks_.front().arrival,
                  {&Replication::on_ack, this, generation_, kAckArrives});
 }
 
@@ -277,36 +274,36 @@ void Replication::on_ack(void* self, std::uint64_t generation) {
 
 // Delivers the ACKs that have arrived. If the master is busy, its catch_up() delivers them later.
 void Replication::deliver_acks() {
-  const SimTime now = server_.kernel().now();
+  const SimTime now = process_.kernel().now();
   while (!acks_.empty() && acks_.front().arrival <= now) {
-    if (master_ == nullptr || master_->server_.busy() || are_acks_held()) return;
+    if (master_ == nullptr || master_->process_.busy() || are_acks_held()) return;
     const Ack ack = acks_.front();
     acks_.erase(acks_.begin());
     master_->handle_ack(*this, ack.offset, ack.fsynced);
   }
   if (acks_.empty()) return;
-  ack_timer_.arm(server_.kernel(), acks_.front().arrival,
+  ack_timer_.arm(process_.kernel(), acks_.front().arrival,
                  {&Replication::on_ack, this, generation_, kAckArrives});
 }
 
 bool Replication::has_unacked_progress() const {
   if (ack_sent_ < backlog_.offset()) return true;
-  const bool reports_fsyncs = (server_.version().missing_commands & kSince72) == 0;
+  const bool reports_fsyncs = (process_.version().missing_commands & kSince72) == 0;
   return reports_fsyncs && fsync_sent_ >= 0 && fsync_sent_ < backlog_.offset();
 }
 
 // Schedules the once-per-second ACK, unless it would only repeat the previous offsets.
 void Replication::arm_ack() {
   if (link_ != Link::connected || !has_unacked_progress()) return;
-  const SimTime at = next_tick(link_changed_, std::chrono::seconds(1), server_.kernel().now());
-  ack_due_.arm(server_.kernel(), at, {&Replication::on_ack_due, this, generation_, kAckDue});
+  const SimTime at = next_tick(link_changed_, std::chrono::seconds(1), process_.kernel().now());
+  ack_due_.arm(process_.kernel(), at, {&Replication::on_ack_due, this, generation_, kAckDue});
 }
 
 void Replication::on_ack_due(void* self, std::uint64_t generation) {
   auto& replica = *static_cast<Replication*>(self);
   if (generation != replica.generation_) return;
   replica.ack_due_.fired();
-  if (replica.server_.busy()) return;
+  if (replica.process_.busy()) return;
   replica.send_ack(replica.backlog_.offset());
   replica.arm_ack();
 }

@@ -7,7 +7,6 @@
 #include "sim/redis/scripting/lua_memory.h"
 #include "sim/redis/scripting/lua_sandbox.h"
 #include "sim/redis/scripting/script_engine.h"
-#include "sim/redis/server/instance.h"
 #include "sim/redis/text/float_text.h"
 #include "sim/redis/text/integer_text.h"
 
@@ -16,7 +15,7 @@ namespace holdfast::sim::redis {
 namespace {
 
 bool prefixes_error_location(lua_State* lua) {
-  return engine_of(lua).server().version().script_texts->prefix_location;
+  return engine_of(lua).version().script_texts->prefix_location;
 }
 
 constexpr int kMaxReplyDepth = 64;

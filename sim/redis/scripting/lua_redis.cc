@@ -15,9 +15,7 @@ namespace holdfast::sim::redis {
 
 namespace {
 
-const ScriptErrorTexts& texts_of(lua_State* lua) {
-  return *engine_of(lua).server().version().script_texts;
-}
+const ScriptErrorTexts& texts_of(lua_State* lua) { return *engine_of(lua).version().script_texts; }
 
 // Builds a command from the Lua arguments. Pushes an error and returns false if they are invalid.
 bool take_command(lua_State* lua, Command& command) {
@@ -57,9 +55,8 @@ bool run_command(lua_State* lua) {
   reply.type = Reply::Type::nil;
   reply.text.clear();
   reply.elements.clear();
-  const std::int64_t work =
-      engine.running().may_run_long ? cost_of(command, engine.server().data()) : 0;
-  const bool ran = engine.server().call_from_script(command, engine.read_only(), reply);
+  const std::int64_t work = engine.running().may_run_long ? cost_of(command, engine.data()) : 0;
+  const bool ran = engine.caller().server.call_from_script(command, reply);
   if (work > 0) engine.count_call(work + cost_of(reply));
   ran ? push_reply(lua, reply) : push_rejection(lua, reply.text);
   if (!reply.is_error()) return false;
@@ -130,7 +127,7 @@ int redis_log(lua_State* lua) {
     return raise_error(lua, "First argument must be a number (log level).");
   }
   const lua_Number level = lua_tonumber(lua, 1);
-  const bool valkey = engine_of(lua).server().version().is_valkey();
+  const bool valkey = engine_of(lua).version().is_valkey();
   if (level <= -1 || level >= kWarning + 1) {
     return raise_error(lua, valkey ? "Invalid log level." : "Invalid debug level.");
   }
@@ -149,7 +146,7 @@ int redis_setresp(lua_State* lua) {
 // Selects whether the script's later writes go to the AOF, the replicas, both or neither.
 int redis_set_repl(lua_State* lua) {
   if (lua_gettop(lua) != 1) {
-    const bool valkey = engine_of(lua).server().version().is_valkey();
+    const bool valkey = engine_of(lua).version().is_valkey();
     return raise_usage_error(lua, ".set_repl()",
                              valkey ? " requires one argument." : " requires two arguments.");
   }
@@ -158,7 +155,7 @@ int redis_set_repl(lua_State* lua) {
     return raise_error(
         lua, "Invalid replication flags. Use REPL_AOF, REPL_REPLICA, REPL_ALL or REPL_NONE.");
   }
-  engine_of(lua).server().propagation().set_targets(static_cast<std::uint8_t>(targets));
+  engine_of(lua).data().propagation().set_targets(static_cast<std::uint8_t>(targets));
   return 0;
 }
 
@@ -263,7 +260,7 @@ void push_redis_library(lua_State* lua) {
   set_functions(lua, kRedisFunctions);
   set_constants(lua, kLogLevels);
   set_constants(lua, kTargets);
-  set_versions(lua, engine_of(lua).server().version());
+  set_versions(lua, engine_of(lua).version());
 }
 
 void push_loading_library(lua_State* lua) {
@@ -272,7 +269,7 @@ void push_loading_library(lua_State* lua) {
   lua_newtable(lua);
   set_functions(lua, kFunctions);
   set_constants(lua, kLogLevels);
-  set_versions(lua, engine_of(lua).server().version());
+  set_versions(lua, engine_of(lua).version());
 }
 
 }  // namespace holdfast::sim::redis

@@ -7,7 +7,6 @@
 #include "sim/redis/scripting/lua_conversion.h"
 #include "sim/redis/scripting/lua_memory.h"
 #include "sim/redis/scripting/script_engine.h"
-#include "sim/redis/server/instance.h"
 
 namespace holdfast::sim::redis {
 
@@ -21,7 +20,7 @@ int raise_read_only(lua_State* lua) {
 }
 
 bool uses_legacy_errors(lua_State* lua) {
-  return engine_of(lua).server().version().script_texts->prefix_location;
+  return engine_of(lua).version().script_texts->prefix_location;
 }
 
 // Raises the error of Redis 6.2, which guards globals with a Lua chunk and reports its `line`.
@@ -426,7 +425,7 @@ void make_loading_globals(lua_State* lua) {
   push_loading_library(lua);
   forbid_unknown_fields(lua);
   protect(lua);
-  if (engine_of(lua).server().version().is_valkey()) {  // Valkey adds the alias `server`.
+  if (engine_of(lua).version().is_valkey()) {  // Valkey adds the alias `server`.
     lua_pushvalue(lua, -1);
     lua_setfield(lua, -3, "server");
   }
@@ -489,7 +488,7 @@ void open_sandbox(lua_State* lua) {
     protect(lua);
     lua_setfield(lua, kGlobals, library.name);
   }
-  if (engine_of(lua).server().version().is_valkey()) {  // Valkey adds the alias `server`.
+  if (engine_of(lua).version().is_valkey()) {  // Valkey adds the alias `server`.
     lua_getfield(lua, kGlobals, "redis");
     lua_setfield(lua, kGlobals, "server");
   }

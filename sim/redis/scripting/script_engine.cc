@@ -8,8 +8,6 @@
 #include "sim/redis/scripting/lua_memory.h"
 #include "sim/redis/scripting/lua_sandbox.h"
 #include "sim/redis/scripting/sha1.h"
-#include "sim/redis/scripting/shebang.h"
-#include "sim/redis/server/instance.h"
 #include "sim/redis/text/letter_case.h"
 
 namespace holdfast::sim::redis {
@@ -39,8 +37,13 @@ bool may_loop(std::string_view body) {
 
 }  // namespace
 
-ScriptEngine::ScriptEngine(Instance& server)
-    : server_(server), functions_(std::make_unique<FunctionLibraries>()) {}
+ScriptEngine::ScriptEngine(const ServerProcess& process, Dataset& data, Memory& server_memory,
+                           SlowScript& slow)
+    : process_(process),
+      data_(data),
+      server_memory_(server_memory),
+      slow_(slow),
+      functions_(std::make_unique<FunctionLibraries>()) {}
 
 ScriptEngine::~ScriptEngine() { close_state(); }
 
@@ -65,7 +68,7 @@ void ScriptEngine::finish_script() {
   if (memory_->used() > kMaxRetainedMemory) recreate_state();
 }
 
-const ScriptErrorTexts& ScriptEngine::texts() const { return *server_.version().script_texts; }
+const ScriptErrorTexts& ScriptEngine::texts() const { return *version().script_texts; }
 
 void ScriptEngine::open_state() {
   memory_ = std::make_unique<LuaMemory>(*this);
@@ -75,11 +78,11 @@ void ScriptEngine::open_state() {
 }
 
 void ScriptEngine::reset() {
-  if (version_ != &server_.version()) {
+  if (version_ != &version()) {
     close_state();
     scripts_.clear();
   }
-  version_ = &server_.version();
+  version_ = &version();
   invalidate_cache();
   clear_libraries();
   // The ids that tostring gave to library functions must not reach the next run.
@@ -134,7 +137,7 @@ void ScriptEngine::count_instructions(lua_State* lua, int count) {
   if (instructions_ >= kScriptStep && abort_reason_ == AbortReason::none) {
     const auto steps = static_cast<std::uint64_t>(instructions_ / kScriptStep);
     instructions_ %= kScriptStep;
-    const bool was_suspended = server_.advance_script_time(steps_ += steps, steps);
+    const bool was_suspended = slow_.advance_time(steps_ += steps, steps);
     if (!was_suspended && steps_ > kEndlessSteps) abort_reason_ = AbortReason::endless;
   }
   constexpr std::uint64_t kLoadTimeoutMs = 500;  // The limit of FUNCTION LOAD in Redis.
@@ -159,7 +162,7 @@ void LuaMemory::note_large(std::size_t size) { engine_.count_bytes(size); }
 
 // Runs inside the allocator, where lua_sethook is safe to call but raising an error is not.
 void ScriptEngine::count_bytes(std::size_t bytes) {
-  if (running_ == nullptr || !running_->may_run_long || !server_.options().in_real_time) return;
+  if (running_ == nullptr || !running_->may_run_long || !process_.options().in_real_time) return;
   bytes_ += bytes;
   if (bytes_ < kBytesPerStep) return;
   lua_sethook(lua_, count_hook, LUA_MASKCOUNT, 1);
@@ -179,6 +182,27 @@ bool ScriptEngine::may_run_long(const Command& command) {
   if (const Script* script = by_sha ? find_known(word) : find_body(word))
     return script->may_run_long;
   return !by_sha && may_loop(word);
+}
+
+std::uint32_t ScriptEngine::command_flags(std::uint32_t flags, const Command& command) {
+  if ((flags & kScript) == 0) return flags;
+  std::uint32_t declared = 0;
+  if (equals_lowercase(command[0].substr(0, 5), "fcall")) {
+    const Script* function = functions_->find(command[1]);
+    if (function != nullptr) declared = function->flags;
+  } else if (equals_lowercase(command[0].substr(0, 7), "evalsha")) {
+    const Script* script = find(command[1]);
+    if (script != nullptr) declared = script->flags;
+  } else {
+    const Shebang shebang = parse_shebang(command[1]);
+    if (shebang.error.empty()) declared = shebang.flags;
+  }
+  if ((declared & kHasShebang) == 0) return flags;
+  flags &= ~(kStale | kDenyOom | kWrites | kMayReplicate);
+  if ((declared & kNoWrites) == 0) flags |= kWrites;
+  if ((declared & (kNoWrites | kAllowsOom)) == 0) flags |= kDenyOom;
+  if ((declared & kAllowsStale) != 0) flags |= kStale;
+  return flags;
 }
 
 Script* ScriptEngine::find_body(std::string_view body) {
@@ -201,7 +225,7 @@ Script* ScriptEngine::find(std::string_view sha) {
 }
 
 void ScriptEngine::evict_oldest_script() {
-  const std::size_t limit = server_.version().eval_cache_limit;
+  const std::size_t limit = version().eval_cache_limit;
   const auto counts = [this](const auto& script) {
     return script->evictable && script->cache_generation == generation_;
   };
@@ -292,38 +316,31 @@ int ScriptEngine::call(const Script& script, const Command& command, std::size_t
   return call_with_memory_limit(lua_, 0, 1);
 }
 
-void ScriptEngine::run(Script& script, const Command& command, std::size_t keys, bool read_only,
-                       Reply& reply) {
-  script.used = ++uses_;
-  if (const std::string_view error = admission_error(script.flags, read_only); !error.empty()) {
-    reply = Reply::error(error);
-    return;
-  }
+void ScriptEngine::run(Script& script, Execution& caller, std::size_t keys, bool read_only) {
   begin(script, read_only);
-  running_command_ = &command;
+  caller_ = &caller;
   const bool compiled = script.function != 0 || compile(script);
-  const int status = compiled ? call(script, command, keys) : LUA_ERRMEM;
+  const int status = compiled ? call(script, caller.command, keys) : LUA_ERRMEM;
   running_ = nullptr;
   if (abort_reason_ == AbortReason::abandoned) {
     lua_settop(lua_, kStackBase);
     throw ScriptAbandoned();
   }
   if (status == 0) {
-    make_reply(lua_, reply);
+    make_reply(lua_, caller.reply);
   } else {
-    make_error_reply(script, reply);
+    make_error_reply(script, caller.reply);
   }
-  server_.propagation().set_targets(kToAll);
+  data_.propagation().set_targets(kToAll);
   finish_script();
 }
 
 void ScriptEngine::begin(const Script& script, bool read_only) {
-  Memory& memory = server_.memory();
   const bool may_grow = (script.flags & (kNoWrites | kAllowsOom)) != 0;
   running_ = &script;
   flags_ = script.flags;
   read_only_ = read_only || (script.flags & kNoWrites) != 0;
-  denies_oom_ = !may_grow && memory.is_full();
+  denies_oom_ = !may_grow && server_memory_.is_full();
   resp3_ = false;
   has_written_ = false;
   instructions_ = 0;

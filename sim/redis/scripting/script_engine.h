@@ -16,33 +16,23 @@
 
 #include <holdfast/redis_client.h>
 
+#include "sim/redis/commands/command.h"
+#include "sim/redis/scripting/shebang.h"
+#include "sim/redis/scripting/slow_script.h"
+#include "sim/redis/server/memory.h"
+
 struct lua_State;
 
 namespace holdfast::sim::redis {
 
 class FunctionLibraries;
-class Instance;
 class LuaMemory;
-struct ScriptErrorTexts;
-struct VersionTraits;
 
 // The errors that other clients get while a slow script or function runs.
 inline constexpr std::string_view kBusyScript =
     "BUSY Redis is busy running a script. You can only call SCRIPT KILL or SHUTDOWN NOSAVE.";
 inline constexpr std::string_view kBusyFunction =
     "BUSY Redis is busy running a script. You can only call FUNCTION KILL or SHUTDOWN NOSAVE.";
-
-struct ScriptAbandoned {};  // Thrown by run() if the server stops during the script.
-
-// The flags of a shebang line such as "#!lua flags=no-writes,allow-oom".
-enum ScriptFlags : std::uint32_t {
-  kHasShebang = 1,
-  kNoWrites = 1 << 1,
-  kAllowsOom = 1 << 2,
-  kAllowsStale = 1 << 3,
-  kNoCluster = 1 << 4,
-  kAllowsCrossSlot = 1 << 5,
-};
 
 struct Script {
   std::string sha;  // The SHA-1 in hexadecimal or, for a function, its name.
@@ -59,7 +49,8 @@ struct Script {
 
 class ScriptEngine {
  public:
-  explicit ScriptEngine(Instance& server);
+  ScriptEngine(const ServerProcess& process, Dataset& data, Memory& server_memory,
+               SlowScript& slow);
   ~ScriptEngine();
   ScriptEngine(const ScriptEngine&) = delete;
   ScriptEngine& operator=(const ScriptEngine&) = delete;
@@ -84,13 +75,13 @@ class ScriptEngine {
   // Loads the libraries of a snapshot, replacing any with the same names.
   void add_libraries(const std::vector<std::string>& codes);
 
-  // Runs a script with the keys and arguments of `command`. Sets `reply` to the result or error.
-  void run(Script& script, const Command& command, std::size_t keys, bool read_only, Reply& reply);
+  void note_use(Script& script) { script.used = ++uses_; }  // Delays its eviction from the cache.
+  // Runs a script with the keys and arguments of `caller`, and sets its reply to the result or
+  // error. Throws ScriptAbandoned if the server stops meanwhile.
+  void run(Script& script, Execution& caller, std::size_t keys, bool read_only);
 
   // Adjusts the CommandFlags of EVAL or FCALL to the flags that the script declares.
   std::uint32_t command_flags(std::uint32_t flags, const Command& command);
-  // Returns the error that prevents a script with these flags from running, or an empty string.
-  std::string_view admission_error(std::uint32_t script_flags, bool read_only);
 
   // Returns true if the script that `command` calls may need to be suspended.
   bool may_run_long(const Command& command);
@@ -101,9 +92,12 @@ class ScriptEngine {
   bool is_aborting() const { return abort_reason_ != AbortReason::none; }
   bool has_written() const { return has_written_; }
   bool is_running() const { return running_ != nullptr; }
+  // Returns true while a script is suspended, but not during a DEBUG SLEEP inside EXEC.
+  bool is_slow() const { return process_.suspended() && is_running(); }
+  bool is_busy() const { return slow_.is_busy() && is_running(); }  // Other clients get BUSY.
   // The next three functions require is_running().
   const Script& running() const { return *running_; }
-  const Command& running_command() const { return *running_command_; }
+  Execution& caller() const { return *caller_; }  // The EVAL or FCALL.
   std::string_view busy_error() const {
     return running_->is_function ? kBusyFunction : kBusyScript;
   }
@@ -120,7 +114,8 @@ class ScriptEngine {
 
   // Returns a counter that SCRIPT FLUSH and restarts increment.
   std::uint64_t generation() const { return generation_; }
-  Instance& server() { return server_; }
+  const VersionTraits& version() const { return process_.version(); }
+  Dataset& data() { return data_; }
   bool read_only() const { return read_only_; }
   std::uint32_t flags() const { return flags_; }  // Returns the running script's ScriptFlags.
   std::uint64_t next_object_id() { return ++last_object_id_; }
@@ -152,7 +147,10 @@ class ScriptEngine {
   Script* find_known(std::string_view sha);
   Script* find_body(std::string_view body);
 
-  Instance& server_;
+  const ServerProcess& process_;
+  Dataset& data_;
+  Memory& server_memory_;
+  SlowScript& slow_;
   const VersionTraits* version_ = nullptr;  // The version that lua_ was set up for.
   std::unique_ptr<LuaMemory> memory_;
   lua_State* lua_ = nullptr;  // Created when the first script is loaded.
@@ -166,7 +164,7 @@ class ScriptEngine {
   std::uint64_t steps_ = 0;
   std::size_t bytes_ = 0;  // Allocated bytes that have not been charged yet.
   const Script* running_ = nullptr;
-  const Command* running_command_ = nullptr;
+  Execution* caller_ = nullptr;
   AbortReason abort_reason_ = AbortReason::none;
   bool has_written_ = false;
   bool denies_oom_ = false;

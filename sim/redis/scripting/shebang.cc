@@ -3,11 +3,6 @@
 #include <algorithm>
 #include <iterator>
 
-#include "sim/redis/commands/command.h"
-#include "sim/redis/scripting/functions.h"
-#include "sim/redis/scripting/script_engine.h"
-#include "sim/redis/server/instance.h"
-#include "sim/redis/text/letter_case.h"
 #include "sim/redis/text/split_words.h"
 
 namespace holdfast::sim::redis {
@@ -85,56 +80,6 @@ Shebang parse_shebang(std::string_view body) {
     if (!parse_shebang_flags(words[i].substr(kFlags.size()), shebang)) return shebang;
   }
   return shebang;
-}
-
-std::uint32_t ScriptEngine::command_flags(std::uint32_t flags, const Command& command) {
-  if ((flags & kScript) == 0) return flags;
-  std::uint32_t declared = 0;
-  if (equals_lowercase(command[0].substr(0, 5), "fcall")) {
-    const Script* function = functions_->find(command[1]);
-    if (function != nullptr) declared = function->flags;
-  } else if (equals_lowercase(command[0].substr(0, 7), "evalsha")) {
-    const Script* script = find(command[1]);
-    if (script != nullptr) declared = script->flags;
-  } else {
-    const Shebang shebang = parse_shebang(command[1]);
-    if (shebang.error.empty()) declared = shebang.flags;
-  }
-  if ((declared & kHasShebang) == 0) return flags;
-  flags &= ~(kStale | kDenyOom | kWrites | kMayReplicate);
-  if ((declared & kNoWrites) == 0) flags |= kWrites;
-  if ((declared & (kNoWrites | kAllowsOom)) == 0) flags |= kDenyOom;
-  if ((declared & kAllowsStale) != 0) flags |= kStale;
-  return flags;
-}
-
-std::string_view ScriptEngine::admission_error(std::uint32_t flags, bool read_only) {
-  const bool stale = server_.is_stale();
-  const bool has_shebang = (flags & kHasShebang) != 0;
-  if (stale && !has_shebang) {
-    return "MASTERDOWN Link with MASTER is down and replica-serve-stale-data is set to 'no'.";
-  }
-  if (!has_shebang) return {};
-  if ((flags & kNoCluster) != 0 && server_.cluster() != nullptr) {
-    return "ERR Can not run script on cluster, 'no-cluster' flag is set.";
-  }
-  if (stale && (flags & kAllowsStale) == 0) {
-    return "MASTERDOWN Link with MASTER is down, replica-serve-stale-data is set to 'no' and "
-           "'allow-stale' flag is not set.";
-  }
-  if ((flags & kNoWrites) == 0) {
-    if (server_.is_read_only()) {
-      return "READONLY You can not run script with write flag on readonly replica.";
-    }
-    if (read_only) return "ERR Can not execute a script with write flag using *_ro command.";
-    if (server_.lacks_replicas()) return "NOREPLICAS Not enough good replicas to write.";
-  }
-  Memory& memory = server_.memory();
-  if ((flags & (kNoWrites | kAllowsOom)) == 0 && memory.is_full()) {
-    return "OOM allow-oom flag is not set on the script, can not run it when used memory > "
-           "'maxmemory'";
-  }
-  return {};
 }
 
 }  // namespace holdfast::sim::redis

@@ -8,6 +8,16 @@
 
 namespace holdfast::sim::redis {
 
+// The flags of a shebang line such as "#!lua flags=no-writes,allow-oom".
+enum ScriptFlags : std::uint32_t {
+  kHasShebang = 1,
+  kNoWrites = 1 << 1,
+  kAllowsOom = 1 << 2,
+  kAllowsStale = 1 << 3,
+  kNoCluster = 1 << 4,
+  kAllowsCrossSlot = 1 << 5,
+};
+
 struct Shebang {
   std::uint32_t flags = 0;  // A combination of ScriptFlags.
   std::size_t length = 0;   // Length of the line, excluding the newline.

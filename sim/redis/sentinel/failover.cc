@@ -5,7 +5,6 @@
 #include <tuple>
 
 #include "sim/redis/sentinel/sentinel.h"
-#include "sim/redis/server/instance.h"
 
 namespace holdfast::sim::redis {
 

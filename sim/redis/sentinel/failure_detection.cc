@@ -2,7 +2,6 @@
 #include <string>
 
 #include "sim/redis/sentinel/sentinel.h"
-#include "sim/redis/server/instance.h"
 
 namespace holdfast::sim::redis {
 

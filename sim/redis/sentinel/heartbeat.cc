@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "sim/redis/sentinel/sentinel.h"
-#include "sim/redis/server/instance.h"
 #include "sim/redis/text/integer_text.h"
 
 namespace holdfast::sim::redis {
@@ -171,7 +170,7 @@ void Sentinel::handle_push(Monitored& from, const Reply& message) {
 void Sentinel::send_hello(Monitored& instance) {
   if (instance.link.disconnected) return;
   const MasterSet& set = instance.set;
-  const NodeAddress self = server_.options().address();
+  const NodeAddress self = process_.options().address();
   const NodeAddress& master = set.current();
   const std::string hello = self.host + "," + std::to_string(self.port) + "," + id_ + "," +
                             std::to_string(epoch_) + "," + set.options.name + "," + master.host +

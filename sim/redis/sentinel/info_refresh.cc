@@ -3,7 +3,6 @@
 #include <string>
 
 #include "sim/redis/sentinel/sentinel.h"
-#include "sim/redis/server/instance.h"
 #include "sim/redis/text/integer_text.h"
 
 namespace holdfast::sim::redis {

@@ -3,9 +3,10 @@
 #include <string>
 #include <utility>
 
+#include "sim/redis/clients/pubsub.h"
 #include "sim/redis/sentinel/description.h"
 #include "sim/redis/server/event_kinds.h"
-#include "sim/redis/server/instance.h"
+#include "sim/redis/store/dataset.h"
 
 namespace holdfast::sim::redis {
 
@@ -34,7 +35,7 @@ Monitored::Monitored(Sentinel& sentinel, MasterSet& of, MonitoredKind what, Node
 MasterSet::MasterSet(Sentinel& sentinel, const MonitorOptions& monitor, WallMs now)
     : options(monitor), master(sentinel, *this, MonitoredKind::master, monitor.master, now) {}
 
-WallMs Sentinel::now() const { return server_.data().wall_ms(); }
+WallMs Sentinel::now() const { return data_.wall_ms(); }
 
 void Sentinel::reset(const SentinelOptions& options) {
   ++generation_;
@@ -43,7 +44,7 @@ void Sentinel::reset(const SentinelOptions& options) {
   retired_.clear();
   id_ = options.id;
   epoch_ = 0;
-  random_ = Random(options.seed, Purpose::sentinel, server_.options().node);
+  random_ = Random(options.seed, Purpose::sentinel, process_.options().node);
   for (const MonitorOptions& monitor : options.monitors) {
     MasterSet& set = *sets_.emplace_back(std::make_unique<MasterSet>(*this, monitor, now()));
     for (const NodeAddress& replica : monitor.replicas) add_replica(set, replica);
@@ -63,7 +64,7 @@ void Sentinel::begin() {
 
 void Sentinel::crash() {
   ++generation_;
-  timer_.stop(server_.kernel());
+  timer_.stop(process_.kernel());
   for (const auto& set : sets_) {
     drop_connections(*set);
     for (const auto& sentinel : set->sentinels) close(sentinel->link);
@@ -103,7 +104,7 @@ void Sentinel::catch_up() {
 }
 
 void Sentinel::arm(Duration delay) {
-  timer_.arm(server_.kernel(), server_.kernel().now() + delay,
+  timer_.arm(process_.kernel(), process_.kernel().now() + delay,
              {&Sentinel::on_tick, this, generation_, kSentinelTick});
 }
 
@@ -111,7 +112,7 @@ void Sentinel::on_tick(void* self, std::uint64_t generation) {
   auto& sentinel = *static_cast<Sentinel*>(self);
   if (generation != sentinel.generation_) return;
   sentinel.timer_.fired();
-  if (sentinel.server_.busy()) {
+  if (sentinel.process_.busy()) {
     sentinel.tick_is_due_ = true;
   } else {
     sentinel.tick();
@@ -219,14 +220,14 @@ void Sentinel::emit(std::string_view event, const Monitored& about, std::string_
 }
 
 void Sentinel::publish_event(std::string_view event, std::string_view text) {
-  server_.pubsub().publish(event, text);
+  pubsub_.publish(event, text);
 }
 
 void Sentinel::announce_master(const MasterSet& set) {
-  const RedisServer* const first = server_.host().find_server(set.options.master);
-  const RedisServer* const master = server_.host().find_server(set.current());
-  if (first == nullptr || master == nullptr) return;
-  server_.observer().master_announced(first->options().node, master->options().node);
+  const auto first = process_.host().find_node(set.options.master);
+  const auto master = process_.host().find_node(set.current());
+  if (!first || !master) return;
+  process_.observer().master_announced(*first, *master);
 }
 
 }  // namespace holdfast::sim::redis

@@ -11,17 +11,19 @@
 
 #include "sim/core/random.h"
 #include "sim/redis/sentinel/monitored.h"
-#include "sim/redis/server/timer.h"
+#include "sim/redis/server/server_process.h"
 
 namespace holdfast::sim::redis {
 
-class Instance;
+class Dataset;
+class PubSub;
 
 inline constexpr std::string_view kHelloChannel = "__sentinel__:hello";
 
 class Sentinel {
  public:
-  explicit Sentinel(Instance& server) : server_(server) {}
+  Sentinel(const ServerProcess& process, const Dataset& data, PubSub& pubsub)
+      : process_(process), data_(data), pubsub_(pubsub) {}
   Sentinel(const Sentinel&) = delete;
   Sentinel& operator=(const Sentinel&) = delete;
 
@@ -32,7 +34,7 @@ class Sentinel {
   void catch_up();  // After a pause, processes received messages and then the overdue tick.
 
   // -- Called by SentinelConnection
-  Instance& server() { return server_; }
+  const ServerProcess& process() const { return process_; }
   void handle_reply(Monitored& from, ReplyHandler handler, const Reply& reply);
   void handle_push(Monitored& from, const Reply& message);
   void link_lost(Monitored& at, const SentinelConnection& connection);
@@ -123,7 +125,9 @@ class Sentinel {
   Monitored& add_sentinel(MasterSet& set, NodeAddress address, std::string_view id);
   void retire(std::vector<std::unique_ptr<Monitored>>& instances);
 
-  Instance& server_;
+  const ServerProcess& process_;
+  const Dataset& data_;  // Holds no keys, but has the wall clock.
+  PubSub& pubsub_;
   std::string id_;
   std::uint64_t epoch_ = 0;
   Sets sets_;

@@ -136,9 +136,9 @@ void sentinel_role(Execution& run) {
 void sentinel_info(Execution& run) {
   const Sentinel& sentinel = *run.server.sentinel();
   std::string text =
-      "# Server\r\nredis_version:" + std::string(run.server.version().redis_version) +
-      "\r\nredis_mode:sentinel\r\nrun_id:" + run.server.run_id() +
-      "\r\ntcp_port:" + std::to_string(run.server.options().port) + "\r\n\r\n";
+      "# Server\r\nredis_version:" + std::string(run.process.version().redis_version) +
+      "\r\nredis_mode:sentinel\r\nrun_id:" + run.process.run_id() +
+      "\r\ntcp_port:" + std::to_string(run.process.options().port) + "\r\n\r\n";
   text += "# Sentinel\r\nsentinel_masters:" + std::to_string(sentinel.sets().size());
   text += sentinel.tilted() ? "\r\nsentinel_tilt:1" : "\r\nsentinel_tilt:0";
   const WallMs tilt = sentinel.tilted() ? (sentinel.now() - sentinel.tilted_since()) / 1000 : -1;
@@ -163,7 +163,7 @@ bool is_resolvable(Instance& server, const NodeAddress& address) {
   const bool is_ipv4 = std::count(host.begin(), host.end(), '.') == 3 &&
                        host.find_first_not_of("0123456789.") == std::string_view::npos;
   if (is_ipv4 || is_ipv6) return true;
-  const RedisServer* const named = server.host().find_server(address);
+  const RedisServer* const named = server.process().host().find_server(address);
   return named != nullptr && named->options().address() == address;
 }
 

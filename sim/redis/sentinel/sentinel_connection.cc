@@ -8,7 +8,6 @@
 
 #include "sim/core/network.h"
 #include "sim/redis/sentinel/sentinel.h"
-#include "sim/redis/server/instance.h"
 #include "sim/redis/text/letter_case.h"
 
 namespace holdfast::sim::redis {
@@ -28,34 +27,34 @@ void apply_rename(Command& command, const std::vector<RenamedCommand>& renamed) 
 }  // namespace
 
 void SentinelConnection::open() {
-  ServerHost& host = sentinel_.server().host();
+  ServerHost& host = sentinel_.process().host();
   Network* const network = host.network();
-  const RedisServer* const server = host.find_server(target_.address);
-  if (network == nullptr || server == nullptr) return;
-  const history::ActorId self = node_actor(sentinel_.server().options().node);
-  connection_ = &network->open(*this, self, server->options().node);
+  const auto node = host.find_node(target_.address);
+  if (network == nullptr || !node) return;
+  const history::ActorId self = node_actor(sentinel_.process().options().node);
+  connection_ = &network->open(*this, self, *node);
 }
 
 void SentinelConnection::send(Command command, ReplyHandler handler) {
   handlers_.push_back(handler);
   apply_rename(command, target_.set.options.renamed);
-  sentinel_.server().host().network()->send(*connection_, {&command, 1});
+  sentinel_.process().host().network()->send(*connection_, {&command, 1});
 }
 
 void SentinelConnection::close() {
   if (connection_ == nullptr) return;
-  sentinel_.server().host().network()->close(*std::exchange(connection_, nullptr));
+  sentinel_.process().host().network()->close(*std::exchange(connection_, nullptr));
   unread_ = 0;
   handlers_.clear();
 }
 
 void SentinelConnection::read() {
-  while (connection_ != nullptr && unread_ > 0 && !sentinel_.server().busy()) read_one();
+  while (connection_ != nullptr && unread_ > 0 && !sentinel_.process().busy()) read_one();
 }
 
 void SentinelConnection::read_one() {
   --unread_;
-  Response response = sentinel_.server().host().network()->read(*connection_);
+  Response response = sentinel_.process().host().network()->read(*connection_);
   switch (response.kind) {
     case Response::Kind::accepted:
       return;
@@ -71,7 +70,7 @@ void SentinelConnection::read_one() {
 }
 
 void SentinelConnection::lost() {
-  sentinel_.server().host().network()->forget(*std::exchange(connection_, nullptr));
+  sentinel_.process().host().network()->forget(*std::exchange(connection_, nullptr));
   unread_ = 0;
   handlers_.clear();
   sentinel_.link_lost(target_, *this);

@@ -1,10 +1,11 @@
-// The checks that may reject a command before it runs, in the order of Redis's processCommand().
+#include "sim/redis/server/admission.h"
+
 #include <array>
 #include <string>
 
 #include "sim/redis/cluster/cluster.h"
 #include "sim/redis/server/instance.h"
-#include "sim/redis/text/integer_text.h"
+#include "sim/redis/text/letter_case.h"
 
 namespace holdfast::sim::redis {
 
@@ -58,8 +59,8 @@ std::string not_in_multi(const AdmissionRequest& request) {
 
 // Returns the error that a fault has injected for this client, if any.
 std::string injected(const AdmissionRequest& request) {
-  const std::string* text =
-      request.server.injected_errors().find(request.session.client, request.is(kWrites));
+  const std::string* text = request.server.admission().injected_errors().find(
+      request.session.client, request.is(kWrites));
   return text == nullptr ? std::string() : *text;
 }
 
@@ -71,25 +72,24 @@ std::string cluster_redirect(const AdmissionRequest& request) {
 
 // Evicts keys if needed. Inside MULTI even reads can fail with OOM, because queueing uses memory.
 std::string out_of_memory(const AdmissionRequest& request) {
-  Memory& memory = request.server.memory();
-  memory.evict_if_needed();
+  request.server.evict_if_needed();
   const bool grows = request.is(kDenyOom) || (request.in_multi() && !request.is(kNotQueued));
-  if (!memory.is_full()) return {};
+  if (!request.server.memory().is_full()) return {};
   return grows ? "OOM command not allowed when used memory > 'maxmemory'." : "";
 }
 
 std::string saves_failed(const AdmissionRequest& request) {
   if (!request.is(kWrites) && request.spec.name != "ping") return {};
-  return std::string(request.server.disk_error());
+  return std::string(request.server.admission().disk_error());
 }
 
 std::string too_few_replicas(const AdmissionRequest& request) {
-  if (!request.is(kWrites) || !request.server.lacks_replicas()) return {};
+  if (!request.is(kWrites) || !request.server.admission().lacks_replicas()) return {};
   return "NOREPLICAS Not enough good replicas to write.";
 }
 
 std::string read_only(const AdmissionRequest& request) {
-  if (!request.is(kWrites) || !request.server.is_read_only()) return {};
+  if (!request.is(kWrites) || !request.server.admission().is_read_only()) return {};
   return "READONLY You can't write against a read only replica.";
 }
 
@@ -102,17 +102,17 @@ std::string only_pubsub(const AdmissionRequest& request) {
 }
 
 std::string master_down(const AdmissionRequest& request) {
-  if (request.is(kStale) || !request.server.is_stale()) return {};
+  if (request.is(kStale) || !request.server.admission().is_stale()) return {};
   return "MASTERDOWN Link with MASTER is down and replica-serve-stale-data is set to 'no'.";
 }
 
 std::string still_loading(const AdmissionRequest& request) {
-  if (!request.server.loading() || request.is(kLoading)) return {};
+  if (!request.server.process().loading() || request.is(kLoading)) return {};
   return "LOADING Redis is loading the dataset in memory";
 }
 
 std::string busy_script(const AdmissionRequest& request) {
-  if (!request.server.busy_with_script() || request.is(kAllowBusy)) return {};
+  if (!request.server.scripts().is_busy() || request.is(kAllowBusy)) return {};
   return std::string(request.server.scripts().busy_error());
 }
 
@@ -121,11 +121,24 @@ std::string only_monitors(const AdmissionRequest& request) {
   return "ERR Replica can't interact with the keyspace";
 }
 
+// The checks are in the order of Redis's processCommand().
 using Check = std::string (*)(const AdmissionRequest& request);  // Returns an error, or "" to pass.
 constexpr std::array<Check, 14> kAdmissionChecks = {
     protected_command, not_authenticated, not_in_multi,     injected,     cluster_redirect,
     out_of_memory,     saves_failed,      too_few_replicas, read_only,    only_pubsub,
     master_down,       still_loading,     busy_script,      only_monitors};
+
+// Returns true for commands that scripts must see as forbidden, even if they are not simulated.
+bool barred_from_scripts(std::string_view name) {
+  for (const std::string_view barred :
+       {"multi",      "exec",       "discard",     "watch",        "unwatch",   "subscribe",
+        "psubscribe", "ssubscribe", "unsubscribe", "punsubscribe", "blpop",     "config",
+        "auth",       "hello",      "debug",       "function",     "replicaof", "slaveof",
+        "monitor",    "shutdown",   "save",        "bgsave",       "acl",       "failover"}) {
+    if (equals_lowercase(name, barred)) return true;
+  }
+  return false;
+}
 
 bool is_held(ClientPause::Kind pause, std::uint32_t flags) {
   if (pause == ClientPause::Kind::writes) return (flags & (kWrites | kMayReplicate)) != 0;
@@ -134,76 +147,147 @@ bool is_held(ClientPause::Kind pause, std::uint32_t flags) {
 
 }  // namespace
 
-std::string Instance::rejection(const Session& session, const CommandSpec& spec,
-                                const Command& command) {
-  const AdmissionRequest request{*this, session, spec, command,
-                                 flags_with_queue(*this, session, spec, command)};
-  for (const Check check : kAdmissionChecks) {
-    std::string error = check(request);
-    if (!error.empty()) return error;
-  }
-  return {};
+void Admission::configure() {
+  const Configuration& config = server_.config();
+  const std::string& unread = config.text(Setting::client_output_buffer_limit);
+  limits_ = {.max_bulk_length = config.number(Setting::proto_max_bulk_len),
+             .max_query_buffer = config.number(Setting::client_query_buffer_limit),
+             .normal_output = parse_output_limit(unread, "normal"),
+             .pubsub_output = parse_output_limit(unread, "pubsub")};
+  unauthenticated_limits_ = limits_;
+  unauthenticated_limits_.unauthenticated = true;
+
+  needed_by_configuration_ = !config.text(Setting::requirepass).empty() ||
+                             config.number(Setting::min_replicas_to_write) > 0 ||
+                             config.number(Setting::maxmemory) > 0 || server_.cluster() != nullptr;
 }
 
-// Builds the error reply. A rejection inside MULTI makes EXEC fail; a rejected EXEC discards MULTI.
-Reply Instance::reject(SessionId id, const CommandSpec* spec, std::string_view error) {
-  Session& session = sessions_[id];
+bool Admission::is_needed() const {
+  return needed_by_configuration_ || injected_errors_.any() || !server_.data().is_master() ||
+         server_.memory().exhausted() || server_.process().loading() ||
+         server_.client_pause().kind() != ClientPause::Kind::none ||
+         server_.disk().saves_may_fail() || server_.slow_script().is_busy();
+}
+
+Reply Admission::reject(SessionId id, const CommandSpec* spec, std::string_view error) {
+  Session& session = server_.sessions()[id];
   if (spec == nullptr || (spec->flags & kExec) == 0) {
     if (session.is(kInMulti)) session.modes |= kDirtyExec;
     return Reply::error(error);
   }
-  discard_transaction(*this, id);
-  if (cluster_ && is_redirection(error)) return Reply::error(error);
+
+  server_.dispatcher().discard_transaction(id);
+  if (server_.cluster() != nullptr && is_redirection(error)) return Reply::error(error);
   if (error.starts_with("ERR ")) error.remove_prefix(4);
   return Reply::error("EXECABORT Transaction discarded because of: " + std::string(error));
 }
 
-Instance::Admission Instance::admit(SessionId id, const CommandSpec& spec, const Command& command,
+Admission::Outcome Admission::admit(SessionId id, const CommandSpec& spec, const Command& command,
                                     Reply& result) {
-  Session& session = sessions_[id];
-  if (const std::string error = rejection(session, spec, command); !error.empty()) {
+  Session& session = server_.sessions()[id];
+  const AdmissionRequest request{server_, session, spec, command,
+                                 flags_with_queue(server_, session, spec, command)};
+  for (const Check check : kAdmissionChecks) {
+    const std::string error = check(request);
+    if (error.empty()) continue;
     result = reject(id, &spec, error);
-    return Admission::replied;
+    return Outcome::replied;
   }
-  if (is_held(pause_.kind(), flags_with_queue(*this, session, spec, command))) {
+
+  if (is_held(server_.client_pause().kind(), request.flags)) {
     session.queued_commands.insert(session.queued_commands.begin(), command);
-    pause_.hold(id);
-    return Admission::held;
+    server_.client_pause().hold(id);
+    return Outcome::held;
   }
+
   if (session.is(kInMulti) && (spec.flags & kNotQueued) == 0) {
     // Do not store the command if EXEC is already certain to fail.
     if (!session.is(kDirtyExec | kDirtyCas))
       session.ensure_extras().queue.push_back({&spec, command});
     result = Reply::status("QUEUED");
-    return Admission::replied;
+    return Outcome::replied;
   }
-  return Admission::runs;
+  return Outcome::runs;
 }
 
-// Returns the error for a redis.call(), or "". Redis's scriptCall() has its own order of checks.
-std::string_view Instance::script_rejection(const CommandSpec& spec, const Command& command) {
-  const std::string_view error = script_write_rejection(spec);
-  if (!error.empty() || !cluster_) return error;
-  return cluster_->script_rejection(sessions_[running_session_], spec, command);
+std::string_view Admission::check_script(std::uint32_t flags, bool read_only) {
+  const bool stale = is_stale();
+  const bool has_shebang = (flags & kHasShebang) != 0;
+  if (stale && !has_shebang) {
+    return "MASTERDOWN Link with MASTER is down and replica-serve-stale-data is set to 'no'.";
+  }
+  if (!has_shebang) return {};
+
+  if ((flags & kNoCluster) != 0 && server_.cluster() != nullptr) {
+    return "ERR Can not run script on cluster, 'no-cluster' flag is set.";
+  }
+  if (stale && (flags & kAllowsStale) == 0) {
+    return "MASTERDOWN Link with MASTER is down, replica-serve-stale-data is set to 'no' and "
+           "'allow-stale' flag is not set.";
+  }
+
+  if ((flags & kNoWrites) == 0) {
+    if (is_read_only()) {
+      return "READONLY You can not run script with write flag on readonly replica.";
+    }
+    if (read_only) return "ERR Can not execute a script with write flag using *_ro command.";
+    if (lacks_replicas()) return "NOREPLICAS Not enough good replicas to write.";
+  }
+
+  if ((flags & (kNoWrites | kAllowsOom)) == 0 && server_.memory().is_full()) {
+    return "OOM allow-oom flag is not set on the script, can not run it when used memory > "
+           "'maxmemory'";
+  }
+  return {};
 }
 
-std::string_view Instance::script_write_rejection(const CommandSpec& spec) {
+// Redis's scriptCall() has its own order of checks.
+std::string Admission::check_script_call(const CommandSpec* spec, const Command& command) {
+  const VersionTraits& version = server_.process().version();
+  const ScriptErrorTexts& texts = *version.script_texts;
+  const auto error = [](std::string_view text) { return "ERR " + std::string(text); };
+  if (spec == nullptr) {
+    return error(barred_from_scripts(command[0]) ? texts.not_allowed : texts.unknown_command);
+  }
+  if (!has_valid_arity(*spec, command.size())) return error(texts.wrong_arity);
+
+  if ((spec->flags & kNoScript) != 0) {
+    const bool exempt = spec->name == "debug"
+                            ? scripts_may_sleep_ && equals_lowercase(command[1], "sleep")
+                            : version.wait_in_scripts && spec->name.starts_with("wait");
+    if (!exempt) return error(texts.not_allowed);
+  }
+  if (server_.scripts().read_only() && (spec->flags & (kWrites | kMayReplicate)) != 0) {
+    return error("Write commands are not allowed from read-only scripts.");
+  }
+
+  if (!is_needed()) return {};
+  const std::string_view refusal = script_write_error(*spec);
+  if (!refusal.empty() || server_.cluster() == nullptr) return std::string(refusal);
+  const Session& caller = server_.sessions()[server_.sessions().current().session];
+  return std::string(server_.cluster()->script_rejection(caller, *spec, command));
+}
+
+std::string_view Admission::script_write_error(const CommandSpec& spec) {
   if (is_stale() && (spec.flags & kStale) == 0) {
     return "ERR Can not execute the command on a stale replica";
   }
   if ((spec.flags & kWrites) == 0) return {};
-  if (const std::string* text = injected_errors_.find(data_.actor(), true)) return *text;
-  if (scripts_.has_written()) return {};  // Failing after a write would break atomicity.
+  if (const std::string* text = injected_errors_.find(server_.data().actor(), true)) return *text;
+  if (server_.scripts().has_written()) return {};  // Failing after a write would break atomicity.
   if (is_read_only()) return "READONLY You can't write against a read only replica.";
   if (const std::string_view error = disk_error(); !error.empty()) return error;
   if (lacks_replicas()) return "NOREPLICAS Not enough good replicas to write.";
-  const bool full = (spec.flags & kDenyOom) != 0 && scripts_.denies_oom();
+  const bool full = (spec.flags & kDenyOom) != 0 && server_.scripts().denies_oom();
   return full ? "OOM command not allowed when used memory > 'maxmemory'." : std::string_view();
 }
 
-std::string_view Instance::disk_error() {
-  if (!disk_.saves_may_fail() || !disk_.has_save_points() || !data_.is_master()) return {};
-  if (config_.text(Setting::stop_writes_on_bgsave_error) == "no" || !disk_.last_save_failed()) {
+std::string_view Admission::disk_error() {
+  if (!server_.disk().saves_may_fail() || !server_.disk().has_save_points() ||
+      !server_.data().is_master())
+    return {};
+  if (server_.config().text(Setting::stop_writes_on_bgsave_error) == "no" ||
+      !server_.disk().last_save_failed()) {
     return {};
   }
   return "MISCONF Redis is configured to save RDB snapshots, but it's currently unable to persist "
@@ -213,22 +297,23 @@ std::string_view Instance::disk_error() {
          "RDB error.";
 }
 
-bool Instance::is_read_only() const {
-  return !data_.is_master() && config_.text(Setting::replica_read_only) == "yes";
+bool Admission::is_read_only() const {
+  return !server_.data().is_master() && server_.config().text(Setting::replica_read_only) == "yes";
 }
 
-const ClientLimits& Instance::client_limits(SessionId session) {
-  if (!slow_path_ || config_.text(Setting::requirepass).empty()) return limits_;
-  return sessions_[session].is(kNotAuthenticated) ? unauthenticated_limits_ : limits_;
+const ClientLimits& Admission::client_limits(SessionId session) const {
+  if (server_.config().text(Setting::requirepass).empty()) return limits_;
+  return server_.sessions()[session].is(kNotAuthenticated) ? unauthenticated_limits_ : limits_;
 }
 
-bool Instance::is_stale() {
-  return !data_.is_master() && !replication_.connected() &&
-         config_.text(Setting::replica_serve_stale_data) != "yes";
+bool Admission::is_stale() const {
+  return !server_.data().is_master() && !server_.replication().connected() &&
+         server_.config().text(Setting::replica_serve_stale_data) != "yes";
 }
 
-bool Instance::lacks_replicas() {
-  return config_.number(Setting::min_replicas_to_write) > 0 && replication_.refuses_writes();
+bool Admission::lacks_replicas() {
+  return server_.config().number(Setting::min_replicas_to_write) > 0 &&
+         server_.replication().refuses_writes();
 }
 
 }  // namespace holdfast::sim::redis

@@ -9,7 +9,8 @@
 #include <string_view>
 #include <vector>
 
-#include "sim/redis/server.h"
+#include "sim/redis/clients/client_limits.h"
+#include "sim/redis/server_options.h"
 
 namespace holdfast::sim::redis {
 

@@ -1,7 +1,5 @@
 #include "sim/redis/server/memory.h"
 
-#include "sim/redis/server/instance.h"
-
 namespace holdfast::sim::redis {
 
 namespace {
@@ -44,37 +42,32 @@ void Memory::set_limit(std::int64_t bytes) {
 std::int64_t Memory::used() {
   if (!limited()) forget();  // Changes are tracked only while a limit is set.
   if (!counted_) count_all();
-  return kServer + server_.sessions().open_count() * kClient + keys_;
+  return kServer + sessions_.open_count() * kClient + keys_;
 }
 
-void Memory::evict_if_needed() {
-  if (!is_over_limit() || server_.config().text(Setting::maxmemory_policy) == "noeviction") return;
-  while (is_over_limit()) {
-    const Entry* entry = victim();
-    if (entry == nullptr) return;
-    const std::string name = entry->name;
-    server_.evict(name, entry->database);
-    ++evicted_;
-  }
-}
+// Unlike Redis, it scans all keys instead of sampling; LFU acts as LRU.
+const Entry* Memory::choose_victim() {
+  if (!is_over_limit()) return nullptr;
+  const std::string_view policy = config_.text(Setting::maxmemory_policy);
+  if (policy == "noeviction") return nullptr;
 
-// Picks the key to evict. Unlike Redis, it scans all keys instead of sampling; LFU acts as LRU.
-const Entry* Memory::victim() {
-  const std::string_view policy = server_.config().text(Setting::maxmemory_policy);
   const bool any = policy.starts_with("allkeys");
   const bool nearest = policy.ends_with("ttl");
   const bool random = policy.ends_with("random");
   const Entry* best = nullptr;
   std::uint64_t seen = 0;
-  server_.data().databases().each([&](const Entry& entry) {
+  const auto is_better = [&](const Entry& entry) {
+    if (random) return data_.random().below(seen) == 0;
+    if (nearest) return entry.deadline_ms < best->deadline_ms;
+    return entry.last_access_ms < best->last_access_ms;
+  };
+  data_.databases().each([&](const Entry& entry) {
     if (!any && entry.deadline_ms == kNoDeadline) return;
     ++seen;
-    const bool better =
-        best == nullptr || (random    ? server_.data().random().below(seen) == 0
-                            : nearest ? entry.deadline_ms < best->deadline_ms
-                                      : entry.last_access_ms < best->last_access_ms);
-    if (better) best = &entry;
+    if (best == nullptr || is_better(entry)) best = &entry;
   });
+
+  if (best != nullptr) ++evicted_;
   return best;
 }
 
@@ -82,7 +75,7 @@ void Memory::count_all() {
   sizes_.clear();
   keys_ = 0;
   counted_ = true;
-  server_.data().databases().each([this](const Entry& entry) { key_modified(entry); });
+  data_.databases().each([this](const Entry& entry) { key_modified(entry); });
 }
 
 void Memory::key_modified(const Entry& entry) {

@@ -3,18 +3,16 @@
 
 #include <cstdint>
 
-#include "sim/core/sim_time.h"
-#include "sim/redis/store/databases.h"
-#include "sim/redis/store/key_listener.h"
-#include "sim/redis/store/key_map.h"
+#include "sim/redis/clients/sessions.h"
+#include "sim/redis/server/configuration.h"
+#include "sim/redis/store/dataset.h"
 
 namespace holdfast::sim::redis {
 
-class Instance;
-
 class Memory {
  public:
-  explicit Memory(Instance& server) : server_(server) {}
+  Memory(const Configuration& config, Dataset& data, const Sessions& sessions)
+      : config_(config), data_(data), sessions_(sessions) {}
   void reset();
 
   void set_limit(std::int64_t bytes);  // 0 means no limit.
@@ -25,8 +23,9 @@ class Memory {
   // Forces OOM errors. `holdfast serve` sets this when the real machine runs low on memory.
   void set_exhausted(bool exhausted) { exhausted_ = exhausted; }
   bool exhausted() const { return exhausted_; }
-  // Evicts keys according to maxmemory-policy until usage fits or no key is eligible.
-  void evict_if_needed();
+  // Returns the key that the caller must evict next according to maxmemory-policy, and counts it.
+  // Returns null if the usage fits the limit or no key is eligible.
+  const Entry* choose_victim();
   std::int64_t evicted() const { return evicted_; }  // The evicted_keys field of INFO.
   void reset_evicted() { evicted_ = 0; }
 
@@ -36,9 +35,10 @@ class Memory {
  private:
   bool is_over_limit() { return limited() && used() > limit_; }
   void count_all();
-  const Entry* victim();
 
-  Instance& server_;
+  const Configuration& config_;
+  Dataset& data_;
+  const Sessions& sessions_;
   std::int64_t limit_ = 0;
   bool exhausted_ = false;
   bool counted_ = false;  // sizes_ and keys_ are up to date.

@@ -24,7 +24,7 @@ bool Shutdown::replicas_caught_up() const {
 }
 
 bool Shutdown::begin(SessionId session, const Plan& plan) {
-  if (!server_.running()) return true;
+  if (!process_.running()) return true;
   plan_ = plan;
   const std::int64_t timeout = server_.config().number(Setting::shutdown_timeout);
   if (plan.now || timeout == 0 || replicas_caught_up()) return finish();
@@ -38,8 +38,8 @@ bool Shutdown::begin(SessionId session, const Plan& plan) {
 }
 
 void Shutdown::arm() {
-  const SimTime next = server_.next_cron_tick(server_.kernel().now());
-  tick_.arm(server_.kernel(), next, {&Shutdown::on_tick, this, generation_, kShutdownTick});
+  const SimTime next = process_.next_cron_tick(process_.kernel().now());
+  tick_.arm(process_.kernel(), next, {&Shutdown::on_tick, this, generation_, kShutdownTick});
 }
 
 void Shutdown::on_tick(void* self, std::uint64_t generation) {
@@ -47,7 +47,7 @@ void Shutdown::on_tick(void* self, std::uint64_t generation) {
   if (generation != shutdown.generation_ || !shutdown.pending_) return;
   shutdown.tick_.fired();
   const bool over = shutdown.server_.data().wall_now() >= shutdown.until_;
-  const bool ends = !shutdown.server_.busy() && (over || shutdown.replicas_caught_up());
+  const bool ends = !shutdown.process_.busy() && (over || shutdown.replicas_caught_up());
   if (!ends) return shutdown.arm();
   if (!shutdown.finish()) shutdown.cancel_wait();
 }
@@ -56,7 +56,7 @@ bool Shutdown::finish() {
   Disk& disk = server_.disk();
   const bool saves = plan_.saves == Saves::yes ||
                      (plan_.saves == Saves::when_configured && disk.has_save_points());
-  if (!disk.shut_down(saves && !server_.loading()) && !plan_.force) return false;
+  if (!disk.shut_down(saves && !process_.loading()) && !plan_.force) return false;
   server_.shut_down();
   return true;
 }
@@ -64,11 +64,11 @@ bool Shutdown::finish() {
 // Abandons the shutdown, resumes writes and sends an error to the client that requested it.
 void Shutdown::cancel_wait() {
   pending_ = false;
-  tick_.stop(server_.kernel());
+  tick_.stop(process_.kernel());
   server_.client_pause().end();
   const SessionId session = std::exchange(session_, 0);
   if (session == 0) return;
-  server_.unblock(session, Reply::error("ERR Errors trying to SHUTDOWN. Check logs."));
+  server_.dispatcher().unblock(session, Reply::error("ERR Errors trying to SHUTDOWN. Check logs."));
 }
 
 bool Shutdown::abort() {

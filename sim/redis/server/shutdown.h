@@ -3,8 +3,7 @@
 
 #include <cstdint>
 
-#include "sim/redis/server.h"
-#include "sim/redis/server/timer.h"
+#include "sim/redis/server/server_process.h"
 
 namespace holdfast::sim::redis {
 
@@ -19,7 +18,7 @@ class Shutdown {
     bool force = false;  // Exit even if the save fails.
   };
 
-  explicit Shutdown(Instance& server) : server_(server) {}
+  Shutdown(Instance& server, ServerProcess& process) : server_(server), process_(process) {}
   void reset();
 
   // Starts a shutdown for `session` (0 for SIGTERM). Returns false if a failed save prevents it.
@@ -35,6 +34,7 @@ class Shutdown {
   static void on_tick(void* self, std::uint64_t generation);
 
   Instance& server_;
+  ServerProcess& process_;
   Plan plan_;
   bool pending_ = false;
   SessionId session_ = 0;

@@ -27,6 +27,7 @@ void shrink_if_oversized(std::string& text) {
 }  // namespace
 
 void Dataset::reset(history::NodeId node, Clock wall, int hz) {
+  propagation_.reset();
   databases_.clear();
   selected_ = 0;
   keys_ = &databases_[0];

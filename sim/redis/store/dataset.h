@@ -12,12 +12,12 @@
 #include "sim/core/clock.h"
 #include "sim/core/kernel.h"
 #include "sim/core/random.h"
-#include "sim/redis/replication/propagation.h"
-#include "sim/redis/server.h"
 #include "sim/redis/server/timer.h"
+#include "sim/redis/server_observer.h"
 #include "sim/redis/store/databases.h"
 #include "sim/redis/store/key_listener.h"
 #include "sim/redis/store/keyspace.h"
+#include "sim/redis/store/propagation.h"
 
 namespace holdfast::sim::redis {
 
@@ -31,8 +31,9 @@ inline std::int64_t whole_ms(Duration reading) {
 
 class Dataset {
  public:
-  Dataset(Kernel& kernel, ServerObserver& observer, Propagation& propagation)
-      : kernel_(kernel), observer_(observer), propagation_(propagation) {}
+  // `after_cycle` runs after each timed expiry cycle, whose deletions may need an fsync.
+  Dataset(Kernel& kernel, ServerObserver& observer, Action after_cycle)
+      : kernel_(kernel), observer_(observer), after_cycle_(after_cycle) {}
   Dataset(const Dataset&) = delete;
   Dataset& operator=(const Dataset&) = delete;
 
@@ -85,6 +86,7 @@ class Dataset {
   // Suppresses reports to the observer, for use while loading from disk.
   void set_silent(bool silent) { silent_ = silent; }
   EncodingLimits& limits() { return limits_; }
+  Propagation& propagation() { return propagation_; }
   Random& random() { return random_; }
   void set_listener(KeyListener* listener) { listener_ = listener; }  // Null removes the listener.
 
@@ -130,6 +132,10 @@ class Dataset {
   // Returns null if the key is missing or expired. Has no side effects.
   const Entry* find_unexpired(int database, std::string_view key) const;
   std::size_t count_unexpired() const;
+  // Counts the keys of all databases, including expired keys that active expiry has not removed.
+  std::size_t count_keys();
+  // Removes the key if it has expired, like Redis's expireIfNeeded(). Call it between commands.
+  void expire_if_needed(int database, std::string_view key);
 
   // Notifies the listener of a change and emits a keyspace event. The setters below only report to
   // the observer, so a command must call this after them.
@@ -217,7 +223,8 @@ class Dataset {
 
   Kernel& kernel_;
   ServerObserver& observer_;
-  Propagation& propagation_;
+  Action after_cycle_;
+  Propagation propagation_;
   KeyListener* listener_ = nullptr;
   EncodingLimits limits_;
   Random random_;

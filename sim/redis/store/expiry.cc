@@ -94,7 +94,7 @@ void Dataset::on_cycle_timer(void* self, std::uint64_t run) {
   data.begin(0);
   data.flush_due_expiries();
   data.reschedule_cycle();
-  data.propagation_.expiry_cycle_finished();
+  data.after_cycle_.run(data.after_cycle_.self, data.after_cycle_.argument);
 }
 
 void Dataset::run_due_expiry_cycles() {
@@ -144,6 +144,20 @@ void Dataset::delete_sampled(std::size_t cycles) {
 void Dataset::flush_due_expiries() {
   run_due_expiry_cycles();
   propagation_.flush(false);
+}
+
+std::size_t Dataset::count_keys() {
+  Propagation::PendingEffects changes = propagation_.suspend();  // A script may be running.
+  flush_due_expiries();
+  propagation_.resume(std::move(changes));
+  return databases_.present();
+}
+
+void Dataset::expire_if_needed(int database, std::string_view key) {
+  begin(0);
+  select(database);
+  find_no_touch(key);
+  propagation_.flush(true);
 }
 
 void Dataset::set_expiry_consumer(ExpiryConsumer consumer, bool enabled) {

@@ -26,7 +26,6 @@ class EffectListener {
   virtual ~EffectListener() = default;
   // Receives all effects of one command, script or expiry cycle.
   virtual void feed(std::span<const Effect> effects) = 0;
-  virtual void expiry_cycle_finished() {}
 };
 
 class Propagation {
@@ -76,9 +75,6 @@ class Propagation {
   // Sends the collected effects. If `atomic` is set, wraps multiple effects in MULTI/EXEC.
   void flush(bool atomic);
   void publish(const Command& command);  // Adds a PUBLISH, which goes to replicas but not the AOF.
-  void expiry_cycle_finished() {
-    if (aof_ != nullptr) aof_->expiry_cycle_finished();
-  }
 
  private:
   std::span<const Effect> wrap_in_multi(std::span<const Effect> effects, bool atomic);

@@ -1,4 +1,4 @@
-#include "sim/redis/replication/propagation.h"
+#include "sim/redis/store/propagation.h"
 
 #include <algorithm>
 #include <iterator>
