@@ -43,7 +43,6 @@ void Replication::reset() {
   ++epoch_;
   ids_ = 0;
   replicas_.clear();
-  external_replicas_.clear();
   configured_.clear();
   pending_syncs_.clear();
   master_ = nullptr;
@@ -82,14 +81,13 @@ void Replication::crash() {
     if (replica->link_ != Link::none) replica->lose_link(true);
   }
   replicas_.clear();
-  external_replicas_.clear();
   pending_syncs_.clear();
   if (master_ != nullptr) lose_link(false);
-  inbox_timer_.stop(server_.kernel());
-  timeout_timer_.stop(server_.kernel());
-  sync_due_.stop(server_.kernel());
-  ping_due_.stop(server_.kernel());
-  min_replicas_timer_.stop(server_.kernel());
+  inbox_timer_.stop(process_.kernel());
+  timeout_timer_.stop(process_.kernel());
+  sync_due_.stop(process_.kernel());
+  ping_due_.stop(process_.kernel());
+  min_replicas_timer_.stop(process_.kernel());
   report_too_few_replicas(false);
   clear_volatile_state();
 }

@@ -3,7 +3,6 @@
 #include <string>
 #include <utility>
 
-#include "sim/redis/persistence/rdb_file.h"
 #include "sim/redis/replication/replication.h"
 #include "sim/redis/server/event_kinds.h"
 #include "sim/redis/server/instance.h"
@@ -11,24 +10,6 @@
 #include "sim/redis/text/integer_text.h"
 
 namespace holdfast::sim::redis {
-namespace {
-
-void append_line(std::string& wire, char type, std::size_t count) {
-  wire.push_back(type);
-  wire.append(std::to_string(count)).append("\r\n");
-}
-
-std::string encode_command(const Command& command) {
-  std::string wire;
-  append_line(wire, '*', command.size());
-  for (std::size_t i = 0; i < command.size(); ++i) {
-    append_line(wire, '$', command[i].size());
-    wire.append(command[i]).append("\r\n");
-  }
-  return wire;
-}
-
-}  // namespace
 
 // Creates the backlog and a new replication id when the first replica connects.
 void Replication::create_backlog() {
@@ -40,12 +21,12 @@ void Replication::create_backlog() {
 
 std::string Replication::reported_replid() const {
   std::string id = replid_;
-  if (id.empty()) make_random_id(server_.options().seed, server_.options().node, 0x10000, id);
+  if (id.empty()) make_random_id(process_.options().seed, process_.options().node, 0x10000, id);
   return id;
 }
 
 void Replication::change_id() {
-  make_random_id(server_.options().seed, server_.options().node, 0x10000 + ++ids_, replid_);
+  make_random_id(process_.options().seed, process_.options().node, 0x10000 + ++ids_, replid_);
   replid2_.clear();
   second_offset_ = -1;
 }
@@ -69,27 +50,26 @@ void Replication::select(int database) {
 
 void Replication::send(const Command& command) {
   backlog_.append(command);
-  if (!external_replicas_.empty()) feed_external_replicas(command);
   for (ReplicaState& state : replicas_) {
     if (!state.waits_for_sync) state.replica->inbox_.back().add(command);
   }
 }
 
 Message& Replication::message_to(ReplicaState& state, Message::Kind kind) {
-  Instance& receiver = state.replica->server_;
+  const ServerProcess& receiver = state.replica->process_;
   const Duration delay =
-      server_.host().replication_delay(server_.options().node, receiver.options().node);
+      process_.host().replication_delay(process_.options().node, receiver.options().node);
   const SimTime departure =
-      server_.kernel().now() + server_.host().replication_lag(receiver.options().node);
+      process_.kernel().now() + process_.host().replication_lag(receiver.options().node);
   // Under `appendfsync always`, replicas get a write only after its fsync, as the client does.
   const SimTime arrival = departure + server_.disk().pending_fsync_time() + delay;
   state.last_arrival = std::max(state.last_arrival, arrival);
   Message& message = state.replica->inbox_.add(kind, departure, state.last_arrival);
-  message.log = server_.kernel().message_log();
+  message.log = process_.kernel().message_log();
   if (message.log != nullptr) {
     // A sync at time zero only sets up the scenario.
-    const bool is_resync = kind != Message::Kind::effects && server_.kernel().now() != SimTime{};
-    message.log_id = message.log->sent({.master = server_.options().node,
+    const bool is_resync = kind != Message::Kind::effects && process_.kernel().now() != SimTime{};
+    message.log_id = message.log->sent({.master = process_.options().node,
                                         .node = receiver.options().node,
                                         .text = is_resync ? "resync" : ""});
   }
@@ -98,21 +78,21 @@ Message& Replication::message_to(ReplicaState& state, Message::Kind kind) {
 
 void Replication::start_feeding() {
   create_backlog();
-  if (server_.data().is_master()) server_.propagation().set_replicas(this);
+  if (server_.data().is_master()) server_.data().propagation().set_replicas(this);
   server_.data().set_expiry_consumer(ExpiryConsumer::replicas, true);
   arm_ping();
 }
 
 void Replication::accept(Replication& replica) {
-  if (server_.busy()) {
+  if (process_.busy()) {
     pending_syncs_.push_back(&replica);
     return;
   }
-  if (server_.loading() || (master_ != nullptr && link_ != Link::connected)) {
+  if (process_.loading() || (master_ != nullptr && link_ != Link::connected)) {
     return replica.refused();  // Redis replies -LOADING or -NOMASTERLINK.
   }
   start_feeding();
-  const SimTime now = server_.kernel().now();
+  const SimTime now = process_.kernel().now();
   replicas_.push_back({&replica, 0, -1, false, false, now, {now, wall_second(now)}});
   ReplicaState& state = replicas_.back();
   const bool same = replica.replid_ == replid_;
@@ -133,13 +113,13 @@ void Replication::start_due_syncs() {
   const auto waits = [](const ReplicaState& state) { return state.waits_for_sync; };
   const auto first = std::find_if(replicas_.begin(), replicas_.end(), waits);
   if (first == replicas_.end()) return;
-  const SimTime now = server_.kernel().now();
+  const SimTime now = process_.kernel().now();
   const bool diskless = server_.config().text(Setting::repl_diskless_sync) == "yes";
   const std::int64_t delay =
       diskless ? server_.config().number(Setting::repl_diskless_sync_delay) : 0;
   const bool is_over = wall_second(now) - first->last_contact.second >= delay;
   if (delay > 0 && !(is_over && tick_before(now) == now)) {
-    sync_due_.arm(server_.kernel(), tick_before(now) + std::chrono::seconds(1),
+    sync_due_.arm(process_.kernel(), tick_before(now) + std::chrono::seconds(1),
                   {&Replication::on_sync_due, this, generation_, kSyncDue});
     return;
   }
@@ -154,7 +134,7 @@ void Replication::on_sync_due(void* self, std::uint64_t generation) {
   auto& replication = *static_cast<Replication*>(self);
   if (generation != replication.generation_) return;
   replication.sync_due_.fired();
-  if (!replication.server_.paused()) replication.start_due_syncs();
+  if (!replication.process_.paused()) replication.start_due_syncs();
 }
 
 void Replication::send_partial_resync(ReplicaState& state) {
@@ -170,7 +150,7 @@ void Replication::send_full_resync(ReplicaState& state) {
   message.replid = replid_;
   message.offset = backlog_.offset();
   if (!message.data) message.data = std::make_unique<Snapshot>();
-  server_.copy_to(*message.data);
+  server_.disk().copy_dataset(*message.data);
   message.database = stream_database_;
   selected_ = kAnyDatabase;
 }
@@ -189,7 +169,7 @@ Replication::ReplicaState* Replication::find(const Replication& replica) {
 void Replication::remove_replica(Replication& replica) {
   std::erase_if(replicas_, [&](const ReplicaState& state) { return state.replica == &replica; });
   std::erase(pending_syncs_, &replica);
-  if (replicas_.empty() && external_replicas_.empty()) {
+  if (replicas_.empty()) {
     server_.data().set_expiry_consumer(ExpiryConsumer::replicas, false);
   }
   recount();
@@ -197,7 +177,6 @@ void Replication::remove_replica(Replication& replica) {
 
 // Disconnects all replicas, so that they reconnect and learn the new replication id.
 void Replication::disconnect_replicas() {
-  disconnect_external_replicas();
   std::vector<ReplicaState> replicas;
   replicas.swap(replicas_);
   server_.data().set_expiry_consumer(ExpiryConsumer::replicas, false);
@@ -230,12 +209,9 @@ int Replication::online() const {
 }
 
 std::int64_t Replication::acked(std::int64_t offset) const {
-  const auto replicas = std::count_if(
-      replicas_.begin(), replicas_.end(),
-      [offset](const ReplicaState& state) { return state.online && state.acked >= offset; });
-  return replicas +
-         std::count_if(external_replicas_.begin(), external_replicas_.end(),
-                       [offset](const ExternalReplica& each) { return each.acked >= offset; });
+  return std::count_if(replicas_.begin(), replicas_.end(), [offset](const ReplicaState& state) {
+    return state.online && state.acked >= offset;
+  });
 }
 
 std::int64_t Replication::fsynced(std::int64_t offset) const {
@@ -245,7 +221,7 @@ std::int64_t Replication::fsynced(std::int64_t offset) const {
 }
 
 void Replication::request_acks() {
-  if (replicas_.empty() && external_replicas_.empty()) return;
+  if (replicas_.empty()) return;
   const Effect ask{Command{"REPLCONF", "GETACK", "*"}, kAnyDatabase};
   feed({&ask, 1});
 }
@@ -254,60 +230,13 @@ void Replication::handle_ack(Replication& replica, std::int64_t offset, std::int
   ReplicaState* state = find(replica);
   if (state == nullptr) return;
   refresh_good();
-  const SimTime now = server_.kernel().now();
+  const SimTime now = process_.kernel().now();
   state->last_contact = {now, wall_second(now)};
   replica.initial_contact_.reset();
   if (!std::exchange(state->online, true)) recount();
   state->acked = std::max(state->acked, offset);
   state->fsynced = std::max(state->fsynced, fsynced);
   server_.ack_waiters().check();
-}
-
-// -- External replicas
-
-// Sends the client an RDB snapshot immediately and subscribes it to the replication stream.
-bool Replication::add_external_replica(SessionId session, bool with_id) {
-  start_feeding();
-  server_.data().run_due_expiry_cycles();
-  const std::string file = rdb_file(server_.data().databases(), server_.scripts().libraries());
-  std::string wire;
-  if (with_id) {
-    wire.append("+FULLRESYNC ").append(replid_).append(" ");
-    wire.append(std::to_string(backlog_.offset())).append("\r\n");
-  }
-  append_line(wire, '$', file.size());
-  wire.append(file);
-  if (!server_.host().send_bytes(session, wire)) return false;
-  ++syncs_.full;
-  external_replicas_.push_back({session});
-  selected_ = kAnyDatabase;  // Force a SELECT for the new replica.
-  return true;
-}
-
-void Replication::feed_external_replicas(const Command& command) {
-  const std::string wire = encode_command(command);
-  for (const ExternalReplica& external : external_replicas_)
-    server_.host().send_bytes(external.session, wire);
-}
-
-void Replication::handle_external_ack(SessionId session, std::int64_t offset) {
-  for (ExternalReplica& external : external_replicas_) {
-    if (external.session == session) external.acked = std::max(external.acked, offset);
-  }
-  server_.ack_waiters().check();
-}
-
-void Replication::remove_external_replica(SessionId session) {
-  std::erase_if(external_replicas_,
-                [session](const ExternalReplica& external) { return external.session == session; });
-  if (replicas_.empty() && external_replicas_.empty()) {
-    server_.data().set_expiry_consumer(ExpiryConsumer::replicas, false);
-  }
-}
-
-void Replication::disconnect_external_replicas() {
-  for (const ExternalReplica& external : std::exchange(external_replicas_, {}))
-    server_.disconnect(external.session);
 }
 
 }  // namespace holdfast::sim::redis
