@@ -27,15 +27,15 @@ Nanos bucket_length(Nanos whole) {
 void count_return(const Record& record, const Event& e, MetricsBucket& bucket) {
   ++(e.acquired() ? bucket.acquired : bucket.failed);
   const Grant* grant = record.grant(e.grant);
-  if (grant == nullptr || grant->called == kNoEvent) return;
-  bucket.longest_wait = std::max(bucket.longest_wait, e.at - record.event(grant->called).at);
+  if (grant == nullptr || !grant->called.happened()) return;
+  bucket.longest_wait = std::max(bucket.longest_wait, e.at - grant->called.at);
 }
 
 void count_hold(const Record& record, const Event& e, MetricsBucket& bucket) {
   const Grant* grant = record.grant(e.grant);
   const history::LockSetup* lock = record.lock(e.resource);
   if (grant == nullptr || !grant->acquired || lock == nullptr || lock->ttl < 1000) return;
-  const Nanos hold = e.at - record.event(grant->returned).at;
+  const Nanos hold = e.at - grant->returned.at;
   bucket.longest_hold = std::max(bucket.longest_hold, hold / (lock->ttl / 1000));
 }
 

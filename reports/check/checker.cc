@@ -4,11 +4,12 @@
 
 #include "reports/check/contention.h"
 #include "reports/check/context.h"
+#include "reports/check/timeline_builder.h"
 
 namespace holdfast::check {
 
 struct Checker::Scratch {
-  Timeline timeline;
+  TimelineBuilder builder;
   Workspace workspace;
   CheckResult result;
   std::vector<Witness> spare;
@@ -100,8 +101,8 @@ const CheckResult& Checker::check(const history::History& history,
     for (Witness& witness : finding.witnesses) scratch_->spare.push_back(std::move(witness));
     finding.witnesses.clear();
   }
-  scratch_->timeline.build(history);
-  CheckContext context(history, scratch_->timeline, result, scratch_->workspace, scratch_->spare);
+  const Timeline& timeline = scratch_->builder.build(history);
+  CheckContext context(history, timeline, result, scratch_->workspace, scratch_->spare);
   count_grants(context);
   for (const InvariantInfo& invariant : kRegistry) context.run(invariant);
   find_unserved(context);

@@ -1,5 +1,6 @@
-// An index of a history, built in one pass and shared by all invariants. It lists the grants with
+// The index of a history that invariants, explanations and pictures share. It lists the grants with
 // their critical sections and validity windows, and the lifetime of each key on each node.
+// TimelineBuilder fills it in.
 //
 // Intervals are conservative, so that a reported overlap is real: when in doubt, an interval starts
 // late and ends early.
@@ -65,12 +66,15 @@ inline Interval intersection(const Interval& a, const Interval& b) {
 // outer grant and has no critical section or validity window of its own.
 struct Grant {
   GrantId id = 0;
+  GrantIndex index = 0;  // Its position in Timeline::grants.
   ActorId actor = 0;
   std::uint32_t incarnation = 0;
   LockIndex lock = kNoLock;
-  GrantIndex outer = 0;              // The outermost grant, which may be this one.
-  GrantIndex previous_of_actor = 0;  // The same client's previous acquire call.
-  TokenId token = 0;                 // The token of the successful attempt.
+  ResourceId resource = 0;                    // The lock's name.
+  const history::LockSetup* setup = nullptr;  // Null only in the unused element 0.
+  GrantIndex outer = 0;                       // The outermost grant, which may be this one.
+  GrantIndex previous_of_actor = 0;           // The same client's previous acquire call.
+  TokenId token = 0;                          // The token of the successful attempt.
   bool acquired = false;
   bool by_driver = false;  // See history::DriverSetup.
   history::Belief belief = history::Belief::handle;
@@ -80,33 +84,50 @@ struct Grant {
   std::optional<history::ReleaseOutcome> release_outcome;
   std::int64_t fencing_token = 0;  // 0 if the lock issues no fencing tokens.
   Nanos valid_until = -1;  // The lease's latest value in true time, or -1 after a clock fault.
+  // The end of the validity window as the client computed it after the acquire, and after the last
+  // renewal that left some time, or -1. Only explanations use these.
+  Nanos acquired_until = -1, renewed_until = -1;
   Nanos acquire_bound = 0, release_bound = 0;
   Nanos lease = 0;             // The declared TTL.
-  Nanos confirmed_at = 0;      // When the acquire or the last renewal succeeded.
   KeySpanIndex last_key = 0;   // The grant's key that disappeared last.
   bool exceeds_lease = false;  // The last TTL that the client set was longer than `lease`.
 
   Moment called, last_attempt, returned;
   Moment sent;  // When the successful attempt was sent.
   Moment release_called, release_sent, release_returned;
-  Moment lost, crashed;
+  Moment renewed;        // The last successful renewal.
+  Moment lost, crashed;  // The first loss notification, and the client's crash.
   Interval section, window;
   EventIndex section_end = kNoEvent, window_end = kNoEvent;  // kNoEvent if the run ended first.
 
+  // Returns when the acquire or the last renewal succeeded.
+  Nanos confirmed_at() const { return std::max(returned.at, renewed.at); }
   // Returns a number that identifies the client and its incarnation.
   std::uint64_t owner() const { return std::uint64_t{incarnation} << 16 | actor; }
   bool same_owner(const Grant& other) const { return owner() == other.owner(); }
 };
 
-// A period in which a lock key on one node has the same token and deadline. A change of the TTL or
-// of the node's clock starts a new span. The span continues while the node is down, because no
-// other client can take the key then.
-struct KeySpan {
+// Where a lock key is stored, and whose it is.
+struct KeyIdentity {
   LockIndex lock = kNoLock;
   NodeId node = 0;
   TokenId token = 0;
-  ActorId setter = 0;          // The client that set the key, or 0 if unknown.
-  GrantIndex grant = 0;        // The grant that owns the token, or 0 if unknown.
+  ActorId setter = 0;    // The client that set the key, even if this is a replica's copy, or 0.
+  GrantIndex grant = 0;  // The grant that owns the token, or 0 if unknown.
+};
+
+// The lifetime of a lock key on one node, across all renewals. Explanations describe these.
+struct StoredKey : KeyIdentity {
+  Moment set;
+  Moment removed;  // The event that removed or overwrote the key. If none, `at` is the run's end.
+  KeySpanIndex last_span = 0;  // The span that gave the key its last deadline.
+};
+
+// A period in which a lock key on one node has the same token and deadline. Invariants check these.
+// A change of the TTL or of the node's clock starts a new span. Unlike its StoredKey, a span
+// continues while the node is down, because no other client can take the key then.
+struct KeySpan : KeyIdentity {
+  KeySpanIndex previous = 0;   // The span that gave the same StoredKey its previous deadline, or 0.
   bool visible = false;        // The node served one of the lock's addresses when the span began.
   bool exceeds_lease = false;  // The owner set a TTL that is longer than its declared lease.
   EventIndex opened = kNoEvent, closed = kNoEvent;  // `closed` is kNoEvent if the run ended first.
@@ -164,9 +185,6 @@ ResourceId common_resource(const history::LockSetup& a, const history::LockSetup
 
 class Timeline {
  public:
-  // Indexes `history`, which must outlive all queries. Reuses the memory of the previous call.
-  void build(const history::History& history);
-
   // Returns the grant with this id, or 0. `actor` only speeds up the search.
   GrantIndex find(ActorId actor, GrantId id) const;
   // Returns the client's last acquire call for `lock` before `event`, or 0.
@@ -190,7 +208,10 @@ class Timeline {
   std::span<const EventIndex> disruptions_from(EventIndex first) const {
     return {std::lower_bound(disruptions.begin(), disruptions.end(), first), disruptions.end()};
   }
-  bool is_client(ActorId actor) const { return actor < actors_.size() && actors_[actor].client; }
+  // Returns a span for each deadline that an event gave the key, starting with its creation.
+  std::vector<KeySpan> deadlines(const StoredKey& key) const;
+  // Returns the last of those that began before `event`. The key must have been set before `event`.
+  const KeySpan& deadline_before(const StoredKey& key, EventIndex event) const;
   // Returns true if the key holds a token of this grant.
   bool backs(const KeySpan& span, GrantIndex grant) const {
     if (span.grant != 0 && grants[span.grant].outer == grant) return true;
@@ -199,7 +220,7 @@ class Timeline {
   }
   // Returns the grant that used this token, or 0 if none or several did.
   GrantIndex owner_of(TokenId token) const {
-    return token < tokens_.size() && tokens_[token].owner != kAmbiguous ? tokens_[token].owner : 0;
+    return token < owners_.size() && owners_[token] != kAmbiguous ? owners_[token] : 0;
   }
   // Returns the lock's first cell. A cell is a (lock, address) pair. The cells of a lock are
   // numbered consecutively in the order of LockSetup::nodes.
@@ -211,6 +232,7 @@ class Timeline {
   std::vector<Grant> grants;         // Ordered by first event. Element 0 is unused.
   std::vector<GrantIndex> acquired;  // Successful outermost grants, ordered by return time.
   std::vector<KeySpan> key_spans;    // Ordered by start time. Element 0 is unused.
+  std::vector<StoredKey> keys;       // Ordered by creation.
   std::vector<CellChange> changes;
   std::vector<KeyWrite> key_writes;
   std::vector<LockTimeline> of_lock;
@@ -222,93 +244,31 @@ class Timeline {
   std::vector<EventIndex> accesses;                  // All access_executed events.
   std::vector<EventIndex> renewals;                  // All renewal_sent events.
   std::vector<EventIndex> held_calls;                // All held_called and held_returned events.
-  std::vector<EventIndex>
-      validity_checks;             // The events in which a client computed its valid_until.
-  std::vector<EventIndex> faults;  // All fault_fired and fault_verified events.
-  std::vector<Moment> first_fired, first_verified;  // Indexed by fault number.
+  std::vector<EventIndex> validity_checks;           // The events that computed a valid_until.
+  std::vector<EventIndex> faults;                    // All fault_fired and fault_verified events.
+  std::vector<Moment> first_fired, first_verified;   // Indexed by fault number.
   EventIndex environment_failed = kNoEvent;
   Nanos clients_done_at = -1;  // When the last client finished or permanently crashed, or -1.
   bool out_of_budget = false;
   bool had_disruption = false;  // A link, node or replication stream changed state.
 
- private:
-  static constexpr GrantIndex kAmbiguous = 0xFFFF'FFFF;
-  struct Actor {
-    bool client = false;
-    std::uint32_t incarnation = 1;
-    GrantIndex last_grant = 0;
-    Nanos paused_since[kPauseScopes] = {-1, -1, -1};  // -1 while running.
-    Nanos clock_ppm = 0;                              // The drift of the client's clock.
-    Nanos over = -1;                                  // When the client finished or crashed, or -1.
-  };
-  struct Token {
-    GrantIndex owner = 0;
-    Moment sent;
-  };
-  struct KeyState {  // The state of one lock key on one node.
-    KeySpanIndex span = 0;
-    bool lost_at_restart = false;
-  };
+ protected:
+  static constexpr GrantIndex kAmbiguous = 0xFFFF'FFFF;  // Several grants used the token.
+  static constexpr Nanos kMillion = 1'000'000;
 
-  void prepare(const history::History& history);
-  void prepare_locks(const history::Setup& setup);
-  void finish();
-
-  GrantIndex grant_for(const Event& event);
-  void on_process(const Event& event, Moment now);
-  void on_pause(const Event& event, Moment now);
-  void on_crash(ActorId actor, Moment now);
-  void update_rate(ActorId actor, Nanos now);
   Nanos deadline_after(const std::vector<TimeRate>& rates, Nanos at, Nanos duration) const;
-  void on_acquire(const Event& event, Moment now);
-  void on_acquired(GrantIndex index, const Event& event, Moment now);
-  void on_lease(const Event& event, Moment now);
-  void on_release(const Event& event, Moment now);
-  void end_section(Grant& grant, Moment now);
-  void end_window(Grant& grant, Nanos at, EventIndex event);
-  void register_token(TokenId token, GrantIndex grant);
-
-  void on_key(const Event& event, Moment now);
-  void on_key_set(const Event& event, Moment now, LockIndex lock);
-  void on_key_dropped(const Event& event, Moment now, LockIndex lock);
-  void on_node(const Event& event, Moment now);
-  void on_master_changed(const Event& event, Moment now);
-  void on_slot_moved(const Event& event, Moment now);
-  void forget_valid_until(ActorId actor);
-  KeyState& cell(NodeId node, LockIndex lock) { return key_states_[node * locks_ + lock]; }
-  void open(KeySpan span, Moment now);
-  void close(NodeId node, LockIndex lock, Moment now);
-  void replace_deadline(NodeId node, LockIndex lock, Nanos deadline, Moment now);
-  // Records a change for each address that the node serves. Returns false if it serves none.
-  bool publish(NodeId node, LockIndex lock, Moment now);
-  GrantIndex writer_of(const Event& event, LockIndex lock) const;
-  KeySpanIndex original_of(const Event& copy, LockIndex lock);
-  bool exceeds_lease(const KeySpan& span, KeySpanIndex previous);
-  void on_fault(const Event& event, Moment now);
   auto call_order(GrantIndex index) const {
     return std::tuple(grants[index].actor, grants[index].lock, grants[index].called.event);
   }
 
   const history::History* history_ = nullptr;
-  std::size_t locks_ = 0;
-  std::size_t nodes_ = 0;
   std::vector<LockIndex> lock_of_;  // Indexed by resource.
   std::map<GrantId, GrantIndex> by_id_;
+  std::vector<GrantIndex> last_grant_;  // The latest acquire call of each actor.
+  std::vector<GrantIndex> owners_;      // Indexed by token.
   std::vector<std::vector<TimeRate>> process_rates_, node_rates_;
-  // For each actor, the grants with an open critical section, and those with a known valid_until.
-  std::vector<std::vector<GrantIndex>> open_sections_, dated_;
-  // The latest of the first `indexed_spans_` spans by lock, token, node and, optionally, deadline.
-  std::map<std::tuple<LockIndex, TokenId, NodeId, std::optional<Nanos>>, KeySpanIndex> originals_;
-  KeySpanIndex indexed_spans_ = 0;
   std::vector<std::uint32_t> first_cell_;  // Indexed by lock.
   std::vector<LockIndex> lock_of_cell_;
-  std::vector<NodeId> node_at_;         // The node that currently serves each address.
-  std::vector<NodeId> cell_addresses_;  // The address of each cell. A slot migration changes it.
-  bool has_migrations_ = false;
-  std::vector<Actor> actors_;
-  std::vector<Token> tokens_;
-  std::vector<KeyState> key_states_;
-  std::vector<std::uint8_t> down_;  // Indexed by node.
 };
 
 }  // namespace holdfast::check

@@ -61,7 +61,7 @@ Chain trace_violation(const Record& record, Invariant invariant, const Witness& 
                       const RedundantFaults& redundant_faults) {
   EventIndex since = kNoEvent;
   for (const history::GrantId id : {witness.first_grant, witness.second_grant}) {
-    if (const Grant* grant = record.grant(id)) since = std::min(since, grant->called);
+    if (const Grant* grant = record.grant(id)) since = std::min(since, grant->called.event);
   }
   Chain chain(record, redundant_faults, since == kNoEvent ? 0 : since);
   const Explainer entry = explainer(invariant);

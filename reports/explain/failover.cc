@@ -76,26 +76,16 @@ EventIndex next_promotion(const Record& record, const std::vector<NodeId>& nodes
 // Names what a demoted master loses in its resync: "key", "last renewals" or "".
 std::string lost_in_resync(const Record& record, const Grant& grant, EventIndex demoted) {
   const Event& e = record.event(demoted);
-  const auto held = [&](NodeId node) {
-    const StoredKey* stored = record.held_at(node, grant.resource, demoted);
-    return stored != nullptr && stored->grant == grant.id ? stored : nullptr;
-  };
-  const auto last_set = [&](const StoredKey& stored) {
-    EventIndex last = stored.set;
-    for (const StoredKey::Deadline& one : stored.deadlines) {
-      if (one.event < demoted) last = one.event;
-    }
-    return last;
-  };
-  const StoredKey* own = held(e.node);
-  const StoredKey* copied = held(e.master());
+  const StoredKey* own = record.own_key_at(e.node, grant, demoted);
+  const StoredKey* copied = record.own_key_at(e.master(), grant, demoted);
   if (own == nullptr) return "";
   if (copied != nullptr) {
-    const EventIndex renewed = last_set(*own);
-    const bool alone = record.event(renewed).actor != 0 && renewed > last_set(*copied);
+    const EventIndex renewed = record.deadline_before(*own, demoted).opened;
+    const bool alone = record.event(renewed).actor != 0 &&
+                       renewed > record.deadline_before(*copied, demoted).opened;
     return alone ? "last renewals" : "";
   }
-  const Event* end = own->end == kNoEvent ? nullptr : &record.event(own->end);
+  const Event* end = !own->removed.happened() ? nullptr : &record.event(own->removed.event);
   const bool dropped = end != nullptr && end->kind == Kind::key_dropped &&
                        end->drop_cause() == history::DropCause::resync;
   return dropped ? "key" : "";
@@ -159,10 +149,10 @@ void add_failover(Chain& chain, const Record& record, const std::vector<NodeId>&
 }
 
 void add_demotions(Chain& chain, const Record& record, const Grant& grant, EventIndex index) {
-  for (EventIndex i = grant.returned; i < index; ++i) {
+  for (EventIndex i = grant.returned.event; i < index; ++i) {
     const Event& e = record.event(i);
     if (e.kind != Kind::node_demoted || record.next({e.kind, 0, e.node}, i) < index) continue;
-    const std::vector<NodeId> masters = record.masters(*grant.lock, i);
+    const std::vector<NodeId> masters = record.masters(*grant.setup, i);
     if (!contains(masters, e.node)) continue;
     const std::string lost = lost_in_resync(record, grant, i);
     if (lost.empty()) continue;
@@ -203,7 +193,7 @@ void add_sentinel_partitions(Chain& chain, const Record& record, history::ActorI
 
 std::vector<EventIndex> replica_outages(const Record& record, const Grant& grant,
                                         const std::vector<NodeId>& masters, EventIndex end) {
-  if (grant.lock->replicas == 0) return {};
+  if (grant.setup->replicas == 0) return {};
   std::vector<NodeId> replicas;
   for (const history::NodeSetup& node : record.history.setup.nodes) {
     if (contains(masters, node.replica_of)) replicas.push_back(node.node);
@@ -218,7 +208,7 @@ std::vector<EventIndex> replica_outages(const Record& record, const Grant& grant
     if (!contains(paused, e.node)) paused.push_back(e.node);
   }
   const std::size_t following = replicas.size() - paused.size();
-  if (following >= static_cast<std::size_t>(grant.lock->replicas)) return {};
+  if (following >= static_cast<std::size_t>(grant.setup->replicas)) return {};
   return found;
 }
 

@@ -42,8 +42,8 @@ std::string holder_text(const Record& record, history::ActorId actor, history::G
                         history::Nanos since) {
   const Grant* grant = record.grant(id);
   const std::string client = record.actor(actor);
-  if (grant != nullptr && grant->fencing != 0) {
-    return fmt::format("{} (token {}, since {})", client, grant->fencing, seconds(since));
+  if (grant != nullptr && grant->fencing_token != 0) {
+    return fmt::format("{} (token {}, since {})", client, grant->fencing_token, seconds(since));
   }
   return fmt::format("{} (since {})", client, seconds(since));
 }
@@ -108,8 +108,8 @@ std::string summarize_stale_write(const Record& record, const Witness& witness) 
   const Grant* second = record.grant(other.grant);
   if (first != nullptr && second != nullptr && first->acquired && second->acquired) {
     text += fmt::format("; {} had acquired at {}, {} at {}", record.actor(first->actor),
-                        seconds(record.event(first->returned).at), record.actor(second->actor),
-                        seconds(record.event(second->returned).at));
+                        seconds(first->returned.at), record.actor(second->actor),
+                        seconds(second->returned.at));
   }
   return text;
 }
@@ -143,7 +143,7 @@ void trace_stale_write(Chain& chain, const Record& record, const Witness& witnes
 std::string summarize_quorum_backed(const Record& record, const Witness& witness) {
   const std::string client = record.actor(witness.first_actor);
   const Grant* grant = record.grant(witness.first_grant);
-  const history::LockSetup* lock = grant == nullptr ? nullptr : grant->lock;
+  const history::LockSetup* lock = grant == nullptr ? nullptr : grant->setup;
   const std::string tail =
       fmt::format("From {} until {} {} believed that it held {}", seconds(witness.overlap.begin),
                   seconds(witness.overlap.end), client, lock_name(record, witness));
@@ -152,8 +152,7 @@ std::string summarize_quorum_backed(const Record& record, const Witness& witness
   std::vector<std::string> yes;
   std::vector<std::string> no;
   for (const history::NodeId node : record.masters(*lock, index)) {
-    const StoredKey* held = record.held_at(node, grant->resource, index);
-    const bool own = held != nullptr && held->grant == grant->id;
+    const bool own = record.own_key_at(node, *grant, index) != nullptr;
     (own ? yes : no).push_back(record.node(node));
   }
   if (lock->nodes.size() == 1) {
@@ -169,10 +168,10 @@ void trace_lost_quorum(Chain& chain, const Record& record, const Witness& witnes
   if (grant == nullptr) return;
   add_acquired(chain, record, *grant, weight::kAcquire);
   const EventIndex index = index_after(record, witness.overlap.begin);
-  add_key_loss(chain, record, *grant, record.masters(*grant->lock, index), index);
-  add_effects(chain, record, {{grant->actor}, {}, grant->called, index}, weight::kIndirect);
-  if (grant->last_renewed != kNoEvent && grant->last_renewed < index) {
-    chain.add(grant->last_renewed, weight::kContext);
+  add_key_loss(chain, record, *grant, record.masters(*grant->setup, index), index);
+  add_effects(chain, record, {{grant->actor}, {}, grant->called.event, index}, weight::kIndirect);
+  if (grant->renewed.happened() && grant->renewed.event < index) {
+    chain.add(grant->renewed.event, weight::kContext);
   }
 }
 
@@ -207,8 +206,8 @@ std::string summarize_non_owner_write(const Record& record, const Witness& witne
     at = e.at;
     const StoredKey* held = record.held_at(e.node, e.resource, index);
     if (held != nullptr) {
-      since = fmt::format(" since {}", seconds(held->from));
-      if (witness.second_actor == 0) owner = record.actor(held->actor);
+      since = fmt::format(" since {}", seconds(held->set.at));
+      if (witness.second_actor == 0) owner = record.actor(held->setter);
     }
   }
   if (const Grant* next = next_holder(record, witness, index)) {
@@ -230,7 +229,7 @@ void trace_non_owner_write(Chain& chain, const Record& record, const Witness& wi
     }
   }
   if (const Grant* next = next_holder(record, witness, change))
-    chain.add(next->returned, weight::kAcquire);
+    chain.add(next->returned.event, weight::kAcquire);
   const Grant* writer = record.grant(witness.first_grant);
   if (writer == nullptr || change == kNoEvent) return;
   add_acquired(chain, record, *writer, weight::kIndirect);
@@ -247,8 +246,8 @@ void trace_non_owner_write(Chain& chain, const Record& record, const Witness& wi
 // replica.
 bool was_set_again(const Record& record, const StoredKey& stored, EventIndex before) {
   return std::any_of(&stored, record.keys.data() + record.keys.size(), [&](const StoredKey& later) {
-    return later.node == stored.node && later.grant == stored.grant && later.set > stored.set &&
-           later.set < before;
+    return later.node == stored.node && later.grant == stored.grant &&
+           later.set.event > stored.set.event && later.set.event < before;
   });
 }
 
@@ -272,15 +271,15 @@ std::string summarize_validity(const Record& record, const Witness& witness) {
   if (setup != nullptr) masters = record.masters(*setup, index);
   std::string kept;
   for (const StoredKey& stored : record.keys) {
-    if (stored.grant != witness.first_grant || stored.grant == 0) continue;
+    if (stored.grant == 0 || record.grants[stored.grant].id != witness.first_grant) continue;
     if (setup != nullptr && !record.was_master(*setup, stored.node, index)) continue;
     if (was_set_again(record, stored, index)) continue;
-    const auto deadline = std::find_if(stored.deadlines.rbegin(), stored.deadlines.rend(),
-                                       [index](const auto& d) { return d.event < index; });
-    if (deadline == stored.deadlines.rend() || deadline->deadline < 0) continue;
+    if (stored.set.event >= index) continue;
+    const history::Nanos deadline = record.deadline_before(stored, index).deadline;
+    if (deadline < 0) continue;
     const bool asked = setup == nullptr || contains(masters, stored.node);
     kept += fmt::format("{}{} until {}{}", kept.empty() ? ": " : ", ", record.node(stored.node),
-                        seconds(deadline->deadline), asked ? "" : " (no longer the master)");
+                        seconds(deadline), asked ? "" : " (no longer the master)");
   }
   if (setup != nullptr && setup->belief == history::Belief::ttl_from_reply) {
     kept += "; the client counts the TTL from the reply instead of the request";
@@ -296,18 +295,18 @@ std::string summarize_validity(const Record& record, const Witness& witness) {
 void trace_key_deadlines(Chain& chain, const Record& record, const Witness& witness) {
   const EventIndex violation = violation_index(record, witness);
   for (const StoredKey& stored : record.keys) {
-    if (stored.grant != witness.first_grant || stored.grant == 0) continue;
-    const history::LockSetup* lock = record.lock(stored.resource);
-    if (lock != nullptr && !record.was_master(*lock, stored.node, violation)) continue;
-    for (const StoredKey::Deadline& kept : stored.deadlines) {
-      if (kept.at > witness.overlap.begin || kept.deadline < 0) continue;
+    if (stored.grant == 0 || record.grants[stored.grant].id != witness.first_grant) continue;
+    if (!record.was_master(record.history.setup.locks[stored.lock], stored.node, violation))
+      continue;
+    for (const KeySpan& set : record.deadlines(stored)) {
+      if (set.from > witness.overlap.begin || set.deadline < 0) continue;
       const std::string node = record.node(stored.node);
-      const std::string client = record.actor(stored.actor);
-      const std::string took = kept.event == stored.set
+      const std::string client = record.actor(stored.setter);
+      const std::string took = set.opened == stored.set.event
                                    ? fmt::format("{} stored {}'s key, due to expire", node, client)
                                    : fmt::format("{} changed {}'s key to expire", node, client);
-      chain.add_decisive(Mechanism::other, kept.event,
-                         fmt::format("{} at {}", took, seconds(kept.deadline)));
+      chain.add_decisive(Mechanism::other, set.opened,
+                         fmt::format("{} at {}", took, seconds(set.deadline)));
     }
   }
 }
@@ -334,12 +333,10 @@ std::string summarize_zombie_renewal(const Record& record, const Witness& witnes
       witness_event(record, witness, Kind::renewal_sent, Kind::key_ttl_changed, Kind::key_set);
   const Grant* grant = record.grant(witness.first_grant);
   std::string after;
-  if (grant != nullptr && grant->release_called != kNoEvent) {
-    after = fmt::format("it had begun to release it at {}",
-                        seconds(record.event(grant->release_called).at));
-  } else if (grant != nullptr && grant->loss_notified != kNoEvent) {
-    after = fmt::format("it had been notified of the loss at {}",
-                        seconds(record.event(grant->loss_notified).at));
+  if (grant != nullptr && grant->release_called.happened()) {
+    after = fmt::format("it had begun to release it at {}", seconds(grant->release_called.at));
+  } else if (grant != nullptr && grant->lost.happened()) {
+    after = fmt::format("it had been notified of the loss at {}", seconds(grant->lost.at));
   } else {
     after = fmt::format("its lease had ended at {}", seconds(witness.first.end));
   }
@@ -352,11 +349,12 @@ std::string summarize_zombie_renewal(const Record& record, const Witness& witnes
 }
 
 // Describes the attempts during a wait that stored a key without acquiring the lock, or returns "".
-std::string split_votes(const Record& record, history::ResourceId lock, check::Interval wait) {
+std::string split_votes(const Record& record, check::LockIndex lock, check::Interval wait) {
   std::set<std::string> clients;
   for (const StoredKey& stored : record.keys) {
-    if (stored.resource != lock || stored.from < wait.begin || stored.until >= wait.end) continue;
-    clients.insert(record.actor(stored.actor));
+    if (stored.lock != lock || stored.set.at < wait.begin || stored.removed.at >= wait.end)
+      continue;
+    clients.insert(record.actor(stored.setter));
   }
   if (clients.size() < 2) return "";
   return fmt::format("; {} split the votes, so that no attempt reached a quorum",
@@ -371,23 +369,23 @@ std::string summarize_progress(const Record& record, const Witness& witness) {
       record.actor(witness.first_actor), span(witness.overlap.end - witness.overlap.begin), lock);
   text = fmt::format("From {} to {} {}", seconds(witness.overlap.begin),
                      seconds(witness.overlap.end), text);
-  const history::LockSetup* setup = grant == nullptr ? nullptr : grant->lock;
+  const history::LockSetup* setup = grant == nullptr ? nullptr : grant->setup;
   if (setup == nullptr) return text;
-  const std::string split = split_votes(record, grant->resource, witness.overlap);
+  const std::string split = split_votes(record, grant->lock, witness.overlap);
   const EventIndex index = index_after(record, witness.overlap.end - 1);
   std::vector<std::string> nodes, without_vote;
   std::string whose;
   for (const history::NodeId node : record.masters(*setup, index)) {
     const StoredKey* held = record.held_at(node, grant->resource, index);
-    if (held == nullptr || (!split.empty() && held->from > witness.overlap.begin)) {
+    if (held == nullptr || (!split.empty() && held->set.at > witness.overlap.begin)) {
       if (recent_restart(record, *setup, node, witness.overlap.end) != kNoEvent) {
         without_vote.push_back(record.node(node));
       }
       continue;
     }
     nodes.push_back(record.node(node));
-    whose = fmt::format("{}'s token{}", record.actor(held->actor),
-                        held->deadlines.back().deadline == -1 ? " without TTL" : "");
+    whose = fmt::format("{}'s token{}", record.actor(held->setter),
+                        record.has_ttl(*held) ? "" : " without TTL");
   }
   if (!nodes.empty()) {
     text += fmt::format("; blocked by {} on {}", whose, listed(nodes));
@@ -424,17 +422,18 @@ std::string summarize_library_crash(const Record& record, const Witness& witness
 }
 
 std::string with_token(const Record& record, const Grant* grant, history::ActorId actor) {
-  return fmt::format("{} had token {}", record.actor(actor), grant == nullptr ? 0 : grant->fencing);
+  return fmt::format("{} had token {}", record.actor(actor),
+                     grant == nullptr ? 0 : grant->fencing_token);
 }
 
 std::string summarize_token_order(const Record& record, const Witness& witness) {
   const Grant* first = record.grant(witness.first_grant);
   const Grant* second = record.grant(witness.second_grant);
   const std::string lock = lock_name(record, witness);
-  if (first != nullptr && second != nullptr && first->fencing == second->fencing) {
+  if (first != nullptr && second != nullptr && first->fencing_token == second->fencing_token) {
     return fmt::format("{} and {} both got fencing token {} for {}",
                        record.actor(witness.first_actor), record.actor(witness.second_actor),
-                       first->fencing, lock);
+                       first->fencing_token, lock);
   }
   return fmt::format("{} for {}, and then {}: a later grant did not get a higher fencing token",
                      with_token(record, first, witness.first_actor), lock,
@@ -474,7 +473,7 @@ void trace_writers(Chain& chain, const Record& record, const Witness& witness) {
   Witness ordered = witness;
   const Grant* first = record.grant(witness.first_grant);
   const Grant* second = record.grant(witness.second_grant);
-  if (first != nullptr && second != nullptr && second->returned < first->returned) {
+  if (first != nullptr && second != nullptr && second->returned.event < first->returned.event) {
     std::swap(ordered.first_grant, ordered.second_grant);
     std::swap(ordered.first_actor, ordered.second_actor);
   }

@@ -50,12 +50,12 @@ struct TtlCommand {
 
 // Returns the command behind the key's last deadline, even if it ran on another server.
 TtlCommand last_ttl_command(const Record& record, const StoredKey& held) {
-  EventIndex index = held.set;
-  for (const StoredKey::Deadline& one : held.deadlines) {
-    if (one.event != held.set && !moved_by_clock(record, one.event)) index = one.event;
+  EventIndex index = held.set.event;
+  for (const KeySpan& one : record.deadlines(held)) {
+    if (one.opened != held.set.event && !moved_by_clock(record, one.opened)) index = one.opened;
   }
   const Event& change = record.event(index);
-  TtlCommand command{index, change.at, index != held.set};
+  TtlCommand command{index, change.at, index != held.set.event};
   if (change.actor != 0) return command;
   // The key was replicated, so find the client command on the master. Skip commands with a later
   // deadline, which did not reach this replica. That comparison is meaningless after a clock fault.
@@ -75,7 +75,7 @@ TtlCommand last_ttl_command(const Record& record, const StoredKey& held) {
 // Returns true if the owner sent a renewal in [from, to), whether or not it succeeded. A library's
 // watchdog does not report its attempts, so it is assumed to have tried during an outage.
 bool tried_to_renew(const Record& record, const Grant& grant, EventIndex from, EventIndex to) {
-  const bool unreported = grant.lock->watchdog && std::max(from, grant.returned) < to &&
+  const bool unreported = grant.setup->watchdog && std::max(from, grant.returned.event) < to &&
                           record.history.setup.driver_of(grant.actor) != nullptr;
   for (EventIndex i = unreported ? 0 : from; i < to && i < record.history.events.size(); ++i) {
     const Event& e = record.event(i);
@@ -100,18 +100,10 @@ struct KeyLoss {
 
 constexpr history::Nanos kSameLossWindow = 100'000'000;  // Key losses within 100 ms are grouped.
 
-const StoredKey* last_key(const Record& record, const Grant& grant, NodeId node, EventIndex index) {
-  const StoredKey* found = nullptr;
-  for (const StoredKey& stored : record.keys) {
-    if (stored.node == node && stored.grant == grant.id && stored.set < index) found = &stored;
-  }
-  return found;
-}
-
 bool is_same_loss(const Record& record, const KeyLoss& loss, const StoredKey* held) {
   if (held == nullptr || loss.kind == Kind::none) return held == nullptr && loss.held.empty();
   const Event& a = record.event(loss.event);
-  const Event& b = record.event(held->end);
+  const Event& b = record.event(held->removed.event);
   if (a.is(Kind::key_dropped) && a.kind == b.kind && a.drop_cause() != b.drop_cause()) return false;
   return a.kind == b.kind && a.actor == b.actor && b.at - a.at < kSameLossWindow &&
          a.at - b.at < kSameLossWindow;
@@ -121,17 +113,17 @@ std::vector<KeyLoss> key_losses(const Record& record, const Grant& grant,
                                 const std::vector<NodeId>& nodes, EventIndex index) {
   std::vector<KeyLoss> all;
   for (const NodeId node : nodes) {
-    const StoredKey* held = last_key(record, grant, node, index);
+    const StoredKey* held = record.last_own_key(node, grant, index);
     // Skip a key that still existed at `index`.
-    if (held != nullptr && (held->end == kNoEvent || held->end > index)) continue;
+    if (held != nullptr && (!held->removed.happened() || held->removed.event > index)) continue;
     auto it = std::find_if(all.begin(), all.end(),
                            [&](const KeyLoss& e) { return is_same_loss(record, e, held); });
     if (it == all.end()) it = all.emplace(all.end());
     it->nodes.push_back(node);
     if (held != nullptr) {
-      it->kind = record.event(held->end).kind;
+      it->kind = record.event(held->removed.event).kind;
       it->held.push_back(held);
-      it->event = std::min(it->event, held->end);
+      it->event = std::min(it->event, held->removed.event);
     }
   }
   return all;
@@ -158,8 +150,8 @@ EventIndex longest_pause(const Record& record, history::ActorId actor, EventInde
 }
 
 bool reached_max_hold(const Record& record, const Grant& grant, EventIndex before) {
-  return grant.loss_notified < before &&
-         record.event(grant.loss_notified).loss_reason() == history::LossReason::max_hold;
+  return grant.lost.event < before &&
+         record.event(grant.lost.event).loss_reason() == history::LossReason::max_hold;
 }
 
 // Returns the clock faults that put these servers ahead of the server that set the key's deadline.
@@ -202,7 +194,7 @@ void add_clocks(Chain& chain, const Record& record, const std::vector<EventIndex
 
 // Returns how long before the end of its TTL the key expired, or 0 if it expired on time.
 history::Nanos early_by(const Record& record, const Grant& grant, const KeyLoss& loss) {
-  const history::Nanos ttl = ttl_of(record, grant);
+  const history::Nanos ttl = grant.lease;
   if (ttl <= 0) return 0;
   const history::Nanos least = ttl / 1000 + 2'000'000;
   const TtlCommand command = last_ttl_command(record, *loss.held.front());
@@ -246,7 +238,7 @@ void add_early_expiry(Chain& chain, const Record& record, const Grant& grant, co
                       history::Nanos early) {
   const std::string client = record.actor(grant.actor);
   const std::string when =
-      fmt::format("{} before the end of its TTL of {}", span(early), span(ttl_of(record, grant)));
+      fmt::format("{} before the end of its TTL of {}", span(early), span(grant.lease));
   const std::string where = listed_nodes(record.history, loss.nodes);
   const std::vector<EventIndex> clocks = clocks_ahead(record, loss);
   if (!clocks.empty()) {
@@ -259,7 +251,7 @@ void add_early_expiry(Chain& chain, const Record& record, const Grant& grant, co
   }
   // The client's clock matters for an absolute deadline (PXAT).
   const bool behind =
-      add_wall_clock(chain, record, grant.actor, -1, loss.held.front()->set, early / 2) > 0;
+      add_wall_clock(chain, record, grant.actor, -1, loss.held.front()->set.event, early / 2) > 0;
   chain.add_decisive(behind ? Mechanism::client_clock : Mechanism::short_ttl, loss.event,
                      fmt::format("{}'s key expired on {}, {}: {} had set that deadline{}", client,
                                  where, when, client, behind ? " using its own clock" : ""));
@@ -268,14 +260,14 @@ void add_early_expiry(Chain& chain, const Record& record, const Grant& grant, co
 // Adds the drift that made the owner's clock so slow that the validity window outlasted the key.
 void add_slow_clock(Chain& chain, const Record& record, const Grant& grant, EventIndex expired) {
   const history::Nanos beyond = grant.window.end - record.event(expired).at;
-  if (grant.lock->belief == history::Belief::until_release || beyond <= 0) return;
+  if (grant.setup->belief == history::Belief::until_release || beyond <= 0) return;
   for (EventIndex i = 0; i < expired; ++i) {
     const Event& e = record.event(i);
     if (e.kind != Kind::clock_rate || e.actor != grant.actor || e.actor == 0 || e.drift_ppm() >= 0)
       continue;
-    if (end_of_effect(record, i) < grant.returned) continue;
+    if (end_of_effect(record, i) < grant.returned.event) continue;
     // Ignore drift that is too small to explain at least half of the difference.
-    const bool enough = grant.lock->ttl / 1'000'000 * -e.drift_ppm() * 2 > beyond;
+    const bool enough = grant.setup->ttl / 1'000'000 * -e.drift_ppm() * 2 > beyond;
     if (!enough) continue;
     chain.add_effect(i, weight::kFault);
     chain.mark_decisive(Mechanism::client_clock, expired);
@@ -290,7 +282,7 @@ void add_expiry(Chain& chain, const Record& record, const Grant& grant, const Ke
   const StoredKey& held = *loss.held.front();
   const std::string client = record.actor(grant.actor);
   const TtlCommand command = last_ttl_command(record, held);
-  const bool watchdog = grant.lock->watchdog;
+  const bool watchdog = grant.setup->watchdog;
   const bool renewing = !expired_normally(record, grant, loss);
   const EventIndex pause = longest_pause(record, grant.actor, command.event, loss.event, watchdog);
   const bool paused = pause != kNoEvent && !chain.is_unnecessary(pause);
@@ -300,7 +292,7 @@ void add_expiry(Chain& chain, const Record& record, const Grant& grant, const Ke
                : "; no watchdog renewed it";
   if (reached_max_hold(record, grant, loss.event)) {
     why = "; max_hold had ended its renewals";
-  } else if (record.next({Kind::process_crashed, grant.actor}, held.set) < loss.event) {
+  } else if (record.next({Kind::process_crashed, grant.actor}, held.set.event) < loss.event) {
     why = fmt::format("; {} had crashed", client);
   } else if (paused && ((watchdog && !renewing) || end_of_effect(record, pause) > loss.event)) {
     how = Mechanism::expired_during_pause;
@@ -310,11 +302,11 @@ void add_expiry(Chain& chain, const Record& record, const Grant& grant, const Ke
                    : fmt::format("; no watchdog renewed it, and {} was paused", client);
     chain.add_effect(pause, weight::kFault);
   }
-  if (grant.acquired && loss.event < grant.returned) {
+  if (grant.acquired && loss.event < grant.returned.event) {
     how = Mechanism::expired_during_acquire;
     why = ", before the acquire had returned";
   }
-  EffectFilter filter{{grant.actor}, {}, std::min(held.set, command.event), loss.event};
+  EffectFilter filter{{grant.actor}, {}, std::min(held.set.event, command.event), loss.event};
   if (!renewing) {
     add_slow_clock(chain, record, grant, loss.event);
   } else {
@@ -322,7 +314,7 @@ void add_expiry(Chain& chain, const Record& record, const Grant& grant, const Ke
     // irrelevant.
     const bool misses_failover = !sentinel_partitions(record, grant.actor, loss.event).empty();
     for (const NodeId node : loss.nodes) {
-      const bool known = contains(grant.lock->nodes, node);
+      const bool known = contains(grant.setup->nodes, node);
       if (known || !misses_failover) filter.nodes.push_back(node);
     }
   }
@@ -330,7 +322,7 @@ void add_expiry(Chain& chain, const Record& record, const Grant& grant, const Ke
   for (const EventIndex stop : replica_outages(record, grant, loss.nodes, loss.event)) {
     chain.add_effect(stop, weight::kFault);
   }
-  const history::Nanos whole = ttl_of(record, grant);
+  const history::Nanos whole = grant.lease;
   const std::string ttl = whole > 0 ? " of " + span(whole) : "";
   chain.add_decisive(how, loss.event,
                      fmt::format("{}'s key expired on {} at the end of its TTL{}{}", client,
@@ -346,19 +338,21 @@ void add_removal(Chain& chain, const Record& record, const Grant& grant, const K
   const std::string where = listed_nodes(record.history, loss.nodes);
   if (end.actor == grant.actor || end.actor == 0) {
     // A deletion before the acquire returned is the delayed cleanup of an earlier attempt.
-    const bool cleanup = grant.returned != kNoEvent && loss.event < grant.returned;
+    const bool cleanup = grant.returned.happened() && loss.event < grant.returned.event;
     chain.add(loss.event, weight::kKeyLoss,
               end.actor == 0 ? fmt::format("{}'s key was deleted on {}", owner, where)
                              : fmt::format("{} {} its own key on {}{}", owner, did, where,
                                            cleanup ? " while cleaning up an earlier attempt" : ""));
-    const bool released = grant.release_called != kNoEvent && grant.release_called < loss.event;
-    if (released) chain.add(grant.release_called, weight::kIndirect);
+    const bool released =
+        grant.release_called.happened() && grant.release_called.event < loss.event;
+    if (released) chain.add(grant.release_called.event, weight::kIndirect);
     if (!released) chain.mark_decisive(Mechanism::deleted_by_owner, loss.event);
     return;
   }
   std::string text = fmt::format("{} {} {}'s key on {}", by, did, owner, where);
-  const Grant* writer = record.grant_before(end.actor, end.resource, loss.event);
-  if (writer != nullptr && loss.event < writer->returned) {
+  const Grant* writer =
+      record.grant_at(record.latest_before(end.actor, record.lock_of(end.resource), loss.event));
+  if (writer != nullptr && loss.event < writer->returned.event) {
     // An acquire that compares a stored timestamp with its own clock may consider the key stale.
     const history::Nanos ahead = add_wall_clock(chain, record, end.actor, 1, loss.event);
     const history::Nanos skew = ahead + add_wall_clock(chain, record, grant.actor, -1, loss.event);
@@ -370,15 +364,16 @@ void add_removal(Chain& chain, const Record& record, const Grant& grant, const K
   // Explain why the other client changed a key that it did not own. Usually its own key had
   // expired.
   if (writer == nullptr) return;
-  if (writer->release_called != kNoEvent && writer->release_called < loss.event) {
-    chain.add(writer->release_called, weight::kIndirect);
+  if (writer->release_called.happened() && writer->release_called.event < loss.event) {
+    chain.add(writer->release_called.event, weight::kIndirect);
     // Add the faults that delayed the release.
-    add_effects(chain, record,
-                {{end.actor}, {end.node}, writer->called, loss.event, writer->release_called},
-                weight::kFault);
+    add_effects(
+        chain, record,
+        {{end.actor}, {end.node}, writer->called.event, loss.event, writer->release_called.event},
+        weight::kFault);
   }
-  if (writer->acquired && writer->returned < loss.event) {
-    chain.add(writer->returned, weight::kContext);
+  if (writer->acquired && writer->returned.event < loss.event) {
+    chain.add(writer->returned.event, weight::kContext);
     for (const KeyLoss& own : key_losses(record, *writer, loss.nodes, loss.event)) {
       if (own.kind == Kind::key_expired) add_expiry(chain, record, *writer, own);
     }
@@ -392,7 +387,7 @@ EventIndex restart_without(const Record& record, const KeyLoss& loss) {
   const NodeId node = record.event(loss.event).node;
   bool down = false;
   EventIndex last = kNoEvent;
-  for (EventIndex i = loss.held.front()->set; i < record.history.events.size(); ++i) {
+  for (EventIndex i = loss.held.front()->set.event; i < record.history.events.size(); ++i) {
     if (i == loss.event && last != kNoEvent && !down) return last;
     const Event& e = record.event(i);
     if (e.kind == Kind::node_crashed && e.node == node) down = true;
@@ -406,10 +401,10 @@ EventIndex restart_without(const Record& record, const KeyLoss& loss) {
 
 void add_drop(Chain& chain, const Record& record, const Grant& grant, const KeyLoss& loss) {
   const Event& end = record.event(loss.event);
-  EffectFilter filter{{}, loss.nodes, loss.held.front()->set, loss.event};
+  EffectFilter filter{{}, loss.nodes, loss.held.front()->set.event, loss.event};
   for (const StoredKey* held : loss.held) {
-    filter.to = std::max(filter.to, held->end);
-    chain.rely_on(held->end);
+    filter.to = std::max(filter.to, held->removed.event);
+    chain.rely_on(held->removed.event);
   }
   add_effects(chain, record, filter, weight::kFault);
   const bool restart = end.drop_cause() == history::DropCause::restart;
@@ -434,11 +429,11 @@ void add_drop(Chain& chain, const Record& record, const Grant& grant, const KeyL
 // Explains a key that was written to the old master after a replica had been promoted. Returns
 // false and adds nothing if the key was written before the promotion.
 bool add_old_master(Chain& chain, const Record& record, const Grant& grant, EventIndex promoted) {
-  const auto held = std::ranges::find(record.keys, grant.id, &StoredKey::grant);
-  if (held == record.keys.end() || held->set < promoted) return false;
+  const auto held = std::ranges::find(record.keys, grant.index, &StoredKey::grant);
+  if (held == record.keys.end() || held->set.event < promoted) return false;
   add_promotion(chain, record, promoted, weight::kFault);
   chain.add_decisive(
-      Mechanism::lost_in_failover, held->set,
+      Mechanism::lost_in_failover, held->set.event,
       fmt::format("{} stored {}'s key, though {} had been master since {}", record.node(held->node),
                   record.actor(grant.actor), record.node(record.event(promoted).node),
                   seconds(record.event(promoted).at)));
@@ -465,7 +460,7 @@ void add_never_stored(Chain& chain, const Record& record, const Grant& grant, co
                                 record.node(e.node), client));
     }
     if (e.kind == Kind::link_down && e.actor == grant.actor &&
-        end_of_effect(record, i) > grant.called) {
+        end_of_effect(record, i) > grant.called.event) {
       partitions.push_back(i);
       if (!contains(unreachable, e.node)) {
         unreachable.push_back(e.node);
@@ -482,32 +477,26 @@ void add_never_stored(Chain& chain, const Record& record, const Grant& grant, co
 // Returns the last change of the lock's master between the acquire call and `before`, or kNoEvent.
 EventIndex master_moved(const Record& record, const Grant& grant, EventIndex before) {
   EventIndex moved = kNoEvent;
-  for (EventIndex i = grant.called; i < before; ++i) {
+  for (EventIndex i = grant.called.event; i < before; ++i) {
     const Event& e = record.event(i);
     if (e.kind != Kind::master_changed) continue;
-    if (contains(grant.lock->nodes, e.address())) moved = i;
+    if (contains(grant.setup->nodes, e.address())) moved = i;
   }
   return moved;
 }
 
 }  // namespace
 
-history::Nanos ttl_of(const Record& record, const Grant& grant) {
-  const bool has_call =
-      grant.called != kNoEvent && record.event(grant.called).is(Kind::acquire_called);
-  const history::Nanos own = has_call ? record.event(grant.called).ttl_override() : 0;
-  return own > 0 ? own : grant.lock->ttl;
-}
-
 void add_key_loss(Chain& chain, const Record& record, const Grant& grant,
                   const std::vector<NodeId>& nodes, EventIndex index) {
   if (!record.history.setup.evidence.server_keys) {
     // The loss was not observed, so show the faults on the lock servers and the holder's links.
-    EffectFilter filter{{grant.actor}, {}, 0, index, grant.called};
+    EffectFilter filter{{grant.actor}, {}, 0, index, grant.called.event};
     for (const history::NodeSetup& node : record.history.setup.nodes) {
       if (node.guarded) continue;
       filter.nodes.push_back(node.node);
-      const auto lost = record.next({Kind::connection_lost, grant.actor, node.node}, grant.called);
+      const auto lost =
+          record.next({Kind::connection_lost, grant.actor, node.node}, grant.called.event);
       if (lost < index && fault_behind(record, lost) != 0) chain.add_effect(lost, weight::kFault);
     }
     return add_effects(chain, record, filter, weight::kFault);

@@ -14,7 +14,4 @@ namespace holdfast::report {
 void add_key_loss(Chain& chain, const Record& record, const Grant& grant,
                   const std::vector<history::NodeId>& nodes, EventIndex index);
 
-// Returns the lease that the grant asked for, or 0 if it is unknown.
-history::Nanos ttl_of(const Record& record, const Grant& grant);
-
 }  // namespace holdfast::report

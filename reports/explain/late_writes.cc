@@ -45,7 +45,7 @@ LateWrite late_write(const Record& record, history::GrantId first, history::Gran
 
 IgnoredLoss ignored_loss(const Record& record, const Grant& grant) {
   // Protocol files have no loss notifications.
-  if (grant.lock->belief != history::Belief::handle) return {};
+  if (grant.setup->belief != history::Belief::handle) return {};
   IgnoredLoss found;
   bool access_started = false;  // True between an access's failpoint and its request.
   for (EventIndex i = 0; i < record.history.events.size(); ++i) {
@@ -87,7 +87,7 @@ bool left_immediately(const Record& record, const Grant& grant, EventIndex resum
 
 bool lease_ended_while_paused(const Record& record, const Grant& grant) {
   bool paused = false;
-  for (EventIndex i = grant.returned; i < record.history.events.size(); ++i) {
+  for (EventIndex i = grant.returned.event; i < record.history.events.size(); ++i) {
     const Event& e = record.event(i);
     const bool watchdog_only = e.is(Kind::process_paused, Kind::process_resumed) &&
                                e.pause_scope() == history::PauseScope::watchdog;

@@ -4,7 +4,6 @@
 
 #include "reports/explain/causes.h"
 #include "reports/explain/effects.h"
-#include "reports/explain/key_loss.h"
 #include "reports/explain/text.h"
 
 namespace holdfast::report {
@@ -14,18 +13,14 @@ using history::Event;
 using history::Kind;
 
 // Returns the key's deadline just before `end` if it exceeds the lease, or else null.
-const StoredKey::Deadline* excessive_ttl(const Record& record, const StoredKey& stored,
-                                         EventIndex end) {
-  const auto later =
-      std::ranges::lower_bound(stored.deadlines, end, {}, &StoredKey::Deadline::event);
-  const StoredKey::Deadline& last = *(later - 1);
-  return last.exceeds_lease && record.grant(stored.grant) != nullptr ? &last : nullptr;
+const KeySpan* excessive_ttl(const Record& record, const StoredKey& stored, EventIndex end) {
+  const KeySpan& last = record.deadline_before(stored, end);
+  return last.exceeds_lease ? &last : nullptr;
 }
 
-std::string excess_text(const Record& record, const StoredKey& stored,
-                        const StoredKey::Deadline& set) {
-  return fmt::format("a TTL of {}, although the lease is {}", span(set.deadline - set.at),
-                     span(ttl_of(record, *record.grant(stored.grant))));
+std::string excess_text(const Record& record, const KeySpan& set) {
+  return fmt::format("a TTL of {}, although the lease is {}", span(set.deadline - set.from),
+                     span(record.grants[set.grant].lease));
 }
 
 // Adds an acquire that ran twice on the key's server, and a release that did not remove the key.
@@ -35,13 +30,14 @@ void add_owner_commands(Chain& chain, const Record& record, const StoredKey& sto
   const std::string client = record.actor(owner.actor);
   int attempts = 0, commands = 0, changes = 0;
   bool acquiring = true, renewed = false;
-  for (EventIndex i = owner.called; i < end; ++i) {
+  for (EventIndex i = owner.called.event; i < end; ++i) {
     const Event& e = record.event(i);
     if (e.actor != owner.actor || e.resource != owner.resource) continue;
-    if (e.is(Kind::acquire_called) && i > owner.release_called) return;
+    if (e.is(Kind::acquire_called) && i > owner.release_called.event) return;
     if (e.is(Kind::attempt_sent)) ++attempts;
     if (e.is(Kind::renewal_sent)) renewed = true;
-    if (i > owner.returned && e.is(Kind::renewal_sent, Kind::release_called, Kind::acquire_called))
+    if (i > owner.returned.event &&
+        e.is(Kind::renewal_sent, Kind::release_called, Kind::acquire_called))
       acquiring = false;
     if (e.node != stored.node) continue;
     if (e.is(Kind::key_deleted)) changes = -1;  // The deleting command is counted next.
@@ -54,7 +50,7 @@ void add_owner_commands(Chain& chain, const Record& record, const StoredKey& sto
           Mechanism::acquire_ran_twice, i,
           fmt::format("{}'s acquire ran twice on {}: {} retried an attempt that also took effect",
                       client, node, client));
-    } else if (i > owner.release_called && i > stored.set) {
+    } else if (i > owner.release_called.event && i > stored.set.event) {
       // The history does not show which request a command belongs to.
       const char* request = renewed && e.changed_key() ? "release or a delayed renewal" : "release";
       chain.add_decisive(Mechanism::key_left_behind, i,
@@ -68,43 +64,42 @@ void add_owner_commands(Chain& chain, const Record& record, const StoredKey& sto
 // Adds the last extension of the key before `end`, if a client other than its owner made it.
 void add_foreign_extension(Chain& chain, const Record& record, const StoredKey& stored,
                            EventIndex end) {
-  const auto last =
-      std::ranges::lower_bound(stored.deadlines, end, {}, &StoredKey::Deadline::event) - 1;
-  if (last == stored.deadlines.begin() || last->deadline <= (last - 1)->deadline) return;
-  const history::ActorId writer = record.event(last->event).actor;
-  if (writer == 0 || writer == stored.actor) return;
+  const KeySpan& last = record.deadline_before(stored, end);
+  if (last.previous == 0 || last.deadline <= record.key_spans[last.previous].deadline) return;
+  const history::ActorId writer = record.event(last.opened).actor;
+  if (writer == 0 || writer == stored.setter) return;
   chain.add_decisive(
-      Mechanism::key_left_behind, last->event,
+      Mechanism::key_left_behind, last.opened,
       fmt::format("{} extended {}'s key on {} until {}", record.actor(writer),
-                  record.actor(stored.actor), record.node(stored.node), seconds(last->deadline)),
+                  record.actor(stored.setter), record.node(stored.node), seconds(last.deadline)),
       weight::kViolation);
 }
 
 void add_leftover_key(Chain& chain, const Record& record, const StoredKey& stored, EventIndex end) {
   const std::string node = record.node(stored.node);
-  const std::string client = record.actor(stored.actor);
-  const history::Nanos deadline = stored.deadlines.front().deadline;
-  const bool expires = stored.deadlines.back().deadline >= 0;
-  const char* verb = record.event(stored.set).actor != 0 ? "stored" : "loaded or replicated";
-  const StoredKey::Deadline* excess = excessive_ttl(record, stored, end);
+  const std::string client = record.actor(stored.setter);
+  const history::Nanos deadline = record.deadlines(stored).front().deadline;
+  const bool expires = record.has_ttl(stored);
+  const char* verb = record.event(stored.set.event).actor != 0 ? "stored" : "loaded or replicated";
+  const KeySpan* excess = excessive_ttl(record, stored, end);
   if (excess != nullptr) {
     chain.add_decisive(
-        Mechanism::long_ttl, excess->event,
-        fmt::format("{} gave its key on {} {}", client, node, excess_text(record, stored, *excess)),
+        Mechanism::long_ttl, excess->opened,
+        fmt::format("{} gave its key on {} {}", client, node, excess_text(record, *excess)),
         weight::kViolation);
   }
   std::string expiry = expires ? "" : ", without TTL";  // A later command may have added the TTL.
   if (deadline >= 0) expiry = ", to expire at " + seconds(deadline);
-  chain.add_decisive(expires ? Mechanism::key_left_behind : Mechanism::key_without_ttl, stored.set,
-                     fmt::format("{} {} {}'s key{}", node, verb, client, expiry),
+  chain.add_decisive(expires ? Mechanism::key_left_behind : Mechanism::key_without_ttl,
+                     stored.set.event, fmt::format("{} {} {}'s key{}", node, verb, client, expiry),
                      weight::kViolation);
   add_foreign_extension(chain, record, stored, end);
-  if (const Grant* owner = record.grant(stored.grant))
+  if (const Grant* owner = record.grant_at(stored.grant))
     add_owner_commands(chain, record, stored, *owner, end);
-  add_effects(chain, record, {{stored.actor}, {stored.node}, 0, end}, weight::kFault);
+  add_effects(chain, record, {{stored.setter}, {stored.node}, 0, end}, weight::kFault);
   // Only the owner would have removed such a key in time, so even a later crash is a cause.
-  const EventIndex crash = record.next({Kind::process_crashed, stored.actor}, stored.set);
-  if ((!expires || excess != nullptr) && crash < stored.end)
+  const EventIndex crash = record.next({Kind::process_crashed, stored.setter}, stored.set.event);
+  if ((!expires || excess != nullptr) && crash < stored.removed.event)
     chain.add_effect(crash, weight::kFault);
 }
 
@@ -118,17 +113,17 @@ std::string summarize_leak(const Record& record, const check::Witness& witness) 
       fmt::format("At {} {}", seconds(witness.overlap.begin), record.node(witness.node));
   const std::string held =
       fmt::format("held {} with {}'s token", record.resource(witness.resource), client);
-  const std::string removed = kept != nullptr && kept->end != kNoEvent
-                                  ? "; the key was removed at " + seconds(kept->until)
+  const std::string removed = kept != nullptr && kept->removed.happened()
+                                  ? "; the key was removed at " + seconds(kept->removed.at)
                                   : "";
-  if (kept != nullptr && kept->deadlines.back().deadline == history::kNoTtl) {
+  if (kept != nullptr && !record.has_ttl(*kept)) {
     return fmt::format("{} {} and no TTL, so Redis itself would not free the lock{}", head, held,
                        removed.empty()
                            ? "; still present at the end of the run, " + seconds(record.end)
                            : removed);
   }
   if (const auto* excess = kept == nullptr ? nullptr : excessive_ttl(record, *kept, index)) {
-    return fmt::format("{} {} and {}{}", head, held, excess_text(record, *kept, *excess), removed);
+    return fmt::format("{} {} and {}{}", head, held, excess_text(record, *excess), removed);
   }
   return fmt::format("{} still {}, after {} had released or abandoned the lock{}", head, held,
                      client, removed);

@@ -40,7 +40,9 @@ enum class Mechanism : std::uint8_t {
 // Returns true if the mechanisms differ at most in what the holder was doing when its TTL ran out.
 constexpr bool is_similar(Mechanism a, Mechanism b) {
   const auto on_time = [](Mechanism one) {
-    return one >= Mechanism::expired_during_work && one <= Mechanism::expired_during_acquire;
+    using enum Mechanism;
+    return one == expired_during_work || one == expired_during_outage ||
+           one == expired_during_pause || one == expired_during_acquire;
   };
   return a == b || (on_time(a) && on_time(b));
 }

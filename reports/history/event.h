@@ -164,6 +164,23 @@ struct Event {
 
   // Returns true if the event has one of the given kinds.
   bool is(auto... kinds) const { return ((kind == kinds) || ...); }
+  // Returns true if the event creates or removes a lock key, or changes its value or TTL.
+  bool changes_key() const {
+    using enum Kind;
+    return is(key_set, key_ttl_changed, key_deleted, key_expired, key_revived, key_dropped);
+  }
+  bool changes_clock() const { return is(Kind::clock_stepped, Kind::clock_rate); }
+  // Returns true if the event changes the state or role of a node, a link or a replication stream.
+  bool changes_topology() const {
+    using enum Kind;
+    return is(node_started, node_paused, node_resumed, node_crashed, node_promoted, node_demoted,
+              master_changed, slot_moved, link_up, link_down, connection_lost, replication_held,
+              replication_resumed, node_impaired);
+  }
+  // Returns true if a client process is paused, resumes or crashes.
+  bool disrupts_process() const {
+    return is(Kind::process_paused, Kind::process_resumed, Kind::process_crashed);
+  }
 
   // Incarnations, failpoint hits, attempts and faults are numbered from 1.
   HOLDFAST_EVENT_FIELD(std::int64_t, incarnation, raw_b, process_started, node_started)

@@ -253,6 +253,7 @@ History read_history(LineReader& lines) {
   const std::string& invariant = history.setup.excerpt_of;
   if (!invariant.empty() && check::find_invariant(invariant) == check::kInvariants)
     throw FormatError("unknown invariant \"{}\"", invariant);
+  if (history.setup.locks.size() >= UINT16_MAX) throw FormatError("\"locks\" has too many entries");
   for (Nanos previous = 0; lines.next(); previous = history.events.back().at) {
     history::Event& event = history.events.emplace_back();
     FieldReader{history, lines.json()}.read(event, kEventFields);

@@ -59,8 +59,8 @@ Html event_rows(const ViolationRun& run, const Excerpt& rows) {
 }
 
 std::string ending(const Record& record, const StoredKey& stored) {
-  if (stored.end == kNoEvent) return "still present at the end of the run";
-  const Event& e = record.event(stored.end);
+  if (!stored.removed.happened()) return "still present at the end of the run";
+  const Event& e = record.event(stored.removed.event);
   switch (e.kind) {
     case Kind::key_expired:
       return "expired";
@@ -77,21 +77,22 @@ Html key_rows(const Record& record, const Excerpt& rows) {
   const History& history = record.history;
   Html out;
   for (const StoredKey& key : record.keys) {
-    if (!rows.contains(key.set)) continue;
+    if (!rows.contains(key.set.event)) continue;
     std::string acquired, fencing;
-    if (const Grant* grant = record.grant(key.grant); grant && grant->returned != kNoEvent) {
-      const Event& result = record.event(grant->returned);
+    if (const Grant* grant = record.grant_at(key.grant); grant && grant->returned.happened()) {
+      const Event& result = record.event(grant->returned.event);
       acquired = grant->acquired
                      ? seconds(result.at)
                      : fmt::format("no: {}", acquire_outcome_name(result.acquire_outcome()));
-      if (grant->fencing != 0) fencing = std::to_string(grant->fencing);
+      if (grant->fencing_token != 0) fencing = std::to_string(grant->fencing_token);
     }
-    out += html_row(resource_name(history, key.resource),
+    out += html_row(resource_name(history, history.setup.locks[key.lock].resource),
                     key.token < history.tokens.size() ? history.tokens[key.token] : "?",
-                    key.actor == 0 ? "?" : actor_name(history, key.actor), acquired, fencing,
+                    key.setter == 0 ? "?" : actor_name(history, key.setter), acquired, fencing,
                     node_name(history, key.node),
-                    html(R"(<a href="#e{}">{}</a>)", key.set, exact_seconds(key.from)),
-                    exact_seconds(key.until), key.deadlines.size() - 1, ending(record, key));
+                    html(R"(<a href="#e{}">{}</a>)", key.set.event, exact_seconds(key.set.at)),
+                    exact_seconds(key.removed.at), record.deadlines(key).size() - 1,
+                    ending(record, key));
   }
   return out;
 }

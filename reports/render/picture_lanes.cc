@@ -8,7 +8,6 @@
 
 #include "reports/explain/causes.h"
 #include "reports/explain/effects.h"
-#include "reports/explain/key_loss.h"
 #include "reports/explain/text.h"
 #include "reports/render/picture.h"
 
@@ -56,7 +55,7 @@ std::pair<std::string_view, std::string> mark_style(const Record& record, EventI
       return {"mark ended", ""};
     case Kind::key_deleted: {
       const StoredKey* key = record.held_at(e.node, e.resource, index);
-      if (e.actor == 0 || (key != nullptr && key->actor == e.actor)) return {"mark ended", ""};
+      if (e.actor == 0 || (key != nullptr && key->setter == e.actor)) return {"mark ended", ""};
       return {"mark loss", "DEL by " + actor_name(record.history, e.actor)};
     }
     case Kind::access_executed:
@@ -126,11 +125,8 @@ void add_states(Lane& lane, const Record& record) {
 // Adds a bar for each period in which a quorum of masters held the grant's token. As in the
 // checker, a crashed server counts until it restarts without the key or is replaced.
 void add_backed(Lane& lane, const Record& record, const Grant& grant) {
-  const check::Timeline& timeline = record.timeline;
-  const check::GrantIndex index = timeline.find(grant.actor, grant.id);
-  if (index == 0 || !record.history.setup.evidence.server_keys) return;
-  const check::LockIndex lock = timeline.grants[index].lock;
-  const history::LockSetup& setup = record.history.setup.locks[lock];
+  if (!record.history.setup.evidence.server_keys) return;
+  const history::LockSetup& setup = *grant.setup;
   std::vector<bool> votes(setup.nodes.size());
   EventIndex since = kNoEvent;
   const auto ends = [&](Nanos at) {
@@ -138,13 +134,14 @@ void add_backed(Lane& lane, const Record& record, const Grant& grant) {
     if (!time.empty()) add_bar(lane, "backed", time, "backed by a quorum of servers", since);
     since = kNoEvent;
   };
-  const auto first = std::ranges::lower_bound(
-      timeline.changes, std::min(grant.called, grant.returned), {}, &check::CellChange::event);
-  for (const check::CellChange& change : std::span(first, timeline.changes.end())) {
+  const auto first =
+      std::ranges::lower_bound(record.changes, std::min(grant.called.event, grant.returned.event),
+                               {}, &check::CellChange::event);
+  for (const check::CellChange& change : std::span(first, record.changes.end())) {
     if (since == kNoEvent && change.at > std::max(grant.section.end, grant.window.end)) break;
-    if (timeline.lock_of_cell(change.cell) != lock) continue;
-    votes[change.cell - timeline.first_cell(lock)] =
-        change.span != 0 && timeline.backs(timeline.key_spans[change.span], index);
+    if (record.lock_of_cell(change.cell) != grant.lock) continue;
+    votes[change.cell - record.first_cell(grant.lock)] =
+        change.span != 0 && record.backs(record.key_spans[change.span], grant.index);
     const auto count = static_cast<std::uint32_t>(std::count(votes.begin(), votes.end(), true));
     if (count >= setup.quorum && since == kNoEvent) since = change.event;
     if (count < setup.quorum && since != kNoEvent) ends(change.at);
@@ -153,38 +150,40 @@ void add_backed(Lane& lane, const Record& record, const Grant& grant) {
 }
 
 void add_grant(Lane& lane, const Record& record, const Grant& grant, check::Interval shown) {
-  const EventIndex crash = record.next({Kind::process_crashed, grant.actor}, grant.called);
-  const auto [from, to] = time_between(record, grant.called, std::min(grant.returned, crash));
+  const EventIndex crash = record.next({Kind::process_crashed, grant.actor}, grant.called.event);
+  const auto [from, to] =
+      time_between(record, grant.called.event, std::min(grant.returned.event, crash));
   // The key may outlast the critical section by one TTL.
-  if (from > shown.end || std::max(to, grant.section.end) + ttl_of(record, grant) < shown.begin)
-    return;
+  if (from > shown.end || std::max(to, grant.section.end) + grant.lease < shown.begin) return;
   const std::string lock = resource_name(record.history, grant.resource);
-  if (grant.called != kNoEvent)
-    add_bar(lane, "waiting", {from, to}, "waiting for " + lock, grant.called);
-  if (!grant.acquired || grant.nested) return;
+  if (grant.called.happened())
+    add_bar(lane, "waiting", {from, to}, "waiting for " + lock, grant.called.event);
+  if (!grant.acquired || grant.outer != grant.index) return;
   add_bar(lane, "section", grant.section,
-          grant.fencing == 0 ? fmt::format("holding {}", lock)
-                             : fmt::format("holding {}, token {}", lock, grant.fencing),
-          grant.returned);
+          grant.fencing_token == 0 ? fmt::format("holding {}", lock)
+                                   : fmt::format("holding {}, token {}", lock, grant.fencing_token),
+          grant.returned.event);
   if (!grant.window.empty() && record.history.setup.excerpt_of.empty())
-    add_bar(lane, "window", grant.window, "valid lease on " + lock, grant.returned);
+    add_bar(lane, "window", grant.window, "valid lease on " + lock, grant.returned.event);
   add_backed(lane, record, grant);
 }
 
 // Adds one shape for each deadline that the key had.
 void add_key(Lane& lane, const Record& record, const StoredKey& key) {
-  const std::string owner = key.actor == 0 ? "?" : actor_name(record.history, key.actor);
-  const std::string text =
-      fmt::format("{} has {}'s token {}", resource_name(record.history, key.resource), owner,
-                  token_name(record.history, key.token));
+  const std::string owner = key.setter == 0 ? "?" : actor_name(record.history, key.setter);
+  const std::string text = fmt::format(
+      "{} has {}'s token {}", record.resource(record.history.setup.locks[key.lock].resource), owner,
+      token_name(record.history, key.token));
+  const std::vector<KeySpan> deadlines = record.deadlines(key);
   Nanos ttl = 1;
-  for (const StoredKey::Deadline& set : key.deadlines) ttl = std::max(ttl, set.deadline - set.at);
-  for (std::size_t i = 0; i < key.deadlines.size(); ++i) {
-    const StoredKey::Deadline& set = key.deadlines[i];
-    const Nanos end = i + 1 < key.deadlines.size() ? key.deadlines[i + 1].at : key.until;
-    Shape& shape = add_bar(lane, "key", {set.at, std::min(end, key.until)}, text, set.event);
-    shape.label = set.deadline < 0 ? owner + ", no TTL" : owner;
-    shape.client = key.actor;
+  for (const KeySpan& set : deadlines) ttl = std::max(ttl, set.deadline - set.from);
+  for (std::size_t i = 0; i < deadlines.size(); ++i) {
+    const KeySpan& set = deadlines[i];
+    const Nanos end = i + 1 < deadlines.size() ? deadlines[i + 1].from : key.removed.at;
+    Shape& shape =
+        add_bar(lane, "key", {set.from, std::min(end, key.removed.at)}, text, set.opened);
+    shape.label = set.deadline == history::kNoTtl ? owner + ", no TTL" : owner;
+    shape.client = key.setter;
     shape.expiry = set.deadline;
     shape.ttl = ttl;
   }
@@ -196,8 +195,8 @@ std::vector<Lane> client_lanes(const Record& record, check::Interval shown) {
   std::vector<Lane> lanes;
   for (const history::ActorId actor : record.history.setup.clients) {
     Lane& lane = lanes.emplace_back(Lane{"client", actor_name(record.history, actor), "", actor});
-    for (const Grant& grant : record.grants) {
-      if (grant.id != 0 && grant.actor == actor) add_grant(lane, record, grant, shown);
+    for (const Grant& grant : record.all_grants()) {
+      if (grant.actor == actor) add_grant(lane, record, grant, shown);
     }
     add_states(lane, record);
     add_marks(lane, record, shown);
@@ -231,8 +230,10 @@ std::vector<Lane> server_lanes(const Record& record, check::Interval shown) {
     add_states(server, record);
     std::map<history::ResourceId, Lane> locks;
     for (const StoredKey& key : record.keys) {
-      if (key.node != setup.node || key.until < shown.begin || key.from > shown.end) continue;
-      add_key(locks.try_emplace(key.resource, server).first->second, record, key);
+      if (key.node != setup.node || key.removed.at < shown.begin || key.set.at > shown.end)
+        continue;
+      const history::ResourceId lock = record.history.setup.locks[key.lock].resource;
+      add_key(locks.try_emplace(lock, server).first->second, record, key);
     }
     if (locks.empty()) locks[0] = server;
     for (auto& [lock, lane] : locks) {

@@ -203,16 +203,17 @@ std::set<std::int64_t> effective_faults(const history::History& history, history
 bool became_unavailable(const history::History& history) {
   const report::Record record(history);
   std::map<history::ResourceId, check::EventIndex> last_use;
-  for (const report::Grant& grant : record.grants) {
+  for (const report::Grant& grant : record.all_grants()) {
     if (!grant.acquired) continue;
-    const auto end = grant.section_end == check::kNoEvent ? grant.returned : grant.section_end;
+    const auto end =
+        grant.section_end == check::kNoEvent ? grant.returned.event : grant.section_end;
     last_use[grant.resource] = std::max(last_use[grant.resource], end);
   }
   const bool cut_off = history.events.back().run_end() != history::RunEnd::clients_done;
-  return std::ranges::any_of(record.grants, [&](const report::Grant& grant) {
+  return std::ranges::any_of(record.all_grants(), [&](const report::Grant& grant) {
     const check::EventIndex used = last_use[grant.resource];
-    if (grant.returned != check::kNoEvent) return !grant.acquired && grant.returned > used;
-    return cut_off && record.end - record.event(used).at > record.lock(grant.resource)->ttl;
+    if (grant.returned.happened()) return !grant.acquired && grant.returned.event > used;
+    return cut_off && record.end - record.event(used).at > grant.setup->ttl;
   });
 }
 

@@ -25,7 +25,7 @@ constexpr std::string_view kDecimalDigits = "0123456789";
 constexpr std::string_view kDeclareKey = "set the protocol's \"stored_at\", as in \"lock:$key\"";
 
 bool is_about_key(const Event& event) {
-  return event.kind >= Kind::key_set && event.kind <= Kind::command_executed;
+  return event.changes_key() || event.is(Kind::command_executed);
 }
 
 bool is_whole_word(std::string_view text, std::size_t at, std::size_t length) {

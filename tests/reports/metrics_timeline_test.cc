@@ -51,9 +51,8 @@ TEST(MetricsTimeline, BucketsGrowWithRunLength) {
   const auto buckets = metrics_timeline(Record(h.history));
   ASSERT_EQ(buckets.size(), 18U);  // Buckets of 5,000 s.
   EXPECT_EQ(buckets[17].longest_hold, 8'640'000);
-  // A damaged history may contain negative times.
-  h.history.events.front().at = -5;
-  h.history.events[2].at = -5;
+  // Events may precede the start of the run.
+  for (std::size_t i = 0; i < 4; ++i) h.history.events[i].at = -5;
   EXPECT_EQ(metrics_timeline(Record(h.history)).size(), 18U);
 }
 

@@ -24,7 +24,7 @@ Moment lease_end(const CheckContext& context, const Grant& grant, const Event& r
   if (!grant.acquired || !grant.window_known) return {};
   if (grant.belief != Belief::until_release && !grant.by_driver)
     return {grant.window.end, grant.window_end};
-  const bool elapsed = result.called_at() > grant.confirmed_at + grant.lease;
+  const bool elapsed = result.called_at() > grant.confirmed_at() + grant.lease;
   if (!requested || !elapsed || !context.history.setup.evidence.server_keys) return {};
   const KeySpan& key = context.timeline.key_spans[grant.last_key];
   // Only the server shows when a driver's library last renewed. Its reply needed time to arrive.

@@ -446,7 +446,9 @@ std::string Progress::inconclusive_reason(const Waiter& waiter, Nanos since, Nan
     open.push_back(when);
   }
   std::sort(open.begin(), open.end());
-  const Nanos quorum = open[std::min<std::size_t>(setup_.quorum, open.size()) - 1];
+  // A history file may declare a lock without nodes, or any quorum.
+  const Nanos quorum =
+      open.empty() ? kNever : open[std::clamp<std::size_t>(setup_.quorum, 1, open.size()) - 1];
   if (quorum == kNever) return "a waiter could not reach a quorum";
   if (quorum == kTooFewReplicas) return "the master had too few replicas to grant the lock";
   if (quorum == kUnknown) return "a key with an unknown expiry time outlasted the run";
