@@ -22,9 +22,19 @@ struct Cause {
   std::uint32_t fault = 0;  // The number (from 1) of the responsible fault, or 0.
 };
 
+// The parts of the sentence that describes a violation.
+struct Summary {
+  std::string headline;                   // What was violated, by whom and when.
+  std::vector<std::string> details = {};  // Further clauses, such as the consequences.
+
+  // Join the clauses with semicolons.
+  std::string details_text() const;
+  std::string sentence() const;
+};
+
 // Describes one violation and how it came about.
 struct Explanation {
-  std::string sentence;  // A one-sentence summary.
+  std::string sentence;  // The text of `summary`.
   check::Invariant invariant = check::Invariant::mutual_exclusion;
   check::Blame blame = check::Blame::none;
   std::string blame_text;  // States whether the lock or the application is at fault. May be empty.
@@ -39,6 +49,7 @@ struct Explanation {
   };
   std::vector<Also> also = {};
   Mechanism mechanism = Mechanism::other;
+  Summary summary = {};
 };
 
 // What is not needed to reproduce a violation. Both lists are sorted.

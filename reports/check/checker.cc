@@ -37,7 +37,14 @@ Blame worst_blame(const CheckResult& result) {
   return worst;
 }
 
-// Returns why the fault had no effect, as the end of a sentence, or "" if it had one.
+// Returns true if the fault was injected before the last client was done, and its effect was seen.
+bool took_effect(const Timeline& timeline, std::size_t fault) {
+  const Moment fired = timeline.first_fired[fault];
+  const bool in_time = timeline.clients_done_at < 0 || fired.at <= timeline.clients_done_at;
+  return fired.happened() && in_time && timeline.first_verified[fault].happened();
+}
+
+// Returns why took_effect() is false, as the end of a sentence.
 std::string no_effect_reason(const CheckContext& context, std::size_t fault) {
   const Moment fired = context.timeline.first_fired[fault];
   if (!fired.happened()) return " did not fire";
@@ -46,8 +53,6 @@ std::string no_effect_reason(const CheckContext& context, std::size_t fault) {
     return " was injected at " + format_instant(fired.at) + ", after the last client was done at " +
            format_instant(over);
   }
-  const bool verified = context.timeline.first_verified[fault].happened();
-  if (verified) return "";
   const bool simulated =
       context.history.setup.world == "sim";  // The simulator observes every effect.
   return simulated ? " had no effect" : " could not be verified to have taken effect";
@@ -57,7 +62,7 @@ void find_random_faults(CheckContext& context) {
   const std::vector<bool>& unconditional = context.history.setup.fault_unconditional;
   context.result.random_faults.clear();
   for (std::size_t i = 0; i < unconditional.size(); ++i) {
-    if (!unconditional[i] && no_effect_reason(context, i + 1).empty()) {
+    if (!unconditional[i] && took_effect(context.timeline, i + 1)) {
       context.result.random_faults.push_back(i + 1);
     }
   }
@@ -67,14 +72,12 @@ void find_random_faults(CheckContext& context) {
 std::string vacuous_reason(const CheckContext& context, std::string_view unmet_requires) {
   const auto& setup = context.history.setup;
   for (std::size_t i = 0; i < setup.fault_unconditional.size(); ++i) {
-    if (!setup.fault_unconditional[i]) continue;
-    const std::string why = no_effect_reason(context, i + 1);
-    if (why.empty()) continue;
+    if (!setup.fault_unconditional[i] || took_effect(context.timeline, i + 1)) continue;
     if (context.timeline.first_fired[i + 1].happened()) context.result.ineffective_fault = i + 1;
     const auto& texts = context.history.fault_text;
     std::string fault = "fault " + std::to_string(i + 1);
     if (i + 1 < texts.size() && !texts[i + 1].empty()) fault += " (" + texts[i + 1] + ")";
-    return fault + why;
+    return fault + no_effect_reason(context, i + 1);
   }
   if (!unmet_requires.empty()) return "did not occur: " + std::string(unmet_requires);
   return {};

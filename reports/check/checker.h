@@ -14,9 +14,6 @@
 
 namespace holdfast::check {
 
-// The Finding::why of a workload invariant that no resource declares. Reports omit such findings.
-inline constexpr std::string_view kNotDeclared = "not declared";
-
 enum class State : std::uint8_t { held, violated, not_checked };
 
 // A half-open interval of true time.
@@ -53,6 +50,9 @@ struct Finding {
   std::vector<Witness> witnesses = {};  // At most 8, earliest first.
   // The number of violations, without that limit. Those with the same first grant count once.
   std::uint64_t violations = 0;
+  // False if the scenario has no use for the invariant, as for a workload invariant that no
+  // resource declares. It is then not checked, and reports omit it.
+  bool applies = true;
 };
 
 enum class RunVerdict : std::uint8_t {

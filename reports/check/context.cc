@@ -21,7 +21,7 @@ void CheckContext::run(const InvariantInfo& invariant) {
   const history::Setup& setup = history.setup;
   const auto declares = [this](const auto& workload) { return is_declared_by(workload); };
   if (invariant.needs(kDeclaration) && std::ranges::none_of(setup.workloads, declares)) {
-    finish(kNotDeclared);
+    skip();
   } else if (setup.world == "serve" && invariant.id != Invariant::lease_exclusion) {
     finish("the clients were not observed");
   } else if (invariant.needs(kRequests) && !setup.drivers.empty()) {
@@ -74,6 +74,7 @@ Witness& CheckContext::add_violation(GrantIndex first, GrantIndex second) {
 
 void CheckContext::finish(std::string_view reason) {
   Finding& finding = result[std::exchange(current_, nullptr)->id];
+  finding.applies = true;
   finding.why.clear();
   finding.violations = 0;
   if (!finding.witnesses.empty()) {
@@ -89,6 +90,12 @@ void CheckContext::finish(std::string_view reason) {
   }
   finding.state = reason.empty() ? State::held : State::not_checked;
   finding.why = reason;
+}
+
+void CheckContext::skip() {
+  Finding& finding = result[current_->id];
+  finish("not declared");
+  finding.applies = finding.state == State::violated;
 }
 
 void add_event(Witness& witness, EventIndex event) {

@@ -58,6 +58,8 @@ class CheckContext {
   // Ends the check. Without a violation, the invariant held if `reason` is empty. Otherwise it
   // counts as not checked for that reason.
   void finish(std::string_view reason);
+  // Ends the check of an invariant that does not apply to the scenario.
+  void skip();
 
   const Event& event(EventIndex index) const { return history.events[index]; }
   const history::LockSetup& lock(LockIndex index) const { return history.setup.locks[index]; }

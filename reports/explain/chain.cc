@@ -15,41 +15,37 @@ namespace {
 using history::Event;
 using history::Kind;
 
-// Describes an effect. For a pause, includes its end: "A was paused until 17.100 s".
-std::string effect_text(const Record& record, EventIndex index) {
-  const Event& e = record.event(index);
-  std::string text = describe(record.history, e);
-  if (!e.is(Kind::process_paused, Kind::node_paused)) return text;
+// Returns " until 17.100 s" or " and never resumed" for a pause, and "" for any other event.
+std::string pause_end_text(const Record& record, EventIndex index) {
+  if (!record.event(index).is(Kind::process_paused, Kind::node_paused)) return "";
   const EventIndex end = end_of_effect(record, index);
-  return text +
-         (end == kNoEvent ? " and never resumed" : " until " + seconds(record.event(end).at));
+  return end == kNoEvent ? " and never resumed" : " until " + seconds(record.event(end).at);
 }
 
-// Identical effects on several targets are merged if they are less than 100 ms apart.
-constexpr history::Nanos kMergeWindow = 100'000'000;
+// Returns when a pause ended, rounded to the milliseconds that reports show, or -1 if it never did.
+history::Nanos pause_end_ms(const Record& record, EventIndex pause) {
+  const EventIndex end = end_of_effect(record, pause);
+  return end == kNoEvent ? -1 : (record.event(end).at + 500'000) / 1'000'000;
+}
 
-// Returns the text that follows the list of targets in a merged step, or "" if this kind of effect
-// is never merged.
-std::string predicate_of(const Record& record, EventIndex index, const std::string& text) {
-  const Event& e = record.event(index);
-  switch (e.kind) {
-    case Kind::link_down:
-      return e.link_failure() == history::LinkFailure::hold
-                 ? "stopped delivering data"
-                 : (e.link_failure() == history::LinkFailure::refuse
-                        ? "started refusing connections"
-                        : "were reset");
-    case Kind::replication_held:
-      return "stalled";
-    case Kind::process_paused:
-    case Kind::process_crashed:
-      return text.substr(record.actor(e.actor).size() + 1);
-    case Kind::node_paused:
-    case Kind::node_crashed:
-      return text.substr(record.node(e.node).size() + 1);
-    default:
-      return "";
-  }
+// Returns true if one sentence can describe both events, because they differ only in their target
+// and are so close in time that a reader sees them as one.
+bool can_merge(const Record& record, EventIndex first, EventIndex second) {
+  constexpr history::Nanos kMergeWindow = 100'000'000;
+  const Event& a = record.event(first);
+  const Event& b = record.event(second);
+  if (a.kind != b.kind || b.at - a.at >= kMergeWindow) return false;
+
+  if (a.is(Kind::replication_held)) return true;
+  if (a.is(Kind::fault_fired)) return a.symptom() == b.symptom();
+  if (a.is(Kind::link_down)) return a.link_failure() == b.link_failure();
+
+  // The note of a crash is the library's error.
+  if (record.history.notes.at(a.note) != record.history.notes.at(b.note)) return false;
+  if (a.is(Kind::process_crashed, Kind::node_crashed)) return true;
+  if (a.is(Kind::process_paused) && a.pause_scope() != b.pause_scope()) return false;
+  return a.is(Kind::process_paused, Kind::node_paused) &&
+         pause_end_ms(record, first) == pause_end_ms(record, second);
 }
 
 // Formats fault numbers as "F1, F2 and F5".
@@ -72,10 +68,6 @@ std::string labelled_faults(const Record& record, const std::string& what,
   std::string text = what + fault_name(record.history, *faults.begin());
   if (faults.size() > 1) text += "; " + fault_name(record.history, *faults.rbegin());
   return text;
-}
-
-std::string plural(const std::string& predicate) {
-  return predicate.starts_with("was ") ? "were " + predicate.substr(4) : predicate;
 }
 
 std::string target_of(const Record& record, EventIndex index) {
@@ -142,10 +134,10 @@ void Chain::add_effect(EventIndex effect, int weight) {
   if (effect == kNoEvent || effect >= record_.history.events.size()) return;
   if (is_unnecessary(effect) || end_of_effect(record_, effect) < since_) return;
   const std::uint32_t fault = fault_behind(record_, effect);
-  Step step{effect, weight, effect_text(record_, effect)};
+  Step step{effect, weight,
+            describe(record_.history, record_.event(effect)) + pause_end_text(record_, effect)};
   if (fault != 0) step.faults.insert(fault);
   step.names_faults = true;
-  step.predicate = predicate_of(record_, effect, step.text);
   step.targets.push_back(target_of(record_, effect));
   add(std::move(step));
 }
@@ -206,7 +198,6 @@ void Chain::add_remaining_faults(EventIndex violation, EventIndex end) {
     const Event& e = record_.event(i);
     Step step{i, weight::kUnexplainedFault, describe(record_.history, e), {fault}};
     step.targets.push_back(fmt::format("F{}", fault));
-    step.predicate = std::to_string(static_cast<int>(e.symptom()));
     add(std::move(step));
   }
 }
@@ -225,36 +216,41 @@ Cause Chain::cause(const Step& step) const {
   return {record_.event(step.event).at, full_text(step), step.event, fault};
 }
 
-// Returns the steps in event order, with similar ones merged.
+// Makes `first` also cover the target and the faults of `next`.
+void Chain::absorb(Step& first, Step& next) const {
+  first.weight = std::max(first.weight, next.weight);
+  first.faults.merge(next.faults);
+  if (contains(first.targets, next.targets.front())) return;
+  first.targets.push_back(next.targets.front());
+
+  const Event& e = record_.event(first.event);
+  if (e.is(Kind::fault_fired)) {
+    // A history file need not describe its faults.
+    const auto& texts = record_.history.fault_text;
+    const std::uint32_t fault = *first.faults.begin();
+    first.text = fmt::format("faults {}: {}, and similar", numbered(first.faults),
+                             fault < texts.size() ? texts[fault] : "?");
+  } else {
+    first.text =
+        describe_several(record_.history, e, first.targets) + pause_end_text(record_, first.event);
+  }
+}
+
+// Returns the steps in event order. Similar steps are merged into the first of them.
 std::vector<Chain::Step> Chain::merged() const {
   std::vector<Step> all = steps_;
-  std::sort(all.begin(), all.end(), [](const Step& a, const Step& b) { return a.event < b.event; });
+  std::ranges::sort(all, {}, &Step::event);
+
   std::vector<Step> result;
   for (Step& step : all) {
-    const Event& e = record_.event(step.event);
-    const auto same = std::find_if(result.begin(), result.end(), [&](const Step& before) {
-      const Event& first = record_.event(before.event);
-      return !step.predicate.empty() && before.predicate == step.predicate &&
-             first.kind == e.kind && e.at - first.at < kMergeWindow;
+    const auto similar = std::ranges::find_if(result, [&](const Step& earlier) {
+      return !earlier.targets.empty() && !step.targets.empty() &&
+             can_merge(record_, earlier.event, step.event);
     });
-    if (same == result.end()) {
+    if (similar == result.end()) {
       result.push_back(std::move(step));
-      continue;
-    }
-    const std::string& target = step.targets.front();
-    if (!contains(same->targets, target)) {
-      same->targets.push_back(target);
-    }
-    same->weight = std::max(same->weight, step.weight);
-    same->faults.merge(step.faults);
-    if (same->targets.size() > 1 && e.kind == Kind::fault_fired) {
-      same->text = fmt::format("faults {}: {}, and similar", numbered(same->faults),
-                               record_.history.fault_text[*same->faults.begin()]);
-    } else if (same->targets.size() > 1) {
-      const char* what = e.kind == Kind::link_down          ? "the links "
-                         : e.kind == Kind::replication_held ? "replication to "
-                                                            : "";
-      same->text = fmt::format("{}{} {}", what, listed(same->targets), plural(same->predicate));
+    } else {
+      absorb(*similar, step);
     }
   }
   return result;

@@ -80,11 +80,11 @@ class Chain {
     std::string text;
     std::set<std::uint32_t> faults = {};
     bool names_faults = false;  // If true, `faults` is appended to the text.
-    // Steps that are close in time and have the same predicate are merged: "n1 and n2 crashed".
+    // What the effect hit. Only steps with targets can be merged, as in "n1 and n2 crashed".
     std::vector<std::string> targets = {};
-    std::string predicate = {};
   };
   void add(Step step);
+  void absorb(Step& first, Step& next) const;
   std::vector<Step> merged() const;
   std::string full_text(const Step& step) const;
   Cause cause(const Step& step) const;

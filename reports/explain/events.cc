@@ -60,6 +60,17 @@ std::string scope_suffix(history::PauseScope scope) {
   return "";
 }
 
+// Says what happened to a link. `was` is "was" or "were".
+std::string link_failure_text(history::LinkFailure failure, std::string_view was) {
+  if (failure == history::LinkFailure::hold) return "stopped delivering data";
+  if (failure == history::LinkFailure::refuse) return "started refusing connections";
+  return fmt::format("{} reset", was);
+}
+
+std::string note_suffix(const History& h, const Event& e) {
+  return e.note != 0 && e.note < h.notes.size() ? fmt::format(" [{}]", h.notes[e.note]) : "";
+}
+
 // A client that runs a protocol file knows only whether a reply was the expected one.
 bool uses_protocol(const History& h) {
   return !h.setup.locks.empty() && h.setup.locks.front().belief != history::Belief::handle;
@@ -211,12 +222,8 @@ std::string describe_node(const History& h, const Event& e) {
     case Kind::node_impaired:
       return impaired(h, e);
     case Kind::link_down:
-      return fmt::format(
-          "the link between {} and {} {}", actor_name(h, e.actor), node,
-          e.link_failure() == history::LinkFailure::hold
-              ? "stopped delivering data"
-              : (e.link_failure() == history::LinkFailure::refuse ? "started refusing connections"
-                                                                  : "was reset"));
+      return fmt::format("the link between {} and {} {}", actor_name(h, e.actor), node,
+                         link_failure_text(e.link_failure(), "was"));
     case Kind::clock_stepped:
       return fmt::format("{}'s clock {} {}{}", clock,
                          e.at > 0 ? "jumped by" : "started with an offset of",
@@ -259,10 +266,20 @@ std::string describe(const History& history, const Event& event) {
     if (!text.empty()) break;
   }
   if (text.empty()) text = std::string(history::kind_name(event.kind));
-  if (event.note != 0 && event.note < history.notes.size()) {
-    text += fmt::format(" [{}]", history.notes[event.note]);
+  return text + note_suffix(history, event);
+}
+
+std::string describe_several(const History& history, const Event& event,
+                             const std::vector<std::string>& targets) {
+  const std::string names = listed(targets);
+  if (event.is(Kind::replication_held)) return fmt::format("replication to {} stalled", names);
+  if (event.is(Kind::link_down)) {
+    return fmt::format("the links {} {}", names, link_failure_text(event.link_failure(), "were"));
   }
-  return text;
+
+  const bool crashed = event.is(Kind::process_crashed, Kind::node_crashed);
+  const std::string scope = event.is(Kind::process_paused) ? scope_suffix(event.pause_scope()) : "";
+  return names + (crashed ? " crashed" : " were paused") + scope + note_suffix(history, event);
 }
 
 }  // namespace holdfast::report

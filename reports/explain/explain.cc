@@ -1,6 +1,7 @@
 #include "reports/explain/explain.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <utility>
 
@@ -99,11 +100,18 @@ void add_also(const Record& record, const check::CheckResult& check_result, Chai
     for (const Cause& step : steps.causes) {
       if (!shared) chain.rely_on(step.event);
     }
-    explanation.also.push_back({invariant, explainer(invariant).summarize(record, witness), cause});
+    explanation.also.push_back(
+        {invariant, explainer(invariant).summarize(record, witness).sentence(), cause});
   }
 }
 
 }  // namespace
+
+std::string Summary::details_text() const { return fmt::to_string(fmt::join(details, "; ")); }
+
+std::string Summary::sentence() const {
+  return details.empty() ? headline : headline + "; " + details_text();
+}
 
 std::string_view name(Mechanism mechanism) {
   constexpr auto kNames = std::to_array<std::string_view>({"other",
@@ -194,7 +202,7 @@ Explanation explain(const history::History& history, const check::CheckResult& c
     found = static_cast<std::size_t>(*focus);
   }
   if (found == check::kInvariants) {
-    explanation.sentence = "No invariant was violated.";
+    explanation.sentence = explanation.summary.headline = "No invariant was violated.";
     return explanation;
   }
   explanation.invariant = static_cast<Invariant>(found);
@@ -202,12 +210,14 @@ Explanation explain(const history::History& history, const check::CheckResult& c
   explanation.blame_text = std::string(blame_text(explanation.blame));
   const check::Finding& finding = check_result.findings[found];
   if (finding.witnesses.empty()) {
-    explanation.sentence = fmt::format("{} was violated", check::name(explanation.invariant));
+    explanation.sentence = explanation.summary.headline =
+        fmt::format("{} was violated", check::name(explanation.invariant));
     return explanation;
   }
   const Record record(history);
   const Witness& witness = primary_witness(check_result, explanation.invariant);
-  explanation.sentence = explainer(explanation.invariant).summarize(record, witness);
+  explanation.summary = explainer(explanation.invariant).summarize(record, witness);
+  explanation.sentence = explanation.summary.sentence();
   if (explainer(explanation.invariant).has_blame) {
     explanation.blame_text = full_blame_text(record, check_result, witness);
   }

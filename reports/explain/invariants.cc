@@ -48,29 +48,28 @@ std::string holder_text(const Record& record, history::ActorId actor, history::G
   return fmt::format("{} (since {})", client, seconds(since));
 }
 
+// Describes a late access, and why fencing did or did not stop it. `write.late` must be set.
 std::string late_clause(const Record& record, const LateWrite& write) {
-  if (write.late == kNoEvent) return "";
   const Event& late = record.event(write.late);
   const Event& other = record.event(write.later_owner);
-  const std::string a = record.actor(late.actor);
-  const std::string b = record.actor(other.actor);
-  const bool is_write = late.is_write();
-  const std::string when = seconds(late.at);
+  const std::string who = fmt::format("at {} {}", seconds(late.at), record.actor(late.actor));
   if (!write.accepted) {
-    return fmt::format("; at {} {}'s late {} was refused: its fencing token {} is older than {}",
-                       when, a, is_write ? "write" : "read", late.fencing_token(),
+    return fmt::format("{}'s late {} was refused: its fencing token {} is older than {}", who,
+                       late.is_write() ? "write" : "read", late.fencing_token(),
                        other.fencing_token());
   }
-  if (late.fencing_token() != 0 && late.fencing_token() == other.fencing_token()) {
-    return fmt::format("; at {} {} wrote value {} after {}'s write with the same token {}", when, a,
-                       late.value(), b, late.fencing_token());
+
+  const std::string wrote = fmt::format("{} wrote value {}", who, late.value());
+  const bool both_fenced = late.fencing_token() != 0 && other.fencing_token() != 0;
+  if (!both_fenced) {
+    return fmt::format("{} after {}'s write had been accepted", wrote, record.actor(other.actor));
   }
-  if (late.fencing_token() != 0 && other.fencing_token() != 0) {
-    return fmt::format("; at {} {} wrote value {} with token {} after token {} had been accepted",
-                       when, a, late.value(), late.fencing_token(), other.fencing_token());
+  if (late.fencing_token() == other.fencing_token()) {
+    return fmt::format("{} after {}'s write with the same token {}", wrote,
+                       record.actor(other.actor), late.fencing_token());
   }
-  return fmt::format("; at {} {} wrote value {} after {}'s write had been accepted", when, a,
-                     late.value(), b);
+  return fmt::format("{} with token {} after token {} had been accepted", wrote,
+                     late.fencing_token(), other.fencing_token());
 }
 
 // Returns the name of the lock, or of the guarded resource if the two clients used different locks.
@@ -82,53 +81,57 @@ std::string shared_resource(const Record& record, const Witness& witness) {
   return record.resource(one_lock ? first->resource : witness.resource);
 }
 
-std::string summarize_stale_write(const Record& record, const Witness& witness) {
+// Describes the stale write, the newer write that it followed, and when each writer had acquired.
+Summary summarize_stale_write(const Record& record, const Witness& witness) {
+  // The witness may name the two writers in either order.
   LateWrite write = late_write(record, witness.first_grant, witness.second_grant);
-  if (write.late == kNoEvent || !write.accepted) {
-    write = late_write(record, witness.second_grant, witness.first_grant);
-  }
-  const std::string what = record.resource(witness.resource);
-  const std::string a = record.actor(witness.first_actor);
-  const std::string b = record.actor(witness.second_actor);
+  if (!write.accepted) write = late_write(record, witness.second_grant, witness.first_grant);
   if (write.late == kNoEvent) {
-    return fmt::format("At {} {} accepted a write from {} after a write from the later holder {}",
-                       seconds(witness.overlap.begin), what, a, b);
+    return {fmt::format("At {} {} accepted a write from {} after a write from the later holder {}",
+                        seconds(witness.overlap.begin), record.resource(witness.resource),
+                        record.actor(witness.first_actor), record.actor(witness.second_actor))};
   }
+
   const Event& late = record.event(write.late);
-  const Event& other = record.event(write.later_owner);
-  const auto token = [](const Event& e) {
-    return e.fencing_token() == 0 ? std::string() : fmt::format(" (token {})", e.fencing_token());
+  const Event& newer = record.event(write.later_owner);
+  const auto write_text = [&](const Event& e) {
+    const std::string token =
+        e.fencing_token() == 0 ? "" : fmt::format(" (token {})", e.fencing_token());
+    return fmt::format("{}'s write of value {}{}", record.actor(e.actor), e.value(), token);
   };
-  std::string text = fmt::format("At {} {} accepted {}'s write of value {}{}", seconds(late.at),
-                                 record.resource(late.resource), record.actor(late.actor),
-                                 late.value(), token(late));
-  text += fmt::format(", although it had accepted {}'s write of value {}{} at {}",
-                      record.actor(other.actor), other.value(), token(other), seconds(other.at));
+  Summary summary{fmt::format("At {} {} accepted {}, although it had accepted {} at {}",
+                              seconds(late.at), record.resource(late.resource), write_text(late),
+                              write_text(newer), seconds(newer.at))};
+
   const Grant* first = record.grant(late.grant);
-  const Grant* second = record.grant(other.grant);
+  const Grant* second = record.grant(newer.grant);
   if (first != nullptr && second != nullptr && first->acquired && second->acquired) {
-    text += fmt::format("; {} had acquired at {}, {} at {}", record.actor(first->actor),
-                        seconds(first->returned.at), record.actor(second->actor),
-                        seconds(second->returned.at));
+    summary.details = {fmt::format("{} had acquired at {}, {} at {}", record.actor(first->actor),
+                                   seconds(first->returned.at), record.actor(second->actor),
+                                   seconds(second->returned.at))};
   }
-  return text;
+  return summary;
 }
 
-std::string overlap_summary(const Record& record, const Witness& witness, std::string_view verb) {
-  return fmt::format(
-      "At {} two clients {} {}: {} and {}; overlap {}{}", seconds(witness.overlap.begin), verb,
+// Describes two clients that had the lock at once, the length of the overlap, and any late write.
+Summary overlap_summary(const Record& record, const Witness& witness, std::string_view verb) {
+  Summary summary{fmt::format(
+      "At {} two clients {} {}: {} and {}", seconds(witness.overlap.begin), verb,
       shared_resource(record, witness),
       holder_text(record, witness.first_actor, witness.first_grant, witness.first.begin),
-      holder_text(record, witness.second_actor, witness.second_grant, witness.second.begin),
-      span(witness.overlap.end - witness.overlap.begin),
-      late_clause(record, late_write(record, witness.first_grant, witness.second_grant)));
+      holder_text(record, witness.second_actor, witness.second_grant, witness.second.begin))};
+
+  summary.details = {"overlap " + span(witness.overlap.end - witness.overlap.begin)};
+  const LateWrite write = late_write(record, witness.first_grant, witness.second_grant);
+  if (write.late != kNoEvent) summary.details.push_back(late_clause(record, write));
+  return summary;
 }
 
-std::string summarize_mutual_exclusion(const Record& record, const Witness& witness) {
+Summary summarize_mutual_exclusion(const Record& record, const Witness& witness) {
   return overlap_summary(record, witness, "held");
 }
 
-std::string summarize_lease_exclusion(const Record& record, const Witness& witness) {
+Summary summarize_lease_exclusion(const Record& record, const Witness& witness) {
   return overlap_summary(record, witness, "had a valid lease on");
 }
 
@@ -140,27 +143,30 @@ void trace_stale_write(Chain& chain, const Record& record, const Witness& witnes
   trace_two_holders(chain, record, witness, weight::kViolation);
 }
 
-std::string summarize_quorum_backed(const Record& record, const Witness& witness) {
-  const std::string client = record.actor(witness.first_actor);
+// Describes when the client wrongly believed that it held the lock, and which masters lacked its
+// key.
+Summary summarize_quorum_backed(const Record& record, const Witness& witness) {
+  const std::string belief = fmt::format(
+      "From {} until {} {} believed that it held {}", seconds(witness.overlap.begin),
+      seconds(witness.overlap.end), record.actor(witness.first_actor), lock_name(record, witness));
   const Grant* grant = record.grant(witness.first_grant);
-  const history::LockSetup* lock = grant == nullptr ? nullptr : grant->setup;
-  const std::string tail =
-      fmt::format("From {} until {} {} believed that it held {}", seconds(witness.overlap.begin),
-                  seconds(witness.overlap.end), client, lock_name(record, witness));
-  if (lock == nullptr) return tail + ", but too few servers held its key";
+  if (grant == nullptr) return {belief + ", but too few servers held its key"};
+
+  const history::LockSetup& lock = *grant->setup;
   const EventIndex index = index_after(record, witness.overlap.begin);
-  std::vector<std::string> yes;
-  std::vector<std::string> no;
-  for (const history::NodeId node : record.masters(*lock, index)) {
-    const bool own = record.own_key_at(node, *grant, index) != nullptr;
-    (own ? yes : no).push_back(record.node(node));
+  std::vector<std::string> missing;
+  for (const history::NodeId node : record.masters(lock, index)) {
+    if (record.own_key_at(node, *grant, index) == nullptr) missing.push_back(record.node(node));
   }
-  if (lock->nodes.size() == 1) {
-    return fmt::format("{}, but {}, the current master, did not hold its key", tail, listed(no));
+
+  if (lock.nodes.size() == 1) {
+    return {fmt::format("{}, but {}, the current master, did not hold its key", belief,
+                        listed(missing))};
   }
-  return fmt::format("{}, but {} of {} servers held its key ({} needed){}{}", tail, yes.size(),
-                     lock->nodes.size(), lock->quorum, no.empty() ? "" : "; missing on ",
-                     listed(no));
+  Summary summary{fmt::format("{}, but {} of {} servers held its key ({} needed)", belief,
+                              lock.nodes.size() - missing.size(), lock.nodes.size(), lock.quorum)};
+  if (!missing.empty()) summary.details = {"missing on " + listed(missing)};
+  return summary;
 }
 
 void trace_lost_quorum(Chain& chain, const Record& record, const Witness& witness) {
@@ -188,34 +194,34 @@ const Grant* next_holder(const Record& record, const Witness& witness, EventInde
   return nullptr;
 }
 
-std::string summarize_non_owner_write(const Record& record, const Witness& witness) {
-  const EventIndex index =
+// Describes what a client did to another grant's key, and who could then acquire the lock.
+Summary summarize_non_owner_write(const Record& record, const Witness& witness) {
+  const EventIndex change =
       witness_event(record, witness, Kind::key_deleted, Kind::key_ttl_changed, Kind::key_set);
-  const std::string a = record.actor(witness.first_actor);
+  const std::string writer = record.actor(witness.first_actor);
   std::string owner = record.actor(witness.second_actor);
-  std::string did = "modified";
-  history::NodeId node = witness.node;
-  history::Nanos at = witness.overlap.begin;
-  std::string since;
-  if (index != kNoEvent) {
-    const Event& e = record.event(index);
-    did = e.kind == Kind::key_deleted
-              ? "deleted"
-              : (e.kind == Kind::key_set ? "overwrote" : "changed the TTL of");
-    node = e.node;
-    at = e.at;
-    const StoredKey* held = record.held_at(e.node, e.resource, index);
-    if (held != nullptr) {
-      since = fmt::format(" since {}", seconds(held->set.at));
-      if (witness.second_actor == 0) owner = record.actor(held->setter);
-    }
+  if (change == kNoEvent) {
+    return {fmt::format("At {} {} modified the key {} on {}, owned by {}",
+                        seconds(witness.overlap.begin), writer, lock_name(record, witness),
+                        record.node(witness.node), owner)};
   }
-  if (const Grant* next = next_holder(record, witness, index)) {
-    since += fmt::format("; {} then acquired the lock while {} was still in its critical section",
-                         record.actor(next->actor), owner);
+
+  const Event& e = record.event(change);
+  std::string_view did = "changed the TTL of";
+  if (e.is(Kind::key_deleted)) did = "deleted";
+  if (e.is(Kind::key_set)) did = "overwrote";
+  const StoredKey* key = record.held_at(e.node, e.resource, change);
+  if (key != nullptr && witness.second_actor == 0) owner = record.actor(key->setter);
+  Summary summary{fmt::format("At {} {} {} the key {} on {}, owned by {}", seconds(e.at), writer,
+                              did, lock_name(record, witness), record.node(e.node), owner)};
+  if (key != nullptr) summary.headline += " since " + seconds(key->set.at);
+
+  if (const Grant* next = next_holder(record, witness, change)) {
+    summary.details = {
+        fmt::format("{} then acquired the lock while {} was still in its critical section",
+                    record.actor(next->actor), owner)};
   }
-  return fmt::format("At {} {} {} the key {} on {}, owned by {}{}", seconds(at), a, did,
-                     lock_name(record, witness), record.node(node), owner, since);
+  return summary;
 }
 
 void trace_non_owner_write(Chain& chain, const Record& record, const Witness& witness) {
@@ -242,53 +248,55 @@ void trace_non_owner_write(Chain& chain, const Record& record, const Witness& wi
                      weight::kViolation);
 }
 
-// Returns true if the same key is recorded again later. A live run does this when it promotes a
-// replica.
-bool was_set_again(const Record& record, const StoredKey& stored, EventIndex before) {
-  return std::any_of(&stored, record.keys.data() + record.keys.size(), [&](const StoredKey& later) {
-    return later.node == stored.node && later.grant == stored.grant &&
-           later.set.event > stored.set.event && later.set.event < before;
-  });
+// Lists when each server was due to expire the grant's key, as of `index`: ": n1 until 5.000 s, n2
+// until 5.100 s". Skips replicas and keys without a TTL. Returns "" if no key remains.
+std::string key_deadlines(const Record& record, const Grant& grant, EventIndex index) {
+  const std::vector<history::NodeId> masters = record.masters(*grant.setup, index);
+  std::string text;
+  for (const StoredKey& key : record.keys) {
+    // A live run records a key again when it promotes a replica, so only the latest one counts.
+    if (key.grant != grant.index || &key != record.last_own_key(key.node, grant, index)) continue;
+    const history::Nanos deadline = record.deadline_before(key, index).deadline;
+    if (deadline < 0 || !record.was_master(*grant.setup, key.node, index)) continue;
+
+    text += fmt::format("{} {} until {}{}", text.empty() ? ":" : ",", record.node(key.node),
+                        seconds(deadline),
+                        contains(masters, key.node) ? "" : " (no longer the master)");
+  }
+  return text;
 }
 
-std::string summarize_validity(const Record& record, const Witness& witness) {
-  const EventIndex index =
+// Describes a lease that had already ended when it was granted, or that outlasts its keys.
+Summary summarize_validity(const Record& record, const Witness& witness) {
+  const EventIndex computed =
       witness_event(record, witness, Kind::validity_checked, Kind::valid_until);
   const std::string client = record.actor(witness.first_actor);
   const std::string lock = lock_name(record, witness);
-  if (index == kNoEvent) {
-    return fmt::format(
+  if (computed == kNoEvent) {
+    return {fmt::format(
         "At {} {} was granted a lease on {} that outlasts its key on a quorum of servers",
-        seconds(witness.overlap.begin), client, lock);
+        seconds(witness.overlap.begin), client, lock)};
   }
-  const Event& e = record.event(index);
+
+  const Event& e = record.event(computed);
   if (e.validity_end() <= e.at) {
-    return fmt::format("At {} {} was granted {}, although its lease had already ended at {}",
-                       seconds(e.at), client, lock, seconds(e.validity_end()));
+    return {fmt::format("At {} {} was granted {}, although its lease had already ended at {}",
+                        seconds(e.at), client, lock, seconds(e.validity_end()))};
+  }
+
+  const bool is_renewal = e.is(Kind::validity_checked) && e.renewal();
+  Summary summary{fmt::format(
+      "At {} {}'s {} on {} was considered valid until {}, longer than a quorum of servers would "
+      "keep its key",
+      seconds(e.at), client, is_renewal ? "renewal" : "lease", lock, seconds(e.validity_end()))};
+  if (const Grant* grant = record.grant(witness.first_grant)) {
+    summary.headline += key_deadlines(record, *grant, computed);
   }
   const history::LockSetup* setup = record.lock(e.resource);
-  std::vector<history::NodeId> masters;
-  if (setup != nullptr) masters = record.masters(*setup, index);
-  std::string kept;
-  for (const StoredKey& stored : record.keys) {
-    if (stored.grant == 0 || record.grants[stored.grant].id != witness.first_grant) continue;
-    if (setup != nullptr && !record.was_master(*setup, stored.node, index)) continue;
-    if (was_set_again(record, stored, index)) continue;
-    if (stored.set.event >= index) continue;
-    const history::Nanos deadline = record.deadline_before(stored, index).deadline;
-    if (deadline < 0) continue;
-    const bool asked = setup == nullptr || contains(masters, stored.node);
-    kept += fmt::format("{}{} until {}{}", kept.empty() ? ": " : ", ", record.node(stored.node),
-                        seconds(deadline), asked ? "" : " (no longer the master)");
-  }
   if (setup != nullptr && setup->belief == history::Belief::ttl_from_reply) {
-    kept += "; the client counts the TTL from the reply instead of the request";
+    summary.details = {"the client counts the TTL from the reply instead of the request"};
   }
-  return fmt::format(
-      "At {} {}'s {} on {} was considered valid until {}, longer than a quorum of servers would "
-      "keep its key{}",
-      seconds(e.at), client, e.is(Kind::validity_checked) && e.renewal() ? "renewal" : "lease",
-      lock, seconds(e.validity_end()), kept);
+  return summary;
 }
 
 // Adds the time at which the key was due to expire on each master.
@@ -311,7 +319,7 @@ void trace_key_deadlines(Chain& chain, const Record& record, const Witness& witn
   }
 }
 
-std::string summarize_loss_notification(const Record& record, const Witness& witness) {
+Summary summarize_loss_notification(const Record& record, const Witness& witness) {
   const EventIndex held = witness_event(record, witness, Kind::held_returned);
   const std::string client = record.actor(witness.first_actor);
   const std::string lock = lock_name(record, witness);
@@ -320,15 +328,16 @@ std::string summarize_loss_notification(const Record& record, const Witness& wit
   const std::string ended =
       seconds(expired ? record.event(grant->window_end).at : witness.first.end);
   if (held != kNoEvent) {
-    return fmt::format("At {} {}'s held() returned true for {}, although its lease had ended at {}",
-                       seconds(record.event(held).at), client, lock, ended);
+    return {
+        fmt::format("At {} {}'s held() returned true for {}, although its lease had ended at {}",
+                    seconds(record.event(held).at), client, lock, ended)};
   }
-  return fmt::format(
+  return {fmt::format(
       "At {} {} kept running without being notified that {} was lost: its lease had ended at {}",
-      seconds(witness.overlap.begin), client, lock, ended);
+      seconds(witness.overlap.begin), client, lock, ended)};
 }
 
-std::string summarize_zombie_renewal(const Record& record, const Witness& witness) {
+Summary summarize_zombie_renewal(const Record& record, const Witness& witness) {
   const EventIndex sent =
       witness_event(record, witness, Kind::renewal_sent, Kind::key_ttl_changed, Kind::key_set);
   const Grant* grant = record.grant(witness.first_grant);
@@ -341,84 +350,95 @@ std::string summarize_zombie_renewal(const Record& record, const Witness& witnes
     after = fmt::format("its lease had ended at {}", seconds(witness.first.end));
   }
   const bool changed = sent != kNoEvent && record.event(sent).kind != Kind::renewal_sent;
-  return fmt::format("At {} {} {} {}, although {}",
-                     seconds(sent == kNoEvent ? witness.overlap.begin : record.event(sent).at),
-                     record.actor(witness.first_actor),
-                     changed ? "still changed the key" : "sent a renewal of",
-                     lock_name(record, witness), after);
+  return {fmt::format("At {} {} {} {}, although {}",
+                      seconds(sent == kNoEvent ? witness.overlap.begin : record.event(sent).at),
+                      record.actor(witness.first_actor),
+                      changed ? "still changed the key" : "sent a renewal of",
+                      lock_name(record, witness), after)};
 }
 
-// Describes the attempts during a wait that stored a key without acquiring the lock, or returns "".
-std::string split_votes(const Record& record, check::LockIndex lock, check::Interval wait) {
+// Returns the names of the clients whose keys came and went during a wait in which no client
+// acquired the lock. These keys are the votes of failed attempts.
+std::vector<std::string> failed_contenders(const Record& record, check::LockIndex lock,
+                                           check::Interval wait) {
   std::set<std::string> clients;
-  for (const StoredKey& stored : record.keys) {
-    if (stored.lock != lock || stored.set.at < wait.begin || stored.removed.at >= wait.end)
-      continue;
-    clients.insert(record.actor(stored.setter));
+  for (const StoredKey& key : record.keys) {
+    const bool within_wait = key.set.at >= wait.begin && key.removed.at < wait.end;
+    if (key.lock == lock && within_wait) clients.insert(record.actor(key.setter));
   }
-  if (clients.size() < 2) return "";
-  return fmt::format("; {} split the votes, so that no attempt reached a quorum",
-                     listed({clients.begin(), clients.end()}));
+  return {clients.begin(), clients.end()};
 }
 
-std::string summarize_progress(const Record& record, const Witness& witness) {
+// Describes a wait that was too long, and what was in the way at its end: a leftover key, split
+// votes, or masters in their restart delay.
+Summary summarize_progress(const Record& record, const Witness& witness) {
+  const check::Interval wait = witness.overlap;
+  Summary summary{fmt::format(
+      "From {} to {} {} waited {} for {} and no client acquired it, although no lease was valid",
+      seconds(wait.begin), seconds(wait.end), record.actor(witness.first_actor),
+      span(wait.end - wait.begin), lock_name(record, witness))};
   const Grant* grant = record.grant(witness.first_grant);
-  const std::string lock = lock_name(record, witness);
-  std::string text = fmt::format(
-      "{} waited {} for {} and no client acquired it, although no lease was valid",
-      record.actor(witness.first_actor), span(witness.overlap.end - witness.overlap.begin), lock);
-  text = fmt::format("From {} to {} {}", seconds(witness.overlap.begin),
-                     seconds(witness.overlap.end), text);
-  const history::LockSetup* setup = grant == nullptr ? nullptr : grant->setup;
-  if (setup == nullptr) return text;
-  const std::string split = split_votes(record, grant->lock, witness.overlap);
-  const EventIndex index = index_after(record, witness.overlap.end - 1);
-  std::vector<std::string> nodes, without_vote;
-  std::string whose;
-  for (const history::NodeId node : record.masters(*setup, index)) {
-    const StoredKey* held = record.held_at(node, grant->resource, index);
-    if (held == nullptr || (!split.empty() && held->set.at > witness.overlap.begin)) {
-      if (recent_restart(record, *setup, node, witness.overlap.end) != kNoEvent) {
-        without_vote.push_back(record.node(node));
-      }
-      continue;
+  if (grant == nullptr) return summary;
+
+  // Find the masters that a key blocked, and those that were free but had just restarted.
+  const history::LockSetup& lock = *grant->setup;
+  const std::vector<std::string> contenders = failed_contenders(record, grant->lock, wait);
+  const bool votes_split = contenders.size() > 1;
+  const EventIndex end = index_after(record, wait.end - 1);
+  std::vector<std::string> blocked, restarted;
+  const StoredKey* blocker = nullptr;
+  for (const history::NodeId node : record.masters(lock, end)) {
+    const StoredKey* key = record.held_at(node, grant->resource, end);
+    // While votes are split, a key from after the start of the wait is just another short-lived
+    // vote.
+    if (key != nullptr && (!votes_split || key->set.at <= wait.begin)) {
+      blocked.push_back(record.node(node));
+      blocker = key;
+    } else if (recent_restart(record, lock, node, wait.end) != kNoEvent) {
+      restarted.push_back(record.node(node));
     }
-    nodes.push_back(record.node(node));
-    whose = fmt::format("{}'s token{}", record.actor(held->setter),
-                        record.has_ttl(*held) ? "" : " without TTL");
   }
-  if (!nodes.empty()) {
-    text += fmt::format("; blocked by {} on {}", whose, listed(nodes));
+
+  if (blocker != nullptr) {
+    summary.details = {fmt::format("blocked by {}'s token{} on {}", record.actor(blocker->setter),
+                                   record.has_ttl(*blocker) ? "" : " without TTL",
+                                   listed(blocked))};
+  } else if (votes_split && lock.quorum != 1) {
+    summary.details = {listed(contenders) +
+                       " split the votes, so that no attempt reached a quorum"};
   } else {
-    text += split.empty() || setup->quorum == 1 ? "; no key was blocking it" : split;
+    summary.details = {"no key was blocking it"};
   }
-  if (without_vote.empty()) return text;
-  return fmt::format("{}; free, but excluded from the quorum for {} after a restart: {}", text,
-                     span(setup->restart_delay), listed(without_vote));
+  if (!restarted.empty()) {
+    summary.details.push_back(
+        fmt::format("free, but excluded from the quorum for {} after a restart: {}",
+                    span(lock.restart_delay), listed(restarted)));
+  }
+  return summary;
 }
 
-std::string summarize_bounded_calls(const Record& record, const Witness& witness) {
+Summary summarize_bounded_calls(const Record& record, const Witness& witness) {
   const EventIndex called =
       witness_event(record, witness, Kind::acquire_called, Kind::release_called);
   const std::string client = record.actor(witness.first_actor);
   const std::string lock = lock_name(record, witness);
   if (called == kNoEvent) {
-    return fmt::format("{}'s call on {}, made at {}, exceeded its time bound at {}", client, lock,
-                       seconds(witness.first.begin), seconds(witness.overlap.begin));
+    return {fmt::format("{}'s call on {}, made at {}, exceeded its time bound at {}", client, lock,
+                        seconds(witness.first.begin), seconds(witness.overlap.begin))};
   }
   const Event& e = record.event(called);
-  return fmt::format("{}'s {} of {}, called at {}, had not returned within its bound of {} at {}",
-                     client, e.kind == Kind::acquire_called ? "acquire" : "release", lock,
-                     seconds(e.at), span(e.call_bound()), seconds(witness.overlap.begin));
+  return {fmt::format("{}'s {} of {}, called at {}, had not returned within its bound of {} at {}",
+                      client, e.kind == Kind::acquire_called ? "acquire" : "release", lock,
+                      seconds(e.at), span(e.call_bound()), seconds(witness.overlap.begin))};
 }
 
-std::string summarize_library_crash(const Record& record, const Witness& witness) {
+Summary summarize_library_crash(const Record& record, const Witness& witness) {
   const EventIndex crash = witness_event(record, witness, Kind::process_crashed);
   const auto& notes = record.history.notes;
   const std::size_t note = crash == kNoEvent ? 0 : record.event(crash).note;
-  return fmt::format("At {} {}'s lock library crashed the application{}",
-                     seconds(witness.overlap.begin), record.actor(witness.first_actor),
-                     note != 0 && note < notes.size() ? ": " + notes[note] : "");
+  return {fmt::format("At {} {}'s lock library crashed the application{}",
+                      seconds(witness.overlap.begin), record.actor(witness.first_actor),
+                      note != 0 && note < notes.size() ? ": " + notes[note] : "")};
 }
 
 std::string with_token(const Record& record, const Grant* grant, history::ActorId actor) {
@@ -426,45 +446,45 @@ std::string with_token(const Record& record, const Grant* grant, history::ActorI
                      grant == nullptr ? 0 : grant->fencing_token);
 }
 
-std::string summarize_token_order(const Record& record, const Witness& witness) {
+Summary summarize_token_order(const Record& record, const Witness& witness) {
   const Grant* first = record.grant(witness.first_grant);
   const Grant* second = record.grant(witness.second_grant);
   const std::string lock = lock_name(record, witness);
   if (first != nullptr && second != nullptr && first->fencing_token == second->fencing_token) {
-    return fmt::format("{} and {} both got fencing token {} for {}",
-                       record.actor(witness.first_actor), record.actor(witness.second_actor),
-                       first->fencing_token, lock);
+    return {fmt::format("{} and {} both got fencing token {} for {}",
+                        record.actor(witness.first_actor), record.actor(witness.second_actor),
+                        first->fencing_token, lock)};
   }
-  return fmt::format("{} for {}, and then {}: a later grant did not get a higher fencing token",
-                     with_token(record, first, witness.first_actor), lock,
-                     with_token(record, second, witness.second_actor));
+  return {fmt::format("{} for {}, and then {}: a later grant did not get a higher fencing token",
+                      with_token(record, first, witness.first_actor), lock,
+                      with_token(record, second, witness.second_actor))};
 }
 
-std::string summarize_truthful_outcome(const Record& record, const Witness& witness) {
+Summary summarize_truthful_outcome(const Record& record, const Witness& witness) {
   const std::string client = record.actor(witness.first_actor);
   const std::string lock = lock_name(record, witness);
   const EventIndex returned =
       witness_event(record, witness, Kind::release_returned, Kind::acquire_returned);
   if (returned == kNoEvent)
-    return fmt::format("{} received an incorrect result for {}", client, lock);
+    return {fmt::format("{} received an incorrect result for {}", client, lock)};
   const Event& event = record.event(returned);
   const bool release = event.kind == Kind::release_returned;
-  return fmt::format(
+  return {fmt::format(
       "At {} {}'s {} of {} returned \"{}\", which was not true at any time during the call",
       seconds(event.at), client, release ? "release" : "acquire", lock,
       release ? release_outcome_name(event.release_outcome())
-              : acquire_outcome_name(event.acquire_outcome()));
+              : acquire_outcome_name(event.acquire_outcome()))};
 }
 
-std::string summarize_lost_update(const Record& record, const Witness& witness) {
+Summary summarize_lost_update(const Record& record, const Witness& witness) {
   const std::string client = record.actor(witness.first_actor);
-  return fmt::format(
+  return {fmt::format(
       fmt::runtime(
           record.history.setup.evidence.resource
               ? "At {} {} overwrote {}, which {} had changed since {} had read it"
               : "At {} {} updated {} from the same value as {} had, so one update was lost"),
       seconds(witness.overlap.begin), client, record.resource(witness.resource),
-      record.actor(witness.second_actor), client);
+      record.actor(witness.second_actor), client)};
 }
 
 // Traces the overlap of two writers, ordered by when they acquired the lock.
@@ -494,13 +514,13 @@ void trace_unlocked_read(Chain& chain, const Record& record, const Witness& witn
   }
 }
 
-std::string summarize_oversold(const Record& record, const Witness& witness) {
+Summary summarize_oversold(const Record& record, const Witness& witness) {
   const auto& workloads = record.history.setup.workloads;
   const auto stock = std::ranges::find(workloads, witness.resource, &history::Workload::resource);
-  return fmt::format(
+  return {fmt::format(
       "At {} {} sold an item from {}, which was already sold out (initial quantity: {})",
       seconds(witness.overlap.begin), record.actor(witness.first_actor),
-      record.resource(witness.resource), stock == workloads.end() ? 0 : stock->start);
+      record.resource(witness.resource), stock == workloads.end() ? 0 : stock->start)};
 }
 
 // Returns the value of the account after its last accepted write.
@@ -513,7 +533,7 @@ std::int64_t balance(const Record& record, const history::Workload& account) {
   return value;
 }
 
-std::string summarize_sum(const Record& record, const Witness& witness) {
+Summary summarize_sum(const Record& record, const Witness& witness) {
   std::int64_t start = 0;
   std::int64_t end = 0;
   std::vector<std::string> names;
@@ -523,11 +543,10 @@ std::string summarize_sum(const Record& record, const Witness& witness) {
     end += balance(record, account);
     names.push_back(record.resource(account.resource));
   }
-  return fmt::format(
-      "After all clients finished, {} held {} in total, not {} as at the start; the last write was "
-      "{}'s to {} at {}",
-      listed(names), end, start, record.actor(witness.first_actor),
-      record.resource(witness.resource), seconds(witness.overlap.begin));
+  return {fmt::format("After all clients finished, {} held {} in total, not {} as at the start",
+                      listed(names), end, start),
+          {fmt::format("the last write was {}'s to {} at {}", record.actor(witness.first_actor),
+                       record.resource(witness.resource), seconds(witness.overlap.begin))}};
 }
 
 // Adds each client crash, together with that client's last accepted write.
@@ -543,21 +562,21 @@ void trace_partial_updates(Chain& chain, const Record& record, const Witness& wi
   }
 }
 
-std::string summarize_runs_once(const Record& record, const Witness& witness) {
+Summary summarize_runs_once(const Record& record, const Witness& witness) {
   const auto& events = record.history.events;
   const auto run =
       std::find_if(witness.events.begin(), witness.events.end(), [&](EventIndex index) {
         return index < events.size() && events[index].kind == Kind::access_executed;
       });
   if (run == witness.events.end()) {
-    return fmt::format("{} was run again at {}", record.resource(witness.resource),
-                       seconds(witness.overlap.begin));
+    return {fmt::format("{} was run again at {}", record.resource(witness.resource),
+                        seconds(witness.overlap.begin))};
   }
   const history::Event& first = record.event(*run);
-  return fmt::format("{} was run at {} by {}, and again at {} by {}",
-                     record.resource(witness.resource), seconds(first.at),
-                     record.actor(first.actor), seconds(witness.overlap.begin),
-                     record.actor(witness.first_actor));
+  return {fmt::format("{} was run at {} by {}, and again at {} by {}",
+                      record.resource(witness.resource), seconds(first.at),
+                      record.actor(first.actor), seconds(witness.overlap.begin),
+                      record.actor(witness.first_actor))};
 }
 
 }  // namespace

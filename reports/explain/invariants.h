@@ -2,7 +2,6 @@
 // explainer().
 #pragma once
 
-#include <string>
 #include <string_view>
 #include <vector>
 
@@ -20,7 +19,7 @@ struct HighlightedLanes {
 
 struct Explainer {
   // Describes the violation in one sentence.
-  std::string (*summarize)(const Record&, const check::Witness&) = nullptr;
+  Summary (*summarize)(const Record&, const check::Witness&) = nullptr;
   std::vector<Tracer> tracers = {};
   HighlightedLanes lanes = {};
   std::string_view label = {};  // The label in the picture. Defaults to the invariant's name.

@@ -1,9 +1,5 @@
 #include "reports/explain/late_writes.h"
 
-#include <string_view>
-
-#include "reports/explain/text.h"
-
 namespace holdfast::report {
 namespace {
 
@@ -52,8 +48,8 @@ IgnoredLoss ignored_loss(const Record& record, const Grant& grant) {
     const Event& e = record.event(i);
     if (e.actor != grant.actor) continue;
     if (e.kind == Kind::failpoint_hit) {
-      const std::string_view point = failpoint_name(e.failpoint());
-      access_started = point == "before_write" || point == "before_read";
+      access_started =
+          e.failpoint() == history::kBeforeWrite || e.failpoint() == history::kBeforeRead;
     } else if (e.kind == Kind::write_sent || e.kind == Kind::read_sent) {
       const bool ignored = found.notified != kNoEvent && !access_started && e.grant == grant.id;
       if (ignored && e.kind == Kind::write_sent) {

@@ -105,28 +105,32 @@ void add_leftover_key(Chain& chain, const Record& record, const StoredKey& store
 
 }  // namespace
 
-std::string summarize_leak(const Record& record, const check::Witness& witness) {
+// Says which rule the key broke: it had no TTL, a TTL above the lease, or it outlasted its release.
+Summary summarize_leak(const Record& record, const check::Witness& witness) {
   const std::string client = record.actor(witness.first_actor);
-  const EventIndex index = index_after(record, witness.overlap.begin);
-  const StoredKey* kept = record.held_at(witness.node, witness.resource, index);
   const std::string head =
       fmt::format("At {} {}", seconds(witness.overlap.begin), record.node(witness.node));
   const std::string held =
       fmt::format("held {} with {}'s token", record.resource(witness.resource), client);
-  const std::string removed = kept != nullptr && kept->removed.happened()
-                                  ? "; the key was removed at " + seconds(kept->removed.at)
-                                  : "";
-  if (kept != nullptr && !record.has_ttl(*kept)) {
-    return fmt::format("{} {} and no TTL, so Redis itself would not free the lock{}", head, held,
-                       removed.empty()
-                           ? "; still present at the end of the run, " + seconds(record.end)
-                           : removed);
+  Summary summary{
+      fmt::format("{} still {}, after {} had released or abandoned the lock", head, held, client)};
+
+  const EventIndex index = index_after(record, witness.overlap.begin);
+  const StoredKey* key = record.held_at(witness.node, witness.resource, index);
+  if (key == nullptr) return summary;
+  if (!record.has_ttl(*key)) {
+    summary.headline =
+        fmt::format("{} {} and no TTL, so Redis itself would not free the lock", head, held);
+  } else if (const KeySpan& last = record.deadline_before(*key, index); last.exceeds_lease) {
+    summary.headline = fmt::format("{} {} and {}", head, held, excess_text(record, last));
   }
-  if (const auto* excess = kept == nullptr ? nullptr : excessive_ttl(record, *kept, index)) {
-    return fmt::format("{} {} and {}{}", head, held, excess_text(record, *excess), removed);
+
+  if (key->removed.happened()) {
+    summary.details = {"the key was removed at " + seconds(key->removed.at)};
+  } else if (!record.has_ttl(*key)) {
+    summary.details = {"still present at the end of the run, " + seconds(record.end)};
   }
-  return fmt::format("{} still {}, after {} had released or abandoned the lock{}", head, held,
-                     client, removed);
+  return summary;
 }
 
 void trace_leftover_keys(Chain& chain, const Record& record, const check::Witness& witness) {

@@ -127,6 +127,9 @@ enum class Symptom : std::uint8_t {
 };
 enum class RunEnd : std::uint8_t { none, clients_done, time_limit, out_of_budget };
 
+// The values of the two holdfast::Failpoints that directly precede an access.
+inline constexpr std::int64_t kBeforeWrite = 3, kBeforeRead = 4;
+
 inline constexpr Nanos kNoTtl = -1;  // The deadline of a key that never expires.
 inline constexpr Nanos kUnknownDelay = -1;
 

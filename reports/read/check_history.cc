@@ -16,7 +16,7 @@ void explain_excerpt(ViolationRun& run) {
   const history::History& excerpt = run.history;
   const auto invariant = static_cast<Invariant>(check::find_invariant(excerpt.setup.excerpt_of));
   run.explanation.invariant = invariant;
-  run.explanation.sentence = excerpt.setup.summary;
+  run.explanation.sentence = run.explanation.summary.headline = excerpt.setup.summary;
   check::Witness witness;
   history::Nanos first_exit = excerpt.events.back().at;
   for (std::uint32_t i = 0; i < excerpt.events.size(); ++i) {
@@ -31,7 +31,7 @@ void explain_excerpt(ViolationRun& run) {
   }
   if (invariant == Invariant::mutual_exclusion) witness.overlap.end = first_exit;
   run.check_result.verdict = check::RunVerdict::violated;
-  for (check::Finding& finding : run.check_result.findings) finding.why = check::kNotDeclared;
+  for (check::Finding& finding : run.check_result.findings) finding.applies = false;
   run.check_result[invariant] = {check::State::violated, "", {witness}, 1};
 }
 
@@ -47,8 +47,7 @@ void check_own_history(LineReader& lines, ScenarioResult& result) {
   result.description = "Holdfast history; events: " + grouped(run.history.events.size());
   for (const Invariant invariant : check::kBySeverity) {
     const check::Finding& finding = run.check_result[invariant];
-    if (finding.why != check::kNotDeclared)
-      add_verdict(result, invariant, finding.violations > 0, finding.why);
+    if (finding.applies) add_verdict(result, invariant, finding.violations > 0, finding.why);
   }
   if (run.check_result.verdict == check::RunVerdict::violated)
     result.violations.push_back(std::move(run));

@@ -32,9 +32,8 @@ class ChromeTrace {
     }
     if (!shape.time.empty()) thread->busy_until = shape.time.end;
     event["ph"] = "X";
-    event["name"] =
-        shape.label.empty() ? shape.tooltip.substr(0, shape.tooltip.find('\n')) : shape.label;
-    event["cat"] = shape.kind;
+    event["name"] = shape.label.empty() ? shape.description : shape.label;
+    event["cat"] = shape.classes();
     event["ts"] = static_cast<double>(shape.time.begin) / 1000;
     event["dur"] = static_cast<double>(shape.time.end - shape.time.begin) / 1000;
     event["tid"] = thread->id;
@@ -64,8 +63,7 @@ std::string render_chrome_trace(const ViolationRun& run) {
     const std::string name = lane.title + (lane.subtitle.empty() ? "" : ", ") + lane.subtitle;
     trace.add(i, {{"ph", "M"}, {"name", "process_name"}, {"args", {{"name", name}}}});
     for (const Shape& shape : lane.shapes) {
-      if (shape.kind != "involved")
-        trace.add_slice(i, shape.kind.substr(0, shape.kind.find(' ')), shape);
+      if (shape.kind != "involved") trace.add_slice(i, shape.kind, shape);
     }
   }
   int flow = 0;

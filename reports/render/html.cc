@@ -69,16 +69,13 @@ std::string render_html(const ScenarioResult& scenario, const ViolationRun& run,
     also += html("<p><b>{}</b>: {}</p>\n", check::name(other.invariant), also_text(why, other));
   const auto [rerun_label, rerun_note] = rerun_hint(scenario, run);
   const std::string_view subject = run.is_trace ? "trace" : check::name(why.invariant);
-  // The first clause of the summary is the headline.
-  const std::size_t clause = why.sentence.find("; ");
-  const std::string rest = clause == std::string::npos ? "" : why.sentence.substr(clause + 2);
   return html_page(
       fmt::format("{}: {}", scenario.name, subject), "run.html",
       {{"name", scenario.name},
        {"world", is_simulated ? fmt::format("simulated, seed {}", run.seed) : world_text(scenario)},
        {"badge", verdict_badge(scenario, run)},
-       {"headline", prose(why.sentence.substr(0, clause))},
-       {"consequences", prose(rest)},
+       {"headline", prose(why.summary.headline)},
+       {"consequences", prose(why.summary.details_text())},
        {"diagnosis",
         capitalized(why.causes.empty() ? run.check_result.vacuous_reason : why.blame_text)},
        {"timeline", html_timeline(make_picture(record, run), rows)},

@@ -22,7 +22,7 @@ Html invariant_rows(const check::CheckResult& result) {
        {check::State::violated, check::State::held, check::State::not_checked}) {
     for (const check::InvariantInfo& invariant : check::kRegistry) {
       const check::Finding& finding = result[invariant.id];
-      if (finding.state != state || finding.why == check::kNotDeclared) continue;
+      if (finding.state != state || !finding.applies) continue;
       Html text = html_badge("good", "held");
       if (state == check::State::violated) text = html_badge("bad", "violated");
       if (finding.violations > 1) text += html(" {} times", grouped(finding.violations));

@@ -40,7 +40,7 @@ Html shape_element(const Axis& axis, const Shape& shape, const std::string& styl
     content += html("<{0}>{1}</{0}>", shape.floats ? "b" : "i", shape.label);
   return html(R"(<a class="{}{}" data-ns="{} {}" style="--a:{};--b:{}{}" title="{}"{}>{}</a>)"
               "\n",
-              shape.kind, colour_class(shape.colour), shape.time.begin, shape.time.end,
+              shape.classes(), colour_class(shape.colour), shape.time.begin, shape.time.end,
               percent_of_plot(axis.x(shape.time.begin)), percent_of_plot(axis.x(shape.time.end)),
               style, shape.tooltip, link, content);
 }
@@ -72,7 +72,7 @@ Html lane_elements(const Axis& axis, const Lane& lane, const Excerpt& rows) {
     if (shape.kind == "cause") link = html(R"( href="#cause-{}")", shape.label);
     std::string style;
     if (shape.floats) {
-      Tenths& label_end = shape.kind.starts_with("mark") ? mark_label_end : bar_label_end;
+      Tenths& label_end = shape.kind == "mark" ? mark_label_end : bar_label_end;
       const Tenths x = axis.x(shape.time.begin);
       if (label_end > x) style = fmt::format(";--shift:{}px", (label_end - x) / 10);
       label_end = std::max(label_end, x) + kPadding;

@@ -63,7 +63,7 @@ OrderedJson check_result_json(const History& h, const check::CheckResult& check_
   OrderedJson findings = OrderedJson::object();
   for (std::size_t i = 0; i < check::kInvariants; ++i) {
     const check::Finding& finding = check_result.findings[i];
-    if (finding.why == check::kNotDeclared) continue;
+    if (!finding.applies) continue;
     OrderedJson one;
     one["state"] = state_name(finding.state);
     if (!finding.why.empty()) one["why"] = valid_utf8(finding.why);

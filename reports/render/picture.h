@@ -22,7 +22,13 @@ struct Shape {
   bool floats = false;          // The label may extend beyond the shape.
   history::Nanos expiry = -1;   // For a key with a TTL: when it expires, and its longest TTL.
   history::Nanos ttl = 0;
-  int colour = 0;  // The position (from 1) of `client` among the client lanes, or 0.
+  int colour = 0;                 // The position (from 1) of `client` among the client lanes, or 0.
+  std::string_view variant = {};  // A second class that refines `kind`, such as "loss" for a mark.
+  std::string description = {};   // Names a shape without a label in a Chrome trace.
+
+  std::string classes() const {
+    return std::string(kind) + (variant.empty() ? "" : " ") + std::string(variant);
+  }
 };
 
 struct Lane {

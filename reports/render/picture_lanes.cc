@@ -33,34 +33,39 @@ check::Interval time_between(const Record& record, EventIndex first, EventIndex 
   return {first == kNoEvent ? end : record.event(first).at, end};
 }
 
-// Returns the kind and label of the mark that shows an event. The kind is empty if there is none.
-std::pair<std::string_view, std::string> mark_style(const Record& record, EventIndex index) {
+struct MarkStyle {
+  std::string_view kind, variant;  // See Shape.
+  std::string label;
+};
+
+// Returns the style of the mark that shows an event. The kind is empty if there is none.
+MarkStyle mark_style(const Record& record, EventIndex index) {
   const Event& e = record.event(index);
   switch (e.kind) {
     case Kind::clock_stepped:
-      return {"mark clock", (e.clock_step() < 0 ? "clock " : "clock +") + span(e.clock_step())};
+      return {"mark", "clock", (e.clock_step() < 0 ? "clock " : "clock +") + span(e.clock_step())};
     case Kind::clock_rate:
-      return {"mark clock", "clock " + rate(e.drift_ppm())};
+      return {"mark", "clock", "clock " + rate(e.drift_ppm())};
     case Kind::loss_notified:
-      return {"mark notified", "loss notified"};
+      return {"mark", "notified", "loss notified"};
     case Kind::node_promoted:
-      return {"mark role", "master"};
+      return {"mark", "role", "master"};
     case Kind::node_demoted:
-      return {"mark role", "replica"};
+      return {"mark", "role", "replica"};
     case Kind::write_lost:
-      return {"mark loss", "write lost"};
+      return {"mark", "loss", "write lost"};
     case Kind::key_dropped:
-      return {"mark loss", "key lost"};
+      return {"mark", "loss", "key lost"};
     case Kind::key_expired:
-      return {"mark ended", ""};
+      return {"mark", "ended", ""};
     case Kind::key_deleted: {
       const StoredKey* key = record.held_at(e.node, e.resource, index);
-      if (e.actor == 0 || (key != nullptr && key->setter == e.actor)) return {"mark ended", ""};
-      return {"mark loss", "DEL by " + actor_name(record.history, e.actor)};
+      if (e.actor == 0 || (key != nullptr && key->setter == e.actor)) return {"mark", "ended", ""};
+      return {"mark", "loss", "DEL by " + actor_name(record.history, e.actor)};
     }
     case Kind::access_executed:
-      if (!e.is_write()) return {e.is_accepted() ? "access read" : "access refused", "read"};
-      return {e.is_accepted() ? "access" : "access refused", std::to_string(e.value())};
+      if (!e.is_write()) return {"access", e.is_accepted() ? "read" : "refused", "read"};
+      return {"access", e.is_accepted() ? "" : "refused", std::to_string(e.value())};
     default:
       return {};
   }
@@ -79,10 +84,13 @@ void add_marks(Lane& lane, const Record& record, check::Interval shown) {
   for (EventIndex i = index_after(record, shown.begin - 1); i < end; ++i) {
     const Event& e = record.event(i);
     if (!belongs_to(lane, e)) continue;
-    const auto [kind, label] = mark_style(record, i);
+    const auto [kind, variant, label] = mark_style(record, i);
     if (kind.empty()) continue;
-    const std::string tooltip = describe(record.history, e) + "\n" + seconds(e.at);
-    lane.shapes.push_back({kind, {e.at, e.at}, label, tooltip, i, e.actor, !label.empty()});
+    const std::string text = describe(record.history, e);
+    Shape mark{kind, {e.at, e.at}, label, text + "\n" + seconds(e.at), i, e.actor, !label.empty()};
+    mark.variant = variant;
+    mark.description = text;
+    lane.shapes.push_back(std::move(mark));
   }
 }
 

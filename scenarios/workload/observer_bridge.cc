@@ -15,6 +15,8 @@ static_assert(static_cast<int>(ReleaseOutcome::unknown) ==
               static_cast<int>(history::ReleaseOutcome::unknown));
 static_assert(static_cast<int>(LossReason::released) ==
               static_cast<int>(history::LossReason::released));
+static_assert(static_cast<int>(Failpoint::before_write) == history::kBeforeWrite &&
+              static_cast<int>(Failpoint::before_read) == history::kBeforeRead);
 
 Duration request_timeout(const LockOptions& options) {
   using namespace std::chrono_literals;

@@ -35,6 +35,7 @@ ScenarioResult hostile_result() {
   result.world = "sim";
   result.expectation_text = result.verdict_text = result.not_met_reason = kHostile;
   ViolationRun& run = result.violations.front();
+  run.explanation.summary = {kHostile, {kHostile}};
   run.explanation.sentence = run.reproduce = run.explanation.blame_text = kHostile;
   run.html_path = kHostile;
   for (Cause& cause : run.explanation.causes) cause.text = kHostile;

@@ -20,7 +20,8 @@ void check_library_crash(CheckContext& context) {
       add_event(witness, index);
     }
   }
-  context.finish(context.history.setup.drivers.empty() ? kNotDeclared : "");
+  if (context.history.setup.drivers.empty()) return context.skip();
+  context.finish("");
 }
 
 }  // namespace holdfast::check
