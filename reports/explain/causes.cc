@@ -29,7 +29,8 @@ std::vector<NodeId> voters(const Record& record, const Grant& grant) {
   return nodes;
 }
 
-std::string acquired_text(const Record& record, const Grant& grant, const std::string& tail) {
+// Describes a successful acquire: "A acquired jobs on n1 and n2 with token 7".
+std::string acquired_text(const Record& record, const Grant& grant) {
   std::string text =
       fmt::format("{} acquired {}", record.actor(grant.actor), record.resource(grant.resource));
   if (grant.setup->nodes.size() > 1) {
@@ -37,7 +38,7 @@ std::string acquired_text(const Record& record, const Grant& grant, const std::s
     if (!nodes.empty()) text += " on " + listed_nodes(record.history, nodes);
   }
   if (grant.fencing_token != 0) text += fmt::format(" with token {}", grant.fencing_token);
-  return text + tail;
+  return text;
 }
 
 // Returns true if the lease did not end at `until`, because it was lost earlier or the owner's
@@ -52,31 +53,33 @@ bool lease_end_changed(const Record& record, const Grant& grant, history::Nanos 
   return false;
 }
 
-// Adds what the first holder did after the second one acquired the lock.
+// Adds what the first holder did after the second one acquired the lock: a late access to the
+// guarded resource, and how it went on after a pause.
 void add_aftermath(Chain& chain, const Record& record, const Grant& first, const Grant& second,
                    int late_write_weight) {
+  // Add the second holder's write, and the first holder's access that came after it.
   const LateWrite write = late_write(record, first.id, second.id);
-  EventIndex to = first.section_end == kNoEvent
-                      ? static_cast<EventIndex>(record.history.events.size())
-                      : first.section_end;
   if (write.late != kNoEvent) {
     chain.add(write.later_owner, weight::kAccess);
     std::string late = describe(record.history, record.event(write.late));
     if (write.accepted) late += fmt::format(", after {}'s", record.actor(second.actor));
     chain.add(write.late, late_write_weight, late);
-    if (first.section_end < second.returned.event)
-      chain.mark_decisive(Mechanism::delayed_write, write.late);
-    to = write.late;
+
+    // If the critical sections did not overlap, the access must have been delayed on its way.
+    const bool had_left = first.section_end < second.returned.event;
+    if (had_left) chain.mark_decisive(Mechanism::delayed_write, write.late);
   }
-  for (EventIndex i = second.returned.event; i < to; ++i) {
+
+  // Add the first holder's resumption, if it came before that access or else within its section.
+  const EventIndex end = write.late != kNoEvent ? write.late : first.section_end;
+  for (EventIndex i = second.returned.event; i < end && i < record.history.events.size(); ++i) {
     const Event& e = record.event(i);
-    if (e.kind != Kind::process_resumed || e.actor != first.actor) continue;
-    chain.add(i, weight::kContext,
-              fmt::format("{} resumed and {}", record.actor(first.actor),
-                          left_immediately(record, first, i)
-                              ? "left its critical section because its lease had ended"
-                              : "continued in its critical section"));
-    break;
+    if (!e.is(Kind::process_resumed) || e.actor != first.actor) continue;
+    const char* reaction = left_immediately(record, first, i)
+                               ? "left its critical section because its lease had ended"
+                               : "continued in its critical section";
+    return chain.add(i, weight::kContext,
+                     fmt::format("{} resumed and {}", record.actor(first.actor), reaction));
   }
 }
 
@@ -84,6 +87,7 @@ void add_aftermath(Chain& chain, const Record& record, const Grant& first, const
 void add_ignored_loss(Chain& chain, const Record& record, const Grant& grant) {
   const IgnoredLoss ignored = ignored_loss(record, grant);
   if (ignored.written == kNoEvent) return;
+
   const Event& notified = record.event(ignored.notified);
   const std::string_view how = notified.kind == Kind::held_returned
                                    ? "held() returned false"
@@ -95,85 +99,105 @@ void add_ignored_loss(Chain& chain, const Record& record, const Grant& grant) {
                         ignored.refused ? ", which fencing rejected" : ""));
 }
 
-// Adds the faults that delayed an acquire, and explains any keys that it lost before returning.
+// Adds the faults that hit the client during its acquire call. If they delayed it so much that it
+// no longer had a quorum of keys when it returned, also explains the loss of those keys.
 void add_delayed_acquire(Chain& chain, const Record& record, const Grant& grant) {
-  add_effects(chain, record, {{grant.actor}, {}, grant.called.event, grant.returned.event},
+  const EventIndex returned = grant.returned.event;
+  add_effects(chain, record, {.actors = {grant.actor}, .from = grant.called.event, .to = returned},
               weight::kFault);
-  std::size_t held = 0;
+
   const std::vector<NodeId> nodes = voters(record, grant);
-  for (const NodeId node : nodes) {
-    if (record.own_key_at(node, grant, grant.returned.event) != nullptr) ++held;
-  }
-  if (held < grant.setup->quorum) add_key_loss(chain, record, grant, nodes, grant.returned.event);
+  const auto has_key = [&](NodeId node) {
+    return record.own_key_at(node, grant, returned) != nullptr;
+  };
+  const bool lost_quorum =
+      std::ranges::count_if(nodes, has_key) < std::ptrdiff_t{grant.setup->quorum};
+  if (lost_quorum) add_key_loss(chain, record, grant, nodes, returned);
 }
 
-// Explains a grant whose key was accepted by a former master after a failover. Returns the lock's
-// current masters.
-std::vector<NodeId> add_stale_master_keys(Chain& chain, const Record& record, const Grant& grant) {
-  std::vector<NodeId> masters = record.masters(*grant.setup, grant.returned.event);
-  for (const StoredKey& stored : record.keys) {
-    if (stored.grant != grant.index || stored.set.event >= grant.returned.event) continue;
-    chain.add_decisive(Mechanism::lost_in_failover, stored.set.event,
-                       fmt::format("{} stored {}'s key, though {} was the master by then",
-                                   record.node(stored.node), record.actor(grant.actor),
-                                   listed_nodes(record.history, masters)));
+// Explains an acquire that no current master voted for. Adds each key that a former master accepted
+// after a failover, and the partitions that kept the client from discovering the new master.
+void add_stale_master_keys(Chain& chain, const Record& record, const Grant& grant,
+                           const std::vector<NodeId>& masters) {
+  for (const StoredKey& key : record.keys) {
+    if (key.grant != grant.index || !key.set.before(grant.returned)) continue;
+    chain.add_decisive(
+        Mechanism::lost_in_failover, key.set.event,
+        fmt::format("{} stored {}'s key, though {} was the master by then", record.node(key.node),
+                    record.actor(grant.actor), listed_nodes(record.history, masters)));
   }
   add_sentinel_partitions(chain, record, grant.actor, grant.returned.event);
-  return masters;
 }
 
-// Explains a holder that was still waiting for the guarded resource when the second client acquired
-// the lock.
+// Explains a holder that was still waiting for the guarded resource at `entered`, when the second
+// client acquired the lock. Adds the unanswered request and the faults that held it up.
 void add_hung_access(Chain& chain, const Record& record, const Grant& holder, EventIndex entered) {
-  EventIndex sent = kNoEvent;
+  EventIndex pending = kNoEvent;  // The holder's last request, until it is executed or returns.
   for (EventIndex i = holder.returned.event; i < entered; ++i) {
     const Event& e = record.event(i);
     if (e.actor != holder.actor) continue;
-    if (e.kind == Kind::write_sent || e.kind == Kind::read_sent) sent = i;
-    if (e.kind == Kind::access_executed || e.kind == Kind::access_returned) sent = kNoEvent;
-    if (e.kind == Kind::process_crashed) return;
+    if (e.is(Kind::write_sent, Kind::read_sent)) pending = i;
+    if (e.is(Kind::access_executed, Kind::access_returned)) pending = kNoEvent;
+    if (e.is(Kind::process_crashed)) return;
   }
-  if (sent == kNoEvent) return;
-  EffectFilter filter{{holder.actor}, {}, 0, entered, entered};
+  if (pending == kNoEvent) return;
+
+  // Blame the faults on the holder and on the resource's server that were still active.
+  EffectFilter filter{.actors = {holder.actor}, .to = entered, .active_at = entered};
   for (const history::NodeSetup& node : record.history.setup.nodes) {
     if (node.guarded) filter.nodes.push_back(node.node);
   }
   add_effects(chain, record, filter, weight::kFault);
-  chain.add(sent, weight::kIndirect,
-            describe(record.history, record.event(sent)) +
-                ", and was still waiting for the reply when " +
-                record.actor(record.event(entered).actor) + " acquired the lock");
+
+  chain.add(pending, weight::kIndirect,
+            fmt::format("{}, and was still waiting for the reply when {} acquired the lock",
+                        describe(record.history, record.event(pending)),
+                        record.actor(record.event(entered).actor)));
 }
 
-// Explains a grant that had too few votes, or needed those of servers within their restart delay.
+// Adds a vote that a server cast too soon after `restart`, and any clock fault that made the
+// server overestimate its uptime.
+void add_early_vote(Chain& chain, const Record& record, const Grant& grant, const StoredKey& vote,
+                    EventIndex restart) {
+  std::string_view why;
+  for (const Kind kind : {Kind::clock_stepped, Kind::clock_rate}) {
+    const EventIndex clock = record.previous({kind, 0, vote.node}, vote.set.event);
+    if (clock == kNoEvent || chain.is_unnecessary(clock)) continue;
+    // A jump before the restart does not affect the uptime, but a fast clock stays fast.
+    const bool affects_uptime = kind == Kind::clock_rate || clock > restart;
+    if (!affects_uptime || record.event(clock).clock_change() <= 0) continue;
+    chain.add_effect(clock, weight::kFault);
+    why = ": the clock error had inflated its uptime";
+  }
+
+  chain.add(
+      vote.set.event, weight::kKeyLoss,
+      fmt::format("{} voted for {} only {} into its restart delay of {}{}", record.node(vote.node),
+                  record.actor(grant.actor), span(vote.set.at - record.event(restart).at),
+                  span(grant.setup->restart_delay), why));
+}
+
+// Explains an acquire that should have failed: it had too few votes, or it needed the votes of
+// servers within their restart delay. Adds nothing if its quorum was valid.
 void add_invalid_quorum(Chain& chain, const Record& record, const Grant& grant) {
   if (!grant.acquired || !record.history.setup.evidence.server_keys) return;
+
+  // Too few votes count as the mechanism only if nothing else has explained the violation.
   const std::vector<NodeId> nodes = voters(record, grant);
   if (nodes.size() < grant.setup->quorum && chain.mechanism() == Mechanism::other) {
     chain.mark_decisive(Mechanism::granted_without_quorum, grant.returned.event);
   }
+
+  // Votes of recently restarted servers matter only if the others do not form a quorum.
   const auto restart_of = [&](NodeId node) {
     return recent_restart(record, *grant.setup, node, grant.returned.at);
   };
-  if (std::ranges::count(nodes, kNoEvent, restart_of) >= std::ptrdiff_t{grant.setup->quorum})
-    return;
+  const auto valid_votes = std::ranges::count(nodes, kNoEvent, restart_of);
+  if (valid_votes >= std::ptrdiff_t{grant.setup->quorum}) return;
   for (const NodeId node : nodes) {
-    const EventIndex restart = restart_of(node);
     const StoredKey* vote = record.held_at(node, grant.resource, grant.returned.event);
-    if (restart == kNoEvent || vote == nullptr || vote->set.event < restart) continue;
-    std::string_view why;
-    for (const Kind kind : {Kind::clock_stepped, Kind::clock_rate}) {
-      const EventIndex clock = record.previous({kind, 0, node}, vote->set.event);
-      if (clock == kNoEvent || record.event(clock).clock_change() <= 0) continue;
-      if (chain.is_unnecessary(clock) || (kind == Kind::clock_stepped && clock < restart)) continue;
-      chain.add_effect(clock, weight::kFault);
-      why = ": the clock error had inflated its uptime";
-    }
-    chain.add(
-        vote->set.event, weight::kKeyLoss,
-        fmt::format("{} voted for {} only {} into its restart delay of {}{}", record.node(node),
-                    record.actor(grant.actor), span(vote->set.at - record.event(restart).at),
-                    span(grant.setup->restart_delay), why));
+    const bool after_restart = vote != nullptr && restart_of(node) < vote->set.event;
+    if (after_restart) add_early_vote(chain, record, grant, *vote, restart_of(node));
   }
 }
 
@@ -200,73 +224,90 @@ EventIndex violation_index(const Record& record, const Witness& witness) {
   return index;
 }
 
+// Adds a step such as "A acquired jobs; its lease was valid until 9.900 s". For a failed acquire,
+// adds only the call.
 void add_acquired(Chain& chain, const Record& record, const Grant& grant, int weight) {
-  if (!grant.acquired) {
-    chain.add(grant.called.event, weight);
-    return;
-  }
+  if (!grant.acquired) return chain.add(grant.called.event, weight);
+
+  // Show the end of the lease as the client last computed it, if the history records that.
+  std::string text = acquired_text(record, grant);
   const bool renewed = grant.renewed_until >= 0;
   const history::Nanos until = renewed ? grant.renewed_until : grant.acquired_until;
-  std::string lease;
   if (until >= 0) {
-    lease = fmt::format("; {}its lease {} until {}", renewed ? "after renewal, " : "",
+    text += fmt::format("; {}its lease {} until {}", renewed ? "after renewal, " : "",
                         lease_end_changed(record, grant, until) ? "was due to last" : "was valid",
                         seconds(until));
   }
-  chain.add(grant.returned.event, weight, acquired_text(record, grant, lease));
+  chain.add(grant.returned.event, weight, text);
 }
 
+// Explains how the second client could acquire the lock while the first one still relied on it.
+// Offers every step that may matter. The chain later keeps those with the highest weights.
 void trace_two_holders(Chain& chain, const Record& record, const Witness& witness,
                        int late_write_weight) {
   const Grant* first = record.grant(witness.first_grant);
   const Grant* second = record.grant(witness.second_grant);
   if (first == nullptr || second == nullptr || !second->acquired) return;
+  const auto [entered_at, entered] = second->returned;  // When the second client got the lock.
+
+  // 1. The two acquires. The second one is the violation.
   add_acquired(chain, record, *first, weight::kAcquire);
-  const std::string other = record.actor(first->actor);
-  const check::Interval section = first->section;
-  const history::Nanos entered = second->returned.at;
-  std::string tail;
-  if (section.begin <= entered && entered < section.end) {
-    tail = fmt::format(" while {} was still in its critical section", other);
+  std::string text = acquired_text(record, *second);
+  if (first->section.begin <= entered_at && entered_at < first->section.end) {
+    text += fmt::format(" while {} was still in its critical section", record.actor(first->actor));
   }
-  chain.add(second->returned.event, weight::kViolation, acquired_text(record, *second, tail));
+  chain.add(entered, weight::kViolation, text);
+
+  // 2. Why the servers that voted for the second client lacked the first client's key. If no
+  // current master voted for it, the second client must have used a former master.
   std::vector<NodeId> nodes = voters(record, *second);
-  if (nodes.empty()) nodes = add_stale_master_keys(chain, record, *second);
-  add_key_loss(chain, record, *first, nodes, second->returned.event);
+  if (nodes.empty()) {
+    nodes = record.masters(*second->setup, entered);
+    add_stale_master_keys(chain, record, *second, nodes);
+  }
+  add_key_loss(chain, record, *first, nodes, entered);
+
+  // 3. Whether an acquire was itself flawed: too slow, without a quorum, or of another lock.
   add_delayed_acquire(chain, record, *second);
   add_invalid_quorum(chain, record, *first);
   add_invalid_quorum(chain, record, *second);
-  if (first->resource != second->resource)
-    chain.mark_decisive(Mechanism::different_locks, second->returned.event);
-  add_effects(chain, record, {{first->actor}, {}, first->called.event, second->returned.event},
+  if (first->resource != second->resource) chain.mark_decisive(Mechanism::different_locks, entered);
+
+  // 4. What happened to the first client in the meantime: faults, the end of its lease, and an
+  // access that it was stuck in.
+  add_effects(chain, record, {.actors = {first->actor}, .from = first->called.event, .to = entered},
               weight::kIndirect);
-  if (first->window_end != kNoEvent && first->window_end < second->returned.event) {
-    const Kind ended = record.event(first->window_end).kind;
-    if (ended == Kind::valid_until_reached || ended == Kind::loss_notified) {
-      chain.add(first->window_end, weight::kContext);
-    }
-  }
-  add_hung_access(chain, record, *first, second->returned.event);
+  const bool lease_ran_out =
+      first->window_end < entered &&
+      record.event(first->window_end).is(Kind::valid_until_reached, Kind::loss_notified);
+  if (lease_ran_out) chain.add(first->window_end, weight::kContext);
+  add_hung_access(chain, record, *first, entered);
+
+  // 5. What the first client did although it had lost the lock.
   add_ignored_loss(chain, record, *first);
   add_aftermath(chain, record, *first, *second, late_write_weight);
 }
 
+// Gives the general background of a violation: the life of the witness's first grant, and all
+// earlier faults on the clients and servers that are involved.
 void trace_client(Chain& chain, const Record& record, const Witness& witness) {
   const EventIndex violation = violation_index(record, witness);
-  const Grant* grant = record.grant(witness.first_grant);
-  EffectFilter filter{{witness.first_actor}, {}, 0, violation};
-  if (witness.second_actor != 0) filter.actors.push_back(witness.second_actor);
-  if (grant != nullptr) {
+  EffectFilter involved{.actors = {witness.first_actor}, .to = violation};
+
+  // Add the acquire, and the events that had ended the grant by the time of the violation.
+  if (const Grant* grant = record.grant(witness.first_grant)) {
     add_acquired(chain, record, *grant, weight::kAcquire);
     chain.add(grant->called.event, weight::kFiller);
     for (const EventIndex index : {grant->release_called.event, grant->lost.event,
                                    grant->window_end, grant->release_returned.event}) {
-      if (index != kNoEvent && index <= violation) chain.add(index, weight::kContext);
+      if (index <= violation) chain.add(index, weight::kContext);
     }
-    filter.nodes = record.masters(*grant->setup, violation);
+    involved.nodes = record.masters(*grant->setup, violation);
   }
-  if (witness.node != 0) filter.nodes.push_back(witness.node);
-  add_effects(chain, record, filter, weight::kFault);
+
+  if (witness.second_actor != 0) involved.actors.push_back(witness.second_actor);
+  if (witness.node != 0) involved.nodes.push_back(witness.node);
+  add_effects(chain, record, involved, weight::kFault);
 }
 
 }  // namespace holdfast::report

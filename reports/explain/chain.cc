@@ -70,6 +70,7 @@ std::string labelled_faults(const Record& record, const std::string& what,
   return text;
 }
 
+// Names what an effect hit: a node, a client, or a link such as "A-n1".
 std::string target_of(const Record& record, EventIndex index) {
   const Event& e = record.event(index);
   const std::string node = record.node(e.node);
@@ -81,27 +82,35 @@ std::string target_of(const Record& record, EventIndex index) {
 
 }  // namespace
 
+// Adds the step. An event has at most one step, so a second one competes with the first.
 void Chain::add(Step step) {
-  for (Step& known : steps_) {
-    if (known.event != step.event) continue;
-    const int weight = std::max(known.weight, step.weight);
-    const bool better = step.faults.empty() == known.faults.empty() ? step.weight > known.weight
-                                                                    : known.faults.empty();
-    if (better) known = std::move(step);
-    known.weight = weight;
-    return;
+  const auto known = std::ranges::find(steps_, step.event, &Step::event);
+  if (known == steps_.end()) {
+    steps_.push_back(std::move(step));
+    return limit_repetitions(record_.event(steps_.back().event));
   }
-  const Event& added = record_.event(step.event);
-  steps_.push_back(std::move(step));
-  if (added.is(Kind::fault_fired)) return;
-  // Limit repetitions, or recurring faults and renewals would crowd out all other steps.
+
+  // A text that names a fault wins, and then the higher weight. The higher weight stays either way.
+  const auto rank = [](const Step& one) { return std::pair(!one.faults.empty(), one.weight); };
+  const int weight = std::max(known->weight, step.weight);
+  if (rank(step) > rank(*known)) *known = std::move(step);
+  known->weight = weight;
+}
+
+// Removes the least important step if three events have the same kind, client and node as `added`.
+// Otherwise, recurring effects and renewals would crowd out all other steps. The decisive step and
+// the injections of faults are exempt.
+void Chain::limit_repetitions(const Event& added) {
   constexpr std::size_t kMaxRepetitions = 2;
-  std::vector<std::pair<int, EventIndex>> alike;
+  if (added.is(Kind::fault_fired)) return;
+
+  std::vector<std::pair<int, EventIndex>> alike;  // Weights and events.
   for (const Step& known : steps_) {
     const Event& e = record_.event(known.event);
     const bool same = e.kind == added.kind && e.actor == added.actor && e.node == added.node;
     if (same && known.event != decisive_) alike.emplace_back(known.weight, known.event);
   }
+
   if (alike.size() <= kMaxRepetitions) return;
   steps_.erase(std::ranges::find(steps_, std::ranges::min(alike).second, &Step::event));
 }
@@ -121,18 +130,21 @@ void Chain::mark_decisive(Mechanism mechanism, EventIndex event) {
 void Chain::rely_on(EventIndex effect) { relied_on_.insert(fault_behind(record_, effect)); }
 
 void Chain::add(EventIndex event, int weight, std::string text) {
-  if (event == kNoEvent || event >= record_.history.events.size()) return;
+  if (event >= record_.history.events.size()) return;
   add(Step{event, weight, std::move(text)});
 }
 
 void Chain::add(EventIndex event, int weight) {
-  if (event == kNoEvent || event >= record_.history.events.size()) return;
+  if (event >= record_.history.events.size()) return;
   add(Step{event, weight, describe(record_.history, record_.event(event))});
 }
 
+// Adds a mergeable step, unless the effect was unnecessary or had ended before the witness's
+// grants.
 void Chain::add_effect(EventIndex effect, int weight) {
-  if (effect == kNoEvent || effect >= record_.history.events.size()) return;
+  if (effect >= record_.history.events.size()) return;
   if (is_unnecessary(effect) || end_of_effect(record_, effect) < since_) return;
+
   const std::uint32_t fault = fault_behind(record_, effect);
   Step step{effect, weight,
             describe(record_.history, record_.event(effect)) + pause_end_text(record_, effect)};
@@ -175,30 +187,40 @@ void Chain::dismiss(EventIndex effect) {
   }
 }
 
+// Makes sure that the explanation accounts for every fault injected before `end`. A fault that no
+// step names gets its own step if replays showed it to be necessary, and is dismissed otherwise.
 void Chain::add_remaining_faults(EventIndex violation, EventIndex end) {
-  if (redundant_faults_) {
+  // Only replays can tell whether an initial clock offset or drift matters.
+  const bool replayed = redundant_faults_.has_value();
+  if (replayed) {
     for (const EventIndex clock : initial_clocks(record_)) add_effect(clock, weight::kIndirect);
   }
+
+  // Collect the injections of each fault that no step names.
   std::map<std::uint32_t, std::vector<EventIndex>> injections;
-  for (EventIndex i = 0; i < end && i < record_.history.events.size(); ++i) {
+  for (const EventIndex i : record_.faults) {
     const Event& e = record_.event(i);
-    if (e.kind != Kind::fault_fired || e.fault_number() <= 0) continue;
+    if (i >= end || !e.is(Kind::fault_fired) || e.fault_number() <= 0) continue;
     injections[static_cast<std::uint32_t>(e.fault_number())].push_back(i);
   }
   for (const Step& step : steps_) {
     for (const std::uint32_t fault : step.faults) injections.erase(fault);
   }
+
   for (const auto& [fault, events] : injections) {
-    const EventIndex i = events.front();
     // Removing a recurring fault shifts the whole run, so a replay does not prove it necessary.
-    if (!redundant_faults_ || is_redundant(fault) || i >= violation || events.size() > 1) {
+    const EventIndex fired = events.front();
+    const bool necessary = replayed && !is_redundant(fault) && events.size() == 1;
+    if (necessary && fired < violation) {
+      Step step{fired,
+                weight::kUnexplainedFault,
+                describe(record_.history, record_.event(fired)),
+                {fault}};
+      step.targets.push_back(fmt::format("F{}", fault));
+      add(std::move(step));
+    } else {
       dismissed_.insert(fault);
-      continue;
     }
-    const Event& e = record_.event(i);
-    Step step{i, weight::kUnexplainedFault, describe(record_.history, e), {fault}};
-    step.targets.push_back(fmt::format("F{}", fault));
-    add(std::move(step));
   }
 }
 
@@ -256,46 +278,52 @@ std::vector<Chain::Step> Chain::merged() const {
   return result;
 }
 
-// Lists the faults that were dismissed or whose steps were dropped.
+// Lists the faults that no kept step names, as in "other faults: F2; not needed for the violation:
+// F3". Returns "" if there are none.
 std::string Chain::other_faults(const std::vector<Step>& dropped,
                                 const std::vector<Step>& kept) const {
-  std::set<std::uint32_t> faults = dismissed_;
+  // Take the dismissed faults, and those of important steps for which there was no room.
+  std::set<std::uint32_t> unnamed = dismissed_;
   for (const Step& step : dropped) {
-    if (step.weight > weight::kContext) faults.insert(step.faults.begin(), step.faults.end());
+    if (step.weight > weight::kContext) unnamed.insert(step.faults.begin(), step.faults.end());
   }
   for (const Step& step : kept) {
-    for (const std::uint32_t fault : step.faults) faults.erase(fault);
+    for (const std::uint32_t fault : step.faults) unnamed.erase(fault);
   }
-  std::set<std::uint32_t> redundant = faults;
-  std::erase_if(faults, [this](std::uint32_t fault) { return is_redundant(fault); });
-  std::erase_if(redundant, [this](std::uint32_t fault) {
-    return !is_redundant(fault) || relied_on_.contains(fault);
-  });
-  const std::string others = labelled_faults(record_, "other faults: ", faults);
-  const std::string redundant_faults =
-      labelled_faults(record_, "not needed for the violation: ", redundant);
-  return others + (others.empty() || redundant_faults.empty() ? "" : "; ") + redundant_faults;
+
+  // A redundant fault that some text blames is in neither list, which would contradict that text.
+  std::set<std::uint32_t> others, not_needed;
+  for (const std::uint32_t fault : unnamed) {
+    if (!is_redundant(fault)) others.insert(fault);
+    if (is_redundant(fault) && !relied_on_.contains(fault)) not_needed.insert(fault);
+  }
+  return labelled_faults(record_, "other faults: ", others) +
+         (others.empty() || not_needed.empty() ? "" : "; ") +
+         labelled_faults(record_, "not needed for the violation: ", not_needed);
 }
 
+// Selects the most important steps, and returns them in chronological order.
 Chain::Result Chain::build() const {
+  // Rank the steps by weight, and then by age. The decisive step comes first.
   std::vector<Step> kept = merged();
   for (Step& step : kept) {
     if (step.event == decisive_) step.weight = weight::kViolation + 1;
   }
   std::ranges::sort(kept, {}, [](const Step& step) { return std::pair(-step.weight, step.event); });
-  std::size_t count = 0;
-  while (count < kept.size() && kept[count].weight > weight::kFiller) ++count;
-  const std::size_t most = std::min(kept.size(), std::clamp(count, kMinSteps, kMaxSteps));
-  const std::vector<Step> dropped(kept.begin() + static_cast<std::ptrdiff_t>(most), kept.end());
-  kept.resize(most);
+
+  // Keep up to kMaxSteps. Fillers are used only to reach kMinSteps.
+  std::size_t important = 0;
+  while (important < kept.size() && kept[important].weight > weight::kFiller) ++important;
+  const std::size_t count = std::min(kept.size(), std::clamp(important, kMinSteps, kMaxSteps));
+  const std::vector<Step> dropped(kept.begin() + static_cast<std::ptrdiff_t>(count), kept.end());
+  kept.resize(count);
   Result result{{}, other_faults(dropped, kept), kept.empty() ? Cause() : cause(kept.front())};
+
   // A clock change is recorded after the expiry that it causes. Show the cause first.
-  const auto order = [this](const Step& step) {
+  std::ranges::sort(kept, {}, [this](const Step& step) {
     const Event& e = record_.event(step.event);
-    const bool clock = e.kind == Kind::clock_stepped || e.kind == Kind::clock_rate;
-    return std::tuple{e.at, clock ? 0 : 1, step.event};
-  };
-  std::ranges::sort(kept, {}, order);
+    return std::tuple{e.at, e.changes_clock() ? 0 : 1, step.event};
+  });
   result.causes.reserve(kept.size());
   for (const Step& step : kept) result.causes.push_back(cause(step));
   return result;

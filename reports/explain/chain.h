@@ -25,6 +25,8 @@ inline constexpr int kContext = 40;
 inline constexpr int kFiller = 10;  // Used only to reach the minimum number of steps.
 }  // namespace weight
 
+// Tracers offer every step that may matter, in any order, and build() selects from them. Each step
+// belongs to one event of the history. add() and add_effect() ignore kNoEvent.
 class Chain {
  public:
   static constexpr std::size_t kMinSteps = 3;
@@ -84,6 +86,7 @@ class Chain {
     std::vector<std::string> targets = {};
   };
   void add(Step step);
+  void limit_repetitions(const history::Event& added);
   void absorb(Step& first, Step& next) const;
   std::vector<Step> merged() const;
   std::string full_text(const Step& step) const;
@@ -96,7 +99,8 @@ class Chain {
   RedundantFaults redundant_faults_;
   EventIndex since_;
   std::vector<Step> steps_;
-  std::set<std::uint32_t> dismissed_, relied_on_;
+  std::set<std::uint32_t> dismissed_;  // The faults to list separately, unless a step names them.
+  std::set<std::uint32_t> relied_on_;  // The faults that some text blames.
   Mechanism mechanism_ = Mechanism::other;
   EventIndex decisive_ = kNoEvent;
 };

@@ -10,6 +10,7 @@ namespace {
 using history::Event;
 using history::Kind;
 
+// Returns true if the event starts an effect. A return to normal is not one.
 bool is_effect(const Event& e) {
   using enum Kind;
   if (e.is(clock_rate)) return e.drift_ppm() != 0;
@@ -31,18 +32,22 @@ constexpr std::pair<Kind, Kind> kEndings[] = {
     {Kind::node_impaired, Kind::node_impaired},
 };
 
-// Returns the symptoms of the faults that can produce the effect.
+// Returns the symptoms of the faults that can produce the effect, or none if no fault does.
 std::vector<history::Symptom> symptoms_behind(const Event& effect) {
   using enum history::Symptom;
   if (effect.is(Kind::process_paused, Kind::node_paused)) return {paused};
-  if (effect.is(Kind::process_crashed, Kind::node_crashed, Kind::node_started))
+  // A restart fault, whose symptom is `started`, also crashes its target.
+  if (effect.is(Kind::process_crashed, Kind::node_crashed, Kind::node_started)) {
     return {crashed, started};
+  }
   if (effect.is(Kind::node_promoted)) return {promoted};
-  if (effect.is(Kind::node_demoted)) return {started};
+  if (effect.is(Kind::node_demoted)) return {started};  // The node restarted as a replica.
   if (effect.is(Kind::connection_lost)) return {disconnected};
-  if (effect.is(Kind::clock_stepped, Kind::clock_rate)) return {clock_changed};
+  if (effect.changes_clock()) return {clock_changed};
   if (effect.is(Kind::link_down, Kind::replication_held)) return {partitioned};
   if (effect.is(Kind::node_impaired)) return {effect.delay_only() ? slow_replies : failed_replies};
+
+  // A resync is no fault's direct effect. A flush or an eviction has the symptom `none`.
   if (!effect.is(Kind::key_dropped) || effect.drop_cause() == history::DropCause::resync) return {};
   if (effect.drop_cause() == history::DropCause::restart) return {crashed, started};
   return {none};
@@ -50,6 +55,7 @@ std::vector<history::Symptom> symptoms_behind(const Event& effect) {
 
 }  // namespace
 
+// Finds the next event on the same target whose kind kEndings pairs with that of `begin`.
 EventIndex end_of_effect(const Record& record, EventIndex begin) {
   const Event& from = record.event(begin);
   StateChange end{Kind::none, from.actor, from.node};
@@ -66,21 +72,26 @@ bool is_active(const Record& record, const StateChange& effect, EventIndex index
   return begin != kNoEvent && end_of_effect(record, begin) > index;
 }
 
+// Finds the injection (fault_fired) that has the effect's target and a matching symptom, and is
+// nearest to it in time.
 std::uint32_t fault_behind(const Record& record, EventIndex effect) {
   // In a live run, different processes log a fault and its effect, so the effect may come first.
   constexpr history::Nanos kLogSkew = 50'000'000;
   const bool live = record.history.setup.world != "sim";
   const Event& e = record.event(effect);
-  const auto distance = [&](EventIndex i) {
+  const auto distance = [&](EventIndex i) {  // In time and then, to break ties, in events.
     return std::pair(std::abs(record.event(i).at - e.at), std::abs(std::int64_t{i} - effect));
   };
+
   EventIndex nearest = kNoEvent;
   for (const history::Symptom symptom : symptoms_behind(e)) {
     StateChange fired{Kind::fault_fired, e.actor, e.node, static_cast<std::int64_t>(symptom)};
-    if (e.is(Kind::key_dropped)) fired.actor = 0;
-    for (const EventIndex i :
-         {record.previous(fired, effect), live ? record.next(fired, effect) : kNoEvent}) {
+    if (e.is(Kind::key_dropped)) fired.actor = 0;  // Such a fault targets only the node.
+    const EventIndex after = live ? record.next(fired, effect) : kNoEvent;
+
+    for (const EventIndex i : {record.previous(fired, effect), after}) {
       if (i == kNoEvent || record.event(i).at > e.at + kLogSkew) continue;
+      // A restart explains a demotion only if it named the same master.
       if (e.is(Kind::node_demoted) && record.event(i).peer() != e.master()) continue;
       if (nearest == kNoEvent || distance(i) < distance(nearest)) nearest = i;
     }
@@ -91,8 +102,7 @@ std::uint32_t fault_behind(const Record& record, EventIndex effect) {
 std::vector<EventIndex> initial_clocks(const Record& record) {
   std::vector<EventIndex> clocks;
   for (EventIndex i = 0; i < record.history.events.size() && record.event(i).at == 0; ++i) {
-    const bool clock = record.event(i).is(Kind::clock_stepped, Kind::clock_rate);
-    if (clock && fault_behind(record, i) == 0) clocks.push_back(i);
+    if (record.event(i).changes_clock() && fault_behind(record, i) == 0) clocks.push_back(i);
   }
   return clocks;
 }
@@ -104,7 +114,7 @@ void add_effects(Chain& chain, const Record& record, const EffectFilter& filter,
     // An effect on a link matches only if both of its ends do.
     if (e.actor != 0 && !contains(filter.actors, e.actor)) continue;
     if (e.node != 0 && !contains(filter.nodes, e.node)) continue;
-    if (filter.active_at != 0 && end_of_effect(record, i) < filter.active_at) continue;
+    if (end_of_effect(record, i) < filter.active_at) continue;
     chain.add_effect(i, weight);
   }
 }

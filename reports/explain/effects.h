@@ -1,5 +1,5 @@
-// Finds the effects of faults in a history: pauses, crashes, partitions, delays, clock changes and
-// promotions.
+// Finds the effects of faults in a history. A fault is what the scenario injected. Its effect is
+// the event that records the result: a pause, crash, partition, delay, clock change or promotion.
 #pragma once
 
 #include <vector>
@@ -9,15 +9,14 @@
 
 namespace holdfast::report {
 
-// Selects the effects on `actors` or `nodes` that start in [from, to) and do not end before
-// `active_at`.
+// Selects effects by their target and time. An effect on a link needs both of its ends listed.
 struct EffectFilter {
-  std::vector<history::ActorId> actors;
-  std::vector<history::NodeId> nodes;
-  EventIndex from = 0;
-  EventIndex to = 0;
-  EventIndex active_at = 0;
+  std::vector<history::ActorId> actors = {};
+  std::vector<history::NodeId> nodes = {};
+  EventIndex from = 0, to = 0;  // The effect starts in [from, to).
+  EventIndex active_at = 0;     // The effect has not ended before this event.
 };
+// Adds a step for each selected effect.
 void add_effects(Chain& chain, const Record& record, const EffectFilter& filter, int weight);
 
 // Marks all effects on lock servers before `end` as irrelevant to the violation.

@@ -42,6 +42,7 @@ constexpr Sentence kSentences[] = {
     {Kind::environment_failed, "the environment failed"},
 };
 
+// Fills in the event's sentence from kSentences. Returns "" if it has none.
 std::string describe_from_table(const History& h, const Event& e) {
   const Sentence* const found = std::ranges::find(kSentences, e.kind, &Sentence::kind);
   if (found == std::end(kSentences)) return "";
@@ -83,9 +84,11 @@ std::string_view why_not_acquired(const History& h, const Event& e) {
   return acquire_outcome_name(e.acquire_outcome());
 }
 
+// Describes an event of a client process or of its lock operations. Returns "" for other kinds.
 std::string describe_client(const History& h, const Event& e) {
   const std::string client = actor_name(h, e.actor);
   const std::string lock = resource_name(h, e.resource);
+
   switch (e.kind) {
     case Kind::process_started:
       if (e.incarnation() <= 1) return client + " started";
@@ -132,6 +135,12 @@ std::string describe_client(const History& h, const Event& e) {
   }
 }
 
+std::string_view access_outcome_name(history::AccessOutcome outcome) {
+  if (outcome == history::AccessOutcome::accepted) return "accepted";
+  return outcome == history::AccessOutcome::refused ? "refused" : "unknown";
+}
+
+// Describes an access to a guarded resource. Returns "" for other kinds.
 std::string describe_access(const History& h, const Event& e) {
   const std::string client = actor_name(h, e.actor);
   const std::string what = resource_name(h, e.resource);
@@ -143,11 +152,8 @@ std::string describe_access(const History& h, const Event& e) {
     case Kind::read_sent:
       return fmt::format("{} sent a read of {}{}", client, what, fencing(e.fencing_token()));
     case Kind::access_returned:
-      return fmt::format(
-          "{}'s access of {} returned: {}", client, what,
-          e.access_outcome() == history::AccessOutcome::accepted
-              ? "accepted"
-              : (e.access_outcome() == history::AccessOutcome::refused ? "refused" : "unknown"));
+      return fmt::format("{}'s access of {} returned: {}", client, what,
+                         access_outcome_name(e.access_outcome()));
     case Kind::access_executed: {
       const bool write = e.is_write();
       const std::string access = write ? fmt::format("write of value {}", e.value()) : "read";
@@ -164,14 +170,15 @@ std::string describe_access(const History& h, const Event& e) {
   }
 }
 
+// Describes an event of a lock key on a server. Returns "" for other kinds.
 std::string describe_key(const History& h, const Event& e) {
   const std::string node = node_name(h, e.node);
   const std::string lock = resource_name(h, e.resource);
   const std::string token = token_name(h, e.token);
   const std::string by = e.actor == 0 ? std::string() : " by " + actor_name(h, e.actor);
-  const std::string until = !e.is(Kind::key_set, Kind::key_ttl_changed) || e.deadline() < 0
-                                ? std::string("without TTL")
-                                : "until " + seconds(e.deadline());
+  const bool has_deadline = e.is(Kind::key_set, Kind::key_ttl_changed) && e.deadline() >= 0;
+  const std::string until = has_deadline ? "until " + seconds(e.deadline()) : "without TTL";
+
   switch (e.kind) {
     case Kind::key_set:
       return fmt::format("{}: {} = {} {}{}", node, lock, token, until, by);
@@ -198,6 +205,7 @@ std::string describe_key(const History& h, const Event& e) {
   }
 }
 
+// Describes the start or the end of a period of late or failed replies.
 std::string impaired(const History& h, const Event& e) {
   const std::string node = node_name(h, e.node);
   const std::string target = e.actor == 0 ? "" : " to " + actor_name(h, e.actor);
@@ -209,9 +217,11 @@ std::string impaired(const History& h, const Event& e) {
              : fmt::format("traffic between {} and {} was delayed", actor_name(h, e.actor), node);
 }
 
+// Describes an event of a node, a link or a clock. Returns "" for other kinds.
 std::string describe_node(const History& h, const Event& e) {
   const std::string node = node_name(h, e.node);
   const std::string clock = e.node != 0 ? node : actor_name(h, e.actor);
+
   switch (e.kind) {
     case Kind::node_started:
       return node + (e.incarnation() > 1 ? " restarted" : " started");
@@ -237,6 +247,7 @@ std::string describe_node(const History& h, const Event& e) {
   }
 }
 
+// Describes an event of a fault, or the end of the run. Returns "" for other kinds.
 std::string describe_run(const History& h, const Event& e) {
   switch (e.kind) {
     case Kind::fault_fired:
@@ -257,8 +268,11 @@ std::string describe_run(const History& h, const Event& e) {
 
 }  // namespace
 
+// Asks each group of kinds for a sentence, and appends the event's note. In an excerpt of an
+// external history, the note is the whole description.
 std::string describe(const History& history, const Event& event) {
   if (!history.setup.excerpt_of.empty()) return history.notes.at(event.note);
+
   std::string text;
   for (const auto describer : {describe_from_table, describe_client, describe_access, describe_key,
                                describe_node, describe_run}) {

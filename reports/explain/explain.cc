@@ -20,27 +20,33 @@ using check::Blame;
 using check::Invariant;
 using check::Witness;
 
-// Extends blame_text() with the details of this run, such as a lost key or an ignored loss
-// notification.
+// Says whether the lock or the application is at fault. Extends blame_text() with the details of
+// this run, such as a lost key or an ignored loss notification.
 std::string full_blame_text(const Record& record, const check::CheckResult& check_result,
                             const Witness& pair) {
+  // In two cases, neither side can be blamed.
   if (record.history.setup.world == "serve") {
     return "possible overlap: the leases are inferred from server traffic and shown to the end of "
            "their TTLs; a client may have stopped using its lock earlier";
   }
-  std::string text(blame_text(check_result.blame));
   const Grant* holder = record.grant(pair.first_grant);
   const Grant* other = record.grant(pair.second_grant);
   if (holder != nullptr && other != nullptr && holder->resource != other->resource) {
     return fmt::format("the clients used different locks: {} does not exclude the holder of {}",
                        record.resource(holder->resource), record.resource(other->resource));
   }
+
+  // Only an application that outlived its lease gets more details.
+  std::string text(blame_text(check_result.blame));
   if (check_result.blame != Blame::application_outlived_lease || holder == nullptr) return text;
   if (lease_ended_while_paused(record, *holder)) {
     text =
         "the application outlived its lease: the lease ended while the client was paused in its "
         "critical section";
   }
+
+  // Append that the holder wrote although it knew of the loss. Only a history from a scenario has a
+  // world, and the option abort_on_loss.
   const IgnoredLoss ignored = ignored_loss(record, *holder);
   if (ignored.written != kNoEvent) {
     text = fmt::format("{}; the client ignored the loss notification at {}{}", text,
@@ -48,6 +54,8 @@ std::string full_blame_text(const Record& record, const check::CheckResult& chec
                        record.history.setup.world.empty() ? "" : " (abort_on_loss is off)");
     if (ignored.refused) text += "; fencing rejected its write";
   }
+
+  // Prepend that the holder's key was already missing while its lease was still valid.
   const auto& unbacked = check_result[Invariant::quorum_backed].witnesses;
   const auto lost = std::ranges::find(unbacked, holder->id, &Witness::first_grant);
   if (lost != unbacked.end()) {
@@ -57,51 +65,67 @@ std::string full_blame_text(const Record& record, const check::CheckResult& chec
   return text;
 }
 
-// Traces the invariant's own causes, then adds the witness's events and any error replies.
+// Collects the candidate steps of one violation.
 Chain trace_violation(const Record& record, Invariant invariant, const Witness& witness,
                       const RedundantFaults& redundant_faults) {
-  EventIndex since = kNoEvent;
+  // Faults that had ended before the witness's earliest acquire call are irrelevant.
+  EventIndex first_call = kNoEvent;
   for (const history::GrantId id : {witness.first_grant, witness.second_grant}) {
-    if (const Grant* grant = record.grant(id)) since = std::min(since, grant->called.event);
+    if (const Grant* grant = record.grant(id))
+      first_call = std::min(first_call, grant->called.event);
   }
-  Chain chain(record, redundant_faults, since == kNoEvent ? 0 : since);
+  Chain chain(record, redundant_faults, first_call == kNoEvent ? 0 : first_call);
+
+  // Let the invariant trace its own causes.
   const Explainer entry = explainer(invariant);
   for (const Tracer trace : entry.tracers) trace(chain, record, witness);
+
+  // Add the checker's evidence. The last event is usually the violation itself, and the others are
+  // fillers. Accesses matter more, except where the tracers of an overlap have chosen them already.
   for (const EventIndex index : witness.events) {
     if (index >= record.history.events.size()) continue;
     const history::Event& e = record.event(index);
-    const bool access = e.kind == history::Kind::access_executed && !entry.has_blame;
-    const int ordinary = access ? weight::kAccess : weight::kFiller;
-    const int weight = index == witness.events.back() ? entry.last_event_weight : ordinary;
+    int weight = weight::kFiller;
+    if (e.is(history::Kind::access_executed) && !entry.has_blame) weight = weight::kAccess;
+    if (index == witness.events.back()) weight = entry.last_event_weight;
     chain.add(index, weight);
-    add_effects(chain, record, {{e.actor}, {e.node}, index, index + 1}, weight);
+    // If the event is itself the effect of a fault, this names the fault.
+    add_effects(chain, record,
+                {.actors = {e.actor}, .nodes = {e.node}, .from = index, .to = index + 1}, weight);
   }
-  const EventIndex end = index_after(record, witness.overlap.begin);
-  for (EventIndex i = since; i < end; ++i) {
+
+  // Add the errors that the first grant ran into before the violation. They are stored as notes.
+  const EventIndex violation = index_after(record, witness.overlap.begin);
+  for (EventIndex i = first_call; i < violation; ++i) {
     const history::Event& e = record.event(i);
     if (e.note != 0 && e.grant == witness.first_grant) chain.add(i, weight::kAcquire);
   }
   return chain;
 }
 
-// Describes the other violated invariants. `chain` learns which faults their steps blame.
+// Adds each other violated invariant to `explanation.also`, with its summary and its decisive step.
+// `chain` belongs to the main violation.
 void add_also(const Record& record, const check::CheckResult& check_result, Chain& chain,
               Explanation& explanation) {
-  const Cause decisive = chain.build().decisive;
+  const Cause main_cause = chain.build().decisive;
   for (const Invariant invariant : check::kBySeverity) {
     if (invariant == explanation.invariant || check_result[invariant].witnesses.empty()) continue;
+
+    // The replays were made for the main violation, so their results do not apply to this one.
     const Witness& witness = primary_witness(check_result, invariant);
     const Chain other = trace_violation(record, invariant, witness, std::nullopt);
     const Chain::Result steps = other.build();
-    // Prefer the main chain's version of a shared step, because replays have confirmed it.
-    const bool shared =
-        steps.decisive.event == decisive.event && is_similar(other.mechanism(), chain.mechanism());
-    const Cause& cause = shared ? decisive : steps.decisive;
-    for (const Cause& step : steps.causes) {
-      if (!shared) chain.rely_on(step.event);
-    }
-    explanation.also.push_back(
-        {invariant, explainer(invariant).summarize(record, witness).sentence(), cause});
+
+    // If both have the same cause, prefer the main chain's text, which replays have confirmed.
+    const bool same_cause = steps.decisive.event == main_cause.event &&
+                            is_similar(other.mechanism(), chain.mechanism());
+    explanation.also.push_back({invariant,
+                                explainer(invariant).summarize(record, witness).sentence(),
+                                same_cause ? main_cause : steps.decisive});
+
+    // Otherwise, keep the main chain from calling the faults of this violation unnecessary.
+    if (same_cause) continue;
+    for (const Cause& step : steps.causes) chain.rely_on(step.event);
   }
 }
 
@@ -113,6 +137,7 @@ std::string Summary::sentence() const {
   return details.empty() ? headline : headline + "; " + details_text();
 }
 
+// Looks up the name in a table that follows the order of the enum.
 std::string_view name(Mechanism mechanism) {
   constexpr auto kNames = std::to_array<std::string_view>({"other",
                                                            "expired-during-work",
@@ -145,6 +170,8 @@ Mechanism mechanism(const history::History& history, Invariant invariant, const 
   return trace_violation(record, invariant, witness, std::nullopt).mechanism();
 }
 
+// Appends the cause to the sentence: by its number if the main explanation lists it, or else in
+// full.
 std::string also_text(const Explanation& explanation, const Explanation::Also& also) {
   if (also.cause.text.empty()) return also.sentence;
   const auto& causes = explanation.causes;
@@ -173,6 +200,7 @@ std::size_t most_severe(const check::CheckResult& check_result) {
   return check::kInvariants;
 }
 
+// Says who is at fault for this class of overlap: the application or the lock.
 std::string_view blame_text(check::Blame blame) {
   switch (blame) {
     case check::Blame::none:
@@ -194,34 +222,39 @@ std::string_view blame_label(Blame blame) {
   return kLabels.at(static_cast<std::size_t>(blame));
 }
 
+// Chooses one violation of the run, summarizes it, and traces its causes.
 Explanation explain(const history::History& history, const check::CheckResult& check_result,
                     std::optional<Invariant> focus, const RedundantFaults& redundant_faults) {
+  // Choose `focus` if it was violated, and otherwise the most severe violated invariant.
   Explanation explanation;
-  std::size_t found = most_severe(check_result);
-  if (focus && check_result[*focus].state == check::State::violated) {
-    found = static_cast<std::size_t>(*focus);
-  }
-  if (found == check::kInvariants) {
+  const bool use_focus = focus && check_result[*focus].state == check::State::violated;
+  const std::size_t chosen =
+      use_focus ? static_cast<std::size_t>(*focus) : most_severe(check_result);
+  if (chosen == check::kInvariants) {
     explanation.sentence = explanation.summary.headline = "No invariant was violated.";
     return explanation;
   }
-  explanation.invariant = static_cast<Invariant>(found);
-  if (explainer(explanation.invariant).has_blame) explanation.blame = check_result.blame;
+
+  // Without a witness, only the invariant and the class of overlap are known.
+  const Invariant invariant = explanation.invariant = static_cast<Invariant>(chosen);
+  const Explainer entry = explainer(invariant);
+  if (entry.has_blame) explanation.blame = check_result.blame;
   explanation.blame_text = std::string(blame_text(explanation.blame));
-  const check::Finding& finding = check_result.findings[found];
-  if (finding.witnesses.empty()) {
+  if (check_result[invariant].witnesses.empty()) {
     explanation.sentence = explanation.summary.headline =
-        fmt::format("{} was violated", check::name(explanation.invariant));
+        fmt::format("{} was violated", check::name(invariant));
     return explanation;
   }
+
+  // Say what happened, and whose fault it is.
   const Record record(history);
-  const Witness& witness = primary_witness(check_result, explanation.invariant);
-  explanation.summary = explainer(explanation.invariant).summarize(record, witness);
+  const Witness& witness = primary_witness(check_result, invariant);
+  explanation.summary = entry.summarize(record, witness);
   explanation.sentence = explanation.summary.sentence();
-  if (explainer(explanation.invariant).has_blame) {
-    explanation.blame_text = full_blame_text(record, check_result, witness);
-  }
-  Chain chain = trace_violation(record, explanation.invariant, witness, redundant_faults);
+  if (entry.has_blame) explanation.blame_text = full_blame_text(record, check_result, witness);
+
+  // Say why it happened. add_also() must precede build(), because it affects `other_faults`.
+  Chain chain = trace_violation(record, invariant, witness, redundant_faults);
   chain.add_remaining_faults(index_after(record, witness.overlap.begin),
                              violation_index(record, witness));
   add_also(record, check_result, chain, explanation);

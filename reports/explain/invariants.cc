@@ -31,6 +31,7 @@ EventIndex witness_event(const Record& record, const Witness& witness, Kinds... 
   return kNoEvent;
 }
 
+// Returns the name of the first grant's lock, or else of the witness's resource.
 std::string lock_name(const Record& record, const Witness& witness) {
   const Grant* grant = record.grant(witness.first_grant);
   const bool known = grant != nullptr && grant->resource != 0;
@@ -169,16 +170,19 @@ Summary summarize_quorum_backed(const Record& record, const Witness& witness) {
   return summary;
 }
 
+// Explains why the masters lacked the holder's key when the violation began. Adds the acquire, the
+// loss of the key, the faults on the holder, and its last successful renewal.
 void trace_lost_quorum(Chain& chain, const Record& record, const Witness& witness) {
   const Grant* grant = record.grant(witness.first_grant);
   if (grant == nullptr) return;
+
+  const EventIndex violation = index_after(record, witness.overlap.begin);
   add_acquired(chain, record, *grant, weight::kAcquire);
-  const EventIndex index = index_after(record, witness.overlap.begin);
-  add_key_loss(chain, record, *grant, record.masters(*grant->setup, index), index);
-  add_effects(chain, record, {{grant->actor}, {}, grant->called.event, index}, weight::kIndirect);
-  if (grant->renewed.happened() && grant->renewed.event < index) {
-    chain.add(grant->renewed.event, weight::kContext);
-  }
+  add_key_loss(chain, record, *grant, record.masters(*grant->setup, violation), violation);
+  add_effects(chain, record,
+              {.actors = {grant->actor}, .from = grant->called.event, .to = violation},
+              weight::kIndirect);
+  if (grant->renewed.event < violation) chain.add(grant->renewed.event, weight::kContext);
 }
 
 // Returns the first other holder that acquired the lock after `change`, while the owner of the
@@ -224,22 +228,25 @@ Summary summarize_non_owner_write(const Record& record, const Witness& witness) 
   return summary;
 }
 
+// Explains how one grant, the writer, came to change the key of another, the victim.
 void trace_non_owner_write(Chain& chain, const Record& record, const Witness& witness) {
+  const Grant* writer = record.grant(witness.first_grant);
   const Grant* victim = record.grant(witness.second_grant);
   const EventIndex change =
       witness_event(record, witness, Kind::key_deleted, Kind::key_ttl_changed, Kind::key_set);
-  if (victim != nullptr) {
-    add_acquired(chain, record, *victim, weight::kAcquire);
-    if (change != kNoEvent) {
-      add_key_loss(chain, record, *victim, {record.event(change).node}, change + 1);
-    }
-  }
+  if (victim != nullptr) add_acquired(chain, record, *victim, weight::kAcquire);
+  if (change == kNoEvent) return;
+  const Event& e = record.event(change);
+
+  // If the change removed the victim's key, add it, and any client that then acquired the lock.
+  if (victim != nullptr) add_key_loss(chain, record, *victim, {e.node}, change + 1);
   if (const Grant* next = next_holder(record, witness, change))
     chain.add(next->returned.event, weight::kAcquire);
-  const Grant* writer = record.grant(witness.first_grant);
-  if (writer == nullptr || change == kNoEvent) return;
+  if (writer == nullptr) return;
   add_acquired(chain, record, *writer, weight::kIndirect);
-  const Event& e = record.event(change);
+
+  // A change of the TTL removes no key, so it has no step yet. It is a renewal by a client that had
+  // lost its own key, so explain that loss, too.
   if (!e.is(Kind::key_ttl_changed)) return;
   if (writer->acquired) add_key_loss(chain, record, *writer, {e.node}, change);
   chain.add_decisive(Mechanism::extended_by_non_owner, change,
@@ -299,34 +306,45 @@ Summary summarize_validity(const Record& record, const Witness& witness) {
   return summary;
 }
 
-// Adds the time at which the key was due to expire on each master.
+// Adds a step for each expiry time that a master had given the first grant's key by the time of the
+// violation, so that the reader can compare them with the lease.
 void trace_key_deadlines(Chain& chain, const Record& record, const Witness& witness) {
+  const Grant* grant = record.grant(witness.first_grant);
+  if (grant == nullptr) return;
+
   const EventIndex violation = violation_index(record, witness);
-  for (const StoredKey& stored : record.keys) {
-    if (stored.grant == 0 || record.grants[stored.grant].id != witness.first_grant) continue;
-    if (!record.was_master(record.history.setup.locks[stored.lock], stored.node, violation))
+  for (const StoredKey& key : record.keys) {
+    if (key.grant != grant->index || !record.was_master(*grant->setup, key.node, violation))
       continue;
-    for (const KeySpan& set : record.deadlines(stored)) {
+    const std::string node = record.node(key.node);
+    const std::string client = record.actor(key.setter);
+
+    // The first deadline comes from the acquire, and the others from renewals.
+    for (const KeySpan& set : record.deadlines(key)) {
       if (set.from > witness.overlap.begin || set.deadline < 0) continue;
-      const std::string node = record.node(stored.node);
-      const std::string client = record.actor(stored.setter);
-      const std::string took = set.opened == stored.set.event
-                                   ? fmt::format("{} stored {}'s key, due to expire", node, client)
-                                   : fmt::format("{} changed {}'s key to expire", node, client);
+      const std::string action =
+          set.opened == key.set.event
+              ? fmt::format("{} stored {}'s key, due to expire", node, client)
+              : fmt::format("{} changed {}'s key to expire", node, client);
       chain.add_decisive(Mechanism::other, set.opened,
-                         fmt::format("{} at {}", took, seconds(set.deadline)));
+                         fmt::format("{} at {}", action, seconds(set.deadline)));
     }
   }
 }
 
+// Describes a client that was not told that its lease had ended: held() returned true, or the
+// notification did not come.
 Summary summarize_loss_notification(const Record& record, const Witness& witness) {
   const EventIndex held = witness_event(record, witness, Kind::held_returned);
   const std::string client = record.actor(witness.first_actor);
   const std::string lock = lock_name(record, witness);
+
+  // Prefer the event that ended the validity window. The checker's own end is the fallback.
   const Grant* grant = record.grant(witness.first_grant);
   const bool expired = grant != nullptr && grant->window_end < held;
   const std::string ended =
       seconds(expired ? record.event(grant->window_end).at : witness.first.end);
+
   if (held != kNoEvent) {
     return {
         fmt::format("At {} {}'s held() returned true for {}, although its lease had ended at {}",
@@ -337,24 +355,24 @@ Summary summarize_loss_notification(const Record& record, const Witness& witness
       seconds(witness.overlap.begin), client, lock, ended)};
 }
 
+// Describes a renewal that came after the grant was over, and what had ended the grant.
 Summary summarize_zombie_renewal(const Record& record, const Witness& witness) {
-  const EventIndex sent =
-      witness_event(record, witness, Kind::renewal_sent, Kind::key_ttl_changed, Kind::key_set);
   const Grant* grant = record.grant(witness.first_grant);
-  std::string after;
+  std::string ending = "its lease had ended at " + seconds(witness.first.end);
   if (grant != nullptr && grant->release_called.happened()) {
-    after = fmt::format("it had begun to release it at {}", seconds(grant->release_called.at));
+    ending = "it had begun to release it at " + seconds(grant->release_called.at);
   } else if (grant != nullptr && grant->lost.happened()) {
-    after = fmt::format("it had been notified of the loss at {}", seconds(grant->lost.at));
-  } else {
-    after = fmt::format("its lease had ended at {}", seconds(witness.first.end));
+    ending = "it had been notified of the loss at " + seconds(grant->lost.at);
   }
-  const bool changed = sent != kNoEvent && record.event(sent).kind != Kind::renewal_sent;
-  return {fmt::format("At {} {} {} {}, although {}",
-                      seconds(sent == kNoEvent ? witness.overlap.begin : record.event(sent).at),
-                      record.actor(witness.first_actor),
-                      changed ? "still changed the key" : "sent a renewal of",
-                      lock_name(record, witness), after)};
+
+  // The renewal was either sent too late, or it executed too late on a server.
+  const EventIndex renewal =
+      witness_event(record, witness, Kind::renewal_sent, Kind::key_ttl_changed, Kind::key_set);
+  const bool executed = renewal != kNoEvent && record.event(renewal).changes_key();
+  const history::Nanos at = renewal == kNoEvent ? witness.overlap.begin : record.event(renewal).at;
+  return {fmt::format("At {} {} {} {}, although {}", seconds(at), record.actor(witness.first_actor),
+                      executed ? "still changed the key" : "sent a renewal of",
+                      lock_name(record, witness), ending)};
 }
 
 // Returns the names of the clients whose keys came and went during a wait in which no client
@@ -417,21 +435,26 @@ Summary summarize_progress(const Record& record, const Witness& witness) {
   return summary;
 }
 
+// Describes a call that took too long. Only an acquire or a release records its bound; a driver's
+// extend or held() call gets a general sentence.
 Summary summarize_bounded_calls(const Record& record, const Witness& witness) {
   const EventIndex called =
       witness_event(record, witness, Kind::acquire_called, Kind::release_called);
   const std::string client = record.actor(witness.first_actor);
   const std::string lock = lock_name(record, witness);
+
   if (called == kNoEvent) {
     return {fmt::format("{}'s call on {}, made at {}, exceeded its time bound at {}", client, lock,
                         seconds(witness.first.begin), seconds(witness.overlap.begin))};
   }
+
   const Event& e = record.event(called);
   return {fmt::format("{}'s {} of {}, called at {}, had not returned within its bound of {} at {}",
                       client, e.kind == Kind::acquire_called ? "acquire" : "release", lock,
                       seconds(e.at), span(e.call_bound()), seconds(witness.overlap.begin))};
 }
 
+// Describes the crash, with the library's error message if the history has it.
 Summary summarize_library_crash(const Record& record, const Witness& witness) {
   const EventIndex crash = witness_event(record, witness, Kind::process_crashed);
   const auto& notes = record.history.notes;
@@ -446,10 +469,12 @@ std::string with_token(const Record& record, const Grant* grant, history::ActorI
                      grant == nullptr ? 0 : grant->fencing_token);
 }
 
+// Describes two grants with the same fencing token, or whose tokens are in the wrong order.
 Summary summarize_token_order(const Record& record, const Witness& witness) {
   const Grant* first = record.grant(witness.first_grant);
   const Grant* second = record.grant(witness.second_grant);
   const std::string lock = lock_name(record, witness);
+
   if (first != nullptr && second != nullptr && first->fencing_token == second->fencing_token) {
     return {fmt::format("{} and {} both got fencing token {} for {}",
                         record.actor(witness.first_actor), record.actor(witness.second_actor),
@@ -460,6 +485,7 @@ Summary summarize_token_order(const Record& record, const Witness& witness) {
                       with_token(record, second, witness.second_actor))};
 }
 
+// Describes an acquire or a release that returned an untrue result, and quotes that result.
 Summary summarize_truthful_outcome(const Record& record, const Witness& witness) {
   const std::string client = record.actor(witness.first_actor);
   const std::string lock = lock_name(record, witness);
@@ -467,6 +493,7 @@ Summary summarize_truthful_outcome(const Record& record, const Witness& witness)
       witness_event(record, witness, Kind::release_returned, Kind::acquire_returned);
   if (returned == kNoEvent)
     return {fmt::format("{} received an incorrect result for {}", client, lock)};
+
   const Event& event = record.event(returned);
   const bool release = event.kind == Kind::release_returned;
   return {fmt::format(
@@ -476,20 +503,27 @@ Summary summarize_truthful_outcome(const Record& record, const Witness& witness)
               : acquire_outcome_name(event.acquire_outcome()))};
 }
 
+// Describes a write that was based on an outdated read.
 Summary summarize_lost_update(const Record& record, const Witness& witness) {
-  const std::string client = record.actor(witness.first_actor);
-  return {fmt::format(
-      fmt::runtime(
-          record.history.setup.evidence.resource
-              ? "At {} {} overwrote {}, which {} had changed since {} had read it"
-              : "At {} {} updated {} from the same value as {} had, so one update was lost"),
-      seconds(witness.overlap.begin), client, record.resource(witness.resource),
-      record.actor(witness.second_actor), client)};
+  const std::string at = seconds(witness.overlap.begin);
+  const std::string writer = record.actor(witness.first_actor);
+  const std::string other = record.actor(witness.second_actor);
+  const std::string what = record.resource(witness.resource);
+
+  // Without the resource's access log, the order of the two writes is unknown.
+  if (!record.history.setup.evidence.resource) {
+    return {fmt::format("At {} {} updated {} from the same value as {} had, so one update was lost",
+                        at, writer, what, other)};
+  }
+  return {fmt::format("At {} {} overwrote {}, which {} had changed since {} had read it", at,
+                      writer, what, other, writer)};
 }
 
-// Traces the overlap of two writers, ordered by when they acquired the lock.
+// Traces two conflicting writers as two holders of the lock. Adds nothing if only one held it.
 void trace_writers(Chain& chain, const Record& record, const Witness& witness) {
   if (witness.second_grant == 0) return;
+
+  // trace_two_holders() expects the client that acquired the lock earlier to come first.
   Witness ordered = witness;
   const Grant* first = record.grant(witness.first_grant);
   const Grant* second = record.grant(witness.second_grant);
@@ -500,17 +534,17 @@ void trace_writers(Chain& chain, const Record& record, const Witness& witness) {
   trace_two_holders(chain, record, ordered, weight::kViolation);
 }
 
-// Adds the read that a write was based on, if that read was outside the writer's critical section.
+// Adds the read that the violating write was based on, unless both were made under the same grant.
 void trace_unlocked_read(Chain& chain, const Record& record, const Witness& witness) {
+  // Search backwards for the writer's last successful read of the resource.
   for (EventIndex i = index_after(record, witness.overlap.begin); i-- > 0;) {
     const Event& e = record.event(i);
-    const bool read = e.kind == Kind::access_executed && e.is_accepted() && !e.is_write();
-    if (!read || e.actor != witness.first_actor || e.resource != witness.resource) continue;
+    const bool is_read = e.is(Kind::access_executed) && e.is_accepted() && !e.is_write();
+    if (!is_read || e.actor != witness.first_actor || e.resource != witness.resource) continue;
+
     if (e.grant == witness.first_grant) return;
-    chain.add(i, weight::kFault,
-              describe(record.history, e) +
-                  (e.grant == 0 ? ", made without the lock" : ", made under an earlier lease"));
-    return;
+    const char* how = e.grant == 0 ? ", made without the lock" : ", made under an earlier lease";
+    return chain.add(i, weight::kFault, describe(record.history, e) + how);
   }
 }
 
@@ -533,6 +567,7 @@ std::int64_t balance(const Record& record, const history::Workload& account) {
   return value;
 }
 
+// Compares the final total of the accounts that declare `sum` with their initial total.
 Summary summarize_sum(const Record& record, const Witness& witness) {
   std::int64_t start = 0;
   std::int64_t end = 0;
@@ -543,13 +578,15 @@ Summary summarize_sum(const Record& record, const Witness& witness) {
     end += balance(record, account);
     names.push_back(record.resource(account.resource));
   }
+
   return {fmt::format("After all clients finished, {} held {} in total, not {} as at the start",
                       listed(names), end, start),
           {fmt::format("the last write was {}'s to {} at {}", record.actor(witness.first_actor),
                        record.resource(witness.resource), seconds(witness.overlap.begin))}};
 }
 
-// Adds each client crash, together with that client's last accepted write.
+// Adds each crash of a client that had written, together with its last accepted write. Such a crash
+// may have interrupted a transfer between two accounts.
 void trace_partial_updates(Chain& chain, const Record& record, const Witness& witness) {
   const EventIndex violation = violation_index(record, witness);
   std::map<history::ActorId, EventIndex> last_write;
@@ -562,6 +599,8 @@ void trace_partial_updates(Chain& chain, const Record& record, const Witness& wi
   }
 }
 
+// Describes the first and the repeated run of a task. Each run is one write, and the witness's
+// first access is the first run.
 Summary summarize_runs_once(const Record& record, const Witness& witness) {
   const auto& events = record.history.events;
   const auto run =
@@ -572,6 +611,7 @@ Summary summarize_runs_once(const Record& record, const Witness& witness) {
     return {fmt::format("{} was run again at {}", record.resource(witness.resource),
                         seconds(witness.overlap.begin))};
   }
+
   const history::Event& first = record.event(*run);
   return {fmt::format("{} was run at {} by {}, and again at {} by {}",
                       record.resource(witness.resource), seconds(first.at),
@@ -581,6 +621,8 @@ Summary summarize_runs_once(const Record& record, const Witness& witness) {
 
 }  // namespace
 
+// Returns how to present a violation of the invariant: the function that writes its summary, the
+// tracers that collect its causes, in that order, and the lanes to highlight in the picture.
 Explainer explainer(Invariant invariant) {
   constexpr HighlightedLanes kWriters{.second = true, .resource = true};
   switch (invariant) {
@@ -606,6 +648,8 @@ Explainer explainer(Invariant invariant) {
               .label = "no quorum",
               .has_blame = true,
               .last_event_weight = weight::kContext};
+
+    // The remaining invariants list only the summary, the tracers and, optionally, the lanes.
     case Invariant::non_owner_write:
       return {summarize_non_owner_write, {trace_non_owner_write}, {.node = true}};
     case Invariant::zombie_renewal:

@@ -6,11 +6,13 @@ namespace {
 using history::Event;
 using history::Kind;
 
+// Returns true if the event tells the application that it has lost the lock.
 bool reveals_loss(const Event& e) {
   if (e.kind == Kind::held_returned) return !e.held();
   return e.kind == Kind::loss_notified && e.loss_reason() != history::LossReason::released;
 }
 
+// Returns true if the resource refused the write that was sent at `written`.
 bool was_refused(const Record& record, EventIndex written) {
   const Event& sent = record.event(written);
   for (EventIndex i = written; i < record.history.events.size(); ++i) {
@@ -24,74 +26,83 @@ bool was_refused(const Record& record, EventIndex written) {
 
 }  // namespace
 
+// Finds an access under the grant `first` that reached a resource after a write under `second`.
+// Prefers the earliest accepted write, and otherwise returns the earliest refused access.
 LateWrite late_write(const Record& record, history::GrantId first, history::GrantId second) {
   LateWrite refused;
-  EventIndex later_owner = kNoEvent;
-  for (EventIndex i = 0; i < record.history.events.size(); ++i) {
+  EventIndex later_owner = kNoEvent;  // The latest accepted write under `second`.
+  for (const EventIndex i : record.accesses) {
     const Event& e = record.event(i);
-    if (e.kind != Kind::access_executed || e.grant == 0) continue;
+    if (e.grant == 0) continue;
     if (e.grant == second && e.is_accepted_write()) later_owner = i;
-    if (e.grant != first || later_owner == kNoEvent) continue;
-    if (e.resource != record.event(later_owner).resource) continue;
-    if (e.is_accepted_write()) return {later_owner, i, true};
-    if (!e.is_accepted() && refused.late == kNoEvent) refused = {later_owner, i, false};
+
+    const bool is_late = e.grant == first && later_owner != kNoEvent &&
+                         e.resource == record.event(later_owner).resource;
+    if (is_late && e.is_accepted_write()) return {later_owner, i, true};
+    if (is_late && !e.is_accepted() && refused.late == kNoEvent) refused = {later_owner, i, false};
   }
   return refused;
 }
 
+// Finds the first write that the holder decided to send after it had learned of the loss.
 IgnoredLoss ignored_loss(const Record& record, const Grant& grant) {
   // Protocol files have no loss notifications.
   if (grant.setup->belief != history::Belief::handle) return {};
-  IgnoredLoss found;
-  bool access_started = false;  // True between an access's failpoint and its request.
+
+  // A client checks its lease, passes a failpoint, and then sends the access. If the access follows
+  // its failpoint directly, the client had already decided, so it did not ignore the loss.
+  EventIndex notified = kNoEvent;
+  bool already_decided = false;
   for (EventIndex i = 0; i < record.history.events.size(); ++i) {
     const Event& e = record.event(i);
     if (e.actor != grant.actor) continue;
-    if (e.kind == Kind::failpoint_hit) {
-      access_started =
+    if (notified == kNoEvent && e.grant == grant.id && reveals_loss(e)) notified = i;
+
+    const bool writes = e.is(Kind::write_sent) && e.grant == grant.id;
+    if (writes && notified < i && !already_decided) return {notified, i, was_refused(record, i)};
+
+    if (e.is(Kind::write_sent, Kind::read_sent)) already_decided = false;
+    if (e.is(Kind::failpoint_hit)) {
+      already_decided =
           e.failpoint() == history::kBeforeWrite || e.failpoint() == history::kBeforeRead;
-    } else if (e.kind == Kind::write_sent || e.kind == Kind::read_sent) {
-      const bool ignored = found.notified != kNoEvent && !access_started && e.grant == grant.id;
-      if (ignored && e.kind == Kind::write_sent) {
-        found.written = i;
-        found.refused = was_refused(record, i);
-        return found;
-      }
-      access_started = false;
-    } else if (found.notified == kNoEvent && e.grant == grant.id && reveals_loss(e)) {
-      found.notified = i;
     }
   }
   return {};
 }
 
+// Returns true if the holder reacted correctly when it resumed: it learned of the loss, made no
+// further access, and left its critical section at once.
 bool left_immediately(const Record& record, const Grant& grant, EventIndex resumed) {
   // On a busy host, a resumed process needs some time to notice the loss.
   constexpr history::Nanos kReactionTime = 250'000'000;
   if (grant.section_end == kNoEvent) return false;
   if (record.event(grant.section_end).at - record.event(resumed).at > kReactionTime) return false;
-  bool learned = false;
+
+  bool learned_of_loss = false;
   for (EventIndex i = resumed; i < grant.section_end; ++i) {
     const Event& e = record.event(i);
     if (e.grant != grant.id) continue;
-    if (e.kind == Kind::write_sent || e.kind == Kind::read_sent) return false;
-    const bool no = e.kind == Kind::held_returned && !e.held();
-    learned = learned || no || e.kind == Kind::loss_notified;
+    if (e.is(Kind::write_sent, Kind::read_sent)) return false;
+    if (e.is(Kind::loss_notified) || reveals_loss(e)) learned_of_loss = true;
   }
-  return learned;
+  return learned_of_loss;
 }
 
+// Returns true if the application was paused when its validity window ended, and then either never
+// resumed or left its critical section at once.
 bool lease_ended_while_paused(const Record& record, const Grant& grant) {
-  bool paused = false;
+  bool paused = false;  // A pause that began within the validity window is in progress.
   for (EventIndex i = grant.returned.event; i < record.history.events.size(); ++i) {
+    // A pause of only the watchdog does not stop the application.
     const Event& e = record.event(i);
-    const bool watchdog_only = e.is(Kind::process_paused, Kind::process_resumed) &&
-                               e.pause_scope() == history::PauseScope::watchdog;
-    if (e.actor != grant.actor || watchdog_only) continue;
-    if (e.kind == Kind::process_paused && i < grant.window_end) paused = true;
-    if (e.kind != Kind::process_resumed) continue;
-    if (i > grant.window_end) return paused && left_immediately(record, grant, i);
-    paused = false;
+    if (!e.is(Kind::process_paused, Kind::process_resumed) || e.actor != grant.actor) continue;
+    if (e.pause_scope() == history::PauseScope::watchdog) continue;
+
+    if (i < grant.window_end) {
+      paused = e.is(Kind::process_paused);
+    } else if (e.is(Kind::process_resumed)) {
+      return paused && left_immediately(record, grant, i);
+    }
   }
   return paused;
 }

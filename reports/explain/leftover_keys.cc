@@ -12,95 +12,111 @@ namespace {
 using history::Event;
 using history::Kind;
 
-// Returns the key's deadline just before `end` if it exceeds the lease, or else null.
-const KeySpan* excessive_ttl(const Record& record, const StoredKey& stored, EventIndex end) {
-  const KeySpan& last = record.deadline_before(stored, end);
-  return last.exceeds_lease ? &last : nullptr;
-}
-
 std::string excess_text(const Record& record, const KeySpan& set) {
   return fmt::format("a TTL of {}, although the lease is {}", span(set.deadline - set.from),
                      span(record.grants[set.grant].lease));
 }
 
-// Adds an acquire that ran twice on the key's server, and a release that did not remove the key.
-void add_owner_commands(Chain& chain, const Record& record, const StoredKey& stored,
+// Adds the owner's commands that explain why its key stayed on the server until `end`: an acquire
+// that took effect twice, and a release that did not remove the key.
+void add_owner_commands(Chain& chain, const Record& record, const StoredKey& key,
                         const Grant& owner, EventIndex end) {
-  const std::string node = record.node(stored.node);
+  const std::string node = record.node(key.node);
   const std::string client = record.actor(owner.actor);
-  int attempts = 0, commands = 0, changes = 0;
-  bool acquiring = true, renewed = false;
+  int attempts = 0;       // Sent by the owner.
+  int commands = 0;       // Of the owner, executed on the key's server.
+  int changes = 0;        // Those that changed the key since it was last deleted.
+  bool acquiring = true;  // The owner has made no other request since the acquire.
+  bool renewed = false;
   for (EventIndex i = owner.called.event; i < end; ++i) {
+    // Follow what the owner sends, up to its first acquire call after the release.
     const Event& e = record.event(i);
     if (e.actor != owner.actor || e.resource != owner.resource) continue;
-    if (e.is(Kind::acquire_called) && i > owner.release_called.event) return;
+    const bool released = i > owner.release_called.event;
+    if (released && e.is(Kind::acquire_called)) return;
     if (e.is(Kind::attempt_sent)) ++attempts;
     if (e.is(Kind::renewal_sent)) renewed = true;
-    if (i > owner.returned.event &&
-        e.is(Kind::renewal_sent, Kind::release_called, Kind::acquire_called))
-      acquiring = false;
-    if (e.node != stored.node) continue;
+    const bool is_request = e.is(Kind::renewal_sent, Kind::release_called, Kind::acquire_called);
+    if (is_request && i > owner.returned.event) acquiring = false;
+
+    // Follow what the key's server executes.
+    if (e.node != key.node) continue;
     if (e.is(Kind::key_deleted)) changes = -1;  // The deleting command is counted next.
     if (!e.is(Kind::command_executed)) continue;
     ++commands;
     if (e.changed_key()) ++changes;
+
     // With more commands than attempts, two changes may be the steps of a single attempt.
-    if (acquiring && e.changed_key() && changes == 2 && commands <= attempts) {
+    const bool second_change = e.changed_key() && changes == 2;
+    if (acquiring && second_change && commands <= attempts) {
       chain.add_decisive(
           Mechanism::acquire_ran_twice, i,
           fmt::format("{}'s acquire ran twice on {}: {} retried an attempt that also took effect",
                       client, node, client));
-    } else if (i > owner.release_called.event && i > stored.set.event) {
+    } else if (released && i > key.set.event) {
       // The history does not show which request a command belongs to.
       const char* request = renewed && e.changed_key() ? "release or a delayed renewal" : "release";
+      const char* result =
+          e.changed_key() ? "changed the key but did not delete it" : "deleted nothing";
       chain.add_decisive(Mechanism::key_left_behind, i,
-                         fmt::format("{} ran {}'s {}, which {}", node, client, request,
-                                     e.changed_key() ? "changed the key but did not delete it"
-                                                     : "deleted nothing"));
+                         fmt::format("{} ran {}'s {}, which {}", node, client, request, result));
     }
   }
 }
 
-// Adds the last extension of the key before `end`, if a client other than its owner made it.
-void add_foreign_extension(Chain& chain, const Record& record, const StoredKey& stored,
+// Adds the key's last change of TTL before `end`, if it was an extension by a client other than the
+// key's owner.
+void add_foreign_extension(Chain& chain, const Record& record, const StoredKey& key,
                            EventIndex end) {
-  const KeySpan& last = record.deadline_before(stored, end);
-  if (last.previous == 0 || last.deadline <= record.key_spans[last.previous].deadline) return;
+  const KeySpan& last = record.deadline_before(key, end);
+  const bool extended =
+      last.previous != 0 && last.deadline > record.key_spans[last.previous].deadline;
   const history::ActorId writer = record.event(last.opened).actor;
-  if (writer == 0 || writer == stored.setter) return;
+  if (!extended || writer == 0 || writer == key.setter) return;
+
   chain.add_decisive(
       Mechanism::key_left_behind, last.opened,
       fmt::format("{} extended {}'s key on {} until {}", record.actor(writer),
-                  record.actor(stored.setter), record.node(stored.node), seconds(last.deadline)),
+                  record.actor(key.setter), record.node(key.node), seconds(last.deadline)),
       weight::kViolation);
 }
 
-void add_leftover_key(Chain& chain, const Record& record, const StoredKey& stored, EventIndex end) {
-  const std::string node = record.node(stored.node);
-  const std::string client = record.actor(stored.setter);
-  const history::Nanos deadline = record.deadlines(stored).front().deadline;
-  const bool expires = record.has_ttl(stored);
-  const char* verb = record.event(stored.set.event).actor != 0 ? "stored" : "loaded or replicated";
-  const KeySpan* excess = excessive_ttl(record, stored, end);
-  if (excess != nullptr) {
+// Explains a key that still existed at `end`: how it was set, and why nothing had removed it.
+void add_leftover_key(Chain& chain, const Record& record, const StoredKey& key, EventIndex end) {
+  const std::string node = record.node(key.node);
+  const std::string client = record.actor(key.setter);
+
+  // Add the command that gave the key a longer TTL than the lease, if there was one.
+  const KeySpan& current = record.deadline_before(key, end);
+  if (current.exceeds_lease) {
     chain.add_decisive(
-        Mechanism::long_ttl, excess->opened,
-        fmt::format("{} gave its key on {} {}", client, node, excess_text(record, *excess)),
+        Mechanism::long_ttl, current.opened,
+        fmt::format("{} gave its key on {} {}", client, node, excess_text(record, current)),
         weight::kViolation);
   }
-  std::string expiry = expires ? "" : ", without TTL";  // A later command may have added the TTL.
-  if (deadline >= 0) expiry = ", to expire at " + seconds(deadline);
+
+  // Add the creation of the key. If only a later command added the TTL, mention no expiry.
+  const bool expires = record.has_ttl(key);
+  const history::Nanos first_deadline = record.deadlines(key).front().deadline;
+  std::string expiry = expires ? "" : ", without TTL";
+  if (first_deadline >= 0) expiry = ", to expire at " + seconds(first_deadline);
+  const char* verb = record.event(key.set.event).actor != 0 ? "stored" : "loaded or replicated";
   chain.add_decisive(expires ? Mechanism::key_left_behind : Mechanism::key_without_ttl,
-                     stored.set.event, fmt::format("{} {} {}'s key{}", node, verb, client, expiry),
+                     key.set.event, fmt::format("{} {} {}'s key{}", node, verb, client, expiry),
                      weight::kViolation);
-  add_foreign_extension(chain, record, stored, end);
-  if (const Grant* owner = record.grant_at(stored.grant))
-    add_owner_commands(chain, record, stored, *owner, end);
-  add_effects(chain, record, {{stored.setter}, {stored.node}, 0, end}, weight::kFault);
-  // Only the owner would have removed such a key in time, so even a later crash is a cause.
-  const EventIndex crash = record.next({Kind::process_crashed, stored.setter}, stored.set.event);
-  if ((!expires || excess != nullptr) && crash < stored.removed.event)
-    chain.add_effect(crash, weight::kFault);
+
+  // Add the commands that prolonged the key or failed to delete it, and the faults on its owner and
+  // its server.
+  add_foreign_extension(chain, record, key, end);
+  if (const Grant* owner = record.grant_at(key.grant))
+    add_owner_commands(chain, record, key, *owner, end);
+  add_effects(chain, record, {.actors = {key.setter}, .nodes = {key.node}, .to = end},
+              weight::kFault);
+
+  // If only the owner would have removed the key in time, even its crash after `end` is a cause.
+  const bool needs_owner = !expires || current.exceeds_lease;
+  const EventIndex crash = record.next({Kind::process_crashed, key.setter}, key.set.event);
+  if (needs_owner && crash < key.removed.event) chain.add_effect(crash, weight::kFault);
 }
 
 }  // namespace
@@ -133,16 +149,20 @@ Summary summarize_leak(const Record& record, const check::Witness& witness) {
   return summary;
 }
 
+// Explains each key of the witness's lock that should no longer have existed.
 void trace_leftover_keys(Chain& chain, const Record& record, const check::Witness& witness) {
-  const EventIndex index = index_after(record, witness.overlap.begin);
   const Grant* grant = record.grant(witness.first_grant);
   const history::ResourceId lock = grant != nullptr ? grant->resource : witness.resource;
+
+  // A leak names one node and begins when the key is overdue. A blocked waiter names no node, and
+  // the keys that count are those that are still there at the end of its wait.
+  const bool is_leak = witness.node != 0;
+  const EventIndex end =
+      index_after(record, is_leak ? witness.overlap.begin : witness.overlap.end - 1);
   for (const history::NodeSetup& node : record.history.setup.nodes) {
-    if (witness.node != 0 && node.node != witness.node) continue;
-    // A key that blocks a waiter is still there at the end of the wait.
-    const EventIndex end = witness.node != 0 ? index : index_after(record, witness.overlap.end - 1);
-    if (const StoredKey* stored = record.held_at(node.node, lock, end))
-      add_leftover_key(chain, record, *stored, end);
+    if (is_leak && node.node != witness.node) continue;
+    if (const StoredKey* key = record.held_at(node.node, lock, end))
+      add_leftover_key(chain, record, *key, end);
   }
 }
 
