@@ -68,25 +68,30 @@ void find_random_faults(CheckContext& context) {
   }
 }
 
-// Returns why the run is vacuous, or "" if it is not.
+// Returns why the run did not exercise its scenario, or "" if it did: the first unconditional fault
+// without effect, or else the unmet requirement. Also sets CheckResult::ineffective_fault.
 std::string vacuous_reason(const CheckContext& context, std::string_view unmet_requires) {
   const auto& setup = context.history.setup;
   for (std::size_t i = 0; i < setup.fault_unconditional.size(); ++i) {
     if (!setup.fault_unconditional[i] || took_effect(context.timeline, i + 1)) continue;
     if (context.timeline.first_fired[i + 1].happened()) context.result.ineffective_fault = i + 1;
+
     const auto& texts = context.history.fault_text;
     std::string fault = "fault " + std::to_string(i + 1);
     if (i + 1 < texts.size() && !texts[i + 1].empty()) fault += " (" + texts[i + 1] + ")";
     return fault + no_effect_reason(context, i + 1);
   }
+
   if (!unmet_requires.empty()) return "did not occur: " + std::string(unmet_requires);
   return {};
 }
 
+// Returns the verdict. A violation counts even if the run was broken, cut short or vacuous.
 RunVerdict verdict_of(const CheckContext& context, std::string_view unmet_requires) {
   CheckResult& result = context.result;
   result.ineffective_fault = 0;
   result.vacuous_reason = vacuous_reason(context, unmet_requires);
+
   for (const Finding& finding : result.findings) {
     if (finding.state == State::violated) return RunVerdict::violated;
   }
@@ -97,17 +102,21 @@ RunVerdict verdict_of(const CheckContext& context, std::string_view unmet_requir
 
 }  // namespace
 
+// Indexes the history, runs every invariant on it, and derives the verdict.
 const CheckResult& Checker::check(const history::History& history,
                                   std::string_view unmet_requires) {
+  // Keep the previous run's witnesses, to reuse their memory.
   CheckResult& result = scratch_->result;
   for (Finding& finding : result.findings) {
     for (Witness& witness : finding.witnesses) scratch_->spare.push_back(std::move(witness));
     finding.witnesses.clear();
   }
+
   const Timeline& timeline = scratch_->builder.build(history);
   CheckContext context(history, timeline, result, scratch_->workspace, scratch_->spare);
   count_grants(context);
   for (const InvariantInfo& invariant : kRegistry) context.run(invariant);
+
   find_unserved(context);
   find_random_faults(context);
   result.blame = worst_blame(result);

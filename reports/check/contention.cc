@@ -3,6 +3,7 @@
 #include <algorithm>
 
 namespace holdfast::check {
+
 Interval active_interval(const Timeline& timeline, const Grant& grant) {
   const auto until = [&]() -> Nanos {
     if (grant.acquired && grant.section.end >= grant.returned.at) {
@@ -14,17 +15,21 @@ Interval active_interval(const Timeline& timeline, const Grant& grant) {
   return {grant.called.at, until()};
 }
 
+// Counts the successful acquires, and those that overlapped with another client's use of the lock.
 void count_grants(CheckContext& context) {
   const Timeline& timeline = context.timeline;
   const auto& grants = timeline.grants;
   context.result.grants = static_cast<std::uint32_t>(timeline.acquired.size());
   context.result.contended_grants = 0;
+
+  // Index when each client waited for or held each lock.
   OverlapIndex& active = context.workspace.intervals;
   active.clear();
   for (std::size_t i = 1; i < grants.size(); ++i) {
     active.add(grants[i].lock, active_interval(timeline, grants[i]), grants[i].actor);
   }
   active.build();
+
   for (const GrantIndex index : timeline.acquired) {
     const Grant& grant = grants[index];
     if (active.overlaps(grant.lock, active_interval(timeline, grant), grant.actor))
@@ -32,8 +37,11 @@ void count_grants(CheckContext& context) {
   }
 }
 
+// Lists each pair of a client and a lock for which no acquire call succeeded.
 void find_unserved(CheckContext& context) {
   context.result.unserved.clear();
+
+  // The calls of one pair are adjacent. Decide at the last of them.
   const auto& calls = context.timeline.calls;
   bool served = false;
   for (std::size_t i = 0; i < calls.size(); ++i) {

@@ -16,10 +16,13 @@ void clear(Witness& witness) {
 
 }  // namespace
 
+// Runs the check, unless the scenario does not declare the invariant or the history lacks the
+// evidence that it needs. The first missing kind of evidence becomes the reason.
 void CheckContext::run(const InvariantInfo& invariant) {
   current_ = &invariant;
   const history::Setup& setup = history.setup;
   const auto declares = [this](const auto& workload) { return is_declared_by(workload); };
+
   if (invariant.needs(kDeclaration) && std::ranges::none_of(setup.workloads, declares)) {
     skip();
   } else if (setup.world == "serve" && invariant.id != Invariant::lease_exclusion) {
@@ -46,10 +49,13 @@ void CheckContext::keep_earliest(std::vector<Witness>& witnesses) {
     spare_.push_back(std::move(witnesses.back()));
 }
 
+// Appends an empty witness to the current finding.
 Witness& CheckContext::add_violation() {
+  // The caller has filled in the previous witness by now. Count it, and trim the list in batches.
   auto& witnesses = result[current_->id].witnesses;
   if (!witnesses.empty()) violators_.push_back(witnesses.back().first_grant);
   if (witnesses.size() >= 2 * kMaxWitnesses) keep_earliest(witnesses);
+
   if (spare_.empty()) return witnesses.emplace_back();
   witnesses.push_back(std::move(spare_.back()));
   spare_.pop_back();
@@ -57,6 +63,7 @@ Witness& CheckContext::add_violation() {
   return witnesses.back();
 }
 
+// Appends a witness that names the clients, the lock and the acquire events of the grants.
 Witness& CheckContext::add_violation(GrantIndex first, GrantIndex second) {
   Witness& witness = add_violation();
   const Grant& a = grant(first);
@@ -64,6 +71,7 @@ Witness& CheckContext::add_violation(GrantIndex first, GrantIndex second) {
   witness.first_grant = a.id;
   if (a.lock != kNoLock) witness.resource = lock(a.lock).resource;
   add_event(witness, a.returned.event);
+
   if (second == 0) return witness;
   const Grant& b = grant(second);
   witness.second_actor = b.actor;
@@ -72,13 +80,18 @@ Witness& CheckContext::add_violation(GrantIndex first, GrantIndex second) {
   return witness;
 }
 
+// Sets the state of the current finding: violated if it has a witness, and otherwise held or, given
+// a reason, not checked.
 void CheckContext::finish(std::string_view reason) {
   Finding& finding = result[std::exchange(current_, nullptr)->id];
   finding.applies = true;
   finding.why.clear();
   finding.violations = 0;
+
   if (!finding.witnesses.empty()) {
     finding.state = State::violated;
+
+    // Violations with the same first grant count once. Those without a grant all count.
     violators_.push_back(finding.witnesses.back().first_grant);
     std::ranges::sort(violators_);
     const auto repeats =
@@ -88,6 +101,7 @@ void CheckContext::finish(std::string_view reason) {
     keep_earliest(finding.witnesses);
     return;
   }
+
   finding.state = reason.empty() ? State::held : State::not_checked;
   finding.why = reason;
 }

@@ -26,13 +26,17 @@ class OverlapIndex {
     entries_.push_back({key, interval.begin, interval.end, owner});
   }
 
+  // Sorts the entries, and turns the end of each into the running maximum that Entry describes.
   void build() {
     if (!std::is_sorted(entries_.begin(), entries_.end()))
       std::sort(entries_.begin(), entries_.end());
+
     for (std::size_t i = 1; i < entries_.size(); ++i) {
       Entry& entry = entries_[i];
       Entry earlier = entries_[i - 1];
       if (earlier.key != entry.key) continue;
+
+      // `entry` keeps the later end and its owner. The other end may then raise `others_end`.
       if (earlier.end > entry.end) {
         std::swap(earlier.end, entry.end);
         std::swap(earlier.owner, entry.owner);

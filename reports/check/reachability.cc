@@ -9,6 +9,7 @@ namespace {
 constexpr std::uint8_t kCrashed = 1, kPaused = 2;  // Bits of down_.
 }  // namespace
 
+// Sizes the tables for `history`, and clears the effects of all faults.
 void Reachability::reset(const history::History& history) {
   nodes_ = history.nodes.size();
   paused_.assign(history.actors.size(), 0);
@@ -19,6 +20,8 @@ void Reachability::reset(const history::History& history) {
   links_.assign(history.actors.size() * nodes_, Link());
   max_delay_ = history.setup.locks.empty() ? 0 : history.setup.locks[0].request_timeout / 2;
   undiscovered_.assign(links_.size(), 0);
+
+  // Every node serves its own address, and has the role that the setup gives it.
   master_.assign(nodes_, 0);
   moved_to_.clear();
   node_at_.resize(nodes_);
@@ -28,21 +31,24 @@ void Reachability::reset(const history::History& history) {
   }
 }
 
+// Sets or clears the bits of `flag`. Returns true if that changed anything.
 bool Reachability::set(std::uint8_t& flags, std::uint8_t flag, bool on) {
   const auto before = flags;
   flags = static_cast<std::uint8_t>(on ? flags | flag : flags & ~flag);
   return flags != before;
 }
 
+// Updates the state of the process, node or link that the event names. Returns true if it changed.
 bool Reachability::apply(const Event& event) {
-  if (event.node >= nodes_ || event.actor >= paused_.size()) return false;
+  HOLDFAST_CHECK(event.node < nodes_ && event.actor < paused_.size());
   switch (event.kind) {
     case Kind::process_paused:
     case Kind::process_resumed:
       return set(paused_[event.actor], static_cast<std::uint8_t>(1U << scope_index(event)),
                  event.kind == Kind::process_paused);
     case Kind::process_crashed:
-      return set(paused_[event.actor], 7, false);
+      return set(paused_[event.actor], 0b111, false);  // A crash ends the pauses of all scopes.
+
     case Kind::node_crashed:
       return set(down_[event.node], kCrashed, true);
     case Kind::clock_stepped:
@@ -55,6 +61,7 @@ bool Reachability::apply(const Event& event) {
       return set(down_[event.node], kPaused, true);
     case Kind::node_resumed:
       return set(down_[event.node], kPaused, false);
+
     case Kind::replication_held:
       stalled_.push_back({event.node, event.master()});
       return true;
@@ -63,6 +70,7 @@ bool Reachability::apply(const Event& event) {
                return event.master() == 0 ? stream.replica == event.node
                                           : stream.is_between(event.node, event.master());
              }) > 0;
+
     case Kind::command_executed:
       return set(undiscovered_[event.actor * nodes_ + event.node], 1, false);
     case Kind::link_down:
@@ -74,6 +82,8 @@ bool Reachability::apply(const Event& event) {
   }
 }
 
+// Applies a partition or an impairment. Impairments add up, and one without a known short delay
+// counts as just too slow.
 bool Reachability::apply_link(const Event& event) {
   Link& link = links_[event.actor * nodes_ + event.node];
   if (event.kind == Kind::node_impaired) {
@@ -86,6 +96,7 @@ bool Reachability::apply_link(const Event& event) {
   return std::exchange(link.partitioned, down) != down;
 }
 
+// Applies a promotion, a demotion, a failover or a slot migration. Ignores all other events.
 bool Reachability::apply_role(const Event& event) {
   switch (event.kind) {
     case Kind::node_promoted:
@@ -102,6 +113,8 @@ bool Reachability::apply_role(const Event& event) {
         if (event.is(Kind::master_changed)) node_at_[event.address()] = event.node;
         if (event.is(Kind::slot_moved)) moved_to_[event.resource] = event.address();
       }
+
+      // Every client has yet to discover this node.
       for (std::size_t at = event.node; at < undiscovered_.size(); at += nodes_)
         undiscovered_[at] = 1;
       return true;

@@ -20,9 +20,12 @@ struct Call {
   Nanos bound = 0;
 };
 
-// Returns false if the call was not made or has no bound.
+// Reports the call if it exceeded its bound. Returns false if the call was not made or has no
+// bound.
 bool check_call(CheckContext& context, GrantIndex index, const Call& call) {
   if (!call.called.happened() || call.bound <= 0 || call.bound > kUnbounded) return false;
+
+  // The call lasts until it returns, the client crashes or the run ends.
   const Grant& grant = context.grant(index);
   Interval open{call.called.at, context.timeline.end};
   if (call.returned.happened()) {
@@ -30,11 +33,13 @@ bool check_call(CheckContext& context, GrantIndex index, const Call& call) {
   } else if (grant.crashed.happened()) {
     open.end = grant.crashed.at;
   }
+
   const Nanos bound = call.bound + call.bound / 100 + context.history.setup.slack;
   if (open.end - open.begin <= bound) return true;
   // The client's timeouts follow its own clock, so they fire late if that clock is slow or frozen.
   const Nanos due = context.timeline.client_deadline(grant.actor, open.begin, bound);
   if (open.end <= due) return true;
+
   Witness& witness = context.add_violation();
   witness.resource = context.lock(grant.lock).resource;
   witness.first_actor = grant.actor;
@@ -46,7 +51,8 @@ bool check_call(CheckContext& context, GrantIndex index, const Call& call) {
   return true;
 }
 
-// A driver's extend and held calls can block, too. They have the bound of the acquire.
+// Checks a driver's extend and held calls, which can block, too. They have the bound of the
+// acquire.
 void check_lease_calls(CheckContext& context) {
   std::map<GrantIndex, Moment> pending;
   for (EventIndex i = 0; i < context.history.events.size(); ++i) {
@@ -59,14 +65,18 @@ void check_lease_calls(CheckContext& context) {
       check_call(context, index,
                  {call.mapped(), {event.at, i}, context.grant(index).acquire_bound});
   }
+
+  // These calls never returned.
   for (const auto& [index, called] : pending)
     check_call(context, index, {called, {}, context.grant(index).acquire_bound});
 }
 
 }  // namespace
 
+// Checks the acquire and the release of every grant.
 void check_bounded_calls(CheckContext& context) {
   if (!context.history.setup.drivers.empty()) check_lease_calls(context);
+
   bool any = false;
   const auto count = static_cast<GrantIndex>(context.timeline.grants.size());
   for (GrantIndex i = 1; i < count; ++i) {

@@ -22,6 +22,7 @@
 namespace holdfast::check {
 namespace {
 
+// Reports that the key existed during `leaked`, although its owner was done with it at event `end`.
 Witness& report_leak(CheckContext& context, const KeySpan& span, Interval leaked, EventIndex end) {
   const Grant& grant = context.grant(span.grant);
   Witness& witness = context.add_violation();
@@ -67,8 +68,8 @@ struct Leftovers {
   }
 };
 
-// Checks rule 1 without knowing whether a cleanup was sent. That is possible only if nothing has
-// disturbed the run since the client's last command executed on the node.
+// Checks rule 1 for a driver, which does not report whether it sent a cleanup. That is possible
+// only if nothing has disturbed the run since the client's last command executed on the node.
 void check_driver_leftover(CheckContext& context, Cleanup& cleanup, const KeySpan& span,
                            Leftovers& leftovers) {
   const Grant& grant = context.grant(span.grant);
@@ -77,10 +78,13 @@ void check_driver_leftover(CheckContext& context, Cleanup& cleanup, const KeySpa
   if (!end.happened() || !last.happened() || last.at < span.from) return;
   const auto later = context.timeline.disruptions_from(last.event);
   if (!later.empty() && later.front() < span.closed) return;
+
   leftovers.add(context, span, end);
-  if (grant.acquired && grant.release_outcome != history::ReleaseOutcome::released &&
-      context.timeline.had_disruption)
-    return;
+  const bool release_failed =
+      grant.acquired && grant.release_outcome != history::ReleaseOutcome::released;
+  if (release_failed && context.timeline.had_disruption) return;
+
+  // The key is a leak if it outlasted its deadline and the owner never deleted it.
   const Nanos from =
       cleanup.execution_deadline(grant, span.node, {std::max(end.at, last.at), span.to});
   const bool removed = span.closed != kNoEvent && context.event(span.closed).actor == grant.actor;
@@ -88,11 +92,14 @@ void check_driver_leftover(CheckContext& context, Cleanup& cleanup, const KeySpa
     report_leak(context, span, {from, span.to}, end.event);
 }
 
-// Checks rule 1.
+// Checks rule 1: finds the time `from` by which the owner should have removed the key, and reports
+// the key if it lasted longer.
 void check_leftover(CheckContext& context, Cleanup& cleanup, const KeySpan& span,
                     Leftovers& leftovers) {
   const Grant& grant = context.grant(span.grant);
   if (grant.by_driver) return check_driver_leftover(context, cleanup, span, leftovers);
+
+  // The owner is done with the key when its acquire fails or it calls release.
   const bool failed = grant.returned.happened() && !grant.acquired;
   const Moment end = failed ? grant.returned : grant.release_called;
   const Nanos grace = grace_period(context, span.lock);
@@ -102,6 +109,9 @@ void check_leftover(CheckContext& context, Cleanup& cleanup, const KeySpan& span
                        context.event(span.closed).kind == Kind::key_deleted &&
                        context.event(span.closed).actor == span.setter;
   if (removed) return;  // The owner deleted the key, although late.
+
+  // The timeout starts when the cleanup was sent or, if it never was, when the release was due to
+  // end.
   const Nanos kept_until = failed ? 0 : grant.returned.at + context.lock(span.lock).min_hold;
   Nanos from = std::max({span.from, end.at, kept_until});
   // A release_sent event before the release call is the cleanup of an earlier attempt.
@@ -114,13 +124,16 @@ void check_leftover(CheckContext& context, Cleanup& cleanup, const KeySpan& span
   }
   if (from >= span.to) return;
   from = std::max(from, cleanup.last_command(span).at);
-  // Once the only node has executed the release and replied, its reachability no longer matters.
+
+  // Add the timeout. Once the only node has executed the release and replied, its reachability no
+  // longer matters.
   const bool confirmed = grant.release_outcome == history::ReleaseOutcome::released &&
                          context.lock(span.lock).nodes.size() == 1 &&
                          span.opened < grant.release_returned.event &&
                          grant.release_sent.before(cleanup.last_command(span));
   from = confirmed ? std::max(from, grant.release_returned.at) + grace
                    : cleanup.execution_deadline(grant, span.node, {from, span.to});
+
   if (from >= span.to || cleanup.is_excused(span, from)) return;
   report_leak(context, span, {from, span.to}, end.event);
 }
@@ -154,17 +167,22 @@ bool check_long_ttl(CheckContext& context, const KeySpan& span) {
   constexpr Nanos kRounding = 1'000'000'000;  // Some libraries count whole seconds.
   if (grant.by_driver && span.deadline - span.from <= grant.lease + kRounding) return false;
   if (!span.exceeds_lease || context.event(span.opened).actor != grant.actor) return false;
+
+  // The owner may still correct the TTL until its acquire returns.
   const Moment idle = grant.returned.happened() ? grant.returned : grant.crashed;
   if (!idle.happened() || span.to <= std::max(span.from, idle.at)) return false;
   report_leak(context, span, {span.from, span.to}, kNoEvent).second = {span.from, span.deadline};
   return true;
 }
 
+// Checks rule 2 in the two periods without a call in progress: from the acquire to the release
+// call, and after the release. Reports at most one violation.
 void check_missing_ttl(CheckContext& context, const KeySpan& span, Leftovers& leftovers) {
   const Grant& grant = context.grant(span.grant);
   Moment idle = grant.returned.happened() ? grant.returned : grant.crashed;
   leftovers.add(context, span, idle);
   if (!idle.happened()) return;
+
   const bool releases = grant.release_called.happened();
   if (check_idle_interval(context, span, idle, releases ? grant.release_called.at : span.to))
     return;
@@ -175,11 +193,12 @@ void check_missing_ttl(CheckContext& context, const KeySpan& span, Leftovers& le
 
 }  // namespace
 
+// Applies the rules to each span of a key that clients could see and whose owner is known.
 void check_leak(CheckContext& context) {
   const auto& key_spans = context.timeline.key_spans;
-
   Cleanup cleanup(context);
   Leftovers leftovers;
+
   for (std::size_t i = 1; i < key_spans.size(); ++i) {
     if (!key_spans[i].visible || key_spans[i].grant == 0) continue;
     if (key_spans[i].deadline == kNoTtl) {

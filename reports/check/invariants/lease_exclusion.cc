@@ -14,6 +14,8 @@
 namespace holdfast::check {
 namespace {
 
+// Reports two overlapping validity windows, and notes whether the critical sections overlapped,
+// too.
 void report_leases(CheckContext& context, GrantIndex first, GrantIndex second) {
   const Grant& a = context.grant(first);
   const Grant& b = context.grant(second);
@@ -23,10 +25,12 @@ void report_leases(CheckContext& context, GrantIndex first, GrantIndex second) {
   witness.overlap = intersection(a.window, b.window);
   add_event(witness, a.window_end);
   add_event(witness, b.window_end);
+
   if (context.history.setup.world == "serve") return;  // The critical sections are unknown.
   witness.blame = overlap(a.section, b.section) ? Blame::lock_unsafe : Blame::only_leases_overlap;
 }
 
+// Returns true if the lock had another acquire call that was not nested.
 bool is_contended(const CheckContext& context, const Grant& holder) {
   return std::ranges::any_of(context.timeline.of_lock[holder.lock].grants, [&](GrantIndex other) {
     return other != holder.outer && context.grant(other).outer == other;
@@ -35,8 +39,10 @@ bool is_contended(const CheckContext& context, const Grant& holder) {
 
 }  // namespace
 
+// Visits the validity windows in the order of their start, and reports each earlier window of the
+// same lock that is still open.
 void check_lease_exclusion(CheckContext& context) {
-  auto& active = context.workspace.lists;
+  auto& active = context.workspace.lists;  // The open windows of each lock.
   reset_lists(active, context.history.setup.locks.size());
   bool has_window = false;
   bool contended = false;
@@ -45,6 +51,8 @@ void check_lease_exclusion(CheckContext& context) {
     if (!grant.window_known || grant.window.empty()) continue;
     has_window = true;
     contended = contended || is_contended(context, grant);
+
+    // Forget the windows that have ended and, once there are enough witnesses, the reported ones.
     std::erase_if(active[grant.lock], [&](GrantIndex other) {
       if (context.grant(other).window.end <= grant.window.begin) return true;
       report_leases(context, other, index);
@@ -52,6 +60,7 @@ void check_lease_exclusion(CheckContext& context) {
     });
     active[grant.lock].push_back(index);
   }
+
   if (!has_window) return context.finish("no validity window with a known end");
   context.finish(contended ? "" : "no contention");
 }

@@ -5,11 +5,14 @@
 
 namespace holdfast::check {
 
+// Reports each crash that the library caused, as opposed to an injected one.
 void check_library_crash(CheckContext& context) {
   for (const auto& crashes : context.timeline.crashes) {
     for (const EventIndex index : crashes) {
       const Event& crash = context.event(index);
       if (!crash.uncaught_error()) continue;
+
+      // Attribute it to the process's last acquire call, if it made one.
       GrantIndex last = 0;
       for (const GrantIndex call : context.timeline.calls) {
         if (context.grant(call).crashed.event == index) last = std::max(last, call);
@@ -20,6 +23,7 @@ void check_library_crash(CheckContext& context) {
       add_event(witness, index);
     }
   }
+
   if (context.history.setup.drivers.empty()) return context.skip();
   context.finish("");
 }

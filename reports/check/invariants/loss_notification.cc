@@ -18,12 +18,16 @@ using history::Belief;
 
 constexpr Nanos kNotificationDelay = 1'000'000;
 
-// Returns the instant after which held() must return false, if there is one.
+// Returns the instant after which the held() call that returned `result` must be false, if there is
+// one. `requested` says whether the application relies on that result.
 Moment lease_end(const CheckContext& context, const Grant& grant, const Event& result,
                  bool requested) {
   if (!grant.acquired || !grant.window_known) return {};
   if (grant.belief != Belief::until_release && !grant.by_driver)
     return {grant.window.end, grant.window_end};
+
+  // This lock does not track its lease. It is wrong only if the application asked after the
+  // declared lease had elapsed, and then from when the grant's last key disappeared.
   const bool elapsed = result.called_at() > grant.confirmed_at() + grant.lease;
   if (!requested || !elapsed || !context.history.setup.evidence.server_keys) return {};
   const KeySpan& key = context.timeline.key_spans[grant.last_key];
@@ -38,19 +42,22 @@ bool check_held_calls(CheckContext& context) {
   bool asked = false;
   auto& requested = context.workspace.flags;  // For the current call of each actor.
   requested.assign(context.history.actors.size(), 0);
+
   for (const EventIndex index : context.timeline.held_calls) {
     const Event& event = context.event(index);
-    if (event.actor >= requested.size()) continue;
     if (event.is(Kind::held_called)) {
       requested[event.actor] = event.requested() ? 1 : 0;
       continue;
     }
+
+    // The call returned. It matters only if it began after the end of the lease.
     const GrantIndex outer = context.grant(context.timeline.find(event.actor, event.grant)).outer;
     const Grant& grant = context.grant(outer);
     const Moment end = lease_end(context, grant, event, requested[event.actor] != 0);
     if (!end.happened() || event.called_at() <= end.at + context.history.setup.slack) continue;
     asked = true;
     if (!event.held()) continue;
+
     Witness& witness = context.add_violation(outer, 0);
     witness.first = {grant.window.begin, end.at};
     witness.overlap = {event.called_at(), event.at};
@@ -67,13 +74,18 @@ bool check_notification(CheckContext& context, GrantIndex index) {
   const Event& end = context.event(grant.window_end);
   if (end.kind == Kind::loss_notified) return end.loss_reason() != history::LossReason::released;
   if (end.kind != Kind::valid_until_reached) return false;
+
+  // The window ended by timeout. The notification is due as soon as the process runs.
   const Nanos grace_period = kNotificationDelay + context.history.setup.slack;
   const Nanos runs = context.timeline.running_from(grant.actor, grant.window.end, grace_period);
   const Nanos due = runs + grace_period;
   if (grant.lost.happened() && grant.lost.at <= due) return true;
+
+  // None is owed if the lock does not notify, or if the run or the grant was over by then.
   if (grant.belief != Belief::handle || due >= context.timeline.end) return false;
   if (grant.release_called.happened() && grant.release_called.at <= due) return false;
   if (grant.crashed.happened() && grant.crashed.at <= due) return false;
+
   Witness& witness = context.add_violation(index, 0);
   witness.first = grant.window;
   witness.overlap = {runs, grant.lost.happened() ? grant.lost.at : context.timeline.end};

@@ -18,17 +18,22 @@
 namespace holdfast::check {
 namespace {
 
+// Replays the resource's accesses, and reports each write whose client had not seen the previous
+// write. Returns true if any client wrote after reading.
 bool check_resource(CheckContext& context, ResourceId resource) {
   auto& seen = context.workspace.moments;  // When each client last saw the value.
   seen.assign(context.history.actors.size(), Moment());
   Moment written;  // The last accepted write.
   GrantIndex writer = 0;
   bool checked = false;
+
   for_each_accepted(context, resource, [&](const Event& event, Moment now, GrantIndex grant) {
+    // A crash makes the client forget what it has seen.
     Moment& known = seen[event.actor];
     const auto& crashes = context.timeline.crashes[event.actor];
     const auto crash = std::ranges::upper_bound(crashes, known.event);
     if (crash != crashes.end() && *crash < now.event) known = Moment();
+
     if (event.is_write()) {
       checked = checked || known.happened();
       if (known.happened() && known.before(written)) {
@@ -40,25 +45,35 @@ bool check_resource(CheckContext& context, ResourceId resource) {
       written = now;
       writer = grant;
     }
+
+    // A read shows the client the current value. So does its own write, unless it wrote blindly.
     if (!event.is_write() || known.happened()) known = now;
   });
   return checked;
 }
 
+// Checks a counter from the clients' events alone, and reports two accepted writes that started
+// from the same value. Returns false if nothing was written or the resource is not used as a
+// counter.
 bool check_counter(CheckContext& context, ResourceId resource) {
-  std::map<history::ActorId, std::int64_t> read, writing;  // The values that the clients have read.
-  std::map<std::int64_t, EventIndex> raised_by;
-  EventIndex promoted = 0;
+  std::map<history::ActorId, std::int64_t> read;     // The value that each client has just read.
+  std::map<history::ActorId, std::int64_t> writing;  // The value on which its write is based.
+  std::map<std::int64_t, EventIndex> raised_by;      // The first accepted write from each value.
+  EventIndex promoted = 0;  // The last failover, which may explain a lost write.
   for (EventIndex i = 0; i < context.history.events.size(); ++i) {
     const Event& event = context.event(i);
     if (event.is(Kind::node_promoted)) promoted = i;
     if (event.resource != resource) continue;
+
+    // A counter's write follows a read, and raises the value.
     if (event.is(Kind::read_sent)) writing.erase(event.actor);
     if (event.is(Kind::write_sent)) {
       const auto base = read.extract(event.actor);
       if (!base || event.value() <= base.mapped()) return false;
       writing[event.actor] = base.mapped();
     }
+
+    // A successful reply completes either a read or a write.
     if (!event.is(Kind::access_returned)) continue;
     if (event.access_outcome() != history::AccessOutcome::accepted) continue;
     if (!writing.contains(event.actor)) {

@@ -21,6 +21,7 @@ Blame blame_of(const Grant& a, const Grant& b) {
   return overlap(a.window, b.window) ? Blame::lock_unsafe : Blame::application_outlived_lease;
 }
 
+// Reports two overlapping critical sections, and classifies the overlap.
 void report_overlap(CheckContext& context, GrantIndex first, GrantIndex second) {
   const Grant& a = context.grant(first);
   const Grant& b = context.grant(second);
@@ -35,8 +36,12 @@ void report_overlap(CheckContext& context, GrantIndex first, GrantIndex second) 
   witness.blame = blame_of(a, b);
 }
 
+// Returns true if a client wanted a resource while another owner was active on it, even through
+// another lock, or still had a key there.
 bool is_contended(const CheckContext& context) {
   const Timeline& timeline = context.timeline;
+
+  // Index when each owner was active on each resource, or had a key.
   OverlapIndex& held = context.workspace.intervals;
   held.clear();
   const auto add = [&](const Grant& holder, Interval time) {
@@ -50,6 +55,7 @@ bool is_contended(const CheckContext& context) {
     if (key.grant != 0) add(context.grant(key.grant), {key.from, key.to});
   }
   held.build();
+
   return std::any_of(timeline.grants.begin() + 1, timeline.grants.end(), [&](const Grant& asking) {
     const Interval wanted = active_interval(timeline, asking);
     const auto is_held = [&](ResourceId resource) {
@@ -61,17 +67,22 @@ bool is_contended(const CheckContext& context) {
 
 }  // namespace
 
+// Visits the critical sections in the order of their start, and reports each earlier section of
+// another owner that is still open on the same resource.
 void check_mutual_exclusion(CheckContext& context) {
-  auto& active = context.workspace.lists;
+  auto& active = context.workspace.lists;  // The open critical sections on each resource.
   reset_lists(active, context.history.resources.size());
   for (const GrantIndex index : context.timeline.acquired) {
     const Grant& grant = context.grant(index);
     const history::LockSetup& lock = context.lock(grant.lock);
     for (const ResourceId resource : guarded_by(lock)) {
+      // Forget the sections that have ended and, once there are enough witnesses, the reported
+      // ones.
       std::erase_if(active[resource], [&](GrantIndex other) {
         const Grant& earlier = context.grant(other);
         if (earlier.section.end <= grant.section.begin) return true;
         if (earlier.same_owner(grant) || !overlap(earlier.section, grant.section)) return false;
+        // Locks that share several resources are reported only for the first.
         if (common_resource(context.lock(earlier.lock), lock) != resource) return false;
         report_overlap(context, other, index);
         return context.has_enough_witnesses();
@@ -79,9 +90,10 @@ void check_mutual_exclusion(CheckContext& context) {
       active[resource].push_back(index);
     }
   }
+
   if (context.timeline.acquired.empty()) return context.finish("no client acquired a lock");
-  context.finish(context.result.contended_grants > 0 || is_contended(context) ? ""
-                                                                              : "no contention");
+  const bool contended = context.result.contended_grants > 0 || is_contended(context);
+  context.finish(contended ? "" : "no contention");
 }
 
 }  // namespace holdfast::check

@@ -11,21 +11,28 @@
 namespace holdfast::check {
 namespace {
 
+// Returns true if a client's write to its own key `before` came from another of its grants.
 bool own_grants_differ(const CheckContext& context, const KeyWrite& write, const KeySpan& before) {
   const Event& event = context.event(write.event);
   if (before.grant == 0) return false;
   const Grant& owner = context.grant(before.grant);
+
+  // An overwrite counts if it stores the token of an unrelated grant.
   if (event.kind == Kind::key_set) {
     const KeySpan& after = context.timeline.key_spans[write.next];
     return after.token != before.token && after.grant != 0 &&
            context.grant(after.grant).outer != owner.outer;
   }
+
+  // A deletion counts if an unrelated grant made it before the key's own release.
   if (event.kind != Kind::key_deleted) return false;
   const GrantIndex writer = context.timeline.find(event.actor, event.grant);
   const bool released = owner.release_sent.happened() || owner.release_called.happened();
   return writer != 0 && context.grant(writer).outer != owner.outer && !released;
 }
 
+// Returns the grant that made the write: the owner of the new key, or else the event's grant, or
+// else the client's latest acquire call.
 GrantIndex writing_grant(const CheckContext& context, const KeyWrite& write, LockIndex lock) {
   const Event& event = context.event(write.event);
   if (event.kind == Kind::key_set && context.timeline.key_spans[write.next].grant != 0) {
@@ -37,22 +44,27 @@ GrantIndex writing_grant(const CheckContext& context, const KeyWrite& write, Loc
   return context.timeline.latest_before(event.actor, lock, write.event);
 }
 
+// Reports a write to another grant's key. The writer is the witness's first party, and the key's
+// owner the second.
 void report_write(CheckContext& context, const KeyWrite& write, const KeySpan& before) {
   const Event& event = context.event(write.event);
   Witness& witness = context.add_violation();
   witness.resource = event.resource;
   witness.node = event.node;
+
   witness.first_actor = event.actor;
   if (const GrantIndex writer = writing_grant(context, write, before.lock); writer != 0) {
     witness.first_grant = context.grant(writer).id;
     witness.first = context.grant(writer).window;
     add_event(witness, context.grant(writer).returned.event);
   }
+
   witness.second_actor = before.setter;
   if (before.grant != 0) {
     witness.second_grant = context.grant(before.grant).id;
     witness.second = context.grant(before.grant).window;
   }
+
   witness.overlap = {event.at, event.at};
   add_event(witness, before.opened);
   add_event(witness, write.event);
@@ -60,6 +72,7 @@ void report_write(CheckContext& context, const KeyWrite& write, const KeySpan& b
 
 }  // namespace
 
+// Reports each client command that changed a key of another client or another grant.
 void check_non_owner_write(CheckContext& context) {
   for (const KeyWrite& write : context.timeline.key_writes) {
     const KeySpan& before = context.timeline.key_spans[write.previous];
@@ -69,9 +82,11 @@ void check_non_owner_write(CheckContext& context) {
       report_write(context, write, before);
     }
   }
+
+  // Element 0 of both lists is unused.
+  if (context.timeline.key_spans.size() <= 1) return context.finish("no lock key");
   const bool contended = context.timeline.grants.size() > 2;
-  const bool keys = context.timeline.key_spans.size() > 1;
-  context.finish(!keys ? "no lock key" : contended ? "" : "no contention");
+  context.finish(contended ? "" : "no contention");
 }
 
 }  // namespace holdfast::check

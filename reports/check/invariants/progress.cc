@@ -44,6 +44,7 @@ constexpr Nanos kReconnect = 250'000'000;
 constexpr Nanos kReplicaResync = 2'000'000'000;
 constexpr Nanos kUptimeError = 2'000'000'000;  // Redis reports its uptime in whole seconds.
 constexpr Nanos kNever = std::numeric_limits<Nanos>::max();
+// inconclusive_reason() sorts these after all real times.
 constexpr Nanos kTooFewReplicas = kNever - 1;
 constexpr Nanos kUnknown = kNever - 2;
 
@@ -61,6 +62,8 @@ struct Waiter {
 
 using EventsByLock = std::vector<std::vector<EventIndex>>;
 
+// Checks one lock, by replaying its events and keeping a timer for each waiter. A "slot" is the
+// position of an address in LockSetup::nodes.
 class Progress {
  public:
   Progress(CheckContext& context, LockIndex lock)
@@ -129,7 +132,7 @@ class Progress {
   EventIndex applied_ = 0;     // The event that was applied last.
   EventIndex held_until_ = 0;  // The event that ends the last validity window in the group.
   bool timing_ = false;        // A timer may be running.
-  bool changed_ = false;
+  bool changed_ = false;       // The events of the current instant may affect a timer.
   std::string reason_;
 };
 
@@ -146,6 +149,7 @@ bool Progress::check(EventsByLock& events) {
 // Finds the periods without an owner that a wait overlaps, where both are longer than the bound.
 // Most histories have none and can skip the replay.
 void Progress::find_long_gaps() {
+  // Index the waits that were longer than the bound.
   OverlapIndex& waits = context_.workspace.intervals;
   waits.clear();
   for (const GrantIndex index : timeline_.of_lock[lock_].grants) {
@@ -156,6 +160,8 @@ void Progress::find_long_gaps() {
     if (wait.end - wait.begin > bound_) waits.add(0, wait);
   }
   waits.build();
+
+  // A gap lasts from the end of all earlier validity windows to the next acquire.
   Nanos free = 0;
   const auto add_gap = [&](Nanos end) {
     if (end - free > bound_ && waits.latest_end(0, end - bound_) > free + bound_)
@@ -172,6 +178,7 @@ void Progress::find_long_gaps() {
 
 // Determines the lock's group. Returns the events of its locks, merged with all disruptions.
 std::vector<EventIndex> Progress::relevant_events(EventsByLock& events) {
+  // The events are sorted by lock once, for the checks of all locks.
   if (events.empty()) {
     events.resize(timeline_.of_lock.size());
     for (EventIndex i = 0; i < context_.history.events.size(); ++i) {
@@ -179,6 +186,7 @@ std::vector<EventIndex> Progress::relevant_events(EventsByLock& events) {
       if (lock != kNoLock) events[lock].push_back(i);
     }
   }
+
   std::vector<EventIndex> merged = timeline_.disruptions;
   for (LockIndex lock = 0; lock < static_cast<LockIndex>(events.size()); ++lock) {
     if (lock != lock_ && (setup_.group == 0 || context_.lock(lock).group != setup_.group)) continue;
@@ -190,17 +198,24 @@ std::vector<EventIndex> Progress::relevant_events(EventsByLock& events) {
   return merged;
 }
 
+// Applies the events one instant at a time. Reports the timers that expired before each instant,
+// and updates the timers after it.
 void Progress::replay(const std::vector<EventIndex>& events) {
   reach_.reset(context_.history);
   cells_.assign(timeline_.cells(), 0);
+
   for (auto next = events.begin(); next != events.end();) {
     const Nanos now = context_.event(*next).at;
     report_overdue(now);
     for (; next != events.end() && context_.event(*next).at == now; ++next) apply(*next);
+
+    // Timers matter only within a long gap.
     while (!gaps_.empty() && gaps_.back().end < now) gaps_.pop_back();
     if (changed_ && !gaps_.empty() && gaps_.back().begin <= now && is_free()) assess(now);
     changed_ = false;
   }
+
+  // The end of the run ends all remaining waits.
   report_overdue(timeline_.end);
   for (const auto& [actor, waiter] : waiters_) on_wait_abandoned(waiter, timeline_.end);
 }
@@ -230,16 +245,19 @@ bool Progress::has_rival_vote(const Waiter& waiter, std::uint32_t slot) const {
 // Reports each waiter whose timer expired before `now`.
 void Progress::report_overdue(Nanos now) {
   if (now <= next_due_) return;
+
   Nanos next_due = kNever;
   for (auto& [actor, waiter] : waiters_) {
     if (waiter.since < 0 || waiter.reported) continue;
     // The key of an attempt may have become a leftover.
     if (now > due(waiter)) assess_one(waiter, due(waiter));
     if (waiter.since < 0) continue;
+
     if (now <= due(waiter)) {
       next_due = std::min(next_due, due(waiter));
       continue;
     }
+
     if (!was_served(waiter)) continue;
     waiter.reported = true;
     witness(waiter, due(waiter));
@@ -247,11 +265,16 @@ void Progress::report_overdue(Nanos now) {
   next_due_ = next_due;
 }
 
+// Applies one event to the visible keys, the reachability and the waiters.
 void Progress::apply(EventIndex index) {
   const Event& event = context_.event(index);
+
+  // Update the keys that clients see.
   const auto changes = std::ranges::equal_range(timeline_.changes, index, {}, &CellChange::event);
   if (timing_ && !changes.empty()) assess(event.at);  // The old key may have become a leftover.
   for (const CellChange& change : changes) cells_[change.cell] = change.span;
+
+  // Note whether the last validity window ended, or the network changed.
   const bool freed = !is_free() && held_until_ <= index;
   if (freed) free_since_ = event.at;
   applied_ = index;
@@ -262,6 +285,9 @@ void Progress::apply(EventIndex index) {
     if (reach_changed && timing_) excuse_lookups(event);
     return apply_actor(event);
   }
+
+  // A command executed. The client's first one on a new master restarts its timers. Otherwise, the
+  // node has served the waiter.
   for (auto& [actor, waiter] : waiters_of(event.actor)) {
     if (reach_changed) waiter.since = -1;
     if (waiter.since < 0 || timeline_.lock_of(event.resource) != lock_) continue;
@@ -273,16 +299,21 @@ void Progress::apply(EventIndex index) {
   }
 }
 
+// Adds a waiter for each acquire call on this lock, tracks its attempts, and removes it when the
+// call returns or the client crashes.
 void Progress::apply_actor(const Event& event) {
   if (event.is(Kind::process_crashed) && waiters_.erase(event.actor) > 0) changed_ = true;
   if (!event.is(Kind::acquire_called, Kind::attempt_sent, Kind::acquire_returned)) return;
   const GrantIndex grant = timeline_.find(event.actor, event.grant);
   if (grant == 0) return;
+
+  // An acquire of any lock in the group stops all timers.
   changed_ = changed_ || !event.is(Kind::attempt_sent);
   const bool acquired = event.is(Kind::acquire_returned) && event.acquired();
   if (acquired) on_acquired(grant, event.at);
   if (context_.grant(grant).lock != lock_) return;
   if (acquired) reason_.clear();  // A successful acquire supersedes earlier inconclusive waits.
+
   if (event.is(Kind::acquire_called)) waiters_.emplace(event.actor, Waiter{.grant = grant});
   const auto own = waiters_of(event.actor);
   const auto found =
@@ -333,16 +364,22 @@ bool Progress::reaches_group(ActorId actor) const {
 
 // Returns true if the key is a leftover that waiters legitimately have to wait for.
 bool Progress::is_leftover(const KeySpan& span, Nanos now) const {
+  // A recent attempt of a connected waiter is not a leftover, because its owner will soon remove
+  // it.
   const Grant& owner = context_.grant(span.grant);
   const bool waiting =
       owner.lock == lock_ && applied_ < std::min(owner.returned.event, owner.crashed.event);
   const bool connected = reach_.runs(owner.actor) && reach_.reaches(owner.actor, span.node);
   if (waiting && connected && now - span.from < round_) return false;
+
   // The watchdog renews a granted lease even if the caller is paused before acquire returns.
   if (applied_ < owner.returned.event && !reach_.runs(owner.actor)) return true;
   // It also renews the first keys of a set while the server of the next key is unreachable.
   if (applied_ < owner.returned.event && group_.size() > 1 && !reaches_group(owner.actor))
     return true;
+
+  // Any other key is a leftover, unless a client renewed it more than one lease duration after the
+  // lock became free.
   const bool prolonged = context_.event(span.opened).kind == Kind::key_ttl_changed &&
                          context_.event(span.opened).actor != 0;
   if (!prolonged || span.from <= free_since_ + lease_) return true;
@@ -352,6 +389,8 @@ bool Progress::is_leftover(const KeySpan& span, Nanos now) const {
   return !writes.empty() && timeline_.key_spans[writes.front().previous].deadline == kNoTtl;
 }
 
+// Returns true if the waiter should be able to get the vote of the lock's address number `slot`. A
+// leftover key without a proper TTL does not prevent that, but sets `no_ttl`.
 bool Progress::is_available(const Waiter& waiter, LockIndex lock, std::uint32_t slot, Nanos now,
                             bool& no_ttl) const {
   const NodeId node = reach_.node_at(context_.lock(lock), slot);
@@ -359,6 +398,7 @@ bool Progress::is_available(const Waiter& waiter, LockIndex lock, std::uint32_t 
     return false;
   }
   if (setup_.replicas > 0 && reach_.replicas(node) < setup_.replicas) return false;
+
   const KeySpanIndex held = cells_[timeline_.first_cell(lock) + slot];
   if (held == 0) return true;
   const KeySpan& span = timeline_.key_spans[held];
@@ -387,7 +427,10 @@ void Progress::assess(Nanos now) {
   for (auto& [actor, waiter] : waiters_) assess_one(waiter, now);
 }
 
+// Starts the waiter's timer if a quorum is available to it, and stops it if not. Also notes the
+// circumstances that extend its time bound.
 void Progress::assess_one(Waiter& waiter, Nanos now) {
+  // Count the available addresses, and those among them that need more time.
   std::uint32_t open = 0, no_ttl = 0, restarted = 0;
   bool split = false;
   if (is_free() && reach_.runs(context_.grant(waiter.grant).actor)) {
@@ -400,6 +443,7 @@ void Progress::assess_one(Waiter& waiter, Nanos now) {
       split = split || has_rival_vote(waiter, slot);
     }
   }
+
   if (open < setup_.quorum || !is_group_available(waiter, now)) {
     waiter = {.grant = waiter.grant, .last_attempt = waiter.last_attempt};
     return;
@@ -408,6 +452,8 @@ void Progress::assess_one(Waiter& waiter, Nanos now) {
     waiter = {.grant = waiter.grant, .since = now, .last_attempt = waiter.last_attempt};
     next_due_ = std::min(next_due_, due(waiter));
   }
+
+  // More time is granted only if there is no quorum without those addresses.
   waiter.split = waiter.split || split;
   waiter.no_ttl = waiter.no_ttl || open - no_ttl < setup_.quorum;
   waiter.restarted = waiter.restarted || open - restarted < setup_.quorum;
@@ -416,11 +462,14 @@ void Progress::assess_one(Waiter& waiter, Nanos now) {
 // Handles a wait that ended without the lock. A long one makes the check inconclusive.
 void Progress::on_wait_abandoned(Waiter waiter, Nanos now) {
   if (waiter.reported || !is_free()) return;
+
+  // Split votes extend the bound only for a waiter that goes on. This one gets the plain bound.
   if (waiter.split) {
     assess_one(waiter, now);  // The key of an attempt may have become a leftover.
     waiter.split = false;
     if (waiter.since >= 0 && now > due(waiter) && was_served(waiter)) return witness(waiter, now);
   }
+
   const Nanos since = std::max(context_.grant(waiter.grant).called.at, free_since_);
   if (now - since > lease_ + bound_) reason_ = inconclusive_reason(waiter, since, now);
 }
@@ -428,6 +477,8 @@ void Progress::on_wait_abandoned(Waiter waiter, Nanos now) {
 // Explains why the waiter's timer had not expired when its wait ended.
 std::string Progress::inconclusive_reason(const Waiter& waiter, Nanos since, Nanos now) const {
   const ActorId actor = context_.grant(waiter.grant).actor;
+
+  // For each address, find when it would become available, or why that is not known.
   std::vector<Nanos> open;
   for (std::uint32_t slot = 0; slot < setup_.nodes.size(); ++slot) {
     const NodeId node = reach_.node_at(setup_, slot);
@@ -445,6 +496,8 @@ std::string Progress::inconclusive_reason(const Waiter& waiter, Nanos since, Nan
     }
     open.push_back(when);
   }
+
+  // The address that would complete the quorum determines the reason.
   std::sort(open.begin(), open.end());
   // A history file may declare a lock without nodes, or any quorum.
   const Nanos quorum =
@@ -460,6 +513,8 @@ std::string Progress::inconclusive_reason(const Waiter& waiter, Nanos since, Nan
          " extends past the end of the run";
 }
 
+// Reports a waiter whose timer expired at `due`. The evidence is its call, and the lock's current
+// keys.
 void Progress::witness(const Waiter& waiter, Nanos due) {
   Witness& witness = context_.add_violation();
   const Grant& grant = context_.grant(waiter.grant);
@@ -468,6 +523,7 @@ void Progress::witness(const Waiter& waiter, Nanos due) {
   witness.first_grant = grant.id;
   witness.first = {grant.called.at, grant.returned.happened() ? grant.returned.at : timeline_.end};
   witness.overlap = {waiter.since, due};
+
   add_event(witness, grant.called.event);
   for (std::uint32_t slot = 0; slot < setup_.nodes.size(); ++slot) {
     const KeySpanIndex held = cells_[first_cell_ + slot];
@@ -477,6 +533,7 @@ void Progress::witness(const Waiter& waiter, Nanos due) {
 
 }  // namespace
 
+// Checks each lock separately. The first inconclusive lock gives the reason for the whole check.
 void check_progress(CheckContext& context) {
   bool asked = false;
   std::string reason;
@@ -490,6 +547,7 @@ void check_progress(CheckContext& context) {
     asked = progress.check(events) || asked;
     if (reason.empty()) reason = progress.reason();
   }
+
   if (!asked) reason = "no client requested a lock with a known validity window";
   context.finish(reason);
 }

@@ -18,6 +18,7 @@
 namespace holdfast::check {
 namespace {
 
+// Follows the open validity windows of a lock, and counts the nodes that back each of them.
 class QuorumTracker {
  public:
   explicit QuorumTracker(CheckContext& context)
@@ -45,7 +46,7 @@ class QuorumTracker {
   CheckContext& context_;
   const Timeline& timeline_;
   const LockTimeline* lock_ = nullptr;
-  std::vector<GrantIndex>& active_;
+  std::vector<GrantIndex>& active_;  // The grants whose validity window is open.
   std::vector<KeySpanIndex>& cells_;
   std::vector<Moment>& quorum_lost_;  // When each grant lost its quorum.
   std::size_t next_change_ = 0, next_grant_ = 0;
@@ -53,11 +54,14 @@ class QuorumTracker {
   bool checked_ = false;
 };
 
+// Steps through each instant at which a validity window begins or, while one is open, a key
+// changes.
 bool QuorumTracker::check(const LockTimeline& lock) {
   lock_ = &lock;
   active_.clear();
   next_change_ = next_grant_ = 0;
   last_change_ = kNoEvent;
+
   for (;;) {
     Nanos now = next_begin();
     if (!active_.empty() && next_change_ < lock_->changes.size()) {
@@ -66,6 +70,7 @@ bool QuorumTracker::check(const LockTimeline& lock) {
     if (now == INT64_MAX) break;
     step(now);
   }
+
   for (const GrantIndex index : active_) retire(index);
   return checked_;
 }
@@ -75,6 +80,7 @@ Nanos QuorumTracker::next_begin() const {
   return timeline_.grants[lock_->acquired[next_grant_]].returned.at;
 }
 
+// Advances to `now`, and checks every validity window that is open then.
 void QuorumTracker::step(Nanos now) {
   // Retire finished windows first, so that changes after their end do not count against them.
   // Windows that never end would pile up, so many violated ones are retired early.
@@ -85,6 +91,8 @@ void QuorumTracker::step(Nanos now) {
     retire(index);
     return true;
   });
+
+  // Apply the key changes up to this instant, and add the windows that begin at it.
   apply_changes(now);
   for (; next_begin() == now; ++next_grant_) {
     const GrantIndex index = lock_->acquired[next_grant_];
@@ -93,6 +101,7 @@ void QuorumTracker::step(Nanos now) {
     checked_ = true;
     active_.push_back(index);
   }
+
   for (const GrantIndex index : active_) assess(index, now);
 }
 
@@ -104,6 +113,8 @@ void QuorumTracker::apply_changes(Nanos now) {
   }
 }
 
+// Counts the nodes that hold the grant's key. Notes when the quorum is lost, and reports the gap
+// when it is regained. retire() reports a gap that lasts until the end of the window.
 void QuorumTracker::assess(GrantIndex index, Nanos now) {
   const LockIndex lock = timeline_.grants[index].lock;
   const auto& setup = context_.lock(lock);
@@ -113,6 +124,7 @@ void QuorumTracker::assess(GrantIndex index, Nanos now) {
     const KeySpanIndex held = cells_[first + i];
     if (held != 0 && timeline_.backs(timeline_.key_spans[held], index)) ++count;
   }
+
   if (count >= setup.quorum) {
     if (quorum_lost_[index].happened()) witness(index, now);
     quorum_lost_[index] = Moment();
@@ -139,6 +151,7 @@ GrantIndex QuorumTracker::competitor(GrantIndex index) const {
   return 0;
 }
 
+// Reports that the grant had no quorum from when it lost it to `until`.
 void QuorumTracker::witness(GrantIndex index, Nanos until) {
   const Grant& grant = timeline_.grants[index];
   const Moment since = quorum_lost_[index];

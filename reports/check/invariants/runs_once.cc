@@ -7,10 +7,11 @@
 
 namespace holdfast::check {
 
+// Remembers the first accepted write to each task, and reports every later one.
 void check_runs_once(CheckContext& context) {
   const bool checked = check_workloads(context, [&](const history::Workload& task) {
     Moment first;
-    GrantIndex runner = 0;
+    GrantIndex runner = 0;  // The grant that made the first write.
     for_each_accepted(
         context, task.resource, [&](const Event& event, Moment now, GrantIndex grant) {
           if (!event.is_write()) return;

@@ -15,6 +15,7 @@
 namespace holdfast::check {
 namespace {
 
+// Checks the order of the accepted writes to one resource.
 class WriteOrder {
  public:
   WriteOrder(CheckContext& context, ResourceId resource)
@@ -25,12 +26,14 @@ class WriteOrder {
     writers_.clear();
   }
 
-  // Returns true if the writes tested the invariant.
+  // Replays the writes. Returns true if they tested the invariant.
   bool check() {
     for_each_accepted(context_, resource_,
                       [this](const Event& event, Moment now, GrantIndex writer) {
                         if (event.is_write() && writer != 0) accept(writer, now);
                       });
+
+    // The next resource reuses this table.
     for (const GrantIndex writer : writers_) wrote_[writer] = Moment();
     const auto is_rejected = [this](EventIndex access) {
       return context_.event(access).is_write() && !context_.event(access).is_accepted();
@@ -40,6 +43,8 @@ class WriteOrder {
   }
 
  private:
+  // Reports the write if a later grant has already written, or if another grant wrote between two
+  // writes of this one. Then records it.
   void accept(GrantIndex writer, Moment now) {
     const Grant& grant = context_.grant(writer);
     if (const GrantIndex other = later_writer(writer); other != 0) {
@@ -47,6 +52,7 @@ class WriteOrder {
     } else if (last_ != 0 && !held_together(last_, writer) && wrote_[writer].happened()) {
       witness(writer, last_, now);
     }
+
     if (writer != last_) writers_.push_back(writer);
     wrote_[writer] = now;
     last_ = writer;
@@ -64,6 +70,8 @@ class WriteOrder {
     const Moment& returned = context_.grant(writer).returned;
     if (newest_ == 0 || !returned.before(context_.grant(newest_).sent)) return 0;
     if (!held_together(newest_, writer)) return newest_;
+
+    // The newest writer is another lock of the same owner, so search the other writers.
     GrantIndex latest = 0;
     // Writes before this grant's previous write or its acquire cannot add a violation.
     for (std::size_t i = writers_.size(); i-- > 0;) {
@@ -94,6 +102,7 @@ class WriteOrder {
 
 }  // namespace
 
+// Checks the order of the writes to each resource that some lock guards.
 void check_stale_write(CheckContext& context) {
   context.workspace.moments.assign(context.timeline.grants.size(), Moment());
   auto& has_lock = context.workspace.flags;
@@ -101,6 +110,7 @@ void check_stale_write(CheckContext& context) {
   for (const history::LockSetup& lock : context.history.setup.locks) {
     for (const ResourceId resource : guarded_by(lock)) has_lock[resource] = 1;
   }
+
   bool checked = false;
   for (const ResourceId resource : context.history.setup.guarded) {
     if (has_lock[resource] != 0) checked = WriteOrder(context, resource).check() || checked;

@@ -40,21 +40,26 @@ void add_writes(const CheckContext& context, Witness& witness) {
 
 }  // namespace
 
+// Compares the final total of the accounts with their initial total. A difference is reported at
+// the last write to any of them.
 void check_sum(CheckContext& context) {
   std::int64_t start = 0;
   std::int64_t end = 0;
-  Account last;
+  Account last;  // The account that was written last, and its resource.
   history::ResourceId resource = 0;
   for (const history::Workload& workload : context.history.setup.workloads) {
     if (!context.is_declared_by(workload)) continue;
     const Account account = balance(context, workload);
     start += workload.start;
     end += account.value;
+
     if (!account.written.happened()) continue;
     if (last.written.happened() && !last.written.before(account.written)) continue;
     last = account;
     resource = workload.resource;
   }
+
+  // A client that is still running may be in the middle of a transfer.
   const bool over = context.timeline.clients_done_at >= 0;
   if (over && start != end && last.written.happened()) {
     Witness& witness = report_access(context, resource, last.written, last.writer, 0);

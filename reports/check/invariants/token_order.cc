@@ -34,11 +34,14 @@ class TokenOrder {
   // Checks that each token exceeds those of all earlier grants. grants_ is sorted by return time,
   // so the earlier grants form a prefix.
   void check_order() {
+    // Find the grant with the highest token in each prefix.
     highest_.clear();
     for (const GrantIndex index : grants_) {
       const bool higher = highest_.empty() || token(index) > token(highest_.back());
       highest_.push_back(higher ? index : highest_.back());
     }
+
+    // Compare each grant with the prefix that had returned before its attempt was sent.
     for (const GrantIndex index : grants_) {
       const Moment& sent = context_.grant(index).sent;
       const auto end = std::partition_point(grants_.begin(), grants_.end(), [&](GrantIndex other) {
@@ -55,6 +58,8 @@ class TokenOrder {
     std::sort(grants_.begin(), grants_.end(), [&](GrantIndex a, GrantIndex b) {
       return token(a) != token(b) ? token(a) < token(b) : a < b;
     });
+
+    // Equal tokens are now adjacent.
     for (std::size_t i = 1; i < grants_.size(); ++i) {
       const GrantIndex a = grants_[i - 1];
       const GrantIndex b = grants_[i];

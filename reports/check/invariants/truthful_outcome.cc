@@ -32,6 +32,8 @@ class Outcomes {
   bool acquire(GrantIndex index) {
     const Grant& grant = context_.grant(index);
     if (!grant.returned.happened() || grant.acquired) return false;
+
+    // "taken" is true only if others held more nodes than a quorum can spare.
     const Interval call = with_slack(grant.called.at, grant.returned.at);
     const std::size_t nodes = context_.lock(grant.lock).nodes.size();
     const std::size_t spare = nodes - context_.lock(grant.lock).quorum;
@@ -42,17 +44,20 @@ class Outcomes {
     return taken || context_.history.setup.low_latency;
   }
 
+  // Checks the result of the release call. Returns false if the result cannot be verified.
   bool release(GrantIndex index) {
     const Grant& grant = context_.grant(index);
     if (!grant.release_returned.happened() || !grant.release_called.happened()) return false;
     const Interval call = with_slack(grant.release_called.at, grant.release_returned.at);
     const std::uint32_t quorum = context_.lock(grant.lock).quorum;
+
     bool truth = true;
     switch (grant.release_outcome.value_or(ReleaseOutcome::unknown)) {
       case ReleaseOutcome::released:
         truth = grant.window.end >= call.begin && deleted_on(index, call, quorum);
         break;
       case ReleaseOutcome::already_expired:
+        // This is false only if the release ended the window, and the lease outlasted the call.
         truth = grant.window_end != grant.release_called.event || grant.valid_until < 0 ||
                 grant.valid_until <= call.end;
         break;
@@ -88,6 +93,8 @@ class Outcomes {
       }
       keys_.build();
     }
+
+    // Widen the call by 1 ns, so that a key that only touches it counts.
     std::size_t count = 0;
     for (NodeId node = 1; node < static_cast<NodeId>(context_.history.nodes.size()); ++node) {
       const std::uint32_t key = OverlapIndex::key_of(context_.grant(index).lock, node);
@@ -101,6 +108,8 @@ class Outcomes {
     const Grant& grant = context_.grant(index);
     const auto& key_writes = context_.timeline.key_writes;
     context_.workspace.active.clear();
+
+    // Search the clients' writes during the call. A write without a next span is a deletion.
     const auto from = std::partition_point(
         key_writes.begin(), key_writes.end(),
         [&](const KeyWrite& write) { return context_.event(write.event).at < call.begin; });
@@ -115,18 +124,22 @@ class Outcomes {
     return false;
   }
 
+  // Returns true if the acquire failed although the network was fast, no fault had occurred, and
+  // nobody else held or requested the lock.
   bool should_have_succeeded(GrantIndex index, const Interval& call) {
     const Grant& grant = context_.grant(index);
     const auto outcome = grant.acquire_outcome;
     const bool failed = outcome == AcquireOutcome::taken || outcome == AcquireOutcome::too_late ||
                         outcome == AcquireOutcome::unreachable ||
                         outcome == AcquireOutcome::refused;
+
     if (!failed || !context_.history.setup.low_latency || context_.timeline.had_disruption)
       return false;
     if (first_fault_ != kNoEvent && first_fault_ < grant.returned.event) return false;
     return !held_by_others(index, call, 1) && !others_called(index);
   }
 
+  // Returns true if another grant of the lock was being acquired or held during this acquire call.
   bool others_called(GrantIndex index) {
     if (calls_.empty()) {
       for (const GrantIndex each : context_.timeline.calls) {
@@ -136,6 +149,7 @@ class Outcomes {
       }
       calls_.build();
     }
+
     const Grant& grant = context_.grant(index);
     return calls_.overlaps(grant.lock, {grant.called.event, grant.returned.event}, index);
   }
@@ -157,6 +171,7 @@ class Outcomes {
 
 }  // namespace
 
+// Checks the acquire and the release of each outermost grant of the lock core.
 void check_truthful_outcome(CheckContext& context) {
   Outcomes outcomes(context);
   bool checked = false;

@@ -17,6 +17,7 @@ namespace {
 
 constexpr Nanos kExpiryResolution = 1'000'000;
 
+// Counts the lock's nodes on which the grant's key lasts at least to `until`, or has no known end.
 std::uint32_t long_enough(const CheckContext& context, GrantIndex index, Nanos until) {
   const LockIndex lock = context.grant(index).lock;
   const std::uint32_t first = context.timeline.first_cell(lock);
@@ -41,6 +42,7 @@ bool won_too_late(const CheckContext& context, const Grant& grant, EventIndex ch
 
 }  // namespace
 
+// Replays the keys, and compares each valid_until that a client computed with their expiry times.
 void check_validity(CheckContext& context) {
   auto& cells = context.workspace.cells;
   cells.assign(context.timeline.cells(), 0);
@@ -48,11 +50,14 @@ void check_validity(CheckContext& context) {
   std::size_t next = 0;
   bool any = false;
   for (const EventIndex check : context.timeline.validity_checks) {
+    // Apply the key changes before this computation. For a plain TTL, ignore the removals.
     for (; next < changes.size() && changes[next].event < check; ++next) {
       const CellChange& change = changes[next];
       const auto belief = context.lock(context.timeline.lock_of_cell(change.cell)).belief;
       if (change.span != 0 || belief == history::Belief::handle) cells[change.cell] = change.span;
     }
+
+    // A computation that found no time left claims nothing, unless the acquire succeeded anyway.
     const Event& event = context.event(check);
     const GrantIndex index = context.timeline.find(event.actor, event.grant);
     if (index == 0 || !context.grant(index).window_known) continue;
@@ -60,9 +65,11 @@ void check_validity(CheckContext& context) {
     const bool late = !plain_ttl && won_too_late(context, context.grant(index), check);
     if (!late && event.validity_end() <= event.at) continue;
     any = true;
+
     const std::uint32_t quorum = context.lock(context.grant(index).lock).quorum;
     const Nanos tolerance = plain_ttl ? kExpiryResolution + context.history.setup.slack : 0;
     if (!late && long_enough(context, index, event.validity_end() - tolerance) >= quorum) continue;
+
     Witness& witness = context.add_violation(index, 0);
     witness.first = {event.at, std::max(event.at, event.validity_end())};
     witness.overlap = {event.at, event.at};

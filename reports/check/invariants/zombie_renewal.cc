@@ -22,6 +22,8 @@ EventIndex ended_before(const Grant& grant, EventIndex event) {
   return kNoEvent;
 }
 
+// Reports a renewal that came after the event `end` had ended its grant, and marks the grant as
+// reported.
 void report_renewal(CheckContext& context, GrantIndex index, EventIndex renewal, EventIndex end) {
   const Event& event = context.event(renewal);
   Witness& witness = context.add_violation(index, 0);
@@ -60,6 +62,8 @@ Nanos release_due(const CheckContext& context, Cleanup& cleanup, GrantIndex owne
 bool cleaned_up(const CheckContext& context, GrantIndex owner, Nanos due, KeySpanIndex index) {
   const auto& key_spans = context.timeline.key_spans;
   const ActorId setter = key_spans[index].setter;
+
+  // Follow the key through the owner's further changes, until something removes it.
   while (key_spans[index].closed != kNoEvent) {
     const Event& end = context.event(key_spans[index].closed);
     if (end.kind == Kind::key_deleted) return end.actor == setter;
@@ -71,12 +75,16 @@ bool cleaned_up(const CheckContext& context, GrantIndex owner, Nanos due, KeySpa
   return key_spans[index].to <= due;
 }
 
+// Reports each renewal that executed after its release had returned `released`, unless the key was
+// then cleaned up or the client is excused.
 void check_ttl_changes(CheckContext& context) {
   Cleanup cleanup(context);
   const std::size_t nodes = context.history.nodes.size();
   auto& changes = context.workspace.counts;  // Indexed by grant and node.
   changes.assign(context.timeline.grants.size() * nodes, 0);
+
   for (const KeyWrite& write : context.timeline.key_writes) {
+    // Count the grant's renewals on this node.
     const Event& event = context.event(write.event);
     const GrantIndex owner = context.timeline.key_spans[write.previous].grant;
     if (event.kind != Kind::key_ttl_changed || owner == 0) continue;
@@ -84,10 +92,13 @@ void check_ttl_changes(CheckContext& context) {
     if (context.timeline.key_spans[write.previous].deadline == kNoTtl) continue;
     const std::size_t nth = ++changes[owner * nodes + event.node];
     if (context.workspace.flags[owner] != 0 && context.has_enough_witnesses()) continue;
+
+    // Only the owner's renewals after a successful release are suspect.
     const Grant& grant = context.grant(owner);
     if (grant.actor != event.actor || grant.release_outcome != history::ReleaseOutcome::released)
       continue;
     if (grant.release_returned.event > write.event) continue;
+
     const Nanos due = release_due(context, cleanup, owner, write.event, nth);
     if (cleaned_up(context, owner, due, write.next)) continue;
     if (cleanup.is_excused(context.timeline.key_spans[write.next], due)) continue;
@@ -97,10 +108,12 @@ void check_ttl_changes(CheckContext& context) {
 
 }  // namespace
 
+// Checks when each renewal was sent and, if the history has the servers' keys, when it executed.
 void check_zombie_renewal(CheckContext& context) {
   // For each grant: whether it was reported, and the renewals that it sent before its release.
   context.workspace.flags.assign(context.timeline.grants.size(), 0);
   reset_lists(context.workspace.lists, context.timeline.grants.size());
+
   for (const EventIndex renewal : context.timeline.renewals) {
     const Event& event = context.event(renewal);
     const GrantIndex index = context.timeline.find(event.actor, event.grant);
@@ -110,6 +123,7 @@ void check_zombie_renewal(CheckContext& context) {
     const EventIndex end = ended_before(context.grant(index), renewal);
     if (end != kNoEvent) report_renewal(context, index, renewal, end);
   }
+
   const bool keys = context.history.setup.evidence.server_keys;
   if (keys) check_ttl_changes(context);
   if (context.timeline.renewals.empty()) return context.finish("no renewal");
