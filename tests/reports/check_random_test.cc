@@ -208,8 +208,10 @@ TEST(RandomHistories, ArbitraryEventsGiveRepeatableResults) {
       Event event;
       event.kind = static_cast<Kind>(rng.below(static_cast<int>(Kind::run_ended) + 1));
       event.raw_flag = static_cast<std::uint8_t>(rng.below(4));
-      event.actor = static_cast<history::ActorId>(id(4));
-      event.node = static_cast<history::NodeId>(id(5));
+      event.actor =
+          static_cast<history::ActorId>(rng.below(static_cast<int>(h.history.actors.size())));
+      event.node =
+          static_cast<history::NodeId>(rng.below(static_cast<int>(h.history.nodes.size())));
       event.resource = static_cast<history::ResourceId>(id(3));
       event.grant = static_cast<history::GrantId>(id(6));
       event.token = static_cast<history::TokenId>(id(5));

@@ -35,7 +35,7 @@ TEST(TruthfulOutcome, ReleasedRequiresDeletionOnQuorum) {
 
 TEST(TruthfulOutcome, ReleasedRequiresOwnKeyDeletedDuringCall) {
   HistoryBuilder other = releasing();
-  other.at(4'000).key(Kind::key_set, "n1", "B", "b", 14'000 * kMs);
+  other.at(4'000).key(Kind::key_set, "n1", "B", "b", 14'000 * kMs).sorted();
   other.at(5'001).key(Kind::key_deleted, "n1", "A", "b");
   EXPECT_EQ(answered(other, kReleased), "violated");
   HistoryBuilder late = releasing();

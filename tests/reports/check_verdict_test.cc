@@ -72,6 +72,7 @@ TEST(Verdict, VacuousIfFaultComesAfterAllClientsFinish) {
     h.setup().fault_unconditional = {true};
     h.at(1'000).does(Kind::client_done, "A").at(5'210).does(Kind::client_done, "B");
     h.at(ms).happens(Kind::fault_fired, 1).happens(Kind::fault_verified, 1).ends(60'000);
+    h.sorted();
     EXPECT_EQ(h.check().vacuous_reason, ms == 3'000
                                             ? ""
                                             : "fault 1 (pause A for 15 s) was injected at 50.000 "

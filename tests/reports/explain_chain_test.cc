@@ -87,8 +87,9 @@ TEST(Chain, AttributesCrashToCrashFault) {
   inject_fault(h, 1, 2'000);
   inject_fault(h, 2, 4'000);
   h.at(5'000).at_node(Kind::node_crashed, "n1");
-  EXPECT_EQ(text_of(chain_of_all(h, weight::kFault).causes),
-            "n1 crashed (F1: crash n1 and restart it 3 s later, at 2 s)\n");
+  const std::vector<Cause> causes = chain_of_all(h, weight::kFault).causes;
+  ASSERT_EQ(causes.size(), 1U);
+  EXPECT_EQ(causes[0].fault, 1U);
 }
 
 TEST(Chain, NamesResetOfHolderIfServerStateIsNotObserved) {
@@ -100,8 +101,8 @@ TEST(Chain, NamesResetOfHolderIfServerStateIsNotObserved) {
   h.history.events.back().set_fault_number(1).set_symptom(history::Symptom::disconnected);
   h.link(Kind::connection_lost, "A", "n1");
   acquires(h.at(1'200).calls("B"), "B", "b1", 1'200);
-  const Explanation why = explained(std::move(h.ends(2'000)));
-  EXPECT_NE(text_of(why.causes).find("between A and n1 was lost (F1"), std::string::npos);
+  const Explanation why = explained(h.ends(2'000));
+  EXPECT_EQ(fault_at(h, why, Kind::connection_lost, "n1"), 1);
   EXPECT_EQ(why.other_faults, "");
 }
 
@@ -116,9 +117,9 @@ TEST(Chain, NamesPauseOfGuardedResource) {
   h.at(10'100).key(Kind::key_expired, "n1", "", "a1");
   acquires(h.at(10'200).calls("B"), "B", "b1", 10'200);
   h.at(15'000).at_node(Kind::node_resumed, "guarded");
-  const Explanation why = explained(std::move(h.ends(16'000)));
+  const Explanation why = explained(h.ends(16'000));
+  EXPECT_EQ(fault_at(h, why, Kind::node_paused, "guarded"), 1);
   const std::string causes = text_of(why.causes);
-  EXPECT_NE(causes.find("guarded was paused until 15.000 s (F1: "), std::string::npos) << causes;
   EXPECT_NE(causes.find("and was still waiting for the reply when B acquired the lock"),
             std::string::npos);
   EXPECT_EQ(why.other_faults, "");
@@ -181,7 +182,8 @@ TEST(Chain, DatesKeyLossAtRestartInBothWorlds) {
     const check::CheckResult check_result = h.check();
     const Explanation why = explain(h.history, check_result);
     ASSERT_EQ(why.causes.size(), 4U) << why.sentence << live;
-    EXPECT_EQ(why.causes[1].text, "n1 crashed (F1: crash n1 and restart it 1 s later, at 2 s)");
+    EXPECT_EQ(why.mechanism, Mechanism::lost_in_restart);
+    EXPECT_EQ(fault_at(h, why, Kind::node_crashed, "n1"), 1);
     EXPECT_EQ(why.causes[2].text, "n1 restarted without A's key");
     EXPECT_EQ(why.causes[2].at, 3'000 * kMs) << live;
   }
@@ -264,11 +266,9 @@ TEST(Chain, MentionsPauseOnlyIfItLastedUntilExpiry) {
     h.at(6'002).key(Kind::key_expired, "n1", "", "A1");
     acquires(h.calls("B"), "B", "B1", 6'100);
     const Explanation why = explained(std::move(h.ends(20'000)));
-    const std::string causes = text_of(why.causes);
-    EXPECT_NE(causes.find(std::string("A's key expired on n1 at the end of its TTL of 5 s; ") +
-                          "no watchdog renewed it" + (goes_on ? "\n" : ", and A was paused\n")),
-              std::string::npos)
-        << causes;
+    EXPECT_EQ(why.mechanism,
+              goes_on ? Mechanism::expired_during_work : Mechanism::expired_during_pause);
+    EXPECT_NE(text_of(why.causes).find("TTL of 5 s"), std::string::npos) << text_of(why.causes);
   }
 }
 
@@ -287,11 +287,10 @@ TEST(Chain, BlamesDelayForDeletionOfOtherClientsKey) {
   acquires(h.at(10'200).calls("B"), "B", "b1", 10'200);
   h.at(13'000).key(Kind::key_deleted, "n1", "A", "b1");
   acquires(h.at(13'100).calls("C"), "C", "c1", 13'100);
-  const Explanation why = explained(std::move(h.ends(15'000)));
-  const std::string causes = text_of(why.causes);
-  EXPECT_NE(causes.find("A began to release jobs/42\ntraffic between A and n1 was delayed (F1: "),
-            std::string::npos)
-      << causes;
+  const Explanation why = explained(h.ends(15'000));
+  EXPECT_EQ(why.mechanism, Mechanism::deleted_by_non_owner);
+  EXPECT_EQ(fault_at(h, why, Kind::release_called, "A"), 0);
+  EXPECT_EQ(fault_at(h, why, Kind::node_impaired, "n1"), 1);
   EXPECT_EQ(why.other_faults, "");
 }
 

@@ -19,11 +19,11 @@ HistoryBuilder with_replicas(const std::vector<std::string>& faults) {
 }
 
 // Explains the run after B acquires on n3 and A makes a stale write.
-Explanation second_owner_at_n3(HistoryBuilder h, std::int64_t at_ms) {
+Explanation second_owner_at_n3(HistoryBuilder& h, std::int64_t at_ms) {
   acquires(h.at(at_ms).calls("B"), "B", "b1", at_ms, {"n3"});
   access(h, "B", 1, 0, kAcceptedWrite, at_ms + 2);
   access(h, "A", 2, 0, kAcceptedWrite, at_ms + 100);
-  return explained(std::move(h.ends(at_ms + 200)));
+  return explained(h.ends(at_ms + 200));
 }
 
 TEST(ExplainFailover, DoesNotAttributePromotionToClockFault) {
@@ -35,10 +35,9 @@ TEST(ExplainFailover, DoesNotAttributePromotionToClockFault) {
   inject_fault(h, 2, 1'000);
   h.at_node(Kind::node_crashed, "n1");
   h.at(6'000).at_node(Kind::node_promoted, "n3").at_node(Kind::master_changed, "n3", h.node("n1"));
-  const std::string causes = text_of(second_owner_at_n3(std::move(h), 7'000).causes);
-  EXPECT_NE(causes.find("n1 crashed (F2: crash n1 at 1 s)\nn3 was promoted to master\n"),
-            std::string::npos)
-      << causes;
+  const Explanation why = second_owner_at_n3(h, 7'000);
+  EXPECT_EQ(fault_at(h, why, Kind::node_crashed, "n1"), 2);
+  EXPECT_EQ(fault_at(h, why, Kind::node_promoted, "n3"), 0);
 }
 
 // A acquires on the restarted n1 after the promotion, so replication did not lose the key.
@@ -49,7 +48,7 @@ TEST(ExplainFailover, ExplainsKeyWrittenToOldMaster) {
   h.at(1'900).at_node(Kind::node_promoted, "n3").at(2'700).at_node(Kind::node_started, "n1", 0, 2);
   acquires(h.at(2'750).calls("A"), "A", "a1", 2'750);
   h.at(2'780).at_node(Kind::master_changed, "n3", h.node("n1"));
-  const std::string causes = text_of(second_owner_at_n3(std::move(h), 2'900).causes);
+  const std::string causes = text_of(second_owner_at_n3(h, 2'900).causes);
   EXPECT_NE(causes.find("n3 was promoted to master\nn1 stored A's key, though n3 had been master "
                         "since 1.900 s\n"),
             std::string::npos)
@@ -68,7 +67,7 @@ TEST(ExplainFailover, EveryPartitionedReplicaIsCause) {
   inject_fault(h, 3, 1'000);
   h.at_node(Kind::node_crashed, "n1");
   h.at(6'000).at_node(Kind::node_promoted, "n3").at_node(Kind::master_changed, "n3", h.node("n1"));
-  const Explanation why = second_owner_at_n3(std::move(h), 7'000);
+  const Explanation why = second_owner_at_n3(h, 7'000);
   EXPECT_EQ(text_of(why.causes).find("replication to n2 and n3 stalled (F1 and F2)\n"), 0U)
       << text_of(why.causes);
   EXPECT_EQ(why.other_faults, "");
@@ -85,9 +84,9 @@ TEST(ExplainFailover, PartitionHealedBeforeFailoverIsNotCause) {
   acquires(h.at(200).calls("A"), "A", "a1", 200);
   h.at(1'000).at_node(Kind::node_crashed, "n1");
   h.at(6'000).at_node(Kind::node_promoted, "n3").at_node(Kind::master_changed, "n3", h.node("n1"));
-  const std::string causes = text_of(second_owner_at_n3(std::move(h), 7'000).causes);
-  EXPECT_EQ(causes.find("replication to n2"), std::string::npos) << causes;
-  EXPECT_NE(causes.find("replication to n3 stalled (F2: "), std::string::npos) << causes;
+  const Explanation why = second_owner_at_n3(h, 7'000);
+  EXPECT_EQ(fault_at(h, why, Kind::replication_held, "n2"), kNoStep);
+  EXPECT_EQ(fault_at(h, why, Kind::replication_held, "n3"), 2);
 }
 
 // Sentinel reverts a manual promotion of n2, the only server that received A's renewal.
@@ -108,13 +107,13 @@ TEST(ExplainFailover, DemotionThatDiscardsRenewalsIsCause) {
     for (const char* node : {"n1", "n2", "n3"}) h.key(Kind::key_expired, node, "", "a1");
     h.at(11'000).at_node(Kind::node_promoted, "n3");
     h.at_node(Kind::master_changed, "n3", h.node("n1"));
-    const std::string causes = text_of(second_owner_at_n3(std::move(h), 12'000).causes);
-    const bool result =
-        causes.find(
-            "n2 was promoted to master (F1: promote n2 to master at 1 s)\n"
-            "n2 became a replica of n1: the resync from n1 discarded A's last renewals\n") !=
-        std::string::npos;
-    EXPECT_EQ(result, renewed) << causes;
+    const Explanation why = second_owner_at_n3(h, 12'000);
+    EXPECT_EQ(fault_at(h, why, Kind::node_promoted, "n2"), renewed ? 1 : kNoStep);
+    EXPECT_EQ(fault_at(h, why, Kind::node_demoted, "n2"), renewed ? 0 : kNoStep);
+    const std::string causes = text_of(why.causes);
+    const char* text =
+        "n2 became a replica of n1: the resync from n1 discarded A's last renewals\n";
+    EXPECT_EQ(causes.find(text) != std::string::npos, renewed) << causes;
   }
 }
 
@@ -127,7 +126,7 @@ std::string causes_of_promotion(const std::vector<std::string>& faults, std::int
   h.at(1'000).at_node(Kind::node_crashed, "n1");
   if (manual != 0) inject_fault(h, manual, 6'000);
   h.at(6'000).at_node(Kind::node_promoted, "n3").at_node(Kind::master_changed, "n3", h.node("n1"));
-  const Explanation why = second_owner_at_n3(std::move(h), 7'000);
+  const Explanation why = second_owner_at_n3(h, 7'000);
   return text_of(why.causes) + why.other_faults;
 }
 
@@ -210,7 +209,7 @@ TEST(ExplainFailover, AttributesPromotionToSentinelPartition) {
   h.at_node(Kind::master_changed, "n3", h.node("n1"));
   h.at(5'000).does(Kind::renewal_sent, "A");
   h.at(10'200).key(Kind::key_expired, "n3", "", "a1");
-  const Explanation why = second_owner_at_n3(std::move(h), 10'300);
+  const Explanation why = second_owner_at_n3(h, 10'300);
   const std::string causes = text_of(why.causes);
   EXPECT_NE(causes.find(
                 "A could not reach Sentinel s1 to discover the new master (F3: hold back traffic "
@@ -218,7 +217,7 @@ TEST(ExplainFailover, AttributesPromotionToSentinelPartition) {
                 "n3 was promoted to master; Sentinels s1 and s2 could not reach n1 (F1 and F2)\n"),
             std::string::npos)
       << causes;
-  EXPECT_EQ(causes.find("between A and n3 stopped delivering data"), std::string::npos) << causes;
+  EXPECT_EQ(fault_at(h, why, Kind::link_down, "n3"), kNoStep);
 }
 
 // The key expires on n3 just as it would have on n1. The failover matters only if A tried to renew.
@@ -233,12 +232,10 @@ TEST(ExplainFailover, HarmlessFailoverIsNotCause) {
     inject_fault(h, 2, 3'000);
     h.at_node(Kind::node_promoted, "n3").at_node(Kind::master_changed, "n3", h.node("n1"));
     h.at(10'200).key(Kind::key_expired, "n3", "", "a1");
-    const Explanation why = second_owner_at_n3(std::move(h), 10'300);
-    const std::string causes = text_of(why.causes);
-    EXPECT_EQ(causes.find("F1: ") != std::string::npos, renewal) << causes;
-    EXPECT_EQ(causes.find("F2: ") != std::string::npos, renewal) << causes;
-    EXPECT_EQ(why.other_faults,
-              renewal ? "" : "other faults: F1: crash n1 at 2 s; F2: promote n3 to master at 3 s");
+    const Explanation why = second_owner_at_n3(h, 10'300);
+    EXPECT_EQ(fault_at(h, why, Kind::node_crashed, "n1"), renewal ? 1 : kNoStep);
+    EXPECT_EQ(fault_at(h, why, Kind::node_promoted, "n3"), renewal ? 2 : kNoStep);
+    EXPECT_EQ(why.other_faults.empty(), renewal) << why.other_faults;
   }
 }
 

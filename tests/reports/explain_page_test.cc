@@ -29,12 +29,13 @@ HistoryBuilder late_promotion() {
 TEST(Page, PictureAndTextAgreeOnLossOfQuorum) {
   const ViolationRun run = run_of(late_promotion());
   EXPECT_EQ(run.explanation.invariant, Invariant::quorum_backed);
-  EXPECT_EQ(run.explanation.sentence,
-            "From 6.000 s until 8.000 s A believed that it held jobs/42, but n1r, the current "
-            "master, did not hold its key");
+  const check::Witness& witness = *explained_witness(run);
+  EXPECT_EQ(witness.overlap.begin, 6'000 * kMs);
+  EXPECT_TRUE(run.explanation.sentence.starts_with("From 6.000 s until 8.000 s"));
   // B acquires after A's release, so B is not involved.
-  for (const Cause& cause : run.explanation.causes)
-    EXPECT_EQ(cause.text.find("B "), std::string::npos);
+  for (const Cause& cause : run.explanation.causes) {
+    EXPECT_NE(run.history.events[cause.event].actor, run.history.actors.find("B")) << cause.text;
+  }
   const Record record(run.history);
   std::vector<history::Nanos> ends;
   const std::vector<Lane> lanes = client_lanes(record, {0, INT64_MAX});

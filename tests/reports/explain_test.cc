@@ -26,7 +26,8 @@ TEST(Explain, TheSentenceNamesBothHoldersTheOverlapAndTheLateWrite) {
             "overlap 6.304 s; at 17.202 s A wrote value 3 after B's write had been accepted");
   EXPECT_EQ(why.invariant, Invariant::mutual_exclusion);
   EXPECT_EQ(why.blame, check::Blame::application_outlived_lease);
-  EXPECT_NE(why.blame_text.find("the application outlived its lease"), std::string::npos);
+  EXPECT_EQ(why.blame_text, blame_text(why.blame));
+  EXPECT_EQ(why.summary.details.size(), 2U);
 }
 
 TEST(Explain, SummaryIncludesFencingTokensAndRefusedWrite) {
@@ -58,9 +59,7 @@ TEST(Explain, WithoutALateWriteTheSentenceEndsWithTheOverlap) {
   std::erase_if(h.history.events,
                 [](const history::Event& e) { return e.kind == Kind::access_executed; });
   const Explanation why = explained(std::move(h));
-  EXPECT_EQ(why.sentence,
-            "At 10.900 s two clients held jobs/42: A (since 0.200 s) and B (since 10.900 s); "
-            "overlap 6.304 s");
+  EXPECT_EQ(why.summary.details, std::vector<std::string>{"overlap 6.304 s"});
 }
 
 TEST(Explain, TheChainLeadsFromTheInjectedPauseToTheLateWrite) {
@@ -107,19 +106,22 @@ TEST(Explain, AClockStepIsTheCauseOfAnEarlyExpiry) {
 }
 
 TEST(Explain, TracesNonOwnerDeleteToPause) {
-  const std::string chain = text_of(explained(bare_del()).causes);
-  EXPECT_NE(chain.find("F1: pause A for 10 s when it hits before_release"), std::string::npos);
-  EXPECT_NE(chain.find("A's key expired on n1"), std::string::npos) << chain;
-  EXPECT_NE(chain.find("A deleted B's key on n1"), std::string::npos) << chain;
-  EXPECT_NE(chain.find("C acquired jobs/42 while B was still in its critical section"),
-            std::string::npos)
-      << chain;
+  const HistoryBuilder h = bare_del();
+  const Explanation why = explained(h);
+  EXPECT_EQ(why.mechanism, Mechanism::deleted_by_non_owner);
+  EXPECT_EQ(fault_at(h, why, Kind::process_paused, "A"), 1);
+  EXPECT_EQ(fault_at(h, why, Kind::key_expired, "n1"), 0);
+  EXPECT_EQ(fault_at(h, why, Kind::acquire_returned, "C"), 0);
+  EXPECT_NE(text_of(why.causes).find("A deleted B's key on n1"), std::string::npos);
 }
 
 TEST(Explain, TracesFailoverToStalledReplicationAndCrash) {
-  const std::string chain = text_of(explained(failover()).causes);
-  EXPECT_NE(chain.find("replication to n1r stalled (F1: "), std::string::npos) << chain;
-  EXPECT_NE(chain.find("n1 crashed (F2: "), std::string::npos) << chain;
+  const HistoryBuilder h = failover();
+  const Explanation why = explained(h);
+  EXPECT_EQ(why.mechanism, Mechanism::lost_in_failover);
+  EXPECT_EQ(fault_at(h, why, Kind::replication_held, "n1r"), 1);
+  EXPECT_EQ(fault_at(h, why, Kind::node_crashed, "n1"), 2);
+  const std::string chain = text_of(why.causes);
   EXPECT_NE(chain.find("n1r became master without A's key, which had never reached it (F3: "),
             std::string::npos)
       << chain;
@@ -149,9 +151,11 @@ TEST(Explain, TracesKeyOnFormerMasterToFailover) {
   h.at(3'000).releases("A").at(3'001).released("A");
   h.at(3'500).releases("B").at(3'501).released("B");
   h.ends(3'501);
-  const std::string chain = text_of(explained(h).causes);
-  EXPECT_NE(chain.find("n1 was paused until 1.100 s (F1: "), std::string::npos) << chain;
-  EXPECT_NE(chain.find("n1r was promoted to master"), std::string::npos) << chain;
+  const Explanation why = explained(h);
+  EXPECT_EQ(why.mechanism, Mechanism::lost_in_failover);
+  EXPECT_EQ(fault_at(h, why, Kind::node_paused, "n1"), 1);
+  EXPECT_EQ(fault_at(h, why, Kind::node_promoted, "n1r"), 0);
+  const std::string chain = text_of(why.causes);
   EXPECT_NE(chain.find("n1 stored B's key, though n1r was the master by then"), std::string::npos)
       << chain;
   EXPECT_EQ(
@@ -159,8 +163,7 @@ TEST(Explain, TracesKeyOnFormerMasterToFailover) {
       0U)
       << chain;
   // A run without a failover must not mention one.
-  EXPECT_EQ(text_of(explained(gc_pause()).causes).find("was the master by then"),
-            std::string::npos);
+  EXPECT_EQ(explained(gc_pause()).mechanism, Mechanism::expired_during_pause);
 }
 
 // A live run observes a replica's keys only after its promotion.
@@ -178,9 +181,9 @@ TEST(Explain, KeyFirstObservedAfterPromotionExpiresOnTime) {
   access(h, "B", 2, 0, kAcceptedWrite, 10'902);
   access(h, "A", 3, 0, kAcceptedWrite, 17'202);
   h.ends(18'901);
-  const std::string chain = text_of(explained(std::move(h)).causes);
-  EXPECT_NE(chain.find("A's key expired on n1r at the end of its TTL of 10 s"), std::string::npos)
-      << chain;
+  const Explanation why = explained(h);
+  EXPECT_EQ(why.mechanism, Mechanism::expired_during_work);
+  EXPECT_EQ(fault_at(h, why, Kind::key_expired, "n1r"), 0);
 }
 
 TEST(Explain, DoesNotBlameUnrelatedFault) {
@@ -188,12 +191,12 @@ TEST(Explain, DoesNotBlameUnrelatedFault) {
   h.history.fault_text.push_back("step the clock of B by 1 s");
   history::Event idle;
   idle.kind = Kind::fault_fired;
-  idle.at = 2'000 * kMs;
+  idle.at = h.history.events[8].at;
   idle.set_fault_number(2);
   h.history.events.insert(h.history.events.begin() + 9, idle);
-  const Explanation why = explained(std::move(h));
-  const std::string chain = text_of(why.causes);
-  EXPECT_NE(chain.find("A was paused until 17.202 s (F1: "), std::string::npos) << chain;
+  const Explanation why = explained(h);
+  EXPECT_EQ(fault_at(h, why, Kind::process_paused, "A"), 1);
+  for (const Cause& cause : why.causes) EXPECT_NE(cause.fault, 2U) << cause.text;
 }
 
 TEST(Explain, ARunThatViolatesNothingHasNoCauses) {
@@ -209,7 +212,7 @@ TEST(Explain, ExplainsFocusInvariantAndListsOthers) {
   const check::CheckResult check_result = h.check();
   const Explanation why = explain(h.history, check_result, Invariant::stale_write);
   EXPECT_EQ(why.invariant, Invariant::stale_write);
-  EXPECT_EQ(why.sentence.find("At 17.202 s stock accepted A's write"), 0U) << why.sentence;
+  EXPECT_NE(why.sentence, explain(h.history, check_result).sentence);
   ASSERT_FALSE(why.also.empty());
   EXPECT_EQ(why.also[0].invariant, Invariant::mutual_exclusion);
   EXPECT_EQ(why.also[0].sentence, explain(h.history, check_result).sentence);
@@ -232,8 +235,8 @@ TEST(Explain, ExplainsMostSevereOverlap) {
   h.ends(9'000);
   const Explanation why = explained(h);
   EXPECT_EQ(why.blame, check::Blame::lock_unsafe);
-  EXPECT_NE(why.sentence.find("A (since 6.000 s) and B (since 8.000 s)"), std::string::npos)
-      << why.sentence;
+  EXPECT_EQ(fault_at(h, why, Kind::acquire_returned, "B"), 0);
+  EXPECT_EQ(fault_at(h, why, Kind::acquire_returned, "C"), kNoStep);
 }
 
 // A is paused, is notified of the loss when it resumes, and then writes.
@@ -255,10 +258,9 @@ HistoryBuilder writes_after_loss(bool access_started) {
 
 TEST(Explain, ReportsIgnoredLossNotification) {
   const Explanation why = explained(writes_after_loss(false));
-  EXPECT_EQ(
-      why.blame_text,
-      "the application outlived its lease: the client was still in its critical section when the "
-      "lease ended; the client ignored the loss notification at 22.000 s (abort_on_loss is off)");
+  EXPECT_EQ(why.blame_text,
+            std::string(blame_text(check::Blame::application_outlived_lease)) +
+                "; the client ignored the loss notification at 22.000 s (abort_on_loss is off)");
   EXPECT_NE(
       text_of(why.causes)
           .find("A learned that it had lost jobs/42 (expired) but sent a write anyway at 22.001 s"),
@@ -268,9 +270,7 @@ TEST(Explain, ReportsIgnoredLossNotification) {
 
 TEST(Explain, WriteStartedBeforePauseDoesNotIgnoreLoss) {
   const Explanation why = explained(writes_after_loss(true));
-  EXPECT_EQ(why.blame_text,
-            "the application outlived its lease: the client was still in its critical section when "
-            "the lease ended");
+  EXPECT_EQ(why.blame_text, blame_text(check::Blame::application_outlived_lease));
   EXPECT_EQ(text_of(why.causes).find("anyway"), std::string::npos);
 }
 
@@ -331,10 +331,11 @@ TEST(ExplainSentence, LeaseExclusionNamesBothHolders) {
   Witness witness = of(h, "A", "B", 1'100, 3'104);
   witness.first = {100 * kMs, 3'104 * kMs};
   witness.second = {1'100 * kMs, 4'100 * kMs};
-  EXPECT_EQ(explained_as(h, Invariant::lease_exclusion, witness).sentence,
+  const Summary summary = explained_as(h, Invariant::lease_exclusion, witness).summary;
+  EXPECT_EQ(summary.headline,
             "At 1.100 s two clients had a valid lease on jobs/42: A (since 0.100 s) and B "
-            "(since 1.100 s); overlap 2.004 s; at 3.102 s A wrote value 3 after B's write had been "
-            "accepted");
+            "(since 1.100 s)");
+  EXPECT_EQ(summary.details.size(), 2U);  // The overlap and the late write.
 }
 
 TEST(ExplainSentence, StaleWriteNamesBothWritesInTheOrderOfTheResource) {
@@ -366,7 +367,7 @@ TEST(ExplainSentence, NonOwnerWriteNamesWriterAndOwner) {
   EXPECT_EQ(why.sentence,
             "At 15.000 s A deleted the key jobs/42 on n1, owned by B since 10.150 s; C then "
             "acquired the lock while B was still in its critical section");
-  EXPECT_NE(text_of(why.causes).find("F1: pause A for 10 s"), std::string::npos);
+  EXPECT_EQ(fault_at(h, why, Kind::process_paused, "A"), 1);
 }
 
 TEST(ExplainSentence, LeakDistinguishesMissingTtlFromLeftoverKey) {
@@ -383,9 +384,8 @@ TEST(ExplainSentence, LeakDistinguishesMissingTtlFromLeftoverKey) {
             "At 0.351 s n1 held jobs/42 with A's token and no TTL, so Redis itself would not free "
             "the lock; "
             "still present at the end of the run, 30.000 s");
-  EXPECT_NE(text_of(why.causes).find("A crashed (F1: crash A when it hits protocol_step)"),
-            std::string::npos)
-      << text_of(why.causes);
+  EXPECT_EQ(why.mechanism, Mechanism::key_without_ttl);
+  EXPECT_EQ(fault_at(h, why, Kind::process_crashed, "A"), 1);
   EXPECT_NE(text_of(why.causes).find("n1 stored A's key, without TTL"), std::string::npos)
       << text_of(why.causes);
   h.history.events[witness.events[0]].set_deadline(10'100 * kMs);
@@ -418,13 +418,14 @@ TEST(ExplainSentence, ProgressNamesServersThatHaveNoVoteYet) {
       h.at(2'000).at_node(Kind::node_started, node);
       h.history.events.back().set_incarnation(2);
     }
-    h.at(3'000).calls("B", 60'000).ends(61'000);
-    const std::string sentence =
-        explained_as(h, Invariant::progress, of(h, "B", "", 3'000, 10'500)).sentence;
-    const std::string tail = sentence.substr(sentence.find("blocked by"));
-    EXPECT_EQ(tail, delay == 30'000 ? "blocked by A's token on n1; free, but excluded from the "
-                                      "quorum for 30 s after a restart: n2 and n3"
-                                    : "blocked by A's token on n1");
+    h.at(3'000).calls("B", 60'000).ends(61'000).sorted();
+    const Summary summary =
+        explained_as(h, Invariant::progress, of(h, "B", "", 3'000, 10'500)).summary;
+    std::vector<std::string> details = {"blocked by A's token on n1"};
+    if (delay == 30'000)
+      details.emplace_back(
+          "free, but excluded from the quorum for 30 s after a restart: n2 and n3");
+    EXPECT_EQ(summary.details, details);
   }
 }
 
@@ -540,12 +541,13 @@ TEST(Explain, ALostKeyNamesItsFaultAndNoLaterRelease) {
     }
     acquires(h.at(1'000).calls("B"), "B", "b1", 1'000);
     h.at(5'000).releases("A").released("A").ends(8'000);
-    const std::string causes = text_of(explained(std::move(h)).causes);
-    const std::string result = flushed ? "due to a flush (F1: flush n1 at 500 ms)\nB acquired"
-                                       : "A deleted its own key on n1\nB acquired";
-    EXPECT_NE(causes.find(result), std::string::npos) << causes;
-    EXPECT_EQ(causes.find("fault F1: flush"), std::string::npos) << causes;
-    EXPECT_EQ(causes.find("A began to release"), std::string::npos) << causes;
+    const Explanation why = explained(h);
+    EXPECT_EQ(why.mechanism, flushed ? Mechanism::evicted : Mechanism::deleted_by_owner);
+    EXPECT_EQ(fault_at(h, why, Kind::key_dropped, "n1"), flushed ? 1 : kNoStep);
+    EXPECT_EQ(fault_at(h, why, Kind::fault_fired, "n1"), kNoStep);
+    EXPECT_EQ(fault_at(h, why, Kind::release_called, "A"), kNoStep);
+    const char* loss = flushed ? "due to a flush" : "A deleted its own key on n1\n";
+    EXPECT_NE(text_of(why.causes).find(loss), std::string::npos) << text_of(why.causes);
   }
 }
 
@@ -583,10 +585,8 @@ TEST(ExplainSentence, SumNamesTotalAndCrashedClient) {
   EXPECT_EQ(why.sentence,
             "After all clients finished, stock held 70 in total, not 100 as at the start; the last "
             "write was A's to stock at 0.200 s");
-  EXPECT_NE(
-      text_of(why.causes).find("stock accepted A's write of value 70\nA crashed (F1: crash A"),
-      std::string::npos)
-      << text_of(why.causes);
+  EXPECT_EQ(fault_at(h, why, Kind::access_executed, "guarded"), 0);
+  EXPECT_EQ(fault_at(h, why, Kind::process_crashed, "A"), 1);
 }
 
 TEST(ExplainSentence, ZombieRenewalNamesTheReleaseBeforeIt) {
@@ -608,6 +608,17 @@ TEST(ExplainSentence, BoundedCallsNamesTheBound) {
   EXPECT_EQ(explained_as(h, Invariant::bounded_calls, witness).sentence,
             "A's acquire of jobs/42, called at 1.000 s, had not returned within its bound of 750 "
             "ms at 1.750 s");
+}
+
+// The HTML page shows the headline and the details separately.
+TEST(ExplainSentence, SemicolonInLibraryErrorStaysInHeadline) {
+  HistoryBuilder h = sample_history({"n1"}, "crash");
+  h.history.notes.emplace_back("lock lost; giving up");
+  h.at(100).calls("A").does(Kind::process_crashed, "A", 1);
+  h.history.events.back().note = 1;
+  const Summary summary = explained(h.ends(200)).summary;
+  EXPECT_TRUE(summary.headline.ends_with(h.history.notes[1])) << summary.headline;
+  EXPECT_TRUE(summary.details.empty());
 }
 
 TEST(ExplainSentence, ToleratesWitnessWithUnknownIds) {

@@ -6,6 +6,7 @@
 //   h.at(5'000).writes("A");
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <map>
 #include <string>
@@ -193,6 +194,12 @@ class HistoryBuilder {
     return add(event);
   }
   HistoryBuilder& ends(std::int64_t ms) { return at(ms).happens(Kind::run_ended, 1); }
+
+  // Puts the events in chronological order, which the checker requires.
+  HistoryBuilder& sorted() {
+    std::ranges::sort(history.events, {}, [](const Event& e) { return std::pair(e.at, e.seq); });
+    return *this;
+  }
 
   CheckResult check(std::string_view unmet = "") {
     Checker checker;

@@ -157,6 +157,15 @@ TEST(HistoryFile, ErrorsHaveLineNumberAndReason) {
   }
 }
 
+// The checker numbers locks in 16 bits, and asserts that they fit.
+TEST(HistoryFile, RefusesTooManyLocks) {
+  std::string header = R"({"holdfast-history":1,"resources":["L"],"setup":{"locks":[{"lock":"L"})";
+  for (int i = 1; i < UINT16_MAX; ++i) header += R"(,{"lock":"L"})";
+  const auto result = read(header + "]}}\n");
+  ASSERT_TRUE(std::holds_alternative<HistoryError>(result));
+  EXPECT_EQ(std::get<HistoryError>(result).message, "\"locks\" has too many entries");
+}
+
 TEST(HistoryFile, RefusesABadHeader) {
   const Broken cases[] = {
 

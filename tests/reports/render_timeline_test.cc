@@ -65,7 +65,7 @@ TEST(Picture, SimultaneousLabelsDoNotOverlap) {
   inject_fault(h, 2, 1);
   h.link(Kind::link_down, "A", "n1", 1);
   h.history.events.insert(h.history.events.end(), late.begin(), late.end());
-  const std::string lanes = lanes_of(run_of(std::move(h)));
+  const std::string lanes = lanes_of(run_of(h.sorted()));
   EXPECT_GT(property(lanes, "n1: B partitioned", "--shift"), 70);
   EXPECT_GT(property(lanes, "F3: cut", "--shift"), property(lanes, "F2: cut", "--shift") + 14);
 }

@@ -222,6 +222,20 @@ inline std::string text_of(const std::vector<Cause>& causes) {
   return text;
 }
 
+// Returns the number of the fault that the explanation blames for its first event of `kind` on
+// `target`, a node or else a client. Returns 0 if it blames none, and kNoStep if it has no such
+// step.
+inline constexpr int kNoStep = -1;
+inline int fault_at(const HistoryBuilder& h, const Explanation& why, Kind kind,
+                    std::string_view target) {
+  for (const Cause& cause : why.causes) {
+    const history::Event& e = h.history.events[cause.event];
+    const std::string& name = e.node != 0 ? h.history.nodes[e.node] : h.history.actors[e.actor];
+    if (e.is(kind) && name == target) return static_cast<int>(cause.fault);
+  }
+  return kNoStep;
+}
+
 inline Explanation explained(HistoryBuilder builder) {
   const check::CheckResult check_result = builder.check();
   return explain(builder.history, check_result);
