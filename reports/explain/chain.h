@@ -25,6 +25,8 @@ inline constexpr int kContext = 40;
 inline constexpr int kFiller = 10;  // Used only to reach the minimum number of steps.
 }  // namespace weight
 
+// Tracers offer every step that may matter, in any order, and build() selects from them. Each step
+// belongs to one event of the history. add() and add_effect() ignore kNoEvent.
 class Chain {
  public:
   static constexpr std::size_t kMinSteps = 3;
@@ -80,11 +82,12 @@ class Chain {
     std::string text;
     std::set<std::uint32_t> faults = {};
     bool names_faults = false;  // If true, `faults` is appended to the text.
-    // Steps that are close in time and have the same predicate are merged: "n1 and n2 crashed".
+    // What the effect hit. Only steps with targets can be merged, as in "n1 and n2 crashed".
     std::vector<std::string> targets = {};
-    std::string predicate = {};
   };
   void add(Step step);
+  void limit_repetitions(const history::Event& added);
+  void absorb(Step& first, Step& next) const;
   std::vector<Step> merged() const;
   std::string full_text(const Step& step) const;
   Cause cause(const Step& step) const;
@@ -96,7 +99,8 @@ class Chain {
   RedundantFaults redundant_faults_;
   EventIndex since_;
   std::vector<Step> steps_;
-  std::set<std::uint32_t> dismissed_, relied_on_;
+  std::set<std::uint32_t> dismissed_;  // The faults to list separately, unless a step names them.
+  std::set<std::uint32_t> relied_on_;  // The faults that some text blames.
   Mechanism mechanism_ = Mechanism::other;
   EventIndex decisive_ = kNoEvent;
 };
