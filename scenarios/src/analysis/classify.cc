@@ -70,7 +70,7 @@ struct Classifier {
   const history::LockSetup& lock = history.setup.locks.front();  // All locks share their options.
   FaultClasses classes = fault_classes(scenario, history);
   // The lock tracks its leases, and so claims to check validity, notice losses and clean up.
-  bool is_managed = !scenario.lock.protocol && history.setup.drivers.empty();
+  bool is_managed = !scenario.lock.protocol() && history.setup.drivers.empty();
   // Nothing could have made a request fail or a renewal come late.
   bool is_undisturbed = scenario.faults.empty() && !scenario.replication_lag &&
                         8 * (2 * scenario.latency.p99 - scenario.latency.median).count() <
@@ -111,7 +111,7 @@ struct Classifier {
     if (!only_key_loss || !history.setup.low_latency) return false;
     if (!is_managed) {  // A protocol may use up its validity window, but must not extend it.
       // A nested acquire also extends the window, and cannot know that the key was lost.
-      return scenario.lock.protocol && !scenario.lock.reentrant &&
+      return scenario.lock.protocol() && !scenario.lock.reentrant &&
              lock.belief == history::Belief::ttl_from_send &&
              overlap.second.begin > overlap.first.begin + lock.request_timeout &&
              overlap.first.end > overlap.second.begin + lock.ttl;

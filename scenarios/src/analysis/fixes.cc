@@ -47,7 +47,7 @@ void scale_step_ttls(std::vector<model::Step>& steps, int numerator, int denomin
 
 std::string use_fencing(Scenario& scenario) {
   const auto fenced = [](const auto& resource) { return resource.fencing && resource.fence_reads; };
-  if (scenario.lock.protocol || uses_drivers(scenario) ||
+  if (scenario.lock.protocol() || uses_drivers(scenario) ||
       std::ranges::all_of(scenario.guarded, fenced))
     return "";
   scenario.lock.options.fencing = true;
@@ -56,12 +56,12 @@ std::string use_fencing(Scenario& scenario) {
 }
 
 std::string use_watchdog(Scenario& scenario) {
-  if (scenario.lock.protocol && scenario.lock.protocol->renew.empty()) return "";
+  if (scenario.lock.protocol() && scenario.lock.protocol()->renew.empty()) return "";
   return std::exchange(scenario.lock.options.watchdog, true) ? "" : "watchdog: true";
 }
 
 std::string use_longer_ttl(Scenario& scenario) {
-  auto& protocol = scenario.lock.protocol;
+  auto* const protocol = scenario.lock.protocol();
   if (protocol && !acquire_mentions(*protocol, "$lease")) return "";
   LockOptions& options = scenario.lock.options;
   options.request_timeout = clients::request_timeout(options);  // The default depends on the TTL.
@@ -79,14 +79,14 @@ std::string use_wait(Scenario& scenario) {
   model::LockSpec& lock = scenario.lock;
   const auto replicas =
       std::ranges::count(scenario.servers, lock.nodes.front(), &ServerSpec::replica_of);
-  if (lock.nodes.size() > 1 || replicas == 0 || lock.driver) return "";
-  if (lock.protocol) {
-    if (scenario.cluster || acquire_mentions(*lock.protocol, "WAIT")) return "";
+  if (lock.nodes.size() > 1 || replicas == 0 || lock.driver()) return "";
+  if (lock.protocol()) {
+    if (scenario.cluster || acquire_mentions(*lock.protocol(), "WAIT")) return "";
     // A step expects one exact reply, so it must wait for all replicas.
     const std::string count = std::to_string(replicas);
     const auto timeout =
         std::chrono::ceil<std::chrono::milliseconds>(clients::request_timeout(lock.options) / 2);
-    lock.protocol->acquire.push_back({{"WAIT", count, std::to_string(timeout.count())}, count});
+    lock.protocol()->acquire.push_back({{"WAIT", count, std::to_string(timeout.count())}, count});
     return fmt::format("WAIT {} after acquire", count);
   }
   if (!std::exchange(lock.options.confirm_renewals, true)) return "confirm_renewals: true";
@@ -127,7 +127,7 @@ std::string use_redlock(Scenario& scenario) {
   model::LockSpec& lock = scenario.lock;
   if (scenario.cluster || lock.nodes.size() > 1) return "";
   // The added masters have no replicas that could acknowledge a WAIT step.
-  if (lock.protocol && acquire_mentions(*lock.protocol, "WAIT")) return "";
+  if (lock.protocol() && acquire_mentions(*lock.protocol(), "WAIT")) return "";
   const ServerSpec first = *find_server(scenario, lock.nodes.front());
   for (int number = 2; lock.nodes.size() < 3; ++number) {
     const std::string name = fmt::format("n{}", number);
@@ -138,9 +138,9 @@ std::string use_redlock(Scenario& scenario) {
     lock.nodes.push_back(name);
   }
   lock.options.replicas = 0;
-  if (lock.protocol) {
-    lock.protocol->quorum = true;
-    lock.protocol->cleanup_tries = std::max(lock.protocol->cleanup_tries, 1);
+  if (lock.protocol()) {
+    lock.protocol()->quorum = true;
+    lock.protocol()->cleanup_tries = std::max(lock.protocol()->cleanup_tries, 1);
   } else {
     lock.algorithm = model::LockSpec::Algorithm::redlock;
   }
@@ -164,14 +164,14 @@ constexpr auto kRemedies = std::to_array<Remedy>({
 
 // Adds the options that the driver of the scenario's lock proposes.
 void add_driver_fixes(const Scenario& scenario, std::vector<Fix>& fixes) {
-  if (!scenario.lock.driver) return;
-  const auto options = nlohmann::json::parse(scenario.lock.driver->options);
-  for (const std::string& change : external::describe(scenario, scenario.lock).fixes) {
+  if (!scenario.lock.driver()) return;
+  const auto options = nlohmann::json::parse(scenario.lock.driver()->options);
+  for (const std::string& change : external::describe(scenario, *scenario.lock.driver()).fixes) {
     nlohmann::json changed = options;
     changed.update(nlohmann::json::parse(change));
     if (changed == options) continue;
     Fix fix{change, "driver options", scenario};
-    fix.scenario.lock.driver->options = changed.dump();
+    std::get<model::DriverSpec>(fix.scenario.lock.implementation).options = changed.dump();
     fix.scenario.required_facts.clear();
     fixes.push_back(std::move(fix));
   }
@@ -300,7 +300,7 @@ class FixTrial {
     Scenario slower = scaled(fixed, kTtlFactor);
     slower.lock.options.ttl = fixed.lock.options.ttl;
     slower.lock.options.longest_ttl = fixed.lock.options.longest_ttl;
-    slower.lock.protocol = fixed.lock.protocol;
+    slower.lock.implementation = fixed.lock.implementation;
     for (auto& client : slower.clients) scale_step_ttls(client.steps, 1, kTtlFactor);
     simulated::SimRun run(slower);
     for (std::uint64_t i = 0; i < seeds_; ++i) {

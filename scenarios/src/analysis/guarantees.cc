@@ -19,7 +19,7 @@ bool overrides_ttl(const std::vector<model::Step>& steps) {
 // Returns true if a restarted node cannot vote until every lease that it forgot has expired.
 bool has_restart_delay(const Scenario& scenario) {
   const LockOptions& options = scenario.lock.options;
-  if (scenario.lock.protocol || uses_drivers(scenario) || options.durable_nodes.value_or(false))
+  if (scenario.lock.protocol() || uses_drivers(scenario) || options.durable_nodes.value_or(false))
     return false;
   return options.longest_ttl || std::ranges::none_of(scenario.clients, [](const auto& client) {
            return overrides_ttl(client.steps);
@@ -66,7 +66,7 @@ bool add_clock_classes(const Scenario& scenario, FaultClasses& classes) {
 }  // namespace
 
 std::int64_t tolerated_drift_ppm(const Scenario& scenario) {
-  return scenario.lock.protocol || uses_drivers(scenario) ? 0 : scenario.lock.options.drift_ppm;
+  return scenario.lock.protocol() || uses_drivers(scenario) ? 0 : scenario.lock.options.drift_ppm;
 }
 
 Deployment deployment_of(const Scenario& scenario) {

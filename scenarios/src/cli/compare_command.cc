@@ -60,7 +60,7 @@ std::string lock_setup_text(const model::Scenario& cell) {
   std::string text = fmt::format("{}. World: {}. {}: {}. Options: {}.", cell.description,
                                  cell.sim ? "sim" : "live", cell.is_redis() ? "Masters" : "Nodes",
                                  cell.lock.nodes.size(), to_json(*document.find("lock")));
-  if (!cell.lock.driver) return text + " Version: holdfast " HOLDFAST_VERSION ".";
+  if (!cell.lock.driver()) return text + " Version: holdfast " HOLDFAST_VERSION ".";
   const external::Description& declared = external::describe(cell, cell.lock);
   constexpr std::array kClaims = {"none", "valid until a deadline", "held until reported lost"};
   Arguments versions;

@@ -61,7 +61,7 @@ class SearchProgress {
 bool confirm_live(const explore::Subject& subject, explore::Finding& finding) {
   const model::LockSpec& lock = subject.scenario.lock;
   std::map<std::string, std::string> set{{"/worlds", R"(["live"])"}};
-  if (!lock.options.request_timeout && !lock.driver) {
+  if (!lock.options.request_timeout && !lock.driver()) {
     set["/lock/request_timeout"] =
         fmt::format(R"("{}ns")", clients::request_timeout(lock.options).count());
   }

@@ -10,8 +10,8 @@
 namespace holdfast::cli {
 
 void explain_no_grants(const model::Scenario& scenario, report::ScenarioResult& result) {
-  if (!scenario.lock.protocol || result.grants > 0 || result.checked == 0) return;
-  const model::Protocol& protocol = *scenario.lock.protocol;
+  if (!scenario.lock.protocol() || result.grants > 0 || result.checked == 0) return;
+  const model::Protocol& protocol = *scenario.lock.protocol();
   sim::FakeRedis redis;
   clients::ProtocolArgs use{"key", "token", protocol.lease};
   for (const auto& step : protocol.acquire) {

@@ -237,7 +237,7 @@ class ClientProgram::Interpreter {
     const AcquireResult result = co_await driver_->reenter(outer.lease, options);
     // The lock library reenters exactly if the lease is valid. A protocol asks the server instead.
     const bool valid =
-        setup_.scenario.lock.protocol ? driver_->held(*outer.lease) : result.lease != nullptr;
+        setup_.scenario.lock.protocol() ? driver_->held(*outer.lease) : result.lease != nullptr;
     record_held_returned(outer, valid, called_at);
     if (result.lease) co_return Flow::next;
     if (valid || !setup_.client.abort_on_loss) co_return on_failed(step);

@@ -62,9 +62,9 @@ class LockCoreDriver final : public LockDriver {
 std::unique_ptr<LockDriver> make_lock_driver(Env& env, const model::LockSpec& lock,
                                              const std::vector<Endpoint>& nodes,
                                              const model::ClientSpec& client, Observer& observer) {
-  if (lock.protocol) {
+  if (lock.protocol()) {
     std::vector<Endpoint> endpoints = nodes;
-    for (Endpoint& node : endpoints) node.replace_stalled = lock.protocol->reconnect;
+    for (Endpoint& node : endpoints) node.replace_stalled = lock.protocol()->reconnect;
     return std::make_unique<ProtocolDriver>(env, std::move(endpoints), lock, client, observer);
   }
   return std::make_unique<LockCoreDriver>(env, lock, nodes, observer);

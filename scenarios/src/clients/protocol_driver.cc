@@ -92,7 +92,7 @@ ProtocolDriver::ProtocolDriver(Env& env, std::vector<Endpoint> nodes, const mode
                                const model::ClientSpec& client, Observer& observer)
     : lock_(lock),
       context_(std::make_shared<ProtocolContext>(
-          ProtocolContext{env, std::move(nodes), *lock.protocol, client, observer})) {}
+          ProtocolContext{env, std::move(nodes), *lock.protocol(), client, observer})) {}
 
 int ProtocolDriver::reentrancy_depth(const Lease& lease) const {
   return lock_.reentrant ? static_cast<const ProtocolLease&>(lease).depth() : 0;

@@ -23,7 +23,7 @@ struct LockCheck {
   void run() {
     check_ttl();
     check_nodes();
-    if (lock.driver) return;  // The driver validates the rest.
+    if (lock.driver()) return;  // The driver validates the rest.
     if (lock.algorithm == Algorithm::protocol) {
       check_protocol();
     } else {
@@ -43,8 +43,6 @@ struct LockCheck {
 
   void check_nodes() {
     const std::size_t count = lock.nodes.size();
-    const bool quorum =
-        lock.algorithm == Algorithm::redlock || (lock.protocol && lock.protocol->quorum);
     if (count == 0) {
       // The default is all masters, so an earlier error in "servers" may be the real cause.
       if (fields.has("nodes") || fields.errors().empty())
@@ -53,7 +51,7 @@ struct LockCheck {
       fields.error("nodes",
                    "algorithm \"redlock\" needs more than one node; list three or five independent "
                    "servers, or use algorithm \"single\"");
-    } else if (count > 1 && !quorum && !lock.driver) {
+    } else if (count > 1 && !lock.uses_quorum() && !lock.driver()) {
       const std::string what = lock.algorithm == Algorithm::protocol
                                    ? "a protocol without \"quorum\""
                                    : "algorithm \"single\"";
@@ -78,10 +76,10 @@ struct LockCheck {
 
   // Rejects a fractional TTL that "$lease_s" could not represent.
   void check_whole_seconds() {
-    if (!lock.protocol || !counts_in_seconds(*lock.protocol)) return;
+    if (!lock.protocol() || !counts_in_seconds(*lock.protocol())) return;
     if (lock.options.ttl % std::chrono::seconds(1) != Duration::zero()) {
       fields.error("ttl", "protocol \"{}\" uses $lease_s, so \"ttl\" must be whole seconds, not {}",
-                   lock.protocol->name, duration_literal(lock.options.ttl));
+                   lock.protocol()->name, duration_literal(lock.options.ttl));
     }
   }
 
@@ -119,7 +117,7 @@ struct LockCheck {
 
   void check_ranges() {
     LockOptions options = lock.options;
-    if (lock.protocol) options.request_timeout.reset();  // Other libraries may wait past the TTL.
+    if (lock.protocol()) options.request_timeout.reset();  // Other libraries may wait past the TTL.
     if (options.max_hold && *options.max_hold < options.min_hold) {
       fields.error("min_hold", "\"min_hold\" ({}) must not exceed \"max_hold\" ({})",
                    duration_literal(options.min_hold), duration_literal(*options.max_hold));
@@ -140,7 +138,7 @@ struct LockCheck {
     if (lock.options.fencing) return;
     for (const GuardedSpec& resource : scenario.guarded) {
       if (!resource.fencing) continue;
-      const char* const fix = lock.protocol
+      const char* const fix = lock.protocol()
                                   ? "protocols cannot, so remove \"fencing\" from the resource"
                                   : "set \"fencing\": true in \"lock\"";
       fields.errors().add(resource.origin,

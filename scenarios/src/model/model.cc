@@ -16,20 +16,17 @@ std::vector<std::string> names_of(const std::vector<Spec>& specs) {
 }  // namespace
 
 const DriverSpec* driver_of(const Scenario& scenario, const ClientSpec& client) {
-  const auto& driver = client.driver ? client.driver : scenario.lock.driver;
-  return driver ? &*driver : nullptr;
+  return client.driver ? &*client.driver : scenario.lock.driver();
 }
 
 bool has_driver(const Scenario& scenario, std::string_view client) {
-  return scenario.lock.driver || std::ranges::any_of(scenario.clients, [&](const ClientSpec& one) {
-           return one.driver && one.name == client;
-         });
+  const auto is_match = [&](const ClientSpec& one) { return one.driver && one.name == client; };
+  return scenario.lock.driver() || std::ranges::any_of(scenario.clients, is_match);
 }
 
 bool uses_drivers(const Scenario& scenario) {
-  return scenario.lock.driver || std::ranges::any_of(scenario.clients, [](const ClientSpec& one) {
-           return one.driver.has_value();
-         });
+  const auto has_own = [](const ClientSpec& one) { return one.driver.has_value(); };
+  return scenario.lock.driver() || std::ranges::any_of(scenario.clients, has_own);
 }
 
 bool is_driver_failpoint(Failpoint point) {
@@ -82,7 +79,7 @@ bool is_used(const Scenario& scenario, const std::string& server) {
   if (scenario.cluster || !scenario.sentinels.empty()) return true;
   if (server == scenario.guarded_server.name) return !scenario.guarded.empty();
   const LockSpec& lock = scenario.lock;
-  const bool first_node_only = lock.protocol && !lock.protocol->quorum;
+  const bool first_node_only = lock.protocol() && !lock.protocol()->quorum;
   const auto end =
       first_node_only && !lock.nodes.empty() ? lock.nodes.begin() + 1 : lock.nodes.end();
   if (std::find(lock.nodes.begin(), end, server) != end) return true;

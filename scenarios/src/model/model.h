@@ -150,13 +150,23 @@ struct LockSpec {
   std::vector<std::string> nodes;  // Server names.
   // Unlike the library, scenarios poll by default, so that their timing follows from `retry`.
   LockOptions options = {.wake = Wake::poll};
-  std::optional<Protocol> protocol = {};
+  // The code that implements the lock. The first alternative is Holdfast's own lock library.
+  std::variant<std::monostate, Protocol, DriverSpec> implementation = {};
   bool reentrant = false;                // A holder may acquire its lock again.
   std::vector<std::string> guards = {};  // The protected resources. Empty means all.
   Origin origin = {};
-  std::optional<DriverSpec> driver = {};  // If set, replaces `algorithm`.
 
-  bool is_built_in() const { return !protocol && !driver; }
+  // These are for code that parses, changes or runs the lock. To learn what the lock promises, use
+  // history::LockClaims. The pointers are null for another kind of lock.
+  bool is_built_in() const { return std::holds_alternative<std::monostate>(implementation); }
+  Protocol* protocol() { return std::get_if<Protocol>(&implementation); }
+  const Protocol* protocol() const { return std::get_if<Protocol>(&implementation); }
+  const DriverSpec* driver() const { return std::get_if<DriverSpec>(&implementation); }
+
+  // Returns true if the lock is known to need a majority of `nodes`. A driver does not say.
+  bool uses_quorum() const {
+    return algorithm == Algorithm::redlock || (protocol() && protocol()->quorum);
+  }
 };
 
 struct Step {

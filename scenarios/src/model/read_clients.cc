@@ -135,7 +135,7 @@ class StepReader {
 
   void check_acquire_all_supported(Fields& fields, std::string_view word) {
     const LockSpec& lock = scenario_.lock;
-    if (lock.protocol) {
+    if (lock.protocol()) {
       fields.error(word, "\"acquire_all\" is not supported with \"protocol\"; remove one of them");
     } else if (lock.reentrant) {
       fields.error(
@@ -149,7 +149,7 @@ class StepReader {
     const LockSpec& lock = scenario_.lock;
     LockOptions options = lock.options;
     options.ttl = ttl;
-    if (lock.protocol) {
+    if (lock.protocol()) {
       fields.error("ttl",
                    "a per-step \"ttl\" is not supported with \"protocol\"; remove one of them");
     } else if (ttl > lock.options.ttl) {
@@ -162,7 +162,7 @@ class StepReader {
   }
 
   void check_may_extend(Fields& fields, std::string_view word) {
-    const auto& protocol = scenario_.lock.protocol;
+    const auto* const protocol = scenario_.lock.protocol();
     if (!protocol || !protocol->renew.empty()) return;
     fields.error(word, "\"extend\" requires \"renew\" steps; add them to protocol \"{}\"",
                  protocol->name);
@@ -253,7 +253,7 @@ std::vector<ClientSpec> read_client(const Member& member, bool abort_on_loss,
     if (const Value* lock = fields.find("lock")) {
       Fields own(*lock, keys::client_lock, errors);
       client.driver = read_driver(*lock, scenario, errors);
-      if (client.driver && (own.has("watchdog") || !scenario.lock.driver))
+      if (client.driver && (own.has("watchdog") || !scenario.lock.driver()))
         own.read("watchdog", client.driver->watchdog.emplace());
     }
     if (const Value* value = fields.find("steps")) client.steps = steps.read(*value);

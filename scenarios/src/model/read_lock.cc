@@ -90,7 +90,9 @@ void read_algorithm(Fields& fields, const std::string& folder, LockSpec& lock) {
     fields.error("algorithm", "\"algorithm\" conflicts with \"protocol\"; remove one of them");
   }
   lock.algorithm = Algorithm::protocol;
-  lock.protocol = load_protocol(*protocol, folder, fields.errors());
+  if (auto loaded = load_protocol(*protocol, folder, fields.errors())) {
+    lock.implementation = std::move(*loaded);
+  }
 }
 
 void read_nodes(Fields& fields, Scenario& scenario) {
@@ -150,7 +152,7 @@ void read_options(Fields& fields, LockOptions& options) {
 
 // Reconciles the protocol's "lease" and "renew" with the lock's "ttl" and "watchdog".
 void reconcile_protocol(Fields& fields, LockSpec& lock) {
-  Protocol& protocol = *lock.protocol;
+  Protocol& protocol = *lock.protocol();
   LockOptions& options = lock.options;
   if (protocol.lease > Duration::zero()) {
     if (fields.has("ttl") && options.ttl != protocol.lease) {
@@ -180,14 +182,16 @@ void read_lock(const Value& value, const std::string& folder, Scenario& scenario
   LockSpec& lock = scenario.lock;
   lock.origin = value.origin;
   read_algorithm(fields, folder, lock);
-  lock.driver = read_driver(value, scenario, errors);
-  if (lock.driver) lock.options.watchdog = false;
+  if (auto driver = read_driver(value, scenario, errors)) {
+    lock.implementation = std::move(*driver);
+    lock.options.watchdog = false;
+  }
   read_nodes(fields, scenario);
   read_options(fields, lock.options);
   fields.read("reentrant", lock.reentrant);
-  if (lock.protocol) reconcile_protocol(fields, lock);
-  if (lock.protocol && fields.find("protocol")->type == Value::Type::string) {
-    scenario.included_files.push_back(lock.protocol->origin.file);
+  if (lock.protocol()) reconcile_protocol(fields, lock);
+  if (lock.protocol() && fields.find("protocol")->type == Value::Type::string) {
+    scenario.included_files.push_back(lock.protocol()->origin.file);
   }
   fields.read("guards", lock.guards, guarded_names(scenario), "guarded resource");
   check_lock_options(fields, scenario);

@@ -59,9 +59,9 @@ void scale_lock(LockSpec& lock, double scale) {
   scale_in_place(lock.options.longest_ttl, scale);
   scale_in_place(lock.options.unavailable_timeout, scale);
   scale_in_place(lock.options.cleanup_budget, scale);
-  if (lock.protocol) {
-    scale_in_place(lock.protocol->lease, scale);
-    scale_in_place(lock.protocol->every, scale);
+  if (lock.protocol()) {
+    scale_in_place(lock.protocol()->lease, scale);
+    scale_in_place(lock.protocol()->every, scale);
   }
 }
 
@@ -127,7 +127,7 @@ Scenario scaled(const Scenario& scenario, double scale) {
 
 std::optional<ParseError> validate_scale(const Scenario& scenario, double scale) {
   const LockSpec& lock = scenario.lock;
-  if (!lock.options.request_timeout && !lock.driver) {
+  if (!lock.options.request_timeout && !lock.driver()) {
     return ParseError{
         lock.origin,
         "a live run needs an explicit \"request_timeout\" in \"lock\", such as \"250ms\""};
@@ -143,12 +143,12 @@ std::optional<ParseError> validate_scale(const Scenario& scenario, double scale)
             "at scale {} the lease of {} becomes {}, below the minimum of 1s; use a larger scale",
             scale, duration_literal(shortest), duration_literal(times(shortest, scale)))};
   }
-  if (lock.protocol && counts_in_seconds(*lock.protocol) &&
+  if (lock.protocol() && counts_in_seconds(*lock.protocol()) &&
       lease % std::chrono::seconds(1) != Duration::zero()) {
     return ParseError{lock.origin,
                       fmt::format("at scale {} the lease becomes {}, but protocol "
                                   "\"{}\" needs whole seconds; change the scale",
-                                  scale, duration_literal(lease), lock.protocol->name)};
+                                  scale, duration_literal(lease), lock.protocol()->name)};
   }
   const auto [window, origin] = shortest_window(scenario);
   const Duration shrunk = times(window, scale);

@@ -31,7 +31,7 @@ Trigger::OnFailpoint read_failpoint_trigger(const Value& value, const Scenario& 
       scenario.lock.algorithm != LockSpec::Algorithm::protocol) {
     fields.error("point", "failpoint \"protocol_step\" requires a lock with a \"protocol\"");
   }
-  if (const auto& protocol = scenario.lock.protocol;
+  if (const auto* const protocol = scenario.lock.protocol();
       protocol && on.point == Failpoint::protocol_step &&
       std::max({protocol->acquire.size(), protocol->renew.size(), protocol->release.size()}) == 1) {
     fields.error("point",

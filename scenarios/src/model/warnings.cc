@@ -156,7 +156,7 @@ void warn_of_non_durable_nodes(const Scenario& scenario, std::vector<ParseError>
 
 // Warns if a client wants to abort on a loss that its protocol can never detect.
 void warn_of_undetectable_loss(const Scenario& scenario, std::vector<ParseError>& warnings) {
-  const auto& protocol = scenario.lock.protocol;
+  const auto* const protocol = scenario.lock.protocol();
   if (!protocol || protocol->validity_rule != ValidityRule::until_release) return;
   const auto client = std::ranges::find_if(scenario.clients, &ClientSpec::abort_on_loss);
   if (client == scenario.clients.end() || !protocol->renew.empty()) return;

@@ -221,7 +221,7 @@ TEST(ProtocolLocks, TtlMustMatchLease) {
   const Scenario scenario =
       scenario_of(good_file(), {{"/lock", protocol_lock("", leased)}, {"/requires", "[]"}});
   EXPECT_EQ(scenario.lock.options.ttl, std::chrono::seconds(30));
-  EXPECT_EQ(scenario.lock.protocol->lease, std::chrono::seconds(30));
+  EXPECT_EQ(scenario.lock.protocol()->lease, std::chrono::seconds(30));
 }
 
 TEST(Protocols, RejectInvalidDefinitions) {
@@ -250,8 +250,8 @@ TEST(Protocols, ScriptStepBecomesEval) {
   protocol.replace(protocol.find(plain), plain.size(), R"({ "script": "return 1", "expect": 1 })");
   const Scenario scenario =
       scenario_of(good_file(), {{"/lock", protocol_lock("", protocol)}, {"/requires", "[]"}});
-  ASSERT_EQ(scenario.lock.protocol->release.size(), 1U);
-  const ProtocolStep& step = scenario.lock.protocol->release.front();
+  ASSERT_EQ(scenario.lock.protocol()->release.size(), 1U);
+  const ProtocolStep& step = scenario.lock.protocol()->release.front();
   EXPECT_EQ(step.send, (Texts{"EVAL", "return 1", "1", "$key", "$token"}));
   EXPECT_EQ(step.expect, "1");
 }

@@ -50,8 +50,8 @@ Verdict verdict_of(const analysis::Violation& violation) {
 std::vector<std::string> fixes_for_stall(const model::Scenario& scenario, std::uint64_t seeds) {
   std::vector<std::string> found;
   for (analysis::Fix& fix : analysis::applicable_fixes(scenario)) {
-    const auto& before = scenario.lock.driver;
-    const auto& after = fix.scenario.lock.driver;
+    const auto* const before = scenario.lock.driver();
+    const auto* const after = fix.scenario.lock.driver();
     if (!before || !after || before->options == after->options) continue;
     fix.scenario.required_facts = scenario.required_facts;
     simulated::SimRun run(fix.scenario);

@@ -47,7 +47,7 @@ Trigger FaultList::at_failpoint(std::string_view name) {
   if (scenario.lock.options.watchdog && draw.one_in(4)) {
     point = draw.word({"before_renew", "renewed"});
   }
-  const auto& protocol = scenario.lock.protocol;
+  const auto* const protocol = scenario.lock.protocol();
   const bool has_gaps = protocol && (protocol->acquire.size() > 1 || protocol->renew.size() > 1 ||
                                      protocol->release.size() > 1);
   if (has_gaps && draw.one_in(3)) point = "protocol_step";

@@ -48,7 +48,7 @@ void relocate_drivers(const model::Scenario& model, Json& document) {
     if (!driver.file.empty()) lock["driver"] = driver.file;
     if (!driver.command.empty()) lock["driver"] = driver.command;
   };
-  if (model.lock.driver) relocate(*model.lock.driver, document["lock"]);
+  if (model.lock.driver()) relocate(*model.lock.driver(), document["lock"]);
   for (const model::ClientSpec& client : model.clients) {
     if (client.driver)
       relocate(*client.driver,
@@ -135,8 +135,8 @@ std::variant<Subject, std::vector<model::ParseError>> parse_subject(
   for (const char* key : {"$schema", "source", "worlds", "live_scale", "min_checked", "clients"}) {
     setup.erase(key);
   }
-  if (model.lock.protocol && setup["lock"]["protocol"].is_string()) {
-    const auto protocol = model::read_text_file(model.lock.protocol->origin.file);
+  if (model.lock.protocol() && setup["lock"]["protocol"].is_string()) {
+    const auto protocol = model::read_text_file(model.lock.protocol()->origin.file);
     setup["lock"]["protocol"] = Json::parse(protocol.value_or(""), nullptr,
                                             /*allow_exceptions=*/true, /*ignore_comments=*/true);
   }

@@ -25,13 +25,13 @@ std::string access_step(const Scenario& scenario, std::string_view verb) {
 std::string single_key_steps(const Scenario& scenario, Draw& draw) {
   const model::LockSpec& lock = scenario.lock;
   std::string steps;
-  const bool can_extend = lock.driver ? external::describe(scenario, lock).extend
-                                      : !lock.protocol || !lock.protocol->renew.empty();
+  const bool can_extend = lock.driver() ? external::describe(scenario, *lock.driver()).extend
+                                      : !lock.protocol() || !lock.protocol()->renew.empty();
   if (can_extend && draw.one_in(lock.options.watchdog ? 6 : 2)) {
     steps = fmt::format(R"({{ "extend": "job" }}, {{ "work": "{}ms" }}, )",
                         draw.span(to_ms(lock.options.ttl)));
   }
-  if (lock.driver && draw.coin()) steps += R"({ "check_held": "job" }, )";
+  if (lock.driver() && draw.coin()) steps += R"({ "check_held": "job" }, )";
   if (lock.reentrant) {
     steps += R"({ "acquire": "job", "on_failure": "skip" }, { "release": "job" }, )";
     steps += fmt::format(R"({{ "work": "{}ms" }}, )", draw.length(to_ms(lock.options.ttl)));
@@ -137,7 +137,7 @@ Workload random_workload(const Scenario& scenario, Draw& draw) {
   const model::LockSpec& lock = scenario.lock;
   Workload workload{.keys = {"job"}};
   const bool reports_loss =
-      !lock.protocol || lock.protocol->validity_rule != model::ValidityRule::until_release;
+      !lock.protocol() || lock.protocol()->validity_rule != model::ValidityRule::until_release;
   workload.abort_on_loss = reports_loss && draw.coin();
   workload.active_ms = to_ms(lock.options.ttl) * draw.pick<8>({2, 2, 3, 3, 4, 4, 8, 24});
   workload.active_ms += failover_ms(scenario) * draw.between(2, 5);
@@ -148,7 +148,7 @@ Workload random_workload(const Scenario& scenario, Draw& draw) {
     for (std::int64_t i = 2; i <= keys; ++i) workload.keys.push_back(fmt::format("job{}", i));
   }
   // Simultaneous attempts split the vote, which shows whether a protocol cleans up.
-  const bool start_at_once = lock.protocol && lock.protocol->quorum && draw.one_in(3);
+  const bool start_at_once = lock.protocol() && lock.protocol()->quorum && draw.one_in(3);
   std::vector<std::string> clients;
   for (std::int64_t i = 0, count = draw.between(2, 4); i < count; ++i) {
     const std::string& name = workload.names.emplace_back(1, static_cast<char>('A' + i));

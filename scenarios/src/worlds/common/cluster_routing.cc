@@ -15,7 +15,7 @@ namespace {
 class ClusterRouting {
  public:
   ClusterRouting(const model::Scenario& scenario, history::History& history)
-      : events_(history.events), is_protocol_(scenario.lock.protocol.has_value()) {
+      : events_(history.events), is_protocol_(scenario.lock.protocol() != nullptr) {
     const auto id = [&](const std::string& name) {
       return static_cast<NodeId>(history.nodes.find(name));
     };

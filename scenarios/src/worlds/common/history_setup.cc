@@ -47,9 +47,9 @@ history::DriverSetup driver_setup(const Scenario& scenario, const model::DriverS
 }
 
 history::Belief belief(const Scenario& scenario) {
-  if (scenario.lock.driver) return driver_setup(scenario, *scenario.lock.driver, 0).belief;
-  if (!scenario.lock.protocol) return history::Belief::handle;
-  switch (scenario.lock.protocol->validity_rule) {
+  if (scenario.lock.driver()) return driver_setup(scenario, *scenario.lock.driver(), 0).belief;
+  if (!scenario.lock.protocol()) return history::Belief::handle;
+  switch (scenario.lock.protocol()->validity_rule) {
     case model::ValidityRule::ttl_from_send:
       return history::Belief::ttl_from_send;
     case model::ValidityRule::ttl_from_reply:
@@ -75,7 +75,7 @@ history::LockSetup lock_setup(const Scenario& scenario, const std::string& key,
   const LockOptions& options = scenario.lock.options;
   history::LockSetup lock;
   lock.resource = static_cast<history::ResourceId>(history.resources.find(key));
-  const bool one_node = scenario.lock.protocol && !scenario.lock.protocol->quorum;
+  const bool one_node = scenario.lock.protocol() && !scenario.lock.protocol()->quorum;
   std::vector<std::string> nodes = scenario.lock.nodes;
   if (scenario.cluster) nodes = {server_of(scenario, key).name};
   for (const auto& name : nodes) {
@@ -84,18 +84,18 @@ history::LockSetup lock_setup(const Scenario& scenario, const std::string& key,
   }
   lock.quorum = static_cast<std::uint32_t>(lock.nodes.size() / 2 + 1);
   lock.ttl = options.ttl.count();
-  if (scenario.lock.protocol && scenario.lock.protocol->lease > Duration::zero()) {
-    lock.ttl = scenario.lock.protocol->lease.count();
+  if (scenario.lock.protocol() && scenario.lock.protocol()->lease > Duration::zero()) {
+    lock.ttl = scenario.lock.protocol()->lease.count();
   }
   lock.request_timeout = clients::request_timeout(options).count();
   const auto jitter_ppm = static_cast<std::int64_t>(options.retry_jitter * 1'000'000.0);
   lock.poll = options.retry.count() + options.retry.count() / 1'000'000 * jitter_ppm;
   lock.replicas =
-      scenario.lock.protocol ? awaited_replicas(*scenario.lock.protocol) : options.replicas;
+      scenario.lock.protocol() ? awaited_replicas(*scenario.lock.protocol()) : options.replicas;
   if (scenario.lock.is_built_in() && !options.durable_nodes.value_or(lock.nodes.size() == 1)) {
     lock.restart_delay = options.longest_ttl.value_or(options.ttl).count();
   }
-  if (scenario.lock.protocol) lock.min_hold = options.min_hold.count();
+  if (scenario.lock.protocol()) lock.min_hold = options.min_hold.count();
   lock.watchdog = options.watchdog;
   lock.belief = belief(scenario);
   for (const auto& guarded : scenario.guarded) {

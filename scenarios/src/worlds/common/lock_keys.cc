@@ -297,7 +297,7 @@ class LockKeys::Resolver {
 };
 
 LockKeys::LockKeys(const model::LockSpec& lock, history::History& history) : history_(history) {
-  if (lock.protocol) stored_at_ = lock.protocol->stored_at;
+  if (lock.protocol()) stored_at_ = lock.protocol()->stored_at;
   const auto& drivers = history.setup.drivers;
   if (!drivers.empty()) {  // Infer the key unless all clients declare the same one.
     const auto agreeing =

@@ -13,9 +13,7 @@ namespace {
 
 // Returns how many masters must grant the scenario's lock.
 std::size_t quorum(const model::Scenario& scenario) {
-  const bool many = scenario.lock.algorithm == model::LockSpec::Algorithm::redlock ||
-                    (scenario.lock.protocol && scenario.lock.protocol->quorum);
-  return many ? scenario.lock.nodes.size() / 2 + 1 : 1;
+  return scenario.lock.uses_quorum() ? scenario.lock.nodes.size() / 2 + 1 : 1;
 }
 
 history::History node_ids(const model::Scenario& scenario) {

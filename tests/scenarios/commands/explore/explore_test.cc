@@ -86,7 +86,7 @@ TEST(Classify, SeparatesBugsFromLimitsInTheCatalogue) {
     simulated::SimRun run(model);
     const auto violation = analysis::classify(model, run.history(), run.run(1));
     if (!violation) continue;
-    EXPECT_TRUE(model.lock.protocol || !violation->is_bug()) << file << ": " << violation->group;
+    EXPECT_TRUE(model.lock.protocol() || !violation->is_bug()) << file << ": " << violation->group;
     if (!expected.contains(model.name)) continue;
     EXPECT_EQ(violation->group, expected.at(model.name));
     ++compared;

@@ -97,7 +97,7 @@ TEST(SimRunDeathTest, FailedCheckPrintsSeed) {
     "servers": { "n1": {} }, "lock": { "ttl": "3s" },
     "clients": { "A": [ { "acquire_all": ["k", "l"] } ] } })";
   auto invalid = std::get<model::Scenario>(model::parse_text(text, "small.json"));
-  invalid.lock.protocol.emplace();
+  invalid.lock.implementation = model::Protocol();
   simulated::SimRun run(invalid);
   EXPECT_DEATH(run.run(4711), "reproduce with --seed 4711 ");
 }

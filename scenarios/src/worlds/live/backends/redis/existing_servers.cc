@@ -61,8 +61,8 @@ void validate_servers(const Scenario& scenario, std::vector<ParseError>& errors)
 void validate_protocol(const Scenario& scenario, std::vector<ParseError>& errors) {
   if (uses_drivers(scenario))
     errors.push_back({scenario.lock.origin, "drivers are not supported with --redis"});
-  if (!scenario.lock.protocol) return;
-  const auto& protocol = *scenario.lock.protocol;
+  if (!scenario.lock.protocol()) return;
+  const auto& protocol = *scenario.lock.protocol();
   if (!model::is_exec_allowed() &&
       !model::is_below(protocol.origin.file, model::data_path("protocols"))) {
     errors.push_back({protocol.origin,
@@ -167,7 +167,7 @@ ClockReading read_clock(CommandConnection& server) {
 }
 
 ExistingServers::ExistingServers(const Scenario& scenario, const std::vector<Endpoint>& addresses)
-    : key_prefix_(new_prefix()), other_databases_(scenario.lock.protocol.has_value()) {
+    : key_prefix_(new_prefix()), other_databases_(scenario.lock.protocol() != nullptr) {
   for (std::size_t i = 0; i < scenario.lock.nodes.size(); ++i) {
     add_server(scenario.lock.nodes[i], addresses.at(i));
   }

@@ -133,7 +133,7 @@ TestCluster::TestCluster(const model::Scenario& scenario, history::History& name
     throw util::EnvironmentFailure("a live cluster requires Redis 7.0 or later, but " +
                                    binary_->path + " is " + binary_->version);
   }
-  if (scenario.lock.protocol && !model::is_exec_allowed()) admin_password_ = random_password();
+  if (scenario.lock.protocol() && !model::is_exec_allowed()) admin_password_ = random_password();
   if (scenario.cluster || !scenario.sentinels.empty()) make_mesh();
   const auto lock_servers = scenario.is_redis() ? scenario.servers : std::vector<ServerSpec>();
   for (const bool replicas : {false, true}) {
@@ -378,7 +378,7 @@ void TestCluster::check_nothing_was_denied() {
     const std::string problem = fmt::format(
         "{} denied the protocol the use of \"{}\"; if you trust the protocol, pass --allow-exec",
         one->name, denied);
-    throw model::NotPermitted(model::ParseError{scenario_.lock.protocol->origin, problem}.text());
+    throw model::NotPermitted(model::ParseError{scenario_.lock.protocol()->origin, problem}.text());
   }
 }
 
