@@ -24,7 +24,8 @@ void CheckContext::run(const InvariantInfo& invariant) {
     finish(kNotDeclared);
   } else if (setup.world == "serve" && invariant.id != Invariant::lease_exclusion) {
     finish("the clients were not observed");
-  } else if (invariant.needs(kRequests) && !setup.drivers.empty()) {
+  } else if (invariant.needs(kRequests) &&
+             !setup.all_claim(&history::LockClaims::records_requests)) {
     finish("a driver does not report its library's attempts and renewals");
   } else if (invariant.needs(kServerKeys) && !setup.evidence.server_keys) {
     finish(setup.evidence.key_gap);

@@ -126,7 +126,7 @@ void Timeline::prepare(const History& history) {
   first_fired.assign(setup.fault_unconditional.size() + 1, Moment());
   first_verified = first_fired;
   tokens_.assign(history.tokens.size(), Token());
-  if (!history.setup.drivers.empty()) {
+  if (!history.setup.all_claim(&history::LockClaims::records_requests)) {
     // A driver reports its token after it has stored it, so find the reused tokens in advance.
     std::map<std::pair<Kind, TokenId>, history::ActorId> users;
     for (const Event& event : history.events) {
@@ -256,9 +256,9 @@ GrantIndex Timeline::grant_for(const Event& event) {
   grant.lock = lock;
   grant.outer = index;
   grant.previous_of_actor = actor.last_grant;
-  const history::DriverSetup* const driver = history_->setup.driver_of(event.actor);
-  grant.by_driver = driver != nullptr;
-  const Belief belief = driver != nullptr ? driver->belief : history_->setup.locks[lock].belief;
+  const history::LockClaims& claims = history_->setup.claims_of(event.actor);
+  grant.records_requests = claims.records_requests;
+  const Belief belief = claims.belief;
   grant.belief = belief;
   grant.window_known =
       belief == Belief::handle ? history_->setup.evidence.handle : belief != Belief::not_checked;

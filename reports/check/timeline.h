@@ -72,7 +72,7 @@ struct Grant {
   GrantIndex previous_of_actor = 0;  // The same client's previous acquire call.
   TokenId token = 0;                 // The token of the successful attempt.
   bool acquired = false;
-  bool by_driver = false;  // See history::DriverSetup.
+  bool records_requests = true;  // This and `belief` are from the client's history::LockClaims.
   history::Belief belief = history::Belief::handle;
   bool window_known = false;  // The history records when the validity window ends.
   bool section_open = false, window_open = false, window_ended = false;

@@ -60,14 +60,10 @@ std::string scope_suffix(history::PauseScope scope) {
   return "";
 }
 
-// A client that runs a protocol file knows only whether a reply was the expected one.
-bool uses_protocol(const History& h) {
-  return !h.setup.locks.empty() && h.setup.locks.front().belief != history::Belief::handle;
-}
-
 std::string_view why_not_acquired(const History& h, const Event& e) {
-  if (h.setup.driver_of(e.actor) != nullptr) return "the library gave up";
-  if (e.acquire_outcome() == history::AcquireOutcome::taken && uses_protocol(h))
+  if (!h.setup.claims_of(e.actor).records_requests) return "the library gave up";
+  // A client that runs a protocol file knows only whether a reply was the expected one.
+  if (e.acquire_outcome() == history::AcquireOutcome::taken && !h.setup.claims.tracks_leases())
     return "taken, or the reply did not match the protocol file";
   return acquire_outcome_name(e.acquire_outcome());
 }
@@ -101,7 +97,7 @@ std::string describe_client(const History& h, const Event& e) {
       return fmt::format("{}'s lease on {} is valid until {}", client, lock,
                          seconds(e.validity_end()));
     case Kind::loss_notified:
-      if (h.setup.driver_of(e.actor) != nullptr)
+      if (!h.setup.claims_of(e.actor).records_requests)
         return fmt::format("{}'s library reported the loss of {}", client, lock);
       return fmt::format("{} was notified that it had lost {} ({})", client, lock,
                          loss_reason_name(e.loss_reason()));

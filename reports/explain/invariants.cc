@@ -282,7 +282,7 @@ std::string summarize_validity(const Record& record, const Witness& witness) {
     kept += fmt::format("{}{} until {}{}", kept.empty() ? ": " : ", ", record.node(stored.node),
                         seconds(deadline->deadline), asked ? "" : " (no longer the master)");
   }
-  if (setup != nullptr && setup->belief == history::Belief::ttl_from_reply) {
+  if (setup != nullptr && record.history.setup.claims.belief == history::Belief::ttl_from_reply) {
     kept += "; the client counts the TTL from the reply instead of the request";
   }
   return fmt::format(

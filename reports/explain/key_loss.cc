@@ -76,7 +76,7 @@ TtlCommand last_ttl_command(const Record& record, const StoredKey& held) {
 // watchdog does not report its attempts, so it is assumed to have tried during an outage.
 bool tried_to_renew(const Record& record, const Grant& grant, EventIndex from, EventIndex to) {
   const bool unreported = grant.lock->watchdog && std::max(from, grant.returned) < to &&
-                          record.history.setup.driver_of(grant.actor) != nullptr;
+                          !record.history.setup.claims_of(grant.actor).records_requests;
   for (EventIndex i = unreported ? 0 : from; i < to && i < record.history.events.size(); ++i) {
     const Event& e = record.event(i);
     const bool outage = e.is(Kind::node_paused, Kind::node_crashed, Kind::node_impaired) ||
@@ -268,7 +268,7 @@ void add_early_expiry(Chain& chain, const Record& record, const Grant& grant, co
 // Adds the drift that made the owner's clock so slow that the validity window outlasted the key.
 void add_slow_clock(Chain& chain, const Record& record, const Grant& grant, EventIndex expired) {
   const history::Nanos beyond = grant.window.end - record.event(expired).at;
-  if (grant.lock->belief == history::Belief::until_release || beyond <= 0) return;
+  if (record.history.setup.claims.belief == history::Belief::until_release || beyond <= 0) return;
   for (EventIndex i = 0; i < expired; ++i) {
     const Event& e = record.event(i);
     if (e.kind != Kind::clock_rate || e.actor != grant.actor || e.actor == 0 || e.drift_ppm() >= 0)

@@ -45,7 +45,7 @@ LateWrite late_write(const Record& record, history::GrantId first, history::Gran
 
 IgnoredLoss ignored_loss(const Record& record, const Grant& grant) {
   // Protocol files have no loss notifications.
-  if (grant.lock->belief != history::Belief::handle) return {};
+  if (!record.history.setup.claims.tracks_leases()) return {};
   IgnoredLoss found;
   bool access_started = false;  // True between an access's failpoint and its request.
   for (EventIndex i = 0; i < record.history.events.size(); ++i) {

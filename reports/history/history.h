@@ -1,6 +1,7 @@
 // The record of one run: its events and the configuration that the checker needs.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <functional>
 #include <set>
@@ -60,6 +61,37 @@ enum class Belief : std::uint8_t {
   not_checked,
 };
 
+// What one client's lock promises, and what it records. The checker and the classifier know a lock
+// only through this. The default value claims nothing. worlds::claims_of() fills it in.
+struct LockClaims {
+  Belief belief = Belief::not_checked;
+
+  // The history has the lock's attempts, renewals and cleanup, and the token of every attempt.
+  // Otherwise it has only calls, results, deadlines and losses.
+  bool records_requests = false;
+  bool records_crashes = false;  // The history shows if an uncaught error ends the process.
+
+  // Each of these holds under every fault, unless it names one.
+  bool bounds_calls = false;          // A call returns within its time bound.
+  bool answers_held = false;          // held() is false once the lease has ended.
+  bool cleans_up = false;             // The key of a failed request is removed before its TTL ends.
+  bool survives_clock_steps = false;  // A step of the client's wall clock does no harm.
+  bool delays_restarted = false;  // A restarted node cannot vote until its lost leases have ended.
+  std::int64_t tolerated_drift_ppm = 0;  // Between the clocks of a client and a server.
+
+  bool signals_loss = false;  // The lock can interrupt a holder whose lease is lost.
+  bool can_extend = false;
+  bool can_fence = false;  // The lock can issue fencing tokens.
+
+  bool plain_keys = false;     // The key has the lock's name, and its value is the token.
+  std::string stored_at = {};  // Otherwise the declared key, such as "lock:$key", or empty.
+
+  // Returns true if the lock follows its leases and ends them by itself when they expire or are
+  // lost.
+  bool tracks_leases() const { return belief == Belief::handle; }
+  friend bool operator==(const LockClaims&, const LockClaims&) = default;
+};
+
 struct LockSetup {
   ResourceId resource = 0;
   std::vector<NodeId> nodes;  // The addresses: one initial master per replication group.
@@ -71,7 +103,6 @@ struct LockSetup {
   Nanos restart_delay = 0;  // How long a restarted node is excluded from the quorum.
   Nanos min_hold = 0;       // A released key may remain until this long after the acquire.
   bool watchdog = false;
-  Belief belief = Belief::handle;
   std::vector<ResourceId> guards;  // The guarded resources. Empty means `resource` itself.
   // Locks with the same nonzero group are acquired together by some acquire_all step.
   std::uint32_t group = 0;
@@ -93,13 +124,11 @@ struct NodeSetup {
   friend bool operator==(const NodeSetup&, const NodeSetup&) = default;
 };
 
-// A client whose lock is an external library. Its history has calls, results, deadlines and losses,
-// but not the library's attempts, cleanup or background requests.
+// A client whose lock is an external library.
 struct DriverSetup {
   ActorId client = 0;
-  Belief belief = Belief::not_checked;  // Replaces LockSetup::belief.
-  std::string stored_at = {};           // The declared key, such as "lock:$key", or empty.
-  std::string description = {};         // The driver's name, versions and options.
+  LockClaims claims = {.records_crashes = true};
+  std::string description = {};  // The driver's name, versions and options.
   friend bool operator==(const DriverSetup&, const DriverSetup&) = default;
 };
 
@@ -123,6 +152,8 @@ struct Setup {
   bool low_latency = false;
   bool replicas_lag = false;  // WAIT can time out although no event shows a fault.
   Evidence evidence;
+  // The claims of every client that is not in `drivers`.
+  LockClaims claims = {.belief = Belief::handle, .records_requests = true, .plain_keys = true};
   std::vector<DriverSetup> drivers = {};
   // Set if the history is only the part of an external history that violates this invariant. Each
   // event's note then describes the event.
@@ -133,6 +164,14 @@ struct Setup {
       if (driver.client == client) return &driver;
     }
     return nullptr;
+  }
+  const LockClaims& claims_of(ActorId client) const {
+    const DriverSetup* const driver = driver_of(client);
+    return driver != nullptr ? driver->claims : claims;
+  }
+  // Returns true if `claim`, a member or predicate of LockClaims, is true for every lock in use.
+  bool all_claim(auto claim) const {
+    return std::invoke(claim, claims) && std::ranges::all_of(drivers, claim, &DriverSetup::claims);
   }
   friend bool operator==(const Setup&, const Setup&) = default;
 };

@@ -22,6 +22,23 @@ constexpr int kHistoryVersion = 1;
 constexpr std::array kBeliefNames = {"handle", "until_release", "ttl_from_send", "ttl_from_reply",
                                      "not_checked"};
 
+constexpr auto kClaimFields = [](auto& io, auto& claims) {
+  io.word("belief", claims.belief, kBeliefNames);
+  io.field("records_requests", claims.records_requests);
+  io.field("records_crashes", claims.records_crashes);
+  io.field("bounds_calls", claims.bounds_calls);
+  io.field("answers_held", claims.answers_held);
+  io.field("cleans_up", claims.cleans_up);
+  io.field("survives_clock_steps", claims.survives_clock_steps);
+  io.field("delays_restarted", claims.delays_restarted);
+  io.field("tolerated_drift_ppm", claims.tolerated_drift_ppm);
+  io.field("signals_loss", claims.signals_loss);
+  io.field("can_extend", claims.can_extend);
+  io.field("can_fence", claims.can_fence);
+  io.field("plain_keys", claims.plain_keys);
+  io.field("stored_at", claims.stored_at);
+};
+
 constexpr auto kLockFields = [](auto& io, auto& lock) {
   io.name("lock", lock.resource, io.history.resources);
   io.names("nodes", lock.nodes, io.history.nodes);
@@ -33,7 +50,6 @@ constexpr auto kLockFields = [](auto& io, auto& lock) {
   io.duration("restart_delay", lock.restart_delay);
   io.duration("min_hold", lock.min_hold);
   io.optional("watchdog", lock.watchdog);
-  io.word("belief", lock.belief, kBeliefNames);
   io.names("guards", lock.guards, io.history.resources);
   io.optional("group", lock.group);
   io.require("lock");
@@ -48,7 +64,11 @@ constexpr auto kSetupFields = [](auto& io, auto& setup) {
   io.field("until", setup.until);
   io.field("scale", setup.scale);
   io.duration("slack", setup.slack);
-  io.objects("locks", setup.locks, kLockFields);
+  io.objects("locks", setup.locks, [&](auto& inner, auto& lock) {
+    kLockFields(inner, lock);
+    inner.word("belief", setup.claims.belief, kBeliefNames);  // Version 0.2.0 has no "claims".
+  });
+  io.object("claims", setup.claims, kClaimFields);
   io.objects("nodes", setup.nodes, [&](auto& inner, auto& node) {
     inner.name("node", node.node, history.nodes);
     inner.name("replica_of", node.replica_of, history.nodes);
@@ -65,8 +85,7 @@ constexpr auto kSetupFields = [](auto& io, auto& setup) {
   io.names("clients", setup.clients, history.actors);
   io.objects("drivers", setup.drivers, [&](auto& inner, auto& driver) {
     inner.name("client", driver.client, history.actors);
-    inner.word("belief", driver.belief, kBeliefNames);
-    inner.field("stored_at", driver.stored_at);
+    kClaimFields(inner, driver.claims);
     inner.field("description", driver.description);
   });
   io.field("fault_count", setup.fault_count);

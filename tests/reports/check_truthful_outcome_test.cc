@@ -156,7 +156,7 @@ TEST(TruthfulOutcome, FaultContentionOrLeftoverExcusesFailure) {
 
 TEST(TruthfulOutcome, NotCheckedForProtocolFiles) {
   HistoryBuilder h = releasing();
-  h.lock().belief = history::Belief::until_release;
+  h.setup().claims.belief = history::Belief::until_release;
   EXPECT_EQ(answered(h, kReleased), "not checked: no call returned a verifiable result");
 }
 

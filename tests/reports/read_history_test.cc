@@ -41,6 +41,8 @@ History full() {
       .slack = 20'000'000,
       .low_latency = true,
       .evidence = {true, false, true}};
+  h.setup.claims = {.belief = history::Belief::ttl_from_reply, .stored_at = "lock:$key"};
+  h.setup.drivers.push_back({2, {.cleans_up = true, .tolerated_drift_ppm = 5}, "driver d"});
   h.setup.locks.push_back({.resource = 1,
                            .nodes = {1},
                            .quorum = 1,
@@ -50,7 +52,6 @@ History full() {
                            .replicas = 1,
                            .restart_delay = 4,
                            .watchdog = true,
-                           .belief = history::Belief::ttl_from_reply,
                            .guards = {2}});
   for (int i = 1; i <= static_cast<int>(history::kLastKind); ++i) {
     Event event;

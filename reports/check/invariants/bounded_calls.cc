@@ -52,7 +52,7 @@ void check_lease_calls(CheckContext& context) {
   for (EventIndex i = 0; i < context.history.events.size(); ++i) {
     const Event& event = context.event(i);
     const GrantIndex index = context.timeline.find(event.actor, event.grant);
-    if (!context.grant(index).by_driver) continue;
+    if (context.grant(index).records_requests) continue;
     if (event.is(Kind::renewal_sent, Kind::held_called)) pending[index] = {event.at, i};
     if (!event.is(Kind::renewed, Kind::renewal_failed, Kind::held_returned)) continue;
     if (const auto call = pending.extract(index))
@@ -66,7 +66,8 @@ void check_lease_calls(CheckContext& context) {
 }  // namespace
 
 void check_bounded_calls(CheckContext& context) {
-  if (!context.history.setup.drivers.empty()) check_lease_calls(context);
+  if (!context.history.setup.all_claim(&history::LockClaims::records_requests))
+    check_lease_calls(context);
   bool any = false;
   const auto count = static_cast<GrantIndex>(context.timeline.grants.size());
   for (GrantIndex i = 1; i < count; ++i) {

@@ -92,7 +92,7 @@ void check_driver_leftover(CheckContext& context, Cleanup& cleanup, const KeySpa
 void check_leftover(CheckContext& context, Cleanup& cleanup, const KeySpan& span,
                     Leftovers& leftovers) {
   const Grant& grant = context.grant(span.grant);
-  if (grant.by_driver) return check_driver_leftover(context, cleanup, span, leftovers);
+  if (!grant.records_requests) return check_driver_leftover(context, cleanup, span, leftovers);
   const bool failed = grant.returned.happened() && !grant.acquired;
   const Moment end = failed ? grant.returned : grant.release_called;
   const Nanos grace = grace_period(context, span.lock);
@@ -152,7 +152,7 @@ bool check_idle_interval(CheckContext& context, const KeySpan& span, Moment sinc
 bool check_long_ttl(CheckContext& context, const KeySpan& span) {
   const Grant& grant = context.grant(span.grant);
   constexpr Nanos kRounding = 1'000'000'000;  // Some libraries count whole seconds.
-  if (grant.by_driver && span.deadline - span.from <= grant.lease + kRounding) return false;
+  if (!grant.records_requests && span.deadline - span.from <= grant.lease + kRounding) return false;
   if (!span.exceeds_lease || context.event(span.opened).actor != grant.actor) return false;
   const Moment idle = grant.returned.happened() ? grant.returned : grant.crashed;
   if (!idle.happened() || span.to <= std::max(span.from, idle.at)) return false;

@@ -20,7 +20,8 @@ void check_library_crash(CheckContext& context) {
       add_event(witness, index);
     }
   }
-  context.finish(context.history.setup.drivers.empty() ? kNotDeclared : "");
+  const auto hides_crashes = std::not_fn(&history::LockClaims::records_crashes);
+  context.finish(context.history.setup.all_claim(hides_crashes) ? kNotDeclared : "");
 }
 
 }  // namespace holdfast::check

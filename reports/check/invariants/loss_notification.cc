@@ -22,14 +22,14 @@ constexpr Nanos kNotificationDelay = 1'000'000;
 Moment lease_end(const CheckContext& context, const Grant& grant, const Event& result,
                  bool requested) {
   if (!grant.acquired || !grant.window_known) return {};
-  if (grant.belief != Belief::until_release && !grant.by_driver)
+  if (grant.belief != Belief::until_release && grant.records_requests)
     return {grant.window.end, grant.window_end};
   const bool elapsed = result.called_at() > grant.confirmed_at + grant.lease;
   if (!requested || !elapsed || !context.history.setup.evidence.server_keys) return {};
   const KeySpan& key = context.timeline.key_spans[grant.last_key];
   // Only the server shows when a driver's library last renewed. Its reply needed time to arrive.
   const Nanos due = key.from + grant.lease + context.lock(grant.lock).request_timeout;
-  if (grant.by_driver && result.called_at() <= due) return {};
+  if (!grant.records_requests && result.called_at() <= due) return {};
   return {key.to, key.closed};
 }
 

@@ -50,8 +50,8 @@ void check_validity(CheckContext& context) {
   for (const EventIndex check : context.timeline.validity_checks) {
     for (; next < changes.size() && changes[next].event < check; ++next) {
       const CellChange& change = changes[next];
-      const auto belief = context.lock(context.timeline.lock_of_cell(change.cell)).belief;
-      if (change.span != 0 || belief == history::Belief::handle) cells[change.cell] = change.span;
+      if (change.span != 0 || context.history.setup.claims.tracks_leases())
+        cells[change.cell] = change.span;
     }
     const Event& event = context.event(check);
     const GrantIndex index = context.timeline.find(event.actor, event.grant);

@@ -16,6 +16,7 @@ using check::Invariant;
 using check::Witness;
 using history::Event;
 using history::Kind;
+using history::LockClaims;
 using history::Nanos;
 using report::Mechanism;
 using Limits = std::bitset<kLimitCount>;
@@ -69,8 +70,8 @@ struct Classifier {
   const check::CheckResult& result;
   const history::LockSetup& lock = history.setup.locks.front();  // All locks share their options.
   FaultClasses classes = fault_classes(scenario, history);
-  // The lock tracks its leases, and so claims to check validity, notice losses and clean up.
-  bool is_managed = !scenario.lock.protocol() && history.setup.drivers.empty();
+  // Every lock checks the validity of its leases and notices their loss.
+  bool tracks_leases = history.setup.all_claim(&LockClaims::tracks_leases);
   // Nothing could have made a request fail or a renewal come late.
   bool is_undisturbed = scenario.faults.empty() && !scenario.replication_lag &&
                         8 * (2 * scenario.latency.p99 - scenario.latency.median).count() <
@@ -109,10 +110,11 @@ struct Classifier {
     const bool only_key_loss =
         std::ranges::all_of(scenario.faults, &model::FaultSpec::is<model::Evict, model::Flush>);
     if (!only_key_loss || !history.setup.low_latency) return false;
-    if (!is_managed) {  // A protocol may use up its validity window, but must not extend it.
+    if (!tracks_leases) {  // A protocol may use up its validity window, but must not extend it.
       // A nested acquire also extends the window, and cannot know that the key was lost.
-      return scenario.lock.protocol() && !scenario.lock.reentrant &&
-             lock.belief == history::Belief::ttl_from_send &&
+      const LockClaims& claims = history.setup.claims;
+      return claims.records_requests && claims.belief == history::Belief::ttl_from_send &&
+             !scenario.lock.reentrant &&
              overlap.second.begin > overlap.first.begin + lock.request_timeout &&
              overlap.first.end > overlap.second.begin + lock.ttl;
     }
@@ -176,8 +178,9 @@ struct Classifier {
     return others | just(renews ? Limit::outage : Limit::long_work);
   }
 
-  const history::DriverSetup* driver_of(Invariant invariant) const {
-    return history.setup.driver_of(witness(invariant).first_actor);
+  // Returns the claims of the client that the invariant's main witness names first.
+  const LockClaims& claims_of(Invariant invariant) const {
+    return history.setup.claims_of(witness(invariant).first_actor);
   }
 
   // Returns true if a key of the witness's grant had expired before its acquire returned.
@@ -225,16 +228,15 @@ struct Classifier {
 
   // Explains a validity window that was not exclusive or not backed by a key.
   Limits invalid_window(Invariant invariant, bool Guarantees::* guarantee) const {
-    const history::DriverSetup* const driver = driver_of(invariant);
-    if ((driver != nullptr ? driver->belief : lock.belief) ==
-        history::Belief::until_release) {  // The lock does not track its expiry.
+    const LockClaims& claims = claims_of(invariant);
+    if (claims.belief == history::Belief::until_release) {  // The lock does not track its expiry.
       const Mechanism cause = mechanism(invariant);
       // A library that learns of the expiry from its next renewal is not yet at fault.
       const check::Interval unaware = witness(invariant).overlap;
       const bool overdue =
           unaware.end - unaware.begin > lock.ttl || granted_after_expiry(witness(invariant));
-      if (driver != nullptr && overdue) return unreported_loss();
-      if (driver != nullptr && cause == Mechanism::other)
+      if (!claims.answers_held && overdue) return unreported_loss();
+      if (!claims.records_requests && cause == Mechanism::other)
         return unclaimed_overlap(witness(invariant), cause);
       if (is_expiry(cause) || cause == Mechanism::other) return outlived(cause);
     }
@@ -243,7 +245,7 @@ struct Classifier {
         any_witness(invariant, &Classifier::ignored_key_loss)) {
       limits &= ~just(Limit::eviction);
     }
-    if (is_managed && invariant == Invariant::quorum_backed &&
+    if (tracks_leases && invariant == Invariant::quorum_backed &&
         any_witness(invariant, &Classifier::ignored_failover)) {
       limits &= ~just(Limit::failover);
     }
@@ -255,10 +257,11 @@ struct Classifier {
     if (witness(invariant).blame == check::Blame::lock_unsafe) {
       return invalid_window(invariant, &Guarantees::lease_exclusion);
     }
-    if (!history.setup.drivers.empty() && witness(invariant).blame == check::Blame::none)
+    if (!history.setup.all_claim(&LockClaims::records_requests) &&
+        witness(invariant).blame == check::Blame::none)
       return unclaimed_overlap(witness(invariant), mechanism(invariant));
-    if (is_managed && (any_witness(invariant, &Classifier::granted_lost_lease) ||
-                       any_witness(invariant, &Classifier::released_early)))
+    if (tracks_leases && (any_witness(invariant, &Classifier::granted_lost_lease) ||
+                          any_witness(invariant, &Classifier::released_early)))
       return {};
     return outlived(mechanism(invariant));
   }
@@ -273,7 +276,7 @@ struct Classifier {
 
   // The TTL is a legitimate way to clean up after a failed request, unless the lock claims more.
   Limits leak() const {
-    if (is_managed || is_undisturbed) return {};
+    if (history.setup.all_claim(&LockClaims::cleans_up) || is_undisturbed) return {};
     const Mechanism cause = mechanism(Invariant::leak);
     if (cause == Mechanism::key_without_ttl) return {};
     if (cause == Mechanism::long_ttl) return voiding(&Guarantees::quorum_backed);
@@ -294,9 +297,9 @@ struct Classifier {
       case Invariant::library_crash:
         return {};
       case Invariant::loss_notification:
-        return driver_of(invariant) != nullptr ? unreported_loss() : Limits();
+        return claims_of(invariant).answers_held ? Limits() : unreported_loss();
       case Invariant::bounded_calls:
-        return driver_of(invariant) != nullptr ? slow_call() : Limits();
+        return claims_of(invariant).bounds_calls ? Limits() : slow_call();
       case Invariant::mutual_exclusion:
         return overlapping_sections();
       case Invariant::lease_exclusion:
@@ -328,12 +331,13 @@ struct Classifier {
         any_witness(invariant, &Classifier::ignored_key_loss))
       return "renewal-ignores-lost-key";
     // How the lease ended does not matter if the lock reacts to that wrongly.
-    if (is_managed &&
+    if (tracks_leases &&
         (invariant == Invariant::loss_notification || invariant == Invariant::zombie_renewal)) {
       return std::string(check::name(invariant));
     }
     const Mechanism cause = mechanism(invariant);
-    if (driver_of(invariant) != nullptr && (is_expiry(cause) || invariant == Invariant::validity)) {
+    if (!claims_of(invariant).records_requests &&
+        (is_expiry(cause) || invariant == Invariant::validity)) {
       if (granted_after_expiry(witness(invariant))) return "granted-after-expiry";
       if (invariant == Invariant::validity) return "wrong-deadline";
     }

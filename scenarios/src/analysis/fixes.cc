@@ -16,6 +16,7 @@
 #include "scenarios/src/clients/observer_bridge.h"
 #include "scenarios/src/model/duration.h"
 #include "scenarios/src/model/scale.h"
+#include "scenarios/src/worlds/common/lock_claims.h"
 #include "scenarios/src/worlds/simulated/sim_run.h"
 
 namespace holdfast::analysis {
@@ -47,7 +48,7 @@ void scale_step_ttls(std::vector<model::Step>& steps, int numerator, int denomin
 
 std::string use_fencing(Scenario& scenario) {
   const auto fenced = [](const auto& resource) { return resource.fencing && resource.fence_reads; };
-  if (scenario.lock.protocol() || uses_drivers(scenario) ||
+  if (!worlds::all_claim(scenario, &history::LockClaims::can_fence) ||
       std::ranges::all_of(scenario.guarded, fenced))
     return "";
   scenario.lock.options.fencing = true;
@@ -255,9 +256,9 @@ class FixTrial {
     if (!gap.empty()) return {FixOutcome::inconclusive, gap};
     // A library's delay can be what made the clients contend. quorum-backed needs no contention.
     constexpr auto kBacked = check::Invariant::quorum_backed;
-    const bool now_backed = uses_drivers(fixed) && fewer.empty() &&
-                            before_[kBacked].state == State::violated &&
-                            after[kBacked].state == State::held;
+    const bool now_backed =
+        !run.history().setup.all_claim(&history::LockClaims::records_requests) && fewer.empty() &&
+        before_[kBacked].state == State::violated && after[kBacked].state == State::held;
     if (after[invariant_].state == State::not_checked && !now_backed) {
       return {FixOutcome::inconclusive, "the invariant is not checked: " + after[invariant_].why};
     }

@@ -4,6 +4,8 @@
 #include <cstdlib>
 #include <vector>
 
+#include "scenarios/src/worlds/common/lock_claims.h"
+
 namespace holdfast::analysis {
 namespace {
 
@@ -11,27 +13,13 @@ using model::ClockChange;
 using model::FaultSpec;
 using model::Scenario;
 
-bool overrides_ttl(const std::vector<model::Step>& steps) {
-  return std::ranges::any_of(
-      steps, [](const model::Step& step) { return step.ttl || overrides_ttl(step.steps); });
-}
-
-// Returns true if a restarted node cannot vote until every lease that it forgot has expired.
-bool has_restart_delay(const Scenario& scenario) {
-  const LockOptions& options = scenario.lock.options;
-  if (scenario.lock.protocol() || uses_drivers(scenario) || options.durable_nodes.value_or(false))
-    return false;
-  return options.longest_ttl || std::ranges::none_of(scenario.clients, [](const auto& client) {
-           return overrides_ttl(client.steps);
-         });
-}
-
 void add_class(FaultClasses& classes, FaultClass fault_class) {
   classes.set(static_cast<std::size_t>(fault_class));
 }
 
 // Adds the classes of clock errors. Returns true if the servers' clocks may differ at all.
-bool add_clock_classes(const Scenario& scenario, FaultClasses& classes) {
+bool add_clock_classes(const Scenario& scenario, const history::History& history,
+                       FaultClasses& classes) {
   std::int64_t server_ppm = 0;
   std::int64_t client_ppm = 0;
   bool has_offset = false;
@@ -51,12 +39,18 @@ bool add_clock_classes(const Scenario& scenario, FaultClasses& classes) {
       ppm = std::max(ppm, std::abs(clock->rate_ppm));
     } else if (!on_client) {
       add_class(classes, FaultClass::server_clock);
-    } else if (clock->mode != ClockChange::Mode::step || has_driver(scenario, fault.target)) {
-      // A step spares the monotonic clock, but a driver does not claim to use that clock.
-      add_class(classes, FaultClass::client_clock);
+    } else {
+      const auto client = static_cast<history::ActorId>(history.actors.find(fault.target));
+      const bool is_harmless = clock->mode == ClockChange::Mode::step &&
+                               history.setup.claims_of(client).survives_clock_steps;
+      if (!is_harmless) add_class(classes, FaultClass::client_clock);
     }
   }
-  if (server_ppm + client_ppm > tolerated_drift_ppm(scenario)) {
+
+  const auto tolerates_drift = [&](const history::LockClaims& claims) {
+    return server_ppm + client_ppm <= claims.tolerated_drift_ppm;
+  };
+  if (!history.setup.all_claim(tolerates_drift)) {
     if (server_ppm > 0) add_class(classes, FaultClass::server_clock);
     if (client_ppm > 0) add_class(classes, FaultClass::client_clock);
   }
@@ -66,7 +60,11 @@ bool add_clock_classes(const Scenario& scenario, FaultClasses& classes) {
 }  // namespace
 
 std::int64_t tolerated_drift_ppm(const Scenario& scenario) {
-  return scenario.lock.protocol() || uses_drivers(scenario) ? 0 : scenario.lock.options.drift_ppm;
+  std::int64_t ppm = worlds::claims_of(scenario).tolerated_drift_ppm;
+  for (const model::ClientSpec& client : scenario.clients) {
+    ppm = std::min(ppm, worlds::claims_of(scenario, client).tolerated_drift_ppm);
+  }
+  return ppm;
 }
 
 Deployment deployment_of(const Scenario& scenario) {
@@ -87,7 +85,8 @@ Deployment deployment_of(const Scenario& scenario) {
   }
   // Without a restart delay, Redlock guarantees no more than one server does.
   const bool majority = scenario.lock.nodes.size() > 1 && !scenario.cluster;
-  return majority && has_restart_delay(scenario) ? Deployment::majority : Deployment::one;
+  const bool delays = worlds::all_claim(scenario, &history::LockClaims::delays_restarted);
+  return majority && delays ? Deployment::majority : Deployment::one;
 }
 
 FaultClasses fault_classes(const Scenario& scenario, const history::History& history) {
@@ -105,7 +104,7 @@ FaultClasses fault_classes(const Scenario& scenario, const history::History& his
     }
   }
   // Expiry is replicated as an absolute time, so a failover turns skew into a different TTL.
-  const bool skewed = add_clock_classes(scenario, classes);
+  const bool skewed = add_clock_classes(scenario, history, classes);
   const bool failed_over = std::ranges::any_of(history.events, [](const history::Event& event) {
     return event.is(history::Kind::node_promoted, history::Kind::node_demoted);
   });

@@ -95,7 +95,7 @@ void RunStatistics::add(const history::History& history, const check::CheckResul
   contended_grants += check_result.contended_grants;
   for (const auto& [actor, lock] : check_result.unserved) {
     std::string label = history.resources[lock];
-    if (!history.setup.drivers.empty() &&
+    if (!history.setup.all_claim(&history::LockClaims::records_requests) &&
         (check_result.grants == 0 || history.setup.world != "sim"))
       label += last_acquire_text(history, actor, lock);  // Shows the driver's exception.
     ++unserved[{label, history.actors[actor]}];

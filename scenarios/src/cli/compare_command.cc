@@ -61,7 +61,7 @@ std::string lock_setup_text(const model::Scenario& cell) {
                                  cell.sim ? "sim" : "live", cell.is_redis() ? "Masters" : "Nodes",
                                  cell.lock.nodes.size(), to_json(*document.find("lock")));
   if (!cell.lock.driver()) return text + " Version: holdfast " HOLDFAST_VERSION ".";
-  const external::Description& declared = external::describe(cell, cell.lock);
+  const external::Description& declared = external::describe(cell, *cell.lock.driver());
   constexpr std::array kClaims = {"none", "valid until a deadline", "held until reported lost"};
   Arguments versions;
   for (const auto& [name, version] : declared.versions)

@@ -106,9 +106,7 @@ Injection Administrator::inject(const model::MigrateSlot& migration) const {
     call(target, {"CLUSTER", "SETSLOT", slot, "STABLE"});
     return {Outcome::no_effect, "cannot migrate slot " + slot + ": " + reply.text};
   }
-  // The name of a protocol's lock need not be its key. See worlds::follow_cluster_routing().
-  if (!scenario.lock.protocol())
-    recorder.slot_moved(migration.key, first_master(scenario, target), fault.target_node);
+  recorder.slot_moved(migration.key, first_master(scenario, target), fault.target_node);
   for (const Reply& key : keys.elements) call(source, {"DEL", key.text});
   call(source, open_source);
   fault.duration ? recorder.began(fault) : heal(migration);

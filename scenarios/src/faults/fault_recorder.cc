@@ -92,6 +92,9 @@ void FaultRecorder::demoted(NodeId node, std::string_view master, Observation se
 }
 
 void FaultRecorder::slot_moved(std::string_view key, std::string_view address, NodeId node) {
+  // Otherwise a lock's name need not be its key. See worlds::follow_cluster_routing().
+  if (!names_.setup.claims.plain_keys) return;
+
   const auto id = static_cast<NodeId>(names_.nodes.find(address));
   for (const history::LockSetup& lock : names_.setup.locks) {
     if (slot_of(names_.resources[lock.resource]) != slot_of(key)) continue;

@@ -6,8 +6,8 @@
 #include <algorithm>
 #include <nlohmann/json.hpp>
 
-#include "scenarios/src/clients/external/description.h"
 #include "scenarios/src/model/duration.h"
+#include "scenarios/src/worlds/common/lock_claims.h"
 
 namespace holdfast::explore {
 namespace {
@@ -25,13 +25,12 @@ std::string access_step(const Scenario& scenario, std::string_view verb) {
 std::string single_key_steps(const Scenario& scenario, Draw& draw) {
   const model::LockSpec& lock = scenario.lock;
   std::string steps;
-  const bool can_extend = lock.driver() ? external::describe(scenario, *lock.driver()).extend
-                                      : !lock.protocol() || !lock.protocol()->renew.empty();
-  if (can_extend && draw.one_in(lock.options.watchdog ? 6 : 2)) {
+  const history::LockClaims claims = worlds::claims_of(scenario);
+  if (claims.can_extend && draw.one_in(lock.options.watchdog ? 6 : 2)) {
     steps = fmt::format(R"({{ "extend": "job" }}, {{ "work": "{}ms" }}, )",
                         draw.span(to_ms(lock.options.ttl)));
   }
-  if (lock.driver() && draw.coin()) steps += R"({ "check_held": "job" }, )";
+  if (!claims.answers_held && draw.coin()) steps += R"({ "check_held": "job" }, )";
   if (lock.reentrant) {
     steps += R"({ "acquire": "job", "on_failure": "skip" }, { "release": "job" }, )";
     steps += fmt::format(R"({{ "work": "{}ms" }}, )", draw.length(to_ms(lock.options.ttl)));
@@ -136,9 +135,7 @@ Workload minimal_workload(const Scenario& scenario) {
 Workload random_workload(const Scenario& scenario, Draw& draw) {
   const model::LockSpec& lock = scenario.lock;
   Workload workload{.keys = {"job"}};
-  const bool reports_loss =
-      !lock.protocol() || lock.protocol()->validity_rule != model::ValidityRule::until_release;
-  workload.abort_on_loss = reports_loss && draw.coin();
+  workload.abort_on_loss = worlds::claims_of(scenario).signals_loss && draw.coin();
   workload.active_ms = to_ms(lock.options.ttl) * draw.pick<8>({2, 2, 3, 3, 4, 4, 8, 24});
   workload.active_ms += failover_ms(scenario) * draw.between(2, 5);
   workload.until_ms = 20 * workload.active_ms;

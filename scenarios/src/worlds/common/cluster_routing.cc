@@ -15,7 +15,7 @@ namespace {
 class ClusterRouting {
  public:
   ClusterRouting(const model::Scenario& scenario, history::History& history)
-      : events_(history.events), is_protocol_(scenario.lock.protocol() != nullptr) {
+      : events_(history.events), infers_migration_(!history.setup.claims.plain_keys) {
     const auto id = [&](const std::string& name) {
       return static_cast<NodeId>(history.nodes.find(name));
     };
@@ -51,7 +51,7 @@ class ClusterRouting {
     }
     if (write.kind != Kind::key_set || masters_[node.address] != write.node) return;
     Lock& lock = locks_[write.resource];
-    const bool migrated = is_protocol_ && write.token == lock.token;
+    const bool migrated = infers_migration_ && write.token == lock.token;
     if (write.actor == 0 && !migrated) return;
     lock.token = write.token;
     Event moved = inferred(Kind::slot_moved).set_address(node.address);
@@ -82,7 +82,7 @@ class ClusterRouting {
     history::TokenId token = 0;  // The latest value. A migration copies it.
   };
   std::vector<Event>& events_;
-  const bool is_protocol_;  // For other locks, the fault records the migration.
+  const bool infers_migration_;  // With plain keys, the fault records the migration.
   std::map<NodeId, Node> nodes_;
   std::map<NodeId, NodeId> masters_;  // By address.
   std::map<history::ResourceId, Lock> locks_;

@@ -9,6 +9,7 @@
 #include "scenarios/src/clients/guarded_resource.h"
 #include "scenarios/src/clients/observer_bridge.h"
 #include "scenarios/src/model/guarding_keys.h"
+#include "scenarios/src/worlds/common/lock_claims.h"
 #include "scenarios/src/worlds/common/topology.h"
 
 namespace holdfast::worlds {
@@ -33,30 +34,12 @@ void join_locks(const std::vector<std::string>& keys, History& history) {
   }
 }
 
-history::DriverSetup driver_setup(const Scenario& scenario, const model::DriverSpec& spec,
-                                  history::ActorId client) {
-  const external::Description& declared = external::describe(scenario, spec);
-  history::DriverSetup setup{client, history::Belief::not_checked, declared.key,
-                             "driver " + spec.name};
-  if (declared.claim == external::Claim::deadline) setup.belief = history::Belief::ttl_from_send;
-  if (declared.claim == external::Claim::until_lost) setup.belief = history::Belief::until_release;
-  for (const auto& [package, version] : declared.versions)
-    setup.description.append(", ").append(package).append(" ").append(version);
-  if (spec.options != "{}") setup.description += ", options " + spec.options;
-  return setup;
-}
-
-history::Belief belief(const Scenario& scenario) {
-  if (scenario.lock.driver()) return driver_setup(scenario, *scenario.lock.driver(), 0).belief;
-  if (!scenario.lock.protocol()) return history::Belief::handle;
-  switch (scenario.lock.protocol()->validity_rule) {
-    case model::ValidityRule::ttl_from_send:
-      return history::Belief::ttl_from_send;
-    case model::ValidityRule::ttl_from_reply:
-      return history::Belief::ttl_from_reply;
-    default:
-      return history::Belief::until_release;
-  }
+// Returns the driver's name, the versions of its libraries, and its options.
+std::string driver_description(const Scenario& scenario, const model::DriverSpec& spec) {
+  std::string text = "driver " + spec.name;
+  for (const auto& [package, version] : external::describe(scenario, spec).versions)
+    text.append(", ").append(package).append(" ").append(version);
+  return spec.options == "{}" ? text : text + ", options " + spec.options;
 }
 
 // Returns the number of replicas in the WAIT step of an acquire, or 0 if there is no such step.
@@ -75,7 +58,8 @@ history::LockSetup lock_setup(const Scenario& scenario, const std::string& key,
   const LockOptions& options = scenario.lock.options;
   history::LockSetup lock;
   lock.resource = static_cast<history::ResourceId>(history.resources.find(key));
-  const bool one_node = scenario.lock.protocol() && !scenario.lock.protocol()->quorum;
+  const model::Protocol* const protocol = scenario.lock.protocol();
+  const bool one_node = protocol != nullptr && !protocol->quorum;
   std::vector<std::string> nodes = scenario.lock.nodes;
   if (scenario.cluster) nodes = {server_of(scenario, key).name};
   for (const auto& name : nodes) {
@@ -84,20 +68,15 @@ history::LockSetup lock_setup(const Scenario& scenario, const std::string& key,
   }
   lock.quorum = static_cast<std::uint32_t>(lock.nodes.size() / 2 + 1);
   lock.ttl = options.ttl.count();
-  if (scenario.lock.protocol() && scenario.lock.protocol()->lease > Duration::zero()) {
-    lock.ttl = scenario.lock.protocol()->lease.count();
-  }
   lock.request_timeout = clients::request_timeout(options).count();
   const auto jitter_ppm = static_cast<std::int64_t>(options.retry_jitter * 1'000'000.0);
   lock.poll = options.retry.count() + options.retry.count() / 1'000'000 * jitter_ppm;
-  lock.replicas =
-      scenario.lock.protocol() ? awaited_replicas(*scenario.lock.protocol()) : options.replicas;
+  lock.replicas = protocol != nullptr ? awaited_replicas(*protocol) : options.replicas;
   if (scenario.lock.is_built_in() && !options.durable_nodes.value_or(lock.nodes.size() == 1)) {
     lock.restart_delay = options.longest_ttl.value_or(options.ttl).count();
   }
-  if (scenario.lock.protocol()) lock.min_hold = options.min_hold.count();
+  if (protocol != nullptr) lock.min_hold = options.min_hold.count();
   lock.watchdog = options.watchdog;
-  lock.belief = belief(scenario);
   for (const auto& guarded : scenario.guarded) {
     const auto& keys = guarded.guarded_by;
     if (std::find(keys.begin(), keys.end(), key) != keys.end()) {
@@ -193,11 +172,14 @@ void init_history(const Scenario& scenario, const std::string& world, History& h
   }
   for (const auto& key : keys) setup.locks.push_back(lock_setup(scenario, key, history));
   for (const Step* step : all_steps(scenario)) join_locks(step->keys, history);
+
+  setup.claims = claims_of(scenario);
   for (const auto& client : scenario.clients) {
     setup.clients.push_back(static_cast<history::ActorId>(history.actors.intern(client.name)));
     const auto* const spec = driver_of(scenario, client);
     if (spec == nullptr) continue;
-    setup.drivers.push_back(driver_setup(scenario, *spec, setup.clients.back()));
+    setup.drivers.push_back(
+        {setup.clients.back(), claims_of(scenario, client), driver_description(scenario, *spec)});
     setup.evidence.resource = !external::describe(scenario, *spec).store;  // A store has no log.
   }
   setup.replicas_lag = scenario.replication_lag != nullptr;

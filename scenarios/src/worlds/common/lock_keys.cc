@@ -123,22 +123,24 @@ class LockKeys::Resolver {
     return {entry.substr(0, entry.find(' ')), entry.substr(entry.find(' ') + 1)};
   }
 
-  bool has_driver(const Event& event) const {
-    return history_.setup.driver_of(event.actor) != nullptr;
+  bool hides_attempts(const Event& event) const {
+    return !history_.setup.claims_of(event.actor).records_requests;
   }
   // A driver reports no attempts, so its whole call counts as one.
   bool starts_attempt(const Event& event) const {
-    return event.is(Kind::attempt_sent) || (event.is(Kind::acquire_called) && has_driver(event));
+    return event.is(Kind::attempt_sent) ||
+           (event.is(Kind::acquire_called) && hides_attempts(event));
   }
 
   void check_driver_tokens() {
-    if (history_.setup.drivers.empty()) return;
+    if (all_attempts_known_) return;
     std::set<TokenId> stored;
     for (const Event& event : history_.events) {
       if (event.is(Kind::key_set)) stored.insert(owners_[event.token]);
     }
     for (const Event& event : history_.events) {
-      if (!event.is(Kind::acquire_returned) || !event.acquired() || !has_driver(event)) continue;
+      if (!event.is(Kind::acquire_returned) || !event.acquired() || !hides_attempts(event))
+        continue;
       if (event.token == 0 || !stored.contains(event.token))
         add_gap(event.resource, "was acquired, but no key holds a token that the driver reported");
     }
@@ -161,7 +163,7 @@ class LockKeys::Resolver {
       const TokenId owner = owners_[event.token];
       if (key.lock == 0) key.lock = source_.lock_stored_at(location(event.resource).second);
       const Event& attempt = last_attempt[event.actor];
-      const bool delayed = owner != 0 && owner != attempt.token && !has_driver(event);
+      const bool delayed = owner != 0 && owner != attempt.token && !hides_attempts(event);
       if (key.lock == 0) key.lock = delayed ? lock_of_token[owner] : attempt.resource;
       key.has_tokens = key.has_tokens || owner != 0;
       key.release_only = key.release_only && releasing[event.actor] && owner == 0;
@@ -230,9 +232,12 @@ class LockKeys::Resolver {
   void translate_write(Event event, const Key& key, Copy& copy) {
     const TokenId value = std::exchange(event.token, owners_[event.token]);
     const Attempt& attempt = attempts_[{event.actor, key.lock}];
-    // A driver does not report the tokens of failed attempts.
-    if (event.token == 0 &&
-        (event.actor == 0 ? !history_.setup.drivers.empty() : has_driver(event) && !copy.exists)) {
+
+    // A driver does not report the tokens of failed attempts, so an unknown value may be one. A
+    // write without an actor, such as a replicated one, may stem from any client.
+    const bool may_be_unreported =
+        event.actor == 0 ? !all_attempts_known_ : hides_attempts(event) && !copy.exists;
+    if (event.token == 0 && may_be_unreported) {
       event.token = history_.tokens.intern(source_.values_[value]);
     }
     copy.unclear = key.has_tokens && event.token == 0;
@@ -287,6 +292,7 @@ class LockKeys::Resolver {
 
   const LockKeys& source_;
   history::History& history_;
+  const bool all_attempts_known_ = history_.setup.all_claim(&history::LockClaims::records_requests);
   std::vector<Key> keys_;        // By key id.
   std::vector<TokenId> owners_;  // By value id.
   std::set<std::size_t, std::greater<>> token_lengths_;
@@ -296,14 +302,16 @@ class LockKeys::Resolver {
   std::vector<Event> resolved_;
 };
 
-LockKeys::LockKeys(const model::LockSpec& lock, history::History& history) : history_(history) {
-  if (lock.protocol()) stored_at_ = lock.protocol()->stored_at;
-  const auto& drivers = history.setup.drivers;
-  if (!drivers.empty()) {  // Infer the key unless all clients declare the same one.
-    const auto agreeing =
-        std::ranges::count(drivers, drivers[0].stored_at, &history::DriverSetup::stored_at);
-    stored_at_ = agreeing == std::ssize(history.setup.clients) ? drivers[0].stored_at : "";
+LockKeys::LockKeys(history::History& history) : history_(history) {
+  const history::Setup& setup = history.setup;
+  if (!setup.all_claim(&history::LockClaims::plain_keys)) {
+    // Infer the key unless all clients declare the same one.
+    stored_at_ = setup.claims_of(setup.clients.front()).stored_at;
+    for (const history::ActorId client : setup.clients) {
+      if (setup.claims_of(client).stored_at != stored_at_) stored_at_ = "";
+    }
   }
+
   for (const auto& one : history.setup.locks) {
     std::string key = stored_at_ && !stored_at_->empty() ? *stored_at_ : "$key";
     locks_[key.replace(key.find("$key"), 4, history.resources[one.resource])] = one.resource;

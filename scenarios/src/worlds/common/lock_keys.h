@@ -15,7 +15,6 @@
 #include <holdfast/redis_client.h>
 
 #include "reports/history/history.h"
-#include "scenarios/src/model/model.h"
 
 namespace holdfast::worlds {
 
@@ -24,7 +23,7 @@ class LockKeys {
   static constexpr history::ResourceId kMaxKeyId = 0x7fff;
 
   // `history` must have been initialized by init_history().
-  LockKeys(const model::LockSpec& lock, history::History& history);
+  explicit LockKeys(history::History& history);
 
   void reset();  // Starts a new run.
   // Returns the id of a key, or 0 if the key cannot store a lock.
@@ -42,7 +41,7 @@ class LockKeys {
   history::ResourceId lock_stored_at(std::string_view key) const;
 
   history::History& history_;
-  std::optional<std::string> stored_at_;  // See Protocol::stored_at. Unset for the built-in lock.
+  std::optional<std::string> stored_at_;  // See LockClaims. Unset if all locks have plain keys.
   history::Names keys_;                   // Each entry is a database number, a space and a key.
   history::Names values_;
   std::map<std::string, history::ResourceId, std::less<>>

@@ -99,7 +99,7 @@ class LiveRun final : faults::FaultHost {
     roles_.poll();
     const Instant end = util::host_now();
     cluster_.check_nothing_was_denied();
-    worlds::LockKeys keys(scenario_.lock, history_);
+    worlds::LockKeys keys(history_);
     cluster_.record_server_events(record_, keys, end);
     record_.finish(how == history::RunEnd::time_limit ? start_ + scenario_.until : end, how);
     keys.resolve();

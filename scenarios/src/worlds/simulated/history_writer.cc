@@ -20,8 +20,7 @@ bool is_log(std::uint16_t watch) { return (watch & kLogBit) != 0; }
 
 }  // namespace
 
-HistoryWriter::HistoryWriter(history::History& history, const model::LockSpec& lock)
-    : history_(history), keys_(lock, history) {
+HistoryWriter::HistoryWriter(history::History& history) : history_(history), keys_(history) {
   for (const auto guarded : history.setup.guarded) {
     logs_.push_back({clients::log_key(history.resources[guarded]),
                      static_cast<std::uint16_t>(guarded | kLogBit)});

@@ -17,7 +17,7 @@ namespace holdfast::simulated {
 class HistoryWriter final : public sim::ServerObserver {
  public:
   // `history` must have been initialized by init_history().
-  explicit HistoryWriter(history::History& history, const model::LockSpec& lock = {});
+  explicit HistoryWriter(history::History& history);
 
   // Starts a new run. Each event that follows is also mixed into the kernel's fingerprint.
   void begin(sim::Kernel& kernel);

@@ -44,7 +44,7 @@ class KeyTrackerTest : public testing::Test {
   // Replays the lines and returns the events as text, such as "set A ta @1000" (time in ms).
   std::vector<std::string> events_until(Duration end) {
     LiveHistory live(history_, Instant());
-    worlds::LockKeys ids({}, history_);
+    worlds::LockKeys ids(history_);
     const auto actor_of = [](const std::string& client) -> history::ActorId {
       return client == "operator" ? 0 : client == "b" ? 2 : 1;
     };

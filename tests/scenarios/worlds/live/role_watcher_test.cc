@@ -101,7 +101,7 @@ TEST_F(RoleWatcherTest, OldMasterRejoinsAsReplica) {
       10s));
   cluster_->stop_sentinels();
   poll_until([] { return false; }, 50ms);
-  worlds::LockKeys keys(scenario_.lock, names_);
+  worlds::LockKeys keys(names_);
   cluster_->record_server_events(*record_, keys, util::host_now());
   EXPECT_EQ(role_changes(),
             (std::vector<std::string>{"n1r promoted", "n1 is n1r", "n1 follows n1r"}));

@@ -1,0 +1,65 @@
+#include "scenarios/src/worlds/common/lock_claims.h"
+
+#include <algorithm>
+
+#include "scenarios/src/clients/external/description.h"
+#include "scenarios/src/model/guarding_keys.h"
+
+namespace holdfast::worlds {
+namespace {
+
+using history::Belief;
+using history::LockClaims;
+
+// A driver claims only what it declares in its handshake.
+LockClaims driver_claims(const external::Description& declared) {
+  LockClaims claims{.records_crashes = true, .signals_loss = true, .can_extend = declared.extend};
+  claims.stored_at = declared.key;
+  if (declared.claim == external::Claim::deadline) claims.belief = Belief::ttl_from_send;
+  if (declared.claim == external::Claim::until_lost) claims.belief = Belief::until_release;
+  return claims;
+}
+
+}  // namespace
+
+LockClaims claims_of(const model::Scenario& scenario, const model::ClientSpec& client) {
+  if (const model::DriverSpec* const driver = driver_of(scenario, client)) {
+    return driver_claims(external::describe(scenario, *driver));
+  }
+
+  // Holdfast itself makes the calls of both a protocol and the built-in lock.
+  LockClaims claims{.records_requests = true, .bounds_calls = true, .answers_held = true};
+  claims.survives_clock_steps = true;
+
+  if (const model::Protocol* const protocol = scenario.lock.protocol()) {
+    // Indexed by model::ValidityRule.
+    constexpr Belief kBeliefs[] = {Belief::until_release, Belief::ttl_from_send,
+                                   Belief::ttl_from_reply};
+    claims.belief = kBeliefs[static_cast<std::size_t>(protocol->validity_rule)];
+    claims.signals_loss = claims.belief != Belief::until_release;
+    claims.can_extend = !protocol->renew.empty();
+    claims.stored_at = protocol->stored_at;
+    return claims;
+  }
+
+  const LockOptions& options = scenario.lock.options;
+  claims.belief = Belief::handle;
+  claims.cleans_up = claims.signals_loss = claims.can_extend = claims.can_fence = true;
+  claims.plain_keys = true;
+  claims.tolerated_drift_ppm = options.drift_ppm;
+
+  // A client delays a restarted node by the longest TTL that it knows of.
+  const auto sets_ttl = [](const model::Step* step) { return step->ttl.has_value(); };
+  const bool knows_longest_ttl =
+      options.longest_ttl || std::ranges::none_of(all_steps(scenario), sets_ttl);
+  claims.delays_restarted = knows_longest_ttl && !options.durable_nodes.value_or(false);
+  return claims;
+}
+
+bool all_claim(const model::Scenario& scenario, bool LockClaims::* claim) {
+  return std::ranges::all_of(scenario.clients, [&](const model::ClientSpec& client) {
+    return claims_of(scenario, client).*claim;
+  });
+}
+
+}  // namespace holdfast::worlds

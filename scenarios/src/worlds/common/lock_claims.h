@@ -1,0 +1,17 @@
+// Derives what a lock claims from its kind and options. No other code makes that step.
+#pragma once
+
+#include "reports/history/history.h"
+#include "scenarios/src/model/model.h"
+
+namespace holdfast::worlds {
+
+// Returns the claims of the client's lock, or of the scenario's lock if `client` is omitted. May
+// start a driver to read its declaration, and then throws external::Failure if that fails.
+history::LockClaims claims_of(const model::Scenario& scenario,
+                              const model::ClientSpec& client = {});
+
+// Returns true if every client's lock makes the claim.
+bool all_claim(const model::Scenario& scenario, bool history::LockClaims::* claim);
+
+}  // namespace holdfast::worlds
