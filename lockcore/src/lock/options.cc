@@ -44,8 +44,7 @@ std::string format_duration(Duration value) {
   return std::to_string(value.count()) + " ns";
 }
 
-// Each message starts with the option's name, which the scenario parser uses to locate the error.
-std::string validate_durations(const LockOptions& options) {
+InvalidOption find_invalid_duration(const LockOptions& options) {
   struct Range {
     const char* name;
     std::optional<Duration> value;
@@ -68,7 +67,7 @@ std::string validate_durations(const LockOptions& options) {
   };
   for (const auto& [name, value, min, max, text] : ranges) {
     if (!value || (*value >= min && *value <= max)) continue;
-    return std::string(name) + " must be " + text + ", not " + format_duration(*value);
+    return {name, std::string(name) + " must be " + text + ", not " + format_duration(*value)};
   }
   return {};
 }
@@ -80,29 +79,35 @@ std::string validate_options(std::string_view key, const LockOptions& options, s
   if (key.size() > kMaxKeyBytes) {
     return "the lock's key is " + std::to_string(key.size()) + " bytes long; the limit is 65535";
   }
+  return find_invalid_option(options, nodes).reason;
+}
+
+InvalidOption find_invalid_option(const LockOptions& options, std::size_t nodes) {
   if (nodes == 0 || nodes > kMaxNodes) {
-    return "a lock needs 1 to 16 nodes, not " + std::to_string(nodes);
+    return {"", "a lock needs 1 to 16 nodes, not " + std::to_string(nodes)};
   }
-  if (std::string error = validate_durations(options); !error.empty()) return error;
+  if (InvalidOption error = find_invalid_duration(options); !error.reason.empty()) return error;
   if (!(options.retry_jitter >= 0.0 && options.retry_jitter <= 1.0)) {
-    return "retry_jitter must be 0 to 1, not " + std::to_string(options.retry_jitter);
+    return {"retry_jitter",
+            "retry_jitter must be 0 to 1, not " + std::to_string(options.retry_jitter)};
   }
   if (options.drift_ppm < 0 || options.drift_ppm >= kMillion) {
-    return "drift_ppm must be 0 to 999999, not " + std::to_string(options.drift_ppm);
+    return {"drift_ppm", "drift_ppm must be 0 to 999999, not " + std::to_string(options.drift_ppm)};
   }
   const Duration drift = drift_allowance(options);
   const Duration min_validity = options.min_validity.value_or(2 * drift);
   if (min_validity >= options.ttl - drift) {
-    return "ttl (" + format_duration(options.ttl) + ") must exceed the drift allowance (" +
-           format_duration(drift) + ") plus min_validity (" + format_duration(min_validity) +
-           "); increase ttl";
+    return {"ttl", "ttl (" + format_duration(options.ttl) + ") must exceed the drift allowance (" +
+                       format_duration(drift) + ") plus min_validity (" +
+                       format_duration(min_validity) + "); increase ttl"};
   }
-  if (options.replicas < 0) return "replicas must not be negative";
+  if (options.replicas < 0) return {"replicas", "replicas must not be negative"};
   if (options.replicas > 0 && nodes > 1) {
-    return "replicas is not supported with Redlock; set it to 0 or use a single node";
+    return {"replicas", "replicas is not supported with Redlock; set it to 0 or use a single node"};
   }
   if (options.repair.value_or(false) && nodes == 1) {
-    return "repair needs several nodes: a single instance that lost the key has lost the lock";
+    return {"repair",
+            "repair needs several nodes: a single instance that lost the key has lost the lock"};
   }
   return {};
 }

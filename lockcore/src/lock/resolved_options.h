@@ -12,6 +12,14 @@
 
 namespace holdfast {
 
+struct InvalidOption {
+  std::string name;    // The member of LockOptions. Empty if the number of nodes is wrong.
+  std::string reason;  // Empty if all options are valid.
+};
+
+// Does the part of validate_options() that does not concern the key, and names the option.
+InvalidOption find_invalid_option(const LockOptions& options, std::size_t nodes);
+
 struct ResolvedOptions {
   // `options` must have passed validate_options().
   ResolvedOptions(const LockOptions& options, std::size_t node_count);

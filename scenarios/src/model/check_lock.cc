@@ -1,8 +1,7 @@
 // Validates combinations of lock options.
 #include <algorithm>
 
-#include <holdfast/lock.h>
-
+#include "lockcore/src/lock/resolved_options.h"
 #include "scenarios/src/model/duration.h"
 #include "scenarios/src/model/read.h"
 #include "scenarios/src/model/scale.h"
@@ -124,9 +123,8 @@ struct LockCheck {
     }
     // The lock library validates the rest, so that its rules are not duplicated here.
     if (fields.errors().empty() && !lock.nodes.empty()) {
-      const std::string reason = validate_options("key", options, lock.nodes.size());
-      // The message starts with the name of the offending option.
-      if (!reason.empty()) fields.error(reason.substr(0, reason.find(' ')), reason);
+      const auto [name, reason] = find_invalid_option(options, lock.nodes.size());
+      if (!reason.empty()) fields.error(name, reason);
     }
     if (fields.errors().empty() && fields.has("longest_ttl") &&
         options.durable_nodes.value_or(lock.nodes.size() == 1)) {
