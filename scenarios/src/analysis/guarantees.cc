@@ -17,6 +17,21 @@ void add_class(FaultClasses& classes, FaultClass fault_class) {
   classes.set(static_cast<std::size_t>(fault_class));
 }
 
+// Returns the class of a fault on `server`, unless that depends on the whole run.
+FaultClass class_on(const model::ServerSpec& server, const FaultSpec& fault) {
+  const FaultClass worst = kind_of(fault).fault_class;
+
+  // Clock errors count by their sum, and a failover counts only if the history shows it.
+  const bool depends_on_run = fault.is<ClockChange>() || worst == FaultClass::failover;
+  const bool stays_down = fault.is<model::Crash>() && !fault.restart_after();
+  if (depends_on_run || stays_down) return FaultClass::transient;
+
+  // With appendfsync everysec, even a process crash can lose the last writes.
+  const bool keeps_keys = worst == FaultClass::restart_without_keys &&
+                          server.persistence == model::Persistence::aof_always;
+  return keeps_keys ? FaultClass::restart_with_keys : worst;
+}
+
 // Adds the classes of clock errors. Returns true if the servers' clocks may differ at all.
 bool add_clock_classes(const Scenario& scenario, const history::History& history,
                        FaultClasses& classes) {
@@ -95,14 +110,9 @@ FaultClasses fault_classes(const Scenario& scenario, const history::History& his
   for (const FaultSpec& fault : scenario.faults) {
     const model::ServerSpec* server = find_server(scenario, fault.target);
     if (server == nullptr || server == &scenario.guarded_server) continue;
-    if (fault.is<model::Evict, model::Flush>()) add_class(classes, FaultClass::keys_lost);
-    if (fault.is<model::Restart>() || fault.restart_after()) {
-      // With appendfsync everysec, even a process crash can lose the last writes.
-      const bool durable = server->persistence == model::Persistence::aof_always;
-      add_class(classes,
-                durable ? FaultClass::restart_with_keys : FaultClass::restart_without_keys);
-    }
+    add_class(classes, class_on(*server, fault));
   }
+
   // Expiry is replicated as an absolute time, so a failover turns skew into a different TTL.
   const bool skewed = add_clock_classes(scenario, history, classes);
   const bool failed_over = std::ranges::any_of(history.events, [](const history::Event& event) {

@@ -10,7 +10,7 @@
 #include <string_view>
 
 #include "reports/history/history.h"
-#include "scenarios/src/model/model.h"
+#include "scenarios/src/model/fault_kinds.h"
 
 namespace holdfast::analysis {
 
@@ -41,16 +41,7 @@ inline constexpr Guarantees kNothing{};
 inline constexpr std::optional<Guarantees>
     kNotApplicable;  // The fault cannot occur in this deployment.
 
-enum class FaultClass : std::uint8_t {
-  transient,
-  restart_with_keys,
-  restart_without_keys,
-  failover,
-  failover_with_skew,
-  server_clock,
-  client_clock,
-  keys_lost,
-};
+using model::FaultClass;
 
 struct Row {
   FaultClass fault_class;

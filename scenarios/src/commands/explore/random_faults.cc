@@ -1,5 +1,5 @@
 // To add a generator, write a function and list it in kGenerators. A generator adds nothing if it
-// does not apply to the scenario. If its fault voids a guarantee, also extend fault_classes().
+// does not apply to the scenario.
 #include "scenarios/src/commands/explore/random_faults.h"
 
 #include <fmt/format.h>
