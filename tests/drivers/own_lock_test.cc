@@ -28,7 +28,7 @@ std::string group_with(const nlohmann::json& options, const std::string& fault =
   const auto scenario = subject.parse(subject.workload.value().trial({fault})).value();
   simulated::SimRun run(scenario);
   const auto violation = analysis::classify(scenario, run.history(), run.run(kTrialSeed), {});
-  return violation ? violation->group : "";
+  return violation ? violation->group() : "";
 }
 
 TEST(OwnLock, ReusedTokenIsBlamedOnlyWhenAnotherClientsKeyIsDeleted) {
@@ -68,7 +68,7 @@ TEST(OwnLock, DefaultSearchFindsTheRaceInBothStarters) {
     bool found = false;
     SearchOptions options{.runs = 200, .should_stop = [&] { return found; }};
     options.on_run = [&](const auto& violation) {
-      found = violation && violation->group == "bug-deleted-by-non-owner";
+      found = violation && violation->group() == "bug-deleted-by-non-owner";
     };
     search(subject, options);
     EXPECT_TRUE(found) << starter;

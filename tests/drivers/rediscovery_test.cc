@@ -19,14 +19,14 @@ void expect_rediscovery(const std::string& name, const std::string& group) {
   SearchOptions options{.runs = 2'000};
   options.should_stop = [&] { return found; };
   options.on_run = [&](const std::optional<analysis::Violation>& violation) {
-    found = found || (violation && violation->group == group);
+    found = found || (violation && violation->group() == group);
   };
   const SearchResult result = search(subject, options);
   ASSERT_TRUE(found);
 
   const Shrunk shrunk = shrink(subject, result.examples.at(group), [] { return false; });
   std::cout << "found in run " << result.runs << ": " << subject.file_text(shrunk.trial);
-  EXPECT_EQ(shrunk.violation.group, group);
+  EXPECT_EQ(shrunk.violation.group(), group);
   EXPECT_FALSE(subject.parse(shrunk.trial).value().faults.empty());
 }
 

@@ -373,14 +373,11 @@ std::optional<Violation> classify(const model::Scenario& scenario, const history
   for (const Invariant invariant : check::kBySeverity) {
     if (result[invariant].state != check::State::violated || (only && invariant != only)) continue;
     const Limits limits = classifier.failed_assumptions(invariant);
-    if (limits.none()) return Violation{invariant, limits, "bug-" + classifier.bug_name(invariant)};
+    if (limits.none()) return Violation{invariant, limits, classifier.bug_name(invariant)};
     const Violation violation{invariant, limits};
     if (!worst || violation.severity_rank() < worst->severity_rank()) worst = violation;
   }
-  if (worst) {
-    worst->group = "limit-";
-    worst->group += kLimitTexts[static_cast<std::size_t>(worst->first_limit())].name;
-  }
+  if (worst) worst->title = kLimitTexts[static_cast<std::size_t>(worst->first_limit())].name;
   return worst;
 }
 

@@ -37,9 +37,11 @@ inline constexpr std::size_t kLimitCount = 12;
 struct Violation {
   check::Invariant invariant = check::Invariant::mutual_exclusion;
   std::bitset<kLimitCount> limits = {};  // The failed assumptions, indexed by Limit.
-  std::string group = {};  // Names the mechanism, as in "bug-key-without-ttl" or "limit-pause".
+  std::string title = {};                // Names the mechanism, as in "key-without-ttl" or "pause".
 
   bool is_bug() const { return limits.none(); }
+  // Returns the name that violations with this mechanism share, such as "limit-pause".
+  std::string group() const { return (is_bug() ? "bug-" : "limit-") + title; }
   std::size_t severity_rank() const;    // Is lower for a better example of the group.
   Limit first_limit() const;            // Requires !is_bug().
   std::string_view limit_text() const;  // Describes first_limit() in one sentence.

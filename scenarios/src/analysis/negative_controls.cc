@@ -13,7 +13,7 @@ model::ParseResult parse_control(const model::Scenario& scenario,
   if (auto* errors = std::get_if<std::vector<model::ParseError>>(&parsed)) {
     for (model::ParseError& error : *errors) {
       error = {control.origin,
-               fmt::format("negative control \"{}\": {}", control.name, error.message)};
+               fmt::format("negative control \"{}\": {}", control.name, error.with_advice())};
     }
   }
   return parsed;

@@ -39,8 +39,9 @@ class SearchProgress {
   void add(const std::optional<analysis::Violation>& violation) {
     const std::lock_guard lock(mutex_);
     ++runs_;
-    const bool new_bug = violation && violation->is_bug() && bugs_.insert(violation->group).second;
-    if (violation && !violation->is_bug()) limits_.insert(violation->group);
+    const bool new_bug =
+        violation && violation->is_bug() && bugs_.insert(violation->group()).second;
+    if (violation && !violation->is_bug()) limits_.insert(violation->group());
     const auto now = steady_clock::now();
     if (!new_bug && now - shown_ < std::chrono::milliseconds(terminal_ ? 100 : 10'000)) return;
     shown_ = now;
@@ -66,14 +67,15 @@ bool confirm_live(const explore::Subject& subject, explore::Finding& finding) {
         fmt::format(R"("{}ns")", clients::request_timeout(lock.options).count());
   }
   // Freshly started nodes must be able to vote. That changes nothing else unless a node restarts.
-  const bool restarts = finding.trial.find("\"restart") != std::string::npos;
+  const bool restarts = std::ranges::any_of(finding.faults, [](const model::FaultSpec& fault) {
+    return fault.is<model::Restart>() || fault.restart_after();
+  });
   if (lock.algorithm == model::LockSpec::Algorithm::redlock && !restarts) {
     set["/lock/durable_nodes"] = "true";
   }
   const auto parsed = model::parse_text(finding.text, finding.name, set);
   if (const auto* errors = std::get_if<std::vector<model::ParseError>>(&parsed)) {
-    const std::string& reason = errors->front().message;
-    finding.live = "not run: " + reason.substr(0, reason.find(';'));
+    finding.live = "not run: " + errors->front().message;  // The advice is for a file's author.
     return true;
   }
 

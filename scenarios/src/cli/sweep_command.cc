@@ -64,7 +64,7 @@ void load_variants(const std::string& file, const po::variables_map& values, swe
     auto parsed = model::parse_file(file, overrides, model::Worlds::sim_only);
     if (const auto* errors = std::get_if<std::vector<model::ParseError>>(&parsed)) {
       for (const auto& error : *errors)
-        print_all({{error.origin, fmt::format("{} (with {})", error.message, assignment)}});
+        print_all({{error.origin, fmt::format("{} (with {})", error.with_advice(), assignment)}});
       throw Exit{kBadInput};
     }
     auto& variant = sweep.scenarios.emplace_back(std::get<model::Scenario>(std::move(parsed)));

@@ -6,8 +6,8 @@
 namespace holdfast::model {
 
 std::string ParseError::text() const {
-  if (origin.line <= 0) return origin.file + ": " + message;
-  return fmt::format("{}:{}:{}: {}", origin.file, origin.line, origin.column, message);
+  if (origin.line <= 0) return origin.file + ": " + with_advice();
+  return fmt::format("{}:{}:{}: {}", origin.file, origin.line, origin.column, with_advice());
 }
 
 std::vector<ParseError> Errors::sorted() const {

@@ -13,9 +13,8 @@ namespace holdfast::model {
 
 class Errors {
  public:
-  void add(const Origin& origin, std::string message) {
-    list_.push_back({origin, std::move(message)});
-  }
+  void add(ParseError error) { list_.push_back(std::move(error)); }
+  void add(const Origin& origin, std::string message) { add({origin, std::move(message)}); }
   template <class First, class... Rest>
   void add(const Origin& origin, fmt::format_string<First, Rest...> format, First&& first,
            Rest&&... rest) {

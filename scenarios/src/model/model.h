@@ -28,7 +28,10 @@ struct Origin {
 struct ParseError {
   Origin origin;
   std::string message;
-  std::string text() const;  // Returns "file:line:column: message".
+  std::string advice = {};  // How to fix the file. The limits of live runs keep this separate.
+
+  std::string with_advice() const { return advice.empty() ? message : message + "; " + advice; }
+  std::string text() const;  // Returns "file:line:column: message; advice".
 };
 
 struct Distribution;  // See distribution.h.

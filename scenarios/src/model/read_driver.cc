@@ -13,7 +13,8 @@ namespace {
 constexpr std::size_t kMaxDriverClients = 32;
 
 void reject_for_driver(const Origin& origin, std::string_view feature, Errors& errors) {
-  errors.add(origin, "{} is not supported with \"driver\"; remove one of them", feature);
+  errors.add(
+      {origin, fmt::format("{} is not supported with \"driver\"", feature), "remove one of them"});
 }
 
 void check_driver_steps(const std::vector<Step>& steps, Errors& errors) {

@@ -139,24 +139,26 @@ std::optional<ParseError> validate_scale(const Scenario& scenario, double scale)
   if (times(shortest, scale) < kShortestLiveLease) {
     return ParseError{
         lock.origin,
-        fmt::format(
-            "at scale {} the lease of {} becomes {}, below the minimum of 1s; use a larger scale",
-            scale, duration_literal(shortest), duration_literal(times(shortest, scale)))};
+        fmt::format("at scale {} the lease of {} becomes {}, below the minimum of 1s", scale,
+                    duration_literal(shortest), duration_literal(times(shortest, scale))),
+        "use a larger scale"};
   }
   if (lock.protocol() && counts_in_seconds(*lock.protocol()) &&
       lease % std::chrono::seconds(1) != Duration::zero()) {
     return ParseError{lock.origin,
                       fmt::format("at scale {} the lease becomes {}, but protocol "
-                                  "\"{}\" needs whole seconds; change the scale",
-                                  scale, duration_literal(lease), lock.protocol()->name)};
+                                  "\"{}\" needs whole seconds",
+                                  scale, duration_literal(lease), lock.protocol()->name),
+                      "change the scale"};
   }
   const auto [window, origin] = shortest_window(scenario);
   const Duration shrunk = times(window, scale);
   if (shrunk < kShortestWindow) {
     return ParseError{origin,
                       fmt::format("at scale {} the duration of {} becomes {}, below the minimum of "
-                                  "100ms; use a larger scale",
-                                  scale, duration_literal(window), duration_literal(shrunk))};
+                                  "100ms",
+                                  scale, duration_literal(window), duration_literal(shrunk)),
+                      "use a larger scale"};
   }
   return std::nullopt;
 }

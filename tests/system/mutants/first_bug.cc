@@ -50,11 +50,11 @@ bool print_first_bug(double cpu_seconds, const std::string& protocol) {
     ++next.runs;
     ++runs;
     for (const auto& [group, example] : result.examples) {
-      if (!group.starts_with("bug-")) continue;
+      if (example.rank.front() > 0) continue;  // An assumption failed, so it is no bug.
       const auto shrunk = explore::shrink(next.subject, example, [] { return false; });
       const auto found = next.subject.parse(shrunk.trial).value_or(model::Scenario());
       std::printf("%7zu %7.2f %6zu %7zu  %s: %s (%s)\n", runs, end, found.faults.size(),
-                  found.clients.size(), found.name.c_str(), group.substr(4).c_str(),
+                  found.clients.size(), found.name.c_str(), shrunk.violation.title.c_str(),
                   std::string(name(example.invariant)).c_str());
       return true;
     }

@@ -56,7 +56,7 @@ void search_again(const Subject& fixed, const Scenario& found, const analysis::V
   bool returned = false;
   again.should_stop = [&] { return returned || options.should_stop(); };
   again.on_run = [&](const std::optional<analysis::Violation>& other) {
-    returned = other && other->group == violation.group && other->limits == violation.limits;
+    returned = other && other->group() == violation.group() && other->limits == violation.limits;
   };
   const SearchResult result = search(fixed, again);
   const std::string runs = report::grouped(result.runs);
@@ -118,9 +118,9 @@ void complete_finding(const Subject& subject, const SearchOptions& options, Find
   finding.run = analysis::record_violation(*found, finding.seed, "");
   const report::ViolationRun& run = finding.run;
   finding.explanation = report::explain(run.history, run.check_result, violation.invariant);
-  finding.name = finding_prefix(subject) + violation.group;
+  finding.name = finding_prefix(subject) + violation.group();
   finding.clients = found->clients.size();
-  for (const auto& fault : found->faults) finding.faults.push_back(fault.describe());
+  finding.faults = found->faults;
   const bool has_time = !options.should_stop();
   Json keys = observed_expectations(*found, has_time ? kSeedsPerFinding : finding.seed);
   keys["name"] = finding.name;
@@ -159,7 +159,7 @@ std::vector<Finding> make_findings(const Subject& subject, const SearchResult& r
   });
   std::set<std::string> groups;
   std::erase_if(findings,
-                [&](const Finding& one) { return !groups.insert(one.violation.group).second; });
+                [&](const Finding& one) { return !groups.insert(one.violation.group()).second; });
 
   SearchOptions per_fix = options;
   per_fix.runs = std::min(result.runs, std::clamp<std::uint64_t>(result.runs / 40, 200, 5'000));
@@ -177,8 +177,9 @@ std::string read_baseline(const std::string& folder, Baseline& baseline) {
       const std::string name = json.at("name");
       const auto expect = json.value("expect", Json::object());
       for (const check::InvariantInfo& invariant : check::kRegistry) {
-        if (expect.value(std::string(invariant.name), "").ends_with("violated"))
-          baseline.emplace(name, invariant.id);
+        const auto expected =
+            model::kExpectationNames.find(expect.value(std::string(invariant.name), ""));
+        if (expected && expected != model::Expectation::holds) baseline.emplace(name, invariant.id);
       }
     } catch (const Json::exception& error) {
       return file + " is not a finding; repair or remove it: " + error.what();

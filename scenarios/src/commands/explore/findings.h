@@ -14,7 +14,7 @@ namespace holdfast::explore {
 struct Finding : Shrunk {
   std::string name = {};  // Of the scenario and its file.
   report::Explanation explanation = {};
-  std::vector<std::string> faults = {};  // Descriptions.
+  std::vector<model::FaultSpec> faults = {};
   std::size_t clients = 0;
   std::vector<report::TestedFix> fixes = {};
   std::string text = {};          // A scenario file that meets its expectations.

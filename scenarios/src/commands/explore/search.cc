@@ -42,7 +42,7 @@ void run_trial(const Subject& subject, const SearchOptions& options, const std::
   }
   const auto violation = analysis::classify(*scenario, run.history(), checked, options.invariant);
   if (violation) {
-    keep_best(result, violation->group,
+    keep_best(result, violation->group(),
               {trial,
                violation->invariant,
                {violation->limits.count(), violation->severity_rank(), scenario->faults.size(),

@@ -79,7 +79,7 @@ class Shrinker {
     const auto reproduce = [&](std::uint64_t with) -> std::optional<analysis::Violation> {
       auto one = analysis::classify(*scenario, run.history(), run.run(with), violation_.invariant);
       if (!one || (one->limits & ~violation_.limits).any()) return std::nullopt;
-      return violation_.is_bug() && one->group != violation_.group ? std::nullopt : one;
+      return violation_.is_bug() && one->group() != violation_.group() ? std::nullopt : one;
     };
     std::uint64_t seed = seed_;
     auto found = reproduce(seed);

@@ -45,10 +45,6 @@ std::string fixes_text(const Finding& finding) {
   return fmt::format("{}", fmt::join(sentences, " "));
 }
 
-std::string title_of(const analysis::Violation& violation) {
-  return violation.group.substr(violation.group.find('-') + 1);
-}
-
 std::string finding_page(const Finding& finding) {
   report::ScenarioResult result;
   result.name = finding.name;
@@ -65,13 +61,13 @@ std::string finding_page(const Finding& finding) {
 report::Html finding_row(const Finding& finding, const std::string& page) {
   const bool is_bug = finding.violation.is_bug();
   report::Html faults;
-  for (const std::string& fault : finding.faults) faults += report::html("<p>{}</p>", fault);
+  for (const auto& fault : finding.faults) faults += report::html("<p>{}</p>", fault.describe());
   return report::html_template(
       "finding.html",
       {{"kind", is_bug ? "bug" : "limit"},
        {"badge", report::html_badge(is_bug ? "bad" : "warn", is_bug ? "bug" : "design limit")},
        {"page", page},
-       {"title", title_of(finding.violation)},
+       {"title", finding.violation.title},
        {"sentence", finding.explanation.sentence},
        {"live", finding.live},
        {"clients", counted(finding.clients, "client")},
@@ -79,15 +75,15 @@ report::Html finding_row(const Finding& finding, const std::string& page) {
        {"fixes", fixes_text(finding)}});
 }
 
-std::string render_bug(const Finding& bug, std::string_view title) {
+std::string render_bug(const Finding& bug) {
   const check::Invariant invariant = bug.violation.invariant;
-  std::string text = fmt::format("\nBUG: {}\n", title);
+  std::string text = fmt::format("\nBUG: {}\n", bug.violation.title);
 
   text += row("violates", fmt::format("{}: {}", name(invariant), definition(invariant)));
   text += row("needs", fmt::format("{} and {}", counted(bug.clients, "client"),
                                    bug.faults.empty() ? "no fault"
                                                       : counted(bug.faults.size(), "fault") + ":"));
-  for (const std::string& fault : bug.faults) text += row("", fault);
+  for (const model::FaultSpec& fault : bug.faults) text += row("", fault.describe());
   for (const report::Cause& cause : bug.explanation.causes) {
     text += row(fmt::format("{:>12}", report::seconds(cause.at)), cause.text);
   }
@@ -102,13 +98,12 @@ std::string render_findings(const std::vector<Finding>& findings) {
   std::string limits;
   for (const Finding& finding : findings) {
     const analysis::Violation& violation = finding.violation;
-    const std::string title = title_of(violation);
     if (violation.is_bug()) {
-      text += render_bug(finding, title);
+      text += render_bug(finding);
       continue;
     }
-    limits +=
-        row(title, fmt::format("{} ({}).", violation.limit_text(), name(violation.invariant)));
+    limits += row(violation.title,
+                  fmt::format("{} ({}).", violation.limit_text(), name(violation.invariant)));
     limits += row("", fixes_text(finding));
     if (!finding.live.empty()) limits += row("", "Real Redis: " + finding.live + ".");
   }

@@ -59,7 +59,7 @@ void expect_small_bug(const Subject& subject) {
 
 void expect_no_bug(const Subject& subject, std::uint64_t runs) {
   const auto bug = first_bug(subject, runs);
-  if (bug) FAIL() << bug->violation.group << "\n" << subject.file_text(bug->trial);
+  if (bug) FAIL() << bug->violation.group() << "\n" << subject.file_text(bug->trial);
 }
 
 std::string renewal(const std::string& every, const std::string& ttl = "$lease_ms") {
@@ -86,9 +86,10 @@ TEST(Classify, SeparatesBugsFromLimitsInTheCatalogue) {
     simulated::SimRun run(model);
     const auto violation = analysis::classify(model, run.history(), run.run(1));
     if (!violation) continue;
-    EXPECT_TRUE(model.lock.protocol() || !violation->is_bug()) << file << ": " << violation->group;
+    EXPECT_TRUE(model.lock.protocol() || !violation->is_bug())
+        << file << ": " << violation->group();
     if (!expected.contains(model.name)) continue;
-    EXPECT_EQ(violation->group, expected.at(model.name));
+    EXPECT_EQ(violation->group(), expected.at(model.name));
     ++compared;
   }
   EXPECT_EQ(compared, expected.size());
