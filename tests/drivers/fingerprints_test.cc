@@ -66,19 +66,20 @@ class DriverFingerprints : public testing::TestWithParam<std::string> {
       forwards.push_back(fingerprint(subject, seed));
     for (std::uint64_t seed = end; seed-- > first;) {
       EXPECT_EQ(fingerprint(subject, seed), forwards[seed - first])
-          << "seed " << seed << " of " << subject.file_text(trial(subject, seed));
+          << "seed " << seed << " of "
+          << subject.file_text(explore::trial_text(trial(subject, seed)));
     }
   }
 
   std::uint64_t runs_with_grant_and_fault_ = 0;
 
  private:
-  static std::string trial(const explore::Subject& subject, std::uint64_t seed) {
-    return explore::random_trial(subject, {}, seed, 0);
+  static model::Scenario trial(const explore::Subject& subject, std::uint64_t seed) {
+    return subject.scenario_of(random_trial(subject, {}, seed, 0)).value();
   }
 
   std::uint64_t fingerprint(const explore::Subject& subject, std::uint64_t seed) {
-    const model::Scenario model = subject.parse(trial(subject, seed)).value();
+    const model::Scenario model = trial(subject, seed);
     simulated::SimRun run(model);
     run.run(seed);
     const auto has = [&](history::Kind kind) {

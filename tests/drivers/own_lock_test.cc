@@ -14,7 +14,8 @@ namespace holdfast::explore {
 namespace {
 
 // Runs reused_token.py with two contending clients. Returns the violation's group, or "".
-std::string group_with(const nlohmann::json& options, const std::string& fault = "") {
+std::string group_with(const nlohmann::json& options,
+                       const std::vector<model::FaultSpec>& faults = {}) {
   model::allow_exec();
   const auto subject = std::get<Subject>(parse_subject(
       R"({ "servers": { "n1": {} },
@@ -25,24 +26,24 @@ std::string group_with(const nlohmann::json& options, const std::string& fault =
           "B": [ { "sleep": "100ms" }, { "acquire": "k", "wait": "9s" }, { "work": "1500ms" },
                  { "release": "k" } ] } })",
       HOLDFAST_SOURCE_DIR "/tests/drivers/explore/own.json", {{"/lock/options", options.dump()}}));
-  const auto scenario = subject.parse(subject.workload.value().trial({fault})).value();
+  const auto scenario = subject.scenario_of({subject.workload.value(), faults}).value();
   simulated::SimRun run(scenario);
   const auto violation = analysis::classify(scenario, run.history(), run.run(kTrialSeed), {});
   return violation ? violation->group() : "";
 }
 
 TEST(OwnLock, ReusedTokenIsBlamedOnlyWhenAnotherClientsKeyIsDeleted) {
-  const std::string pause = R"({ "pause": "A", "at": "500ms", "for": "2s" })";
+  const model::FaultSpec pause{
+      .effect = model::Pause{}, .target = "A", .when = {.at = Ms(500)}, .duration = Ms(2'000)};
   EXPECT_EQ(group_with({{"value", "1"}}), "");
-  EXPECT_EQ(group_with({{"value", "1"}}, pause), "bug-deleted-by-non-owner");
+  EXPECT_EQ(group_with({{"value", "1"}}, {pause}), "bug-deleted-by-non-owner");
   EXPECT_EQ(group_with({{"value", "worker-{}"}}), "");
-  EXPECT_EQ(group_with({{"value", "worker-{}"}}, pause), "limit-pause");
+  EXPECT_EQ(group_with({{"value", "worker-{}"}}, {pause}), "limit-pause");
 }
 
 TEST(OwnLock, OverlapAfterAFlushIsAnEvictionEvenWithoutAToken) {
-  EXPECT_EQ(
-      group_with({{"value", "1"}, {"hide_token", true}}, R"({ "flush": "n1", "at": "500ms" })"),
-      "limit-eviction");
+  const model::FaultSpec flush{.effect = model::Flush{}, .target = "n1", .when = {.at = Ms(500)}};
+  EXPECT_EQ(group_with({{"value", "1"}, {"hide_token", true}}, {flush}), "limit-eviction");
 }
 
 TEST(OwnLock, ReconnectBackoffAfterAResetIsNotABug) {

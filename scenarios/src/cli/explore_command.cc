@@ -20,6 +20,7 @@
 #include "scenarios/src/commands/explore/summary.h"
 #include "scenarios/src/model/parse.h"
 #include "scenarios/src/model/trust.h"
+#include "scenarios/src/model/write.h"
 
 namespace holdfast::explore {
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(Example, trial, invariant, rank)
@@ -191,8 +192,8 @@ void print_search_plan(const ExploreOptions& options) {
   }
   if (options.search.exhaustive) {
     print("At every command and failpoint of a CLIENT, it tries these faults:\n");
-    for (const std::string& fault : fault_menu(subject, options.search.filter)) {
-      print("  { " + fault + " }\n");
+    for (const model::FaultSpec& fault : fault_menu(subject, options.search.filter)) {
+      print("  " + model::format_json(write_fault(fault), "  ") + "\n");
     }
   }
 }

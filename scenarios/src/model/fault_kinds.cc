@@ -91,8 +91,6 @@ const std::array<FaultKind, std::variant_size_v<Fault>> kFaultKinds = std::to_ar
 // clang-format on
 
 constexpr std::int64_t kMaxDroppedReplies = 1'000'000;
-constexpr std::int64_t kDefaultSlewPpm = 83'333;  // chronyd's default maxslewrate.
-constexpr Duration kMaxSlew = std::chrono::hours(1);
 
 // Reads and validates the keys that are specific to each kind.
 struct FaultOptionReader {
@@ -173,8 +171,8 @@ struct FaultOptionReader {
     if (has_rate) clock.mode = ClockChange::Mode::drift;
     if (fields.has("slew")) read_slew(clock);
   }
-  // Converts a slew to a rate that lasts until the clock has gained or lost the given amount.
-  void read_slew(ClockChange& clock) {
+
+  void read_slew(const ClockChange& clock) {
     Duration amount{};
     fields.read("slew", amount, LowerBound::any);
     const std::int64_t rate = fields.has("rate_ppm") ? clock.rate_ppm : kDefaultSlewPpm;
@@ -183,9 +181,7 @@ struct FaultOptionReader {
     reject_if(true, "for", "cannot be combined with \"slew\", which ends by itself; remove it");
     reject_if(bad_amount, "slew", "must be nonzero and between -1h and 1h");
     reject_if(bad_rate, "rate_ppm", "must be 1 to 999999; the sign of \"slew\" sets the direction");
-    if (bad_amount || bad_rate) return;
-    clock = {.mode = ClockChange::Mode::slew, .rate_ppm = amount < Duration::zero() ? -rate : rate};
-    fault.duration = std::chrono::abs(amount) * 1'000'000 / rate;
+    if (!bad_amount && !bad_rate) slew_clock(fault, amount, rate);
   }
 
   void operator()(Partition& partition) {
@@ -381,6 +377,12 @@ void read_fault_options(FaultSpec& fault, Fields& fields, const Scenario& scenar
   if (fields.has("every") && lasts && !fault.duration) {
     fields.error("every", "\"every\" needs a fault that ends; add \"for\"");
   }
+}
+
+void slew_clock(FaultSpec& fault, Duration amount, std::int64_t rate_ppm) {
+  fault.effect = ClockChange{.mode = ClockChange::Mode::slew,
+                             .rate_ppm = amount < Duration::zero() ? -rate_ppm : rate_ppm};
+  fault.duration = std::chrono::abs(amount) * 1'000'000 / rate_ppm;
 }
 
 const Duration* magnitude(const Fault& effect) {

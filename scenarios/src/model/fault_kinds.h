@@ -76,6 +76,13 @@ struct FaultKind {
 std::span<const FaultKind> fault_kinds();  // In the order of the Fault variant.
 const FaultKind& kind_of(const FaultSpec& fault);
 
+inline constexpr std::int64_t kDefaultSlewPpm = 83'333;  // chronyd's default maxslewrate.
+inline constexpr Duration kMaxSlew = std::chrono::hours(1);
+
+// Makes `fault` a change of rate that lasts until the clock has gained `amount`, which may be
+// negative. Its absolute value must be at most kMaxSlew, and `rate_ppm` must be positive.
+void slew_clock(FaultSpec& fault, Duration amount, std::int64_t rate_ppm = kDefaultSlewPpm);
+
 // Returns the fault's clock step or added latency, or null if it has none. --scale applies to it.
 const Duration* magnitude(const Fault& effect);
 inline Duration* magnitude(Fault& effect) {

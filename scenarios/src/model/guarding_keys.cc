@@ -36,6 +36,13 @@ void flatten(const std::vector<Step>& steps, std::vector<const Step*>& all) {
 
 }  // namespace
 
+std::string key_set_name(Keys keys) {
+  std::ranges::sort(keys);
+  std::string name;
+  for (const std::string& key : keys) name += key + '\n';
+  return name;
+}
+
 std::vector<std::string> acquired_keys(const Step& step) {
   if (step.kind == Step::Kind::acquire) return {step.target};
   if (step.kind == Step::Kind::acquire_all) return step.keys;

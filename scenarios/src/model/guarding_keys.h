@@ -15,6 +15,10 @@ namespace holdfast::model {
 // "guards" excludes the resource.
 std::vector<std::string> guarding_keys(const Scenario& scenario, const std::string& resource);
 
+// Returns the Step::target of an acquire_all or release_all step. The order of `keys` is
+// irrelevant.
+std::string key_set_name(std::vector<std::string> keys);
+
 // Returns the keys that a step acquires.
 std::vector<std::string> acquired_keys(const Step& step);
 

@@ -219,6 +219,7 @@ struct ClientSpec {
   std::string group = {};  // The entry of "clients" whose "count" created this client, or empty.
   Origin origin = {};
   std::optional<DriverSpec> driver = {};  // If set, replaces the scenario's lock for this client.
+  int distinct_keys = 0;  // If positive, the group's lock keys end in ":1" up to this number.
 };
 
 // Says when a fault is injected. Exactly one of `at` and `on` is set in a scenario's faults.
@@ -238,6 +239,12 @@ struct Trigger {
   RandomDuration every = {};  // If set, the fault recurs at these intervals, counted from `at`.
   friend bool operator==(const Trigger&, const Trigger&) = default;
 };
+
+// Returns the trigger that fires `by` later than `when`.
+inline Trigger delayed(Trigger when, Duration by) {
+  (when.at ? *when.at : when.after) += by;
+  return when;
+}
 
 enum class PartitionMode : std::uint8_t { hold, refuse, stall };
 enum class Direction : std::uint8_t { both, to_server, to_client };

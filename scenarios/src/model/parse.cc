@@ -120,6 +120,30 @@ void read_sections(Fields& fields, const std::string& folder, Scenario& scenario
   if (errors.empty()) check_driver_features(scenario, errors);
 }
 
+void infer_guarding_keys(Scenario& scenario) {
+  for (GuardedSpec& guarded : scenario.guarded) {
+    guarded.guarded_by = guarding_keys(scenario, guarded.name);
+  }
+}
+
+void clear_workload(Scenario& scenario) {
+  scenario.clients.clear();
+  scenario.faults.clear();
+  scenario.text.clear();
+  scenario.warnings.clear();
+  scenario.until = Scenario().until;
+}
+
+// Returns the longest of the time limit, the steps and the faults.
+Duration longest_duration(const Scenario& scenario) {
+  Duration longest = scenario.until;
+  for (const Step* step : all_steps(scenario)) longest = std::max(longest, step->duration);
+  for (const FaultSpec& fault : scenario.faults) {
+    longest = std::max(longest, fault.duration.value_or(fault.restart_after().value_or(longest)));
+  }
+  return longest;
+}
+
 }  // namespace
 
 ParseResult parse_file(const std::string& path, const std::map<std::string, std::string>& set,
@@ -165,9 +189,7 @@ ParseResult parse_text(std::string_view text, const std::string& file,
     }
   }
   if (!errors.empty()) return errors.sorted();
-  for (GuardedSpec& guarded : scenario.guarded) {
-    guarded.guarded_by = guarding_keys(scenario, guarded.name);
-  }
+  infer_guarding_keys(scenario);
   scenario.warnings = warnings_of(scenario);
   return scenario;
 }
@@ -178,16 +200,28 @@ ParseResult parse_workload(Scenario base, std::string_view text) {
   Errors errors;
   const auto document = read_document(text, base.file, errors);
   if (!document) return errors.sorted();
-  base.clients.clear();
-  base.faults.clear();
-  base.text.clear();
-  base.warnings.clear();
-  base.until = Scenario().until;
+  clear_workload(base);
   Fields fields(*document, workload, errors);
   fields.read("until", base.until, LowerBound::above_zero);
   read_sections(fields, "", base, errors);
   if (!errors.empty()) return errors.sorted();
-  for (GuardedSpec& guarded : base.guarded) guarded.guarded_by = guarding_keys(base, guarded.name);
+  infer_guarding_keys(base);
+  return base;
+}
+
+std::optional<Scenario> with_workload(Scenario base, std::vector<ClientSpec> clients,
+                                      std::vector<FaultSpec> faults, Duration until) {
+  clear_workload(base);
+  base.clients = std::move(clients);
+  base.until = until;
+  for (const ClientSpec& client : base.clients) {
+    if (find_server(base, client.name) != nullptr || is_sentinel(base, client.name)) return {};
+  }
+
+  Errors errors;
+  add_faults(std::move(faults), base, errors);
+  if (!errors.empty() || longest_duration(base) > kMaxDuration) return {};
+  infer_guarding_keys(base);
   return base;
 }
 

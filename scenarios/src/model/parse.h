@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <variant>
@@ -28,5 +29,12 @@ ParseResult parse_text(std::string_view text, const std::string& file,
 // Returns `base` with other clients and faults. `text` is an object with the keys "clients" and,
 // optionally, "abort_on_loss", "faults" and "until". The result has no text and no warnings.
 ParseResult parse_workload(Scenario base, std::string_view text);
+
+// Does the same for clients and faults that a program has built. Derives what the parser derives,
+// such as the order of a link's ends and the keys that guard each resource. The caller must choose
+// targets and options that the parser accepts. Returns nullopt if a client has a server's name or
+// restarts too often, or if a step, a fault or the run is longer than kMaxDuration.
+std::optional<Scenario> with_workload(Scenario base, std::vector<ClientSpec> clients,
+                                      std::vector<FaultSpec> faults, Duration until);
 
 }  // namespace holdfast::model

@@ -25,6 +25,9 @@ void read_requires(const Value& facts, Scenario& scenario, Errors& errors);
 void read_negative_controls(const Value& negative_controls, Scenario& scenario, Errors& errors);
 void read_expect(const Value& expect, Scenario& scenario, Errors& errors);
 
+// Does what read_faults() does after it has read the faults. Their targets must exist.
+void add_faults(std::vector<FaultSpec> faults, Scenario& scenario, Errors& errors);
+
 // Reads a protocol file or an inline protocol.
 Protocol read_protocol(const Value& protocol, Errors& errors);
 

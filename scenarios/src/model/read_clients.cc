@@ -9,6 +9,7 @@
 #include "scenarios/src/model/distribution.h"
 #include "scenarios/src/model/duration.h"
 #include "scenarios/src/model/fields.h"
+#include "scenarios/src/model/guarding_keys.h"
 #include "scenarios/src/model/nearest_name.h"
 #include "scenarios/src/model/read.h"
 
@@ -130,7 +131,7 @@ class StepReader {
       fields.error(word, "\"{}\" names \"{}\" twice", word, *twice);
     }
     if (step.keys.empty()) fields.error(word, "\"{}\" needs at least one key", word);
-    for (const std::string& key : sorted) step.target += key + '\n';
+    step.target = key_set_name(step.keys);
   }
 
   void check_acquire_all_supported(Fields& fields, std::string_view word) {
@@ -215,22 +216,22 @@ void append_to_keys(std::vector<Step>& steps, const std::string& suffix) {
 }
 
 // Returns the numbered copies of `client` that "count" asks for, or else the client itself.
-std::vector<ClientSpec> expand_count(const ClientSpec& client, Fields& fields) {
+std::vector<ClientSpec> expand_count(ClientSpec client, Fields& fields) {
   std::int64_t count = 1;
-  std::int64_t distinct_keys = 0;
   fields.read("count", count, 1, kMaxClients);
   if (!fields.has("count")) {
     if (fields.has("distinct_keys"))
       fields.error("distinct_keys", "\"distinct_keys\" requires the key \"count\"");
     return {client};
   }
-  fields.read("distinct_keys", distinct_keys, 1, count);
+  fields.read("distinct_keys", client.distinct_keys, 1, count);
   std::vector<ClientSpec> copies;
   for (std::int64_t i = 0; i < count; ++i) {
     ClientSpec& copy = copies.emplace_back(client);
     copy.group = client.name;
     copy.name += std::to_string(i + 1);
-    if (distinct_keys > 0) append_to_keys(copy.steps, fmt::format(":{}", i % distinct_keys + 1));
+    if (client.distinct_keys > 0)
+      append_to_keys(copy.steps, fmt::format(":{}", i % client.distinct_keys + 1));
   }
   return copies;
 }

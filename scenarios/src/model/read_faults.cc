@@ -164,8 +164,19 @@ void add_old_master_restart(FaultSpec fault, Scenario& scenario) {
   if (!delay || replica == nullptr) return;
   fault.effect = Restart{.replica_of = replica->name};
   fault.target = replica->replica_of;
-  (fault.when.at ? *fault.when.at : fault.when.after) += *delay;
+  fault.when = delayed(fault.when, *delay);
   scenario.faults.push_back(std::move(fault));
+}
+
+// Adds the fault and what it implies to the scenario.
+void add_fault(FaultSpec fault, Scenario& scenario, Errors& errors) {
+  // The guarded resources must survive a crash, unless the fault sets "persistence".
+  if (fault.is<Crash, Restart>() && fault.target == scenario.guarded_server.name) {
+    scenario.guarded_server.persistence = Persistence::aof_always;
+  }
+  scenario.faults.push_back(fault);
+  check_restart_limit(fault, scenario, errors);
+  if (fault.is<Promote>()) add_old_master_restart(std::move(fault), scenario);
 }
 
 }  // namespace
@@ -210,13 +221,15 @@ void read_faults(const Value& faults, Scenario& scenario, Errors& errors) {
     FaultSpec fault = read_fault_targets(*kind, fields, scenario);
     read_fault_options(fault, fields, scenario, FaultSource::file);
     fault.when = read_trigger(fields, scenario);
-    // The guarded resources must survive a crash, unless the fault sets "persistence".
-    if (fault.is<Crash, Restart>() && fault.target == scenario.guarded_server.name) {
-      scenario.guarded_server.persistence = Persistence::aof_always;
-    }
-    scenario.faults.push_back(fault);
-    check_restart_limit(fault, scenario, errors);
-    if (fault.is<Promote>()) add_old_master_restart(std::move(fault), scenario);
+    add_fault(std::move(fault), scenario, errors);
+  }
+  mark_traces(scenario.faults);
+}
+
+void add_faults(std::vector<FaultSpec> faults, Scenario& scenario, Errors& errors) {
+  for (FaultSpec& fault : faults) {
+    if (kind_of(fault).target == FaultTarget::link) order_link_ends(fault, scenario);
+    add_fault(std::move(fault), scenario, errors);
   }
   mark_traces(scenario.faults);
 }

@@ -17,8 +17,8 @@ class Generator {
 
   std::string make() {
     choose_servers();
-    ttl_ = draw_.pick<4>({1'000, 1'000, 2'000, 5'000});
-    request_timeout_ = draw_.pick<4>({20, 50, 100, 250});
+    ttl_ = draw_.pick({1'000, 1'000, 2'000, 5'000});
+    request_timeout_ = draw_.pick({20, 50, 100, 250});
     watchdog_ = draw_.coin();
     const std::string servers = servers_text();
     return fmt::format(R"({{ "servers": {{ {} }}, {}"lock": {} }})", servers,
@@ -36,14 +36,14 @@ class Generator {
       case 1:
       case 2:
         replicated_ = true;
-        replicas_ = draw_.pick<6>({0, 1, 2, 2, 2, 2});
+        replicas_ = draw_.pick({0, 1, 2, 2, 2, 2});
         sentinels_ = draw_.one_in(3);
         break;
       default:
-        nodes_ = draw_.pick<4>({3, 3, 3, 5});
+        nodes_ = draw_.pick({3, 3, 3, 5});
     }
     durable_ = draw_.coin() || (nodes_ == 1 && draw_.coin());
-    persistence_ = durable_ ? "aof_always" : draw_.word({"none", "aof_everysec"});
+    persistence_ = durable_ ? "aof_always" : draw_.pick({"none", "aof_everysec"});
   }
 
   std::string servers_text() const {
@@ -76,7 +76,7 @@ class Generator {
                                 nodes_ == 1 ? "single" : "redlock", watchdog_ ? "true" : "false");
     text += fmt::format(R"(, "nodes": [{}], "ttl": "{}ms", "request_timeout": "{}ms")", nodes, ttl_,
                         request_timeout_);
-    const std::int64_t retry = draw_.pick<4>({20, 50, 200, 1'000});
+    const std::int64_t retry = draw_.pick({20, 50, 200, 1'000});
     text += fmt::format(R"(, "retry": "{}ms")", retry);
     if (protocol_) return text + " }";
     if (draw_.coin()) text += R"(, "wake": "publish")";
@@ -123,7 +123,9 @@ std::string random_scenario(std::uint64_t seed, const std::optional<std::string>
     throw std::logic_error(errors->front().text() + "\n" + setup);
   }
   const auto& subject = std::get<explore::Subject>(parsed);
-  return subject.file_text(random_trial(subject, filter, seed, 1));
+  const auto scenario = subject.scenario_of(random_trial(subject, filter, seed, 1));
+  if (!scenario) throw std::logic_error("the trial is invalid\n" + setup);
+  return subject.file_text(explore::trial_text(*scenario));
 }
 
 }  // namespace holdfast::random

@@ -3,11 +3,9 @@
 #pragma once
 
 #include <algorithm>
-#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <string>
-#include <string_view>
 #include <vector>
 
 #include "sim/core/random.h"
@@ -24,13 +22,9 @@ class Draw {
   std::int64_t between(std::int64_t least, std::int64_t most) {
     return least + static_cast<std::int64_t>(below(static_cast<std::uint64_t>(most - least + 1)));
   }
-  template <std::size_t N>
-  std::int64_t pick(const std::array<std::int64_t, N>& values) {
+  template <class T, std::size_t N>
+  T pick(const T (&values)[N]) {
     return values[below(N)];
-  }
-  template <std::size_t N>
-  std::string_view word(const std::string_view (&words)[N]) {
-    return words[below(N)];
   }
   std::string name(const std::vector<std::string>& names) { return names[below(names.size())]; }
   // Returns 1 with probability 1/2, 2 with probability 1/4, and so on up to `most`.

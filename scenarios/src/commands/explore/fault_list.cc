@@ -1,66 +1,68 @@
 #include "scenarios/src/commands/explore/fault_list.h"
 
-#include <fmt/format.h>
-
 #include "scenarios/src/clients/observer_bridge.h"
-#include "scenarios/src/model/enum_names.h"
 #include "scenarios/src/worlds/common/topology.h"
 
 namespace holdfast::explore {
 namespace {
 
-std::string random_hit(Draw& draw, std::string_view client, std::string_view point) {
-  return fmt::format(R"({{ "client": "{}", "point": "{}", "nth": {} }})", client, point,
-                     draw.one_in(4) ? draw.length(20) : draw.few(4));
+using model::Trigger;
+
+// Returns a trigger that fires `after` a random hit of the failpoint, usually one of the first
+// four.
+Trigger random_hit(Draw& draw, const std::string& client, Failpoint point, Duration after) {
+  const std::int64_t nth = draw.one_in(4) ? draw.length(20) : draw.few(4);
+  return {.on = {{client, point, static_cast<std::uint64_t>(nth)}}, .after = after};
 }
 
 }  // namespace
 
-void FaultList::add(std::string_view fault, const Trigger& when, std::int64_t by) {
-  const std::int64_t ms = when.ms + by;
-  if (added.size() == filter.max_faults || !filter.allows(fault) || ms >= workload.until_ms) return;
-  added.push_back(when.on.empty()
-                      ? fmt::format(R"({{ {}, "at": "{}ms" }})", fault, ms)
-                      : fmt::format(R"({{ {}, "on": {}, "after": "{}ms" }})", fault, when.on, ms));
+void FaultList::add(model::FaultSpec fault, Trigger when, std::optional<Duration> duration) {
+  const bool too_late = to_ms(when.at.value_or(when.after)) >= workload.until_ms;
+  if (added.size() == filter.max_faults || !filter.allows(fault) || too_late) return;
+  fault.when = std::move(when);
+  if (duration) fault.duration = duration;
+  added.push_back(std::move(fault));
 }
 
-void FaultList::add_lasting(std::string_view fault, std::string_view near) {
+void FaultList::add_lasting(const model::FaultSpec& fault, const std::string& near) {
   const Trigger when = random_trigger(near);
-  add(fmt::format(R"({}, "for": "{}ms")", fault, span()), when);
+  add(fault, when, span());
 }
 
-Trigger FaultList::random_trigger(std::string_view near) {
+Trigger FaultList::random_trigger(const std::string& near) {
   if (!near.empty() && draw.coin()) return at_failpoint(near);
   switch (draw.below(3)) {
     case 0:
       return at_failpoint(client());
     case 1:
-      return {burst.on, burst.ms + (draw.coin() ? 0 : draw.span(ttl))};
+      return draw.coin() ? burst : delayed(burst, Ms(draw.span(ttl)));
     default:
-      return {{}, draw.between(0, workload.active_ms)};
+      return {.at = Ms(draw.between(0, workload.active_ms))};
   }
 }
 
-Trigger FaultList::at_failpoint(std::string_view name) {
-  std::string_view point = draw.word(
-      {"acquire_sent", "quorum_counted", "acquired", "before_write", "before_release", "released"});
-  if (scenario.lock.options.watchdog && draw.one_in(4)) {
-    point = draw.word({"before_renew", "renewed"});
-  }
+Trigger FaultList::at_failpoint(const std::string& name) {
+  using enum Failpoint;
+  Failpoint point =
+      draw.pick({acquire_sent, quorum_counted, acquired, before_write, before_release, released});
+
+  // Only some locks hit the other failpoints. A protocol has gaps if it sends two commands in a
+  // row.
+  if (scenario.lock.options.watchdog && draw.one_in(4)) point = draw.pick({before_renew, renewed});
   const auto* const protocol = scenario.lock.protocol();
   const bool has_gaps = protocol && (protocol->acquire.size() > 1 || protocol->renew.size() > 1 ||
                                      protocol->release.size() > 1);
-  if (has_gaps && draw.one_in(3)) point = "protocol_step";
-  if (has_driver(scenario, name) &&
-      !model::is_driver_failpoint(model::kFailpointNames.find(point).value()))
-    point = "command_sent";
-  const std::int64_t after = draw.one_in(3) ? span() : 0;
-  return {random_hit(draw, name, point), after};
+  if (has_gaps && draw.one_in(3)) point = protocol_step;
+
+  // Inside a driver's calls, only its commands are visible.
+  if (has_driver(scenario, name) && !model::is_driver_failpoint(point)) point = command_sent;
+
+  return random_hit(draw, name, point, draw.one_in(3) ? span() : Duration());
 }
 
-Trigger FaultList::while_holding(std::string_view name) {
-  const std::int64_t after = draw.length(ttl);
-  return {random_hit(draw, name, "acquired"), after};
+Trigger FaultList::while_holding(const std::string& name) {
+  return random_hit(draw, name, Failpoint::acquired, Ms(draw.length(ttl)));
 }
 
 std::string FaultList::server() {
@@ -77,13 +79,13 @@ const model::ServerSpec* FaultList::replica() {
   return replicas.empty() ? nullptr : replicas[draw.below(replicas.size())];
 }
 
-std::int64_t FaultList::span() {
+Duration FaultList::span() {
   const std::int64_t failover = failover_ms(scenario);
-  if (failover > 0 && draw.one_in(3)) return draw.between(failover / 2, 2 * failover);
-  if (draw.one_in(8)) return draw.length(workload.active_ms);
-  if (draw.one_in(4)) return draw.between(ttl, 2 * ttl);
-  if (!draw.one_in(3)) return draw.span(ttl);
-  return draw.between(1, 1 + 3 * to_ms(holdfast::clients::request_timeout(scenario.lock.options)));
+  if (failover > 0 && draw.one_in(3)) return Ms(draw.between(failover / 2, 2 * failover));
+  if (draw.one_in(8)) return Ms(draw.length(workload.active_ms));
+  if (draw.one_in(4)) return Ms(draw.between(ttl, 2 * ttl));
+  if (!draw.one_in(3)) return Ms(draw.span(ttl));
+  return Ms(draw.between(1, 1 + 3 * to_ms(clients::request_timeout(scenario.lock.options))));
 }
 
 }  // namespace holdfast::explore

@@ -51,7 +51,7 @@ void search_again(const Subject& fixed, const Scenario& found, const analysis::V
                   const SearchOptions& options, report::TestedFix& fix) {
   SearchOptions again{.invariant = violation.invariant, .seed = options.seed, .runs = options.runs};
   for (const auto& fault : found.faults) again.filter.kinds.emplace(kind_of(fault).name());
-  if (options.filter.allows(R"("partition")")) again.filter.kinds.emplace("partition");
+  if (options.filter.allows({model::Partition{}})) again.filter.kinds.emplace("partition");
   again.filter.max_faults = found.faults.empty() ? 0 : options.filter.max_faults;
   bool returned = false;
   again.should_stop = [&] { return returned || options.should_stop(); };

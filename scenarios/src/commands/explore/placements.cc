@@ -1,67 +1,67 @@
 #include "scenarios/src/commands/explore/placements.h"
 
-#include <fmt/format.h>
-
 #include <compare>
-#include <nlohmann/json.hpp>
-#include <set>
+#include <map>
 
 #include "scenarios/src/clients/observer_bridge.h"
-#include "scenarios/src/model/duration.h"
-#include "scenarios/src/model/enum_names.h"
 #include "scenarios/src/worlds/simulated/sim_run.h"
 
 namespace holdfast::explore {
 namespace {
 
+using model::FaultSpec;
+
+constexpr const char* kAnyClient = "CLIENT";
+
+// Identifies a command or a failpoint hit, in the order of the search.
 struct Place {
   history::Nanos at = 0;
   std::string client;
-  std::string trigger;  // JSON members.
+  std::string failpoint = {};  // Empty for a command.
+  std::uint64_t nth = 0;
   auto operator<=>(const Place&) const = default;
 };
 
-std::set<Place> places_of(const model::Scenario& scenario) {
-  std::set<Place> places;
+// Runs the scenario, and returns for each of its places the trigger that injects a fault there.
+std::map<Place, model::Trigger> places_of(const model::Scenario& scenario) {
+  std::map<Place, model::Trigger> places;
   simulated::SimRun run(scenario);
-  const history::History& history = run.history();
   run.observe_failpoints([&](const model::Trigger::OnFailpoint& hit, history::Nanos at) {
-    places.insert({at, hit.client,
-                   fmt::format(R"("on": {{ "client": "{}", "point": "{}", "nth": {} }})",
-                               hit.client, model::kFailpointNames.word(hit.point), hit.nth)});
+    places[{at, hit.client, model::kFailpointNames.word(hit.point), hit.nth}].on = hit;
   });
   run.run(kTrialSeed);
+
+  // A fault at a client's command fires one nanosecond before the server executes the command.
+  const history::History& history = run.history();
   for (const history::Event& event : history.events) {
     if (!event.is(history::Kind::command_executed)) continue;
     const std::string& client = history.actors[event.actor];
-    if (!is_client(scenario, client)) continue;
-    places.insert({event.at, client, fmt::format(R"("at": "{}ns")", event.at - 1)});
+    if (is_client(scenario, client)) places[{event.at, client}].at = Duration(event.at - 1);
   }
   return places;
 }
 
 struct Placer {
   const Subject& subject;
-  const std::function<bool(const std::string&)>& visit;
-  std::vector<std::string> menu;
-  Workload workload = subject.workload.value_or(minimal_workload(subject.scenario));
-  std::vector<std::string> placed = {};
+  const std::function<bool(const Trial&)>& visit;
+  std::vector<FaultSpec> menu;
+  Trial trial = {subject.workload.value_or(minimal_workload(subject.scenario))};
 
-  // Adds `count` more faults in every way, none of them before `from`.
+  // Adds `count` more faults to `trial` in every way, none of them before `from`, and visits each
+  // result. Returns false as soon as `visit` does.
   bool place(std::size_t count, history::Nanos from) {
-    if (count == 0) return visit(workload.trial(placed));
-    const auto scenario = subject.parse(workload.trial(placed));
+    if (count == 0) return visit(trial);
+    const auto scenario = subject.scenario_of(trial);
     if (!scenario) return true;
-    for (const Place& where : places_of(*scenario)) {
+
+    for (const auto& [where, trigger] : places_of(*scenario)) {
       if (where.at < from) continue;
-      for (std::string fault : menu) {
-        constexpr std::string_view kPlaceholder = "\"CLIENT\"";
-        if (const auto at = fault.find(kPlaceholder); at != std::string::npos) {
-          fault.replace(at + 1, kPlaceholder.size() - 2, where.client);
-        }
-        placed.push_back(fmt::format("{{ {}, {} }}", fault, where.trigger));
+      for (const FaultSpec& choice : menu) {
+        FaultSpec& fault = trial.faults.emplace_back(choice);
+        fault.when = trigger;
+        if (fault.target == kAnyClient) fault.target = where.client;
         if (!place(count - 1, where.at)) return false;
-        placed.pop_back();
+        trial.faults.pop_back();
       }
     }
     return true;
@@ -70,53 +70,55 @@ struct Placer {
 
 }  // namespace
 
-std::vector<std::string> fault_menu(const Subject& subject, const FaultFilter& filter) {
-  using model::duration_literal;
-  const model::Scenario& model = subject.scenario;
-  const Duration ttl = model.lock.options.ttl;
-  const std::chrono::milliseconds failover(failover_ms(model));
-  const std::string expiry = duration_literal(ttl + ttl / 5);
-  const std::string outage = duration_literal(ttl + ttl / 5 + failover);
-  const std::string timeout = duration_literal(2 * clients::request_timeout(model.lock.options));
-  std::vector<std::string> menu{fmt::format(R"("pause": "CLIENT", "for": "{}")", expiry),
-                                R"("crash": "CLIENT")",
-                                fmt::format(R"("clock": "CLIENT", "step": "-{}")", expiry)};
-  for (const model::ServerSpec& server : model.servers) {
-    const auto add = [&](std::string_view fault) {
-      menu.push_back(fmt::format(fmt::runtime(fault), fmt::arg("server", server.name),
-                                 fmt::arg("master", server.replica_of), fmt::arg("expiry", expiry),
-                                 fmt::arg("outage", outage), fmt::arg("timeout", timeout)));
-    };
+std::vector<FaultSpec> fault_menu(const Subject& subject, const FaultFilter& filter) {
+  // Each duration is just long enough for a lease to expire, a failover to end or a call to time
+  // out.
+  const LockOptions& options = subject.scenario.lock.options;
+  const Ms failover(failover_ms(subject.scenario));
+  const Duration expiry = options.ttl + options.ttl / 5;
+  const Duration outage = expiry + failover;
+  const Duration timeout = 2 * clients::request_timeout(options);
+
+  std::vector<FaultSpec> menu;
+  const auto add = [&](FaultSpec fault, std::optional<Duration> duration = {}) {
+    fault.duration = duration;
+    if (filter.allows(fault)) menu.push_back(std::move(fault));
+  };
+  add({model::Pause{}, kAnyClient}, expiry);
+  add({model::Crash{}, kAnyClient});
+  add({model::ClockChange{.step = -expiry}, kAnyClient});
+
+  for (const model::ServerSpec& server : subject.scenario.servers) {
     if (!server.replica_of.empty()) {
-      add(R"("partition": ["{master}", "{server}"], "for": "{outage}")");
-      if (failover.count() == 0) add(R"("promote": "{server}")");
+      add({model::Partition{}, server.replica_of, server.name}, outage);
+      if (failover == Ms::zero()) add({model::Promote{}, server.name});
       continue;
     }
-    add(R"("reset": ["CLIENT", "{server}"])");
-    add(R"("drop_reply": ["CLIENT", "{server}"], "reset": true)");
-    add(R"("delay": ["CLIENT", "{server}"], "by": "{timeout}", "for": "{timeout}")");
-    add(R"("partition": ["CLIENT", "{server}"], "for": "{expiry}")");
-    add(R"("error": "{server}", "text": "OOM command not allowed", "for": "{timeout}")");
-    add(R"("pause": "{server}", "for": "{outage}")");
-    add(R"("restart": "{server}")");
-    add(R"("clock": "{server}", "step": "{expiry}")");
-    add(R"("flush": "{server}")");
+    add({model::Reset{}, kAnyClient, server.name});
+    add({model::DropReply{.then_reset = true}, kAnyClient, server.name});
+    add({model::Delay{.by = timeout}, kAnyClient, server.name}, timeout);
+    add({model::Partition{}, kAnyClient, server.name}, expiry);
+    add({model::ErrorReply{"OOM command not allowed"}, server.name}, timeout);
+    add({model::Pause{}, server.name}, outage);
+    add({model::Restart{}, server.name});
+    add({model::ClockChange{.step = expiry}, server.name});
+    add({model::Flush{}, server.name});
   }
-  std::erase_if(menu, [&](const std::string& fault) { return !filter.allows(fault); });
   return menu;
 }
 
 bool for_each_placement(const Subject& subject, const FaultFilter& filter, std::size_t count,
-                        const std::function<bool(const std::string&)>& visit) {
+                        const std::function<bool(const Trial&)>& visit) {
   return Placer{subject, visit, fault_menu(subject, filter)}.place(count, 0);
 }
 
-std::vector<std::string> client_interruptions(const Subject& subject, const FaultFilter& filter) {
-  std::vector<std::string> trials;
-  for_each_placement(subject, filter, 1, [&](const std::string& trial) {
-    const auto fault = nlohmann::json::parse(trial)["faults"][0];
-    const std::string target = fault.value("pause", fault.value("crash", ""));
-    if (fault.contains("on") && is_client(subject.scenario, target)) trials.push_back(trial);
+std::vector<Trial> client_interruptions(const Subject& subject, const FaultFilter& filter) {
+  std::vector<Trial> trials;
+  for_each_placement(subject, filter, 1, [&](const Trial& trial) {
+    const FaultSpec& fault = trial.faults.front();
+    const bool stops_client =
+        fault.is<model::Pause, model::Crash>() && is_client(subject.scenario, fault.target);
+    if (stops_client && fault.when.on) trials.push_back(trial);
     return trials.size() < 200;
   });
   return trials;

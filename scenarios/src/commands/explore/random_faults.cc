@@ -2,11 +2,8 @@
 // does not apply to the scenario.
 #include "scenarios/src/commands/explore/random_faults.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <array>
-#include <nlohmann/json.hpp>
 
 #include "scenarios/src/analysis/guarantees.h"
 #include "scenarios/src/commands/explore/fault_list.h"
@@ -14,60 +11,72 @@
 namespace holdfast::explore {
 namespace {
 
+using model::ClockChange;
+using model::Crash;
+using model::Direction;
+using model::FaultSpec;
+using model::Partition;
+using model::PartitionMode;
+using model::Pause;
+using model::Trigger;
+
 // -- Processes
 
 void pause_client(FaultList& faults) {
   const std::string target = faults.client();
-  std::string_view thread;
-  if (faults.scenario.lock.options.watchdog && !has_driver(faults.scenario, target) &&
-      faults.draw.one_in(3)) {
-    thread = faults.draw.word({R"(, "thread": "caller")", R"(, "thread": "watchdog")"});
+  const bool has_threads =
+      faults.scenario.lock.options.watchdog && !has_driver(faults.scenario, target);
+  Pause pause;
+  if (has_threads && faults.draw.one_in(3)) {
+    pause.thread = faults.draw.pick({ThreadRole::caller, ThreadRole::watchdog});
   }
-  faults.add_lasting(fmt::format(R"("pause": "{}"{})", target, thread), target);
+  faults.add_lasting({pause, target}, target);
 }
+
 void crash_client(FaultList& faults) {
   const std::string target = faults.client();
   const Trigger when = faults.random_trigger(target);
-  faults.add(fmt::format(R"("crash": "{}", "restart_after": "{}ms")", target, faults.span()), when);
+  faults.add({Crash{.restart_after = faults.span()}, target}, when);
 }
-void pause_server(FaultList& faults) {
-  faults.add_lasting(fmt::format(R"("pause": "{}")", faults.server()));
-}
+
+void pause_server(FaultList& faults) { faults.add_lasting({Pause{}, faults.server()}); }
+
 void crash_server(FaultList& faults) {
   const std::string target = faults.server();
-  const std::int64_t after = faults.span();
-  faults.add(fmt::format(R"("crash": "{}", "power_loss": {}, "restart_after": "{}ms")", target,
-                         faults.draw.coin(), after));
+  const Duration outage = faults.span();
+  faults.add({Crash{.power_loss = faults.draw.coin(), .restart_after = outage}, target});
 }
-void restart_server(FaultList& faults) {
-  faults.add(fmt::format(R"("restart": "{}")", faults.server()));
-}
+
+void restart_server(FaultList& faults) { faults.add({model::Restart{}, faults.server()}); }
+
 // Cuts the power of all servers at once and restarts them shortly afterwards.
 void fail_power(FaultList& faults) {
   const Trigger when =
       faults.draw.coin() ? faults.while_holding(faults.client()) : faults.random_trigger();
-  const std::int64_t outage = faults.draw.length(faults.ttl);
+  const Ms outage(faults.draw.length(faults.ttl));
   for (const auto& server : faults.scenario.servers) {
-    faults.add(fmt::format(R"("crash": "{}", "power_loss": true, "restart_after": "{}ms")",
-                           server.name, outage + faults.draw.length(200)),
-               when);
+    const Ms boot(faults.draw.length(200));
+    faults.add({Crash{.power_loss = true, .restart_after = outage + boot}, server.name}, when);
   }
 }
+
 // Pauses or restarts a Sentinel or the guarded resources' server. Both keep their state.
 void disturb_other_node(FaultList& faults) {
   std::vector<std::string> nodes = faults.scenario.sentinels;
   if (!faults.scenario.guarded.empty()) nodes.emplace_back("guarded");
   if (nodes.empty()) return;
+
   const std::string target = faults.draw.name(nodes);
-  if (faults.draw.coin()) return faults.add_lasting(fmt::format(R"("pause": "{}")", target));
-  faults.add(fmt::format(R"("crash": "{}", "restart_after": "{}ms")", target, faults.span()));
+  if (faults.draw.coin()) return faults.add_lasting({Pause{}, target});
+  faults.add({Crash{.restart_after = faults.span()}, target});
 }
 
 // -- Servers
 
+// Lets a server reject the commands of one client or of all, with an error that real Redis sends.
 void error_reply(FaultList& faults) {
   const std::string target = faults.server();
-  const std::string_view text = faults.draw.word(
+  const std::string text = faults.draw.pick(
       {"LOADING Redis is loading the dataset in memory",
        "READONLY You can't write against a read only replica.",
        "OOM command not allowed when used memory > 'maxmemory'.",
@@ -76,81 +85,80 @@ void error_reply(FaultList& faults) {
        "NOREPLICAS Not enough good replicas to write.",
        "MASTERDOWN Link with MASTER is down and replica-serve-stale-data is set to 'no'.",
        "NOAUTH Authentication required."});
-  const std::string to =
-      faults.draw.coin() ? fmt::format(R"(, "client": "{}")", faults.client()) : "";
-  faults.add_lasting(fmt::format(R"("error": "{}", "text": "{}", "writes_only": {}{})", target,
-                                 text, faults.draw.coin(), to));
+  const std::string client = faults.draw.coin() ? faults.client() : "";
+  const model::ErrorReply error{.text = text, .writes_only = faults.draw.coin()};
+  faults.add_lasting({error, target, client});
 }
+
 void slow_fsync(FaultList& faults) {
   const std::string target = faults.server();
-  const auto persistence = find_server(faults.scenario, target)->persistence;
-  if (persistence < model::Persistence::aof_everysec) return;
-  faults.add_lasting(
-      fmt::format(R"("slow_fsync": "{}", "by": "{}ms")", target, faults.draw.length(faults.ttl)));
+  if (find_server(faults.scenario, target)->persistence < model::Persistence::aof_everysec) return;
+  faults.add_lasting({model::SlowFsync{Ms(faults.draw.length(faults.ttl))}, target});
 }
+
 void lose_keys(FaultList& faults) {
   const std::string target = faults.server();
-  const nlohmann::json key = faults.draw.name(faults.workload.keys);
-  faults.add(faults.draw.coin() ? fmt::format(R"("flush": "{}")", target)
-                                : fmt::format(R"("evict": "{}", "key": {})", target, key.dump()));
+  const model::Evict evict{faults.draw.name(faults.workload.keys)};
+  faults.add({faults.draw.coin() ? model::Fault(model::Flush{}) : evict, target});
 }
 
 // -- Links
 
-// Returns a random link of `client` as JSON.
-std::string link_of(FaultList& faults, const std::string& client) {
+// Returns a node that clients connect to: a server, a Sentinel or the guarded resources' server.
+std::string random_peer(FaultList& faults) {
   std::string node = faults.server();
   if (!faults.scenario.sentinels.empty() && faults.draw.one_in(3)) {
     node = faults.draw.name(faults.scenario.sentinels);
   }
   if (!faults.scenario.guarded.empty() && faults.draw.one_in(6)) node = "guarded";
-  return fmt::format(R"(["{}", "{}"])", client, node);
+  return node;
 }
-std::string_view partition_options(Draw& draw) {
-  return draw.word({R"("direction": "both")", R"("direction": "to_server")",
-                    R"("direction": "to_client")", R"("mode": "refuse")", R"("mode": "stall")"});
+
+Partition random_partition(Draw& draw) {
+  return draw.pick<Partition>({{.direction = Direction::both},
+                               {.direction = Direction::to_server},
+                               {.direction = Direction::to_client},
+                               {PartitionMode::refuse},
+                               {PartitionMode::stall}});
 }
+
 void partition_client(FaultList& faults) {
   const std::string client = faults.client();
-  const std::string ends = link_of(faults, client);
-  faults.add_lasting(fmt::format(R"("partition": {}, {})", ends, partition_options(faults.draw)),
-                     client);
+  const std::string peer = random_peer(faults);
+  faults.add_lasting({random_partition(faults.draw), client, peer}, client);
 }
+
 // Partitions a client from all Sentinels, or from all servers.
 void isolate_client(FaultList& faults) {
   const std::string client = faults.client();
   const bool from_sentinels = !faults.scenario.sentinels.empty() && !faults.draw.one_in(3);
-  const std::string_view options = partition_options(faults.draw);
+  const auto nodes = from_sentinels ? faults.scenario.sentinels : server_names(faults.scenario);
+
+  const Partition partition = random_partition(faults.draw);
   const Trigger when = faults.random_trigger(client);
-  const std::int64_t duration = faults.span();
-  for (const auto& node :
-       from_sentinels ? faults.scenario.sentinels : server_names(faults.scenario)) {
-    faults.add(fmt::format(R"("partition": ["{}", "{}"], {}, "for": "{}ms")", client, node, options,
-                           duration),
-               when);
-  }
+  const Duration duration = faults.span();
+  for (const std::string& node : nodes) faults.add({partition, client, node}, when, duration);
 }
+
 void reset_link(FaultList& faults) {
   const std::string client = faults.client();
   const Trigger when = faults.random_trigger(client);
-  faults.add(fmt::format(R"("reset": {})", link_of(faults, client)), when);
+  faults.add({model::Reset{}, client, random_peer(faults)}, when);
 }
+
 void delay_link(FaultList& faults) {
   const std::string client = faults.client();
-  const std::string ends = link_of(faults, client);
-  const std::string_view way = faults.draw.word({"both", "to_server", "to_client"});
-  faults.add_lasting(
-      fmt::format(R"("delay": {}, "by": "{}ms", "direction": "{}")", ends, faults.span(), way),
-      client);
+  const std::string peer = random_peer(faults);
+  const auto way = faults.draw.pick({Direction::both, Direction::to_server, Direction::to_client});
+  faults.add_lasting({model::Delay{faults.span(), way}, client, peer}, client);
 }
+
 void drop_reply(FaultList& faults) {
   const std::string client = faults.client();
-  const std::string ends = link_of(faults, client);
+  const std::string peer = random_peer(faults);
   const Trigger when = faults.random_trigger(client);
-  const int count = faults.draw.few(3);
-  faults.add(
-      fmt::format(R"("drop_reply": {}, "count": {}, "reset": {})", ends, count, faults.draw.coin()),
-      when);
+  const auto count = static_cast<std::uint32_t>(faults.draw.few(3));
+  faults.add({model::DropReply{count, faults.draw.coin()}, client, peer}, when);
 }
 
 // -- Replication
@@ -158,145 +166,176 @@ void drop_reply(FaultList& faults) {
 void partition_replica(FaultList& faults) {
   const auto* replica = faults.replica();
   if (replica == nullptr) return;
-  faults.add_lasting(fmt::format(R"("partition": ["{}", "{}"], "mode": "{}")", replica->replica_of,
-                                 replica->name, faults.draw.word({"hold", "refuse"})));
+  const Partition partition{faults.draw.pick({PartitionMode::hold, PartitionMode::refuse})};
+  faults.add_lasting({partition, replica->replica_of, replica->name});
 }
+
 // Partitions a node, and sometimes a client with it, from some or all of the Sentinels or cluster
 // nodes that monitor it.
 void partition_monitors(FaultList& faults) {
+  Draw& draw = faults.draw;
   const auto monitors =
       faults.scenario.cluster ? server_names(faults.scenario) : faults.scenario.sentinels;
   if (monitors.empty()) return;
-  const std::string node = faults.draw.one_in(4) ? faults.draw.name(monitors) : faults.server();
+
+  const std::string node = draw.one_in(4) ? draw.name(monitors) : faults.server();
   const Trigger when = faults.random_trigger();
-  const std::int64_t duration = faults.draw.coin() ? failover_ms(faults.scenario) : faults.span();
-  const bool all = !faults.draw.one_in(3);
-  const std::string_view mode = faults.draw.one_in(3) ? "hold" : "refuse";
-  std::vector<std::string> side{node};
-  if (faults.draw.coin()) side.push_back(faults.client());
+  const Duration duration = draw.coin() ? Ms(failover_ms(faults.scenario)) : faults.span();
+  const bool from_all = !draw.one_in(3);
+  const Partition partition{draw.one_in(3) ? PartitionMode::hold : PartitionMode::refuse};
+  std::vector<std::string> isolated{node};
+  if (draw.coin()) isolated.push_back(faults.client());
+
   for (const std::string& monitor : monitors) {
-    if (monitor == node || (!all && faults.draw.coin())) continue;
-    for (const std::string& end : side) {
-      faults.add(fmt::format(R"("partition": ["{}", "{}"], "mode": "{}", "for": "{}ms")", end,
-                             monitor, mode, duration),
-                 when);
-    }
-  }
-}
-void promote_replica(FaultList& faults) {
-  const auto* replica = faults.replica();
-  if (replica == nullptr || failover_ms(faults.scenario) > 0) return;
-  const std::string returns =
-      faults.filter.allows(R"("restart")") && faults.draw.coin()
-          ? fmt::format(R"(, "old_master_returns_after": "{}ms")", faults.span())
-          : "";
-  faults.add(fmt::format(R"("promote": "{}"{})", replica->name, returns));
-}
-// Replaces a master. The replica may lag, and the lock holder may be paused so that it cannot renew
-// on the new master.
-void fail_over(FaultList& faults) {
-  if (failover_ms(faults.scenario) > 0 && faults.draw.one_in(3)) return partition_monitors(faults);
-  const auto* replica = faults.replica();
-  if (replica == nullptr) return;
-  Draw& draw = faults.draw;
-  const std::string& master = replica->replica_of;
-  const std::string owner = faults.client();
-  const Trigger when = draw.coin() ? faults.while_holding(owner) : faults.random_trigger();
-  const std::int64_t automatic = failover_ms(faults.scenario);
-  std::int64_t later = 0;
-  if (!draw.one_in(3)) {
-    later = draw.between(1, 2 * faults.ttl);
-    faults.add(fmt::format(R"("partition": ["{}", "{}"], "mode": "hold", "for": "{}ms")", master,
-                           replica->name, later + automatic + 1'000),
-               when);
-  }
-  if (draw.coin()) {
-    faults.add(fmt::format(R"("pause": "{}", "for": "{}ms")", owner, faults.span()), when, later);
-  }
-  if (draw.coin()) {
-    faults.add(fmt::format(R"("crash": "{}")", master), when, later);
-  } else if (automatic > 0) {
-    faults.add(fmt::format(R"("pause": "{}", "for": "{}ms")", master, automatic), when, later);
-  }
-  if (automatic > 0 || !faults.filter.allows(R"("promote")")) return;
-  later += draw.length(200);
-  faults.add(fmt::format(R"("promote": "{}")", replica->name), when, later);
-  if (draw.one_in(3)) return;
-  for (const auto& server : faults.scenario.servers) {
-    if (&server == replica || (server.name != master && server.replica_of != master)) continue;
-    faults.add(fmt::format(R"("restart": "{}", "replica_of": "{}")", server.name, replica->name),
-               when, later + draw.length(400));
+    if (monitor == node || (!from_all && draw.coin())) continue;
+    for (const std::string& end : isolated) faults.add({partition, end, monitor}, when, duration);
   }
 }
 
+// Promotes a replica by hand, if no Sentinel or cluster would do so.
+void promote_replica(FaultList& faults) {
+  const auto* replica = faults.replica();
+  if (replica == nullptr || failover_ms(faults.scenario) > 0) return;
+
+  model::Promote promote;
+  if (faults.filter.allows({model::Restart{}}) && faults.draw.coin()) {
+    promote.old_master_returns_after = faults.span();
+  }
+  faults.add({promote, replica->name});
+}
+
+// Acts as an operator: promotes `replica` soon after `failure`, and usually restarts the old master
+// and its other replicas as replicas of the new master.
+void replace_master(FaultList& faults, const model::ServerSpec& replica, const Trigger& failure) {
+  if (!faults.filter.allows({model::Promote{}})) return;
+  const Trigger promotion = delayed(failure, Ms(faults.draw.length(200)));
+  faults.add({model::Promote{}, replica.name}, promotion);
+  if (faults.draw.one_in(3)) return;
+
+  const std::string& master = replica.replica_of;
+  for (const auto& server : faults.scenario.servers) {
+    if (&server == &replica || (server.name != master && server.replica_of != master)) continue;
+    faults.add({model::Restart{.replica_of = replica.name}, server.name},
+               delayed(promotion, Ms(faults.draw.length(400))));
+  }
+}
+
+// Causes a failover that is likely to lose a lock.
+void fail_over(FaultList& faults) {
+  Draw& draw = faults.draw;
+  const Ms detection(failover_ms(faults.scenario));
+  const bool is_automatic = detection > Ms::zero();
+  if (is_automatic && draw.one_in(3)) return partition_monitors(faults);
+  const auto* replica = faults.replica();
+  if (replica == nullptr) return;
+
+  const std::string& master = replica->replica_of;
+  const std::string holder = faults.client();
+  Trigger when = draw.coin() ? faults.while_holding(holder) : faults.random_trigger();
+
+  // Usually, replication stops some time before the master fails, and stays so until the failover.
+  if (!draw.one_in(3)) {
+    const Ms lag(draw.between(1, 2 * faults.ttl));
+    faults.add({Partition{}, master, replica->name}, when, lag + detection + Ms(1'000));
+    when = delayed(when, lag);
+  }
+
+  // A paused holder cannot renew on the new master.
+  if (draw.coin()) faults.add({Pause{}, holder}, when, faults.span());
+
+  // The master crashes, or hangs until its monitors give up. An operator may replace a healthy one.
+  if (draw.coin()) {
+    faults.add({Crash{}, master}, when);
+  } else if (is_automatic) {
+    faults.add({Pause{}, master}, when, detection);
+  }
+  if (!is_automatic) replace_master(faults, *replica, when);
+}
+
+// Sends CLUSTER FAILOVER to a replica, or SENTINEL FAILOVER to a Sentinel.
 void fail_over_manually(FaultList& faults) {
   const auto* replica = faults.replica();
   if (replica == nullptr) return;
+
   const auto& master = *find_server(faults.scenario, replica->replica_of);
   if (faults.scenario.cluster) {
-    const std::string_view mode =
-        faults.draw.word({"", R"(, "mode": "force")", R"(, "mode": "takeover")"});
-    faults.add(fmt::format(R"("failover": "{}"{})", replica->name, mode));
+    const model::Failover failover{.mode = faults.draw.pick({"", "force", "takeover"})};
+    faults.add({failover, replica->name});
   } else if (!master.monitor.sentinels.empty()) {
-    faults.add(fmt::format(R"("failover": "{}", "master": "{}")",
-                           faults.draw.name(master.monitor.sentinels), master.name));
+    const model::Failover failover{.master = master.name};
+    faults.add({failover, faults.draw.name(master.monitor.sentinels)});
   }
 }
+
 void migrate_slot(FaultList& faults) {
   if (!faults.scenario.cluster) return;
   const std::string target =
       first_master(faults.scenario, faults.draw.name(server_names(faults.scenario)));
-  const nlohmann::json key = faults.draw.name(faults.workload.keys);
-  const std::string fault = fmt::format(R"("migrate_to": "{}", "key": {})", target, key.dump());
+  const FaultSpec fault{model::MigrateSlot{faults.draw.name(faults.workload.keys)}, target};
   faults.draw.coin() ? faults.add(fault) : faults.add_lasting(fault);
 }
 
 // -- Clocks
 
-// Moves a clock forward or back. `how` is "step" or "slew".
-void shift_clock(FaultList& faults, const std::string& target, std::string_view how) {
-  const std::int64_t by = std::min<std::int64_t>(faults.span(), 3'600'000);
-  faults.add(
-      fmt::format(R"("clock": "{}", "{}": "{}ms")", target, how, faults.draw.coin() ? by : -by));
+// Returns how far to move a clock. A negative amount moves it back.
+Duration random_shift(FaultList& faults) {
+  const Duration amount = std::min(faults.span(), model::kMaxSlew);
+  return faults.draw.coin() ? amount : -amount;
 }
-// Changes the speed of a clock by far more than a lock's drift allowance.
+
+void step_clock(FaultList& faults, const std::string& target) {
+  faults.add({ClockChange{.step = random_shift(faults)}, target});
+}
+
+// Slews, freezes, slows or speeds up a clock, by far more than a lock's drift allowance.
 void change_clock_speed(FaultList& faults, const std::string& target) {
   Draw& draw = faults.draw;
-  if (draw.one_in(3)) return shift_clock(faults, target, "slew");
+  if (draw.one_in(3)) {
+    FaultSpec slew{.target = target};
+    slew_clock(slew, random_shift(faults));
+    return faults.add(slew);
+  }
+
+  // The clock runs at 0.1 to 0.9 times, or at 1.1 to 3 times, its normal speed.
   const std::int64_t rate =
       draw.coin() ? draw.between(-900'000, -100'000) : draw.between(100'000, 2'000'000);
-  const std::string how =
-      draw.coin() ? R"("freeze": true)" : fmt::format(R"("rate_ppm": {})", rate);
-  faults.add_lasting(fmt::format(R"("clock": "{}", {})", target, how));
+  const ClockChange drift{.mode = ClockChange::Mode::drift, .rate_ppm = rate};
+  faults.add_lasting({draw.coin() ? ClockChange{ClockChange::Mode::freeze} : drift, target});
 }
+
 // Steps the clocks of most servers forward at once, as a faulty time source does.
 void step_server_clocks(FaultList& faults) {
   const Trigger when = faults.while_holding(faults.client());
-  const std::int64_t by = std::min<std::int64_t>(faults.span(), 3'600'000);
+  const ClockChange jump{.step = std::min(faults.span(), model::kMaxSlew)};
   for (const auto& server : faults.scenario.servers) {
-    if (faults.draw.one_in(4)) continue;
-    faults.add(fmt::format(R"("clock": "{}", "step": "{}ms")", server.name, by), when);
+    if (!faults.draw.one_in(4)) faults.add({jump, server.name}, when);
   }
 }
+
 void disturb_server_clock(FaultList& faults) {
   if (faults.scenario.lock.nodes.size() > 1 && faults.draw.one_in(3))
     return step_server_clocks(faults);
+
   const bool sentinel = !faults.scenario.sentinels.empty() && faults.draw.one_in(3);
   const std::string target =
       sentinel ? faults.draw.name(faults.scenario.sentinels) : faults.server();
-  if (faults.draw.coin()) return shift_clock(faults, target, "step");
+  if (faults.draw.coin()) return step_clock(faults, target);
   change_clock_speed(faults, target);
 }
+
 void disturb_monotonic_clock(FaultList& faults) { change_clock_speed(faults, faults.client()); }
-void set_wall_clock(FaultList& faults) { shift_clock(faults, faults.client(), "step"); }
-// Adds permanent drift to one server and one client, within the lock's allowance.
+
+void set_wall_clock(FaultList& faults) { step_clock(faults, faults.client()); }
+
+// Adds permanent drift to one server and one client. Together, they stay within the lock's
+// allowance.
 void drift_clocks(FaultList& faults) {
   const std::int64_t most = analysis::tolerated_drift_ppm(faults.scenario) * 2 / 5;
   if (most == 0) return;
   for (const std::string& target : {faults.server(), faults.client()}) {
-    faults.add(
-        fmt::format(R"("clock": "{}", "rate_ppm": {})", target, faults.draw.between(-most, most)),
-        Trigger());
+    const ClockChange drift{.mode = ClockChange::Mode::drift,
+                            .rate_ppm = faults.draw.between(-most, most)};
+    faults.add({drift, target}, {.at = Duration()});
   }
 }
 
@@ -336,24 +375,29 @@ constexpr auto kGenerators = std::to_array<Generator>({
 
 }  // namespace
 
-std::string random_trial(const Subject& subject, const FaultFilter& filter, std::uint64_t seed,
-                         std::uint64_t index) {
+Trial random_trial(const Subject& subject, const FaultFilter& filter, std::uint64_t seed,
+                   std::uint64_t index) {
   Draw draw(seed, index);
   const std::int64_t ttl = to_ms(subject.scenario.lock.options.ttl);
-  const Workload workload = subject.workload ? with_random_timing(*subject.workload, ttl, draw)
-                                             : random_workload(subject.scenario, draw);
+  Workload workload = subject.workload ? with_random_timing(*subject.workload, ttl, draw)
+                                       : random_workload(subject.scenario, draw);
   FaultList faults{draw, subject.scenario, workload, filter};
   faults.burst = faults.random_trigger();
+
+  // Choose generators until enough of them have added a fault. The number of attempts is limited,
+  // because the filter may reject every fault.
   const bool majority = analysis::deployment_of(subject.scenario) == analysis::Deployment::majority;
-  std::int64_t wanted = draw.pick<10>({0, 1, 1, 2, 2, 2, 3, 4, 6, 9});
-  for (int attempt = 0; attempt < 100 && wanted > 0; ++attempt) {
+  int generators_left = draw.pick({0, 1, 1, 2, 2, 2, 3, 4, 6, 9});
+  for (int attempt = 0; attempt < 100 && generators_left > 0; ++attempt) {
     const Generator& generator = kGenerators[draw.below(kGenerators.size())];
-    if (!(majority && generator.restarts_servers) && !draw.one_in(generator.rarity)) continue;
+    const bool is_survivable = majority && generator.restarts_servers;
+    if (!is_survivable && !draw.one_in(generator.rarity)) continue;
+
     const std::size_t before = faults.added.size();
     for (int count = draw.few(12); count > 0; --count) generator.add(faults);
-    if (faults.added.size() > before) --wanted;
+    if (faults.added.size() > before) --generators_left;
   }
-  return workload.trial(faults.added);
+  return {std::move(workload), std::move(faults.added)};
 }
 
 bool has_random_faults(const Subject& subject, const FaultFilter& filter) {

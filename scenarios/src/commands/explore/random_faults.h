@@ -7,9 +7,9 @@
 #include <functional>
 #include <set>
 #include <string>
-#include <string_view>
 
 #include "scenarios/src/commands/explore/subject.h"
+#include "scenarios/src/model/fault_kinds.h"
 
 namespace holdfast::explore {
 
@@ -18,15 +18,14 @@ struct FaultFilter {
   std::set<std::string, std::less<>> kinds = {};  // Names such as "pause". Empty allows all.
   std::size_t max_faults = 50;
 
-  // `members` are the JSON members of a fault, starting with its kind.
-  bool allows(std::string_view members) const {
-    return kinds.empty() || kinds.contains(members.substr(1, members.find('"', 1) - 1));
+  bool allows(const model::FaultSpec& fault) const {
+    return kinds.empty() || kinds.contains(kind_of(fault).name());
   }
 };
 
 // Returns trial number `index` of the sequence that `seed` selects.
-std::string random_trial(const Subject& subject, const FaultFilter& filter, std::uint64_t seed,
-                         std::uint64_t index);
+Trial random_trial(const Subject& subject, const FaultFilter& filter, std::uint64_t seed,
+                   std::uint64_t index);
 
 // Returns true if the generator finds any fault for the subject that passes the filter.
 bool has_random_faults(const Subject& subject, const FaultFilter& filter);

@@ -17,74 +17,101 @@ void keep_best(SearchResult& result, const std::string& group, const Example& ex
   if (example.rank < best.rank) best = example;
 }
 
-void run_trial(const Subject& subject, const SearchOptions& options, const std::string& trial,
+// Counts what the run exercised: its grants, the invariants that it checked and its faults.
+void add_coverage(const model::Scenario& scenario, const history::History& history,
+                  const check::CheckResult& checked, const SearchOptions& options,
+                  SearchResult& result) {
+  result.grants += checked.grants;
+  result.contended_grants += checked.contended_grants;
+
+  for (const check::InvariantInfo& invariant : check::kRegistry) {
+    const bool is_wanted = !options.invariant || options.invariant == invariant.id;
+    if (!is_wanted || checked[invariant.id].state == check::State::not_checked) continue;
+    ++result.checked[std::string(invariant.name)];
+  }
+
+  for (const history::Event& event : history.events) {
+    if (!event.is(history::Kind::fault_fired)) continue;
+    const auto& fault = scenario.faults[static_cast<std::size_t>(event.fault_number() - 1)];
+    ++result.faults[std::string(kind_of(fault).name())];
+  }
+}
+
+// Simulates the trial with the number `index`, and adds its coverage and violation to `result`.
+void run_trial(const Subject& subject, const SearchOptions& options, const Trial& trial,
                std::uint64_t index, SearchResult& result) {
   ++result.runs;
-  const auto scenario = subject.parse(trial);
+  const auto scenario = subject.scenario_of(trial);
   if (!scenario) {
     ++result.unfinished;
     return;
   }
+
   simulated::SimRun run(*scenario);
   const check::CheckResult& checked = run.run(kTrialSeed);
   if (checked.verdict == check::RunVerdict::out_of_budget) ++result.unfinished;
-  result.grants += checked.grants;
-  result.contended_grants += checked.contended_grants;
-  for (const check::InvariantInfo& invariant : check::kRegistry) {
-    if (checked[invariant.id].state == check::State::not_checked) continue;
-    if (options.invariant.value_or(invariant.id) != invariant.id) continue;
-    ++result.checked[std::string(invariant.name)];
-  }
-  for (const history::Event& event : run.history().events) {
-    if (!event.is(history::Kind::fault_fired)) continue;
-    const auto& fault = scenario->faults[static_cast<std::size_t>(event.fault_number() - 1)];
-    ++result.faults[std::string(kind_of(fault).name())];
-  }
+  add_coverage(*scenario, run.history(), checked, options, result);
+
   const auto violation = analysis::classify(*scenario, run.history(), checked, options.invariant);
   if (violation) {
     keep_best(result, violation->group(),
-              {trial,
-               violation->invariant,
-               {violation->limits.count(), violation->severity_rank(), scenario->faults.size(),
-                run.history().events.size(), index}});
+              {.trial = trial_text(*scenario),
+               .invariant = violation->invariant,
+               .rank = {violation->limits.count(), violation->severity_rank(),
+                        scenario->faults.size(), run.history().events.size(), index}});
   }
   options.on_run(violation);
 }
 
-SearchResult run_share(const Subject& subject, const SearchOptions& options, std::size_t job) {
+// Runs the random trials numbered `next`, next + stride, and so on.
+SearchResult run_swarm(const Subject& subject, const SearchOptions& options, std::uint64_t next,
+                       std::uint64_t stride) {
+  // Drivers are too slow to hit a narrow race by chance, so they also get placed faults.
+  std::vector<Trial> placed;
+  if (uses_drivers(subject.scenario) && options.filter.max_faults > 0)
+    placed = client_interruptions(subject, options.filter);
+
+  // The odd numbers go to the placed trials while those last. All other numbers go to random ones.
   SearchResult result;
-  const std::uint64_t stride = options.stride * options.jobs;
-  std::uint64_t next = options.first + job * options.stride;
-  if (!options.exhaustive) {
-    // Drivers are too slow to hit a narrow race by chance, so placed and random trials alternate.
-    std::vector<std::string> placed;
-    if (uses_drivers(subject.scenario) && options.filter.max_faults > 0)
-      placed = client_interruptions(subject, options.filter);
-    for (; next < options.runs && !options.should_stop(); next += stride) {
-      const std::uint64_t used = std::min<std::uint64_t>(next / 2, placed.size());
-      const std::string trial =
-          next % 2 == 1 && used < placed.size()
-              ? placed[used]
-              : random_trial(subject, options.filter, options.seed, next - used);
-      run_trial(subject, options, trial, next, result);
-    }
-    return result;
+  for (; next < options.runs && !options.should_stop(); next += stride) {
+    const std::uint64_t placed_before = std::min<std::uint64_t>(next / 2, placed.size());
+    const bool is_placed = next % 2 == 1 && placed_before < placed.size();
+    const Trial trial =
+        is_placed ? placed[placed_before]
+                  : random_trial(subject, options.filter, options.seed, next - placed_before);
+    run_trial(subject, options, trial, next, result);
   }
+  return result;
+}
+
+// Runs the placements numbered `next`, next + stride, and so on. Fewer faults come first.
+SearchResult run_exhaustive(const Subject& subject, const SearchOptions& options,
+                            std::uint64_t next, std::uint64_t stride) {
   // Every job enumerates all placements, which is cheap, and runs only its own.
+  SearchResult result;
   std::uint64_t index = 0;
-  const auto visit = [&](const std::string& trial) {
+  const auto visit = [&](const Trial& trial) {
     if (index == options.runs || options.should_stop()) return false;
     if (index++ != next) return true;
     run_trial(subject, options, trial, next, result);
     next += stride;
     return true;
   };
+
   for (std::size_t depth = 0; depth <= options.filter.max_faults; ++depth) {
-    if (for_each_placement(subject, options.filter, depth, visit)) continue;
-    result.incomplete_depth = depth;
-    break;
+    if (!for_each_placement(subject, options.filter, depth, visit)) {
+      result.incomplete_depth = depth;
+      break;
+    }
   }
   return result;
+}
+
+// Runs the trials of one job. The jobs take turns at the trials that `options` selects.
+SearchResult run_share(const Subject& subject, const SearchOptions& options, std::size_t job) {
+  const auto strategy = options.exhaustive ? run_exhaustive : run_swarm;
+  return strategy(subject, options, options.first + job * options.stride,
+                  options.stride * options.jobs);
 }
 
 }  // namespace

@@ -34,7 +34,7 @@ struct SearchOptions {
 };
 
 struct Example {
-  std::string trial;
+  std::string trial;  // See trial_text(). It may come from a shard.
   check::Invariant invariant = check::Invariant::mutual_exclusion;
   // Lower is better: failed assumptions, severity, faults, events, and the trial's number.
   std::array<std::uint64_t, 5> rank = {};
@@ -46,7 +46,7 @@ struct SearchResult {
   std::uint64_t grants = 0, contended_grants = 0;
   std::map<std::string, std::uint64_t> faults = {};   // How often each kind of fault fired.
   std::map<std::string, std::uint64_t> checked = {};  // How many runs checked each invariant.
-  std::map<std::string, Example> examples = {};       // By Violation::group.
+  std::map<std::string, Example> examples = {};       // By Violation::group().
   // If an exhaustive search ended early, the number of faults that it was placing.
   std::size_t incomplete_depth = std::numeric_limits<std::size_t>::max();
 

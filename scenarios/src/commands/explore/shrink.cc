@@ -173,7 +173,6 @@ class Shrinker {
       for (const auto nanos : roundings(duration->count())) {
         values.emplace_back(model::duration_literal(Duration(nanos)));
       }
-      values.emplace_back(model::duration_literal(*duration));
     }
     return values;
   }

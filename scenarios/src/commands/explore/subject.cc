@@ -1,8 +1,5 @@
 #include "scenarios/src/commands/explore/subject.h"
 
-#include <fmt/format.h>
-#include <fmt/ranges.h>
-
 #include <nlohmann/json.hpp>
 #include <utility>
 
@@ -10,27 +7,13 @@
 #include "scenarios/src/model/file_text.h"
 #include "scenarios/src/model/overrides.h"
 #include "scenarios/src/model/parse.h"
+#include "scenarios/src/model/write.h"
 #include "scenarios/src/worlds/simulated/sim_run.h"
 
 namespace holdfast::explore {
 namespace {
 
 using Json = nlohmann::ordered_json;
-
-// Formats JSON with one line for each value that is short enough.
-std::string pretty(const Json& value, const std::string& indent = "") {
-  if (!value.is_structured() || value.empty()) return value.dump();
-  std::vector<std::string> parts;
-  for (const auto& item : value.items()) {
-    const std::string key = value.is_object() ? Json(item.key()).dump() + ": " : "";
-    parts.push_back(key + pretty(item.value(), indent + "  "));
-  }
-  const std::string_view brackets = value.is_object() ? "{}" : "[]";
-  std::string line = fmt::format("{} {} {}", brackets[0], fmt::join(parts, ", "), brackets[1]);
-  if (indent.size() + line.size() <= 100) return line;
-  return fmt::format("{0}\n{1}  {2}\n{1}{3}", brackets[0], indent,
-                     fmt::join(parts, ",\n  " + indent), brackets[1]);
-}
 
 // Returns values for the keys that a file may omit.
 Json default_keys(const Json& document, const std::string& file) {
@@ -42,40 +25,71 @@ Json default_keys(const Json& document, const std::string& file) {
   return keys;
 }
 
-// Makes the paths of drivers absolute, because findings are saved in another folder.
-void relocate_drivers(const model::Scenario& model, Json& document) {
-  const auto relocate = [](const model::DriverSpec& driver, Json& lock) {
-    if (!driver.file.empty()) lock["driver"] = driver.file;
-    if (!driver.command.empty()) lock["driver"] = driver.command;
-  };
-  if (model.lock.driver()) relocate(*model.lock.driver(), document["lock"]);
-  for (const model::ClientSpec& client : model.clients) {
-    if (client.driver)
-      relocate(*client.driver,
-               document["clients"][client.group.empty() ? client.name : client.group]["lock"]);
-  }
-}
-
 // Runs the file's clients without faults, to learn their keys and how long they are active.
-Workload measure_workload(const model::Scenario& scenario, const Json& document) {
+Workload measure_workload(const model::Scenario& scenario) {
   simulated::SimRun run(scenario);
   run.run(kTrialSeed);
   const history::History& history = run.history();
-  Workload workload{.clients = document["clients"].dump(),
-                    .abort_on_loss = document.value("abort_on_loss", false),
-                    .names = client_names(scenario),
-                    .active_ms = 1 + history.events.back().at / 1'000'000};
+  const history::Event& end = history.events.back();
+
+  Workload workload{.clients = scenario.clients,
+                    .active_ms = 1 + to_ms(Duration(end.at)),
+                    .until_ms = to_ms(scenario.until)};
   for (const auto& lock : history.setup.locks) {
     workload.keys.push_back(history.resources[lock.resource]);
   }
-  workload.until_ms = to_ms(scenario.until);
-  if (history.events.back().run_end() == history::RunEnd::clients_done) {
+
+  // Faults delay the clients. Those that can finish get more time to do so.
+  if (end.run_end() == history::RunEnd::clients_done) {
     workload.until_ms += 20 * to_ms(scenario.lock.options.ttl);
   }
   return workload;
 }
 
+// Removes the file's faults, and everything that assumes them.
+void remove_faults_and_expectations(model::Scenario& scenario) {
+  scenario.faults.clear();
+  scenario.required_facts.clear();
+  scenario.negative_controls.clear();
+  scenario.expect.clear();
+  scenario.guarded_server.persistence = model::Persistence::none;
+  scenario.live = false;
+}
+
+// Sets subject.setup to the keys of `document` that no trial replaces, and lists the replaced keys
+// that the user may miss in subject.ignored.
+void keep_shared_keys(Subject& subject, Json document) {
+  for (const char* key : {"faults", "requires", "expect", "negative_controls", "seeds"}) {
+    if (!document[key].empty()) subject.ignored.emplace_back(key);
+    document.erase(key);
+  }
+  for (const char* key : {"abort_on_loss", "until"}) {  // The file's own clients keep these.
+    if (document.erase(key) > 0 && !subject.workload) subject.ignored.emplace_back(key);
+  }
+  for (const char* key : {"$schema", "source", "worlds", "live_scale", "min_checked", "clients"}) {
+    document.erase(key);
+  }
+
+  // Findings are saved in another folder, so they must not contain relative paths.
+  const model::LockSpec& lock = subject.scenario.lock;
+  if (lock.driver()) document["lock"]["driver"] = write_driver(*lock.driver());
+  if (lock.protocol() && document["lock"]["protocol"].is_string()) {
+    const auto protocol = model::read_text_file(lock.protocol()->origin.file);
+    document["lock"]["protocol"] = Json::parse(protocol.value_or(""), nullptr,
+                                               /*allow_exceptions=*/true, /*ignore_comments=*/true);
+  }
+  subject.setup = document.dump();
+}
+
 }  // namespace
+
+std::string trial_text(const model::Scenario& scenario) { return write_workload(scenario).dump(); }
+
+std::optional<model::Scenario> Subject::scenario_of(const Trial& trial) const {
+  const Workload& load = trial.workload;
+  if (load.until_ms > to_ms(model::kMaxDuration)) return std::nullopt;
+  return with_workload(scenario, load.clients, trial.faults, Ms(load.until_ms));
+}
 
 std::optional<model::Scenario> Subject::parse(const std::string& trial) const {
   auto parsed = model::parse_workload(scenario, trial);
@@ -87,60 +101,43 @@ std::string Subject::file_text(const std::string& trial, const std::string& patc
   Json document = Json::parse(setup);
   document.update(Json::parse(trial));
   document.merge_patch(Json::parse(patch));
-  return pretty(document) + "\n";
+  return model::format_json(document) + "\n";
 }
 
 std::variant<Subject, std::vector<model::ParseError>> parse_subject(
     const std::string& text, const std::string& file, std::map<std::string, std::string> set) {
+  // Read the document as the parser does, so that findings contain the overrides and the samples.
   model::Errors errors;
   auto located = model::read_document(text, file, errors);
   if (!located) return errors.sorted();
   apply_overrides(set, *located, errors);
   Subject subject;
-  model::Scenario& model = subject.scenario;
-  model.file = file;
-  include_sample_files(*located, model, errors);
+  subject.scenario.file = file;
+  include_sample_files(*located, subject.scenario, errors);
   if (!errors.empty()) return errors.sorted();
-  Json document = Json::parse(model::to_json(*located));
-  Json setup = default_keys(document, file);
-  for (const auto& item : setup.items()) {
+  const Json document = Json::parse(model::to_json(*located));
+
+  // Supply the missing keys as overrides, so that errors keep their positions in the file.
+  Json completed = default_keys(document, file);
+  for (const auto& item : completed.items()) {
     if (document.is_object() && !document.contains(item.key())) {
       set["/" + item.key()] = item.value().dump();
     }
   }
   auto parsed = model::parse_text(text, file, set, model::Worlds::sim_only);
   if (auto* problems = std::get_if<std::vector<model::ParseError>>(&parsed)) return *problems;
+  subject.scenario = std::get<model::Scenario>(std::move(parsed));
+  remove_faults_and_expectations(subject.scenario);
 
-  model = std::get<model::Scenario>(std::move(parsed));
-  relocate_drivers(model, document);
-  model.faults.clear();
-  model.required_facts.clear();
-  model.negative_controls.clear();
-  model.expect.clear();
-  model.guarded_server.persistence = model::Persistence::none;
-  model.live = false;
-  if (document.contains("clients")) subject.workload = measure_workload(model, document);
+  if (document.contains("clients")) subject.workload = measure_workload(subject.scenario);
   if (subject.workload && subject.workload->keys.empty()) {
     errors.add(located->find("clients")->origin,
                "no client acquires a lock; add an \"acquire\" step or remove \"clients\"");
     return errors.sorted();
   }
-  setup.update(document);
-  for (const char* key : {"faults", "requires", "expect", "negative_controls", "seeds"}) {
-    if (setup.erase(key) > 0 && !document[key].empty()) subject.ignored.emplace_back(key);
-  }
-  for (const char* key : {"abort_on_loss", "until"}) {
-    if (setup.erase(key) > 0 && !subject.workload) subject.ignored.emplace_back(key);
-  }
-  for (const char* key : {"$schema", "source", "worlds", "live_scale", "min_checked", "clients"}) {
-    setup.erase(key);
-  }
-  if (model.lock.protocol() && setup["lock"]["protocol"].is_string()) {
-    const auto protocol = model::read_text_file(model.lock.protocol()->origin.file);
-    setup["lock"]["protocol"] = Json::parse(protocol.value_or(""), nullptr,
-                                            /*allow_exceptions=*/true, /*ignore_comments=*/true);
-  }
-  subject.setup = setup.dump();
+
+  completed.update(document);
+  keep_shared_keys(subject, std::move(completed));
   return subject;
 }
 

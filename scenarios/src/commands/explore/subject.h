@@ -1,5 +1,4 @@
-// The lock and servers under test. A *trial* adds clients and faults to them. It is the text of a
-// JSON object with the scenario keys "abort_on_loss", "clients", "faults" and "until".
+// The lock and servers under test. A *trial* adds clients and faults to them.
 #pragma once
 
 #include <cstdint>
@@ -14,8 +13,17 @@
 
 namespace holdfast::explore {
 
-// The search simulates every trial with this seed, so its text alone determines the run.
+// The search simulates every trial with this seed, so the trial alone determines the run.
 inline constexpr std::uint64_t kTrialSeed = 1;
+
+struct Trial {
+  Workload workload;
+  std::vector<model::FaultSpec> faults = {};
+};
+
+// Returns the clients, faults and time limit as a JSON object. Shards store a trial in this form,
+// and the shrinker edits it.
+std::string trial_text(const model::Scenario& scenario);
 
 struct Subject {
   model::Scenario scenario;               // Has no faults and no expectations.
@@ -23,9 +31,12 @@ struct Subject {
   std::optional<Workload> workload = {};  // The file's own clients, if it has any.
   std::vector<std::string> ignored = {};  // The keys of the file that the search replaces.
 
-  // Returns the scenario of a trial, or nullopt if the trial is invalid.
+  // Returns the scenario of a generated trial, or nullopt if it exceeds a limit of the file format.
+  std::optional<model::Scenario> scenario_of(const Trial& trial) const;
+  // Returns the scenario for the text of a trial, or nullopt if it is invalid. Trusts nothing.
   std::optional<model::Scenario> parse(const std::string& trial) const;
-  // Returns a self-contained scenario file for a trial. `patch` is a JSON merge patch (RFC 7386).
+  // Returns a self-contained scenario file for a trial's text. `patch` is a JSON merge patch (RFC
+  // 7386).
   std::string file_text(const std::string& trial, const std::string& patch = "{}") const;
 };
 

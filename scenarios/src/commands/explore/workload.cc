@@ -1,109 +1,127 @@
 #include "scenarios/src/commands/explore/workload.h"
 
-#include <fmt/format.h>
-#include <fmt/ranges.h>
-
 #include <algorithm>
-#include <nlohmann/json.hpp>
 
-#include "scenarios/src/model/duration.h"
+#include "scenarios/src/model/guarding_keys.h"
 #include "scenarios/src/worlds/common/lock_claims.h"
 
 namespace holdfast::explore {
 namespace {
 
-using Json = nlohmann::ordered_json;
 using model::Scenario;
+using model::Step;
+using Steps = std::vector<Step>;
+using StepKind = Step::Kind;
 
-// Returns a read or write step with its trailing comma, or "" if there is no resource.
-std::string access_step(const Scenario& scenario, std::string_view verb) {
-  if (scenario.guarded.empty()) return "";
-  return fmt::format(R"({{ "{}": "{}" }}, )", verb, scenario.guarded.front().name);
+Step timed_step(StepKind kind, std::int64_t ms) { return {.kind = kind, .duration = Ms(ms)}; }
+
+// Appends a read or write of the first guarded resource, if there is one.
+void add_access(Steps& steps, StepKind kind, const Scenario& scenario) {
+  if (!scenario.guarded.empty()) steps.push_back({kind, scenario.guarded.front().name});
 }
 
-// Returns the steps that follow the work in a critical section on the single key "job".
-std::string single_key_steps(const Scenario& scenario, Draw& draw) {
+// The steps of a critical section that depend on which keys it locks.
+struct Section {
+  Step enter = {StepKind::acquire, "job"};
+  Steps after_work = {};
+  Step leave = {StepKind::release, "job"};
+};
+
+// Locks all `keys` at once, in the given or the opposite order.
+Section multi_key_section(std::vector<std::string> keys, Draw& draw) {
+  if (draw.coin()) std::ranges::reverse(keys);
+  const std::string name = model::key_set_name(keys);
+  return {.enter = {StepKind::acquire_all, name, keys},
+          .leave = {StepKind::release_all, name, keys}};
+}
+
+// Returns true if an acquire step may use any TTL from half of the lock's TTL upwards.
+bool may_shorten_ttl(const model::LockSpec& lock) {
+  LockOptions halved = lock.options;
+  halved.ttl /= 2;
+  // A restart delay is safe with mixed TTLs only if every client knows the longest.
+  const bool durable = halved.durable_nodes.value_or(lock.nodes.size() == 1);
+  return lock.is_built_in() && (durable || halved.longest_ttl) &&
+         validate_options("job", halved, lock.nodes.size()).empty();
+}
+
+// Locks the key "job", and uses some of the other operations that the lock supports.
+Section single_key_section(const Scenario& scenario, Draw& draw) {
   const model::LockSpec& lock = scenario.lock;
-  std::string steps;
+  const std::int64_t ttl = to_ms(lock.options.ttl);
   const history::LockClaims claims = worlds::claims_of(scenario);
+  Section section;
+  Steps& steps = section.after_work;
+
   if (claims.can_extend && draw.one_in(lock.options.watchdog ? 6 : 2)) {
-    steps = fmt::format(R"({{ "extend": "job" }}, {{ "work": "{}ms" }}, )",
-                        draw.span(to_ms(lock.options.ttl)));
+    steps = {{StepKind::extend, "job"}, timed_step(StepKind::work, draw.span(ttl))};
   }
-  if (!claims.answers_held && draw.coin()) steps += R"({ "check_held": "job" }, )";
+  if (!claims.answers_held && draw.coin()) steps.push_back({StepKind::check_held, "job"});
   if (lock.reentrant) {
-    steps += R"({ "acquire": "job", "on_failure": "skip" }, { "release": "job" }, )";
-    steps += fmt::format(R"({{ "work": "{}ms" }}, )", draw.length(to_ms(lock.options.ttl)));
+    const Step again{
+        .kind = StepKind::acquire, .target = "job", .on_failure = Step::OnFailure::skip};
+    steps.insert(steps.end(), {again, section.leave, timed_step(StepKind::work, draw.length(ttl))});
   }
-  return steps;
+
+  if (may_shorten_ttl(lock) && draw.one_in(3)) section.enter.ttl = Ms(draw.between(ttl / 2, ttl));
+  return section;
 }
 
-LockOptions with_half_ttl(LockOptions options) {
-  options.ttl /= 2;
-  return options;
+// Returns a client that takes `key` once and extends it twice. It accesses no resource.
+Steps competitor_steps(const std::string& key, std::int64_t ttl, Draw& draw) {
+  const Steps round{timed_step(StepKind::work, draw.between(ttl / 2, ttl)),
+                    {StepKind::extend, key}};
+  return {timed_step(StepKind::sleep, draw.length(ttl)),
+          {.kind = StepKind::acquire, .target = key, .wait = Ms(3 * ttl)},
+          {.kind = StepKind::repeat, .times = 2, .steps = round},
+          {StepKind::release, key}};
 }
 
-// Work lasts about one TTL and waiters wait longer, so that clients contend when a lease expires.
-std::string random_steps(const Scenario& scenario, const Workload& workload, bool start_at_once,
-                         Draw& draw) {
+// Returns a client that repeats one critical section for most of workload.active_ms.
+Steps random_steps(const Scenario& scenario, const Workload& workload, bool start_at_once,
+                   Draw& draw) {
   const std::int64_t ttl = to_ms(scenario.lock.options.ttl);
-  std::string acquire = R"("acquire": "job")";
-  std::string release = R"("release": "job")";
-  std::string inner;
-  if (std::vector<std::string> keys = workload.keys; keys.size() > 1 && !draw.one_in(3)) {
-    if (draw.coin()) std::ranges::reverse(keys);
-    acquire = R"("acquire_all": )" + Json(keys).dump();
-    release = R"("release_all": )" + Json(keys).dump();
-  } else if (keys.size() > 1 && draw.coin()) {  // Competes for a key that guards no resource.
-    const std::int64_t work = draw.between(ttl / 2, ttl);
-    return fmt::format(R"([ {{ "sleep": "{1}ms" }}, {{ "acquire": "{0}", "wait": "{3}ms" }},
-        {{ "repeat": 2, "steps": [ {{ "work": "{2}ms" }}, {{ "extend": "{0}" }} ] }},
-        {{ "release": "{0}" }} ])",
-                       keys.back(), draw.length(ttl), work, 3 * ttl);
-  } else {
-    inner = single_key_steps(scenario, draw);
-    // A restart delay is safe with mixed TTLs only if every client knows the longest.
-    const LockOptions& options = scenario.lock.options;
-    const bool durable = options.durable_nodes.value_or(scenario.lock.nodes.size() == 1);
-    const bool may_shorten =
-        scenario.lock.is_built_in() && (durable || options.longest_ttl) &&
-        validate_options("job", with_half_ttl(options), scenario.lock.nodes.size()).empty();
-    if (may_shorten && draw.one_in(3)) {
-      acquire += fmt::format(R"(, "ttl": "{}ms")", draw.between(ttl / 2, ttl));
-    }
-  }
-  const std::int64_t work = draw.coin() ? draw.span(ttl) : draw.between(ttl / 2, 2 * ttl);
-  const std::int64_t wait = draw.coin() ? draw.span(ttl) : draw.between(ttl, 4 * ttl);
-  const std::int64_t rest = draw.length(draw.one_in(4) ? workload.active_ms : ttl);
-  const std::int64_t start = start_at_once ? 0 : draw.length(2 * ttl);
-  const std::int64_t most = 1 + workload.active_ms / (work + rest + ttl / 2);
-  return fmt::format(R"([ {{ "sleep": "{}ms" }}, {{ "repeat": {}, "steps": [
-      {{ {}, "wait": "{}ms", "on_failure": "skip" }}, {}{{ "work": "{}ms" }}, {}{}{{ {} }},
-      {{ "sleep": "{}ms" }} ] }} ])",
-                     start, draw.between((most + 1) / 2, most), acquire, wait,
-                     access_step(scenario, "read"), work, inner, access_step(scenario, "write"),
-                     release, rest);
+  const bool has_several_keys = workload.keys.size() > 1;
+  const bool locks_all = has_several_keys && !draw.one_in(3);
+  if (has_several_keys && !locks_all && draw.coin())
+    return competitor_steps(workload.keys.back(), ttl, draw);
+  Section section =
+      locks_all ? multi_key_section(workload.keys, draw) : single_key_section(scenario, draw);
+
+  // Work lasts about one TTL and waiters wait longer, so that clients contend when a lease expires.
+  const std::int64_t work_ms = draw.coin() ? draw.span(ttl) : draw.between(ttl / 2, 2 * ttl);
+  section.enter.wait = Ms(draw.coin() ? draw.span(ttl) : draw.between(ttl, 4 * ttl));
+  section.enter.on_failure = Step::OnFailure::skip;
+  const std::int64_t rest_ms = draw.length(draw.one_in(4) ? workload.active_ms : ttl);
+  const std::int64_t start_ms = start_at_once ? 0 : draw.length(2 * ttl);
+
+  Steps round{section.enter};
+  add_access(round, StepKind::read, scenario);
+  round.push_back(timed_step(StepKind::work, work_ms));
+  round.insert(round.end(), section.after_work.begin(), section.after_work.end());
+  add_access(round, StepKind::write, scenario);
+  round.insert(round.end(), {section.leave, timed_step(StepKind::sleep, rest_ms)});
+
+  // Allow half a TTL per round for waiting.
+  const std::int64_t most_rounds = 1 + workload.active_ms / (work_ms + rest_ms + ttl / 2);
+  const auto rounds = static_cast<int>(draw.between((most_rounds + 1) / 2, most_rounds));
+  return {timed_step(StepKind::sleep, start_ms),
+          {.kind = StepKind::repeat, .times = rounds, .steps = round}};
 }
 
-void vary_durations(Json& steps, std::int64_t ttl_ms, Draw& draw) {
-  for (Json& step : steps) {
-    if (step.contains("steps")) vary_durations(step["steps"], ttl_ms, draw);
-    for (const char* key : {"work", "sleep"}) {
-      if (!step.contains(key) || !step[key].is_string() || draw.coin()) continue;
-      const std::int64_t given =
-          to_ms(model::parse_duration(step[key].get<std::string>()).value_or(Duration()));
-      step[key] = fmt::format(
-          "{}ms", draw.one_in(3) ? draw.span(ttl_ms) : 1 + draw.between(given / 2, 2 * given));
-    }
+// Changes about half of the fixed durations, to one near the original or one related to the TTL.
+void vary_durations(Steps& steps, std::int64_t ttl_ms, Draw& draw) {
+  for (Step& step : steps) {
+    vary_durations(step.steps, ttl_ms, draw);
+    const bool is_fixed =
+        (step.kind == StepKind::work || step.kind == StepKind::sleep) && !step.random_duration;
+    if (!is_fixed || draw.coin()) continue;
+    const std::int64_t given = to_ms(step.duration);
+    step.duration = Ms(draw.one_in(3) ? draw.span(ttl_ms) : 1 + draw.between(given / 2, 2 * given));
   }
 }
 
 }  // namespace
-
-std::string Workload::trial(const std::vector<std::string>& faults) const {
-  return fmt::format(R"({{ "abort_on_loss": {}, "clients": {}, "faults": [{}], "until": "{}ms" }})",
-                     abort_on_loss, clients, fmt::join(faults, ",\n"), until_ms);
-}
 
 std::int64_t failover_ms(const Scenario& scenario) {
   Duration detection = scenario.cluster ? scenario.cluster->node_timeout : Duration();
@@ -119,14 +137,16 @@ std::int64_t failover_ms(const Scenario& scenario) {
 Workload minimal_workload(const Scenario& scenario) {
   const std::int64_t ttl = to_ms(scenario.lock.options.ttl);
   const std::int64_t wait = 3 * ttl + failover_ms(scenario);
-  const auto steps = [&](std::int64_t start, std::int64_t work) {
-    return fmt::format(R"([ {{ "sleep": "{}ms" }}, {{ "acquire": "job", "wait": "{}ms" }},
-        {{ "work": "{}ms" }}, {}{{ "release": "job" }} ])",
-                       start, wait, work, access_step(scenario, "write"));
+  const auto client = [&](const char* name, std::int64_t start_ms, std::int64_t work_ms) {
+    Steps steps{timed_step(StepKind::sleep, start_ms),
+                {.kind = StepKind::acquire, .target = "job", .wait = Ms(wait)},
+                timed_step(StepKind::work, work_ms)};
+    add_access(steps, StepKind::write, scenario);
+    steps.push_back({StepKind::release, "job"});
+    return model::ClientSpec{.name = name, .steps = steps};
   };
-  return {.clients = fmt::format(R"({{ "A": {}, "B": {} }})", steps(0, ttl / 2),
-                                 steps(ttl / 4, ttl * 9 / 10)),
-          .names = {"A", "B"},
+
+  return {.clients = {client("A", 0, ttl / 2), client("B", ttl / 4, ttl * 9 / 10)},
           .keys = {"job"},
           .active_ms = 2 * ttl,
           .until_ms = 10 * wait};
@@ -134,38 +154,47 @@ Workload minimal_workload(const Scenario& scenario) {
 
 Workload random_workload(const Scenario& scenario, Draw& draw) {
   const model::LockSpec& lock = scenario.lock;
+  const bool abort_on_loss = worlds::claims_of(scenario).signals_loss && draw.coin();
+
+  // The clients run for a few TTLs and failovers. The time limit leaves room for long faults.
   Workload workload{.keys = {"job"}};
-  workload.abort_on_loss = worlds::claims_of(scenario).signals_loss && draw.coin();
-  workload.active_ms = to_ms(lock.options.ttl) * draw.pick<8>({2, 2, 3, 3, 4, 4, 8, 24});
+  workload.active_ms = to_ms(lock.options.ttl) * draw.pick({2, 2, 3, 3, 4, 4, 8, 24});
   workload.active_ms += failover_ms(scenario) * draw.between(2, 5);
   workload.until_ms = 20 * workload.active_ms;
+
+  // Sometimes use two keys, or rarely many if one script can lock them all.
   if (lock.is_built_in() && !lock.reentrant && draw.one_in(3)) {
     const bool one_script = lock.nodes.size() == 1 && !scenario.cluster;
     const std::int64_t keys = one_script && draw.one_in(16) ? draw.between(3, 32) : 2;
-    for (std::int64_t i = 2; i <= keys; ++i) workload.keys.push_back(fmt::format("job{}", i));
+    for (std::int64_t i = 2; i <= keys; ++i) workload.keys.push_back("job" + std::to_string(i));
   }
+
   // Simultaneous attempts split the vote, which shows whether a protocol cleans up.
   const bool start_at_once = lock.protocol() && lock.protocol()->quorum && draw.one_in(3);
-  std::vector<std::string> clients;
   for (std::int64_t i = 0, count = draw.between(2, 4); i < count; ++i) {
-    const std::string& name = workload.names.emplace_back(1, static_cast<char>('A' + i));
-    clients.push_back(
-        fmt::format(R"("{}": {})", name, random_steps(scenario, workload, start_at_once, draw)));
+    workload.clients.push_back({.name = std::string(1, static_cast<char>('A' + i)),
+                                .abort_on_loss = abort_on_loss,
+                                .steps = random_steps(scenario, workload, start_at_once, draw)});
   }
-  workload.clients = fmt::format("{{ {} }}", fmt::join(clients, ",\n"));
   return workload;
 }
 
 Workload with_random_timing(Workload workload, std::int64_t ttl_ms, Draw& draw) {
   if (draw.one_in(4)) return workload;
-  Json clients = Json::parse(workload.clients);
-  for (Json& client : clients) {
-    Json& steps = client.is_array() ? client : client["steps"];
+
+  // A file gives all members of a group the same steps, so each repeats the draws of the first.
+  std::string group;
+  Draw before_group = draw;
+  for (model::ClientSpec& client : workload.clients) {
+    const bool continues_group = !group.empty() && client.group == group;
+    if (continues_group) draw = before_group;
+    before_group = draw;
+    group = client.group;
+
+    Steps& steps = client.steps;
     vary_durations(steps, ttl_ms, draw);
-    if (draw.coin()) continue;
-    steps.insert(steps.begin(), Json::object({{"sleep", fmt::format("{}ms", draw.span(ttl_ms))}}));
+    if (!draw.coin()) steps.insert(steps.begin(), timed_step(StepKind::sleep, draw.span(ttl_ms)));
   }
-  workload.clients = clients.dump();
   return workload;
 }
 

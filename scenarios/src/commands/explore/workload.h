@@ -12,18 +12,15 @@
 namespace holdfast::explore {
 
 struct Workload {
-  std::string clients = {};  // The value of "clients", as JSON.
-  bool abort_on_loss = false;
-  std::vector<std::string> names = {};  // The clients.
-  std::vector<std::string> keys = {};   // The lock keys.
-  std::int64_t active_ms = 0;           // About how long the clients run without faults.
-  std::int64_t until_ms = 0;            // The time limit of the run.
-
-  // Returns the trial with these clients and `faults`, which are JSON objects.
-  std::string trial(const std::vector<std::string>& faults) const;
+  std::vector<model::ClientSpec> clients = {};
+  std::vector<std::string> keys = {};  // The lock keys.
+  std::int64_t active_ms = 0;          // About how long the clients run without faults.
+  std::int64_t until_ms = 0;           // The time limit of the run. It may overflow a Duration.
 };
 
-inline std::int64_t to_ms(Duration duration) { return duration / std::chrono::milliseconds(1); }
+// Durations are drawn in whole milliseconds.
+using Ms = std::chrono::milliseconds;
+inline std::int64_t to_ms(Duration duration) { return duration / Ms(1); }
 
 // Returns about how long an automatic failover takes in ms, or 0 if there can be none.
 std::int64_t failover_ms(const model::Scenario& scenario);

@@ -9,6 +9,7 @@
 #include "scenarios/src/analysis/expectations.h"
 #include "scenarios/src/commands/explore/findings.h"
 #include "scenarios/src/model/catalogue_files.h"
+#include "scenarios/src/model/duration.h"
 #include "scenarios/src/model/file_text.h"
 #include "scenarios/src/model/parse.h"
 #include "scenarios/src/worlds/simulated/sim_run.h"
@@ -67,6 +68,112 @@ std::string renewal(const std::string& every, const std::string& ttl = "$lease_m
          "\"if redis.call('get', KEYS[1]) ~= ARGV[1] then return 0 end "
          "return redis.call('pexpire', KEYS[1], ARGV[2])\", \"1\", \"$key\", \"$token\", \"" +
          ttl + "\"] } ] }";
+}
+
+std::uint64_t fingerprint_of(const Scenario& scenario) {
+  simulated::SimRun run(scenario);
+  run.run(kTrialSeed);
+  return run.history().fingerprint;
+}
+
+// Describes the fields of the faults, including those that the parser derives.
+std::vector<std::string> fault_summaries(const Scenario& scenario) {
+  std::vector<std::string> all;
+  for (const model::FaultSpec& fault : scenario.faults) {
+    all.push_back(fault.describe() + (fault.in_trace ? " in a trace, " : ", ") +
+                  std::to_string(fault.duration.value_or(Duration()).count()));
+  }
+  return all;
+}
+
+// Writes the scenario's clients and faults and parses them again. With `simulate`, also expects
+// the same run.
+void expect_round_trip(const Scenario& scenario, bool simulate) {
+  const std::string text = trial_text(scenario);
+  SCOPED_TRACE(scenario.name + ": " + text);
+  const auto parsed = model::parse_workload(scenario, text);
+  const auto* again = std::get_if<Scenario>(&parsed);
+  ASSERT_NE(again, nullptr) << std::get<1>(parsed).front().text();
+
+  EXPECT_EQ(trial_text(*again), text);
+  EXPECT_EQ(client_names(*again), client_names(scenario));
+  EXPECT_EQ(fault_summaries(*again), fault_summaries(scenario));
+  if (simulate) {
+    EXPECT_EQ(fingerprint_of(*again), fingerprint_of(scenario));
+  }
+}
+
+TEST(TrialText, RestoresTheClientsAndFaultsOfTheCatalogue) {
+  const auto files = model::catalogue_files(kScenarios + "catalogue");
+  ASSERT_FALSE(files.empty());
+  for (const std::string& file : files) {
+    const auto scenario = std::get<Scenario>(model::parse_file(file));
+    expect_round_trip(scenario, scenario.sim && !uses_drivers(scenario));
+  }
+}
+
+TEST(TrialText, KeepsEveryOption) {
+  const Json written = Json::parse(R"({
+    "clients": {
+      "A": { "abort_on_loss": true, "clock": { "offset": "-1s", "rate_ppm": 5 },
+             "steps": [ { "acquire": "k", "wait": "1s", "ttl": "1.5s", "on_failure": "skip" },
+                        { "read": "data" }, { "write": "data", "add": -1, "if_above": 0 },
+                        { "write": "data", "value": 7 }, { "check_held": "k" } ] },
+      "B": { "lock": { "driver": "redis-py", "options": { "a": null }, "watchdog": true },
+             "steps": [] },
+      "w": { "count": 3, "distinct_keys": 2, "steps": [ { "repeat": "forever", "steps": [
+               { "acquire_all": ["y", "x"], "on_failure": "stop" },
+               { "work": { "exponential": "1s" } }, { "release_all": ["x", "y"] } ] } ] } },
+    "faults": [
+      { "crash": "each w", "restart_after": { "uniform": ["1s", "2s"] }, "at": "0s", "every": "9s" },
+      { "delay": ["each w", "n1"], "by": "1s", "for": "1s", "at": "1s", "every": "9s" },
+      { "clock": "n1", "slew": "-7ns", "rate_ppm": 999999, "at": "1s" },
+      { "promote": "n1r", "old_master_returns_after": "1s", "at": "2s" },
+      { "restart": "n1", "persistence": "none", "at": "1s", "probability": 0.25, "within": "1s" } ],
+    "until": "60s" })");
+  const auto scenario = example("replica").parse(written.dump());
+  if (!scenario) FAIL() << "the trial is invalid";
+  EXPECT_EQ(Json::parse(trial_text(*scenario)), written);
+}
+
+// The search does not parse its trials, but a finding must be a valid file with the same run.
+TEST(Swarm, GeneratesOnlyTrialsThatTheParserAccepts) {
+  for (const std::string& file : model::json_files(kScenarios + "examples/explore")) {
+    const Subject subject = example(model::stem(file));
+    for (std::uint64_t i = 0; i < 100; ++i) {
+      const auto scenario = subject.scenario_of(random_trial(subject, {}, 1, i));
+      if (!scenario) FAIL() << file << ": trial " << i << " is invalid";
+      expect_round_trip(*scenario, i < 3);
+    }
+  }
+}
+
+TEST(Swarm, GivesAllMembersOfAGroupTheSameTiming) {
+  const Subject subject = example("single", {{"/clients", R"({ "w": { "count": 3, "steps": [
+      { "acquire": "job", "wait": "9s" }, { "work": "1s" }, { "release": "job" } ] } })"}});
+  for (std::uint64_t i = 0; i < 10; ++i) {
+    const auto scenario = subject.scenario_of(random_trial(subject, {}, 1, i));
+    if (!scenario) FAIL() << "trial " << i << " is invalid";
+    expect_round_trip(*scenario, true);
+  }
+}
+
+TEST(Swarm, RejectsTrialsThatNoFileCanHold) {
+  const Subject subject = example("single");
+  const Workload workload = minimal_workload(subject.scenario);
+  const model::FaultSpec crash{
+      .effect = model::Crash{.restart_after = Ms(1)}, .target = "A", .when = {.at = Ms(1)}};
+  Trial trial{workload, std::vector(model::kMaxClientRestarts, crash)};
+  EXPECT_TRUE(subject.scenario_of(trial));
+  trial.faults.push_back(crash);
+  EXPECT_FALSE(subject.scenario_of(trial));
+
+  Trial too_long{workload};
+  too_long.workload.clients[0].steps[0].duration = model::kMaxDuration + Ms(1);
+  EXPECT_FALSE(subject.scenario_of(too_long));
+
+  EXPECT_FALSE(
+      example("single", {{"/servers/B", R"({ "replica_of": "n1" })"}}).scenario_of({workload}));
 }
 
 TEST(Classify, SeparatesBugsFromLimitsInTheCatalogue) {
@@ -143,10 +250,10 @@ TEST(Swarm, ObeysTheFaultFilter) {
   const Subject subject = example("sentinel");
   std::set<std::size_t> counts;
   for (std::uint64_t i = 0; i < 100; ++i) {
-    const Json trial = Json::parse(random_trial(subject, {{"pause", "crash"}, 2}, 1, i));
-    counts.insert(trial["faults"].size());
-    for (const Json& fault : trial["faults"]) {
-      EXPECT_TRUE(fault.contains("pause") || fault.contains("crash")) << fault;
+    const Trial trial = random_trial(subject, {{"pause", "crash"}, 2}, 1, i);
+    counts.insert(trial.faults.size());
+    for (const model::FaultSpec& fault : trial.faults) {
+      EXPECT_TRUE((fault.is<model::Pause, model::Crash>())) << fault.describe();
     }
   }
   EXPECT_EQ(counts, (std::set<std::size_t>{0, 1, 2}));
