@@ -75,7 +75,7 @@ void TimelineBuilder::prepare(const history::History& history) {
 
   owners_.assign(history.tokens.size(), 0);
   token_sent_.assign(history.tokens.size(), Moment());
-  if (!history.setup.drivers.empty()) find_reused_tokens();
+  if (!history.setup.all_claim(&history::LockClaims::records_requests)) find_reused_tokens();
   prepare_locks();
 }
 
@@ -248,9 +248,9 @@ GrantIndex TimelineBuilder::grant_for(const Event& event) {
   grant.setup = &history_->setup.locks[lock];
   grant.lease = grant.setup->ttl;
 
-  const history::DriverSetup* const driver = history_->setup.driver_of(event.actor);
-  grant.by_driver = driver != nullptr;
-  const Belief belief = driver != nullptr ? driver->belief : history_->setup.locks[lock].belief;
+  const history::LockClaims& claims = history_->setup.claims_of(event.actor);
+  grant.records_requests = claims.records_requests;
+  const Belief belief = claims.belief;
   grant.belief = belief;
   grant.window_known =
       belief == Belief::handle ? history_->setup.evidence.handle : belief != Belief::not_checked;

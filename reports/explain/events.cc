@@ -72,14 +72,10 @@ std::string note_suffix(const History& h, const Event& e) {
   return e.note != 0 && e.note < h.notes.size() ? fmt::format(" [{}]", h.notes[e.note]) : "";
 }
 
-// A client that runs a protocol file knows only whether a reply was the expected one.
-bool uses_protocol(const History& h) {
-  return !h.setup.locks.empty() && h.setup.locks.front().belief != history::Belief::handle;
-}
-
 std::string_view why_not_acquired(const History& h, const Event& e) {
-  if (h.setup.driver_of(e.actor) != nullptr) return "the library gave up";
-  if (e.acquire_outcome() == history::AcquireOutcome::taken && uses_protocol(h))
+  if (!h.setup.claims_of(e.actor).records_requests) return "the library gave up";
+  // A client that runs a protocol file knows only whether a reply was the expected one.
+  if (e.acquire_outcome() == history::AcquireOutcome::taken && !h.setup.claims.tracks_leases())
     return "taken, or the reply did not match the protocol file";
   return acquire_outcome_name(e.acquire_outcome());
 }
@@ -115,7 +111,7 @@ std::string describe_client(const History& h, const Event& e) {
       return fmt::format("{}'s lease on {} is valid until {}", client, lock,
                          seconds(e.validity_end()));
     case Kind::loss_notified:
-      if (h.setup.driver_of(e.actor) != nullptr)
+      if (!h.setup.claims_of(e.actor).records_requests)
         return fmt::format("{}'s library reported the loss of {}", client, lock);
       return fmt::format("{} was notified that it had lost {} ({})", client, lock,
                          loss_reason_name(e.loss_reason()));
@@ -125,7 +121,7 @@ std::string describe_client(const History& h, const Event& e) {
       return fmt::format("{} sent {} of {}", client, e.cleanup() ? "the cleanup" : "the release",
                          lock);
     case Kind::release_returned:
-      if (e.release_outcome() == history::ReleaseOutcome::not_owner && uses_protocol(h)) {
+      if (e.release_outcome() == history::ReleaseOutcome::not_owner && !h.setup.claims.tracks_leases()) {
         return fmt::format("{}'s release of {} got an unexpected reply", client, lock);
       }
       return fmt::format("{}'s release of {} returned: {}", client, lock,

@@ -92,7 +92,7 @@ bool tried_to_renew(const Record& record, const Grant& grant, EventIndex from, E
 
   // A library's watchdog does not report its attempts. If it was running in this period, assume
   // that it tried whenever an outage could have hidden the attempt from the servers.
-  const bool unreported = grant.setup->watchdog && grant.by_driver;
+  const bool unreported = grant.setup->watchdog && !grant.records_requests;
   if (!unreported || std::max(from, grant.returned.event) >= to) return false;
   for (EventIndex i = 0; i < to; ++i) {
     const Event& e = record.event(i);
@@ -295,7 +295,7 @@ void add_early_expiry(Chain& chain, const Record& record, const Grant& grant, co
 void add_slow_clock(Chain& chain, const Record& record, const Grant& grant, EventIndex expired) {
   // A client that assumes ownership until its release does not look at its clock.
   const history::Nanos beyond = grant.window.end - record.event(expired).at;
-  if (grant.setup->belief == history::Belief::until_release || beyond <= 0) return;
+  if (record.history.setup.claims.belief == history::Belief::until_release || beyond <= 0) return;
 
   for (EventIndex i = 0; i < expired; ++i) {
     // Consider each slowdown of the owner's clock that lasted into the lease.

@@ -47,7 +47,7 @@ LateWrite late_write(const Record& record, history::GrantId first, history::Gran
 // Finds the first write that the holder decided to send after it had learned of the loss.
 IgnoredLoss ignored_loss(const Record& record, const Grant& grant) {
   // Protocol files have no loss notifications.
-  if (grant.setup->belief != history::Belief::handle) return {};
+  if (!record.history.setup.claims.tracks_leases()) return {};
 
   // A client checks its lease, passes a failpoint, and then sends the access. If the access follows
   // its failpoint directly, the client had already decided, so it did not ignore the loss.

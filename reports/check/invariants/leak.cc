@@ -97,7 +97,7 @@ void check_driver_leftover(CheckContext& context, Cleanup& cleanup, const KeySpa
 void check_leftover(CheckContext& context, Cleanup& cleanup, const KeySpan& span,
                     Leftovers& leftovers) {
   const Grant& grant = context.grant(span.grant);
-  if (grant.by_driver) return check_driver_leftover(context, cleanup, span, leftovers);
+  if (!grant.records_requests) return check_driver_leftover(context, cleanup, span, leftovers);
 
   // The owner is done with the key when its acquire fails or it calls release.
   const bool failed = grant.returned.happened() && !grant.acquired;
@@ -165,7 +165,7 @@ bool check_idle_interval(CheckContext& context, const KeySpan& span, Moment sinc
 bool check_long_ttl(CheckContext& context, const KeySpan& span) {
   const Grant& grant = context.grant(span.grant);
   constexpr Nanos kRounding = 1'000'000'000;  // Some libraries count whole seconds.
-  if (grant.by_driver && span.deadline - span.from <= grant.lease + kRounding) return false;
+  if (!grant.records_requests && span.deadline - span.from <= grant.lease + kRounding) return false;
   if (!span.exceeds_lease || context.event(span.opened).actor != grant.actor) return false;
 
   // The owner may still correct the TTL until its acquire returns.

@@ -24,7 +24,8 @@ void check_library_crash(CheckContext& context) {
     }
   }
 
-  if (context.history.setup.drivers.empty()) return context.skip();
+  const auto hides_crashes = std::not_fn(&history::LockClaims::records_crashes);
+  if (context.history.setup.all_claim(hides_crashes)) return context.skip();
   context.finish("");
 }
 

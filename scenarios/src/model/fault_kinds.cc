@@ -31,59 +31,59 @@ ObjectKeys fault_keys(std::string_view definition, std::string_view noun,
 
 // clang-format off
 const std::array<FaultKind, std::variant_size_v<Fault>> kFaultKinds = std::to_array<FaultKind>({
-    {Pause{}, FaultTarget::process, Symptom::paused,
+    {Pause{}, FaultTarget::process, Symptom::paused, FaultClass::transient,
      fault_keys("fault_pause", "a pause fault", {"pause", "thread", "for"}),
      {{"pause n1 [for 5s]", "stop the process, like SIGSTOP"}}, kNeedsRunningTarget},
-    {Crash{}, FaultTarget::process, Symptom::crashed,
+    {Crash{}, FaultTarget::process, Symptom::crashed, FaultClass::restart_without_keys,
      fault_keys("fault_crash", "a crash fault",
                 {"crash", "power_loss", "restart_after", "persistence"}),
      {{"crash n1 [power-loss] [restart-after 2s]", "kill the process"}}, kNeedsRunningTarget},
-    {Restart{}, FaultTarget::node, Symptom::started,
+    {Restart{}, FaultTarget::node, Symptom::started, FaultClass::restart_without_keys,
      fault_keys("fault_restart", "a restart fault", {"restart", "persistence", "replica_of"}),
      {{"restart n1 [persistence aof_always] [replica-of n2]", "start or restart the process"}}},
-    {ClockChange{}, FaultTarget::process, Symptom::clock_changed,
+    {ClockChange{}, FaultTarget::process, Symptom::clock_changed, FaultClass::server_clock,
      fault_keys("fault_clock", "a clock fault",
                 {"clock", "step", "slew", "rate_ppm", "freeze", "for"}),
      {{"clock n1 +10s [for 5s]", "make the wall clock jump", "step"},
       {"rate n1 1.25 [for 5s]", "multiply the wall clock's speed", "rate_ppm"},
       {"freeze-clock n1 [for 5s]", "stop the wall clock; 0 heals", "", kZeroHeals,
        R"({"freeze": true})"}}},
-    {Partition{}, FaultTarget::link, Symptom::partitioned,
+    {Partition{}, FaultTarget::link, Symptom::partitioned, FaultClass::transient,
      fault_keys("fault_partition", "a partition fault", {"partition", "direction", "mode", "for"}),
      {{"partition n1 -> n1r [for 5s]", "disconnect two nodes", "", false, R"({"mode": "refuse"})"},
       {"partition n1 [to-server|to-client] [for 5s]", "buffer all client traffic"},
       {"refuse n1 [for 5s]", "reset and refuse clients", "", false, R"({"mode": "refuse"})"},
       {"hold n1r [for 5s]", "buffer this replica's replication stream"}}},
-    {Reset{}, FaultTarget::link, Symptom::disconnected,
+    {Reset{}, FaultTarget::link, Symptom::disconnected, FaultClass::transient,
      fault_keys("fault_reset", "a reset fault", {"reset"}),
      {{"reset n1", "reset all client connections"}}},
-    {Delay{}, FaultTarget::link, Symptom::slow_replies,
+    {Delay{}, FaultTarget::link, Symptom::slow_replies, FaultClass::transient,
      fault_keys("fault_delay", "a delay fault", {"delay", "by", "direction", "for"}),
      {{"delay n1 50ms [to-server|to-client] [for 5s]", "add latency; 0 heals", "by", kZeroHeals}}},
-    {DropReply{}, FaultTarget::link, Symptom::failed_replies,
+    {DropReply{}, FaultTarget::link, Symptom::failed_replies, FaultClass::transient,
      fault_keys("fault_drop_reply", "a drop_reply fault", {"drop_reply", "count", "reset"}),
      {{"drop-replies n1 [3] [reset]", "execute commands but drop replies", "count", kZeroHeals}}},
-    {Promote{}, FaultTarget::server, Symptom::promoted,
+    {Promote{}, FaultTarget::server, Symptom::promoted, FaultClass::failover,
      fault_keys("fault_promote", "a promote fault", {"promote", "old_master_returns_after"}),
      {{"promote n1r", "make it the master and route clients to it"}}, kNeedsRunningTarget},
-    {Evict{}, FaultTarget::server, Symptom::none,
+    {Evict{}, FaultTarget::server, Symptom::none, FaultClass::keys_lost,
      fault_keys("fault_evict", "an evict fault", {"evict", "key"}),
      {{"evict n1 KEY", "evict a key, as maxmemory does", "key"}}, kNeedsRunningTarget},
-    {Flush{}, FaultTarget::server, Symptom::none,
+    {Flush{}, FaultTarget::server, Symptom::none, FaultClass::keys_lost,
      fault_keys("fault_flush", "a flush fault", {"flush"}),
      {{"flush n1", "delete all keys, like FLUSHALL"}}, kNeedsRunningTarget},
-    {ErrorReply{}, FaultTarget::server, Symptom::failed_replies,
+    {ErrorReply{}, FaultTarget::server, Symptom::failed_replies, FaultClass::transient,
      fault_keys("fault_error", "an error fault", {"error", "text", "writes_only", "client", "for"}),
      {{R"(error n1 "OOM command not allowed" [writes] [for 5s])",
        R"(reply with this error; "" heals)", "text", kZeroHeals}}},
-    {SlowFsync{}, FaultTarget::server, Symptom::slow_replies,
+    {SlowFsync{}, FaultTarget::server, Symptom::slow_replies, FaultClass::transient,
      fault_keys("fault_slow_fsync", "a slow_fsync fault", {"slow_fsync", "by", "for"}),
      {{"slow-fsync n1 2s [for 5s]", "set the duration of each fsync; 0 heals", "by", kZeroHeals}}},
-    {Failover{}, FaultTarget::node, Symptom::promoted,
+    {Failover{}, FaultTarget::node, Symptom::promoted, FaultClass::failover,
      fault_keys("fault_failover", "a failover fault", {"failover", "mode", "master"}),
      {{"manual-failover n1r [mode force] [master n1]", "send CLUSTER or SENTINEL FAILOVER"}},
      kNeedsRunningTarget},
-    {MigrateSlot{}, FaultTarget::server, Symptom::failed_replies,
+    {MigrateSlot{}, FaultTarget::server, Symptom::failed_replies, FaultClass::transient,
      fault_keys("fault_migrate_to", "a migrate_to fault", {"migrate_to", "key", "for"}),
      {{"migrate-to n1 KEY [for 5s]", "move the key's cluster slot to this master", "key"}},
      kNeedsRunningTarget},
@@ -91,8 +91,6 @@ const std::array<FaultKind, std::variant_size_v<Fault>> kFaultKinds = std::to_ar
 // clang-format on
 
 constexpr std::int64_t kMaxDroppedReplies = 1'000'000;
-constexpr std::int64_t kDefaultSlewPpm = 83'333;  // chronyd's default maxslewrate.
-constexpr Duration kMaxSlew = std::chrono::hours(1);
 
 // Reads and validates the keys that are specific to each kind.
 struct FaultOptionReader {
@@ -173,8 +171,8 @@ struct FaultOptionReader {
     if (has_rate) clock.mode = ClockChange::Mode::drift;
     if (fields.has("slew")) read_slew(clock);
   }
-  // Converts a slew to a rate that lasts until the clock has gained or lost the given amount.
-  void read_slew(ClockChange& clock) {
+
+  void read_slew(const ClockChange& clock) {
     Duration amount{};
     fields.read("slew", amount, LowerBound::any);
     const std::int64_t rate = fields.has("rate_ppm") ? clock.rate_ppm : kDefaultSlewPpm;
@@ -183,9 +181,7 @@ struct FaultOptionReader {
     reject_if(true, "for", "cannot be combined with \"slew\", which ends by itself; remove it");
     reject_if(bad_amount, "slew", "must be nonzero and between -1h and 1h");
     reject_if(bad_rate, "rate_ppm", "must be 1 to 999999; the sign of \"slew\" sets the direction");
-    if (bad_amount || bad_rate) return;
-    clock = {.mode = ClockChange::Mode::slew, .rate_ppm = amount < Duration::zero() ? -rate : rate};
-    fault.duration = std::chrono::abs(amount) * 1'000'000 / rate;
+    if (!bad_amount && !bad_rate) slew_clock(fault, amount, rate);
   }
 
   void operator()(Partition& partition) {
@@ -381,6 +377,12 @@ void read_fault_options(FaultSpec& fault, Fields& fields, const Scenario& scenar
   if (fields.has("every") && lasts && !fault.duration) {
     fields.error("every", "\"every\" needs a fault that ends; add \"for\"");
   }
+}
+
+void slew_clock(FaultSpec& fault, Duration amount, std::int64_t rate_ppm) {
+  fault.effect = ClockChange{.mode = ClockChange::Mode::slew,
+                             .rate_ppm = amount < Duration::zero() ? -rate_ppm : rate_ppm};
+  fault.duration = std::chrono::abs(amount) * 1'000'000 / rate_ppm;
 }
 
 const Duration* magnitude(const Fault& effect) {

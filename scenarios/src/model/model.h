@@ -28,7 +28,10 @@ struct Origin {
 struct ParseError {
   Origin origin;
   std::string message;
-  std::string text() const;  // Returns "file:line:column: message".
+  std::string advice = {};  // How to fix the file. The limits of live runs keep this separate.
+
+  std::string with_advice() const { return advice.empty() ? message : message + "; " + advice; }
+  std::string text() const;  // Returns "file:line:column: message; advice".
 };
 
 struct Distribution;  // See distribution.h.
@@ -150,13 +153,23 @@ struct LockSpec {
   std::vector<std::string> nodes;  // Server names.
   // Unlike the library, scenarios poll by default, so that their timing follows from `retry`.
   LockOptions options = {.wake = Wake::poll};
-  std::optional<Protocol> protocol = {};
+  // The code that implements the lock. The first alternative is Holdfast's own lock library.
+  std::variant<std::monostate, Protocol, DriverSpec> implementation = {};
   bool reentrant = false;                // A holder may acquire its lock again.
   std::vector<std::string> guards = {};  // The protected resources. Empty means all.
   Origin origin = {};
-  std::optional<DriverSpec> driver = {};  // If set, replaces `algorithm`.
 
-  bool is_built_in() const { return !protocol && !driver; }
+  // These are for code that parses, changes or runs the lock. To learn what the lock promises, use
+  // history::LockClaims. The pointers are null for another kind of lock.
+  bool is_built_in() const { return std::holds_alternative<std::monostate>(implementation); }
+  Protocol* protocol() { return std::get_if<Protocol>(&implementation); }
+  const Protocol* protocol() const { return std::get_if<Protocol>(&implementation); }
+  const DriverSpec* driver() const { return std::get_if<DriverSpec>(&implementation); }
+
+  // Returns true if the lock is known to need a majority of `nodes`. A driver does not say.
+  bool uses_quorum() const {
+    return algorithm == Algorithm::redlock || (protocol() && protocol()->quorum);
+  }
 };
 
 struct Step {
@@ -206,6 +219,7 @@ struct ClientSpec {
   std::string group = {};  // The entry of "clients" whose "count" created this client, or empty.
   Origin origin = {};
   std::optional<DriverSpec> driver = {};  // If set, replaces the scenario's lock for this client.
+  int distinct_keys = 0;  // If positive, the group's lock keys end in ":1" up to this number.
 };
 
 // Says when a fault is injected. Exactly one of `at` and `on` is set in a scenario's faults.
@@ -225,6 +239,12 @@ struct Trigger {
   RandomDuration every = {};  // If set, the fault recurs at these intervals, counted from `at`.
   friend bool operator==(const Trigger&, const Trigger&) = default;
 };
+
+// Returns the trigger that fires `by` later than `when`.
+inline Trigger delayed(Trigger when, Duration by) {
+  (when.at ? *when.at : when.after) += by;
+  return when;
+}
 
 enum class PartitionMode : std::uint8_t { hold, refuse, stall };
 enum class Direction : std::uint8_t { both, to_server, to_client };

@@ -9,6 +9,7 @@
 #include "scenarios/src/model/distribution.h"
 #include "scenarios/src/model/duration.h"
 #include "scenarios/src/model/fields.h"
+#include "scenarios/src/model/guarding_keys.h"
 #include "scenarios/src/model/nearest_name.h"
 #include "scenarios/src/model/read.h"
 
@@ -130,12 +131,12 @@ class StepReader {
       fields.error(word, "\"{}\" names \"{}\" twice", word, *twice);
     }
     if (step.keys.empty()) fields.error(word, "\"{}\" needs at least one key", word);
-    for (const std::string& key : sorted) step.target += key + '\n';
+    step.target = key_set_name(step.keys);
   }
 
   void check_acquire_all_supported(Fields& fields, std::string_view word) {
     const LockSpec& lock = scenario_.lock;
-    if (lock.protocol) {
+    if (lock.protocol()) {
       fields.error(word, "\"acquire_all\" is not supported with \"protocol\"; remove one of them");
     } else if (lock.reentrant) {
       fields.error(
@@ -149,7 +150,7 @@ class StepReader {
     const LockSpec& lock = scenario_.lock;
     LockOptions options = lock.options;
     options.ttl = ttl;
-    if (lock.protocol) {
+    if (lock.protocol()) {
       fields.error("ttl",
                    "a per-step \"ttl\" is not supported with \"protocol\"; remove one of them");
     } else if (ttl > lock.options.ttl) {
@@ -162,7 +163,7 @@ class StepReader {
   }
 
   void check_may_extend(Fields& fields, std::string_view word) {
-    const auto& protocol = scenario_.lock.protocol;
+    const auto* const protocol = scenario_.lock.protocol();
     if (!protocol || !protocol->renew.empty()) return;
     fields.error(word, "\"extend\" requires \"renew\" steps; add them to protocol \"{}\"",
                  protocol->name);
@@ -215,22 +216,22 @@ void append_to_keys(std::vector<Step>& steps, const std::string& suffix) {
 }
 
 // Returns the numbered copies of `client` that "count" asks for, or else the client itself.
-std::vector<ClientSpec> expand_count(const ClientSpec& client, Fields& fields) {
+std::vector<ClientSpec> expand_count(ClientSpec client, Fields& fields) {
   std::int64_t count = 1;
-  std::int64_t distinct_keys = 0;
   fields.read("count", count, 1, kMaxClients);
   if (!fields.has("count")) {
     if (fields.has("distinct_keys"))
       fields.error("distinct_keys", "\"distinct_keys\" requires the key \"count\"");
     return {client};
   }
-  fields.read("distinct_keys", distinct_keys, 1, count);
+  fields.read("distinct_keys", client.distinct_keys, 1, count);
   std::vector<ClientSpec> copies;
   for (std::int64_t i = 0; i < count; ++i) {
     ClientSpec& copy = copies.emplace_back(client);
     copy.group = client.name;
     copy.name += std::to_string(i + 1);
-    if (distinct_keys > 0) append_to_keys(copy.steps, fmt::format(":{}", i % distinct_keys + 1));
+    if (client.distinct_keys > 0)
+      append_to_keys(copy.steps, fmt::format(":{}", i % client.distinct_keys + 1));
   }
   return copies;
 }
@@ -253,7 +254,7 @@ std::vector<ClientSpec> read_client(const Member& member, bool abort_on_loss,
     if (const Value* lock = fields.find("lock")) {
       Fields own(*lock, keys::client_lock, errors);
       client.driver = read_driver(*lock, scenario, errors);
-      if (client.driver && (own.has("watchdog") || !scenario.lock.driver))
+      if (client.driver && (own.has("watchdog") || !scenario.lock.driver()))
         own.read("watchdog", client.driver->watchdog.emplace());
     }
     if (const Value* value = fields.find("steps")) client.steps = steps.read(*value);

@@ -73,12 +73,12 @@ sim::WorldPlan world_plan(const Scenario& scenario, const history::History& name
 struct SimRun::Impl final : sim::ProcessHooks, faults::FaultHost {
   explicit Impl(const Scenario& one)
       : scenario(one),
-        writer((worlds::init_history(one, "sim", history), history), one.lock),
+        writer((worlds::init_history(one, "sim", history), history)),
         plan(world_plan(one, history)),
         world(writer, *this),
         injector(one, history, world),
         scheduler(one, history, injector, *this),
-        endpoints(addresses(one)) {
+        endpoints(worlds::addresses(one)) {
     for (std::size_t i = 0; i < one.clients.size(); ++i) {
       clients.push_back(std::make_unique<Client>(*this, i));
     }
