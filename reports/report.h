@@ -86,7 +86,8 @@ struct KindCount {
 };
 
 struct ScenarioResult {
-  std::string name, description, file, world;
+  std::string name, description, file;
+  history::World world = history::World::unknown;
   std::string server = {};  // See history::Setup::server.
   std::vector<std::string> source;
   std::uint64_t first_seed = 1, runs = 0, checked = 0, vacuous = 0, out_of_budget = 0;

@@ -48,7 +48,7 @@ std::string no_effect_reason(const CheckContext& context, std::size_t fault) {
   const bool verified = context.timeline.first_verified[fault].happened();
   if (verified) return "";
   const bool simulated =
-      context.history.setup.world == "sim";  // The simulator observes every effect.
+      context.history.setup.world == history::World::sim;  // The simulator observes every effect.
   return simulated ? " had no effect" : " could not be verified to have taken effect";
 }
 

@@ -22,7 +22,7 @@ void CheckContext::run(const InvariantInfo& invariant) {
   const auto declares = [this](const auto& workload) { return is_declared_by(workload); };
   if (invariant.needs(kDeclaration) && std::ranges::none_of(setup.workloads, declares)) {
     finish(kNotDeclared);
-  } else if (setup.world == "serve" && invariant.id != Invariant::lease_exclusion) {
+  } else if (setup.world == history::World::serve && invariant.id != Invariant::lease_exclusion) {
     finish("the clients were not observed");
   } else if (invariant.needs(kRequests) && !setup.drivers.empty()) {
     finish("a driver does not report its library's attempts and renewals");

@@ -380,7 +380,8 @@ void Timeline::on_acquired(GrantIndex index, const Event& event, Moment now) {
   acquired.push_back(index);
   of_lock[grant.lock].acquired.push_back(index);
   grant.section = grant.window = {now.at, now.at};
-  grant.section_open = history_->setup.world != "serve";  // A server sees only leases.
+  grant.section_open =
+      history_->setup.world != history::World::serve;  // A server sees only leases.
   grant.window_open = !grant.window_ended;
   if (grant.window_ended) grant.window_end = now.event;
 }

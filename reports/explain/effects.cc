@@ -69,7 +69,7 @@ bool is_active(const Record& record, const StateChange& effect, EventIndex index
 std::uint32_t fault_behind(const Record& record, EventIndex effect) {
   // In a live run, different processes log a fault and its effect, so the effect may come first.
   constexpr history::Nanos kLogSkew = 50'000'000;
-  const bool live = record.history.setup.world != "sim";
+  const bool live = record.history.setup.world != history::World::sim;
   const Event& e = record.event(effect);
   const auto distance = [&](EventIndex i) {
     return std::pair(std::abs(record.event(i).at - e.at), std::abs(std::int64_t{i} - effect));

@@ -23,7 +23,7 @@ using check::Witness;
 // notification.
 std::string full_blame_text(const Record& record, const check::CheckResult& check_result,
                             const Witness& pair) {
-  if (record.history.setup.world == "serve") {
+  if (record.history.setup.world == history::World::serve) {
     return "possible overlap: the leases are inferred from server traffic and shown to the end of "
            "their TTLs; a client may have stopped using its lock earlier";
   }

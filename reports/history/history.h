@@ -1,6 +1,7 @@
 // The record of one run: its events and the configuration that the checker needs.
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <functional>
 #include <set>
@@ -103,9 +104,25 @@ struct DriverSetup {
   friend bool operator==(const DriverSetup&, const DriverSetup&) = default;
 };
 
+// Where a history was recorded.
+enum class World : std::uint8_t {
+  unknown,  // The history's file does not say.
+  sim,
+  live,
+  serve,   // Simulated servers with real clients, which are not observed.
+  jepsen,  // An excerpt of a Jepsen history.
+  log,     // An excerpt of a production lock log.
+};
+// The words in files and reports.
+inline constexpr std::array<std::string_view, 6> kWorldNames = {"",      "sim",    "live",
+                                                                "serve", "jepsen", "log"};
+inline std::string world_name(World world) {
+  return std::string(kWorldNames[static_cast<std::size_t>(world)]);
+}
+
 struct Setup {
   std::string scenario;
-  std::string world;  // "sim" or "live"
+  World world = World::unknown;
   std::string server =
       {};  // The real servers' version, such as "Redis 7.0.15". Empty if simulated.
   std::uint64_t seed = 0;

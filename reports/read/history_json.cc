@@ -42,7 +42,7 @@ constexpr auto kLockFields = [](auto& io, auto& lock) {
 constexpr auto kSetupFields = [](auto& io, auto& setup) {
   const History& history = io.history;
   io.field("scenario", setup.scenario);
-  io.field("world", setup.world);
+  io.word("world", setup.world, history::kWorldNames);
   io.optional("server", setup.server);
   io.field("seed", setup.seed);
   io.field("until", setup.until);

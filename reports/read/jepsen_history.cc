@@ -259,7 +259,7 @@ void check_jepsen_history(LineReader& lines, ScenarioResult& result) {
     throw FormatError("unexpected '{:.60}'; expected JSON lines, or Jepsen operations in EDN",
                       token);
   if (history.entries.empty()) throw FormatError("the history has no client operations");
-  result.world = "jepsen";
+  result.world = history::World::jepsen;
   result.description =
       fmt::format("{}Jepsen history; client entries: {}, locks: {}", closed ? "" : "truncated ",
                   grouped(history.entries.size()), grouped(history.locks.size() - 1));

@@ -240,7 +240,7 @@ void check_lock_log(LineReader& lines, Nanos clock_skew, ScenarioResult& result)
   for (bool more = true; more; more = lines.next()) log.read(lines.json(), lines.number);
   std::ranges::sort(log.entries);
   const std::size_t pairs = log.pair_entries(/*nest=*/true);
-  result.world = "log";
+  result.world = history::World::log;
   result.grants = log.sections.size();
   result.description = fmt::format(
       "lock log; acquisitions: {}, never released: {}, unpaired releases: {}, clock skew: {}",

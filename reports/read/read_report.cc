@@ -111,7 +111,9 @@ ViolationRun read_violation(const Json& json, const fs::path& dir) {
 ScenarioResult read_scenario(const Json& json, const fs::path& dir) {
   ScenarioResult result;
   read_required(json, "name", result.name);
-  read_required(json, "world", result.world);
+  std::string world;
+  read_required(json, "world", world);
+  result.world = enum_of<history::World>(world, history::kWorldNames, "world");
   read_field(json, "server", result.server);
   read_required(json, "description", result.description);
   read_required(json, "file", result.file);

@@ -50,7 +50,7 @@ Html fix_items(const std::vector<TestedFix>& fixes) {
 
 Html verdict_badge(const ScenarioResult& scenario, const ViolationRun& run) {
   const check::RunVerdict verdict = run.check_result.verdict;
-  if (scenario.world == "serve") return html_badge("warn", "POSSIBLE OVERLAP");
+  if (scenario.world == history::World::serve) return html_badge("warn", "POSSIBLE OVERLAP");
   if (verdict == check::RunVerdict::violated)
     return html_badge("bad", fmt::format("{} violated", check::name(run.explanation.invariant)));
   return html_badge(verdict == check::RunVerdict::no_violation ? "good" : "warn", name(verdict));
@@ -63,7 +63,7 @@ std::string render_html(const ScenarioResult& scenario, const ViolationRun& run,
   const Record record(run.history);
   const Excerpt rows = excerpt(run);
   const Explanation& why = run.explanation;
-  const bool is_simulated = scenario.world == "sim";
+  const bool is_simulated = scenario.world == history::World::sim;
   Html also;
   for (const Explanation::Also& other : why.also)
     also += html("<p><b>{}</b>: {}</p>\n", check::name(other.invariant), also_text(why, other));

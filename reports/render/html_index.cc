@@ -75,9 +75,9 @@ std::string_view status_of(const IndexRow& row) {
   return std::ranges::any_of(row, has_violation) ? "expected" : "clean";
 }
 
-Html index_row(const IndexRow& row, const std::vector<std::string>& worlds) {
+Html index_row(const IndexRow& row, const std::vector<history::World>& worlds) {
   Html cells;
-  for (const std::string& world : worlds) {
+  for (const history::World world : worlds) {
     Html cell;
     for (const ScenarioResult* result : row) {
       if (result->world == world) cell += result_cell(*result);
@@ -96,7 +96,7 @@ Html index_row(const IndexRow& row, const std::vector<std::string>& worlds) {
 
 std::string render_index(const Report& report) {
   std::map<std::pair<std::string, std::string>, IndexRow> rows;
-  std::vector<std::string> worlds;
+  std::vector<history::World> worlds;
   std::set<std::string> topics;
   std::uint64_t runs = 0;
   for (const ScenarioResult& result : report.scenarios) {
@@ -118,8 +118,8 @@ std::string render_index(const Report& report) {
   for (const char* status : {"unmet", "expected", "clean"})
     fields[status] = grouped(counts[status]);
   Html& columns = fields["worlds"];
-  for (const std::string& world : worlds)
-    columns += html("<th>{}</th>", world == "sim" ? "simulated" : world);
+  for (const history::World world : worlds)
+    columns += html("<th>{}</th>", world == history::World::sim ? "simulated" : world_name(world));
   Html& options = fields["topics"];
   for (const std::string& topic : topics)
     options += html(R"(<option value="topic-{}">{}</option>)", file_name(topic), topic);

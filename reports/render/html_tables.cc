@@ -158,7 +158,9 @@ constexpr std::size_t kMaxSettingRows = 100;
 
 Html lock_rows(const History& history) {
   const auto option = [&](const std::string& value) {
-    return history.setup.world == "sim" || history.setup.world == "live" ? value : "unknown";
+    return history.setup.world == history::World::sim || history.setup.world == history::World::live
+               ? value
+               : "unknown";
   };
   Html out;
   std::size_t count = 0;

@@ -178,7 +178,7 @@ OrderedJson violation_json(const ViolationRun& run) {
 OrderedJson scenario_json(const ScenarioResult& s) {
   OrderedJson json;
   json["name"] = valid_utf8(s.name);
-  json["world"] = valid_utf8(s.world);
+  json["world"] = world_name(s.world);
   if (!s.server.empty()) json["server"] = valid_utf8(s.server);
   json["description"] = valid_utf8(s.description);
   json["file"] = valid_utf8(s.file);

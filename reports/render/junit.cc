@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <vector>
 
 #include "reports/explain/explain.h"
@@ -71,7 +72,7 @@ std::string details(const ScenarioResult& scenario) {
 std::string test_case(const ScenarioResult& scenario) {
   std::string out = fmt::format(
       "    <testcase name=\"{}\" classname=\"holdfast.{}\" file=\"{}\" time=\"{:.3f}\">\n",
-      escape_markup(scenario.name), escape_markup(scenario.world), escape_markup(scenario.file),
+      escape_markup(scenario.name), world_name(scenario.world), escape_markup(scenario.file),
       scenario.seconds);
   if (!scenario.server.empty()) {
     out += fmt::format("      <properties><property name=\"server\" value=\"{}\"/></properties>\n",
@@ -106,17 +107,15 @@ struct Counts {
 }  // namespace
 
 std::string render_junit(const Report& report) {
-  std::vector<std::string> worlds;
+  std::vector<history::World> worlds;
   Counts all;
   for (const ScenarioResult& scenario : report.scenarios) {
     all.add(scenario);
-    bool known = false;
-    for (const std::string& world : worlds) known = known || world == scenario.world;
-    if (!known) worlds.push_back(scenario.world);
+    if (std::ranges::count(worlds, scenario.world) == 0) worlds.push_back(scenario.world);
   }
   std::string out = "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n";
   out += fmt::format("<testsuites name=\"holdfast\" {}>\n", all.attributes());
-  for (const std::string& world : worlds) {
+  for (const history::World world : worlds) {
     Counts counts;
     std::string cases;
     for (const ScenarioResult& scenario : report.scenarios) {
@@ -125,7 +124,7 @@ std::string render_junit(const Report& report) {
       cases += test_case(scenario);
     }
     out += fmt::format("  <testsuite name=\"holdfast.{}\" {}>\n{}  </testsuite>\n",
-                       escape_markup(world), counts.attributes(), cases);
+                       world_name(world), counts.attributes(), cases);
   }
   return out + "</testsuites>\n";
 }

@@ -44,17 +44,17 @@ std::string interruption(const Report& report) {
 }
 
 std::string world_text(const ScenarioResult& scenario) {
-  return scenario.server.empty() ? scenario.world : scenario.world + " on " + scenario.server;
+  return world_name(scenario.world) + (scenario.server.empty() ? "" : " on " + scenario.server);
 }
 
 std::string run_text(const ScenarioResult& scenario, const ViolationRun& run) {
-  if (!run.history.setup.excerpt_of.empty()) return scenario.world;
+  if (!run.history.setup.excerpt_of.empty()) return world_name(scenario.world);
   return fmt::format("{}, seed {}", world_text(scenario), run.seed);
 }
 
 RerunHint rerun_hint(const ScenarioResult& scenario, const ViolationRun& run) {
-  if (scenario.world == "serve" || run.reproduce.empty()) return {};
-  if (scenario.world != "sim") {
+  if (scenario.world == history::World::serve || run.reproduce.empty()) return {};
+  if (scenario.world != history::World::sim) {
     return {"run again", "live runs are not deterministic, so the result may differ"};
   }
   return {"reproduce", run.rerun_identical ? "a replay produced the same fingerprint" : ""};

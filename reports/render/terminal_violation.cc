@@ -77,7 +77,8 @@ std::string render_violation(const ScenarioResult& scenario, const ViolationRun&
   const Explanation& why = run.explanation;
   Lines head;
   for (const std::string& line :
-       wrap(fmt::format("{}  {} ({})", scenario.world == "serve" ? "POSSIBLE OVERLAP" : "VIOLATED",
+       wrap(fmt::format("{}  {} ({})",
+                        scenario.world == history::World::serve ? "POSSIBLE OVERLAP" : "VIOLATED",
                         scenario.name, run_text(scenario, run)),
             columns)) {
     head.push_back(painted(line, "1;31", colour));

@@ -68,7 +68,8 @@ std::string page_name(const ScenarioResult& scenario, const ViolationRun& run,
                       const std::vector<std::string>& taken) {
   const auto id =
       run.history.setup.excerpt_of.empty() ? fmt::format("seed-{}", run.seed) : "excerpt";
-  const std::string stem = file_name(fmt::format("{}-{}-{}", scenario.name, scenario.world, id));
+  const std::string stem =
+      file_name(fmt::format("{}-{}-{}", scenario.name, world_name(scenario.world), id));
   const char* const ending = run.is_trace ? ".trace.html" : ".html";
   std::string name = stem + ending;
   for (int copy = 2; std::find(taken.begin(), taken.end(), name) != taken.end(); ++copy) {

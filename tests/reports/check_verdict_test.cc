@@ -58,7 +58,7 @@ TEST(Verdict, VacuousUnlessUnconditionalFaultsAreVerified) {
   HistoryBuilder unverified = h;
   EXPECT_EQ(unverified.ends(5'000).check().vacuous_reason,
             "fault 1 (pause A for 15 s) had no effect");
-  unverified.setup().world = "live";
+  unverified.setup().world = history::World::live;
   EXPECT_EQ(unverified.check().vacuous_reason,
             "fault 1 (pause A for 15 s) could not be verified to have taken effect");
   h.happens(Kind::fault_verified, 1).ends(5'000);

@@ -19,7 +19,7 @@ std::string causes_with_second_owner(HistoryBuilder h, std::int64_t at_ms,
 // A's renewal reaches only n1. As in a live run, the key is recorded again when n1r is promoted.
 HistoryBuilder copy_without_renewals() {
   HistoryBuilder h = sample_history({"n1"}, "copy");
-  h.setup().world = "live";
+  h.setup().world = history::World::live;
   h.setup().nodes.push_back({h.node("n1r"), h.node("n1"), false});
   h.lock().watchdog = true;
   acquires(h.at(200).calls("A"), "A", "a1", 200);

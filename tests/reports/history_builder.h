@@ -25,7 +25,7 @@ inline constexpr std::int64_t kMs = 1'000'000;
 class HistoryBuilder {
  public:
   explicit HistoryBuilder(std::vector<std::string> nodes = {"n1"}) {
-    setup().world = "sim";
+    setup().world = history::World::sim;
     add_lock("L", nodes);
     setup().guarded.push_back(resource("stock"));
     setup().locks[0].guards.push_back(resource("stock"));

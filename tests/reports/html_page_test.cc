@@ -124,7 +124,7 @@ TEST(HtmlPage, NoNameCanBecomeMarkup) {
   h.history.messages = {
       {.sent = 2'000 * kMs, .client = 1, .node = 1, .overdue = true, .text = kEvil}};
   ScenarioResult result = result_of(std::move(h), kEvil);
-  result.name = result.world = result.file = result.verdict_text = kEvil;
+  result.name = result.file = result.verdict_text = kEvil;
   result.violations.front().reproduce = kEvil;
   result.violations.front().fixes = {{kEvil, kEvil, FixOutcome::prevents, kEvil}};
   result.violations.front().html_path = kEvil;

@@ -27,7 +27,7 @@ History full() {
   h.kernel_events = 812;
   h.setup = {
       .scenario = "gc-pause",
-      .world = "live",
+      .world = history::World::live,
       .seed = 0xffff'ffff'ffff'ffff,
       .until = 120'000'000'000,
       .scale = 0.1,
@@ -161,6 +161,7 @@ TEST(HistoryFile, RefusesABadHeader) {
   const Broken cases[] = {
 
       {"{}", "expected the field \"holdfast-history\""},
+      {R"({"holdfast-history":1,"setup":{"world":"Sim"}})", "unknown world \"Sim\""},
       {"{\"holdfast-history\":2}", "the history has version 2; expected 1"},
       {"{\"holdfast-history\":1,\"actors\":[\"A\",\"A\"]}",
        "\"actors\" must contain unique, non-empty names"},

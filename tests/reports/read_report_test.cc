@@ -25,7 +25,7 @@ Report finished_run() {
   report.scenarios.push_back(result_of(clock_step(), "A clock steps"));
   report.scenarios.push_back(result_of(gc_pause(true), "No violation was kept of this one"));
   report.scenarios[2].violations.clear();
-  report.scenarios[2].world = "live";
+  report.scenarios[2].world = history::World::live;
   report.scenarios[2].met = false;
   report.scenarios[2].seconds = 1.0 / 3;
   report.scenarios[2].not_met_reason = report.scenarios[2].vacuous_reason = "nothing happened";

@@ -32,7 +32,7 @@ ScenarioResult hostile_result() {
   ScenarioResult result = result_of(gc_pause(), kHostile);
   result.name = kHostile;
   result.file = kHostile;
-  result.world = "sim";
+  result.world = history::World::sim;
   result.expectation_text = result.verdict_text = result.not_met_reason = kHostile;
   ViolationRun& run = result.violations.front();
   run.explanation.sentence = run.reproduce = run.explanation.blame_text = kHostile;
@@ -81,7 +81,7 @@ TEST(JUnit, AnInterruptedScenarioIsNeitherPassedNorFailed) {
 TEST(JUnit, MatchesGoldenFile) {
   Report report = short_report();
   report.scenarios.push_back(report.scenarios.front());
-  report.scenarios.back().world = "live";
+  report.scenarios.back().world = history::World::live;
   report.scenarios.back().met = false;
   report.scenarios.back().not_met_reason = "held, expected violated";
   report.scenarios.back().violations.clear();

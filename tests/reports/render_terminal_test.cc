@@ -32,7 +32,7 @@ Report small_report() {
   unmet.seconds = 61.5;
   ScenarioResult live;
   live.name = "quorum-with-a-frozen-node";
-  live.world = "live";
+  live.world = history::World::live;
   live.description = "A frozen node costs one request timeout";
   live.expectation_text = "all hold";
   live.verdict_text = "environment failure";
@@ -169,7 +169,7 @@ TEST(TerminalViolation, MentionsReplayOnlyIfFingerprintMatched) {
 
 TEST(TerminalViolation, DoesNotClaimLiveRunIsReproducible) {
   ScenarioResult result = result_of(gc_pause(), "description");
-  result.world = "live";
+  result.world = history::World::live;
   const std::string text = render_violation(result, result.violations.front(), false);
   EXPECT_EQ(text.find("reproduce"), std::string::npos);
   EXPECT_NE(text.find("\nrun again  holdfast run "), std::string::npos) << text;

@@ -23,7 +23,8 @@ void report_leases(CheckContext& context, GrantIndex first, GrantIndex second) {
   witness.overlap = intersection(a.window, b.window);
   add_event(witness, a.window_end);
   add_event(witness, b.window_end);
-  if (context.history.setup.world == "serve") return;  // The critical sections are unknown.
+  if (context.history.setup.world == history::World::serve)
+    return;  // The critical sections are unknown.
   witness.blame = overlap(a.section, b.section) ? Blame::lock_unsafe : Blame::only_leases_overlap;
 }
 

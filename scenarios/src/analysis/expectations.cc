@@ -210,8 +210,8 @@ bool is_expected(const Scenario& scenario, Invariant violated) {
   return found != scenario.expect.end() && found->second != Expectation::holds;
 }
 
-ScenarioResult conclude(const Scenario& scenario, const std::string& world,
-                        std::uint64_t first_seed, const BatchResult& batch) {
+ScenarioResult conclude(const Scenario& scenario, history::World world, std::uint64_t first_seed,
+                        const BatchResult& batch) {
   const RunStatistics& statistics = batch.statistics;
   ScenarioResult result;
   result.name = scenario.name;

@@ -13,7 +13,7 @@ bool is_expected(const model::Scenario& scenario, check::Invariant violated);
 
 // Builds the scenario's result and decides whether its expectations are met. Each invariant in
 // `expect` (mutual-exclusion by default) must also be checked in `min_checked` of the runs.
-report::ScenarioResult conclude(const model::Scenario& scenario, const std::string& world,
+report::ScenarioResult conclude(const model::Scenario& scenario, history::World world,
                                 std::uint64_t first_seed, const BatchResult& batch);
 
 }  // namespace holdfast::analysis

@@ -96,7 +96,7 @@ void RunStatistics::add(const history::History& history, const check::CheckResul
   for (const auto& [actor, lock] : check_result.unserved) {
     std::string label = history.resources[lock];
     if (!history.setup.drivers.empty() &&
-        (check_result.grants == 0 || history.setup.world != "sim"))
+        (check_result.grants == 0 || history.setup.world != history::World::sim))
       label += last_acquire_text(history, actor, lock);  // Shows the driver's exception.
     ++unserved[{label, history.actors[actor]}];
   }

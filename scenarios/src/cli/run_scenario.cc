@@ -194,7 +194,7 @@ report::ScenarioResult combine_shards(const Scenario& scenario, const RunOptions
   const auto start = std::chrono::steady_clock::now();
   BatchResult batch;
   for (const auto& shard : shards) batch.add(shard.at("batch").get<BatchResult>());
-  auto result = analysis::conclude(scenario, "sim", options.seed, batch);
+  auto result = analysis::conclude(scenario, history::World::sim, options.seed, batch);
   explain_no_grants(scenario, result);
   const auto record = [&](std::uint64_t seed) {
     return analysis::record_violation(scenario, seed, reproduce_simulated(scenario, seed));
@@ -248,7 +248,7 @@ report::ScenarioResult run_live(const Scenario& scenario, const RunOptions& opti
       traces = {as_trace(live_record(one, live_rerun_command(scenario, options)))};
     records.keep(std::move(one), live_rerun_command(scenario, options));
   }
-  auto result = analysis::conclude(scenario, "live", options.seed, batch);
+  auto result = analysis::conclude(scenario, history::World::live, options.seed, batch);
   result.server = server;
   result.traces = std::move(traces);
   explain_no_grants(scenario, result);

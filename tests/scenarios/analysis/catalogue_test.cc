@@ -46,7 +46,7 @@ TEST_P(Catalogue, MeetsItsExpectationsInTheSimulatedWorld) {
   if (!scenario.sim) return;
   const std::atomic<bool> stop{false};
   const auto batch = analysis::run_seeds(scenario, 1, 200, 1, stop);
-  const auto result = analysis::conclude(scenario, "sim", 1, batch);
+  const auto result = analysis::conclude(scenario, history::World::sim, 1, batch);
   EXPECT_TRUE(result.met) << summary(result);
 }
 

@@ -33,7 +33,7 @@ report::ScenarioResult concluded(const std::vector<RunOutcome>& runs, Expectatio
     check_result[Invariant::lease_exclusion].state = violated ? State::violated : State::held;
     batch.add(history, check_result);
   }
-  return conclude(scenario, "sim", 1, batch);
+  return conclude(scenario, history::World::sim, 1, batch);
 }
 
 TEST(Expectations, ViolatedRequiresViolationInEveryRun) {
@@ -81,7 +81,7 @@ report::ScenarioResult injected_in(int runs, int of_all) {
     check_result[Invariant::mutual_exclusion].state = State::held;
     batch.add(history, check_result);
   }
-  return conclude(scenario, "sim", 1, batch);
+  return conclude(scenario, history::World::sim, 1, batch);
 }
 
 TEST(Expectations, RandomFaultMustTakeEffectAtLeastOnce) {
@@ -134,7 +134,7 @@ report::ScenarioResult run_checked(const std::vector<std::map<Invariant, State>>
     }
     batch.add(history, check_result);
   }
-  return conclude(scenario, "sim", 1, batch);
+  return conclude(scenario, history::World::sim, 1, batch);
 }
 
 TEST(Expectations, ExpectedInvariantsMustBeChecked) {
@@ -199,7 +199,7 @@ TEST(Expectations, VerdictCountsEachKindOfOverlap) {
     if (violated) check_result[Invariant::mutual_exclusion].state = State::violated;
     batch.add(history, check_result);
   }
-  const auto result = conclude({}, "sim", 1, batch);
+  const auto result = conclude({}, history::World::sim, 1, batch);
   EXPECT_EQ(result.verdict_text,
             "violated in 3 of 4: lock unsafe in 1 (seed 3), lease outlived in 2 (seed 2)");
   ASSERT_EQ(result.kinds.size(), 2U);
@@ -209,7 +209,7 @@ TEST(Expectations, VerdictCountsEachKindOfOverlap) {
 
 TEST(Expectations, LiveVerdictShowsTheExceptionOfAnUnservedDriver) {
   history::History history;
-  history.setup.world = "live";
+  history.setup.world = history::World::live;
   history.setup.drivers.emplace_back();
   history::Event failed{.kind = history::Kind::acquire_returned};
   failed.actor = static_cast<history::ActorId>(history.actors.intern("B"));
@@ -223,7 +223,8 @@ TEST(Expectations, LiveVerdictShowsTheExceptionOfAnUnservedDriver) {
   check_result.unserved.push_back({failed.actor, failed.resource});
   BatchResult batch;
   batch.add(history, check_result);
-  EXPECT_TRUE(conclude({}, "live", 1, batch).verdict_text.ends_with("[connection closed]"));
+  EXPECT_TRUE(
+      conclude({}, history::World::live, 1, batch).verdict_text.ends_with("[connection closed]"));
 }
 
 // A lock that is never granted violates no safety invariant, so the verdict must point it out.
@@ -238,7 +239,7 @@ TEST(Expectations, VerdictListsUnservedClients) {
     check_result.verdict = RunVerdict::no_violation;
     for (const auto actor : unserved) check_result.unserved.push_back({actor, lock});
     batch.add(history, check_result);
-    const std::string text = conclude({}, "sim", 1, batch).verdict_text;
+    const std::string text = conclude({}, history::World::sim, 1, batch).verdict_text;
     return text.substr(text.find("grants") + 6);
   };
   EXPECT_EQ(verdict_after({}), "");

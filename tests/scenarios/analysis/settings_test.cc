@@ -75,7 +75,8 @@ std::string behaviour(const Json& document) {
   simulated::SimRun run(scenario);
   analysis::BatchResult batch;
   batch.add(run.history(), run.run(1));
-  std::string text = analysis::conclude(scenario, "sim", 1, batch).met ? "met" : "not met";
+  std::string text =
+      analysis::conclude(scenario, history::World::sim, 1, batch).met ? "met" : "not met";
   text += analysis::uncaught_control(scenario, 1, false);
   for (const auto& count : batch.statistics.invariants)
     text += fmt::format(" {}/{}", count.held, count.violated);

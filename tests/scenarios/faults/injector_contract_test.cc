@@ -22,7 +22,7 @@ namespace {
 using namespace std::chrono_literals;
 using history::Kind;
 
-class InjectorContract : public testing::TestWithParam<std::string>, public FaultHost {
+class InjectorContract : public testing::TestWithParam<history::World>, public FaultHost {
  protected:
   void start(const std::string& faults) {
     const std::string text = R"({ "holdfast": 1, "name": "contract", "description": "x",
@@ -33,11 +33,14 @@ class InjectorContract : public testing::TestWithParam<std::string>, public Faul
     worlds::init_history(scenario_, GetParam(), names_);
     for (model::FaultSpec& fault : scenario_.faults) {
       // Served clients are anonymous, so A's link becomes the link of all clients.
-      if (GetParam() == "serve" && fault.has_ends("A", "n1")) fault.target.clear();
+      if (GetParam() == history::World::serve && fault.has_ends("A", "n1")) fault.target.clear();
     }
-    if (GetParam() == "sim") backend_ = std::make_unique<SimBackend>(scenario_, names_);
-    if (GetParam() == "live") backend_ = std::make_unique<LiveBackend>(scenario_, names_);
-    if (GetParam() == "serve") backend_ = std::make_unique<ServeBackend>(scenario_, names_);
+    if (GetParam() == history::World::sim)
+      backend_ = std::make_unique<SimBackend>(scenario_, names_);
+    if (GetParam() == history::World::live)
+      backend_ = std::make_unique<LiveBackend>(scenario_, names_);
+    if (GetParam() == history::World::serve)
+      backend_ = std::make_unique<ServeBackend>(scenario_, names_);
     scheduler_.emplace(scenario_, names_, backend_->injector(), *this);
     scheduler_->start(now_, 1);
   }
@@ -176,10 +179,10 @@ TEST_P(InjectorContract, EarlyHealIsNotRepeatedByTheTimer) {
 
 TEST_P(InjectorContract, UnsupportedFaultIsRejectedWithAReason) {
   start("");
-  const std::map<std::string, model::FaultSpec> unsupported{
-      {"sim", {.effect = model::Partition{}, .peer = "n1"}},
-      {"live", {.effect = model::Crash{.power_loss = true}, .target = "n1"}},
-      {"serve", {.effect = model::Pause{}, .target = "A"}}};
+  const std::map<history::World, model::FaultSpec> unsupported{
+      {history::World::sim, {.effect = model::Partition{}, .peer = "n1"}},
+      {history::World::live, {.effect = model::Crash{.power_loss = true}, .target = "n1"}},
+      {history::World::serve, {.effect = model::Pause{}, .target = "A"}}};
   const Injection result = scheduler_->inject_now(unsupported.at(GetParam()), "");
   EXPECT_EQ(result.outcome, Outcome::no_effect);
   EXPECT_NE(result.note, "");
@@ -221,7 +224,8 @@ TEST_P(InjectorContract, EveryKindHasItsOwnEffectOrIsSkipped) {
   start(faults);
   for (const model::FaultSpec& fault : scenario_.faults) {
     SCOPED_TRACE(fault.describe());
-    const bool supported = GetParam() != "live" || !fault.is<model::ErrorReply, model::SlowFsync>();
+    const bool supported =
+        GetParam() != history::World::live || !fault.is<model::ErrorReply, model::SlowFsync>();
     EXPECT_EQ(static_cast<bool>(backend_->injector().supports(fault)), supported);
     const KindCase expected = supported ? cases.at(kind_of(fault).name()) : KindCase{"", "", "v"};
     ASSERT_EQ(call({"SET", "k", "v", "EX", "3600"}), "OK");
@@ -232,8 +236,10 @@ TEST_P(InjectorContract, EveryKindHasItsOwnEffectOrIsSkipped) {
   }
 }
 
-INSTANTIATE_TEST_SUITE_P(All, InjectorContract, testing::Values("sim", "live", "serve"),
-                         [](const auto& test) { return test.param; });
+INSTANTIATE_TEST_SUITE_P(All, InjectorContract,
+                         testing::Values(history::World::sim, history::World::live,
+                                         history::World::serve),
+                         [](const auto& test) { return world_name(test.param); });
 
 }  // namespace
 }  // namespace holdfast::faults::test

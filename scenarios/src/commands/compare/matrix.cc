@@ -106,7 +106,8 @@ void evaluate(Cell& cell, report::ScenarioResult& result) {
       cell.verdict = Verdict::stall;
       cell.detail = fmt::format("{} of {} runs miss a requirement: \"{}\".", result.vacuous,
                                 result.runs, result.vacuous_reason.substr(kUnmet.size()));
-      if (result.world == "sim") cell.fixes = fixes_for_stall(*cell.scenario, result.runs);
+      if (result.world == history::World::sim)
+        cell.fixes = fixes_for_stall(*cell.scenario, result.runs);
     } else {
       cell.verdict = Verdict::unchecked;
       cell.detail = report::capitalized(report::full_verdict(result)) + ".";
@@ -130,7 +131,7 @@ void evaluate(Cell& cell, report::ScenarioResult& result) {
   } else if (!worst.is_bug()) {
     cell.detail += fmt::format(" {}.", worst.limit_text());
   }
-  if (result.world == "sim")
+  if (result.world == history::World::sim)
     run.fixes = analysis::test_fixes(*cell.scenario, run.seed, worst.invariant);
   for (const report::TestedFix& fix : run.fixes) {
     if (!is_remedy(fix)) continue;

@@ -52,7 +52,7 @@ std::string title_of(const analysis::Violation& violation) {
 std::string finding_page(const Finding& finding) {
   report::ScenarioResult result;
   result.name = finding.name;
-  result.world = "sim";
+  result.world = history::World::sim;
   result.met = true;
   result.description =
       finding.violation.is_bug() ? "An implementation bug" : finding.violation.limit_text();

@@ -109,10 +109,10 @@ history::LockSetup lock_setup(const Scenario& scenario, const std::string& key,
 
 // Returns true if latency alone cannot cause a timeout. Connecting and running an uncached script
 // takes at most eight one-way delays, and only the simulator has a known maximum delay.
-bool has_low_latency(const Scenario& scenario, const std::string& world) {
+bool has_low_latency(const Scenario& scenario, history::World world) {
   const Duration longest =
       scenario.latency.median + 2 * (scenario.latency.p99 - scenario.latency.median);
-  return world == "sim" && !scenario.replication_lag && scenario.sentinels.empty() &&
+  return world == history::World::sim && !scenario.replication_lag && scenario.sentinels.empty() &&
          !scenario.cluster && 8 * longest < clients::request_timeout(scenario.lock.options);
 }
 
@@ -169,7 +169,7 @@ std::vector<Endpoint> addresses(const Scenario& scenario) {
   return endpoints;
 }
 
-void init_history(const Scenario& scenario, const std::string& world, History& history) {
+void init_history(const Scenario& scenario, history::World world, History& history) {
   external::check_drivers(scenario);
   history::Setup& setup = history.setup;
   setup = {};

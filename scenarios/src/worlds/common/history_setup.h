@@ -11,11 +11,10 @@
 
 namespace holdfast::worlds {
 
-// Fills in the names and setup of an empty history. `world` is "sim" or "live". Ids count from 1 in
+// Fills in the names and setup of an empty history. Ids count from 1 in
 // file order. Nodes are the servers, then the guarded resources' server, then the Sentinels.
 // Resources are the locks, then the guarded resources.
-void init_history(const model::Scenario& scenario, const std::string& world,
-                  history::History& history);
+void init_history(const model::Scenario& scenario, history::World world, history::History& history);
 
 // Returns events for the configured initial clock offsets and drifts. `names` must have been
 // initialized by init_history().

@@ -328,7 +328,7 @@ LiveRecording run_live(const Scenario& scenario, const LiveOptions& options,
   LiveRecording recording;
   history::History& history = recording.history;
   const Scenario scaled = model::scaled(scenario, options.scale);
-  worlds::init_history(scaled, "live", history);
+  worlds::init_history(scaled, history::World::live, history);
   history.setup.seed = options.seed;
   history.setup.scale = options.scale;
   history.setup.slack = kSlack.count();

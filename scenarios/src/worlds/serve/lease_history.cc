@@ -58,7 +58,7 @@ class LeaseHistory::Builder {
       entry.event.seq = static_cast<std::uint32_t>(history_.events.size());
       history_.events.push_back(entry.event);
     }
-    history_.setup.world = "serve";
+    history_.setup.world = history::World::serve;
     history_.setup.until = history_.events.back().at;
     return std::move(history_);
   }

@@ -114,7 +114,7 @@ report::ScenarioResult Service::result() const {
   run.name = scenario_.name;
   run.description = "External clients on the servers of this scenario";
   run.file = scenario_.file;
-  run.world = "serve";
+  run.world = history::World::serve;
   run.first_seed = names_.setup.seed;
   run.runs = run.checked = 1;
   run.grants = acquisitions();

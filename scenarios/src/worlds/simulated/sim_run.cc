@@ -73,7 +73,7 @@ sim::WorldPlan world_plan(const Scenario& scenario, const history::History& name
 struct SimRun::Impl final : sim::ProcessHooks, faults::FaultHost {
   explicit Impl(const Scenario& one)
       : scenario(one),
-        writer((worlds::init_history(one, "sim", history), history), one.lock),
+        writer((worlds::init_history(one, history::World::sim, history), history), one.lock),
         plan(world_plan(one, history)),
         world(writer, *this),
         injector(one, history, world),

@@ -209,7 +209,8 @@ TEST(Findings, MeetTheirExpectationsEvenWithoutTimeToShrink) {
     const auto model = std::get<Scenario>(model::parse_text(finding.text, "finding.json"));
     const std::atomic<bool> stop{false};
     const auto batch = analysis::run_seeds(model, 1, model.seeds, 1, stop);
-    EXPECT_EQ(analysis::conclude(model, "sim", 1, batch).not_met_reason, "") << finding.text;
+    EXPECT_EQ(analysis::conclude(model, history::World::sim, 1, batch).not_met_reason, "")
+        << finding.text;
   }
 }
 

@@ -156,7 +156,8 @@ TEST(FaultTraces, NeedOnlyOneEffectiveFault) {
       HOLDFAST_SOURCE_DIR "/tests/scenarios/regressions/workloads/pause-trace-vacuous.json"));
   const std::atomic<bool> stop{false};
   const auto failure = [&] {
-    return analysis::conclude(scenario, "sim", 1, analysis::run_seeds(scenario, 1, 2, 1, stop))
+    return analysis::conclude(scenario, history::World::sim, 1,
+                              analysis::run_seeds(scenario, 1, 2, 1, stop))
         .not_met_reason;
   };
   EXPECT_EQ(failure(), "");

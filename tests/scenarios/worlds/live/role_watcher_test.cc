@@ -33,7 +33,7 @@ model::Scenario watched_master() {
 
 class RoleWatcherTest : public testing::Test {
  protected:
-  RoleWatcherTest() { worlds::init_history(scenario_, "live", names_); }
+  RoleWatcherTest() { worlds::init_history(scenario_, history::World::live, names_); }
 
   bool poll_until(const std::function<bool()>& state, Duration timeout) {
     for (const Instant end = util::host_now() + timeout; util::host_now() < end;) {

@@ -29,7 +29,7 @@ struct LiveDriver {
   LiveDriver(Env& loop, const clients::ClientSetup& setup)
       : env(loop),
         recorder(setup.recorder),
-        process({setup.scenario, *driver_of(setup.scenario, setup.client), "live"},
+        process({setup.scenario, *driver_of(setup.scenario, setup.client), history::World::live},
                 util::ProcessGroup::inherited),
         lock(loop, setup, process.description(), [this](const Json& call) { send(call); }) {}
 
