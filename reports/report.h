@@ -104,6 +104,8 @@ struct ScenarioResult {
   bool interrupted = false;
   std::string not_met_reason = {};
   std::string vacuous_reason = {};
+  // Set if `vacuous_reason` is about an entry of `requires`. Saved reports omit it.
+  std::string unmet_requirement = {};
   std::string environment_failure = {};
   std::string retry_reason = {};  // Why a live run was retried, or empty.
   // One example for each violated invariant and each class of overlap. Unexpected violations come

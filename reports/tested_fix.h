@@ -22,11 +22,21 @@ inline std::string_view name(FixOutcome outcome) {
   return kFixOutcomeNames[static_cast<std::size_t>(outcome)];
 }
 
+// What a fix changes.
+enum class FixScope : std::uint8_t {
+  option,  // An option of the lock, the servers or the guarded resources, other than the TTL.
+  ttl,
+  deployment,  // The set of servers.
+};
+
 struct TestedFix {
   std::string name;    // For example, "longer TTL".
   std::string change;  // The changed settings, such as "ttl: 30s".
   FixOutcome outcome = FixOutcome::inconclusive;
   std::string detail = {};  // Qualifies the outcome. May be empty.
+  // Saved reports omit these two.
+  FixScope scope = FixScope::option;
+  bool violates_another = false;  // The fix prevents the violation, but breaks another invariant.
 
   // Returns all of the above in one line.
   std::string text() const {

@@ -75,6 +75,7 @@ std::string vacuous_reason(const CheckContext& context, std::string_view unmet_r
     if (i + 1 < texts.size() && !texts[i + 1].empty()) fault += " (" + texts[i + 1] + ")";
     return fault + why;
   }
+  context.result.unmet_requirement = unmet_requires;
   if (!unmet_requires.empty()) return "did not occur: " + std::string(unmet_requires);
   return {};
 }
@@ -82,6 +83,7 @@ std::string vacuous_reason(const CheckContext& context, std::string_view unmet_r
 RunVerdict verdict_of(const CheckContext& context, std::string_view unmet_requires) {
   CheckResult& result = context.result;
   result.ineffective_fault = 0;
+  result.unmet_requirement.clear();
   result.vacuous_reason = vacuous_reason(context, unmet_requires);
   for (const Finding& finding : result.findings) {
     if (finding.state == State::violated) return RunVerdict::violated;

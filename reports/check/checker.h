@@ -71,7 +71,8 @@ struct CheckResult {
   // Why the run did not exercise what the scenario describes, or "" if it did. This can also be set
   // for a violated run, whose violation then had an unintended cause.
   std::string vacuous_reason = {};
-  std::size_t ineffective_fault = 0;  // The number (from 1) of a fault without effect, or 0.
+  std::string unmet_requirement = {};  // Set if that reason is an entry of `requires`.
+  std::size_t ineffective_fault = 0;   // The number (from 1) of a fault without effect, or 0.
   // The numbers (from 1) of the faults with a `probability` that took effect in this run.
   std::vector<std::size_t> random_faults = {};
   std::uint32_t grants = 0;            // The number of successful outermost acquires.

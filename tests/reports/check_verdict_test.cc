@@ -103,6 +103,7 @@ TEST(Verdict, VacuousIfRequiredFactIsMissing) {
   const CheckResult check_result = h.check("B acquired while A is paused");
   EXPECT_EQ(check_result.verdict, RunVerdict::vacuous);
   EXPECT_EQ(check_result.vacuous_reason, "did not occur: B acquired while A is paused");
+  EXPECT_EQ(check_result.unmet_requirement, "B acquired while A is paused");
 }
 
 TEST(Verdict, MostSevereVerdictWins) {

@@ -8,23 +8,34 @@ namespace holdfast::analysis {
 
 void BatchResult::add(const history::History& history, const check::CheckResult& result) {
   statistics.add(history, result);
+
+  // Keep each reason of this run if no lower seed has one.
   const std::uint64_t seed = history.setup.seed;
-  if (statistics.first_vacuous_seed == seed) vacuous_reason = vacuous_text(history, result);
+  if (statistics.first_vacuous_seed == seed) {
+    const std::string unserved = unserved_in_run_text(history, result);
+    vacuous_reason = result.vacuous_reason + unserved;
+    unmet_requirement = result.unmet_requirement.empty() ? "" : result.unmet_requirement + unserved;
+  }
   for (std::size_t i = 0; i < check::kInvariants; ++i) {
     if (statistics.invariants[i].first_not_checked_seed != seed) continue;
     not_checked_reasons[i] = result.findings[i].why;
+    had_key_gap[i] = !history.setup.evidence.server_keys;
   }
 }
 
 void BatchResult::add(const BatchResult& other) {
   statistics.add(other.statistics);
+
+  // Take each reason from `other` if it has the lowest seed with such a reason.
   if (statistics.first_vacuous_seed == other.statistics.first_vacuous_seed) {
     vacuous_reason = other.vacuous_reason;
+    unmet_requirement = other.unmet_requirement;
   }
   for (std::size_t i = 0; i < check::kInvariants; ++i) {
     const auto& seed = other.statistics.invariants[i].first_not_checked_seed;
     if (statistics.invariants[i].first_not_checked_seed != seed) continue;
     not_checked_reasons[i] = other.not_checked_reasons[i];
+    had_key_gap[i] = other.had_key_gap[i];
   }
   if (environment_failure.empty()) environment_failure = other.environment_failure;
 }

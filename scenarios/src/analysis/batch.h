@@ -17,7 +17,10 @@ namespace holdfast::analysis {
 struct BatchResult {
   RunStatistics statistics;
   std::string vacuous_reason = {};
+  std::string unmet_requirement = {};  // Set if `vacuous_reason` is about an entry of `requires`.
   std::array<std::string, check::kInvariants> not_checked_reasons = {};
+  // Whether the run that supplied each of those reasons lacked evidence about the servers' keys.
+  std::array<bool, check::kInvariants> had_key_gap = {};
   std::string environment_failure = {};  // Set by the caller of a live run.
 
   void add(const history::History& history, const check::CheckResult& result);

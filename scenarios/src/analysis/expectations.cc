@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <array>
 #include <map>
 #include <vector>
 
@@ -36,14 +37,22 @@ bool met(Expectation expectation, const RunStatistics::Count& count,
   }
 }
 
+// The ways in which an invariant can miss its expectation, in the order in which they are reported.
+enum class Mismatch : std::uint8_t { unexpected, not_checked, not_always, never };
+constexpr std::array kMismatchNames = {"unexpected violation", "not checked", "expected violated",
+                                       "expected can-be-violated"};
+
+Mismatch mismatch_of(Expectation unmet) {
+  if (unmet == Expectation::holds) return Mismatch::unexpected;
+  return unmet == Expectation::violated ? Mismatch::not_always : Mismatch::never;
+}
+
 // Collects unmet expectations and groups the invariants that failed in the same way.
 class Mismatches {
  public:
-  void add(const std::string& kind, const std::string& frequency, Invariant invariant) {
+  void add(Mismatch kind, const std::string& frequency, Invariant invariant) {
     auto& groups = kinds_[kind];
-    const auto same = std::find_if(groups.begin(), groups.end(), [&frequency](const Group& group) {
-      return group.frequency == frequency;
-    });
+    const auto same = std::ranges::find(groups, frequency, &Group::frequency);
     Group& group = same == groups.end() ? groups.emplace_back(Group{frequency}) : *same;
     group.names.emplace_back(name(invariant));
   }
@@ -51,7 +60,8 @@ class Mismatches {
   std::string text() const {
     std::string text;
     for (const auto& [kind, groups] : kinds_) {
-      text += (text.empty() ? "" : "; ") + kind + ": ";
+      text += fmt::format("{}{}: ", text.empty() ? "" : "; ",
+                          kMismatchNames[static_cast<std::size_t>(kind)]);
       for (const Group& group : groups) {
         text += (&group == &groups.front() ? "" : ", ") + report::listed(group.names) + " in " +
                 group.frequency;
@@ -65,8 +75,7 @@ class Mismatches {
     std::string frequency;
     std::vector<std::string> names = {};
   };
-  // Descending order puts "unexpected violation" first.
-  std::map<std::string, std::vector<Group>, std::greater<>> kinds_;
+  std::map<Mismatch, std::vector<Group>> kinds_;
 };
 
 std::string out_of_checked(std::uint64_t count, const RunStatistics& statistics) {
@@ -107,7 +116,7 @@ bool is_checked_enough(const Scenario& scenario, const RunStatistics::Count& cou
 // Returns true for a workload invariant that no guarded resource declares.
 bool is_undeclared(const Scenario& scenario, Invariant invariant) {
   if (invariant == check::Invariant::library_crash)
-    return !uses_drivers(scenario) && !scenario.expect.contains("library-crash");
+    return !uses_drivers(scenario) && !scenario.expect.contains(std::string(name(invariant)));
   if (!check::info(invariant).needs(check::kDeclaration)) return false;
   return std::ranges::none_of(scenario.guarded, [&](const auto& guarded) {
     return std::ranges::count(guarded.checked_by, name(invariant)) > 0;
@@ -130,13 +139,11 @@ InvariantCount count_of(const Scenario& scenario, Invariant invariant, const Bat
   count.first_violated_seed = counted.first_violated_seed;
   count.met = met(expected, counted, statistics);
   if (!count.met) {
-    const bool unexpected = expected == Expectation::holds;
-    mismatches.add(unexpected ? "unexpected violation" : "expected " + count.expected,
-                   how_often_violated(expected, count, batch), invariant);
+    mismatches.add(mismatch_of(expected), how_often_violated(expected, count, batch), invariant);
   } else if (must_be_checked(scenario, invariant) &&
              !is_checked_enough(scenario, counted, statistics)) {
     count.met = false;
-    mismatches.add("not checked",
+    mismatches.add(Mismatch::not_checked,
                    fmt::format("{} ({})", out_of_checked(count.not_checked, statistics),
                                count.not_checked_reason),
                    invariant);
@@ -234,15 +241,19 @@ ScenarioResult conclude(const Scenario& scenario, history::World world, std::uin
   result.contended_grants = statistics.contended_grants;
   result.kernel_events = statistics.kernel_events;
   result.vacuous_reason = batch.vacuous_reason;
+  result.unmet_requirement = batch.unmet_requirement;
+
   result.expectation_text = expectation_text(scenario);
   evaluate_expectations(scenario, batch, result);
   result.kinds = kinds_of(statistics);
   result.verdict_text = verdict_text(scenario, result, statistics);
-  // These two invariants have the same reason only if the evidence about keys has a gap.
-  const std::string& gap =
-      batch.not_checked_reasons[static_cast<std::size_t>(Invariant::quorum_backed)];
-  if (!gap.empty() && gap == batch.not_checked_reasons[static_cast<std::size_t>(Invariant::leak)]) {
-    result.verdict_text += (scenario.is_redis() ? "; lock keys not checked: " : "; ") + gap;
+
+  // Without evidence about keys, "no violation" covers less than a reader would assume.
+  constexpr auto kBacked = static_cast<std::size_t>(Invariant::quorum_backed);
+  constexpr auto kLeak = static_cast<std::size_t>(Invariant::leak);
+  if (batch.had_key_gap[kBacked] && batch.had_key_gap[kLeak]) {
+    result.verdict_text += scenario.is_redis() ? "; lock keys not checked: " : "; ";
+    result.verdict_text += batch.not_checked_reasons[kBacked];
   }
   return result;
 }

@@ -150,16 +150,17 @@ std::string use_redlock(Scenario& scenario) {
 struct Remedy {
   const char* name;
   std::string (*apply)(Scenario&);
+  report::FixScope scope = report::FixScope::option;
 };
 constexpr auto kRemedies = std::to_array<Remedy>({
     {"fencing", use_fencing},
     {"watchdog", use_watchdog},
-    {"longer TTL", use_longer_ttl},
+    {"longer TTL", use_longer_ttl, report::FixScope::ttl},
     {"WAIT", use_wait},
     {"AOF always", use_aof_always},
     {"restart delay", use_restart_delay},
     {"drift allowance", use_drift_allowance},
-    {"Redlock", use_redlock},
+    {"Redlock", use_redlock, report::FixScope::deployment},
 });
 
 // Adds the options that the driver of the scenario's lock proposes.
@@ -237,7 +238,15 @@ class FixTrial {
     }
   }
 
-  std::pair<FixOutcome, std::string> test(Scenario fixed) const {
+  struct Result {
+    FixOutcome outcome;
+    std::string detail;
+    bool violates_another = false;
+  };
+
+  // Replays the violation in the changed scenario, and rules out the ways in which a useless change
+  // can hide it.
+  Result test(Scenario fixed) const {
     // A fix that delays the clients must not push the violation past the end of the run.
     fixed.until += 2 * fixed.lock.options.ttl + (finished_ ? fixed.until : Duration());
     simulated::SimRun run(fixed);
@@ -276,7 +285,8 @@ class FixTrial {
     for (const check::Invariant other : check::kBySeverity) {
       if (after[other].state != State::violated || before_[other].state == State::violated)
         continue;
-      return {FixOutcome::prevents, fmt::format("but {} is violated instead", check::name(other))};
+      return {FixOutcome::prevents, fmt::format("but {} is violated instead", check::name(other)),
+              /*violates_another=*/true};
     }
     return {FixOutcome::prevents, fewer};
   }
@@ -350,7 +360,7 @@ std::vector<Fix> applicable_fixes(const Scenario& scenario) {
   std::vector<Fix> fixes;
   add_driver_fixes(scenario, fixes);
   for (const Remedy& remedy : kRemedies) {
-    Fix fix{remedy.name, "", scenario};
+    Fix fix{remedy.name, "", scenario, remedy.scope};
     fix.change = remedy.apply(fix.scenario);
     if (fix.change.empty()) continue;
     const model::LockSpec& lock = fix.scenario.lock;
@@ -371,8 +381,8 @@ std::vector<report::TestedFix> test_fixes(const Scenario& scenario, std::uint64_
   std::vector<report::TestedFix> results;
   for (Fix& fix : applicable_fixes(scenario)) {
     if (should_stop && should_stop()) break;
-    const auto [outcome, detail] = trial.test(std::move(fix.scenario));
-    results.push_back({fix.name, fix.change, outcome, detail});
+    const auto [outcome, detail, violates_another] = trial.test(std::move(fix.scenario));
+    results.push_back({fix.name, fix.change, outcome, detail, fix.scope, violates_another});
   }
   return results;
 }

@@ -16,6 +16,7 @@ struct Fix {
   std::string name, change;  // As in report::TestedFix.
   // The changed scenario. It has no `requires`, and its `text` is empty.
   model::Scenario scenario;
+  report::FixScope scope = report::FixScope::option;
 };
 
 // Returns the fixes that the scenario supports and does not use yet, out of: fencing, watchdog,

@@ -132,8 +132,9 @@ std::string last_acquire_text(const history::History& history, history::ActorId 
                      last->note == 0 ? "" : " [" + history.notes[last->note] + "]");
 }
 
-std::string vacuous_text(const history::History& history, const check::CheckResult& check_result) {
-  std::string text = check_result.vacuous_reason;
+std::string unserved_in_run_text(const history::History& history,
+                                 const check::CheckResult& check_result) {
+  std::string text;
   for (const auto& [actor, lock] : check_result.unserved) {
     text += fmt::format("; {} never got the lock {}{}", history.actors[actor],
                         history.resources[lock], last_acquire_text(history, actor, lock));

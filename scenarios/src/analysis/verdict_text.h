@@ -16,8 +16,10 @@ std::string expectation_text(const model::Scenario& scenario);
 std::string verdict_text(const model::Scenario& scenario, const report::ScenarioResult& result,
                          const RunStatistics& statistics);
 
-// Explains why a run was vacuous. Also lists clients that never got the lock, a common cause.
-std::string vacuous_text(const history::History& history, const check::CheckResult& check_result);
+// Lists the clients that never got their lock, which is a common cause of a vacuous run. Returns
+// clauses such as "; B never got the lock k: refused", or "".
+std::string unserved_in_run_text(const history::History& history,
+                                 const check::CheckResult& check_result);
 
 // Returns how the client's last acquire of `lock` ended, as in ": refused [error]", or "".
 std::string last_acquire_text(const history::History& history, history::ActorId actor,

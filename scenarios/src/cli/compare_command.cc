@@ -104,7 +104,7 @@ compare::Matrix plan_matrix(const Arguments& locks, const Arguments& faults, boo
       folder + (alternatives ? "/alternatives.json" : "/faults.json"));
   Arguments known;
   for (const compare::StandardFault& fault : columns) {
-    const bool is_figure = alternatives && known.size() + compare::kFigures == columns.size();
+    const bool is_figure = fault.measure.has_value();
     if (!is_figure) known.push_back(fault.name);
     if (is_figure || faults.empty() || std::ranges::count(faults, fault.name) > 0)
       matrix.faults.push_back(fault);
@@ -125,8 +125,9 @@ compare::Matrix plan_matrix(const Arguments& locks, const Arguments& faults, boo
 }
 
 // Runs a cell as `holdfast run` would, and writes its reports to a subfolder of `out`.
-void run_cell(const compare::Matrix& matrix, compare::LockRow& row, compare::Cell& cell,
+void run_cell(const compare::Matrix& matrix, compare::LockRow& row, std::size_t column,
               const std::string& out) {
+  compare::Cell& cell = row.cells[column];
   if (!cell.scenario) return;
   const model::Scenario& scenario = *cell.scenario;
   // One job, because starting more driver processes would cost more than the few seeds do.
@@ -141,10 +142,9 @@ void run_cell(const compare::Matrix& matrix, compare::LockRow& row, compare::Cel
   if (interrupted) return;
   if (result.environment_failures > 0) throw std::runtime_error(result.environment_failure);
   result.description = scenario.description;  // Omit the long list of overrides.
-  matrix.alternatives ? evaluate_alternative(cell, result, run) : evaluate(cell, result);
-  if (matrix.alternatives && result.met)
-    add_figures(run, std::span(row.cells).last<compare::kFigures>());
-  if (row.setup.find(result.server) == std::string::npos)
+  matrix.alternatives ? evaluate_alternative(matrix, row, column, result, run)
+                      : evaluate(cell, result);
+  if (!result.server.empty() && row.servers.insert(result.server).second)
     row.setup += " Server: " + result.server + ".";
   exit_on_error(report::check_no_links(out, scenario.name));
   exit_on_error(report::write_reports(report, out + scenario.name));
@@ -167,8 +167,8 @@ int compare_command(const Arguments& arguments) {
   if (const auto problem = report::create_folder(root, "compare")) bad_input(*problem);
   for (compare::LockRow& row : matrix.locks) {
     print_note("running " + row.name);
-    for (compare::Cell& cell : row.cells) {
-      run_cell(matrix, row, cell, out);
+    for (std::size_t column = 0; column < row.cells.size(); ++column) {
+      run_cell(matrix, row, column, out);
       if (interrupted) return kInterrupted;
     }
   }

@@ -15,61 +15,93 @@ using history::Nanos;
 
 namespace {
 
-// Returns true for an acquisition or, if the clients take no locks, for an accepted write.
-bool is_progress(const history::History& run, const Event& event) {
+// Returns true for an acquisition of `key` or, if the clients take no locks, for an accepted write
+// to it.
+bool is_progress(const history::History& run, const Event& event, const std::string& key) {
+  if (run.resources[event.resource] != key) return false;
   return run.setup.locks.empty() ? event.is(Kind::access_executed) && event.is_accepted_write()
                                  : event.is(Kind::acquire_returned) && event.acquired();
 }
 
 // Returns the time from the first `fault` event to the next progress on `key`.
-std::optional<Nanos> time_to_progress(const history::History& run, Kind fault, const char* key) {
+std::optional<Nanos> time_to_progress(const history::History& run, Kind fault,
+                                      const std::string& key) {
   const auto from = std::ranges::find(run.events, fault, &Event::kind);
-  const auto to = std::find_if(from, run.events.end(), [&](const Event& event) {
-    return is_progress(run, event) && run.resources[event.resource] == key;
-  });
+  const auto to = std::find_if(from, run.events.end(),
+                               [&](const Event& event) { return is_progress(run, event, key); });
   return to == run.events.end() ? std::nullopt : std::optional(to->at - from->at);
+}
+
+// Returns the median time from a client's acquire call to its progress on `key`.
+std::optional<Nanos> median_latency(const history::History& run, const std::string& key) {
+  std::map<history::ActorId, Nanos> called;
+  std::vector<Nanos> latencies;
+  for (const Event& event : run.events) {
+    if (event.is(Kind::acquire_called)) called[event.actor] = event.at;
+    if (is_progress(run, event, key)) latencies.push_back(event.at - called[event.actor]);
+  }
+  if (latencies.empty()) return std::nullopt;
+
+  std::ranges::sort(latencies);
+  return latencies[latencies.size() / 2];
+}
+
+// Formats the progress on `key` per second, between its first and last time. Returns "" if no time
+// passed between them.
+std::string rate_text(const history::History& run, const std::string& key) {
+  std::vector<Nanos> times;
+  for (const Event& event : run.events) {
+    if (is_progress(run, event, key)) times.push_back(event.at);
+  }
+  const Nanos length = times.empty() ? 0 : times.back() - times.front();
+  return length == 0 ? "" : fmt::format("{}/s", (std::ssize(times) - 1) * 1'000'000'000 / length);
+}
+
+std::string time_text(std::optional<Nanos> time) {
+  if (!time) return "";
+  const double ms = static_cast<double>(*time) / 1e6;
+  return fmt::format("{:.{}f} ms", ms, ms < 10 ? 2 : 0);
+}
+
+// Returns the text of a cell in a column of figures, or "" if the run has nothing to measure.
+std::string figure(const StandardFault& column, const history::History& run) {
+  HOLDFAST_CHECK(column.measure.has_value());
+  if (column.measure == Measure::latency) return time_text(median_latency(run, column.key));
+  if (column.measure == Measure::rate) return rate_text(run, column.key);
+  const bool is_holder = column.measure == Measure::holder_recovery;
+  return time_text(
+      time_to_progress(run, is_holder ? Kind::process_crashed : Kind::node_crashed, column.key));
 }
 
 }  // namespace
 
-void evaluate_alternative(Cell& cell, const report::ScenarioResult& result,
-                          const history::History& run) {
+void evaluate_alternative(const Matrix& matrix, LockRow& row, std::size_t column,
+                          const report::ScenarioResult& result, const history::History& run) {
+  HOLDFAST_CHECK(row.cells.size() == matrix.faults.size());
+  const StandardFault& fault = matrix.faults[column];
+  Cell& cell = row.cells[column];
   if (!result.met) {
     cell.verdict = Verdict::unexpected;
     cell.detail = report::capitalized(report::full_verdict(result)) + ".";
-  } else if (result.violations.empty()) {
-    cell.verdict =
-        time_to_progress(run, Kind::process_resumed, "job") ? Verdict::stall : Verdict::ok;
+    return;
+  }
+
+  if (result.violations.empty()) {
+    // Progress after the holder resumes means that the waiter was blocked until then.
+    const bool waited_for_holder =
+        time_to_progress(run, Kind::process_resumed, fault.key).has_value();
+    cell.verdict = waited_for_holder ? Verdict::stall : Verdict::ok;
   } else {
     const report::ViolationRun& found = result.violations.front();
     const auto writes = found.check_result[check::Invariant::stale_write].state;
     cell.verdict = writes == check::State::held ? Verdict::fenced : Verdict::limit;
     cell.detail = result.expectation_text + ". " + found.explanation.sentence + ".";
   }
-}
 
-void add_figures(const history::History& run, std::span<Cell, kFigures> cells) {
-  const auto set_time = [](Cell& cell, std::optional<Nanos> time) {
-    if (!time) return;
-    const double ms = static_cast<double>(*time) / 1e6;
-    cell.figure = fmt::format("{:.{}f} ms", ms, ms < 10 ? 2 : 0);
-  };
-  std::map<history::ActorId, Nanos> called;
-  std::vector<Nanos> latencies, contended;
-  for (const Event& event : run.events) {
-    if (event.is(Kind::acquire_called)) called[event.actor] = event.at;
-    if (!is_progress(run, event)) continue;
-    const std::string& key = run.resources[event.resource];
-    if (key == "uncontended") latencies.push_back(event.at - called[event.actor]);
-    if (key == "contended") contended.push_back(event.at);
+  for (std::size_t i = 0; i < matrix.faults.size(); ++i) {
+    if (matrix.faults[i].measured_in == fault.name)
+      row.cells[i].figure = figure(matrix.faults[i], run);
   }
-  std::ranges::sort(latencies);
-  if (!latencies.empty()) set_time(cells[0], latencies[latencies.size() / 2]);
-  if (const Nanos length = contended.empty() ? 0 : contended.back() - contended.front())
-    cells[1].figure = fmt::format("{}/s", (std::ssize(contended) - 1) * 1'000'000'000 / length);
-  set_time(cells[2], time_to_progress(run, Kind::process_crashed, "job"));
-  if (run.setup.scenario.ends_with(".failover"))
-    set_time(cells[3], time_to_progress(run, Kind::node_crashed, "probe"));
 }
 
 }  // namespace holdfast::compare

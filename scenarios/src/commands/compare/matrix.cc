@@ -34,8 +34,8 @@ analysis::Violation select_worst(const model::Scenario& scenario,
 
 // All locks keep their deployment and TTL. Trading one violation for another does not count.
 bool is_remedy(const report::TestedFix& fix) {
-  return fix.outcome == report::FixOutcome::prevents && fix.name != "Redlock" &&
-         fix.name != "longer TTL" && !fix.detail.ends_with("instead");
+  return fix.outcome == report::FixOutcome::prevents && fix.scope == report::FixScope::option &&
+         !fix.violates_another;
 }
 
 Verdict verdict_of(const analysis::Violation& violation) {
@@ -62,15 +62,60 @@ std::vector<std::string> fixes_for_stall(const model::Scenario& scenario, std::u
   return found;
 }
 
+// Sets the verdict of a cell whose runs violated no invariant.
+void evaluate_without_violation(Cell& cell, const report::ScenarioResult& result) {
+  if (result.met) {
+    cell.verdict = Verdict::ok;
+  } else if (!result.unmet_requirement.empty()) {
+    // The requirements of a standard fault say that the clients get and keep the lock in time.
+    cell.verdict = Verdict::stall;
+    cell.detail = fmt::format("{} of {} runs miss a requirement: \"{}\".", result.vacuous,
+                              result.runs, result.unmet_requirement);
+    if (result.world == history::World::sim)
+      cell.fixes = fixes_for_stall(*cell.scenario, result.runs);
+  } else {
+    cell.verdict = Verdict::unchecked;
+    cell.detail = report::capitalized(report::full_verdict(result)) + ".";
+  }
+}
+
+// Says how often the `worst` violation occurred, and why it did in the first run of `result`.
+std::string violation_text(const analysis::Violation& worst, const report::ScenarioResult& result) {
+  const report::Explanation& why = result.violations.front().explanation;
+  const auto count =
+      std::ranges::find(result.invariants, worst.invariant, &report::InvariantCount::invariant);
+  HOLDFAST_CHECK(count != result.invariants.end());
+  std::string text =
+      fmt::format("{} is violated in {} of {} runs. {}", check::name(worst.invariant),
+                  count->violated, result.runs, why.sentence);
+  if (text.back() != '.') text += '.';
+
+  if (why.mechanism != report::Mechanism::other)
+    return fmt::format("{} Mechanism: {}.", text, name(why.mechanism));
+  return worst.is_bug() ? text : fmt::format("{} {}.", text, worst.limit_text());
+}
+
 }  // namespace
 
 std::vector<StandardFault> read_standard_faults(const std::string& path) {
   const auto text = model::read_text_file(path);
   if (!text) throw std::runtime_error("cannot read " + path);
   const auto file = nlohmann::ordered_json::parse(*text, nullptr, true, true);
+  const std::map<std::string, Measure> measures{{"latency", Measure::latency},
+                                                {"rate", Measure::rate},
+                                                {"holder-recovery", Measure::holder_recovery},
+                                                {"server-recovery", Measure::server_recovery}};
+
   std::vector<StandardFault> faults;
   for (const auto& entry : file.at("faults")) {
     StandardFault fault{entry.at("name"), entry.at("description"), entry.value("live", true)};
+    fault.key = entry.value("key", "");
+    if (entry.contains("measure")) {
+      fault.measure = measures.at(entry.at("measure"));
+      fault.measured_in = entry.at("measured_in");
+    }
+
+    // The settings of the file, of the deployment and of the fault apply in that order.
     for (const auto& [name, servers] : file.at("deployments").items()) {
       if (!entry.contains(name)) continue;
       auto& overrides = fault.overrides[name];
@@ -98,39 +143,17 @@ std::map<std::string, std::string> overrides_for(const StandardFault& fault,
 
 void evaluate(Cell& cell, report::ScenarioResult& result) {
   HOLDFAST_CHECK(cell.scenario.has_value());
-  constexpr std::string_view kUnmet = "did not occur: ";  // The checker's text for `requires`.
-  if (result.violations.empty()) {
-    if (result.met) {
-      cell.verdict = Verdict::ok;
-    } else if (result.vacuous_reason.starts_with(kUnmet)) {
-      cell.verdict = Verdict::stall;
-      cell.detail = fmt::format("{} of {} runs miss a requirement: \"{}\".", result.vacuous,
-                                result.runs, result.vacuous_reason.substr(kUnmet.size()));
-      if (result.world == history::World::sim)
-        cell.fixes = fixes_for_stall(*cell.scenario, result.runs);
-    } else {
-      cell.verdict = Verdict::unchecked;
-      cell.detail = report::capitalized(report::full_verdict(result)) + ".";
-    }
-    return;
-  }
+  if (result.violations.empty()) return evaluate_without_violation(cell, result);
+
   const analysis::Violation worst = select_worst(*cell.scenario, result.violations);
   report::ViolationRun& run = result.violations.front();
   if (run.explanation.invariant != worst.invariant) {
     run.redundant_faults.reset();
     run.explanation = report::explain(run.history, run.check_result, worst.invariant);
   }
-  const auto count =
-      std::ranges::find(result.invariants, worst.invariant, &report::InvariantCount::invariant);
   cell.verdict = verdict_of(worst);
-  cell.detail = fmt::format("{} is violated in {} of {} runs. {}.", check::name(worst.invariant),
-                            count->violated, result.runs, run.explanation.sentence);
-  if (cell.detail.ends_with("..")) cell.detail.pop_back();
-  if (run.explanation.mechanism != report::Mechanism::other) {
-    cell.detail += fmt::format(" Mechanism: {}.", name(run.explanation.mechanism));
-  } else if (!worst.is_bug()) {
-    cell.detail += fmt::format(" {}.", worst.limit_text());
-  }
+  cell.detail = violation_text(worst, result);
+
   if (result.world == history::World::sim)
     run.fixes = analysis::test_fixes(*cell.scenario, run.seed, worst.invariant);
   for (const report::TestedFix& fix : run.fixes) {

@@ -4,7 +4,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
-#include <span>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -13,11 +13,26 @@
 
 namespace holdfast::compare {
 
+// What a column of figures shows.
+enum class Measure : std::uint8_t {
+  latency,          // The median length of an acquire call.
+  rate,             // Acquisitions per second.
+  holder_recovery,  // The time from a client's crash to the next acquisition.
+  server_recovery,  // The time from a server's crash to the next acquisition.
+};
+
+// A column of the matrix.
 struct StandardFault {
   std::string name, description;
   bool live = true;  // Whether live runs can inject it.
   // For each deployment to which the fault applies, the overrides for model::parse_file().
   std::map<std::string, std::map<std::string, std::string>> overrides = {};
+
+  // The remaining members are only for alternatives.json.
+  std::string key = {};  // The lock or resource whose progress the column watches. May be empty.
+  // If set, the column has no scenario. It shows a figure from the run of the column `measured_in`.
+  std::optional<Measure> measure = {};
+  std::string measured_in = {};
 };
 
 // Reads faults.json. Throws std::exception if the file is missing or malformed.
@@ -41,8 +56,9 @@ struct Cell {
 
 struct LockRow {
   std::string name;
-  std::string setup;             // The description, versions and options.
-  std::vector<Cell> cells = {};  // One for each fault.
+  std::string setup;                   // The description, versions and options.
+  std::vector<Cell> cells = {};        // One for each fault.
+  std::set<std::string> servers = {};  // The real servers' versions that `setup` mentions.
 };
 
 struct Matrix {
@@ -56,13 +72,11 @@ struct Matrix {
 // of `result`, explains it and, if it was simulated, tests fixes for it.
 void evaluate(Cell& cell, report::ScenarioResult& result);
 
-// Like evaluate(), for one live run of a scenario that states its expectations.
-void evaluate_alternative(Cell& cell, const report::ScenarioResult& result,
-                          const history::History& run);
-
-// Fills in the figures that `run` measured. They are the last columns of alternatives.json.
-inline constexpr std::size_t kFigures = 4;
-void add_figures(const history::History& run, std::span<Cell, kFigures> cells);
+// Like evaluate(), for the one live run of a scenario that states its expectations. If they are
+// met, also fills in the figures of `row` that are measured in this run. `column` indexes
+// `row.cells`.
+void evaluate_alternative(const Matrix& matrix, LockRow& row, std::size_t column,
+                          const report::ScenarioResult& result, const history::History& run);
 
 std::string render_terminal(const Matrix& matrix);
 std::string render_markdown(const Matrix& matrix);
