@@ -25,6 +25,7 @@ void BatchResult::add(const history::History& history, const check::CheckResult&
 
 void BatchResult::add(const BatchResult& other) {
   statistics.add(other.statistics);
+  seconds += other.seconds;
 
   // Take each reason from `other` if it has the lowest seed with such a reason.
   if (statistics.first_vacuous_seed == other.statistics.first_vacuous_seed) {
@@ -41,14 +42,24 @@ void BatchResult::add(const BatchResult& other) {
 }
 
 BatchResult run_seeds(const model::Scenario& scenario, std::uint64_t first, std::uint64_t count,
-                      std::uint64_t stride, const std::atomic<bool>& stop) {
-  BatchResult batch;
-  simulated::SimRun run(scenario);
-  for (std::uint64_t i = 0; i < count && !stop.load(std::memory_order_relaxed); ++i) {
-    const check::CheckResult& check_result = run.run(first + i * stride);
-    batch.add(run.history(), check_result);
-  }
-  return batch;
+                      unsigned jobs, const std::atomic<bool>& stop, Share share) {
+  const auto start = std::chrono::steady_clock::now();
+  BatchResult all = run_batch(count, share, jobs, [&](Share mine) {
+    BatchResult batch;
+    simulated::SimRun run(scenario);
+    for (std::uint64_t i = 0, size = mine.size(count); i < size && !stop; ++i) {
+      const check::CheckResult& check_result = run.run(first + mine[i]);
+      batch.add(run.history(), check_result);
+    }
+    return batch;
+  });
+
+  all.seconds = seconds_since(start);
+  return all;
+}
+
+double seconds_since(std::chrono::steady_clock::time_point start) {
+  return std::chrono::duration<double>(std::chrono::steady_clock::now() - start).count();
 }
 
 report::ViolationRun record_violation(const model::Scenario& scenario, std::uint64_t seed,

@@ -3,10 +3,12 @@
 
 #include <array>
 #include <atomic>
+#include <chrono>
 #include <cstdint>
 #include <string>
 
 #include "reports/report.h"
+#include "scenarios/src/analysis/batch_runner.h"
 #include "scenarios/src/analysis/run_statistics.h"
 #include "scenarios/src/model/model.h"
 
@@ -22,15 +24,19 @@ struct BatchResult {
   // Whether the run that supplied each of those reasons lacked evidence about the servers' keys.
   std::array<bool, check::kInvariants> had_key_gap = {};
   std::string environment_failure = {};  // Set by the caller of a live run.
+  double seconds = 0;  // The wall-clock time of the runs. Adding batches adds their times.
 
   void add(const history::History& history, const check::CheckResult& result);
   void add(const BatchResult& other);
 };
 
-// Simulates `count` seeds on the calling thread: first, first + stride, and so on. Returns early if
-// `stop` becomes true.
+// Simulates `count` seeds from `first` on, or only a `share` of them, on `jobs` threads. Returns
+// early if `stop` becomes true.
 BatchResult run_seeds(const model::Scenario& scenario, std::uint64_t first, std::uint64_t count,
-                      std::uint64_t stride, const std::atomic<bool>& stop);
+                      unsigned jobs, const std::atomic<bool>& stop, Share share = {});
+
+// Returns the wall-clock time since `start`.
+double seconds_since(std::chrono::steady_clock::time_point start);
 
 // Simulates one seed and returns its full record, without an explanation. `reproduce` is the
 // command line that the report shows.

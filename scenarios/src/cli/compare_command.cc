@@ -135,10 +135,8 @@ void run_cell(const compare::Matrix& matrix, compare::LockRow& row, std::size_t 
   history::History run;
   report::Report report{HOLDFAST_VERSION, {}};
   report::ScenarioResult& result = report.scenarios.emplace_back(
-      scenario.sim
-          ? combine_shards(scenario, options,
-                           Sharding::Partials(1, simulate_shard(scenario, options, Shard())))
-          : run_live(scenario, options, &run));
+      scenario.sim ? evaluate_batch(scenario, options, simulate(scenario, options))
+                   : run_live(scenario, options, &run));
   if (interrupted) return;
   if (result.environment_failures > 0) throw std::runtime_error(result.environment_failure);
   result.description = scenario.description;  // Omit the long list of overrides.

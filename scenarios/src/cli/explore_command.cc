@@ -22,9 +22,9 @@
 #include "scenarios/src/model/trust.h"
 
 namespace holdfast::explore {
-NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(Example, trial, invariant, rank)
-NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(SearchResult, runs, unfinished, grants, contended_grants, faults,
-                                   checked, examples, incomplete_depth)
+HOLDFAST_SHARD_MEMBERS(Example, trial, invariant, rank)
+HOLDFAST_SHARD_MEMBERS(SearchResult, runs, unfinished, grants, contended_grants, faults, checked,
+                       examples, incomplete_depth)
 }  // namespace holdfast::explore
 
 namespace holdfast::cli {
@@ -209,22 +209,18 @@ int explore_command(const Arguments& arguments, Sharding& sharding) {
   const auto deadline = options.time ? start + *options.time : steady_clock::time_point::max();
   const auto search_end = deadline - options.time.value_or(Duration()) /
                                          (uses_drivers(options.subject.scenario) ? 2 : 4);
-  const auto compute = [&](Shard shard) {
+  const auto compute = [&](std::size_t, analysis::Share share) {
     SearchProgress progress;
-    explore::SearchOptions share = options.search;
-    share.first = shard.index;
-    share.stride = shard.count;
-    share.should_stop = [&] { return interrupted || steady_clock::now() >= search_end; };
-    share.on_run = [&](const auto& violation) { progress.add(violation); };
-    nlohmann::json partial = explore::search(options.subject, share);
+    explore::SearchOptions search = options.search;
+    search.share = share;
+    search.should_stop = [&] { return interrupted || steady_clock::now() >= search_end; };
+    search.on_run = [&](const auto& violation) { progress.add(violation); };
+    explore::SearchResult partial = explore::search(options.subject, search);
     show_status("");
     return partial;
   };
-  const auto partials = sharding.collect({&options.subject.scenario, 1}, options.out, compute);
-  explore::SearchResult result;
-  for (const auto& partial : partials) {
-    result.add(partial.get<explore::SearchResult>());
-  }
+  const explore::SearchResult result =
+      sharding.collect({&options.subject.scenario, 1}, options.out, compute).front();
   for (const auto& [group, example] : result.examples) {
     const bool is_known = static_cast<std::size_t>(example.invariant) < check::kInvariants;
     if (!is_known) throw explore::NotReproducible();  // A shard is forged.

@@ -64,9 +64,11 @@ std::optional<std::uint64_t> read_count(const po::variables_map& values, const s
   bad_input(fmt::format("--{} {}: expected {} to {}", name, count, min, max));
 }
 
+unsigned core_count() { return std::max(1U, std::thread::hardware_concurrency()); }
+
 unsigned read_jobs(const po::variables_map& values) {
   const auto jobs = read_count(values, "jobs", 1, 1024);
-  return jobs ? static_cast<unsigned>(*jobs) : std::max(1U, std::thread::hardware_concurrency());
+  return jobs ? static_cast<unsigned>(*jobs) : core_count();
 }
 
 std::string read_path(const po::variables_map& values, const std::string& name) {

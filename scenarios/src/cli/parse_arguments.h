@@ -39,6 +39,7 @@ ParsedArguments parse_arguments(const std::string& command, const Arguments& arg
 // Returns a Count option, which must lie in [min, max], or nullopt if it is absent.
 std::optional<std::uint64_t> read_count(const po::variables_map& values, const std::string& name,
                                         std::uint64_t min = 0, std::uint64_t max = UINT64_MAX);
+unsigned core_count();                                // Returns at least 1.
 unsigned read_jobs(const po::variables_map& values);  // The default is one per core.
 // Returns a path option that has a default. Only the default may be empty.
 std::string read_path(const po::variables_map& values, const std::string& name);

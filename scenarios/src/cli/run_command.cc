@@ -20,13 +20,27 @@
 #include "scenarios/src/cli/print_report.h"
 #include "scenarios/src/cli/run_options.h"
 #include "scenarios/src/cli/run_scenario.h"
+#include "scenarios/src/cli/sharding.h"
 #include "scenarios/src/clients/external/description.h"
-#include "scenarios/src/commands/explore/search.h"
 #include "scenarios/src/model/parse.h"
 #include "scenarios/src/model/scale.h"
 #include "scenarios/src/model/trust.h"
 #include "scenarios/src/worlds/live/backends/redis/existing_servers.h"
 #include "scenarios/src/worlds/simulated/sim_run.h"
+
+namespace holdfast::analysis {
+
+HOLDFAST_SHARD_MEMBERS(RunStatistics::Count, held, violated, not_checked, first_violated_seed,
+                       first_not_checked_seed)
+HOLDFAST_SHARD_MEMBERS(RunStatistics::BlameCount, runs, first_seed)
+HOLDFAST_SHARD_MEMBERS(RunStatistics, runs, checked, vacuous, out_of_budget, environment_failures,
+                       runs_violated, violated_vacuous, grants, contended_grants, kernel_events,
+                       unserved, timed_out, down_without_failover, promoted_with_key, random_faults,
+                       invariants, kinds, first_violated_seed, first_vacuous_seed, fingerprints)
+HOLDFAST_SHARD_MEMBERS(BatchResult, statistics, vacuous_reason, unmet_requirement,
+                       not_checked_reasons, had_key_gap, environment_failure, seconds)
+
+}  // namespace holdfast::analysis
 
 namespace holdfast::cli {
 
@@ -115,7 +129,7 @@ void run_all_live(const Scenarios& wanted, const RunOptions& options, std::size_
   std::vector<std::optional<report::ScenarioResult>> done(wanted.size());
   std::mutex mutex;  // Guards `done` and `printed`.
   std::size_t printed = 0;
-  explore::for_each_index(wanted.size(), options.jobs > 0 ? options.jobs : 3, [&](std::size_t i) {
+  analysis::for_each_index(wanted.size(), options.jobs.value_or(3), [&](std::size_t i) {
     if (interrupted) return;
     report::ScenarioResult result = run_live(*wanted[i], options);
     const std::lock_guard lock(mutex);
@@ -127,27 +141,28 @@ void run_all_live(const Scenarios& wanted, const RunOptions& options, std::size_
   }
 }
 
-// During a merge, each of the `saved` shards is an array with one result per simulated scenario.
+// Runs and prints the simulated scenarios, and then the live ones. During a merge, `merged` has the
+// batch of each scenario, and replaces its simulation.
 report::Report run_all(const std::vector<Scenario>& scenarios, const RunOptions& options,
-                       const Sharding::Partials& saved) {
-  Scenarios simulated, live;
-  for (const Scenario& scenario : scenarios) {
-    if (options.sim && scenario.sim) simulated.push_back(&scenario);
-    if (options.live && scenario.live) live.push_back(&scenario);
-  }
-  report::Report report;
-  report.program_version = HOLDFAST_VERSION;
-  report.requested = simulated.size() + live.size();
+                       const std::vector<analysis::BatchResult>& merged) {
+  Scenarios live;
+  report::Report report{HOLDFAST_VERSION, {}};
   std::size_t name_width = 0;
-  for (const auto& scenario : scenarios) name_width = std::max(name_width, scenario.name.size());
-  for (const Scenario* scenario : simulated) {
-    if (interrupted) break;
-    Sharding::Partials shards;
-    for (const auto& shard : saved) shards.push_back(shard.at(report.scenarios.size()));
-    if (saved.empty()) shards.push_back(simulate_shard(*scenario, options, Shard()));
-    report.scenarios.push_back(combine_shards(*scenario, options, shards));
+  for (const Scenario& scenario : scenarios) {
+    if (options.sim && scenario.sim) ++report.requested;
+    if (options.live && scenario.live) live.push_back(&scenario);
+    name_width = std::max(name_width, scenario.name.size());
+  }
+  report.requested += live.size();
+
+  for (std::size_t i = 0; i < scenarios.size() && !interrupted; ++i) {
+    if (!options.sim || !scenarios[i].sim) continue;
+    const analysis::BatchResult batch =
+        merged.empty() ? simulate(scenarios[i], options) : merged[i];
+    report.scenarios.push_back(evaluate_batch(scenarios[i], options, batch));
     print_line(report.scenarios.back(), name_width);
   }
+
   run_all_live(live, options, name_width, report.scenarios);
   report.interrupted = interrupted;
   return report;
@@ -206,17 +221,16 @@ int run_command(const Arguments& arguments, Sharding& sharding) {
   for (const std::string& file : {options.junit, options.json}) {
     if (!file.empty()) exit_on_error(check_copy_path(file, options.out));
   }
-  Sharding::Partials saved;
+
+  // Without shards, run_all() simulates, so that each verdict is printed as soon as it is known.
+  std::vector<analysis::BatchResult> merged;
   if (sharding.is_sharded()) {
-    saved = sharding.collect(scenarios, options.out, [&](Shard shard) {
-      nlohmann::json results;
-      for (const Scenario& one : scenarios) {
-        if (one.sim) results.push_back(simulate_shard(one, options, shard));
-      }
-      return results;
+    merged = sharding.collect(scenarios, options.out, [&](std::size_t i, analysis::Share share) {
+      return scenarios[i].sim ? simulate(scenarios[i], options, share) : analysis::BatchResult();
     });
   }
-  report::Report report = run_all(scenarios, options, saved);
+
+  report::Report report = run_all(scenarios, options, merged);
   return write_results(report, options);
 }
 

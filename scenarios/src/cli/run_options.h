@@ -21,7 +21,7 @@ struct RunOptions {
   bool live = false;
   std::optional<std::uint64_t> seeds = {};  // Defaults to kDefaultSeeds, or 1 for live runs.
   std::uint64_t seed = 1;                   // The first seed.
-  unsigned jobs = 0;                        // 0 means one per core, or 3 for live runs.
+  std::optional<unsigned> jobs = {};        // Defaults to one per core, or 3 for live runs.
   std::string out = {};                     // The report folder.
   std::string junit = {};
   std::string json = {};

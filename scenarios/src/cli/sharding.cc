@@ -14,7 +14,7 @@
 
 namespace holdfast::cli {
 
-NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(ShardInput, path, size, hash)
+HOLDFAST_SHARD_MEMBERS(ShardInput, path, size, hash)
 
 namespace {
 
@@ -44,8 +44,7 @@ struct ShardFile {
   std::size_t inputs = 0;   // A hash of the scenarios and the files that they include.
   nlohmann::json result;
 };
-NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(ShardFile, holdfast_shard, of, command, scenarios, program,
-                                   inputs, result)
+HOLDFAST_SHARD_MEMBERS(ShardFile, holdfast_shard, of, command, scenarios, program, inputs, result)
 
 // The hashes need not be portable, because only the same executable compares them.
 std::size_t hash_of(const std::string& text) { return std::hash<std::string>()(text); }
@@ -54,16 +53,6 @@ std::size_t program_hash() {
   static const std::size_t hash =
       hash_of(model::read_text_file("/proc/self/exe").value_or(HOLDFAST_VERSION));
   return hash;
-}
-
-std::size_t inputs_hash(std::span<const model::Scenario> inputs) {
-  std::string all;
-  for (const model::Scenario& input : inputs) {
-    all += input.text + '\0';
-    for (const auto& file : input.included_files)
-      all += model::read_text_file(file).value_or("") + '\0';
-  }
-  return hash_of(all);
 }
 
 // Reads the file only if it has the expected size, so that no device or endless file is read.
@@ -78,7 +67,8 @@ bool is_unchanged(const ShardInput& input) {
       "merge: the input files have changed since the shards ran; restore them or rerun the shards");
 }
 
-Shard read_shard_option(std::string_view text) {
+// Parses K/N. Shard K gets every Nth run, starting with run K - 1.
+analysis::Share read_shard_option(std::string_view text) {
   const std::size_t slash = text.find('/');
   const auto number = model::parse_number<std::uint64_t>(text.substr(0, slash)).value_or(0);
   const auto count = model::parse_number<std::uint64_t>(text.substr(slash + 1)).value_or(0);
@@ -87,15 +77,6 @@ Shard read_shard_option(std::string_view text) {
                           kMaxShards));
   }
   return {number - 1, count};
-}
-
-void save_shard(const ShardFile& shard, const std::string& folder) {
-  nlohmann::json json = shard;
-  json["checksum"] = hash_of(json.dump());
-  const std::string path =
-      fmt::format("{}/shard-{}-of-{}.json", folder, shard.holdfast_shard, shard.of);
-  exit_on_error(report::write_file(path, json.dump() + '\n'));
-  print(fmt::format("shard {} of {}: {}\n", shard.holdfast_shard, shard.of, path));
 }
 
 // Returns nullopt if the file is unreadable, truncated or modified.
@@ -161,7 +142,7 @@ struct ShardSet {
 
 ParsedArguments Sharding::parse(const std::string& command, Arguments arguments,
                                 const po::options_description& options) {
-  if (!partials_.empty()) {
+  if (is_merging()) {
     arguments.insert(arguments.end(), command_.begin() + 1, command_.end());
     ParsedArguments parsed = parse_arguments(command, arguments, options);
     for (const ShardInput& input : scenarios_) {
@@ -217,26 +198,39 @@ Sharding Sharding::from_folders(const std::vector<std::string>& folders) {
     if (!shards.by_number.contains(number)) missing.push_back(number);
   }
   for (auto& entry : shards.by_number)
-    sharding.partials_.push_back(std::move(entry.second.second.result));
+    sharding.saved_results_.push_back(std::move(entry.second.second.result));
   if (missing.empty()) return sharding;
   bad_input(fmt::format("merge: missing shards: {0} (of {1}); run each with --shard K/{1}",
                         fmt::join(missing, ","), first.of));
 }
 
-Sharding::Partials Sharding::collect(std::span<const model::Scenario> inputs,
-                                     const std::string& out,
-                                     const std::function<nlohmann::json(Shard)>& compute) const {
-  if (!is_sharded()) return Partials(1, compute(Shard()));
-  const std::size_t hash = inputs_hash(inputs);
-  if (!shard_) {
-    if (hash != saved_inputs_) reject_changed_inputs();
-    return partials_;
+std::size_t Sharding::inputs_hash(std::span<const model::Scenario> inputs) {
+  std::string all;
+  for (const model::Scenario& input : inputs) {
+    all += input.text + '\0';
+    for (const auto& file : input.included_files)
+      all += model::read_text_file(file).value_or("") + '\0';
   }
-  exit_on_error(report::create_folder(out));
-  const ShardFile file{shard_->index + 1, shard_->count, command_,        scenarios_,
-                       program_hash(),    hash,          compute(*shard_)};
+  return hash_of(all);
+}
+
+void Sharding::require_same_inputs(std::size_t hash) const {
+  if (hash != saved_inputs_) reject_changed_inputs();
+}
+
+void Sharding::save_and_exit(nlohmann::json results, std::size_t inputs,
+                             const std::string& out) const {
+  HOLDFAST_CHECK(shard_.has_value());
   if (interrupted) throw Exit{kInterrupted};
-  save_shard(file, out);
+
+  const std::uint64_t number = shard_->first + 1, count = shard_->stride;
+  nlohmann::json json =
+      ShardFile{number, count, command_, scenarios_, program_hash(), inputs, std::move(results)};
+  json["checksum"] = hash_of(json.dump());
+
+  const std::string path = fmt::format("{}/shard-{}-of-{}.json", out, number, count);
+  exit_on_error(report::write_file(path, json.dump() + '\n'));
+  print(fmt::format("shard {} of {}: {}\n", number, count, path));
   throw Exit{kOk};
 }
 

@@ -9,13 +9,13 @@
 #pragma once
 
 #include <cstdint>
-#include <functional>
 #include <nlohmann/json.hpp>
 #include <optional>
 #include <span>
 #include <string>
 #include <vector>
 
+#include "scenarios/src/analysis/batch_runner.h"
 #include "scenarios/src/cli/parse_arguments.h"
 #include "scenarios/src/model/model.h"
 
@@ -23,16 +23,13 @@ namespace holdfast::cli {
 
 inline constexpr const char* kShardHelp = "K/N: do part K (1 to N) of the runs; see holdfast merge";
 
-// The runs numbered index, index + count, index + 2 * count, and so on, counted from 0.
-struct Shard {
-  std::uint64_t index = 0;
-  std::uint64_t count = 1;
-
-  // Returns how many of the first `runs` runs belong to this shard. The result may be zero.
-  std::uint64_t share_of(std::uint64_t runs) const {
-    return runs / count + (index < runs % count ? 1 : 0);
-  }
-};
+// Defines the JSON form of a struct in shard files. List all members in the order of their
+// declaration. The structured binding does not compile if one is missing.
+#define HOLDFAST_SHARD_MEMBERS(Type, ...)               \
+  inline void require_all_members(const Type& whole) {  \
+    [[maybe_unused]] const auto& [__VA_ARGS__] = whole; \
+  }                                                     \
+  NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(Type, __VA_ARGS__)
 
 // Identifies a scenario file and its contents.
 struct ShardInput {
@@ -44,8 +41,6 @@ struct ShardInput {
 
 class Sharding {
  public:
-  using Partials = std::vector<nlohmann::json>;
-
   // Reads the shard files in `folders`. Prints every problem and throws Exit unless the files
   // are one complete set.
   static Sharding from_folders(const std::vector<std::string>& folders);
@@ -57,24 +52,52 @@ class Sharding {
 
   // Returns true with --shard and during a merge. The command must then reject options that make
   // its runs irreproducible, such as a time budget.
-  bool is_sharded() const { return shard_ || !partials_.empty(); }
+  bool is_sharded() const { return shard_ || is_merging(); }
 
-  // Returns the partial results to combine, in shard order:
-  // - Without sharding, returns the result of `compute` for all runs.
-  // - With --shard, saves the result of `compute` in the folder `out` and throws Exit.
-  // - During a merge, returns the saved results, or throws Exit if `inputs` have changed.
-  // Throws if the shard file cannot be written. An interrupted shard is not saved.
-  Partials collect(std::span<const model::Scenario> inputs, const std::string& out,
-                   const std::function<nlohmann::json(Shard)>& compute) const;
+  // Returns one result for each of the `inputs`. `compute(index, share)` must return the result of
+  // a share of that input's runs, as a type with add() and HOLDFAST_SHARD_MEMBERS.
+  // - Without sharding, computes the results of all runs.
+  // - With --shard, saves the results of the shard's runs in the existing folder `out` and throws
+  // Exit. An
+  //   interrupted shard is not saved.
+  // - During a merge, adds up the saved results. Throws Exit if `inputs` have changed, and
+  //   nlohmann::json::exception if a result is malformed.
+  template <class Compute>
+  auto collect(std::span<const model::Scenario> inputs, const std::string& out,
+               const Compute& compute) const {
+    using Result = decltype(compute(0, analysis::Share()));
+    const std::size_t hash = is_sharded() ? inputs_hash(inputs) : 0;
+    std::vector<Result> results(inputs.size());
+
+    if (is_merging()) {
+      require_same_inputs(hash);
+      for (const nlohmann::json& shard : saved_results_) {
+        for (std::size_t i = 0; i < results.size(); ++i) results[i].add(shard.at(i).get<Result>());
+      }
+      return results;
+    }
+
+    for (std::size_t i = 0; i < results.size(); ++i)
+      results[i] = compute(i, shard_.value_or(analysis::Share()));
+    if (shard_) save_and_exit(results, hash, out);
+    return results;
+  }
 
   const std::string& command_name() const { return command_.front(); }
 
  private:
+  bool is_merging() const { return !saved_results_.empty(); }
+  // Returns a hash of the scenarios and of the files that they include.
+  static std::size_t inputs_hash(std::span<const model::Scenario> inputs);
+  void require_same_inputs(std::size_t hash) const;
+  [[noreturn]] void save_and_exit(nlohmann::json results, std::size_t inputs,
+                                  const std::string& out) const;
+
   Arguments command_;  // The name, followed by the options that determine the results.
   std::vector<ShardInput> scenarios_;
-  std::optional<Shard> shard_;
-  Partials partials_;
-  std::size_t saved_inputs_ = 0;  // The hash of the inputs from which `partials_` were computed.
+  std::optional<analysis::Share> shard_;       // Set with --shard.
+  std::vector<nlohmann::json> saved_results_;  // During a merge, one array for each shard.
+  std::size_t saved_inputs_ = 0;               // The hash of the inputs of `saved_results_`.
 };
 
 }  // namespace holdfast::cli

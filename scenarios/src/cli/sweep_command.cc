@@ -1,8 +1,7 @@
 // `holdfast sweep` measures a scenario for each value of one setting.
 #include <fmt/format.h>
 
-#include <algorithm>
-#include <future>
+#include <atomic>
 
 #include "reports/render/output_files.h"
 #include "scenarios/src/cli/parse_arguments.h"
@@ -13,12 +12,11 @@
 
 namespace holdfast::sweep {
 
-NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(Durations::Bucket, ended, censored)
-NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(Durations, buckets)
-NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(Measurement::Run, seed, violations, checked, acquisitions,
-                                   failed_calls, commands, nanoseconds)
-NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(Measurement, runs, waits, holder_recovery, server_recovery,
-                                   remarks)
+HOLDFAST_SHARD_MEMBERS(Durations::Bucket, ended, censored)
+HOLDFAST_SHARD_MEMBERS(Durations, buckets)
+HOLDFAST_SHARD_MEMBERS(Measurement::Run, seed, violations, checked, acquisitions, failed_calls,
+                       commands, nanoseconds)
+HOLDFAST_SHARD_MEMBERS(Measurement, runs, waits, holder_recovery, server_recovery, remarks)
 
 }  // namespace holdfast::sweep
 
@@ -96,35 +94,6 @@ sweep::Sweep plan_sweep(const ParsedArguments& parsed) {
   return sweep;
 }
 
-// Runs the shard's seeds for the value in `row`. All values use the same seeds.
-sweep::Measurement measure_row(const sweep::Sweep& sweep, std::size_t row, Shard shard,
-                               std::uint64_t seed, std::uint64_t seeds, unsigned jobs) {
-  const std::uint64_t first = seed + shard.index;
-  const std::uint64_t runs = shard.share_of(seeds);
-  std::atomic<std::uint64_t> next{0};
-  const auto work = [&] {
-    sweep::Measurement part;
-    simulated::SimRun simulator(sweep.scenarios[row]);
-    for (std::uint64_t i = next++; i < runs && !interrupted; i = next++) {
-      part.measure(simulator, first + i * shard.count, sweep.invariant);
-    }
-    return part;
-  };
-  std::vector<std::future<sweep::Measurement>> parts(std::min<std::uint64_t>(jobs, runs));
-  for (auto& part : parts) part = std::async(std::launch::async, work);
-  sweep::Measurement all;
-  for (auto& part : parts) {
-    while (part.wait_for(std::chrono::milliseconds(200)) != std::future_status::ready) {
-      show_status(fmt::format("value {} of {}, run {} of {}", row + 1, sweep.scenarios.size(),
-                              std::min(next.load(), runs), runs));
-    }
-    all.add(part.get());
-  }
-  show_status("");
-  std::ranges::sort(all.runs, {}, &sweep::Measurement::Run::seed);  // Keeps shard files identical.
-  return all;
-}
-
 }  // namespace
 
 int sweep_command(const Arguments& arguments, Sharding& sharding) {
@@ -137,18 +106,22 @@ int sweep_command(const Arguments& arguments, Sharding& sharding) {
   sweep::Sweep sweep = plan_sweep(parsed);
   if (const auto problem = report::create_folder(out)) bad_input("--out: " + *problem);
 
-  const std::size_t rows = sweep.scenarios.size();
-  const auto partials = sharding.collect(sweep.scenarios, out, [&](Shard shard) {
-    nlohmann::json partial;
-    for (std::size_t row = 0; row < rows; ++row)
-      partial[row] = measure_row(sweep, row, shard, seed, seeds, jobs);
-    return partial;
-  });
-  sweep.measurements.resize(rows);
-  for (const nlohmann::json& partial : partials) {
-    for (std::size_t row = 0; row < rows; ++row)
-      sweep.measurements[row].add(partial.at(row).get<sweep::Measurement>());
-  }
+  // All values use the same seeds.
+  const auto measure_row = [&](std::size_t row, analysis::Share share) {
+    const std::uint64_t runs = share.size(seeds);
+    std::atomic<std::uint64_t> finished{0};
+    const auto show_progress = [&] {
+      const std::uint64_t count = ++finished;
+      if (count % (runs / 100 + 1) != 0) return;  // Shows at most 100 updates.
+      show_status(fmt::format("value {} of {}, run {} of {}", row + 1, sweep.scenarios.size(),
+                              count, runs));
+    };
+    auto measured = measure_seeds(sweep.scenarios[row], sweep::Seeds{seed, seeds, share},
+                                  sweep.invariant, jobs, interrupted, show_progress);
+    show_status("");
+    return measured;
+  };
+  sweep.measurements = sharding.collect(sweep.scenarios, out, measure_row);
 
   sweep::Table table = tabulate(sweep, program_name);
   if (interrupted) table.notes.emplace_back("Interrupted: these are the results so far.");

@@ -1,14 +1,11 @@
 // Usage: holdfast_fingerprints SEEDS WORKERS
 // Prints each catalogue scenario with a hash of all its runs. The output must not depend on the
 // compiler, the optimization level or the number of workers.
-#include <algorithm>
 #include <atomic>
 #include <cstdint>
 #include <cstdio>
 #include <cstdlib>
 #include <string>
-#include <thread>
-#include <vector>
 
 #include "scenarios/src/analysis/batch.h"
 #include "scenarios/src/model/catalogue_files.h"
@@ -24,17 +21,7 @@ int main(int argc, char** argv) {
     const auto parsed = model::parse_file(file);
     const auto* one = std::get_if<model::Scenario>(&parsed);
     if (one == nullptr || !one->sim) continue;
-    std::vector<analysis::BatchResult> batches(workers);
-    std::vector<std::thread> threads;
-    for (std::uint64_t worker = 0; worker < workers; ++worker) {
-      const std::uint64_t count = seeds / workers + (worker < seeds % workers ? 1 : 0);
-      threads.emplace_back([&, worker, count] {
-        batches[worker] = analysis::run_seeds(*one, 1 + worker, count, workers, stop);
-      });
-    }
-    for (auto& thread : threads) thread.join();
-    analysis::BatchResult all;
-    for (const auto& batch : batches) all.add(batch);
+    const auto all = analysis::run_seeds(*one, 1, seeds, static_cast<unsigned>(workers), stop);
     std::printf("%s %llu runs %016llx\n", one->name.c_str(),
                 static_cast<unsigned long long>(all.statistics.runs),
                 static_cast<unsigned long long>(all.statistics.fingerprints));

@@ -141,11 +141,21 @@ TEST_F(Shards, ForgedResultsAreRejected) {
   ASSERT_EQ(run({"explore", "s.json", "--budget=2runs", "--shard=1/1", "--out=a"}).code, 0);
   for (const int invariant : {0, 200}) {
     forge([&](nlohmann::json& file) {
-      file["result"]["examples"]["bug-x"] = {
+      file["result"][0]["examples"]["bug-x"] = {
           {"trial", "{}"}, {"invariant", invariant}, {"rank", {0, 0, 0, 0, 0}}};
     });
     expect_rejected({"merge", "a"}, "damaged");
   }
+}
+
+TEST_F(Shards, ForgedViolationOfAHarmlessSeedDoesNotCrashTheMerge) {
+  ASSERT_EQ(run({"run", "s.json", "--set=faults=[]", "--seeds=1", "--shard=1/1", "--out=a"}).code,
+            0);
+  forge([](nlohmann::json& file) {
+    file["result"][0]["statistics"]["invariants"][0].update(
+        {{"violated", 1}, {"first_violated_seed", 1}});
+  });
+  EXPECT_EQ(run({"merge", "a"}).code, 1);
 }
 
 TEST_F(Shards, OutputPathsAreGivenToTheMerge) {

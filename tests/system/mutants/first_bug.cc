@@ -44,7 +44,8 @@ bool print_first_bug(double cpu_seconds, const std::string& protocol) {
   while (cpu_time() < cpu_seconds) {
     Search& next = *std::ranges::min_element(searches, {}, &Search::seconds);
     const double start = cpu_time();
-    const auto result = explore::search(next.subject, {.runs = next.runs + 1, .first = next.runs});
+    const auto result =
+        explore::search(next.subject, {.runs = next.runs + 1, .share = {next.runs}});
     const double end = cpu_time();
     next.seconds += end - start;
     ++next.runs;

@@ -22,9 +22,9 @@ std::string missing_precondition(const model::Scenario& scenario, const history:
 
 }  // namespace
 
-LiveResult run_and_check_live(const model::Scenario& scenario, const live::LiveOptions& options,
+CheckedRun run_and_check_live(const model::Scenario& scenario, const live::LiveOptions& options,
                               const std::atomic<bool>& interrupted) {
-  LiveResult result{live::run_live(scenario, options, interrupted)};
+  CheckedRun result{live::run_live(scenario, options, interrupted)};
   const model::Scenario scaled = model::scaled(scenario, options.scale);
   const bool completed = result.environment_failure.empty();
   check::Checker checker;

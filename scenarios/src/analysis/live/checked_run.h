@@ -8,13 +8,13 @@
 
 namespace holdfast::analysis {
 
-struct LiveResult : live::LiveRecording {
+struct CheckedRun : live::LiveRecording {
   check::CheckResult check_result = {};
 };
 
 // Calls live::run_live() and the checker. The run is vacuous if it did not exercise the scenario.
 // It is an environment failure if a stall of the host could explain its unexpected violations.
-LiveResult run_and_check_live(const model::Scenario& scenario, const live::LiveOptions& options,
+CheckedRun run_and_check_live(const model::Scenario& scenario, const live::LiveOptions& options,
                               const std::atomic<bool>& interrupted);
 
 }  // namespace holdfast::analysis

@@ -147,7 +147,7 @@ std::vector<Finding> make_findings(const Subject& subject, const SearchResult& r
   examples.reserve(result.examples.size());
   for (const auto& [group, example] : result.examples) examples.push_back(example);
   std::vector<Finding> findings(examples.size());
-  for_each_index(examples.size(), options.jobs, [&](std::size_t i) {
+  analysis::for_each_index(examples.size(), options.jobs, [&](std::size_t i) {
     findings[i] = {shrink(subject, examples[i], options.should_stop)};
   });
 
@@ -163,8 +163,8 @@ std::vector<Finding> make_findings(const Subject& subject, const SearchResult& r
 
   SearchOptions per_fix = options;
   per_fix.runs = std::min(result.runs, std::clamp<std::uint64_t>(result.runs / 40, 200, 5'000));
-  for_each_index(findings.size(), options.jobs,
-                 [&](std::size_t i) { complete_finding(subject, per_fix, findings[i]); });
+  analysis::for_each_index(findings.size(), options.jobs,
+                           [&](std::size_t i) { complete_finding(subject, per_fix, findings[i]); });
   return findings;
 }
 

@@ -1,8 +1,6 @@
 #include "scenarios/src/commands/explore/search.h"
 
 #include <algorithm>
-#include <atomic>
-#include <future>
 #include <vector>
 
 #include "scenarios/src/commands/explore/placements.h"
@@ -51,16 +49,16 @@ void run_trial(const Subject& subject, const SearchOptions& options, const std::
   options.on_run(violation);
 }
 
-SearchResult run_share(const Subject& subject, const SearchOptions& options, std::size_t job) {
+SearchResult run_share(const Subject& subject, const SearchOptions& options,
+                       analysis::Share share) {
   SearchResult result;
-  const std::uint64_t stride = options.stride * options.jobs;
-  std::uint64_t next = options.first + job * options.stride;
+  std::uint64_t next = share.first;
   if (!options.exhaustive) {
     // Drivers are too slow to hit a narrow race by chance, so placed and random trials alternate.
     std::vector<std::string> placed;
     if (uses_drivers(subject.scenario) && options.filter.max_faults > 0)
       placed = client_interruptions(subject, options.filter);
-    for (; next < options.runs && !options.should_stop(); next += stride) {
+    for (; next < options.runs && !options.should_stop(); next += share.stride) {
       const std::uint64_t used = std::min<std::uint64_t>(next / 2, placed.size());
       const std::string trial =
           next % 2 == 1 && used < placed.size()
@@ -76,7 +74,7 @@ SearchResult run_share(const Subject& subject, const SearchOptions& options, std
     if (index == options.runs || options.should_stop()) return false;
     if (index++ != next) return true;
     run_trial(subject, options, trial, next, result);
-    next += stride;
+    next += share.stride;
     return true;
   };
   for (std::size_t depth = 0; depth <= options.filter.max_faults; ++depth) {
@@ -101,25 +99,9 @@ void SearchResult::add(const SearchResult& other) {
 }
 
 SearchResult search(const Subject& subject, const SearchOptions& options) {
-  std::vector<SearchResult> shares(options.jobs);
-  for_each_index(options.jobs, options.jobs,
-                 [&](std::size_t job) { shares[job] = run_share(subject, options, job); });
-  SearchResult all;
-  for (const SearchResult& share : shares) all.add(share);
-  return all;
-}
-
-void for_each_index(std::size_t count, unsigned jobs,
-                    const std::function<void(std::size_t)>& work) {
-  std::atomic<std::size_t> next{0};
-  const auto take_work = [&] {
-    for (std::size_t i = next++; i < count; i = next++) work(i);
-  };
-  std::vector<std::future<void>> others;
-  for (unsigned job = 1; job < jobs && job < count; ++job)
-    others.push_back(std::async(std::launch::async, take_work));
-  take_work();
-  for (auto& other : others) other.get();
+  return analysis::run_batch(options.runs, options.share, options.jobs, [&](analysis::Share share) {
+    return run_share(subject, options, share);
+  });
 }
 
 }  // namespace holdfast::explore

@@ -11,6 +11,7 @@
 #include <optional>
 #include <string>
 
+#include "scenarios/src/analysis/batch_runner.h"
 #include "scenarios/src/analysis/classify.h"
 #include "scenarios/src/commands/explore/random_faults.h"
 
@@ -24,9 +25,9 @@ struct SearchOptions {
   FaultFilter filter = {};
   std::optional<check::Invariant> invariant = {};  // If set, other violations are ignored.
   std::uint64_t seed = 1;                          // Selects the random trials.
-  // The search runs the trials first, first + stride, and so on, below `runs`.
+  // The search runs the trials of `share` below `runs`.
   std::uint64_t runs = std::numeric_limits<std::int64_t>::max();
-  std::uint64_t first = 0, stride = 1;
+  analysis::Share share = {};
   unsigned jobs = 1;
   ShouldStop should_stop = [] { return false; };
   // Called after each run, on the thread that ran it.
@@ -54,9 +55,5 @@ struct SearchResult {
 };
 
 SearchResult search(const Subject& subject, const SearchOptions& options);
-
-// Starts work(0) to work(count - 1) in that order, on up to `jobs` threads including the caller's.
-// Waits for all, and rethrows the first exception.
-void for_each_index(std::size_t count, unsigned jobs, const std::function<void(std::size_t)>& work);
 
 }  // namespace holdfast::explore

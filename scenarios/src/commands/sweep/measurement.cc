@@ -194,4 +194,22 @@ std::optional<Rate> Measurement::violations_per_day() const {
   return violations_per(*this, 86'400e9, &Run::nanoseconds);
 }
 
+Measurement measure_seeds(const model::Scenario& scenario, const Seeds& seeds,
+                          check::Invariant invariant, unsigned jobs, const std::atomic<bool>& stop,
+                          const std::function<void()>& on_run) {
+  Measurement all = analysis::run_batch(seeds.count, seeds.share, jobs, [&](analysis::Share mine) {
+    Measurement part;
+    simulated::SimRun simulator(scenario);
+    for (std::uint64_t i = 0; i < mine.size(seeds.count) && !stop; ++i) {
+      part.measure(simulator, seeds.first + mine[i], invariant);
+      on_run();
+    }
+    return part;
+  });
+
+  // A shard file must not depend on the number of threads.
+  std::ranges::sort(all.runs, {}, &Measurement::Run::seed);
+  return all;
+}
+
 }  // namespace holdfast::sweep

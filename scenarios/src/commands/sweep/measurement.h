@@ -1,12 +1,15 @@
 // The measurements of many runs of one scenario. No result depends on the order of the runs.
 #pragma once
 
+#include <atomic>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <optional>
 #include <string>
 #include <vector>
 
+#include "scenarios/src/analysis/batch_runner.h"
 #include "scenarios/src/commands/sweep/statistics.h"
 #include "scenarios/src/worlds/simulated/sim_run.h"
 
@@ -39,5 +42,17 @@ struct Measurement {
   std::optional<Rate> violations_per_million() const;
   std::optional<Rate> violations_per_day() const;
 };
+
+// A share of the `count` seeds from `first` on.
+struct Seeds {
+  std::uint64_t first = 1, count = 0;
+  analysis::Share share = {};
+};
+
+// Measures the seeds on `jobs` threads, each of which calls `on_run` after every run. The runs of
+// the result are sorted by seed. Returns early if `stop` becomes true.
+Measurement measure_seeds(const model::Scenario& scenario, const Seeds& seeds,
+                          check::Invariant invariant, unsigned jobs, const std::atomic<bool>& stop,
+                          const std::function<void()>& on_run);
 
 }  // namespace holdfast::sweep

@@ -1,4 +1,4 @@
-#include "scenarios/src/cli/protocol_smoke_test.h"
+#include "scenarios/src/analysis/protocol_smoke_test.h"
 
 #include <fmt/format.h>
 
@@ -7,7 +7,7 @@
 #include "scenarios/src/clients/protocol_steps.h"
 #include "sim/fake_redis.h"
 
-namespace holdfast::cli {
+namespace holdfast::analysis {
 
 void explain_no_grants(const model::Scenario& scenario, report::ScenarioResult& result) {
   if (!scenario.lock.protocol || result.grants > 0 || result.checked == 0) return;
@@ -28,4 +28,4 @@ void explain_no_grants(const model::Scenario& scenario, report::ScenarioResult& 
   }
 }
 
-}  // namespace holdfast::cli
+}  // namespace holdfast::analysis

@@ -1,0 +1,146 @@
+#include "scenarios/src/analysis/live/live_result.h"
+
+#include <algorithm>
+#include <array>
+#include <chrono>
+#include <utility>
+#include <vector>
+
+#include "scenarios/src/analysis/expectations.h"
+#include "scenarios/src/analysis/live/checked_run.h"
+#include "scenarios/src/analysis/protocol_smoke_test.h"
+#include "scenarios/src/analysis/witness_runs.h"
+
+namespace holdfast::analysis {
+namespace {
+
+report::ViolationRun live_record(CheckedRun run, const RunPlan& plan) {
+  report::ViolationRun record;
+  record.seed = run.history.setup.seed;
+  record.reproduce = plan.rerun_command(record.seed);
+  record.history = std::move(run.history);
+  record.check_result = std::move(run.check_result);
+  return record;
+}
+
+// Keeps the first run for each violated invariant and each class of overlap, because live runs
+// cannot be replayed.
+class LiveRecords {
+ public:
+  // Keeps `run` if it is the first with its class of overlap, or with one of its violations.
+  void offer(report::ViolationRun run) {
+    const check::CheckResult& checked = run.check_result;
+    if (checked.verdict != check::RunVerdict::violated) return;
+
+    bool is_new = !std::exchange(seen_blames_[static_cast<std::size_t>(checked.blame)], true);
+    for (std::size_t i = 0; i < check::kInvariants; ++i) {
+      const bool violated = checked.findings[i].state == check::State::violated;
+      if (violated && !std::exchange(seen_invariants_[i], true)) is_new = true;
+    }
+    if (is_new) runs_.push_back(std::move(run));
+  }
+
+  report::ViolationRun take(std::uint64_t seed) {
+    const auto found = std::ranges::find(runs_, seed, &report::ViolationRun::seed);
+    HOLDFAST_CHECK(found != runs_.end());
+    return std::move(*found);
+  }
+
+ private:
+  std::array<bool, check::kBlames> seen_blames_{};
+  std::array<bool, check::kInvariants> seen_invariants_{};
+  std::vector<report::ViolationRun> runs_;
+};
+
+// A busy host may wake a client late when its lease ends. That can explain an overlap of critical
+// sections up to this length, provided that the leases did not overlap.
+constexpr history::Nanos kLateWakeUp = 50'000'000;
+
+bool is_late_wake_up(const check::Witness& witness) {
+  return witness.blame == check::Blame::application_outlived_lease &&
+         witness.overlap.end - witness.overlap.begin < kLateWakeUp;
+}
+
+// Omits the later lines of a failure, which may contain a server's log.
+std::string failure_headline(const std::string& failure) {
+  return failure.substr(0, failure.find('\n'));
+}
+
+// Returns why a live run is inconclusive and should be retried, or "" if it is conclusive. An
+// unexpected violation is always conclusive unless a late wake-up explains it.
+std::string inconclusive_reason(const model::Scenario& scenario, const CheckedRun& run) {
+  if (run.check_result.verdict == check::RunVerdict::environment_failure) {
+    return failure_headline(run.environment_failure);
+  }
+
+  bool woke_late = false;
+  for (const check::Invariant invariant : check::kBySeverity) {
+    const check::Finding& finding = run.check_result[invariant];
+    if (finding.state != check::State::violated || is_expected(scenario, invariant)) continue;
+    woke_late = invariant == check::Invariant::mutual_exclusion &&
+                std::ranges::all_of(finding.witnesses, is_late_wake_up);
+    if (!woke_late) return {};
+  }
+  if (!woke_late) return run.check_result.vacuous_reason;
+  return "a client left its critical section less than 50 ms late, possibly because the host was "
+         "busy";
+}
+
+// Runs one seed, with up to two retries on fresh servers if the result is inconclusive. Sets
+// `retry_reason` on a retry, unless it is already set. An unexpected process exit is never retried.
+CheckedRun run_with_retries(const model::Scenario& scenario, const live::LiveOptions& options,
+                            const std::atomic<bool>& stop, std::string& retry_reason) {
+  constexpr int kMaxAttempts = 3;
+  for (int attempt = 1;; ++attempt) {
+    CheckedRun run = run_and_check_live(scenario, options, stop);
+    const std::string why = inconclusive_reason(scenario, run);
+    if (why.empty() || run.process_died || stop || attempt == kMaxAttempts) return run;
+    if (retry_reason.empty()) retry_reason = why;
+  }
+}
+
+}  // namespace
+
+report::ScenarioResult live_result(const model::Scenario& scenario, const RunPlan& plan,
+                                   live::LiveOptions options, const std::atomic<bool>& stop,
+                                   history::History* last) {
+  const auto start = std::chrono::steady_clock::now();
+  BatchResult batch;
+  LiveRecords records;
+  std::vector<report::ViolationRun> traces;
+  std::string server, retry_reason, first_vacuous_reason;
+  for (std::uint64_t i = 0; i < plan.seeds && !stop; ++i) {
+    options.seed = plan.first_seed + i;
+    CheckedRun run = run_with_retries(scenario, options, stop, retry_reason);
+    const bool failed = !run.environment_failure.empty();
+    // Ctrl-C also kills the servers and clients, so ignore the resulting failure.
+    if (failed && stop) break;
+
+    batch.add(run.history, run.check_result);
+    if (failed) batch.environment_failure = run.environment_failure;
+    if (batch.statistics.first_vacuous_seed == options.seed)
+      first_vacuous_reason = run.check_result.vacuous_reason;
+    if (server.empty()) server = run.history.setup.server;
+
+    if (last != nullptr) *last = run.history;
+    if (plan.trace && i == 0 && !failed) traces = {as_trace(live_record(run, plan))};
+    records.offer(live_record(std::move(run), plan));
+  }
+
+  auto result = conclude(scenario, history::World::live, plan.first_seed, batch);
+  explain_no_grants(scenario, result);
+  result.server = server;
+  result.traces = std::move(traces);
+  result.violations = witness_runs(result, [&](std::uint64_t seed) { return records.take(seed); });
+
+  // If the retries did not help, the result already states their reason.
+  const bool is_repetition = retry_reason == failure_headline(batch.environment_failure) ||
+                             retry_reason == first_vacuous_reason;
+  if (!is_repetition) result.retry_reason = retry_reason;
+
+  check_completeness(scenario, plan, stop, result);
+  result.seconds = seconds_since(start);
+  return result;
+}
+
+}  // namespace holdfast::analysis

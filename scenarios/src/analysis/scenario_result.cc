@@ -1,0 +1,83 @@
+#include "scenarios/src/analysis/scenario_result.h"
+
+#include <algorithm>
+#include <chrono>
+
+#include "scenarios/src/analysis/expectations.h"
+#include "scenarios/src/analysis/fixes.h"
+#include "scenarios/src/analysis/negative_controls.h"
+#include "scenarios/src/analysis/protocol_smoke_test.h"
+#include "scenarios/src/analysis/redundant_faults.h"
+#include "scenarios/src/analysis/witness_runs.h"
+
+namespace holdfast::analysis {
+namespace {
+
+void mark_interrupted(report::ScenarioResult& result) {
+  result.interrupted = true;
+  result.met = false;
+  result.not_met_reason.clear();
+  result.verdict_text = result.runs == 0 ? "interrupted" : "interrupted; " + result.verdict_text;
+}
+
+// Returns true if the hundreds of replays that test the fixes take only about a second.
+bool is_fast_to_replay(const history::History& history) {
+  return history.setup.drivers.empty() && history.kernel_events <= 10'000;
+}
+
+}  // namespace
+
+report::ScenarioResult simulated_result(const model::Scenario& scenario, const RunPlan& plan,
+                                        const BatchResult& batch, const std::atomic<bool>& stop) {
+  const auto start = std::chrono::steady_clock::now();
+  auto result = conclude(scenario, history::World::sim, plan.first_seed, batch);
+  explain_no_grants(scenario, result);
+
+  // The batch has only counters, so replay the seeds that the report shows.
+  const auto record = [&](std::uint64_t seed) {
+    return record_violation(scenario, seed, plan.rerun_command(seed));
+  };
+  result.violations =
+      witness_runs(result, record, [&](const auto& run, check::Invariant invariant) {
+        return redundant_faults(scenario, run, invariant);
+      });
+
+  for (report::ViolationRun& run : result.violations) {
+    // A forged shard can name a seed that has no violation.
+    const bool is_violated = run.check_result.verdict == check::RunVerdict::violated;
+    const bool is_wanted = plan.always_test_fixes || is_fast_to_replay(run.history);
+    if (!is_violated || !is_wanted || stop) continue;
+    run.fixes =
+        test_fixes(scenario, run.seed, run.explanation.invariant, [&] { return stop.load(); });
+  }
+
+  if (plan.trace && !stop) {
+    const auto known =
+        std::ranges::find(result.violations, plan.first_seed, &report::ViolationRun::seed);
+    result.traces = {as_trace(known == result.violations.end() ? record(plan.first_seed) : *known)};
+  }
+
+  check_completeness(scenario, plan, stop, result);
+  result.seconds = batch.seconds + seconds_since(start);
+  return result;
+}
+
+report::ViolationRun as_trace(report::ViolationRun run) {
+  run.is_trace = true;
+  run.reproduce += " --trace";
+  if (run.explanation.sentence.empty())
+    run.explanation = report::explain(run.history, run.check_result);
+  return run;
+}
+
+void check_completeness(const model::Scenario& scenario, const RunPlan& plan,
+                        const std::atomic<bool>& stop, report::ScenarioResult& result) {
+  if (result.runs < plan.seeds) mark_interrupted(result);
+  if (!result.met || !plan.check_controls) return;
+
+  result.not_met_reason = uncaught_control(scenario, scenario.seeds, stop);
+  result.met = result.not_met_reason.empty();
+  if (!result.met && stop) mark_interrupted(result);
+}
+
+}  // namespace holdfast::analysis

@@ -1,0 +1,40 @@
+// Turns the runs of one scenario into the result that reports show: the verdict, explained examples
+// of the violations, and tested fixes.
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+#include <functional>
+#include <string>
+
+#include "scenarios/src/analysis/batch.h"
+
+namespace holdfast::analysis {
+
+// The runs that the user requested for one scenario in one world.
+struct RunPlan {
+  std::uint64_t first_seed = 1;
+  std::uint64_t seeds = 1;
+  bool trace = false;              // Keep the whole first run, even without a violation.
+  bool always_test_fixes = false;  // Otherwise fixes are tested only if simulating is fast.
+  bool check_controls = true;      // Also simulate the scenario's negative controls.
+  // Returns the command line that repeats the run of a seed.
+  std::function<std::string(std::uint64_t seed)> rerun_command = {};
+};
+
+// Evaluates `batch`, which holds the simulated runs of `plan`. Replays some seeds to explain their
+// violations and to test fixes. Skips the remaining replays once `stop` is set.
+report::ScenarioResult simulated_result(const model::Scenario& scenario, const RunPlan& plan,
+                                        const BatchResult& batch, const std::atomic<bool>& stop);
+
+// The steps that simulated and live results share.
+
+// Returns `run` as an entry of ScenarioResult::traces.
+report::ViolationRun as_trace(report::ViolationRun run);
+
+// Marks `result` as interrupted if it has fewer runs than planned. Fails an otherwise passing
+// result if one of the negative controls is not caught.
+void check_completeness(const model::Scenario& scenario, const RunPlan& plan,
+                        const std::atomic<bool>& stop, report::ScenarioResult& result);
+
+}  // namespace holdfast::analysis
