@@ -70,12 +70,17 @@ report::ViolationRun record_violation(const model::Scenario& scenario, std::uint
   simulated::SimRun run(scenario);
   violation.check_result = run.run(seed);
   violation.history = run.history();
+
+  // A driver's library may keep state between runs, so the replay needs fresh processes.
   run.replay_in_new_processes();
+
+  // Messages are recorded around the time of the most severe violation.
   const check::CheckResult& result = violation.check_result;
   const std::size_t worst = report::most_severe(result);
   history::Nanos focus = 0;
   if (worst != check::kInvariants && !result.findings[worst].witnesses.empty())
     focus = report::primary_witness(result, static_cast<check::Invariant>(worst)).overlap.begin;
+
   // Repeat the run in a new world. Equal fingerprints confirm that it is deterministic.
   simulated::SimRun again(scenario);
   auto messages = again.record_messages(seed, focus);

@@ -24,6 +24,8 @@ using report::ScenarioResult;
 
 namespace {
 
+// Returns true if an invariant's counts satisfy its expectation. "violated" needs a violation in
+// every checked run, each of which must have gone as the scenario intended.
 bool met(Expectation expectation, const RunStatistics::Count& count,
          const RunStatistics& statistics) {
   switch (expectation) {
@@ -56,6 +58,7 @@ class Mismatches {
     Group& group = same == groups.end() ? groups.emplace_back(Group{frequency}) : *same;
     group.names.emplace_back(name(invariant));
   }
+
   // Returns, for example, "unexpected violation: leak and progress in 9 of 10 (seed 1)".
   std::string text() const {
     std::string text;
@@ -83,6 +86,7 @@ std::string out_of_checked(std::uint64_t count, const RunStatistics& statistics)
                      statistics.checked == statistics.runs ? "" : " checked");
 }
 
+// Describes the runs that missed an expectation, as in "9 of 10 (seed 1)".
 std::string how_often_violated(Expectation expectation, const InvariantCount& count,
                                const BatchResult& batch) {
   const RunStatistics& statistics = batch.statistics;
@@ -123,12 +127,15 @@ bool is_undeclared(const Scenario& scenario, Invariant invariant) {
   });
 }
 
+// Returns the invariant's row of the result. Adds it to `mismatches` if it missed its expectation
+// or was checked too rarely.
 InvariantCount count_of(const Scenario& scenario, Invariant invariant, const BatchResult& batch,
                         Mismatches& mismatches) {
   const RunStatistics& statistics = batch.statistics;
   const RunStatistics::Count& counted = statistics.invariants[static_cast<std::size_t>(invariant)];
   const auto found = scenario.expect.find(std::string(name(invariant)));
   const auto expected = found == scenario.expect.end() ? Expectation::holds : found->second;
+
   InvariantCount count;
   count.invariant = invariant;
   count.expected = model::kExpectationNames.word(expected);
@@ -137,6 +144,7 @@ InvariantCount count_of(const Scenario& scenario, Invariant invariant, const Bat
   count.not_checked = counted.not_checked;
   count.not_checked_reason = batch.not_checked_reasons[static_cast<std::size_t>(invariant)];
   count.first_violated_seed = counted.first_violated_seed;
+
   count.met = met(expected, counted, statistics);
   if (!count.met) {
     mismatches.add(mismatch_of(expected), how_often_violated(expected, count, batch), invariant);
@@ -158,6 +166,8 @@ bool lacks_required_effect(const Scenario& scenario, std::size_t index,
   const model::FaultSpec& fault = scenario.faults[index];
   if (!fault.in_trace)
     return fault.when.probability_ppm && !statistics.random_faults.contains(index);
+
+  // A trace is reported once, at its first fault.
   for (std::size_t i = 0; i < scenario.faults.size(); ++i) {
     const bool same_trace = scenario.faults[i].in_trace && scenario.faults[i].same_kind(fault);
     if (same_trace && (i < index || statistics.random_faults.contains(i))) return false;
@@ -165,12 +175,15 @@ bool lacks_required_effect(const Scenario& scenario, std::size_t index,
   return true;
 }
 
+// Sets `invariants`, `met` and `not_met_reason` of the result.
 void evaluate_expectations(const Scenario& scenario, const BatchResult& batch,
                            ScenarioResult& result) {
   const RunStatistics& statistics = batch.statistics;
   const auto fail = [&](const std::string& why) {
     result.not_met_reason += (result.not_met_reason.empty() ? "" : "; ") + why;
   };
+
+  // Enough of the runs must have been checked.
   if (statistics.environment_failures > 0) {
     fail("the environment failed: " + batch.environment_failure);
   } else if (static_cast<double>(statistics.checked) <
@@ -185,11 +198,15 @@ void evaluate_expectations(const Scenario& scenario, const BatchResult& batch,
           statistics.out_of_budget, grouped(scenario.max_events));
     fail(why);
   }
+
+  // "No violation" means nothing if a random fault never took effect.
   for (std::size_t i = 0; i < scenario.faults.size(); ++i) {
     if (statistics.checked == 0 || statistics.runs_violated > 0) break;
     if (!lacks_required_effect(scenario, i, statistics)) continue;
     fail(fmt::format("fault {} ({}) took effect in no run", i + 1, scenario.faults[i].describe()));
   }
+
+  // Each invariant must meet its expectation.
   Mismatches mismatches;
   for (std::size_t i = 0; i < check::kInvariants; ++i) {
     if (is_undeclared(scenario, static_cast<Invariant>(i))) continue;
@@ -230,6 +247,7 @@ ScenarioResult conclude(const Scenario& scenario, history::World world, std::uin
   result.source = scenario.source;
   result.text = scenario.text;
   result.world = world;
+
   result.first_seed = first_seed;
   result.runs = statistics.runs;
   result.checked = statistics.checked;

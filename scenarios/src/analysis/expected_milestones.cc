@@ -38,6 +38,8 @@ bool is_under_every_seed(int seeds) { return seeds == kSeeds; }
 // A milestone counts as lost if it occurred under every seed and now occurs under fewer than half.
 bool is_lost(int before, int now) { return is_under_every_seed(before) && 2 * now < kSeeds; }
 
+// Describes each promotion that happens while a client is in its critical section. Each has one
+// entry for any client, and one for each such client.
 std::map<Promotion, std::string> promotions(const Scenario& scenario,
                                             const history::History& history) {
   std::map<Promotion, std::string> promotion;
@@ -49,6 +51,7 @@ std::map<Promotion, std::string> promotions(const Scenario& scenario,
                         e.kind == Kind::process_crashed;
     if (leaves) inside.erase(e.actor);
     if (e.kind != Kind::node_promoted || inside.empty()) continue;
+
     const std::string& server = history.nodes[e.node];
     const std::string& group = first_master(scenario, server);
     const int nth = ++count[group];
@@ -63,6 +66,8 @@ std::map<Promotion, std::string> promotions(const Scenario& scenario,
   return promotion;
 }
 
+// Simulates a few seeds and counts those under which each milestone occurs. Finds no milestones if
+// the scenario's drivers cannot be simulated.
 Milestones sample_milestones(const Scenario& scenario) {
   if (uses_drivers(scenario) && !scenario.sim) return {};
   simulated::SimRun run(scenario);
@@ -89,12 +94,15 @@ Milestones sample_milestones(const Scenario& scenario) {
 std::optional<std::string> milestone_lost_at_scale(const Scenario& scenario, double scale) {
   const Milestones original = sample_milestones(scenario);
   Milestones shortened = sample_milestones(model::scaled(scenario, scale));
+
+  // A violation must neither disappear nor appear.
   for (const check::Invariant invariant : check::kBySeverity) {
     const auto i = static_cast<std::size_t>(invariant);
     const std::string name(check::name(invariant));
     if (is_lost(original.violated[i], shortened.violated[i])) return name + " is violated";
     if (original.violated[i] == 0 && 2 * shortened.violated[i] > kSeeds) return name + " holds";
   }
+
   for (const auto& [promotion, milestone] : original.promotions) {
     if (is_lost(milestone.seeds, shortened.promotions[promotion].seeds))
       return milestone.description;

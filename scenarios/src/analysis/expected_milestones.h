@@ -22,8 +22,7 @@ std::optional<std::string> missing_promotion(const model::Scenario& scenario,
                                              const history::History& history);
 
 // Describes a fault that has no effect under any sampled seed, such as a partition of an unused
-// link, or returns nullopt. A live run cannot detect this itself. The text follows "did not occur:
-// ".
+// link, or returns nullopt. A live run cannot detect this itself. The text is a noun phrase.
 std::optional<std::string> ineffective_fault(const model::Scenario& scenario);
 
 }  // namespace holdfast::analysis

@@ -75,6 +75,8 @@ std::string use_longer_ttl(Scenario& scenario) {
   return "ttl: " + model::duration_literal(options.ttl);
 }
 
+// Makes the lock wait for replicas. The built-in lock gets one step stricter: it first confirms its
+// renewals, and then waits for one more replica.
 std::string use_wait(Scenario& scenario) {
   model::LockSpec& lock = scenario.lock;
   const auto replicas =
@@ -94,11 +96,14 @@ std::string use_wait(Scenario& scenario) {
                                           : "";
 }
 
+// Makes every server sync each write to disk.
 std::string use_aof_always(Scenario& scenario) {
   constexpr auto kAlways = model::Persistence::aof_always;
   bool changed = false;
   for (ServerSpec& server : scenario.servers)
     changed |= std::exchange(server.persistence, kAlways) != kAlways;
+
+  // A crash or restart must not override that setting.
   for (model::FaultSpec& fault : scenario.faults) {
     if (fault.target == scenario.guarded_server.name) continue;
     if (auto* crash = std::get_if<model::Crash>(&fault.effect)) crash->persistence.reset();
@@ -123,11 +128,14 @@ std::string use_drift_allowance(Scenario& scenario) {
   return fmt::format("drift_ppm: {}", ppm);
 }
 
+// Spreads a lock on one master over three masters.
 std::string use_redlock(Scenario& scenario) {
   model::LockSpec& lock = scenario.lock;
   if (scenario.cluster || lock.nodes.size() > 1) return "";
   // The added masters have no replicas that could acknowledge a WAIT step.
   if (lock.protocol && acquire_mentions(*lock.protocol, "WAIT")) return "";
+
+  // Add copies of the first master, under names that are still free.
   const ServerSpec first = *find_server(scenario, lock.nodes.front());
   for (int number = 2; lock.nodes.size() < 3; ++number) {
     const std::string name = fmt::format("n{}", number);
@@ -137,6 +145,7 @@ std::string use_redlock(Scenario& scenario) {
     scenario.servers.push_back({name, first.version, first.persistence});
     lock.nodes.push_back(name);
   }
+
   lock.options.replicas = 0;
   if (lock.protocol) {
     lock.protocol->quorum = true;
@@ -178,6 +187,7 @@ void add_driver_fixes(const Scenario& scenario, std::vector<Fix>& fixes) {
   }
 }
 
+// Returns true if a driver refuses the changed configuration. Rethrows its other failures.
 bool drivers_reject(const Fix& fix) {
   try {
     external::check_drivers(fix.scenario);
@@ -220,14 +230,17 @@ bool became_unavailable(const history::History& history) {
 // Decides whether fixes prevent one violation. Its absence alone does not show that.
 class FixTrial {
  public:
+  // Runs the scenario without a fix, and records what the later runs are compared with.
   FixTrial(const Scenario& scenario, std::uint64_t seed, check::Invariant invariant)
       : seed_(seed), invariant_(invariant), ttl_(scenario.lock.options.ttl) {
     simulated::SimRun run(scenario);
     before_ = run.run(seed);
+    HOLDFAST_CHECK(before_[invariant].state == State::violated);
     const check::Witness& witness = report::primary_witness(before_, invariant);
     mechanism_ = report::mechanism(run.history(), invariant, witness);
     faults_ = effective_faults(run.history(), witness.overlap.begin);
     finished_ = run.history().events.back().run_end() == history::RunEnd::clients_done;
+
     // Any change shifts the timing, and can hide a race by chance. Use enough seeds to rule that
     // out.
     const auto max_seeds =
@@ -255,6 +268,8 @@ class FixTrial {
     if (after[invariant_].state == State::violated) {
       return {FixOutcome::still_violated, gap.empty() ? protected_data(after) : ""};
     }
+
+    // The violation is gone. The clients must still get the lock, under the same faults.
     const std::string fewer =
         after.grants < before_.grants
             ? fmt::format("acquisitions drop from {} to {}", before_.grants, after.grants)
@@ -262,6 +277,7 @@ class FixTrial {
     if (!fewer.empty() && became_unavailable(run.history()))
       return {FixOutcome::blocks_lock, fewer};
     if (!gap.empty()) return {FixOutcome::inconclusive, gap};
+
     // A library's delay can be what made the clients contend. quorum-backed needs no contention.
     constexpr auto kBacked = check::Invariant::quorum_backed;
     const bool now_backed = uses_drivers(fixed) && fewer.empty() &&
@@ -270,6 +286,8 @@ class FixTrial {
     if (after[invariant_].state == State::not_checked && !now_backed) {
       return {FixOutcome::inconclusive, "the invariant is not checked: " + after[invariant_].why};
     }
+
+    // The violation must not return with other timing.
     for (std::uint64_t i = 1; i < seeds_; ++i) {
       if (recurs(run, seed_ + i))
         return {FixOutcome::moves_window, fmt::format("it returns with seed {}", seed_ + i)};
@@ -282,6 +300,8 @@ class FixTrial {
       return {FixOutcome::inconclusive,
               fmt::format("only {} of {} seeds fail even without it", violations_, seeds_)};
     }
+
+    // The fix works, but it may break an invariant that held before.
     for (const check::Invariant other : check::kBySeverity) {
       if (after[other].state != State::violated || before_[other].state == State::violated)
         continue;
@@ -295,23 +315,26 @@ class FixTrial {
   static constexpr std::uint64_t kMinViolations = 4, kEnoughViolations = 10, kMaxSeeds = 500;
   static constexpr std::uint64_t kEventsPerFix = 1'000'000;  // Limits the seeds of long runs.
 
+  // Returns true if `seed` violates the invariant by a mechanism like the original one.
   bool recurs(simulated::SimRun& run, std::uint64_t seed) const {
     return std::ranges::any_of(run.run(seed)[invariant_].witnesses, [&](const check::Witness& one) {
       return is_similar(report::mechanism(run.history(), invariant_, one), mechanism_);
     });
   }
 
-  // Slows down everything but the lease and its renewal.
+  // Returns true if the violation returns when everything but the lease and its renewal is slower.
   bool recurs_when_slower(const Scenario& fixed) const {
     // Slower work outlives the lease, which says nothing about a fix for a lost key.
     const bool concerns_ttl = fixed.lock.options.ttl != ttl_ ||
                               is_similar(mechanism_, report::Mechanism::expired_during_work);
     if (!concerns_ttl) return false;
+
     Scenario slower = scaled(fixed, kTtlFactor);
     slower.lock.options.ttl = fixed.lock.options.ttl;
     slower.lock.options.longest_ttl = fixed.lock.options.longest_ttl;
     slower.lock.protocol = fixed.lock.protocol;
     for (auto& client : slower.clients) scale_step_ttls(client.steps, 1, kTtlFactor);
+
     simulated::SimRun run(slower);
     for (std::uint64_t i = 0; i < seeds_; ++i) {
       if (recurs(run, seed_ + i)) return true;
@@ -366,6 +389,8 @@ std::vector<Fix> applicable_fixes(const Scenario& scenario) {
     const model::LockSpec& lock = fix.scenario.lock;
     if (lock.is_built_in() && !validate_options("key", lock.options, lock.nodes.size()).empty())
       continue;
+
+    // `requires` describes the way to the violation, which a fix may rightly block.
     fix.scenario.required_facts.clear();
     fix.scenario.text.clear();
     fixes.push_back(std::move(fix));

@@ -25,6 +25,8 @@ std::string uncaught_control(const model::Scenario& scenario, std::uint64_t seed
     auto variant = std::get<model::Scenario>(parse_control(scenario, control));
     variant.max_events = scenario.max_events;
     simulated::SimRun run(variant);
+
+    // Try seeds until each invariant that the control must break has been violated once.
     std::vector<std::string> unseen = control.violates;
     for (std::uint64_t seed = 1; seed <= seeds && !unseen.empty() && !stop; ++seed) {
       const check::CheckResult& result = run.run(seed);
@@ -32,6 +34,7 @@ std::string uncaught_control(const model::Scenario& scenario, std::uint64_t seed
         return result.findings[check::find_invariant(invariant)].state == check::State::violated;
       });
     }
+
     if (unseen.empty()) continue;
     return fmt::format("negative control \"{}\" (line {}) did not violate {} in {} simulated runs",
                        control.name, control.origin.line, report::listed(unseen),

@@ -14,12 +14,15 @@ void explain_no_grants(const model::Scenario& scenario, report::ScenarioResult& 
   const model::Protocol& protocol = *scenario.lock.protocol;
   sim::FakeRedis redis;
   clients::ProtocolArgs use{"key", "token", protocol.lease};
+
+  // Send the acquire steps to the empty server, until one gets an unexpected reply.
   for (const auto& step : protocol.acquire) {
     if (step.send.front() == "WAIT") break;  // This server has no replicas.
     use.lease_end = redis.env().wall_now() + use.lease;
     std::string answer =
         clients::reply_mismatch(step, use, redis.call(clients::build_command(step, use)));
     if (answer.empty()) continue;
+
     // Redis's unknown-command error ends with a space.
     if (answer.back() == ' ') answer.pop_back();
     result.verdict_text += fmt::format("; even an uncontended acquire fails: {} returned {}",

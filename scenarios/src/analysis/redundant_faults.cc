@@ -61,6 +61,7 @@ void correct_clock(Scenario& scenario, const history::Event& clock) {
     if (clock.is(history::Kind::clock_stepped)) offset = {};
     if (clock.is(history::Kind::clock_rate)) ppm = 0;
   };
+
   if (clock.actor != 0) {
     model::ClientSpec& client = scenario.clients[clock.actor - 1U];
     return correct(client.wall_offset, client.clock_ppm);
@@ -95,6 +96,8 @@ class CauseSearch {
  private:
   static constexpr std::uint64_t kReplayEvents = 10'000'000;  // Kernel events for all replays.
 
+  // Makes a suspect of each group of faults that have the same kind and trigger. Faults that first
+  // fired after the violation began go to `later_` instead.
   void group_faults() {
     std::map<std::pair<std::size_t, std::string>, std::size_t> by_trigger;
     std::map<std::string, std::size_t> last_crash;
@@ -102,11 +105,13 @@ class CauseSearch {
     for (const history::Event& event : run_.history.events) {
       if (!event.is(history::Kind::fault_fired)) continue;
       const auto number = static_cast<std::uint32_t>(event.fault_number());
+      HOLDFAST_CHECK(number >= 1 && number <= scenario_.faults.size());
       if (!seen.insert(number).second) continue;
       if (event.at > violation_.overlap.begin) {
         later_.push_back(number - 1);
         continue;
       }
+
       const FaultSpec& fault = scenario_.faults[number - 1];
       const std::pair trigger(fault.effect.index(), describe_trigger(fault.when, ""));
       // Group a restart with the preceding crash. On its own it would kill a running server.
@@ -120,11 +125,14 @@ class CauseSearch {
     }
   }
 
-  // Returns false if the replays ran out.
+  // Adds the suspects of `range` that the violation does not need to `redundant_`. Returns false if
+  // the replays ran out.
   bool remove(std::span<const Redundancy> range) {
     if (range.empty()) return true;
     if (replays_left_ == 0) return false;
     --replays_left_;
+
+    // Replay without the whole range, and without what is already known to be redundant.
     Redundancy without = redundant_;
     for (const Redundancy& one : range) {
       without.faults.insert(without.faults.end(), one.faults.begin(), one.faults.end());
@@ -136,6 +144,8 @@ class CauseSearch {
       redundant_ = std::move(without);
       return true;
     }
+
+    // The violation needs something in the range. A single suspect is then a cause.
     const std::size_t half = range.size() / 2;
     return half == 0 || (remove(range.subspan(half)) && remove(range.first(half)));
   }
@@ -148,18 +158,21 @@ class CauseSearch {
       if (!fault.is<model::Promote>() || std::ranges::binary_search(removed, i + 1)) continue;
       masters.insert(first_master(scenario_, fault.target));
     }
+
     return std::ranges::any_of(removed, [&](std::uint32_t number) {
       const FaultSpec& fault = scenario_.faults[number - 1];
       return fault.is<model::Crash, model::Pause>() && masters.contains(fault.target);
     });
   }
 
+  // Returns true if the same violation occurs without these faults and clock errors.
   bool reproduces(const Redundancy& without) const {
     Scenario variant = scenario_;
     for (const std::uint32_t clock : without.clocks)
       correct_clock(variant, run_.history.events[clock]);
     std::vector<std::size_t> omitted = later_;
     for (const std::uint32_t number : without.faults) omitted.push_back(number - 1);
+
     simulated::SimRun replay(variant);
     const auto& witnesses = replay.run(run_.seed, omitted)[invariant_].witnesses;
     return std::ranges::any_of(witnesses, [&](const Witness& one) {
@@ -176,8 +189,8 @@ class CauseSearch {
   std::uint64_t replays_left_;
   history::Nanos poll_ = 1'000'000'000;  // The retry interval, but at most 1 s.
   std::vector<Redundancy> suspects_;     // In chronological order. Each is removed as a whole.
-  std::vector<std::size_t>
-      later_;  // The indices of the faults that first fired after the violation.
+  // The indices of the faults that first fired after the violation.
+  std::vector<std::size_t> later_;
   Redundancy redundant_;
 };
 

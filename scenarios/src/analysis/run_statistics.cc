@@ -29,14 +29,17 @@ std::vector<history::NodeId> dead_masters(const history::History& history) {
 // Returns the replicas that had a lock key when they were promoted.
 std::vector<history::NodeId> promoted_with_lock(const history::History& history) {
   const history::Setup& setup = history.setup;
-  const auto follows = [](const auto& node) { return node.replica_of != 0; };
-  if (std::none_of(setup.nodes.begin(), setup.nodes.end(), follows)) return {};
+  const auto is_replica = [](const auto& node) { return node.replica_of != 0; };
+  if (std::none_of(setup.nodes.begin(), setup.nodes.end(), is_replica)) return {};
+
+  // Track which server has which key, and look at each promotion.
   std::set<std::pair<history::NodeId, history::ResourceId>> held;
   std::vector<history::NodeId> promoted;
   for (const history::Event& event : history.events) {
     using enum history::Kind;
     if (event.is(key_set, key_revived)) held.emplace(event.node, event.resource);
     if (event.is(key_deleted, key_expired, key_dropped)) held.erase({event.node, event.resource});
+
     const auto has_key = [&](const auto& lock) {
       return held.contains({event.node, lock.resource});
     };
@@ -74,6 +77,8 @@ void RunStatistics::add(const history::History& history, const check::CheckResul
   ++runs;
   kernel_events += history.kernel_events;
   fingerprints += history.fingerprint * 0x9e3779b97f4a7c15ULL + seed;
+
+  // A failed, cut-off or vacuous run counts only as such.
   if (check_result.verdict == RunVerdict::environment_failure) {
     ++environment_failures;
     return;
@@ -88,11 +93,14 @@ void RunStatistics::add(const history::History& history, const check::CheckResul
     ++vacuous;
     return;
   }
+
   // A violation counts even if the run did not go as the scenario intended.
   ++checked;
   if (is_vacuous) ++violated_vacuous;
   grants += check_result.grants;
   contended_grants += check_result.contended_grants;
+
+  // Count who never got a lock, and the likely reasons.
   for (const auto& [actor, lock] : check_result.unserved) {
     std::string label = history.resources[lock];
     if (!history.setup.drivers.empty() &&
@@ -104,8 +112,11 @@ void RunStatistics::add(const history::History& history, const check::CheckResul
     for (const auto node : dead_masters(history)) ++down_without_failover[history.nodes[node]];
     for (const auto actor : holders_at_time_limit(history)) ++timed_out[history.actors[actor]];
   }
+
   for (const std::size_t fault : check_result.random_faults) ++random_faults[fault - 1];
   for (const auto node : promoted_with_lock(history)) ++promoted_with_key[history.nodes[node]];
+
+  // Count the verdicts, and keep the lowest seed of each as its example.
   if (check_result.verdict == RunVerdict::violated) {
     ++runs_violated;
     keep_lowest(first_violated_seed, seed);
@@ -116,11 +127,15 @@ void RunStatistics::add(const history::History& history, const check::CheckResul
   for (std::size_t i = 0; i < check::kInvariants; ++i) {
     const State state = check_result.findings[i].state;
     Count& count = invariants[i];
-    ++(state == State::held       ? count.held
-       : state == State::violated ? count.violated
-                                  : count.not_checked);
-    if (state == State::violated) keep_lowest(count.first_violated_seed, seed);
-    if (state == State::not_checked) keep_lowest(count.first_not_checked_seed, seed);
+    if (state == State::held) {
+      ++count.held;
+    } else if (state == State::violated) {
+      ++count.violated;
+      keep_lowest(count.first_violated_seed, seed);
+    } else {
+      ++count.not_checked;
+      keep_lowest(count.first_not_checked_seed, seed);
+    }
   }
 }
 
@@ -134,14 +149,16 @@ void RunStatistics::add(const RunStatistics& other) {
   violated_vacuous += other.violated_vacuous;
   grants += other.grants;
   contended_grants += other.contended_grants;
+  kernel_events += other.kernel_events;
+  fingerprints += other.fingerprints;
+
   for (const auto& [subject, count] : other.unserved) unserved[subject] += count;
   for (const auto& [client, count] : other.timed_out) timed_out[client] += count;
   for (const auto& [fault, count] : other.random_faults) random_faults[fault] += count;
   for (const auto& [node, count] : other.down_without_failover)
     down_without_failover[node] += count;
   for (const auto& [node, count] : other.promoted_with_key) promoted_with_key[node] += count;
-  kernel_events += other.kernel_events;
-  fingerprints += other.fingerprints;
+
   for (std::size_t i = 0; i < check::kInvariants; ++i) {
     Count& mine = invariants[i];
     const Count& more = other.invariants[i];

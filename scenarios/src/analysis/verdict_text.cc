@@ -34,21 +34,26 @@ std::string kinds_text(const std::vector<report::KindCount>& kinds) {
 std::string unserved_text(const RunStatistics& statistics) {
   constexpr std::size_t kMaxClauses = 2;
   constexpr std::size_t kMaxNames = 3;
+
   // Group the clients by lock and by the number of runs in which they were served.
   std::map<std::pair<std::uint64_t, std::string>, std::vector<std::string>> groups;
   for (const auto& [subject, runs] : statistics.unserved) {
     groups[{statistics.checked - runs, subject.first}].push_back(subject.second);
   }
+
+  // Write one clause for each group, starting with the clients that were served least often.
   std::string text;
   std::size_t clauses = 0;
-  for (auto& [shared, clients] : groups) {
+  for (auto& [group, clients] : groups) {
     if (++clauses > kMaxClauses) return text + "; other clients missed it less often";
+    const auto& [served_runs, lock] = group;
     const std::size_t more = clients.size() - std::min(clients.size(), kMaxNames);
     clients.resize(clients.size() - more);
     if (more > 0) clients.push_back(fmt::format("{} more", more));
-    text += fmt::format("; {} never got the lock {}", report::listed(clients), shared.second);
+
+    text += fmt::format("; {} never got the lock {}", report::listed(clients), lock);
     if (statistics.checked == 1) continue;
-    text += fmt::format(" in {} of {} runs", grouped(statistics.checked - shared.first),
+    text += fmt::format(" in {} of {} runs", grouped(statistics.checked - served_runs),
                         grouped(statistics.checked));
   }
   return text;
@@ -93,6 +98,7 @@ std::string expectation_text(const Scenario& scenario) {
     if (found->second == Expectation::can_be_violated) list = &possible;
     if (list != nullptr) *list += (list->empty() ? "" : ", ") + invariant;
   }
+
   if (violated.empty() && possible.empty()) return "all hold";
   std::string text = violated.empty() ? "" : "violated: " + violated;
   if (!possible.empty()) text += (text.empty() ? "" : "; ") + ("can be violated: " + possible);
@@ -106,10 +112,13 @@ std::string verdict_text(const Scenario& scenario, const ScenarioResult& result,
     return fmt::format("violated in {} of {}{}", grouped(statistics.runs_violated),
                        grouped(statistics.runs), kinds_text(result.kinds));
   }
+
   if (statistics.checked == 0 && statistics.vacuous > 0) {
     return fmt::format("vacuous in {} of {}", grouped(statistics.vacuous),
                        grouped(statistics.runs));
   }
+
+  // Add whatever shows how much, or how little, the runs have tested.
   return fmt::format(
       "no violation in {}, {} checked, {}{}{}{}{}{}", report::counted(result.runs, "run"),
       grouped(result.checked), report::counted(result.contended_grants, "contended grant"),

@@ -1,7 +1,6 @@
 #include "scenarios/src/analysis/witness_runs.h"
 
 #include <algorithm>
-#include <iterator>
 #include <utility>
 
 #include "reports/explain/explain.h"
@@ -21,11 +20,14 @@ struct Example {
   bool expected = true;
 };
 
+// Lists each kind of overlap and each violated invariant. Unexpected ones come first, and otherwise
+// the most severe.
 std::vector<Example> examples(const report::ScenarioResult& result) {
   const auto count_of = [&](Invariant invariant) {
     return std::ranges::find(result.invariants, invariant, &report::InvariantCount::invariant);
   };
   const auto none = result.invariants.end();
+
   std::vector<Example> all;
   for (const auto& kind : result.kinds) {
     const bool sections_overlap = kind.blame != Blame::only_leases_overlap;
@@ -39,14 +41,12 @@ std::vector<Example> examples(const report::ScenarioResult& result) {
     if (count == none || !count->first_violated_seed) continue;
     all.push_back({invariant, Blame::none, *count->first_violated_seed, count->met});
   }
-  std::vector<Example> worst_first;
-  for (const bool expected : {false, true}) {
-    std::copy_if(all.begin(), all.end(), std::back_inserter(worst_first),
-                 [expected](const Example& one) { return one.expected == expected; });
-  }
-  return worst_first;
+
+  std::ranges::stable_sort(all, {}, &Example::expected);
+  return all;
 }
 
+// Returns true if `run` already shows the kind of violation that `example` stands for.
 bool covers(const report::ViolationRun& run, const Example& example) {
   if (example.blame != Blame::none) return run.check_result.blame == example.blame;
   return run.check_result[example.focus].state == check::State::violated;
@@ -64,6 +64,7 @@ std::vector<report::ViolationRun> witness_runs(
     const bool shown = std::any_of(runs.begin(), runs.end(),
                                    [&](const auto& run) { return covers(run, example); });
     if (shown || runs.size() == kMaxWitnessRuns) continue;
+
     report::ViolationRun run = record(example.seed);
     if (redundant) run.redundant_faults = redundant(run, example.focus);
     run.explanation =

@@ -78,12 +78,16 @@ void add_lock_row(compare::Matrix& matrix, const model::Scenario& lock) {
     bad_input(fmt::format(R"(compare: two locks are called "{}"; change "name" in {})", row.name,
                           lock.file));
   }
+
+  // An alternative has one file for each fault. Other locks get the fault through overrides.
   for (const compare::StandardFault& fault : matrix.faults) {
     compare::Cell& cell = row.cells.emplace_back();
     const auto overrides = compare::overrides_for(fault, lock);
     const std::string file =
         matrix.alternatives ? model::folder_of(lock.file) + fault.name + ".json" : lock.file;
-    if (matrix.alternatives ? !model::is_file(file) : overrides.empty()) continue;
+    const bool applies = matrix.alternatives ? model::is_file(file) : !overrides.empty();
+    if (!applies) continue;
+
     const auto worlds = lock.sim ? model::Worlds::sim_only : model::Worlds::as_written;
     cell.scenario = value_or_exit(model::parse_file(file, overrides, worlds));
     external::check_drivers(*cell.scenario);
@@ -102,6 +106,8 @@ compare::Matrix plan_matrix(const Arguments& locks, const Arguments& faults, boo
   compare::Matrix matrix{.alternatives = alternatives};
   const auto columns = compare::read_standard_faults(
       folder + (alternatives ? "/alternatives.json" : "/faults.json"));
+
+  // Select the columns. Figures cannot be selected, and are always shown.
   Arguments known;
   for (const compare::StandardFault& fault : columns) {
     const bool is_figure = fault.measure.has_value();
@@ -110,6 +116,8 @@ compare::Matrix plan_matrix(const Arguments& locks, const Arguments& faults, boo
       matrix.faults.push_back(fault);
   }
   for (const std::string& name : faults) require_standard("fault", name, known);
+
+  // Select the rows. Without arguments, a lock that cannot be simulated needs --alternatives.
   known.clear();
   for (const auto& row : std::filesystem::directory_iterator(rows))
     known.push_back(row.path().stem());
@@ -139,11 +147,14 @@ void run_cell(const compare::Matrix& matrix, compare::LockRow& row, std::size_t 
                    : run_live(scenario, options, &run));
   if (interrupted) return;
   if (result.environment_failures > 0) throw std::runtime_error(result.environment_failure);
+
   result.description = scenario.description;  // Omit the long list of overrides.
   matrix.alternatives ? evaluate_alternative(matrix, row, column, result, run)
                       : evaluate(cell, result);
   if (!result.server.empty() && row.servers.insert(result.server).second)
     row.setup += " Server: " + result.server + ".";
+
+  // The cell links to its worst violation, or else to the index of its reports.
   exit_on_error(report::check_no_links(out, scenario.name));
   exit_on_error(report::write_reports(report, out + scenario.name));
   cell.page = (result.violations.empty() ? report.index_path : result.violations.front().html_path)
@@ -160,9 +171,11 @@ int compare_command(const Arguments& arguments) {
   if (matrix.alternatives && !values["seeds"].defaulted())
     bad_input("compare: --alternatives runs each cell once, live; remove --seeds");
   matrix.seeds = *read_count(values, "seeds", 1);
+
   const std::filesystem::path root = read_out(values);
   const std::string out = root / "compare/";
   if (const auto problem = report::create_folder(root, "compare")) bad_input(*problem);
+
   for (compare::LockRow& row : matrix.locks) {
     print_note("running " + row.name);
     for (std::size_t column = 0; column < row.cells.size(); ++column) {
@@ -170,6 +183,7 @@ int compare_command(const Arguments& arguments) {
       if (interrupted) return kInterrupted;
     }
   }
+
   exit_on_error(report::write_file(out + "matrix.md", compare::render_markdown(matrix)));
   exit_on_error(report::write_file(out + "index.html", compare::render_html(matrix)));
   print(fmt::format("{}\nversions, options and fixes: {}index.html\n",

@@ -36,13 +36,14 @@ std::string find_control_socket() {
   throw Exit{kBadInput};
 }
 
+// Sends the fault to the control socket and prints the reply. Throws Exit if that fails.
 int send_fault(const std::string& path, const Command& words) {
   live::CommandConnection connection(path, 0);
   const auto reply = connection.try_call(words, kReplyTimeout);
   if (!reply) exit_on_error("fault: control socket " + path + ": " + connection.last_error());
   if (reply->is_error()) {
-    const bool code = reply->text.starts_with("ERR ");
-    bad_input("fault: " + reply->text.substr(code ? 4 : 0));
+    const bool has_error_code = reply->text.starts_with("ERR ");
+    bad_input("fault: " + reply->text.substr(has_error_code ? 4 : 0));
   }
   print(reply->text.ends_with('\n') ? reply->text : reply->text + "\n");
   return kOk;
@@ -59,6 +60,8 @@ int fault_command(const Arguments& arguments) {
   }
   if (words.empty()) bad_input("fault: no fault given; see holdfast fault --help");
   if (words[0] == "--help" || words[0] == "-h") return print_fault_help();
+
+  // The fault is either several arguments, or one that is split as redis-cli would split it.
   Command command;
   if (words.size() > 1) {
     for (const auto& word : words) command.add(word);
@@ -66,6 +69,7 @@ int fault_command(const Arguments& arguments) {
     bad_input("fault: unbalanced quotes in: " + words[0]);
   }
   if (command.empty()) bad_input("fault: no fault given; see holdfast fault --help");
+
   // Help does not need a running server.
   if (command.size() == 1 && command[0] == "help") return print_fault_help();
   return send_fault(path.empty() ? find_control_socket() : path, command);

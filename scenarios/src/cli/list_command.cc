@@ -34,6 +34,7 @@ source prefixes (scenarios/catalogue/README.md lists every id):
 
 void print_escaped_line(const std::string& line) { print(report::escape_terminal(line) + "\n"); }
 
+// Prints the scenario's expectations, sources, worlds and file.
 void print_details(const Scenario& scenario) {
   std::vector<std::string> broken;
   for (const auto& [invariant, expectation] : scenario.expect) {
@@ -44,6 +45,7 @@ void print_details(const Scenario& scenario) {
   std::vector<std::string> worlds;
   if (scenario.sim) worlds.emplace_back("sim");
   if (scenario.live) worlds.emplace_back("live");
+
   print_escaped_line("    expects " + (broken.empty() ? "all invariants hold" : join(broken)));
   print_escaped_line("    source  " + join(scenario.source));
   print_escaped_line("    worlds  " + join(worlds));
@@ -60,6 +62,8 @@ int list_command(const Arguments& arguments) {
     }
     if (argument.starts_with("-")) bad_input("list: unknown option " + argument);
   }
+
+  // A scenario's topic is the name of its folder.
   const auto files = scenario_files(arguments);
   bool failed = false;
   std::map<std::string, std::vector<Scenario>> topics;
@@ -72,6 +76,7 @@ int list_command(const Arguments& arguments) {
       topics[folder.filename()].push_back(std::get<Scenario>(result));
     }
   }
+
   for (const auto& [topic, scenarios] : topics) {
     if (topic != topics.begin()->first) print("\n");
     print_escaped_line(topic + ":");

@@ -73,6 +73,7 @@ int merge_command(const Arguments& arguments) {
   add("baseline", po::value<std::string>(), "as for explore");
   add("confirm-live", "as for explore");
   add("allow-exec", "trust the shards and their scenarios, which may then run any program");
+
   ParsedArguments parsed = parse_arguments("merge", arguments, options);
   auto sharding = Sharding::from_folders(parsed.positional);
   if (!parsed.values.contains("out")) parsed.options.push_back("--out=" + parsed.positional[0]);
@@ -81,6 +82,8 @@ int merge_command(const Arguments& arguments) {
   if (row == kCommands.end() || !std::holds_alternative<ShardedCommand>(row->run)) {
     bad_input("merge: the shards are not from run, explore or sweep");
   }
+
+  // The command reads the saved results, so only it can find them malformed or false.
   constexpr const char* kDamaged = "merge: the results in the shards are damaged; rerun the shards";
   try {
     return std::get<ShardedCommand>(row->run)(parsed.options, sharding);
@@ -106,11 +109,13 @@ void print_help() {
 
 extern "C" void on_signal(int) { interrupted.store(true); }
 
+// Runs the named subcommand and returns its exit code.
 int dispatch(const std::string& command, const Arguments& rest) {
   if (command == "live-client") {  // Runs one client process of a live run.
     if (rest.size() == 1) return live::run_live_client(std::atoi(rest[0].c_str()));
     bad_input("live-client is an internal command; use holdfast run --world live");
   }
+
   for (const auto& row : kCommands) {
     if (row.name != command) continue;
     if (const auto* plain = std::get_if<PlainCommand>(&row.run)) return (*plain)(rest);
@@ -120,6 +125,7 @@ int dispatch(const std::string& command, const Arguments& rest) {
   bad_input("unknown command '" + command + "'; see holdfast --help");
 }
 
+// Runs the command line. Prints any exception and turns it into an exit code.
 int run(const Arguments& all) {
   if (all.empty() || all[0] == "--help" || all[0] == "-h" || all[0] == "help") {
     print_help();
@@ -129,6 +135,7 @@ int run(const Arguments& all) {
     print("holdfast " HOLDFAST_VERSION "\n");
     return kOk;
   }
+
   try {
     return dispatch(all[0], Arguments(all.begin() + 1, all.end()));
   } catch (const Exit& exit) {
@@ -152,6 +159,7 @@ int main(int argc, char** argv) {
   std::signal(SIGTERM, on_signal);
   std::signal(SIGPIPE, SIG_IGN);
   if (argc > 0) program_name = argv[0];
+
   const int code = run(Arguments(argv + 1, argv + argc));
   const bool output_lost = print_error(output_error());
   return output_lost && (code == kOk || code == kNotMet) ? kEnvironmentFailure : code;

@@ -14,9 +14,11 @@
 namespace holdfast::cli {
 namespace {
 
+// Writes a starter driver and a scenario that uses it to the working directory. Overwrites nothing.
 int write_driver_starter(const std::string& name, const std::string& language) {
   if (language != "node" && language != "python")
     bad_input("new: --driver " + language + ": expected node or python");
+
   const std::string extension = language == "node" ? ".js" : ".py";
   const std::string code = name + extension;
   const std::string json = name + ".json";
@@ -24,6 +26,7 @@ int write_driver_starter(const std::string& name, const std::string& language) {
     if (exists(std::filesystem::symlink_status(file)))
       bad_input("new: " + file + " already exists; choose another name");
   }
+
   std::filesystem::copy_file(external::drivers_folder() / language / ("starter" + extension), code);
   exit_on_error(report::write_file(json, model::starter_scenario(name, code)));
   print(fmt::format("Wrote {} and {}. Put your lock into the first, then try:\n", code, json));
@@ -42,9 +45,12 @@ int new_command(const Arguments& arguments) {
   auto add = options.add_options();
   add("driver", po::value<std::string>(),
       "instead, write NAME.json and a driver for your own lock code (default NAME: mylock)");
+
   auto [values, names, given] = parse_arguments("new", arguments, options);
   if (names.empty() && values.contains("driver")) names = {"mylock"};
   if (names.size() != 1) bad_input("usage: holdfast new NAME [--driver node|python]");
+
+  // The name becomes part of file names and of suggested commands.
   const std::string& name = names[0];
   const bool good = !name.empty() && std::all_of(name.begin(), name.end(), [](unsigned char c) {
     return std::isalnum(c) != 0 || c == '-' || c == '_' || c == '.';
@@ -52,6 +58,7 @@ int new_command(const Arguments& arguments) {
   if (!good || name.starts_with("-")) {
     bad_input("new: '" + name + "': expected a name of letters, digits, '-', '_' and '.'");
   }
+
   if (values.contains("driver"))
     return write_driver_starter(name, values["driver"].as<std::string>());
   print(model::starter_scenario(name));

@@ -25,11 +25,14 @@ void validate(boost::any& result, const std::vector<std::string>& texts, Count*,
 ParsedArguments parse_arguments(const std::string& command, const Arguments& arguments,
                                 po::options_description options) {
   options.add_options()("help", "print this help");
+
+  // `all` adds a hidden option for the positional arguments, which the help must not list.
   ParsedArguments parsed;
   po::options_description all;
   all.add(options).add_options()("positional", po::value(&parsed.positional));
   po::positional_options_description positional;
   positional.add("positional", -1);
+
   try {
     const auto given = po::command_line_parser(arguments).options(all).positional(positional).run();
     po::store(given, parsed.values);
@@ -43,6 +46,7 @@ ParsedArguments parse_arguments(const std::string& command, const Arguments& arg
     bad_input(command + ": " + error.what() + "; holdfast " + command +
               " --help lists the options");
   }
+
   if (parsed.values.count("help") != 0) {
     std::ostringstream help;
     help << options;

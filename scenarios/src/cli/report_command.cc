@@ -22,6 +22,7 @@ po::options_description report_options_description() {
   return options;
 }
 
+// Reads the report in `dir`, writes its files again to `out` or else to `dir`, and prints it.
 int regenerate(const std::string& dir, const std::string& out, bool explain) {
   auto read = report::read_report(dir);
   if (const auto* error = std::get_if<report::ReportError>(&read)) {
@@ -29,6 +30,7 @@ int regenerate(const std::string& dir, const std::string& out, bool explain) {
   }
   auto& report = std::get<report::Report>(read);
   const bool failed = print_error(report::write_reports(report, out.empty() ? dir : out));
+
   std::size_t name_width = 0;
   for (const auto& result : report.scenarios) name_width = std::max(name_width, result.name.size());
   for (const auto& result : report.scenarios) print_line(result, name_width);

@@ -77,6 +77,7 @@ std::optional<std::string> check_live_scale(const Scenario& scenario, const RunO
     return scenario.file +
            ": the scenario exceeds the event budget; shorten its loops or raise --max-events";
   }
+
   if (scale >= 1) return std::nullopt;
   const auto lost = analysis::milestone_lost_at_scale(scenario, scale);
   if (!lost) return std::nullopt;
@@ -90,11 +91,13 @@ std::optional<std::string> check_live_scale(const Scenario& scenario, const RunO
 // false.
 bool validate_scenarios(const std::vector<Scenario>& scenarios, const RunOptions& options) {
   bool good = true;
-  bool any = false;
+  bool any_runs = false;
   for (const auto& scenario : scenarios) {
     const bool runs = (options.sim && scenario.sim) || (options.live && scenario.live);
-    any = any || runs;
+    any_runs = any_runs || runs;
     if (runs) external::check_drivers(scenario);
+
+    // Each negative control must be a valid scenario, too.
     for (const auto& control : scenario.negative_controls) {
       const auto parsed = analysis::parse_control(scenario, control);
       if (const auto* errors = std::get_if<std::vector<model::ParseError>>(&parsed)) {
@@ -106,6 +109,7 @@ bool validate_scenarios(const std::vector<Scenario>& scenarios, const RunOptions
         external::check_drivers(variant);
       }
     }
+
     if (!options.live || !scenario.live) continue;
     if (!options.redis.empty()) {
       good &= !print_all(live::validate_for_existing_servers(scenario, options.redis));
@@ -115,7 +119,8 @@ bool validate_scenarios(const std::vector<Scenario>& scenarios, const RunOptions
       good = false;
     }
   }
-  if (any) return good;
+
+  if (any_runs) return good;
   bad_input(fmt::format("nothing to run: no scenario lists \"{}\" in \"worlds\"; use --world {}",
                         options.live ? "live" : "sim", options.live ? "sim" : "live"));
 }
@@ -136,6 +141,8 @@ void run_all_live(const Scenarios& wanted, const RunOptions& options, std::size_
     done[i] = std::move(result);
     while (printed < done.size() && done[printed]) print_line(*done[printed++], name_width);
   });
+
+  // After an interruption, some results are missing.
   for (auto& result : done) {
     if (result) results.push_back(std::move(*result));
   }
@@ -168,6 +175,7 @@ report::Report run_all(const std::vector<Scenario>& scenarios, const RunOptions&
   return report;
 }
 
+// Returns the code of the most serious outcome: interrupted, environment failure, not met, or ok.
 int exit_code(const report::Report& report, bool write_failed) {
   if (report.interrupted) return kInterrupted;
   int code = write_failed ? kEnvironmentFailure : kOk;
@@ -201,6 +209,7 @@ std::optional<std::string> check_copy_path(const std::filesystem::path& path,
   return write_copy(path, "", std::ios::app);
 }
 
+// Writes the report files, prints the summary and returns the exit code.
 int write_results(report::Report& report, const RunOptions& options) {
   bool failed = print_error(report::write_reports(report, options.out));
   if (!options.junit.empty())
@@ -217,6 +226,8 @@ int run_command(const Arguments& arguments, Sharding& sharding) {
   auto scenarios = parse_all(options);
   for (Scenario& one : scenarios) one.max_events = options.max_events.value_or(one.max_events);
   if (!validate_scenarios(scenarios, options)) return kBadInput;
+
+  // Find unwritable outputs before the runs, which can take hours.
   exit_on_error(report::create_folder(options.out));
   for (const std::string& file : {options.junit, options.json}) {
     if (!file.empty()) exit_on_error(check_copy_path(file, options.out));

@@ -69,12 +69,14 @@ std::optional<std::string> read_servers(const po::variables_map& values, RunOpti
       return "--redis-server " + options.redis_server + ": expected the path of an executable file";
     }
   }
+
   if (!existing) return std::nullopt;
   if (!options.live) return "--redis needs --world live or both";
   auto addresses = live::parse_server_addresses(values["redis"].as<std::string>());
   if (const auto* problem = std::get_if<std::string>(&addresses)) return "--redis " + *problem;
   options.redis = std::get<std::vector<Endpoint>>(std::move(addresses));
   if (const auto twice = find_duplicate_endpoint(options.redis)) return "--redis lists " + *twice;
+
   // NOLINTNEXTLINE(concurrency-mt-unsafe): no thread changes the environment.
   const char* const password = std::getenv("REDISCLI_AUTH");
   for (Endpoint& server : options.redis) {
@@ -89,23 +91,27 @@ RunOptions parse_run_options(const Arguments& arguments, Sharding& sharding) {
   const auto parsed = sharding.parse("run", arguments, run_options_description());
   const po::variables_map& values = parsed.values;
   RunOptions options{parsed.positional, read_overrides(values)};
+
   const auto world = values["world"].as<std::string>();
   if (world != "sim" && world != "live" && world != "both") {
     bad_input("--world " + world + ": expected sim, live or both");
   }
   options.sim = world != "live";
   options.live = world != "sim";
+
   options.seeds = read_count(values, "seeds", 1);
   options.seed = read_count(values, "seed").value_or(options.seed);
-  const std::uint64_t more = options.seeds.value_or(options.sim ? kDefaultSeeds : 1) - 1;
-  if (options.seed + more < more) {
+  const std::uint64_t further_seeds = options.seeds.value_or(options.sim ? kDefaultSeeds : 1) - 1;
+  if (options.seed > UINT64_MAX - further_seeds) {
     bad_input("--seed " + std::to_string(options.seed) +
               ": the last seed would exceed 2^64 - 1; use a smaller value");
   }
+
   if (values.count("jobs")) options.jobs = read_jobs(values);
   options.out = read_out(values);
   options.junit = read_path(values, "junit");
   options.json = read_path(values, "json");
+
   if (values.count("scale")) {
     if (!options.live) bad_input("--scale needs --world live or both");
     options.scale = values["scale"].as<double>();
@@ -114,6 +120,7 @@ RunOptions parse_run_options(const Arguments& arguments, Sharding& sharding) {
     }
   }
   if (const auto problem = read_servers(values, options)) bad_input(*problem);
+
   options.max_events = read_count(values, "max-events", 1);
   if (values.count("shard") && options.live) bad_input("--shard needs --world sim");
   options.explain = values["explain"].as<bool>();

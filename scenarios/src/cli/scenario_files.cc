@@ -11,10 +11,12 @@ namespace {
 
 namespace fs = std::filesystem;
 
+// Returns the error for an argument that matches nothing. Suggests a similar catalogue name.
 std::string unknown_scenario(const std::string& name) {
   const std::string folder = model::data_path("catalogue");
   if (!fs::exists(folder))
     return name + ": no such file, and " + folder + " is missing; reinstall or set HOLDFAST_DATA";
+
   std::vector<std::string> names;
   for (const std::string& file : model::catalogue_files(folder)) {
     names.push_back(fs::path(file).stem());
@@ -41,7 +43,8 @@ std::vector<std::string> catalogue_matches(const std::string& name) {
   return files;
 }
 
-// A folder from a stranger may link to the user's own files, which parse errors would then quote.
+// Rejects files that link out of `folder`. A stranger's folder could otherwise link to the user's
+// own files, which parse errors would then quote.
 void check_links(const std::vector<std::string>& files, const std::string& folder) {
   for (const std::string& file : files) {
     if (model::is_exec_allowed() || model::is_below(file, folder)) continue;
@@ -59,6 +62,7 @@ std::vector<std::string> scenario_files(const std::vector<std::string>& paths) {
     auto found = model::catalogue_files(path);
     if (!is_folder && fs::exists(path, error)) found = {path};
     if (!is_folder && found.empty()) found = catalogue_matches(path);
+
     if (found.empty() && !is_folder) bad_input(unknown_scenario(path));
     if (found.empty()) bad_input(path + ": no scenario files (*.json) can be read in this folder");
     if (is_folder) check_links(found, path);

@@ -68,6 +68,7 @@ class StopOnSignal {
 
 void print_event(const std::string& line) { print(line + "\n"); }
 
+// Serves until SIGINT or SIGTERM, and then writes the summary and reports. Returns the exit code.
 int serve(const model::Scenario& scenario, const serve::ServiceOptions& options) {
   detail::LoopCore core;
   serve::Service service(core, scenario, options, print_event);
@@ -75,6 +76,7 @@ int serve(const model::Scenario& scenario, const serve::ServiceOptions& options)
   const StopOnSignal until(core);
   for (const auto& line : service.startup_lines()) print_event(line);
   core.run([] { return interrupted.load(); });
+
   for (const auto& line : service.summary()) print_event(line);
   if (!options.out.empty()) {
     report::Report report{HOLDFAST_VERSION, {service.result()}};
@@ -86,11 +88,13 @@ int serve(const model::Scenario& scenario, const serve::ServiceOptions& options)
   return service.overlaps().empty() ? kOk : kNotMet;
 }
 
+// Checks the scenario file and the options, and then calls serve().
 int serve_file(const std::string& file, const po::variables_map& values) {
   const int port = values["port"].as<int>();
   const std::string control = values.contains("control") ? values["control"].as<std::string>()
                                                          : serve::default_control_path();
   const double scale = values["scale"].as<double>();
+
   auto parsed = model::parse_file(file, {}, model::Worlds::sim_only);
   if (const auto* errors = std::get_if<std::vector<model::ParseError>>(&parsed)) {
     print_all(*errors);
@@ -102,9 +106,12 @@ int serve_file(const std::string& file, const po::variables_map& values) {
                                   "serve does not support \"replication_lag\"; use the hold fault"};
     bad_input(error.text());
   }
-  const int most = 65536 - static_cast<int>(scenario.servers.size() + scenario.sentinels.size());
-  if (port < 0 || port > most) {
-    bad_input("serve: --port: expected 0 to " + std::to_string(most));
+
+  // Each server and each Sentinel takes one of the consecutive ports.
+  const int highest_port =
+      65536 - static_cast<int>(scenario.servers.size() + scenario.sentinels.size());
+  if (port < 0 || port > highest_port) {
+    bad_input("serve: --port: expected 0 to " + std::to_string(highest_port));
   }
   if (control.find_first_not_of("0123456789") == std::string::npos) {
     bad_input("serve: --control: expected the path of a Unix socket, such as ./control.sock");
@@ -112,6 +119,7 @@ int serve_file(const std::string& file, const po::variables_map& values) {
   if (!(scale > 0 && scale <= 1)) {
     bad_input("serve: --scale: expected a number above 0 and up to 1");
   }
+
   serve::ServiceOptions options;
   options.frontend.port = static_cast<std::uint16_t>(port);
   options.frontend.seed = static_cast<std::uint64_t>(values["seed"].as<int>());

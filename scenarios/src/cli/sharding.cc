@@ -132,6 +132,7 @@ struct ShardSet {
       if (!why.empty())
         return fmt::format("does not match {}: {}; rerun or remove one", first_path, why);
     }
+
     const std::uint64_t number = shard->holdfast_shard;
     const auto [entry, added] = by_number.try_emplace(number, path, std::move(*shard));
     return added ? "" : fmt::format("is a duplicate of {}; remove one", entry->second.first);
@@ -142,6 +143,7 @@ struct ShardSet {
 
 ParsedArguments Sharding::parse(const std::string& command, Arguments arguments,
                                 const po::options_description& options) {
+  // A merge takes the options and the scenario files from the shards.
   if (is_merging()) {
     arguments.insert(arguments.end(), command_.begin() + 1, command_.end());
     ParsedArguments parsed = parse_arguments(command, arguments, options);
@@ -156,6 +158,7 @@ ParsedArguments Sharding::parse(const std::string& command, Arguments arguments,
   parsed.positional = scenario_files(parsed.positional);
   if (!parsed.values.contains("shard")) return parsed;
 
+  // A shard records the options and files that the merge will need.
   shard_ = read_shard_option(parsed.values["shard"].as<std::string>());
   command_ = {command};
   for (const std::string& option : parsed.options) {
@@ -178,6 +181,7 @@ Sharding Sharding::from_folders(const std::vector<std::string>& folders) {
   bool failed = false;
   const auto fail = [&failed](const std::string& text) { failed = print_error("merge: " + text); };
   if (folders.empty()) fail("expected the --out folders of the shards");
+
   for (const std::string& folder : folders) {
     auto files = model::json_files(folder);
     std::erase_if(files, [](const auto& file) { return !model::stem(file).starts_with("shard-"); });
@@ -188,11 +192,14 @@ Sharding Sharding::from_folders(const std::vector<std::string>& folders) {
     }
   }
   if (failed) throw Exit{kBadInput};
+
+  // All shards agree on the command and its inputs.
   const ShardFile& first = shards.by_number.begin()->second.second;
   Sharding sharding;
   sharding.command_ = first.command;
   sharding.scenarios_ = first.scenarios;
   sharding.saved_inputs_ = first.inputs;
+
   std::vector<std::uint64_t> missing;
   for (std::uint64_t number = 1; number <= first.of; ++number) {
     if (!shards.by_number.contains(number)) missing.push_back(number);

@@ -47,11 +47,13 @@ po::options_description sweep_options() {
   return options;
 }
 
-// Parses the scenario once per value. Prints the errors of the first invalid one.
+// Adds a scenario to `sweep` for each value of its parameter. Prints the errors of the first
+// invalid one and throws Exit.
 void load_variants(const std::string& file, const po::variables_map& values, sweep::Sweep& sweep) {
   const auto max_events = read_count(values, "max-events", 1, 4'000'000'000);
   if (max_events) sweep.run_options += fmt::format(" --max-events {}", *max_events);
   const auto fixed = read_overrides(values);
+
   for (const std::string& value : sweep.parameter.values) {
     const std::string assignment = sweep.parameter.path + '=' + value;
     auto overrides = fixed;
@@ -59,6 +61,7 @@ void load_variants(const std::string& file, const po::variables_map& values, swe
       bad_input("both --set and --vary name " + sweep.parameter.path + "; remove one");
     }
     if (overrides.contains("/seeds")) bad_input("sweep does not read \"seeds\"; use --seeds");
+
     auto parsed = model::parse_file(file, overrides, model::Worlds::sim_only);
     if (const auto* errors = std::get_if<std::vector<model::ParseError>>(&parsed)) {
       for (const auto& error : *errors)
@@ -72,6 +75,7 @@ void load_variants(const std::string& file, const po::variables_map& values, swe
   print_all(sweep.scenarios.back().warnings);
 }
 
+// Returns the sweep that the arguments describe, without measurements. Throws Exit on bad input.
 sweep::Sweep plan_sweep(const ParsedArguments& parsed) {
   const po::variables_map& values = parsed.values;
   sweep::Sweep sweep;
@@ -79,12 +83,14 @@ sweep::Sweep plan_sweep(const ParsedArguments& parsed) {
   if (files.size() != 1 || !values.contains("vary")) {
     bad_input("sweep: expected one scenario and --vary; see holdfast sweep --help");
   }
+
   const auto& vary = values["vary"].as<std::string>();
   const auto parameter = sweep::parse_parameter(vary);
   if (const auto* error = std::get_if<std::string>(&parameter)) {
     bad_input("--vary " + vary + ": " + *error);
   }
   sweep.parameter = std::get<sweep::Parameter>(parameter);
+
   if (values.contains("target")) sweep.target = values["target"].as<double>();
   if (sweep.target && !(sweep.target >= 1e-9 && sweep.target <= 1e9))
     bad_input(fmt::format("--target {}: expected 1e-9 to 1e9", *sweep.target));
@@ -103,6 +109,7 @@ int sweep_command(const Arguments& arguments, Sharding& sharding) {
   const std::uint64_t seed = *read_count(values, "seed", 0, INT64_MAX);
   const std::uint64_t seeds = *read_count(values, "seeds", 2, 1'000'000);
   const unsigned jobs = read_jobs(values);
+
   sweep::Sweep sweep = plan_sweep(parsed);
   if (const auto problem = report::create_folder(out)) bad_input("--out: " + *problem);
 

@@ -16,10 +16,13 @@ bool may_be_caused_by_stall(Duration stall, const model::Scenario& scenario,
     if (finding.state != check::State::violated) continue;
     if (analysis::is_expected(scenario, invariant)) continue;
     has_unexpected = true;
+
+    // These invariants do not depend on timing.
     if (invariant == Invariant::non_owner_write || invariant == Invariant::zombie_renewal ||
         invariant == Invariant::token_order) {
       return false;
     }
+
     const bool is_longer = std::any_of(finding.witnesses.begin(), finding.witnesses.end(),
                                        [stall](const check::Witness& one) {
                                          return one.overlap.end - one.overlap.begin > stall.count();

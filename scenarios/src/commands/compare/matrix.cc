@@ -19,11 +19,13 @@ namespace {
 // Moves the run with the worst violation to the front. A bug is worse than any design limit.
 analysis::Violation select_worst(const model::Scenario& scenario,
                                  std::vector<report::ViolationRun>& runs) {
+  HOLDFAST_CHECK(!runs.empty());
   const auto classify = [&scenario](const report::ViolationRun& run) {
     auto violation = analysis::classify(scenario, run.history, run.check_result);
     HOLDFAST_CHECK(violation.has_value());
     return *violation;
   };
+
   const auto worst = std::ranges::min_element(runs, {}, [&](const report::ViolationRun& run) {
     const analysis::Violation violation = classify(run);
     return std::pair(!violation.is_bug(), violation.severity_rank());
@@ -32,7 +34,8 @@ analysis::Violation select_worst(const model::Scenario& scenario,
   return classify(runs.front());
 }
 
-// All locks keep their deployment and TTL. Trading one violation for another does not count.
+// Returns true if the matrix may recommend the fix. All locks keep their deployment and TTL, and
+// trading one violation for another does not count.
 bool is_remedy(const report::TestedFix& fix) {
   return fix.outcome == report::FixOutcome::prevents && fix.scope == report::FixScope::option &&
          !fix.violates_another;
@@ -53,6 +56,7 @@ std::vector<std::string> fixes_for_stall(const model::Scenario& scenario, std::u
     const auto& before = scenario.lock.driver;
     const auto& after = fix.scenario.lock.driver;
     if (!before || !after || before->options == after->options) continue;
+
     fix.scenario.required_facts = scenario.required_facts;
     simulated::SimRun run(fix.scenario);
     std::uint64_t seed = 1;
@@ -133,6 +137,7 @@ std::map<std::string, std::string> overrides_for(const StandardFault& fault,
                                                  const model::Scenario& scenario) {
   const auto found = fault.overrides.find(scenario.lock.nodes.size() > 1 ? "quorum" : "single");
   if (found == fault.overrides.end() || (!scenario.sim && !fault.live)) return {};
+
   const auto document = nlohmann::json::parse(scenario.text, nullptr, true, true);
   auto overrides = found->second;
   std::erase_if(overrides, [&document](const auto& entry) {  // Removing a missing key is an error.
@@ -145,6 +150,7 @@ void evaluate(Cell& cell, report::ScenarioResult& result) {
   HOLDFAST_CHECK(cell.scenario.has_value());
   if (result.violations.empty()) return evaluate_without_violation(cell, result);
 
+  // The cell shows the worst violation, so its report must explain that one.
   const analysis::Violation worst = select_worst(*cell.scenario, result.violations);
   report::ViolationRun& run = result.violations.front();
   if (run.explanation.invariant != worst.invariant) {

@@ -47,24 +47,28 @@ struct Section {
   std::vector<std::pair<std::string, std::string>> terms = {};
 };
 
+// Explains the labels that this kind of matrix can show.
 Section legend(const Matrix& matrix) {
   Section section{
       "Verdicts",
       fmt::format("Runs per cell: {} in the simulator, or 1 for a live-only lock.", matrix.seeds)};
   for (const VerdictText& verdict : kVerdicts) {
-    if (verdict.alternatives != !matrix.alternatives)
-      section.terms.emplace_back(verdict.label, verdict.meaning);
+    const bool applies = !verdict.alternatives || *verdict.alternatives == matrix.alternatives;
+    if (applies) section.terms.emplace_back(verdict.label, verdict.meaning);
   }
+
   if (matrix.alternatives) return {section.title, "Each cell is one live run.", section.terms};
   section.terms.emplace_back("+", "A tested lock or server option prevents what the cell shows.");
   return section;
 }
 
+// Returns the text below the table: the legend, the faults, and the details of each lock's cells.
 std::vector<Section> sections(const Matrix& matrix) {
   std::vector<Section> all{legend(matrix),
                            {"Faults", "All locks get the same workload and timing."}};
   for (const StandardFault& fault : matrix.faults)
     all.back().terms.emplace_back(fault.name, fault.description);
+
   for (const LockRow& lock : matrix.locks) {
     all.push_back({lock.name, lock.setup});
     for (std::size_t i = 0; i < lock.cells.size(); ++i) {
@@ -87,6 +91,8 @@ std::string render_terminal(const Matrix& matrix) {
   for (const LockRow& lock : matrix.locks) width = std::max(width, report::width(lock.name));
   std::string out;
   const auto end_line = [&out] { out.erase(out.find_last_not_of(' ') + 1).push_back('\n'); };
+
+  // The heading has two lines, over which the faults' names are wrapped.
   for (std::size_t line = 0; line < 2; ++line) {
     out += report::padded("", width);
     for (const StandardFault& fault : matrix.faults) {
@@ -95,11 +101,13 @@ std::string render_terminal(const Matrix& matrix) {
     }
     end_line();
   }
+
   for (const LockRow& lock : matrix.locks) {
     out += report::padded(report::escape_terminal(lock.name), width);
     for (const Cell& cell : lock.cells) out += " " + report::padded(label(cell), kColumn);
     end_line();
   }
+
   const Section verdicts = legend(matrix);
   out += "\n" + verdicts.text + "\n";
   for (const auto& [term, text] : verdicts.terms) out += fmt::format("  {:7}{}\n", term, text);
@@ -111,6 +119,7 @@ std::string render_markdown(const Matrix& matrix) {
   for (const StandardFault& fault : matrix.faults) out += " " + fault.name + " |";
   out += "\n|---|";
   for (std::size_t i = 0; i < matrix.faults.size(); ++i) out += "---|";
+
   for (const LockRow& lock : matrix.locks) {
     out += "\n| " + escape_markdown(lock.name) + " |";
     for (const Cell& cell : lock.cells) {
@@ -119,6 +128,7 @@ std::string render_markdown(const Matrix& matrix) {
     }
   }
   out += "\n";
+
   for (const Section& section : sections(matrix)) {
     out += fmt::format("\n## {}\n\n{}\n\n", escape_markdown(section.title),
                        escape_markdown(section.text));
@@ -132,6 +142,7 @@ std::string render_html(const Matrix& matrix) {
   report::Html faults, locks, texts;
   for (const StandardFault& fault : matrix.faults)
     faults += html(R"(<th title="{}">{}</th>)", fault.description, fault.name);
+
   for (const LockRow& lock : matrix.locks) {
     report::Html cells;
     for (const Cell& cell : lock.cells) {
@@ -143,6 +154,7 @@ std::string render_html(const Matrix& matrix) {
     }
     locks += html("<tr><td>{}</td>{}</tr>\n", lock.name, cells);
   }
+
   for (const Section& section : sections(matrix)) {
     report::Html terms;
     for (const auto& [term, text] : section.terms)
@@ -151,6 +163,7 @@ std::string render_html(const Matrix& matrix) {
         html(R"(<section class="card"><h2>{}</h2><p>{}</p><dl class="facts">{}</dl></section>)",
              section.title, section.text, terms);
   }
+
   return report::html_page("Lock comparison", "compare.html",
                            {{"faults", faults}, {"locks", locks}, {"sections", texts}});
 }

@@ -68,12 +68,15 @@ class HistoryScanner {
     Nanos holder_crashed = kNever, server_crashed = kNever;
   };
 
+  // Records the wait of an acquire call. If it succeeded, it also ends the lock's recovery from a
+  // crash.
   void on_returned(const Event& event) {
     const auto call = calls_.extract(event.grant);
     if (call.empty()) return;
     measurement_.waits.add(event.at - call.mapped().began);
     ++(event.acquired() ? run_.acquisitions : run_.failed_calls);
     if (!event.acquired()) return;
+
     LockState& lock = locks_[event.resource];
     lock.holder = event.actor;
     if (lock.holder_crashed != kNever) {
@@ -85,12 +88,14 @@ class HistoryScanner {
     }
   }
 
+  // Cuts off the waits of the crashed client, and starts the recovery of the locks that it held.
   void on_client_crash(const Event& event) {
     last_client_end_ = event.at;
     for (const auto& [grant, call] : calls_) {
       if (call.client == event.actor) measurement_.waits.add_censored(event.at - call.began);
     }
     std::erase_if(calls_, [&](const auto& call) { return call.second.client == event.actor; });
+
     for (auto& [key, lock] : locks_) {
       if (lock.holder != event.actor) continue;
       lock.holder = 0;
@@ -98,6 +103,7 @@ class HistoryScanner {
     }
   }
 
+  // Follows a failover, or starts the recovery of the locks whose current master has crashed.
   void on_server_change(const Event& event) {
     for (auto& [key, lock] : locks_) {
       for (auto& [address, master] : lock.masters) {
@@ -110,10 +116,12 @@ class HistoryScanner {
     }
   }
 
+  // Sets the length of the run. Unfinished waits and recoveries count as lower bounds.
   void on_end(const Event& event) {
     const bool finished = event.run_end() == history::RunEnd::clients_done;
     const Nanos end = finished ? last_client_end_ : event.at;
     run_.nanoseconds = static_cast<std::uint64_t>(end);
+
     const auto censor = [end](Durations& durations, Nanos since) {
       if (since != kNever && since < end) durations.add_censored(end - since);
     };
@@ -122,6 +130,7 @@ class HistoryScanner {
       censor(measurement_.holder_recovery, lock.holder_crashed);
       censor(measurement_.server_recovery, lock.server_crashed);
     }
+
     if (event.run_end() == history::RunEnd::out_of_budget) {
       ++measurement_.remarks["the event budget (--max-events) ended the run early"];
     }
@@ -134,8 +143,8 @@ class HistoryScanner {
   Nanos last_client_end_ = 0;
 };
 
-// Runs that could not reveal a violation stay in the exposure. Omitting them would inflate the
-// rate.
+// Estimates the violations per `unit` of a run's counter `exposure`. Runs that could not reveal a
+// violation stay in the exposure, because omitting them would inflate the rate.
 std::optional<Rate> violations_per(const Measurement& measurement, double unit,
                                    std::uint64_t Measurement::Run::* exposure) {
   if (measurement.total(&Measurement::Run::checked) == 0) return std::nullopt;
@@ -162,6 +171,7 @@ void Measurement::measure(simulated::SimRun& simulator, std::uint64_t seed,
   for (const Event& event : simulator.history().events) scanner.scan(event);
   runs.push_back(run);
 
+  // Note what the numbers alone would hide.
   if (run.checked == 0)
     ++remarks[fmt::format("{} was not checked ({})", name(invariant), finding.why)];
   if (!result.vacuous_reason.empty())

@@ -35,6 +35,8 @@ std::string expand_range(std::string_view range, std::vector<std::string>& value
   const std::string_view rest = range.substr(first.size() + 2);
   const std::string_view last = rest.substr(0, rest.find(':'));
   const bool has_step = last != rest;
+
+  // The start decides whether all three parts are durations or numbers.
   const bool is_duration = model::parse_duration(first).has_value();
   const auto from = parse_amount(first, is_duration);
   const auto to = parse_amount(last, is_duration);
@@ -45,6 +47,8 @@ std::string expand_range(std::string_view range, std::vector<std::string>& value
   if (*step <= 0) return "the step must be above zero";
   if (*from <= 0 && !has_step)
     return fmt::format("a range from {} needs a step; append :STEP", first);
+
+  // Stop after one value too many, which the caller reports.
   for (std::int64_t amount = *from; values.size() <= kMaxValues;) {
     values.push_back(is_duration ? model::duration_literal(Duration(amount))
                                  : std::to_string(amount));
@@ -59,6 +63,8 @@ std::string expand_range(std::string_view range, std::vector<std::string>& value
 std::variant<Parameter, std::string> parse_parameter(std::string_view text) {
   if (!model::parse_override(text)) return "expected PATH=VALUES, as in lock.ttl=1s..60s";
   Parameter parameter{std::string(text.substr(0, text.find('='))), {}};
+
+  // Each item between commas is a value or a range.
   for (std::size_t at = parameter.path.size() + 1; at <= text.size();) {
     const std::string_view item = text.substr(at, text.find(',', at) - at);
     at += item.size() + 1;
@@ -69,6 +75,7 @@ std::variant<Parameter, std::string> parse_parameter(std::string_view text) {
       return error;
     }
   }
+
   if (parameter.values.size() > kMaxValues)
     return fmt::format("more than {} values; use a larger step", kMaxValues);
   return parameter;

@@ -19,6 +19,7 @@ struct ValueAxis {
   bool logarithmic = false;
   std::vector<double> ticks;
 
+  // Chooses round ticks that cover the column's confidence intervals.
   explicit ValueAxis(const Column& column) {
     std::vector<double> values;
     for (const std::optional<Cell>& cell : column.cells) {
@@ -26,15 +27,20 @@ struct ValueAxis {
     }
     std::erase(values, 0.0);
     if (values.empty()) values.push_back(1);
+
+    // Logarithmic ticks are powers of ten. Linear ticks divide the axis into at most five steps.
     const auto [low, high] = std::ranges::minmax(values);
     logarithmic = high > 100 * low;
     const double power = std::pow(10, std::floor(std::log10(logarithmic ? low : high)));
-    const double step = power * (high > 5 * power ? 2 : high > 2 * power ? 1 : 0.5);
+    double step = power / 2;
+    if (high > 2 * power) step = power;
+    if (high > 5 * power) step = 2 * power;
     ticks.push_back(logarithmic ? power : 0);
     while (ticks.back() < high)
       ticks.push_back(logarithmic ? ticks.back() * 10 : ticks.back() + step);
   }
 
+  // Returns the SVG coordinate of a value.
   double y(double value) const {
     const double height = logarithmic ? std::log(std::max(value / ticks.front(), 1.0)) /
                                             std::log(ticks.back() / ticks.front())
@@ -47,7 +53,8 @@ Html svg_label(double x, double y, std::string_view anchor, std::string_view tex
   return html(R"(<text x="{:.1f}" y="{:.1f}" text-anchor="{}">{}</text>)", x, y, anchor, text);
 }
 
-// Draws the values at equal distances, because they need not be numbers.
+// Draws one column as an SVG chart. The parameter's values are at equal distances, because they
+// need not be numbers.
 Html chart(const Column& column, const Parameter& parameter) {
   constexpr std::size_t kMaxLabels = 7;
   const ValueAxis axis(column);
@@ -56,6 +63,8 @@ Html chart(const Column& column, const Parameter& parameter) {
     svg += html(R"(<path class="grid" d="M{} {:.1f}H{}"/>)", kLeft, axis.y(tick), kRight);
     svg += svg_label(kLeft - 6, axis.y(tick) + 4, "end", column.format(tick));
   }
+
+  // Each value gets a point and its interval. The line skips points that are only bounds.
   const std::size_t count = column.cells.size();
   Html line;
   for (std::size_t i = 0; i < count; ++i) {
@@ -73,6 +82,7 @@ Html chart(const Column& column, const Parameter& parameter) {
     svg += html(R"(<circle class="{}" cx="{:.1f}" cy="{:.1f}" r="3.5"><title>{}</title></circle>)",
                 is_bound ? "bound" : "estimate", x, y, parameter.values[i] + ": " + column.text(i));
   }
+
   return html(
       "<figure class=\"card\"><figcaption>{0}{1}</figcaption>"
       R"(<svg viewBox="0 0 380 210" role="img" aria-label="{0}">{2}<polyline points="{3}"/></svg>)"
@@ -85,6 +95,7 @@ Html html_table(const Table& table) {
   for (const Column& column : table.columns) {
     if (column.is_shown()) rows += html("<th>{}</th>", column.heading);
   }
+
   for (std::size_t i = 0; i < table.parameter.values.size(); ++i) {
     rows += html("</tr>\n<tr><td>{}</td>", table.parameter.values[i]);
     for (const Column& column : table.columns) {
@@ -103,6 +114,7 @@ std::string render_html(const Table& table, std::string_view scenario_text) {
   }
   Html notes;
   for (const std::string& note : table.notes) notes += html("<p>{}</p>\n", note);
+
   return report::html_page(table.title, "sweep.html",
                            {{"title", table.title},
                             {"subtitle", table.subtitle},

@@ -11,6 +11,7 @@
 namespace holdfast::sweep {
 
 std::string render_text(const Table& table) {
+  // Build the lines of the table column by column, aligned to the right.
   std::vector<std::string> rows(table.parameter.values.size() + 1);
   const auto add_column = [&rows](std::string_view heading, std::vector<std::string> cells) {
     cells.emplace(cells.begin(), heading);
@@ -25,22 +26,27 @@ std::string render_text(const Table& table) {
     for (std::size_t i = 0; i < cells.size(); ++i) cells[i] = column.text(i);
     if (column.is_shown()) add_column(column.heading, cells);
   }
+
+  // Put the subtitle above the table, and the conclusion and notes below it.
   rows.insert(rows.begin(), {table.subtitle, ""});
   rows.emplace_back();
   if (!table.conclusion.empty()) rows.push_back(table.conclusion);
   rows.insert(rows.end(), table.notes.begin(), table.notes.end());
+
   std::string text;
   for (const std::string& row : rows) text += report::escape_terminal(row) + '\n';
   return text;
 }
 
 std::string render_csv(const Table& table) {
+  // A rate takes three fields: the estimate and the ends of its confidence interval.
   std::ostringstream csv;
   csv << std::quoted(table.parameter.path, '"', '"');
   for (const Column& column : table.columns) {
     csv << ',' << column.key;
     if (column.unit == Unit::rate) csv << fmt::format(",{0}_low,{0}_high", column.key);
   }
+
   for (std::size_t i = 0; i < table.parameter.values.size(); ++i) {
     csv << '\n' << std::quoted(table.parameter.values[i], '"', '"');
     for (const Column& column : table.columns) {

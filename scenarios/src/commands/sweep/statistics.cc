@@ -37,11 +37,14 @@ std::optional<Rate> estimate_rate(std::vector<Observation> runs) {
     squares += excess * excess;
     largest_burst = std::max(largest_burst, excess);
   }
+
   // Student's t widens the interval, because the variance is itself an estimate.
   const auto count = static_cast<double>(runs.size());
   const double widening =
       quantile(boost::math::students_t(count - 1), kTail) / quantile(boost::math::normal(), kTail);
   const double variance = std::max(events, squares * count / (count - 1) * widening * widening);
+
+  // The upper limit allows for one more burst than was seen.
   if (events > 0) rate.low = gamma_quantile(events, variance, kTail) / exposure;
   if (rate.low < rate.estimate / 1000) rate.low = 0;  // Very few runs give limits such as 1e-65.
   rate.high =
@@ -69,7 +72,9 @@ std::uint64_t Durations::count() const {
 }
 
 std::optional<Durations::Percentile> Durations::percentile(double fraction) const {
+  HOLDFAST_CHECK(fraction > 0 && fraction <= 1);
   if (buckets.empty()) return std::nullopt;
+
   constexpr double kRoundingError = 1e-12;
   std::uint64_t remaining = count();
   double longer = 1;  // The estimated fraction of durations above the current bucket.
@@ -78,6 +83,8 @@ std::optional<Durations::Percentile> Durations::percentile(double fraction) cons
     if (1 - longer + kRoundingError >= fraction) return Percentile{duration, false};
     remaining -= counts.ended + counts.censored;
   }
+
+  // Too many durations were cut off, so the longest one is only a lower bound.
   return Percentile{buckets.rbegin()->first, true};
 }
 

@@ -34,6 +34,7 @@ std::optional<Cell> percentile_cell(const Durations& durations, double fraction)
               .is_lower_bound = percentile->is_lower_bound};
 }
 
+// Appends the cells of one value to the columns. The first call also creates the columns.
 void add_row(const Measurement& measured, std::vector<Column>& columns) {
   std::size_t next = 0;
   const auto add = [&](Column column, std::optional<Cell> cell) {
@@ -43,6 +44,7 @@ void add_row(const Measurement& measured, std::vector<Column>& columns) {
   const auto add_csv_count = [&](std::string_view key, auto count) {
     add({key, "", "", Unit::count}, Cell{static_cast<double>(count)});
   };
+
   const double acquisitions = measured.total(&Run::acquisitions);
   const double failed = measured.total(&Run::failed_calls);
   const double seconds = measured.total(&Run::nanoseconds) / 1e9;
@@ -76,6 +78,8 @@ void add_row(const Measurement& measured, std::vector<Column>& columns) {
       percentile_cell(measured.server_recovery, 0.5));
 }
 
+// Says which values meet the target rate, miss it, or have a confidence interval that includes it.
+// Returns "" if there is neither a violation nor a target from the user.
 std::string conclude(const Sweep& sweep) {
   const double target = sweep.target.value_or(kDefaultTarget);
   std::vector<std::string> met, undecided, missed;
@@ -84,10 +88,15 @@ std::string conclude(const Sweep& sweep) {
     const auto rate = sweep.measurements[i].violations_per_day();
     if (!rate) continue;
     any_violation = any_violation || rate->estimate > 0;
-    auto& values = rate->high <= target ? met : rate->low > target ? missed : undecided;
-    values.push_back(sweep.parameter.values[i]);
+    const std::string& value = sweep.parameter.values[i];
+    if (rate->high <= target) {
+      met.push_back(value);
+    } else {
+      (rate->low > target ? missed : undecided).push_back(value);
+    }
   }
   if (!any_violation && !sweep.target) return "";
+
   std::string text =
       fmt::format("Target of at most {:g} per day: {}", target,
                   met.empty() ? "no value is shown to meet it" : "met by " + report::listed(met));
@@ -132,12 +141,15 @@ std::string Column::text(std::size_t row) const {
 }
 
 Table tabulate(const Sweep& sweep, std::string_view program) {
+  HOLDFAST_CHECK(sweep.measurements.size() == sweep.parameter.values.size());
   Table table;
   Measurement all;
   for (const Measurement& measurement : sweep.measurements) {
     add_row(measurement, table.columns);
     all.add(measurement);
   }
+
+  // The subtitle lists the overrides that all values share.
   const model::Scenario& first = sweep.scenarios.front();
   auto fixed = first.overrides;
   fixed.erase(model::parse_override(sweep.parameter.path + "=0").value().first);
@@ -148,6 +160,7 @@ Table tabulate(const Sweep& sweep, std::string_view program) {
                   all.total(&Run::nanoseconds) / 3600e9);
   table.parameter = sweep.parameter;
   table.conclusion = conclude(sweep);
+
   table.notes.emplace_back(
       "Ranges are 95 % confidence intervals; \"<\" is the upper bound if none was seen.");
   for (const auto& [remark, runs] : all.remarks) {
