@@ -10,6 +10,16 @@
 
 namespace holdfast::simulated {
 
+using faults::ActiveFaults;
+using faults::Administrator;
+using faults::FaultRecorder;
+using faults::Injection;
+using faults::LinkType;
+using faults::Observation;
+using faults::Outcome;
+using faults::ResolvedFault;
+using faults::Support;
+
 using namespace model;
 using history::ActorId;
 using history::NodeId;
@@ -58,7 +68,7 @@ struct SimNodeInjector::Mechanism {
       auto& owner = *static_cast<SimNodeInjector*>(self);
       (Mechanism{owner, *owner.awaited_[id]}.*step)();
     };
-    return {run, &injector, fault.id, kFaultAction};
+    return {run, &injector, fault.id, faults::kFaultAction};
   }
   void record_verified() { recorder.verified(fault.number); }
   void record_ended() { recorder.ended(fault); }

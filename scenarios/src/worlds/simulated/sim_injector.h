@@ -12,11 +12,11 @@ namespace holdfast::simulated {
 
 // Handles faults on simulated nodes and on the simulated network. Simulated runs and
 // `holdfast serve` share this part, and differ in how clients connect.
-class SimNodeInjector : public FaultInjector {
+class SimNodeInjector : public faults::FaultInjector {
  public:
-  Injection inject(const ResolvedFault& fault) override;
-  void heal(const ResolvedFault& fault) override;
-  bool is_running(const ResolvedFault& fault) override {
+  faults::Injection inject(const faults::ResolvedFault& fault) override;
+  void heal(const faults::ResolvedFault& fault) override;
+  bool is_running(const faults::ResolvedFault& fault) override {
     return server(fault.target_node).running();
   }
   // Makes the node a replica of `master`, like REPLICAOF.
@@ -34,7 +34,8 @@ class SimNodeInjector : public FaultInjector {
   const history::History& names_;
 
  private:
-  std::vector<const ResolvedFault*> awaited_;  // Faults that have a callback, indexed by id.
+  std::vector<const faults::ResolvedFault*>
+      awaited_;  // Faults that have a callback, indexed by id.
 };
 
 // Adds faults on simulated client processes, and detects faults without effect.
@@ -45,18 +46,18 @@ class SimInjector final : public SimNodeInjector {
 
   void reset() { coverage_.reset(); }  // Must be called before each run.
 
-  Support supports(const model::FaultSpec& fault) const override;
-  Injection inject(const ResolvedFault& fault) override;
-  void heal(const ResolvedFault& fault) override;
-  bool is_running(const ResolvedFault& fault) override;
-  void await_self_injection(const ResolvedFault& fault, Instant at) override;
-  void verify(const ResolvedFault& fault) override;
+  faults::Support supports(const model::FaultSpec& fault) const override;
+  faults::Injection inject(const faults::ResolvedFault& fault) override;
+  void heal(const faults::ResolvedFault& fault) override;
+  bool is_running(const faults::ResolvedFault& fault) override;
+  void await_self_injection(const faults::ResolvedFault& fault, Instant at) override;
+  void verify(const faults::ResolvedFault& fault) override;
 
  private:
   sim::Kernel& kernel() override { return world_.kernel(); }
   sim::Network& network() override { return world_.network(); }
   sim::RedisServer& server(history::NodeId node) override { return world_.server(node); }
-  Injection change_client(const ResolvedFault& fault, bool begins);
+  faults::Injection change_client(const faults::ResolvedFault& fault, bool begins);
 
   sim::World& world_;
   FaultCoverage coverage_;

@@ -78,7 +78,7 @@ struct SimRun::Impl final : sim::ProcessHooks, faults::FaultHost {
         world(writer, *this),
         injector(one, history, world),
         scheduler(one, history, injector, *this),
-        endpoints(addresses(one)) {
+        endpoints(worlds::addresses(one)) {
     for (std::size_t i = 0; i < one.clients.size(); ++i) {
       clients.push_back(std::make_unique<Client>(*this, i));
     }
