@@ -71,7 +71,7 @@ report::ViolationRun record_violation(const model::Scenario& scenario, std::uint
   violation.check_result = run.run(seed);
   violation.history = run.history();
 
-  // A driver's library may keep state between runs, so the replay needs fresh processes.
+  // Throws if a driver does not repeat the run exactly.
   run.replay_in_new_processes();
 
   // Messages are recorded around the time of the most severe violation.

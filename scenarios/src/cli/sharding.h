@@ -25,10 +25,10 @@ inline constexpr const char* kShardHelp = "K/N: do part K (1 to N) of the runs; 
 
 // Defines the JSON form of a struct in shard files. List all members in the order of their
 // declaration. The structured binding does not compile if one is missing.
-#define HOLDFAST_SHARD_MEMBERS(Type, ...)               \
-  inline void require_all_members(const Type& whole) {  \
-    [[maybe_unused]] const auto& [__VA_ARGS__] = whole; \
-  }                                                     \
+#define HOLDFAST_SHARD_MEMBERS(Type, ...)                               \
+  [[maybe_unused]] inline void require_all_members(const Type& whole) { \
+    [[maybe_unused]] const auto& [__VA_ARGS__] = whole;                 \
+  }                                                                     \
   NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(Type, __VA_ARGS__)
 
 // Identifies a scenario file and its contents.
