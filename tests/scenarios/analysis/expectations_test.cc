@@ -186,6 +186,20 @@ TEST(Expectations, GroupsIdenticalMismatches) {
       "expected violated: stale-write and token-order in 0 of 2, not checked in 2 (no contention)");
 }
 
+TEST(Expectations, VerdictMentionsAGapInTheKeysButNoOtherSharedReason) {
+  for (const bool has_gap : {false, true}) {
+    history::History history;
+    if (has_gap) history.setup.evidence.add_key_gap("REASON");
+    CheckResult check_result;
+    check_result.verdict = RunVerdict::no_violation;
+    for (check::Finding& finding : check_result.findings) finding.why = "REASON";
+    BatchResult batch;
+    batch.add(history, check_result);
+    EXPECT_EQ(conclude({}, history::World::sim, 1, batch).verdict_text.ends_with("REASON"),
+              has_gap);
+  }
+}
+
 TEST(Expectations, VerdictCountsEachKindOfOverlap) {
   BatchResult batch;
   history::History history;

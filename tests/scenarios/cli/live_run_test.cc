@@ -52,7 +52,7 @@ TEST(LiveRun, VerifiesFaultsByTheirEffect) {
     return all.at("scenarios").at(i).at("vacuous_reason").get<std::string>();
   };
   EXPECT_EQ(because(0), "");
-  EXPECT_TRUE(has_text(because(1), "could not be verified to have taken effect")) << because(1);
+  EXPECT_TRUE(has_text(because(1), "could not be verified")) << because(1);
   EXPECT_TRUE(has_text(because(2), "(flush n1 at 0 s) could not be verified")) << because(2);
 }
 

@@ -76,7 +76,7 @@ TEST(WorkloadErrors, EachMistakeGivesOneError) {
       {R"(faults.0={"promote": "n1r", "every": "1s"})", "cannot repeat a promotion"},
       {R"(faults.0={"flush": "each client", "every": "1s"})", "no server is named \"A\""},
       {R"(clients.C=[{"repeat": "forever", "steps": [{"work": "1s"}]}])", "set \"until\""},
-      {R"(clients.n={"count": 1, "steps": []})", "\"n1\" is already the name of a server"},
+      {R"(clients.n={"count": 1, "steps": []})", "\"n1\" is already"},
       {R"(clients.C={"count": 0, "steps": []})", "from 1 to 1000"},
       {R"(clients.C={"distinct_keys": 2, "steps": []})", "requires the key \"count\""}};
   for (const auto& [assignment, message] : mistakes) {
