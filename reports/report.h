@@ -97,7 +97,8 @@ struct KindCount {
 };
 
 struct ScenarioResult {
-  std::string name, description, file, world;
+  std::string name, description, file;
+  history::World world = history::World::unknown;
   std::string server = {};  // See history::Setup::server.
   std::vector<std::string> source;
   std::uint64_t first_seed = 1, runs = 0, checked = 0, vacuous = 0, out_of_budget = 0;
@@ -114,6 +115,8 @@ struct ScenarioResult {
   bool interrupted = false;
   std::string not_met_reason = {};
   std::string vacuous_reason = {};
+  // Set if `vacuous_reason` is about an entry of `requires`. Saved reports omit it.
+  std::string unmet_requirement = {};
   std::string environment_failure = {};
   std::string retry_reason = {};  // Why a live run was retried, or empty.
   // One example for each violated invariant and each class of overlap. Unexpected violations come

@@ -54,7 +54,7 @@ std::string no_effect_reason(const CheckContext& context, std::size_t fault) {
            format_instant(over);
   }
   const bool simulated =
-      context.history.setup.world == "sim";  // The simulator observes every effect.
+      context.history.setup.world == history::World::sim;  // The simulator observes every effect.
   return simulated ? " had no effect" : " could not be verified to have taken effect";
 }
 
@@ -82,6 +82,7 @@ std::string vacuous_reason(const CheckContext& context, std::string_view unmet_r
     return fault + no_effect_reason(context, i + 1);
   }
 
+  context.result.unmet_requirement = unmet_requires;
   if (!unmet_requires.empty()) return "did not occur: " + std::string(unmet_requires);
   return {};
 }
@@ -90,6 +91,7 @@ std::string vacuous_reason(const CheckContext& context, std::string_view unmet_r
 RunVerdict verdict_of(const CheckContext& context, std::string_view unmet_requires) {
   CheckResult& result = context.result;
   result.ineffective_fault = 0;
+  result.unmet_requirement.clear();
   result.vacuous_reason = vacuous_reason(context, unmet_requires);
 
   for (const Finding& finding : result.findings) {

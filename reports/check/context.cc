@@ -25,7 +25,7 @@ void CheckContext::run(const InvariantInfo& invariant) {
 
   if (invariant.needs(kDeclaration) && std::ranges::none_of(setup.workloads, declares)) {
     skip();
-  } else if (setup.world == "serve" && invariant.id != Invariant::lease_exclusion) {
+  } else if (setup.world == history::World::serve && invariant.id != Invariant::lease_exclusion) {
     finish("the clients were not observed");
   } else if (invariant.needs(kRequests) &&
              !setup.all_claim(&history::LockClaims::records_requests)) {

@@ -25,7 +25,7 @@ using check::Witness;
 std::string full_blame_text(const Record& record, const check::CheckResult& check_result,
                             const Witness& pair) {
   // In two cases, neither side can be blamed.
-  if (record.history.setup.world == "serve") {
+  if (record.history.setup.world == history::World::serve) {
     return "possible overlap: the leases are inferred from server traffic and shown to the end of "
            "their TTLs; a client may have stopped using its lock earlier";
   }

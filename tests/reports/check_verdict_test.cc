@@ -58,7 +58,7 @@ TEST(Verdict, VacuousUnlessUnconditionalFaultsAreVerified) {
   HistoryBuilder unverified = h;
   EXPECT_EQ(unverified.ends(5'000).check().vacuous_reason,
             "fault 1 (pause A for 15 s) had no effect");
-  unverified.setup().world = "live";
+  unverified.setup().world = history::World::live;
   EXPECT_EQ(unverified.check().vacuous_reason,
             "fault 1 (pause A for 15 s) could not be verified to have taken effect");
   h.happens(Kind::fault_verified, 1).ends(5'000);
@@ -104,6 +104,7 @@ TEST(Verdict, VacuousIfRequiredFactIsMissing) {
   const CheckResult check_result = h.check("B acquired while A is paused");
   EXPECT_EQ(check_result.verdict, RunVerdict::vacuous);
   EXPECT_EQ(check_result.vacuous_reason, "did not occur: B acquired while A is paused");
+  EXPECT_EQ(check_result.unmet_requirement, "B acquired while A is paused");
 }
 
 TEST(Verdict, MostSevereVerdictWins) {

@@ -8,36 +8,58 @@ namespace holdfast::analysis {
 
 void BatchResult::add(const history::History& history, const check::CheckResult& result) {
   statistics.add(history, result);
+
+  // Keep each reason of this run if no lower seed has one.
   const std::uint64_t seed = history.setup.seed;
-  if (statistics.first_vacuous_seed == seed) vacuous_reason = vacuous_text(history, result);
+  if (statistics.first_vacuous_seed == seed) {
+    const std::string unserved = unserved_in_run_text(history, result);
+    vacuous_reason = result.vacuous_reason + unserved;
+    unmet_requirement = result.unmet_requirement.empty() ? "" : result.unmet_requirement + unserved;
+  }
   for (std::size_t i = 0; i < check::kInvariants; ++i) {
     if (statistics.invariants[i].first_not_checked_seed != seed) continue;
     not_checked_reasons[i] = result.findings[i].why;
+    had_key_gap[i] = !history.setup.evidence.server_keys;
   }
 }
 
 void BatchResult::add(const BatchResult& other) {
   statistics.add(other.statistics);
+  seconds += other.seconds;
+
+  // Take each reason from `other` if it has the lowest seed with such a reason.
   if (statistics.first_vacuous_seed == other.statistics.first_vacuous_seed) {
     vacuous_reason = other.vacuous_reason;
+    unmet_requirement = other.unmet_requirement;
   }
   for (std::size_t i = 0; i < check::kInvariants; ++i) {
     const auto& seed = other.statistics.invariants[i].first_not_checked_seed;
     if (statistics.invariants[i].first_not_checked_seed != seed) continue;
     not_checked_reasons[i] = other.not_checked_reasons[i];
+    had_key_gap[i] = other.had_key_gap[i];
   }
   if (environment_failure.empty()) environment_failure = other.environment_failure;
 }
 
 BatchResult run_seeds(const model::Scenario& scenario, std::uint64_t first, std::uint64_t count,
-                      std::uint64_t stride, const std::atomic<bool>& stop) {
-  BatchResult batch;
-  simulated::SimRun run(scenario);
-  for (std::uint64_t i = 0; i < count && !stop.load(std::memory_order_relaxed); ++i) {
-    const check::CheckResult& check_result = run.run(first + i * stride);
-    batch.add(run.history(), check_result);
-  }
-  return batch;
+                      unsigned jobs, const std::atomic<bool>& stop, Share share) {
+  const auto start = std::chrono::steady_clock::now();
+  BatchResult all = run_batch(count, share, jobs, [&](Share mine) {
+    BatchResult batch;
+    simulated::SimRun run(scenario);
+    for (std::uint64_t i = 0, size = mine.size(count); i < size && !stop; ++i) {
+      const check::CheckResult& check_result = run.run(first + mine[i]);
+      batch.add(run.history(), check_result);
+    }
+    return batch;
+  });
+
+  all.seconds = seconds_since(start);
+  return all;
+}
+
+double seconds_since(std::chrono::steady_clock::time_point start) {
+  return std::chrono::duration<double>(std::chrono::steady_clock::now() - start).count();
 }
 
 report::ViolationRun record_violation(const model::Scenario& scenario, std::uint64_t seed,
@@ -48,12 +70,17 @@ report::ViolationRun record_violation(const model::Scenario& scenario, std::uint
   simulated::SimRun run(scenario);
   violation.check_result = run.run(seed);
   violation.history = run.history();
+
+  // Throws if a driver does not repeat the run exactly.
   run.replay_in_new_processes();
+
+  // Messages are recorded around the time of the most severe violation.
   const check::CheckResult& result = violation.check_result;
   const std::size_t worst = report::most_severe(result);
   history::Nanos focus = 0;
   if (worst != check::kInvariants && !result.findings[worst].witnesses.empty())
     focus = report::primary_witness(result, static_cast<check::Invariant>(worst)).overlap.begin;
+
   // Repeat the run in a new world. Equal fingerprints confirm that it is deterministic.
   simulated::SimRun again(scenario);
   auto messages = again.record_messages(seed, focus);

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <array>
 #include <map>
 #include <vector>
 
@@ -23,6 +24,8 @@ using report::ScenarioResult;
 
 namespace {
 
+// Returns true if an invariant's counts satisfy its expectation. "violated" needs a violation in
+// every checked run, each of which must have gone as the scenario intended.
 bool met(Expectation expectation, const RunStatistics::Count& count,
          const RunStatistics& statistics) {
   switch (expectation) {
@@ -36,22 +39,32 @@ bool met(Expectation expectation, const RunStatistics::Count& count,
   }
 }
 
+// The ways in which an invariant can miss its expectation, in the order in which they are reported.
+enum class Mismatch : std::uint8_t { unexpected, not_checked, not_always, never };
+constexpr std::array kMismatchNames = {"unexpected violation", "not checked", "expected violated",
+                                       "expected can-be-violated"};
+
+Mismatch mismatch_of(Expectation unmet) {
+  if (unmet == Expectation::holds) return Mismatch::unexpected;
+  return unmet == Expectation::violated ? Mismatch::not_always : Mismatch::never;
+}
+
 // Collects unmet expectations and groups the invariants that failed in the same way.
 class Mismatches {
  public:
-  void add(const std::string& kind, const std::string& frequency, Invariant invariant) {
+  void add(Mismatch kind, const std::string& frequency, Invariant invariant) {
     auto& groups = kinds_[kind];
-    const auto same = std::find_if(groups.begin(), groups.end(), [&frequency](const Group& group) {
-      return group.frequency == frequency;
-    });
+    const auto same = std::ranges::find(groups, frequency, &Group::frequency);
     Group& group = same == groups.end() ? groups.emplace_back(Group{frequency}) : *same;
     group.names.emplace_back(name(invariant));
   }
+
   // Returns, for example, "unexpected violation: leak and progress in 9 of 10 (seed 1)".
   std::string text() const {
     std::string text;
     for (const auto& [kind, groups] : kinds_) {
-      text += (text.empty() ? "" : "; ") + kind + ": ";
+      text += fmt::format("{}{}: ", text.empty() ? "" : "; ",
+                          kMismatchNames[static_cast<std::size_t>(kind)]);
       for (const Group& group : groups) {
         text += (&group == &groups.front() ? "" : ", ") + report::listed(group.names) + " in " +
                 group.frequency;
@@ -65,8 +78,7 @@ class Mismatches {
     std::string frequency;
     std::vector<std::string> names = {};
   };
-  // Descending order puts "unexpected violation" first.
-  std::map<std::string, std::vector<Group>, std::greater<>> kinds_;
+  std::map<Mismatch, std::vector<Group>> kinds_;
 };
 
 std::string out_of_checked(std::uint64_t count, const RunStatistics& statistics) {
@@ -74,6 +86,7 @@ std::string out_of_checked(std::uint64_t count, const RunStatistics& statistics)
                      statistics.checked == statistics.runs ? "" : " checked");
 }
 
+// Describes the runs that missed an expectation, as in "9 of 10 (seed 1)".
 std::string how_often_violated(Expectation expectation, const InvariantCount& count,
                                const BatchResult& batch) {
   const RunStatistics& statistics = batch.statistics;
@@ -107,19 +120,22 @@ bool is_checked_enough(const Scenario& scenario, const RunStatistics::Count& cou
 // Returns true for a workload invariant that no guarded resource declares.
 bool is_undeclared(const Scenario& scenario, Invariant invariant) {
   if (invariant == check::Invariant::library_crash)
-    return !uses_drivers(scenario) && !scenario.expect.contains("library-crash");
+    return !uses_drivers(scenario) && !scenario.expect.contains(std::string(name(invariant)));
   if (!check::info(invariant).needs(check::kDeclaration)) return false;
   return std::ranges::none_of(scenario.guarded, [&](const auto& guarded) {
     return std::ranges::count(guarded.checked_by, name(invariant)) > 0;
   });
 }
 
+// Returns the invariant's row of the result. Adds it to `mismatches` if it missed its expectation
+// or was checked too rarely.
 InvariantCount count_of(const Scenario& scenario, Invariant invariant, const BatchResult& batch,
                         Mismatches& mismatches) {
   const RunStatistics& statistics = batch.statistics;
   const RunStatistics::Count& counted = statistics.invariants[static_cast<std::size_t>(invariant)];
   const auto found = scenario.expect.find(std::string(name(invariant)));
   const auto expected = found == scenario.expect.end() ? Expectation::holds : found->second;
+
   InvariantCount count;
   count.invariant = invariant;
   count.expected = model::kExpectationNames.word(expected);
@@ -128,15 +144,14 @@ InvariantCount count_of(const Scenario& scenario, Invariant invariant, const Bat
   count.not_checked = counted.not_checked;
   count.not_checked_reason = batch.not_checked_reasons[static_cast<std::size_t>(invariant)];
   count.first_violated_seed = counted.first_violated_seed;
+
   count.met = met(expected, counted, statistics);
   if (!count.met) {
-    const bool unexpected = expected == Expectation::holds;
-    mismatches.add(unexpected ? "unexpected violation" : "expected " + count.expected,
-                   how_often_violated(expected, count, batch), invariant);
+    mismatches.add(mismatch_of(expected), how_often_violated(expected, count, batch), invariant);
   } else if (must_be_checked(scenario, invariant) &&
              !is_checked_enough(scenario, counted, statistics)) {
     count.met = false;
-    mismatches.add("not checked",
+    mismatches.add(Mismatch::not_checked,
                    fmt::format("{} ({})", out_of_checked(count.not_checked, statistics),
                                count.not_checked_reason),
                    invariant);
@@ -151,6 +166,8 @@ bool lacks_required_effect(const Scenario& scenario, std::size_t index,
   const model::FaultSpec& fault = scenario.faults[index];
   if (!fault.in_trace)
     return fault.when.probability_ppm && !statistics.random_faults.contains(index);
+
+  // A trace is reported once, at its first fault.
   for (std::size_t i = 0; i < scenario.faults.size(); ++i) {
     const bool same_trace = scenario.faults[i].in_trace && scenario.faults[i].same_kind(fault);
     if (same_trace && (i < index || statistics.random_faults.contains(i))) return false;
@@ -158,12 +175,15 @@ bool lacks_required_effect(const Scenario& scenario, std::size_t index,
   return true;
 }
 
+// Sets `invariants`, `met` and `not_met_reason` of the result.
 void evaluate_expectations(const Scenario& scenario, const BatchResult& batch,
                            ScenarioResult& result) {
   const RunStatistics& statistics = batch.statistics;
   const auto fail = [&](const std::string& why) {
     result.not_met_reason += (result.not_met_reason.empty() ? "" : "; ") + why;
   };
+
+  // Enough of the runs must have been checked.
   if (statistics.environment_failures > 0) {
     fail("the environment failed: " + batch.environment_failure);
   } else if (static_cast<double>(statistics.checked) <
@@ -178,11 +198,15 @@ void evaluate_expectations(const Scenario& scenario, const BatchResult& batch,
           statistics.out_of_budget, grouped(scenario.max_events));
     fail(why);
   }
+
+  // "No violation" means nothing if a random fault never took effect.
   for (std::size_t i = 0; i < scenario.faults.size(); ++i) {
     if (statistics.checked == 0 || statistics.runs_violated > 0) break;
     if (!lacks_required_effect(scenario, i, statistics)) continue;
     fail(fmt::format("fault {} ({}) took effect in no run", i + 1, scenario.faults[i].describe()));
   }
+
+  // Each invariant must meet its expectation.
   Mismatches mismatches;
   for (std::size_t i = 0; i < check::kInvariants; ++i) {
     if (is_undeclared(scenario, static_cast<Invariant>(i))) continue;
@@ -210,8 +234,8 @@ bool is_expected(const Scenario& scenario, Invariant violated) {
   return found != scenario.expect.end() && found->second != Expectation::holds;
 }
 
-ScenarioResult conclude(const Scenario& scenario, const std::string& world,
-                        std::uint64_t first_seed, const BatchResult& batch) {
+ScenarioResult conclude(const Scenario& scenario, history::World world, std::uint64_t first_seed,
+                        const BatchResult& batch) {
   const RunStatistics& statistics = batch.statistics;
   ScenarioResult result;
   result.name = scenario.name;
@@ -223,6 +247,7 @@ ScenarioResult conclude(const Scenario& scenario, const std::string& world,
   result.source = scenario.source;
   result.text = scenario.text;
   result.world = world;
+
   result.first_seed = first_seed;
   result.runs = statistics.runs;
   result.checked = statistics.checked;
@@ -234,15 +259,19 @@ ScenarioResult conclude(const Scenario& scenario, const std::string& world,
   result.contended_grants = statistics.contended_grants;
   result.kernel_events = statistics.kernel_events;
   result.vacuous_reason = batch.vacuous_reason;
+  result.unmet_requirement = batch.unmet_requirement;
+
   result.expectation_text = expectation_text(scenario);
   evaluate_expectations(scenario, batch, result);
   result.kinds = kinds_of(statistics);
   result.verdict_text = verdict_text(scenario, result, statistics);
-  // These two invariants have the same reason only if the evidence about keys has a gap.
-  const std::string& gap =
-      batch.not_checked_reasons[static_cast<std::size_t>(Invariant::quorum_backed)];
-  if (!gap.empty() && gap == batch.not_checked_reasons[static_cast<std::size_t>(Invariant::leak)]) {
-    result.verdict_text += (scenario.is_redis() ? "; lock keys not checked: " : "; ") + gap;
+
+  // Without evidence about keys, "no violation" covers less than a reader would assume.
+  constexpr auto kBacked = static_cast<std::size_t>(Invariant::quorum_backed);
+  constexpr auto kLeak = static_cast<std::size_t>(Invariant::leak);
+  if (batch.had_key_gap[kBacked] && batch.had_key_gap[kLeak]) {
+    result.verdict_text += scenario.is_redis() ? "; lock keys not checked: " : "; ";
+    result.verdict_text += batch.not_checked_reasons[kBacked];
   }
   return result;
 }

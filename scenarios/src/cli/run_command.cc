@@ -20,13 +20,27 @@
 #include "scenarios/src/cli/print_report.h"
 #include "scenarios/src/cli/run_options.h"
 #include "scenarios/src/cli/run_scenario.h"
+#include "scenarios/src/cli/sharding.h"
 #include "scenarios/src/clients/external/description.h"
-#include "scenarios/src/commands/explore/search.h"
 #include "scenarios/src/model/parse.h"
 #include "scenarios/src/model/scale.h"
 #include "scenarios/src/model/trust.h"
 #include "scenarios/src/worlds/live/backends/redis/existing_servers.h"
 #include "scenarios/src/worlds/simulated/sim_run.h"
+
+namespace holdfast::analysis {
+
+HOLDFAST_SHARD_MEMBERS(RunStatistics::Count, held, violated, not_checked, first_violated_seed,
+                       first_not_checked_seed)
+HOLDFAST_SHARD_MEMBERS(RunStatistics::BlameCount, runs, first_seed)
+HOLDFAST_SHARD_MEMBERS(RunStatistics, runs, checked, vacuous, out_of_budget, environment_failures,
+                       runs_violated, violated_vacuous, grants, contended_grants, kernel_events,
+                       unserved, timed_out, down_without_failover, promoted_with_key, random_faults,
+                       invariants, kinds, first_violated_seed, first_vacuous_seed, fingerprints)
+HOLDFAST_SHARD_MEMBERS(BatchResult, statistics, vacuous_reason, unmet_requirement,
+                       not_checked_reasons, had_key_gap, environment_failure, seconds)
+
+}  // namespace holdfast::analysis
 
 namespace holdfast::cli {
 
@@ -63,6 +77,7 @@ std::optional<std::string> check_live_scale(const Scenario& scenario, const RunO
     return scenario.file +
            ": the scenario exceeds the event budget; shorten its loops or raise --max-events";
   }
+
   if (scale >= 1) return std::nullopt;
   const auto lost = analysis::milestone_lost_at_scale(scenario, scale);
   if (!lost) return std::nullopt;
@@ -76,11 +91,13 @@ std::optional<std::string> check_live_scale(const Scenario& scenario, const RunO
 // false.
 bool validate_scenarios(const std::vector<Scenario>& scenarios, const RunOptions& options) {
   bool good = true;
-  bool any = false;
+  bool any_runs = false;
   for (const auto& scenario : scenarios) {
     const bool runs = (options.sim && scenario.sim) || (options.live && scenario.live);
-    any = any || runs;
+    any_runs = any_runs || runs;
     if (runs) external::check_drivers(scenario);
+
+    // Each negative control must be a valid scenario, too.
     for (const auto& control : scenario.negative_controls) {
       const auto parsed = analysis::parse_control(scenario, control);
       if (const auto* errors = std::get_if<std::vector<model::ParseError>>(&parsed)) {
@@ -92,6 +109,7 @@ bool validate_scenarios(const std::vector<Scenario>& scenarios, const RunOptions
         external::check_drivers(variant);
       }
     }
+
     if (!options.live || !scenario.live) continue;
     if (!options.redis.empty()) {
       good &= !print_all(live::validate_for_existing_servers(scenario, options.redis));
@@ -101,7 +119,8 @@ bool validate_scenarios(const std::vector<Scenario>& scenarios, const RunOptions
       good = false;
     }
   }
-  if (any) return good;
+
+  if (any_runs) return good;
   bad_input(fmt::format("nothing to run: no scenario lists \"{}\" in \"worlds\"; use --world {}",
                         options.live ? "live" : "sim", options.live ? "sim" : "live"));
 }
@@ -115,44 +134,48 @@ void run_all_live(const Scenarios& wanted, const RunOptions& options, std::size_
   std::vector<std::optional<report::ScenarioResult>> done(wanted.size());
   std::mutex mutex;  // Guards `done` and `printed`.
   std::size_t printed = 0;
-  explore::for_each_index(wanted.size(), options.jobs > 0 ? options.jobs : 3, [&](std::size_t i) {
+  analysis::for_each_index(wanted.size(), options.jobs.value_or(3), [&](std::size_t i) {
     if (interrupted) return;
     report::ScenarioResult result = run_live(*wanted[i], options);
     const std::lock_guard lock(mutex);
     done[i] = std::move(result);
     while (printed < done.size() && done[printed]) print_line(*done[printed++], name_width);
   });
+
+  // After an interruption, some results are missing.
   for (auto& result : done) {
     if (result) results.push_back(std::move(*result));
   }
 }
 
-// During a merge, each of the `saved` shards is an array with one result per simulated scenario.
+// Runs and prints the simulated scenarios, and then the live ones. During a merge, `merged` has the
+// batch of each scenario, and replaces its simulation.
 report::Report run_all(const std::vector<Scenario>& scenarios, const RunOptions& options,
-                       const Sharding::Partials& saved) {
-  Scenarios simulated, live;
-  for (const Scenario& scenario : scenarios) {
-    if (options.sim && scenario.sim) simulated.push_back(&scenario);
-    if (options.live && scenario.live) live.push_back(&scenario);
-  }
-  report::Report report;
-  report.program_version = HOLDFAST_VERSION;
-  report.requested = simulated.size() + live.size();
+                       const std::vector<analysis::BatchResult>& merged) {
+  Scenarios live;
+  report::Report report{HOLDFAST_VERSION, {}};
   std::size_t name_width = 0;
-  for (const auto& scenario : scenarios) name_width = std::max(name_width, scenario.name.size());
-  for (const Scenario* scenario : simulated) {
-    if (interrupted) break;
-    Sharding::Partials shards;
-    for (const auto& shard : saved) shards.push_back(shard.at(report.scenarios.size()));
-    if (saved.empty()) shards.push_back(simulate_shard(*scenario, options, Shard()));
-    report.scenarios.push_back(combine_shards(*scenario, options, shards));
+  for (const Scenario& scenario : scenarios) {
+    if (options.sim && scenario.sim) ++report.requested;
+    if (options.live && scenario.live) live.push_back(&scenario);
+    name_width = std::max(name_width, scenario.name.size());
+  }
+  report.requested += live.size();
+
+  for (std::size_t i = 0; i < scenarios.size() && !interrupted; ++i) {
+    if (!options.sim || !scenarios[i].sim) continue;
+    const analysis::BatchResult batch =
+        merged.empty() ? simulate(scenarios[i], options) : merged[i];
+    report.scenarios.push_back(evaluate_batch(scenarios[i], options, batch));
     print_line(report.scenarios.back(), name_width);
   }
+
   run_all_live(live, options, name_width, report.scenarios);
   report.interrupted = interrupted;
   return report;
 }
 
+// Returns the code of the most serious outcome: interrupted, environment failure, not met, or ok.
 int exit_code(const report::Report& report, bool write_failed) {
   if (report.interrupted) return kInterrupted;
   int code = write_failed ? kEnvironmentFailure : kOk;
@@ -186,6 +209,7 @@ std::optional<std::string> check_copy_path(const std::filesystem::path& path,
   return write_copy(path, "", std::ios::app);
 }
 
+// Writes the report files, prints the summary and returns the exit code.
 int write_results(report::Report& report, const RunOptions& options) {
   bool failed = print_error(report::write_reports(report, options.out));
   if (!options.junit.empty())
@@ -202,21 +226,22 @@ int run_command(const Arguments& arguments, Sharding& sharding) {
   auto scenarios = parse_all(options);
   for (Scenario& one : scenarios) one.max_events = options.max_events.value_or(one.max_events);
   if (!validate_scenarios(scenarios, options)) return kBadInput;
+
+  // Find unwritable outputs before the runs, which can take hours.
   exit_on_error(report::create_folder(options.out));
   for (const std::string& file : {options.junit, options.json}) {
     if (!file.empty()) exit_on_error(check_copy_path(file, options.out));
   }
-  Sharding::Partials saved;
+
+  // Without shards, run_all() simulates, so that each verdict is printed as soon as it is known.
+  std::vector<analysis::BatchResult> merged;
   if (sharding.is_sharded()) {
-    saved = sharding.collect(scenarios, options.out, [&](Shard shard) {
-      nlohmann::json results;
-      for (const Scenario& one : scenarios) {
-        if (one.sim) results.push_back(simulate_shard(one, options, shard));
-      }
-      return results;
+    merged = sharding.collect(scenarios, options.out, [&](std::size_t i, analysis::Share share) {
+      return scenarios[i].sim ? simulate(scenarios[i], options, share) : analysis::BatchResult();
     });
   }
-  report::Report report = run_all(scenarios, options, saved);
+
+  report::Report report = run_all(scenarios, options, merged);
   return write_results(report, options);
 }
 

@@ -1,8 +1,7 @@
 // `holdfast sweep` measures a scenario for each value of one setting.
 #include <fmt/format.h>
 
-#include <algorithm>
-#include <future>
+#include <atomic>
 
 #include "reports/render/output_files.h"
 #include "scenarios/src/cli/parse_arguments.h"
@@ -13,12 +12,11 @@
 
 namespace holdfast::sweep {
 
-NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(Durations::Bucket, ended, censored)
-NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(Durations, buckets)
-NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(Measurement::Run, seed, violations, checked, acquisitions,
-                                   failed_calls, commands, nanoseconds)
-NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(Measurement, runs, waits, holder_recovery, server_recovery,
-                                   remarks)
+HOLDFAST_SHARD_MEMBERS(Durations::Bucket, ended, censored)
+HOLDFAST_SHARD_MEMBERS(Durations, buckets)
+HOLDFAST_SHARD_MEMBERS(Measurement::Run, seed, violations, checked, acquisitions, failed_calls,
+                       commands, nanoseconds)
+HOLDFAST_SHARD_MEMBERS(Measurement, runs, waits, holder_recovery, server_recovery, remarks)
 
 }  // namespace holdfast::sweep
 
@@ -49,11 +47,13 @@ po::options_description sweep_options() {
   return options;
 }
 
-// Parses the scenario once per value. Prints the errors of the first invalid one.
+// Adds a scenario to `sweep` for each value of its parameter. Prints the errors of the first
+// invalid one and throws Exit.
 void load_variants(const std::string& file, const po::variables_map& values, sweep::Sweep& sweep) {
   const auto max_events = read_count(values, "max-events", 1, 4'000'000'000);
   if (max_events) sweep.run_options += fmt::format(" --max-events {}", *max_events);
   const auto fixed = read_overrides(values);
+
   for (const std::string& value : sweep.parameter.values) {
     const std::string assignment = sweep.parameter.path + '=' + value;
     auto overrides = fixed;
@@ -61,6 +61,7 @@ void load_variants(const std::string& file, const po::variables_map& values, swe
       bad_input("both --set and --vary name " + sweep.parameter.path + "; remove one");
     }
     if (overrides.contains("/seeds")) bad_input("sweep does not read \"seeds\"; use --seeds");
+
     auto parsed = model::parse_file(file, overrides, model::Worlds::sim_only);
     if (const auto* errors = std::get_if<std::vector<model::ParseError>>(&parsed)) {
       for (const auto& error : *errors)
@@ -74,6 +75,7 @@ void load_variants(const std::string& file, const po::variables_map& values, swe
   print_all(sweep.scenarios.back().warnings);
 }
 
+// Returns the sweep that the arguments describe, without measurements. Throws Exit on bad input.
 sweep::Sweep plan_sweep(const ParsedArguments& parsed) {
   const po::variables_map& values = parsed.values;
   sweep::Sweep sweep;
@@ -81,12 +83,14 @@ sweep::Sweep plan_sweep(const ParsedArguments& parsed) {
   if (files.size() != 1 || !values.contains("vary")) {
     bad_input("sweep: expected one scenario and --vary; see holdfast sweep --help");
   }
+
   const auto& vary = values["vary"].as<std::string>();
   const auto parameter = sweep::parse_parameter(vary);
   if (const auto* error = std::get_if<std::string>(&parameter)) {
     bad_input("--vary " + vary + ": " + *error);
   }
   sweep.parameter = std::get<sweep::Parameter>(parameter);
+
   if (values.contains("target")) sweep.target = values["target"].as<double>();
   if (sweep.target && !(sweep.target >= 1e-9 && sweep.target <= 1e9))
     bad_input(fmt::format("--target {}: expected 1e-9 to 1e9", *sweep.target));
@@ -94,35 +98,6 @@ sweep::Sweep plan_sweep(const ParsedArguments& parsed) {
   sweep.run_options = allow_exec_option();
   load_variants(files.front(), values, sweep);
   return sweep;
-}
-
-// Runs the shard's seeds for the value in `row`. All values use the same seeds.
-sweep::Measurement measure_row(const sweep::Sweep& sweep, std::size_t row, Shard shard,
-                               std::uint64_t seed, std::uint64_t seeds, unsigned jobs) {
-  const std::uint64_t first = seed + shard.index;
-  const std::uint64_t runs = shard.share_of(seeds);
-  std::atomic<std::uint64_t> next{0};
-  const auto work = [&] {
-    sweep::Measurement part;
-    simulated::SimRun simulator(sweep.scenarios[row]);
-    for (std::uint64_t i = next++; i < runs && !interrupted; i = next++) {
-      part.measure(simulator, first + i * shard.count, sweep.invariant);
-    }
-    return part;
-  };
-  std::vector<std::future<sweep::Measurement>> parts(std::min<std::uint64_t>(jobs, runs));
-  for (auto& part : parts) part = std::async(std::launch::async, work);
-  sweep::Measurement all;
-  for (auto& part : parts) {
-    while (part.wait_for(std::chrono::milliseconds(200)) != std::future_status::ready) {
-      show_status(fmt::format("value {} of {}, run {} of {}", row + 1, sweep.scenarios.size(),
-                              std::min(next.load(), runs), runs));
-    }
-    all.add(part.get());
-  }
-  show_status("");
-  std::ranges::sort(all.runs, {}, &sweep::Measurement::Run::seed);  // Keeps shard files identical.
-  return all;
 }
 
 }  // namespace
@@ -134,21 +109,26 @@ int sweep_command(const Arguments& arguments, Sharding& sharding) {
   const std::uint64_t seed = *read_count(values, "seed", 0, INT64_MAX);
   const std::uint64_t seeds = *read_count(values, "seeds", 2, 1'000'000);
   const unsigned jobs = read_jobs(values);
+
   sweep::Sweep sweep = plan_sweep(parsed);
   if (const auto problem = report::create_folder(out)) bad_input("--out: " + *problem);
 
-  const std::size_t rows = sweep.scenarios.size();
-  const auto partials = sharding.collect(sweep.scenarios, out, [&](Shard shard) {
-    nlohmann::json partial;
-    for (std::size_t row = 0; row < rows; ++row)
-      partial[row] = measure_row(sweep, row, shard, seed, seeds, jobs);
-    return partial;
-  });
-  sweep.measurements.resize(rows);
-  for (const nlohmann::json& partial : partials) {
-    for (std::size_t row = 0; row < rows; ++row)
-      sweep.measurements[row].add(partial.at(row).get<sweep::Measurement>());
-  }
+  // All values use the same seeds.
+  const auto measure_row = [&](std::size_t row, analysis::Share share) {
+    const std::uint64_t runs = share.size(seeds);
+    std::atomic<std::uint64_t> finished{0};
+    const auto show_progress = [&] {
+      const std::uint64_t count = ++finished;
+      if (count % (runs / 100 + 1) != 0) return;  // Shows at most 100 updates.
+      show_status(fmt::format("value {} of {}, run {} of {}", row + 1, sweep.scenarios.size(),
+                              count, runs));
+    };
+    auto measured = measure_seeds(sweep.scenarios[row], sweep::Seeds{seed, seeds, share},
+                                  sweep.invariant, jobs, interrupted, show_progress);
+    show_status("");
+    return measured;
+  };
+  sweep.measurements = sharding.collect(sweep.scenarios, out, measure_row);
 
   sweep::Table table = tabulate(sweep, program_name);
   if (interrupted) table.notes.emplace_back("Interrupted: these are the results so far.");

@@ -1,8 +1,6 @@
 #include "scenarios/src/commands/explore/search.h"
 
 #include <algorithm>
-#include <atomic>
-#include <future>
 #include <vector>
 
 #include "scenarios/src/commands/explore/placements.h"
@@ -63,9 +61,8 @@ void run_trial(const Subject& subject, const SearchOptions& options, const Trial
   options.on_run(violation);
 }
 
-// Runs the random trials numbered `next`, next + stride, and so on.
-SearchResult run_swarm(const Subject& subject, const SearchOptions& options, std::uint64_t next,
-                       std::uint64_t stride) {
+// Runs the random trials whose numbers belong to `share`.
+SearchResult run_swarm(const Subject& subject, const SearchOptions& options, analysis::Share share) {
   // Drivers are too slow to hit a narrow race by chance, so they also get placed faults.
   std::vector<Trial> placed;
   if (uses_drivers(subject.scenario) && options.filter.max_faults > 0)
@@ -73,7 +70,7 @@ SearchResult run_swarm(const Subject& subject, const SearchOptions& options, std
 
   // The odd numbers go to the placed trials while those last. All other numbers go to random ones.
   SearchResult result;
-  for (; next < options.runs && !options.should_stop(); next += stride) {
+  for (std::uint64_t next = share.first; next < options.runs && !options.should_stop(); next += share.stride) {
     const std::uint64_t placed_before = std::min<std::uint64_t>(next / 2, placed.size());
     const bool is_placed = next % 2 == 1 && placed_before < placed.size();
     const Trial trial =
@@ -84,17 +81,17 @@ SearchResult run_swarm(const Subject& subject, const SearchOptions& options, std
   return result;
 }
 
-// Runs the placements numbered `next`, next + stride, and so on. Fewer faults come first.
+// Runs the placements whose numbers belong to `share`. Fewer faults come first.
 SearchResult run_exhaustive(const Subject& subject, const SearchOptions& options,
-                            std::uint64_t next, std::uint64_t stride) {
+                            analysis::Share share) {
   // Every job enumerates all placements, which is cheap, and runs only its own.
   SearchResult result;
-  std::uint64_t index = 0;
+  std::uint64_t index = 0, next = share.first;
   const auto visit = [&](const Trial& trial) {
     if (index == options.runs || options.should_stop()) return false;
     if (index++ != next) return true;
     run_trial(subject, options, trial, next, result);
-    next += stride;
+    next += share.stride;
     return true;
   };
 
@@ -105,13 +102,6 @@ SearchResult run_exhaustive(const Subject& subject, const SearchOptions& options
     }
   }
   return result;
-}
-
-// Runs the trials of one job. The jobs take turns at the trials that `options` selects.
-SearchResult run_share(const Subject& subject, const SearchOptions& options, std::size_t job) {
-  const auto strategy = options.exhaustive ? run_exhaustive : run_swarm;
-  return strategy(subject, options, options.first + job * options.stride,
-                  options.stride * options.jobs);
 }
 
 }  // namespace
@@ -128,25 +118,10 @@ void SearchResult::add(const SearchResult& other) {
 }
 
 SearchResult search(const Subject& subject, const SearchOptions& options) {
-  std::vector<SearchResult> shares(options.jobs);
-  for_each_index(options.jobs, options.jobs,
-                 [&](std::size_t job) { shares[job] = run_share(subject, options, job); });
-  SearchResult all;
-  for (const SearchResult& share : shares) all.add(share);
-  return all;
-}
-
-void for_each_index(std::size_t count, unsigned jobs,
-                    const std::function<void(std::size_t)>& work) {
-  std::atomic<std::size_t> next{0};
-  const auto take_work = [&] {
-    for (std::size_t i = next++; i < count; i = next++) work(i);
-  };
-  std::vector<std::future<void>> others;
-  for (unsigned job = 1; job < jobs && job < count; ++job)
-    others.push_back(std::async(std::launch::async, take_work));
-  take_work();
-  for (auto& other : others) other.get();
+  const auto strategy = options.exhaustive ? run_exhaustive : run_swarm;
+  return analysis::run_batch(options.runs, options.share, options.jobs, [&](analysis::Share share) {
+    return strategy(subject, options, share);
+  });
 }
 
 }  // namespace holdfast::explore

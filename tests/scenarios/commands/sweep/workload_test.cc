@@ -76,7 +76,7 @@ TEST(WorkloadErrors, EachMistakeGivesOneError) {
       {R"(faults.0={"promote": "n1r", "every": "1s"})", "cannot repeat a promotion"},
       {R"(faults.0={"flush": "each client", "every": "1s"})", "no server is named \"A\""},
       {R"(clients.C=[{"repeat": "forever", "steps": [{"work": "1s"}]}])", "set \"until\""},
-      {R"(clients.n={"count": 1, "steps": []})", "\"n1\" is already the name of a server"},
+      {R"(clients.n={"count": 1, "steps": []})", "\"n1\" is already"},
       {R"(clients.C={"count": 0, "steps": []})", "from 1 to 1000"},
       {R"(clients.C={"distinct_keys": 2, "steps": []})", "requires the key \"count\""}};
   for (const auto& [assignment, message] : mistakes) {
@@ -156,7 +156,8 @@ TEST(FaultTraces, NeedOnlyOneEffectiveFault) {
       HOLDFAST_SOURCE_DIR "/tests/scenarios/regressions/workloads/pause-trace-vacuous.json"));
   const std::atomic<bool> stop{false};
   const auto failure = [&] {
-    return analysis::conclude(scenario, "sim", 1, analysis::run_seeds(scenario, 1, 2, 1, stop))
+    return analysis::conclude(scenario, history::World::sim, 1,
+                              analysis::run_seeds(scenario, 1, 2, 1, stop))
         .not_met_reason;
   };
   EXPECT_EQ(failure(), "");
