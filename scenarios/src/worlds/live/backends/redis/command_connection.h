@@ -30,18 +30,22 @@ class CommandConnection {
   std::optional<Reply> try_call(const Command& command, Duration timeout);
   // Returns the reason for the last failure of try_call().
   const std::string& last_error() const noexcept { return last_error_; }
+  // Returns true if the latest try_call() failed because the server closed or reset the connection.
+  bool closed_by_server() const noexcept { return closed_by_server_; }
   void disconnect() { context_.reset(); }
 
   // Returns the hiredis context, for reading pushed messages, or null if there is no connection.
   redisContext* context() const noexcept { return context_.get(); }
 
  private:
+  void note_failure();
   bool connect(Duration timeout);
   std::optional<Reply> exchange(const Command& command);
 
   Endpoint server_;
   std::unique_ptr<redisContext, void (*)(redisContext*)> context_;
   std::string last_error_;
+  bool closed_by_server_ = false;
 };
 
 // Returns the value of `field` in an INFO reply, or an empty string if the field is missing.

@@ -36,9 +36,9 @@ const char* fsync_policy(Persistence persistence) {
 // Returns the text of a warning-level log line ("7:M 20 Dec 2026 07:26:48.741 # text"), or an empty
 // string for other levels. A line without this prefix is returned unchanged.
 std::string warning_text(const std::string& line) {
-  constexpr std::size_t kDate = 24;
+  constexpr std::size_t kDate = 24;  // The length of the date and time.
   const std::size_t colon = line.find(':');
-  const std::size_t mark = colon + 3 + kDate + 1;
+  const std::size_t mark = colon + 3 + kDate + 1;  // The position of the level's character.
   if (colon > 10 || mark + 2 > line.size() || line[mark + 1] != ' ') return line;
   return line[mark] == '#' ? line.substr(mark + 2) : std::string();
 }
@@ -97,6 +97,9 @@ Endpoint RedisProcess::endpoint() const {
           .password = options_.admin_password};
 }
 
+// Writes the users of a restricted server: an administrator, and a default user that can use keys
+// and scripts but cannot reconfigure the server.
+//
 // The restricted user must be the default one, because no ACL can deny the return to it with AUTH
 // or RESET. Channels that start with "__" are excluded: a message on __sentinel__:hello can point
 // the Sentinels at any address.
@@ -114,6 +117,7 @@ void RedisProcess::write_acl_file() const {
 
 const std::string& RedisProcess::denied_access() {
   if (options_.admin_password.empty() || !is_responsive()) return denied_access_;
+
   // Each entry alternates names and values. The newest entry comes first.
   const Reply log = commands_->try_call({"ACL", "LOG"}, 1s).value_or(Reply());
   for (const Reply& entry : log.elements) {
@@ -123,6 +127,7 @@ const std::string& RedisProcess::denied_access() {
   return denied_access_;
 }
 
+// Returns the server's command line. Redis requires the configuration file to come first.
 std::vector<std::string> RedisProcess::arguments() const {
   const Persistence persistence = options_.persistence;
   std::vector<std::string> result = {"redis-server"};
@@ -133,6 +138,7 @@ std::vector<std::string> RedisProcess::arguments() const {
                  "--save", persistence == Persistence::rdb ? options_.save_points : "",
                  "--appendonly", has_aof(persistence) ? "yes" : "no", "--appendfsync",
                  fsync_policy(persistence), "--repl-diskless-sync-delay", "0"});
+
   if (binary_.major >= 7) {
     result.insert(result.end(), {"--enable-debug-command", "local"});
   }
@@ -144,6 +150,7 @@ std::vector<std::string> RedisProcess::arguments() const {
     result.insert(result.end(), {"--replicaof", options_.replica_of->host,
                                  std::to_string(options_.replica_of->port)});
   }
+
   result.insert(result.end(), options_.extra.begin(), options_.extra.end());
   return result;
 }
@@ -163,14 +170,17 @@ bool RedisProcess::wait_until_ready() {
   while (child_->running() && util::host_now() < end) {
     const auto reply = commands_->try_call({"INFO", "server"}, 1s);
     const std::string process = reply ? info_field(reply->text, "process_id") : std::string();
-    const auto pong = commands_->try_call({"PING"}, 1s);
+    const auto pong = commands_->try_call({"PING"}, 1s);  // An error while the server is loading.
     if (pong && !pong->is_error() && process == std::to_string(child_->pid())) return true;
+
     commands_->disconnect();
     std::this_thread::sleep_for(2ms);
   }
   return false;
 }
 
+// Returns the last three errors in the server's output and log, each preceded by "; ". Skips the
+// state dump after a crash.
 std::string RedisProcess::last_log_errors() const {
   constexpr std::size_t kMost = 3;
   std::deque<std::string> errors;
@@ -184,6 +194,7 @@ std::string RedisProcess::last_log_errors() const {
       if (is_crash_cause(text)) break;
     }
   }
+
   std::string text;
   for (const auto& one : errors) text += "; " + one;
   return text;
@@ -196,6 +207,7 @@ std::string RedisProcess::describe(const std::string& problem) const {
 
 util::FaultEvidence RedisProcess::kill_hard() {
   if (const auto why = unexpected_exit()) throw util::EnvironmentFailure(*why);
+
   // Redis may reply to a client before it writes to MONITOR, so a kill could hide an acknowledged
   // write. Stop further writes, and wait one round trip for the output of the earlier ones.
   constexpr auto kTimeout = std::chrono::milliseconds(50);  // The server may be paused.
@@ -203,6 +215,7 @@ util::FaultEvidence RedisProcess::kill_hard() {
     std::ignore = commands_->try_call({"PING"}, kTimeout);
     denied_access();  // The server's ACL log is about to be lost.
   }
+
   killed_ = true;
   commands_->disconnect();
   return child_->kill_hard();
@@ -213,14 +226,17 @@ util::FaultEvidence RedisProcess::restart(Persistence persistence,
   const Instant begun = util::host_now();
   options_.persistence = persistence;
   options_.replica_of = std::move(replica_of);
+
   if (persistence == Persistence::none) {
     std::error_code ignored;
     std::filesystem::remove(options_.folder / "dump.rdb", ignored);
     std::filesystem::remove_all(options_.folder / "appendonlydir", ignored);
     std::filesystem::remove(options_.folder / "appendonly.aof", ignored);
   }
+
   launch();
   if (!wait_until_ready()) fail("failed to restart: " + child_->exit_description());
+
   const Reply size = call({"DBSIZE"});  // Fails on a Sentinel.
   const std::string keys = size.is_error() ? "" : ", " + std::to_string(size.integer) + " keys";
   return {begun, util::host_now(), "run id " + info("server", "run_id") + keys};
@@ -250,13 +266,16 @@ util::FaultEvidence RedisProcess::follow(const MasterAddress& master) {
 
 void RedisProcess::wait_for_replicas(int count, Duration timeout) {
   const auto milliseconds = std::chrono::duration_cast<std::chrono::milliseconds>(timeout).count();
+
   // Put a command into the replication stream. Otherwise a replica's acknowledgement of the
   // snapshot would satisfy WAIT before the stream has started.
   call({"PUBLISH", "holdfast:in-step", ""});
+
   // A cluster node does not replicate PUBLISH, but it replicates a flush even if it has no keys.
   if (info("cluster", "cluster_enabled") == "1" && call({"DBSIZE"}).is_integer(0))
     call({"FLUSHALL"});
   call({"PING"});  // WAIT uses the replication offset as of this connection's last command.
+
   const Reply reply =
       call({"WAIT", std::to_string(count), std::to_string(milliseconds)}, timeout + 2s);
   if (reply.is_error() || reply.integer < count) {
@@ -273,12 +292,12 @@ void RedisProcess::save_snapshot() {
 Reply RedisProcess::call(const Command& command, Duration timeout) {
   if (const auto why = unexpected_exit()) throw util::EnvironmentFailure(*why);
   auto reply = commands_->try_call(command, timeout);
+
   // A fault or a role change may have closed the idle connection, so retry once.
-  const std::string& problem = commands_->last_error();
-  if (!reply &&
-      (problem == "Server closed the connection" || problem == "Connection reset by peer")) {
+  if (!reply && commands_->closed_by_server()) {
     reply = commands_->try_call(command, timeout);
   }
+
   if (!reply) fail("did not reply to " + std::string(command[0]) + ": " + commands_->last_error());
   return *std::move(reply);
 }
