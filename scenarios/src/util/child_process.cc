@@ -43,6 +43,8 @@ std::vector<char*> pointers(std::vector<std::string>& strings) {
   return result;
 }
 
+// Returns this process's environment as "NAME=value" strings. An addition replaces an inherited
+// variable of the same name.
 std::vector<std::string> environment_with(
     const std::vector<std::pair<std::string, std::string>>& additions) {
   std::vector<std::string> result;
@@ -52,13 +54,14 @@ std::vector<std::string> environment_with(
     for (const auto& [name, value] : additions) replaced |= known.starts_with(name + "=");
     if (!replaced) result.emplace_back(known);
   }
+
   for (const auto& [name, value] : additions) result.push_back(name + "=" + value);
   return result;
 }
 
 // Duplicates `descriptor` to a high number, so that the child's dup2() calls cannot overwrite it.
 int dup_high(int descriptor) {
-  constexpr int kAboveAll = 64;
+  constexpr int kAboveAll = 64;  // Higher than any descriptor that a caller passes to a child.
   return fcntl(descriptor, F_DUPFD_CLOEXEC, kAboveAll);
 }
 
@@ -81,11 +84,14 @@ struct ExecArguments {
   _exit(write(launch.report, &error, sizeof error) < 0 ? 126 : 127);
 }
 
+// Prepares the forked child and executes the program. Exits if any step fails.
 [[noreturn]] void exec_child(const ExecArguments& launch) {
+  // Undo the parent's signal settings, because blocked and ignored signals survive exec.
   sigset_t none;
   sigemptyset(&none);
   pthread_sigmask(SIG_SETMASK, &none, nullptr);
   for (const int number : {SIGINT, SIGTERM, SIGPIPE, SIGHUP}) signal(number, SIG_DFL);
+
   if (launch.group != ProcessGroup::inherited) setpgid(0, 0);
   if (prctl(PR_SET_PDEATHSIG, SIGKILL) != 0) fail_launch(launch);
   if (getppid() != launch.parent) _exit(125);  // The parent died before prctl() took effect.
@@ -93,12 +99,14 @@ struct ExecArguments {
   const int input = open("/dev/null", O_RDONLY);
   const int output = open(launch.output, O_WRONLY | O_CREAT | O_APPEND, 0600);
   if (input < 0 || output < 0) fail_launch(launch);
+
   // Close all inherited descriptors at exec. The copies made by dup2() stay open.
   if (close_range(3, UINT_MAX, CLOSE_RANGE_CLOEXEC) != 0) fail_launch(launch);
   if (dup2(input, 0) < 0 || dup2(output, 1) < 0 || dup2(output, 2) < 0) fail_launch(launch);
   for (const auto& [ours, childs] : *launch.descriptors) {
     if (dup2(ours, childs) < 0) fail_launch(launch);
   }
+
   execve(launch.program, launch.arguments, launch.environment);
   fail_launch(launch);
 }
@@ -112,10 +120,13 @@ ChildProcess::ChildProcess(const SpawnOptions& options)
   const std::vector<char*> argv = pointers(arguments);
   const std::vector<char*> envp = pointers(environment);
   const std::string output = options.output.empty() ? "/dev/null" : options.output.string();
+
+  // A successful exec closes this pipe. Otherwise, the child writes its errno to it.
   int report[2];
   if (pipe2(report, O_CLOEXEC) != 0) fail_with_errno("pipe");
   const int report_end = dup_high(report[1]);
   close(report[1]);
+
   auto descriptors = options.descriptors;
   for (auto& entry : descriptors) entry.first = dup_high(entry.first);
   const ExecArguments launch{options.program.c_str(),
@@ -128,6 +139,9 @@ ChildProcess::ChildProcess(const SpawnOptions& options)
                              options.group};
   pid_ = fork();
   if (pid_ == 0) exec_child(launch);
+
+  // Close the parent's copy of the write end first, or the read would never see the end of the
+  // pipe.
   const int fork_error = errno;
   close(report_end);
   for (const auto& entry : descriptors) close(entry.first);
@@ -135,6 +149,7 @@ ChildProcess::ChildProcess(const SpawnOptions& options)
   // NOLINTNEXTLINE(clang-analyzer-unix.BlockInCriticalSection): waits only until the exec.
   const ssize_t error_bytes = pid_ < 0 ? 0 : read(report[0], &error, sizeof error);
   close(report[0]);
+
   if (pid_ < 0) error = fork_error;
   if (pid_ < 0 || error_bytes > 0) {
     if (pid_ > 0) waitpid(pid_, nullptr, 0);
@@ -175,18 +190,22 @@ bool ChildProcess::wait_for_exit(Duration timeout) {
   return wait_until(timeout, [this] { return !running(); });
 }
 
-// In /proc/PID/stat the state follows the name, which may contain spaces: "123 (redis-server) T".
+// Returns true if all threads are stopped or, without `want_stopped`, if none is. Returns false if
+// the threads cannot be read.
 bool ChildProcess::every_thread_is(bool want_stopped) const {
   std::error_code error;
   bool any = false;
   const std::filesystem::path tasks = "/proc/" + std::to_string(pid_) + "/task";
   for (std::filesystem::directory_iterator task(tasks, error), end; !error && task != end;
        task.increment(error)) {
+    // In the stat file, the state follows the name, which may contain spaces: "123 (redis-server)
+    // T".
     std::ifstream in(task->path() / "stat");
     std::string line;
     std::getline(in, line);
     const auto name_end = line.rfind(')');
     if (name_end == std::string::npos || name_end + 2 >= line.size()) return false;
+
     const char state = line[name_end + 2];
     if ((state == 'T' || state == 't') != want_stopped) return false;
     any = true;

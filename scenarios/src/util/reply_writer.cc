@@ -68,6 +68,7 @@ void write_reply(std::string& out, const Reply& reply) {
       out.append(reply.integer != 0 ? "#t\r\n" : "#f\r\n");
       return;
     case Reply::Type::verbatim:
+      // The length includes the format prefix "txt:".
       write_number(out, '=', static_cast<std::int64_t>(reply.text.size() + 4));
       out.append("txt:").append(reply.text).append("\r\n");
       return;

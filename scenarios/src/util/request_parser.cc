@@ -12,6 +12,8 @@ namespace {
 
 constexpr std::size_t kNotFound = std::string_view::npos;
 constexpr std::size_t kMaxIdleInputCapacity = std::size_t{16} << 10;
+
+// Redis's limits for a client that has not authenticated.
 constexpr std::int64_t kMaxUnauthenticatedArguments = 10;
 constexpr std::int64_t kMaxUnauthenticatedBulkLength = 16'384;
 
@@ -19,6 +21,8 @@ constexpr std::int64_t kMaxUnauthenticatedBulkLength = 16'384;
 
 RequestParser::Result RequestParser::next(Command& command, const sim::ClientLimits& limits) {
   if (!error_.empty()) return Result::malformed;
+
+  // Find the start of a request. An inline request is complete after its one line.
   while (remaining_arguments_ == 0) {
     if (position_ == buffer_.size()) return stop(Step::need_more, limits);
     const Step step = buffer_[position_] == '*' ? read_count(limits) : read_inline();
@@ -28,6 +32,8 @@ RequestParser::Result RequestParser::next(Command& command, const sim::ClientLim
       return Result::command;
     }
   }
+
+  // Read the arguments of a multibulk request, possibly continuing an earlier call.
   for (; remaining_arguments_ > 0; --remaining_arguments_) {
     const Step step = read_bulk(limits);
     if (step != Step::done) return stop(step, limits);
@@ -37,6 +43,8 @@ RequestParser::Result RequestParser::next(Command& command, const sim::ClientLim
   return Result::command;
 }
 
+// Ends a call of next() that has no request to return. Frees the parsed input, and enforces the
+// limit on what remains.
 RequestParser::Result RequestParser::stop(Step step, const sim::ClientLimits& limits) {
   if (step == Step::malformed) return Result::malformed;
   compact();
@@ -69,6 +77,7 @@ RequestParser::Step RequestParser::malformed(std::string_view reason) {
   return Step::malformed;
 }
 
+// Describes a line with a length: its first byte, its valid range, and the texts of its errors.
 struct RequestParser::Number {
   char type;
   std::int64_t least, largest;
@@ -83,11 +92,13 @@ RequestParser::Step RequestParser::read_number(const Number& what, std::int64_t&
     return too_long ? malformed(what.too_long) : Step::need_more;
   }
   if (end + 2 > buffer_.size()) return Step::need_more;
+
   const char type = buffer_[position_];
   if (type != what.type) {
     const char shown = type == '\r' || type == '\n' ? ' ' : type;
     return malformed(std::string("expected '") + what.type + "', got '" + shown + "'");
   }
+
   const auto number = std::string_view(buffer_).substr(position_ + 1, end - position_ - 1);
   const auto parsed = sim::redis::parse_integer(number);
   if (!parsed || *parsed < what.least || *parsed > what.largest) return malformed(what.invalid);
@@ -96,6 +107,8 @@ RequestParser::Step RequestParser::read_number(const Number& what, std::int64_t&
   return Step::done;
 }
 
+// Parses the "*3" line that starts a multibulk request. A count of zero or less is an empty
+// request.
 RequestParser::Step RequestParser::read_count(const sim::ClientLimits& limits) {
   static constexpr Number kCount{'*', std::numeric_limits<std::int64_t>::min(),
                                  std::numeric_limits<std::int32_t>::max(),
@@ -103,6 +116,7 @@ RequestParser::Step RequestParser::read_count(const sim::ClientLimits& limits) {
   std::int64_t count = 0;
   const Step step = read_number(kCount, count);
   if (step != Step::done || count <= 0) return step;
+
   if (limits.unauthenticated && count > kMaxUnauthenticatedArguments) {
     return malformed("unauthenticated multibulk length");
   }
@@ -111,6 +125,8 @@ RequestParser::Step RequestParser::read_count(const sim::ClientLimits& limits) {
   return step;
 }
 
+// Parses one "$5\r\nhello\r\n" argument and appends it to the command. Remembers the length if the
+// data has not arrived yet.
 RequestParser::Step RequestParser::read_bulk(const sim::ClientLimits& limits) {
   if (bulk_length_ < 0) {
     const Number length{'$', 0, limits.max_bulk_length, "too big bulk count string",
@@ -123,6 +139,8 @@ RequestParser::Step RequestParser::read_bulk(const sim::ClientLimits& limits) {
     constexpr std::int64_t kMax = std::numeric_limits<std::int64_t>::max() - 2;
     reserved_size_ = std::max(reserved_size_, std::min(bulk_length_, kMax) + 2);
   }
+
+  // Wait for the data and its CRLF.
   const auto length = static_cast<std::size_t>(bulk_length_);
   const std::size_t available = buffer_.size() - position_;
   if (available < 2 || available - 2 < length) return Step::need_more;
@@ -133,12 +151,14 @@ RequestParser::Step RequestParser::read_bulk(const sim::ClientLimits& limits) {
   return Step::done;
 }
 
+// Parses a request that is one line of words, as typed into telnet.
 RequestParser::Step RequestParser::read_inline() {
   const std::size_t end = find_line_end('\n');
   if (end == kNotFound) {
     const bool too_long = buffer_.size() - position_ > kMaxLineLength;
     return too_long ? malformed("too big inline request") : Step::need_more;
   }
+
   std::string_view line = std::string_view(buffer_).substr(position_, end - position_);
   if (line.ends_with('\r')) line.remove_suffix(1);
   if (!sim::redis::split_words(line, command_)) return malformed("unbalanced quotes in request");

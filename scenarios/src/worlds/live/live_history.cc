@@ -28,6 +28,7 @@ void LiveHistory::add(history::ActorId actor, const ClientLine& line) {
   event.actor = actor;
   event.resource = static_cast<history::ResourceId>(history_.resources.find(line.resource));
   event.token = line.token.empty() ? 0 : history_.tokens.intern(line.token);
+
   // Clients report times as CLOCK_BOOTTIME. Make them relative to the start of the run.
   const std::int64_t start = start_.time_since_epoch().count();
   if (event.is(Kind::validity_checked, Kind::valid_until, Kind::valid_until_reached) &&
@@ -35,15 +36,17 @@ void LiveHistory::add(history::ActorId actor, const ClientLine& line) {
     event.set_validity_end(event.validity_end() - start);
   }
   if (event.kind == Kind::held_returned) event.set_called_at(event.called_at() - start);
+
   if (!line.note.empty()) return add(Instant(Duration(line.at)), event, line.note);
   put(line.at - start, event);
 }
 
-// Replaces the clients' kWatch and kForget lines with a valid_until_reached event at the end of
-// each validity window. A later line for the same grant, or a crash, cancels the pending event.
+// Replaces the clients' watch requests (see kCancelWatch) with a valid_until_reached event at the
+// end of each validity window. A later request for the same grant, or a crash of the client,
+// cancels the pending event. The entries must be sorted, and need sorting again afterwards.
 void LiveHistory::emit_validity_ends() {
   std::vector<Entry> kept;
-  std::vector<Watch> watches;
+  std::vector<Watch> watches;  // The validity windows that have not ended yet.
   const auto reached = [&](std::size_t index) {
     Event event;
     event.kind = Kind::valid_until_reached;
@@ -62,21 +65,25 @@ void LiveHistory::emit_validity_ends() {
       }
     }
   };
+
   for (const Entry& entry : entries_) {
     fire_until(entry.at);
     const Event& event = entry.event;
-    const bool is_control = event.kind == Kind::valid_until_reached;
-    if (!is_control) kept.push_back({entry.at, kept.size(), event});
-    if (is_control || event.kind == Kind::process_crashed) {
+    const bool is_request = event.kind == Kind::valid_until_reached;
+    if (!is_request) kept.push_back({entry.at, kept.size(), event});
+
+    if (is_request || event.kind == Kind::process_crashed) {
       std::erase_if(watches, [&](const Watch& watch) {
-        return watch.actor == event.actor && (!is_control || watch.grant == event.grant);
+        return watch.actor == event.actor && (!is_request || watch.grant == event.grant);
       });
     }
-    if (is_control && event.validity_end() != kCancelWatch) {
+    if (is_request && event.validity_end() != kCancelWatch) {
       watches.push_back(
           {event.actor, event.grant, event.resource, std::max(event.validity_end(), entry.at)});
     }
   }
+
+  // A window that outlasts the run gets no event.
   fire_until(entries_.empty() ? 0 : entries_.back().at);
   entries_ = std::move(kept);
 }
@@ -88,14 +95,17 @@ void LiveHistory::finish(Instant end, history::RunEnd how) {
   const auto in_order = [](const Entry& a, const Entry& b) {
     return std::tie(a.at, a.order) < std::tie(b.at, b.order);
   };
+
   if (how == history::RunEnd::time_limit) {
     // The clients were killed in mid-operation, so the record after the limit is incomplete.
     std::erase_if(entries_, [&](const Entry& entry) { return start_ + Duration(entry.at) > end; });
   }
   put((end - start_).count(), last);
+
   std::sort(entries_.begin(), entries_.end(), in_order);
   emit_validity_ends();
   std::sort(entries_.begin(), entries_.end(), in_order);
+
   history_.events.clear();
   for (const Entry& entry : entries_) {
     Event event = entry.event;

@@ -32,6 +32,8 @@ struct LiveInjector::Mechanism {
   ServerProcess& server() { return backend.server(fault.target); }
   RedisProcess& redis() { return cluster.server(fault.target); }
   ClientProcess& client() { return injector.hooks_.client(fault.target); }
+
+  // Records that the fault began at `at`, and returns it as verified by `evidence`.
   Injection began(const util::FaultEvidence& evidence, Instant at) {
     recorder.began(fault, {.at = at});
     return {Outcome::verified, evidence.observation};
@@ -40,7 +42,8 @@ struct LiveInjector::Mechanism {
     return began(evidence, evidence.verified);
   }
 
-  // Returns the proxies that carry the link. Two Sentinels each connect to the other.
+  // Returns the proxies that carry the fault's link. Cluster nodes and Sentinels connect to each
+  // other, so their links have several. Throws if the link has no proxy.
   std::vector<ProxyLink*> proxies() {
     if (on_client) {
       if (backend.is_address(fault.peer)) return {&backend.link(fault.target, fault.peer)};
@@ -49,11 +52,15 @@ struct LiveInjector::Mechanism {
           "\"mode\": \"refuse\", not: " +
           fault.describe());
     }
+
     if (fault.link == LinkType::cluster)
       return cluster.mesh()->links_between(fault.target, fault.peer);
+
+    // The target of a replication link is the master, but the replica opens the connection.
     if (cluster.sentinels() == nullptr) return {&backend.replication_link(fault.peer)};
     if (fault.link == LinkType::replication)
       return {&cluster.link_between(fault.peer, fault.target)};
+
     std::vector<ProxyLink*> links{&cluster.link_between(fault.target, fault.peer)};
     if (cluster.is_sentinel(fault.peer))
       links.push_back(&cluster.link_between(fault.peer, fault.target));
@@ -87,13 +94,18 @@ struct LiveInjector::Mechanism {
     return began(evidence, evidence.begun);
   }
 
+  // Restarts a client or server. A Redis lock server stays closed to clients until MONITOR is
+  // attached again and the keys that it loaded are recorded.
   Injection inject(const model::Restart& restart) {
     if (on_client) {
       injector.hooks_.restart_client(fault.target);
       return {};
     }
+
+    // Sentinels, the guarded resources' server and other backends have no lock keys to observe.
     const model::ServerSpec* const spec = find_server(injector.scenario_, fault.target);
     if (spec == nullptr || !on_redis) return began(server().restart());
+
     std::optional<MasterAddress> master;
     if (!restart.replica_of.empty()) {
       // The new replica connects directly, so it would bypass a partition.
@@ -104,6 +116,7 @@ struct LiveInjector::Mechanism {
       }
       master = MasterAddress{"127.0.0.1", cluster.port(restart.replica_of)};
     }
+
     cluster.close_to_clients(fault.target);
     const util::FaultEvidence evidence =
         redis().restart(restart.persistence.value_or(spec->persistence), master);
@@ -112,6 +125,7 @@ struct LiveInjector::Mechanism {
       cluster.server(restart.replica_of).wait_for_replicas(1, 10s);
       recorder.demoted(fault.target_node, restart.replica_of, {.at = evidence.verified});
     }
+
     cluster.start_monitor(fault.target);
     cluster.snapshot_keys(fault.target,
                           master ? history::DropCause::resync : history::DropCause::restart);
@@ -142,23 +156,32 @@ struct LiveInjector::Mechanism {
     return fault.link == LinkType::cluster && first_master(injector.scenario_, fault.target) !=
                                                   first_master(injector.scenario_, fault.peer);
   }
+
+  // Stalls the link's open connections, holds its traffic, or refuses its connections, depending on
+  // the mode. A stall of a link without connections is unverified.
   Injection inject(const model::Partition& partition) {
     if (partition.mode == model::PartitionMode::stall) {
       ProxyLink& link = *proxies().front();
       if (link.counters().open == 0) return {Outcome::unverified};
       return began(link.stall(true));
     }
+
+    // A client's refused link is handled by the backend, which keeps it closed across restarts and
+    // failovers.
     const bool holds = partition.mode == model::PartitionMode::hold;
     if (on_client && !holds) {
       return began(backend.is_address(fault.peer) ? backend.refuse(fault.target, fault.peer)
                                                   : backend.block(fault.target, fault.peer));
     }
+
     util::FaultEvidence evidence;
     for (ProxyLink* link : proxies()) {
       evidence = holds ? link->hold(partition.direction) : link->refuse();
     }
     return is_bus_only() ? Injection{Outcome::verified, evidence.observation} : began(evidence);
   }
+
+  // Lifts the effects that no other active partition of the link still needs.
   void heal(const model::Partition&) {
     const sim::LinkPartition remaining = active.partition(fault);
     if (!is_bus_only()) recorder.ended(fault);
@@ -170,6 +193,7 @@ struct LiveInjector::Mechanism {
     }
   }
 
+  // Resets the link's connections. The fault is unverified if none was open.
   Injection inject(const model::Reset&) {
     Injection result{Outcome::unverified};
     for (ProxyLink* link : proxies()) {
@@ -192,6 +216,7 @@ struct LiveInjector::Mechanism {
   }
   void heal(const model::Delay&) { update_delay(); }
 
+  // Tells the proxies to drop replies. LiveInjector::poll() verifies the fault once one is dropped.
   Injection inject(const model::DropReply& drop) {
     const std::vector<ProxyLink*> links = proxies();
     injector.pending_drops_.push_back({&fault, links.front(), links.front()->counters().dropped});
@@ -217,21 +242,24 @@ struct LiveInjector::Mechanism {
     return {injector.scenario_, fault, active, recorder, call};
   }
   Injection inject(const model::Failover& failover) { return administrator().inject(failover); }
-  // Holds back the clients' commands, so that the keys move atomically.
+  // Migrates the slot while the clients' commands are held back, so that the keys move atomically.
   Injection inject(const model::MigrateSlot& migration) {
     std::vector<ProxyLink*> held;
     for (const auto& from : injector.scenario_.clients) {
       for (const auto& to : injector.scenario_.servers) {
+        // A partition already holds this link, and must keep holding it afterwards.
         if (active.partition({.target = from.name, .peer = to.name}).holds_to_server) continue;
         held.emplace_back(&cluster.link(from.name, to.name))->hold(Direction::to_server);
       }
     }
+
     Injection result = administrator().inject(migration);
     for (ProxyLink* link : held) link->release(Direction::to_server);
     return result;
   }
   void heal(const model::MigrateSlot& migration) { administrator().heal(migration); }
 
+  // Runs DEL or FLUSHALL on the target. A replica is made writable for that one command.
   Injection delete_keys(const Command& command) {
     Reply reply = redis().call(command);
     if (reply.text.starts_with("READONLY")) {
@@ -239,6 +267,7 @@ struct LiveInjector::Mechanism {
       reply = redis().call(command);
       redis().call({"CONFIG", "SET", "replica-read-only", "yes"});
     }
+
     if (reply.is_error() || reply.is_integer(0)) return {Outcome::no_effect, "no key was deleted"};
     return {Outcome::verified, "the server executed " + std::string(command[0])};
   }
@@ -259,6 +288,8 @@ Injection LiveInjector::inject(const ResolvedFault& fault) {
   Mechanism mechanism{*this, fault};
   Injection result =
       std::visit([&](const auto& kind) { return mechanism.inject(kind); }, fault.effect);
+
+  // A fault on a server to which nothing connects cannot have affected the run.
   const bool unused = fault.target_client == 0 && !is_used(scenario_, fault.target);
   if (unused && result.outcome == Outcome::verified) result.outcome = Outcome::unverified;
   return result;
@@ -274,6 +305,8 @@ bool LiveInjector::is_running(const ResolvedFault& fault) {
   return hooks_.client(fault.target).process().running();
 }
 
+// Waits until a client has killed or stopped itself at a failpoint, and records the fault. `at` is
+// the time of the hit. Throws EnvironmentFailure if the client keeps running.
 void LiveInjector::await_self_injection(const ResolvedFault& fault, Instant at) {
   ClientProcess& client = hooks_.client(fault.target);
   util::ChildProcess& process = client.process();
@@ -283,6 +316,7 @@ void LiveInjector::await_self_injection(const ResolvedFault& fault, Instant at) 
     throw util::EnvironmentFailure("client " + fault.target +
                                    " still runs 2 s after its failpoint");
   }
+
   recorder().began(fault, {.at = crashes ? at : util::host_now()});
   recorder().verified(fault.number,
                       crashes ? process.exit_description() : "every thread is stopped");
@@ -294,6 +328,7 @@ void LiveInjector::poll() {
     if (link.dropped > drop->dropped_before && !std::exchange(drop->verified, true)) {
       recorder().verified(drop->fault->number, "the proxy dropped a reply");
     }
+
     const bool ended = drop->verified && link.to_drop == 0 && link.muted == 0;
     if (ended) recorder().ended(*drop->fault);
     drop = ended ? pending_drops_.erase(drop) : drop + 1;

@@ -73,6 +73,7 @@ class LiveRun final : faults::FaultHost {
                    [this](const std::string& server) { roles_.restarted(server); }}),
         scheduler_(scenario, history, injector_, *this) {}
 
+  // Runs the clients and faults to the end, then completes the history with what the servers did.
   void run() {
     for (const auto& node : history_.setup.nodes) {
       Event event;
@@ -84,6 +85,9 @@ class LiveRun final : faults::FaultHost {
     for (const Event& skew : worlds::clocks_at_start(scenario_, history_)) {
       record_.add(start_, skew);  // Initial clock skew is recorded at time zero.
     }
+
+    // Start the faults and the clients. Clients with drivers are already waiting for their start
+    // time.
     scheduler_.start(start_, options_.seed);
     const bool fault_at_start = timers_.contains(start_);
     const Instant first = fault_at_start ? start_ + kAfterFirstFaults : start_;
@@ -91,9 +95,12 @@ class LiveRun final : faults::FaultHost {
       has_driver(scenario_, client.name) ? latest_incarnation(client.name).start_at(first)
                                          : start_client(client.name, first);
     }
+
     const history::RunEnd how = loop();
     injector_.poll();
     stall_ = host_.longest_stall();
+
+    // Stop everything that could still change the servers, and then collect their events.
     clients_.clear();
     cluster_.stop_sentinels();
     roles_.poll();
@@ -135,6 +142,9 @@ class LiveRun final : faults::FaultHost {
     return **last;
   }
 
+  // Starts a process for the client `name`, which runs its first step at `start`. With a zero
+  // `start`, it waits for ClientProcess::start_at(). After a restart, the new process continues the
+  // failpoint counts of the old one.
   void start_client(const std::string& name, Instant start) {
     ClientConfig config;
     config.scenario_text = original_.text;
@@ -147,6 +157,7 @@ class LiveRun final : faults::FaultHost {
     config.addresses = locks_.addresses(name);
     if (scripted_) config.addresses.push_back(cluster_.addresses(name).front());
     config.failpoint_hits = failpoint_hits_[config.actor];
+
     if (existing_ != nullptr) {
       config.key_prefix = existing_->key_prefix();
       for (auto& address : config.addresses) {
@@ -155,6 +166,7 @@ class LiveRun final : faults::FaultHost {
         }
       }
     }
+
     for (const auto& client : clients_) {
       if (client->name() == name) config.incarnation = client->incarnation() + 1;
     }
@@ -169,6 +181,8 @@ class LiveRun final : faults::FaultHost {
       watch_commands(client.name);
       start_client(client.name, Instant());
     }
+
+    // A client's first line says that it is ready.
     for (const auto& client : clients_) {
       while (client->lines().empty() && !interrupted_) {
         if (const auto how = client->unexpected_exit()) throw util::ProcessDied(*how);
@@ -178,7 +192,9 @@ class LiveRun final : faults::FaultHost {
     return util::host_now();
   }
 
-  // A live driver owns its sockets, so the proxy detects Failpoint::command_sent.
+  // Puts a gate on the client's links to the lock servers, which holds its requests once it has
+  // sent the command that a fault waits for. A live driver owns its sockets, so only the proxy can
+  // detect Failpoint::command_sent.
   void watch_commands(const std::string& client) {
     const auto gate = std::make_shared<RequestGate>();
     for (const auto& fault : scenario_.faults) {
@@ -187,6 +203,8 @@ class LiveRun final : faults::FaultHost {
         gate->stops.insert(on->nth);
     }
     if (gate->stops.empty()) return;
+
+    // Count only the commands that name a lock.
     gate->matches = [&names = history_](std::string_view request) {
       util::RequestParser parser;
       parser.append(request);
@@ -194,6 +212,7 @@ class LiveRun final : faults::FaultHost {
       return parser.next(command) == util::RequestParser::Result::command &&
              external::names_a_lock(command, names);
     };
+
     for (const auto& address : cluster_.addresses(client)) {
       if (address.name != scenario_.guarded_server.name)
         cluster_.link(client, address.name).set_gate(gate);
@@ -203,11 +222,13 @@ class LiveRun final : faults::FaultHost {
 
   // Injects the faults that wait for the gate's next stop, and lets the requests pass.
   void open_gate(ClientProcess& client, RequestGate& gate) {
-    std::this_thread::sleep_for(
-        kProcessPollInterval);  // The library may be writing to other nodes.
+    // The library may be writing to other nodes.
+    std::this_thread::sleep_for(kProcessPollInterval);
+
     const model::Trigger::OnFailpoint hit{client.name(), Failpoint::command_sent,
                                           *gate.stops.upper_bound(gate.handled)};
     if (client.process().running()) {
+      // The client does not see this failpoint, so it cannot stop or kill itself.
       for (const auto& fault : scenario_.faults) {
         if (fault.when.on == hit && fault.is_self_injected())
           kill(-client.process().pid(), fault.is<model::Crash>() ? SIGKILL : SIGSTOP);
@@ -215,11 +236,13 @@ class LiveRun final : faults::FaultHost {
       scheduler_.on_failpoint(client.actor(), hit.point, hit.nth, util::host_now());
       run_timers(util::host_now());
     }
+
     gate.handled = hit.nth;
   }
 
-  // Runs until all clients have finished or the scenario's time limit is reached, and returns
-  // which.
+  // Injects faults and collects the clients' events until all clients have finished or the time
+  // limit is reached, and returns which. Throws if a process dies unexpectedly or the run is
+  // interrupted.
   history::RunEnd loop() {
     const Instant until = start_ + scenario_.until;
     while (!interrupted_) {
@@ -227,17 +250,22 @@ class LiveRun final : faults::FaultHost {
       run_timers(util::host_now());
       roles_.poll();
       if (existing_ == nullptr) write_outages_.poll();
+
       wait_for_events(until);
       const bool expired = util::host_now() >= until;  // If so, all earlier lines are in the pipes.
       read_lines();
       for (const auto& [client, gate] : gates_) {
         while (gate->is_closed()) open_gate(latest_incarnation(client), *gate);
       }
+
       if (const auto how = cluster_.unexpected_exit()) throw util::ProcessDied(*how);
       if (const auto how = locks_.unexpected_exit()) throw util::ProcessDied(*how);
       for (auto& client : clients_) {
         if (const auto how = client->unexpected_exit()) throw util::ProcessDied(*how);
       }
+
+      // A pending fault keeps the run going, unless it is only the next repetition of a recurring
+      // one.
       const auto recurs = [](const auto& timer) {
         return timer.second.kind == faults::kRecurrenceAction;
       };
@@ -247,17 +275,21 @@ class LiveRun final : faults::FaultHost {
     throw util::EnvironmentFailure("interrupted");
   }
 
+  // Sleeps until a client writes, a timer is due, `until` arrives, or the processes need polling.
   void wait_for_events(Instant until) {
     std::vector<pollfd> descriptors;
     for (const auto& client : clients_) {
       if (client->events() >= 0) descriptors.push_back({client->events(), POLLIN, 0});
     }
+
     const Instant next_timer = timers_.empty() ? until : timers_.begin()->first;
     const Instant wake = std::min({until, now() + kProcessPollInterval, next_timer});
     const auto left = std::chrono::ceil<std::chrono::milliseconds>(wake - now()).count();
     poll(descriptors.data(), descriptors.size(), static_cast<int>(std::max<std::int64_t>(left, 0)));
   }
 
+  // Adds the clients' pending events to the history. Passes failpoint hits to the scheduler
+  // instead, and resumes a client that waits for the faults of its hit.
   void read_lines() {
     // Iterate by index: a restart triggered by a failpoint appends to clients_.
     for (std::size_t i = 0; i < clients_.size(); ++i) {
@@ -267,6 +299,7 @@ class LiveRun final : faults::FaultHost {
           record_.add(client.actor(), line);
           continue;
         }
+
         const Instant at{Duration(line.at)};
         const auto point = static_cast<Failpoint>(line.event().failpoint());
         failpoint_hits_[client.actor()][point] = line.event().hit_count();
@@ -281,6 +314,7 @@ class LiveRun final : faults::FaultHost {
   // Returns true if every client has exited, or has finished its steps and is running only to renew
   // a lock that it never released.
   bool all_done() {
+    // A client that holds no lock exits four request timeouts after its last step.
     const Duration grace_period = 4 * clients::request_timeout(scenario_.lock.options) + 1s;
     for (auto& client : clients_) {
       if (!client->process().running() && client->events() < 0) continue;

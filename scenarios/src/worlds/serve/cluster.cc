@@ -13,6 +13,8 @@ std::vector<std::string> node_names(const model::Scenario& scenario) {
   return names;
 }
 
+// One simulated server or Sentinel. It routes the server's output to the simulated network if the
+// session belongs to another node, and otherwise to the external client.
 struct Cluster::Node final : sim::ServerHost {
   Node(Cluster& owner, const model::ServerSpec& one, NodeId n, sim::ServerObserver& observer,
        std::uint64_t seed)
@@ -75,6 +77,8 @@ Cluster::Cluster(const model::Scenario& scenario, const std::vector<std::uint16_
       wall_epoch_(wall_epoch),
       servers_(scenario.servers.size()) {
   kernel_.reset(seed);
+
+  // Create the nodes. Only cluster nodes and Sentinels open connections on the simulated network.
   std::vector<model::ServerSpec> specs = scenario.servers;
   for (const std::string& name : scenario.sentinels) specs.push_back({name});
   std::vector<sim::RedisServer*> servers;
@@ -87,6 +91,8 @@ Cluster::Cluster(const model::Scenario& scenario, const std::vector<std::uint16_
       callers.push_back(sim::node_actor(number));
   }
   node_network_.reset(callers, {servers.begin(), servers.end()}, latency_, seed);
+
+  // Configure each server to announce its real TCP port, so that clients can follow redirects.
   constexpr const char* kHost = "127.0.0.1";
   const worlds::AddressOf address = [&](const std::string& name) {
     return sim::NodeAddress{kHost, ports[find(name) - 1U]};
@@ -103,6 +109,8 @@ Cluster::Cluster(const model::Scenario& scenario, const std::vector<std::uint16_
     options.sentinel.seed = seed;
     node->server.reset(options, sim::Clock(wall_epoch + spec.clock_offset, spec.clock_ppm));
   }
+
+  // Start replication last, because it needs the configured master.
   for (const auto& node : nodes_) {
     if (node->spec.replica_of.empty()) continue;
     node->master = find(node->spec.replica_of);

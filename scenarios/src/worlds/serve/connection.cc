@@ -58,6 +58,8 @@ std::string Connection::peer() const {
 void Connection::on_read(uv_stream_t* stream, ssize_t count, const uv_buf_t* buffer) {
   auto& connection = *static_cast<Connection*>(stream->data);
   if (count == 0) return;  // libuv reports EAGAIN as a read of zero bytes.
+
+  // Catching up runs timers, which may close this connection.
   connection.owner_.catch_up();
   if (connection.state_ != State::open) return;
   if (count == UV_EOF) return connection.on_eof();
@@ -65,6 +67,7 @@ void Connection::on_read(uv_stream_t* stream, ssize_t count, const uv_buf_t* buf
   connection.received({buffer->base, static_cast<std::size_t>(count)});
 }
 
+// Executes the requests in `bytes`, or queues the bytes behind an injected delay.
 void Connection::received(std::string_view bytes) {
   if (listener_.to_server.delay > Duration::zero() || !delayed_input_.empty()) {
     return delayed_input_.push(std::string(bytes), listener_.to_server.delay);
@@ -98,6 +101,8 @@ bool Connection::may_run() const {
          !server().paused() && !listener_.to_server.held && !is_queue_full();
 }
 
+// Executes the buffered requests until the input runs out or may_run() forbids more. Closes the
+// connection if a request is malformed or too large.
 void Connection::run_requests() {
   Command command;
   while (may_run()) {
@@ -121,7 +126,7 @@ void Connection::run_requests() {
 // disconnect. Real Redis instead reads up to client-query-buffer-limit and then closes.
 void Connection::update_reading() {
   if (state_ == State::open && is_queue_full()) owner_.resume_later(*this);
-  const bool wanted = may_run() && !eof_ && !listener_.to_server.held;
+  const bool wanted = may_run() && !eof_;
   if (wanted == reading_) return;
   reading_ = wanted;
   if (wanted) uv_read_start(stream(), allocate_buffer, &Connection::on_read);
@@ -164,10 +169,13 @@ bool Connection::exceeds_hard_limit() const {
   return limit > 0 && unsent() > static_cast<std::size_t>(limit);
 }
 
-// Like Redis, counts whole seconds and closes only once the count exceeds the limit.
+// Starts a timer that closes the connection when the unsent output exceeds the soft limit, and
+// cancels it when the output has shrunk. Like Redis, counts whole seconds and closes only once the
+// count exceeds the limit.
 void Connection::check_soft_limit() {
   const bool is_idle = unsent() == 0 && !soft_limit_timer_;
   if (is_idle || state_ == State::closing) return;
+
   const sim::OutputBufferLimit& limit = output_limit();
   const bool over_soft_limit = limit.soft > 0 && unsent() > static_cast<std::size_t>(limit.soft);
   if (!over_soft_limit) {
@@ -193,6 +201,7 @@ void Connection::send(std::string_view bytes) {
   queue_output();
 }
 
+// Schedules a flush of the new output, or queues the output behind an injected delay.
 void Connection::queue_output() {
   const Duration delay = listener_.to_client.delay;
   if (delay == Duration::zero() && delayed_output_.empty()) return owner_.flush_later(*this);
@@ -203,12 +212,14 @@ void Connection::flush() {
   flush_scheduled = false;
   if (state_ == State::closing) return;
   if (over_limit_ || exceeds_hard_limit()) return close();
+
   if (ready_.empty()) {
     ready_.swap(out_);
   } else {
     ready_.append(out_);
     out_.clear();
   }
+
   write_ready();
   check_soft_limit();
 }
@@ -219,8 +230,12 @@ void Connection::on_reply_due(void* self, std::uint64_t) {
   connection.write_ready();
 }
 
+// Writes the ready output, unless a partition holds it or an earlier write is still in progress.
+// Then closes a finishing connection that has sent everything, or resumes reading.
 void Connection::write_ready() {
   if (state_ == State::closing || listener_.to_client.held || !writing_.empty()) return;
+
+  // Write what the socket accepts now, and let libuv write the rest in the background.
   if (!ready_.empty()) {
     uv_buf_t buffer = uv_buf_init(ready_.data(), static_cast<unsigned>(ready_.size()));
     const int count = uv_try_write(stream(), &buffer, 1);
@@ -228,14 +243,17 @@ void Connection::write_ready() {
     const auto written = static_cast<std::size_t>(count < 0 ? 0 : count);
     mark_written(written);
     if (state_ == State::closing) return;
+
     if (written < ready_.size()) {
       writing_.assign(ready_, written);
       buffer = uv_buf_init(writing_.data(), static_cast<unsigned>(writing_.size()));
       if (uv_write(&write_, stream(), &buffer, 1, &Connection::on_written) < 0) return close();
     }
+
     ready_.clear();
     if (ready_.capacity() > kMaxIdleOutputCapacity) ready_ = std::string();
   }
+
   if (state_ == State::finishing && unsent() == 0) return close();
   if (state_ == State::open && !reading_) run_requests();  // The output buffer has room again.
 }
@@ -250,12 +268,14 @@ void Connection::mark_written(std::size_t bytes) {
   }
 }
 
+// Completes a background write, and continues with the output that became ready meanwhile.
 void Connection::on_written(uv_write_t* write, int status) {
   auto& connection = *static_cast<Connection*>(write->data);
   if (status == 0) connection.mark_written(connection.writing_.size());
   connection.writing_ = std::string();
   if (connection.state_ == State::closing) return;
   if (status < 0) return connection.close();
+
   connection.owner_.catch_up();
   connection.write_ready();
   connection.check_soft_limit();
@@ -271,11 +291,14 @@ void Connection::close_when_sent() {
   owner_.flush_later(*this);
 }
 
+// Ends the server session and closes the socket, with RST if requested. The owner destroys this
+// object once libuv has finished closing.
 void Connection::end(bool with_reset) {
   if (state_ == State::closing) return;
   if (state_ == State::open) owner_.end_session(*this);
   state_ = State::closing;
   kernel().cancel(soft_limit_timer_);
+
   const auto closed = [](uv_handle_t* handle) {
     auto& connection = *static_cast<Connection*>(handle->data);
     connection.owner_.destroy(connection);

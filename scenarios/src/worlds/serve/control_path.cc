@@ -21,6 +21,8 @@ fs::path runtime_folder() {
   const char* const configured = secure_getenv("XDG_RUNTIME_DIR");
   std::error_code error;
   if (configured != nullptr && fs::is_directory(configured, error)) return configured;
+
+  // Another user could have created this path first, so check its type, owner and permissions.
   const fs::path own = "/tmp/holdfast-" + std::to_string(getuid());
   mkdir(own.c_str(), S_IRWXU);
   struct stat found = {};
@@ -45,6 +47,8 @@ std::vector<std::string> running_services() {
   for (const auto& entry : fs::directory_iterator(runtime_folder(), error)) {
     const std::string name = entry.path().filename();
     if (!name.starts_with(kPrefix)) continue;
+
+    // The name ends with the process id. Signal 0 only tests whether that process exists.
     const int process = std::atoi(name.c_str() + kPrefix.size());
     if (process <= 0 || (kill(process, 0) != 0 && errno == ESRCH)) {
       fs::remove(entry.path(), error);
@@ -52,6 +56,7 @@ std::vector<std::string> running_services() {
     }
     found.push_back(entry.path());
   }
+
   std::sort(found.begin(), found.end());
   return found;
 }

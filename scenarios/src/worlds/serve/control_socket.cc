@@ -55,6 +55,9 @@ class ControlSocket::Session {
     session.parser_.append({buffer->base, static_cast<std::size_t>(count)});
     session.run();
   }
+
+  // Executes and answers the complete commands in the buffer. Closes the connection on invalid
+  // input.
   void run() {
     Command command;
     for (;;) {
@@ -72,6 +75,8 @@ class ControlSocket::Session {
         case util::RequestParser::Result::too_large:
           return close();
       }
+
+      // write() may have closed the connection.
       if (uv_is_closing(reinterpret_cast<uv_handle_t*>(&socket_)) != 0) return;
     }
   }
@@ -107,12 +112,14 @@ ControlSocket::ControlSocket(uv_loop_t& loop, std::string path, Handler handler)
   const auto on_connection = [](uv_stream_t* listener, int status) {
     if (status == 0) new Session(*static_cast<ControlSocket*>(listener->data), listener);
   };
+
   // No client can connect between bind and listen, so the mode is set in time.
   const bool fits = path_.size() < sizeof(sockaddr_un::sun_path);
   int status = fits ? uv_pipe_bind(listener_.get(), path_.c_str()) : UV_ENAMETOOLONG;
   if (status == 0 && chmod(path_.c_str(), S_IRUSR | S_IWUSR) != 0) status = -errno;
   if (status == 0)
     status = uv_listen(reinterpret_cast<uv_stream_t*>(listener_.get()), SOMAXCONN, on_connection);
+
   if (status != 0)
     throw std::system_error(-status, std::generic_category(),
                             "cannot create the control socket " + path_);

@@ -82,8 +82,11 @@ Reply FaultCommandHandler::run(const Command& command) {
   }
 }
 
+// Executes a fault command or a control command. Rejects any other, and suggests a similar verb.
 void FaultCommandHandler::dispatch(const Command& command) {
   if (const auto parsed = parse_fault_command(command, scenario_)) return apply(*parsed, command);
+
+  // Collect all verbs during the search, for the suggestion.
   std::vector<std::string> verbs;
   for (const auto& kind : model::fault_kinds()) {
     for (const auto& form : kind.commands) verbs.emplace_back(form.verb());
@@ -95,22 +98,29 @@ void FaultCommandHandler::dispatch(const Command& command) {
     }
     return (this->*control.run)(command);
   }
+
   verbs.erase(std::unique(verbs.begin(), verbs.end()), verbs.end());
   reject("unknown command{}", model::suggestion(command[0], verbs));
 }
 
+// Executes a parsed fault command. A command that `heals` ends the matching faults. Any other
+// injects its fault, after ending the faults that it replaces.
 void FaultCommandHandler::apply(const model::FaultCommand& parsed, const Command& command) {
   if (!parsed.error.empty()) reject("{}", parsed.error);
   model::FaultSpec fault = parsed.fault;
+
+  // A command that cuts replication names only the replica, so find its current master.
   const auto* const partition = fault.as<model::Partition>();
   if (partition != nullptr && partition->replication_only) {
     const sim::RedisServer* const master = cluster_.server(find_node(fault.peer)).master();
     if (master == nullptr) reject("{} is a master; name one of its replicas", fault.peer);
     fault.target = cluster_.name(cluster_.number(*master));
   }
+
   scheduler_.heal_if([&](const ResolvedFault& other) {
     if (!other.same_kind(fault) || !other.has_ends(fault.target, fault.peer)) return false;
     if (!parsed.heals) return replaces(fault, other);
+    // The only clock fault that a command can heal is a freeze.
     return !other.is<model::ClockChange>() || other.freezes_clock();
   });
   parsed.heals ? log_(command_text(command)) : inject(fault, command_text(command));
@@ -140,6 +150,8 @@ void FaultCommandHandler::resume(const Command& command) {
   log_(command_text(command));
 }
 
+// Executes "failover [MASTER [REPLICA]]". Promotes the replica, and makes the old master and its
+// other replicas follow it if they are responsive. An omitted name must have only one candidate.
 void FaultCommandHandler::fail_over(const Command& command) {
   const NodeId from = command.size() > 1 ? find_server(command[1]) : only_server("master", nullptr);
   const sim::RedisServer* const master = &cluster_.server(from);
@@ -147,8 +159,11 @@ void FaultCommandHandler::fail_over(const Command& command) {
   if (to == from || cluster_.root(to) != cluster_.root(from)) {
     reject("{} is not a replica of {}", cluster_.name(to), cluster_.name(from));
   }
+
   inject({.effect = model::Promote{}, .target = cluster_.name(to)}, command_text(command));
   if (scenario_.cluster) return;
+
+  // A Redis Cluster reconfigures its other nodes by itself, but these servers must be told.
   for (NodeId node = 1; node <= cluster_.size(); ++node) {
     const sim::RedisServer& server = cluster_.server(node);
     const bool follows = node == from || server.master() == master;
@@ -166,6 +181,8 @@ void FaultCommandHandler::replicate(const Command& command) {
   log_(command_text(command));
 }
 
+// Executes "heal A [B]". Ends the faults on the link between two nodes, or with one name, the
+// faults on that node's client links and its injected errors.
 void FaultCommandHandler::heal(const Command& command) {
   const std::string a = cluster_.name(find_node(command[1]));
   const std::string b = command.size() > 2 ? cluster_.name(find_node(command[2])) : "";
@@ -206,12 +223,14 @@ NodeId FaultCommandHandler::only_server(std::string_view role,
   return found.front();
 }
 
+// Returns the reply to "status": the totals, a line for each node, and the remaining active faults.
 std::string FaultCommandHandler::status() {
   std::string text = fmt::format(
       "{:.3f} s, {}, {}\n",
       std::chrono::duration<double>(cluster_.now().time_since_epoch()).count(),
       pluralize(frontend_.connections(), "connection"), pluralize(frontend_.commands(), "command"));
   for (NodeId node = 1; node <= cluster_.size(); ++node) text += status_line(node);
+
   for (const ResolvedFault* fault : scheduler_.active().all()) {
     // List the faults that the lines above do not show.
     const bool between_nodes =
@@ -223,12 +242,18 @@ std::string FaultCommandHandler::status() {
   return text;
 }
 
+// Describes one node: its port, state, role and data, and the faults on its clock and client links.
 std::string FaultCommandHandler::status_line(NodeId node) {
   sim::RedisServer& server = cluster_.server(node);
   const Listener& listener = frontend_.listener(node);
   std::string text = fmt::format("{} 127.0.0.1:{}", cluster_.name(node), listener.port());
   if (listener.node != node) text += fmt::format(" (routed to {})", cluster_.name(listener.node));
-  text += !server.running() ? ": down" : server.paused() ? ": paused" : ": up";
+  if (!server.running()) {
+    text += ": down";
+  } else {
+    text += server.paused() ? ": paused" : ": up";
+  }
+
   if (cluster_.is_sentinel(node)) {
     text += ", sentinel";
   } else if (server.is_master()) {
@@ -243,6 +268,7 @@ std::string FaultCommandHandler::status_line(NodeId node) {
                         pluralize(server.running() ? server.keys() : 0, "key"));
   }
   text += ", " + pluralize(frontend_.connections(listener), "client");
+
   const Duration wall = server.wall().read(cluster_.now());
   const Duration true_wall = cluster_.wall_epoch() + cluster_.now().time_since_epoch();
   const auto ahead = std::chrono::duration_cast<std::chrono::milliseconds>(wall - true_wall);
@@ -250,6 +276,7 @@ std::string FaultCommandHandler::status_line(NodeId node) {
   if (server.wall().rate_ppm() != 0)
     text += fmt::format(", rate {:+} ppm", server.wall().rate_ppm());
   if (server.wall().frozen()) text += ", clock frozen";
+
   if (listener.refused) text += ", clients refused";
   if (listener.to_server.held || listener.to_client.held) text += ", clients partitioned";
   if (listener.to_server.delay + listener.to_client.delay > Duration::zero()) {

@@ -15,9 +15,11 @@ using history::Kind;
 
 namespace {
 
+// These limits bound the memory of a server that runs indefinitely.
 constexpr std::size_t kMaxNodeEvents = 1024;
 constexpr std::size_t kMaxEventsPerValue = 64;
 constexpr std::size_t kEventsBetweenPrunes = 8192;
+// A client is assumed to allow for clock drift as Redlock does: 1 % of the TTL plus 2 ms.
 constexpr Nanos kFixedDrift = 2'000'000;
 constexpr Nanos kShownWithoutTtl = 60'000'000'000;  // How long a lease without a TTL is projected.
 constexpr history::ResourceId kTheLock = 1;
@@ -34,6 +36,8 @@ class LeaseHistory::Builder {
  public:
   Builder(const LeaseHistory& source, Nanos now) : source_(source), now_(now) {}
 
+  // Returns a history in which `first` and then `second` are granted one lock, together with the
+  // recorded node events and the key events of both leases.
   history::History build(const InferredLease& first, const InferredLease& second) && {
     history::LockSetup& lock = history_.setup.locks.emplace_back();
     lock.resource = static_cast<history::ResourceId>(history_.resources.intern(lock_title(first)));
@@ -43,15 +47,19 @@ class LeaseHistory::Builder {
       const bool votes = lock.quorum > 1 ? node.replica_of == 0 : node.node == first.master;
       if (votes) lock.nodes.push_back(node.node);
     }
+
+    // The drift allowance shortens the first lease, so that an overlap within it is not reported.
     entries_.assign(source_.node_events_.begin(), source_.node_events_.end());
     for (const auto& [address, entry] : source_.master_changes_) entries_.push_back(entry);
     const Nanos since = add_lease(first, 1, first.ttl / 100 + kFixedDrift);
     add_keys(first, since);
     const Nanos second_since = add_lease(second, 2, 0);
     if (second.token != first.token) add_keys(second, second_since);
+
     // Clients may use a replica that was promoted by hand, through its own port.
     const bool same_node = granted_by_[0] != 0 && granted_by_[0] == granted_by_[1];
     if (lock.quorum == 1 && same_node) lock.nodes = {granted_by_[0]};
+
     std::ranges::sort(entries_, {},
                       [](const Entry& entry) { return std::pair(entry.event.at, entry.order); });
     for (Entry& entry : entries_) {
@@ -64,6 +72,7 @@ class LeaseHistory::Builder {
   }
 
  private:
+  // Returns the actor id of a connection, and adds it to the history's clients on first use.
   history::ActorId actor(ClientNumber client) {
     const auto id = history_.actors.intern(fmt::format("client {}", client));
     auto& clients = history_.setup.clients;
@@ -76,8 +85,10 @@ class LeaseHistory::Builder {
     return found == source_.key_events_.end() ? std::vector<Entry>() : found->second;
   }
 
-  // Adds the events that the client would have recorded. Returns when its key was set.
+  // Adds the events that the client would have recorded: the call and return of its acquire, and
+  // the end of its validity, which is `drift` before the TTL ends. Returns when its key was set.
   Nanos add_lease(const InferredLease& lease, history::GrantId grant, Nanos drift) {
+    // The acquire is dated to the client's last write of the key before the grant.
     Nanos set_at = -1;
     for (const Entry& entry : key_events(lease)) {
       const bool acquires = entry.event.is(Kind::key_set) && entry.client == lease.client;
@@ -89,11 +100,14 @@ class LeaseHistory::Builder {
       history_.setup.evidence.add_key_gap("the start of a lease is no longer on record");
       set_at = lease.granted_at;
     }
+
+    // Order 0 sorts the call before the key events of the same instant.
     Event event{.at = set_at, .kind = Kind::acquire_called, .actor = actor(lease.client)};
     event.resource = kTheLock;
     event.grant = grant;
     event.token = history_.tokens.intern(lease.token);
     entries_.push_back({event, 0});
+
     const auto add = [&](Kind kind, Nanos at) -> Event& {
       event.kind = kind;
       event.at = at;
@@ -106,14 +120,18 @@ class LeaseHistory::Builder {
     return set_at;
   }
 
+  // Adds the recorded key events of the lease's value from `since` on, each with the client that
+  // caused it.
   void add_keys(const InferredLease& lease, Nanos since) {
     for (Entry entry : key_events(lease)) {
       Event& event = entry.event;
       if (event.at < since) continue;
+
       // A holder has a connection to each node, and all of them appear as one client.
       const bool by_holder = lease.token.size() >= kMinTokenLength && !event.is(Kind::key_deleted);
       event.actor =
           entry.client == 0 ? history::ActorId{0} : actor(by_holder ? lease.client : entry.client);
+
       event.resource = kTheLock;
       event.token = history_.tokens.intern(lease.token);
       entries_.push_back(entry);
@@ -130,6 +148,7 @@ class LeaseHistory::Builder {
 void LeaseHistory::add_node_event(Event event) {
   node_events_.push_back({event, ++recorded_});
   if (node_events_.size() <= kMaxNodeEvents) return;
+
   const Entry& oldest = node_events_.front();
   if (oldest.event.is(Kind::master_changed)) master_changes_[oldest.event.address()] = oldest;
   complete_after_ = oldest.event.at;
@@ -139,10 +158,12 @@ void LeaseHistory::add_node_event(Event event) {
 void LeaseHistory::add_key_event(const KeyValue& key, Event event) {
   std::vector<Entry>& entries = key_events_[key];
   const auto on_node = [&event](const Entry& entry) { return entry.event.node == event.node; };
+
   // A replica can store the key of a SETNX before EXPIRE shows that the key is a lock.
   if (event.is(Kind::key_ttl_changed) && std::ranges::none_of(entries, on_node)) {
     event.kind = Kind::key_set;
   }
+
   if (entries.size() == kMaxEventsPerValue) {  // Prefer to discard an old renewal.
     const auto middle = entries.begin() + kMaxEventsPerValue / 2;
     const auto renewal = std::find_if(entries.begin(), middle, [](const Entry& entry) {
@@ -150,6 +171,7 @@ void LeaseHistory::add_key_event(const KeyValue& key, Event event) {
     });
     entries.erase(renewal == middle ? entries.begin() : renewal);
   }
+
   entries.push_back({event, ++recorded_});
 }
 
@@ -157,12 +179,16 @@ void LeaseHistory::attribute(const KeyValue& key, history::NodeId node, ClientNu
   const auto found = key_events_.find(key);
   if (found == key_events_.end()) return;
   for (Entry& entry : found->second) {
+    // A nonzero actor marks an event that a client caused and that has no name yet.
     if (entry.event.node == node && std::exchange(entry.event.actor, 0) != 0) entry.client = client;
   }
 }
 
 void LeaseHistory::prune(const std::function<bool(const KeyValue&)>& is_needed) {
+  // A scan visits every key, so the interval between scans grows with their number.
   if (recorded_ - pruned_at_ < kEventsBetweenPrunes + key_events_.size() / 4) return;
+
+  // Keep the events since the previous scan, because their lease may not have been granted yet.
   std::erase_if(key_events_, [&](const auto& key) {
     return key.second.back().order <= pruned_at_ && !is_needed(key.first);
   });
@@ -181,8 +207,10 @@ std::optional<PossibleOverlap> LeaseHistory::check(const Holders& holders) const
     report::ViolationRun& run = overlap.run;
     run.seed = base_.setup.seed;
     run.history = Builder(*this, overlap.second.granted_at).build(overlap.first, overlap.second);
+
     run.check_result = check::Checker().check(run.history, {});
     if (run.check_result.verdict != check::RunVerdict::violated) continue;
+
     run.explanation = report::explain(run.history, run.check_result);
     return overlap;
   }
@@ -199,6 +227,7 @@ std::string PossibleOverlap::causes() const {
 }
 
 std::string PossibleOverlap::describe() const {
+  // Sixteen characters are enough to tell random tokens apart.
   const auto value = [](const InferredLease& lease) {
     return lease.token.size() > 16 ? lease.token.substr(0, 16) + "..." : lease.token;
   };

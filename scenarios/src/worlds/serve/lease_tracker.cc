@@ -11,6 +11,8 @@ namespace {
 constexpr Nanos kRetention = 600'000'000'000;
 constexpr std::size_t kPruneInterval = 4096;
 
+// Returns true if both leases have the same token. A short, constant value also needs the same
+// client.
 bool same_holder(const InferredLease& a, const InferredLease& b) {
   return a.token == b.token && (a.token.size() >= kMinTokenLength || a.client == b.client);
 }
@@ -21,10 +23,14 @@ Holders LeaseTracker::acquired(const InferredLease& lease) {
   prune(lease.granted_at);
   Leases& leases = leases_[lease.key];
   const bool was_holder = quorum_lease(leases, lease, lease.granted_at).has_value();
+
+  // Discard the lease that this one replaces, and those that have ended. A lease whose reply is
+  // still delayed must stay for reply_delivered().
   std::erase_if(leases, [&lease](const InferredLease& old) {
     const bool superseded = old.master == lease.master && same_holder(old, lease);
     return superseded || (old.relinquished && old.granted_at != kNotDelivered);
   });
+
   set_stopped(leases, lease.token, false);
   leases.push_back(lease);
   return was_holder ? Holders() : holders(leases, lease);
@@ -36,6 +42,7 @@ bool LeaseTracker::completes_quorum(const InferredLease& lease) const {
          leases_of_holder(found->second, lease, lease.granted_at).size() == quorum_;
 }
 
+// Returns the stored lease whose delayed reply grants `lease`, or null.
 InferredLease* LeaseTracker::find_delayed(const InferredLease& lease) {
   const auto found = leases_.find(lease.key);
   if (found == leases_.end()) return nullptr;
@@ -50,10 +57,12 @@ InferredLease* LeaseTracker::find_delayed(const InferredLease& lease) {
 Holders LeaseTracker::reply_delivered(const InferredLease& lease) {
   InferredLease* const expected = find_delayed(lease);
   if (expected == nullptr) return {};
+
   Leases& leases = leases_.find(lease.key)->second;
   const bool was_holder = quorum_lease(leases, lease, lease.granted_at).has_value();
   expected->granted_at = lease.granted_at;
-  if (!expected->is_active(lease.granted_at)) return {};
+  if (!expected->is_active(lease.granted_at)) return {};  // It ended before the reply arrived.
+
   for (InferredLease& old : leases) {
     if (&old != expected && old.master == lease.master && same_holder(old, lease)) {
       old.relinquished = true;  // Superseded.
@@ -69,6 +78,7 @@ void LeaseTracker::reply_dropped(const InferredLease& lease) {
 Holders LeaseTracker::renewed(const InferredLease& lease) {
   const auto found = leases_.find(lease.key);
   if (found == leases_.end()) return {};
+
   const auto matches = [&](const InferredLease& old) {
     return old.master == lease.master && old.token == lease.token && !old.relinquished;
   };
@@ -77,18 +87,24 @@ Holders LeaseTracker::renewed(const InferredLease& lease) {
   };
   const bool constant = lease.token.size() < kMinTokenLength;
   const bool has_own = std::any_of(found->second.begin(), found->second.end(), own);
+
   set_stopped(found->second, lease.token, false);
   const bool was_holder = quorum_lease(found->second, lease, lease.granted_at).has_value();
+
+  // Extend the leases, and note whether one of them had ended.
   InferredLease* revived = nullptr;
   for (InferredLease& old : found->second) {
-    // For a constant value, renew this client's own lease if it has one, else the current lease.
-    const bool applies = !constant ? matches(old)
-                         : has_own ? own(old)
-                                   : old.is_active(lease.granted_at);
-    if (!applies || !matches(old)) continue;
+    // A unique token identifies the lease. For a constant value, renew this client's own lease if
+    // it has one, else the current lease.
+    if (!matches(old)) continue;
+    if (constant && has_own && !own(old)) continue;
+    if (constant && !has_own && !old.is_active(lease.granted_at)) continue;
+
     if (!old.is_held(lease.granted_at) && old.granted_at != kNotDelivered) revived = &old;
     old.until = lease.until;
   }
+
+  // Renewing a lease that had ended counts as a new grant.
   if (revived == nullptr) return {};
   revived->granted_at = lease.granted_at;
   return was_holder ? Holders() : holders(found->second, *revived);
@@ -113,12 +129,15 @@ void LeaseTracker::relinquish(history::NodeId master, std::string_view key, std:
                               ClientNumber client) {
   const auto found = leases_.find(key);
   if (found == leases_.end()) return;
+
   const auto matches = [&](const InferredLease& lease) {
     return lease.master == master && lease.token == token && !lease.relinquished;
   };
   const auto own = [&](const InferredLease& lease) {
     return matches(lease) && lease.client == client;
   };
+
+  // Clients can share a constant value. If this client has its own lease, end only that one.
   const bool has_own = std::any_of(found->second.begin(), found->second.end(), own);
   for (InferredLease& lease : found->second) {
     const bool applies = has_own && token.size() < kMinTokenLength ? own(lease) : matches(lease);
@@ -140,6 +159,7 @@ void LeaseTracker::deleted(history::NodeId master, std::string_view key, std::st
   const auto found = leases_.find(key);
   if (found == leases_.end()) return;
   Leases& leases = found->second;
+
   const auto own = std::find_if(leases.rbegin(), leases.rend(), [&](const InferredLease& lease) {
     return lease.master == master && lease.client == client && !lease.relinquished;
   });
@@ -169,6 +189,7 @@ std::map<history::NodeId, const InferredLease*> LeaseTracker::leases_of_holder(
     const Leases& leases, const InferredLease& subject, Nanos now) const {
   std::map<history::NodeId, const InferredLease*> found;
   for (const InferredLease& lease : leases) {
+    // With a quorum of 1, the same key on another master is a different lock.
     const bool counts = quorum_ > 1 || lease.master == subject.master;
     if (!counts || !same_holder(lease, subject) || !lease.is_held(now)) continue;
     const InferredLease*& longest = found[lease.master];
@@ -183,6 +204,8 @@ std::optional<InferredLease> LeaseTracker::quorum_lease(const Leases& leases,
   std::vector<const InferredLease*> votes;
   for (const auto& [master, lease] : leases_of_holder(leases, subject, now)) votes.push_back(lease);
   if (votes.size() < quorum_) return std::nullopt;
+
+  // The quorum begins with the grant that completes it, and ends when too few leases remain.
   std::ranges::sort(votes, {}, &InferredLease::granted_at);
   InferredLease combined = *votes.front();
   combined.granted_at = votes[quorum_ - 1]->granted_at;
@@ -191,11 +214,14 @@ std::optional<InferredLease> LeaseTracker::quorum_lease(const Leases& leases,
   return combined;
 }
 
+// Returns all clients that hold the lock when `newest` is granted, with the holder of `newest`
+// last. Returns nothing if that holder has no quorum.
 Holders LeaseTracker::holders(const Leases& leases, const InferredLease& newest) const {
   const Nanos now = newest.granted_at;
   auto own = quorum_lease(leases, newest, now);
   if (!own) return {};
   own->granted_at = now;
+
   Holders found{*own};
   for (const InferredLease& lease : leases) {
     const bool other_lock = quorum_ == 1 && lease.master != newest.master;
@@ -206,9 +232,11 @@ Holders LeaseTracker::holders(const Leases& leases, const InferredLease& newest)
   return found;
 }
 
+// Discards the leases that were given up or expired long ago, once every kPruneInterval calls.
 void LeaseTracker::prune(Nanos now) {
   if (++added_since_prune_ < kPruneInterval) return;
   added_since_prune_ = 0;
+
   for (auto entry = leases_.begin(); entry != leases_.end();) {
     std::erase_if(entry->second, [now](const InferredLease& lease) {
       return lease.relinquished || lease.until + kRetention < now;

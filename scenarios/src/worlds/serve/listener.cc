@@ -52,6 +52,7 @@ void Listener::listen(bool on) {
     close();
     return bind();
   }
+
   const auto on_pending = [](uv_stream_t* socket, int status) {
     if (status == 0) static_cast<Listener*>(socket->data)->on_connection_(socket);
   };
@@ -61,6 +62,8 @@ void Listener::listen(bool on) {
                             "port " + std::to_string(port_) + " for " + name_);
   }
   listening_ = true;
+
+  // Learn the port that the kernel chose, if port 0 was requested.
   sockaddr_in address{};
   int length = sizeof address;
   uv_tcp_getsockname(socket_, reinterpret_cast<sockaddr*>(&address), &length);

@@ -21,6 +21,8 @@ std::string_view holder_of(const sim::ServerObserver::Key& key) {
 // Drops the acquisitions that the same command undid, because no client ever held them.
 void drop_reverted_changes(std::vector<KeyChange>& changes) {
   if (changes.size() == 1) return;
+
+  // Walk backwards, so that a removal is seen before the acquisition that it undoes.
   std::set<std::pair<KeyName, std::string>> removed;
   std::vector<KeyChange> kept;
   for (auto change = changes.rbegin(); change != changes.rend(); ++change) {
@@ -30,6 +32,7 @@ void drop_reverted_changes(std::vector<KeyChange>& changes) {
     if (removes) removed.insert({change->name, change->holder});
     kept.push_back(std::move(*change));
   }
+
   std::reverse(kept.begin(), kept.end());
   changes = std::move(kept);
 }
@@ -57,13 +60,18 @@ void LockMonitor::command_begins(NodeId node, const Command& command) {
   if (node <= patterns_.size()) patterns_[node - 1U].begins(command);
 }
 
+// Collects the lock changes of a finished command. Those of a client's own command then wait for
+// its reply, which decides what the client believes. Commands inside a script or transaction only
+// add to the changes of the enclosing command.
 void LockMonitor::command_ended(const Ended& ended) {
   if (ended.node > patterns_.size()) return;
   LockPatternDetector& patterns = patterns_[ended.node - 1U];
   patterns.ended(ended);
   if (ended.origin == Ended::Origin::script) return;
+
   if (runs_script(ended.command)) detect_stale_token(ended);
   detect_missing_key(ended);
+
   if (ended.origin != Ended::Origin::client) return;
   std::vector<KeyChange> changes = patterns.take();
   if (changes.empty()) return;
@@ -78,13 +86,16 @@ void LockMonitor::detect_missing_key(const Ended& ended) {
   const auto found = trackers_.find(ended.database);
   if (found == trackers_.end()) return;
   const Command& command = ended.command;
+
   const auto is = [&command](std::string_view word) {
     return sim::redis::equals_lowercase(command[0], word);
   };
   const bool deletes = is("del") || is("unlink");
   const bool renews = is("expire") || is("pexpire");
   if (!deletes && !renews) return;
+
   const std::size_t end = deletes ? command.size() : std::min<std::size_t>(command.size(), 2);
+  // Only the first argument of EXPIRE is a key.
   for (std::size_t i = 1; i < end; ++i) {
     if (!found->second.is_tracked(command[i]) || !is_serving_master(ended.node)) continue;
     if (frontend_->cluster().server(ended.node).has(ended.database, command[i])) continue;
@@ -97,10 +108,13 @@ void LockMonitor::detect_missing_key(const Ended& ended) {
 // Detects a script that passed a token which no longer owns the key. The script either released the
 // lock or reported the loss to its client.
 void LockMonitor::detect_stale_token(const Ended& ended) {
+  // The command is EVAL script numkeys key... argument...
   const Command& command = ended.command;
   const auto keys = sim::redis::parse_integer(command[2]);
   if (!keys || *keys < 1 || *keys > static_cast<std::int64_t>(command.size()) - 3) return;
   const std::size_t first_argument = 3 + static_cast<std::size_t>(*keys);
+
+  // Look for an argument that is the token of an active lease, but is no longer stored in the key.
   const LeaseTracker& leases = tracker(ended.database);
   for (std::size_t i = 3; i < first_argument; ++i) {
     if (!is_serving_master(ended.node) || !leases.is_tracked(command[i])) continue;
@@ -120,14 +134,16 @@ void LockMonitor::detect_stale_token(const Ended& ended) {
 
 // Returns when the client expects the key to expire, which ignores the node's clock drift.
 Nanos LockMonitor::expected_expiry(const Key& key) const {
-  if (key.deadline == -1) return -1;
+  if (key.deadline == -1) return -1;  // The key has no TTL.
   const sim::RedisServer& server = frontend_->cluster().server(key.node);
+  // Any other negative deadline means that the node's clock is frozen.
   if (key.deadline < 0) return now() + server.time_left(key.database, key.name).count();
   const std::int64_t ppm = server.wall().rate_ppm();
   const Nanos left = key.deadline - now();
   return now() + left + left / 1'000'000 * ppm;
 }
 
+// Passes a change that a client caused to the node's pattern detector.
 void LockMonitor::note(const Key& key, std::string_view holder, KeyChange::Kind kind,
                        bool replaces_token) {
   if (key.actor == 0 || key.node > patterns_.size()) return;
@@ -138,19 +154,24 @@ void LockMonitor::note(const Key& key, std::string_view holder, KeyChange::Kind 
                                     replaces_token});
 }
 
+// Records a write, and classifies it as a renewal or a possible acquisition.
 // Overwriting a held lock is assumed to be the holder changing its own token. Overwriting any other
 // value is not an acquisition.
 void LockMonitor::key_set(const Key& key, std::string_view previous) {
   record(key, Event{.kind = Kind::key_set}.set_deadline(key.deadline));
   if (key.actor == 0 || frontend_ == nullptr) return;
+
   const std::string_view holder = holder_of(key);
   const LeaseTracker& leases = tracker(key.database);
   const auto is_active = [&](std::string_view token) {
     return leases.is_active(root(key.node), key.name, token, now());
   };
+
+  // Writing the same value again, or the hash field of an active holder, only renews the lease.
   const bool same_holder_again =
       previous.empty() ? !key.field.empty() && is_active(holder) : previous == holder;
   if (same_holder_again) return note(key, holder, KeyChange::Kind::ttl);
+
   const bool had_lock = !previous.empty() && is_active(previous);
   if (had_lock) note(key, previous, KeyChange::Kind::relinquished);
   if (previous.empty() || had_lock) note(key, holder, KeyChange::Kind::set, had_lock);
@@ -172,21 +193,27 @@ void LockMonitor::key_dropped(const Key& key, history::DropCause cause) {
   lost(key, Event{.kind = Kind::key_dropped}.set_drop_cause(cause));
 }
 
+// Records that a key expired or was dropped. If clients use this node, a SETNX of the key can no
+// longer be completed by EXPIRE.
 void LockMonitor::lost(const Key& key, const Event& event) {
   record(key, event);
   if (frontend_ == nullptr || !is_serving_master(key.node)) return;
   without_ttl_.erase({root(key.node), {key.database, std::string(key.name)}});
 }
 
+// Stores a key event, to explain a later overlap. Occasionally discards the events of values that
+// have no active lease.
 void LockMonitor::record(const Key& key, Event event) {
-  constexpr std::size_t kMaxRecordedValue =
-      1024;  // Scripts also write large values that are not tokens.
+  // Scripts also write large values that are not tokens.
+  constexpr std::size_t kMaxRecordedValue = 1024;
   if (frontend_ == nullptr || holder_of(key).size() > kMaxRecordedValue) return;
+
   event.at = now();
   event.actor = key.actor;
   event.node = key.node;
   history_.add_key_event({{key.database, std::string(key.name)}, std::string(holder_of(key))},
                          event);
+
   history_.prune([this](const LeaseHistory::KeyValue& old) {
     for (NodeId node = 1; node <= static_cast<NodeId>(patterns_.size()); ++node) {
       if (tracker(old.first.database).is_active(node, old.first.key, old.second, now()))
@@ -198,15 +225,20 @@ void LockMonitor::record(const Key& key, Event event) {
 
 // -- Replies
 
+// Applies the lock changes that waited for this reply.
+//
 // The reply belongs to the client's latest command. Earlier commands that still await a reply will
 // never get one, for example after CLIENT REPLY SKIP.
 void LockMonitor::on_reply(const Connection& client, NodeId node, const Reply& reply,
                            Delivery delivery) {
+  // Every delayed reply needs an entry, because on_late_delivery() removes one for each.
   if (delivery == Delivery::delayed) delayed_grants_[client.number()].emplace_back();
   if (awaiting_reply_.empty()) return;
+
   const auto from_client = [&](const AwaitingReply& one) {
     return one.node == node && one.session == client.session;
   };
+  // A client that receives an error does not believe that it holds the lock.
   if (reply.is_error()) delivery = Delivery::dropped;
   auto next = std::find_if(awaiting_reply_.begin(), awaiting_reply_.end(), from_client);
   while (next != awaiting_reply_.end()) {
@@ -218,12 +250,14 @@ void LockMonitor::on_reply(const Connection& client, NodeId node, const Reply& r
   }
 }
 
+// Grants or renews the leases of the client's oldest delayed reply, which has just reached it.
 void LockMonitor::on_late_delivery(const Connection& client, NodeId) {
   const auto found = delayed_grants_.find(client.number());
   if (found == delayed_grants_.end()) return;
   std::vector<InferredLease> leases = std::move(found->second.front());
   found->second.pop_front();
   if (found->second.empty()) delayed_grants_.erase(found);
+
   for (InferredLease& lease : leases) {
     lease.granted_at = now();
     LeaseTracker& target = tracker(lease.database);
@@ -239,6 +273,7 @@ void LockMonitor::on_connect(const Connection& client, NodeId node) {
   open_.insert({node, client.session});
 }
 
+// Treats all replies that the client has not received as dropped, and forgets its session.
 void LockMonitor::on_disconnect(const Connection& client, NodeId node) {
   on_reply(client, node, Reply(), Delivery::dropped);
   if (const auto late = delayed_grants_.extract(client.number())) {
@@ -248,6 +283,7 @@ void LockMonitor::on_disconnect(const Connection& client, NodeId node) {
       }
     }
   }
+
   open_.erase({node, client.session});
   patterns_[node - 1U].on_disconnect(client.session);
 }
@@ -278,6 +314,8 @@ void LockMonitor::renew(InferredLease lease, Delivery delivery) {
   delayed_grants_[lease.client].back().push_back(std::move(lease));
 }
 
+// Updates the leases for one change by `client`. A release counts even if its reply is lost. An
+// acquisition counts only once the key has a TTL and the reply has reached the client.
 void LockMonitor::apply(const KeyChange& change, ClientNumber client, NodeId node,
                         Delivery delivery) {
   const std::string& key = change.name.key;
@@ -285,6 +323,7 @@ void LockMonitor::apply(const KeyChange& change, ClientNumber client, NodeId nod
   InferredLease lease{root(node), key, change.holder, client, now(), change.until};
   lease.database = change.name.database;
   const std::pair place(lease.master, change.name);
+
   switch (change.kind) {
     case KeyChange::Kind::deleted:
       without_ttl_.erase(place);
@@ -313,8 +352,11 @@ void LockMonitor::apply(const KeyChange& change, ClientNumber client, NodeId nod
       break;
     }
   }
+
+  // What remains is an acquisition.
   if (delivery == Delivery::dropped || change.until < 0) return;
   if (delivery == Delivery::delivered) return note_acquired(lease, leases.acquired(lease));
+
   InferredLease expected = lease;
   expected.granted_at = kNotDelivered;
   leases.reply_delayed(expected);

@@ -63,9 +63,13 @@ bool LockPatternDetector::is_watched(sim::SessionId session, const KeyName& name
   return !watched_.empty() && watched_.contains({session, name});
 }
 
+// Returns true if a write acquires a lock: it is conditional (NX), or replaces a held lock's token,
+// or stores a token after a check of the key (WATCH in a transaction, GET or EXISTS in a script).
+// For a script, also marks the change for the check in script_ended().
 bool LockPatternDetector::sets_lock(const Ended& ended, KeyChange& change) const {
   const bool replaces_token = change.replaces_token && ended.origin == Ended::Origin::client;
   if (replaces_token || sets_if_absent(ended.command)) return true;
+
   if (change.holder.size() < kMinTokenLength) return false;
   if (ended.origin == Ended::Origin::transaction) {
     return !is_hash_command(ended.command) && is_watched(ended.session, change.name);
@@ -79,6 +83,7 @@ bool LockPatternDetector::classify(const Ended& ended, KeyChange& change) const 
   const bool is_set = change.kind == KeyChange::Kind::set;
   const bool is_deleted = change.kind == KeyChange::Kind::deleted;
   if ((is_set || is_deleted) && change.holder.empty() && is_hash_command(ended.command)) {
+    // A hash names no holder unless it has exactly one field.
     change.kind = KeyChange::Kind::shared;
   } else if (is_set) {
     return sets_lock(ended, change);
@@ -90,12 +95,15 @@ bool LockPatternDetector::classify(const Ended& ended, KeyChange& change) const 
   return true;
 }
 
+// Classifies the key changes of a finished command, and discards those to ordinary data. Also notes
+// which keys the command read or watched, for the classification of later commands.
 void LockPatternDetector::ended(const Ended& ended) {
   const Command& command = ended.command;
   const auto first = changes_.begin() + static_cast<std::ptrdiff_t>(classified_);
   const auto is_data = [&](KeyChange& change) { return !classify(ended, change); };
   changes_.erase(std::remove_if(first, changes_.end(), is_data), changes_.end());
   classified_ = changes_.size();
+
   if (ended.origin == Ended::Origin::script) {
     if (!is_one_of(command[0], {"exists", "get"})) return;
     for (std::size_t i = 1; i < command.size(); ++i) {
@@ -103,13 +111,18 @@ void LockPatternDetector::ended(const Ended& ended) {
     }
     return;
   }
+
   if (runs_script(command)) script_ended(command);
   script_begin_ = changes_.size();
   if (ended.origin == Ended::Origin::client) note_watched(ended);
 }
 
+// Finishes classifying a script's changes, now that its arguments are known. Deleting a value that
+// was passed as an argument is a release. A write that needs_token_argument is discarded unless its
+// value was passed.
 void LockPatternDetector::script_ended(const Command& command) {
   read_by_script_.clear();
+
   const auto first = changes_.begin() + static_cast<std::ptrdiff_t>(script_begin_);
   const auto is_data = [&](KeyChange& change) {
     const bool is_named = passes_token(command, change.holder);

@@ -44,6 +44,8 @@ struct LoopbackServer::State {
   State(const State&) = delete;
   State& operator=(const State&) = delete;
 
+  // Runs the service on the calling thread until the destructor stops it. Sets `started` once the
+  // ports are open, or to the exception that prevented it.
   void serve(const model::Scenario& scenario, std::promise<void> started) {
     try {
       service = std::make_unique<Service>(core, scenario, ServiceOptions(), [](const auto&) {});
@@ -54,6 +56,7 @@ struct LoopbackServer::State {
     } catch (...) {
       return started.set_exception(std::current_exception());
     }
+
     core.run([] { return false; });
     service.reset();
   }

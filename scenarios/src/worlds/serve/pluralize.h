@@ -1,4 +1,5 @@
-// Formats a count with its noun: "1 key", "2 keys".
+// Formats a count with its noun: "1 key", "2000 keys". Unlike report::counted(), it adds no
+// thousands separators.
 #pragma once
 
 #include <fmt/format.h>

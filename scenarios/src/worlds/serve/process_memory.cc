@@ -49,6 +49,7 @@ ProcessMemory::ProcessMemory()
 bool ProcessMemory::check_exhausted() {
   const Instant now = detail::boottime_now();
   if (now - measured_at_ < std::chrono::milliseconds(10)) return exhausted_;
+
   exhausted_ = resident_bytes() > bound_;
   if (exhausted_ && now - trimmed_at_ >= std::chrono::seconds(1)) {
     malloc_trim(0);  // The allocator may still hold freed memory.

@@ -22,6 +22,8 @@ faults::Support ServeInjector::supports(const model::FaultSpec& fault) const {
   return {};
 }
 
+// Applies a fault on a client link to the node's TCP port, and any other fault to the simulated
+// nodes. Then updates the sockets, because either may change which ports accept connections.
 Injection ServeInjector::inject(const ResolvedFault& fault) {
   Injection result;
   if (fault.link == LinkType::client) {
@@ -32,6 +34,7 @@ Injection ServeInjector::inject(const ResolvedFault& fault) {
   } else {
     result = SimNodeInjector::inject(fault);
   }
+
   frontend_.refresh();
   return result;
 }
@@ -41,6 +44,8 @@ void ServeInjector::heal(const ResolvedFault& fault) {
   frontend_.refresh();
 }
 
+// Applies the beginning or end of a client link fault to the port of the fault's node. Partitions
+// and delays are recomputed from all active faults, because several may overlap.
 void ServeInjector::update_port(const ResolvedFault& fault, bool begins) {
   using namespace model;
   Listener& port = frontend_.listener(fault.peer_node);
@@ -70,20 +75,25 @@ void ServeInjector::update_port(const ResolvedFault& fault, bool begins) {
   std::visit(update, fault.effect);
 }
 
+// Makes the target the master of its group. In a Redis Cluster it takes over the slots. Otherwise,
+// the port of the group's initial master is routed to it.
 Injection ServeInjector::promote(const ResolvedFault& fault) {
   sim::RedisServer& replica = server(fault.target_node);
   const NodeId address = frontend_.cluster().root(fault.target_node);
+
   // A former master may be promoted again, which routes its clients back to it.
   const bool serves_clients =
       scenario_.cluster || frontend_.listener(address).node == fault.target_node;
   if (replica.is_master() && serves_clients) {
     return {Outcome::no_effect, fault.target + " is already the master"};
   }
+
   if (scenario_.cluster) {
     if (replica.paused()) return {Outcome::no_effect, fault.target + " is paused; resume it first"};
     replica.administer({"CLUSTER", "FAILOVER", "TAKEOVER"});
     return {};
   }
+
   recorder().began(fault);
   replica.promote();
   recorder().redirected(frontend_.cluster().name(address), fault.target_node);

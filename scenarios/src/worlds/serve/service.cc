@@ -18,6 +18,7 @@ std::size_t quorum(const model::Scenario& scenario) {
   return many ? scenario.lock.nodes.size() / 2 + 1 : 1;
 }
 
+// Returns a history without events that names the scenario, its nodes and its faults.
 history::History node_ids(const model::Scenario& scenario) {
   history::History names;
   for (const std::string& name : node_names(scenario)) names.nodes.intern(name);
@@ -48,11 +49,13 @@ Service::Service(detail::LoopCore& core, const model::Scenario& scenario,
       commands_(scenario_, frontend_, injector_, scheduler_,
                 [this](const std::string& text) { log_fault(text); }) {
   locks_.attach(frontend_);
+
   names_.setup.seed = options.frontend.seed;
   locks_.lease_history().base() = names_;
   for (const history::Event& clock : worlds::clocks_at_start(scenario_, names_)) {
     if (clock.node != 0) locks_.lease_history().add_node_event(clock);
   }
+
   if (!options.out.empty()) {
     record_ = std::make_unique<TrafficRecord>(options.out, scenario_, frontend_.cluster());
     frontend_.observe(*record_);
@@ -61,6 +64,7 @@ Service::Service(detail::LoopCore& core, const model::Scenario& scenario,
     control_ = std::make_unique<ControlSocket>(
         *core.uv(), options.control, [this](const Command& command) { return run_fault(command); });
   }
+
   scheduler_.start(now(), options.frontend.seed);
 }
 
@@ -76,6 +80,8 @@ std::vector<std::string> Service::startup_lines() {
                                 frontend_.listener(node).port()));
   }
   if (control_) lines.push_back("control " + control_->path());
+
+  // Explain each fault of the scenario that cannot fire without the scenario's clients.
   for (std::size_t i = 0; i < scenario_.faults.size(); ++i) {
     const model::FaultSpec& fault = scenario_.faults[i];
     std::string reason = injector_.supports(fault).reason;
@@ -94,6 +100,7 @@ std::vector<std::string> Service::summary() const {
                               pluralize(frontend_.commands(), "command"),
                               pluralize(acquisitions(), "lock acquisition"),
                               pluralize(overlap_count_, "possible overlap")));
+
   for (const PossibleOverlap& overlap : overlaps_) lines.push_back("  " + overlap.describe());
   if (overlap_count_ > overlaps_.size()) {
     lines.push_back(fmt::format("  and {} more", overlap_count_ - overlaps_.size()));
@@ -103,6 +110,7 @@ std::vector<std::string> Service::summary() const {
         "These overlaps are inferred from server traffic. A client may have stopped using its lock "
         "without releasing it.");
   }
+
   if (record_) lines.push_back("record: " + record_->path());
   if (!flush_record())
     lines.emplace_back("the record is incomplete because a write failed; check the disk space");
@@ -119,9 +127,11 @@ report::ScenarioResult Service::result() const {
   run.runs = run.checked = 1;
   run.grants = acquisitions();
   run.seconds = std::chrono::duration<double>(frontend_.elapsed()).count();
+
   run.expectation_text = "no possible overlap";
   run.verdict_text = pluralize(overlap_count_, "possible overlap") + " in " +
                      pluralize(acquisitions(), "lock acquisition");
+
   run.met = overlaps_.empty();
   if (!run.met)
     run.invariants.push_back({.invariant = check::Invariant::lease_exclusion,
@@ -132,6 +142,8 @@ report::ScenarioResult Service::result() const {
   return run;
 }
 
+// Prints and records a change of a fault's status. A fault from a command is not in the scenario,
+// so its title is first added to those that explanations use.
 void Service::log(const faults::ResolvedFault& fault, std::string_view status) {
   std::vector<std::string>& texts = locks_.lease_history().base().fault_text;
   if (fault.number >= texts.size()) {
@@ -159,10 +171,12 @@ void Service::on_role_change(history::Kind kind, NodeId node, NodeId other) {
     if (announced->second == node) return;
     announced->second = node;
   }
+
   history::Event event{.kind = kind, .node = node};
   if (kind == history::Kind::node_demoted) event.set_master(other);
   if (kind == history::Kind::master_changed) event.set_address(other);
   record(event, now(), {});
+
   if (kind == history::Kind::node_promoted) {
     print_with_time(name + " became a master");
   } else if (kind == history::Kind::node_demoted) {
@@ -181,10 +195,13 @@ void Service::on_overlap(const PossibleOverlap& overlap) {
   print_(overlap.describe());
 }
 
+// Stores a node or fault event with the current time, to explain later overlaps. Also writes it to
+// the traffic record, unless log() already does.
 void Service::record(const history::Event& event, Instant /*at*/, std::string_view /*note*/) {
   history::Event timed = event;
   timed.at = now().time_since_epoch().count();
   locks_.lease_history().add_node_event(timed);
+
   if (event.is(history::Kind::fault_fired, history::Kind::fault_verified,
                history::Kind::fault_ended))
     return;  // See log().

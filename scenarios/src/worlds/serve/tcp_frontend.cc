@@ -12,7 +12,7 @@ namespace {
 using detail::boottime_now;
 
 constexpr std::size_t kMaxClients = 10'000;  // Redis's default maxclients.
-constexpr std::size_t kReservedFiles = 64;
+constexpr std::size_t kReservedFiles = 64;   // Descriptors kept for everything except clients.
 // The longest time that the simulation may run before sockets and signals are polled again.
 constexpr Duration kMaxTimeSlice = std::chrono::milliseconds(20);
 
@@ -40,6 +40,7 @@ TcpFrontend::TcpFrontend(detail::LoopCore& core, const model::Scenario& scenario
                options.wall_epoch == Duration::zero() ? real_wall() : options.wall_epoch),
       sessions_(cluster_.size()),
       max_clients_(kMaxClients * cluster_.size()) {
+  // Accept fewer clients if the process cannot open enough files.
   const std::size_t files = raise_open_files();
   if (files < max_clients_ + kReservedFiles) {
     max_clients_ = files > 2 * kReservedFiles ? files - kReservedFiles : files / 2;
@@ -47,6 +48,7 @@ TcpFrontend::TcpFrontend(detail::LoopCore& core, const model::Scenario& scenario
   schedule_before_sleep();
 }
 
+// Opens a port for each node: consecutive ones from `port`, or free ones if it is 0.
 TcpFrontend::Listeners TcpFrontend::open_listeners(const model::Scenario& scenario,
                                                    std::uint16_t port) {
   Listeners listeners;
@@ -81,6 +83,8 @@ Duration TcpFrontend::elapsed() const { return boottime_now() - started_ + skipp
 void TcpFrontend::catch_up() {
   schedule_before_sleep();
   if (lags_) return;
+
+  // Run the due events one at a time, so that the time slice can be checked after each.
   const Instant begun = boottime_now();
   const sim::SimTime until(elapsed());
   while (kernel().run(until, 1) == sim::Kernel::End::out_of_budget) {
@@ -102,18 +106,22 @@ void TcpFrontend::schedule_before_sleep() {
   core_.soon([this] { before_sleep(); });
 }
 
-// Runs at the end of every event loop iteration that did any work.
+// Flushes the clients' output, resumes throttled clients, and sets the alarm for the simulation's
+// next event. Runs at the end of every event loop iteration that did any work.
 void TcpFrontend::before_sleep() {
   before_sleep_scheduled_ = false;
+
   // A flush can produce more output, which waits for the next iteration.
   flushing_.swap(to_flush_);
   for (Connection* client : flushing_) client->flush();
   flushing_.clear();
   resume_throttled();
+
   const bool lagged = std::exchange(lags_, false);
   wake_.cancel();
   const auto next = kernel().next();
   if (!next) return;
+
   Instant due = started_ + next->time_since_epoch() - skipped_;
   // An overdue alarm would run before the loop polls its sockets, and so starve them.
   if (lagged) due = std::max(due, boottime_now() + std::chrono::milliseconds(1));
@@ -144,18 +152,22 @@ void TcpFrontend::flush_later(Connection& client) {
 
 // -- Client connections
 
+// Accepts a client and opens its server session. Resets the connection if the port is partitioned
+// or the node is down, and replies with an error if there are too many clients.
 void TcpFrontend::on_connection(Listener& listener, uv_stream_t* socket) {
   catch_up();
   auto made = std::make_unique<Connection>(*this, listener, ++last_number_);
   Connection& client = *made;
   connections_.emplace(client.number(), std::move(made));
   if (!client.accept(socket)) return;
+
   sim::RedisServer& server = cluster_.server(listener.node);
   if (listener.refused || !server.running()) return client.reset();
   if (is_full()) {
     client.send("-ERR max number of clients reached\r\n");
     return client.close_when_sent();
   }
+
   client.session = server.open_session(1);
   sessions_[listener.node - 1U][client.session] = &client;
   ++open_;
@@ -187,6 +199,7 @@ void TcpFrontend::execute(Connection& client, const Command& command) {
   cluster_.server(node).receive(client.session, command);
 }
 
+// Tells all nodes when this process starts or stops exceeding its memory limit.
 void TcpFrontend::check_memory() {
   const bool exhausted = memory_.check_exhausted();
   if (std::exchange(out_of_memory_, exhausted) == exhausted) return;
@@ -209,6 +222,8 @@ Connection* TcpFrontend::find(NodeId node, SessionId session) {
   return found == sessions_[node - 1U].end() ? nullptr : found->second;
 }
 
+// Returns true if a drop_reply fault discards the client's next reply. All later replies on that
+// connection are then discarded too.
 bool TcpFrontend::try_drop_reply(Connection& client) {
   Listener& listener = client.listener();
   if (client.muted()) return true;
@@ -256,6 +271,7 @@ void TcpFrontend::close_session(NodeId node, SessionId session) {
   Connection* const found = find(node, session);
   if (found == nullptr) return;
   if (cluster_.server(node).running()) return found->close_when_sent();
+
   // The server has exited. As with real Redis, a connection with unread requests is reset, and an
   // idle one sees EOF (conformance case X5).
   for (auto& listener : listeners_) {

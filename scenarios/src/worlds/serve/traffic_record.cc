@@ -106,6 +106,7 @@ void TrafficRecord::add_overlap(const PossibleOverlap& overlap) {
               {"second_client", overlap.second.client},
               {"second_value", bytes_to_json(overlap.second.token)},
               {"until", std::min(overlap.first.until, overlap.second.until)}};
+
   if (overlap.first.database != 0) fields["database"] = overlap.first.database;
   fields["causes"] = bytes_to_json(overlap.causes());
   write("possible_overlap", overlap.first.master, fields);

@@ -23,9 +23,12 @@ bool same_group(const FaultSpec& a, const FaultSpec& b) {
 
 }  // namespace
 
+// Returns true if client activity alone shows whether the fault had an effect. A recurring fault is
+// never tracked.
 bool FaultCoverage::needs_tracking(const FaultSpec& fault) const {
   if (fault.when.every) return false;
   const bool on_client = client(fault.target) != 0;
+
   if (fault.is<Pause>()) {
     if (!on_client) return is_standalone(scenario_, fault.target);
     // No timer becomes due while the clock is frozen, so the pause would seem to delay nothing.
@@ -33,7 +36,9 @@ bool FaultCoverage::needs_tracking(const FaultSpec& fault) const {
       return other.freezes_clock() && other.target == fault.target;
     });
   }
+
   if (fault.is<Partition, Delay>()) return on_client;
+  // Such a fault has no effect if nothing connects to its server.
   if (fault.is<Crash, Restart, ClockChange>())
     return !on_client && !is_used(scenario_, fault.target);
   return fault.is<ErrorReply>();
@@ -43,6 +48,9 @@ bool FaultCoverage::track(std::size_t number) {
   if (number == 0 || number > states_.size()) return false;
   const FaultSpec& fault = scenario_.faults[number - 1];
   if (!needs_tracking(fault)) return false;
+
+  // The fault is effective if its group's activity later exceeds the baseline. The members of a
+  // group share the earliest baseline.
   std::int64_t baseline = has_certain_effect(fault) ? -1 : group_activity(fault);
   for (std::size_t i = 0; i < states_.size(); ++i) {
     if (states_[i].phase != Phase::untracked && same_group(scenario_.faults[i], fault)) {
@@ -58,6 +66,8 @@ std::vector<std::size_t> FaultCoverage::finish(std::size_t number) {
   const FaultSpec& fault = scenario_.faults[number - 1];
   states_[number - 1].phase = Phase::ended_without_effect;
   if (group_activity(fault) <= states_[number - 1].baseline) return {};
+
+  // The group had an effect, which also counts for its members that ended earlier.
   std::vector<std::size_t> effective;
   for (std::size_t i = 0; i < states_.size(); ++i) {
     if (states_[i].phase == Phase::ended_without_effect && same_group(scenario_.faults[i], fault)) {
@@ -73,6 +83,7 @@ bool FaultCoverage::has_certain_effect(const FaultSpec& fault) const {
   const history::ActorId actor = client(fault.target);
   if (fault.is<Pause>() && actor != 0 && world_.process(actor).paused()) return true;
   if (actor == 0 && world_.server(node(fault.target)).paused()) return true;
+
   for (std::size_t i = 0; i < states_.size(); ++i) {
     const FaultSpec& other = scenario_.faults[i];
     if (same_group(other, fault) && !needs_tracking(other)) return true;
@@ -91,6 +102,8 @@ std::int64_t FaultCoverage::group_activity(const FaultSpec& fault) const {
   return static_cast<std::int64_t>(total);
 }
 
+// Returns the requests that reached a server, the events that a client's pause delayed, or the
+// messages that were impeded on a client's link.
 std::uint64_t FaultCoverage::activity(const FaultSpec& fault) const {
   const history::ActorId actor = client(fault.target);
   if (actor == 0) return world_.traffic(client(fault.peer), node(fault.target)).requests;

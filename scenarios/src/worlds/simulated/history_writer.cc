@@ -43,6 +43,8 @@ void HistoryWriter::write(Event event) {
   history_.events.push_back(event);
 }
 
+// Returns the watch id of a key whose changes belong in the history, or 0. The last node holds the
+// guarded resources, where only the access logs matter.
 std::uint16_t HistoryWriter::watch_in_database(history::NodeId node, int database,
                                                std::string_view key) {
   if (node != history_.setup.nodes.back().node) return keys_.key_id(database, key);
@@ -70,6 +72,8 @@ void HistoryWriter::master_announced(history::NodeId first, history::NodeId node
   write(Event{.kind = Kind::master_changed, .node = node}.set_address(first));
 }
 
+// Completes and writes an event about a lock key. A key that is not a string is identified by its
+// flattened content.
 void HistoryWriter::write_key(const Key& key, Event event) {
   if (is_log(key.watch)) return;
   event.actor = key.actor;

@@ -116,6 +116,7 @@ struct SimNodeInjector::Mechanism {
     recorder.ended(fault);
   }
 
+  // Reports whether the link's target now replicates its peer, as it does after a failover.
   Observation roles() { return {.roles_swapped = target().master() == &peer()}; }
   bool is_replicating() { return roles().roles_swapped || peer().master() == &target(); }
   void update_replication() {
@@ -123,6 +124,9 @@ struct SimNodeInjector::Mechanism {
     target().hold_link(partition.holds(), peer());
     target().break_replication(partition.refuses, peer());
   }
+
+  // Applies a partition between cluster nodes to their replication. The history shows the fault
+  // only if it cuts replication, because it does not describe the cluster bus.
   void update_cluster_replication() {
     update_replication();
     if (!active.partition(fault).any()) return recorder.ended(fault, roles());
@@ -134,6 +138,9 @@ struct SimNodeInjector::Mechanism {
     if (!is_replicating() || replica.master_link_up()) return recorder.ended(fault, roles());
     injector.kernel().after(kReconnectPollInterval, callback<&Mechanism::await_reconnect>());
   }
+
+  // Cuts a link. Replication is cut in the servers, and other traffic in the simulated network. The
+  // link between two cluster nodes can carry both.
   Injection inject(const Partition& partition) {
     if (fault.link == LinkType::replication) {
       update_replication();
@@ -141,6 +148,7 @@ struct SimNodeInjector::Mechanism {
       // A server that is down may start to replicate when it restarts.
       return verified_if(is_replicating() || !target().running() || !peer().running());
     }
+
     if (fault.link == LinkType::client) recorder.began(fault);
     for_each_route([&](ActorId from, NodeId to) {
       network.partition(from, to, static_cast<sim::Direction>(partition.direction),
@@ -149,11 +157,15 @@ struct SimNodeInjector::Mechanism {
     if (fault.link == LinkType::cluster) update_cluster_replication();
     return {};
   }
+
+  // Restores the link, except for what other active partitions still cut. A replication fault ends
+  // only when the replica has reconnected.
   void heal(const Partition&) {
     const sim::LinkPartition remaining = active.partition(fault, /*skip_replication_only=*/true);
     if (fault.link == LinkType::client) recorder.ended(fault);
     for_each_route([&](ActorId from, NodeId to) { network.heal(from, to, remaining); });
     if (fault.link == LinkType::cluster) update_cluster_replication();
+
     if (fault.link != LinkType::replication) return;
     update_replication();
     if (!active.partition(fault).any()) await_reconnect();
@@ -263,11 +275,14 @@ Support SimInjector::supports(const FaultSpec& fault) const {
   return {};
 }
 
+// Injects a fault into a client process or a node. If FaultCoverage tracks the fault, it stays
+// unverified until verify() finds that it affected something.
 Injection SimInjector::inject(const ResolvedFault& fault) {
   const bool tracked = coverage_.track(fault.number);
   Injection result =
       targets_client_process(fault) ? change_client(fault, true) : SimNodeInjector::inject(fault);
   if (!tracked) return result;
+
   if (result.outcome == Outcome::verified) return {Outcome::unverified};
   coverage_.cancel(fault.number);
   return result;
@@ -278,7 +293,8 @@ void SimInjector::heal(const ResolvedFault& fault) {
   change_client(fault, false);
 }
 
-// A simulated process records its own pauses, crashes and restarts.
+// Begins or ends a fault on a client process. Only clock faults are recorded here, because a
+// simulated process records its own pauses, crashes and restarts.
 Injection SimInjector::change_client(const ResolvedFault& fault, bool begins) {
   sim::Process& process = world_.process(fault.target_client);
   Injection result;

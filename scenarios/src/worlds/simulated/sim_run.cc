@@ -42,6 +42,7 @@ constexpr std::uint64_t kInstantIterationCost = 100;
 // The initial uptime exceeds any TTL, so that no server is excluded as recently restarted.
 constexpr Duration kInitialUptime = std::chrono::days(400);
 
+// Translates the scenario's nodes, clients and latencies into the simulator's configuration.
 sim::WorldPlan world_plan(const Scenario& scenario, const history::History& names) {
   sim::WorldPlan plan;
   const auto cluster = worlds::cluster_layout(scenario, worlds::address_by_name);
@@ -50,6 +51,7 @@ sim::WorldPlan world_plan(const Scenario& scenario, const history::History& name
     node.server = worlds::node_options(scenario, names.nodes[id], static_cast<history::NodeId>(id),
                                        worlds::address_by_name);
     if (id > scenario.servers.size()) continue;  // The guarded resources' server or a Sentinel.
+
     const model::ServerSpec& spec = scenario.servers[id - 1];
     node.server.cluster = cluster;
     node.server.initial_uptime = kInitialUptime;
@@ -57,10 +59,12 @@ sim::WorldPlan world_plan(const Scenario& scenario, const history::History& name
     node.wall_offset = spec.clock_offset;
     node.wall_ppm = spec.clock_ppm;
   }
+
   for (const auto& spec : scenario.clients) {
     plan.clients.push_back({spec.name, static_cast<history::ActorId>(names.actors.find(spec.name)),
                             spec.wall_offset, spec.clock_ppm});
   }
+
   plan.latency = {scenario.latency.median, scenario.latency.p99};
   if (const model::Distribution* const lag = scenario.replication_lag.get()) {
     plan.replication_lag = [lag](std::uint64_t bits) { return lag->draw(bits); };
@@ -95,40 +99,54 @@ struct SimRun::Impl final : sim::ProcessHooks, faults::FaultHost {
     Client(Impl& owner, std::size_t place)
         : run(owner), index(place), actor(static_cast<history::ActorId>(place + 1)) {}
 
+    // Charges a loop iteration to the run's budget. Stops the run and returns false if that is
+    // spent.
     bool count_iteration(bool took_time) override {
       if (!took_time) ++run.instant_iterations;
       if (!run.is_out_of_budget()) return true;
       run.world.kernel().stop();
       return false;
     }
+
+    // Writes an event of this client and returns its time. A note equal to the previous one is
+    // shared. A client_done event also marks the client as finished.
     history::Nanos record_with_note(Event event, std::string_view resource, std::string_view token,
                                     std::string_view note) override {
       if (!note.empty()) {
         if (run.history.notes.back() != note) run.history.notes.emplace_back(note);
         event.note = static_cast<std::uint32_t>(run.history.notes.size() - 1);
       }
+
       event.actor = actor;
       event.resource = run.writer.resource(resource);
       event.token = run.writer.token(token);
       run.writer.write(event);
+
       if (event.kind == Kind::client_done) {
         over = event.renewed_locks() == 0;
         finish();
       }
       return run.history.events.back().at;
     }
+
+    // Returns the simulation time at which the client's clock reads `at`, or -1 if it never will.
     history::Nanos true_time(Instant at) override {
       const sim::SimTime now = run.world.kernel().now();
       const auto when = run.world.process(actor).monotonic().when(at.time_since_epoch(), now);
       return when ? when->time_since_epoch().count() : -1;
     }
+
+    // Schedules a valid_until_reached event for when the client's clock reads `at`. It replaces the
+    // grant's earlier one.
     void watch_valid_until(history::GrantId grant, std::string_view resource, Instant at) override {
+      // Use the grant's own slot, else the first free one, else a new one.
       std::uint32_t tag = 0;
       while (tag < watches.size() && watches[tag].grant != grant) ++tag;
       for (std::uint32_t i = 0; tag == watches.size() && i < watches.size(); ++i) {
         if (watches[i].grant == 0) tag = i;
       }
       if (tag == watches.size()) watches.emplace_back();
+
       watches[tag] = {grant, run.writer.resource(resource)};
       run.world.process(actor).watch_clock(tag, at,
                                            {&Client::reached, this, tag, kValidUntilAction});
@@ -142,6 +160,8 @@ struct SimRun::Impl final : sim::ProcessHooks, faults::FaultHost {
     }
     void set_working(bool working) override { run.world.process(actor).set_working(working); }
     Duration paused_time() override { return run.world.process(actor).paused_time(); }
+
+    // Records the end of the validity window in slot `tag`.
     static void reached(void* self, std::uint64_t tag) {
       auto& client = *static_cast<Client*>(self);
       const Watch watch = std::exchange(client.watches[tag], Watch{});
@@ -154,9 +174,13 @@ struct SimRun::Impl final : sim::ProcessHooks, faults::FaultHost {
       if (!done) run.close();
       done = true;
     }
+
+    // Creates the client's program for a new incarnation, at the start of the run or after a
+    // restart.
     Task<void> program(Env& env) {
       if (std::exchange(done, false)) ++run.open;  // The client restarted after a crash.
       over = false;
+
       clients::ClientSetup setup{
           run.scenario,  run.scenario.clients[index],           *this, actor, ++incarnation,
           run.endpoints, {std::string(clients::kGuardedServer)}};
@@ -164,6 +188,7 @@ struct SimRun::Impl final : sim::ProcessHooks, faults::FaultHost {
         setup.external_lock =
             external::simulate_driver(run.drivers, run.world.process(actor), setup);
       }
+
       // It is safe to replace the previous incarnation, because its coroutines were destroyed.
       running.emplace(env, std::move(setup));
       return running->run();
@@ -212,6 +237,9 @@ struct SimRun::Impl final : sim::ProcessHooks, faults::FaultHost {
     record(
         Event{.kind = Kind::process_resumed, .actor = actor}.set_pause_scope(pause_scope(thread)));
   }
+
+  // Records a client's crash, with the error if its library threw one. The client counts as
+  // finished unless it is restarted.
   void crashed(history::ActorId actor) override {
     auto& client = *clients[actor - 1U];
     const std::string error = std::exchange(drivers.uncaught_error, {});
@@ -242,6 +270,8 @@ struct SimRun::Impl final : sim::ProcessHooks, faults::FaultHost {
   bool is_out_of_budget() const {
     return history.events.size() + kInstantIterationCost * instant_iterations > scenario.max_events;
   }
+
+  // Returns how long the run continues after the last client or fault has finished.
   sim::Duration settle() const {
     return 4 * clients::request_timeout(scenario.lock.options) + std::chrono::seconds(1);
   }
@@ -250,20 +280,25 @@ struct SimRun::Impl final : sim::ProcessHooks, faults::FaultHost {
     if (run.open == 0) run.world.kernel().stop();
   }
 
+  // Simulates `seed` without the faults at the indices `without`, and checks the resulting history.
+  // Rethrows a driver's failure.
   const check::CheckResult& run(std::uint64_t seed, const std::vector<std::size_t>& without) {
     const holdfast::detail::SeedScope seed_scope(seed);
     world.reset(plan, seed);
     history.setup.seed = seed;
     writer.begin(world.kernel());
     open = static_cast<std::int64_t>(clients.size());
+
     for (const auto& node : history.setup.nodes) {
       record(Event{.kind = Kind::node_started, .node = node.node}.set_incarnation(1));
     }
     for (const Event& skew : worlds::clocks_at_start(scenario, history)) record(skew);
+
     instant_iterations = 0;
     injector.reset();
     scheduler.start(now(), seed, without);
     for (auto& client : clients) client->begin();
+
     const sim::SimTime until(scenario.until);
     const auto end = world.kernel().run(until, scenario.max_events);
     auto reason = history::RunEnd::clients_done;
@@ -271,12 +306,14 @@ struct SimRun::Impl final : sim::ProcessHooks, faults::FaultHost {
     if (end == sim::Kernel::End::out_of_budget || is_out_of_budget()) {
       reason = history::RunEnd::out_of_budget;
     }
+
     scheduler.finish();
     record(Event{.kind = Kind::run_ended}.set_run_end(reason));
     writer.finish();
     worlds::follow_cluster_routing(scenario, history);
     history.fingerprint = world.kernel().fingerprint();
     history.kernel_events = world.kernel().events();
+
     if (!history.setup.drivers.empty()) world.end_processes();  // Frees the drivers for other runs.
     if (drivers.failure) std::rethrow_exception(std::exchange(drivers.failure, nullptr));
     return checker.check(history, unmet_requires());
@@ -292,6 +329,7 @@ struct SimRun::Impl final : sim::ProcessHooks, faults::FaultHost {
     return is_new;
   }
 
+  // Returns the first of the scenario's `requires` that did not occur, or an empty string.
   std::string_view unmet_requires() {
     for (std::size_t i = 0; i < facts.size(); ++i) {
       if (!model::occurred(facts[i], history)) return scenario.required_facts[i].text;
@@ -313,7 +351,7 @@ struct SimRun::Impl final : sim::ProcessHooks, faults::FaultHost {
   std::vector<model::Fact> facts;  // The scenario's `requires`, already validated by the parser.
   check::Checker checker;
   FailpointObserver failpoint_observer;
-  std::int64_t open = 0;
+  std::int64_t open = 0;  // The clients and faults that have not finished.
   std::uint64_t instant_iterations = 0;
 };
 
@@ -342,6 +380,7 @@ void SimRun::replay_in_new_processes(const std::vector<std::size_t>& without) {
   const auto again = std::make_unique<Impl>(scenario);
   again->run(setup.seed, without);
   if (again->history.fingerprint == history().fingerprint) return;
+
   throw external::Failure(
       *driver_of(scenario, scenario.clients[setup.drivers[0].client - 1U]),
       external::Failure::kBroken,
@@ -359,6 +398,7 @@ std::uint64_t SimRun::client_commands() const {
   for (const history::NodeSetup& server : history().setup.nodes) {
     if (server.guarded) continue;
     commands += impl_->world.traffic(0, server.node).requests;
+    // The total includes the requests of Sentinels and cluster nodes.
     for (const sim::NodePlan& peer : impl_->plan.nodes) {
       commands -= impl_->world.traffic(sim::node_actor(peer.server.node), server.node).requests;
     }

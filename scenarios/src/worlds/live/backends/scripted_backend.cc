@@ -21,6 +21,7 @@ using namespace std::chrono_literals;
 
 constexpr auto kServerTimeout = 90s;  // Three JVMs start slowly on a busy host.
 
+// Polls `condition` until it is true. Throws EnvironmentFailure on timeout or interruption.
 void await(const std::string& what, const std::atomic<bool>& interrupted, const auto& condition) {
   const Instant end = util::host_now() + kServerTimeout;
   while (!condition()) {
@@ -123,12 +124,15 @@ class ScriptedBackend final : public Backend {
       : scenario_(scenario), interrupted_(interrupted) {
     configure_servers();
     setup.evidence.add_key_gap("the state of " + scenario.backend + " is not observed");
+
     setup.server = servers_.begin()->second.call("version");
     if (setup.server.empty()) {
       throw util::EnvironmentFailure(
           fmt::format("{0} is not installed; run {1}/servers/install.sh {0}", scenario.backend,
                       external::drivers_folder().string()));
     }
+
+    // Launch all servers before waiting for any, because an election needs a majority of them.
     for (auto& [name, one] : servers_) one.launch();
     for (auto& entry : servers_) {
       await(scenario.backend + " " + entry.first + " to start", interrupted, [&] {
@@ -136,6 +140,7 @@ class ScriptedBackend final : public Backend {
         return !entry.second.role().empty();
       });
     }
+
     for (const auto& client : scenario.clients) {
       for (const auto& name : scenario.lock.nodes)
         links_.push_back({client.name, name, &open_link(client.name, name), name});
@@ -145,10 +150,14 @@ class ScriptedBackend final : public Backend {
   ScriptedServer& server(const std::string& name) override { return servers_.at(name); }
   ProxyLink& replication_link(const std::string& /*replica*/) override { return *replication_; }
 
+  // Returns the elected leader, waiting for an election if necessary. Without elections
+  // (PostgreSQL), returns the server that the clients' address leads to.
   std::string leader() override {
     if (!scenario_.elects_leader()) return Backend::leader();
+
     auto found = servers_.end();
     await(scenario_.backend + " to elect a leader", interrupted_, [&] {
+      // A majority of the three servers must be up.
       if (std::ranges::count_if(servers_, [](auto& one) { return one.second.is_responsive(); }) < 2)
         throw util::EnvironmentFailure(
             "two servers are down, so there is no \"leader\"; name a server");
@@ -171,6 +180,7 @@ class ScriptedBackend final : public Backend {
     return proxy_->open(from + "->" + to, server(to).port(), Traffic::bytes);
   }
 
+  // Creates the servers and the environment variables of their scripts, without starting them.
   void configure_servers() {
     std::string peers;
     for (const auto& spec : scenario_.servers) {
@@ -178,6 +188,8 @@ class ScriptedBackend final : public Backend {
       server(spec.name).set("ID", std::to_string(servers_.size()));
       peers += server(spec.name).peer_ports() + " ";
     }
+
+    // This needs a second pass, because each server must know the ports of all others.
     for (const auto& spec : scenario_.servers) {
       server(spec.name).set("PEERS", peers);
       if (spec.replica_of.empty()) continue;

@@ -45,6 +45,7 @@ ClientProcess::ClientProcess(const ClientConfig& config, const std::filesystem::
     : log_(log), name_(config.client), actor_(config.actor), incarnation_(config.incarnation) {
   const Pipe to_client = make_pipe();
   const Pipe from_client = make_pipe();
+
   util::SpawnOptions plan;
   plan.program = "/proc/self/exe";
   plan.arguments = {"holdfast", "live-client", std::to_string(kEventsDescriptor)};
@@ -52,6 +53,7 @@ ClientProcess::ClientProcess(const ClientConfig& config, const std::filesystem::
   plan.output = log;
   plan.group = util::ProcessGroup::signalled;  // Includes the client's driver.
   plan.descriptors = {{to_client.read, STDIN_FILENO}, {from_client.write, kEventsDescriptor}};
+
   stdin_ = to_client.write;
   events_ = from_client.read;
   try {
@@ -63,6 +65,8 @@ ClientProcess::ClientProcess(const ClientConfig& config, const std::filesystem::
     close(events_);
     throw;
   }
+
+  // Close the child's ends, so that its exit shows as the end of the event pipe.
   close(to_client.read);
   close(from_client.write);
   fcntl(events_, F_SETFL, O_NONBLOCK);
@@ -76,6 +80,7 @@ ClientProcess::~ClientProcess() {
 }
 
 std::vector<ClientLine> ClientProcess::lines() {
+  // Drain the pipe, and close it once the client has closed its end.
   std::array<char, 16384> buffer{};
   while (events_ >= 0) {
     // NOLINTNEXTLINE(clang-analyzer-unix.BlockInCriticalSection): the pipe does not block.
@@ -91,11 +96,14 @@ std::vector<ClientLine> ClientProcess::lines() {
     }
     break;
   }
+
+  // Parse the complete lines. An incomplete one stays in unread_ for the next call.
   std::vector<ClientLine> lines;
   std::size_t begin = 0;
   for (auto end = unread_.find('\n'); end != std::string::npos; end = unread_.find('\n', begin)) {
     const auto line = parse_client_line(std::string_view(unread_).substr(begin, end - begin));
     if (!line) throw util::EnvironmentFailure("client " + name_ + " wrote a malformed event line");
+
     if (line->kind == history::Kind::client_done) {
       done_at_ = util::host_now();
       holds_locks_ = line->event().renewed_locks() > 0;
@@ -104,6 +112,7 @@ std::vector<ClientLine> ClientProcess::lines() {
     lines.push_back(*line);
     begin = end + 1;
   }
+
   unread_.erase(0, begin);
   return lines;
 }

@@ -39,6 +39,7 @@ std::optional<ClientLine> parse_client_line(std::string_view line) {
                        read_number(line, parsed.grant) && read_number(line, parsed.raw_a) &&
                        read_number(line, parsed.raw_b) && read_number(line, parsed.raw_flag);
   if (!numbers || kind > static_cast<unsigned>(history::Kind::run_ended)) return std::nullopt;
+
   parsed.kind = static_cast<history::Kind>(kind);
   parsed.resource = next_field(line);
   parsed.token = next_field(line);

@@ -61,6 +61,8 @@ std::shared_ptr<RedisClient> DriftingEnv::connect(const Endpoint& endpoint, Role
     if (endpoint.host.empty()) return endpoint.name == server.name;
     return endpoint.host == server.host && endpoint.port == server.port;
   });
+
+  // Connecting to /dev/null fails, so any other address behaves like a server that is down.
   const Endpoint unreachable{.name = endpoint.name, .unix_path = "/dev/null"};
   return std::make_shared<DriftingClient>(host_.connect(is_in_run ? endpoint : unreachable, role),
                                           *this);

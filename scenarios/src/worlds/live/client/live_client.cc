@@ -83,9 +83,11 @@ class LineRecorder final : public clients::Recorder {
                std::string_view key_prefix)
       : loop_(loop), env_(env), pauses_(pauses), events_(events), key_prefix_(key_prefix) {}
 
+  // Sends the event to the runner with the current host time, and returns that time. Removes the
+  // run's key prefix from `resource`, and keeps only the first line of `note`.
   history::Nanos record_with_note(history::Event event, std::string_view resource,
                                   std::string_view token, std::string_view note) override {
-    constexpr std::size_t kMaxNote = 1000;
+    constexpr std::size_t kMaxNote = 1000;  // Keeps the line below PIPE_BUF (see put()).
     ClientLine line{loop_.now().time_since_epoch().count(),
                     event.kind,
                     event.grant,
@@ -96,6 +98,7 @@ class LineRecorder final : public clients::Recorder {
     if (resource.starts_with(key_prefix_)) line.resource.erase(0, key_prefix_.size());
     line.token = token;
     line.note = note.substr(0, note.find('\n')).substr(0, kMaxNote);
+
     put(line);
     return line.at;
   }
@@ -136,6 +139,9 @@ class FailpointHandler {
         recorder_(recorder),
         hits_(config.failpoint_hits) {}
 
+  // Counts a hit of `point` and reports it if a fault waits for this hit or a later one. If the hit
+  // triggers a fault, pauses or kills this process, or blocks until the runner has injected the
+  // fault. Always returns true, which lets the lock continue.
   bool hit_failpoint(Failpoint point) {
     const std::uint64_t nth = ++hits_[point];
     bool awaited = false;  // A fault waits for this hit or a later one.
@@ -145,16 +151,19 @@ class FailpointHandler {
       const auto& on = fault.when.on;
       if (!on || on->client != client_ || on->point != point || on->nth < nth) continue;
       awaited = true;
+
       if (on->nth > nth) continue;
       triggers_fault = true;
       if (!fault.is_self_injected()) continue;
       signal_to_self = fault.is<model::Crash>() ? SIGKILL : SIGSTOP;
     }
     if (!awaited) return true;
+
     // Also report the hits before a trigger, so that the count survives a crash.
     history::Event hit{.kind = Kind::failpoint_hit};
     hit.set_failpoint(static_cast<std::int64_t>(point)).set_hit_count(nth);
     recorder_.record(hit, {}, {});
+
     if (signal_to_self != 0) {
       kill(-getpid(), signal_to_self);  // Includes the driver.
     } else if (triggers_fault) {
@@ -185,12 +194,15 @@ clients::ClientSetup client_setup(const Scenario& scenario, const model::ClientS
   return setup;
 }
 
+// Runs the client's steps from the host time `start`. The process exits when this task ends.
 Task<void> start_on_time(EventLoop& loop, clients::ClientProgram& program, Instant start,
                          Duration linger) {
   co_await Sleep(loop, start);
   co_await program.run();
+
   // Give background releases time to finish.
   co_await Sleep(loop, loop.now() + linger);
+
   // A client that never released a lock keeps running, as a real service would: its watchdog renews
   // the lease and reports losses until the runner kills the process.
   if (!program.holds_locks()) co_return;
@@ -201,6 +213,8 @@ Task<void> start_on_time(EventLoop& loop, clients::ClientProgram& program, Insta
 
 int run_live_client(int events) {
   prctl(PR_SET_PDEATHSIG, SIGKILL);
+
+  // The runner sends the scenario as text. Exit code 2 means that this configuration is unusable.
   const auto config = parse_client_config(read_line(STDIN_FILENO));
   if (!config) return 2;
   model::allow_exec();  // The runner has checked the permission.
@@ -213,6 +227,8 @@ int run_live_client(int events) {
   std::optional<DriftingEnv> env;
   std::optional<PauseDetector> pauses;
   EventLoop loop;
+
+  // Every address leads to the proxy, but TLS must still verify the name of the real server.
   std::vector<Endpoint> servers;
   for (const auto& address : config->addresses) {
     Endpoint server = address.url.empty() ? Endpoint() : detail::read_node(address.url);
@@ -221,21 +237,27 @@ int run_live_client(int events) {
     server.port = address.port;
     loop.add_endpoint(servers.emplace_back(std::move(server)));
   }
+
   const auto spec = std::find_if(scenario.clients.begin(), scenario.clients.end(),
                                  [&](const auto& one) { return one.name == config->client; });
   if (spec == scenario.clients.end()) return 2;
   env.emplace(loop, spec->clock_ppm, spec->wall_offset, std::move(servers));
   pauses.emplace(*env);
   env->spawn(pauses->run(), ThreadRole::caller);
+
   LineRecorder recorder(loop, *env, *pauses, events, config->key_prefix);
   FailpointHandler watch(scenario, *config, recorder);
   loop.on_failpoint([&](Failpoint point) { return watch.hit_failpoint(point); });
+
   clients::ClientSetup setup = client_setup(scenario, *spec, *config, recorder);
   if (driver_of(scenario, *spec) != nullptr)
     setup.external_lock = start_live_driver(*env, setup, *config);
+
+  // A client without a start time reports that it is ready, and then waits for the time.
   if (config->start_at == 0) recorder.record({}, {}, {});
   const Instant start{
       Duration(config->start_at != 0 ? config->start_at : std::stoll(read_line(STDIN_FILENO)))};
+
   clients::ClientProgram program(*env, std::move(setup));
   const Duration linger = 4 * clients::request_timeout(scenario.lock.options);
   loop.run(start_on_time(loop, program, start, linger));

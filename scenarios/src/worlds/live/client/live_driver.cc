@@ -40,7 +40,8 @@ struct LiveDriver {
     called.notify();
   }
 
-  // Dates each message to the previous read, so that a delay cannot prolong a validity window.
+  // Passes the driver's pending messages to the lock, and exits if the library has crashed. Dates
+  // each message to the previous read, so that a delay cannot prolong a validity window.
   void read_messages() {
     const Instant written = std::exchange(last_read, env.now());
     while (const auto message = process.poll()) {
@@ -50,6 +51,7 @@ struct LiveDriver {
                                   message->value("message", ""));
         _exit(1);
       }
+
       try {
         lock.receive(*message, written);
       } catch (const std::exception& error) {
@@ -86,6 +88,7 @@ std::shared_ptr<clients::LockDriver> start_live_driver(Env& env, const clients::
         return Json{{"host", address->host}, {"port", address->port}};
       }));
   started->process.expect("started");
+
   env.spawn(LiveDriver::run(started.get()), ThreadRole::caller);
   return {started, &started->lock};
 }

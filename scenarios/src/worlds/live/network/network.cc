@@ -13,10 +13,13 @@ ProxyLink& Network::link(std::string_view from, std::string_view to) {
   return link(from, to, nodes_.find(to)->second.ports.front());
 }
 
+// Returns the link from `from` to `port`. On first use, opens it and routes the connections of
+// `from` through it.
 ProxyLink& Network::link(std::string_view from, std::string_view to, std::uint16_t port) {
   for (const Route& route : routes_) {
     if (route.from == from && route.port == port) return *route.link;
   }
+
   const std::string name = std::string(from) + ">" + std::string(to);
   const Node& opener = nodes_.find(from)->second;
   ProxyLink& opened = proxy_.open(name, port, opener.outgoing);

@@ -24,6 +24,8 @@ namespace {
 using holdfast::detail::LoopCore;
 using namespace std::chrono_literals;
 
+// Implements ProxyLink. Its state belongs to the proxy thread. Loops over the pipes use a copy of
+// the set, because a pipe that closes removes itself from it.
 class Link final : public ProxyLink {
  public:
   Link(LoopCore& core, std::string name, const SocketAddress& target, Traffic carries)
@@ -59,13 +61,15 @@ class Link final : public ProxyLink {
       update_listener();
       reset_all();
     });
-    // On a busy host the connection attempt may time out, so retry.
+
+    // Verify the fault with a test connection. On a busy host that may time out, so retry.
     const Instant timeout = util::host_now() + 2s;
     while (!refuses(SocketAddress::loopback(port_), 200ms)) {
       if (util::host_now() > timeout)
         throw util::EnvironmentFailure("link " + name_ +
                                        " still accepts connections after being partitioned");
     }
+
     evidence.observation += ", connect: Connection refused";
     evidence.verified = util::host_now();
     return evidence;
@@ -151,11 +155,14 @@ class Link final : public ProxyLink {
     return result;
   }
 
+  // Runs `action` on the proxy thread. Returns evidence that describes it as `what`, with the
+  // number of connections that it reset and the bytes that are queued afterwards.
   util::FaultEvidence change(const std::string& what, const std::function<void()>& action) {
     util::FaultEvidence evidence;
     evidence.begun = util::host_now();
     const std::uint64_t resets = counters().resets;
     on_thread(action);
+
     const LinkCounters now = counters();
     evidence.verified = util::host_now();
     evidence.observation = "link " + name_ + " " + what + ", " +
@@ -169,6 +176,7 @@ class Link final : public ProxyLink {
     for (ProxyPipe* pipe : std::set(state_.pipes)) pipe->close(true);
   }
 
+  // Creates a socket that is bound to `port` but does not listen yet. Returns 0 or a libuv error.
   int bind(std::uint16_t port) {
     sockaddr_in address{};
     uv_ip4_addr("127.0.0.1", port, &address);
@@ -189,17 +197,21 @@ class Link final : public ProxyLink {
   void update_listener() {
     const bool listen = !refusing_ && !target_gone_;
     if (listen == listening_) return;
+
     if (!listen) {
+      // A socket cannot stop listening, so replace it.
       close_listener();
       bind(port_);
       return;
     }
-    constexpr int kBacklog = 511;
+
+    constexpr int kBacklog = 511;  // Redis's default tcp-backlog.
     const auto arrived = [](uv_stream_t* listener, int status) {
       if (status == 0) ProxyPipe::accept(static_cast<Link*>(listener->data)->state_, listener);
     };
     listening_ = uv_listen(reinterpret_cast<uv_stream_t*>(listener_), kBacklog, arrived) == 0;
     if (listening_) return;
+
     close_listener();  // libuv reports a bind error only here. probe_target() retries.
     bind(port_);
   }
@@ -230,6 +242,8 @@ class Link final : public ProxyLink {
 bool refuses(const SocketAddress& address, Duration timeout) {
   const int fd = socket(address.storage.ss_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
   if (fd < 0) return false;
+
+  // The socket does not block, so wait for the outcome of the attempt and read it from SO_ERROR.
   int error = 0;
   if (connect(fd, address.get(), address.length) != 0) {
     pollfd outcome{fd, POLLOUT, 0};
@@ -238,6 +252,7 @@ bool refuses(const SocketAddress& address, Duration timeout) {
     poll(&outcome, 1, static_cast<int>(left));
     getsockopt(fd, SOL_SOCKET, SO_ERROR, &error, &length);
   }
+
   const bool refused = error == ECONNREFUSED;
   close(fd);
   return refused;
@@ -269,9 +284,11 @@ ProxyLink& Proxy::open(std::string name, const SocketAddress& target, Traffic ca
     result = link->bind_any();
     if (result != 0) link->close();
   });
+
   if (result != 0) {
     throw util::EnvironmentFailure("no port for link " + link->name() + ": " + uv_strerror(result));
   }
+
   state_->links.push_back(std::move(link));
   return *state_->links.back();
 }

@@ -44,12 +44,15 @@ void ProxyPipe::accept(LinkState& link, uv_stream_t* listener) {
   if (uv_accept(listener, reinterpret_cast<uv_stream_t*>(&pipe->client_)) != 0) {
     return pipe->close(false);
   }
+
   ++link.counters.connections;
   uv_tcp_nodelay(&pipe->client_, 1);
   pipe->start_reading(pipe->to_server_);
   pipe->connect();
 }
 
+// Starts connecting to the link's target. Requests wait in their queue until that succeeds. If it
+// fails, the client's connection is reset.
 void ProxyPipe::connect() {
   auto* const request = new uv_connect_t;
   const auto connected = [](uv_connect_t* done, int status) {
@@ -60,12 +63,14 @@ void ProxyPipe::connect() {
       pipe.link_.on_target_error();
       return pipe.close(true);
     }
+
     uv_tcp_nodelay(&pipe.server_, 1);
     pipe.note_source_port();
     pipe.to_server_.ready = true;
     pipe.start_reading(pipe.to_client_);
     pipe.pump(pipe.to_server_);
   };
+
   if (uv_tcp_connect(request, &server_, link_.target.get(), connected) != 0) {
     delete request;
     close(true);
@@ -80,6 +85,7 @@ void ProxyPipe::note_source_port() {
   }
 }
 
+// Passes the data from the stream's source to received(), and its end or failure to ended().
 void ProxyPipe::start_reading(Stream& stream) {
   const auto on_read = [](uv_stream_t* source, ssize_t count, const uv_buf_t* buffer) {
     auto& pipe = *static_cast<ProxyPipe*>(source->data);
@@ -92,23 +98,30 @@ void ProxyPipe::start_reading(Stream& stream) {
       pipe.ended(read, count != UV_EOF);
     }
   };
+
   uv_read_start(reinterpret_cast<uv_stream_t*>(stream.source), allocate_buffer, on_read);
 }
 
+// Queues the bytes that arrived on `stream`, and delivers what is due. RESP traffic is split into
+// whole messages, so that the gate can count requests and a fault can drop single replies.
 void ProxyPipe::received(Stream& stream, std::string_view bytes) {
   stream.partial.append(bytes);
+
   std::size_t begin = 0;
   while (stream.framed && !closing_) {
     const std::string_view rest = std::string_view(stream.partial).substr(begin);
     const std::size_t length = stream.scanner.scan(rest);
     if (length == RespScanner::kMalformed) stream.framed = false;
     if (length == 0 || length == RespScanner::kMalformed) break;
+
     begin += length;
     if (&stream == &to_server_ && link_.gate && link_.gate->matches(rest.substr(0, length)))
       ++link_.gate->count;
     if (!drop_reply(stream)) enqueue(stream, {std::string(rest.substr(0, length))});
   }
   if (closing_) return;
+
+  // Keep an incomplete message for the next read. Traffic that is not RESP is forwarded as it is.
   stream.partial.erase(0, begin);
   if (!stream.framed && !stream.partial.empty()) {
     enqueue(stream, {std::exchange(stream.partial, {})});
@@ -120,6 +133,7 @@ void ProxyPipe::received(Stream& stream, std::string_view bytes) {
 bool ProxyPipe::drop_reply(const Stream& stream) {
   if (&stream != &to_client_) return false;
   if (link_.drop == 0 && !muted_) return false;
+
   ++link_.counters.dropped;
   muted_ = true;
   const bool was_last = link_.drop == 1;
@@ -128,6 +142,7 @@ bool ProxyPipe::drop_reply(const Stream& stream) {
   return true;
 }
 
+// Queues the close of the stream's source behind its data, so that faults delay the close too.
 void ProxyPipe::ended(Stream& stream, bool reset) {
   if (&stream == &to_client_) link_.on_target_error();
   Message end;
@@ -137,6 +152,7 @@ void ProxyPipe::ended(Stream& stream, bool reset) {
   pump(stream);
 }
 
+// Queues a message with the link's current delay. It never overtakes an earlier message.
 void ProxyPipe::enqueue(Stream& stream, Message message) {
   message.due = util::host_now() + stream.rules->delay;
   if (!stream.queue.empty()) message.due = std::max(message.due, stream.queue.back().due);
@@ -149,6 +165,8 @@ void ProxyPipe::pump() {
   if (!closing_) pump(to_client_);
 }
 
+// Delivers the stream's messages in order, as far as the faults allow. Sets a timer if the next one
+// is delayed, or if a closed gate has to be polled.
 void ProxyPipe::pump(Stream& stream) {
   auto& core = *link_.core;
   stream.timer.cancel();
@@ -160,12 +178,14 @@ void ProxyPipe::pump(Stream& stream) {
       stream.timer.set(core, due, [this, &stream] { pump(stream); });
       return;
     }
+
     Message message = std::move(stream.queue.front());
     stream.queue.pop_front();
     deliver(stream, std::move(message));
   }
 }
 
+// Writes a message to the stream's sink. If it marks the source's close, closes the pipe instead.
 void ProxyPipe::deliver(Stream& stream, Message message) {
   auto* const sink = reinterpret_cast<uv_stream_t*>(stream.sink);
   if (message.end) {
@@ -182,8 +202,10 @@ void ProxyPipe::deliver(Stream& stream, Message message) {
     }
     return;
   }
+
   ++stream.counters->messages;
   stream.counters->bytes += message.bytes.size();
+
   auto* const write = new Write{{}, std::move(message.bytes)};
   const uv_buf_t buffer =
       uv_buf_init(write->bytes.data(), static_cast<unsigned>(write->bytes.size()));
@@ -199,6 +221,7 @@ void ProxyPipe::close(bool reset) {
   to_server_.timer.cancel();
   to_client_.timer.cancel();
   if (reset) ++link_.counters.resets;
+
   const auto closed = [](uv_handle_t* handle) {
     auto* const pipe = static_cast<ProxyPipe*>(handle->data);
     if (--pipe->open_handles_ == 0) delete pipe;
@@ -211,6 +234,7 @@ void ProxyPipe::close(bool reset) {
   }
 }
 
+// Adds this connection to the link's counts of muted connections and queued messages.
 void ProxyPipe::count(LinkCounters& counters) const {
   if (muted_) ++counters.muted;
   for (const auto& [stream, flow] :

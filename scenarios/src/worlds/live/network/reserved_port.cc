@@ -12,6 +12,8 @@ namespace holdfast::live {
 ReservedPort::ReservedPort() : socket_(socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0)) {
   const int on = 1;
   setsockopt(socket_, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on);
+
+  // Binding to port 0 lets the kernel choose the port.
   const SocketAddress any = SocketAddress::loopback(0);
   sockaddr_in chosen{};
   socklen_t length = sizeof chosen;
@@ -20,6 +22,7 @@ ReservedPort::ReservedPort() : socket_(socket(AF_INET, SOCK_STREAM | SOCK_CLOEXE
     port_ = ntohs(chosen.sin_port);
     return;
   }
+
   if (socket_ >= 0) close(socket_);
   util::fail_with_errno("no free port on 127.0.0.1");
 }

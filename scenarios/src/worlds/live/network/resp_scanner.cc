@@ -21,6 +21,8 @@ bool RespScanner::step(std::string_view bytes) {
   if (line_end == std::string_view::npos) return false;
   const std::string_view line = bytes.substr(position_, line_end - position_);
   const std::size_t after_line = line_end + 2;
+
+  // Strings have a length in bytes, and aggregates have a count of elements.
   const char type = line.empty() ? '\0' : line.front();
   const bool sized = type == '$' || type == '=' || type == '!';
   const bool nested = type == '*' || type == '~' || type == '>' || type == '%';
@@ -29,6 +31,8 @@ bool RespScanner::step(std::string_view bytes) {
     --open_;
     return true;
   }
+
+  // A count of -1 is a null, which has no content.
   std::int64_t count = 0;
   const auto parsed = std::from_chars(line.data() + 1, line.data() + line.size(), count);
   if (parsed.ec != std::errc() || parsed.ptr != line.data() + line.size() || count < -1) {
@@ -36,6 +40,7 @@ bool RespScanner::step(std::string_view bytes) {
     return false;
   }
   const auto size = static_cast<std::uint64_t>(count < 0 ? 0 : count);
+
   if (sized) {
     const std::size_t end = after_line + (count < 0 ? 0 : size + 2);
     if (bytes.size() < end) return false;
@@ -43,6 +48,7 @@ bool RespScanner::step(std::string_view bytes) {
     --open_;
   } else {
     position_ = after_line;
+    // The aggregate is replaced by its elements. A map has two for each entry.
     open_ += (type == '%' ? 2 * size : size) - 1;
   }
   return true;

@@ -29,17 +29,20 @@ std::variant<std::vector<Endpoint>, std::string> parse_server_addresses(std::str
   std::vector<Endpoint> servers;
   for (std::string_view rest = text;;) {
     const auto comma = rest.find(',');
+    // Errors name the address by its position, because its text may contain a password.
     const std::string label = fmt::format("address {}", servers.size() + 1);
     try {
       servers.push_back(detail::read_node(rest.substr(0, comma)));
     } catch (const std::invalid_argument& error) {
       return label + ": " + error.what();
     }
+
     if (servers.back().host.empty()) return label + ": expected host:port, redis:// or rediss://";
     if (servers.back().tls && !tls_is_built_in()) {
       return label +
              ": rediss:// needs a build with hiredis 1.x and OpenSSL; see lockcore/README.md";
     }
+
     if (comma == std::string_view::npos) return servers;
     rest.remove_prefix(comma + 1);
   }
@@ -75,6 +78,7 @@ SocketAddress resolve(const Endpoint& address) {
   if (error != 0) {
     throw util::EnvironmentFailure("cannot resolve " + address.name + ": " + gai_strerror(error));
   }
+
   SocketAddress result;
   std::memcpy(&result.storage, found->ai_addr, found->ai_addrlen);
   result.length = found->ai_addrlen;
@@ -85,6 +89,7 @@ SocketAddress resolve(const Endpoint& address) {
 bool same_address(const Endpoint& a, const Endpoint& b) {
   if (a.port != b.port) return false;
   if (a.host == b.host) return true;
+
   try {
     const SocketAddress first = resolve(a);
     const SocketAddress second = resolve(b);

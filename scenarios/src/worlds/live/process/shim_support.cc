@@ -14,6 +14,7 @@ std::filesystem::path find_near_executable(const std::string& file) {
   if (installed.string().find_first_of(" :") != std::string::npos)
     throw util::EnvironmentFailure("LD_PRELOAD allows no space or colon; move " +
                                    directory.string());
+
   for (const auto& folder : {directory, installed, directory.parent_path()}) {
     if (std::filesystem::exists(folder / file)) return folder / file;
   }
@@ -23,6 +24,8 @@ std::filesystem::path find_near_executable(const std::string& file) {
 void* map_shared_page(const std::filesystem::path& file, std::size_t size) {
   const int fd = open(file.c_str(), O_RDWR | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
   if (fd < 0) util::fail_with_errno("cannot create " + file.string());
+
+  // Allocate the blocks now. On a full disk, a write to a sparse mapping would raise SIGBUS.
   void* memory = MAP_FAILED;
   if (posix_fallocate(fd, 0, static_cast<off_t>(size)) == 0) {
     memory = mmap(nullptr, size, PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);

@@ -31,6 +31,7 @@ std::string start_time(const std::string& pid) {
   std::getline(in, line);
   const auto name_end = line.rfind(')');  // The process name may contain spaces.
   if (name_end == std::string::npos) return {};
+
   std::istringstream fields(line.substr(name_end + 1));
   std::string field;
   constexpr int kStartTime = 20;  // Field 22 in proc(5) is the 20th after the name.
@@ -38,19 +39,23 @@ std::string start_time(const std::string& pid) {
   return field;
 }
 
+// Returns true if the process that created the folder `name` no longer exists. Returns false unless
 // `name` has the form "holdfast-PID-STARTTIME-XXXXXX".
 bool runner_is_dead(std::string_view name) {
   name.remove_prefix(kPrefix.size());
   const auto first = name.find('-');
   const auto second = first == std::string_view::npos ? first : name.find('-', first + 1);
   if (second == std::string_view::npos) return false;
+
   const std::string_view pid = name.substr(0, first);
   int number = 0;
   const auto parsed = std::from_chars(pid.begin(), pid.end(), number);
   if (parsed.ec != std::errc() || parsed.ptr != pid.end()) return false;
+
   return start_time(std::string(pid)) != name.substr(first + 1, second - first - 1);
 }
 
+// Returns true for a real directory, not a symbolic link, that belongs to this user.
 bool is_ours(const fs::path& folder) {
   struct stat status = {};
   return lstat(folder.c_str(), &status) == 0 && S_ISDIR(status.st_mode) &&
@@ -75,6 +80,8 @@ fs::path parent_folder() {
 TemporaryFolder::TemporaryFolder() {
   const fs::path parent = parent_folder();
   remove_stale_folders(parent);
+
+  // The name identifies this process, so that a later run can tell whether the folder is stale.
   const std::string pid = std::to_string(getpid());
   std::string pattern =
       (parent / (std::string(kPrefix) + pid + "-" + start_time(pid) + "-XXXXXX")).string();
@@ -82,6 +89,7 @@ TemporaryFolder::TemporaryFolder() {
     util::fail_with_errno("cannot create a folder in " + parent.string());
   }
   path_ = pattern;
+
   lock_fd_ = open((path_ / kLockFile).c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0600);
   if (lock_fd_ < 0 || flock(lock_fd_, LOCK_EX | LOCK_NB) != 0) {
     const int error = errno;
@@ -108,6 +116,7 @@ int remove_stale_folders(const fs::path& parent) {
     const std::string name = folder.filename().string();
     if (!name.starts_with(kPrefix) || !is_ours(folder)) continue;
     if (!runner_is_dead(name) || is_locked(folder)) continue;
+
     std::error_code ignored;
     fs::remove_all(folder, ignored);
     if (!ignored) ++removed;

@@ -31,9 +31,11 @@ static const char* page_file(void) {
   return NULL;
 }
 
+/* Returns the shared page, which it maps on first use, or NULL if there is none. */
 static const struct holdfast_clock_page* clock_page(void) {
   const struct holdfast_clock_page* page = __atomic_load_n(&mapped_page, __ATOMIC_ACQUIRE);
   if (page != NULL) return page;
+
   const char* file = page_file();
   if (file == NULL) return NULL;
   const long descriptor = syscall(SYS_openat, AT_FDCWD, file, O_RDONLY | O_CLOEXEC);
@@ -42,11 +44,13 @@ static const struct holdfast_clock_page* clock_page(void) {
       syscall(SYS_mmap, NULL, sizeof *page, PROT_READ, MAP_SHARED, (int)descriptor, 0);
   syscall(SYS_close, (int)descriptor);
   if (address == -1) return NULL;
+
   page = (const struct holdfast_clock_page*)address;
   __atomic_store_n(&mapped_page, page, __ATOMIC_RELEASE);
   return page;
 }
 
+/* Reads the page, and repeats if the runner updated it meanwhile (a seqlock). */
 static struct holdfast_clock_numbers read_numbers(const struct holdfast_clock_page* page) {
   struct holdfast_clock_numbers numbers;
   uint32_t before;

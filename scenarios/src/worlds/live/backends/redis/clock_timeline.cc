@@ -16,6 +16,8 @@ WallInstant ClockTimeline::wall_time_in(const Segment& segment, Instant at) cons
   return WallInstant(at.time_since_epoch() + wall_minus_host_ + segment.ahead + gained);
 }
 
+// Returns the host time at which the segment's clock reads `wall`, even if that is outside the
+// segment. Returns nothing if the clock is frozen.
 std::optional<Instant> ClockTimeline::solve(const Segment& segment, WallInstant wall) const {
   const std::int64_t rate = kPartsPerMillion + segment.ppm;
   if (rate <= 0) return std::nullopt;
@@ -39,6 +41,7 @@ std::optional<Instant> ClockTimeline::at_present_rate(WallInstant wall, Instant 
 }
 
 Instant ClockTimeline::host_before(WallInstant wall, Instant latest) const {
+  // Search from the newest segment, because a clock that jumped back reads some values twice.
   for (std::size_t i = segments_.size(); i-- > 0;) {
     if (segments_[i].from > latest) continue;
     const auto at = solve(segments_[i], wall);
@@ -52,6 +55,7 @@ std::optional<Instant> ClockTimeline::host_time_at(WallInstant wall, Instant fro
   for (std::size_t i = 0; i < segments_.size(); ++i) {
     const bool last = i + 1 == segments_.size();
     if (!last && segments_[i + 1].from <= from) continue;
+
     const Instant begin = std::max(segments_[i].from, from);
     if (wall_time_in(segments_[i], begin) >= wall) return begin;
     const auto at = solve(segments_[i], wall);

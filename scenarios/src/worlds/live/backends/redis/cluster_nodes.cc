@@ -21,6 +21,9 @@ void configure_for_cluster(const std::vector<ClusterMember>& members, std::size_
       {"--cluster-enabled", "yes", "--cluster-port", std::to_string(members[index].bus_port),
        "--cluster-node-timeout", std::to_string(node_timeout / 1ms),
        "--cluster-allow-replica-migration", "no", "--rdbcompression", "no"});
+
+  // Write the state that the node would have saved in a running cluster, so that it needs no
+  // CLUSTER MEET. A master's node ID and configuration epoch are both its position, counted from 1.
   const auto id = [](std::size_t member) { return fmt::format("{:040x}", member + 1); };
   const auto masters = std::ranges::count_if(members, [](const auto& one) { return !one.master; });
   std::filesystem::create_directories(options.folder);

@@ -42,9 +42,11 @@ std::string unsupported_reason(const Scenario& scenario, const FaultSpec& fault,
          "links";
 }
 
+// Adds an error for each feature that needs servers which Holdfast starts and configures itself.
 void validate_servers(const Scenario& scenario, std::vector<ParseError>& errors) {
   if (scenario.cluster)
     errors.push_back({scenario.cluster->origin, "Redis Cluster is not supported with --redis"});
+
   for (const auto& server : scenario.servers) {
     if (!server.replica_of.empty()) {
       errors.push_back({server.origin, "replicas are not supported with --redis"});
@@ -58,9 +60,12 @@ void validate_servers(const Scenario& scenario, std::vector<ParseError>& errors)
   }
 }
 
+// Adds an error if the lock could affect other data on the user's servers: it is a driver, an
+// untrusted protocol, or a protocol whose keys cannot be given the run's prefix.
 void validate_protocol(const Scenario& scenario, std::vector<ParseError>& errors) {
   if (uses_drivers(scenario))
     errors.push_back({scenario.lock.origin, "drivers are not supported with --redis"});
+
   if (!scenario.lock.protocol) return;
   const auto& protocol = *scenario.lock.protocol;
   if (!model::is_exec_allowed() &&
@@ -73,10 +78,10 @@ void validate_protocol(const Scenario& scenario, std::vector<ParseError>& errors
 
   for (const auto* steps : {&protocol.acquire, &protocol.renew, &protocol.release}) {
     for (const auto& step : *steps) {
-      const bool named = std::any_of(step.send.begin(), step.send.end(), [](const auto& word) {
+      const bool uses_key = std::any_of(step.send.begin(), step.send.end(), [](const auto& word) {
         return word.find("$key") != std::string::npos;
       });
-      if (named || step.send.empty() || step.send[0] == "SELECT") continue;
+      if (uses_key || step.send.empty() || step.send[0] == "SELECT") continue;
       errors.push_back(
           {protocol.origin, "the protocol's command " + step.send[0] +
                                 " does not use $key, which --redis needs to prefix the keys"});
@@ -102,7 +107,8 @@ std::int64_t number(const std::string& text) {
   return value;
 }
 
-// Also tries `key`, because an ACL may deny INFO.
+// Returns true if the server is a Redis Cluster node. Also tries `key`, because an ACL may deny
+// INFO.
 bool is_cluster_node(CommandConnection& commands, const std::string& key) {
   const auto info = commands.try_call({"INFO", "cluster"}, kReplyTimeout);
   if (info && info->text.find("cluster_enabled:1") != std::string::npos) return true;
@@ -110,12 +116,15 @@ bool is_cluster_node(CommandConnection& commands, const std::string& key) {
   return value && is_cluster_error(value->text);
 }
 
+// Deletes the keys of the selected database whose names contain `prefix`. Gives up silently if the
+// server stops replying.
 void delete_keys(CommandConnection& commands, const std::string& prefix) {
   std::string cursor = "0";
   do {
     const auto scanned = commands.try_call(
         {"SCAN", cursor, "MATCH", "*" + prefix + "*", "COUNT", "1000"}, kReplyTimeout);
     if (!scanned || scanned->elements.size() != 2) return;
+
     cursor = scanned->elements[0].text;
     for (const Reply& key : scanned->elements[1].elements) {
       if (!commands.try_call({"DEL", key.text}, kReplyTimeout)) return;
@@ -131,6 +140,7 @@ std::vector<ParseError> validate_for_existing_servers(const Scenario& scenario,
   validate_addresses(scenario, addresses, errors);
   validate_servers(scenario, errors);
   validate_protocol(scenario, errors);
+
   const bool tls = std::ranges::any_of(addresses, &Endpoint::tls);
   for (const FaultSpec& fault : scenario.faults) {
     const ParseError error{fault.origin, unsupported_reason(scenario, fault, tls)};
@@ -149,6 +159,7 @@ bool ClockReading::agrees_with(const ClockReading& other) const {
 ClockReading read_clock(CommandConnection& server) {
   constexpr int kSamples = 32;
   constexpr Duration kResolution = 1us;  // TIME has microsecond resolution.
+
   ClockReading best;
   for (int i = 0; i < kSamples; ++i) {
     const Instant before = util::host_now();
@@ -158,6 +169,9 @@ ClockReading read_clock(CommandConnection& server) {
       throw util::EnvironmentFailure("cannot read a Redis server's clock with TIME: " +
                                      (time ? time->text : server.last_error()));
     }
+
+    // Assume that the server read its clock in the middle of the round trip. The error is then at
+    // most half of the round trip, so keep the fastest sample.
     if (i > 0 && half + kResolution >= best.error) continue;
     const Duration wall = std::chrono::seconds(number(time->elements[0].text)) +
                           std::chrono::microseconds(number(time->elements[1].text));
@@ -177,6 +191,8 @@ ExistingServers::ExistingServers(const Scenario& scenario, const std::vector<End
 ExistingServers::~ExistingServers() {
   for (const Server& server : servers_) {
     delete_keys(*server.commands, key_prefix_);
+
+    // Visit every database, until SELECT fails after the last one.
     for (int database = 0; other_databases_; ++database) {
       const auto reply =
           server.commands->try_call({"SELECT", std::to_string(database)}, kReplyTimeout);
@@ -186,6 +202,8 @@ ExistingServers::~ExistingServers() {
   }
 }
 
+// Connects to the server for the node `name` and measures its clock. Throws EnvironmentFailure
+// unless the server is a reachable, standalone master.
 void ExistingServers::add_server(std::string name, const Endpoint& address) {
   Server server{std::move(name), address, resolve(address), {}, {}};
   server.commands = std::make_unique<CommandConnection>(address);
@@ -201,7 +219,9 @@ void ExistingServers::add_server(std::string name, const Endpoint& address) {
     }
     return *std::move(reply);
   };
+
   call({"PING"});
+
   // Redirects would take the clients to nodes without fault injection or monitoring.
   if (is_cluster_node(*server.commands, key_prefix_)) {
     throw util::EnvironmentFailure(
@@ -209,10 +229,12 @@ void ExistingServers::add_server(std::string name, const Endpoint& address) {
         " is a Redis Cluster node; give --redis a standalone server, or run a "
         "cluster scenario without --redis");
   }
+
   const Reply role = call({"ROLE"});
   if (role.elements.empty() || role.elements[0].text != "master") {
     throw util::EnvironmentFailure("the Redis server at " + address.name + " is not a master");
   }
+
   server.clock = read_clock(*server.commands);
   servers_.push_back(std::move(server));
 }

@@ -14,6 +14,7 @@ using sim::Mirror;
 
 namespace {
 
+// Returns {database, command, key, arguments...} rows that recreate the keys and their TTLs.
 constexpr std::string_view kSnapshotScript = R"(
 local out = {}
 for db = 0, 15 do
@@ -55,6 +56,7 @@ KeySnapshot take_snapshot(RedisProcess& server, history::DropCause drop_cause) {
   return {server.call({"EVAL", kSnapshotScript, "0"}), util::host_now(), drop_cause};
 }
 
+// Adds `event` to the history with the key's id and value. Ignores a key that is not a lock key.
 void KeyTracker::write(Event event, Instant at, const Name& name) {
   event.node = source_.node;
   event.resource = ids_.key_id(name.first, name.second);
@@ -72,19 +74,24 @@ void KeyTracker::expire(const Name& name) {
   keys_.erase(key);
 }
 
-// Uses the command's timestamp, because the host time of a clock fault is only approximate.
+// Expires the key `name`, if there is one and a command at server time `now` finds it expired. Uses
+// the command's timestamp, because the host time of a clock fault is only approximate.
 void KeyTracker::expire_on_access(const Name& name, WallInstant now) {
   const auto key = keys_.find(name);
   if (key == keys_.end()) return;
+
+  // Within Redis's 1 ms resolution, only a notification shows whether the key was still there.
   const Duration left = expiry_of(key->second.content) - now;
   if (!source_.notifies && std::chrono::abs(left) <= std::chrono::milliseconds(1)) {
     evidence_.add_key_gap(
         "a command ran just as its key expired; set the server's notify-keyspace-events to KA");
   }
+
   if (left > Duration::zero()) {
     key->second.since = at_;
     return;
   }
+
   expire(name);
   if (!source_.notifies) mirror_.apply(name.first, {"DEL", name.second}, now);
 }
@@ -98,6 +105,8 @@ void KeyTracker::expire_until(Instant end) {
   }
 }
 
+// Copies a key's new state from the mirror, and records that it was deleted, set or given a new
+// TTL.
 void KeyTracker::record_change(const Name& name, Mirror::Change change) {
   const auto content = mirror_.find(name.first, name.second);
   const bool existed = keys_.contains(name);
@@ -106,17 +115,20 @@ void KeyTracker::record_change(const Name& name, Mirror::Change change) {
     keys_.erase(name);
     return;
   }
+
   keys_[name] = {*content, at_};
   history::Nanos deadline = history::kNoTtl;
   if (content->deadline_ms >= 0) {
     const auto when = source_.times.at_present_rate(expiry_of(*content), at_);
     deadline = when ? history_.since_start(std::max(*when, at_)) : -2;  // -2 is a frozen clock.
   }
+
   const Kind kind =
       existed && change == Mirror::Change::ttl ? Kind::key_ttl_changed : Kind::key_set;
   write(Event{.kind = kind, .actor = actor_}.set_deadline(deadline), at_, name);
 }
 
+// Records the keys that the mirror no longer has as dropped, except those that had already expired.
 void KeyTracker::record_drops(history::DropCause cause) {
   expire_until(at_);
   for (const auto& [name, key] : std::map(keys_)) {
@@ -126,8 +138,11 @@ void KeyTracker::record_drops(history::DropCause cause) {
   }
 }
 
-// Applies one command. A script checks expiry against the time at which it `started`.
+// Applies one command to the mirror and records how it changed the lock keys. Records a gap in the
+// evidence if the server's notifications disagree. A script checks expiry against the time at which
+// it `started`.
 void KeyTracker::apply(const MonitorLine& line, WallInstant started) {
+  // Remove the keys that the server expired or evicted, and collect the other notifications.
   std::map<Name, std::string> notified;  // The last event of each key that the command changed.
   for (const auto& [database, key, event] : line.notifications) {
     if (event == "expired" || event == "evicted") {
@@ -137,7 +152,10 @@ void KeyTracker::apply(const MonitorLine& line, WallInstant started) {
       notified[{database, key}] = event;
     }
   }
+
+  // Any argument may name a key.
   for (const std::string& word : line.arguments) expire_on_access({line.database, word}, started);
+
   std::map<Name, std::string> changed;
   for (const auto& [key, change] :
        mirror_.apply(line.database, command_of(line), line.server_time)) {
@@ -151,9 +169,12 @@ void KeyTracker::apply(const MonitorLine& line, WallInstant started) {
     if (changed[name] == "del") mirror_.apply(line.database, {"DEL", key}, started);
     record_change(name, change);
   }
+
   if (sim::redis::equals_lowercase(line.arguments[0].substr(0, 5), "flush")) {
     record_drops(history::DropCause::flush);
   }
+
+  // Compare the mirror's changes with the server's. The mirror cannot decode every RESTORE.
   if (!source_.notifies || changed == notified) return;
   if (!notified.empty() && notified.begin()->second == "restore") needs_snapshot_ = true;
   // A replica may apply commands between a resync and the snapshot, so compare only clients'
@@ -168,6 +189,7 @@ void KeyTracker::apply(const MonitorLine& line, WallInstant started) {
 void KeyTracker::replay(const std::vector<MonitorLine>& lines,
                         std::optional<KeySnapshot> snapshot) {
   for (auto next = lines.begin(); next != lines.end();) {
+    // Apply the next command, and the commands that it called if it is a script.
     const MonitorLine& command = *next;
     actor_ = source_.actor_of(command.client);
     at_ = source_.times.host_before(command.server_time, command.arrived);
@@ -175,10 +197,14 @@ void KeyTracker::replay(const std::vector<MonitorLine>& lines,
     do {
       apply(*next++, command.server_time);
     } while (next != lines.end() && next->in_script());
+
+    // The snapshot takes effect where its own script appears among the commands.
     if (snapshot && command.arguments.size() > 1 && command.arguments[1] == kSnapshotScript) {
       load(*snapshot);
       snapshot.reset();
     }
+
+    // Record each lock key that a scenario client's command accessed.
     if (actor_ == 0) continue;
     for (const auto& [id, changed] : accessed_) {
       Event event{
@@ -187,6 +213,7 @@ void KeyTracker::replay(const std::vector<MonitorLine>& lines,
       history_.add(at_, event.set_changed_key(changed));
     }
   }
+
   if (snapshot) {  // The server closed the connection first.
     at_ = snapshot->at;
     load(*snapshot);
@@ -194,10 +221,13 @@ void KeyTracker::replay(const std::vector<MonitorLine>& lines,
   if (needs_snapshot_) evidence_.add_key_gap("the value of a restored key is unknown");
 }
 
+// Replaces the mirror's data with the snapshot. Records the keys that have disappeared as dropped,
+// and the snapshot's keys as set.
 void KeyTracker::load(const KeySnapshot& snapshot) {
   if (snapshot.commands.is_error()) {
     return evidence_.add_key_gap("cannot read a server's keys: " + snapshot.commands.text);
   }
+
   actor_ = 0;
   needs_snapshot_ = false;
   const WallInstant now = source_.times.wall(snapshot.at);
@@ -210,6 +240,7 @@ void KeyTracker::load(const KeySnapshot& snapshot) {
     mirror_.apply(database, command, now);
     loaded.emplace(database, command[1]);
   }
+
   record_drops(snapshot.drop_cause);
   for (const Name& name : loaded) record_change(name, Mirror::Change::value);
 }

@@ -74,15 +74,18 @@ void Monitor::State::read_all() {
   changed.notify_all();
 }
 
+// Stores one message from the server. A keyspace notification waits for the line of the command
+// that caused it. The markers of catch_up() and commands without the key prefix are not stored.
 void Monitor::State::take(const Reply& reply, Instant arrived) {
   const std::lock_guard lock(mutex);
   const std::string& line = reply.text;
   if (reply.elements.size() == 4) {  // "pmessage", the pattern, the channel and the event.
+    // The channel is "__keyspace@DATABASE__:KEY".
     const std::string& channel = reply.elements[2].text;
     KeyNotification one{0, channel.substr(channel.find(':') + 1), reply.elements[3].text};
     std::from_chars(&channel[channel.find('@') + 1], &channel.back(), one.database);
     if (strip_key_prefix(one.key, key_prefix)) notifications.push_back(std::move(one));
-  } else if (reply.type != Reply::Type::status) {
+  } else if (reply.type != Reply::Type::status) {  // The reply to PSUBSCRIBE.
     subscribed = true;
     if (reply.is_error()) malformed = line;
   } else if (auto parsed = parse_monitor_line(line)) {
@@ -110,9 +113,13 @@ Monitor::Monitor(const Endpoint& server, std::string key_prefix)
     throw util::EnvironmentFailure("redis-server " + server.name + " refuses MONITOR: " +
                                    (reply ? reply->text : connection.last_error()));
   }
+
+  // From now on, the reader thread owns the connection and waits without a timeout. It sends the
+  // buffered PSUBSCRIBE with its first read.
   redisSetTimeout(connection.context(), timeval{});
   redisAppendCommand(connection.context(), "PSUBSCRIBE %s", std::string(kChannels).c_str());
   state_->reader = std::thread([state = state_.get()] { state->read_all(); });
+
   std::unique_lock lock(state_->mutex);
   state_->changed.wait_for(lock, 5s, [this] { return state_->subscribed || state_->ended; });
   if (!state_->subscribed || !state_->malformed.empty()) {

@@ -33,8 +33,11 @@ class Reader {
     text_.remove_prefix(end + 2);
     return result;
   }
+
+  // Reads a string in double quotes and decodes its escapes. Returns nothing if it is malformed.
   std::optional<std::string> quoted() {
     if (!take('"')) return std::nullopt;
+
     std::string result;
     while (!text_.empty()) {
       const char c = text_.front();
@@ -52,6 +55,7 @@ class Reader {
   }
 
  private:
+  // Decodes the rest of an escape sequence, such as the "n" of "\n" or the "x1f" of "\x1f".
   std::optional<char> after_backslash() {
     if (text_.empty()) return std::nullopt;
     const char c = text_.front();
@@ -62,6 +66,8 @@ class Reader {
     const auto index = kLetters.find(c);
     return index == kLetters.npos ? c : kControls[index];  // `c` may be a backslash or a quote.
   }
+
+  // Decodes exactly two hexadecimal digits.
   std::optional<char> hexadecimal() {
     unsigned value = 0;
     if (text_.size() < 2) return std::nullopt;
@@ -81,6 +87,8 @@ class Reader {
 std::optional<MonitorLine> parse_monitor_line(std::string_view line) {
   Reader reader(line);
   MonitorLine result;
+
+  // Parse the header: `SECONDS.MICROSECONDS [DATABASE CLIENT] `.
   const auto seconds = reader.number();
   if (!seconds || !reader.take('.')) return std::nullopt;
   const auto microseconds = reader.number();
@@ -89,10 +97,12 @@ std::optional<MonitorLine> parse_monitor_line(std::string_view line) {
   if (!database || !reader.take(' ')) return std::nullopt;
   auto client = reader.client();
   if (!client) return std::nullopt;
+
   result.server_time =
       WallInstant(std::chrono::seconds(*seconds) + std::chrono::microseconds(*microseconds));
   result.database = static_cast<int>(*database);
   result.client = *std::move(client);
+
   do {
     auto argument = reader.quoted();
     if (!argument) return std::nullopt;

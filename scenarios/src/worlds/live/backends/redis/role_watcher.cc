@@ -22,9 +22,12 @@ RoleWatcher::RoleWatcher(const model::Scenario& scenario, TestCluster& cluster,
       cluster_(cluster),
       history_(history),
       names_(names) {
+  // Watch each master that can fail over, together with its replicas and Sentinels.
   for (const auto& master : scenario.servers) {
     const auto& sentinels = master.monitor.sentinels;
-    if (is_redis_cluster_ ? !master.replica_of.empty() : sentinels.empty()) continue;
+    const bool can_fail_over = is_redis_cluster_ ? master.replica_of.empty() : !sentinels.empty();
+    if (!can_fail_over) continue;
+
     masters_.emplace(master.name, master.name);
     servers_.push_back({master.name, master.name, {}});
     for (const auto& replica : scenario.servers) {
@@ -47,6 +50,7 @@ void RoleWatcher::poll() {
   const Instant now = util::host_now();
   if (now - last_poll_ < kRolePollInterval) return;
   last_poll_ = now;
+
   for (Watched& server : servers_) {
     if (cluster_.server(server.name).is_responsive()) poll_server(server);
   }
@@ -56,16 +60,20 @@ void RoleWatcher::poll() {
   }
 }
 
+// Records a change of the server's role, and reads a replica's keys once it has synchronized.
 void RoleWatcher::poll_server(Watched& server) {
   if (is_redis_cluster_) {
     update_cluster_role(server);
   } else if (const auto ended = cluster_.monitor_ended_at(server.name)) {
+    // A Sentinel closes all connections when it changes a server's role.
     cluster_.stop_monitor(server.name);
     cluster_.start_monitor(server.name);
     const std::string master = cluster_.master_of(server.name);
+    // A server that was a master all along may have executed writes while MONITOR was detached.
     if (master.empty() && server.master.empty()) cluster_.mark_commands_missed();
     update_role(server, master, *ended);
   }
+
   if (!server.syncing) return;
   // MONITOR does not show keys loaded by a full resync, so read them once the link is up.
   auto& process = cluster_.server(server.name);
@@ -74,21 +82,28 @@ void RoleWatcher::poll_server(Watched& server) {
   server.syncing = false;
 }
 
+// Records that a server under Sentinel has replicated `master` from `since` on, or is a master if
+// that is empty. Closes a replica to clients.
 void RoleWatcher::update_role(Watched& server, const std::string& master, Instant since) {
   const bool changed = server.master != master;
   server.master = master;
   server.syncing = !master.empty();
+
   if (!master.empty()) {
     cluster_.close_to_clients(server.name);
     if (changed) node_event(Kind::node_demoted, since, server.name, master);
     return;
   }
+
   // The last commands from the old master may have been missed when MONITOR was disconnected.
   cluster_.snapshot_keys(server.name, DropCause::resync);
   if (changed) node_event(Kind::node_promoted, since, server.name, {});
+
+  // A newly promoted server stays closed until a Sentinel announces it (see poll_sentinel()).
   if (!changed || masters_.at(server.address) == server.name) cluster_.open_to_clients(server.name);
 }
 
+// Records a promotion or demotion of a Redis Cluster node, if its role or master has changed.
 void RoleWatcher::update_cluster_role(Watched& server) {
   const std::string master = cluster_.master_of(server.name);
   // A restarted replica reports the master role until its first cron run.
@@ -96,6 +111,7 @@ void RoleWatcher::update_cluster_role(Watched& server) {
       cluster_.server(server.name).call({"CLUSTER", "NODES"}).text.find("myself,slave") !=
           std::string::npos)
     return;
+
   if (std::exchange(server.master, master) == master) return;
   server.syncing = !master.empty();
   const Instant now = util::host_now();
@@ -116,9 +132,11 @@ void RoleWatcher::poll_sentinel(SentinelView& view) {
   const std::string reported_master =
       cluster_.sentinels()->reported_master(view.sentinel, view.address);
   if (reported_master == view.reported_master) return;
+
   const Watched* const server = find(reported_master);
   // Wait until the promotion has been observed on the server itself.
   if (server == nullptr || !server->master.empty()) return;
+
   view.reported_master = reported_master;
   if (masters_.at(view.address) == reported_master) return;
   masters_.at(view.address) = reported_master;

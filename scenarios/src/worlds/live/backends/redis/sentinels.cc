@@ -38,6 +38,7 @@ bool has_clock_fault(const Scenario& scenario, const std::string& sentinel) {
                      });
 }
 
+// Returns the value of `name` in a reply that alternates names and values, or an empty string.
 std::string field(const Reply& all, std::string_view name) {
   for (std::size_t i = 0; i + 1 < all.elements.size(); i += 2) {
     if (all.elements[i].text == name) return all.elements[i + 1].text;
@@ -67,6 +68,7 @@ Sentinels::Sentinels(const Scenario& scenario, const Mesh& mesh, const ServerBin
                      const std::filesystem::path& folder, std::string admin_password)
     : mesh_(mesh), admin_password_(std::move(admin_password)) {
   for (const std::string& name : scenario.sentinels) start(name, scenario, binary, folder);
+
   const Instant end = util::host_now() + kDiscoveryTimeout;
   for (Sentinel& sentinel : all_) {
     while (!is_ready(sentinel, scenario)) {
@@ -79,25 +81,32 @@ Sentinels::Sentinels(const Scenario& scenario, const Mesh& mesh, const ServerBin
   }
 }
 
+// Starts one Sentinel process with its configuration, its routes through the mesh and, if a fault
+// needs it, an adjustable clock.
 void Sentinels::start(const std::string& name, const Scenario& scenario, const ServerBinary& binary,
                       const std::filesystem::path& folder) {
   Sentinel& sentinel = all_.emplace_back();
   sentinel.name = name;
+
   RedisOptions options;
   options.name = name;
   options.folder = folder / name;
   options.port = mesh_.port(name);
   options.configuration = folder / (name + ".conf");
   options.extra = {"--sentinel"};
+
   if (has_clock_fault(scenario, name)) {
     sentinel.clock = std::make_unique<ServerClock>(folder / (name + ".clock"), find_clock_shim());
     options.environment = sentinel.clock->environment();
   }
+
   mesh_.add_to(name, options.environment);
   write_config(name, scenario, options.configuration);
   sentinel.process = std::make_unique<RedisProcess>(binary, options);
 }
 
+// Writes the Sentinel's configuration file. For each master that it monitors, the file also lists
+// the replicas and the other Sentinels, so that the run need not wait for their discovery.
 void Sentinels::write_config(const std::string& sentinel, const Scenario& scenario,
                              const std::filesystem::path& file) const {
   std::ofstream out(file);
@@ -109,6 +118,7 @@ void Sentinels::write_config(const std::string& sentinel, const Scenario& scenar
     const auto directive = [&](std::string_view what, const auto& value) {
       out << "sentinel " << what << " " << name << " " << value << "\n";
     };
+
     directive("monitor", fmt::format("127.0.0.1 {} {}", mesh_.port(name), monitor.quorum));
     if (!admin_password_.empty()) {
       directive("auth-user", kAdminUser);
@@ -117,6 +127,7 @@ void Sentinels::write_config(const std::string& sentinel, const Scenario& scenar
     directive("down-after-milliseconds", monitor.down_after / 1ms);
     directive("failover-timeout", monitor.failover_timeout / 1ms);
     directive("parallel-syncs", monitor.parallel_syncs);
+
     for (const ServerSpec& replica : scenario.servers) {
       if (replica.replica_of != name) continue;
       directive("known-replica", fmt::format("127.0.0.1 {}", mesh_.port(replica.name)));
@@ -134,6 +145,7 @@ void Sentinels::write_config(const std::string& sentinel, const Scenario& scenar
 bool Sentinels::is_ready(Sentinel& sentinel, const Scenario& scenario) {
   for (const ServerSpec& master : scenario.servers) {
     if (!monitors(sentinel.name, master)) continue;
+
     if (!is_healthy(sentinel.process->call({"SENTINEL", "MASTER", master.name}))) return false;
     for (const char* others : {"REPLICAS", "SENTINELS"}) {
       const Reply all = sentinel.process->call({"SENTINEL", others, master.name});

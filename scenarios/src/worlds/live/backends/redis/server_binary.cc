@@ -23,7 +23,8 @@ bool is_executable(const fs::path& path) {
   return access(path.c_str(), X_OK) == 0 && fs::is_regular_file(path);
 }
 
-// Parses the output of --version: "Redis server v=7.0.15 sha=00000000:0 ...".
+// Runs the binary with --version and stores the version from its output: "Redis server v=7.0.15
+// sha=00000000:0 ...". Throws EnvironmentFailure if there is none.
 void read_version(ServerBinary& binary) {
   const TemporaryFolder folder;
   const fs::path output = folder.path() / "version";
@@ -31,10 +32,13 @@ void read_version(ServerBinary& binary) {
   plan.output = output;
   util::ChildProcess child(plan);
   child.wait_for_exit(std::chrono::seconds(30));
+
   std::ifstream in(output);
   for (std::string word; in >> word;) {
     if (word.rfind("v=", 0) == 0) binary.version = word.substr(2);
   }
+
+  // A full disk also leaves the output empty, so report that cause first.
   if (std::error_code error; fs::space(folder.path(), error).available == 0 && !error) {
     throw util::EnvironmentFailure("no space is left in " + folder.path().parent_path().string() +
                                    " (TMPDIR)");
@@ -49,6 +53,7 @@ void read_version(ServerBinary& binary) {
 std::string find_program(const std::string& name) {
   if (name.find('/') != std::string::npos)
     return is_executable(name) ? fs::absolute(name).string() : "";
+
   const char* const configured = getenv("PATH");  // NOLINT(concurrency-mt-unsafe): never modified
   std::istringstream folders(configured == nullptr ? "" : configured);
   for (std::string folder; std::getline(folders, folder, ':');) {
@@ -65,6 +70,8 @@ ServerVersion parse_server_version(std::string_view info) {
   std::pair release{0, 0};
   if (std::sscanf(number.c_str(), "%d.%d", &release.first, &release.second) != 2)
     return {"an unknown version", redis_7_0};
+
+  // The last condition that holds selects the family.
   if (release.first >= 7) version.family = redis_7_0;
   if (release >= std::pair{7, 2}) version.family = redis_7_2;
   if (release >= std::pair{8, 4}) version.family = redis_8_4;
@@ -78,11 +85,13 @@ ServerBinary find_server_binary(const std::string& preferred) {
   for (const char* name : {preferred.c_str(), "redis-server", "valkey-server", "redis-check-rdb"}) {
     if (binary.path.empty()) binary.path = find_program(name);
   }
+
   if (binary.path.empty()) {
     throw util::EnvironmentFailure(
         "no redis-server on the PATH: install it (Debian: redis-tools is enough and starts no "
         "service) or use --redis-server");
   }
+
   read_version(binary);
   return binary;
 }

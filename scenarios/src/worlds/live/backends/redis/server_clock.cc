@@ -22,6 +22,7 @@ holdfast_clock_numbers numbers_of(const holdfast_clock_page& page) {
   return {page.reference_wall_ns, page.reference_monotonic_ns, page.rate_ppm};
 }
 
+// Updates the shared page under its seqlock. The server repeats a read while the sequence is odd.
 void publish(holdfast_clock_page& page, const holdfast_clock_numbers& numbers) {
   const std::uint32_t sequence = page.sequence;
   __atomic_store_n(&page.sequence, sequence + 1, __ATOMIC_RELAXED);
@@ -85,9 +86,12 @@ util::FaultEvidence ServerClock::set_rate(std::int64_t ppm, RedisProcess& server
 
 util::FaultEvidence ServerClock::verify(RedisProcess& server) const {
   const Instant begun = util::host_now();
+
+  // The server's time must lie between two readings of the expected clock.
   const std::int64_t earliest = now().time_since_epoch().count();
   const std::int64_t reported = server_time_ns(server);
   const std::int64_t latest = now().time_since_epoch().count();
+
   constexpr std::int64_t kMicrosecond = 1000;  // TIME truncates to microseconds.
   if (reported < earliest - kMicrosecond || reported > latest) {
     throw util::EnvironmentFailure(
@@ -95,6 +99,7 @@ util::FaultEvidence ServerClock::verify(RedisProcess& server) const {
         std::to_string((reported - earliest) / kMicrosecond) +
         " us away from the time it was set to; the clock shim may not be loaded");
   }
+
   return {begun, util::host_now(),
           "TIME of " + server.name() + " is " + std::to_string(offset().count() / 1'000'000) +
               " ms ahead of the host's, rate " + std::to_string(rate_ppm()) + " ppm"};

@@ -53,6 +53,7 @@ bool has_notifications(CommandConnection& server) {
   return classes.find('K') != classes.npos && classes.find('A') != classes.npos;
 }
 
+// Sets `options` so that the server `spec` starts as a member of the scenario's Redis Cluster.
 void join_cluster(const model::Scenario& scenario, const ServerSpec& spec, const Mesh& mesh,
                   RedisOptions& options) {
   const auto index = [&](const std::string& name) {
@@ -63,10 +64,12 @@ void join_cluster(const model::Scenario& scenario, const ServerSpec& spec, const
     members.push_back({mesh.port(server.name), mesh.bus_port(server.name)});
     if (!server.replica_of.empty()) members.back().master = index(server.replica_of);
   }
+
   mesh.add_to(spec.name, options.environment);
   configure_for_cluster(members, index(spec.name), scenario.cluster->node_timeout, options);
 }
 
+// Returns true if the server's clock is skewed from the start or by a fault.
 bool has_clock_skew(const model::Scenario& scenario, const ServerSpec& spec) {
   if (spec.clock_offset != Duration::zero() || spec.clock_ppm != 0) return true;
   return std::any_of(scenario.faults.begin(), scenario.faults.end(), [&](const FaultSpec& fault) {
@@ -122,6 +125,7 @@ TestCluster::TestCluster(const model::Scenario& scenario, history::History& name
     server->monitor = std::make_unique<Monitor>(one.address, servers.key_prefix());
     servers_.push_back(std::move(server));
   }
+
   for (const auto& client : scenario.clients) open_links(client.name);
 }
 
@@ -133,15 +137,20 @@ TestCluster::TestCluster(const model::Scenario& scenario, history::History& name
     throw util::EnvironmentFailure("a live cluster requires Redis 7.0 or later, but " +
                                    binary_->path + " is " + binary_->version);
   }
+
   if (scenario.lock.protocol && !model::is_exec_allowed()) admin_password_ = random_password();
   if (scenario.cluster || !scenario.sentinels.empty()) make_mesh();
+
   const auto lock_servers = scenario.is_redis() ? scenario.servers : std::vector<ServerSpec>();
+  // Start the masters first, because a replica's link needs its master's port.
   for (const bool replicas : {false, true}) {
     for (const ServerSpec& spec : lock_servers) {
       if (spec.replica_of.empty() != replicas) start_server(spec, has_clock_skew(scenario, spec));
     }
   }
   start_server(scenario.guarded_server, has_clock_skew(scenario, scenario.guarded_server));
+
+  // Wait until the cluster is up and the replicas have synchronized.
   for (const ServerSpec& spec : lock_servers) {
     if (scenario.cluster) wait_for_cluster(server(spec.name));
     const auto replicas =
@@ -149,7 +158,10 @@ TestCluster::TestCluster(const model::Scenario& scenario, history::History& name
                       [&](const auto& one) { return one.replica_of == spec.name; });
     if (replicas > 0) server(spec.name).wait_for_replicas(static_cast<int>(replicas), kSyncTimeout);
   }
+
   for (const auto& client : scenario.clients) open_links(client.name);
+
+  // Under Sentinel, a replica is closed to clients until RoleWatcher has seen its promotion.
   if (scenario.sentinels.empty()) return;
   for (const ServerSpec& spec : scenario.servers) {
     if (!spec.replica_of.empty()) close_to_clients(spec.name);
@@ -177,9 +189,12 @@ void TestCluster::make_mesh() {
 void TestCluster::identify(Server& server, std::string_view info) {
   const ServerVersion version = parse_server_version(info);
   server.version = static_cast<sim::RedisVersion>(version.family);
-  if (!scenario_.is_redis()) return;  // Reports name the lock servers.
+
+  // Reports name the versions of the lock servers, each one once.
+  if (!scenario_.is_redis()) return;
   std::string& all = names_.setup.server;
   if (all.find(version.text) == all.npos) all += (all.empty() ? "" : ", ") + version.text;
+
   const ServerSpec* const spec = find_server(scenario_, server.name);
   if (spec == nullptr || !spec->version || *spec->version == version.family) return;
   throw util::EnvironmentFailure(
@@ -187,11 +202,14 @@ void TestCluster::identify(Server& server, std::string_view info) {
       ", but the server is " + version.text + "; select another with --redis-server");
 }
 
+// Starts one redis-server as `spec` describes, checks its version and attaches MONITOR. Does not
+// wait for a replica to synchronize.
 void TestCluster::start_server(const ServerSpec& spec, bool needs_clock_shim) {
   auto one = std::make_unique<Server>();
   one->name = spec.name;
   one->replica_of = spec.replica_of;
   one->times.emplace(wall_minus_host_);
+
   RedisOptions options;
   options.name = spec.name;
   options.folder = folder_.path() / spec.name;
@@ -201,12 +219,16 @@ void TestCluster::start_server(const ServerSpec& spec, bool needs_clock_shim) {
     options.extra = {"--min-replicas-to-write", std::to_string(spec.min_replicas_to_write),
                      "--min-replicas-max-lag", std::to_string(spec.min_replicas_max_lag.count())};
   }
+
   if (needs_clock_shim) {
     one->clock.emplace(folder_.path() / (spec.name + ".clock"), find_clock_shim());
     one->clock->adjust(spec.clock_offset, spec.clock_ppm);
     one->times->record_change(util::host_now(), one->clock->offset(), spec.clock_ppm);
     options.environment = one->clock->environment();
   }
+
+  // Connect the server to its peers. Replication goes through the proxy, where faults can affect
+  // it.
   const bool meshed = mesh_ != nullptr && mesh_->port(spec.name) != 0;
   if (meshed && scenario_.cluster) {
     join_cluster(scenario_, spec, *mesh_, options);
@@ -218,6 +240,7 @@ void TestCluster::start_server(const ServerSpec& spec, bool needs_clock_shim) {
                                      server(spec.replica_of).port(), Traffic::bytes);
     options.replica_of = MasterAddress{"127.0.0.1", one->replication->port()};
   }
+
   options.extra.insert(options.extra.end(), {"--notify-keyspace-events", "KA"});
   one->process = std::make_unique<RedisProcess>(binary_.value(), options);
   identify(*one, one->process->call({"INFO", "server"}).text);
@@ -226,8 +249,10 @@ void TestCluster::start_server(const ServerSpec& spec, bool needs_clock_shim) {
   servers_.push_back(std::move(one));
 }
 
+// Gives `client` a proxied link to each server that it may use. A mesh already has links to all of
+// its servers and Sentinels. The server of the guarded resources is never in the mesh.
 void TestCluster::open_links(const std::string& client) {
-  std::vector<std::string> reached;
+  std::vector<std::string> reached;  // The servers that need a new link.
   if (mesh_ == nullptr) {
     if (scenario_.is_redis()) reached = scenario_.lock.nodes;
   } else {
@@ -238,6 +263,7 @@ void TestCluster::open_links(const std::string& client) {
       links_.push_back({client, name, &mesh_->link(client, name), name});
     }
   }
+
   reached.emplace_back(clients::kGuardedServer);
   for (const auto& name : reached) {
     ProxyLink& link = proxy_->open(client + "->" + name, find(name).address, Traffic::commands);
@@ -321,6 +347,8 @@ void TestCluster::start_monitor(const std::string& name) {
 
 void TestCluster::snapshot_keys(const std::string& name, history::DropCause drop_cause) {
   Server& one = find(name);
+
+  // A cluster node refuses reads while the cluster is down, as it is just after a restart.
   const auto allow_reads_when_down = [&](const char* value) {
     if (scenario_.cluster)
       one.process->call({"CONFIG", "SET", "cluster-allow-reads-when-down", value});
@@ -328,6 +356,7 @@ void TestCluster::snapshot_keys(const std::string& name, history::DropCause drop
   allow_reads_when_down("yes");
   KeySnapshot snapshot = take_snapshot(*one.process, drop_cause);
   allow_reads_when_down("no");
+
   one.monitor->catch_up(*one.process, kSyncTimeout);
   one.segments.push_back({one.monitor->take(), std::move(snapshot)});
 }
@@ -337,6 +366,7 @@ void TestCluster::step_clock(const std::string& name, Duration by) {
     sentinels_->clock(name).step(by, server(name));
     return;
   }
+
   Server& one = find(name);
   const Instant before = util::host_now();
   one.clock->step(by, *one.process);
@@ -348,6 +378,7 @@ void TestCluster::set_clock_rate(const std::string& name, std::int64_t ppm) {
     sentinels_->clock(name).set_rate(ppm, server(name));
     return;
   }
+
   Server& one = find(name);
   const Instant before = util::host_now();
   const Duration ahead = one.clock->offset();
@@ -375,6 +406,7 @@ void TestCluster::check_nothing_was_denied() {
     if (one->process->running()) one->process->cont();  // A pause fault may still be active.
     const std::string& denied = one->process->denied_access();
     if (denied.empty()) continue;
+
     const std::string problem = fmt::format(
         "{} denied the protocol the use of \"{}\"; if you trust the protocol, pass --allow-exec",
         one->name, denied);
@@ -382,12 +414,15 @@ void TestCluster::check_nothing_was_denied() {
   }
 }
 
+// Returns the client behind an address in MONITOR, such as "127.0.0.1:5000", or 0 if there is none.
+// Servers see the proxy's source port, which identifies the link and so its client.
 history::ActorId TestCluster::actor_of(const std::string& client_address) const {
   const auto colon = client_address.rfind(':');
   if (colon == std::string::npos) return 0;
   unsigned port = 0;
   std::from_chars(client_address.data() + colon + 1, client_address.data() + client_address.size(),
                   port);
+
   for (const auto& one : links_) {
     if (one.link->source_ports().contains(static_cast<std::uint16_t>(port)))
       return static_cast<history::ActorId>(names_.actors.find(one.client));
@@ -404,6 +439,7 @@ void TestCluster::record_accesses(const std::vector<MonitorLine>& lines, const C
     if (!line.in_script() || line.arguments.size() != 3 || line.arguments[0] != "rpush") continue;
     const auto access = clients::parse_logged_access(line.arguments[2]);
     if (!access) continue;
+
     history::Event event = *access;
     event.node = node;
     for (const auto resource : names_.setup.guarded) {
@@ -416,6 +452,8 @@ void TestCluster::record_accesses(const std::vector<MonitorLine>& lines, const C
 }
 
 void TestCluster::record_server_events(LiveHistory& history, worlds::LockKeys& ids, Instant end) {
+  // Wait for the rest of each server's MONITOR output. The timestamps of an existing server are
+  // usable only if its clock has not jumped during the run.
   bool complete = all_seen_;
   for (auto& one : servers_) {
     if (!one->monitor) continue;
@@ -429,6 +467,8 @@ void TestCluster::record_server_events(LiveHistory& history, worlds::LockKeys& i
     }
     complete = complete && caught_up && one->monitor->malformed().empty();
   }
+
+  // Turn each server's commands into resource accesses or key changes.
   for (auto& one : servers_) {
     if (one->monitor) one->segments.push_back({one->monitor->lines(), {}});
     if (one->name == clients::kGuardedServer) {
@@ -436,6 +476,7 @@ void TestCluster::record_server_events(LiveHistory& history, worlds::LockKeys& i
         record_accesses(segment.lines, *one->times, history);
       continue;
     }
+
     const auto node = static_cast<history::NodeId>(names_.nodes.find(one->name));
     const auto sender = [this](const std::string& client) { return actor_of(client); };
     KeyTracker keys({node, one->version, one->notifies, *one->times, sender}, ids,
@@ -443,6 +484,7 @@ void TestCluster::record_server_events(LiveHistory& history, worlds::LockKeys& i
     for (const auto& segment : one->segments) keys.replay(segment.lines, segment.snapshot);
     keys.expire_until(end);
   }
+
   if (!complete) names_.setup.evidence.add_key_gap("MONITOR missed some commands; run again");
   names_.setup.evidence.resource &= complete;
 }

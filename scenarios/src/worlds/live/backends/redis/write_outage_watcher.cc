@@ -14,6 +14,7 @@ namespace {
 
 constexpr Duration kPeriod = 10ms;
 
+// Returns true if the server is a master that rejects writes because of min-replicas-to-write.
 bool lacks_replicas(RedisProcess& server, int min_replicas) {
   if (min_replicas == 0) return false;
   const std::string info = server.call({"INFO", "replication"}).text;
@@ -47,13 +48,16 @@ void WriteOutageWatcher::poll() {
   const Instant now = util::host_now();
   if (now - last_poll_ < kPeriod) return;
   last_poll_ = now;
+
   for (Watched& server : servers_) {
     RedisProcess& process = cluster_.server(server.name);
     if (!process.is_responsive()) continue;
+
     const bool rejects =
         lacks_replicas(process, server.min_replicas) ||
         (server.in_cluster && (!is_cluster_up(process) || has_paused_writes(process)));
     if (rejects == server.rejects_writes) continue;
+
     server.rejects_writes = rejects;
     history::Event event;
     event.kind = history::Kind::node_impaired;
