@@ -72,6 +72,8 @@ void add_excerpt(ScenarioResult& result, Invariant invariant, const std::string&
   setup.evidence = {.server_keys = false, .handle = false, .resource = false};
   const auto resource = static_cast<history::ResourceId>(excerpt.resources.intern(lock));
   setup.locks.emplace_back().resource = resource;
+
+  // Turn the steps into events, with times relative to the first step.
   std::ranges::sort(steps, {}, [](const auto& s) { return std::tie(s.at, s.grant, s.kind); });
   for (const ExcerptStep& step : steps) {
     const auto actor = static_cast<history::ActorId>(excerpt.actors.intern(step.client));
@@ -106,6 +108,7 @@ std::variant<ScenarioResult, HistoryError> check_history(std::istream& in,
   try {
     if (!lines.next()) throw FormatError("the file is empty, so there is nothing to check");
     if (lines.text.starts_with("\xEF\xBB\xBF")) lines.text.erase(0, 3);  // A byte order mark.
+
     // The first key of a JSON object is quoted, and that of an EDN map starts with a colon.
     const bool is_json = lines.text.find('"') < lines.text.find_first_of(":;");
     if (is_json && lines.text.find("\"holdfast-history\"") == std::string::npos) {
@@ -118,6 +121,7 @@ std::variant<ScenarioResult, HistoryError> check_history(std::istream& in,
   } catch (const FormatError& bad) {
     return HistoryError{std::max(lines.number, 1U), bad.what()};
   }
+
   result.runs = 1;
   result.met &= result.violations.empty();
   result.expectation_text = "no violation";

@@ -141,6 +141,8 @@ struct JepsenHistory {
       if (key == ":index") entry.index = integer(key, value);
       if (key == ":time") entry.time = integer(key, value);
     }
+
+    // Skip the nemesis, and an :info that completes no operation.
     if (process == ":nemesis") return;
     if (type.empty() || process.empty()) throw FormatError("an operation needs :type and :process");
     entry.type = enum_of<Type>(type, kTypes, ":type");
@@ -215,6 +217,8 @@ struct JepsenHistory {
     }
   }
 
+  // Reports the completion at `failing` as a violation. `previous` is the completion that last took
+  // effect on the same lock, or kNone.
   void add_violation(ScenarioResult& result, std::uint32_t previous, std::uint32_t failing) const {
     const Entry& entry = entries[failing];
     std::string summary =
@@ -228,6 +232,8 @@ struct JepsenHistory {
                              entry.release ? "already released at" : "held since",
                              entries[previous].index);
       add_steps(steps, previous, kEarlierGrant);
+
+      // Also show a failed release by the earlier process, if there is one in between.
       const auto end = entries.begin() + failing;
       const auto failed_release =
           std::find_if(entries.begin() + previous, end, [&](const Entry& e) {
@@ -236,6 +242,7 @@ struct JepsenHistory {
           });
       if (failed_release != end) add_steps(steps, failed_release->partner, kEarlierGrant);
     }
+
     add_steps(steps, failing, kViolatingGrant);
     const auto invariant =
         entry.release ? Invariant::truthful_outcome : Invariant::mutual_exclusion;

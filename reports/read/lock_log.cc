@@ -122,6 +122,7 @@ struct LockLog {
       if (i > 0 && !same_holder(entries[i - 1], entry)) open.clear();
       auto &all = open[kNoFencingToken], &matching = open[entry.token];
       if (!nest && entry.released && i > 0 && is_repeat(entries[i - 1], entry)) all.clear();
+
       if (!entry.released) {
         entry.reentrant |= !all.empty() && sections[all.back()].begin->token == entry.token;
         all.push_back(sections.size());
@@ -135,6 +136,8 @@ struct LockLog {
         if (!nest && section.begin->at < entry.at) all.clear();
       }
     }
+
+    // Resolve the nested sections of each holder.
     Section* outer = nullptr;
     for (Section& section : sections) {
       if (outer == nullptr || !same_holder(*outer->begin, *section.begin) ||
@@ -178,6 +181,8 @@ struct LockLog {
     for (const auto& [begin, end] : sections)
       index.add(begin->lock, {begin->at, end->at}, begin->client);
     index.build();
+
+    // Find the earliest section that conflicts with another client's.
     const Section* first = nullptr;
     bool shared = false;
     for (const Section& section : sections) {
@@ -188,6 +193,7 @@ struct LockLog {
       if (index.overlaps(begin->lock, {begin->at + skew, end->at - skew}, begin->client))
         first = &section;
     }
+
     if (first != nullptr && damaged) {
       doubt = fmt::format(
           "line {} starts an overlap, unless lines are lost or repeated; log \"fencing_token\" on "
@@ -197,9 +203,12 @@ struct LockLog {
       pair_entries(/*nest=*/false);
       return check_exclusion(/*damaged=*/false, doubt);
     }
+
     if (!shared) doubt = "no lock has two clients and a critical section longer than the skew";
     add_verdict(result, Invariant::mutual_exclusion, first != nullptr, doubt);
     if (first == nullptr) return;
+
+    // Report it together with the earliest section that it conflicts with.
     const Section second = std::ranges::min(sections, {}, [&](const Section& other) {
       const bool conflicts =
           other.begin->lock == first->begin->lock && other.begin->client != first->begin->client &&

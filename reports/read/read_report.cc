@@ -85,12 +85,14 @@ ViolationRun read_violation(const Json& json, const fs::path& dir) {
   read_required(json, "reproduce", run.reproduce);
   read_required(json, "rerun_identical", run.rerun_identical);
   read_required(json, "page", run.html_path);
+
   std::string history;
   read_required(json, "history", history);
   if (history.empty() || fs::path(history).filename() != history) {
     throw FormatError("\"history\" is not the name of a file in this folder");
   }
   run.history = read_history_file(dir / history);
+
   // Explain the same invariant as the original report, which chose it based on the expectations.
   std::string focus;
   if (json.contains("explanation")) read_field(json["explanation"], "invariant", focus);
@@ -101,6 +103,7 @@ ViolationRun read_violation(const Json& json, const fs::path& dir) {
   if (json.contains("fixes")) {
     for_each_object(json, "fixes", [&](const Json& one) { run.fixes.push_back(read_fix(one)); });
   }
+
   const std::size_t invariant = check::find_invariant(focus);
   std::optional<check::Invariant> about;
   if (invariant != check::kInvariants) about = static_cast<check::Invariant>(invariant);
@@ -124,6 +127,7 @@ ScenarioResult read_scenario(const Json& json, const fs::path& dir) {
   read_required(json, "vacuous_reason", result.vacuous_reason);
   read_required(json, "environment_failure", result.environment_failure);
   read_field(json, "retry_reason", result.retry_reason);
+
   read_required(json, "first_seed", result.first_seed);
   read_required(json, "runs", result.runs);
   read_required(json, "checked", result.checked);
@@ -135,9 +139,11 @@ ScenarioResult read_scenario(const Json& json, const fs::path& dir) {
   read_required(json, "kernel_events", result.kernel_events);
   read_required(json, "seconds", result.seconds);
   read_required(json, "text", result.text);
+
   for_each_object(json, "invariants",
                   [&](const Json& one) { result.invariants.push_back(read_count(one)); });
   for_each_object(json, "kinds", [&](const Json& one) { result.kinds.push_back(read_kind(one)); });
+
   const auto add_run = [&](const Json& one) {
     // Skip a violation whose history could not be written, for example because the disk was full.
     if (one.contains("history") && one["history"] == Json("")) return;

@@ -104,6 +104,7 @@ Axis::Axis(Interval shown, const std::vector<Nanos>& interest, Interval importan
     pieces_.push_back({from, to, x0, left + breaks + width_of(shown_so_far), false});
     from = to;
   };
+
   for (const Interval& gap : gaps) {
     add_piece(gap.begin + cuts.kept);
     const Nanos resumes = gap.end - cuts.kept;

@@ -99,30 +99,36 @@ std::string render_index(const Report& report) {
   std::vector<std::string> worlds;
   std::set<std::string> topics;
   std::uint64_t runs = 0;
+
+  // Collect one row for each scenario, with its results from all worlds.
   for (const ScenarioResult& result : report.scenarios) {
     rows[{result.name, result.file}].push_back(&result);
     if (!contains(worlds, result.world)) worlds.push_back(result.world);
     topics.insert(topic_of(result));
     runs += result.runs;
   }
+
   std::map<std::pair<bool, std::string>, Html> groups;  // Unmet expectations sort first.
   std::map<std::string_view, std::uint64_t> counts;
   for (const auto& [id, row] : rows) {
     groups[{status_of(row) != "unmet", topic_of(*row.front())}] += index_row(row, worlds);
     ++counts[status_of(row)];
   }
+
   HtmlFields fields{{"version", report.program_version},
                     {"headline", headline(report)},
                     {"interruption", interruption(report)},
                     {"runs", grouped(runs)}};
   for (const char* status : {"unmet", "expected", "clean"})
     fields[status] = grouped(counts[status]);
+
   Html& columns = fields["worlds"];
   for (const std::string& world : worlds)
     columns += html("<th>{}</th>", world == "sim" ? "simulated" : world);
   Html& options = fields["topics"];
   for (const std::string& topic : topics)
     options += html(R"(<option value="topic-{}">{}</option>)", file_name(topic), topic);
+
   Html& bodies = fields["groups"];
   for (const auto& [group, members] : groups) {
     const auto& [is_met, topic] = group;

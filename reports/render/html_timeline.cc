@@ -105,6 +105,7 @@ Html html_timeline(const Picture& picture, const Excerpt& rows) {
   Html scale = html("[{},0]", picture.shown.begin);
   for (const Axis::Piece& piece : axis.pieces())
     scale += html(",[{},{}]", piece.to, percent_of_plot(piece.x1));
+
   Html heights, lanes, arrows;
   for (std::size_t i = 0; i < picture.lanes.size(); ++i) {
     const Lane& lane = picture.lanes[i];
@@ -116,6 +117,7 @@ Html html_timeline(const Picture& picture, const Excerpt& rows) {
                                     {"subtitle", lane.subtitle},
                                     {"shapes", lane_elements(axis, lane, rows)}});
   }
+
   for (const Arrow& arrow : picture.arrows) {
     const Html line = arrow.from < arrow.to
                           ? html(R"(<svg><line x2="100%" y2="100%"/></svg>)")
@@ -123,6 +125,7 @@ Html html_timeline(const Picture& picture, const Excerpt& rows) {
     const std::string style = fmt::format(";--from:{};--to:{}", arrow.from, arrow.to);
     arrows += shape_element(axis, arrow.shape, style, {}, line);
   }
+
   return html_template("timeline.html", {{"scale", scale},
                                          {"heights", heights},
                                          {"ruler", ruler_elements(axis)},

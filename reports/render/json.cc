@@ -147,6 +147,7 @@ OrderedJson violation_json(const ViolationRun& run) {
   json["page"] = valid_utf8(run.html_path);
   json["history"] = valid_utf8(history_file(run));
   if (run.is_trace) json["chrome_trace"] = trace_file(run);
+
   if (run.redundant_faults) {
     json["redundant_faults"] = run.redundant_faults->faults;
     json["redundant_clocks"] = run.redundant_faults->clocks;
@@ -157,6 +158,7 @@ OrderedJson violation_json(const ViolationRun& run) {
                              {"outcome", name(fix.outcome)},
                              {"detail", valid_utf8(fix.detail)}});
   }
+
   json["explanation"] = explanation_json(run.explanation);
   json["check_result"] = check_result_json(run.history, run.check_result);
   OrderedJson faults = OrderedJson::array();
@@ -164,10 +166,12 @@ OrderedJson violation_json(const ViolationRun& run) {
     faults.push_back(valid_utf8(run.history.fault_text[i]));
   }
   json["faults"] = std::move(faults);
+
   json["metrics"] = OrderedJson::array();
   for (const MetricsBucket& bucket : metrics_timeline(Record(run.history))) {
     if (!bucket.empty()) json["metrics"].push_back(metrics_json(bucket));
   }
+
   OrderedJson events = OrderedJson::array();
   for (const EventIndex index : excerpt(run)) events.push_back(event_json(run.history, index));
   json["event_count"] = run.history.events.size();
@@ -184,6 +188,7 @@ OrderedJson scenario_json(const ScenarioResult& s) {
   json["file"] = valid_utf8(s.file);
   json["source"] = OrderedJson::array();
   for (const std::string& source : s.source) json["source"].push_back(valid_utf8(source));
+
   json["met"] = s.met;
   json["interrupted"] = s.interrupted;
   json["expectation"] = valid_utf8(s.expectation_text);
@@ -192,6 +197,7 @@ OrderedJson scenario_json(const ScenarioResult& s) {
   json["vacuous_reason"] = valid_utf8(s.vacuous_reason);
   json["environment_failure"] = valid_utf8(s.environment_failure);
   json["retry_reason"] = valid_utf8(s.retry_reason);
+
   json["first_seed"] = s.first_seed;
   json["runs"] = s.runs;
   json["checked"] = s.checked;
@@ -203,6 +209,7 @@ OrderedJson scenario_json(const ScenarioResult& s) {
   json["kernel_events"] = s.kernel_events;
   json["seconds"] = s.seconds;
   json["text"] = valid_utf8(s.text);
+
   json["invariants"] = OrderedJson::array();
   for (const InvariantCount& count : s.invariants) {
     OrderedJson one;
@@ -217,6 +224,7 @@ OrderedJson scenario_json(const ScenarioResult& s) {
     if (count.first_violated_seed) one["first_violated_seed"] = *count.first_violated_seed;
     json["invariants"].push_back(std::move(one));
   }
+
   json["kinds"] = OrderedJson::array();
   for (const KindCount& kind : s.kinds) {
     json["kinds"].push_back({{"kind", blame_label(kind.blame)},
@@ -224,6 +232,7 @@ OrderedJson scenario_json(const ScenarioResult& s) {
                              {"runs", kind.runs},
                              {"first_seed", kind.first_seed}});
   }
+
   json["violations"] = OrderedJson::array();
   for (const ViolationRun& run : s.violations) json["violations"].push_back(violation_json(run));
   for (const ViolationRun& run : s.traces) json["traces"].push_back(violation_json(run));

@@ -39,6 +39,7 @@ std::string details(const ScenarioResult& scenario) {
   if (!scenario.retry_reason.empty()) {
     text += fmt::format("retried after an inconclusive attempt: {}\n", scenario.retry_reason);
   }
+
   for (const KindCount& kind : scenario.kinds) {
     text += fmt::format("{} in {} runs (seed {}): {}\n", blame_label(kind.blame),
                         grouped(kind.runs), kind.first_seed, blame_text(kind.blame));
@@ -49,12 +50,14 @@ std::string details(const ScenarioResult& scenario) {
                         check::name(count.invariant), grouped(count.violated),
                         *count.first_violated_seed, count.expected);
   }
+
   for (const ViolationRun& run : scenario.violations) {
     text += fmt::format("\n{}: {}\n", run_text(scenario, run), run.explanation.sentence);
     if (!run.explanation.blame_text.empty()) text += run.explanation.blame_text + "\n";
     for (const Explanation::Also& also : run.explanation.also) {
       text += fmt::format("also {}: {}\n", check::name(also.invariant), also.sentence);
     }
+
     for (std::size_t i = 0; i < run.explanation.causes.size(); ++i) {
       const Cause& cause = run.explanation.causes[i];
       text += fmt::format("  {}. {}: {}\n", i + 1, seconds(cause.at), cause.text);

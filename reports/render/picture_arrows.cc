@@ -46,6 +46,7 @@ std::vector<Arrow> message_arrows(const Record& record, const Picture& picture) 
   const auto add = [&](Arrow arrow, history::ActorId client) {
     const auto [sent, end] = arrow.shape.time;
     if (end < picture.shown.begin || sent > picture.shown.end) return;
+    // Skip an arrow if one of its ends has no lane.
     if (std::max(arrow.from, arrow.to) == picture.lanes.size()) return;
     arrow.shape.client = client;
     arrow.shape.tooltip = fmt::format(
@@ -54,11 +55,13 @@ std::vector<Arrow> message_arrows(const Record& record, const Picture& picture) 
         arrow.shape.kind == "lost" ? "did not arrive in this run" : "took " + span(end - sent));
     arrows.push_back(std::move(arrow));
   };
+
   for (const history::Message& message : record.history.messages) {
     // A message that was sent just before the end of the run is neither delivered nor lost.
     if (message.arrived >= 0 || message.overdue)
       add(message_arrow(picture, message), message.client);
   }
+
   // Both worlds record the writes to guarded resources. Equal pending writes cannot be matched.
   using Write = std::tuple<history::ActorId, history::ResourceId, std::int64_t>;
   std::multimap<Write, history::Nanos> pending;

@@ -75,6 +75,7 @@ std::string render_violation(const ScenarioResult& scenario, const ViolationRun&
                              std::size_t columns) {
   columns = std::max<std::size_t>(columns, 60);
   const Explanation& why = run.explanation;
+
   Lines head;
   for (const std::string& line :
        wrap(fmt::format("{}  {} ({})", scenario.world == "serve" ? "POSSIBLE OVERLAP" : "VIOLATED",
@@ -89,16 +90,19 @@ std::string render_violation(const ScenarioResult& scenario, const ViolationRun&
       head, "invariant",
       fmt::format("{}: {}", check::name(why.invariant), check::definition(why.invariant)), columns);
   if (!why.blame_text.empty()) append_labelled(head, "diagnosis", why.blame_text, columns);
+
   Lines tail;
   const auto [label, note] = rerun_hint(scenario, run);
   append_unwrapped(tail, label, run.reproduce);
   if (!note.empty()) append_unwrapped(tail, "", fmt::format("({})", note));
   append_unwrapped(tail, "page", run.html_path);
+
   // Very long names can exceed the line limit. Truncate the heading first and then the causes.
   // `fixed` counts the "causes" line and the list of other faults.
   const std::size_t fixed = why.other_faults.empty() ? 1 : 2;
   const std::size_t max_head_lines = kViolationLines - tail.size() - 9;
   if (head.size() > max_head_lines) head.resize(max_head_lines);
+
   Lines lines = head;
   if (!why.causes.empty()) {
     lines.emplace_back("causes");
@@ -108,6 +112,7 @@ std::string render_violation(const ScenarioResult& scenario, const ViolationRun&
                  causes.begin() + static_cast<std::ptrdiff_t>(std::min(max_lines, causes.size())));
     if (!why.other_faults.empty()) lines.push_back("     " + escape_terminal(why.other_faults));
   }
+
   for (const Explanation::Also& also : why.also) {
     append_labelled(lines, "also",
                     fmt::format("{}: {}", check::name(also.invariant), also_text(why, also)),
@@ -115,6 +120,7 @@ std::string render_violation(const ScenarioResult& scenario, const ViolationRun&
   }
   append_fixes(lines, run.fixes, columns);
   lines.insert(lines.end(), tail.begin(), tail.end());
+
   std::string out;
   for (std::string& line : lines) {
     line.erase(line.find_last_not_of(' ') + 1);

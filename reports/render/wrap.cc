@@ -26,15 +26,19 @@ std::vector<std::string> wrap(std::string_view untrusted, std::size_t columns) {
   const std::string escaped = escape_terminal(untrusted);
   std::string_view text = escaped;
   columns = std::max<std::size_t>(columns, 1);
+
   std::vector<std::string> lines;
   std::string line;
   while (!text.empty()) {
     std::string_view word = text.substr(0, text.find(' '));
     text.remove_prefix(std::min(text.size(), word.size() + 1));
+
     if (!line.empty() && width(line) + 1 + width(word) > columns) {
       lines.push_back(line);
       line.clear();
     }
+
+    // Split a word that is longer than a line, after a hyphen or slash if possible.
     while (width(word) > columns) {
       std::string_view part = head(word, columns);
       const std::size_t seam = part.find_last_of("-/");
@@ -42,9 +46,11 @@ std::vector<std::string> wrap(std::string_view untrusted, std::size_t columns) {
       lines.push_back(escape_terminal(part));
       word.remove_prefix(part.size());
     }
+
     if (!line.empty()) line += ' ';
     line += escape_terminal(word);  // The rest of a split word may start with "::".
   }
+
   if (!line.empty() || lines.empty()) lines.push_back(line);
   return lines;
 }

@@ -117,6 +117,8 @@ std::optional<std::string> write_reports(Report& report, const std::string& dir)
   if (auto problem = create_folder(dir)) return problem;
   std::vector<std::string> taken = {"index.html"};
   report.index_path = (fs::path(dir) / taken.front()).string();
+
+  // Name each run's page. The files of an earlier report that get no new content are stale.
   std::set<std::string> stale = violation_files(dir);
   std::vector<std::pair<const ScenarioResult*, ViolationRun*>> runs;
   for (ScenarioResult& scenario : report.scenarios) {
@@ -129,6 +131,7 @@ std::optional<std::string> write_reports(Report& report, const std::string& dir)
     stale.erase(taken.back());
     stale.erase(history_file(*run));
   }
+
   Files files(dir);
   for (const std::string& name : stale) files.remove(name);
   write_overviews(report, files);
@@ -138,12 +141,14 @@ std::optional<std::string> write_reports(Report& report, const std::string& dir)
     run->html_path.clear();
     all_exist = false;
   }
+
   if (!all_exist) {
     // Rewrite the overviews without links to the missing pages. Delete them first in case the disk
     // is full.
     for (const Overview& one : kOverviews) files.remove(one.name);
     write_overviews(report, files);
   }
+
   if (!is_plain_file(report.index_path)) report.index_path.clear();
   return files.problem();
 }
