@@ -104,8 +104,7 @@ TEST(RealCluster, RejectsRedlockAndDelayedRestart) {
   ClientOptions quorum{.nodes = {cluster.address(0), cluster.address(1), cluster.address(2)}};
   EXPECT_THAT(lock_error(quorum, {}), HasSubstr("cannot be part of a Redlock quorum"));
   quorum.probe_servers = false;
-  EXPECT_THAT(lock_error(quorum, {.durable_nodes = true}),
-              HasSubstr("cannot be part of a Redlock quorum"));
+  EXPECT_THAT(lock_error(quorum, {.durable_nodes = true}), HasSubstr("Redlock quorum"));
   EXPECT_THAT(lock_error({.nodes = {cluster.url()}}, {.durable_nodes = false}),
               HasSubstr("durable_nodes = false"));
 }

@@ -57,13 +57,16 @@ TEST(LockLifetime, ADestroyedLockIsReleased) {
 TEST(LockLifetime, LockCanBeDestroyedDuringRenewal) {
   LiveServer redis;
   Client client({.nodes = {redis.address()}});
+  int acquired = 0;
   for (int round = 0; round < 100; ++round) {
     std::optional<Lock> lock;
     lock.emplace(client, "k" + std::to_string(round), busy());
     if (!lock->try_lock()) continue;  // The short lease can fail on a slow host.
+    ++acquired;
     std::this_thread::sleep_for(std::chrono::microseconds(150 * (round % 100)));
     lock.reset();
   }
+  EXPECT_GT(acquired, 0) << "no round destroyed a lock that was held";
 }
 
 TEST(LockLifetime, DestroyingClientLosesItsLocksWithoutReleasingThem) {

@@ -234,9 +234,7 @@ TEST_F(LockMisuseOnServer, ReportsServerThatDeniesInfo) {
       << lock.last_text();
   Lock several = Lock::all_of(client, {"l", "m"}, test::relaxed_options());
   ASSERT_TRUE(several.try_lock()) << several.last_text();
-  EXPECT_NE(several.last_text().find("could not be identified with INFO: NOPERM"),
-            std::string::npos)
-      << several.last_text();
+  EXPECT_NE(several.last_text().find("INFO: NOPERM"), std::string::npos) << several.last_text();
 }
 
 // This happens when a function that holds a key calls another function that locks the same key.

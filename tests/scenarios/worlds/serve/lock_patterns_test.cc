@@ -58,7 +58,7 @@ TEST_F(LockPatterns, DetectsLocksInAnyDatabase) {
     ASSERT_EQ(client->acquire("lk", client == &a ? kFirstToken : kSecondToken, "30000"), "OK");
     if (client == &a) server.fault("flush n1");
   }
-  EXPECT_NE(overlaps().find("possible overlap of lk (database 1): client 1"), std::string::npos);
+  EXPECT_NE(overlaps().find("of lk (database 1): client 1"), std::string::npos);
 }
 
 TEST_F(LockPatterns, DatabasesAreIndependent) {

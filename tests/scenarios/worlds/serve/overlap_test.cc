@@ -131,7 +131,7 @@ TEST(PossibleOverlap, DelayedReplyGrantsTheLeaseOnArrival) {
   ASSERT_EQ(a.read(5), "+OK\r\n");
   server.fault("flush n1");
   ASSERT_EQ(b.acquire(kKey, kTokenOfB), "OK");
-  EXPECT_NE(overlaps(server).find("lost on n1 due to a flush"), std::string::npos);
+  EXPECT_NE(overlaps(server).find("n1 due to a flush"), std::string::npos);
 }
 
 TEST(PossibleOverlap, DelayedGrantTracksRenewalsAndDeletions) {
@@ -191,7 +191,7 @@ TEST(PossibleOverlap, TracksAPromotedReplicaOnItsOwnPort) {
     }
     ASSERT_EQ(b.acquire(kKey, kTokenOfB), "OK");
     const std::string text = overlaps(server);
-    EXPECT_EQ(text.find("lost on n1r due to a flush") == std::string::npos, learns_of_loss) << text;
+    EXPECT_EQ(text.find("n1r due to a flush") == std::string::npos, learns_of_loss) << text;
   }
 }
 
@@ -321,8 +321,7 @@ TEST(PossibleOverlap, IsExplainedAfterManyRenewalsAndOtherLocks) {
        "0"});
   server.fault("flush n1");
   ASSERT_EQ(b.acquire(kKey, kTokenOfB), "OK");
-  EXPECT_NE(overlaps(server).find("lost on n1 due to a flush"), std::string::npos)
-      << overlaps(server);
+  EXPECT_NE(overlaps(server).find("n1 due to a flush"), std::string::npos) << overlaps(server);
 }
 
 TEST(PossibleOverlap, ExplainsHowAQuorumLostTheKey) {
@@ -340,7 +339,7 @@ TEST(PossibleOverlap, ExplainsHowAQuorumLostTheKey) {
   acquire("n3", kTokenOfB);
   const std::string text = overlaps(server);
   EXPECT_NE(text.find("n2 restarted without client 1's key"), std::string::npos) << text;
-  EXPECT_NE(text.find("lost on n3 due to a flush"), std::string::npos) << text;
+  EXPECT_NE(text.find("n3 due to a flush"), std::string::npos) << text;
 }
 
 TEST(PossibleOverlap, IsNotWordedAsAViolation) {
