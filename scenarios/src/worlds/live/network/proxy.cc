@@ -253,9 +253,8 @@ bool refuses(const SocketAddress& address, Duration timeout) {
     getsockopt(fd, SOL_SOCKET, SO_ERROR, &error, &length);
   }
 
-  const bool refused = error == ECONNREFUSED;
   close(fd);
-  return refused;
+  return error == ECONNREFUSED;
 }
 
 struct Proxy::State {
