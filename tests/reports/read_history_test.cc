@@ -121,6 +121,21 @@ TEST(HistoryFile, HasHeaderAndOneLinePerEvent) {
             "{\"at\":5,\"kind\":\"process_started\",\"actor\":\"A\",\"b\":1}\n");
 }
 
+TEST(HistoryFile, ReadsTheClaimsOfVersion020) {
+  const auto result = read(R"({"holdfast-history":1,"actors":["A","B"],"resources":["L"],"setup":{)"
+                           R"("locks":[{"lock":"L","belief":"until_release"}],"drivers":[)"
+                           R"({"client":"B","belief":"ttl_from_send","stored_at":"l:$key"}]}})"
+                           "\n"
+                           R"({"at":0,"kind":"process_started"})");
+  const history::Setup& setup = std::get<History>(result).setup;
+
+  EXPECT_EQ(setup.claims_of(1).belief, history::Belief::until_release);
+  EXPECT_TRUE(setup.claims_of(1).records_requests);
+  const history::LockClaims driver{
+      .belief = history::Belief::ttl_from_send, .records_crashes = true, .stored_at = "l:$key"};
+  EXPECT_EQ(setup.claims_of(2), driver);
+}
+
 struct Broken {
   const char* line;
   const char* message;

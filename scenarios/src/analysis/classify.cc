@@ -44,6 +44,7 @@ constexpr Nanos kSentinelsAgreeAfter = 5'000'000'000;
 
 Limits just(Limit limit) { return Limits().set(static_cast<std::size_t>(limit)); }
 
+// Returns the design limit that a violation is attributed to if this class of faults caused it.
 Limit limit_of(FaultClass fault_class) {
   switch (fault_class) {
     case FaultClass::restart_without_keys:
@@ -61,6 +62,15 @@ Limit limit_of(FaultClass fault_class) {
 
 bool is_expiry(Mechanism mechanism) {
   return is_similar(mechanism, Mechanism::expired_during_work);
+}
+
+bool holder_lost_key(Mechanism mechanism) {
+  using enum Mechanism;
+  constexpr std::array kLosses{
+      client_clock,        server_clock, evicted,          lost_in_restart,
+      lost_in_failover,    short_ttl,    deleted_by_owner, overwritten_by_non_owner,
+      deleted_by_non_owner};
+  return is_expiry(mechanism) || std::ranges::count(kLosses, mechanism) > 0;
 }
 
 // Finds the assumptions that failed in one run.
@@ -110,6 +120,7 @@ struct Classifier {
     const bool only_key_loss =
         std::ranges::all_of(scenario.faults, &model::FaultSpec::is<model::Evict, model::Flush>);
     if (!only_key_loss || !history.setup.low_latency) return false;
+
     if (!tracks_leases) {  // A protocol may use up its validity window, but must not extend it.
       // A nested acquire also extends the window, and cannot know that the key was lost.
       const LockClaims& claims = history.setup.claims;
@@ -118,6 +129,8 @@ struct Classifier {
              overlap.second.begin > overlap.first.begin + lock.request_timeout &&
              overlap.first.end > overlap.second.begin + lock.ttl;
     }
+
+    // A renewal was sent after the second grant, and had time to return before the first one ended.
     return std::ranges::any_of(history.events, [&](const Event& event) {
       return event.is(Kind::renewal_sent) && event.grant == overlap.first_grant &&
              event.at > overlap.second.begin && event.at + lock.request_timeout < overlap.first.end;
@@ -129,6 +142,7 @@ struct Classifier {
   bool ignored_failover(const Witness& unbacked) const {
     if (scenario.sentinels.empty()) return false;
     return std::ranges::none_of(history.events, [&](const Event& event) {
+      // Find when the disturbance ended. A fault without a length lasts until the end of the run.
       Nanos end = event.at;
       if (event.is(Kind::fault_fired)) {
         const auto& fault = scenario.faults[static_cast<std::size_t>(event.fault_number() - 1)];
@@ -137,6 +151,7 @@ struct Classifier {
       } else if (!event.is(Kind::node_promoted, Kind::node_demoted, Kind::master_changed)) {
         return false;
       }
+
       return event.at <= unbacked.overlap.begin &&
              end + kSentinelsAgreeAfter > unbacked.first.begin;
     });
@@ -168,9 +183,9 @@ struct Classifier {
     const Limits others = voiding(&Guarantees::quorum_backed);
     const bool renews = lock.watchdog && !scenario.lock.options.max_hold;
     if (!is_expiry(cause) && others.any()) return others;
-    if (cause == Mechanism::other || cause > Mechanism::deleted_by_non_owner)
-      return just(Limit::late_access);            // The holder did not lose its key.
+    if (!holder_lost_key(cause)) return just(Limit::late_access);
     if (renews && is_undisturbed) return others;  // The watchdog had no reason to fail.
+
     // Only these two mechanisms rule out a pause. Tolerated drift, for example, can hide one.
     const bool was_running =
         cause == Mechanism::expired_during_work || cause == Mechanism::expired_during_outage;
@@ -222,7 +237,13 @@ struct Classifier {
     }
     const Limits lost = voiding(&Guarantees::lease_exclusion);
     const Nanos held = overlap.overlap.begin - overlap.first.begin;
-    if (lost.any() ? held < lock.ttl : scenario.faults.empty() && held < lock.ttl / 2) return lost;
+
+    // The lease cannot have expired yet, so the fault that removed the key is the cause.
+    if (lost.any() && held < lock.ttl) return lost;
+
+    // Nothing explains such an early overlap, so it is a bug.
+    if (lost.none() && scenario.faults.empty() && held < lock.ttl / 2) return {};
+
     return outlived(Mechanism::expired_during_pause);
   }
 
@@ -231,6 +252,7 @@ struct Classifier {
     const LockClaims& claims = claims_of(invariant);
     if (claims.belief == history::Belief::until_release) {  // The lock does not track its expiry.
       const Mechanism cause = mechanism(invariant);
+
       // A library that learns of the expiry from its next renewal is not yet at fault.
       const check::Interval unaware = witness(invariant).overlap;
       const bool overdue =
@@ -240,6 +262,8 @@ struct Classifier {
         return unclaimed_overlap(witness(invariant), cause);
       if (is_expiry(cause) || cause == Mechanism::other) return outlived(cause);
     }
+
+    // Faults excuse the violation, unless the lock had time to notice them.
     Limits limits = voiding(guarantee);
     if (invariant == Invariant::lease_exclusion &&
         any_witness(invariant, &Classifier::ignored_key_loss)) {
@@ -252,17 +276,22 @@ struct Classifier {
     return limits;
   }
 
+  // Explains a violation of mutual-exclusion.
   Limits overlapping_sections() const {
     const Invariant invariant = Invariant::mutual_exclusion;
     if (witness(invariant).blame == check::Blame::lock_unsafe) {
       return invalid_window(invariant, &Guarantees::lease_exclusion);
     }
+
     if (!history.setup.all_claim(&LockClaims::records_requests) &&
         witness(invariant).blame == check::Blame::none)
       return unclaimed_overlap(witness(invariant), mechanism(invariant));
+
+    // These two overlaps are bugs under every fault.
     if (tracks_leases && (any_witness(invariant, &Classifier::granted_lost_lease) ||
                           any_witness(invariant, &Classifier::released_early)))
       return {};
+
     return outlived(mechanism(invariant));
   }
 
@@ -290,6 +319,7 @@ struct Classifier {
     return may_split ? limits | just(Limit::split_vote) : limits;
   }
 
+  // Returns the design limits that explain the invariant's violation. None means that it is a bug.
   Limits failed_assumptions(Invariant invariant) const {
     switch (invariant) {
       case Invariant::non_owner_write:
@@ -326,21 +356,25 @@ struct Classifier {
     return outlived(mechanism(invariant));
   }
 
+  // Returns a name for the bug, so that runs with the same mistake are grouped together.
   std::string bug_name(Invariant invariant) const {
     if (invariant == Invariant::lease_exclusion && !scenario.faults.empty() &&
         any_witness(invariant, &Classifier::ignored_key_loss))
       return "renewal-ignores-lost-key";
+
     // How the lease ended does not matter if the lock reacts to that wrongly.
     if (tracks_leases &&
         (invariant == Invariant::loss_notification || invariant == Invariant::zombie_renewal)) {
       return std::string(check::name(invariant));
     }
+
     const Mechanism cause = mechanism(invariant);
     if (!claims_of(invariant).records_requests &&
         (is_expiry(cause) || invariant == Invariant::validity)) {
       if (granted_after_expiry(witness(invariant))) return "granted-after-expiry";
       if (invariant == Invariant::validity) return "wrong-deadline";
     }
+
     // What the holder was doing at the time does not distinguish bugs.
     if (is_expiry(cause) || (cause == Mechanism::other && invariant == Invariant::validity))
       return "held-without-key";
@@ -368,6 +402,8 @@ std::string_view Violation::limit_text() const {
 std::optional<Violation> classify(const model::Scenario& scenario, const history::History& history,
                                   const check::CheckResult& result, std::optional<Invariant> only) {
   if (result.verdict != check::RunVerdict::violated || history.setup.locks.empty()) return {};
+
+  // Return the most severe bug, or else the most severe design limit.
   const Classifier classifier{scenario, history, result};
   std::optional<Violation> worst;
   for (const Invariant invariant : check::kBySeverity) {
@@ -377,6 +413,7 @@ std::optional<Violation> classify(const model::Scenario& scenario, const history
     const Violation violation{invariant, limits};
     if (!worst || violation.severity_rank() < worst->severity_rank()) worst = violation;
   }
+
   if (worst) {
     worst->group = "limit-";
     worst->group += kLimitTexts[static_cast<std::size_t>(worst->first_limit())].name;

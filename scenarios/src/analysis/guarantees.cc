@@ -20,6 +20,7 @@ void add_class(FaultClasses& classes, FaultClass fault_class) {
 // Adds the classes of clock errors. Returns true if the servers' clocks may differ at all.
 bool add_clock_classes(const Scenario& scenario, const history::History& history,
                        FaultClasses& classes) {
+  // Find the largest drift of any server and of any client.
   std::int64_t server_ppm = 0;
   std::int64_t client_ppm = 0;
   bool has_offset = false;
@@ -30,6 +31,9 @@ bool add_clock_classes(const Scenario& scenario, const history::History& history
   for (const auto& client : scenario.clients) {
     client_ppm = std::max(client_ppm, std::abs(client.clock_ppm));
   }
+
+  // A drift may be tolerable. Any other clock fault has a class, except a harmless step on a
+  // client.
   for (const FaultSpec& fault : scenario.faults) {
     const auto* clock = fault.as<ClockChange>();
     if (clock == nullptr || is_sentinel(scenario, fault.target)) continue;
@@ -68,6 +72,7 @@ std::int64_t tolerated_drift_ppm(const Scenario& scenario) {
 }
 
 Deployment deployment_of(const Scenario& scenario) {
+  // Find the most replicas that any one master has.
   std::ptrdiff_t replicas = 0;
   for (const auto& master : scenario.servers) {
     replicas = std::max(replicas, std::ranges::count_if(scenario.servers, [&](const auto& server) {
@@ -75,6 +80,7 @@ Deployment deployment_of(const Scenario& scenario) {
                                  first_master(scenario, server.name) == master.name;
                         }));
   }
+
   if (replicas > 0) {
     const LockOptions& options = scenario.lock.options;
     // No WAIT covers the keys that a slot migration moves.
@@ -83,6 +89,7 @@ Deployment deployment_of(const Scenario& scenario) {
         std::ranges::none_of(scenario.faults, &FaultSpec::is<model::MigrateSlot>);
     return confirmed ? Deployment::confirmed : Deployment::replicas;
   }
+
   // Without a restart delay, Redlock guarantees no more than one server does.
   const bool majority = scenario.lock.nodes.size() > 1 && !scenario.cluster;
   const bool delays = worlds::all_claim(scenario, &history::LockClaims::delays_restarted);
@@ -92,6 +99,7 @@ Deployment deployment_of(const Scenario& scenario) {
 FaultClasses fault_classes(const Scenario& scenario, const history::History& history) {
   FaultClasses classes;
   add_class(classes, FaultClass::transient);
+
   for (const FaultSpec& fault : scenario.faults) {
     const model::ServerSpec* server = find_server(scenario, fault.target);
     if (server == nullptr || server == &scenario.guarded_server) continue;
@@ -103,6 +111,7 @@ FaultClasses fault_classes(const Scenario& scenario, const history::History& his
                 durable ? FaultClass::restart_with_keys : FaultClass::restart_without_keys);
     }
   }
+
   // Expiry is replicated as an absolute time, so a failover turns skew into a different TTL.
   const bool skewed = add_clock_classes(scenario, history, classes);
   const bool failed_over = std::ranges::any_of(history.events, [](const history::Event& event) {

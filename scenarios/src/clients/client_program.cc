@@ -104,8 +104,10 @@ class ClientProgram::Interpreter {
     record(event.set_held(result).set_called_at(called_at), held.lease->key());
   }
 
+  // Runs the steps, or skips them while `flow` says so. Returns how the steps after them continue.
   Task<Flow> run_steps(const std::vector<Step>& steps, Flow flow = Flow::next) {
     for (const Step& step : steps) {
+      // rest_ has the remaining steps of each enclosing list, for looking ahead to a release.
       const std::size_t next_index = static_cast<std::size_t>(&step - steps.data()) + 1;
       rest_.push_back(std::span(steps).subspan(next_index));
       if (flow == Flow::next) {
@@ -113,6 +115,7 @@ class ClientProgram::Interpreter {
       } else {
         flow = co_await skip_step(step, flow);
       }
+
       rest_.pop_back();
       if (flow == Flow::stop) break;
     }
@@ -174,15 +177,19 @@ class ClientProgram::Interpreter {
     co_return Flow::next;
   }
 
+  // Runs the iterations of a loop. Skipping to a release may continue into the next iteration.
   Task<Flow> repeat(const Step& step) {
     Flow flow = Flow::next;
     for (int i = 0; i < step.times; ++i) {
       const Instant iteration_start = env_.now();
       flow = co_await run_steps(step.steps, flow);
+
+      // Suspend once the budget is exhausted, so that the run can end.
       if (!setup_.recorder.count_iteration(env_.now() > iteration_start)) {
         co_await Sleep(env_, env_.now());
       }
       if (flow == Flow::next) continue;
+
       // Keep iterating if the loop contains the release, or if it reacquires a lock that no step
       // releases.
       const bool releases = releases_skip_key(step.steps);
@@ -203,14 +210,17 @@ class ClientProgram::Interpreter {
     return std::ranges::any_of(rest_, [this](auto steps) { return releases_skip_key(steps); });
   }
 
+  // Acquires one lock, or reenters it, and records the result.
   Task<Flow> acquire(const Step& step) {
     LockOptions options = setup_.scenario.lock.options;
     options.wait = step.wait.value_or(options.wait);
     options.ttl = step.ttl.value_or(options.ttl);
+
     const auto own = find(step.target);
     if (own != held_.end() && driver_->reentrancy_depth(*own->lease) > 0) {
       co_return co_await acquire_again(step, *own, options);
     }
+
     bridge_.expect(options.wait, step.ttl);
     const history::GrantId grant = bridge_.grant(++acquisitions_);
     AcquireResult result = co_await driver_->acquire(step.target, options);
@@ -218,11 +228,12 @@ class ClientProgram::Interpreter {
       record_not_acquired(grant, step.target, result.outcome, result.text);
       co_return on_failed(step);
     }
+
     HOLDFAST_CHECK(result.lease->acquisition() == acquisitions_);
     hold({result.lease, grant});
     record_acquired(grant, *result.lease);
-    co_return poll_held(held_.back()) || !setup_.client.abort_on_loss ? Flow::next
-                                                                      : on_lost(held_.back());
+    const bool must_abort = !poll_held(held_.back()) && setup_.client.abort_on_loss;
+    co_return must_abort ? on_lost(held_.back()) : Flow::next;
   }
 
   Flow on_failed(const Step& step) {
@@ -235,10 +246,12 @@ class ClientProgram::Interpreter {
   Task<Flow> acquire_again(const Step& step, HeldLock& outer, LockOptions options) {
     const history::Nanos called_at = record_held_called(outer);
     const AcquireResult result = co_await driver_->reenter(outer.lease, options);
+
     // The lock library reenters exactly if the lease is valid. A protocol asks the server instead.
     const bool valid =
         setup_.scenario.lock.protocol() ? driver_->held(*outer.lease) : result.lease != nullptr;
     record_held_returned(outer, valid, called_at);
+
     if (result.lease) co_return Flow::next;
     if (valid || !setup_.client.abort_on_loss) co_return on_failed(step);
     const Flow flow = on_lost(outer);
@@ -246,14 +259,17 @@ class ClientProgram::Interpreter {
     co_return flow;
   }
 
+  // Releases one level of a lock. The critical section ends with the outermost level.
   Task<Flow> release(const Step& step) {
     const auto held = find(step.target);
     if (held == held_.end()) {
+      // The client may have acquired the lock again without a release. Release that earlier lease.
       if (const auto replaced = replaced_.extract(step.target)) {
         co_await driver_->release(*replaced.mapped());
       }
       co_return Flow::next;
     }
+
     const std::shared_ptr<Lease> lease = held->lease;
     if (driver_->reentrancy_depth(*lease) <= 1) {
       leave_section(*held);
@@ -263,6 +279,7 @@ class ClientProgram::Interpreter {
     co_return Flow::next;
   }
 
+  // Acquires several locks together, and records a result for each lock of each attempt.
   Task<Flow> acquire_all(const Step& step) {
     LockOptions options = setup_.scenario.lock.options;
     options.wait = step.wait.value_or(options.wait);
@@ -270,6 +287,7 @@ class ClientProgram::Interpreter {
     AcquireAllResult all = co_await driver_->acquire_all(step.keys, options);
     const auto members = bridge_.end_all();
     acquisitions_ += members.size();
+
     // The members of abandoned attempts come before the successful ones.
     const std::size_t got = all.leases ? all.leases->members().size() : 0;
     const std::size_t begin = members.size() - got;
@@ -283,6 +301,7 @@ class ClientProgram::Interpreter {
         record_not_acquired(grant, members[i].key, outcome_of(members[i], all));
       }
     }
+
     if (!all.leases) co_return on_failed(step);
     co_return poll_all();
   }
@@ -294,6 +313,7 @@ class ClientProgram::Interpreter {
     return another ? AcquireOutcome::cancelled : member.outcome;
   }
 
+  // Ends the critical sections of an acquire_all step's locks, and then releases them together.
   Task<Flow> release_all(const Step& step) {
     std::shared_ptr<LeaseSet> set;
     for (auto& held : held_) {
@@ -302,6 +322,7 @@ class ClientProgram::Interpreter {
       set = held.set;
     }
     std::erase_if(held_, [&](const HeldLock& held) { return held.set_name == step.target; });
+
     if (set) {
       co_await set->release();  // The observer records the outcomes.
     }
@@ -319,15 +340,21 @@ class ClientProgram::Interpreter {
   // failpoint, so that a scenario can pause the client between the check and the access.
   Task<Flow> access(const Step& step) {
     if (setup_.client.abort_on_loss && poll_all() != Flow::next) co_return Flow::to_release;
+
     Access access;
     access.client = setup_.actor;
     access.write = step.kind == Step::Kind::write;
     const model::GuardedSpec& guarded = guarded_spec(step.target);
+
+    // A write that depends on a read is skipped if that read failed or its value is too low.
     std::optional<std::int64_t>& last_read = last_read_[step.target];
     if ((step.add || step.if_above) && !last_read) co_return Flow::next;
     if (step.if_above && last_read <= step.if_above) co_return Flow::next;
+
     const Failpoint point = access.write ? Failpoint::before_write : Failpoint::before_read;
     co_await HitFailpoint(env_, point);
+
+    // Send the access.
     const Credential credential = credential_for(guarded, access.write);
     access.grant = credential.grant;
     access.fencing_token = credential.fencing_token;
@@ -338,6 +365,8 @@ class ClientProgram::Interpreter {
     if (access.write) sent.set_value(access.value);
     record(sent.set_fencing_token(access.fencing_token), step.target);
     const AccessResult result = co_await send_access(step.target, access);
+
+    // Record the result.
     const std::int64_t seen = result.never_written ? guarded.start : result.value;
     Event returned{.kind = Kind::access_returned, .grant = access.grant};
     record(returned.set_access_outcome(result.outcome).set_value_read(seen), step.target);
@@ -358,6 +387,7 @@ class ClientProgram::Interpreter {
     Instant until = env_.now() + draw_duration(step);
     Duration paused = setup_.recorder.paused_time();
     setup_.recorder.set_working(true);
+
     bool gone = false;
     do {
       if (held_.empty() || !setup_.client.abort_on_loss) {
@@ -367,10 +397,12 @@ class ClientProgram::Interpreter {
       } else {
         gone = co_await any_lost(until);
       }
+
       const Duration paused_now = setup_.recorder.paused_time();
       until += paused_now - std::exchange(paused, paused_now);
     } while (!gone && env_.now() < until);
     setup_.recorder.set_working(false);
+
     if (gone) {
       co_return on_lost(*std::find_if(held_.begin(), held_.end(), [this](const HeldLock& held) {
         return !driver_->held(*held.lease);
@@ -379,9 +411,12 @@ class ClientProgram::Interpreter {
     co_return poll_all();
   }
 
+  // Calls held() on a lock that the client holds, and leaves the section if it must abort on loss.
   Task<Flow> check_held(const Step& step) {
     const auto held = find(step.target);
     if (held == held_.end()) co_return Flow::next;
+
+    // Only an explicit check_held step may ask the server.
     bool result = false;
     if (step.kind == Step::Kind::check_held) {
       const history::Nanos called_at = record_held_called(*held, true);
@@ -390,6 +425,7 @@ class ClientProgram::Interpreter {
     } else {
       result = poll_held(*held);
     }
+
     co_return !result && setup_.client.abort_on_loss ? on_lost(*held) : Flow::next;
   }
 

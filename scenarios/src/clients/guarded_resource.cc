@@ -31,14 +31,18 @@ constexpr std::string_view kAccessSha1 = "041aef1b28982a24001465c8942bc0407a36fc
 // The acquisition number of an access without a lock. Real acquisitions start at 1.
 constexpr std::uint64_t kNoAcquisition = 0;
 
+// Builds the EVAL or EVALSHA of the access script, with its three keys and five arguments.
 Command access_command(std::string_view verb, std::string_view script, const std::string& resource,
                        const Access& access) {
   constexpr std::size_t kRest = 96;  // Room for the key suffixes, flags and three numbers.
   Command command;
   command.reserve(verb.size() + script.size() + 3 * resource.size() + kRest);
+
   command.add(verb).add(script).add("3").add(resource).add(log_key(resource));
   command.add(resource + ":token").add(access.write ? "w" : "r").add(access.fenced ? "1" : "0");
   command.add(access.fencing_token).add(access.value);
+
+  // Without a grant, the id still tells the log which client made the access.
   const history::GrantId grant =
       access.grant != 0 ? access.grant : grant_id(access.client, 0, kNoAcquisition);
   command.add(static_cast<std::int64_t>(grant));
@@ -56,12 +60,16 @@ Task<AccessResult> access_resource(Env& env, Endpoint server, std::string resour
                                    Instant deadline) {
   server.replace_stalled = false;  // A client's accesses must execute in order.
   auto client = env.connect(server, Role::commands);
+
+  // Send the script's source only if the server has not cached it.
   Command by_sha1 = access_command("EVALSHA", kAccessSha1, resource, access);
   CallResult result = co_await Call(*client, std::move(by_sha1), deadline);
   if (result.status == ExecutionStatus::not_executed && result.reply.text.starts_with("NOSCRIPT")) {
     Command by_source = access_command("EVAL", kAccessBody, resource, access);
     result = co_await Call(*client, std::move(by_source), deadline);
   }
+
+  // The reply is the outcome and the value. Anything else leaves the outcome unknown.
   AccessResult parsed;
   if (result.answered() && result.reply.elements.size() == 2) {
     parsed.outcome = static_cast<history::AccessOutcome>(result.reply.elements[0].integer);
@@ -73,9 +81,11 @@ Task<AccessResult> access_resource(Env& env, Endpoint server, std::string resour
 }
 
 std::optional<history::Event> parse_logged_access(std::string_view element) {
+  // The element is "w" or "r", "1" if accepted, a space, and then grant, fencing token and value.
   if (element.size() < 3 || (element[0] != 'w' && element[0] != 'r')) return std::nullopt;
   history::Event access{.kind = history::Kind::access_executed};
   access.set_access(element[0] == 'w', element[1] == '1');
+
   const char* end = element.data() + element.size();
   const char* next = element.data() + 3;
   std::int64_t numbers[3] = {0, 0, 0};
@@ -84,6 +94,7 @@ std::optional<history::Event> parse_logged_access(std::string_view element) {
     if (error != std::errc()) return std::nullopt;
     next = stop == end ? stop : stop + 1;
   }
+
   const auto grant = static_cast<history::GrantId>(numbers[0]);
   access.actor = actor_of(grant);
   if (grant != grant_id(access.actor, 0, kNoAcquisition)) access.grant = grant;

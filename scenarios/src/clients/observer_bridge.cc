@@ -69,6 +69,7 @@ bool ObserverBridge::on_member_event(const LockEvent& event) {
   return kind == release_called || kind == release_sent || kind == released;
 }
 
+// Records the history event that corresponds to an event of the lock.
 void ObserverBridge::on_event(const LockEvent& event) {
   if (in_acquire_all_ && on_member_event(event)) return;
   switch (event.kind) {

@@ -80,6 +80,7 @@ Task<AcquireResult> attempt(std::shared_ptr<ProtocolContext> context, ProtocolAr
   if (end.status == StepStatus::refused) result.outcome = AcquireOutcome::taken;
   if (end.status == StepStatus::error) result.outcome = AcquireOutcome::refused;
   if (end.status != StepStatus::done) co_return result;
+
   co_await HitFailpoint(context->env, Failpoint::quorum_counted);
   const bool late = context->protocol.check_elapsed && clock_of(*context) - started >= args.lease;
   result.outcome = late ? AcquireOutcome::too_late : AcquireOutcome::acquired;
@@ -115,6 +116,8 @@ Task<AcquireResult> ProtocolDriver::reenter(std::shared_ptr<Lease> lease, LockOp
   return run_attempts(lease->key(), options, std::static_pointer_cast<ProtocolLease>(lease));
 }
 
+// Repeats attempts until one succeeds or the wait time is over. `outer` is the lease to reenter, or
+// null for a new acquisition.
 Task<AcquireResult> ProtocolDriver::run_attempts(std::string key, LockOptions options,
                                                  std::shared_ptr<ProtocolLease> outer) {
   const auto context = context_;
@@ -122,6 +125,7 @@ Task<AcquireResult> ProtocolDriver::run_attempts(std::string key, LockOptions op
   ProtocolArgs args{key, {}, options.ttl, request_timeout(options)};
   const Duration give_up = clock_of(*context) + options.wait;
   std::string error;  // The latest error reply. A later attempt may fail only as its consequence.
+
   for (;;) {
     const Instant sent = env.now();
     const bool keep = context->protocol.token == TokenKind::per_call && !args.token.empty();
@@ -130,6 +134,7 @@ Task<AcquireResult> ProtocolDriver::run_attempts(std::string key, LockOptions op
                           args.token};
     if (!outer) context->observer.on_event(event);
     AcquireResult result = co_await attempt(context, args);
+
     if (result.outcome == AcquireOutcome::acquired && outer) {
       outer->reenter(sent);
       result.lease = outer;
@@ -144,12 +149,15 @@ Task<AcquireResult> ProtocolDriver::run_attempts(std::string key, LockOptions op
       result.lease = lease;
       co_return result;
     }
+
+    // The attempt failed, but may have set keys.
     if (!result.text.empty()) error = result.text;
     result.text = error;
     if (context->protocol.cleanup_tries > 0) {
       const std::uint64_t acquisition = outer ? outer->acquisition() : context->acquisitions;
       env.spawn(clean_up(context, args, acquisition), ThreadRole::caller);
     }
+
     const Duration pause = retry_delay(env, options);
     if (clock_of(*context) + pause > give_up) co_return result;
     co_await Sleep(env, env.now() + pause);

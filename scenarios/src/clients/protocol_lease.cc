@@ -63,12 +63,14 @@ Task<bool> ProtocolLease::wait_lost_until(Instant until) {
   co_return !held();
 }
 
+// Runs the renew steps once. A refusal ends the lease only if the client aborts on loss.
 Task<StepStatus> ProtocolLease::renew(ThreadRole thread) {
   const Instant sent = context_->env.now();
   emit(LockEvent::Kind::renewal_sent);
   ProtocolArgs args = args_;
   args.thread = thread;
   const StepResult result = co_await run_steps(context_, context_->protocol.renew, args);
+
   if (result.status == StepStatus::done) {
     if (held()) update_validity(sent, true);
   } else if (depth_ > 0) {
@@ -88,26 +90,31 @@ Task<bool> ProtocolLease::extend() {
   co_return extended;
 }
 
+// Releases one level. The outermost release ends the lease, waits for min_hold and reports events.
 Task<ReleaseOutcome> ProtocolLease::release() {
   Env& env = context_->env;
   if (--depth_ > 0) {  // The server counts the levels, so an inner release is also sent.
     const StepResult inner = co_await run_steps(context_, context_->protocol.release, args_);
     co_return inner.status == StepStatus::done ? ReleaseOutcome::released : ReleaseOutcome::unknown;
   }
+
   emit(LockEvent::Kind::release_called);
   end(LossReason::released);
   if (env.now() < earliest_release_) {
     co_await Sleep(env, earliest_release_);
   }
+
   co_await HitFailpoint(env, Failpoint::before_release);
   emit(LockEvent::Kind::release_sent);
   const StepResult result = co_await run_steps(context_, context_->protocol.release, args_);
+
   ReleaseOutcome outcome = ReleaseOutcome::unknown;
   if (result.status == StepStatus::done) outcome = ReleaseOutcome::released;
   if (result.status == StepStatus::refused) {
     outcome =
         env.now() < valid_until_ ? ReleaseOutcome::not_owner : ReleaseOutcome::already_expired;
   }
+
   co_await HitFailpoint(env, Failpoint::released);
   LockEvent released = event(LockEvent::Kind::released);
   released.release_outcome = outcome;
@@ -118,13 +125,16 @@ Task<ReleaseOutcome> ProtocolLease::release() {
 
 bool ProtocolLease::should_renew() { return context_->client.abort_on_loss ? held() : depth_ > 0; }
 
+// Renews at each interval until the lease ends, a renewal is refused, or an error is fatal.
 Task<void> ProtocolLease::keep_renewing(std::shared_ptr<ProtocolLease> lease) {
   ProtocolContext& context = *lease->context_;
   while (lease->should_renew()) {
+    // The lease may end during each suspension, so check again after it.
     co_await Sleep(context.env, context.env.now() + context.protocol.every);
     if (!lease->should_renew()) break;
     co_await HitFailpoint(context.env, Failpoint::before_renew);
     if (!lease->should_renew()) break;
+
     const StepStatus status = co_await lease->renew(ThreadRole::watchdog);
     if (status == StepStatus::done && lease->should_renew()) {
       co_await HitFailpoint(context.env, Failpoint::renewed);

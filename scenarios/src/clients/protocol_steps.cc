@@ -35,6 +35,7 @@ std::string value_of(model::Variable variable, const ProtocolArgs& args) {
   return std::to_string(args.lease_end.time_since_epoch() / 1ms);
 }
 
+// Replaces the $variables in `text` with their values.
 std::string substitute(std::string_view text, const ProtocolArgs& args) {
   std::string result;
   while (!text.empty()) {
@@ -88,16 +89,19 @@ StepResult classify_reply(const CallResult& result, const ProtocolStep& step,
   return {StepStatus::unknown};
 }
 
+// Sends the step to one node. The vote is yes if the expected reply arrives in time.
 Task<Vote<StepResult>> send_to_node(std::shared_ptr<ProtocolContext> context, std::size_t node,
                                     const ProtocolStep& step, ProtocolArgs args) {
   args.lease_end = context->env.wall_now() + args.lease;
   Command command = build_command(step, args);
   RedisClient& client = context->connection(node);
   const Instant deadline = context->env.now() + args.request_timeout;
+
   const Replication no_wait{};
   const LateReply no_listener;
   const WriteResult written =
       co_await write(client, std::move(command), no_wait, deadline, no_listener);
+
   Vote<StepResult> vote;
   vote.value = classify_reply(written.result, step, args);
   vote.yes = vote.value.status == StepStatus::done;
@@ -111,10 +115,13 @@ StepResult majority_result(const Tally<StepResult>& tally) {
   const auto refusals =
       tally.count_if([](const StepResult& one) { return one.status == StepStatus::refused; });
   StepResult result{refusals > tally.spare() ? StepStatus::refused : StepStatus::error};
+
   for (const auto& vote : tally.votes) {
     if (vote && result.error.empty()) result.error = vote->value.error;
     if (!vote || vote->value.status == StepStatus::unknown) result.all_replied = false;
   }
+
+  // A failure without any error reply was caused by timeouts.
   if (result.status == StepStatus::error && result.error.empty())
     result.status = StepStatus::unknown;
   return result;
@@ -128,6 +135,8 @@ Task<Tally<StepResult>> send_to_nodes(const std::shared_ptr<ProtocolContext>& co
   for (std::size_t node = first; node < end; ++node) {
     children.push_back(send_to_node(context, node, step, args));
   }
+
+  // Only the first request of an acquire hits a failpoint.
   std::optional<Failpoint> sent;
   if (first == 0 && &step == context->protocol.acquire.data()) sent = Failpoint::acquire_sent;
   const Instant far_future = context->env.now() + std::chrono::days(365);  // Each call times out.
@@ -135,6 +144,7 @@ Task<Tally<StepResult>> send_to_nodes(const std::shared_ptr<ProtocolContext>& co
                 sent);
 }
 
+// Sends the step to the first node or to all nodes, and returns the result of their majority.
 Task<StepResult> send_step(std::shared_ptr<ProtocolContext> context, const ProtocolStep& step,
                            ProtocolArgs args) {
   const std::size_t nodes = context->protocol.quorum ? context->nodes.size() : 1;
@@ -143,6 +153,8 @@ Task<StepResult> send_step(std::shared_ptr<ProtocolContext> context, const Proto
     tally = co_await send_to_nodes(context, step, args, 0, nodes);
     co_return majority_result(tally);
   }
+
+  // Ask every node in turn, even after the majority is decided.
   tally.need = nodes / 2 + 1;
   for (std::size_t node = 0; node < nodes; ++node) {
     const Tally<StepResult> one = co_await send_to_nodes(context, step, args, node, node + 1);

@@ -72,12 +72,14 @@ model::ErrorReply ActiveFaults::error(const FaultSpec& fault) const {
 }
 
 std::int64_t ActiveFaults::drift_ppm(const FaultSpec& fault) const {
+  // The latest drift replaces the configured rate, and all slews add to it.
   std::int64_t ppm = 0;
   std::int64_t slews = 0;
   if (const auto* server = find_server(scenario_, fault.target)) ppm = server->clock_ppm;
   for (const auto& client : scenario_.clients) {
     if (client.name == fault.target) ppm = client.clock_ppm;
   }
+
   for_each<ClockChange>(fault, [&](const ClockChange& clock) {
     if (clock.mode == ClockChange::Mode::drift) ppm = clock.rate_ppm;
     if (clock.mode == ClockChange::Mode::slew) slews += clock.rate_ppm;

@@ -50,6 +50,8 @@ Reply copy_to_target(const Administrator& admin, const std::string& source,
   const bool is_string = admin.call(source, {"TYPE", key}).text == "string";
   Reply value = admin.call(source, {is_string ? "GET" : "DUMP", key});
   if (value.type != Reply::Type::bulk) return value;
+
+  // Build the command that recreates the key on the target.
   const std::string ttl = std::to_string(left < 0 ? 0 : std::max<std::int64_t>(left, 1));
   Command copy = {"SET", key, value.text};
   if (left >= 0) copy.add("PX").add(ttl);
@@ -60,6 +62,7 @@ Reply copy_to_target(const Administrator& admin, const std::string& source,
     if (!words.elements.empty()) copy = {"EVAL", kWriteCollection, "1", key, ttl};
     for (const Reply& word : words.elements) copy.add(word.text);
   }
+
   admin.call(admin.fault.target, {"ASKING"});
   return admin.call(admin.fault.target, copy);
 }
@@ -84,6 +87,7 @@ Injection Administrator::inject(const model::MigrateSlot& migration) const {
   if (active.partition({.target = source, .peer = target}).any()) {
     return {Outcome::no_effect, source + " cannot reach " + target};
   }
+
   // A target with a stale epoch would later lose the slot again, and delete its keys.
   const auto epoch = [this](const std::string& node) {
     return std::string(
@@ -91,6 +95,8 @@ Injection Administrator::inject(const model::MigrateSlot& migration) const {
   };
   if (epoch(source) != epoch(target))
     return {Outcome::no_effect, source + " and " + target + " disagree about the cluster's epoch"};
+
+  // Let both nodes accept the migration.
   const auto id = [this](const std::string& node) { return call(node, {"CLUSTER", "MYID"}).text; };
   Reply reply = call(target, {"CLUSTER", "SETSLOT", slot, "IMPORTING", id(source)});
   const Command open_source = {"CLUSTER", "SETSLOT", slot, "MIGRATING", id(target)};
@@ -98,6 +104,8 @@ Injection Administrator::inject(const model::MigrateSlot& migration) const {
   // The source has accepted the target. It opens the slot last, or it would redirect these
   // commands.
   call(source, {"CLUSTER", "SETSLOT", slot, "STABLE"});
+
+  // Copy the keys. If that fails, they are still on the source.
   const Reply keys = call(source, {"CLUSTER", "GETKEYSINSLOT", slot, "1000000"});
   for (const Reply& key : keys.elements) {
     if (!reply.is_error()) reply = copy_to_target(*this, source, key.text);
@@ -106,6 +114,8 @@ Injection Administrator::inject(const model::MigrateSlot& migration) const {
     call(target, {"CLUSTER", "SETSLOT", slot, "STABLE"});
     return {Outcome::no_effect, "cannot migrate slot " + slot + ": " + reply.text};
   }
+
+  // Remove the originals. The slot stays open for the fault's duration.
   recorder.slot_moved(migration.key, first_master(scenario, target), fault.target_node);
   for (const Reply& key : keys.elements) call(source, {"DEL", key.text});
   call(source, open_source);

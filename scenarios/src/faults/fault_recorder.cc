@@ -29,9 +29,11 @@ Event event_for(const ResolvedFault& fault, Kind kind) {
 
 }  // namespace
 
+// Records the event that shows the fault's symptom beginning or ending.
 void FaultRecorder::symptom(const ResolvedFault& fault, bool begins, Observation seen) {
   // Link events describe what clients can reach, which a Sentinel's own links do not change.
   if (fault.link == LinkType::sentinel) return;
+
   const bool on_client = fault.target_client != 0;
   const auto event = [&fault](Kind kind) { return event_for(fault, kind); };
   switch (kind_of(fault).symptom) {
@@ -69,8 +71,11 @@ void FaultRecorder::symptom(const ResolvedFault& fault, bool begins, Observation
   }
 }
 
+// Records that a client's link or a replication link went down or came back.
 void FaultRecorder::partition(const ResolvedFault& fault, bool begins, Observation seen) {
+  // Another partition may still block the link.
   if (!begins && active_.partition(fault).any()) return;
+
   if (fault.link == LinkType::client) {
     if (!begins) return record(event_for(fault, Kind::link_up), seen);
     const auto mode = std::get<model::Partition>(fault.effect).mode;
@@ -78,6 +83,7 @@ void FaultRecorder::partition(const ResolvedFault& fault, bool begins, Observati
                                                               : history::LinkFailure::refuse;
     return record(event_for(fault, Kind::link_down).set_link_failure(failure), seen);
   }
+
   NodeId master = fault.target_node;
   NodeId replica = fault.peer_node;
   if (seen.roles_swapped) std::swap(master, replica);

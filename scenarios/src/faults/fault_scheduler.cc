@@ -66,12 +66,14 @@ FaultScheduler::FaultScheduler(const model::Scenario& scenario, const history::H
   }
 }
 
+// Stores a fault and resolves its names to ids. A name has id 0 in the table that lacks it.
 ResolvedFault& FaultScheduler::add(const FaultSpec& spec) {
   ResolvedFault& fault = faults_.emplace_back();
   static_cast<FaultSpec&>(fault) = spec;
   fault.number = fault.id = faults_.size();
   if (spec.when.on) at_failpoints_.push_back(fault.id);
   timings_.emplace_back();
+
   fault.target_client = static_cast<history::ActorId>(names_.actors.find(spec.target));
   fault.peer_client = static_cast<history::ActorId>(names_.actors.find(spec.peer));
   fault.target_node = static_cast<history::NodeId>(names_.nodes.find(spec.target));
@@ -104,6 +106,8 @@ void FaultScheduler::start(Instant origin, std::uint64_t seed,
   std::ranges::sort(omitted_);
   active_.clear();
   recorder_.reset();
+
+  // Schedule the faults that have a time. The others wait for their failpoint.
   sim::Random random(seed, sim::Purpose::faults);
   for (const ResolvedFault& fault : faults_) {
     const model::Trigger& when = fault.when;
@@ -117,6 +121,7 @@ void FaultScheduler::start(Instant origin, std::uint64_t seed,
       at += Duration(static_cast<std::int64_t>(random.below(window)));
       if (!fires) continue;
     }
+
     if (!is_enabled(fault)) continue;
     if (when.every) {
       schedule<&FaultScheduler::recur>(fault, at + draw(fault, *when.every), kRecurrenceAction);
@@ -135,11 +140,15 @@ Triggered FaultScheduler::on_failpoint(history::ActorId client, Failpoint point,
     const auto& on = fault.when.on;
     if (!on || on->point != point || on->nth != nth) continue;
     if (on->client != names_.actors[client] || !is_enabled(fault)) continue;
+
     history::Event hit{.kind = Kind::failpoint_hit, .actor = client};
     host_.record(hit.set_failpoint(static_cast<std::int64_t>(point)).set_hit_count(nth), at, {});
     host_.fault_scheduled();
+
+    // The client pauses or kills itself, so only record the fault and schedule its end.
     if (fault.is_self_injected()) {
-      (fault.is<Crash>() ? triggered.crashes_client : triggered.pauses_client) = true;
+      triggered.crashes_client |= fault.is<Crash>();
+      triggered.pauses_client |= !fault.is<Crash>();
       recorder_.fired(fault, {.at = at});
       if (fault.is<Crash>()) active_.remove_pauses(fault.target);
       active_.add(fault);
@@ -147,6 +156,7 @@ Triggered FaultScheduler::on_failpoint(history::ActorId client, Failpoint point,
       schedule_recovery(fault, at);
       continue;
     }
+
     triggered.other_faults = true;
     // A delay, or a pause of one of this client's threads, must apply to its very next request.
     const bool urgent =
@@ -160,17 +170,20 @@ Triggered FaultScheduler::on_failpoint(history::ActorId client, Failpoint point,
   return triggered;
 }
 
+// Injects a fault whose trigger has come, unless its client has finished, and schedules its end.
 void FaultScheduler::fire(const ResolvedFault& fault) {
   if (fault.on_leader) {
     ResolvedFault& resolved = faults_[fault.id - 1];
     resolved.target = host_.leader();
     resolved.target_node = static_cast<history::NodeId>(names_.nodes.find(resolved.target));
   }
+
   const Instant now = host_.now();
   recorder_.fired(fault, {.at = now});
   if (fault.target_client != 0 && host_.has_finished(fault.target_client)) {
     return host_.fault_completed();
   }
+
   const Injection result = inject(fault);
   if (result.outcome == Outcome::no_effect) host_.log(fault, "no effect: " + result.note);
   schedule_recovery(fault, now);
@@ -191,28 +204,36 @@ void FaultScheduler::recur(const ResolvedFault& fault) {
 Injection FaultScheduler::inject_now(const FaultSpec& spec, std::string label) {
   const Support support = injector_.supports(spec);
   if (!support) return {Outcome::no_effect, support.reason};
+
   ResolvedFault& fault = add(spec);
   fault.when = {};
   fault.random_duration = nullptr;
   fault.label = std::move(label);
+
   const Instant now = host_.now();
   recorder_.fired(fault, {.at = now});
   Injection result = inject(fault);
   if (result.outcome == Outcome::no_effect) return result;
+
   host_.fault_scheduled();
   schedule_recovery(fault, now);
   return result;
 }
 
+// Applies a fault and keeps it in active_ for as long as it has an effect.
 Injection FaultScheduler::inject(const ResolvedFault& fault) {
   if (kind_of(fault).needs_running_target && !injector_.is_running(fault)) {
     return {Outcome::no_effect, fault.target + " is not running"};
   }
+
   // A pause ends with its process, and must not affect the next incarnation.
   if (fault.is<Crash, Restart>()) active_.remove_pauses(fault.target);
+
+  // Restarting a running server crashes it first.
   if (fault.is<Restart>() && injector_.is_running(fault)) {
     injector_.inject(implied_by(fault, Crash{}));
   }
+
   active_.add(fault);
   Injection result = injector_.inject(fault);
   if (result.outcome == Outcome::verified) recorder_.verified(fault.number, result.note);

@@ -25,6 +25,8 @@ std::vector<std::string> catalogue_files(const std::string& folder) {
   std::vector<std::string> files;
   std::error_code error;
   fs::recursive_directory_iterator it(folder, fs::directory_options::skip_permission_denied, error);
+
+  // Skip hidden entries, and everything below a hidden folder.
   for (; !error && it != fs::recursive_directory_iterator(); it.increment(error)) {
     const fs::path& path = it->path();
     if (path.filename().string().starts_with('.')) {
@@ -33,6 +35,7 @@ std::vector<std::string> catalogue_files(const std::string& folder) {
       files.push_back(path);
     }
   }
+
   std::sort(files.begin(), files.end());
   return files;
 }

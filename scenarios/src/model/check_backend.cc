@@ -1,6 +1,9 @@
 // Rejects what etcd, ZooKeeper and PostgreSQL do not support.
 #include <fmt/format.h>
 
+#include <algorithm>
+#include <ranges>
+
 #include "reports/check/registry.h"
 #include "scenarios/src/model/fault_kinds.h"
 #include "scenarios/src/model/read.h"
@@ -12,18 +15,24 @@ namespace {
 std::string redis_only_part(const Scenario& scenario, const FaultSpec& fault) {
   if (fault.when.on && fault.when.on->point == Failpoint::command_sent)
     return "failpoint \"command_sent\"";
+
+  // The guarded resources are always on Redis.
   if (fault.involves(scenario.guarded_server.name)) return "";
   if (!fault.is<Pause, Crash, Restart, Partition, Reset, Delay, Promote>())
     return fmt::format("the fault \"{}\"", kind_of(fault).name());
+
   const auto* const crash = fault.as<Crash>();
   const auto* const restart = fault.as<Restart>();
   if ((crash && crash->persistence) || (restart && restart->persistence)) return "\"persistence\"";
   if (restart && !restart->replica_of.empty()) return "a restart as a replica";
+
+  // The rest concerns PostgreSQL, whose clients connect only to the primary.
   if (scenario.elects_leader()) return "";
   if (!is_client(scenario, fault.target)) return fault.is<Pause>() ? "pausing a server" : "";
+  const auto is_standby = [&](const auto& peer) { return first_master(scenario, peer) != peer; };
   const bool reaches_standby =
-      first_master(scenario, fault.peer) != fault.peer ||
-      (fault.group && fault.group->peer == "each server" && scenario.servers.size() > 1);
+      is_standby(fault.peer) ||
+      (fault.group && std::ranges::any_of(fault.group->members | std::views::values, is_standby));
   return reaches_standby ? "a link from a client to the standby" : "";
 }
 
@@ -35,30 +44,39 @@ void check_backend(const Value& document, const Scenario& scenario, Errors& erro
     errors.add(origin, "{} is not supported with \"backend\": \"{}\"; {}", what, scenario.backend,
                fix);
   };
+
+  // Only PostgreSQL has "synchronous". Besides that and "replica_of", server keys are for Redis.
   const Value& servers = *document.find("servers");
   for (const Member& server : servers.members) {
     for (const auto& [key, origin, value] : server.value.members) {
       const bool for_standby = key == "replica_of" || key == "synchronous";
-      if (scenario.is_redis() ? key == "synchronous" : scenario.elects_leader() || !for_standby)
-        reject(origin, '"' + key + '"');
+      const bool suits_backend = for_standby && !scenario.elects_leader();
+      const bool is_supported = scenario.is_redis() ? key != "synchronous" : suits_backend;
+      if (!is_supported) reject(origin, '"' + key + '"');
     }
   }
   if (scenario.is_redis()) return;
+
   for (const std::string key : {"network", "negative_controls"}) {
     if (const Value* value = document.find(key)) reject(value->origin, '"' + key + '"');
   }
   if (const Value* nodes = document.find("lock")->find("nodes")) reject(nodes->origin, "\"nodes\"");
   if (!errors.empty()) return;
+
+  // Check the topology.
   if (scenario.elects_leader()) {
     if (scenario.servers.size() != 3) reject(servers.origin, "this topology", "list three servers");
   } else if (scenario.lock.nodes.size() != 1 || scenario.servers.size() > 2) {
     reject(servers.origin, "this topology", "list one primary and at most one standby");
   }
+
   for (const FaultSpec& fault : scenario.faults) {
     std::string part = redis_only_part(scenario, fault);
     if (part.empty() && !live_limitation(scenario, fault).empty()) part = fault.describe();
     if (!part.empty()) reject(fault.origin, part);
   }
+
+  // The keys of these backends are not observed, so an expectation about them cannot be met.
   for (const check::InvariantInfo& invariant : check::kRegistry) {
     const std::string name(invariant.name);
     if (invariant.needs(check::kServerKeys) && scenario.expect.contains(name))

@@ -35,11 +35,13 @@ void check_mesh_size(const Scenario& scenario, Errors& errors) {
 
 void check_live(const Value& document, const Scenario& scenario, Errors& errors) {
   if (!scenario.live) return;
+
   if (scenario.replication_lag) {
     errors.add(scenario.replication_lag->origin,
                "\"replication_lag\" is not supported in live mode; use a recurring partition "
                "between the master and the replica, or remove \"live\" from \"worlds\"");
   }
+
   if (constexpr std::size_t kMaxLiveClients = 64; scenario.clients.size() > kMaxLiveClients) {
     errors.add(scenario.clients[kMaxLiveClients].origin,
                "a live run supports at most {} clients, not {}", kMaxLiveClients,
@@ -47,18 +49,21 @@ void check_live(const Value& document, const Scenario& scenario, Errors& errors)
   }
   check_chains(scenario, errors);
   check_mesh_size(scenario, errors);
+
   if (scenario.lock.algorithm == LockSpec::Algorithm::redlock &&
       !scenario.lock.options.durable_nodes) {
     errors.add(scenario.lock.origin,
                "a live Redlock run must set \"durable_nodes\"; use true, or false if the freshly "
                "started servers should not vote until the longest TTL has passed");
   }
+
   for (const FaultSpec& fault : scenario.faults) {
     const std::string why = live_limitation(scenario, fault);
     if (!why.empty()) {
       errors.add(fault.origin, why + "; remove \"live\" from \"worlds\"");
     }
   }
+
   if (const auto refused = validate_scale(scenario, scenario.live_scale.value_or(1.0))) {
     const Value* scale = document.find("live_scale");
     errors.add(scale == nullptr ? refused->origin : scale->origin, refused->message);

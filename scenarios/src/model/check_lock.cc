@@ -19,10 +19,12 @@ struct LockCheck {
   const Scenario& scenario;
   const LockSpec& lock = scenario.lock;
 
+  // Runs the checks that apply to the lock's kind.
   void run() {
     check_ttl();
     check_nodes();
     if (lock.driver()) return;  // The driver validates the rest.
+
     if (lock.algorithm == Algorithm::protocol) {
       check_protocol();
     } else {
@@ -40,6 +42,7 @@ struct LockCheck {
     }
   }
 
+  // Checks that the number of nodes suits the algorithm.
   void check_nodes() {
     const std::size_t count = lock.nodes.size();
     if (count == 0) {
@@ -59,6 +62,7 @@ struct LockCheck {
     }
   }
 
+  // Rejects the options that only the built-in lock has.
   void check_protocol() {
     for (const std::string_view key :
          {"drift_ppm", "drift_fixed", "min_validity", "replicas", "confirm_renewals", "fencing",
@@ -67,6 +71,7 @@ struct LockCheck {
       if (!fields.has(key)) continue;
       fields.error(key, "\"{}\" is not supported with \"protocol\"; remove one of them", key);
     }
+
     if (lock.options.repair.value_or(false)) {
       fields.error("repair", "\"repair\" is not supported with \"protocol\"; remove one of them");
     }
@@ -82,6 +87,7 @@ struct LockCheck {
     }
   }
 
+  // Checks the options that make an acquire WAIT for replicas.
   void check_replicas() {
     const int wanted = lock.options.replicas;
     if (lock.algorithm == Algorithm::redlock) {
@@ -93,9 +99,11 @@ struct LockCheck {
       }
       return;
     }
+
     if (fields.has("confirm_renewals") && wanted == 0) {
       fields.error("confirm_renewals", "\"confirm_renewals\" requires \"replicas\"");
     }
+
     if (wanted == 0 || lock.nodes.size() != 1) return;
     const auto available =
         std::ranges::count(scenario.servers, lock.nodes.front(), &ServerSpec::replica_of);
@@ -114,6 +122,7 @@ struct LockCheck {
     }
   }
 
+  // Checks the options' values against each other.
   void check_ranges() {
     LockOptions options = lock.options;
     if (lock.protocol()) options.request_timeout.reset();  // Other libraries may wait past the TTL.
@@ -121,17 +130,20 @@ struct LockCheck {
       fields.error("min_hold", "\"min_hold\" ({}) must not exceed \"max_hold\" ({})",
                    duration_literal(options.min_hold), duration_literal(*options.max_hold));
     }
+
     // The lock library validates the rest, so that its rules are not duplicated here.
     if (fields.errors().empty() && !lock.nodes.empty()) {
       const auto [name, reason] = find_invalid_option(options, lock.nodes.size());
       if (!reason.empty()) fields.error(name, reason);
     }
+
     if (fields.errors().empty() && fields.has("longest_ttl") &&
         options.durable_nodes.value_or(lock.nodes.size() == 1)) {
       fields.error("longest_ttl", "\"longest_ttl\" requires \"durable_nodes\": false");
     }
   }
 
+  // Rejects a resource that checks fencing tokens if the lock issues none.
   void check_guarded() {
     if (lock.options.fencing) return;
     for (const GuardedSpec& resource : scenario.guarded) {

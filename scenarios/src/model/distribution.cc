@@ -39,6 +39,8 @@ double portable_exp(double x) {
 // Uses Acklam's approximation, whose relative error is below 1.2e-9.
 double normal_quantile(double p) {
   if (p > 0.5) return -normal_quantile(1 - p);
+
+  // The tail and the centre have separate approximations.
   if (p < 0.02425) {
     const double q = std::sqrt(-2 * portable_log(p));
     return polynomial(q, {-7.784894002430293e-03, -3.223964580411365e-01, -2.400758277161838,
@@ -46,6 +48,7 @@ double normal_quantile(double p) {
            polynomial(q, {7.784695709041462e-03, 3.224671290700398e-01, 2.445134137142996,
                           3.754408661907416, 1});
   }
+
   const double q = p - 0.5;
   return q *
          polynomial(q * q, {-39.69683028665376, 220.9460984245205, -275.9285104469687,
@@ -81,6 +84,7 @@ Duration Distribution::quantile(double p) const {
       value = nanos(values[static_cast<std::size_t>(p * static_cast<double>(values.size()))]);
       break;
   }
+
   return Duration(std::llround(std::min(std::min(value, nanos(max)) * scale, nanos(kMaxDuration))));
 }
 

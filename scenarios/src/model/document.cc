@@ -92,6 +92,7 @@ class TreeBuilder final : public Json::json_sax_t {
   bool end_object() override { return close(); }
   bool end_array() override { return close(); }
 
+  // Adds a member to the innermost open object. Reports a duplicate key, but keeps parsing.
   bool key(string_t& key) override {
     const Origin at = cursor_.take_token();
     Value& object = *open_.back();
@@ -101,6 +102,7 @@ class TreeBuilder final : public Json::json_sax_t {
                   member.origin.line, member.origin.column);
       break;
     }
+
     object.members.push_back({key, at, Value()});
     return true;
   }
@@ -114,6 +116,7 @@ class TreeBuilder final : public Json::json_sax_t {
       const auto colon = what.find(": ", place);
       if (colon != std::string_view::npos) what.remove_prefix(colon + 2);
     }
+
     errors_.add(cursor_.next_token(), "invalid JSON: {}{}", what, likely_cause(what));
     return false;
   }
@@ -208,6 +211,8 @@ std::string to_json(const Value& value) {
   if (value.type == integer) return fmt::to_string(value.integer);
   if (value.type == real) return Json(value.real).dump();
   if (value.type == string) return Json(value.text).dump();
+
+  // An array has only items, and an object has only members.
   std::string parts;
   for (const Value& item : value.items) parts += to_json(item) + ',';
   for (const Member& one : value.members)

@@ -25,9 +25,11 @@ std::string_view take_digits(std::string_view& text) {
   return digits;
 }
 
+// Formats a duration in the largest unit that shows it exactly with at most three decimals.
 std::string with_unit(Duration duration, std::string_view gap) {
   const std::int64_t nanos = duration.count();
   const std::int64_t size = nanos < 0 ? -nanos : nanos;
+
   // Skip hours and minutes, because reports use seconds.
   constexpr std::size_t kFirst = 2;
   std::size_t chosen = kUnits.size() - 1;
@@ -39,9 +41,11 @@ std::string with_unit(Duration duration, std::string_view gap) {
     }
   }
   if (size == 0) chosen = kFirst;
+
   const Unit& unit = kUnits[chosen];
   std::string text = (nanos < 0 ? "-" : "") + std::to_string(size / unit.nanos);
   if (const std::int64_t rest = size % unit.nanos; rest != 0) {
+    // Adding 1000 and dropping the first digit pads the thousandths with zeros.
     std::string decimals = std::to_string(1000 + rest / (unit.nanos / 1000)).substr(1);
     while (decimals.back() == '0') decimals.pop_back();
     text += '.' + decimals;
@@ -52,6 +56,8 @@ std::string with_unit(Duration duration, std::string_view gap) {
 // Returns the absolute value of a duration. The result is inexact above kMaxDuration.
 std::optional<Duration> parse_magnitude(std::string_view text) {
   if (text.starts_with('-') || text.starts_with('+')) text.remove_prefix(1);
+
+  // Split the text into digits, decimals and unit.
   const std::string_view whole = take_digits(text);
   std::string_view decimals;
   if (!whole.empty() && text.starts_with('.')) {

@@ -23,6 +23,7 @@ class FactParser {
  public:
   explicit FactParser(const std::string& text) : rest_(text) { take(); }
 
+  // Parses "SUBJECT [never] EVENT [at least N times] [while ... | before ... | after ...]".
   Fact parse() {
     Fact fact;
     if (next_.empty()) fail("a \"requires\" entry must not be empty");
@@ -30,11 +31,13 @@ class FactParser {
     fact.never = take_if("never");
     parse_event(fact.pattern);
     if (take_if("at")) parse_times(fact);
+
     if (take_if("while")) {
       parse_state(fact);
     } else if (next_ == "before" || next_ == "after") {
       parse_order(fact);
     }
+
     if (next_.empty()) return fact;
     fail(
         fmt::format("unexpected word \"{}\"; expected \"at least N times\", \"while\", "

@@ -145,6 +145,7 @@ struct FaultOptionReader {
     read_persistence(restart.persistence, false);
     fields.read("replica_of", restart.replica_of);
     if (restart.replica_of.empty()) return;
+
     check_known(restart.replica_of, server_names(scenario), "server", fields.origin("replica_of"),
                 fields.errors());
     reject_if(restart.replica_of == fault.target, "replica_of", "must name a different server");
@@ -154,12 +155,14 @@ struct FaultOptionReader {
               "is not supported in Redis Cluster, where nodes remember their master; remove it");
   }
 
+  // Derives the clock's mode from which one of its keys is present.
   void operator()(ClockChange& clock) {
     reject_if(on_guarded, "clock", "has no effect on the guarded resources' server");
     bool freeze = true;
     fields.read("freeze", freeze);
     fields.read("step", clock.step, LowerBound::any);
     fields.read("rate_ppm", clock.rate_ppm, kMinRatePpm, kMaxRatePpm);
+
     const bool has_rate = fields.has("rate_ppm") || fields.has("slew");
     if (int{fields.has("step")} + int{fields.has("freeze")} + int{has_rate} != 1) {
       return fields.errors().add(
@@ -169,14 +172,17 @@ struct FaultOptionReader {
     reject_if(!freeze, "freeze", "must be true; use \"for\" to end the freeze");
     reject_if(from_file && fields.has("step"), "for",
               "cannot be combined with \"step\"; add a second fault to step the clock back");
+
     if (fields.has("freeze")) clock.mode = ClockChange::Mode::freeze;
     if (has_rate) clock.mode = ClockChange::Mode::drift;
     if (fields.has("slew")) read_slew(clock);
   }
+
   // Converts a slew to a rate that lasts until the clock has gained or lost the given amount.
   void read_slew(ClockChange& clock) {
     Duration amount{};
     fields.read("slew", amount, LowerBound::any);
+
     const std::int64_t rate = fields.has("rate_ppm") ? clock.rate_ppm : kDefaultSlewPpm;
     const bool bad_amount = amount == Duration::zero() || std::chrono::abs(amount) > kMaxSlew;
     const bool bad_rate = rate <= 0 || rate > -kMinRatePpm;
@@ -184,6 +190,7 @@ struct FaultOptionReader {
     reject_if(bad_amount, "slew", "must be nonzero and between -1h and 1h");
     reject_if(bad_rate, "rate_ppm", "must be 1 to 999999; the sign of \"slew\" sets the direction");
     if (bad_amount || bad_rate) return;
+
     clock = {.mode = ClockChange::Mode::slew, .rate_ppm = amount < Duration::zero() ? -rate : rate};
     fault.duration = std::chrono::abs(amount) * 1'000'000 / rate;
   }
@@ -191,6 +198,7 @@ struct FaultOptionReader {
   void operator()(Partition& partition) {
     fields.read("mode", partition.mode, kPartitionModeNames);
     fields.read("direction", partition.direction, kDirectionNames);
+
     reject_if(partition.mode != PartitionMode::hold && partition.direction != Direction::both,
               "direction",
               fmt::format("requires \"mode\": \"hold\"; \"{}\" blocks both directions",
@@ -211,6 +219,7 @@ struct FaultOptionReader {
     fields.read("reset", drop.then_reset);
   }
 
+  // Rejects a promotion that cannot work in the scenario. A command may promote any node.
   void operator()(Promote& promote) {
     reject_if(true, "every", "cannot repeat a promotion; use \"sentinels\" and a recurring crash");
     reject_if(from_file && server != nullptr && server->replica_of.empty(), "promote",
@@ -218,11 +227,13 @@ struct FaultOptionReader {
     reject_if(from_file && scenario.cluster, "promote",
               "is not supported in Redis Cluster, which elects its masters; use \"failover\", or "
               "crash the master");
+
     fields.read("old_master_returns_after", promote.old_master_returns_after, LowerBound::zero);
     reject_if(fields.has("probability"), "old_master_returns_after",
               "cannot be combined with \"probability\"; add a separate restart fault");
   }
 
+  // Reads a failover, which is sent to either a Cluster replica or a Sentinel.
   void operator()(Failover& failover) {
     fields.read("mode", failover.mode);
     fields.read("master", failover.master);
@@ -230,7 +241,10 @@ struct FaultOptionReader {
     reject_if(failover.mode != "force" && failover.mode != "takeover", "mode",
               "must be \"force\" or \"takeover\"; remove it for a failover that loses no write");
     reject_if(scenario.cluster.has_value(), "master", "applies only to Sentinel");
+
     if (fault.target.empty() || (scenario.cluster && !on_guarded)) return;
+
+    // The target must be a Sentinel. "master" is optional if it monitors only one.
     std::vector<std::string> monitored;
     for (const ServerSpec& one : scenario.servers) {
       if (std::ranges::count(one.monitor.sentinels, fault.target) > 0)
@@ -239,6 +253,7 @@ struct FaultOptionReader {
     reject_if(monitored.empty(), "failover",
               "must name a Sentinel or a Redis Cluster replica; otherwise use \"promote\"");
     if (monitored.empty()) return;
+
     if (monitored.size() > 1) require("master");
     if (!fields.has("master")) failover.master = monitored[0];
     reject_if(std::ranges::count(monitored, failover.master) == 0, "master",
@@ -263,6 +278,7 @@ struct FaultOptionReader {
     reject_if(
         from_file && (error.text.starts_with("MOVED ") || error.text.starts_with("ASK ")), "text",
         "must not be a redirect, which clients would follow; use \"migrate_to\" in a cluster");
+
     fields.read("writes_only", error.writes_only);
     fields.read("client", fault.peer);
     if (fault.peer.empty()) return;
@@ -394,6 +410,7 @@ const Duration* magnitude(const Fault& effect) {
 }
 
 std::string live_limitation(const Scenario& scenario, const FaultSpec& fault) {
+  // Each visitor names the unsupported feature, or returns "".
   const bool on_client = is_client(scenario, fault.target);
   const Overloaded find{
       [](const Pause& pause) { return pause.thread ? "single-thread pauses" : ""; },
@@ -406,6 +423,7 @@ std::string live_limitation(const Scenario& scenario, const FaultSpec& fault) {
       [](const SlowFsync&) { return "slow_fsync faults"; },
       [](const OneOf<Restart, Partition, Reset, Delay, DropReply, Evict, Flush, Failover,
                      MigrateSlot> auto&) { return ""; }};
+
   const std::string unsupported = std::visit(find, fault.effect);
   return unsupported.empty() ? "" : unsupported + " are not supported in live mode";
 }
@@ -428,6 +446,7 @@ std::string FaultSpec::describe() const {
       FaultDescriber{group ? group->target : target,
                      group && !group->peer.empty() ? group->peer : peer, random_duration},
       effect);
+
   if (duration && random_duration) {
     text += " for " + random_duration->describe();
   } else if (duration) {
@@ -437,6 +456,7 @@ std::string FaultSpec::describe() const {
     text += " for " +
             display_duration(rounded ? std::chrono::round<Centiseconds>(*duration) : *duration);
   }
+
   return text + " " + describe_trigger(when, target);
 }
 

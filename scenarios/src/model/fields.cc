@@ -16,6 +16,8 @@ using namespace std::chrono_literals;
 // Returns a hint that lists the objects in which `key` is valid, if there are at most three.
 std::string misplaced_key_hint(std::string_view key, const ObjectKeys& keys) {
   constexpr std::size_t kMax = 3;
+
+  // Suggest only objects of the same kind of file: scenario or protocol.
   const auto all = all_object_keys();
   const auto own = std::ranges::find(all, &keys, &DefinedKeys::object);
   const bool protocol_file = own != all.end() && own->protocol_file;
@@ -24,6 +26,7 @@ std::string misplaced_key_hint(std::string_view key, const ObjectKeys& keys) {
     if (in_protocol == protocol_file && std::ranges::count(object->keys, key) > 0)
       locations.push_back(object->what);
   }
+
   if (locations.empty() || locations.size() > kMax) return "";
   return fmt::format("; it belongs in {}", fmt::join(locations, " or "));
 }
@@ -47,6 +50,7 @@ void check_keys(const Value& object, const ObjectKeys& keys, Errors& errors) {
     errors.add(member.origin, "unknown key \"{}\" in {}{}", member.key, keys.what,
                unknown_key_hint(member.key, keys, known));
   }
+
   for (const std::string_view key : keys.required) {
     if (object.find(key) != nullptr) continue;
     errors.add(object.origin, "\"{}\" is missing in {}", key, keys.what);
@@ -202,6 +206,7 @@ bool check_named_members(const Value& object, std::string_view what, std::size_t
                describe(object));
     return false;
   }
+
   if (object.members.size() < min) {
     errors.add(object.origin, "\"{}\" must not be empty", what);
   }

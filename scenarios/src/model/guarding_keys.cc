@@ -60,13 +60,17 @@ void follow_held_keys(const std::vector<Step>& steps, bool reentrant, Keys& held
     const auto last = std::find(held.rbegin(), held.rend(), key);
     if (last != held.rend()) held.erase(std::next(last).base());
   };
+
   for (const Step& step : steps) {
     visit(step);
+
     for (const std::string& key : acquired_keys(step)) {
       if (reentrant || !has(held, key)) held.push_back(key);
     }
     if (step.kind == Step::Kind::release) release(step.target);
     if (step.kind == Step::Kind::release_all) std::ranges::for_each(step.keys, release);
+
+    // A second round of a loop starts with the keys that the first one left held.
     for (int round = 0; round < std::min(step.times, 2); ++round)
       follow_held_keys(step.steps, reentrant, held, visit);
   }
@@ -75,6 +79,8 @@ void follow_held_keys(const std::vector<Step>& steps, bool reentrant, Keys& held
 std::vector<std::string> guarding_keys(const Scenario& scenario, const std::string& resource) {
   const Keys& guarded = scenario.lock.guards;
   if (!guarded.empty() && !has(guarded, resource)) return {};
+
+  // Collect the keys that clients hold while they access the resource, and all that they take.
   KeySets at_accesses;
   KeySets ever;
   for (const ClientSpec& client : scenario.clients) {
@@ -86,6 +92,8 @@ std::vector<std::string> guarding_keys(const Scenario& scenario, const std::stri
     });
     ever.merge(taken);
   }
+
+  // If no access happens under a lock, fall back to the keys that the clients take at all.
   return at_accesses.sometimes.empty() ? ever.guards() : at_accesses.guards();
 }
 

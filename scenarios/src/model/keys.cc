@@ -111,6 +111,8 @@ const ObjectKeys on_point{
 std::vector<DefinedKeys> all_object_keys() {
   using namespace keys;
   std::vector<DefinedKeys> all;
+
+  // The flag says whether the object belongs in a protocol file.
   for (const ObjectKeys* object :
        {&scenario, &server, &cluster, &clock, &network, &latency, &guarded, &lock, &client,
         &client_lock, &negative_control, &on_point, &distribution, &lognormal}) {
@@ -118,6 +120,7 @@ std::vector<DefinedKeys> all_object_keys() {
   }
   for (const ObjectKeys& step : steps) all.push_back({false, &step});
   for (const FaultKind& kind : fault_kinds()) all.push_back({false, &kind.object});
+
   for (const ObjectKeys* object : {&protocol, &command, &script}) all.push_back({true, object});
   return all;
 }

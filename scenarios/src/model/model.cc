@@ -78,11 +78,15 @@ const std::string& first_master(const Scenario& scenario, const std::string& ser
 bool is_used(const Scenario& scenario, const std::string& server) {
   if (scenario.cluster || !scenario.sentinels.empty()) return true;
   if (server == scenario.guarded_server.name) return !scenario.guarded.empty();
+
+  // Clients connect to the lock's nodes.
   const LockSpec& lock = scenario.lock;
   const bool first_node_only = lock.protocol() && !lock.protocol()->quorum;
   const auto end =
       first_node_only && !lock.nodes.empty() ? lock.nodes.begin() + 1 : lock.nodes.end();
   if (std::find(lock.nodes.begin(), end, server) != end) return true;
+
+  // A master and its replica connect to each other, even if a restart first creates that link.
   const auto replicates = [&server](const std::string& replica, const std::string& master) {
     return !master.empty() && (replica == server || master == server);
   };

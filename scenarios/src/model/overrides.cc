@@ -40,14 +40,18 @@ class Override {
   Override(const std::string& pointer, const std::string& json, Errors& errors)
       : pointer_(pointer), json_(json), origin_{"set " + pointer, 1, 1}, errors_(errors) {}
 
+  // Sets the value at the pointer. Reports malformed JSON and paths that do not exist.
   void apply(Value& document) {
     if (!pointer_.starts_with('/')) {
       errors_.add(origin_, "not a JSON pointer; expected a path as in \"/lock/watchdog\"");
       return;
     }
+
     auto value = read_document(json_, origin_.file, errors_);
     if (!value) return;
     set_origin(*value, origin_);
+
+    // Walk to the parent of the last path component.
     const std::vector<std::string> path = split_pointer(pointer_);
     Value* parent = &document;
     for (std::size_t i = 0; parent != nullptr && i + 1 < path.size(); ++i) {
@@ -68,13 +72,16 @@ class Override {
     return &parent.members.emplace_back(Member{name, origin_, std::move(made)}).value;
   }
 
+  // Sets, appends or, for a null value, removes an array element or an object member.
   void put(Value& parent, const std::string& name, Value value) {
     const bool removes = value.type == Value::Type::null;
     if (parent.type == Value::Type::array) {
+      // The index "-", or the one after the last, appends.
       if (!removes && (name == "-" || name == std::to_string(parent.items.size()))) {
         parent.items.push_back(std::move(value));
         return;
       }
+
       const auto index = find_index(parent, name);
       if (!index) return;
       if (removes) {
@@ -84,6 +91,7 @@ class Override {
       }
       return;
     }
+
     if (!check_object(parent, name)) return;
     if (removes) {
       if (parent.find(name) == nullptr) {
@@ -122,11 +130,14 @@ class Override {
 std::optional<std::pair<std::string, std::string>> parse_override(std::string_view assignment) {
   const std::size_t equals = assignment.find('=');
   if (equals == 0 || equals >= assignment.size() - 1) return std::nullopt;
+
+  // "lock.ttl" is short for "/lock/ttl".
   std::string pointer(assignment.substr(0, equals));
   if (!pointer.starts_with('/')) {
     pointer = '/' + pointer;
     std::ranges::replace(pointer, '.', '/');
   }
+
   const std::string value(assignment.substr(equals + 1));
   // Malformed JSON is passed on, so that apply_overrides() reports its syntax error.
   Errors ignored;
@@ -153,6 +164,8 @@ std::string as_options(const std::map<std::string, std::string>& set) {
     std::string word = pointer.substr(1) + '=' + json;
     std::ranges::replace(word, '/', '.');
     std::erase(word, '"');
+
+    // Use the short form only if it needs no quoting and parses back to the same override.
     if (shell_word(word) != word || parse_override(word) != std::pair(pointer, json)) {
       word = shell_word(pointer + '=' + json);
     }

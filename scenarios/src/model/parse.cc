@@ -16,9 +16,11 @@ constexpr double kMinScale = 0.001;
 constexpr double kMaxScale = 1000;
 constexpr std::uint64_t kDriverSeeds = 100;
 
+// Reads "worlds", which replaces the default of simulated runs only.
 void read_worlds(Fields& fields, Scenario& scenario) {
   const Value* value = fields.find("worlds");
   if (value == nullptr) return;
+
   scenario.sim = scenario.live = false;
   const std::vector<std::string> worlds = strings_of(*value, "\"worlds\"", fields.errors());
   for (std::size_t i = 0; i < worlds.size(); ++i) {
@@ -32,6 +34,7 @@ void read_worlds(Fields& fields, Scenario& scenario) {
                           worlds[i]);
     }
   }
+
   if (value->type == Value::Type::array && value->items.empty()) {
     fields.error("worlds", "\"worlds\" must name \"sim\", \"live\" or both");
   }
@@ -44,6 +47,7 @@ bool read_backend(Fields& fields, Scenario& scenario, Worlds worlds) {
   if (!check_known(scenario.backend, {"redis", "etcd", "zookeeper", "postgresql"}, "backend",
                    fields.origin("backend"), fields.errors()))
     return false;
+
   if (scenario.sim || worlds == Worlds::sim_only) {
     fields.error("backend", "{} cannot be simulated; {}use holdfast run --world live",
                  scenario.backend, scenario.sim ? "set \"worlds\": [\"live\"] and " : "");
@@ -53,11 +57,13 @@ bool read_backend(Fields& fields, Scenario& scenario, Worlds worlds) {
   return fields.errors().empty();
 }
 
+// Reads the scenario's top-level values. The version and "$schema" are only validated.
 void read_head(Fields& fields, Scenario& scenario) {
   std::int64_t version = 1;
   std::string schema;
   fields.read("holdfast", version, 1, 1);
   fields.read("$schema", schema);
+
   fields.read("name", scenario.name);
   fields.read("description", scenario.description);
   fields.read("source", scenario.source);
@@ -94,6 +100,7 @@ void extend_default_time_limit(Scenario& scenario) {
   scenario.until = std::max(scenario.until, all);
 }
 
+// Reads the sections in an order in which each refers only to earlier ones.
 void read_sections(Fields& fields, const std::string& folder, Scenario& scenario, Errors& errors) {
   bool abort_on_loss = false;
   fields.read("abort_on_loss", abort_on_loss);
@@ -105,6 +112,8 @@ void read_sections(Fields& fields, const std::string& folder, Scenario& scenario
   if (const Value* value = fields.find("clients")) {
     read_clients(*value, abort_on_loss, scenario, errors);
   }
+
+  // Triggers are checked against the time limit, and the faults may then extend it again.
   if (!fields.has("until")) extend_default_time_limit(scenario);
   if (const Value* value = fields.find("faults")) read_faults(*value, scenario, errors);
   if (!fields.has("until")) extend_default_time_limit(scenario);
@@ -113,6 +122,7 @@ void read_sections(Fields& fields, const std::string& folder, Scenario& scenario
     errors.add(step->origin,
                "\"repeat\": \"forever\" needs a time limit; set \"until\" in the scenario");
   }
+
   if (const Value* value = fields.find("requires")) read_requires(*value, scenario, errors);
   if (const Value* value = fields.find("negative_controls"))
     read_negative_controls(*value, scenario, errors);
@@ -137,12 +147,14 @@ ParseResult parse_text(std::string_view text, const std::string& file,
   auto document = read_document(text, file, errors);
   if (!document) return errors.sorted();
   apply_overrides(set, *document, errors);
+
   if (document->type == Value::Type::object && document->find("holdfast-protocol") != nullptr) {
     errors.add(document->origin,
                "this is a protocol file, not a scenario; to use it, set \"protocol\" in a "
                "scenario's \"lock\"");
     return errors.sorted();
   }
+
   Scenario scenario;
   scenario.file = file;
   scenario.text = text;
@@ -150,6 +162,8 @@ ParseResult parse_text(std::string_view text, const std::string& file,
   const std::size_t earlier_errors = errors.size();
   include_sample_files(*document, scenario, errors);
   if (errors.size() > earlier_errors) return errors.sorted();
+
+  // Checks across sections assume valid sections, so they run only while there are no errors.
   Fields fields(*document, keys::scenario, errors);
   if (fields.is_object()) {
     read_head(fields, scenario);
@@ -165,6 +179,7 @@ ParseResult parse_text(std::string_view text, const std::string& file,
     }
   }
   if (!errors.empty()) return errors.sorted();
+
   for (GuardedSpec& guarded : scenario.guarded) {
     guarded.guarded_by = guarding_keys(scenario, guarded.name);
   }
@@ -178,15 +193,19 @@ ParseResult parse_workload(Scenario base, std::string_view text) {
   Errors errors;
   const auto document = read_document(text, base.file, errors);
   if (!document) return errors.sorted();
+
+  // Keep the servers and the lock, and replace the rest.
   base.clients.clear();
   base.faults.clear();
   base.text.clear();
   base.warnings.clear();
   base.until = Scenario().until;
+
   Fields fields(*document, workload, errors);
   fields.read("until", base.until, LowerBound::above_zero);
   read_sections(fields, "", base, errors);
   if (!errors.empty()) return errors.sorted();
+
   for (GuardedSpec& guarded : base.guarded) guarded.guarded_by = guarding_keys(base, guarded.name);
   return base;
 }

@@ -17,6 +17,7 @@ class CommandTranslator {
   CommandTranslator(const Command& command, const CommandForm& form, Errors& errors)
       : command_(command), form_(form), errors_(errors), object_(json(form.implied)) {}
 
+  // Converts the command's words to the JSON object that a scenario file would contain.
   Value translate(std::string_view kind) {
     Value target = text(take("a node"));
     if (allows(" -> ") || form_.verb() == "hold") {
@@ -26,22 +27,27 @@ class CommandTranslator {
       target = ends;
     }
     set(kind, target);
+
     if (!form_.argument.empty() && next_ < command_.size()) read_argument();
     while (next_ < command_.size() && errors_.empty()) read_option();
     return object_;
   }
 
  private:
+  // Reads the value that follows the target, and stores it under the form's argument key.
   void read_argument() {
     const std::string word = take("a value");
     if (form_.argument != "count" && form_.argument != "rate_ppm") {
       return set(form_.argument, text(word));
     }
+
     char* end = nullptr;
     double number = std::strtod(word.c_str(), &end);
     if (*end != '\0' || !std::isfinite(number)) {
       return errors_.add({}, "expected a number, not '{}'", word);
     }
+
+    // The command gives a speed such as 1.25, and the file gives its difference from 1 in ppm.
     if (form_.argument == "rate_ppm") number = std::round((number - 1) * 1e6);
     set(form_.argument, json(fmt::format("{}", number)));
   }
@@ -81,12 +87,14 @@ class CommandTranslator {
   std::size_t next_ = 1;
 };
 
+// Parses a command by translating it to JSON and reading that like a fault in a file.
 FaultCommand parse_form(const Command& command, const FaultKind& kind, const CommandForm& form,
                         const Scenario& scenario) {
   FaultCommand result;
   Errors errors;
   const Value object = CommandTranslator(command, form, errors).translate(kind.name());
   if (errors.empty()) {
+    // A value of zero or "" heals the fault instead of injecting it.
     result.heals =
         form.zero_heals && command.size() > 2 &&
         (command[2].empty() || command[2] == "0" || parse_duration(command[2]) == Duration::zero());
@@ -94,6 +102,7 @@ FaultCommand parse_form(const Command& command, const FaultKind& kind, const Com
     result.fault = read_fault_target(kind, fields, scenario, FaultSource::command);
     if (!result.heals) read_fault_options(result.fault, fields, scenario, FaultSource::command);
   }
+
   if (errors.empty()) return result;
   return {.error = fmt::format("{} (usage: {})", errors.sorted().front().message, form.usage)};
 }
@@ -108,6 +117,8 @@ std::optional<FaultCommand> parse_fault_command(const Command& command, const Sc
       if (has_arrow || form.usage.find(" -> ") == std::string::npos) {
         return parse_form(command, kind, form, scenario);
       }
+
+      // The form needs an arrow, and the command has none. A later form may still match.
       if (command.size() > 2 &&
           (find_server(scenario, command[2]) || is_sentinel(scenario, command[2]))) {
         return FaultCommand{

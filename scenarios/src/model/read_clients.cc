@@ -43,6 +43,7 @@ class StepReader {
   }
 
  private:
+  // Reads one step, whose kind is given by the first key of keys::steps that it contains.
   std::optional<Step> read_step(const Value& value) {
     for (std::size_t i = 0; i < keys::steps.size(); ++i) {
       const std::string_view word = keys::steps[i].keys.front();
@@ -53,10 +54,13 @@ class StepReader {
       read_fields(step, fields, word);
       return step;
     }
+
     report_unknown_kind(value, "a step", step_names(), errors_);
     return std::nullopt;
   }
 
+  // Reads the keys of the step's kind. `word` is the key that names the kind. Remembers the locks
+  // and resources that the client has used, to validate its later steps.
   void read_fields(Step& step, Fields& fields, std::string_view word) {
     switch (step.kind) {
       case Step::Kind::acquire:
@@ -168,6 +172,7 @@ class StepReader {
                  protocol->name);
   }
 
+  // Reads what a write step writes, and under which condition.
   void read_value(Step& step, Fields& fields) {
     const auto read = [&](std::string_view key) {
       constexpr std::int64_t kMaxValue = 1'000'000'000;
@@ -180,6 +185,8 @@ class StepReader {
     if (fields.has("if_above")) step.if_above = read("if_above");
     if (step.add && step.value)
       fields.error("add", "a write step accepts \"value\" or \"add\", not both");
+
+    // "add" and "if_above" refer to the value that the client last read.
     const std::string& target = fields.find("write")->text;
     const bool reads = std::find(read_.begin(), read_.end(), target) != read_.end();
     for (const std::string_view key : {std::string_view("add"), std::string_view("if_above")}) {
@@ -224,6 +231,8 @@ std::vector<ClientSpec> expand_count(const ClientSpec& client, Fields& fields) {
       fields.error("distinct_keys", "\"distinct_keys\" requires the key \"count\"");
     return {client};
   }
+
+  // With "distinct_keys": N, the copies take turns to append :1 to :N to their lock keys.
   fields.read("distinct_keys", distinct_keys, 1, count);
   std::vector<ClientSpec> copies;
   for (std::int64_t i = 0; i < count; ++i) {
@@ -235,12 +244,14 @@ std::vector<ClientSpec> expand_count(const ClientSpec& client, Fields& fields) {
   return copies;
 }
 
+// Reads one entry of "clients": an array of steps, or an object that may stand for several clients.
 std::vector<ClientSpec> read_client(const Member& member, bool abort_on_loss,
                                     const Scenario& scenario, Errors& errors) {
   ClientSpec client;
   client.name = member.key;
   client.origin = member.origin;
   client.abort_on_loss = abort_on_loss;
+
   StepReader steps(scenario, errors);
   if (member.value.type == Value::Type::array) {
     client.steps = steps.read(member.value);
@@ -253,9 +264,12 @@ std::vector<ClientSpec> read_client(const Member& member, bool abort_on_loss,
     if (const Value* lock = fields.find("lock")) {
       Fields own(*lock, keys::client_lock, errors);
       client.driver = read_driver(*lock, scenario, errors);
+
+      // Without a scenario-wide driver to inherit from, the watchdog defaults to off.
       if (client.driver && (own.has("watchdog") || !scenario.lock.driver()))
         own.read("watchdog", client.driver->watchdog.emplace());
     }
+
     if (const Value* value = fields.find("steps")) client.steps = steps.read(*value);
     return expand_count(client, fields);
   } else {
@@ -269,6 +283,8 @@ std::vector<ClientSpec> read_client(const Member& member, bool abort_on_loss,
 
 void read_clients(const Value& clients, bool abort_on_loss, Scenario& scenario, Errors& errors) {
   if (!check_named_members(clients, "clients", 1, errors)) return;
+
+  // Clients, servers and Sentinels share one namespace.
   std::set<std::string> names;
   const auto claim = [&](const std::string& name, const Origin& origin) {
     std::string_view owner = names.insert(name).second ? "" : "client";
@@ -277,6 +293,7 @@ void read_clients(const Value& clients, bool abort_on_loss, Scenario& scenario, 
     if (owner.empty()) return;
     errors.add(origin, "\"{}\" is already the name of a {}; rename the client", name, owner);
   };
+
   for (const Member& member : clients.members) {
     claim(member.key, member.origin);
     for (ClientSpec& client : read_client(member, abort_on_loss, scenario, errors)) {
@@ -284,6 +301,7 @@ void read_clients(const Value& clients, bool abort_on_loss, Scenario& scenario, 
       scenario.clients.push_back(std::move(client));
     }
   }
+
   if (std::ssize(scenario.clients) > kMaxClients) {
     errors.add(clients.origin, "a scenario can have at most {} clients, not {}", kMaxClients,
                scenario.clients.size());

@@ -20,11 +20,13 @@ void read_cluster(const Value& cluster, Scenario& scenario, Errors& errors) {
   if (spec.node_timeout > Duration::zero() && spec.node_timeout < kShortestTimeout) {
     fields.error("node_timeout", "\"node_timeout\" must be at least 100ms");
   }
+
   const auto masters = std::ranges::count(scenario.servers, std::string(), &ServerSpec::replica_of);
   if (masters < kMinMasters) {
     errors.add(cluster.origin, "a cluster needs at least 3 masters, but \"servers\" has {}",
                masters);
   }
+
   for (const ServerSpec& server : scenario.servers) {
     if (server.monitor.sentinels.empty()) continue;
     errors.add(server.origin,
@@ -34,6 +36,7 @@ void read_cluster(const Value& cluster, Scenario& scenario, Errors& errors) {
 
 void check_cluster(const Scenario& scenario, Errors& errors) {
   if (!scenario.cluster) return;
+
   if (scenario.lock.options.durable_nodes == false) {
     errors.add(scenario.lock.origin,
                "\"durable_nodes\": false cannot protect keys that move between the servers of a "

@@ -13,10 +13,12 @@
 namespace holdfast::model {
 namespace {
 
+// Fits a lognormal distribution to the two percentiles that `value` gives.
 void read_lognormal(const Value& value, Distribution& distribution, Errors& errors) {
   constexpr std::array kFractions{0.5, 0.9, 0.95, 0.99, 0.999, 0.9999};  // As in keys::lognormal.
   const std::size_t earlier_errors = errors.size();
   Fields fields(value, keys::lognormal, errors);
+
   std::vector<Distribution::Percentile> given;
   for (std::size_t i = 0; i < kFractions.size(); ++i) {
     std::optional<Duration> duration;
@@ -24,18 +26,21 @@ void read_lognormal(const Value& value, Distribution& distribution, Errors& erro
     if (duration) given.push_back({kFractions[i], *duration});
   }
   if (errors.size() > earlier_errors) return;
+
   if (given.size() != 2 || given[0].value >= given[1].value) {
     return errors.add(value.origin,
                       "\"lognormal\" needs exactly two increasing percentiles, as in "
                       R"({"median":"50ms","p99":"2s"}, not )" +
                           to_json(value));
   }
+
   distribution.fit_lognormal(given[0], given[1]);
   if (distribution.values.front() < std::chrono::microseconds(1)) {
     errors.add(value.origin, to_json(value) + " implies a median below 1us; give the \"median\"");
   }
 }
 
+// Reads the two bounds of "uniform" or the list of "samples".
 void read_duration_list(const Member& list, Distribution& distribution, Errors& errors) {
   std::vector<Duration>& values = distribution.values;
   const std::string what = fmt::format("each of \"{}\"", list.key);
@@ -44,6 +49,7 @@ void read_duration_list(const Member& list, Distribution& distribution, Errors& 
     if (!duration) return;
     values.push_back(*duration);
   }
+
   if (list.key == "uniform") {
     distribution.kind = Distribution::Kind::uniform;
     if (values.size() == 2 && values[0] <= values[1]) return;
@@ -52,6 +58,7 @@ void read_duration_list(const Member& list, Distribution& distribution, Errors& 
                       R"(["1s","3s"], not )" +
                           to_json(list.value));
   }
+
   std::ranges::sort(values);
   if (values.empty()) {
     errors.add(list.value.origin,
@@ -59,6 +66,7 @@ void read_duration_list(const Member& list, Distribution& distribution, Errors& 
   }
 }
 
+// Reads an object with one kind of distribution and an optional "max".
 void read_shape(const Value& value, Distribution& distribution, Errors& errors) {
   Fields fields(value, keys::distribution, errors);
   fields.read("max", distribution.max, LowerBound::above_zero);
@@ -67,6 +75,7 @@ void read_shape(const Value& value, Distribution& distribution, Errors& errors) 
                       "a distribution needs exactly one of \"uniform\", "
                       "\"exponential\", \"lognormal\" and \"samples\"");
   }
+
   for (const Member& member : value.members) {
     if (member.key == "lognormal") {
       read_lognormal(member.value, distribution, errors);
@@ -79,6 +88,7 @@ void read_shape(const Value& value, Distribution& distribution, Errors& errors) 
   }
 }
 
+// Replaces the file name with an array of the file's durations, one per line. "#" starts a comment.
 void include_sample_file(Value& name, Scenario& scenario, Errors& errors) {
   const std::string path = (name.text.starts_with('/') ? "" : folder_of(scenario.file)) + name.text;
   const auto text = read_included_file(path, folder_of(scenario.file), name.origin, errors);
@@ -108,6 +118,8 @@ void include_sample_file(Value& name, Scenario& scenario, Errors& errors) {
 RandomDuration read_distribution(Fields& fields, std::string_view key, LowerBound min) {
   const Value* const value = fields.find(key);
   if (value == nullptr) return nullptr;
+
+  // A plain duration becomes a distribution with one value.
   const std::size_t earlier_errors = fields.errors().size();
   Distribution distribution{.json = to_json(*value), .origin = value->origin};
   if (value->type == Value::Type::object) {
@@ -116,6 +128,7 @@ RandomDuration read_distribution(Fields& fields, std::string_view key, LowerBoun
     fields.read(key, distribution.values.emplace_back(), min);
   }
   if (fields.errors().size() > earlier_errors) return nullptr;
+
   if (min == LowerBound::above_zero && distribution.values.back() == Duration::zero()) {
     fields.errors().add(value->origin, "\"{}\" is always zero; give a duration above zero", key);
     return nullptr;

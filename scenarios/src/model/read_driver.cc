@@ -25,12 +25,15 @@ void check_driver_steps(const std::vector<Step>& steps, Errors& errors) {
   }
 }
 
+// Rejects a fault that names a thread or failpoint that the client's lock does not have.
 void check_driver_fault(const Scenario& scenario, const FaultSpec& fault, Errors& errors) {
   const Pause* const pause = fault.as<Pause>();
-  if (pause != nullptr && pause->thread &&
-      (fault.group ? uses_drivers(scenario) : has_driver(scenario, fault.target))) {
+  const bool hits_driver =
+      fault.group ? uses_drivers(scenario) : has_driver(scenario, fault.target);
+  if (pause != nullptr && pause->thread && hits_driver) {
     reject_for_driver(fault.origin, "\"thread\"", errors);
   }
+
   const auto& on = fault.when.on;
   if (!on) return;
   if (!has_driver(scenario, on->client)) {
@@ -51,6 +54,7 @@ std::optional<DriverSpec> read_driver(const Value& lock, const Scenario& scenari
     if (options != nullptr) errors.add(options->origin, "\"options\" requires the key \"driver\"");
     return std::nullopt;
   }
+
   static const std::set<std::string> supported{"driver", "options", "nodes",    "ttl",
                                                "wait",   "retry",   "watchdog", "guards"};
   for (const Member& member : lock.members) {
@@ -58,12 +62,15 @@ std::optional<DriverSpec> read_driver(const Value& lock, const Scenario& scenari
     if (known && !supported.contains(member.key))
       errors.add(member.origin, "\"{}\" is up to the driver; remove it", member.key);
   }
+
   DriverSpec driver{.origin = value->origin};
   if (options != nullptr) {
     driver.options = to_json(*options);
     if (options->type != Value::Type::object)
       errors.add(options->origin, "\"options\" must be an object, not " + describe(*options));
   }
+
+  // An array is a command, which runs in the scenario's folder.
   const auto folder = std::filesystem::absolute(folder_of(scenario.file) + ".").lexically_normal();
   if (!value->items.empty()) {
     driver.command = {"env", "-C", folder};
@@ -73,6 +80,8 @@ std::optional<DriverSpec> read_driver(const Value& lock, const Scenario& scenari
     }
     return driver;
   }
+
+  // A string is a file if it has a known extension, and otherwise the name of a shipped driver.
   driver.name = string_of(*value, "\"driver\"", errors).value_or("");
   if (driver_language(driver.name).empty()) return driver;
   driver.file = folder / driver.name;
@@ -84,8 +93,10 @@ std::optional<DriverSpec> read_driver(const Value& lock, const Scenario& scenari
 void check_driver_features(Scenario& scenario, Errors& errors) {
   for (const FaultSpec& fault : scenario.faults) check_driver_fault(scenario, fault, errors);
   if (!uses_drivers(scenario)) return;
+
   if (scenario.cluster) reject_for_driver(scenario.cluster->origin, "\"cluster\"", errors);
   if (scenario.lock.reentrant) reject_for_driver(scenario.lock.origin, "a reentrant lock", errors);
+
   std::size_t processes = 0;
   for (const ClientSpec& client : scenario.clients) {
     const DriverSpec* const driver = driver_of(scenario, client);

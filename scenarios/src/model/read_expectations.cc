@@ -8,9 +8,12 @@
 namespace holdfast::model {
 namespace {
 
+// Returns true if the invariant exists and the scenario enables it. Otherwise reports an error.
 bool check_invariant(const std::string& name, const Scenario& scenario, const Origin& origin,
                      Errors& errors) {
   if (!check_known(name, invariant_names(), "invariant", origin, errors)) return false;
+
+  // An application invariant is enabled only by a resource's "checked_by".
   const auto has = [&](const std::vector<std::string>& words) {
     return std::find(words.begin(), words.end(), name) != words.end();
   };
@@ -18,6 +21,7 @@ bool check_invariant(const std::string& name, const Scenario& scenario, const Or
   for (const GuardedSpec& resource : scenario.guarded) {
     if (has(resource.checked_by)) return true;
   }
+
   errors.add(origin,
              "invariant \"{}\" is not enabled; add it to a guarded resource's \"checked_by\"",
              name);
@@ -40,6 +44,7 @@ NegativeControl read_negative_control(const Value& value, const Scenario& scenar
   for (std::size_t i = 0; violates != nullptr && i < control.violates.size(); ++i) {
     check_invariant(control.violates[i], scenario, violates->items[i].origin, errors);
   }
+
   if (const Value* set = fields.find("set")) {
     if (set->type != Value::Type::object) {
       fields.error("set", "\"set\" must be an object of JSON pointers, not {}", describe(*set));
@@ -80,6 +85,7 @@ void read_expect(const Value& expect, Scenario& scenario, Errors& errors) {
                describe(expect));
     return;
   }
+
   for (const Member& member : expect.members) {
     if (!check_invariant(member.key, scenario, member.origin, errors)) continue;
     if (!check_choice(member.value, member.key, kExpectationNames.words(), errors)) continue;

@@ -13,6 +13,7 @@
 namespace holdfast::model {
 namespace {
 
+// Returns the kind that the first matching key names. Otherwise reports an error and returns null.
 const FaultKind* find_fault_kind(const Value& value, Errors& errors) {
   for (const Member& member : value.members) {
     // "reset" is both a kind and an option of drop_reply.
@@ -21,12 +22,14 @@ const FaultKind* find_fault_kind(const Value& value, Errors& errors) {
       if (member.key == kind.name()) return &kind;
     }
   }
+
   std::vector<std::string> names;
   for (const FaultKind& kind : fault_kinds()) names.emplace_back(kind.name());
   report_unknown_kind(value, "a fault", names, errors);
   return nullptr;
 }
 
+// Returns true if `name` is one process of the given type. Otherwise reports an error.
 bool check_fault_target(const Value& name, FaultTarget type, const Scenario& scenario,
                         Errors& errors) {
   if (!string_of(name, "the target of a fault", errors)) return false;
@@ -36,12 +39,16 @@ bool check_fault_target(const Value& name, FaultTarget type, const Scenario& sce
                name.text);
     return false;
   }
+
+  // Each type allows the names of the previous one and more: server, node, process.
   std::vector<std::string> known = server_names(scenario);
   if (type == FaultTarget::server)
     return check_known(name.text, known, "server", name.origin, errors);
+
   known.insert(known.end(), scenario.sentinels.begin(), scenario.sentinels.end());
   if (!scenario.guarded.empty()) known.push_back(scenario.guarded_server.name);
   if (type == FaultTarget::node) return check_known(name.text, known, "node", name.origin, errors);
+
   const std::vector<std::string> clients = client_names(scenario);
   known.insert(known.begin(), clients.begin(), clients.end());
   return check_known(name.text, known, "client or node", name.origin, errors);
@@ -64,6 +71,8 @@ std::string link_error(const FaultSpec& fault, const Scenario& scenario, FaultSo
       fmt::format("there is no link between \"{}\" and \"{}\": ", fault.target, fault.peer);
   if (is_client(scenario, fault.peer)) return no_link + "both are clients";
   if (is_client(scenario, fault.target)) return "";
+
+  // Both ends are nodes. A null pointer stands for a Sentinel.
   const ServerSpec* const first = find_server(scenario, fault.target);
   const ServerSpec* const second = find_server(scenario, fault.peer);
   if (first == &scenario.guarded_server || second == &scenario.guarded_server) {
@@ -71,6 +80,8 @@ std::string link_error(const FaultSpec& fault, const Scenario& scenario, FaultSo
   }
   if (fault.target == fault.peer) return no_link + "name two different nodes";
   if (first == nullptr || second == nullptr) return "";
+
+  // Both ends are servers. Under `holdfast serve`, their roles may have changed.
   const bool replicate = source == FaultSource::command || second->replica_of == first->name;
   if (scenario.elects_leader()) return "links between members cannot fail; crash or pause a member";
   if (!replicate && !scenario.cluster) return no_link + "neither is a replica of the other";
@@ -117,6 +128,8 @@ FaultSpec read_fault_targets(const FaultKind& kind, Fields& fields, const Scenar
   if (targets.front() == group.target && peers.front() == group.peer) {
     return read_fault_target(kind, fields, scenario, FaultSource::file);
   }
+
+  // Read a copy of the fault for each combination, with the names substituted.
   const std::size_t earlier_errors = fields.errors().size();
   Value copy = fields.value();
   std::erase_if(copy.members, [&](const Member& member) { return member.key != kind.name(); });
@@ -132,10 +145,13 @@ FaultSpec read_fault_targets(const FaultKind& kind, Fields& fields, const Scenar
       group.members.emplace_back(fault.target, fault.peer);
     }
   }
+
   if (!fields.has("every")) {
     fields.error(kind.name(),
                  "a target with \"each\" requires \"every\"; name one process instead");
   }
+
+  // Reading may have swapped the ends of the link, so swap their descriptions too.
   std::tie(fault.target, fault.peer) = group.members.front();
   if (fault.target != targets.front()) std::swap(group.target, group.peer);
   fault.group = std::make_shared<const FaultGroup>(std::move(group));
@@ -152,6 +168,7 @@ void mark_traces(std::vector<FaultSpec>& faults) {
   for (const FaultSpec& fault : faults) {
     if (is_timed(fault)) times[fault.effect.index()].insert(*fault.when.at);
   }
+
   for (FaultSpec& fault : faults) {
     fault.in_trace = is_timed(fault) && times[fault.effect.index()].size() >= kMinTraceTimes;
   }
@@ -177,6 +194,8 @@ FaultSpec read_fault_target(const FaultKind& kind, Fields& fields, const Scenari
   const auto read_name = [&](const Value& name, FaultTarget type) {
     return check_fault_target(name, type, scenario, fields.errors()) ? name.text : "";
   };
+
+  // "leader" means the backend's current leader, unless a process has that name.
   if (kind.target != FaultTarget::link) {
     fault.on_leader = !scenario.is_redis() && value.text == "leader" && !fault.is<Promote>() &&
                       !is_client(scenario, value.text) &&
@@ -210,14 +229,17 @@ void read_faults(const Value& faults, Scenario& scenario, Errors& errors) {
     FaultSpec fault = read_fault_targets(*kind, fields, scenario);
     read_fault_options(fault, fields, scenario, FaultSource::file);
     fault.when = read_trigger(fields, scenario);
+
     // The guarded resources must survive a crash, unless the fault sets "persistence".
     if (fault.is<Crash, Restart>() && fault.target == scenario.guarded_server.name) {
       scenario.guarded_server.persistence = Persistence::aof_always;
     }
+
     scenario.faults.push_back(fault);
     check_restart_limit(fault, scenario, errors);
     if (fault.is<Promote>()) add_old_master_restart(std::move(fault), scenario);
   }
+
   mark_traces(scenario.faults);
 }
 

@@ -24,6 +24,7 @@ bool looks_like_protocol(const std::string& text) {
   return text.find("\"holdfast-protocol\"") != text.npos;
 }
 
+// Returns the error for an unknown protocol, with a list of those that exist.
 // `locations` starts with the scenario's folder.
 std::string no_such_file(const std::string& name, const std::vector<std::string>& locations) {
   std::set<std::string> all;  // The search path may contain a directory twice.
@@ -53,6 +54,7 @@ std::optional<Protocol> load_protocol(const Value& value, const std::string& fol
   if (value.type == Value::Type::object) return read_protocol(value, errors);
   const auto name = string_of(value, "\"protocol\"", errors);
   if (!name) return std::nullopt;
+
   const std::vector<std::string> locations{folder, folder + "../protocols/",
                                            data_path("protocols") + "/"};
   for (const std::string& place : locations) {
@@ -71,10 +73,12 @@ std::optional<Protocol> load_protocol(const Value& value, const std::string& fol
     errors.add(file_errors);
     return document ? std::optional(read_protocol(*document, errors)) : std::nullopt;
   }
+
   errors.add(value.origin, no_such_file(*name, locations));
   return std::nullopt;
 }
 
+// Reads "algorithm" and "protocol". A protocol implies its algorithm.
 void read_algorithm(Fields& fields, const std::string& folder, LockSpec& lock) {
   fields.read("algorithm", lock.algorithm, kAlgorithmNames);
   const Value* protocol = fields.find("protocol");
@@ -86,6 +90,7 @@ void read_algorithm(Fields& fields, const std::string& folder, LockSpec& lock) {
     }
     return;
   }
+
   if (fields.has("algorithm") && lock.algorithm != Algorithm::protocol) {
     fields.error("algorithm", "\"algorithm\" conflicts with \"protocol\"; remove one of them");
   }
@@ -95,6 +100,7 @@ void read_algorithm(Fields& fields, const std::string& folder, LockSpec& lock) {
   }
 }
 
+// Reads "nodes", which must be distinct masters. The default is all masters.
 void read_nodes(Fields& fields, Scenario& scenario) {
   LockSpec& lock = scenario.lock;
   const Value* value = fields.find("nodes");
@@ -104,6 +110,7 @@ void read_nodes(Fields& fields, Scenario& scenario) {
     }
     return;
   }
+
   const std::vector<std::string> names = strings_of(*value, "\"nodes\"", fields.errors());
   for (std::size_t i = 0; i < names.size() && i < value->items.size(); ++i) {
     const Origin& origin = value->items[i].origin;
@@ -131,6 +138,7 @@ void read_options(Fields& fields, LockOptions& options) {
   } else {
     fields.read("wait", options.wait, LowerBound::zero);
   }
+
   fields.read("retry", options.retry, LowerBound::above_zero);
   fields.read("retry_jitter", options.retry_jitter, 0, 1);
   fields.read("wake", options.wake, kWakeNames);
@@ -138,9 +146,11 @@ void read_options(Fields& fields, LockOptions& options) {
   fields.read("drift_ppm", options.drift_ppm, 0, kMaxDriftPpm);
   fields.read("drift_fixed", options.drift_fixed, LowerBound::zero);
   fields.read("min_validity", options.min_validity, LowerBound::zero);
+
   fields.read("replicas", options.replicas, 0, kMaxReplicas);
   fields.read("confirm_renewals", options.confirm_renewals);
   fields.read("fencing", options.fencing);
+
   fields.read("max_hold", options.max_hold, LowerBound::above_zero);
   fields.read("min_hold", options.min_hold, LowerBound::zero);
   fields.read("longest_ttl", options.longest_ttl, LowerBound::above_zero);
@@ -154,6 +164,8 @@ void read_options(Fields& fields, LockOptions& options) {
 void reconcile_protocol(Fields& fields, LockSpec& lock) {
   Protocol& protocol = *lock.protocol();
   LockOptions& options = lock.options;
+
+  // The protocol's lease, if it has one, becomes the TTL.
   if (protocol.lease > Duration::zero()) {
     if (fields.has("ttl") && options.ttl != protocol.lease) {
       fields.error(
@@ -164,6 +176,8 @@ void reconcile_protocol(Fields& fields, LockSpec& lock) {
     options.ttl = protocol.lease;
   }
   protocol.lease = options.ttl;
+
+  // The protocol also supplies the defaults of these two options.
   if (!fields.has("reentrant")) lock.reentrant = protocol.token == TokenKind::process;
   const bool renews = !protocol.renew.empty();
   if (!fields.has("watchdog")) options.watchdog = renews;
@@ -181,18 +195,22 @@ void read_lock(const Value& value, const std::string& folder, Scenario& scenario
   if (!fields.is_object()) return;
   LockSpec& lock = scenario.lock;
   lock.origin = value.origin;
+
   read_algorithm(fields, folder, lock);
   if (auto driver = read_driver(value, scenario, errors)) {
     lock.implementation = std::move(*driver);
     lock.options.watchdog = false;
   }
+
   read_nodes(fields, scenario);
   read_options(fields, lock.options);
   fields.read("reentrant", lock.reentrant);
+
   if (lock.protocol()) reconcile_protocol(fields, lock);
   if (lock.protocol() && fields.find("protocol")->type == Value::Type::string) {
     scenario.included_files.push_back(lock.protocol()->origin.file);
   }
+
   fields.read("guards", lock.guards, guarded_names(scenario), "guarded resource");
   check_lock_options(fields, scenario);
 }

@@ -18,6 +18,8 @@ void check_variables(std::string_view text, const Origin& origin, Errors& errors
     std::string_view rest = text.substr(at);
     if (take_variable(rest) && (rest.empty() || !is_letter(static_cast<unsigned char>(rest[0]))))
       continue;
+
+    // Report the word after the "$". A "$" without a word is an ordinary character.
     rest = text.substr(at + 1);
     const auto end = std::ranges::find_if_not(
         rest, [&](unsigned char c) { return is_letter(c) || c == '_' || c == '{'; });
@@ -31,10 +33,12 @@ void check_variables(std::string_view text, const Origin& origin, Errors& errors
 // Checks the variables of a step. Lua source has its own uses for "$" and is sent unchanged.
 void check_variables(const ProtocolStep& step, const Origin& origin, Errors& errors) {
   for (std::size_t i = 0; i < step.send.size(); ++i) {
-    if (i != 1 || (step.send[0] != "EVAL" && step.send[0] != "eval")) {
+    const bool is_lua = i == 1 && (step.send[0] == "EVAL" || step.send[0] == "eval");
+    if (!is_lua) {
       check_variables(step.send[i], origin, errors);
       continue;
     }
+
     for (const std::string_view name : kVariableNames) {
       if (step.send[i].find(name) == std::string::npos) continue;
       errors.add(origin, "a script cannot contain {}; pass it in KEYS or ARGV", name);
@@ -69,11 +73,13 @@ ProtocolStep read_command(const Value& value, Errors& errors) {
   return step;
 }
 
+// Returns the text of the step's "expect", with null as "nil", or nothing if any reply will do.
 std::optional<std::string> read_expected_reply(const Value& step, Errors& errors) {
   const Value* expect = step.find("expect");
   if (expect == nullptr) return std::nullopt;
   if (expect->type == Value::Type::null) return "nil";
   if (expect->type == Value::Type::integer) return std::to_string(expect->integer);
+
   if (expect->type != Value::Type::string) {
     errors.add(expect->origin, "\"expect\" must be a string, an integer or null, not {}",
                describe(*expect));
@@ -82,6 +88,7 @@ std::optional<std::string> read_expected_reply(const Value& step, Errors& errors
   return expect->text;
 }
 
+// Reads the commands and scripts under `key`. Returns no steps if the key is absent.
 std::vector<ProtocolStep> read_steps(Fields& fields, std::string_view key, Errors& errors) {
   std::vector<ProtocolStep> steps;
   const Value* value = fields.find(key);
@@ -91,6 +98,7 @@ std::vector<ProtocolStep> read_steps(Fields& fields, std::string_view key, Error
                value->type == Value::Type::array ? "an empty one" : describe(*value));
     return steps;
   }
+
   for (const Value& item : value->items) {
     ProtocolStep step =
         item.find("script") != nullptr ? read_script(item, errors) : read_command(item, errors);
@@ -101,6 +109,7 @@ std::vector<ProtocolStep> read_steps(Fields& fields, std::string_view key, Error
   return steps;
 }
 
+// Checks the keys that depend on each other.
 void check_protocol(Fields& fields, const Protocol& protocol) {
   const std::string& key = protocol.stored_at;
   if (fields.has("stored_at") &&
@@ -110,9 +119,11 @@ void check_protocol(Fields& fields, const Protocol& protocol) {
                  "only variable, as in \"lock:$key\"",
                  key);
   }
+
   if (protocol.sequential && !protocol.quorum) {
     fields.error("sequential", "\"sequential\" requires \"quorum\": true");
   }
+
   if (fields.has("renew") && !fields.has("every")) {
     fields.error("renew", "\"renew\" needs \"every\", the time between two renewals");
   }
@@ -128,6 +139,8 @@ Protocol read_protocol(const Value& value, Errors& errors) {
   Fields fields(value, keys::protocol, errors);
   Protocol protocol;
   protocol.origin = value.origin;
+
+  // Of these keys, only the name is kept. The others are only validated.
   std::int64_t version = 1;
   std::string text;
   std::vector<std::string> texts;
@@ -136,6 +149,7 @@ Protocol read_protocol(const Value& value, Errors& errors) {
   fields.read("description", text);
   fields.read("$schema", text);
   fields.read("source", texts);
+
   fields.read("lease", protocol.lease, LowerBound::above_zero);
   fields.read("believes", protocol.validity_rule, kValidityRuleNames);
   fields.read("token", protocol.token, kTokenKindNames);
@@ -148,6 +162,7 @@ Protocol read_protocol(const Value& value, Errors& errors) {
   fields.read("every", protocol.every, LowerBound::above_zero);
   fields.read("renew_after_error", protocol.renew_after_error);
   fields.read("reconnect", protocol.reconnect);
+
   protocol.acquire = read_steps(fields, "acquire", errors);
   protocol.renew = read_steps(fields, "renew", errors);
   protocol.release = read_steps(fields, "release", errors);

@@ -33,11 +33,13 @@ std::vector<std::string> sentinels_of(Fields& fields) {
     }
     return names;
   }
+
   if (value.type != Value::Type::integer && value.type != Value::Type::real) {
     fields.error("sentinels", "\"sentinels\" must be a count or an array of names, not {}",
                  describe(value));
     return {};
   }
+
   std::int64_t count = 0;
   fields.read("sentinels", count, 1, kMaxSentinels);
   std::vector<std::string> names;
@@ -45,6 +47,7 @@ std::vector<std::string> sentinels_of(Fields& fields) {
   return names;
 }
 
+// Reads the Sentinel settings of a master. The quorum defaults to a majority of its Sentinels.
 void read_monitor(Fields& fields, ServerSpec& server) {
   MonitorSpec& monitor = server.monitor;
   if (!fields.has("sentinels")) {
@@ -56,6 +59,7 @@ void read_monitor(Fields& fields, ServerSpec& server) {
     }
     return;
   }
+
   monitor.sentinels = sentinels_of(fields);
   const auto count = static_cast<int>(monitor.sentinels.size());
   monitor.quorum = count / 2 + 1;
@@ -63,6 +67,7 @@ void read_monitor(Fields& fields, ServerSpec& server) {
   fields.read("parallel_syncs", monitor.parallel_syncs, 1, kMaxParallelSyncs);
   fields.read("down_after", monitor.down_after, LowerBound::above_zero);
   fields.read("failover_timeout", monitor.failover_timeout, LowerBound::above_zero);
+
   if (!server.replica_of.empty()) {
     fields.error("sentinels", "a replica cannot have \"sentinels\"; move the key to its master");
   }
@@ -76,6 +81,7 @@ void collect_sentinels(const Value& servers, Scenario& scenario, Errors& errors)
       auto& known = scenario.sentinels;
       if (std::find(known.begin(), known.end(), name) != known.end()) continue;
       known.push_back(name);
+
       if (std::find(taken.begin(), taken.end(), name) == taken.end()) continue;
       errors.add(servers.members[i].value.find("sentinels")->origin,
                  "\"{}\" is already the name of a server; rename the sentinel", name);
@@ -83,11 +89,13 @@ void collect_sentinels(const Value& servers, Scenario& scenario, Errors& errors)
   }
 }
 
+// Reads the settings that make a master reject writes while too few replicas are connected.
 void read_min_replicas(Fields& fields, ServerSpec& server) {
   Duration lag = server.min_replicas_max_lag;
   fields.read("min_replicas_to_write", server.min_replicas_to_write, 0, kMaxMinReplicas);
   fields.read("min_replicas_max_lag", lag, LowerBound::above_zero);
   server.min_replicas_max_lag = std::chrono::floor<std::chrono::seconds>(lag);
+
   if (server.min_replicas_max_lag != lag) {
     fields.error("min_replicas_max_lag", "\"min_replicas_max_lag\" must be whole seconds");
   }
@@ -104,13 +112,16 @@ ServerSpec read_server(const Member& member, Errors& errors) {
   fields.read("persistence", server.persistence, kPersistenceNames);
   fields.read("replica_of", server.replica_of);
   fields.read("synchronous", server.synchronous);
+
   if (fields.has("synchronous") && !fields.has("replica_of"))
     fields.error("synchronous", "\"synchronous\" requires \"replica_of\" on the same server");
+
   if (const Value* clock = fields.find("clock")) {
     read_clock(*clock, server.clock_offset, server.clock_ppm, errors);
   }
   read_monitor(fields, server);
   read_min_replicas(fields, server);
+
   if (member.key == kReservedServer) {
     errors.add(member.origin,
                "the name \"guarded\" is reserved for the server that stores the guarded resources; "
@@ -119,6 +130,7 @@ ServerSpec read_server(const Member& member, Errors& errors) {
   return server;
 }
 
+// Checks that "replica_of" names a server and does not form a cycle.
 void check_replica(const ServerSpec& server, const Value& value, const Scenario& scenario,
                    Errors& errors) {
   const Value* written = value.find("replica_of");
@@ -126,6 +138,8 @@ void check_replica(const ServerSpec& server, const Value& value, const Scenario&
   if (!check_known(server.replica_of, server_names(scenario), "server", written->origin, errors)) {
     return;
   }
+
+  // A cycle through this server has at most as many links as there are servers.
   const ServerSpec* above = find_server(scenario, server.replica_of);
   for (std::size_t i = 0; above != nullptr && i < scenario.servers.size(); ++i) {
     if (above->name == server.name) {
@@ -163,6 +177,7 @@ void read_network(const Value& network, Scenario& scenario, Errors& errors) {
   if (scenario.replication_lag && std::ranges::all_of(scenario.servers, is_master)) {
     fields.error("replication_lag", "\"replication_lag\" needs a server with \"replica_of\"");
   }
+
   const Value* latency = fields.find("latency");
   if (latency == nullptr) return;
   Fields inner(*latency, keys::latency, errors);
@@ -178,6 +193,8 @@ void read_guarded(const Value& guarded, Scenario& scenario, Errors& errors) {
   for (const Member& member : guarded.members) {
     GuardedSpec resource{.name = member.key, .origin = member.origin};
     Fields fields(member.value, keys::guarded, errors);
+
+    // "fencing" is true, false, or "writes" to leave reads unchecked.
     const Value* fencing = fields.find("fencing");
     if (fencing != nullptr && fencing->type == Value::Type::string && fencing->text == "writes") {
       resource.fencing = true;
@@ -188,6 +205,7 @@ void read_guarded(const Value& guarded, Scenario& scenario, Errors& errors) {
       errors.add(fencing->origin, "\"fencing\" must be true, false or \"writes\", not {}",
                  describe(*fencing));
     }
+
     fields.read("start", resource.start, -kMaxValue, kMaxValue);
     fields.read("checked_by", resource.checked_by, workload_invariant_names(),
                 "application invariant");

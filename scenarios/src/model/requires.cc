@@ -37,16 +37,19 @@ constexpr FactKinds kFactKinds[] = {
     {FactEvent::promoted, Kind::none, Kind::node_promoted},
 };
 
+// Returns an error unless `subject` is a process of an allowed type. `what` names what needs it.
 std::optional<std::string> check_subject(const std::string& subject, bool allows_client,
                                          bool allows_server, const Scenario& scenario,
                                          std::string_view what) {
   const bool client = is_client(scenario, subject);
   const bool server = find_server(scenario, subject) != nullptr;
   if ((client && allows_client) || (server && allows_server)) return std::nullopt;
+
   if (client)
     return fmt::format("{} applies only to a server, but \"{}\" is a client", what, subject);
   if (server)
     return fmt::format("{} applies only to a client, but \"{}\" is a server", what, subject);
+
   std::vector<std::string> known = client_names(scenario);
   for (const ServerSpec& one : scenario.servers) known.push_back(one.name);
   if (!scenario.guarded.empty()) known.push_back(scenario.guarded_server.name);
@@ -117,6 +120,7 @@ class StateTracker {
   }
 
  private:
+  // Updates the client's crash, pauses or open grants, whichever the fact's state is about.
   void follow_client(const Event& event) {
     if (event.is(Kind::process_crashed)) {
       in_state_ = state_ == Fact::State::crashed;
@@ -166,9 +170,11 @@ std::optional<std::string> validate_fact(const RequiredFact& require, const Scen
         subject.empty() ? std::nullopt : check_subject(subject, true, true, scenario, "");
     return unknown ? *unknown : *error;
   }
+
   const Fact& fact = std::get<Fact>(parsed);
   if (auto error = check_pattern(fact.pattern, scenario)) return error;
   if (fact.reference) return check_pattern(*fact.reference, scenario);
+
   if (fact.relation == Fact::Relation::during) {
     const bool applies_to_servers =
         fact.state == Fact::State::paused || fact.state == Fact::State::crashed;
@@ -184,6 +190,7 @@ bool occurred(const RequiredFact& require, const history::History& history) {
 }
 
 bool occurred(const Fact& fact, const history::History& history) {
+  // Narrow the events to those before or after the fact's time or reference event.
   auto begin = history.events.begin();
   auto end = history.events.end();
   auto& boundary = fact.relation == Fact::Relation::before ? end : begin;
@@ -196,6 +203,7 @@ bool occurred(const Fact& fact, const history::History& history) {
     // If the reference event never occurred, even a "never" fact is unsatisfied.
     if (boundary == history.events.end()) return false;
   }
+
   const auto matches = matcher(fact.pattern, history);
   const bool needs_state = fact.relation == Fact::Relation::during;
   StateTracker state(fact, history);

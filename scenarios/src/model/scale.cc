@@ -50,6 +50,7 @@ void scale_steps(std::vector<Step>& steps, double scale) {
   }
 }
 
+// Scales the lock's durations, except those that depend on the network, such as request_timeout.
 void scale_lock(LockSpec& lock, double scale) {
   scale_in_place(lock.options.ttl, scale);
   scale_in_place(lock.options.wait, scale);
@@ -59,6 +60,7 @@ void scale_lock(LockSpec& lock, double scale) {
   scale_in_place(lock.options.longest_ttl, scale);
   scale_in_place(lock.options.unavailable_timeout, scale);
   scale_in_place(lock.options.cleanup_budget, scale);
+
   if (lock.protocol()) {
     scale_in_place(lock.protocol()->lease, scale);
     scale_in_place(lock.protocol()->every, scale);
@@ -82,6 +84,7 @@ std::pair<Duration, Origin> shortest_window(const Scenario& scenario) {
   const auto take = [&](std::optional<Duration> length, const Origin& origin) {
     if (length > kShortestWindow && length < shortest.first) shortest = {*length, origin};
   };
+
   for (const FaultSpec& fault : scenario.faults) {
     take(fault.duration, fault.origin);
     take(fault.restart_after(), fault.origin);
@@ -110,15 +113,18 @@ bool counts_in_seconds(const Protocol& protocol) {
 Scenario scaled(const Scenario& scenario, double scale) {
   Scenario result = scenario;
   scale_lock(result.lock, scale);
+
   for (ServerSpec& server : result.servers) {
     scale_in_place(server.clock_offset, scale);
     scale_in_place(server.monitor.down_after, scale);
     scale_in_place(server.monitor.failover_timeout, scale);
   }
+
   for (ClientSpec& client : result.clients) {
     scale_in_place(client.wall_offset, scale);
     scale_steps(client.steps, scale);
   }
+
   for (FaultSpec& fault : result.faults) scale_fault(fault, scale);
   if (result.cluster) scale_in_place(result.cluster->node_timeout, scale);
   scale_in_place(result.until, scale);
@@ -132,6 +138,7 @@ std::optional<ParseError> validate_scale(const Scenario& scenario, double scale)
         lock.origin,
         "a live run needs an explicit \"request_timeout\" in \"lock\", such as \"250ms\""};
   }
+
   const Duration lease = times(lock.options.ttl, scale);
   Duration shortest = lock.options.ttl;
   for (const Step* step : all_steps(scenario))
@@ -143,6 +150,7 @@ std::optional<ParseError> validate_scale(const Scenario& scenario, double scale)
             "at scale {} the lease of {} becomes {}, below the minimum of 1s; use a larger scale",
             scale, duration_literal(shortest), duration_literal(times(shortest, scale)))};
   }
+
   if (lock.protocol() && counts_in_seconds(*lock.protocol()) &&
       lease % std::chrono::seconds(1) != Duration::zero()) {
     return ParseError{lock.origin,
@@ -150,6 +158,7 @@ std::optional<ParseError> validate_scale(const Scenario& scenario, double scale)
                                   "\"{}\" needs whole seconds; change the scale",
                                   scale, duration_literal(lease), lock.protocol()->name)};
   }
+
   const auto [window, origin] = shortest_window(scenario);
   const Duration shrunk = times(window, scale);
   if (shrunk < kShortestWindow) {

@@ -13,6 +13,7 @@ namespace {
 
 constexpr std::int64_t kMaxFailpointHits = 1'000'000;
 
+// Reads "on", and rejects a failpoint that the scenario's lock never hits.
 Trigger::OnFailpoint read_failpoint_trigger(const Value& value, const Scenario& scenario,
                                             Errors& errors) {
   Fields fields(value, keys::on_point, errors);
@@ -22,11 +23,13 @@ Trigger::OnFailpoint read_failpoint_trigger(const Value& value, const Scenario& 
     check_known(on.client, client_names(scenario), "client", fields.origin("client"), errors);
   }
   fields.read("nth", on.nth, 1, kMaxFailpointHits);
+
   std::string name;
   fields.read("point", name);
   if (name.empty()) return on;
   check_known(name, kFailpointNames.words(), "failpoint", fields.origin("point"), errors);
   on.point = kFailpointNames.find(name).value_or(on.point);
+
   if (on.point == Failpoint::protocol_step &&
       scenario.lock.algorithm != LockSpec::Algorithm::protocol) {
     fields.error("point", "failpoint \"protocol_step\" requires a lock with a \"protocol\"");
@@ -37,6 +40,7 @@ Trigger::OnFailpoint read_failpoint_trigger(const Value& value, const Scenario& 
     fields.error("point",
                  "failpoint \"protocol_step\" requires a protocol with two steps in a row");
   }
+
   const bool renews = on.point == Failpoint::before_renew || on.point == Failpoint::renewed;
   if (renews && !scenario.lock.options.watchdog) {
     fields.error("point", "failpoint \"{}\" requires a lock with a watchdog", name);
@@ -60,14 +64,19 @@ Trigger read_trigger(Fields& fault, const Scenario& scenario) {
   }
   fault.read("after", trigger.after, LowerBound::zero);
   fault.read("within", trigger.within, LowerBound::above_zero);
+
   if (fault.has("on"))
     trigger.on = read_failpoint_trigger(*fault.find("on"), scenario, fault.errors());
+
+  // "probability" and "every" count from "at", which defaults to the start of the run.
   if (fault.has("probability")) {
     double probability = 0;
     fault.read("probability", probability, 0, 1);
     trigger.probability_ppm = static_cast<std::uint32_t>(std::lround(probability * 1e6));
     trigger.at = trigger.at.value_or(Duration::zero());
   }
+
+  // A fault needs exactly one trigger.
   if (fault.has("every")) {
     trigger.every = read_distribution(fault, "every", LowerBound::above_zero);
     trigger.at = trigger.at.value_or(Duration::zero());
@@ -84,6 +93,7 @@ Trigger read_trigger(Fields& fault, const Scenario& scenario) {
   } else if (!trigger.at && !trigger.on) {
     fault.error("at", "the fault has no trigger; add \"at\", \"on\" or \"probability\"");
   }
+
   const auto needs = [&](std::string_view key, std::string_view other) {
     if (!fault.has(key) || fault.has(other)) return;
     fault.error(key, "\"{}\" requires the key \"{}\"", key, other);
@@ -100,10 +110,12 @@ std::string describe_trigger(const Trigger& when, std::string_view subject) {
     return fmt::format("in {:.4g} % of the runs, between {} and {}", *when.probability_ppm / 1e4,
                        display_duration(at), display_duration(at + when.within));
   }
+
   if (when.every) {
     const std::string start = at > Duration::zero() ? " from " + display_duration(at) : "";
     return "at intervals of " + when.every->describe() + start;
   }
+
   if (!when.on) return "at " + display_duration(at);
   const auto& [client, point, nth] = *when.on;
   return fmt::format(

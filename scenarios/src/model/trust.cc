@@ -27,6 +27,7 @@ std::optional<std::string> read_included_file(const std::string& path, const std
                                               const Origin& origin, Errors& errors) {
   // The system would end the path at a zero byte.
   const bool is_regular = path.find('\0') == path.npos && is_file(path);
+
   if (is_regular && !is_exec_allowed() && !is_below(path, folder) &&
       !is_below(path, data_path(""))) {
     errors.add(origin,

@@ -42,6 +42,7 @@ struct ClientUsage {
   const Step* first_write = nullptr;
   Origin first;  // The position of the first acquire step.
 
+  // Records the keys that the steps acquire and the resources that they access, including in loops.
   void add(const std::vector<Step>& steps) {
     for (const Step& step : steps) {
       for (const std::string& key : acquired_keys(step)) {
@@ -92,6 +93,7 @@ void warn_of_different_locks(const Scenario& scenario, std::vector<ParseError>& 
   if (scenario.guarded.empty() || expects_overlap(scenario)) return;
   std::vector<ClientUsage> clients(scenario.clients.size());
   for (std::size_t i = 0; i < clients.size(); ++i) clients[i].add(scenario.clients[i].steps);
+
   for (std::size_t i = 0; i < clients.size(); ++i) {
     const ClientUsage& a = clients[i];
     for (std::size_t j = i + 1; j < clients.size(); ++j) {
@@ -99,6 +101,7 @@ void warn_of_different_locks(const Scenario& scenario, std::vector<ParseError>& 
       if (a.keys.empty() || b.keys.empty() || !intersection(a.keys, b.keys).empty()) continue;
       const Names shared = intersection(a.resources, b.resources);
       if (shared.empty() && linked_by_another_client(clients, a, b)) continue;
+
       const std::string& one = *a.keys.begin();
       const std::string& other = *b.keys.begin();
       std::string message =
@@ -137,14 +140,15 @@ void warn_of_non_durable_nodes(const Scenario& scenario, std::vector<ParseError>
   const bool trusted =
       lock.algorithm == LockSpec::Algorithm::redlock && lock.options.durable_nodes.value_or(false);
   if (!trusted || expects_overlap(scenario)) return;
+
   for (const FaultSpec& fault : scenario.faults) {
     const auto server = std::ranges::find(scenario.servers, fault.target, &ServerSpec::name);
     const bool restarts_within_ttl =
         fault.restart_after() && *fault.restart_after() < lock.options.ttl;
     if (!restarts_within_ttl || server == scenario.servers.end()) continue;
-    if (std::get<Crash>(fault.effect).persistence.value_or(server->persistence) !=
-        Persistence::none)
-      continue;
+    const auto& crash = std::get<Crash>(fault.effect);
+    if (crash.persistence.value_or(server->persistence) != Persistence::none) continue;
+
     warnings.push_back(warning(
         fault.origin,
         fmt::format("{} restarts without its keys, but \"durable_nodes\" lets it vote immediately, "
@@ -174,6 +178,7 @@ std::vector<ParseError> warnings_of(const Scenario& scenario) {
   if (lock.options.watchdog && !lock.options.max_hold && !lock.reentrant) {
     for (const ClientSpec& client : scenario.clients) warn_of_self_deadlock(client, warnings);
   }
+
   warn_of_different_locks(scenario, warnings);
   warn_of_no_lock(scenario, warnings);
   warn_of_undetectable_loss(scenario, warnings);

@@ -14,11 +14,13 @@ namespace {
 
 class ClusterRouting {
  public:
+  // Starts from the configured masters, and with each lock at its first address.
   ClusterRouting(const model::Scenario& scenario, history::History& history)
       : events_(history.events), infers_migration_(!history.setup.claims.plain_keys) {
     const auto id = [&](const std::string& name) {
       return static_cast<NodeId>(history.nodes.find(name));
     };
+
     for (const model::ServerSpec& server : scenario.servers) {
       nodes_[id(server.name)] = {id(first_master(scenario, server.name)),
                                  server.replica_of.empty()};
@@ -40,15 +42,21 @@ class ClusterRouting {
   }
 
  private:
+  // Appends the routing changes that a write proves, because it may precede their own events.
   void infer_from(const Event& write) {
     const Node& node = nodes_[write.node];
     const auto inferred = [&](Kind kind) {
       return Event{.at = write.at, .kind = kind, .node = write.node};
     };
+
+    // Only a master accepts a client's write.
     if (write.actor != 0 && !node.is_master) {
       append(inferred(Kind::node_promoted));
       append(inferred(Kind::master_changed).set_address(node.address));
     }
+
+    // A key that a client sets on a master, or that a migration copies there, shows its slot's
+    // owner.
     if (write.kind != Kind::key_set || masters_[node.address] != write.node) return;
     Lock& lock = locks_[write.resource];
     const bool migrated = infers_migration_ && write.token == lock.token;
@@ -68,6 +76,7 @@ class ClusterRouting {
     if (event.is(Kind::slot_moved) &&
         std::exchange(locks_[event.resource].address, event.address()) == event.address())
       return;
+
     if (event.is(Kind::node_demoted)) nodes_[event.node].is_master = false;
     event.seq = static_cast<std::uint32_t>(events_.size());
     events_.push_back(event);

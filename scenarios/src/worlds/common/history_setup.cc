@@ -26,6 +26,7 @@ void join_locks(const std::vector<std::string>& keys, History& history) {
   auto& locks = history.setup.locks;  // Indexed by resource id - 1.
   const history::LockSetup& first = locks[history.resources.find(keys[0]) - 1];
   const std::uint32_t joined = first.group != 0 ? first.group : first.resource;
+
   for (const std::string& key : keys) {
     const std::uint32_t other = std::exchange(locks[history.resources.find(key) - 1].group, joined);
     for (auto& lock : locks) {
@@ -53,11 +54,13 @@ int awaited_replicas(const model::Protocol& protocol) {
   return replicas;
 }
 
+// Describes the lock with this key. `history` must already have the names of nodes and resources.
 history::LockSetup lock_setup(const Scenario& scenario, const std::string& key,
                               const History& history) {
   const LockOptions& options = scenario.lock.options;
   history::LockSetup lock;
   lock.resource = static_cast<history::ResourceId>(history.resources.find(key));
+
   const model::Protocol* const protocol = scenario.lock.protocol();
   const bool one_node = protocol != nullptr && !protocol->quorum;
   std::vector<std::string> nodes = scenario.lock.nodes;
@@ -67,6 +70,7 @@ history::LockSetup lock_setup(const Scenario& scenario, const std::string& key,
     if (one_node) break;  // A protocol without "quorum" uses only the first node.
   }
   lock.quorum = static_cast<std::uint32_t>(lock.nodes.size() / 2 + 1);
+
   lock.ttl = options.ttl.count();
   lock.request_timeout = clients::request_timeout(options).count();
   const auto jitter_ppm = static_cast<std::int64_t>(options.retry_jitter * 1'000'000.0);
@@ -77,6 +81,7 @@ history::LockSetup lock_setup(const Scenario& scenario, const std::string& key,
   }
   if (protocol != nullptr) lock.min_hold = options.min_hold.count();
   lock.watchdog = options.watchdog;
+
   for (const auto& guarded : scenario.guarded) {
     const auto& keys = guarded.guarded_by;
     if (std::find(keys.begin(), keys.end(), key) != keys.end()) {
@@ -95,6 +100,7 @@ bool has_low_latency(const Scenario& scenario, const std::string& world) {
          !scenario.cluster && 8 * longest < clients::request_timeout(scenario.lock.options);
 }
 
+// Assigns the node ids, and lists the nodes that store data.
 void describe_nodes(const Scenario& scenario, History& history) {
   for (const auto& server : scenario.servers) history.nodes.intern(server.name);
   for (const auto& server : scenario.servers) {
@@ -102,6 +108,7 @@ void describe_nodes(const Scenario& scenario, History& history) {
         {static_cast<history::NodeId>(history.nodes.find(server.name)),
          static_cast<history::NodeId>(history.nodes.find(server.replica_of)), false});
   }
+
   history.setup.nodes.push_back(
       {static_cast<history::NodeId>(history.nodes.intern(clients::kGuardedServer)), 0, true});
   // Events may name Sentinels, but they store no keys and so are not in setup.nodes.
@@ -122,10 +129,12 @@ std::vector<history::Event> clocks_at_start(const Scenario& scenario, const Hist
       events.push_back(event.set_drift_ppm(ppm));
     }
   };
+
   for (const auto& server : scenario.servers) {
     const auto node = static_cast<history::NodeId>(names.nodes.find(server.name));
     add({.node = node}, server.clock_offset, server.clock_ppm);
   }
+
   for (const auto& client : scenario.clients) {
     const auto actor = static_cast<history::ActorId>(names.actors.find(client.name));
     add({.actor = actor}, client.wall_offset, client.clock_ppm);
@@ -138,6 +147,7 @@ std::vector<Endpoint> addresses(const Scenario& scenario) {
   for (const auto& name : scenario.lock.nodes) {
     Endpoint& endpoint = endpoints.emplace_back(Endpoint{name});
     for (const auto& server : scenario.servers) {
+      // In a cluster, every other server is a fallback seed.
       if (scenario.cluster && server.name != name) endpoint.cluster_seeds.push_back({server.name});
       if (server.name != name) continue;
       for (const auto& sentinel : server.monitor.sentinels) {
@@ -156,6 +166,8 @@ void init_history(const Scenario& scenario, const std::string& world, History& h
   setup.world = world;
   setup.until = scenario.until.count();
   describe_nodes(scenario, history);
+
+  // Assign the resource ids, first to the locks and then to the guarded resources.
   std::vector<std::string> keys;
   for (const Step* step : all_steps(scenario)) {
     for (const std::string& key : acquired_keys(*step)) {
@@ -170,6 +182,7 @@ void init_history(const Scenario& scenario, const std::string& world, History& h
     if (names.empty()) continue;
     setup.workloads.push_back({resource, guarded.start, {names.begin(), names.end()}});
   }
+
   for (const auto& key : keys) setup.locks.push_back(lock_setup(scenario, key, history));
   for (const Step* step : all_steps(scenario)) join_locks(step->keys, history);
 
@@ -182,6 +195,7 @@ void init_history(const Scenario& scenario, const std::string& world, History& h
         {setup.clients.back(), claims_of(scenario, client), driver_description(scenario, *spec)});
     setup.evidence.resource = !external::describe(scenario, *spec).store;  // A store has no log.
   }
+
   setup.replicas_lag = scenario.replication_lag != nullptr;
   setup.low_latency = has_low_latency(scenario, world);
   setup.fault_count = static_cast<std::uint32_t>(scenario.faults.size());

@@ -10,6 +10,8 @@
 #include <utility>
 #include <vector>
 
+#include <holdfast/detail/assert.h>
+
 #include "sim/redis/text/letter_case.h"
 
 namespace holdfast::worlds {
@@ -59,10 +61,18 @@ class LockKeys::Resolver {
     }
   }
 
+  // Chooses one key for each lock, and rewrites the history with only the events of those keys.
   void run() {
+    // Events about keys must have the key and value ids that `source_` gave out.
+    for (const Event& event : history_.events) {
+      HOLDFAST_CHECK(!is_about_key(event) || event.resource < keys_.size());
+      HOLDFAST_CHECK(!event.is(Kind::key_set, Kind::key_revived) || event.token < owners_.size());
+    }
+
     check_driver_tokens();
     survey_keys();
     for (const auto& lock : history_.setup.locks) choose_key(lock.resource);
+
     resolved_.reserve(history_.events.size());
     for (const Event& event : history_.events) {
       if (!is_about_key(event)) {
@@ -132,12 +142,16 @@ class LockKeys::Resolver {
            (event.is(Kind::acquire_called) && hides_attempts(event));
   }
 
+  // Records a gap if a client that hides its attempts acquired a lock with a token that no key
+  // held.
   void check_driver_tokens() {
     if (all_attempts_known_) return;
+
     std::set<TokenId> stored;
     for (const Event& event : history_.events) {
       if (event.is(Kind::key_set)) stored.insert(owners_[event.token]);
     }
+
     for (const Event& event : history_.events) {
       if (!event.is(Kind::acquire_returned) || !event.acquired() || !hides_attempts(event))
         continue;
@@ -146,11 +160,13 @@ class LockKeys::Resolver {
     }
   }
 
+  // Finds out for each key which lock it belongs to and how clients use it.
   void survey_keys() {
     std::vector<ResourceId> lock_of_token(history_.tokens.size());
     std::vector<Event> last_attempt(history_.actors.size());
     std::vector<bool> releasing(history_.actors.size());
     for (const Event& event : history_.events) {
+      // Follow what each client is doing.
       if (event.is(Kind::acquire_called, Kind::release_called))
         releasing[event.actor] = event.is(Kind::release_called);
       if (starts_attempt(event)) {
@@ -159,12 +175,16 @@ class LockKeys::Resolver {
       }
       if (event.is(Kind::acquire_returned) && event.acquired()) acquired_.insert(event.resource);
       if (!event.is(Kind::key_set, Kind::key_ttl_changed) || event.actor == 0) continue;
+
+      // A declared key decides the lock. Otherwise it is the lock of the writer's latest attempt,
+      // unless the token shows that the write is a delayed one of an earlier attempt.
       Key& key = keys_[event.resource];
       const TokenId owner = owners_[event.token];
       if (key.lock == 0) key.lock = source_.lock_stored_at(location(event.resource).second);
       const Event& attempt = last_attempt[event.actor];
       const bool delayed = owner != 0 && owner != attempt.token && !hides_attempts(event);
       if (key.lock == 0) key.lock = delayed ? lock_of_token[owner] : attempt.resource;
+
       key.has_tokens = key.has_tokens || owner != 0;
       key.release_only = key.release_only && releasing[event.actor] && owner == 0;
       key.is_counter =
@@ -173,18 +193,20 @@ class LockKeys::Resolver {
     }
   }
 
+  // Chooses the key that stores `lock`. Records a gap if there are several, or if one is missing.
   void choose_key(ResourceId lock) {
     std::vector<ResourceId> found;
     for (std::size_t id = 1; id < keys_.size(); ++id) {
       if (keys_[id].lock == lock) found.push_back(static_cast<ResourceId>(id));
     }
+
+    // If some key holds tokens, ignore the counters and notification lists beside it.
     const auto is_auxiliary = [this](ResourceId id) {
       return keys_[id].is_counter || keys_[id].release_only;
     };
-    if (std::ranges::any_of(found,
-                            [&](auto id) { return keys_[id].has_tokens && !is_auxiliary(id); })) {
-      std::erase_if(found, is_auxiliary);
-    }
+    const auto is_main = [&](ResourceId id) { return keys_[id].has_tokens && !is_auxiliary(id); };
+    if (std::ranges::any_of(found, is_main)) std::erase_if(found, is_auxiliary);
+
     if (found.size() == 1) {
       keys_[found[0]].chosen = true;
     } else if (!found.empty()) {
@@ -207,28 +229,35 @@ class LockKeys::Resolver {
     if (event.is(Kind::acquire_returned)) attempt.pending = false;
   }
 
+  // Emits an event of a chosen key with the ids of its lock and its owner's token.
   void translate(Event event) {
     const Key& key = keys_[event.resource];
     Copy& copy = copies_[{event.node, key.lock}];
     event.resource = key.lock;
+
     if (event.is(Kind::key_set, Kind::key_revived)) return translate_write(event, key, copy);
+
     if (event.is(Kind::command_executed)) {
       if (copy.unclear)
         add_gap(key.lock, "has no single owner; store exactly one token in its key");
       event.token = owners_[event.token];
       return emit(event);
     }
+
     event.token = copy.owner;
     if (event.is(Kind::key_ttl_changed)) {
       if (copy.unclear) return;
       copy.deadline = event.deadline();
       return emit(event);
     }
+
+    // The key was removed.
     expire_by_timestamp(event, copy);
     if (copy.exists) emit(event);
     copy.exists = copy.unclear = false;
   }
 
+  // Emits a write that changes the key's owner or expiry, and updates `copy`.
   void translate_write(Event event, const Key& key, Copy& copy) {
     const TokenId value = std::exchange(event.token, owners_[event.token]);
     const Attempt& attempt = attempts_[{event.actor, key.lock}];
@@ -240,8 +269,10 @@ class LockKeys::Resolver {
     if (event.token == 0 && may_be_unreported) {
       event.token = history_.tokens.intern(source_.values_[value]);
     }
+
     copy.unclear = key.has_tokens && event.token == 0;
     if (copy.unclear) return;
+
     if (!key.has_tokens) {  // The key belongs to the client that wrote it.
       event.token = history_.tokens.intern(source_.values_[value]);
       event.grant = attempt.grant;
@@ -250,10 +281,13 @@ class LockKeys::Resolver {
         add_gap(key.lock, "has no identifiable owner; store the token in its key");
       }
     }
+
     // Ignore a change to another part of the value, such as a hold count.
     const bool same = copy.exists && copy.owner == event.token && copy.deadline == event.deadline();
     if (event.actor == copy.writer) copy.sent = attempt.sent;
-    if (same && event.actor != 0 && !(attempt.pending && attempt.token == event.token)) return;
+    const bool is_new_attempt = attempt.pending && attempt.token == event.token;
+    if (same && event.actor != 0 && !is_new_attempt) return;
+
     expire_by_timestamp(event, copy);
     copy = {true, false, value, event.token, event.actor, event.deadline(), attempt.sent};
     emit(event);
@@ -269,9 +303,12 @@ class LockKeys::Resolver {
   void expire_by_timestamp(const Event& event, Copy& copy) {
     constexpr history::Nanos kRounding = 1'000'000;  // Timestamps are whole milliseconds.
     if (!is_contender(event, copy) || !has_timestamp(source_.values_[copy.value])) return;
+
     const auto lock =
         std::ranges::find(history_.setup.locks, event.resource, &history::LockSetup::resource);
+    HOLDFAST_CHECK(lock != history_.setup.locks.end());
     if (event.at + kRounding < copy.sent + lock->ttl) return;
+
     emit({.at = event.at,
           .kind = Kind::key_expired,
           .node = event.node,
@@ -306,14 +343,17 @@ LockKeys::LockKeys(history::History& history) : history_(history) {
   const history::Setup& setup = history.setup;
   if (!setup.all_claim(&history::LockClaims::plain_keys)) {
     // Infer the key unless all clients declare the same one.
+    HOLDFAST_CHECK(!setup.clients.empty());
     stored_at_ = setup.claims_of(setup.clients.front()).stored_at;
     for (const history::ActorId client : setup.clients) {
       if (setup.claims_of(client).stored_at != stored_at_) stored_at_ = "";
     }
   }
 
+  // Map each lock's key to the lock. Without a declared key, that is the lock's name.
   for (const auto& one : history.setup.locks) {
     std::string key = stored_at_ && !stored_at_->empty() ? *stored_at_ : "$key";
+    HOLDFAST_CHECK(key.find("$key") != std::string::npos);  // The parser and handshake check this.
     locks_[key.replace(key.find("$key"), 4, history.resources[one.resource])] = one.resource;
   }
 }

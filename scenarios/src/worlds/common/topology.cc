@@ -45,6 +45,7 @@ sim::redis::SentinelOptions sentinel_options(const Scenario& scenario, const std
   options.id = id_of(scenario, sentinel);
   for (const ServerSpec& master : scenario.servers) {
     if (std::ranges::count(master.monitor.sentinels, sentinel) == 0) continue;
+
     sim::redis::MonitorOptions& monitor = options.monitors.emplace_back();
     monitor.name = master.name;
     monitor.master = address(master.name);
@@ -52,6 +53,7 @@ sim::redis::SentinelOptions sentinel_options(const Scenario& scenario, const std
     monitor.down_after = master.monitor.down_after;
     monitor.failover_timeout = master.monitor.failover_timeout;
     monitor.parallel_syncs = master.monitor.parallel_syncs;
+
     for (const ServerSpec& server : scenario.servers) {
       if (server.replica_of == master.name) monitor.replicas.push_back(address(server.name));
     }
@@ -83,11 +85,14 @@ sim::ServerOptions node_options(const Scenario& scenario, const std::string& nam
   return options;
 }
 
+// Returns the nodes and slots of the cluster, or null if the scenario has none.
 std::shared_ptr<const ClusterLayout> cluster_layout(const Scenario& scenario,
                                                     const AddressOf& address) {
   if (!scenario.cluster) return nullptr;
   auto layout = std::make_shared<ClusterLayout>();
   layout->node_timeout = scenario.cluster->node_timeout;
+
+  // The masters share the slots evenly, in file order.
   const std::size_t parts = masters(scenario).size();
   std::size_t part = 0;
   for (const ServerSpec& server : scenario.servers) {
