@@ -23,7 +23,7 @@ util::SpawnOptions shell(const std::string& script) {
   return {"/bin/sh", {"sh", "-c", script}, {}};
 }
 
-TEST(util::ChildProcess, ReportsExitCodeOrSignal) {
+TEST(ChildProcess, ReportsExitCodeOrSignal) {
   util::ChildProcess seven(shell("exit 7"));
   ASSERT_TRUE(seven.wait_for_exit(10s));
   EXPECT_EQ(seven.exit_code(), 7);
@@ -35,7 +35,7 @@ TEST(util::ChildProcess, ReportsExitCodeOrSignal) {
   EXPECT_EQ(killed.exit_description(), "signal 9");
 }
 
-TEST(util::ChildProcess, ReportsMissingProgram) {
+TEST(ChildProcess, ReportsMissingProgram) {
   const util::SpawnOptions plan{"/nonexistent/program", {"program"}, {}};
   try {
     util::ChildProcess child(plan);
@@ -45,7 +45,7 @@ TEST(util::ChildProcess, ReportsMissingProgram) {
   }
 }
 
-TEST(util::ChildProcess, StopAndContChangeTheProcessState) {
+TEST(ChildProcess, StopAndContChangeTheProcessState) {
   util::ChildProcess child(shell("while :; do :; done"));
   EXPECT_FALSE(child.stopped());
   const util::FaultEvidence stopped = child.stop();
@@ -55,7 +55,7 @@ TEST(util::ChildProcess, StopAndContChangeTheProcessState) {
   EXPECT_FALSE(child.stopped());
 }
 
-TEST(util::ChildProcess, DetectsChildThatStopsItself) {
+TEST(ChildProcess, DetectsChildThatStopsItself) {
   util::ChildProcess child(shell("kill -STOP $$; exit 3"));
   ASSERT_TRUE(child.wait_for_stop(10s));
   child.cont();
@@ -63,14 +63,14 @@ TEST(util::ChildProcess, DetectsChildThatStopsItself) {
   EXPECT_EQ(child.exit_code(), 3);
 }
 
-TEST(util::ChildProcess, StopAfterExitThrows) {
+TEST(ChildProcess, StopAfterExitThrows) {
   util::ChildProcess child(shell("exit 0"));
   ASSERT_TRUE(child.wait_for_exit(10s));
   EXPECT_THROW(child.stop(), util::EnvironmentFailure);
   EXPECT_FALSE(child.stopped());
 }
 
-TEST(util::ChildProcess, PassesEnvironmentAndOnlyTheListedDescriptors) {
+TEST(ChildProcess, PassesEnvironmentAndOnlyTheListedDescriptors) {
   const TemporaryFolder folder;
   int text[2];
   ASSERT_EQ(pipe(text), 0);
@@ -91,7 +91,7 @@ TEST(util::ChildProcess, PassesEnvironmentAndOnlyTheListedDescriptors) {
   close(text[1]);
 }
 
-TEST(util::ChildProcess, DiesWhenParentIsKilled) {
+TEST(ChildProcess, DiesWhenParentIsKilled) {
   int numbers[2];
   ASSERT_EQ(pipe(numbers), 0);
   const pid_t runner = fork();

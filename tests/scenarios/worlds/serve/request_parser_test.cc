@@ -52,7 +52,7 @@ const std::string kRequests =
     "*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$5\r\na\r\nb\0\r\n" + std::string("\r\n") +
     "PING\r\n*0\r\n*-1\r\n\r\n  GET   \"a \\x41\\n\\\"b\" 'c\\'d' \n*1\r\n$0\r\n\r\n";
 
-TEST(util::RequestParser, ParsesMultibulkAndInlineRequests) {
+TEST(RequestParser, ParsesMultibulkAndInlineRequests) {
   const std::string text("*2\r\n$3\r\nGET\r\n$4\r\na\r\nb\r\nPING\r\n", 32);
   EXPECT_EQ(whole(text), "[GET|a\r\nb][PING]");
   EXPECT_EQ(whole("  GET   \"a \\x41\\n\\\"b\" 'c\\'d' \n"), "[GET|a A\n\"b|c'd]");
@@ -60,7 +60,7 @@ TEST(util::RequestParser, ParsesMultibulkAndInlineRequests) {
   EXPECT_EQ(whole("*1\r\n$0\r\n\r\n"), "[]");
 }
 
-TEST(util::RequestParser, ResultDoesNotDependOnChunking) {
+TEST(RequestParser, ResultDoesNotDependOnChunking) {
   const std::string expected = whole(kRequests);
   EXPECT_NE(expected, "");
   for (std::size_t cut = 0; cut <= kRequests.size(); ++cut) {
@@ -74,7 +74,7 @@ TEST(util::RequestParser, ResultDoesNotDependOnChunking) {
   EXPECT_EQ(by_byte.seen(), expected);
 }
 
-TEST(util::RequestParser, ResultForRandomInputDoesNotDependOnChunking) {
+TEST(RequestParser, ResultForRandomInputDoesNotDependOnChunking) {
   sim::Random random(7, sim::Purpose::faults);
   constexpr std::string_view kAlphabet = "**$$11223-\r\r\n\n\r\n ab\"'\\x\0+";
   int malformed = 0;
@@ -96,7 +96,7 @@ TEST(util::RequestParser, ResultForRandomInputDoesNotDependOnChunking) {
   EXPECT_GT(malformed, 1'000);
 }
 
-TEST(util::RequestParser, ReportsRedisProtocolErrors) {
+TEST(RequestParser, ReportsRedisProtocolErrors) {
   const std::vector<std::pair<std::string, std::string>> rows{
       {"*x\r\n", "invalid multibulk length"},
       {"*2147483648\r\n", "invalid multibulk length"},
@@ -119,7 +119,7 @@ TEST(util::RequestParser, ReportsRedisProtocolErrors) {
   }
 }
 
-TEST(util::RequestParser, LimitsUnauthenticatedClients) {
+TEST(RequestParser, LimitsUnauthenticatedClients) {
   const auto end = [](std::string_view bytes) {
     util::RequestParser parser;
     Command command;
@@ -132,7 +132,7 @@ TEST(util::RequestParser, LimitsUnauthenticatedClients) {
   EXPECT_EQ(end("*1\r\n$16385\r\n"), "ERR Protocol error: unauthenticated bulk length");
 }
 
-TEST(util::RequestParser, AcceptsInputExactlyAtTheLimits) {
+TEST(RequestParser, AcceptsInputExactlyAtTheLimits) {
   for (const std::string& bytes :
        {std::string(65536, 'a'), "*" + std::string(65535, '1'), std::string("*2147483647\r\n"),
         std::string("*1\r\n$536870912\r\n"), std::string("*1\r\n$3\r\nGE"), std::string("*1\r")}) {
@@ -140,14 +140,14 @@ TEST(util::RequestParser, AcceptsInputExactlyAtTheLimits) {
   }
 }
 
-TEST(util::RequestParser, StopsAfterAnError) {
+TEST(RequestParser, StopsAfterAnError) {
   Reader reader;
   reader.feed("*1\r\n+PING\r\n");
   reader.feed("PING\r\n");
   EXPECT_EQ(reader.seen(), "ERR Protocol error: expected '$', got '+'");
 }
 
-TEST(util::RequestParser, ReadsAMegabyteInSmallPieces) {
+TEST(RequestParser, ReadsAMegabyteInSmallPieces) {
   const std::string value(1 << 20, 'v');
   const std::string bytes = "*2\r\n$4\r\nECHO\r\n$1048576\r\n" + value + "\r\n";
   Reader reader;

@@ -33,7 +33,7 @@ std::vector<test::Encoding> all_encodings() {
   return all;
 }
 
-TEST(worlds::LockKeys, EveryEncodingGetsTheSameVerdicts) {
+TEST(LockKeys, EveryEncodingGetsTheSameVerdicts) {
   for (const auto& lock : test::kLockCases) {
     const auto plain = check_encoded(test::encoded_lock(lock, {}));
     ASSERT_NE(plain[check::Invariant::quorum_backed].state, check::State::not_checked);
@@ -74,16 +74,16 @@ const std::string kSetJob =
     "if not redis.call('SET', 'l:job', ARGV[1], 'NX', 'PX', ARGV[2]) then return 0 end ";
 const std::string kDeleteJob = "return redis.call('DEL', 'l:job')";
 
-TEST(worlds::LockKeys, FencingCounterIsNotALock) {
+TEST(LockKeys, FencingCounterIsNotALock) {
   EXPECT_EQ(key_gap_of(kSetJob + "redis.call('INCR', 'job') return 1", kDeleteJob), "");
 }
 
-TEST(worlds::LockKeys, WakeUpListIsNotALock) {
+TEST(LockKeys, WakeUpListIsNotALock) {
   const std::string signal = "redis.call('LPUSH', 'signal', 1) redis.call('EXPIRE', 'signal', 1) ";
   EXPECT_EQ(key_gap_of(kSetJob + "return 1", signal + kDeleteJob), "");
 }
 
-TEST(worlds::LockKeys, SecondKeyNeedsADeclaration) {
+TEST(LockKeys, SecondKeyNeedsADeclaration) {
   const std::string acquire = kSetJob + "redis.call('SET', 'last-owner', ARGV[1]) return 1";
   EXPECT_EQ(key_gap_of(acquire, kDeleteJob),
             "the lock \"job\" writes both \"l:job\" and \"last-owner\"; set the protocol's "
@@ -92,7 +92,7 @@ TEST(worlds::LockKeys, SecondKeyNeedsADeclaration) {
   EXPECT_NE(key_gap_of(acquire, kDeleteJob, "typo:$key").find("not found"), std::string::npos);
 }
 
-TEST(worlds::LockKeys, CounterLockHasNoIdentifiableOwner) {
+TEST(LockKeys, CounterLockHasNoIdentifiableOwner) {
   EXPECT_NE(
       key_gap_of(
           "return redis.call('INCR', 'l:job') == 1 and redis.call('PEXPIRE', 'l:job', ARGV[2])",
@@ -101,7 +101,7 @@ TEST(worlds::LockKeys, CounterLockHasNoIdentifiableOwner) {
       std::string::npos);
 }
 
-TEST(worlds::LockKeys, SecondTokenIsHarmlessOnlyInsideAScript) {
+TEST(LockKeys, SecondTokenIsHarmlessOnlyInsideAScript) {
   const std::string join =
       "redis.call('ZADD', 'l:job', 0, ARGV[1]) if redis.call('ZCARD', 'l:job') == 1 then return "
       "redis.call('PEXPIRE', 'l:job', ARGV[2]) end ";
@@ -109,7 +109,7 @@ TEST(worlds::LockKeys, SecondTokenIsHarmlessOnlyInsideAScript) {
   EXPECT_NE(key_gap_of(join, kDeleteJob).find("no single owner"), std::string::npos);
 }
 
-TEST(worlds::LockKeys, ContenderMayRemoveOwnerOnlyAfterItsScoreHasPassed) {
+TEST(LockKeys, ContenderMayRemoveOwnerOnlyAfterItsScoreHasPassed) {
   for (const bool early : {false, true}) {
     auto json = test::encoded_lock(test::kLockCases[0], {test::kDataTypes[3]});
     auto& step = json["lock"]["protocol"]["acquire"][1];

@@ -61,7 +61,7 @@ const std::string kTwo = R"("clients": {
 
 // A's write is delayed by 15 s, and A crashes at 2 s. The write must still arrive between B's two
 // writes, as it does on a real network.
-TEST(simulated::SimRun, DelayedFirstWriteSurvivesClientCrash) {
+TEST(SimRun, DelayedFirstWriteSurvivesClientCrash) {
   for (const std::string fault :
        {R"({ "delay": ["A", "guarded"], "by": "15s", )",
         R"({ "partition": ["A", "guarded"], "mode": "hold", "for": "15s", )"}) {
@@ -77,7 +77,7 @@ TEST(simulated::SimRun, DelayedFirstWriteSurvivesClientCrash) {
 }
 
 // Data that n1 sent before its crash reaches n1r if the partition heals before the promotion.
-TEST(simulated::SimRun, CrashedMastersDataArrivesAfterHeal) {
+TEST(SimRun, CrashedMastersDataArrivesAfterHeal) {
   for (const bool freed : {true, false}) {
     const OneRun run(std::string(R"("clients": {
         "A": [ { "sleep": "1s" }, { "acquire": "k" }, { "work": "1800ms" }, { "release": "k" } ],
@@ -102,7 +102,7 @@ TEST(SimRunDeathTest, FailedCheckPrintsSeed) {
   EXPECT_DEATH(run.run(4711), "reproduce with --seed 4711 ");
 }
 
-TEST(simulated::SimRun, WaitsForRestartedClient) {
+TEST(SimRun, WaitsForRestartedClient) {
   const OneRun run(R"("clients": { "A": [ { "sleep": "5s" }, { "acquire": "k" }, { "work": "5s" },
       { "release": "k" } ] },
       "faults": [ { "crash": "A", "at": "1s", "restart_after": "1s" } ])");
@@ -111,7 +111,7 @@ TEST(simulated::SimRun, WaitsForRestartedClient) {
   EXPECT_EQ(run.all(Kind::run_ended).at(0).run_end(), history::RunEnd::clients_done);
 }
 
-TEST(simulated::SimRun, LinkIsImpairedUntilDelayedMessagesArrive) {
+TEST(SimRun, LinkIsImpairedUntilDelayedMessagesArrive) {
   const OneRun run(kTwo + R"(, "faults": [ { "delay": ["B", "n1"], "by": "900ms", "at": "400ms",
       "direction": "to_server", "for": "500ms" } ])");
   const auto impaired = run.all(Kind::node_impaired);
@@ -122,7 +122,7 @@ TEST(simulated::SimRun, LinkIsImpairedUntilDelayedMessagesArrive) {
 }
 
 // Each fsync exceeds the request timeout, so the lock cannot be expected to make progress.
-TEST(simulated::SimRun, SlowDiskDoesNotViolateProgress) {
+TEST(SimRun, SlowDiskDoesNotViolateProgress) {
   const OneRun run(kTwo + R"(, "faults": [ { "slow_fsync": "n1", "by": "400ms", "at": "400ms",
       "for": "5s" } ])",
                    kLock, R"({ "persistence": "aof_always" })");
@@ -132,7 +132,7 @@ TEST(simulated::SimRun, SlowDiskDoesNotViolateProgress) {
   EXPECT_NE(run.check_result[Invariant::progress].state, State::violated);
 }
 
-TEST(simulated::SimRun, DropReplyWithoutTrafficIsVacuous) {
+TEST(SimRun, DropReplyWithoutTrafficIsVacuous) {
   for (const bool dropped : {true, false}) {
     const std::string at = dropped ? "0s" : "50s";
     const OneRun run(kTwo + R"(, "faults": [ { "drop_reply": ["A", "n1"], "at": ")" + at +
@@ -143,7 +143,7 @@ TEST(simulated::SimRun, DropReplyWithoutTrafficIsVacuous) {
   }
 }
 
-TEST(simulated::SimRun, ResetWithoutConnectionIsVacuous) {
+TEST(SimRun, ResetWithoutConnectionIsVacuous) {
   for (const bool connected : {true, false}) {
     const std::string at = connected ? "600ms" : "100ms";
     const OneRun run(kTwo + R"(, "faults": [ { "reset": ["B", "n1"], "at": ")" + at + R"(" } ])");
@@ -153,7 +153,7 @@ TEST(simulated::SimRun, ResetWithoutConnectionIsVacuous) {
   }
 }
 
-TEST(simulated::SimRun, RecordsInitialClockSkew) {
+TEST(SimRun, RecordsInitialClockSkew) {
   const OneRun straight(kTwo);
   EXPECT_EQ(straight.count(Kind::clock_rate) + straight.count(Kind::clock_stepped), 0U);
   const OneRun skewed(kTwo, kLock, R"({ "clock": { "offset": "-3s", "rate_ppm": 900 } })");
@@ -163,7 +163,7 @@ TEST(simulated::SimRun, RecordsInitialClockSkew) {
   EXPECT_EQ(skewed.all(Kind::clock_stepped).at(0).clock_step(), -3'000'000'000);
 }
 
-TEST(simulated::SimRun, ReplicationResumesAfterHeal) {
+TEST(SimRun, ReplicationResumesAfterHeal) {
   for (const bool hold : {true, false}) {
     const std::string mode = hold ? "hold" : "refuse";
     const OneRun run(kTwo + R"(, "faults": [ { "partition": ["n1", "n1r"], "mode": ")" + mode +
@@ -177,7 +177,7 @@ TEST(simulated::SimRun, ReplicationResumesAfterHeal) {
 }
 
 // Replication is already established when a run starts.
-TEST(simulated::SimRun, MinReplicasIsSatisfiedFromStart) {
+TEST(SimRun, MinReplicasIsSatisfiedFromStart) {
   const std::string replica = R"({ "replica_of": "n1" })";
   const OneRun run(
       kTwo, kLock,
@@ -193,7 +193,7 @@ const std::string kNeedsItsReplica =
     "n1r": { "replica_of": "n1" })";
 
 // The only replica crashes while A holds the lock. The master then rejects all writes of A and B.
-TEST(simulated::SimRun, NoReplicasErrorsAreNotViolations) {
+TEST(SimRun, NoReplicasErrorsAreNotViolations) {
   const OneRun run(kTwo + R"(, "faults": [ { "crash": "n1r", "at": "500ms" } ])", kLock,
                    kNeedsItsReplica);
   const auto impaired = run.all(Kind::node_impaired);
@@ -204,7 +204,7 @@ TEST(simulated::SimRun, NoReplicasErrorsAreNotViolations) {
 }
 
 // The replica resumes at 6.5 s. The master notices within a second, even without client writes.
-TEST(simulated::SimRun, ImpairmentEndsWhenReplicaReturns) {
+TEST(SimRun, ImpairmentEndsWhenReplicaReturns) {
   const OneRun run(R"("clients": {
       "A": [ { "acquire": "k" }, { "work": "2500ms" }, { "release": "k" }, { "sleep": "9s" } ] },
       "faults": [ { "pause": "n1r", "at": "500ms", "for": "6s" } ])",
@@ -217,7 +217,7 @@ TEST(simulated::SimRun, ImpairmentEndsWhenReplicaReturns) {
 }
 
 // SETNX executes, and then a partition prevents the client from sending EXPIRE.
-TEST(simulated::SimRun, KeyWithoutTtlLeaksDespitePartition) {
+TEST(SimRun, KeyWithoutTtlLeaksDespitePartition) {
   const std::string lock = R"("lock": { "nodes": ["n1"], "ttl": "3s", "request_timeout": "100ms",
     "retry": "200ms", "protocol": { "holdfast-protocol": 1, "name": "setnx-expire", "lease": "3s",
       "believes": "until_release",
@@ -233,7 +233,7 @@ TEST(simulated::SimRun, KeyWithoutTtlLeaksDespitePartition) {
 }
 
 // A finishes at 1 s and B shortly after 2 s.
-TEST(simulated::SimRun, FaultOnFinishedClientIsVacuous) {
+TEST(SimRun, FaultOnFinishedClientIsVacuous) {
   for (const std::string fault : {R"({ "pause": "A", "for": "1s", )", R"({ "crash": "A", )",
                                   R"({ "partition": ["A", "n1"], )"}) {
     for (const std::string at : {"700ms", "1500ms"}) {
@@ -244,7 +244,7 @@ TEST(simulated::SimRun, FaultOnFinishedClientIsVacuous) {
   }
 }
 
-TEST(simulated::SimRun, FaultAfterAllClientsFinishIsVacuous) {
+TEST(SimRun, FaultAfterAllClientsFinishIsVacuous) {
   const OneRun run(kTwo + R"(, "faults": [ { "clock": "n1", "step": "60m", "at": "30s" } ])");
   EXPECT_EQ(run.check_result.verdict, RunVerdict::vacuous);
   EXPECT_NE(run.check_result.vacuous_reason.find(
@@ -253,7 +253,7 @@ TEST(simulated::SimRun, FaultAfterAllClientsFinishIsVacuous) {
       << run.check_result.vacuous_reason;
 }
 
-TEST(simulated::SimRun, FlushOfEmptyServerIsVacuous) {
+TEST(SimRun, FlushOfEmptyServerIsVacuous) {
   for (const bool keys : {true, false}) {
     const std::string at = keys ? "500ms" : "0s";
     const OneRun run(kTwo + R"(, "faults": [ { "flush": "n1", "at": ")" + at + R"(" } ])");
@@ -262,7 +262,7 @@ TEST(simulated::SimRun, FlushOfEmptyServerIsVacuous) {
 }
 
 // The server's clock jumps back an hour, which extends the crashed holder's key by an hour.
-TEST(simulated::SimRun, WaitShorterThanBoundIsNotChecked) {
+TEST(SimRun, WaitShorterThanBoundIsNotChecked) {
   const OneRun run(R"("clients": { "A": [ { "acquire": "k" }, { "work": "5s" } ],
       "B": [ { "sleep": "500ms" }, { "acquire": "k", "wait": "40s" } ] },
       "faults": [ { "crash": "A", "at": "1100ms" },
@@ -275,7 +275,7 @@ TEST(simulated::SimRun, WaitShorterThanBoundIsNotChecked) {
 }
 
 // The thread is paused when it calls release at 1 s, so the key stays until it expires.
-TEST(simulated::SimRun, FailpointPausesThreadBeforeItSends) {
+TEST(SimRun, FailpointPausesThreadBeforeItSends) {
   for (std::uint64_t seed = 1; seed <= 8; ++seed) {
     const OneRun run(R"("clients": { "A": [ { "acquire": "k" }, { "work": "1s" },
                                             { "release": "k" } ] },
