@@ -315,7 +315,8 @@ void TimelineBuilder::on_acquired(const Event& event, Moment now, Grant& grant) 
   acquired.push_back(grant.index);
   of_lock[grant.lock].acquired.push_back(grant.index);
   grant.section = grant.window = {now.at, now.at};
-  grant.section_open = history_->setup.world != history::World::serve;  // A server sees only leases.
+  grant.section_open =
+      history_->setup.world != history::World::serve;  // A server sees only leases.
   grant.window_open = !grant.window_ended;
   if (grant.window_ended) grant.window_end = now.event;
 }

@@ -121,7 +121,8 @@ std::string describe_client(const History& h, const Event& e) {
       return fmt::format("{} sent {} of {}", client, e.cleanup() ? "the cleanup" : "the release",
                          lock);
     case Kind::release_returned:
-      if (e.release_outcome() == history::ReleaseOutcome::not_owner && !h.setup.claims.tracks_leases()) {
+      if (e.release_outcome() == history::ReleaseOutcome::not_owner &&
+          !h.setup.claims.tracks_leases()) {
         return fmt::format("{}'s release of {} got an unexpected reply", client, lock);
       }
       return fmt::format("{}'s release of {} returned: {}", client, lock,

@@ -75,7 +75,8 @@ void check_lease_calls(CheckContext& context) {
 
 // Checks the acquire and the release of every grant.
 void check_bounded_calls(CheckContext& context) {
-  if (!context.history.setup.all_claim(&history::LockClaims::records_requests)) check_lease_calls(context);
+  if (!context.history.setup.all_claim(&history::LockClaims::records_requests))
+    check_lease_calls(context);
 
   bool any = false;
   const auto count = static_cast<GrantIndex>(context.timeline.grants.size());

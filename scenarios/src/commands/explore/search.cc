@@ -62,7 +62,8 @@ void run_trial(const Subject& subject, const SearchOptions& options, const Trial
 }
 
 // Runs the random trials whose numbers belong to `share`.
-SearchResult run_swarm(const Subject& subject, const SearchOptions& options, analysis::Share share) {
+SearchResult run_swarm(const Subject& subject, const SearchOptions& options,
+                       analysis::Share share) {
   // Drivers are too slow to hit a narrow race by chance, so they also get placed faults.
   std::vector<Trial> placed;
   if (uses_drivers(subject.scenario) && options.filter.max_faults > 0)
@@ -70,7 +71,8 @@ SearchResult run_swarm(const Subject& subject, const SearchOptions& options, ana
 
   // The odd numbers go to the placed trials while those last. All other numbers go to random ones.
   SearchResult result;
-  for (std::uint64_t next = share.first; next < options.runs && !options.should_stop(); next += share.stride) {
+  for (std::uint64_t next = share.first; next < options.runs && !options.should_stop();
+       next += share.stride) {
     const std::uint64_t placed_before = std::min<std::uint64_t>(next / 2, placed.size());
     const bool is_placed = next % 2 == 1 && placed_before < placed.size();
     const Trial trial =

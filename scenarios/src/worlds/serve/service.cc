@@ -31,8 +31,8 @@ history::History node_ids(const model::Scenario& scenario) {
 
 }  // namespace
 
-Service::Service(util::UvLoop& core, const model::Scenario& scenario,
-                 const ServiceOptions& options, std::function<void(const std::string&)> print)
+Service::Service(util::UvLoop& core, const model::Scenario& scenario, const ServiceOptions& options,
+                 std::function<void(const std::string&)> print)
     : scenario_(options.scale == 1.0 ? scenario : model::scaled(scenario, options.scale)),
       print_(std::move(print)),
       locks_(
